@@ -40,8 +40,7 @@ type memberDeadline struct {
 	at                 time.Time
 	silence            time.Duration
 	session, rebalance time.Duration
-	syncs              bool // its last request was a sync, for this generation
-	generation         int32
+	syncs              bool // its last request was a sync
 }
 
 // startReaper starts a reaper for a cluster's groups, which checks them at the interval every.
@@ -79,7 +78,7 @@ func (r *reaper) hear(req kmsg.Request, now time.Time) {
 	case *kmsg.SyncGroupRequest:
 		m := groupMember{req.Group, req.MemberID}
 		if p, ok := r.heard[m]; ok {
-			p.syncs, p.generation = true, req.Generation
+			p.syncs = true
 			r.note(m, p, now, p.session+p.rebalance)
 		}
 	case *kmsg.HeartbeatRequest:
@@ -113,8 +112,8 @@ func (r *reaper) run(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		for m, generation := range r.syncing() {
-			r.keep(ctx, m, generation)
+		for _, m := range r.syncing() {
+			r.keep(ctx, m)
 		}
 		for _, m := range r.silent(time.Now()) {
 			r.remove(ctx, m)
@@ -122,14 +121,13 @@ func (r *reaper) run(ctx context.Context) {
 	}
 }
 
-// syncing returns the members whose last request was a sync, and its generation.
-func (r *reaper) syncing() map[groupMember]int32 {
+// syncing returns the members whose last request was a sync.
+func (r *reaper) syncing() (out []groupMember) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out := map[groupMember]int32{}
 	for m, p := range r.heard {
 		if p.syncs {
-			out[m] = p.generation
+			out = append(out, m)
 		}
 	}
 	return out
@@ -137,12 +135,13 @@ func (r *reaper) syncing() map[groupMember]int32 {
 
 // keep sends a heartbeat for a member, if its group still waits for the leader's sync. A tag, which brokers ignore, marks it
 // as the reaper's own.
-func (r *reaper) keep(ctx context.Context, m groupMember, generation int32) {
-	if group := r.cluster.GroupInfo(m.group); group == nil || group.State != "CompletingRebalance" {
+func (r *reaper) keep(ctx context.Context, m groupMember) {
+	group := r.cluster.GroupInfo(m.group)
+	if group == nil || group.State != "CompletingRebalance" {
 		return
 	}
 	req := kmsg.NewPtrHeartbeatRequest()
-	req.Group, req.MemberID, req.Generation = m.group, m.id, generation
+	req.Group, req.MemberID, req.Generation = m.group, m.id, group.Epoch
 	req.UnknownTags.Set(0, nil)
 	if _, err := req.RequestWith(ctx, r.client); err != nil && ctx.Err() == nil {
 		r.log.Warn("kafkaserver: no heartbeat for a member that waits", "group", m.group, "member", m.id, "error", err)

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// Timeout of a fast shutdown, which writes a checkpoint, and waits for whoever reads a slot: without Kafka the relay confirms nothing.
+	// Timeout of a fast shutdown. It writes a checkpoint and waits until the relay has confirmed the WAL, which it cannot without Kafka.
 	fastFor = 10 * time.Second
 	quitFor = 10 * time.Second // timeout of an immediate shutdown, and of SIGKILL
 )

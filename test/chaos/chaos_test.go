@@ -183,9 +183,10 @@ func judge(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients) {
 	for n, id := range c.ids {
 		refused[id] = c.seed.order(n).refused
 	}
-	// What happened is in doubt once a call is repeated: a reply was lost, or the process that made the call was killed, maybe before the API got it.
+	// A step is in doubt once its call is repeated: a reply was lost, or the process that made the call was killed, maybe before the API got it.
 	rows, err := e.DB().Query(testkit.Within(t), `SELECT id::text, status, coalesce(attention, ''),
-		EXISTS (SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id WHERE s.aggregate_type = 'order' AND s.aggregate_id = o.id::text AND t.destination = $1 AND t.attempt > 1)
+		EXISTS (SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id WHERE s.aggregate_type = 'order' AND s.aggregate_id = o.id::text
+			AND t.destination = $1 AND t.state = 'PARKED' AND t.attempt > 1)
 		FROM orders.orders o ORDER BY id`, simulator.Shipping)
 	require.NoError(t, err)
 	ends := map[string]int{}
