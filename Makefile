@@ -1,9 +1,9 @@
 # Commands of the project. `make` alone lists them.
 GO            ?= go
 GO_TEST_FLAGS ?= -count=1 -timeout 20m
-# One server and one binary for all packages; a line for each package, and at the end what failed. The longest packages begin first, and
-# one more runs than there are cores, since they wait for leases and child processes.
-TESTS          = $(GO) run ./test/setup $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg -- -p $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )) $(GO_TEST_FLAGS)
+# One server and one binary for all packages; a line for each package, and at the end what failed. Packages that wait long begin first, and
+# one more runs than there are cores, since they wait for leases and child processes. `make lint` runs vet.
+TESTS          = $(GO) run ./test/setup $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg -- -vet=off -p $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )) $(GO_TEST_FLAGS)
 # Where git does not answer (it is missing, or the clone belongs to another user), the binary does not name its commit.
 VCS            = $(shell git rev-parse HEAD >/dev/null 2>&1 || echo -buildvcs=false)
 LINT          := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
@@ -12,6 +12,9 @@ DEMO          ?= 20
 ORDERS        ?= 100
 CHAOS_FLAGS   ?=
 UP_FLAGS      ?=
+
+# All commands share what is compiled, and only the race detector needs a C compiler.
+export CGO_ENABLED = 0
 
 .DEFAULT_GOAL := help
 
@@ -22,7 +25,7 @@ help: ## List the commands
 .PHONY: build
 build: ## Build bin/ebb
 	@mkdir -p bin 2>/dev/null && test -w bin || { echo 'cannot write to bin: remove it if another user made it, else copy the project to a folder of your own' >&2; exit 1; }
-	CGO_ENABLED=0 $(GO) build $(VCS) -o bin/ebb ./cmd/ebb
+	$(GO) build $(VCS) -o bin/ebb ./cmd/ebb
 
 .PHONY: run
 run: build ## Run the whole pipeline in one process, with a demo of 20 orders
@@ -59,11 +62,12 @@ failure-matrix: ## Break each part of the real stack in the middle of orders, an
 .PHONY: test
 test: ## Run all tests: about 4 minutes on 2 cores
 	@echo 'All tests take about 4 minutes on 2 cores, and the first time as long again to compile. Each package is shown when it is done.'
-	@$(TESTS) ./test/field ./saga ./...
+	@$(TESTS) ./test/field ./producer/outcome ./embedded/kafkaserver ./kafka/groupconsumer ./consumers/... ./...
 
 .PHONY: race
+race: export CGO_ENABLED = 1
 race: ## Run the tests with the race detector, where several goroutines take part; needs a C compiler
-	@$(TESTS) -race -vet=off $$($(GO) list ./... | grep -vE '/(cmd/ebb|saga|test/.*)$$')
+	@$(TESTS) -race $$($(GO) list ./... | grep -vE '/(cmd/ebb|saga|test/.*)$$')
 	@$(GO) test -race -vet=off $(GO_TEST_FLAGS) -run TestCommandsOnARunningPipeline ./cmd/ebb
 
 .PHONY: examples

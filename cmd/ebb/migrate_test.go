@@ -32,7 +32,7 @@ func TestMigrateRefusesDataOfRelease01(t *testing.T) {
 
 func TestUpRefusesDataOfRelease01(t *testing.T) {
 	t.Parallel()
-	data := t.TempDir()
+	data := testkit.ServerDir(t)
 	server, err := pgserver.Start(t.Context(), pgserver.Config{DataDir: filepath.Join(data, "postgres"), Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	_, err = testkit.Pool(t, server.DSN("postgres")).Exec(t.Context(), "CREATE DATABASE "+database)

@@ -15,8 +15,7 @@ import (
 // Commands accept an order's id only if the order has one matching saga.
 func TestSagaMovesTakeAnOrdersID(t *testing.T) {
 	t.Parallel()
-	dsn, kafka := testkit.DB(t), stream.New(t, 1)
-	require.NoError(t, sagastore.Migrate(t.Context(), dsn))
+	dsn, kafka := testkit.DB(t, sagastore.Migrate), stream.New(t, 1)
 	store, err := sagastore.Open(sagastore.Config{Pool: testkit.Pool(t, dsn), Encoder: kafka.Codec})
 	require.NoError(t, err)
 	dest := func(name string, on ...string) sagastore.Destination {

@@ -13,8 +13,7 @@ import (
 // The alert EbbRoleDown relies on it: a figure that cannot be read would otherwise end its alert.
 func TestWithoutAnyFigureOfTheDatabaseTheSagasAreMissingToo(t *testing.T) {
 	t.Parallel()
-	dsn := testkit.DB(t)
-	require.NoError(t, sagastore.Migrate(t.Context(), dsn))
+	dsn := testkit.DB(t, sagastore.Migrate)
 	pool := testkit.Pool(t, dsn)
 	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: noEncoder{}})
 	require.NoError(t, err)

@@ -56,7 +56,7 @@ func TestReadTellsWhatTheServerSays(t *testing.T) {
 func TestASlotThatTheServerHasGivenUpIsLost(t *testing.T) {
 	t.Parallel()
 	server, err := pgserver.Start(t.Context(), pgserver.Config{
-		DataDir: t.TempDir(), Ephemeral: true, Logger: slog.New(slog.DiscardHandler),
+		DataDir: testkit.ServerDir(t), Ephemeral: true, Logger: slog.New(slog.DiscardHandler),
 		Settings: map[string]string{"max_slot_wal_keep_size": "1MB", "min_wal_size": "32MB", "max_wal_size": "32MB"},
 	})
 	require.NoError(t, err)

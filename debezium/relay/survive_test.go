@@ -157,10 +157,7 @@ func TestStopIsBoundedWhileKafkaIsDown(t *testing.T) {
 // onOwnServer moves the bundle to a server that the test may restart and break. start restarts it on the same port.
 func (b *bundle) onOwnServer(t *testing.T) (server *pgserver.Server, start func() *pgserver.Server) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "ebb-test-own-")
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
-	port := testkit.Port(t)
+	dir, port := testkit.ServerDir(t), testkit.Port(t)
 	start = func() *pgserver.Server {
 		s, err := pgserver.Start(context.Background(), pgserver.Config{
 			DataDir: dir, Port: port, Logger: slog.New(slog.DiscardHandler), Settings: map[string]string{"shared_buffers": "32MB"}})

@@ -23,7 +23,7 @@ func TestG12TheCompensatorIsKilledInAnUndo(t *testing.T) {
 		{"worker.after-reply.shipping", 2}, // cancelled, and its result is not known
 		{"sagastore.record.after-commit.shipping", 1},
 	} {
-		a.compensator.Kill()
+		a.compensator.Stop() // it leaves its group, so that the next one need not wait for its session to expire
 		a.compensator.Launch("EBB_FAILPOINTS=" + c.place + "=kill@1")
 		id := a.create()
 		a.compensator.WaitLine("failpoint " + c.place + ": kill")

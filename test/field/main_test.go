@@ -31,5 +31,7 @@ func TestMain(m *testing.M) {
 	// A server of their own: these tests stop processes in the middle of transactions, and creating a replication slot waits for every open
 	// transaction of a server, so that the tests of other packages would wait for them.
 	_ = os.Unsetenv(testkit.DSNVariable)
-	harness.Main(m)
+	code := harness.Run(m)
+	_ = os.RemoveAll(serverTemplate.dir)
+	os.Exit(code)
 }

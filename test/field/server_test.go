@@ -8,12 +8,15 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/embedded/pgserver"
+	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -29,22 +32,39 @@ type databaseServer struct {
 // databaseFiles is a copy of a server's files.
 type databaseFiles struct{ dir string }
 
-// startServer starts an empty server, which ends with the test.
+// startServer starts a server with Ebb's empty tables, which ends with the test.
 func startServer(t testing.TB) *databaseServer {
 	t.Helper()
-	root, err := os.MkdirTemp("", "ebb-test-server-")
-	require.NoError(t, err)
-	require.NoError(t, os.Chmod(root, 0o755))
-	s := &databaseServer{t: t, root: root, port: testkit.Port(t)}
-	t.Cleanup(func() {
-		s.stop()
-		_ = os.RemoveAll(root)
-	})
-	s.start(databaseFiles{filepath.Join(root, "first")})
-	conn := s.connect("postgres")
-	_, err = conn.Exec(t.Context(), "CREATE DATABASE ebb")
-	require.NoError(t, err)
+	s := &databaseServer{t: t, root: testkit.ServerDir(t), port: testkit.Port(t)}
+	t.Cleanup(s.stop)
+	files := s.folder()
+	s.command("cp", "-a", templateDir(t), files.dir)
+	s.start(files)
 	return s
+}
+
+// serverTemplate holds the files of which every server is a copy. TestMain removes them.
+var serverTemplate struct {
+	once sync.Once
+	dir  string
+}
+
+// templateDir returns the folder of the template, which the first call creates.
+func templateDir(t testing.TB) string {
+	t.Helper()
+	serverTemplate.once.Do(func() {
+		dir, err := os.MkdirTemp("", "ebb-test-template-")
+		require.NoError(t, err)
+		s := &databaseServer{t: t}
+		s.start(databaseFiles{dir})
+		defer s.stop()
+		s.onServer("CREATE DATABASE ebb")
+		require.NoError(t, postgres.Migrate(testkit.Within(t), s.DSN()))
+		require.NoError(t, sagastore.Migrate(testkit.Within(t), s.DSN()))
+		serverTemplate.dir = dir
+	})
+	require.NotEmpty(t, serverTemplate.dir, "another test has failed to create the template")
+	return serverTemplate.dir
 }
 
 // DSN returns the connection string of the database.

@@ -91,7 +91,10 @@ func start(t testing.TB, o Options, roles bool) *Ebb {
 	case !o.Embedded:
 		e.dsn, e.slot = testkit.DB(t, postgres.Migrate, sagastore.Migrate), testkit.Name(t, "slot")
 	}
-	e.data = e.folder()
+	e.data = testkit.ServerDir(t)
+	if o.Embedded {
+		t.Cleanup(e.awaitPostgresEnd) // before its folder is removed
+	}
 	env := slices.Clone(o.Env)
 	if o.Sim != nil {
 		env = append(env, o.Sim.URLs()...)
@@ -136,21 +139,6 @@ func (e *Ebb) args() []string {
 		}
 	}
 	return append(args, e.opts.Args...)
-}
-
-// folder returns a folder that the account of an embedded database can enter. It is removed once that database has
-// stopped.
-func (e *Ebb) folder() string {
-	dir, err := os.MkdirTemp("", "ebb-test-data-")
-	require.NoError(e.t, err)
-	require.NoError(e.t, os.Chmod(dir, 0o755))
-	e.t.Cleanup(func() {
-		if e.opts.Embedded {
-			e.awaitPostgresEnd()
-		}
-		_ = os.RemoveAll(dir)
-	})
-	return dir
 }
 
 // Restart starts the child again on the same data and waits until it is ready. env holds for this run only.

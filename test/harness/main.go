@@ -13,9 +13,10 @@ import (
 
 // Main is the body of TestMain of a package that runs the program, in this process or as a child. Its tests see neither
 // the EBB_ variables of the shell, except EBB_TEST_*, nor an Ebb that runs in this folder or in a parent.
-func Main(m *testing.M, opts ...goleak.Option) { os.Exit(runTests(m, opts...)) }
+func Main(m *testing.M, opts ...goleak.Option) { os.Exit(Run(m, opts...)) }
 
-func runTests(m *testing.M, opts ...goleak.Option) int {
+// Run is Main for a TestMain with its own cleanup: it returns the exit code.
+func Run(m *testing.M, opts ...goleak.Option) int {
 	empty, err := os.MkdirTemp("", "ebb-test-none-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "harness:", err)

@@ -1,5 +1,5 @@
-// Command setup prepares what the tests of all packages share, and runs a command: a PostgreSQL server, named in EBB_TEST_DSN, and the
-// program, named in EBB_TEST_BINARY. It passes on the command's exit code.
+// Command setup prepares what the tests of all packages share, and runs a command: the program, named in EBB_TEST_BINARY, a
+// temporary folder, named in TMPDIR, and a PostgreSQL server, named in EBB_TEST_DSN. It passes on the command's exit code.
 //
 //	go run ./test/setup go test ./...
 //
@@ -7,6 +7,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,20 +46,43 @@ func run(args []string) int {
 	return 1
 }
 
-// prepared runs the command with a server and a binary.
+// prepared runs the command with a binary, a temporary folder and a server.
 func prepared(ctx context.Context, cmd *exec.Cmd) error {
-	server, err := testkit.StartServer(ctx)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = server.Stop(context.Background()) }()
 	binary, err := harness.Binary()
 	if err != nil {
 		return err
 	}
 	defer harness.Clean()
+	dir, err := os.MkdirTemp(tempRoot(), "ebb-test-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // with what interrupted tests leave behind
+	if err := errors.Join(
+		os.Chmod(dir, 0o755), // PostgreSQL may run as another user
+		os.Setenv("GOTMPDIR", cmp.Or(os.Getenv("GOTMPDIR"), os.TempDir())), // /dev/shm may be mounted noexec
+		os.Setenv("TMPDIR", dir),
+	); err != nil {
+		return err
+	}
+	server, err := testkit.StartServer(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = server.Stop(context.Background()) }()
 	cmd.Env = append(os.Environ(), testkit.DSNVariable+"="+server.DSN("postgres"), harness.BinaryVariable+"="+binary)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	return cmd.Run()
+}
+
+// tempRoot returns a file system in memory if there is one with ample room, and otherwise the usual folder. The tests create and drop
+// hundreds of databases, each of hundreds of files.
+func tempRoot() string {
+	const memory, room, writable = "/dev/shm", 4 << 30, 2
+	var fs syscall.Statfs_t
+	if os.Getenv("TMPDIR") == "" && syscall.Access(memory, writable) == nil && syscall.Statfs(memory, &fs) == nil && fs.Bavail*uint64(fs.Bsize) >= room {
+		return memory
+	}
+	return os.TempDir()
 }

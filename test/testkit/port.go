@@ -4,9 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"os"
-	"path/filepath"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,16 +16,15 @@ func Port(t testing.TB) int {
 	const first, n, tries = 20000, 10000, 100
 	for range tries {
 		port := first + rand.IntN(n)
-		reserved, err := os.OpenFile(filepath.Join(os.TempDir(), fmt.Sprintf("ebb-test-port-%d", port)), os.O_CREATE|os.O_RDWR, 0o666)
+		addr := fmt.Sprintf("127.0.0.1:%d", port)
+		reserved, err := net.ListenPacket("udp", addr) // whoever holds the UDP port owns the TCP port of that number
 		if err != nil {
-			continue // of another user
+			continue
 		}
-		if syscall.Flock(int(reserved.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil {
-			if ln, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
-				require.NoError(t, ln.Close())
-				t.Cleanup(func() { _ = reserved.Close() })
-				return port
-			}
+		if ln, err := net.Listen("tcp", addr); err == nil {
+			require.NoError(t, ln.Close())
+			t.Cleanup(func() { _ = reserved.Close() })
+			return port
 		}
 		_ = reserved.Close()
 	}

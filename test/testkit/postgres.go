@@ -68,11 +68,23 @@ func StartServer(ctx context.Context) (*pgserver.Server, error) {
 			"max_connections":       "400",
 			"max_replication_slots": "64",
 			"max_wal_senders":       "64",
+			"max_wal_size":          "256MB",
 			"shared_buffers":        "128MB",
 			"statement_timeout":     strconv.FormatInt(Patience.Milliseconds(), 10), // a lock that is never released fails the test at that line
 		},
 		Logger: slog.New(slog.DiscardHandler),
 	})
+}
+
+// ServerDir is like t.TempDir, for the files of a PostgreSQL server. If the tests run as root the server runs as another user, who
+// cannot enter t.TempDir.
+func ServerDir(t testing.TB) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "ebb-test-data-")
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	require.NoError(t, os.Chmod(dir, 0o755))
+	return dir
 }
 
 // stopServer stops the server of this process, or removes the templates from the external server that it used.

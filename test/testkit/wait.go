@@ -12,13 +12,14 @@ import (
 const Patience = time.Minute
 
 // Eventually calls cond repeatedly until it returns true. It fails the test after [Patience], with the last message of
-// cond.
+// cond. A slow cond, such as one that runs a command, is called less often: it competes for the CPU with what it waits for.
 func Eventually(t testing.TB, cond func() (bool, string)) {
 	t.Helper()
 	deadline := time.NewTimer(Patience)
 	defer deadline.Stop()
 	pause := time.Millisecond
 	for {
+		began := time.Now()
 		ok, message := cond()
 		if ok {
 			return
@@ -26,7 +27,7 @@ func Eventually(t testing.TB, cond func() (bool, string)) {
 		select {
 		case <-deadline.C:
 			t.Fatalf("condition not met within %s: %s", Patience, message)
-		case <-time.After(pause):
+		case <-time.After(min(pause+2*time.Since(began), 500*time.Millisecond)):
 			pause = min(2*pause, 50*time.Millisecond)
 		}
 	}
