@@ -288,7 +288,7 @@ func TestAPageSendsNewsToItsViewers(t *testing.T) {
 	b.create("customerId", "customer-news")
 	await("customer-news")
 	stop()
-	require.NoError(t, <-ended)
+	require.NoError(t, testkit.Receive(t, ended, "the end of Run"))
 	for news.Scan() { // the stream ends with Run, so that the server can stop
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestConcurrentCallsUnderOneKeyHaveOneEffect(t *testing.T) {
@@ -95,7 +97,7 @@ func TestHang(t *testing.T) {
 			until(t, "the call hangs", func() bool { return w.Stats().Calls > 0 && lookup() == want.lookup })
 			require.Equal(t, want.second, w.charge(t, "k", "7").status)
 			giveUp()
-			require.Error(t, <-ended)
+			require.Error(t, testkit.Receive(t, ended, "the end of a call that was given up"))
 			until(t, "the charge", func() bool { return lookup() == "done" })
 			require.Len(t, w.Effects(Filter{}), 1)
 		})

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // childLedger makes the test binary a simulator that waits to be killed.
@@ -33,7 +35,7 @@ func serveUntilKilled(path string) {
 func TestAKilledSimulatorKeepsWhatItAnswered(t *testing.T) {
 	t.Parallel()
 	path := t.TempDir() + "/ledger"
-	child := exec.Command(os.Args[0])
+	child := exec.CommandContext(testkit.Within(t), os.Args[0])
 	child.Env = append(os.Environ(), childLedger+"="+path)
 	out, err := child.StdoutPipe()
 	require.NoError(t, err)
@@ -59,9 +61,9 @@ func TestAKilledSimulatorKeepsWhatItAnswered(t *testing.T) {
 			}
 		})
 	}
-	<-enough
+	testkit.Receive(t, enough, "the reply to call 200")
 	require.NoError(t, child.Process.Kill())
-	all.Wait()
+	testkit.Ended(t, &all, "the clients of a killed simulator")
 	_ = child.Wait()
 	w.http.CloseIdleConnections()
 

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // relayVariable makes the test binary a relay process. It holds a relaySpec.
@@ -90,7 +90,7 @@ func startProcess(t *testing.T, cmd *exec.Cmd, failpoints string) *relayProcess 
 func (p *relayProcess) killed(t *testing.T) {
 	t.Helper()
 	var exit *exec.ExitError
-	require.ErrorAs(t, <-p.done, &exit, "the relay ended well instead")
+	require.ErrorAs(t, testkit.Receive(t, p.done, "the relay to reach its failpoint"), &exit, "the relay ended well instead")
 	status, ok := exit.Sys().(syscall.WaitStatus)
 	require.True(t, ok && status.Signaled() && status.Signal() == syscall.SIGKILL, "%s", p.out.String())
 }
@@ -99,11 +99,11 @@ func (p *relayProcess) killed(t *testing.T) {
 func (p *relayProcess) end(t *testing.T) {
 	t.Helper()
 	require.NoError(t, p.cmd.Process.Signal(syscall.SIGTERM))
-	require.NoError(t, errors.Join(<-p.done), "%s", p.out.String())
+	p.ended(t)
 }
 
 // ended waits until a command is done, which must have gone well.
 func (p *relayProcess) ended(t *testing.T) {
 	t.Helper()
-	require.NoError(t, <-p.done, "%s", &p.out)
+	require.NoError(t, testkit.Receive(t, p.done, "the end of the process"), "%s", &p.out)
 }

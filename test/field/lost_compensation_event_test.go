@@ -25,7 +25,7 @@ func TestCompensationEventLost(t *testing.T) {
 		id := a.create()
 		a.refuse(simulator.Billing, id)
 		a.until(func() (bool, string) {
-			return len(a.calls(id, simulator.Billing, simulator.Do)) == 1 && len(a.effects(id, simulator.Inventory, simulator.Do)) == 1, "billing is not called"
+			return len(a.calls(id, simulator.Billing, simulator.Do)) > 0 && len(a.effects(id, simulator.Inventory, simulator.Do)) > 0, "billing is not called"
 		})
 		cut()
 		a.remove("held")

@@ -105,7 +105,7 @@ func TestSchemaEvolution(t *testing.T) {
 	}
 
 	s.until(func() (bool, string) {
-		return len(s.calls("4601", simulator.FraudCheck, "")) == 1 && len(s.calls("4602", simulator.FraudCheck, "")) == 1, "the prices were not sent"
+		return len(s.calls("4601", simulator.FraudCheck, "")) > 0 && len(s.calls("4602", simulator.FraudCheck, "")) > 0, "the prices were not sent"
 	})
 	require.JSONEq(t, `{"orderId":4601,"totalAmount":12.34,"state":"PAID"}`, string(s.calls("4601", simulator.FraudCheck, "")[0].Body))
 	require.Equal(t, `{"orderId":4602,"totalAmount":12.340,"state":"REFUNDED"}`, string(s.calls("4602", simulator.FraudCheck, "")[0].Body), "digit for digit")

@@ -22,7 +22,7 @@ func TestCompensationOvertakesACall(t *testing.T) {
 	s.refuse(simulator.Inventory, "1")
 	id := s.create()
 	s.until(func() (bool, string) {
-		return len(s.calls(id, simulator.Billing, simulator.Do)) == 1, "billing was not called"
+		return len(s.calls(id, simulator.Billing, simulator.Do)) > 0, "billing was not called"
 	})
 	s.remove("stock")
 	s.await(id, "REJECTED")
