@@ -191,6 +191,9 @@ func (c *caller) awaitSlot(deadline time.Time) bool {
 	default:
 	}
 	patience := time.Until(deadline) / 2
+	if patience <= 0 { // the claim was slow, which says nothing about the destination's latency
+		return c.releaseLate(in)
+	}
 	t := time.NewTimer(patience)
 	defer t.Stop()
 	select {
