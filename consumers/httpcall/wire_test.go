@@ -169,24 +169,26 @@ func TestG04OneRequestOnTheWire(t *testing.T) {
 func TestTransportWouldRepeat(t *testing.T) {
 	t.Parallel()
 	for _, method := range []string{"GET", "POST"} {
-		w := serveWire(t, func(n int, conn net.Conn) bool {
-			if n == 2 {
+		var used sync.Map
+		w := serveWire(t, func(_ int, conn net.Conn) bool {
+			if _, reused := used.LoadOrStore(conn, true); reused {
 				return false
 			}
 			reply(conn, "HTTP/1.1 204 No Content\r\n\r\n")
 			return true
 		})
-		transport := &http.Transport{}
-		for range 2 {
+		transport, sent := &http.Transport{}, 0
+		t.Cleanup(transport.CloseIdleConnections)
+		testkit.Eventually(t, func() (bool, string) { // until a connection is reused; see TestReuse
 			r, err := http.NewRequestWithContext(t.Context(), method, w.url(), strings.NewReader(`{}`))
 			require.NoError(t, err)
 			r.Header.Set("Idempotency-Key", "k")
 			response, err := transport.RoundTrip(r)
 			require.NoError(t, err)
 			require.NoError(t, response.Body.Close())
-		}
-		require.Len(t, w.seen(), 3, "net/http has repeated the second request")
-		transport.CloseIdleConnections()
+			sent++
+			return len(w.seen()) > sent, "net/http has repeated no request"
+		})
 	}
 }
 
@@ -249,22 +251,27 @@ func TestStaleConnectionIsReplaced(t *testing.T) {
 	require.LessOrEqual(t, len(w.seen()), attempts)
 }
 
+// TestReuse waits for one connection to carry several requests. Not every one does: net/http drops a connection if its writer has not
+// reported back 50 ms after the reply.
 func TestReuse(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
-	ports := map[string]bool{}
+	requests, most := map[net.Conn]int{}, 0
 	w := serveWire(t, func(_ int, conn net.Conn) bool {
 		mu.Lock()
-		ports[conn.RemoteAddr().String()] = true
+		requests[conn]++
+		most = max(most, requests[conn])
 		mu.Unlock()
 		reply(conn, okReply)
 		return true
 	})
 	s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
-	for range 20 {
+	testkit.Eventually(t, func() (bool, string) {
 		require.Equal(t, saga.ClassSucceeded, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Class)
-	}
-	require.Len(t, ports, 1)
+		mu.Lock()
+		defer mu.Unlock()
+		return most >= 5, "no connection has carried five requests"
+	})
 }
 
 func TestNothingSent(t *testing.T) {
