@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/test/harness"
 )
 
 // TestKafkaThatRefusesIsNotWaitedFor: commands and roles end with an error that names the fix. It is one test, because
@@ -21,8 +22,8 @@ func TestKafkaThatRefusesIsNotWaitedFor(t *testing.T) {
 	t.Setenv("EBB_DSN", "postgres://nobody@127.0.0.1:1/none")
 	t.Setenv("EBB_REGISTRY_URL", "http://127.0.0.1:1")
 	for _, args := range [][]string{
-		{"migrate", "--dsn="}, {"config", "apply", "../../consumers"}, {"producer"}, {"compensator"}, {"relay"}, {"monitor"}, {"reconcile"},
-		{"consumer", "--destination", "billing", "--destinations", "../../consumers"},
+		{"migrate", "--dsn="}, {"config", "apply", harness.ShippedDestinations(t)}, {"producer"}, {"compensator"}, {"relay"}, {"monitor"}, {"reconcile"},
+		{"consumer", "--destination", "billing", "--destinations", harness.ShippedDestinations(t)},
 	} {
 		status, _, stderr := ebb(t, args...)
 		require.Equal(t, exitUnreachable, status, "%v: %s", args, stderr)

@@ -3,12 +3,12 @@ package main
 import (
 	"bytes"
 	"context"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -42,7 +42,7 @@ func TestShortCommandsEndSoonWhereAServerIsAway(t *testing.T) {
 			for _, command := range c.commands {
 				args := strings.Fields(command)
 				if command == "config apply" {
-					args = append(args, filepath.Join("..", "..", "consumers"))
+					args = append(args, harness.ShippedDestinations(t))
 				}
 				status, _, stderr := ebb(t, args...)
 				require.Equal(t, exitUnreachable, status, "%s: %s", command, stderr)

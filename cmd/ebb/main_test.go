@@ -65,9 +65,9 @@ func TestShippedFilesAreThoseOfTheFolder(t *testing.T) {
 	shipped, err := loadDestinations(filepath.Join(t.TempDir(), "consumers"))
 	require.NoError(t, err)
 	require.Len(t, shipped, 5)
-	folder, err := loadDestinations("../../consumers")
+	folder, err := loadDestinations(harness.ShippedDestinations(t))
 	require.NoError(t, err)
-	hashes := map[string]string{} // with those of the folder's user
+	hashes := map[string]string{}
 	for _, s := range folder {
 		hashes[s.Name] = s.Hash
 	}

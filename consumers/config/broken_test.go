@@ -27,7 +27,7 @@ func loadCase(t *testing.T, path string) error {
 }
 
 // TestBrokenAndMended goes through the rules one by one: each broken file has exactly one problem, at its place and with what to do
-// about it, and the same file mended has none. EBB_GOLDEN=1 writes down what is found, to be read before it is kept.
+// about it, and the same file mended has none. UPDATE_GOLDEN=1 writes down what is found, to be read before it is kept.
 func TestBrokenAndMended(t *testing.T) {
 	t.Parallel()
 	entries, err := os.ReadDir("testdata/broken")
@@ -46,7 +46,7 @@ func TestBrokenAndMended(t *testing.T) {
 			list[0].File = filepath.Base(list[0].File)
 			got := list[0].String() + "\n"
 			golden := filepath.Join("testdata/broken", strings.TrimSuffix(entry.Name(), ".yaml")+".golden")
-			if os.Getenv("EBB_GOLDEN") != "" {
+			if os.Getenv("UPDATE_GOLDEN") != "" {
 				require.NoError(t, os.WriteFile(golden, []byte(got), 0o600))
 			}
 			want, err := os.ReadFile(golden)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/consumers"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/saga"
 )
@@ -93,7 +94,9 @@ func TestLoadDirWithoutFiles(t *testing.T) {
 // TestShippedFiles checks the files that come with Ebb.
 func TestShippedFiles(t *testing.T) {
 	t.Parallel()
-	specs, err := config.LoadDir("..")
+	dir := t.TempDir() // their own folder may have a user's files too
+	require.NoError(t, os.CopyFS(dir, consumers.Files))
+	specs, err := config.LoadDir(dir)
 	require.NoError(t, err)
 	shipped := map[string][]string{
 		"inventory": nil, "fraudCheck": nil, "shipping": {"inventory"},
@@ -101,9 +104,6 @@ func TestShippedFiles(t *testing.T) {
 	}
 	after := map[string][]string{}
 	for _, s := range specs {
-		if _, ours := shipped[s.Name]; !ours { // a user's file
-			continue
-		}
 		rules := s.Rules
 		after[s.Name] = rules.After
 		require.Equal(t, s.Name+".yaml", filepath.Base(s.File))

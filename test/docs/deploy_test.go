@@ -13,13 +13,18 @@ import (
 	"github.com/ebbline/ebb/consumers"
 )
 
-// sources gives the text of all Go files that are no tests.
-func sources(t *testing.T) string {
+// goSource returns the text of all Go files that are tests, or of all others.
+func goSource(t *testing.T, tests bool) string {
 	t.Helper()
 	var b strings.Builder
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+		switch {
+		case err != nil:
 			return err
+		case d.IsDir() && path != root && strings.HasPrefix(d.Name(), "."):
+			return fs.SkipDir // .ebb changes while Ebb runs, and may belong to another user
+		case d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") != tests:
+			return nil
 		}
 		text, err := os.ReadFile(path)
 		b.Write(text)
@@ -40,7 +45,7 @@ var (
 func TestMetricsExistAndAreDocumented(t *testing.T) {
 	t.Parallel()
 	exists, page := map[string]bool{}, read(t, "docs/operations/alerts.md")
-	for _, m := range reported.FindAllStringSubmatch(sources(t), -1) {
+	for _, m := range reported.FindAllStringSubmatch(goSource(t, false), -1) {
 		exists[m[1]] = true
 		holds(t, "docs/operations/alerts.md", page, "`"+m[1])
 	}

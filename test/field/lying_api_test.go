@@ -303,7 +303,7 @@ func TestShippedFilesKeepAPaidOrder(t *testing.T) {
 		}
 		return says(422, `{"code":"duplicate_order"}`)
 	})
-	s := &stack{t: t, dir: "../../consumers"}
+	s := &stack{t: t, dir: harness.ShippedDestinations(t)}
 	env := []string{"EBB_LOG_LEVEL=debug"}
 	for _, name := range []string{"INVENTORY", "FRAUDCHECK", "SHIPPING", "BILLING", "NOTIFICATIONS"} {
 		env = append(env, name+"_URL="+w.url)

@@ -31,6 +31,7 @@ func run(args []string) int {
 		fmt.Fprintln(os.Stderr, "usage: setup COMMAND [ARGUMENT...]")
 		return 2
 	}
+	harness.UnsetSettings()
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // Ctrl-C reaches the command too: we wait for it and clean up
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
