@@ -16,7 +16,7 @@ import (
 // lookup asks the destination for the result of a request that may have been processed. It is a call like any other, with its own key, so
 // that it does not touch what the destination remembers of the request.
 func (h *HTTP) lookup(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request) sagastore.AttemptResult {
-	x, result := h.ask(ctx, s, c, request)
+	x, result := h.ask(ctx, s, c, c, request)
 	early := c.SinceSent < s.Rules.SettlesAfter(c.Dir) // what the destination has read may have changed before its reply came
 	switch {
 	case result.Class == saga.ClassRefused:
@@ -26,7 +26,7 @@ func (h *HTTP) lookup(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 		result.InDoubt = true
 		result.Reason += "; this counts once the lookup finds a call that is known to be done, made later or long ago"
 	default:
-		x, result = h.ask(ctx, s, c, request) // the index may have caught up between the two questions
+		x, result = h.ask(ctx, s, c, c, request) // the index may have caught up between the two questions
 	}
 	end := sagastore.AttemptResult{
 		Result: result, GivenBack: heldBack(x), SpecHash: s.Hash,
@@ -49,8 +49,9 @@ func (h *HTTP) lookup(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 	return end
 }
 
-// ask makes the lookup of a request. The class is ClassParked where it cannot be rendered.
-func (h *HTTP) ask(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request) (httpcall.Exchange, saga.Result) {
+// ask looks up the request of c as part of an attempt, within its deadline and its trace. The class is ClassParked where the lookup cannot be
+// rendered.
+func (h *HTTP) ask(ctx context.Context, s *config.Spec, attempt, c sagastore.Claimed, request render.Request) (httpcall.Exchange, saga.Result) {
 	file, how := h.withLookup(s), h.withLookup(s).Lookup
 	if c.Dir == saga.Undo {
 		file, how = s, nil
@@ -67,7 +68,7 @@ func (h *HTTP) ask(ctx context.Context, s *config.Spec, c sagastore.Claimed, req
 	}
 	out.Request.Header = append(out.Request.Header, render.Header{Name: "Cache-Control", Value: "no-cache"})
 	x := h.sender.Send(ctx, httpcall.Attempt{
-		Request: out.Request, Key: saga.Key(c.Saga, "lookup of "+c.Dest, c.Dir, 1), Traceparent: h.traceparent(c), Direction: saga.Do, Deadline: c.Deadline,
+		Request: out.Request, Key: saga.Key(c.Saga, "lookup of "+c.Dest, c.Dir, 1), Traceparent: h.traceparent(attempt), Direction: saga.Do, Deadline: attempt.Deadline,
 	})
 	return x, lookupResult(how, x)
 }
@@ -100,8 +101,7 @@ func (h *HTTP) findKnown(ctx context.Context, s *config.Spec, c sagastore.Claime
 	if err != nil {
 		return request, x, false
 	}
-	known.Deadline = c.Deadline
-	x, result := h.ask(ctx, s, known.Claimed, request)
+	x, result := h.ask(ctx, s, c, known.Claimed, request)
 	return request, x, result.Class == saga.ClassSucceeded
 }
 

@@ -107,9 +107,13 @@ func equalCalls(t *testing.T, spans []*tracepb.Span, sim *harness.Sim) {
 			attempts[fmt.Sprintf("00-%x-%x-01", s.TraceId, s.ParentSpanId)]++
 		}
 	}
-	seen := map[string]int{}
+	seen, lookedUp := map[string]int{}, map[string]bool{}
 	for _, call := range calls {
-		seen[call.Header.Get("Traceparent")]++
+		step, isLookup := call.Header.Get("Traceparent"), call.Method == http.MethodGet
+		if !isLookup || !lookedUp[step] { // one attempt may make several lookups
+			seen[step]++
+		}
+		lookedUp[step] = isLookup
 	}
 	require.Equal(t, seen, attempts)
 }
@@ -172,9 +176,11 @@ func TestNoSpanIsLostInACrash(t *testing.T) {
 		return c.repeats > 0, "the spans before the crash were not sent again"
 	})
 
+	// The replay's lookup is checked against the newest charge if that took the same route, as orders with odd numbers do.
+	client.AwaitOrder(client.Create("newest", harness.Order{}), "CONFIRMED")
 	out, code := ebb.CLI("replay", "billing", first, "--again", "--reason", "billing lost it")
 	require.Zero(t, code, out)
-	equalCalls(t, c.await(orders+1, "SagaCompleted"), sim)
+	equalCalls(t, c.await(orders+2, "SagaCompleted"), sim)
 
 	client.Cancel("cancel", first)
 	spans = c.await(1, "SagaCompensated")
