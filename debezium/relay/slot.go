@@ -26,7 +26,9 @@ func connect(ctx context.Context, dsn string) (*pgx.Conn, error) {
 	// While Kafka is unavailable the relay stops reading, but it sends its status four times a second. A relay that
 	// does not is gone, and blocks the slot for the next one.
 	cfg.RuntimeParams["tcp_user_timeout"] = "0"
-	cfg.RuntimeParams["wal_sender_timeout"] = "15s"
+	if _, given := cfg.RuntimeParams["wal_sender_timeout"]; !given {
+		cfg.RuntimeParams["wal_sender_timeout"] = "15s"
+	}
 	cfg.BuildFrontend = buildFrontend
 	conn, err := pgx.ConnectConfig(ctx, cfg)
 	if err != nil {

@@ -22,7 +22,7 @@ func TestTransactionOpenDuringCalls(t *testing.T) {
 	t.Parallel()
 	const out = 96
 	s := &stack{t: t, sim: harness.StartSim(t)}
-	files := flat().with(simulator.Billing, func(d *file) { d.timeout = "1m" }).texts()
+	files := flat().with(simulator.Billing, func(d *file) { d.timeout = "5m" }).texts() // longer than all waits below
 	files["billing.yaml"] += fmt.Sprintf("concurrency: %d\n", out)
 	s.dir = harness.WriteDestinations(t, files)
 	s.ebb = harness.Start(t, harness.Options{Sim: s.sim, Destinations: s.dir, Env: []string{"FIELD_TOKEN=" + canary}})

@@ -16,7 +16,10 @@ import (
 // relay sends again, so that nothing is lost and nothing doubled (G1, G2, G11, G12).
 func TestPowerCut(t *testing.T) {
 	t.Parallel()
-	s := startWith(t, chain().with(simulator.Billing, leased), harness.Options{Partitions: 1, Args: []string{"--sync"}, Failpoints: failpoints("relay.before-store=pause")})
+	s := startWith(t, chain().with(simulator.Billing, leased), harness.Options{
+		DSN:        startServer(t).DSN() + "&wal_sender_timeout=0", // the paused relay sends no status
+		Partitions: 1, Args: []string{"--sync"}, Failpoints: failpoints("relay.before-store=pause"),
+	})
 	s.ebb.WaitLine("failpoint relay.before-store: pause") // with its place in the WAL the relay would put everything on disk
 	disk := filesOf(t, s)
 
