@@ -60,8 +60,8 @@ failure-matrix: ## Break each part of the real stack in the middle of orders, an
 	test/compose/matrix --out docs/operations/failure-matrix.jsonl $(MATRIX_FLAGS)
 
 .PHONY: test
-test: ## Run all tests: about 4 minutes on 2 cores
-	@echo 'All tests take about 4 minutes on 2 cores, and the first time as long again to compile. Each package is shown when it is done.'
+test: ## Run all tests: 4 to 6 minutes on 2 cores
+	@echo 'All tests take 4 to 6 minutes on 2 cores, and the first time up to 3 more to compile. Each package is shown when it is done.'
 	@$(TESTS) ./test/field ./producer/outcome ./embedded/kafkaserver ./kafka/groupconsumer ./consumers/... ./...
 
 .PHONY: race
