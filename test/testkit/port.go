@@ -17,7 +17,7 @@ func Port(t testing.TB) int {
 	for range tries {
 		port := first + rand.IntN(n)
 		addr := fmt.Sprintf("127.0.0.1:%d", port)
-		reserved, err := net.ListenPacket("udp", addr) // whoever holds the UDP port owns the TCP port of that number
+		reserved, err := net.ListenPacket("udp", addr) // the UDP port is a lock on the TCP port of the same number
 		if err != nil {
 			continue
 		}
