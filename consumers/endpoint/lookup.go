@@ -1,10 +1,13 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/httpcall"
@@ -119,12 +122,19 @@ func (h *HTTP) mistaken(ctx context.Context, s *config.Spec, c sagastore.Claimed
 		return "the reply lacks {" + id.Name + "} of the undo; declare found_when, or map"
 	}
 	known, _, err := h.cfg.Store.KnownDone(ctx, c.Dest, c.Dir, c.SinceSent)
+	if err != nil && !errors.Is(err, saga.ErrNoStep) {
+		return "what it finds cannot be checked: " + err.Error()
+	}
 	want := render.NewReply(nil, known.Reply).Value(id)
-	if err != nil || want == "" || want == render.Mask {
+	if want == "" || want == render.Mask {
 		return ""
 	}
+	c.Deadline = time.Time{} // a slow API has used it up, and this lookup does no harm after the lease
 	request, x, isFound := h.findKnown(ctx, s, c, known)
-	if !isFound {
+	switch {
+	case x.Class != 0 && unanswered(x) != "": // a lookup that cannot be rendered has no class
+		return "for another call, it gives no answer, so what it finds cannot be checked: " + unanswered(x)
+	case !isFound:
 		return ""
 	}
 	reply, _ := h.mapped(s, known.Claimed, request, x)
@@ -159,9 +169,23 @@ func (h *HTTP) replyFound(
 
 func isGone(status int) bool { return status == http.StatusNotFound || status == http.StatusGone }
 
+// unanswered returns why a lookup has no readable answer of the API itself, "" if it has one.
+func unanswered(x httpcall.Exchange) string {
+	ok, status := x.Status >= 200 && x.Status <= 299, fmt.Sprintf("status %d", x.Status)
+	switch {
+	case x.Err != nil || !ok && !isGone(x.Status):
+		return cmp.Or(x.Reason, status)
+	case x.Reply.IsPage():
+		return status + " with a web page"
+	case ok && !x.Reply.IsWhole():
+		return status + ", and the reply cannot be read"
+	}
+	return ""
+}
+
 // lookupResult returns the meaning of a lookup's reply. An unclear reply leaves the step in doubt.
 func lookupResult(l *config.LookupCall, x httpcall.Exchange) saga.Result {
-	found, gone := x.Status >= 200 && x.Status <= 299, isGone(x.Status)
+	gone := isGone(x.Status)
 	holds := func(c *config.Condition) bool { return c != nil && x.Reply.Decides(c) && x.Reply.Matches(c) }
 	result := func(class saga.Class, why string) saga.Result {
 		return saga.Result{Class: class, Reason: "lookup: " + why, RetryAfter: x.RetryAfter}
@@ -169,13 +193,9 @@ func lookupResult(l *config.LookupCall, x httpcall.Exchange) saga.Result {
 	status := fmt.Sprintf("status %d", x.Status)
 	undeclared := l.FoundWhen == nil
 	switch {
-	case x.Err != nil || x.Status == 0 || !found && !gone:
-		return result(saga.ClassUnknown, x.Reason)
-	case x.Reply.IsPage():
-		return result(saga.ClassUnknown, status+" with a web page")
-	case found && !x.Reply.IsWhole():
-		return result(saga.ClassUnknown, status+", and the reply cannot be read")
-	case found && holds(l.RefusedWhen):
+	case unanswered(x) != "":
+		return result(saga.ClassUnknown, unanswered(x))
+	case !gone && holds(l.RefusedWhen):
 		return result(saga.ClassRefused, "refused_when holds")
 	case (gone || holds(l.NotFoundWhen)) && strings.Trim(x.Header.Get("Age"), "0") != "":
 		return result(saga.ClassUnknown, status+" from a cache")

@@ -247,17 +247,34 @@ func TestPageTakenForASuccess(t *testing.T) {
 // not confirmed by it, and a cancel would refund another customer.
 func TestAnotherOrdersChargeTakenForOurs(t *testing.T) {
 	t.Parallel()
+	// What the API says when Ebb checks the lookup with the order that was charged.
+	checks := map[string]answer{"same": says(200, `{"id":"ch-good"}`), "down": says(503, `{}`), "throttled": says(429, `{}`), "page": says(200, page), "lost": {lost: true}}
 	w := startWorld(t, func(c seen) answer {
-		if c.Aggregate == "good" || c.Method == http.MethodGet {
+		good, lookup := strings.HasPrefix(c.Aggregate, "good"), c.Method == http.MethodGet
+		switch {
+		case good && lookup:
+			return checks[c.Destination]
+		case good || lookup:
 			return says(200, `{"id":"ch-good"}`)
 		}
 		return says(500, `{}`) // and not charged
 	})
-	s := w.pipeline(t, map[string]string{
-		"pay": firstFile("pay", "Charged", "patience: 6s\ntimeout: 1s\nlookup: { url: /charges, query: { reference: \"{eventId}\" }, settle: 1s }\n"+chargeAndRefund),
-	})
-	s.worksOnce("good", "Charged")
-	s.comesTo(s.event("ours", "Charged", `{"amount":1}`), "RUNNING", "for another call, it finds a wrong record, or the same", "ebb saga resolve")
+	files, ids := map[string]string{}, map[string]string{}
+	for name := range checks {
+		files[name] = firstFile(name, name, "patience: 6s\ntimeout: 5s\nlookup: { url: /charges, query: { reference: \"{eventId}\" }, settle: 1s }\n"+chargeAndRefund)
+	}
+	s := w.pipeline(t, files)
+	for name := range checks {
+		s.worksOnce("good-"+name, name)
+		ids[name] = s.event("ours-"+name, name, `{"amount":1}`)
+	}
+	for name, id := range ids {
+		why := "for another call, it gives no answer"
+		if name == "same" {
+			why = "for another call, it finds a wrong record, or the same"
+		}
+		s.comesTo(id, "RUNNING", why, "ebb saga resolve")
+	}
 }
 
 // TestNotFoundYetTakenForUndone: a DELETE right after the call meets a copy of the API that does not have the hold yet. It stands until it is really
