@@ -270,7 +270,7 @@ func TestReuse(t *testing.T) {
 		require.Equal(t, saga.ClassSucceeded, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Class)
 		mu.Lock()
 		defer mu.Unlock()
-		return most >= 5, "no connection has carried five requests"
+		return most >= 20, "no connection has carried 20 requests"
 	})
 }
 

@@ -132,7 +132,7 @@ func TestAnswersWhileKafkaIsBlocked(t *testing.T) {
 	t.Parallel()
 	const patience = 5 * time.Second // of the server; a busy machine may keep the relay from running for a second or two
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
-	b.cfg.DSN += fmt.Sprintf("&options=-c%%20wal_sender_timeout%%3D%d", patience.Milliseconds())
+	b.cfg.DSN += fmt.Sprintf("&wal_sender_timeout=%d", patience.Milliseconds())
 	b.cfg.MaxRecordBytes, b.cfg.MaxBufferedBytes = 1<<16, 1<<16
 	b.cfg.StatusInterval = 100 * time.Millisecond
 	reader := func() (pid int) {

@@ -11,7 +11,7 @@ import (
 // G12, G7: a compensator that dies in the middle of an undo call undoes nothing twice and leaves nothing out. While it is down orders go on.
 func TestG12TheCompensatorIsKilledInAnUndo(t *testing.T) {
 	t.Parallel()
-	a := startApart(t, chain().with(simulator.Shipping, func(d *file) { d.timeout = "2s" }), 1)
+	a := startApart(t, chain().with(simulator.Shipping, leased), 1)
 	a.refuse(simulator.Billing, "1", "2", "3", "4")
 	undone := []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease}
 	for _, c := range []struct {

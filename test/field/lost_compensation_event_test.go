@@ -18,14 +18,18 @@ func TestCompensationEventLost(t *testing.T) {
 	delete(f.files, "shipping")
 	a := startApart(t, f, 1)
 	billing := a.consumers[simulator.Billing][0]
+	patient := "EBB_DSN=" + a.ebb.DSN() + "&wal_sender_timeout=0" // a paused relay sends no status
+	a.relay.Stop()
+	a.relay.Restart(patient)
 
 	// failing is an order that billing refuses while Kafka gets nothing, with the consumer killed right after it has recorded that.
 	failing := func(cut func()) string {
 		a.faults(simulator.Fault{ID: "held", Destination: simulator.Billing, Action: simulator.Hang})
 		id := a.create()
 		a.refuse(simulator.Billing, id)
+		a.awaitCall(id, simulator.Billing)
 		a.until(func() (bool, string) {
-			return len(a.calls(id, simulator.Billing, simulator.Do)) > 0 && len(a.effects(id, simulator.Inventory, simulator.Do)) > 0, "billing is not called"
+			return len(a.effects(id, simulator.Inventory, simulator.Do)) == 1, "the stock is not held once"
 		})
 		cut()
 		a.remove("held")
@@ -78,7 +82,7 @@ func TestCompensationEventLost(t *testing.T) {
 		a.compensator.Kill()
 	})
 	billing.Restart()
-	a.relay.Launch("EBB_FAILPOINTS=relay.before-store=pause")
+	a.relay.Launch("EBB_FAILPOINTS=relay.before-store=pause", patient)
 	a.until(func() (bool, string) { return requests(id) > 0, "not published" })
 	a.relay.Kill()
 	a.relay.Restart()

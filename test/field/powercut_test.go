@@ -28,7 +28,7 @@ func TestPowerCut(t *testing.T) {
 	s.await(s.create(), "REJECTED")
 	s.faults(simulator.Fault{Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangDuring, Next: 1})
 	open := s.create()
-	s.until(func() (bool, string) { return len(s.calls(open, simulator.Billing, simulator.Do)) > 0, "not called" })
+	s.awaitCall(open, simulator.Billing)
 	s.cut(disk)
 
 	// Once more, after everything has been sent again and before the relay has a place in the WAL.

@@ -228,7 +228,7 @@ func (s *stack) halfDone() string {
 	s.t.Helper()
 	s.faults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Aggregate: strconv.Itoa(s.n + 1), Action: simulator.ReplyWith, Status: 429})
 	id := s.create()
-	s.until(func() (bool, string) { return len(s.calls(id, simulator.Billing, simulator.Do)) > 0, "not called yet" })
+	s.awaitCall(id, simulator.Billing)
 	return id
 }
 

@@ -117,6 +117,14 @@ func (s *stack) await(id, status string) {
 	s.orders.AwaitOrder(id, status)
 }
 
+// awaitCall waits until a forward call for the order has reached the destination.
+func (s *stack) awaitCall(id, destination string) {
+	s.t.Helper()
+	s.until(func() (bool, string) {
+		return len(s.calls(id, destination, simulator.Do)) > 0, destination + " is not called for order " + id
+	})
+}
+
 // awaitAttention waits until an operator is asked to look at the order, with a reason that contains the text.
 func (s *stack) awaitAttention(id, reason string) {
 	s.t.Helper()

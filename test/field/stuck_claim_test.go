@@ -19,7 +19,7 @@ func TestOwnerOfAClaimIsGone(t *testing.T) {
 		s := start(t, chain().with(simulator.Billing, leased), "")
 		s.faults(simulator.Fault{Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangDuring, Next: 1})
 		id := s.create()
-		s.until(func() (bool, string) { return len(s.calls(id, simulator.Billing, simulator.Do)) > 0, "not called" })
+		s.awaitCall(id, simulator.Billing)
 		s.kill()
 		lease := s.lease(id, simulator.Billing)
 		s.restart()

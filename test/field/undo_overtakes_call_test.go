@@ -17,14 +17,17 @@ func TestCompensationOvertakesACall(t *testing.T) {
 	s := start(t, flat().with(simulator.Billing, func(d *file) { d.timeout = "500ms" }), failpoints("groupconsumer.before-handle.ebb.shipping=pause@1"))
 	s.faults(
 		simulator.Fault{ID: "stock", Destination: simulator.Inventory, Action: simulator.ReplyWith, Status: 429}, // until billing's call is out
-		simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Hang, At: simulator.HangDuring, Duration: 1500 * time.Millisecond, Next: 1},
+		simulator.Fault{ID: "charge", Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Hang, At: simulator.HangDuring, Duration: time.Hour},
 	)
 	s.refuse(simulator.Inventory, "1")
 	id := s.create()
-	s.until(func() (bool, string) {
-		return len(s.calls(id, simulator.Billing, simulator.Do)) > 0, "billing was not called"
-	})
+	s.awaitCall(id, simulator.Billing)
 	s.remove("stock")
+	s.until(func() (bool, string) {
+		return s.saga(id).State != "RUNNING" && s.step(id, simulator.Billing, "do").Maybe, "the saga has not failed with its charge in doubt"
+	})
+	require.Empty(t, s.kinds(id))
+	s.remove("charge")
 	s.await(id, "REJECTED")
 
 	require.Equal(t, []simulator.Kind{simulator.HighValue, simulator.HighValueCancel}, s.kinds(id))

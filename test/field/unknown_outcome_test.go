@@ -57,7 +57,7 @@ func TestRetriesUsedUpInDoubt(t *testing.T) {
 		s := start(t, chain().with(simulator.Billing, short), "")
 		s.faults(unanswered(0, 0)["1"]) // forever
 		id := s.create()
-		s.until(func() (bool, string) { return len(s.calls(id, simulator.Billing, simulator.Do)) > 0, "not called" })
+		s.awaitCall(id, simulator.Billing)
 		healthy := s.create()
 		s.await(healthy, "CONFIRMED") // so that the losses are the step's own, not an outage
 		s.until(func() (bool, string) {

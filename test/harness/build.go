@@ -3,11 +3,9 @@ package harness
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 
@@ -91,13 +89,7 @@ func moduleRoot() (string, error) {
 // ShippedDestinations returns a folder with only the destination files that Ebb ships.
 func ShippedDestinations(t testing.TB) string {
 	t.Helper()
-	names, err := fs.Glob(consumers.Files, "*.yaml")
-	require.NoError(t, err)
-	files := map[string]string{}
-	for _, name := range names {
-		text, err := consumers.Files.ReadFile(name)
-		require.NoError(t, err)
-		files[strings.TrimSuffix(name, ".yaml")] = string(text)
-	}
-	return WriteDestinations(t, files)
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, consumers.Files))
+	return dir
 }
