@@ -285,14 +285,11 @@ $`, p.ok("cancel", "1", "--dry-run"))
 func (p *pipeline) waits(t *testing.T) {
 	p.ok("simulator", "rates", "--latency", "inventory=1h")
 	order := p.order("c-4", "7")
-	var text string
-	testkit.Eventually(t, func() (bool, string) {
-		if code, out, _ := ebb(t, "saga", "show", order, "--data", p.data); code == exitOK {
-			text = out
-		}
-		return strings.Contains(text, "waits: it comes after inventory"), text
+	testkit.Eventually(t, func() (bool, string) { // either consumer may read the event first
+		_, text, stderr := ebb(t, "saga", "show", order, "--data", p.data)
+		return strings.Contains(text, "waits: it comes after inventory") &&
+			strings.Contains(text, "waits: inventory has been called and has not answered yet"), text + stderr
 	})
-	require.Contains(t, text, "waits: inventory has been called and has not answered yet")
 	p.ok("simulator", "rates", "--latency", "inventory=0s")
 	testkit.Eventually(t, func() (bool, string) {
 		text := p.ok("saga", "show", order)
