@@ -1,7 +1,7 @@
 # Commands of the project. `make` alone lists them.
 GO            ?= go
 GO_TEST_FLAGS ?= -count=1 -timeout 20m
-# One server and one binary for all packages; a line for each package, and at the end what failed. Packages that take long begin first, and
+# One server and one binary for all packages; a line for each package, and at the end what failed. Packages that wait long begin first, and
 # one more runs than there are cores, since they wait for leases and child processes. `make lint` runs vet.
 TESTS          = $(GO) run ./test/setup $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg -- -vet=off -p $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )) $(GO_TEST_FLAGS)
 # Where git does not answer (it is missing, or the clone belongs to another user), the binary does not name its commit.
@@ -62,7 +62,7 @@ failure-matrix: ## Break each part of the real stack in the middle of orders, an
 .PHONY: test
 test: ## Run all tests: 4 to 5 minutes on 2 cores
 	@echo 'All tests take 4 to 5 minutes on 2 cores, and the first time up to 3 more to compile. Each package is shown when it is done.'
-	@$(TESTS) ./test/field ./saga ./producer/outcome ./cmd/ebb ./embedded/kafkaserver ./kafka/groupconsumer ./consumers/... ./...
+	@$(TESTS) ./test/field ./producer/outcome ./embedded/kafkaserver ./kafka/groupconsumer ./consumers/... ./...
 
 .PHONY: race
 race: export CGO_ENABLED = 1
