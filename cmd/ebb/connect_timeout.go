@@ -21,8 +21,9 @@ import (
 
 // A role waits for unreachable servers. A short command soon fails with an error that says where their address is from.
 
-// patience bounds how long a short command waits for the database or the registry.
-const patience = 10 * time.Second
+// patience bounds how long a short command waits for the database or the registry. The registry gets a request for each event
+// type in that time, which takes long on a busy machine. A refused connection fails sooner.
+const patience = 30 * time.Second
 
 // reader holds what commands need that publish no events.
 type reader struct {
