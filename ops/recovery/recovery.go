@@ -57,7 +57,9 @@ type Report struct {
 	Orders int            `json:"orders"`
 	// Gaps describe records that Kafka has deleted before this database knew of them. What they said is lost.
 	Gaps []string `json:"gaps"`
-	Done *Done    `json:"done,omitempty"`
+	// Losses lists what cannot be restored.
+	Losses []Loss `json:"losses"`
+	Done   *Done  `json:"done,omitempty"`
 
 	state dbidentity.State
 	lost  *history
@@ -79,7 +81,7 @@ type Done struct {
 
 // Complete reports whether everything that was lost is restored.
 func (r *Report) Complete() bool {
-	return len(r.Gaps) == 0 && (r.Done == nil || r.Done.WithoutOrder == 0 && r.Done.WithoutSaga == 0)
+	return len(r.Gaps) == 0 && len(r.Losses) == 0 && (r.Done == nil || r.Done.WithoutOrder == 0 && r.Done.WithoutSaga == 0)
 }
 
 // Recovery compares the database with Kafka and restores it. Create it with Open, and close it after use.
