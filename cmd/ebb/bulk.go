@@ -21,6 +21,7 @@ import (
 // changeFlags are the flags of commands that change many steps or orders at once, or only print what they would do.
 type changeFlags struct {
 	DryRun bool   `help:"Only print what would be done."`
+	Yes    bool   `help:"Skip the confirmation prompt. Required when standard input is not a terminal." short:"y"`
 	Reason string `help:"Why; it is kept with all that is changed. Required without --dry-run." placeholder:"TEXT"`
 }
 

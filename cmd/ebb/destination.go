@@ -18,6 +18,7 @@ type destinationCmd struct {
 	Name   string `arg:"" help:"Name of the destination."`
 	where
 	For    time.Duration `help:"With pause: resume it after this time." placeholder:"DURATION"`
+	Yes    bool          `help:"With compensate: skip the confirmation prompt." short:"y"`
 	Reason string        `help:"Why; it is kept with the action." required:"" placeholder:"TEXT"`
 }
 
