@@ -21,6 +21,8 @@ linters:
       forbid:
         - pattern: ^time\.Sleep$
           msg: wait for a condition, or for a timer beside a context
+        - pattern: ^testing\.Short$
+          msg: test tiers are defined in the Makefile; a test that skips under -short may run in neither
         - pattern: ^(pgx\.(Connect|ParseConfig)|pgxpool\.(New|ParseConfig)|sql\.Open)$
           msg: internal/pgsession opens sessions that do not outlive the machine at their other end
     revive:
@@ -105,6 +107,9 @@ linters:
       - path: (_test\.go|^(test|examples|internal/pgsession|embedded/pgserver)/)
         linters: [forbidigo]
         text: pgsession
+      - path: ^saga/model_test\.go
+        linters: [forbidigo]
+        text: test tiers
       - path: _gen\.go
         linters: [revive, gocritic]
 formatters:

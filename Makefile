@@ -59,10 +59,32 @@ compose-scale-test: ## The same with three brokers and two Connect workers, one 
 failure-matrix: ## Break each part of the real stack in the middle of orders, and write down what became of them
 	test/compose/matrix --out docs/operations/failure-matrix.jsonl $(MATRIX_FLAGS)
 
+# Test tiers. `make test` runs every package that is not in E2E_PACKAGES. Within E2E_PACKAGES it runs
+# the tests that match FAST_TESTS, and `make test-e2e` skips the same pattern, so each test is in
+# exactly one tier. The model check runs bounded (-short) in the first and exhaustively in the second.
+E2E_PACKAGES := ./test/field ./producer/outcome ./embedded/kafkaserver ./consumers/worker ./cmd/ebb ./debezium/relay \
+                ./embedded/pgserver ./test/harness ./test/chaos
+# End-to-end smoke tests: compensation, kill -9 and replay.
+SMOKE_FILES  := $(patsubst %,test/field/%_test.go,undo_order killed_around_call replay)
+UNIT_FILES   := $(patsubst %,cmd/ebb/%_test.go,cli configcheck connector health lookup pprof reference registry saga_print) \
+                $(patsubst %,consumers/worker/%_test.go,breaker in_flight semaphore *_internal) \
+                $(patsubst %,debezium/relay/%_test.go,convert decode tracker) \
+                embedded/kafkaserver/*_internal_test.go embedded/pgserver/find_test.go
+# tests-in expands to a pattern that matches the tests declared in the given files.
+tests-in      = '^($(shell sed -n 's/^func \(Test[A-Za-z0-9_]*\).*/\1/p' $(1) | paste -sd '|' -))$$'
+FAST_TESTS    = $(call tests-in,$(SMOKE_FILES) $(UNIT_FILES))
+
 .PHONY: test
-test: ## Run all tests: 4 to 5 minutes on 2 cores
-	@echo 'All tests take 4 to 5 minutes on 2 cores, and the first time up to 3 more to compile. Each package is shown when it is done.'
-	@$(TESTS) ./test/field ./producer/outcome ./embedded/kafkaserver ./kafka/groupconsumer ./consumers/... ./...
+test: export EBB_TEST_BINARY ?= $(CURDIR)/bin/ebb
+test: $(SMOKE_FILES) $(UNIT_FILES) build ## Run the unit, PostgreSQL and smoke tests
+	@echo 'The first run takes a few minutes to compile. Each package is listed when it finishes.'
+	@$(TESTS) -short ./kafka/groupconsumer $(filter-out $(shell $(GO) list $(VCS) $(E2E_PACKAGES)),$(shell $(GO) list $(VCS) ./... || echo ./...))
+	@$(TESTS) -run $(FAST_TESTS) $(E2E_PACKAGES)
+
+.PHONY: test-e2e
+test-e2e: ## Run the end-to-end tests and the exhaustive model check
+	@$(TESTS) -skip $(FAST_TESTS) $(E2E_PACKAGES)
+	@$(GO) test -vet=off $(GO_TEST_FLAGS) -run $(call tests-in,$$(grep -lE 'check(All)?.t,' saga/*_test.go)) ./saga
 
 .PHONY: race
 race: export CGO_ENABLED = 1

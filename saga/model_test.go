@@ -350,6 +350,9 @@ func TestRedoHasOneEffect(t *testing.T) {
 // Each rule is needed: without it, a world shows a wrong end or a wrong order of effects, judged from outside alone. With all rules, the tests
 // above find no violation in these worlds.
 func TestMutationsAreCaught(t *testing.T) {
+	if testing.Short() {
+		t.Skip("requires the exhaustive model check")
+	}
 	t.Parallel()
 	worlds := map[string]struct {
 		mutation saga.Mutation
