@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -23,28 +25,36 @@ type recoverCmd struct {
 	where
 	connectAddress
 	slotFlag
-	DryRun      bool          `help:"Only say what was lost." name:"dry-run"`
+	DryRun      bool          `help:"Only say what was lost." name:"dry-run" xor:"dry"`
 	Reason      string        `help:"Why; it is kept." placeholder:"TEXT"`
 	Since       string        `help:"Publish the events of the outboxes since then again, whatever was found: 72h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME"`
-	NothingLost bool          `help:"The server kept every commit, as after a planned switchover: no step is in doubt. Refused if Kafka shows otherwise."`
+	NothingLost bool          `help:"The server kept every commit, as after a planned switchover: no step is in doubt. Refused if Kafka shows otherwise." xor:"loss"`
+	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume." xor:"loss,dry"`
+	Takeover    bool          `help:"Take Kafka over from another installation or a running copy of this database. Its services exit."`
 	InFlight    time.Duration `help:"How long a request that was sent may still be under way." default:"2m"`
 
 	recordFlags
 }
 
 func (recoverCmd) Help() string {
-	return `It finds out what was lost, and restores it: commits of the database after a restore or a failover, the replication slot, topics, a whole cluster. It calls no external
-system. What the database has forgotten is taken from Kafka; a step that may have been carried out meanwhile is looked up, repeated under its key, or parked.
-Roles that are refused end by themselves; stop the others. It may be killed, and run again at any time.
-Where the address of Kafka Connect is known, the connector is stopped and forgets its offsets: "ebb connector restart" lets it go on from the slot afterwards. With
---connect= it is left alone, for when the relay streams and Connect is unavailable.
-Exits with 0 if everything is restored, 1 if something is missing or it has to be run again, 5 if roles are still connected or --nothing-lost is contradicted; --dry-run
-exits with 1 if something was lost.
+	return `Restores what was lost with the latest database commits, the replication slot, or Kafka topics. It calls no external system.
+Lost commits are rebuilt from Kafka. A step that may have run without leaving a record is looked up, resent with its key, or parked.
+The command is safe to interrupt and rerun.
+
+Anything that cannot be restored is listed with the affected period, and services remain stopped until you pass --accept-loss.
+A database of another installation, or a copy whose original still has running services, is rejected before anything is written.
+
+If the address of Kafka Connect is set, the connector is stopped and its offsets are deleted. Run "ebb connector restart" afterward.
+Pass --connect= to skip this when the relay is streaming.
+
+Exits 0 if everything was restored or accepted, 1 if losses are listed, and 5 if the database is rejected, services are still running,
+or Kafka contradicts --nothing-lost. With --dry-run, exits 1 if a recovery is needed.
 
 Examples:
 
   ebb recover --dry-run
   ebb recover --reason "restored to Monday 09:00, the disk was lost"
+  ebb recover --accept-loss --reason "reconciled with the payment provider"
   ebb recover --nothing-lost --reason "switchover to the standby in zone b"
   ebb recover --connect http://127.0.0.1:8083`
 }
@@ -71,35 +81,44 @@ func (c *recoverCmd) Run(e *env) error {
 		return err
 	}
 	defer s.close()
-	stream := c.stream(e, s, since)
-	lost, err := republish.Find(e.ctx, stream)
-	if err != nil {
-		return c.kafkaAway(err)
-	}
-	out := recovered{Stream: &lost, Connector: cdc}
-	restore := func(ctx context.Context) error { return cdc.restore(ctx, stream, &lost) }
-	if !c.DryRun {
-		err = republish.CreateTopics(e.ctx, stream, lost)
-	}
-	if err == nil {
-		out.Report, err = c.database(e, s, restore)
-	}
-	if err == nil && !c.DryRun && out.Reason == "" && len(lost.Reasons) > 0 { // the database is well, and the way to Kafka is not
-		err = restore(e.ctx)
-	}
+	out, err := c.recover(e, s, cdc, c.stream(e, s, since))
 	if err != nil {
 		return c.kafkaAway(err)
 	}
 	if err := one(e, out, printRecovered); err != nil {
 		return err
 	}
-	switch {
-	case c.DryRun && (out.Reason != "" || len(lost.Reasons) > 0):
-		return errors.New("something was lost: `ebb recover` restores it")
-	case !out.Complete():
-		return errors.New("not everything could be restored: see above")
+	if c.DryRun && (out.Reason != "" || len(out.Stream.Reasons) > 0) {
+		return errors.New("a recovery is needed: run the same command without --dry-run")
 	}
-	return nil
+	return out.Err()
+}
+
+// recover restores the database and the change stream. With --dry-run it only inspects them.
+func (c *recoverCmd) recover(e *env, s *session, cdc *lostConnector, stream republish.Config) (recovered, error) {
+	out := recovered{Stream: new(republish.Loss), Connector: cdc}
+	restoreStream := func(ctx context.Context) error { return cdc.restore(ctx, stream, out.Stream) }
+	r, err := c.open(e, s, restoreStream)
+	if err != nil {
+		return out, err
+	}
+	defer r.Close()
+	if err := r.CheckOwner(e.ctx); isAny[*dbidentity.RefusedError](err) {
+		return out, fmt.Errorf("%w. Nothing was changed. Only to shut the other database out permanently, pass --takeover", err)
+	} else if err != nil {
+		return out, err
+	}
+	if *out.Stream, err = republish.Find(e.ctx, stream); err != nil {
+		return out, err
+	}
+	if c.DryRun {
+		out.Report, err = r.Look(e.ctx)
+		return out, err
+	}
+	if out.Report, err = r.Apply(e.ctx); err == nil && out.Reason == "" && len(out.Stream.Reasons) > 0 {
+		err = restoreStream(e.ctx) // only the stream needs recovery
+	}
+	return out, err
 }
 
 // session is like that of an operator's command, on connections that do not count as those of a role.
@@ -109,28 +128,20 @@ func (c *recoverCmd) session(e *env) (*session, error) {
 	return e.openSoon(w, 4)
 }
 
-// database restores what the database has forgotten, or only compares it with Kafka.
-func (c *recoverCmd) database(e *env, s *session, stream func(ctx context.Context) error) (*recovery.Report, error) {
+func (c *recoverCmd) open(e *env, s *session, stream func(ctx context.Context) error) (*recovery.Recovery, error) {
 	orders, err := postgres.New(postgres.Config{Pool: s.pool, Encoder: s.codec, Logger: e.log})
 	if err != nil {
 		return nil, err
 	}
-	r, err := recovery.Open(e.ctx, recovery.Config{
+	return recovery.Open(e.ctx, recovery.Config{
 		Pool: s.pool, Store: s.store, Orders: orders, Codec: s.codec, Identity: identityConfig(c.where, s.kafka, e.log), Envelope: c.envelope(),
 		Stream: stream,
 		Resolve: func(ctx context.Context, step sagastore.OpenStep, reply *sagastore.Response) sagastore.Resolution {
 			return proofOf(ctx, s, step, reply)
 		},
-		InFlight: c.InFlight, NothingLost: c.NothingLost, Who: e.by, Reason: c.Reason, Logger: e.log,
+		InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
+		Who: e.by, Reason: c.Reason, Logger: e.log,
 	})
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	if c.DryRun {
-		return r.Look(e.ctx)
-	}
-	return r.Apply(e.ctx)
 }
 
 // proofOf renders the undo request by the file of the version that the step is pinned to. If that file cannot be read,
@@ -155,9 +166,18 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	for _, topic := range slices.Sorted(maps.Keys(r.Events)) {
 		events = append(events, fmt.Sprintf("%d of %s", r.Events[topic], topic))
 	}
-	fmt.Fprintf(w, "why         %s\norders lost %d\nevents lost %s\n", r.Reason, r.Orders, strings.Join(events, ", "))
-	for _, gap := range r.Gaps {
-		fmt.Fprintf(w, "not found   %s\n", gap)
+	fmt.Fprintf(w, "why         %s\n", r.Reason)
+	if !r.From.IsZero() {
+		fmt.Fprintf(w, "period      %s to %s\n", stamp(r.From), stamp(r.To))
+	}
+	found := cmp.Or(strings.Join(events, ", "), "0")
+	if len(r.Losses) == 0 {
+		fmt.Fprintf(w, "orders lost %d\nevents lost %s\n", r.Orders, found)
+	} else {
+		fmt.Fprintf(w, "orders lost unknown (found in Kafka: %d)\nevents lost unknown (found in Kafka: %s)\n", r.Orders, found)
+	}
+	for _, loss := range r.Losses {
+		fmt.Fprintf(w, "LOSS        %s  %s\n", stamp(loss.From), loss.What)
 	}
 	d := r.Done
 	if d == nil {
@@ -167,6 +187,7 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	if len(d.IDsTaken) > 0 {
 		fmt.Fprintf(w, "not written %d orders, whose ids other orders have here: %v\n", len(d.IDsTaken), d.IDsTaken)
 	}
-	fmt.Fprintf(w, "missing     %d orders, %d sagas\n", d.WithoutOrder, d.WithoutSaga)
-	fmt.Fprintln(w, "the roles can be started; `ebb saga list --attention` shows what waits for a person")
+	if r.Err() == nil {
+		fmt.Fprintln(w, "services can be started; `ebb saga list --attention` shows what requires operator action")
+	}
 }

@@ -129,6 +129,6 @@ func TestRecoverWithoutTheConnector(t *testing.T) {
 	r := startRestored(t)
 	status, stdout, stderr := ebb(t, append([]string{"recover", "--connect=", "--reason", "restored"}, r.args...)...)
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "the roles can be started")
+	require.Contains(t, stdout, "services can be started")
 	require.Equal(t, connector.Running, r.state())
 }

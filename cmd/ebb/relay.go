@@ -51,6 +51,7 @@ func (c *relayCmd) Run(e *env) error {
 		return err
 	}
 	defer guard.Close()
+	addIdentityCheck(&g, ops, guard)
 	if err := addRelay(&g, ops, c.DSN, c.Slot, at, guard, e.log); err != nil {
 		return err
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -90,11 +91,11 @@ func (d *Doctor) identity(ctx context.Context) ([]Finding, error) {
 		return nil, nil
 	}
 	err := d.cfg.Identity(ctx)
-	var refused interface{ Refused() bool }
-	if !errors.As(err, &refused) || !refused.Refused() {
+	refused, ok := errors.AsType[*dbidentity.RefusedError](err)
+	if !ok {
 		return nil, err
 	}
-	return []Finding{{Level: Error, What: err.Error(), Fix: recoverDatabase}}, nil
+	return []Finding{{Level: Error, What: refused.What, Fix: refused.Fix()}}, nil
 }
 
 // recoverDatabase is the fix when database and Kafka do not belong together, or Kafka has lost records.

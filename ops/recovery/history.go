@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"time"
 
@@ -24,7 +25,7 @@ import (
 // history has the events that Kafka has and the database has lost.
 type history struct {
 	events  map[string]int // by topic
-	gaps    []string
+	first   time.Time      // of the earliest event
 	orders  []postgres.LostEvent
 	created []uuid.UUID // create events of orders
 	topID   int64       // the highest order id
@@ -42,7 +43,7 @@ const batch = 250
 // lost reads Ebb's topics from the offsets that the database remembers to their ends, and keeps the events that it does not know.
 func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	h := &history{
-		events: map[string]int{}, gaps: []string{}, cancels: map[sagastore.Key][]sagastore.Cancel{}, steps: map[saga.ID][]sagastore.LostStep{},
+		events: map[string]int{}, cancels: map[sagastore.Key][]sagastore.Cancel{}, steps: map[saga.ID][]sagastore.LostStep{},
 		sagas: map[saga.ID][]saga.PublishedSaga{}, unreadable: map[string]int{},
 	}
 	noted, err := r.cfg.Store.Offsets(ctx, dbidentity.Ends)
@@ -54,7 +55,7 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 		return nil, err
 	}
 	for _, topic := range own {
-		gaps, err := r.read(ctx, topic, func(p int32) sagastore.Stored { return noted[sagastore.TopicPartition{Topic: topic, Partition: p}] },
+		err := r.read(ctx, topic, func(p int32) sagastore.Stored { return noted[sagastore.TopicPartition{Topic: topic, Partition: p}] },
 			func(records []*kgo.Record) error {
 				unknown, err := r.unknown(ctx, since, records)
 				if err != nil {
@@ -70,7 +71,6 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 		if err != nil {
 			return nil, err
 		}
-		h.gaps = append(h.gaps, gaps...)
 		if n := h.unreadable[topic]; n > 1 {
 			r.cfg.Logger.WarnContext(ctx, "more lost events cannot be read", "topic", topic, "events", n-1)
 		}
@@ -93,23 +93,19 @@ func (r *Recovery) outboxes(ctx context.Context) (topics []string, since time.Ti
 	return topics, since, nil
 }
 
-// read reads a topic from the stored offsets to its end, in batches. Where the stored offset is of an earlier topic, it reads from the beginning. It
-// describes the gaps: records that were deleted before the database knew of them.
-func (r *Recovery) read(ctx context.Context, topic string, from func(partition int32) sagastore.Stored, take func([]*kgo.Record) error) (gaps []string, err error) {
+// read reads a topic from the stored offsets to its end, in batches. Where the stored offset is of an earlier topic, it reads from the beginning.
+func (r *Recovery) read(ctx context.Context, topic string, from func(partition int32) sagastore.Stored, take func([]*kgo.Record) error) error {
 	topics, err := r.admin.ListTopics(ctx, topic)
 	if errors.Is(topics[topic].Err, kerr.UnknownTopicOrPartition) {
-		return nil, nil
+		return nil
 	}
 	if err = errors.Join(err, topics.Error()); err != nil {
-		return nil, fmt.Errorf("look for topic %s: %w", topic, err)
+		return fmt.Errorf("look for topic %s: %w", topic, err)
 	}
 	begin := func(_ string, partition int32, start, end int64) int64 {
 		stored := from(partition)
 		if stored.TopicID != topics[topic].ID || stored.Next > end {
 			stored.Next = 0
-		}
-		if stored.Next < start {
-			gaps = append(gaps, fmt.Sprintf("%s partition %d: Kafka has deleted the records from offset %d to %d", topic, partition, stored.Next, start))
 		}
 		return max(stored.Next, start)
 	}
@@ -127,7 +123,7 @@ func (r *Recovery) read(ctx context.Context, topic string, from func(partition i
 		}
 	}, topic)
 	flush()
-	return gaps, errors.Join(err, failed)
+	return errors.Join(err, failed)
 }
 
 // unknown returns the records whose ids are in no outbox. Events that are older than what the database remembers are left out, and so are those of
@@ -166,7 +162,7 @@ func (r *Recovery) learn(ctx context.Context, out *history, rec *kgo.Record) err
 	if away, ok := errors.AsType[*schemas.UnavailableError](err); ok {
 		return away
 	}
-	out.events[rec.Topic]++
+	out.count(rec)
 	if err != nil {
 		if out.unreadable[rec.Topic]++; out.unreadable[rec.Topic] == 1 {
 			r.cfg.Logger.WarnContext(ctx, "a lost event cannot be read", "topic", rec.Topic, "partition", rec.Partition, "offset", rec.Offset, "error", err)
@@ -185,12 +181,25 @@ func (r *Recovery) learn(ctx context.Context, out *history, rec *kgo.Record) err
 	out.orders = append(out.orders, postgres.LostEvent{ID: id.String(), Version: version, Message: message})
 	switch m := message.(type) {
 	case *schemas.OrderCreated:
-		out.created, out.topID = append(out.created, id), max(out.topID, m.OrderID)
+		out.created = append(out.created, id)
 	case *schemas.OrderCancelled:
 		k := sagastore.Key{Type: schemas.AggregateOrder, ID: string(rec.Key)}
 		out.cancels[k] = append(out.cancels[k], sagastore.Cancel{Event: saga.ID(id), Aggregate: k, Version: version, Reason: m.Why()})
 	}
 	return nil
+}
+
+// count adds a lost record to the totals. Order ids come from the keys of all topics, so that they
+// are not reused even if the order topic is gone.
+func (h *history) count(rec *kgo.Record) {
+	h.events[rec.Topic]++
+	if h.first.IsZero() || rec.Timestamp.Before(h.first) {
+		h.first = rec.Timestamp
+	}
+	// Other topics also carry other aggregate types, whose large ids must not exhaust the sequence.
+	if id, err := strconv.ParseInt(string(rec.Key), 10, 64); err == nil && (rec.Topic == schemas.TopicOrder || id <= math.MaxInt32) {
+		h.topID = max(h.topID, id)
+	}
 }
 
 var sagaKinds = map[string]saga.Kind{

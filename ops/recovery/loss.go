@@ -1,6 +1,9 @@
 package recovery
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Loss is data that a recovery cannot restore, or a period in which it cannot rule that out.
 type Loss struct {
@@ -9,4 +12,50 @@ type Loss struct {
 	// From and To bound the affected period. Both are the event's time for a single event.
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`
+}
+
+// LossError reports losses that the operator has not accepted. Services cannot start until then.
+type LossError struct {
+	// From and To bound the period that covers all losses.
+	From, To time.Time
+	// Unproven reports that nothing shows whether the database has lost commits at all.
+	Unproven bool
+}
+
+func (e *LossError) Error() string {
+	const layout = time.DateTime + "Z"
+	msg := fmt.Sprintf("cannot account for all events between %s and %s; services remain stopped. "+
+		"Reconcile that period with your external systems, then run `ebb recover --accept-loss`",
+		e.From.UTC().Format(layout), e.To.Add(time.Second-1).UTC().Format(layout))
+	if e.Unproven {
+		msg += ". If you are certain that the database has every commit, run `ebb recover --nothing-lost` instead"
+	}
+	return msg
+}
+
+// Err returns a [*LossError] if the report lists losses that were not accepted.
+func (r *Report) Err() error {
+	if len(r.Losses) == 0 || r.Accepted {
+		return nil
+	}
+	e := &LossError{From: r.Losses[0].From, To: r.Losses[0].To, Unproven: r.Done == nil && !r.provesLoss()}
+	for _, l := range r.Losses {
+		if l.From.Before(e.From) {
+			e.From = l.From
+		}
+		if l.To.After(e.To) {
+			e.To = l.To
+		}
+	}
+	return e
+}
+
+// provesLoss reports whether the database is known to have lost commits.
+func (r *Report) provesLoss() bool {
+	return len(r.Events) > 0 || r.state.Behind || r.state.Unfinished() && !r.state.Identity.From.IsZero()
+}
+
+// addLoss lists a loss at an unknown time in the lost period.
+func (r *Report) addLoss(what string) {
+	r.Losses = append(r.Losses, Loss{What: what, From: r.From, To: r.To})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,13 +40,18 @@ type Config struct {
 	InFlight time.Duration
 	// NothingLost states that the server kept every commit, so that no step is in doubt. Apply refuses it if Kafka shows otherwise.
 	NothingLost bool
+	// AcceptLoss finishes the recovery even if the report lists losses.
+	AcceptLoss bool
+	// Takeover makes this database the owner of Kafka even if it belongs to another installation or
+	// services are running on another copy. Those services exit.
+	Takeover bool
 	// Who and Reason are stored.
 	Who, Reason string
 	Logger      *slog.Logger
 }
 
 // ErrContradicted means that the database was set back, although Config.NothingLost is set.
-var ErrContradicted = errors.New("something was lost, since Kafka knows more than this database: leave --nothing-lost out")
+var ErrContradicted = errors.New("the database has lost commits: run `ebb recover` without --nothing-lost")
 
 // Report is the result of a comparison or a recovery.
 type Report struct {
@@ -55,14 +61,18 @@ type Report struct {
 	// Events counts the lost events by topic, and Orders the orders among them.
 	Events map[string]int `json:"events"`
 	Orders int            `json:"orders"`
-	// Gaps describe records that Kafka has deleted before this database knew of them. What they said is lost.
-	Gaps []string `json:"gaps"`
+	// From and To bound the period whose commits the database may have lost. Zero: it lost none.
+	From time.Time `json:"from,omitzero"`
+	To   time.Time `json:"to,omitzero"`
 	// Losses lists what cannot be restored.
 	Losses []Loss `json:"losses"`
-	Done   *Done  `json:"done,omitempty"`
+	// Accepted reports whether the recovery finished despite the losses.
+	Accepted bool  `json:"accepted"`
+	Done     *Done `json:"done,omitempty"`
 
 	state dbidentity.State
 	lost  *history
+	gaps  []string
 }
 
 // Done is what Apply did.
@@ -77,11 +87,6 @@ type Done struct {
 	// has restored everything.
 	WithoutOrder int `json:"withoutOrder"`
 	WithoutSaga  int `json:"withoutSaga"`
-}
-
-// Complete reports whether everything that was lost is restored.
-func (r *Report) Complete() bool {
-	return len(r.Gaps) == 0 && len(r.Losses) == 0 && (r.Done == nil || r.Done.WithoutOrder == 0 && r.Done.WithoutSaga == 0)
 }
 
 // Recovery compares the database with Kafka and restores it. Create it with Open, and close it after use.
@@ -114,43 +119,109 @@ func (r *Recovery) Close() {
 	r.identity.Close()
 }
 
+// CheckOwner returns a [*dbidentity.RefusedError] if recovering this database would take Kafka away
+// from another installation or from a running copy, unless Config.Takeover is set. Call it before
+// anything else. It changes nothing.
+func (r *Recovery) CheckOwner(ctx context.Context) error {
+	state, err := r.identity.Look(ctx)
+	if err != nil || r.cfg.Takeover {
+		return err
+	}
+	if state.Refused != nil && state.Refused.Code == dbidentity.OtherDatabase {
+		return state.Refused
+	}
+	return r.identity.AwaitOthers(ctx, state.Server)
+}
+
 // Look compares the database with Kafka. It changes nothing.
 func (r *Recovery) Look(ctx context.Context) (*Report, error) {
 	state, err := r.identity.Look(ctx)
 	if err != nil {
 		return nil, err
 	}
-	out := &Report{state: state, Server: state.Server.String(), Events: map[string]int{}, Gaps: []string{}}
-	if state.Refused == nil {
-		return out, nil
+	out := &Report{state: state, Server: state.Server.String(), Events: map[string]int{}, Losses: []Loss{}}
+	if state.Newest == 0 {
+		return out, nil // no service has ever run
 	}
-	out.Reason = state.Refused.What
 	if out.lost, err = r.lost(ctx); err != nil {
 		return nil, err
 	}
-	out.Events, out.Orders, out.Gaps = out.lost.events, len(out.lost.created), out.lost.gaps
-	return out, nil
+	switch {
+	case state.Refused != nil:
+		out.Reason = state.Refused.What
+	case len(out.lost.steps)+len(out.lost.sagas) > 0: // the committed offsets have expired or were deleted
+		out.Reason = "Kafka has results that are missing from this database"
+	case r.cfg.Takeover: // an up-to-date copy is indistinguishable from its original
+		out.Reason = "a takeover was requested"
+	default:
+		return out, nil
+	}
+	out.Events, out.Orders = out.lost.events, len(out.lost.created)
+	switch {
+	case r.cfg.NothingLost && out.provesLoss():
+		return nil, ErrContradicted
+	case r.cfg.NothingLost, state.Intact() && !out.provesLoss():
+		return out, nil
+	}
+	return out, r.assessLoss(ctx, out)
 }
 
-// Apply runs the recovery described in the package comment, if there is a reason for it.
+// assessLoss determines the lost period and lists the gaps in Kafka's record of it.
+func (r *Recovery) assessLoss(ctx context.Context, out *Report) error {
+	err := r.cfg.Pool.QueryRow(ctx, `SELECT coalesce((SELECT max(updated_at) FROM ebb.offsets),
+		(SELECT max(done_at) FROM ebb.database_identities), 'epoch'), clock_timestamp()`).Scan(&out.From, &out.To)
+	if err != nil {
+		return fmt.Errorf("read the time of the last change: %w", err)
+	}
+	// These times come from different clocks. Taking the earliest only widens the period.
+	starts := []time.Time{out.From, out.To, out.lost.first}
+	if out.state.Unfinished() {
+		starts = append(starts, out.state.Identity.From)
+	}
+	out.From = slices.MinFunc(slices.DeleteFunc(starts, time.Time.IsZero), time.Time.Compare)
+	if out.gaps, err = r.gaps(ctx, out.state); err != nil {
+		return err
+	}
+	for _, gap := range out.gaps {
+		out.addLoss(gap)
+	}
+	return nil
+}
+
+// Apply runs the recovery described in the package comment, if there is a reason for it. If the
+// report lists losses that were not accepted, the recovery remains unfinished: see [Report.Err].
 func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
 	out, err := r.Look(ctx)
-	if err != nil || out.Reason == "" {
-		return out, err
+	if err != nil {
+		return nil, err
+	}
+	if out.Reason == "" {
+		return out, r.identity.AcceptTopics(ctx)
 	}
 	if err := r.identity.Lock(ctx); err != nil {
 		return nil, err
 	}
-	if out, err = r.Look(ctx); err != nil { // what the last role has written is known now
+	if err := r.CheckOwner(ctx); err != nil { // a service may have started during the wait
 		return nil, err
 	}
-	id, err := r.begin(ctx, out)
-	if err == nil {
-		err = failpoint.Hit("recover.begun")
-	}
-	if err != nil {
+	if out, err = r.Look(ctx); err != nil || out.Reason == "" { // includes the last writes of the services
 		return out, err
 	}
+	if len(out.Losses) > 0 && !out.provesLoss() && !r.cfg.AcceptLoss {
+		return out, nil // change nothing, so that the operator can still choose --nothing-lost
+	}
+	out, id, err := r.begin(ctx, out)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.restore(ctx, out, id); err != nil {
+		return out, err
+	}
+	return out, r.finish(ctx, out, id)
+}
+
+// restore runs the phases of the recovery. Each is idempotent.
+func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Identity) error {
 	out.Done = &Done{IDsTaken: []int64{}}
 	for _, part := range []struct {
 		name string
@@ -161,40 +232,72 @@ func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
 	} {
 		r.cfg.Logger.InfoContext(ctx, "recovery", "part", part.name)
 		if err := part.run(ctx, out, id); err != nil {
-			return out, fmt.Errorf("restore %s: %w", part.name, err)
+			return fmt.Errorf("restore %s: %w", part.name, err)
 		}
 		if err := failpoint.Hit("recover." + part.name); err != nil {
-			return out, err
+			return err
 		}
 	}
-	if err := r.count(ctx, out); err != nil {
-		return out, err
-	}
-	return out, r.identity.Finish(ctx, *id)
+	return r.count(ctx, out)
 }
 
-// begin records the recovery with the time from which on the database has forgotten what was called. It has forgotten nothing if only Kafka was
-// lost.
-func (r *Recovery) begin(ctx context.Context, out *Report) (*dbidentity.Identity, error) {
-	if r.cfg.NothingLost && (len(out.Events) > 0 || out.state.Refused.Code == dbidentity.SetBack) {
-		return nil, ErrContradicted
+// begin records the recovery. After a takeover it waits for the displaced services to exit and
+// returns a new report, which includes what they published in the meantime.
+func (r *Recovery) begin(ctx context.Context, out *Report) (*Report, *dbidentity.Identity, error) {
+	plan := dbidentity.Plan{From: out.From, Gaps: out.gaps, InFlight: r.cfg.InFlight, Who: r.cfg.Who, Reason: r.cfg.Reason}
+	id, err := r.identity.Begin(ctx, out.state, plan)
+	if err == nil {
+		err = failpoint.Hit("recover.begun")
 	}
-	var from time.Time
-	if !r.cfg.NothingLost && out.state.Refused.Code != dbidentity.OtherKafka {
-		if err := r.cfg.Pool.QueryRow(ctx, "SELECT coalesce(max(updated_at), 'epoch') FROM ebb.offsets").Scan(&from); err != nil {
-			return nil, fmt.Errorf("read the time of the last change: %w", err)
+	if err != nil || !r.cfg.Takeover {
+		return out, id, err
+	}
+	if err := r.identity.AwaitOthers(ctx, out.state.Server); err != nil {
+		return nil, nil, err
+	}
+	latest, err := r.Look(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	latest.Reason, plan.From, plan.Gaps = out.Reason, latest.From, latest.gaps
+	id, err = r.identity.Begin(ctx, latest.state, plan)
+	return latest, id, err
+}
+
+// finish admits services again, unless there are losses that the operator has not accepted.
+func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Identity) error {
+	var accepted any
+	if len(out.Losses) > 0 {
+		if !r.cfg.AcceptLoss {
+			return nil
 		}
+		out.Accepted = true
+		accepted = map[string]any{"by": r.cfg.Who, "reason": r.cfg.Reason, "losses": out.Losses}
 	}
-	return r.identity.Begin(ctx, out.state, from, time.Now().Add(r.cfg.InFlight), r.cfg.Who, r.cfg.Reason)
+	if err := r.identity.Finish(ctx, *id, accepted); err != nil {
+		return err
+	}
+	// Restored events are in no outbox, so the next comparison must start after them.
+	_, err := noteEnds(ctx, r.cfg.Store, r.admin, nil)
+	return err
 }
 
-// gap is how many ids are left out after the highest in Kafka: those of orders whose events have not reached it.
-const gap = 1000
+// Sequences skip this many ids after the highest one in Kafka.
+const (
+	// unpublishedIDs covers orders whose events never reached Kafka.
+	unpublishedIDs = 1000
+	// unknownIDs applies if Kafka has gaps, which can hide any number of orders.
+	unknownIDs = 10_000_000
+)
 
 // ids moves the sequences beyond the numbers in Kafka.
 func (r *Recovery) ids(ctx context.Context, out *Report, id *dbidentity.Identity) error {
 	if id.From.IsZero() {
 		return nil
+	}
+	gap := int64(unpublishedIDs)
+	if len(id.Gaps) > 0 {
+		gap = unknownIDs
 	}
 	_, err := r.cfg.Pool.Exec(ctx, "SELECT setval('ebb.completion', greatest(nextval('ebb.completion'), $1::bigint) + 1024 * $2::bigint)", out.lost.seq, gap)
 	if err != nil {
@@ -223,7 +326,7 @@ func (r *Recovery) groups(ctx context.Context, _ *Report, _ *dbidentity.Identity
 	}
 	var stored []string
 	for _, g := range listed.Groups() {
-		if strings.HasPrefix(g, "ebb.") && g != outcome.Group {
+		if strings.HasPrefix(g, "ebb.") && g != outcome.Group && g != dbidentity.PresenceGroup {
 			stored = append(stored, g)
 		}
 	}
@@ -253,6 +356,9 @@ func (r *Recovery) count(ctx context.Context, out *Report) error {
 		Scan(&out.Done.WithoutOrder, &out.Done.WithoutSaga)
 	if err != nil {
 		return fmt.Errorf("count the restored orders: %w", err)
+	}
+	if d := out.Done; d.WithoutOrder+d.WithoutSaga > 0 {
+		out.addLoss(fmt.Sprintf("%d orders and %d sagas were not restored", d.WithoutOrder, d.WithoutSaga))
 	}
 	return nil
 }

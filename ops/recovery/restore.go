@@ -48,7 +48,7 @@ func (r *Recovery) sagas(ctx context.Context, _ *Report, _ *dbidentity.Identity)
 			}
 			return at(slices.MinFunc(readers, func(a, b reader) int { return int(at(a).Next - at(b).Next) }))
 		}
-		if _, err := r.read(ctx, topic, earliest, func(records []*kgo.Record) error { return r.ingest(ctx, readers, ids, records) }); err != nil {
+		if err := r.read(ctx, topic, earliest, func(records []*kgo.Record) error { return r.ingest(ctx, readers, ids, records) }); err != nil {
 			return err
 		}
 	}

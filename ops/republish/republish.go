@@ -35,9 +35,8 @@ type Loss struct {
 	// Since is the time from which rows are published again. Zero: all.
 	Since time.Time `json:"since"`
 	// Events is how many were published again.
-	Events  int  `json:"events"`
-	slot    bool // the slot has to be dropped
-	noTopic bool // a topic does not exist
+	Events int  `json:"events"`
+	slot   bool // the slot has to be dropped
 }
 
 // margin covers transactions that were open for long: their rows are older than their commit.
@@ -68,7 +67,7 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 	if err != nil {
 		return l, err
 	}
-	if l.noTopic = len(gone) > 0; l.noTopic {
+	if len(gone) > 0 {
 		changed = append(changed, "topics are gone: "+strings.Join(gone, ", "))
 	}
 	if len(changed) > 0 {
@@ -104,14 +103,8 @@ func (l *Loss) store(ctx context.Context, cfg Config) error {
 	return retention.NoteGap(ctx, cfg.Pool, cfg.Relay.Slot, strings.Join(l.Reasons, "; "), until)
 }
 
-// CreateTopics creates the topics that are gone.
-func CreateTopics(ctx context.Context, cfg Config, loss Loss) error {
-	if !loss.noTopic {
-		return nil
-	}
-	if err := loss.store(ctx, cfg); err != nil {
-		return err
-	}
+// createTopics creates missing topics, including those for which the outboxes have no events.
+func createTopics(ctx context.Context, cfg Config) error {
 	_, err := topics.Ensure(ctx, cfg.Relay.Brokers, cfg.Topics, cfg.Relay.KafkaOptions...)
 	return err
 }
@@ -122,6 +115,8 @@ func Run(ctx context.Context, cfg Config, loss *Loss) error {
 		if err := restore(ctx, cfg, loss); err != nil {
 			return err
 		}
+	} else if err := createTopics(ctx, cfg); err != nil {
+		return err
 	}
 	if err := failpoint.Hit("republish.sent"); err != nil {
 		return err
@@ -142,6 +137,9 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 		return err
 	}
 	if err := loss.store(ctx, cfg); err != nil {
+		return err
+	}
+	if err := createTopics(ctx, cfg); err != nil {
 		return err
 	}
 	if loss.slot {

@@ -30,6 +30,8 @@ type Config struct {
 	Topic string
 	// Every is the interval of the checks. Zero: 10 s.
 	Every time.Duration
+	// StopTimeout is how long a recovery waits for running services to exit. Zero: 30 s.
+	StopTimeout time.Duration
 	// ReadOnly checkers do not claim a new database: they admit it as it is.
 	ReadOnly bool
 	// Lenient checkers admit a server with an accepted identity while Kafka does not answer.
@@ -44,6 +46,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Every == 0 {
 		c.Every = 10 * time.Second
+	}
+	if c.StopTimeout == 0 {
+		c.StopTimeout = 30 * time.Second
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -121,7 +126,7 @@ func (c *Checker) GuardPool(cfg *pgxpool.Config) {
 func (c *Checker) checkServer(s Server) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.verified != nil && c.verified.same(s) && c.verified.Started.Equal(s.Started) && c.verified.Database == s.Database {
+	if c.verified != nil && c.verified.instance() == s.instance() {
 		return nil
 	}
 	select {
@@ -144,17 +149,25 @@ func (c *Checker) Start(ctx context.Context) error {
 	return nil
 }
 
-// Run checks until ctx ends, and returns nil then, or until the database is refused.
+// Run checks until ctx ends, and returns nil then, or until the database is refused. Once the
+// database is admitted, it keeps this process in [PresenceGroup].
 func (c *Checker) Run(ctx context.Context) error {
 	tick := time.NewTicker(c.cfg.Every)
 	defer tick.Stop()
 	retry := time.NewTimer(0)
 	defer retry.Stop()
 	var blind logonce.Failure
+	member := &presence{cfg: c.cfg, denied: make(chan error, 1)}
+	defer member.leave()
 	for {
+		if err := c.announce(member); err != nil {
+			return err
+		}
 		select {
 		case <-ctx.Done():
 			return nil
+		case err := <-member.denied:
+			return err
 		case <-tick.C:
 		case <-c.recheck:
 		case <-retry.C:
@@ -172,6 +185,18 @@ func (c *Checker) Run(ctx context.Context) error {
 			retry.Reset(min(time.Second, c.cfg.Every))
 		}
 	}
+}
+
+// announce joins the presence group for the admitted server. A service that has lost its database
+// stays a member, because it resumes work if that database returns.
+func (c *Checker) announce(member *presence) error {
+	c.mu.Lock()
+	server := c.verified
+	c.mu.Unlock()
+	if server == nil {
+		return nil
+	}
+	return member.join(*server)
 }
 
 // WhenVerified returns a function that calls run after the first admission.
@@ -268,6 +293,9 @@ func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 	if err := c.checkOffsets(ctx); err != nil {
 		return server, id, err
 	}
+	if err := c.checkHistory(ctx, server); err != nil {
+		return server, id, err
+	}
 	if known == nil && !c.cfg.ReadOnly {
 		err = c.kafka.publish(ctx, *id)
 	}
@@ -315,10 +343,11 @@ func (c *Checker) readKafka(ctx context.Context) (*published, uuid.UUID, error) 
 func (c *Checker) compare(server Server, id *Identity, known *published, topic uuid.UUID) error {
 	switch {
 	case id == nil:
-		return refuse(OtherDatabase, "Kafka belongs to database identity %d on system %s, and this database has never been in use",
-			known.Number, known.SystemID)
+		return refuse(OtherDatabase, "Kafka belongs to installation %s, and this database has never been in use", known.Installation)
+	case known != nil && known.Installation != id.Installation:
+		return refuse(OtherDatabase, "Kafka belongs to installation %s, and this database to installation %s", known.Installation, id.Installation)
 	case !id.Done:
-		return refuse(Unfinished, "a recovery has been begun (database identity %d) and has not ended", id.Number)
+		return refuse(Unfinished, "a recovery is unfinished (database identity %d)", id.Number)
 	case c.number != 0 && (id.Number != c.number || id.Token != c.token):
 		return refuse(Recovered, "the database was recovered while this process ran: its identity is %d, and not %d", id.Number, c.number)
 	case !id.Server.same(server):
@@ -345,9 +374,9 @@ func (c *Checker) claimDatabase(ctx context.Context, server Server) (*Identity, 
 	if err != nil {
 		return nil, err
 	}
-	_, err = c.conn.Exec(ctx, `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, reason, done_at)
-		VALUES (1, $1::text::uuid, $2, $3, $4::text::uuid, 'the first role that ran', clock_timestamp()) ON CONFLICT DO NOTHING`,
-		uuid.NewString(), server.SystemID, server.Timeline, topic.String())
+	_, err = c.conn.Exec(ctx, `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, oids, reason, done_at)
+		VALUES (1, $1::text::uuid, $2, $3, $4::text::uuid, $5, 'the first role that ran', clock_timestamp()) ON CONFLICT DO NOTHING`,
+		uuid.NewString(), server.SystemID, server.Timeline, topic.String(), server.Database)
 	if err != nil {
 		return nil, fmt.Errorf("take the database: %w", err)
 	}

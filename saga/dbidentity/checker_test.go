@@ -149,7 +149,9 @@ func TestG12OtherDatabasesAreRefused(t *testing.T) {
 		dbidentity.ServerChanged: func(b *bundle) { b.exec("UPDATE ebb.database_identities SET timeline = timeline + 1") },
 		dbidentity.SetBack:       func(b *bundle) { b.commit(7, groupconsumer.Metadata(b.topicID())) },
 		dbidentity.Superseded: func(b *bundle) {
-			b.produce(b.cfg.Topic, []byte(`{"format":1,"number":2,"token":"`+uuid.NewString()+`","systemId":"1","timeline":1}`), uuid.New())
+			id, err := dbidentity.ReadIdentity(b.t.Context(), b.pool)
+			require.NoError(b.t, err)
+			b.produce(b.cfg.Topic, fmt.Appendf(nil, `{"number":2,"token":%q,"installation":%q}`, uuid.New(), id.Installation), uuid.New())
 		},
 		dbidentity.OtherKafka:    func(b *bundle) { b.exec("UPDATE ebb.database_identities SET kafka = gen_random_uuid()") },
 		dbidentity.OtherDatabase: func(b *bundle) { b.exec("DELETE FROM ebb.database_identities") },
@@ -232,17 +234,17 @@ func TestG12RolesAndARecoveryExcludeEachOther(t *testing.T) {
 	state, err := r.Look(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, dbidentity.SetBack, state.Refused.Code)
-	id, err := r.Begin(t.Context(), state, time.Now(), time.Now(), "an operator", "a test")
+	id, err := r.Begin(t.Context(), state, dbidentity.Plan{From: time.Now()})
 	require.NoError(t, err)
 	require.Equal(t, 2, id.Number)
 	again, err := r.Look(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, dbidentity.Unfinished, again.Refused.Code)
-	same, err := r.Begin(t.Context(), again, time.Now(), time.Now(), "an operator", "goes on")
+	same, err := r.Begin(t.Context(), again, dbidentity.Plan{From: time.Now()})
 	require.NoError(t, err)
 	require.Equal(t, id.Token, same.Token, "one that was begun is gone on with")
 	b.commit(0, "")
-	require.NoError(t, r.Finish(t.Context(), *id))
+	require.NoError(t, r.Finish(t.Context(), *id, nil))
 	r.Close()
 	require.NoError(t, waiting.Verify(t.Context()))
 }
@@ -255,8 +257,8 @@ func TestG12ARecoveredDatabaseEndsTheRole(t *testing.T) {
 	require.NoError(t, role.Start(t.Context()))
 	ran := make(chan error, 1)
 	go func() { ran <- role.Run(t.Context()) }()
-	b.exec(`INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, done_at)
-		SELECT 2, gen_random_uuid(), system_id, timeline, kafka, now() FROM ebb.database_identities`)
+	b.exec(`INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, installation, done_at)
+		SELECT 2, gen_random_uuid(), system_id, timeline, kafka, installation, now() FROM ebb.database_identities`)
 	refusedWith(t, testkit.Receive(t, ran, "the end of the role"), dbidentity.Recovered)
 	require.NoError(t, context.Cause(t.Context()))
 }

@@ -6,8 +6,9 @@
 //	ebb.database_identities   number, token, server (system identifier, timeline), topic id   restored with the database
 //	ebb.database-identity     number, token, server                                           a compacted topic: never restored with it
 //	ebb.offsets               up to where each consumer group has stored its records          ≥ the offset that the group has committed to Kafka
+//	ebb.verified_topics       topic ids and the server start at the last check                see [History]
 //
-// A [Checker] compares all three: at its start, every few seconds, and when its role connects to another start of the server. It admits the
+// A [Checker] compares them: at its start, every few seconds, and when its role connects to another start of the server. It admits the
 // database, or refuses it with a [RefusedError] that ends the role. A check without a result is repeated. Records are no evidence: anybody may
 // write them.
 //
@@ -24,6 +25,7 @@
 //     never work at the same time. Without its lock a checker refuses connections.
 //   - A checker never admits an identity with another number than its first: its process has data of the earlier history in memory.
 //   - The number in Kafka never decreases. A recovery writes it there when it begins, so that roles on other copies of the database end.
+//   - Every admitted service is a member of [PresenceGroup], so a recovery can detect services that use another copy.
 //
 // If the database or Kafka does not answer, nothing changes: an admitted server stays admitted.
 package dbidentity

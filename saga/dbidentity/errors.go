@@ -18,8 +18,12 @@ const (
 	Superseded Code = "superseded"
 	// OtherKafka: the database belongs to another Kafka, or the topic was recreated.
 	OtherKafka Code = "other kafka"
-	// OtherDatabase: Kafka belongs to a database, and this one was never used.
+	// OtherDatabase: Kafka belongs to another installation.
 	OtherDatabase Code = "other database"
+	// InUse: services are running on another copy of the database. Only a recovery reports it.
+	InUse Code = "in use"
+	// Unverifiable: a topic was lost and the server restarted, so a restore would have left no evidence.
+	Unverifiable Code = "unverifiable"
 	// Unfinished: a recovery has begun and not finished.
 	Unfinished Code = "unfinished recovery"
 	// Recovered: the database was recovered while this process ran.
@@ -33,10 +37,20 @@ type RefusedError struct {
 }
 
 func (e *RefusedError) Error() string {
-	if e.Code == Recovered {
-		return e.What + "; start this process again"
+	return e.What + "; " + e.Fix()
+}
+
+// Fix tells the operator how to proceed.
+func (e *RefusedError) Fix() string {
+	switch e.Code {
+	case Recovered:
+		return "start this process again"
+	case OtherDatabase:
+		return "check --dsn and --brokers, or restore a backup of that installation: each installation needs its own Kafka"
+	case InUse:
+		return "check --dsn, or stop those services if this database replaces theirs"
 	}
-	return e.What + "; nothing is read or called until `ebb recover` has restored what was lost"
+	return "services cannot use this database until `ebb recover` has finished"
 }
 
 // Refused returns true: the error does not go away by itself.

@@ -2,6 +2,8 @@ package dbidentity
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"time"
@@ -20,22 +22,37 @@ type Server struct {
 	Database string
 }
 
-func (s Server) String() string { return fmt.Sprintf("system %s timeline %d", s.SystemID, s.Timeline) }
+func (s Server) String() string {
+	return fmt.Sprintf("system %s timeline %d database %s", s.SystemID, s.Timeline, s.Database)
+}
 
-// same reports whether both have the same system identifier and timeline.
-func (s Server) same(o Server) bool { return s.SystemID == o.SystemID && s.Timeline == o.Timeline }
+// same reports whether both are the same database on the same server and timeline.
+func (s Server) same(o Server) bool {
+	return s.SystemID == o.SystemID && s.Timeline == o.Timeline && s.Database == o.Database
+}
+
+// instance identifies the database during one run of its server. It differs between a database and
+// any copy or restore of it.
+func (s Server) instance() string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %s %d", s.SystemID, s.Timeline, s.Database, s.Started.UnixMicro()))
+	return hex.EncodeToString(sum[:8])
+}
 
 // Identity is the accepted identity of the saga store's database.
 type Identity struct {
 	Number int
 	Token  uuid.UUID
 	Server Server
+	// Installation is assigned when the database is first used. Backups and copies share it.
+	Installation uuid.UUID
 	// Kafka is the id of the topic of identities.
 	Kafka uuid.UUID
 	// Done is false while a recovery is in progress. The database has forgotten what was called from From on, and a call of that time may take
 	// effect until Until. Zero: it has forgotten nothing.
 	Done        bool
 	From, Until time.Time
+	// Gaps describes the history that was missing from Kafka during the recovery.
+	Gaps []string
 }
 
 // Database is a connection, a pool or a transaction.
@@ -62,9 +79,11 @@ func ReadIdentity(ctx context.Context, db Database) (*Identity, error) {
 	var id Identity
 	var token, topic pgtype.UUID
 	var from, until pgtype.Timestamptz
-	err := db.QueryRow(ctx, `SELECT number, token, system_id, timeline, kafka, done_at IS NOT NULL, lost_from, lost_until
+	err := db.QueryRow(ctx, `SELECT number, token, system_id, timeline, kafka, done_at IS NOT NULL, lost_from, lost_until,
+			installation, oids, gaps
 		FROM ebb.database_identities ORDER BY number DESC LIMIT 1`).
-		Scan(&id.Number, &token, &id.Server.SystemID, &id.Server.Timeline, &topic, &id.Done, &from, &until)
+		Scan(&id.Number, &token, &id.Server.SystemID, &id.Server.Timeline, &topic, &id.Done, &from, &until,
+			&id.Installation, &id.Server.Database, &id.Gaps)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, nil
 	}

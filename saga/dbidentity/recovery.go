@@ -1,9 +1,11 @@
 package dbidentity
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -32,6 +34,29 @@ type State struct {
 	Newest int
 	// Refused says why a role would be refused, nil if it would not be.
 	Refused *RefusedError
+	// Behind reports whether Kafka has a later identity or committed offsets than the database.
+	Behind  bool
+	History History
+
+	published *published
+}
+
+// Unfinished reports whether a recovery has started and not finished.
+func (s State) Unfinished() bool { return s.Identity != nil && !s.Identity.Done }
+
+// Intact reports whether a rejected database certainly has every commit: only Kafka was lost, or an
+// unfinished recovery had established that, and the server has been running since.
+func (s State) Intact() bool {
+	if s.Refused == nil || s.Behind || s.History.Restarted {
+		return false
+	}
+	return s.Refused.Code == OtherKafka || s.Refused.Code == Unfinished && s.Identity.From.IsZero()
+}
+
+// superseded reports whether Kafka has an identity that the database has never had.
+func (s State) superseded() bool {
+	known, id := s.published, s.Identity
+	return known != nil && (id == nil || known.Number >= id.Number && known.Token != id.Token)
 }
 
 // Recovery changes the database's identity. It has the database to itself once Lock has succeeded.
@@ -72,21 +97,44 @@ func (r *Recovery) Look(ctx context.Context) (s State, err error) {
 	if s.Identity != nil {
 		s.Newest = max(s.Newest, s.Identity.Number)
 	}
-	if err = c.compare(s.Server, s.Identity, known, topic); err == nil {
-		err = c.checkOffsets(ctx)
+	if s.History, err = c.readHistory(ctx, s.Server); err != nil {
+		return s, err
 	}
-	if errors.As(err, &s.Refused) {
-		err = nil
+	setBack := c.checkOffsets(ctx)
+	if setBack != nil && !errors.As(setBack, &s.Refused) {
+		return s, setBack
 	}
-	return s, err
+	s.published = known
+	s.Behind = setBack != nil || s.superseded()
+	s.Refused, _ = errors.AsType[*RefusedError](cmp.Or(c.compare(s.Server, s.Identity, known, topic), setBack, s.History.check()))
+	return s, nil
 }
 
-// patience is how long Lock waits for roles to end: those that are refused do so by themselves.
-const patience = 30 * time.Second
+// AwaitOthers waits until no service is running on another copy of the database. After an ordinary
+// restore, services exit on their own. It returns a [*RefusedError] with the code [InUse] if some
+// are still running after Config.StopTimeout.
+func (r *Recovery) AwaitOthers(ctx context.Context, server Server) error {
+	cfg := r.checker.cfg
+	for start, first := time.Now(), true; ; first = false {
+		services, err := r.checker.kafka.servicesElsewhere(ctx, server)
+		if err != nil || len(services) == 0 {
+			return err
+		}
+		if time.Since(start) > cfg.StopTimeout {
+			return refuse(InUse, "services are running on another copy of this database (%s)", strings.Join(services, ", "))
+		}
+		if first {
+			cfg.Logger.InfoContext(ctx, "waiting for services to exit", "services", services, "timeout", cfg.StopTimeout)
+		}
+		if !sleep.For(ctx, 200*time.Millisecond) {
+			return ctx.Err()
+		}
+	}
+}
 
 // Lock locks the database for this recovery. The error is a BusyError if roles work on it.
 func (r *Recovery) Lock(ctx context.Context) error {
-	conn := r.checker.conn
+	conn, patience := r.checker.conn, r.checker.cfg.StopTimeout
 	if _, err := conn.Exec(ctx, fmt.Sprintf("SET lock_timeout = %d", patience.Milliseconds())); err != nil {
 		return err
 	}
@@ -111,41 +159,71 @@ func (r *Recovery) Lock(ctx context.Context) error {
 	}
 }
 
-// Begin records that a recovery is in progress: no role is admitted until Finish, and from now on an older state of the database, and any copy of
-// it, is refused. It continues a recovery that was begun before. from and until are those of the [Identity].
-func (r *Recovery) Begin(ctx context.Context, s State, from, until time.Time, who, reason string) (*Identity, error) {
-	if s.Identity != nil && !s.Identity.Done {
-		s.Identity.Server = s.Server // it may have changed since
-		return s.Identity, r.checker.kafka.publish(ctx, *s.Identity)
-	}
-	topic, err := r.checker.kafka.ensure(ctx)
+// Plan describes the recovery that Begin records. From and Gaps are those of the [Identity].
+type Plan struct {
+	From time.Time
+	Gaps []string
+	// InFlight is how long a request that was already sent may still take effect.
+	InFlight    time.Duration
+	Who, Reason string
+}
+
+// Begin records that a recovery is in progress, or continues an unfinished one. No service is
+// admitted until Finish, and every older state and copy of the database is rejected from now on.
+func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error) {
+	c := r.checker
+	topic, err := c.kafka.ensure(ctx)
 	if err != nil {
 		return nil, err
 	}
-	_, err = r.checker.conn.Exec(ctx, `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, lost_from, lost_until, who, reason)
-		VALUES ($1, $2::text::uuid, $3, $4, $5::text::uuid, $6, $7, $8, $9)`,
-		s.Newest+1, uuid.NewString(), s.Server.SystemID, s.Server.Timeline, topic.String(), pgtype.Timestamptz{Time: from, Valid: !from.IsZero()}, until, who, reason)
+	number, installation := s.Newest+1, uuid.New()
+	if s.Identity != nil {
+		installation = s.Identity.Installation
+	}
+	if s.Unfinished() && !s.superseded() {
+		number = s.Identity.Number
+	}
+	_, err = c.conn.Exec(ctx, `INSERT INTO ebb.database_identities AS i
+			(number, token, installation, system_id, timeline, oids, kafka, lost_from, lost_until, gaps, who, reason)
+		VALUES ($1, gen_random_uuid(), $2::text::uuid, $3, $4, $5, $6::text::uuid, $7, clock_timestamp() + $8::interval, $9, $10, $11)
+		ON CONFLICT (number) DO UPDATE SET system_id = $3, timeline = $4, oids = $5, kafka = excluded.kafka, gaps = $9,
+			lost_from = least(i.lost_from, $7), lost_until = greatest(i.lost_until, excluded.lost_until)`,
+		number, installation.String(), s.Server.SystemID, s.Server.Timeline, s.Server.Database, topic.String(),
+		pgtype.Timestamptz{Time: p.From, Valid: !p.From.IsZero()}, p.InFlight, p.Gaps, p.Who, p.Reason)
 	if err != nil {
 		return nil, fmt.Errorf("begin the recovery: %w", err)
 	}
-	id, err := ReadIdentity(ctx, r.checker.conn)
+	id, err := ReadIdentity(ctx, c.conn)
 	if err != nil {
 		return nil, err
 	}
-	return id, r.checker.kafka.publish(ctx, *id)
+	if err := c.kafka.publish(ctx, *id); err != nil {
+		return nil, err
+	}
+	return id, r.AcceptTopics(ctx) // the identity now records what was lost
 }
 
-// Finish ends the recovery: roles are admitted again.
-func (r *Recovery) Finish(ctx context.Context, id Identity) error {
-	topic, err := r.checker.kafka.ensure(ctx) // it may be another one than when the recovery began
+// AcceptTopics makes the topics that exist now the baseline of later checks. See [History].
+func (r *Recovery) AcceptTopics(ctx context.Context) error {
+	server, err := ReadServer(ctx, r.checker.conn)
 	if err != nil {
 		return err
 	}
-	if err := r.checker.kafka.publish(ctx, id); err != nil {
+	h, err := r.checker.readHistory(ctx, server)
+	if err != nil {
 		return err
 	}
-	_, err = r.checker.conn.Exec(ctx, `UPDATE ebb.database_identities SET system_id = $2, timeline = $3, kafka = $4::text::uuid, done_at = clock_timestamp()
-		WHERE number = $1`, id.Number, id.Server.SystemID, id.Server.Timeline, topic.String())
+	return r.checker.saveHistory(ctx, server, h)
+}
+
+// Finish completes the recovery, so that services are admitted again. acceptedLoss is stored as JSON
+// for auditing; nil means that everything was restored.
+func (r *Recovery) Finish(ctx context.Context, id Identity, acceptedLoss any) error {
+	if err := r.AcceptTopics(ctx); err != nil {
+		return err
+	}
+	_, err := r.checker.conn.Exec(ctx, "UPDATE ebb.database_identities SET accepted_loss = $2, done_at = clock_timestamp() WHERE number = $1",
+		id.Number, acceptedLoss)
 	if err != nil {
 		return fmt.Errorf("finish the recovery: %w", err)
 	}

@@ -24,11 +24,12 @@ const topicKey = "database"
 
 // published is the value of a record in the topic.
 type published struct {
-	Number   int       `json:"number"`
-	Token    uuid.UUID `json:"token"`
-	SystemID string    `json:"systemId"`
-	Timeline int64     `json:"timeline"`
-	At       time.Time `json:"at"`
+	Number       int       `json:"number"`
+	Token        uuid.UUID `json:"token"`
+	Installation uuid.UUID `json:"installation"`
+	SystemID     string    `json:"systemId"`
+	Timeline     int64     `json:"timeline"`
+	At           time.Time `json:"at"`
 }
 
 // kafka reads and writes the identity in Kafka.
@@ -69,15 +70,12 @@ func (k *kafka) ensure(ctx context.Context) (uuid.UUID, error) {
 
 // id returns the id of a topic, zero if it does not exist.
 func (k *kafka) id(ctx context.Context, topic string) (uuid.UUID, error) {
-	topics, err := kadm.NewClient(k.client).ListTopics(ctx, topic)
-	t := topics[topic]
-	if errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
-		return uuid.Nil, nil
+	ids, err := k.topicIDs(ctx, []string{topic})
+	id, authorized := ids[topic]
+	if err == nil && !authorized {
+		err = fmt.Errorf("describe topic %s: %w", topic, kerr.TopicAuthorizationFailed)
 	}
-	if err = errors.Join(err, t.Err); err != nil {
-		return uuid.Nil, fmt.Errorf("look for topic %s: %w", topic, err)
-	}
-	return uuid.UUID(t.ID), nil
+	return id, err
 }
 
 // newest returns the latest published identity, nil for none.
@@ -100,7 +98,7 @@ func (k *kafka) newest(ctx context.Context) (*published, error) {
 }
 
 func (k *kafka) publish(ctx context.Context, id Identity) error {
-	value, err := json.Marshal(published{id.Number, id.Token, id.Server.SystemID, id.Server.Timeline, time.Now().UTC()})
+	value, err := json.Marshal(published{id.Number, id.Token, id.Installation, id.Server.SystemID, id.Server.Timeline, time.Now().UTC()})
 	if err != nil {
 		return err
 	}

@@ -384,11 +384,15 @@ COMMENT ON TABLE ebb.slot_watch IS 'The replication slot as it was last seen.';
 CREATE TABLE ebb.database_identities (
 	number     int         PRIMARY KEY CHECK (number > 0),
 	token      uuid        NOT NULL,
+	installation uuid      NOT NULL DEFAULT gen_random_uuid(), -- the same in every row, backup and copy
 	system_id  text        NOT NULL,
 	timeline   bigint      NOT NULL,
+	oids       text        NOT NULL DEFAULT '', -- of the database and this table; they change when a dump is restored
 	kafka      uuid        NOT NULL, -- id of the topic ebb.database-identity in the Kafka that belongs to this database
 	lost_from  timestamptz, -- since when this database may lack rows that it once had
 	lost_until timestamptz,
+	gaps       text[], -- history that was missing from Kafka during this recovery
+	accepted_loss jsonb, -- what could not be restored, and who accepted that
 	who        text        NOT NULL DEFAULT '',
 	reason     text        NOT NULL DEFAULT '',
 	begun_at   timestamptz NOT NULL DEFAULT clock_timestamp(),
@@ -396,6 +400,13 @@ CREATE TABLE ebb.database_identities (
 );
 COMMENT ON TABLE ebb.database_identities IS
 	'Which server this database is on: one row from the first start, one from each ebb recover. The highest number counts.';
+
+CREATE TABLE ebb.verified_topics (
+	topic    text PRIMARY KEY,
+	topic_id uuid NOT NULL, -- zero if the topic did not exist
+	instance text NOT NULL -- the database and server start at the time of the check
+);
+COMMENT ON TABLE ebb.verified_topics IS 'The topics that this database was last verified against.';
 
 -- -------------------------------------------------------------------------------------------------------------------------- rows to write
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -130,6 +131,9 @@ func forgetOffsets(t testing.TB, e *Ebb) {
 		}
 		left := ""
 		for _, group := range groups.Groups() {
+			if group == dbidentity.PresenceGroup {
+				continue // it has no offsets
+			}
 			if got, err := admin.DeleteGroup(testkit.Within(t), group); err != nil || got.Err != nil {
 				left += fmt.Sprintf("%s: %v %v; ", group, err, got.Err) // a member that was killed is still in it
 			}

@@ -45,6 +45,9 @@ func operations(list ...kmsg.ACLOperation) []kmsg.ACLOperation { return list }
 // identity lets a role check that its database is the one that Kafka knows, and write that to Kafka at the first start.
 var identity = right{topic: dbidentity.DefaultTopic, operations: operations(create, read, write, describe)}
 
+// presence lets a service announce that it is running.
+var presence = right{group: dbidentity.PresenceGroup, operations: operations(read)}
+
 // users are those of the roles; the names are those of their folders.
 var users = []user{
 	{dirSetup, []right{ // ebb migrate; ebb recover reads events, publishes them again, and lets groups go on at other offsets
@@ -56,7 +59,7 @@ var users = []user{
 	}},
 	{dirProducer, []right{ // reads how sagas end; ebb reconcile reads all
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe)},
-		identity,
+		identity, presence,
 		{group: "ebb.producer", operations: operations(read)},
 		{group: "ebb.", prefix: true, operations: operations(describe)}, // the database has to remember their offsets
 	}},
@@ -67,7 +70,7 @@ var users = []user{
 	}},
 	{dirConsole, []right{ // says how many records are unread; reads events for a replay
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe)},
-		identity,
+		identity, presence,
 		{group: "ebb.", prefix: true, operations: operations(describe)},
 	}},
 	{dirMonitor, []right{ // its canary; ebb doctor; traces

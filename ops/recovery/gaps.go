@@ -1,0 +1,65 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// gaps describes the parts of Kafka's history that the database may be missing and that can no
+// longer be read. It includes the gaps that an unfinished recovery found, because recreating topics
+// and advancing offsets destroys the evidence.
+func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) ([]string, error) {
+	var gaps []string
+	if state.Unfinished() {
+		gaps = slices.Clone(state.Identity.Gaps)
+	}
+	for _, topic := range state.History.Lost {
+		gaps = append(gaps, fmt.Sprintf("topic %s was deleted, so its events cannot be restored", topic))
+	}
+	seen, err := r.seenOffsets(ctx)
+	if err != nil {
+		return nil, err
+	}
+	starts, err := topics.Offsets(ctx, r.admin.ListStartOffsets, state.History.Topics...)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := topics.Offsets(ctx, r.admin.ListEndOffsets, state.History.Topics...)
+	if err != nil {
+		return nil, err
+	}
+	ends.Each(func(end kadm.ListedOffset) {
+		start, _ := starts.Lookup(end.Topic, end.Partition)
+		at := fmt.Sprintf("topic %s partition %d", end.Topic, end.Partition)
+		switch next := seen[sagastore.TopicPartition{Topic: end.Topic, Partition: end.Partition}]; {
+		case slices.Contains(state.History.Lost, end.Topic):
+		case next < start.Offset:
+			gaps = append(gaps, fmt.Sprintf("%s no longer has offsets %d to %d", at, next, start.Offset-1))
+		case next > end.Offset:
+			gaps = append(gaps, fmt.Sprintf("%s was truncated at offset %d", at, end.Offset))
+		}
+	})
+	slices.Sort(gaps)
+	return slices.Compact(gaps), nil
+}
+
+// seenOffsets returns the highest stored offset of each partition. Earlier records predate the
+// database's current state, so they cannot be lost events.
+func (r *Recovery) seenOffsets(ctx context.Context) (map[sagastore.TopicPartition]int64, error) {
+	rows, _ := r.cfg.Pool.Query(ctx, "SELECT topic, partition, max(next_offset) FROM ebb.offsets GROUP BY 1, 2")
+	seen := map[sagastore.TopicPartition]int64{}
+	var p sagastore.TopicPartition
+	var next int64
+	if _, err := pgx.ForEachRow(rows, []any{&p.Topic, &p.Partition, &next}, func() error { seen[p] = next; return nil }); err != nil {
+		return nil, fmt.Errorf("read stored offsets: %w", err)
+	}
+	return seen, nil
+}

@@ -1,0 +1,100 @@
+package dbidentity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// PresenceGroup is the consumer group that every running service joins. It consumes nothing. Its
+// membership tells a recovery whether services are running on another copy of the database, without
+// access to that copy and without comparing clocks.
+const PresenceGroup = "ebb.identity.presence"
+
+const (
+	// presenceTimeout is how long a killed service remains a member.
+	presenceTimeout = 10 * time.Second
+	// leaveTimeout keeps a pending rebalance from delaying shutdown. The membership expires instead.
+	leaveTimeout = 500 * time.Millisecond
+)
+
+// presence is a process's membership in PresenceGroup.
+type presence struct {
+	cfg    Config
+	denied chan error // receives an authorization failure
+
+	instance string
+	client   *kgo.Client
+	cancel   context.CancelFunc
+}
+
+// join announces that this process uses the server. The client id is "INSTANCE_HOST-PID".
+func (p *presence) join(server Server) error {
+	if p.instance == server.instance() {
+		return nil
+	}
+	p.leave()
+	host, _ := os.Hostname() // only shown in messages
+	ctx, cancel := context.WithCancel(context.Background())
+	client, err := kgo.NewClient(append(slices.Clone(p.cfg.Options),
+		kgo.WithContext(ctx), kgo.SeedBrokers(p.cfg.Brokers...), kgo.WithHooks(p),
+		kgo.ClientID(fmt.Sprintf("%s_%s-%d", server.instance(), host, os.Getpid())),
+		kgo.ConsumerGroup(PresenceGroup), kgo.ConsumeTopics(p.cfg.Topic), kgo.DisableAutoCommit(),
+		kgo.SessionTimeout(presenceTimeout), kgo.RebalanceTimeout(presenceTimeout),
+	)...)
+	if err != nil {
+		cancel()
+		return fmt.Errorf("kafka client: %w", err)
+	}
+	client.PauseFetchTopics(p.cfg.Topic)
+	p.instance, p.client, p.cancel = server.instance(), client, cancel
+	return nil
+}
+
+func (p *presence) leave() {
+	if p.client == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
+	defer cancel()
+	_ = p.client.LeaveGroupContext(ctx)
+	p.cancel()
+	p.client.Close()
+	p.instance, p.client = "", nil
+}
+
+// OnGroupManageError implements kgo.HookGroupManageError. A missing ACL is fatal because it would
+// hide this service from a recovery. The client retries all other errors.
+func (p *presence) OnGroupManageError(err error) {
+	if !errors.Is(err, kerr.GroupAuthorizationFailed) {
+		return
+	}
+	select {
+	case p.denied <- fmt.Errorf("join consumer group %s: %w", PresenceGroup, err):
+	default:
+	}
+}
+
+// servicesElsewhere returns the running services that use a database other than server's.
+func (k *kafka) servicesElsewhere(ctx context.Context, server Server) ([]string, error) {
+	groups, err := kadm.NewClient(k.client).DescribeGroups(ctx, PresenceGroup)
+	group := groups[PresenceGroup]
+	if err = errors.Join(err, group.Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, fmt.Errorf("describe consumer group %s: %w", PresenceGroup, err)
+	}
+	var services []string
+	for _, m := range group.Members {
+		if instance, process, _ := strings.Cut(m.ClientID, "_"); instance != server.instance() {
+			services = append(services, process)
+		}
+	}
+	return services, nil
+}
