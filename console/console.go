@@ -50,7 +50,6 @@ type Console struct {
 	Config
 	templates map[string]*template.Template
 	handler   http.Handler
-	feeds     feeds
 }
 
 // New checks the configuration and returns a Console that handles all paths.

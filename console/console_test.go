@@ -1,7 +1,6 @@
 package console_test
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"net/http"
@@ -259,38 +258,6 @@ func TestAssetsMayBeKeptForEver(t *testing.T) {
 		types[m[2]] = a.header.Get("Content-Type")
 	}
 	require.Equal(t, map[string]string{"css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8", "svg": "image/svg+xml"}, types)
-}
-
-func TestAPageSendsNewsToItsViewers(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	ctx, stop := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- b.console.Run(ctx) }()
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		b.console.ServeHTTP(w, r.WithContext(signin.WithUser(r.Context(), signin.User{Name: "viewer-1", Role: signin.Viewer})))
-	}))
-	defer srv.Close()
-	resp, err := srv.Client().Get(srv.URL + "/live?path=/orders")
-	require.NoError(t, err)
-	defer resp.Body.Close()
-	require.Equal(t, "text/event-stream", resp.Header.Get("Content-Type"))
-	news := bufio.NewScanner(resp.Body)
-	await := func(text string) {
-		for news.Scan() {
-			if strings.Contains(news.Text(), text) {
-				return
-			}
-		}
-		t.Fatalf("the events ended without %q: %v", text, news.Err())
-	}
-	await("No orders here yet")
-	b.create("customerId", "customer-news")
-	await("customer-news")
-	stop()
-	require.NoError(t, testkit.Receive(t, ended, "the end of Run"))
-	for news.Scan() { // the stream ends with Run, so that the server can stop
-	}
 }
 
 func TestAViewerChangesNothing(t *testing.T) {

@@ -6,7 +6,6 @@
 //	GET /destinations      what waits for each, its file, and what another file would have done
 //	GET /deadletters       records that could not be read
 //	GET /simulator         the simulated destinations and their ledger, where they run
-//	GET /live?path=…       server-sent events with the live part of a page, when it changes
 //	POST /api/…            every move: the buttons of the pages send their forms there
 //
 // The table in routes.go has all of them, each with the least role that may use it, and openapi.yaml describes the API.
@@ -14,8 +13,10 @@
 // # Model
 //
 // Pages are rendered on the server and work without a script. A button is a form that is sent to the API. The API answers a
-// form with a redirect to the page that shows the result, and JSON with JSON. The script replaces the live part of a page when the server sends a new one. Many viewers
-// of a page cost as much as one, since it is rendered once for all of them.
+// form with a redirect to the page that shows the result, and JSON with JSON.
+//
+// A live page polls its own URL with the header Ebb-Poll, so every update is authenticated and no tab
+// holds a connection. If an update fails, the page shows the failure and the age of its data.
 //
 // # Invariants
 //

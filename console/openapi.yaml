@@ -99,9 +99,11 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [problems, destinations, orders]
+                required: [checkedAt, problems, pipeline, destinations, orders]
                 properties:
-                  problems: { type: [array, "null"], items: { $ref: "#/components/schemas/Cause" } }
+                  checkedAt: { type: string, format: date-time, description: By the database's clock }
+                  pipeline: { type: array, items: { type: object, required: [name, state], properties: { name: { type: string }, state: { type: string }, wrong: { type: boolean } } } }
+                  problems: { type: array, items: { $ref: "#/components/schemas/Cause" } }
                   destinations: { type: array, items: { type: object, required: [name], properties: { name: { type: string }, waiting: { type: integer }, parked: { type: integer } } } }
                   orders:
                     type: object

@@ -58,7 +58,7 @@ func (f frame) Operator() bool { return f.User.Role >= signin.Operator }
 
 // page returns the handler of a page that refreshes itself: the view that read returns, shown by the template.
 func page[T any](template string, read func(c *Console, r *http.Request) (T, error)) handler {
-	return shown(template, true, read)
+	return shown(template, true, live(read))
 }
 
 // still is the same for a page that does not refresh itself, because what is typed into its form would be lost.
@@ -170,14 +170,13 @@ func write(w http.ResponseWriter, status int, kind string, body []byte) {
 	_, _ = w.Write(body) // the client may have disconnected
 }
 
-// render renders the whole page before it writes the first byte. For a live event it renders only what is inside the layout.
+// render renders the whole page before it writes the first byte. For a poll it renders only what is inside the layout.
 func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, name string, f frame) error {
 	f.User, f.Simulator, f.Path = signin.UserOf(r.Context()), c.Simulator != nil, strings.TrimPrefix(r.URL.Path, "/api")
 	part := "layout"
-	if isLive(r.Context()) {
-		if part = "content"; !f.Live {
-			return errNoPage
-		}
+	if isPoll(r) && f.Live {
+		part = "content"
+		w.Header().Set(signin.PollHeader, "1") // distinguishes the response from a proxy's own page
 	}
 	var b bytes.Buffer
 	if err := c.templates[name].ExecuteTemplate(&b, part, f); err != nil {
@@ -219,14 +218,17 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 	case http.StatusServiceUnavailable:
 		c.Logger.WarnContext(r.Context(), "console: database unavailable", slog.String("path", r.URL.Path), slog.Any("error", err))
 		w.Header().Set("Retry-After", "1")
-		p.Detail = unavailable(err)
+		if p.Detail = unavailable(err); isPoll(r) {
+			p.Detail = "The database is unreachable or not responding"
+		}
 	}
-	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != "application/x-www-form-urlencoded" && strings.HasPrefix(r.URL.Path, "/api/") {
+	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if isPoll(r) || kind != "application/x-www-form-urlencoded" && strings.HasPrefix(r.URL.Path, "/api/") {
 		err = writeJSON(w, p.Status, "application/problem+json", p)
 	} else {
 		err = c.render(w, r, p.Status, "message", frame{View: p})
 	}
-	if err != nil && !isLive(r.Context()) {
+	if err != nil {
 		http.Error(w, p.Detail, p.Status)
 	}
 }

@@ -26,7 +26,7 @@ var table = []route{
 	{"GET", "/orders/{id}/{action}", signin.Operator, still("cancel", (*Console).cancelPreview)},
 	{"POST", "/orders/{id}/{action}", signin.Operator, move((*Console).changeOrder)},
 
-	{"GET", "/api/status", signin.Viewer, query((*Console).status)},
+	{"GET", "/api/status", signin.Viewer, query(live((*Console).status))},
 	{"GET", "/api/why/{id}", signin.Viewer, query((*Console).why)},
 	{"GET", "/api/moves/{saga}", signin.Viewer, query((*Console).moves)},
 	{"POST", "/api/moves", signin.Operator, move((*Console).makeMove)},
@@ -60,7 +60,6 @@ var table = []route{
 	{"POST", "/api/simulator", signin.Admin, move((*Console).changeRates)},
 
 	{"GET", "/api/openapi.yaml", signin.Viewer, serveDocument},
-	{"GET", "/live", signin.Viewer, (*Console).live},
 	{"GET", "/assets/{name}", signin.NoRole, serveAsset},
 }
 

@@ -73,8 +73,8 @@ func hour(t time.Time) string { return t.UTC().Format("15:04") }
 func seconds(s float64) string { return span(time.Duration(s * float64(time.Second))) }
 
 // age returns how long ago it was, in steps that are seldom enough for a page that refreshes itself; empty for less than a minute.
-func age(t time.Time) string {
-	if since := time.Since(t).Truncate(time.Minute); since > 0 && !t.IsZero() {
+func age(now, t time.Time) string {
+	if since := now.Sub(t).Truncate(time.Minute); since > 0 && !t.IsZero() {
 		return span(since)
 	}
 	return ""

@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/recovery"
 )
 
@@ -28,7 +29,7 @@ func (c *compensatorCmd) Run(e *env) error {
 	if err := c.fill(true, true); err != nil {
 		return err
 	}
-	return e.role(c.on(c.where), c.served, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error {
+	return e.role(health.Compensator, c.on(c.where), c.served, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error {
 		p := newProcess(g, s, worker.ProcessConfig{
 			Worker: processName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: e.log,
 		})
@@ -46,6 +47,7 @@ func addCompensator(g *lifecycle.Group, ops *lifecycle.Ops, s *session, p *worke
 	}
 	ops.Check("undo calls", func(context.Context) error { return c.Err() })
 	ops.Check("destination settings", callable(s.store, from, ""))
+	g.Add("lag tracking", s.ready(trackLag(ops, s.pool, s.kafka)))
 	g.Add("compensator", s.ready(c.Run))
 	g.Add("ends of topics", s.ready(func(ctx context.Context) error {
 		return recovery.KeepEnds(ctx, s.store, s.kafka.brokers, s.kafka.options, log)

@@ -34,7 +34,7 @@ func (c *consoleCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	return e.role(c.on(c.where), c.served, 10, func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error {
+	return e.role("console", c.on(c.where), c.served, 10, func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error {
 		mux := http.NewServeMux()
 		orders, err := addOrders(ops, mux, s, e.log)
 		if err != nil {
@@ -63,6 +63,7 @@ func addConsole(g *lifecycle.Group, mux *http.ServeMux, s *session, orders *post
 		StatusConfig: inspect.StatusConfig{Pool: s.pool, Store: s.store, Slot: set.slot, Kafka: client},
 		Orders:       orders, CurrencyScale: schemas.CurrencyScale, Learn: s.learner(set.envelope, log), Envelope: set.envelope, Outcome: outcomeOf(s, orders), Logger: log,
 	}
+	cfg.Identity = func(context.Context) error { return s.guard.Verified() }
 	if set.simulator != "" {
 		cfg.Simulator = simulator.NewClient(set.simulator, &http.Client{Timeout: 10 * time.Second})
 	}
@@ -74,7 +75,8 @@ func addConsole(g *lifecycle.Group, mux *http.ServeMux, s *session, orders *post
 	mux.Handle("/", s.guarded(c))
 	g.Add("console", func(ctx context.Context) error {
 		defer client.Close()
-		return c.Run(ctx)
+		<-ctx.Done()
+		return nil
 	})
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -40,7 +41,7 @@ func (c *consumerCmd) Run(e *env) error {
 	if err := c.fill(true, true); err != nil {
 		return err
 	}
-	return e.role(c.on(c.where), c.served, 16, func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error {
+	return e.role(health.Consumer(c.Destination), c.on(c.where), c.served, 16, func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error {
 		p := newProcess(g, s, worker.ProcessConfig{
 			Worker: processName(), Batch: c.Batch, Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: e.log,
 		})

@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/doctor"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -28,7 +29,7 @@ type doctorCmd struct {
 
 func (doctorCmd) Help() string {
 	return `Checks the set-up around Ebb: the database with publication, slot and outboxes, Kafka and its topics, the schema registry, Kafka Connect and the connector's options,
-and whether the destination files are in use. It only reads. What has no address is skipped; a check that cannot run says why. Each finding has an id, a level (ok, warn,
+whether the destination files are in use, and what ebb status reports. It only reads. What has no address is skipped; a check that cannot run is an error. Each finding has an id, a level (ok, warn,
 error, skip) and the fix. Exits with 1 if one is an error.
 
 Examples:
@@ -50,6 +51,8 @@ func (c *doctorCmd) Run(e *env) error {
 	defer d.Close(e.ctx)
 	findings := doctor.Run(e.ctx, append(d.Groups(), doctor.Group{ID: "destinations", Where: "destination files in " + c.Destinations, Checks: []doctor.Check{
 		{ID: "destinations.applied", Fine: "what is registered is what the files say", Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.applied(ctx, e) }},
+	}}, doctor.Group{ID: "status", Where: "running pipeline", Checks: []doctor.Check{
+		{ID: "status", Fine: "ebb status reports no problem", Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.status(ctx, e) }},
 	}}))
 	if err := e.ctx.Err(); err != nil {
 		return err
@@ -95,14 +98,7 @@ func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 	}
 	cfg.KafkaOptions = at.options
 	if c.DSN != "" && len(c.Brokers) > 0 {
-		cfg.Identity = func(ctx context.Context) error {
-			guard, err := relayGuard(c.where, at, nil)
-			if err != nil {
-				return err
-			}
-			defer guard.Close()
-			return guard.Verify(ctx)
-		}
+		cfg.Identity = verifyIdentity(c.where, at)
 	}
 	if !c.embedded.registry {
 		if cfg.Registry, err = auth.Registry(c.Registry, os.LookupEnv); err != nil {
@@ -168,6 +164,30 @@ func (c *doctorCmd) applied(ctx context.Context, e *env) ([]doctor.Finding, erro
 		}
 	}
 	return out, nil
+}
+
+// status returns the problems of `ebb status` as findings. Waiting orders and services that have not
+// been started are warnings, because the doctor also runs before the first deployment.
+func (c *doctorCmd) status(ctx context.Context, e *env) (findings []doctor.Finding, err error) {
+	if c.DSN == "" {
+		return nil, doctor.Skipped("a database is required")
+	}
+	bounded := *e
+	bounded.ctx = ctx
+	r, cfg, err := (&statusFlags{c.where, c.slotFlag}).open(&bounded)
+	if err != nil {
+		return nil, err
+	}
+	defer r.close()
+	s, err := inspect.ReadStatus(ctx, cfg)
+	for _, p := range s.Problems {
+		level := doctor.Warn
+		if p.Kind == inspect.Service || p.Kind == inspect.Stalled || p.Kind == inspect.Recovery {
+			level = doctor.Error
+		}
+		findings = append(findings, doctor.Finding{ID: "status." + string(p.Kind), Level: level, What: p.What, Fix: p.Next})
+	}
+	return findings, err
 }
 
 func count(findings []doctor.Finding, level doctor.Level) (n int) {

@@ -70,6 +70,7 @@ func (c *monitorCmd) Run(e *env) error {
 	ops := lifecycle.NewOps()
 	ops.Check("postgres", func(ctx context.Context) error { return auth.ExplainPostgres(pool.Ping(ctx)) })
 	addMonitor(&g, ops, store, pool, at, c.slot(c.where), e.log)
+	g.Add("lag tracking", trackLag(ops, pool, at))
 	if err := addCanary(&g, ops, pool, at, e.log); err != nil {
 		return err
 	}
@@ -93,7 +94,7 @@ func (c *monitorCmd) Run(e *env) error {
 	if err := c.serve(e, &g, ops); err != nil {
 		return err
 	}
-	return g.Run(e.ctx)
+	return e.runService("monitor", c.DSN, &g, ops)
 }
 
 // addMonitor adds the monitors of the replication slot and of the destinations' backlog, with their metrics.

@@ -92,6 +92,19 @@ func (p *pipeline) exits(status int, args ...string) (stdout, stderr string) {
 	return stdout, stderr
 }
 
+// status returns the output of `ebb status`, and checks that the exit code agrees with it.
+func (p *pipeline) status(flags ...string) string {
+	p.t.Helper()
+	code, stdout, stderr := ebb(p.t, append([]string{"status", "--data", p.data}, flags...)...)
+	want := exitFailed
+	if strings.HasPrefix(stdout, "nothing is wrong") {
+		want = exitOK
+	}
+	require.Equal(p.t, want, code, stdout+stderr)
+	require.NotEmpty(p.t, stdout, stderr)
+	return stdout
+}
+
 // lines runs a command with --json and returns its documents.
 func (p *pipeline) lines(args ...string) []map[string]any {
 	p.t.Helper()
@@ -236,11 +249,12 @@ $`, p.ok("cancel", "1", "--dry-run"))
 	t.Run("a wait for an order is cut", func(t *testing.T) { p.waits(t) })
 	t.Run("a parked step and its retry", func(t *testing.T) { p.parks(t) })
 	t.Run("status", func(t *testing.T) {
-		golden(t, "status.shape", shape(p.lines("status")...))
-		text := p.ok("status")
+		text, _ := p.exits(exitFailed, "status", "--json")
+		golden(t, "status.shape", shape(documents(t, text)...))
+		text, _ = p.exits(exitFailed, "status")
 		require.Regexp(t, `billing needs a decision, since .*: no route matches.*; 1 order waits, 7.00 USD\n  next: ebb retry \S+ --destination billing --reason TEXT`, text)
-		require.Regexp(t, `\ndatabase +answers\nslot +`+p.slot+` is read, .*\nkafka +\d+ records to read\ndestinations  billing .1 parked., inventory\norders +1 open, 2 ended since .*; the oldest open one is 3, since `, text)
-		require.Contains(t, p.ok("status", "--brokers", noServer), "no event reaches the destinations: ")
+		require.Regexp(t, `\ndatabase +answers\nslot +`+p.slot+` is read, .*\nkafka +\d+ records to read\nservices +1 of 1 ready\ndestinations  billing .1 parked., inventory\norders +1 open, 2 ended since .*; the oldest open one is 3, since `, text)
+		require.Contains(t, p.status("--brokers", noServer), "no event reaches the destinations: ")
 	})
 	t.Run("dead letters", func(t *testing.T) { p.deadLetters(t) })
 	t.Run("rates", func(t *testing.T) { p.simulator(t) })

@@ -42,7 +42,7 @@ func (c *producerCmd) Run(e *env) error {
 	}
 	w := c.on(c.where)
 	w.lenient = true // accept orders while Kafka is unreachable
-	return e.role(w, c.served, 20, func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error {
+	return e.role("producer", w, c.served, 20, func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error {
 		mux := http.NewServeMux()
 		if _, err := addProducer(g, ops, mux, s, e.log); err != nil {
 			return err

@@ -138,5 +138,5 @@ func (c *reconcileCmd) watch(e *env, compare func(context.Context) (*reconcile.R
 		})
 		return nil
 	})
-	return g.Run(e.ctx)
+	return e.runService("reconcile", c.DSN, &g, ops)
 }

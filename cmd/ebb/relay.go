@@ -58,7 +58,7 @@ func (c *relayCmd) Run(e *env) error {
 	if err := c.serve(e, &g, ops); err != nil {
 		return err
 	}
-	return g.Run(e.ctx)
+	return e.runService("relay", c.DSN, &g, ops)
 }
 
 // addRelay adds the relay with its metrics and its readiness.

@@ -51,7 +51,7 @@ func frugal() {
 }
 
 // role runs one role with its own session.
-func (e *env) role(w where, v served, conns int32, add func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error) error {
+func (e *env) role(name string, w where, v served, conns int32, add func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error) error {
 	if err := w.fill(true, true); err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (e *env) role(w where, v served, conns int32, add func(g *lifecycle.Group, 
 		s.store.Listen(ctx)
 		return nil
 	})
-	return g.Run(e.ctx)
+	return e.runService(name, w.DSN, &g, ops)
 }
 
 // startable returns an error if the role would do harm on the database, could not work on it, or is refused by it. An

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -8,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
@@ -36,16 +39,22 @@ func (c *statusFlags) open(e *env) (*reader, inspect.StatusConfig, error) {
 			r.close()
 			return nil, cfg, err
 		}
-		cfg.Kafka = r.kafka
+		cfg.Kafka, cfg.Identity = r.kafka, verifyIdentity(c.where, at)
 	}
 	return r, cfg, nil
 }
 
-type statusCmd struct{ statusFlags }
+type statusCmd struct {
+	statusFlags
+	Prune bool `help:"Stop reporting services that have died and will not be restarted."`
+}
 
 func (statusCmd) Help() string {
 	return `Orders that wait are grouped by destination and cause, with how many there are, since when, what they are worth, and the command that helps. Below are the
 parts of the pipeline, and how long orders take.
+
+It also reports services that are dead, frozen or not ready, unread records that make no progress, a recovery that is needed or unfinished, and
+anything that it could not check. Exits with 0 if there is no problem, 1 if there is one, and 3 if the database is unreachable.
 
 Examples:
 
@@ -59,29 +68,36 @@ func (c *statusCmd) Run(e *env) error {
 		return err
 	}
 	defer r.close()
-	s, err := inspect.ReadStatus(e.ctx, cfg)
+	ctx, cancel := context.WithTimeout(e.ctx, patience)
+	defer cancel()
+	if c.Prune {
+		if err := health.Prune(ctx, r.pool); err != nil {
+			return err
+		}
+	}
+	s, err := inspect.ReadStatus(ctx, cfg)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return &unreachableError{fmt.Errorf("the database did not respond within %s: %w", patience, err)}
+	}
 	if err != nil {
 		return err
 	}
-	return one(e, s, printStatus)
+	if err := one(e, s, printStatus); err != nil || len(s.Problems) == 0 {
+		return err
+	}
+	return fmt.Errorf("problems found: %d", len(s.Problems))
 }
 
-// shownProblems is how many problems are printed: those that come first explain others, or concern most orders.
-const shownProblems = 5
-
 func printStatus(w io.Writer, s inspect.Status) {
-	for _, p := range s.Problems[:min(len(s.Problems), shownProblems)] {
+	for _, p := range s.Problems {
 		what := p.What
 		for _, currency := range slices.Sorted(maps.Keys(p.Amounts)) {
 			what += ", " + p.Amounts[currency] + " " + currency
 		}
 		fmt.Fprintf(w, "%s\n  next: %s\n", plain(what), plain(p.Next))
 	}
-	switch left := len(s.Problems) - shownProblems; {
-	case len(s.Problems) == 0:
+	if len(s.Problems) == 0 {
 		fmt.Fprintln(w, "nothing is wrong")
-	case left > 0:
-		fmt.Fprintf(w, "and %d more: ebb status --json\n", left)
 	}
 	fmt.Fprintln(w)
 	for _, p := range s.Pipeline {

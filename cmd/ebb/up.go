@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -198,7 +199,7 @@ func (c *upCmd) serve(e *env, in *infra, set []*config.Spec, at listeners, gate 
 	}
 	e.log.Info("up", "api", in.run.HTTP, "ops", in.run.Ops, "simulator", in.run.Simulator, "addresses", runPath(c.Data))
 	c.addDemo(e, &g, in)
-	err = g.Run(e.ctx)
+	err = e.runService(health.AllInOne, in.run.DSN, &g, ops)
 	c.sayWhatIsOpen(e, s)
 	return err
 }

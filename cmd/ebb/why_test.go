@@ -42,7 +42,7 @@ func TestEveryWaitingOrderSaysWhy(t *testing.T) {
 	save := func(name, text string) {
 		require.NoError(t, os.WriteFile(filepath.Join(files, name+".yaml"), []byte(text), 0o600))
 		testkit.Eventually(t, func() (bool, string) {
-			out := p.ok("status")
+			out := p.status()
 			return strings.Contains(out, name), out
 		})
 	}
@@ -71,7 +71,7 @@ func TestEveryWaitingOrderSaysWhy(t *testing.T) {
 		})
 		require.Regexp(t, sentence, p.ok("saga", "list"))
 		require.Regexp(t, sentence, p.ok("why", id))
-		require.Regexp(t, sentence+`.* USD\n  next: `+regexp.QuoteMeta(next), p.ok("status"))
+		require.Regexp(t, sentence+`.* USD\n  next: `+regexp.QuoteMeta(next), p.status())
 		return next
 	}
 	does := func(command string) {
@@ -130,7 +130,7 @@ func TestEveryWaitingOrderSaysWhy(t *testing.T) {
 	status := func(says string, is bool) {
 		t.Helper()
 		testkit.Eventually(t, func() (bool, string) {
-			out := p.ok("status")
+			out := p.status()
 			return strings.Contains(out, says) == is, out
 		})
 	}

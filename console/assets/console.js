@@ -33,7 +33,6 @@
   // What is being typed, or a form that is open, stays.
   const typed = (field) => field.value !== field.defaultValue;
   const busy = () => live.querySelector("details[open] form, form:focus-within") !== null || [...live.querySelectorAll("input, textarea")].some(typed);
-  let waiting = "";
   // What the visitor has opened or closed stays so.
   const opened = new Map();
   live.addEventListener("click", (e) => {
@@ -41,8 +40,9 @@
     if (details?.id) opened.set(details.id, !details.open);
   });
 
+  let shown = ""; // the response on display
   function show(html) {
-    waiting = "";
+    shown = html;
     const next = new DOMParser().parseFromString(html, "text/html").body;
     if (next.innerHTML.trim() === live.innerHTML.trim()) return;
     const focused = live.contains(document.activeElement) ? document.activeElement.id : "";
@@ -55,20 +55,64 @@
     if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
   }
 
-  const news = new EventSource("/live?path=" + encodeURIComponent(location.pathname + location.search));
-  let last = Date.now();
-  const heard = () => {
-    last = Date.now();
-    stale.hidden = true;
-  };
-  news.onopen = heard;
-  news.addEventListener("alive", heard); // every 5 seconds
-  news.onmessage = (e) => {
-    heard();
-    if (busy()) waiting = e.data;
-    else show(e.data);
-  };
-  news.onerror = () => (stale.hidden = false);
-  setInterval(() => Date.now() - last > 15000 && (stale.hidden = false), 1000);
-  document.addEventListener("focusout", () => setTimeout(() => waiting && !busy() && show(waiting)));
+  // In milliseconds. TIMEOUT is longer than the server's liveTimeout.
+  const INTERVAL = 1000, HIDDEN_INTERVAL = 5000, TIMEOUT = 10000, MAX_AGE = 10000;
+  // The monotonic clock may stop while the computer sleeps, and the wall clock may be set back.
+  const now = () => ({ monotonic: performance.now(), wall: Date.now() });
+  const elapsed = (t) => Math.max(performance.now() - t.monotonic, Date.now() - t.wall);
+  const duration = (s) => (s < 120 ? `${s} s` : s < 7200 ? `${Math.floor(s / 60)} min` : `${Math.floor(s / 3600)} h`);
+  const setText = (element, text) => element.textContent !== text && (element.textContent = text);
+  let updated = now(), polled = now();
+  let failure = "", editing = false, polling = false, signedOut = false;
+
+  function showFreshness() {
+    const age = elapsed(updated);
+    const overdue = editing ? "Updates are paused while a form is open" : "Waiting for the console to respond";
+    const reason = failure || (age > MAX_AGE ? overdue : "");
+    stale.hidden = !reason;
+    live.classList.toggle("outdated", !!failure);
+    setText(document.getElementById("stale-reason"), reason && reason + ".");
+    setText(document.getElementById("stale-age"), signedOut ? "Reload the page to sign in." : `Last updated ${duration(Math.floor(age / 1000))} ago.`);
+    // A verdict such as "Nothing is wrong" must not outlive the check behind it.
+    const verdict = live.querySelector("[data-stale]");
+    if (!verdict) return;
+    verdict.dataset.fresh ??= verdict.textContent;
+    setText(verdict, reason ? verdict.dataset.stale : verdict.dataset.fresh);
+    document.title = verdict.textContent + " · Ebb";
+  }
+
+  // Updates the page. Returns the reason for a failure, or "".
+  async function refresh() {
+    const response = await fetch(location.href, { headers: { "Ebb-Poll": "1" }, redirect: "manual", cache: "no-store", signal: AbortSignal.timeout(TIMEOUT) });
+    // An authenticating proxy redirects to its sign-in page.
+    if (response.status === 401 || response.status === 403 || response.type === "opaqueredirect") {
+      signedOut = true;
+      live.replaceChildren();
+      document.title = "Signed out · Ebb";
+      return "You are signed out or no longer have access";
+    }
+    if (!response.ok || !response.headers.has("Ebb-Poll")) {
+      const problem = await response.json().catch(() => null);
+      if (!problem?.detail) return `The console is unavailable (HTTP ${response.status})`;
+      return response.status === 503 ? problem.detail : "Update failed: " + problem.detail;
+    }
+    const html = await response.text();
+    editing = html !== shown && busy();
+    if (editing) return "";
+    if (html !== shown) show(html);
+    updated = now();
+    return "";
+  }
+
+  async function tick() {
+    showFreshness();
+    if (polling || signedOut || (document.hidden && elapsed(polled) < HIDDEN_INTERVAL)) return;
+    polling = true;
+    failure = await refresh().catch(() => "The console is unreachable or not responding");
+    polling = false;
+    polled = now();
+    showFreshness();
+  }
+  setInterval(tick, INTERVAL);
+  document.addEventListener("visibilitychange", () => document.hidden || tick());
 })();

@@ -80,9 +80,13 @@ func (g *Gate) Handler(next http.Handler) http.Handler {
 	})
 }
 
+// PollHeader marks the background requests of an open console page. They get no Basic challenge,
+// because the browser would hold back the 401 to show a password dialog.
+const PollHeader = "Ebb-Poll"
+
 // ask asks for a sign-in. A browser that opens a page goes on to the identity provider, if there is one.
 func (u *users) ask(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
-	if u.OpenID == nil && u.Proxy == nil {
+	if u.OpenID == nil && u.Proxy == nil && r.Header.Get(PollHeader) == "" {
 		w.Header().Set("WWW-Authenticate", `Basic realm="Ebb", charset="UTF-8"`) // browsers ask for a name and a password
 	} else {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="Ebb"`)

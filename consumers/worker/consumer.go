@@ -14,6 +14,12 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
+// Default backpressure limits; see ConsumerConfig.
+const (
+	DefaultMaxDue     = 10_000
+	DefaultMaxBlocked = 200
+)
+
 // ConsumerConfig says which events a destination gets.
 type ConsumerConfig struct {
 	// Process does the work. Required.
@@ -53,8 +59,8 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	}
 	calls := cfg.Process.caller(cfg.Destination, saga.Do)
 	calls.decoder = cfg.Decoder
-	cfg.MaxDue = cmp.Or(cfg.MaxDue, 10_000)
-	cfg.MaxBlocked = cmp.Or(cfg.MaxBlocked, 200)
+	cfg.MaxDue = cmp.Or(cfg.MaxDue, DefaultMaxDue)
+	cfg.MaxBlocked = cmp.Or(cfg.MaxBlocked, DefaultMaxBlocked)
 	c := &Consumer{cfg: cfg, group: "ebb." + cfg.Destination.Name, topic: schemas.TopicPrefix + calls.dest.Aggregate, calls: calls}
 	var err error
 	c.reader, err = groupconsumer.New(groupconsumer.Config{

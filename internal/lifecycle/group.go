@@ -43,6 +43,12 @@ func (g *Group) Run(ctx context.Context) error {
 		})
 	}
 	all.Wait()
+	return Failure(ctx)
+}
+
+// Failure returns the error that stopped a group, given the context of one of its actors. It returns
+// nil while the group runs and after a clean shutdown.
+func Failure(ctx context.Context) error {
 	var f *failure
 	if errors.As(context.Cause(ctx), &f) {
 		return f

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,13 +23,14 @@ type Ops struct {
 	mu     sync.Mutex
 	checks map[string]func(ctx context.Context) error
 
+	changed chan struct{}
 	ready   cached[map[string]string]
 	metrics cached[[]*dto.MetricFamily]
 }
 
 // NewOps returns an Ops with the metrics of the Go runtime, of the process, and of its readiness.
 func NewOps() *Ops {
-	o := &Ops{Registry: prometheus.NewRegistry(), checks: map[string]func(context.Context) error{}}
+	o := &Ops{Registry: prometheus.NewRegistry(), checks: map[string]func(context.Context) error{}, changed: make(chan struct{}, 1)}
 	o.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), readiness{o})
 	return o
 }
@@ -59,6 +61,20 @@ func (o *Ops) Check(name string, check func(ctx context.Context) error) {
 	defer o.mu.Unlock()
 	o.checks[name] = check
 }
+
+// Failures returns "name: error" for each failing check, sorted by name. It shares its results with /readyz.
+func (o *Ops) Failures() (failures []string) {
+	checks, _ := o.ready.get(o.runChecks)
+	for _, name := range slices.Sorted(maps.Keys(checks)) {
+		if checks[name] != ok {
+			failures = append(failures, name+": "+checks[name])
+		}
+	}
+	return failures
+}
+
+// Changed returns a channel that notifies one receiver when a run of the checks changes readiness.
+func (o *Ops) Changed() <-chan struct{} { return o.changed }
 
 // Handler serves /healthz, which succeeds if the process runs, /readyz with the result of every check, and /metrics. It is
 // for operators: errors and figures are not for the clients of an API.
@@ -125,6 +141,12 @@ func (o *Ops) runChecks() (map[string]string, error) {
 		})
 	}
 	all.Wait()
+	if allOK(out) != allOK(o.ready.value) { // the caller holds the cache's lock
+		select {
+		case o.changed <- struct{}{}:
+		default:
+		}
+	}
 	return out, nil
 }
 

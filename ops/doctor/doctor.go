@@ -22,8 +22,8 @@ type Level string
 // The levels.
 const (
 	OK    Level = "ok"
-	Warn  Level = "warn"  // it may do harm, or could not be checked
-	Error Level = "error" // events or effects are lost, duplicated or blocked, now or at the next failure
+	Warn  Level = "warn"  // it may do harm
+	Error Level = "error" // events or effects are lost, duplicated or blocked, now or at the next failure; or the check could not run
 	Skip  Level = "skip"  // not configured, or unreachable
 )
 
@@ -75,8 +75,8 @@ func (g Group) run(ctx context.Context) []Finding {
 		switch out[0].Level {
 		case Skip:
 			return out
-		case Warn: // the error of Open
-			out[0].Level, out[0].Fix = Error, g.Fix
+		case Error:
+			out[0].Fix = g.Fix
 			return out
 		}
 	}
@@ -112,10 +112,10 @@ func failed(err error) Finding {
 		case "42P01", "42703", "3F000": // undefined table, column or schema
 			return Finding{Level: Skip, What: "not checked: the database is not migrated", Fix: "ebb migrate"}
 		case "42501":
-			return Finding{Level: Warn, What: "could not be checked: " + refused.Message, Fix: "run ebb doctor as a role that may read it, such as that of ebb migrate"}
+			return Finding{Level: Error, What: "could not be checked: " + refused.Message, Fix: "run ebb doctor as a role that may read it, such as that of ebb migrate"}
 		}
 	}
-	return Finding{Level: Warn, What: err.Error()}
+	return Finding{Level: Error, What: err.Error()}
 }
 
 // skipError means that a check is not configured.

@@ -201,7 +201,7 @@ func TestACheckThatMayNotLookSaysSo(t *testing.T) {
 	b := setup(t)
 	b.cfg.DSN += sep(b.cfg.DSN) + "options=-c%20role%3Debb_cdc"
 	all := b.examine()
-	require.Equal(t, doctor.Warn, found(all, "slot.gap")[0].Level, text(all))
+	require.Equal(t, doctor.Error, found(all, "slot.gap")[0].Level, text(all))
 	require.Contains(t, found(all, "slot.gap")[0].What, "could not be checked")
 	require.Equal(t, doctor.OK, found(all, "postgres.migrated")[0].Level)
 	require.Equal(t, doctor.OK, found(all, "outbox.partitions")[0].Level, text(all))

@@ -28,6 +28,10 @@ const (
 	Decision      Kind = "decision"      // a person has to decide
 	Stream        Kind = "stream"        // events do not arrive, or are about to be lost
 	Unreadable    Kind = "unreadable"    // records cannot be read, and are dead letters
+	Service       Kind = "service"       // a process is dead, frozen or not ready
+	Stalled       Kind = "stalled"       // a consumer group has unread records and makes no progress
+	Recovery      Kind = "recovery"      // a recovery is needed or unfinished
+	Unchecked     Kind = "unchecked"     // a check could not run
 )
 
 // Cause is why orders wait.

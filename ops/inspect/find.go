@@ -231,7 +231,7 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, prefix, id string) (Answ
 	if err != nil {
 		return a, err
 	}
-	_, problems, err := stream(ctx, cfg)
+	_, problems, err := stream(ctx, cfg, readKafka(ctx, cfg))
 	switch {
 	case err != nil:
 		return a, err

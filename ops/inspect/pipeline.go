@@ -2,19 +2,14 @@ package inspect
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/monitor"
+	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -45,9 +40,7 @@ func (p Part) Summary() string {
 }
 
 // stream returns the parts that events pass on their way to the destinations, and what keeps them from arriving: first what loses or stops them.
-func stream(ctx context.Context, cfg StatusConfig) (parts []Part, causes []Cause, err error) {
-	kafka := make(chan kafkaState, 1)
-	go func() { kafka <- readKafka(ctx, cfg) }()
+func stream(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []Part, causes []Cause, err error) {
 	slot, err := monitor.Read(ctx, cfg.Pool, cfg.Slot)
 	if err != nil {
 		return nil, nil, err
@@ -59,7 +52,6 @@ func stream(ctx context.Context, cfg StatusConfig) (parts []Part, causes []Cause
 	problems = append(problems, monitor.FindProblems(slot, monitor.Progress{})...)
 	parts = []Part{{Name: "database", State: "answers"}, {Name: "slot", State: slot.String(), Wrong: len(problems) > 0}}
 	if cfg.Kafka != nil {
-		k := <-kafka
 		parts = append(parts, Part{Name: "kafka", State: k.state, Wrong: len(k.problems) > 0})
 		problems = append(problems, k.problems...)
 	}
@@ -75,64 +67,59 @@ func stream(ctx context.Context, cfg StatusConfig) (parts []Part, causes []Cause
 
 // kafkaState is what Kafka does, in a few words, and what is wrong with it.
 type kafkaState struct {
+	health.Snapshot
+	checked  bool // the Snapshot is valid
 	state    string
 	problems []monitor.Problem
 }
 
 // kafkaAnswers is how long Kafka may take to answer.
-const kafkaAnswers = 2 * time.Second
+const kafkaAnswers = 5 * time.Second
 
 func readKafka(ctx context.Context, cfg StatusConfig) kafkaState {
+	if cfg.Kafka == nil {
+		return kafkaState{}
+	}
 	ctx, cancel := context.WithTimeout(ctx, kafkaAnswers)
 	defer cancel()
-	unread, missing, err := unreadRecords(ctx, cfg)
-	if err != nil {
-		return kafkaState{"does not answer", []monitor.Problem{{
+	// The client ignores ctx during a connection's handshake, which a frozen broker never completes.
+	result := make(chan kafkaState, 1)
+	go func() { result <- queryKafka(ctx, cfg) }()
+	select {
+	case k := <-result:
+		return k
+	case <-ctx.Done():
+		return kafkaUnchecked(fmt.Errorf("no response within %s", kafkaAnswers))
+	}
+}
+
+func kafkaUnchecked(err error) kafkaState {
+	return kafkaState{state: "not checked", problems: []monitor.Problem{{
+		Fatal: true, What: "failed to check Kafka for unread records: " + err.Error(), Fix: "ebb doctor",
+	}}}
+}
+
+func queryKafka(ctx context.Context, cfg StatusConfig) kafkaState {
+	if err := cfg.Kafka.Ping(ctx); err != nil {
+		return kafkaState{state: "does not answer", problems: []monitor.Problem{{
 			Fatal: true, What: "no event reaches the destinations: " + err.Error(), Fix: "start Kafka; orders are taken meanwhile",
 		}}}
 	}
-	out := kafkaState{state: fmt.Sprintf("%d records to read", unread)}
-	for _, topic := range missing {
-		what := "topic " + topic + " is missing: the stream stops at the first record for it"
-		out.problems = append(out.problems, monitor.Problem{Fatal: true, What: what, Fix: "ebb migrate"})
+	snapshot, err := health.ReadLag(ctx, cfg.Pool, cfg.Kafka)
+	if err != nil {
+		return kafkaUnchecked(err)
+	}
+	var unread int64
+	for _, l := range snapshot.Lags {
+		unread += l.End - l.Next
+	}
+	out := kafkaState{Snapshot: snapshot, checked: true, state: fmt.Sprintf("%d records to read", unread)}
+	for _, topic := range snapshot.Missing {
+		what, fix := "topic "+topic+" is missing: the stream stops at the first record for it", "ebb migrate"
+		if !slices.ContainsFunc(schemas.Messages(), func(m schemas.Message) bool { return m.Topic == topic }) {
+			fix += " --aggregate " + strings.TrimPrefix(topic, schemas.TopicPrefix)
+		}
+		out.problems = append(out.problems, monitor.Problem{Fatal: true, What: what, Fix: fix})
 	}
 	return out
-}
-
-// unreadRecords counts the records that consumer groups have not read, of all groups together, and returns the topics that are missing.
-func unreadRecords(ctx context.Context, cfg StatusConfig) (n int64, missing []string, err error) {
-	if cfg.Kafka == nil {
-		return 0, nil, nil
-	}
-	if err := cfg.Kafka.Ping(ctx); err != nil {
-		return 0, nil, err
-	}
-	read := map[string][]kadm.Offset{}
-	for _, m := range schemas.Messages() {
-		read[m.Topic] = nil
-	}
-	rows, err := cfg.Pool.Query(ctx, "SELECT topic, partition, next_offset FROM ebb.offsets")
-	if err != nil {
-		return 0, nil, err
-	}
-	var o kadm.Offset
-	if _, err = pgx.ForEachRow(rows, []any{&o.Topic, &o.Partition, &o.At}, func() error {
-		read[o.Topic] = append(read[o.Topic], o)
-		return nil
-	}); err != nil {
-		return 0, nil, err
-	}
-	ends, err := kadm.NewClient(cfg.Kafka).ListEndOffsets(ctx, slices.Collect(maps.Keys(read))...)
-	ends.Each(func(end kadm.ListedOffset) {
-		if end.Partition < 0 && errors.Is(end.Err, kerr.UnknownTopicOrPartition) {
-			missing = append(missing, end.Topic)
-		}
-		for _, o := range read[end.Topic] {
-			if o.Partition == end.Partition {
-				n += max(0, end.Offset-o.At)
-			}
-		}
-	})
-	slices.Sort(missing)
-	return n, missing, err
 }

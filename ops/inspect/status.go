@@ -20,9 +20,11 @@ import (
 
 // Status is what is wrong now, and how orders do otherwise.
 type Status struct {
+	// CheckedAt is when the check started, by the database's clock.
+	CheckedAt time.Time `json:"checkedAt"`
 	// Problems come in the order of the pipeline, and those of orders with the largest group first. Empty: nothing is wrong.
 	Problems []Cause `json:"problems"`
-	// Pipeline has the parts that events pass on their way to the destinations: database, slot and, if its address is known, kafka.
+	// Pipeline has the parts that events pass on their way to the destinations: database, slot, kafka and services.
 	Pipeline     []Part `json:"pipeline"`
 	Destinations []Part `json:"destinations"` // by name
 	Orders       Orders `json:"orders"`
@@ -49,15 +51,23 @@ type StatusConfig struct {
 	Pool  *pgxpool.Pool
 	Store *sagastore.Store
 	Slot  string
-	// Kafka is a client of the brokers. Nil: they are not asked.
+	// Kafka is a client of the brokers. Nil: they are not asked, which ReadStatus reports as a problem.
 	Kafka *kgo.Client
+	// Identity compares the database with Kafka, and returns a *dbidentity.RefusedError if services
+	// would reject it. It is optional.
+	Identity func(ctx context.Context) error
 }
 
 // ReadStatus returns the status. It reads what is open and what is new, and so takes as long beside ten million finished sagas.
 func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
-	if s.Pipeline, s.Problems, err = stream(ctx, cfg); err != nil {
+	if err := cfg.Pool.QueryRow(ctx, "SELECT clock_timestamp() AT TIME ZONE 'UTC'").Scan(&s.CheckedAt); err != nil {
+		return s, fmt.Errorf("read the database's clock: %w", err)
+	}
+	parts, problems, err := pipelineHealth(ctx, cfg)
+	if err != nil {
 		return s, err
 	}
+	s.Pipeline, s.Problems = parts, append([]Cause{}, problems...) // never null in JSON
 	causes, err := Causes(ctx, cfg.Pool)
 	if err != nil {
 		return s, err

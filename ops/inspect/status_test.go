@@ -29,7 +29,7 @@ func TestFailedOrdersNeedACompensator(t *testing.T) {
 		s, err := inspect.ReadStatus(t.Context(), inspect.StatusConfig{Pool: pool, Store: store, Slot: "none"})
 		require.NoError(t, err)
 		for _, p := range s.Problems {
-			if p.Kind != inspect.Stream { // there is neither a publication nor a slot
+			if p.Kind != inspect.Stream && p.Kind != inspect.Unchecked { // there is no publication, slot or broker
 				out = append(out, p.What+" "+p.Next)
 			}
 		}

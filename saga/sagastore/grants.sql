@@ -38,10 +38,12 @@ BEGIN
 		GRANT INSERT ON ebb.dead_letters, ebb.database_identities TO ebb_producer;
 		GRANT INSERT, UPDATE ON ebb.verified_topics TO ebb_producer;
 		GRANT UPDATE ON ebb.operations, ebb.operation_items TO ebb_producer;
+		GRANT INSERT, UPDATE, DELETE ON ebb.services TO ebb_producer;
 	END IF;
 	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_cdc') THEN
 		GRANT USAGE ON SCHEMA ebb TO ebb_cdc;
 		GRANT SELECT ON ebb.database_identities, ebb.verified_topics, ebb.offsets, ebb.destinations TO ebb_cdc;
+		GRANT SELECT, INSERT, UPDATE, DELETE ON ebb.services TO ebb_cdc; -- the relay's heartbeat
 	END IF;
 	IF to_regclass('orders.outbox') IS NOT NULL AND EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_pipeline') THEN
 		GRANT USAGE ON SCHEMA orders TO ebb_pipeline;

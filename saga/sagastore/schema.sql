@@ -303,6 +303,31 @@ CREATE TABLE ebb.workers (
 	seen_at    timestamptz NOT NULL DEFAULT clock_timestamp()
 );
 
+-- There is no primary key: a heartbeat during pg_restore may insert a row that the dump also has,
+-- and that must not fail the restore.
+CREATE TABLE ebb.services (
+	id         text        NOT NULL, -- random, one per process
+	service    text        NOT NULL,
+	host       text        NOT NULL,
+	pid        int         NOT NULL,
+	failures   text[]      NOT NULL DEFAULT '{}', -- failing readiness checks
+	exit_error text        NOT NULL DEFAULT '',
+	started_at timestamptz NOT NULL DEFAULT clock_timestamp(),
+	seen_at    timestamptz NOT NULL DEFAULT clock_timestamp()
+);
+ALTER TABLE ebb.services REPLICA IDENTITY FULL;
+COMMENT ON TABLE ebb.services IS 'Heartbeat and readiness of each process that has not shut down cleanly.';
+
+CREATE TABLE ebb.consumer_lag (
+	reader      text        NOT NULL, -- consumer group
+	topic       text        NOT NULL,
+	partition   int         NOT NULL,
+	next_offset bigint      NOT NULL,
+	since       timestamptz NOT NULL DEFAULT clock_timestamp(),
+	PRIMARY KEY (reader, topic, partition)
+);
+COMMENT ON TABLE ebb.consumer_lag IS 'Partitions with unread records, and since when the record at next_offset has been unread.';
+
 CREATE TABLE ebb.operator_actions (
 	id     bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	at     timestamptz NOT NULL DEFAULT clock_timestamp(),

@@ -89,7 +89,7 @@ func (s *stack) destinationFaults() []fault {
 			s.answer("hasty", http.StatusOK)
 			testkit.Eventually(s.t, func() (bool, string) {
 				var status struct{ Problems []struct{ Kind, Next string } }
-				require.NoError(s.t, json.Unmarshal([]byte(s.ebb("ebb status --json")), &status))
+				require.NoError(s.t, json.Unmarshal([]byte(s.ebb("ebb status --json 2>/dev/null")), &status))
 				decided := true
 				for _, p := range status.Problems {
 					if p.Kind == string(inspect.Decision) {

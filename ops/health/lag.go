@@ -1,0 +1,179 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/producer/outcome"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// GroupPartition is a partition as read by one consumer group.
+type GroupPartition struct {
+	Group     string
+	Topic     string
+	Partition int32
+}
+
+// Lag is a range of unread records: the offsets from Next up to, but not including, End.
+type Lag struct {
+	GroupPartition
+	Next, End int64
+	// Destination is empty for the groups of the compensator and the order service.
+	Destination string
+}
+
+// Snapshot compares the consumer groups' offsets with Kafka.
+type Snapshot struct {
+	Lags []Lag
+	// Missing lists topics that do not exist. Reset lists those that were recreated, or that end
+	// before an offset that has been read.
+	Missing, Reset []string
+}
+
+// subscription is a topic that a group is expected to read.
+type subscription struct {
+	Group, Topic, Destination string
+	// Since is when the destination was added. Nil means that the group reads from the start.
+	Since *time.Time
+}
+
+// subscriptionsSQL does not use ebb.offsets: a group that fails on its first record has no row there.
+const subscriptionsSQL = `SELECT 'ebb.' || name, $1 || aggregate, name, added FROM (
+	SELECT DISTINCT ON (name) name, aggregate, removed, min(applied_at) OVER (PARTITION BY name) AS added
+	FROM ebb.destinations ORDER BY name, version DESC
+) latest WHERE NOT removed ORDER BY name`
+
+func subscriptions(ctx context.Context, pool *pgxpool.Pool) ([]subscription, error) {
+	rows, _ := pool.Query(ctx, subscriptionsSQL, schemas.TopicPrefix) // CollectRows returns the error
+	subs, err := pgx.CollectRows(rows, pgx.RowToStructByPos[subscription])
+	if err != nil {
+		return nil, fmt.Errorf("read subscriptions: %w", err)
+	}
+	for _, topic := range []string{schemas.TopicOrder, schemas.TopicCompensation} {
+		subs = append(subs, subscription{Group: "ebb.compensator", Topic: topic})
+	}
+	// An installation that only uses its own outboxes does not run the order service.
+	var hasOrders bool
+	if err = pool.QueryRow(ctx, "SELECT to_regclass('orders.orders') IS NOT NULL").Scan(&hasOrders); hasOrders {
+		err = pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM orders.orders)").Scan(&hasOrders)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("check for orders: %w", err)
+	}
+	if hasOrders {
+		subs = append(subs, subscription{Group: outcome.Group, Topic: schemas.TopicSaga})
+	}
+	return subs, nil
+}
+
+// position is the next offset that a group reads. topicID is zero if only Kafka has the offset.
+type position struct {
+	topicID [16]byte
+	next    int64
+}
+
+func positions(ctx context.Context, pool *pgxpool.Pool, admin *kadm.Client) (map[GroupPartition]position, error) {
+	out := map[GroupPartition]position{}
+	committed, err := admin.FetchOffsets(ctx, outcome.Group) // the only group without stored offsets
+	if err = errors.Join(err, committed.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, fmt.Errorf("fetch the offsets of %s: %w", outcome.Group, err)
+	}
+	committed.Each(func(o kadm.OffsetResponse) {
+		out[GroupPartition{outcome.Group, o.Topic, o.Partition}] = position{next: o.At}
+	})
+	var p GroupPartition
+	var at position
+	rows, _ := pool.Query(ctx, "SELECT reader, topic, partition, topic_id, next_offset FROM ebb.offsets") // ForEachRow returns the error
+	if _, err := pgx.ForEachRow(rows, []any{&p.Group, &p.Topic, &p.Partition, &at.topicID, &at.next}, func() error {
+		out[p] = at
+		return nil
+	}); err != nil {
+		return nil, fmt.Errorf("read stored offsets: %w", err)
+	}
+	return out, nil
+}
+
+// offsets holds the inputs of a Snapshot.
+type offsets struct {
+	admin        *kadm.Client
+	positions    map[GroupPartition]position
+	topics       kadm.TopicDetails
+	starts, ends kadm.ListedOffsets
+}
+
+// ReadLag returns the unread records of every destination, the compensator and the order service.
+// It fails if the offsets of any partition are unavailable.
+func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client) (s Snapshot, err error) {
+	subs, err := subscriptions(ctx, pool)
+	if err != nil {
+		return s, err
+	}
+	required := map[string]bool{}
+	for _, m := range schemas.Messages() {
+		required[m.Topic] = true
+	}
+	for _, sub := range subs {
+		required[sub.Topic] = true
+	}
+	names := slices.Sorted(maps.Keys(required))
+	o := offsets{admin: kadm.NewClient(client)}
+	// Positions are read first, so that one beyond its end offset always means lost records.
+	if o.positions, err = positions(ctx, pool, o.admin); err != nil {
+		return s, err
+	}
+	if o.ends, err = topics.Offsets(ctx, o.admin.ListEndOffsets, names...); err != nil {
+		return s, err
+	}
+	if o.starts, err = topics.Offsets(ctx, o.admin.ListStartOffsets, names...); err != nil {
+		return s, err
+	}
+	if o.topics, err = o.admin.ListTopics(ctx, names...); err != nil {
+		return s, fmt.Errorf("list topics: %w", err)
+	}
+	s.Missing = slices.DeleteFunc(names, func(topic string) bool { return len(o.ends[topic]) > 0 })
+	for _, sub := range subs {
+		if err := s.add(ctx, o, sub); err != nil {
+			return s, err
+		}
+	}
+	slices.Sort(s.Reset)
+	s.Reset = slices.Compact(s.Reset)
+	return s, nil
+}
+
+func (s *Snapshot) add(ctx context.Context, o offsets, sub subscription) (err error) {
+	var since kadm.ListedOffsets
+	for _, partition := range slices.Sorted(maps.Keys(o.ends[sub.Topic])) {
+		p := GroupPartition{sub.Group, sub.Topic, partition}
+		start, end := o.starts[p.Topic][partition].Offset, o.ends[p.Topic][partition].Offset
+		at, known := o.positions[p]
+		if at.topicID != [16]byte{} && (at.topicID != o.topics[p.Topic].ID || at.next > end) {
+			s.Reset = append(s.Reset, p.Topic)
+			continue
+		}
+		if !known && sub.Since != nil && start < end {
+			if since == nil {
+				if since, err = topics.OffsetsSince(ctx, o.admin, *sub.Since, p.Topic); err != nil {
+					return err
+				}
+			}
+			at.next = since[p.Topic][partition].Offset
+		}
+		if next := max(at.next, start); next < end {
+			s.Lags = append(s.Lags, Lag{GroupPartition: p, Next: next, End: end, Destination: sub.Destination})
+		}
+	}
+	return nil
+}

@@ -1,0 +1,199 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/pgsession"
+)
+
+const (
+	heartbeatInterval = 2 * time.Second
+	writeTimeout      = 10 * time.Second
+	// exitTimeout bounds the last write, which delays the exit if the database hangs.
+	exitTimeout = 3 * time.Second
+	// maxMessage is the maximum length of a stored error message, in bytes.
+	maxMessage = 2000
+
+	// appPrefix and the instance ID form the application_name of a Reporter's session. A killed process
+	// loses that session, and a frozen one keeps it.
+	appPrefix    = "ebb-health "
+	connectedSQL = `EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND application_name = '` + appPrefix + `' || id)`
+	// silentSQL uses the absolute age, so that a clock that was set back does not hide a dead process.
+	silentSQL = `abs(extract(epoch FROM clock_timestamp() - seen_at)) > CASE WHEN ` + connectedSQL + ` THEN 15 ELSE 5 END`
+)
+
+// Names of the services that every installation needs.
+const (
+	// AllInOne is `ebb up`, which runs all services in one process.
+	AllInOne    = "up"
+	Compensator = "compensator"
+)
+
+// Consumer returns the service name of a destination's consumer, or of the consumer of all
+// destinations if destination is empty.
+func Consumer(destination string) string {
+	if destination == "" {
+		return "consumer"
+	}
+	return "consumer --destination " + destination
+}
+
+// Reporter publishes the heartbeat and readiness of one process. It has its own connection, because
+// the service's pool may be exhausted or may reject the database.
+type Reporter struct {
+	DSN string
+	// Service is the ebb subcommand that starts the service. Replicas have the same name.
+	Service string
+	// Failures returns one message for each failing check.
+	Failures func() []string
+	// Changed triggers a heartbeat before the next interval. It may be nil.
+	Changed <-chan struct{}
+	Logger  *slog.Logger
+
+	id       string
+	conn     *pgx.Conn
+	replaced bool // this instance has replaced a dead one
+}
+
+// Run sends heartbeats until ctx is canceled, and returns nil. It then removes the instance, or
+// records the error if the process's lifecycle.Group has failed.
+func (r *Reporter) Run(ctx context.Context) error {
+	r.id = uuid.NewString()
+	tick := time.NewTicker(heartbeatInterval)
+	defer tick.Stop()
+	// Writes outlive ctx: a canceled heartbeat could still commit after the instance was removed.
+	writes, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	context.AfterFunc(ctx, func() { time.AfterFunc(exitTimeout, cancel) })
+	defer r.disconnect(writes)
+	var failing logonce.Failure
+	for ctx.Err() == nil {
+		failing.Observe(ctx, r.Logger, r.heartbeat(writes), "failed to report service health")
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		case <-r.Changed:
+		}
+	}
+	if err := r.exit(writes, lifecycle.Failure(ctx)); err != nil {
+		r.Logger.WarnContext(ctx, "failed to record the service's exit", "error", err)
+	}
+	return nil
+}
+
+const heartbeatSQL = `WITH updated AS (
+	UPDATE ebb.services SET seen_at = clock_timestamp(), failures = $5, exit_error = $6 WHERE id = $1 RETURNING id
+), expired AS ( -- replicas that were scaled down without a clean shutdown
+	DELETE FROM ebb.services WHERE service = $2 AND seen_at < clock_timestamp() - interval '1 hour' AND NOT ` + connectedSQL + `
+)
+INSERT INTO ebb.services (id, service, host, pid, failures, exit_error) SELECT $1, $2, $3, $4, $5, $6 WHERE NOT EXISTS (SELECT FROM updated)`
+
+// replaceSQL removes one instance that died before this one started.
+const replaceSQL = `DELETE FROM ebb.services WHERE id = (
+	SELECT id FROM ebb.services WHERE service = $2 AND NOT ` + connectedSQL + `
+		AND seen_at NOT BETWEEN (SELECT min(started_at) FROM ebb.services WHERE id = $1) AND clock_timestamp()
+	ORDER BY seen_at DESC LIMIT 1 FOR UPDATE SKIP LOCKED)`
+
+func (r *Reporter) heartbeat(ctx context.Context) error {
+	if err := r.publish(ctx, r.Failures(), ""); err != nil || r.replaced {
+		return err
+	}
+	n, err := r.exec(ctx, replaceSQL, r.id, r.Service)
+	r.replaced = n > 0
+	return err
+}
+
+func (r *Reporter) exit(ctx context.Context, failure error) error {
+	if failure != nil {
+		return r.publish(ctx, nil, failure.Error())
+	}
+	_, err := r.exec(ctx, "DELETE FROM ebb.services WHERE id = $1", r.id)
+	return err
+}
+
+func (r *Reporter) publish(ctx context.Context, failures []string, exitError string) error {
+	messages := make([]string, len(failures))
+	for i, f := range failures {
+		messages[i] = storable(f)
+	}
+	host, _ := os.Hostname()
+	_, err := r.exec(ctx, heartbeatSQL, r.id, r.Service, host, os.Getpid(), messages, storable(exitError))
+	return err
+}
+
+// storable returns a message as one bounded line that PostgreSQL accepts as text.
+func storable(message string) string {
+	message = strings.ToValidUTF8(message[:min(len(message), maxMessage)], "?")
+	return strings.Join(strings.Fields(strings.ReplaceAll(message, "\x00", "?")), " ")
+}
+
+// exec runs a statement and returns the number of affected rows. It retries once on a new connection.
+func (r *Reporter) exec(ctx context.Context, sql string, args ...any) (rows int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	if r.conn != nil {
+		if tag, err := r.conn.Exec(ctx, sql, args...); err == nil {
+			return tag.RowsAffected(), nil
+		}
+		r.disconnect(ctx)
+	}
+	if r.conn, err = pgsession.Connect(ctx, r.DSN, appPrefix+r.id); err != nil {
+		return 0, err
+	}
+	tag, err := r.conn.Exec(ctx, sql, args...)
+	return tag.RowsAffected(), err
+}
+
+func (r *Reporter) disconnect(ctx context.Context) {
+	if r.conn != nil {
+		_ = r.conn.Close(ctx)
+		r.conn = nil
+	}
+}
+
+// Instance is a process that has started and has not shut down cleanly.
+type Instance struct {
+	Service string
+	Host    string
+	PID     int
+	// SeenAt is the time of the last heartbeat, and Failures the checks that failed at that time.
+	SeenAt   time.Time
+	Failures []string
+	// ExitError is the error with which the process exited, if it could record one.
+	ExitError string
+	// Silent means that heartbeats have stopped. If the process is still Connected, it is frozen.
+	Silent, Connected bool
+}
+
+// Instances returns all instances, ordered by service. It omits those last seen before a recovery:
+// they were restored from a backup.
+func Instances(ctx context.Context, pool *pgxpool.Pool) ([]Instance, error) {
+	rows, _ := pool.Query(ctx, `SELECT DISTINCT service, host, pid, seen_at, failures, exit_error, `+silentSQL+`, `+connectedSQL+`
+		FROM ebb.services WHERE `+connectedSQL+`
+			OR NOT EXISTS (SELECT FROM ebb.database_identities WHERE number > 1 AND done_at BETWEEN seen_at AND clock_timestamp())
+		ORDER BY service, host, pid`) // CollectRows returns the error
+	instances, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Instance])
+	if err != nil {
+		return nil, fmt.Errorf("read services: %w", err)
+	}
+	return instances, nil
+}
+
+// Prune removes the instances that have died. Frozen instances remain.
+func Prune(ctx context.Context, pool *pgxpool.Pool) error {
+	if _, err := pool.Exec(ctx, "DELETE FROM ebb.services WHERE NOT "+connectedSQL); err != nil {
+		return fmt.Errorf("prune dead services: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,157 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/kafka/topicread"
+)
+
+const (
+	// StallTimeout is how long a partition may have unread records without progress. It is longer
+	// than the rebalance after a consumer is killed.
+	StallTimeout   = 30 * time.Second
+	sampleInterval = 5 * time.Second
+	// maxMarkers is the largest lag that is checked for consisting only of transaction markers.
+	maxMarkers = 16
+)
+
+// LagTracker records since when each partition has had unread records at the same offset. Several
+// processes may run one.
+type LagTracker struct {
+	Pool  *pgxpool.Pool
+	Kafka *kgo.Client
+
+	previous map[Lag]contents
+	err      atomic.Pointer[error]
+}
+
+// contents is what is known about the offsets of a Lag.
+type contents int
+
+const (
+	unfetched contents = iota
+	hasRecords
+	onlyMarkers
+)
+
+// Run samples the lag until ctx is canceled, and returns nil.
+func (t *LagTracker) Run(ctx context.Context) error {
+	for succeeded := time.Now(); sleep.For(ctx, sampleInterval); {
+		if err := t.Sample(ctx); err == nil {
+			succeeded = time.Now()
+			t.err.Store(nil)
+		} else if time.Since(succeeded) > StallTimeout {
+			t.err.Store(&err)
+		}
+	}
+	return nil
+}
+
+// Err returns the last error if Run has failed to sample for so long that it may have missed a stall.
+func (t *LagTracker) Err() error {
+	if err := t.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// sampleSQL keeps the rows whose offset is unchanged and replaces the others. If the clock was set
+// back, it restarts the measurement.
+const sampleSQL = `WITH sample AS (
+	SELECT * FROM unnest($1::text[], $2::text[], $3::int[], $4::bigint[]) AS s (reader, topic, partition, next_offset)
+), caught_up AS (
+	DELETE FROM ebb.consumer_lag WHERE (reader, topic, partition) NOT IN (SELECT reader, topic, partition FROM sample)
+)
+INSERT INTO ebb.consumer_lag AS l (reader, topic, partition, next_offset) SELECT * FROM sample
+ON CONFLICT (reader, topic, partition) DO UPDATE SET next_offset = excluded.next_offset, since = excluded.since
+WHERE l.next_offset <> excluded.next_offset OR l.since > excluded.since`
+
+// Sample records the current lag once. It must not be called concurrently.
+func (t *LagTracker) Sample(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	snapshot, err := ReadLag(ctx, t.Pool, t.Kafka)
+	if err != nil {
+		return err
+	}
+	var groups, topics []string
+	var partitions []int32
+	var next []int64
+	current := map[Lag]contents{}
+	for _, l := range snapshot.Lags {
+		c, unchanged := t.previous[l]
+		if unchanged && c == unfetched && l.End-l.Next <= maxMarkers {
+			c = t.fetch(ctx, l)
+		}
+		if current[l] = c; c != onlyMarkers {
+			groups, topics = append(groups, l.Group), append(topics, l.Topic)
+			partitions, next = append(partitions, l.Partition), append(next, l.Next)
+		}
+	}
+	t.previous = current
+	var batch pgx.Batch // one transaction; the lock prevents deadlocks between trackers
+	batch.Queue("SELECT pg_advisory_xact_lock(hashtextextended('ebb consumer lag', 0))")
+	batch.Queue(sampleSQL, groups, topics, partitions, next)
+	if err := t.Pool.SendBatch(ctx, &batch).Close(); err != nil {
+		return fmt.Errorf("record consumer lag: %w", err)
+	}
+	return nil
+}
+
+// fetch reads the offsets of a lag. A transactional producer ends each transaction with a marker that
+// has an offset but is never delivered, so a consumer that has read everything still appears to lag.
+func (t *LagTracker) fetch(ctx context.Context, l Lag) contents {
+	client, err := kgo.NewClient(append([]kgo.Opt{kgo.KeepControlRecords()}, t.Kafka.Opts()...)...)
+	if err != nil {
+		return unfetched
+	}
+	defer client.Close()
+	found := onlyMarkers
+	err = topicread.Each(ctx, client, func(_ string, partition int32, _, stableEnd int64) int64 {
+		if partition != l.Partition {
+			return stableEnd
+		}
+		if stableEnd < l.End { // an open transaction has written records
+			found = hasRecords
+		}
+		return l.Next
+	}, func(*kgo.Record) { found = hasRecords }, l.Topic)
+	if err != nil {
+		return unfetched
+	}
+	return found
+}
+
+// Stall is a Lag whose offset has not advanced for at least StallTimeout.
+type Stall struct {
+	Lag
+	Since time.Time
+}
+
+// Stalls returns those of the current lags that make no progress, longest first.
+func Stalls(ctx context.Context, pool *pgxpool.Pool, lags []Lag) (stalls []Stall, err error) {
+	current := map[GroupPartition]Lag{}
+	for _, l := range lags {
+		current[l.GroupPartition] = l
+	}
+	rows, _ := pool.Query(ctx, `SELECT reader, topic, partition, next_offset, since FROM ebb.consumer_lag
+		WHERE since < clock_timestamp() - $1::interval ORDER BY since`, StallTimeout) // ForEachRow returns the error
+	var s Stall
+	if _, err = pgx.ForEachRow(rows, []any{&s.Group, &s.Topic, &s.Partition, &s.Next, &s.Since}, func() error {
+		if l, ok := current[s.GroupPartition]; ok && l.Next == s.Next {
+			stalls = append(stalls, Stall{l, s.Since.UTC()})
+		}
+		return nil
+	}); err != nil {
+		return nil, fmt.Errorf("read consumer lag: %w", err)
+	}
+	return stalls, nil
+}

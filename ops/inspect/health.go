@@ -1,0 +1,191 @@
+package inspect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ebbline/ebb/consumers/worker"
+	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+const runRecover = "stop all services, then run `ebb recover`"
+
+// pipelineHealth returns the state of the infrastructure and the services. Problems that may explain
+// others come first.
+func pipelineHealth(ctx context.Context, cfg StatusConfig) ([]Part, []Cause, error) {
+	kafka := readKafka(ctx, cfg)
+	parts, streaming, err := stream(ctx, cfg, kafka)
+	if err != nil {
+		return nil, nil, err
+	}
+	if cfg.Kafka == nil {
+		parts = append(parts, Part{Name: "kafka", State: "not checked", Wrong: true})
+		streaming = append(streaming, Cause{
+			Kind: Unchecked, What: "Kafka was not checked: no broker address is configured", Next: "set `--brokers` or `EBB_BROKERS`",
+		})
+	}
+	identity, err := identityProblems(ctx, cfg, kafka)
+	if err != nil {
+		return nil, nil, err
+	}
+	parts[0].Wrong = len(identity) > 0
+	if parts[0].Wrong {
+		kafka.Reset = nil // the offsets may belong to another Kafka, where recovery is the wrong advice
+	}
+	lost, err := lostRecords(ctx, cfg, kafka)
+	if err != nil {
+		return nil, nil, err
+	}
+	servicesPart, unhealthy, err := services(ctx, cfg)
+	if err != nil {
+		return nil, nil, err
+	}
+	stalled, err := stalls(ctx, cfg, kafka.Lags)
+	if err != nil {
+		return nil, nil, err
+	}
+	kafkaPart := &parts[len(parts)-1]
+	kafkaPart.Wrong = kafkaPart.Wrong || len(lost)+len(stalled) > 0
+	return append(parts, servicesPart), slices.Concat(identity, lost, streaming, unhealthy, stalled), nil
+}
+
+// identityProblems reports an unfinished recovery, or a database that services would reject.
+func identityProblems(ctx context.Context, cfg StatusConfig, kafka kafkaState) ([]Cause, error) {
+	id, err := dbidentity.ReadIdentity(ctx, cfg.Pool)
+	switch {
+	case err != nil:
+		return nil, err
+	case id != nil && !id.Done:
+		return []Cause{{
+			Kind: Recovery, What: "a recovery is unfinished: services cannot start until it completes",
+			Next: "run `ebb recover` again, unless it is still running",
+		}}, nil
+	case cfg.Identity == nil || !kafka.checked: // the Kafka failure is reported instead
+		return nil, nil
+	}
+	err = cfg.Identity(ctx)
+	if rejected, ok := errors.AsType[*dbidentity.RefusedError](err); ok {
+		return []Cause{{Kind: Recovery, What: "the database does not match Kafka: " + rejected.What, Next: rejected.Fix()}}, nil
+	}
+	if err != nil {
+		return []Cause{{Kind: Unchecked, What: "failed to compare the database with Kafka: " + err.Error(), Next: "ebb doctor"}}, nil
+	}
+	return nil, nil
+}
+
+// lostRecords reports events that never reached Kafka or that Kafka has lost.
+func lostRecords(ctx context.Context, cfg StatusConfig, kafka kafkaState) (problems []Cause, err error) {
+	gap, _, err := retention.Gap(ctx, cfg.Pool, cfg.Slot)
+	if gap != "" {
+		problems = append(problems, Cause{Kind: Recovery, What: "events may be missing in Kafka: " + gap, Next: runRecover})
+	}
+	for _, topic := range kafka.Reset {
+		problems = append(problems, Cause{Kind: Recovery, What: "topic " + topic + " was recreated or has lost records", Next: runRecover})
+	}
+	return problems, err
+}
+
+// services reports instances that are dead, frozen or not ready, and required services without an instance.
+func services(ctx context.Context, cfg StatusConfig) (part Part, problems []Cause, err error) {
+	instances, err := health.Instances(ctx, cfg.Pool)
+	if err != nil {
+		return part, nil, err
+	}
+	started := map[string]bool{}
+	for _, in := range instances {
+		started[in.Service] = true
+		if c, unhealthy := instanceProblem(in); unhealthy {
+			problems = append(problems, c)
+		}
+	}
+	state := fmt.Sprintf("%d of %d ready", len(instances)-len(problems), len(instances))
+	versions, err := cfg.Store.Versions(ctx)
+	problems = append(problems, missingServices(sagastore.Newest(versions), started)...)
+	return Part{Name: "services", State: state, Wrong: len(problems) > 0}, problems, err
+}
+
+func instanceProblem(in health.Instance) (c Cause, unhealthy bool) {
+	name := fmt.Sprintf("ebb %s (host %s, pid %d)", in.Service, in.Host, in.PID)
+	c = Cause{Kind: Service, Since: in.SeenAt.UTC(), Next: "check its log and restart it; if it was removed on purpose, run `ebb status --prune`"}
+	switch {
+	case in.ExitError != "":
+		c.What = fmt.Sprintf("%s exited at %s: %s", name, stamp(&in.SeenAt), in.ExitError)
+	case in.Silent && in.Connected:
+		c.What, c.Next = name+" is not responding: no heartbeat since "+stamp(&in.SeenAt), "restart it"
+	case in.Silent:
+		c.What = name + " has died or cannot reach the database: no heartbeat since " + stamp(&in.SeenAt)
+	case len(in.Failures) > 0:
+		c = Cause{Kind: Service, What: name + " is not ready: " + strings.Join(in.Failures, "; "), Next: "check its log and fix the error"}
+	}
+	return c, c.What != ""
+}
+
+// missingServices reports the services that the registered destinations need and that are stopped.
+func missingServices(latest map[string]*sagastore.Version, started map[string]bool) (problems []Cause) {
+	if len(latest) == 0 || started[health.AllInOne] {
+		return nil
+	}
+	unserved := slices.DeleteFunc(slices.Sorted(maps.Keys(latest)), func(name string) bool {
+		return latest[name].Removed || started[health.Consumer("")] || started[health.Consumer(name)]
+	})
+	if len(unserved) > 0 {
+		what := "no consumer is running for " + strings.Join(unserved, ", ")
+		problems = append(problems, Cause{Kind: Unattended, What: what, Next: "ebb consumer # or ebb up"})
+	}
+	if !started[health.Compensator] {
+		problems = append(problems, Cause{Kind: Unattended, What: "no compensator is running", Next: "ebb compensator # or ebb up"})
+	}
+	return problems
+}
+
+// stalls returns one problem for each consumer group with unread records that make no progress.
+func stalls(ctx context.Context, cfg StatusConfig, lags []health.Lag) (problems []Cause, err error) {
+	stalled, err := health.Stalls(ctx, cfg.Pool, lags)
+	if err != nil {
+		return nil, err
+	}
+	oldest, unread := map[string]health.Stall{}, map[string]int64{}
+	for _, s := range slices.Backward(stalled) {
+		oldest[s.Group] = s
+		unread[s.Group] += s.End - s.Next
+	}
+	for _, group := range slices.Sorted(maps.Keys(oldest)) {
+		s := oldest[group]
+		busy, err := drainingBacklog(ctx, cfg, s.Destination)
+		if err != nil {
+			return nil, err
+		}
+		if !busy {
+			problems = append(problems, Cause{
+				Kind: Stalled, Since: s.Since, Next: "check that its service is running, and search its log for `" + group + "`",
+				What: fmt.Sprintf("consumer group %s has made no progress since %s: %d unread, starting at %s partition %d offset %d",
+					group, stamp(&s.Since), unread[group], s.Topic, s.Partition, s.Next),
+			})
+		}
+	}
+	return problems, nil
+}
+
+// drainingBacklog reports whether a destination's consumer applies backpressure while its calls
+// succeed. The backlog hovers around the consumer's limits then, so nearly reaching one is enough.
+func drainingBacklog(ctx context.Context, cfg StatusConfig, destination string) (bool, error) {
+	var succeeding bool
+	err := cfg.Pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM ebb.calls WHERE destination = $1 AND direction = 'do' AND class = 'SUCCEEDED'
+		AND settled AND recorded_at > statement_timestamp() - $2::interval)`, destination, health.StallTimeout).Scan(&succeeding)
+	if err != nil || !succeeding {
+		return false, err
+	}
+	due, err := cfg.Store.CountDue(ctx, destination, worker.DefaultMaxDue)
+	if err != nil || due > worker.DefaultMaxDue*9/10 {
+		return err == nil, err
+	}
+	blocked, err := cfg.Store.CountBlocked(ctx, destination)
+	return blocked > worker.DefaultMaxBlocked*9/10, err
+}

@@ -1,0 +1,247 @@
+package inspect_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/orders"
+)
+
+// healthFixture is a database with the destination billing and a broker, without any service.
+type healthFixture struct {
+	*testing.T
+	inspect.StatusConfig
+	dsn     string
+	brokers []string
+	tracker *health.LagTracker
+}
+
+func newHealthFixture(t *testing.T) *healthFixture {
+	t.Helper()
+	f := &healthFixture{T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate)}
+	f.brokers = testkit.KafkaCluster(t, map[string]int32{
+		schemas.TopicOrder: 2, schemas.TopicCompensation: 1, schemas.TopicSaga: 1, schemas.TopicStep: 1,
+	}).ListenAddrs()
+	f.Pool, f.Kafka, f.Slot = testkit.Pool(t, f.dsn), f.client(), "none"
+	var err error
+	f.Store, err = sagastore.Open(sagastore.Config{Pool: f.Pool, Encoder: orders.Encoder{}})
+	require.NoError(t, err)
+	f.tracker = &health.LagTracker{Pool: f.Pool, Kafka: f.Kafka}
+	f.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules)
+		VALUES ('billing', 1, '', '', 'order', '{OrderCreated}', '{}')`)
+	return f
+}
+
+func (f *healthFixture) client(opts ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(f.brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	require.NoError(f, err)
+	f.Cleanup(client.Close)
+	return client
+}
+
+func (f *healthFixture) exec(sql string, args ...any) {
+	f.Helper()
+	_, err := f.Pool.Exec(f.Context(), sql, args...)
+	require.NoError(f, err)
+}
+
+// problems returns the problems of one kind, one per line.
+func (f *healthFixture) problems(kind inspect.Kind) (text string) {
+	f.Helper()
+	s, err := inspect.ReadStatus(f.Context(), f.StatusConfig)
+	require.NoError(f, err)
+	for _, p := range s.Problems {
+		if p.Kind == kind {
+			text += p.What + "\n"
+		}
+	}
+	return text
+}
+
+func (f *healthFixture) awaitServiceProblems(substring string, n int) {
+	f.Helper()
+	testkit.Eventually(f, func() (bool, string) {
+		text := f.problems(inspect.Service)
+		return strings.Count(text, substring) == n, text
+	})
+}
+
+// startService runs a reporter as a database role. stop exits with the given error.
+func (f *healthFixture) startService(name, role string, failures ...string) (stop func(error)) {
+	separator := "?"
+	if strings.Contains(f.dsn, "?") {
+		separator = "&"
+	}
+	reporter := &health.Reporter{
+		DSN: f.dsn + separator + "role=" + role, Service: name, Failures: func() []string { return failures },
+		Logger: slog.New(slog.NewTextHandler(f.Output(), nil)),
+	}
+	exit := make(chan error, 2)
+	var g lifecycle.Group
+	g.Add("health", reporter.Run)
+	g.Add("work", func(context.Context) error { return <-exit })
+	var running sync.WaitGroup
+	running.Go(func() { _ = g.Run(f.Context()) })
+	stop = func(err error) {
+		exit <- err
+		running.Wait()
+	}
+	f.Cleanup(func() { stop(nil) })
+	return stop
+}
+
+func (f *healthFixture) produce(topic string, partition int32) {
+	require.NoError(f, f.Kafka.ProduceSync(f.Context(), &kgo.Record{Topic: topic, Partition: partition}).FirstErr())
+}
+
+// storeOffset sets billing's offset, as if it had last read a day ago.
+func (f *healthFixture) storeOffset(partition, next int) {
+	topics, err := kadm.NewClient(f.Kafka).ListTopics(f.Context(), schemas.TopicOrder)
+	require.NoError(f, err)
+	f.exec(`INSERT INTO ebb.offsets (reader, topic, topic_id, partition, next_offset, updated_at)
+		VALUES ('ebb.billing', $1, $2, $3, $4, now() - interval '1 day') ON CONFLICT (reader, topic, partition) DO UPDATE SET next_offset = $4`,
+		schemas.TopicOrder, [16]byte(topics[schemas.TopicOrder].ID), partition, next)
+}
+
+// elapse simulates that the stall timeout passes between two samples.
+func (f *healthFixture) elapse() {
+	require.NoError(f, f.tracker.Sample(f.Context()))
+	f.exec("UPDATE ebb.consumer_lag SET since = since - $1::interval", health.StallTimeout)
+	require.NoError(f, f.tracker.Sample(f.Context()))
+}
+
+func TestStatus_ReportsReadinessUnderEveryDatabaseRole(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	for service, role := range map[string]string{"producer": "ebb_producer", "consumer": "ebb_pipeline", "relay": "ebb_cdc"} {
+		stop := f.startService(service, role, "check: bad\x00\xff\nbytes")
+		f.awaitServiceProblems("is not ready: check: bad?? bytes", 1)
+		stop(nil)
+		require.Empty(t, f.problems(inspect.Service), "a clean shutdown is not a failure")
+	}
+	require.Equal(t, "no consumer is running for billing\nno compensator is running\n", f.problems(inspect.Unattended))
+}
+
+func TestStatus_ReportsDeadInstancesUntilReplacedOrPruned(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.startService("monitor", "ebb_pipeline")(errors.New("disk full"))
+	require.Regexp(t, "ebb monitor .* exited at .*: work: disk full", f.problems(inspect.Service))
+
+	f.exec(`INSERT INTO ebb.services (id, service, host, pid, seen_at)
+		VALUES ('a', 'consumer', 'a', 1, now() - interval '1 min'), ('b', 'consumer', 'b', 1, now() + interval '1 hour')`)
+	f.awaitServiceProblems("has died", 2) // b died before the clock was set back
+	f.startService("consumer", "ebb_pipeline")
+	f.awaitServiceProblems("has died", 1)
+	require.Contains(t, f.problems(inspect.Service), "ebb monitor")
+
+	require.NoError(t, health.Prune(t.Context(), f.Pool))
+	require.Empty(t, f.problems(inspect.Service))
+	require.NotContains(t, f.problems(inspect.Unattended), "consumer")
+}
+
+func TestStatus_ReportsStalledPartitions(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.storeOffset(0, 0)
+	f.elapse()
+	f.produce(schemas.TopicOrder, 0)
+	f.produce(schemas.TopicOrder, 0)
+	require.NoError(t, f.tracker.Sample(t.Context()))
+	require.Empty(t, f.problems(inspect.Stalled), "new records after an idle day")
+
+	f.elapse()
+	require.Regexp(t, `ebb.billing .*: 2 unread, starting at outbox.event.order partition 0 offset 0\n.*ebb.compensator`, f.problems(inspect.Stalled))
+	f.storeOffset(0, 1)
+	require.NotContains(t, f.problems(inspect.Stalled), "billing", "it lags but makes progress")
+
+	f.produce(schemas.TopicOrder, 1)
+	f.elapse()
+	f.storeOffset(0, 2)
+	require.Regexp(t, `ebb.billing .*partition 1 offset 0`, f.problems(inspect.Stalled), "a partition that was never read")
+	f.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, removed)
+		VALUES ('billing', 2, '', '', 'order', '{OrderCreated}', '{}', true)`)
+	require.NotContains(t, f.problems(inspect.Stalled), "billing")
+
+	f.produce(schemas.TopicSaga, 0)
+	f.elapse()
+	require.NotContains(t, f.problems(inspect.Stalled), "ebb.producer", "the order service is not in use")
+	f.exec(`INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, status)
+		VALUES ('c', 1, 2, 'USD', 'domestic', 'PENDING')`)
+	f.elapse()
+	require.Contains(t, f.problems(inspect.Stalled), "ebb.producer")
+}
+
+func TestStatus_IgnoresTransactionMarkers(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	client := f.client(kgo.TransactionalID("connector"))
+	require.NoError(t, client.BeginTransaction())
+	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: schemas.TopicOrder}).FirstErr())
+	require.NoError(t, client.EndTransaction(t.Context(), kgo.TryCommit))
+	f.storeOffset(0, 1)
+	f.elapse()
+	require.Regexp(t, `^consumer group ebb.compensator .*: 2 unread.*\n$`, f.problems(inspect.Stalled))
+}
+
+func TestStatus_IgnoresBackpressureWhileCallsSucceed(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.produce(schemas.TopicOrder, 0)
+	f.elapse()
+	f.exec(`INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, class, started_at, duration_us)
+		VALUES (ebb.uuid7(), 'billing', 'do', 1, 1, 'w', true, true, false, 'SUCCEEDED', now(), 1)`)
+	require.Contains(t, f.problems(inspect.Stalled), "billing", "calls for other partitions do not excuse a stall")
+	f.exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version, state, next_attempt_at)
+		SELECT gen_random_uuid(), 'billing', 'do', 0, 1, 'READY', now() FROM generate_series(1, 10001)`)
+	require.NotContains(t, f.problems(inspect.Stalled), "billing")
+	f.exec("TRUNCATE ebb.calls")
+	require.Contains(t, f.problems(inspect.Stalled), "billing")
+}
+
+func TestStatus_ReportsRecovery(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	require.Empty(t, f.problems(inspect.Recovery))
+	f.storeOffset(0, 5)
+	require.Contains(t, f.problems(inspect.Recovery), "topic outbox.event.order was recreated or has lost records")
+	f.exec("INSERT INTO ebb.slot_watch (slot, confirmed, system_id, timeline, gap) VALUES ('none', '0/0', '1', 1, 'the slot was gone')")
+	require.Contains(t, f.problems(inspect.Recovery), "the slot was gone")
+	f.Identity = func(context.Context) error {
+		return &dbidentity.RefusedError{Code: dbidentity.SetBack, What: "it was restored"}
+	}
+	require.Contains(t, f.problems(inspect.Recovery), "it was restored")
+}
+
+func TestStatus_ReportsWhatItCouldNotCheck(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.Identity = func(context.Context) error { return errors.New("access denied") }
+	require.Contains(t, f.problems(inspect.Unchecked), "access denied")
+	f.Kafka = nil
+	require.Contains(t, f.problems(inspect.Unchecked), "Kafka was not checked")
+
+	frozen, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer frozen.Close()
+	f.brokers = []string{frozen.Addr().String()}
+	f.Kafka = f.client()
+	require.Regexp(t, "failed to check Kafka|no event reaches", f.problems(inspect.Stream))
+}

@@ -1,0 +1,81 @@
+//go:build browser
+
+package browser
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
+)
+
+func TestLive_ShowsFailureAndAge(t *testing.T) {
+	s := start(t)
+	b := openTab(t, s.API())
+	b.expect(http.StatusServiceUnavailable)
+	b.open("/")
+	b.sees("h1", "Nothing is wrong")
+
+	tx, err := s.DB().Begin(t.Context())
+	require.NoError(t, err)
+	defer func() { _ = tx.Rollback(t.Context()) }()
+	_, err = tx.Exec(t.Context(), "LOCK ebb.sagas")
+	require.NoError(t, err)
+	b.sees("#stale", "The database is unreachable or not responding. Last updated")
+	b.sees("h1", "Status unknown")
+	b.shoot("database-hangs")
+	require.NoError(t, tx.Rollback(t.Context()))
+	b.sees("h1", "Nothing is wrong")
+
+	s.Pause()
+	defer s.Continue()
+	b.sees("#stale", "The console is unreachable or not responding. Last updated")
+	b.until(`document.title.startsWith("Status unknown")`, "the title has no verdict")
+}
+
+// Browsers open at most six HTTP/1.1 connections to a host.
+func TestLive_UpdatesMoreThanSixTabs(t *testing.T) {
+	s := start(t)
+	first := openTab(t, s.API())
+	first.open("/orders")
+	tabs := []*tab{first}
+	for range 7 {
+		ctx, cancel := chromedp.NewContext(first.ctx)
+		t.Cleanup(cancel)
+		require.NoError(t, chromedp.Listen(ctx, first.watch))
+		b := &tab{t: t, ctx: ctx, base: first.base}
+		b.open("/orders")
+		tabs = append(tabs, b)
+	}
+	s.Orders().Create("one", harness.Order{Customer: "customer-1"})
+	for _, b := range tabs {
+		b.sees("#live tbody tr", "customer-1")
+	}
+}
+
+func TestLive_StopsForRemovedUser(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "users.yaml")
+	const token = "0f6c1d7be2a94c58b3d1e07a6f4c9b25"
+	allow := func(name string) {
+		users := fmt.Appendf(nil, "users:\n- { name: %s, role: viewer, token_sha256: %x }\n", name, sha256.Sum256([]byte(name+token)))
+		require.NoError(t, os.WriteFile(file, users, 0o600))
+	}
+	allow("first")
+	ebb := harness.Start(t, harness.Options{Sim: harness.StartSim(t), Args: []string{"--users", file}})
+	b := openTab(t, ebb.API())
+	b.expect(http.StatusUnauthorized)
+	command(b, network.SetExtraHTTPHeaders, network.SetExtraHTTPHeadersParams{Headers: network.Headers{"Authorization": "Bearer first" + token}})
+	b.open("/orders")
+	b.sees(".empty", "No orders here yet")
+	allow("second")
+	b.sees("#stale", "You are signed out")
+	b.misses("#live *")
+}
