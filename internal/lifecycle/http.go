@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/ebbline/ebb/internal/hostname"
@@ -58,7 +57,8 @@ func server(h http.Handler, timeout time.Duration) *http.Server {
 func Serve(ctx context.Context, ln net.Listener, h http.Handler, grace time.Duration, names ...string) error {
 	srv := server(OwnHost(h, names...), timeout)
 	done := make(chan error, 1)
-	go func() { done <- srv.Serve(limitedListener{ln, make(chan struct{}, maxConns)}) }()
+	ln = limitConns(srv, ln, maxConns)
+	go func() { done <- srv.Serve(ln) }()
 	select {
 	case err := <-done:
 		return err
@@ -75,46 +75,26 @@ func Serve(ctx context.Context, ln net.Listener, h http.Handler, grace time.Dura
 	return nil
 }
 
-// limitedListener accepts only as many connections at a time as taken has room for; the others wait.
-type limitedListener struct {
-	net.Listener
-	taken chan struct{}
-}
-
-func (l limitedListener) Accept() (net.Conn, error) {
-	l.taken <- struct{}{}
-	conn, err := l.Listener.Accept()
-	if err != nil {
-		<-l.taken
-		return nil, err
-	}
-	return limitedConn{conn, sync.OnceFunc(func() { <-l.taken })}, nil
-}
-
-type limitedConn struct {
-	net.Conn
-	release func()
-}
-
-func (c limitedConn) Close() error {
-	defer c.release()
-	return c.Conn.Close()
-}
-
 // OwnHost refuses requests for a host that an attacker could own. The page of a site whose name resolves to this address
 // (DNS rebinding) counts as being of this server, and its requests name the site. Accepted are IP addresses, the given
 // names, and those that no site can have (see package hostname).
 func OwnHost(next http.Handler, names ...string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		host := strings.ToLower(r.Host)
-		if name, _, err := net.SplitHostPort(host); err == nil {
-			host = name
-		}
-		host = strings.TrimSuffix(strings.Trim(host, "[]"), ".")
-		if net.ParseIP(host) == nil && !hostname.Private(host) && !slices.Contains(names, host) {
+		host := canonicalHost(r.Host)
+		matches := func(name string) bool { return canonicalHost(name) == host }
+		if net.ParseIP(host) == nil && !hostname.Private(host) && !slices.ContainsFunc(names, matches) {
 			http.Error(w, "this server is not known by the name in the Host header; add the name to EBB_HOSTS if it is right", http.StatusMisdirectedRequest)
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// canonicalHost returns a host in lower case, without port, brackets or trailing dot.
+func canonicalHost(host string) string {
+	host = strings.ToLower(strings.TrimSpace(host))
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	return strings.TrimSuffix(strings.Trim(host, "[]"), ".")
 }
