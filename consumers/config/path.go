@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/theory/jsonpath"
@@ -39,9 +40,16 @@ func parsePath(text string) (p Path, message, suggestion string) {
 	if !strings.HasPrefix(text, "$") {
 		return Path{}, "JSONPath must start with $", "write $." + clip(strings.TrimPrefix(text, "."))
 	}
+	if len(text) > maxExpression {
+		return Path{}, fmt.Sprintf("JSONPath is longer than %d bytes", maxExpression), "shorten it"
+	}
 	query, err := jsonpath.Parse(text)
 	if err != nil {
 		return Path{}, "JSONPath " + clip(text) + ": " + strings.TrimPrefix(err.Error(), "jsonpath: "), "write a path of RFC 9535, for example $.lines[0].id"
+	}
+	if tooComplex(query.String()) {
+		return Path{}, "JSONPath is too complex",
+			fmt.Sprintf("use at most %d filters and %d wildcards, descendant segments or commas", maxFilters, maxBranches)
 	}
 	if comparesNumbers(query.String()) {
 		return Path{}, "JSONPath filter compares numbers, which would be rounded to floating point",

@@ -64,6 +64,9 @@ func asError(list []Problem) error {
 func Nearest(word string, known []string) string {
 	best, bestDistance := "", 1+max(1, len(word)/3)
 	for _, candidate := range known {
+		if max(len(word), len(candidate)) > 64 {
+			continue // distance is quadratic
+		}
 		if d := distance(strings.ToLower(word), strings.ToLower(candidate)); d < bestDistance {
 			best, bestDistance = candidate, d
 		}

@@ -125,16 +125,16 @@ func (p *fileParser) template(n *node, in scope) Template {
 		p.add(n.pos, in.what+" holds a ${…} reference, which would be stored with each request", "references belong in base_url and auth")
 		return t
 	}
-	literal := ""
+	var literal strings.Builder
 	for rest := n.text; rest != ""; {
 		i := strings.IndexAny(rest, "{}")
 		if i < 0 {
-			literal += rest
+			literal.WriteString(rest)
 			break
 		}
-		literal += rest[:i]
+		literal.WriteString(rest[:i])
 		if strings.HasPrefix(rest[i:], "{{") || strings.HasPrefix(rest[i:], "}}") {
-			literal += rest[i : i+1]
+			literal.WriteString(rest[i : i+1])
 			rest = rest[i+2:]
 			continue
 		}
@@ -143,9 +143,9 @@ func (p *fileParser) template(n *node, in scope) Template {
 			p.add(n.pos, in.what+" has a brace without its partner", "write {{ or }} for a literal brace")
 			return Template{}
 		}
-		if literal != "" {
-			t.Parts = append(t.Parts, Part{Literal: literal})
-			literal = ""
+		if literal.Len() > 0 {
+			t.Parts = append(t.Parts, Part{Literal: literal.String()})
+			literal.Reset()
 		}
 		if ref := p.ref(rest[i+1:i+end], n.pos, in); ref != nil {
 			t.Parts = append(t.Parts, Part{Ref: ref})
@@ -155,8 +155,8 @@ func (p *fileParser) template(n *node, in scope) Template {
 		}
 		rest = rest[i+end+1:]
 	}
-	if literal != "" {
-		t.Parts = append(t.Parts, Part{Literal: literal})
+	if literal.Len() > 0 {
+		t.Parts = append(t.Parts, Part{Literal: literal.String()})
 	}
 	return t
 }
@@ -184,6 +184,13 @@ func placeholderEnd(text string) int {
 }
 
 func (p *fileParser) ref(text string, pos Pos, in scope) *Ref {
+	if len(p.problems) >= maxProblems {
+		return nil // suggestions are expensive, and one token can hold thousands of placeholders
+	}
+	if len(text) > maxExpression {
+		p.add(pos, fmt.Sprintf("placeholder in %s is longer than %d bytes", in.what, maxExpression), "shorten it")
+		return nil
+	}
 	text, forms := p.cutForms(text, pos, in)
 	source, path, isPath := strings.Cut(text, ":")
 	if !isPath {

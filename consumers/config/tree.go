@@ -7,14 +7,9 @@ import (
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
-)
-
-// Limits on a destination file. A real one is a few kilobytes, and aliases could expand one without end.
-const (
-	maxFileBytes = 64 << 10
-	maxAliased   = 10_000 // nodes
 )
 
 type kind uint8
@@ -62,9 +57,8 @@ func (r *reader) tree(data []byte) *node {
 		r.add(Pos{1, 1}, fmt.Sprintf("file has %d bytes, more than the limit of %d", len(data), maxFileBytes), "write one destination per file")
 		return nil
 	}
-	file, err := parseYAML(data)
-	if err != nil {
-		r.addSyntax(err)
+	file := r.parseYAML(data)
+	if file == nil {
 		return nil
 	}
 	var body ast.Node
@@ -91,14 +85,24 @@ func (r *reader) tree(data []byte) *node {
 	return root
 }
 
-// parseYAML converts a panic of the YAML library to an error: one bad file must not end the process.
-func parseYAML(data []byte) (file *ast.File, err error) {
+// parseYAML returns nil after reporting a problem. That includes a panic of the YAML library: one
+// bad file must not end the process.
+func (r *reader) parseYAML(data []byte) *ast.File {
 	defer func() {
 		if recover() != nil {
-			file, err = nil, errors.New("text is not YAML")
+			r.addSyntax(nil)
 		}
 	}()
-	return parser.ParseBytes(data, 0, parser.AllowDuplicateMapKey())
+	tokens := lexer.Tokenize(string(data))
+	if !r.withinLimits(tokens) {
+		return nil
+	}
+	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
+	if err != nil {
+		r.addSyntax(err)
+		return nil
+	}
+	return file
 }
 
 func (r *reader) addSyntax(err error) {
@@ -165,13 +169,14 @@ func (r *reader) alias(name string, pos Pos) *node {
 	return val
 }
 
+// size returns the cost of expanding an alias: one per node and per 16 bytes of text.
 func size(n *node) int {
-	total := 1
+	total := 1 + len(n.text)/16
 	for _, item := range n.items {
 		total += size(item)
 	}
 	for _, p := range n.pairs {
-		total += size(p.val)
+		total += len(p.key)/16 + size(p.val)
 	}
 	return total
 }
