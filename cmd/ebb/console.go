@@ -43,7 +43,7 @@ func (c *consoleCmd) Run(e *env) error {
 		if err := addConsole(g, mux, s, orders, consoleSettings{slot: c.slot(c.where), simulator: c.Simulator, envelope: c.envelope()}, e.log); err != nil {
 			return err
 		}
-		return c.listen(e, g, "http", c.HTTP, public(gate, ops, mux))
+		return c.listen(e, g, "http", c.HTTP, s.public(gate, ops, mux))
 	})
 }
 

@@ -47,7 +47,7 @@ func (c *producerCmd) Run(e *env) error {
 		if _, err := addProducer(g, ops, mux, s, e.log); err != nil {
 			return err
 		}
-		return c.listen(e, g, "http", c.HTTP, public(gate, ops, mux))
+		return c.listen(e, g, "http", c.HTTP, s.public(gate, ops, mux))
 	})
 }
 

@@ -21,9 +21,14 @@ const grace = 10 * time.Second
 
 // served holds the settings of the HTTP servers of a role.
 type served struct {
-	Ops   string        `help:"Address of health, readiness and metrics, for operators." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
-	Hosts []string      `help:"Names by which clients know this server, such as orders.example.com. IP addresses, names without a dot, and the domains internal and svc need none." env:"EBB_HOSTS" placeholder:"NAME"`
+	Ops string `help:"Address of health, readiness and metrics, for operators." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
+	hostsFlag
 	Grace time.Duration `help:"How long requests and calls in flight may go on after the stop." default:"10s" env:"EBB_GRACE"`
+}
+
+// hostsFlag lists the host names that a server accepts.
+type hostsFlag struct {
+	Hosts []string `help:"Names by which clients know this server, such as orders.example.com. IP addresses, names without a dot, and the domains internal and svc need none." env:"EBB_HOSTS" placeholder:"NAME"`
 }
 
 // serve adds the role's HTTP server for operators to the group.

@@ -36,7 +36,8 @@ func (a access) gate(e *env, addr string) (*signin.Gate, error) {
 }
 
 // public returns the handler of an address for clients: the health of the process for everybody, and h for users.
-func public(g *signin.Gate, ops *lifecycle.Ops, h http.Handler) http.Handler {
+func (s *session) public(g *signin.Gate, ops *lifecycle.Ops, h http.Handler) http.Handler {
+	g.Revocations = signin.PostgresRevocations{Pool: s.pool}
 	mux := http.NewServeMux()
 	ops.Status(mux)
 	mux.Handle("/", g.Handler(h))

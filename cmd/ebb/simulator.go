@@ -24,6 +24,7 @@ type simulatorCmd struct {
 }
 
 type simulatorServeCmd struct {
+	hostsFlag
 	HTTP   string `help:"Address of the simulated destinations." default:"127.0.0.1:8090" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
 	Ledger string `help:"File of the ledger." default:".ebb/simulator.ledger" type:"path" env:"EBB_SIMULATOR_LEDGER"`
 	Quiet  bool   `help:"Refuse and fail nothing by chance."`
@@ -52,7 +53,7 @@ func (c *simulatorServeCmd) Run(e *env) error {
 	mux.Handle("GET /readyz", ops.Handler())
 	mux.Handle("/", s.Handler())
 	e.log.Info("simulated destinations", "http", "http://"+ln.Addr().String())
-	return lifecycle.Serve(e.ctx, ln, mux, grace)
+	return lifecycle.Serve(e.ctx, ln, mux, grace, c.Hosts...)
 }
 
 func openSimulator(e *env, ledger string, quiet, sync bool) (*simulator.Simulator, error) {

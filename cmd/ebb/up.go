@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/consumers/config"
@@ -26,22 +29,28 @@ type upCmd struct {
 	infraFlags
 	keeping
 	access
+	hostsFlag
 	Partitions    int32         `help:"Partitions of new topics: how many consumers of a destination can share its work. One process gains nothing from more." default:"1"`
 	Infra         bool          `help:"Run database, broker and registry only, for roles in processes of their own."`
-	HTTP          string        `help:"Address of the console and the API; by default 127.0.0.1:8080, or a free port if that is taken." name:"http" placeholder:"HOST:PORT"`
-	Ops           string        `help:"Address of health, readiness and metrics." default:"127.0.0.1:0" placeholder:"HOST:PORT"`
+	HTTP          string        `help:"Address of the console and the API; by default 127.0.0.1:8080, or a free port if that is taken." name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
+	Ops           string        `help:"Address of health, readiness and metrics." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
 	SimulatorHTTP string        `help:"Address of the simulated destinations; by default 127.0.0.1:8090, or a free port if that is taken." name:"simulator-http" placeholder:"HOST:PORT"`
-	Destinations  string        `help:"Folder of destination files; the shipped ones if it is not there." default:"${destinations}" type:"path"`
+	Destinations  string        `help:"Folder of destination files; the shipped ones if it is not there." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
+	Ledger        string        `help:"Ledger file of the simulated destinations; by default simulator.ledger in the data directory." name:"simulator-ledger" env:"EBB_SIMULATOR_LEDGER" placeholder:"FILE"`
 	NoSimulator   bool          `help:"Do not simulate the destinations; their addresses come from the environment."`
 	Quiet         bool          `help:"Let the simulated destinations refuse and fail nothing by chance."`
 	Demo          int           `help:"Create this many orders and print how each ends. The log goes to ebb.log in the data folder." placeholder:"N"`
 	Exit          bool          `help:"End after the demo."`
 	Batch         int           `help:"Most claims or results of one transaction." default:"256"`
-	Grace         time.Duration `help:"How long requests and calls in flight may go on after the stop." default:"10s"`
+	Grace         time.Duration `help:"How long requests and calls in flight may go on after the stop." default:"10s" env:"EBB_GRACE"`
 	Pprof         string        `help:"Serve profiles of this process (net/http/pprof) at this loopback address." name:"pprof" placeholder:"HOST:PORT"`
+	recordFlags
 }
 
-func (c *upCmd) Run(e *env) error {
+func (c *upCmd) Run(e *env, command *kong.Context) error {
+	if err := rejectUnusedSettings(command, os.Environ()); err != nil {
+		return err
+	}
 	if c.Exit && c.Demo == 0 {
 		return &usageError{errors.New("--exit ends after the demo; give --demo N as well")}
 	}
@@ -173,14 +182,16 @@ func (c *upCmd) serve(e *env, in *infra, set []*config.Spec, at listeners, gate 
 	ops.Check("postgres", s.pool.Ping)
 	in.watch(&g)
 	if at.simulator != nil {
-		sm, err := openSimulator(e, filepath.Join(c.Data, "simulator.ledger"), c.Quiet, c.Sync)
+		sm, err := openSimulator(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync)
 		if err != nil {
 			return err
 		}
 		defer sm.Close()
 		ops.Check("simulator", func(context.Context) error { return sm.Err() })
 		// The simulated destinations outlive the roles that call them, so that calls in flight get a response.
-		stopSimulator := background(e, "simulator", func(ctx context.Context) error { return lifecycle.Serve(ctx, at.simulator, sm.Handler(), time.Second) })
+		stopSimulator := background(e, "simulator", func(ctx context.Context) error {
+			return lifecycle.Serve(ctx, at.simulator, sm.Handler(), time.Second, c.Hosts...)
+		})
 		defer stopSimulator()
 	}
 	if err := c.addRoles(&g, ops, mux, s, in, e.log); err != nil {
@@ -189,8 +200,12 @@ func (c *upCmd) serve(e *env, in *infra, set []*config.Spec, at listeners, gate 
 	if err := addTraces(e, &g, here, s.pool, s.kafka); err != nil {
 		return err
 	}
-	g.Add("http", func(ctx context.Context) error { return lifecycle.Serve(ctx, at.api, public(gate, ops, mux), c.Grace) })
-	g.Add("ops", func(ctx context.Context) error { return lifecycle.Serve(ctx, at.ops, ops.Handler(), c.Grace) })
+	g.Add("http", func(ctx context.Context) error {
+		return lifecycle.Serve(ctx, at.api, s.public(gate, ops, mux), c.Grace, c.Hosts...)
+	})
+	g.Add("ops", func(ctx context.Context) error {
+		return lifecycle.Serve(ctx, at.ops, ops.Handler(), c.Grace, c.Hosts...)
+	})
 	if at.pprof != nil {
 		g.Add("pprof", func(ctx context.Context) error { return lifecycle.Serve(ctx, at.pprof, profiles(), time.Second) })
 	}
@@ -243,7 +258,7 @@ func (c *upCmd) addRoles(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.Serve
 	if err != nil {
 		return err
 	}
-	if err := addConsole(g, mux, s, orders, consoleSettings{slot: c.Slot, simulator: in.run.Simulator}, log); err != nil {
+	if err := addConsole(g, mux, s, orders, consoleSettings{slot: c.Slot, simulator: in.run.Simulator, envelope: c.envelope()}, log); err != nil {
 		return err
 	}
 	if err := addRelay(g, ops, in.run.DSN, c.Slot, s.kafka, s.guard, log); err != nil {
@@ -258,7 +273,8 @@ func (c *upCmd) addRoles(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.Serve
 	if err := addCompensator(g, ops, s, p, addresses, log); err != nil {
 		return err
 	}
-	if err := addConsumers(g, ops, s, c.Destinations, consumerSettings{process: p, worker: "up", lookup: addresses}, log); err != nil {
+	consumers := consumerSettings{process: p, worker: "up", lookup: addresses, envelope: c.envelope()}
+	if err := addConsumers(g, ops, s, c.Destinations, consumers, log); err != nil {
 		return err
 	}
 	g.Add("wake-ups", func(ctx context.Context) error {

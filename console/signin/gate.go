@@ -2,6 +2,7 @@ package signin
 
 import (
 	"encoding/json"
+	"errors"
 	"html/template"
 	"log/slog"
 	"net/http"
@@ -16,6 +17,8 @@ type Config struct {
 	UsersFile string
 	// Anyone is the name of everybody where there are no users.
 	Anyone string
+	// Revocations is required for OpenID Connect. It may be set after NewGate, before the first request.
+	Revocations Revocations
 	// Logger is required.
 	Logger *slog.Logger
 }
@@ -69,14 +72,18 @@ func (g *Gate) Handler(next http.Handler) http.Handler {
 			return
 		}
 		u := g.current()
-		if u.OpenID != nil && u.OpenID.serve(w, r, u, g.Logger) {
+		if u.OpenID != nil && g.serveOpenID(w, r, u) {
 			return
 		}
-		if user, ok := u.userOf(r); ok {
+		switch user, err := g.authenticate(r, u); {
+		case err == nil:
 			next.ServeHTTP(w, r.WithContext(WithUser(r.Context(), user)))
-			return
+		case errors.Is(err, errUnauthenticated):
+			u.ask(w, r, g.Logger)
+		default:
+			g.Logger.WarnContext(r.Context(), "failed to authenticate request", "error", err)
+			answer(w, r, http.StatusServiceUnavailable, "Your session cannot be checked, because the database is unavailable. Try again.", "/")
 		}
-		u.ask(w, r, g.Logger)
 	})
 }
 

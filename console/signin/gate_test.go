@@ -1,6 +1,7 @@
 package signin_test
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -27,7 +29,19 @@ func write(t *testing.T, format string, args ...any) string {
 }
 
 func config(path string) signin.Config {
-	return signin.Config{UsersFile: path, Anyone: "anonymous", Logger: slog.New(slog.DiscardHandler)}
+	return signin.Config{UsersFile: path, Anyone: "anonymous", Revocations: &revocations{}, Logger: slog.New(slog.DiscardHandler)}
+}
+
+type revocations struct{ sync.Map }
+
+func (r *revocations) Revoke(_ context.Context, id string) error {
+	r.Store(id, true)
+	return nil
+}
+
+func (r *revocations) IsRevoked(_ context.Context, id string) (bool, error) {
+	_, ok := r.Load(id)
+	return ok, nil
 }
 
 func hash(token string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(token))) }
@@ -35,7 +49,12 @@ func hash(token string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(t
 // protected is a service behind a Gate. It answers with the user, and with 403 to a change by a viewer.
 func protected(t *testing.T, path string) http.Handler {
 	t.Helper()
-	gate, err := signin.NewGate(config(path))
+	return protectedBy(t, config(path))
+}
+
+func protectedBy(t *testing.T, cfg signin.Config) http.Handler {
+	t.Helper()
+	gate, err := signin.NewGate(cfg)
 	require.NoError(t, err)
 	return gate.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		least := signin.Viewer
@@ -172,8 +191,9 @@ func TestTheExampleOfTheHandbook(t *testing.T) {
 	examples := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(text), -1)
 	require.Len(t, examples, 2)
 	secret := write(t, "s3cret")
+	fill := strings.NewReplacer("/etc/ebb/users/openid-secret", secret, "HASH_OF_YOUR_TOKEN", hash("a-token"))
 	for _, e := range examples {
-		_, err := signin.NewGate(config(write(t, "%s", strings.Replace(e[1], "/etc/ebb/users/openid-secret", secret, 1))))
+		_, err := signin.NewGate(config(write(t, "%s", fill.Replace(e[1]))))
 		require.NoError(t, err)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"net/url"
 	"os"
@@ -35,7 +34,7 @@ const (
 	signInCookie  = "ebb-signin-"
 )
 
-// openID signs users in at an identity provider, by OpenID Connect. Sessions are signed cookies: processes share them, and keep none.
+// openID signs users in at an identity provider, by OpenID Connect. Sessions are signed cookies: only revocations are stored.
 type openID struct {
 	Issuer     string `yaml:"issuer"`
 	Client     string `yaml:"client"`
@@ -90,23 +89,6 @@ type session struct {
 	Groups []string `json:"groups,omitempty"` // those that the users file names
 }
 
-// serve handles the pages of the sign-in, and reports whether the request was for one.
-func (o *openID) serve(w http.ResponseWriter, r *http.Request, u *users, log *slog.Logger) bool {
-	switch r.Method + r.URL.Path {
-	case "GET/signin":
-		if err := o.finish(w, r, u); err != nil {
-			log.Warn("a sign-in failed", "error", err)
-			answer(w, r, http.StatusForbidden, "The sign-in failed: "+err.Error()+".", "/")
-		}
-	case "POST/signout":
-		o.setCookie(w, sessionCookie, "", -1)
-		answer(w, r, http.StatusOK, "You have signed out.", "/")
-	default:
-		return false
-	}
-	return true
-}
-
 // begin stores in the browser what finish needs, and returns the address of the identity provider's page.
 func (o *openID) begin(w http.ResponseWriter, r *http.Request) (string, error) {
 	_, config, err := o.discover()
@@ -130,7 +112,7 @@ func (o *openID) finish(w http.ResponseWriter, r *http.Request, u *users) error 
 	}
 	o.setCookie(w, cookie, "", -1) // a state counts once
 	if problem := q.Get("error"); problem != "" {
-		return fmt.Errorf("the identity provider says %q", cmp.Or(q.Get("error_description"), problem))
+		return fmt.Errorf("the identity provider says %.200q", cmp.Or(q.Get("error_description"), problem))
 	}
 	provider, config, err := o.discover()
 	if err != nil {
@@ -139,6 +121,9 @@ func (o *openID) finish(w http.ResponseWriter, r *http.Request, u *users) error 
 	ctx, cancel := context.WithTimeout(oidc.ClientContext(r.Context(), client), client.Timeout)
 	defer cancel()
 	tokens, err := config.Exchange(ctx, q.Get("code"), oauth2.VerifierOption(f.Verifier))
+	if rejected, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its text may echo the code or the client secret
+		err = fmt.Errorf("status %d, error code %q", rejected.Response.StatusCode, rejected.ErrorCode)
+	}
 	if err != nil {
 		return fmt.Errorf("the identity provider issues no token: %w", err)
 	}
@@ -167,6 +152,7 @@ func (o *openID) sessionOf(id *oidc.IDToken, u *users) (s session, err error) {
 	if err := id.Claims(&claims); err != nil {
 		return s, err
 	}
+	s.ID = rand.Text()
 	s.Subject, _ = claims[o.Claim].(string)
 	if s.Subject == "" {
 		return s, fmt.Errorf("the identity provider sends no %s", o.Claim)
@@ -185,7 +171,8 @@ func (o *openID) sessionOf(id *oidc.IDToken, u *users) (s session, err error) {
 
 // session returns the session of a request.
 func (o *openID) session(r *http.Request) (s session, ok bool) {
-	return s, o != nil && o.open(r, sessionCookie, &s)
+	ok = o.open(r, sessionCookie, &s)
+	return s, ok && s.ID != ""
 }
 
 // client calls the identity provider.

@@ -58,6 +58,7 @@ func start(t *testing.T) *stack {
 		id, secret, _ := r.BasicAuth()
 		if id != "ebb" || secret != "s3cret" || r.FormValue("code") != "code" || oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) != p.challenge {
 			w.WriteHeader(http.StatusBadRequest)
+			_, _ = io.WriteString(w, "rejected: "+r.Form.Encode()) // some providers echo the request
 			return
 		}
 		claims := map[string]any{

@@ -10,7 +10,6 @@ import (
 	"net/netip"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/goccy/go-yaml"
 )
@@ -85,8 +84,15 @@ func (e *entry) parse(field string) error {
 		check((e.Name == "") != (e.Group == ""), "%s: it needs either a name or a group", field),
 		check(e.role != NoRole, "%s.role: %q is no role; write viewer, operator or admin", field, e.Role),
 		check(err == nil, "%s.token_sha256: it is no SHA-256 hash; write the 64 digits that sha256sum prints for the token", field),
+		check(!e.hasToken("") && !e.hasToken("hello"),
+			"%s.token_sha256: this is the hash of an empty or example token; generate a token with `openssl rand -hex 32`", field),
 		check(e.Group == "" || e.TokenSHA256 == "", "%s.token_sha256: a group has no token; write it for a name", field),
 	)
+}
+
+func (e *entry) hasToken(token string) bool {
+	sum := sha256.Sum256([]byte(token))
+	return slices.Equal(sum[:], e.token)
 }
 
 func (p *proxy) parse() error {
@@ -100,28 +106,6 @@ func (p *proxy) parse() error {
 		p.from = append(p.from, network)
 	}
 	return errors.Join(problems...)
-}
-
-// userOf returns the user who sends a request, and false if the request does not prove one. A user whom no entry names has no role.
-func (u *users) userOf(r *http.Request) (User, bool) {
-	// A proxy may forward the password that it has asked for, so that its header comes first.
-	if name := u.Proxy.user(r); name != "" {
-		return u.named(name, nil), true
-	}
-	name, token, basic := r.BasicAuth()
-	if !basic {
-		token, _ = strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	}
-	if token != "" {
-		user, ok := u.byToken(token)
-		return user, ok && (!basic || name == user.Name)
-	}
-	if s, ok := u.OpenID.session(r); ok {
-		user := u.named(s.Subject, s.Groups)
-		user.Session = true
-		return user, true
-	}
-	return User{}, false
 }
 
 // user returns the name in the proxy's header. From another address, or if there are several, the header counts for nothing.
@@ -152,9 +136,20 @@ func (u *users) byToken(token string) (found User, ok bool) {
 func (u *users) named(name string, groups []string) User {
 	user := User{Name: name}
 	for _, e := range u.Users {
-		if e.Name != "" && strings.EqualFold(e.Name, name) || e.Group != "" && slices.Contains(groups, e.Group) {
+		if e.Name != "" && lowerASCII(e.Name) == lowerASCII(name) || e.Group != "" && slices.Contains(groups, e.Group) {
 			user.Role = max(user.Role, e.role)
 		}
 	}
 	return user
+}
+
+// lowerASCII folds A to Z only. Unicode folding would equate distinct accounts, such as ſam and sam.
+func lowerASCII(name string) string {
+	out := []byte(name)
+	for i, c := range out {
+		if 'A' <= c && c <= 'Z' {
+			out[i] += 'a' - 'A'
+		}
+	}
+	return string(out)
 }

@@ -34,6 +34,7 @@ BEGIN
 	-- operations, and, as every role, checks that this is the database that Kafka knows.
 	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_producer') THEN
 		GRANT USAGE ON SCHEMA ebb TO ebb_producer;
+		GRANT INSERT, DELETE ON ebb.revoked_sessions TO ebb_producer; -- for sign-out
 		GRANT SELECT ON ALL TABLES IN SCHEMA ebb TO ebb_producer;
 		GRANT INSERT ON ebb.dead_letters, ebb.database_identities TO ebb_producer;
 		GRANT INSERT, UPDATE ON ebb.verified_topics TO ebb_producer;
@@ -48,6 +49,7 @@ BEGIN
 	IF to_regclass('orders.outbox') IS NOT NULL AND EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_pipeline') THEN
 		GRANT USAGE ON SCHEMA orders TO ebb_pipeline;
 		GRANT SELECT (id) ON orders.outbox TO ebb_pipeline;
+		GRANT SELECT (key, order_id) ON orders.request_keys TO ebb_pipeline; -- for search
 		GRANT SELECT ON orders.orders TO ebb_pipeline; -- for the plans of bulk operations
 	END IF;
 END

@@ -279,6 +279,12 @@ COMMENT ON TABLE ebb.dead_letters IS 'Records without a readable id, type or key
 -- An offset has another record after a topic was deleted or has lost its end.
 CREATE UNIQUE INDEX dead_letters_record ON ebb.dead_letters (topic, partition, record_offset, sha256(headers || coalesce(key, '') || coalesce(value, '')));
 
+CREATE TABLE ebb.revoked_sessions (
+	id         text        PRIMARY KEY,
+	revoked_at timestamptz NOT NULL DEFAULT clock_timestamp()
+);
+COMMENT ON TABLE ebb.revoked_sessions IS 'Sessions of the console and the order API that were signed out.';
+
 CREATE TABLE ebb.tombstones (
 	aggregate_type text        NOT NULL,
 	aggregate_id   text        NOT NULL,
