@@ -44,7 +44,6 @@ func formView(key string) newView {
 
 // create creates an order from the form. Programs use the order API.
 func (c *Console) create(w http.ResponseWriter, r *http.Request) error {
-	r.Body = http.MaxBytesReader(w, r.Body, maxInput)
 	if err := r.ParseForm(); err != nil {
 		return &inputError{err}
 	}

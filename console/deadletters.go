@@ -25,7 +25,15 @@ func (c *Console) deadLetters(r *http.Request) (v lettersView, err error) {
 	if v.Groups, err = inspect.DeadLetterGroups(r.Context(), c.Pool, ""); err != nil {
 		return v, err
 	}
-	v.Newest, err = inspect.DeadLetters(r.Context(), c.Pool, "", 0, 50)
+	if v.Newest, err = inspect.DeadLetters(r.Context(), c.Pool, "", 0, 50); err != nil {
+		return v, err
+	}
+	redacts, err := inspect.Redacts(r.Context(), c.Store)
+	if redacts {
+		for i := range v.Newest {
+			v.Newest[i].Size, v.Newest[i].Withheld = 0, true
+		}
+	}
 	return v, err
 }
 
@@ -46,7 +54,12 @@ func (c *Console) deadLetter(r *http.Request) (v letterView, err error) {
 	if err != nil {
 		return v, err
 	}
-	v.FullDeadLetter, err = inspect.DeadLetterByID(r.Context(), c.Pool, id)
+	if v.FullDeadLetter, err = inspect.DeadLetterByID(r.Context(), c.Pool, id); err != nil {
+		return v, err
+	}
+	if v.Withheld, err = inspect.Redacts(r.Context(), c.Store); v.Withheld {
+		v.Size, v.Value = 0, nil
+	}
 	return v, err
 }
 

@@ -136,7 +136,7 @@ func (c *Console) compare(w http.ResponseWriter, r *http.Request) error {
 	var in struct {
 		File string `json:"file"`
 	}
-	isForm, err := readInput(w, r, &in)
+	isForm, err := readInput(r, &in)
 	if err != nil {
 		return &inputError{err}
 	}

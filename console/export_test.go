@@ -12,3 +12,11 @@ func APIRoutes() map[string]string {
 	}
 	return out
 }
+
+// Routes returns the method and the path pattern of every route.
+func Routes() (out [][2]string) {
+	for _, r := range table {
+		out = append(out, [2]string{r.method, r.path})
+	}
+	return out
+}

@@ -50,7 +50,9 @@ const manyHelpers = `CREATE SCHEMA bench;
 CREATE FUNCTION bench.at(n bigint) RETURNS timestamptz LANGUAGE sql STABLE AS $$ SELECT timestamptz '%[2]s' - (%[1]d - n) * interval '30 days' / %[1]d $$;
 CREATE FUNCTION bench.nth(n bigint) RETURNS uuid LANGUAGE sql STABLE AS
 	$$ SELECT (lpad(to_hex((extract(epoch FROM bench.at(n)) * 1000)::bigint), 12, '0') || '70008' || lpad(to_hex(n), 15, '0'))::uuid $$;
-INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules) VALUES ('billing', 1, 'x', '', 'order', '{OrderCreated}', '{}')`
+INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules) VALUES ('billing', 1, 'x',
+	'{ destination: billing, on: OrderCreated, base_url: "http://billing", idempotent: true, request: { url: /charges }, revert: none }',
+	'order', '{OrderCreated}', '{}')`
 
 // BenchmarkManySagas measures what is looked at on call beside ten million finished sagas, or as many as EBB_BENCH_SAGAS says.
 func BenchmarkManySagas(b *testing.B) {

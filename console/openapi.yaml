@@ -128,7 +128,27 @@ paths:
           description: A sentence, and the command that helps
           content:
             application/json:
-              schema: { type: object, required: [why, order], properties: { why: { type: string }, next: { type: string }, order: { type: string }, event: { type: string } } }
+              schema:
+                type: object
+                required: [why]
+                properties:
+                  why: { type: string }
+                  next: { type: string }
+                  order: { type: string, description: Absent for a dead letter or an ambiguous value }
+                  event: { type: string }
+                  incomplete: { type: boolean, description: The search reached its time or result limit }
+                  matches:
+                    type: array
+                    description: The orders that have the whole value. Redacted fields never match.
+                    maxItems: 50
+                    items:
+                      type: object
+                      required: [order, kind]
+                      properties:
+                        order: { type: string }
+                        kind: { enum: [id, clientKey, customer, event, response, request] }
+                        destination: { type: string }
+                        field: { type: string }
         default: { $ref: "#/components/responses/Problem" }
   /api/moves/{saga}:
     get:
@@ -559,6 +579,7 @@ components:
         ended: { type: string }
         key: { $ref: "#/components/schemas/Bytes" }
         valueBytes: { type: integer, description: -1 for a null value }
+        valueWithheld: { type: boolean, description: "The value may contain redacted fields, so value is null and valueBytes is 0" }
         at: { type: string, format: date-time }
         headers: { type: [array, "null"] }
         value: { $ref: "#/components/schemas/Bytes" }

@@ -104,7 +104,7 @@ func (in reasoned) reason() string { return in.Reason }
 func move[In interface{ reason() string }](do func(c *Console, r *http.Request, in In, by sagastore.Action) (done, error)) handler {
 	return func(c *Console, w http.ResponseWriter, r *http.Request) error {
 		var in In
-		isForm, err := readInput(w, r, &in)
+		isForm, err := readInput(r, &in)
 		if err != nil {
 			return &inputError{err}
 		}
@@ -133,8 +133,7 @@ var forms = func() *form.Decoder {
 }()
 
 // readInput reads a form, or a JSON object without unknown fields.
-func readInput(w http.ResponseWriter, r *http.Request, in any) (isForm bool, err error) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxInput)
+func readInput(r *http.Request, in any) (isForm bool, err error) {
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if kind != "application/json" {
 		if err := r.ParseForm(); err != nil {

@@ -91,6 +91,9 @@ func (c *Console) serve(methods []route, w http.ResponseWriter, r *http.Request)
 			if err := signin.Require(r.Context(), m.role); err != nil {
 				return err
 			}
+			if err := validate(w, r); err != nil {
+				return &inputError{err}
+			}
 			return m.handle(c, w, r)
 		}
 		allowed = append(allowed, m.method)

@@ -1,15 +1,12 @@
 package console
 
 import (
-	"errors"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/producer/order"
-	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // status returns what is wrong now.
@@ -42,31 +39,10 @@ func remedyOf(c inspect.Cause) *remedy {
 }
 
 // why returns the answer for any id.
-func (c *Console) why(r *http.Request) (inspect.Answer, error) { return c.answer(r, r.PathValue("id")) }
-
-func (c *Console) answer(r *http.Request, id string) (inspect.Answer, error) {
-	return inspect.Why(r.Context(), c.StatusConfig, id)
+func (c *Console) why(r *http.Request) (inspect.Answer, error) {
+	return inspect.Why(r.Context(), c.StatusConfig, r.PathValue("id"))
 }
 
-// find leads from any id to the page of its order, or to the orders of a customer.
-func (c *Console) find(w http.ResponseWriter, r *http.Request) error {
-	id := strings.TrimSpace(r.FormValue("id"))
-	a, err := c.answer(r, id)
-	switch {
-	case errors.Is(err, sagastore.ErrNoSaga):
-		return c.render(w, r, http.StatusNotFound, "message", frame{View: problem{Title: "Nothing was found for " + id, Detail: err.Error()}})
-	case err != nil:
-		return err
-	case a.Order == "":
-		return c.render(w, r, http.StatusOK, "message", frame{View: problem{Title: id, Detail: a.Why + ". Next: " + a.Next}})
-	}
-	page := "/orders/" + url.PathEscape(a.Order)
-	if a.Order != id {
-		f := order.Filter{CustomerID: id, Limit: 1}
-		if orders, _, err := c.Orders.List(r.Context(), f); err == nil && len(orders) > 0 {
-			page = listPath(f, 0)
-		}
-	}
-	http.Redirect(w, r, page, http.StatusSeeOther)
-	return nil
+func (c *Console) answer(r *http.Request, id string) (inspect.Answer, error) {
+	return inspect.WhyOrder(r.Context(), c.StatusConfig, id)
 }

@@ -295,19 +295,25 @@ func TestWhyOfPlantedCauses(t *testing.T) {
 
 	// Other ids.
 	c.asks(saga.Key(c.id("done"), "done", saga.Do, 1), "^order done was done at", "")
-	c.asks("GIVEN-done", "^found in a reply of done: order done was", "")
-	c.asks("REF-done", "^found in an event: order done was", "")
+	c.asks("GIVEN-done", `^matched \$.id in a response from done: order done was`, "")
+	c.asks("REF-done", `^matched \$.shopRef in an event: order done was`, "")
+	c.exec(`UPDATE ebb.events SET body = '{"copy":"GIVEN-done"}' WHERE aggregate_id = 'chain'`)
+	_, out, _ := ebb(t, "why", "GIVEN-done", "--dsn", c.dsn)
+	require.ElementsMatch(t, []string{
+		"found 2 orders that match GIVEN-done", "  match: order chain, $.copy in an event", "  match: order done, $.id in a response from done", "",
+	}, strings.Split(out, "\n"))
+	for _, id := range []string{"GIVEN-don", "\xff\xfe\xfd"} {
+		status, _, stderr := ebb(t, "why", id, "--dsn", c.dsn)
+		require.Equal(t, exitNotFound, status, stderr)
+	}
 	ring, err := seal.Parse(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))))
 	require.NoError(t, err)
 	c.store, err = sagastore.Open(sagastore.Config{Pool: c.pool, Encoder: c.kafka.Codec, Ring: ring})
 	require.NoError(t, err)
-	sealed := c.read("first", "Chained", "sealed", 1)
-	found, err := c.store.FindSealed(t.Context(), "REF-sealed")
-	require.NoError(t, err)
-	require.Equal(t, sealed, found)
+	c.read("first", "Chained", "sealed", 1)
 	status, _, stderr := ebb(t, "why", "REF-sealed", "--dsn", c.dsn)
 	require.Equal(t, exitNotFound, status)
-	require.Contains(t, stderr, "the events are encrypted, and could not be searched")
+	require.Contains(t, stderr, "skips redacted fields and the events that may contain them")
 }
 
 // id returns the id of the order's first saga.

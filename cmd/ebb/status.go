@@ -159,5 +159,13 @@ func (c *whyCmd) Run(e *env) error {
 		if a.Order != "" {
 			printLine(w, "  ", "more", "ebb saga show "+a.Order)
 		}
+		if len(a.Matches) > 1 {
+			for _, m := range a.Matches {
+				printLine(w, "  ", "match", "order "+m.Order+", "+m.Where())
+			}
+		}
+		if a.Incomplete {
+			printLine(w, "  ", "note", "the search reached its time or result limit; other orders may match too")
+		}
 	})
 }

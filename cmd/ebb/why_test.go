@@ -145,7 +145,7 @@ func TestEveryWaitingOrderSaysWhy(t *testing.T) {
 	is := "order " + order + ` was done at .* by .*billing.*\n  event: OrderCreated, committed at `
 	for id, says := range map[string]string{
 		order: "^" + is, done.saga.ID: "^" + is, done.saga.Steps[0].Key: "^" + is, "kim": "^the newest of customer kim: " + is,
-		effects[0]["resource"].(string): "^found in a reply of billing: " + is,
+		effects[0]["resource"].(string): `^matched \$\S+ in a response from billing: ` + is,
 	} {
 		require.Regexp(t, says, p.ok("why", id), id)
 	}

@@ -16,12 +16,38 @@ import (
 // Difference says what another file would have done otherwise with a step, such as "another body"; empty for nothing. replies has the latest reply
 // of each destination. Both files read the same stored replies, so that masked fields make no difference.
 func Difference(was, now *config.Spec, c sagastore.Claimed, replies map[string]sagastore.Response) string {
+	in := inputWith(c, replies)
+	return difference(was, now, render.Do(was, in), render.Do(now, in), replies)
+}
+
+// MaskedDifference is Difference for a step whose event the caller may not read. It uses the masked
+// request instead of c.EventBody; see render.DoMasked. sent is nil if that request is unavailable.
+func MaskedDifference(was, now *config.Spec, c sagastore.Claimed, sent *render.Request, replies map[string]sagastore.Response) string {
+	if sent == nil {
+		return "not compared: the stored request cannot be masked"
+	}
+	in := inputWith(c, replies)
+	before, _ := render.DoMasked(was, was, *sent, in)
+	after, hidden := render.DoMasked(now, was, *sent, in)
+	switch {
+	case before.Class != 0:
+		return "not compared: " + before.Reason
+	case hidden != "":
+		return "not compared: a condition reads " + hidden + ", which the masked request body does not show"
+	}
+	return difference(was, now, before, after, replies)
+}
+
+func inputWith(c sagastore.Claimed, replies map[string]sagastore.Response) render.Input {
 	in := input(c)
 	in.Replies = make(map[string]render.Reply, len(replies))
 	for name, r := range replies {
 		in.Replies[name] = render.NewReply(nil, r.Body)
 	}
-	before, after := render.Do(was, in), render.Do(now, in)
+	return in
+}
+
+func difference(was, now *config.Spec, before, after render.Rendered, replies map[string]sagastore.Response) string {
 	switch {
 	case after.Class != 0 && after.Class != before.Class:
 		return "no call: " + after.Reason
@@ -47,12 +73,12 @@ func Difference(was, now *config.Spec, c sagastore.Claimed, replies map[string]s
 	if len(other) > 0 {
 		return "another " + strings.Join(other, " and ")
 	}
-	reply, ok := replies[c.Dest]
+	reply, ok := replies[was.Name]
 	if !ok {
 		return ""
 	}
 	read := func(s *config.Spec, r render.Request) saga.Class {
-		x := httpcall.Exchange{Sent: true, Complete: true, Status: reply.Status, Reply: in.Replies[c.Dest]}
+		x := httpcall.Exchange{Sent: true, Complete: true, Status: reply.Status, Reply: render.NewReply(nil, reply.Body)}
 		return httpcall.Classify(httpcall.Attempt{Request: r, Answer: s.Routes[r.Route].Call.Answer}, x).Class
 	}
 	if a, b := read(was, before.Request), read(now, after.Request); a != b {

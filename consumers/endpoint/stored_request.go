@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/internal/seal"
@@ -148,9 +147,8 @@ func appendList[T any](out []byte, items []T, one func([]byte, T) []byte) []byte
 }
 
 // MaskedRequest returns a step's stored request as it may be shown, nil if there is none, and masks the replies in place. Both were masked
-// by the files of their time; rules adds what newer files redact.
-func MaskedRequest(content []byte, replies [][]byte, rules ...config.Redact) (*render.Request, error) {
-	hide := httpcall.NewRedactor(rules...)
+// by the files of their time; hide adds what newer files redact.
+func MaskedRequest(content []byte, replies [][]byte, hide *httpcall.Redactor) (*render.Request, error) {
 	var out *render.Request
 	if content != nil {
 		var in stored

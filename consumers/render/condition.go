@@ -31,6 +31,9 @@ func (s *sources) matches(c *config.Condition) bool {
 		return !s.matches(c.Not)
 	}
 	found := s.subject(c).find(c.Path)
+	if s.masked != nil && c.From == "" {
+		found = s.masked.find(c.Path)
+	}
 	if c.Op == config.Exists {
 		return found.count > 0
 	}

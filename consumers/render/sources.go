@@ -18,6 +18,7 @@ type sources struct {
 	event       document
 	sent        document
 	response    Reply
+	masked      *maskedEvent // replaces event in DoMasked
 }
 
 func newSources(destination string, in Input) *sources {
@@ -44,6 +45,10 @@ func (s *sources) lookup(ref *config.Ref) (*node, string) {
 	absent := ""
 	switch ref.Source {
 	case config.SourceEvent:
+		if s.masked != nil {
+			n, _ := s.masked.value(ref.Path)
+			return n, ""
+		}
 		document, absent = s.event.node(), "the event is not JSON"
 	case config.SourceRequest:
 		document, absent = s.sent.node(), "the request body is not JSON"

@@ -55,7 +55,7 @@ type Redriven struct {
 }
 
 const (
-	lettersSQL = `SELECT id FROM ebb.dead_letters WHERE ended = '' AND ($1 = 0 OR id = $1) AND ($2 = '' OR topic = $2)
+	lettersSQL = `SELECT id FROM ebb.dead_letters WHERE ended = '' AND ($1::bigint = 0 OR id = $1) AND ($2 = '' OR topic = $2)
 	AND strpos(lower(reason), lower($3)) > 0 AND ($4::timestamptz IS NULL OR created_at >= $4) ORDER BY topic, partition, record_offset, id`
 
 	letterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time FROM ebb.dead_letters WHERE id = $1`

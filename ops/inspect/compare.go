@@ -8,9 +8,11 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -32,7 +34,9 @@ const (
 	// compared is how many calls are compared at most.
 	compared = 1000
 
-	latestStepsSQL = `SELECT t.saga_id FROM (SELECT id, created_at FROM ebb.events ORDER BY created_at DESC LIMIT 10 * $2::int) e
+	latestStepsSQL = `SELECT e.id, e.aggregate_id, e.type, e.created_at, t.spec_version, e.sealed,
+	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = e.id AND r.destination = $1 AND r.direction = 'do')
+FROM (SELECT * FROM ebb.events ORDER BY created_at DESC LIMIT 10 * $2::int) e
 JOIN ebb.steps t ON t.saga_id = e.id AND t.destination = $1 AND t.direction = 'do' WHERE t.first_sent_at IS NOT NULL ORDER BY e.created_at DESC LIMIT $2`
 
 	latestRepliesSQL = `SELECT DISTINCT ON (destination) destination, status, reply_body FROM ebb.calls
@@ -40,25 +44,20 @@ WHERE saga_id = $1 AND direction = 'do' AND status > 0 ORDER BY destination, epo
 )
 
 // Compare renders the requests of a destination's latest calls by another file, and reads the stored replies by its rules. It sends nothing.
+// It does not read confidential events (see Redacts) or encrypted ones.
 func Compare(ctx context.Context, db Database, store *sagastore.Store, file *config.Spec) (Comparison, error) {
 	out := Comparison{Differences: []Difference{}}
-	rows, err := db.Query(ctx, latestStepsSQL, file.Name, compared)
+	steps, err := latestSteps(ctx, db, file.Name)
 	if err != nil {
 		return out, fmt.Errorf("read the latest calls: %w", err)
 	}
-	ids, err := pgx.CollectRows(rows, pgx.RowTo[[16]byte])
+	m, err := masksOf(ctx, store)
 	if err != nil {
-		return out, fmt.Errorf("read the latest calls: %w", err)
+		return out, err
 	}
+	c, redacts := comparer{db, store, m, file}, m.redacts()
 	versions := map[int]*config.Spec{}
-	for _, id := range ids {
-		step, err := store.OpenStep(ctx, id, file.Name, saga.Do)
-		if errors.Is(err, saga.ErrNoStep) {
-			continue // it was deleted meanwhile
-		}
-		if err != nil {
-			return out, err
-		}
+	for _, step := range steps {
 		was := versions[step.SpecVersion]
 		if was == nil {
 			v, err := store.VersionOf(ctx, file.Name, step.SpecVersion)
@@ -70,14 +69,81 @@ func Compare(ctx context.Context, db Database, store *sagastore.Store, file *con
 			}
 			versions[step.SpecVersion] = was
 		}
-		replies, err := latestReplies(ctx, db, id)
+		compare := c.plain
+		if redacts || step.sealed {
+			compare = c.masked
+		}
+		what, err := compare(ctx, was, step.Claimed)
+		if errors.Is(err, saga.ErrNoStep) {
+			continue // it was deleted meanwhile
+		}
 		if err != nil {
 			return out, err
 		}
-		out.add(endpoint.Difference(was, file, step.Claimed, replies), step.Aggregate.ID)
+		out.add(what, step.Aggregate.ID)
 	}
 	slices.SortStableFunc(out.Differences, func(a, b Difference) int { return cmp.Compare(b.Calls, a.Calls) })
 	return out, nil
+}
+
+// comparedStep is a forward step without the body of its event.
+type comparedStep struct {
+	sagastore.Claimed
+	sealed bool
+}
+
+func latestSteps(ctx context.Context, db Database, destination string) ([]comparedStep, error) {
+	rows, err := db.Query(ctx, latestStepsSQL, destination, compared)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (s comparedStep, err error) {
+		var requests int
+		err = row.Scan((*[16]byte)(&s.Saga), &s.Aggregate.ID, &s.EventType, &s.EventTime, &s.SpecVersion, &s.sealed, &requests)
+		s.Dest, s.Key = destination, saga.Key(s.Saga, destination, saga.Do, requests)
+		return s, err
+	})
+}
+
+// comparer compares steps with what a draft file would have done.
+type comparer struct {
+	db    Database
+	store *sagastore.Store
+	masks masks
+	draft *config.Spec
+}
+
+func (c comparer) plain(ctx context.Context, was *config.Spec, step sagastore.Claimed) (string, error) {
+	opened, err := c.store.OpenStep(ctx, step.Saga, step.Dest, saga.Do)
+	if err != nil {
+		return "", err
+	}
+	replies, err := latestReplies(ctx, c.db, step.Saga)
+	if err != nil {
+		return "", err
+	}
+	return endpoint.Difference(was, c.draft, opened.Claimed, replies), nil
+}
+
+func (c comparer) masked(ctx context.Context, was *config.Spec, step sagastore.Claimed) (string, error) {
+	steps, err := c.masks.steps(ctx, c.db, c.store, []pgtype.UUID{{Bytes: step.Saga, Valid: true}})
+	if err != nil {
+		return "", err
+	}
+	var sent *render.Request
+	responses := map[string]sagastore.Response{}
+	for _, s := range steps[step.Saga] {
+		if s.direction != saga.Do {
+			continue
+		}
+		if s.destination == step.Dest {
+			sent = s.request
+		}
+		if n := len(s.responses); n > 0 {
+			responses[s.destination] = s.responses[n-1]
+		}
+	}
+	return endpoint.MaskedDifference(was, c.draft, step, sent, responses), nil
 }
 
 func latestReplies(ctx context.Context, db Database, id saga.ID) (map[string]sagastore.Response, error) {

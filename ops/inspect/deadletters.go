@@ -29,6 +29,8 @@ type DeadLetter struct {
 	Key       Bytes     `json:"key"`
 	Size      int       `json:"valueBytes"` // length of the value, -1 for a null one
 	At        time.Time `json:"at"`
+	// Withheld reports that the value and its size are omitted because it may contain redacted fields.
+	Withheld bool `json:"valueWithheld,omitempty"`
 }
 
 // FullDeadLetter is a DeadLetter with the whole record.
@@ -68,7 +70,7 @@ const letterColumns = "id, topic, partition, record_offset, reason, ended, key, 
 // before, if it is not 0. A page has 1 to 1000.
 func DeadLetters(ctx context.Context, pool *pgxpool.Pool, topic string, before int64, limit int) ([]DeadLetter, error) {
 	rows, err := pool.Query(ctx, `SELECT `+letterColumns+` FROM ebb.dead_letters
-WHERE ended = '' AND ($1 = '' OR topic = $1) AND ($2 = 0 OR id < $2) ORDER BY id DESC LIMIT $3`, topic, before, min(max(limit, 1), 1000))
+WHERE ended = '' AND ($1 = '' OR topic = $1) AND ($2::bigint = 0 OR id < $2) ORDER BY id DESC LIMIT $3`, topic, before, min(max(limit, 1), 1000))
 	if err != nil {
 		return nil, fmt.Errorf("read dead letters: %w", err)
 	}

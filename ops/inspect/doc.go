@@ -13,6 +13,7 @@
 //   - It only reads, and takes no lock on an aggregate. Times are the database's.
 //   - The key, headers and value of a dead letter are the bytes that were read from Kafka.
 //   - What the step's version of the destination's file or the newest version redacts is masked. If neither is known, nothing is shown (G13).
+//   - Search and Compare read only masked data and never decrypt an event.
 //
 // # Failure behaviour
 //

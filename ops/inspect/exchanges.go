@@ -3,6 +3,7 @@ package inspect
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -50,7 +51,8 @@ func Details(ctx context.Context, db Database, versions Versions, brief bool, sa
 type exchanged struct {
 	request  body
 	attempts []sagastore.AttemptView
-	replies  []body // of the attempts
+	replies  []body     // of the attempts
+	forward  *exchanged // for an undo, a copy of the forward step
 }
 
 // body is the stored body of a request or a reply. If it is too large to show, it is nil with a size.
@@ -111,6 +113,11 @@ func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read requests: %w", err)
+	}
+	for key, x := range out {
+		if do := out[stepKey{key.saga, key.dest, saga.Do.String()}]; do != nil && do != x {
+			x.forward = &exchanged{request: do.request, replies: slices.Clone(do.replies)}
+		}
 	}
 	return out, nil
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/internal/seal"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -83,47 +82,73 @@ func ofKey(ctx context.Context, store *sagastore.Store, key saga.ID, versions []
 type Answer struct {
 	Why  string `json:"why"`
 	Next string `json:"next,omitempty"` // the command that helps, if one is needed
-	// Order is the id of the order, or other aggregate, that the id led to; empty for a dead letter.
+	// Order is the id of the order, or other aggregate, that the id led to; empty for a dead letter or an ambiguous id.
 	Order string `json:"order,omitempty"`
 	Event string `json:"event,omitempty"` // its type, and when it was committed and read
+	// Matches lists the orders that have the searched value, at most 50.
+	Matches []Match `json:"matches,omitempty"`
+	// Incomplete reports that the search reached its time or result limit.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
-// Why answers for any id: of an order or another aggregate, an event, a saga, a customer or a call, the client's Idempotency-Key of an order, or an id
-// in an event, in what a destination was sent, or in what it has answered. An unknown one is sagastore.ErrNoSaga.
+// Only reports whether there are matches and all are of one kind.
+func (a Answer) Only(kind MatchKind) bool {
+	return len(a.Matches) > 0 && !slices.ContainsFunc(a.Matches, func(m Match) bool { return m.Kind != kind })
+}
+
+// Why searches for a whole value: the id of an order or another aggregate, an event, a saga, a
+// customer or a call, a client's Idempotency-Key, or a value in a masked request or response or in an
+// event that is not confidential. It explains the order that the value identifies; for an ambiguous
+// value it only lists the matches. If nothing matches, the error is sagastore.ErrNoSaga.
 func Why(ctx context.Context, cfg StatusConfig, id string) (Answer, error) {
-	sagas, err := Sagas(ctx, cfg.Store, id)
-	prefix := ""
-	for _, search := range []func(context.Context, StatusConfig, string) (order, how string, err error){orderOf, exchangeWith} {
-		if !errors.Is(err, sagastore.ErrNoSaga) {
-			break
-		}
-		order, how, searchErr := search(ctx, cfg, id)
-		if searchErr != nil {
-			return Answer{}, searchErr
-		}
-		if order != "" {
-			prefix = how
-			if sagas, err = Sagas(ctx, cfg.Store, order); errors.Is(err, sagastore.ErrNoSaga) {
-				return withoutSaga(ctx, cfg, prefix, order)
-			}
-		}
+	s := search{StatusConfig: cfg, value: id}
+	if err := s.run(ctx); err != nil {
+		return Answer{}, err
 	}
-	if errors.Is(err, sagastore.ErrNoSaga) {
-		a, err := deadLetterOf(ctx, cfg, id)
-		if err == nil && a.Why == "" {
-			err = fmt.Errorf("%w with this id: it belongs to no order, customer, event or call, and is in nothing that was sent or answered", sagastore.ErrNoSaga)
-		}
+	if len(s.matches) == 0 {
+		return s.withoutMatch(ctx)
+	}
+	list, prefix := Answer{Matches: s.matches, Incomplete: s.incomplete}, ""
+	switch first := s.matches[0]; {
+	case first.Kind == MatchID:
+	case list.Only(MatchCustomer):
+		prefix, id = "the newest of customer "+id+": ", first.Order
+	case len(s.matches) == 1:
+		prefix, id = "matched "+first.Where()+": ", first.Order
+	default:
+		list.Why = fmt.Sprintf("found %d orders that match %s", len(s.matches), id)
+		return list, nil
+	}
+	a, err := WhyOrder(ctx, cfg, id)
+	a.Why, a.Matches, a.Incomplete = prefix+a.Why, s.matches, s.incomplete
+	return a, err
+}
+
+func (s *search) withoutMatch(ctx context.Context) (Answer, error) {
+	a, err := deadLetterOf(ctx, s.StatusConfig, s.value)
+	switch {
+	case err != nil || a.Why != "":
 		return a, err
+	case s.incomplete:
+		return a, fmt.Errorf("%w in the latest data: the search timed out after %s", sagastore.ErrNoSaga, searchFor)
+	}
+	return a, fmt.Errorf("%w with this id: search matches whole values, and skips redacted fields and the events that may contain them",
+		sagastore.ErrNoSaga)
+}
+
+// WhyOrder explains an existing order or saga without searching for other matches.
+func WhyOrder(ctx context.Context, cfg StatusConfig, id string) (Answer, error) {
+	sagas, err := Sagas(ctx, cfg.Store, id)
+	if errors.Is(err, sagastore.ErrNoSaga) {
+		return withoutSaga(ctx, cfg, id)
+	}
+	if err == nil {
+		err = Explain(ctx, cfg.Pool, cfg.Store, sagas)
 	}
 	if err != nil {
 		return Answer{}, err
 	}
-	if err := Explain(ctx, cfg.Pool, cfg.Store, sagas); err != nil {
-		return Answer{}, err
-	}
-	a, err := WhyOf(ctx, cfg, sagas)
-	a.Why = prefix + a.Why
-	return a, err
+	return WhyOf(ctx, cfg, sagas)
 }
 
 // Deciding returns the saga that says how an order is: the first that waits, or else the newest.
@@ -204,7 +229,7 @@ func (a *Answer) addOperation(ctx context.Context, cfg StatusConfig, id string) 
 }
 
 // withoutSaga says why there is no saga of an order.
-func withoutSaga(ctx context.Context, cfg StatusConfig, prefix, id string) (Answer, error) {
+func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Answer, error) {
 	a := Answer{Order: id}
 	var created time.Time
 	var status string
@@ -216,7 +241,7 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, prefix, id string) (Answ
 	if err != nil {
 		return a, fmt.Errorf("read order %s: %w", id, err)
 	}
-	a.Why = fmt.Sprintf("%sorder %s of %s is %s", prefix, id, stamp(&created), status)
+	a.Why = fmt.Sprintf("order %s of %s is %s", id, stamp(&created), status)
 	const deleted = ", and what was done for it has been deleted: "
 	switch {
 	case erased:
@@ -261,73 +286,4 @@ func deadLetterOf(ctx context.Context, cfg StatusConfig, key string) (a Answer, 
 	a.Why = fmt.Sprintf("its record in %s is dead letter %d: %s", topic, id, reason)
 	a.Next = fmt.Sprintf("ebb redrive %d --reason TEXT", id) + corrected
 	return a, nil
-}
-
-// orderOf finds an order by its own id, the client's key or the customer; of a customer the newest that is not settled, or else the newest.
-func orderOf(ctx context.Context, cfg StatusConfig, id string) (order, how string, err error) {
-	err = cfg.Pool.QueryRow(ctx, `
-		SELECT id::text, '' FROM orders.orders WHERE id = CASE WHEN $1 ~ '^[0-9]{1,18}$' THEN $1::bigint END
-		UNION ALL SELECT order_id::text, 'found by the client''s key: ' FROM orders.request_keys WHERE key = $1 AND order_id IS NOT NULL
-		UNION ALL (SELECT id::text, format('the newest of customer %s: ', $1) FROM (SELECT id, status FROM orders.orders WHERE customer_id = $1 AND deleted_at IS NULL
-			ORDER BY id DESC LIMIT 100) o ORDER BY status IN ('PENDING', 'CANCELLING') DESC, id DESC LIMIT 1)
-		LIMIT 1`, id).Scan(&order, &how)
-	if errors.Is(err, pgx.ErrNoRows) {
-		err = nil
-	}
-	return order, how, unlessMissing(err)
-}
-
-const (
-	// searchFor bounds the search for an id in what was sent and answered.
-	searchFor = 10 * time.Second
-
-	// sinceID is the SQL of the lowest UUIDv7 of the searched period.
-	sinceID = `(lpad(to_hex((extract(epoch FROM greatest(statement_timestamp() - $2::interval, 'epoch')) * 1000)::bigint), 12, '0') || repeat('0', 20))::uuid`
-)
-
-// exchangeSearches find an id, each in what is younger than $2.
-var exchangeSearches = []string{
-	`SELECT id::text, 'found in an event: ' FROM ebb.events WHERE created_at > statement_timestamp() - $2::interval AND NOT sealed
-		AND (position($1::bytea IN body) > 0 OR position($1::bytea IN payload) > 0) ORDER BY created_at DESC LIMIT 1`,
-	`SELECT saga_id::text, format('found in a reply of %s: ', destination) FROM ebb.calls
-		WHERE saga_id >= ` + sinceID + ` AND position($1::bytea IN reply_body) > 0 ORDER BY saga_id DESC LIMIT 1`,
-	`SELECT saga_id::text, format('found in a request to %s: ', destination) FROM ebb.requests
-		WHERE saga_id >= ` + sinceID + ` AND position($1::bytea IN content) > 0 ORDER BY saga_id DESC LIMIT 1`,
-}
-
-// exchangeWith finds an id in events, and in what destinations were sent and have answered, for as long as searchFor: first in those of the last
-// hour, then of the last day, and then in all.
-func exchangeWith(ctx context.Context, cfg StatusConfig, id string) (order, how string, err error) {
-	if len(id) < 3 {
-		return "", "", nil
-	}
-	soon, cancel := context.WithTimeout(ctx, searchFor)
-	defer cancel()
-	for _, period := range []time.Duration{time.Hour, 24 * time.Hour, 100 * 365 * 24 * time.Hour} {
-		for _, sql := range exchangeSearches {
-			err := cfg.Pool.QueryRow(soon, sql, []byte(id), period).Scan(&order, &how)
-			if !errors.Is(err, pgx.ErrNoRows) {
-				return order, how, ended(ctx, soon, err)
-			}
-		}
-	}
-	found, err := cfg.Store.FindSealed(soon, id)
-	if errors.Is(err, sagastore.ErrNoSaga) {
-		return "", "", nil
-	}
-	return found.String(), "found in an event: ", ended(ctx, soon, err)
-}
-
-// ended explains the error of a search.
-func ended(ctx, soon context.Context, err error) error {
-	var sealed *seal.KeyError
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &sealed):
-		return fmt.Errorf("%w with this id, nor one in what was sent and answered; the events are encrypted, and could not be searched: %w", sagastore.ErrNoSaga, sealed)
-	case soon.Err() != nil && ctx.Err() == nil:
-		return fmt.Errorf("%w with this id, nor one in what was sent and answered last: the search ended after %s", sagastore.ErrNoSaga, searchFor)
-	}
-	return fmt.Errorf("search events, requests and replies: %w", err)
 }

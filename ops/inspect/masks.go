@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -24,13 +25,14 @@ const (
 
 // masks holds what the destinations' files redact.
 type masks struct {
+	all    []*sagastore.Version
 	newest map[string]*sagastore.Version
 	rules  map[*sagastore.Version]config.Redact
 }
 
 func masksOf(ctx context.Context, from Versions) (masks, error) {
 	list, err := from.Versions(ctx)
-	return masks{sagastore.Newest(list), map[*sagastore.Version]config.Redact{}}, err
+	return masks{list, sagastore.Newest(list), map[*sagastore.Version]config.Redact{}}, err
 }
 
 // redact returns what a version's file redacts.
@@ -68,6 +70,21 @@ func (m masks) show(x *exchanged, destination string, pinned *sagastore.Version)
 
 // mask masks the replies and returns the masked request, as the versions' files say.
 func (m masks) mask(x *exchanged, versions ...*sagastore.Version) (*sagastore.RequestView, error) {
+	request, err := m.apply(x, versions...)
+	switch {
+	case err != nil:
+		return nil, err
+	case request != nil:
+		return requestOf(*request), nil
+	case x.request.size > 0:
+		return &sagastore.RequestView{Body: text(x.request)}, nil
+	}
+	return nil, nil //nolint:nilnil // nothing was sent yet
+}
+
+// apply is mask without formatting. Stored requests and responses must pass through it before they
+// are shown, searched or compared, unless nothing is redacted.
+func (m masks) apply(x *exchanged, versions ...*sagastore.Version) (*render.Request, error) {
 	var rules []config.Redact
 	for _, v := range versions {
 		if v == nil {
@@ -79,24 +96,26 @@ func (m masks) mask(x *exchanged, versions ...*sagastore.Version) (*sagastore.Re
 		}
 		rules = append(rules, rule)
 	}
+	hide := httpcall.NewRedactor(rules...)
+	if x.forward != nil {
+		// An undo may repeat a redacted value of the forward call under another name.
+		if _, err := x.forward.maskWith(hide); err != nil {
+			return nil, err
+		}
+	}
+	return x.maskWith(hide)
+}
+
+func (x *exchanged) maskWith(hide *httpcall.Redactor) (*render.Request, error) {
 	replies := make([][]byte, len(x.replies))
 	for i, r := range x.replies {
 		replies[i] = r.content
 	}
-	request, err := endpoint.MaskedRequest(x.request.content, replies, rules...)
-	if err != nil {
-		return nil, err
-	}
+	request, err := endpoint.MaskedRequest(x.request.content, replies, hide)
 	for i := range replies {
 		x.replies[i].content = replies[i]
 	}
-	switch {
-	case request != nil:
-		return requestOf(*request), nil
-	case x.request.size > 0:
-		return &sagastore.RequestView{Body: text(x.request)}, nil
-	}
-	return nil, nil //nolint:nilnil // nothing was sent yet
+	return request, err
 }
 
 func requestOf(r render.Request) *sagastore.RequestView {

@@ -47,13 +47,20 @@ func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID)
 	if err != nil {
 		return nil, fmt.Errorf("read undo requests: %w", err)
 	}
+	var stored map[stepKey]*exchanged
+	if masked.redacts() {
+		if stored, err = exchanges(ctx, db, ids); err != nil {
+			return nil, err
+		}
+	}
 	out := map[Call]string{}
 	for _, r := range list {
 		version, err := versions.VersionOf(ctx, r.Destination, r.version)
 		if err != nil {
 			return nil, err
 		}
-		shown, err := masked.mask(&exchanged{request: r.body}, version, masked.newest[r.Destination])
+		forward := stored[stepKey{r.Saga.String(), r.Destination, saga.Do.String()}]
+		shown, err := masked.mask(&exchanged{request: r.body, forward: forward}, version, masked.newest[r.Destination])
 		switch {
 		case err != nil:
 			out[r.Call] = "not shown: " + err.Error()

@@ -1,12 +1,7 @@
 package sagastore
 
 import (
-	"bytes"
-	"context"
-	"errors"
 	"fmt"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/seal"
 	"github.com/ebbline/ebb/saga"
@@ -35,30 +30,3 @@ func (s *Store) opened(data []byte, isSealed bool, event saga.ID) ([]byte, error
 	}
 	return plain, nil
 }
-
-// FindSealed returns the newest encrypted event that has the text in it, or ErrNoSaga. It decrypts one after the other until ctx ends.
-func (s *Store) FindSealed(ctx context.Context, text string) (saga.ID, error) {
-	rows, err := s.pool.Query(ctx, "SELECT id, coalesce(body, payload) FROM ebb.events WHERE sealed ORDER BY created_at DESC, id DESC")
-	if err != nil {
-		return saga.ID{}, fmt.Errorf("search encrypted events: %w", err)
-	}
-	var id saga.ID
-	var data []byte
-	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &data}, func() error {
-		plain, err := s.opened(data, true, id)
-		if err == nil && bytes.Contains(plain, []byte(text)) {
-			return errFound
-		}
-		return err
-	})
-	switch {
-	case errors.Is(err, errFound):
-		return id, nil
-	case err != nil:
-		return saga.ID{}, fmt.Errorf("search encrypted events: %w", err)
-	}
-	return saga.ID{}, ErrNoSaga
-}
-
-// errFound ends a search.
-var errFound = errors.New("found")

@@ -1,0 +1,79 @@
+package console
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
+
+// validate rejects a request whose path, query or body is malformed or has text that PostgreSQL
+// cannot store. It runs before every handler and leaves the body readable.
+func validate(w http.ResponseWriter, r *http.Request) error {
+	if err := errors.Join(validateText("the path", r.URL.Path), validateForm(r.URL.RawQuery)); err != nil || r.Body == nil {
+		return err
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxInput))
+	if err != nil || len(body) == 0 {
+		return err
+	}
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	switch kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind {
+	case "application/json":
+		return validateJSON(body)
+	case "application/x-www-form-urlencoded":
+		return validateForm(string(body))
+	}
+	return errors.New("the Content-Type must be application/json or application/x-www-form-urlencoded")
+}
+
+func validateText(what, text string) error {
+	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
+		return fmt.Errorf("%s must be valid UTF-8 without NUL characters", what)
+	}
+	return nil
+}
+
+// parameterName matches name and name[key]. The form decoder panics on unbalanced brackets.
+var parameterName = regexp.MustCompile(`^[^\[\]]*(\[[^\[\]]+\])?$`)
+
+func validateForm(encoded string) error {
+	values, err := url.ParseQuery(encoded)
+	if err != nil {
+		return err
+	}
+	for name, list := range values {
+		what := fmt.Sprintf("parameter %.40q", name)
+		if !parameterName.MatchString(name) {
+			return fmt.Errorf("%s has an invalid name", what)
+		}
+		if err := validateText(what, name+" "+strings.Join(list, " ")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func validateJSON(body []byte) error {
+	d := json.NewDecoder(bytes.NewReader(body))
+	d.UseNumber()
+	err := validateText("the body", string(body)) // the decoder would replace invalid UTF-8
+	for err == nil {
+		var token json.Token
+		token, err = d.Token()
+		if text, ok := token.(string); ok {
+			err = validateText("a JSON string", text)
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}

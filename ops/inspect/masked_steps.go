@@ -1,0 +1,83 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// maskedStep is what users may read of a step.
+type maskedStep struct {
+	destination string
+	direction   saga.Direction
+	request     *render.Request      // nil if there is none, or if it is too large to mask
+	responses   []sagastore.Response // oldest first
+}
+
+// steps returns the masked steps of sagas. It omits steps that cannot be masked.
+func (m masks) steps(ctx context.Context, db Database, versions Versions, ids []pgtype.UUID) (map[saga.ID][]maskedStep, error) {
+	stored, err := exchanges(ctx, db, ids)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := db.Query(ctx, `SELECT saga_id, destination, array_agg(spec_version) FROM ebb.steps
+		WHERE saga_id = ANY ($1::uuid[]) GROUP BY 1, 2 ORDER BY min(plan_position), 2`, ids)
+	if err != nil {
+		return nil, fmt.Errorf("read steps: %w", err)
+	}
+	calls, err := pgx.CollectRows(rows, pgx.RowToStructByPos[struct {
+		Saga        [16]byte
+		Destination string
+		Versions    []int
+	}])
+	if err != nil {
+		return nil, fmt.Errorf("read steps: %w", err)
+	}
+	out := map[saga.ID][]maskedStep{}
+	for _, c := range calls {
+		files := []*sagastore.Version{m.newest[c.Destination]}
+		for _, n := range c.Versions {
+			pinned, _ := versions.VersionOf(ctx, c.Destination, n) // apply rejects nil
+			files = append(files, pinned)
+		}
+		for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
+			if x := stored[stepKey{saga.ID(c.Saga).String(), c.Destination, dir.String()}]; x != nil {
+				if request, err := m.apply(x, files...); err == nil {
+					out[c.Saga] = append(out[c.Saga], maskedStep{c.Destination, dir, request, x.responses()})
+				}
+			}
+		}
+	}
+	return out, nil
+}
+
+func (x *exchanged) responses() (out []sagastore.Response) {
+	for i, a := range x.attempts {
+		if body := x.replies[i].content; a.Status > 0 || len(body) > 0 {
+			out = append(out, sagastore.Response{Status: a.Status, Body: body})
+		}
+	}
+	return out
+}
+
+// Redacts reports whether any version of any destination redacts fields, or cannot be parsed. Events
+// are then confidential as a whole: redaction rules name fields of requests, not of events.
+func Redacts(ctx context.Context, versions Versions) (bool, error) {
+	m, err := masksOf(ctx, versions)
+	return err != nil || m.redacts(), err
+}
+
+func (m masks) redacts() bool {
+	for _, v := range m.all {
+		if rule, err := m.redact(v); err != nil || !rule.IsZero() {
+			return true
+		}
+	}
+	return false
+}

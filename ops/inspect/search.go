@@ -1,0 +1,242 @@
+package inspect
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// MatchKind is the place in which a search found its value.
+type MatchKind string
+
+// The kinds of matches.
+const (
+	MatchID        MatchKind = "id" // of the order, or of one of its sagas, events or calls
+	MatchClientKey MatchKind = "clientKey"
+	MatchCustomer  MatchKind = "customer"
+	MatchEvent     MatchKind = "event"
+	MatchResponse  MatchKind = "response"
+	MatchRequest   MatchKind = "request"
+)
+
+// Match is an order, or another aggregate, that has the searched value.
+type Match struct {
+	Order       string    `json:"order"`
+	Kind        MatchKind `json:"kind"`
+	Destination string    `json:"destination,omitempty"`
+	Field       string    `json:"field,omitempty"` // a JSONPath, "header NAME", "URL" or "body"
+}
+
+// Where describes what matched, such as "$.id in a response from billing".
+func (m Match) Where() string {
+	return map[MatchKind]string{
+		MatchID: "its own id", MatchClientKey: "the client's Idempotency-Key", MatchCustomer: "the customer id",
+		MatchEvent:    m.Field + " in an event",
+		MatchResponse: m.Field + " in a response from " + m.Destination,
+		MatchRequest:  m.Field + " in a request to " + m.Destination,
+	}[m.Kind]
+}
+
+const (
+	maxMatches = 50
+	// Payloads have no index. They are scanned for searchFor, or for searchMoreFor after a match.
+	searchFor     = 10 * time.Second
+	searchMoreFor = time.Second
+	// Payloads are scanned only for values of these lengths, in bytes.
+	minScanned, maxScanned = 3, 512
+	scanBatch              = 100
+)
+
+// search collects the orders that have a value, with the first match of each.
+type search struct {
+	StatusConfig
+	value      string
+	matches    []Match
+	incomplete bool
+}
+
+func (s *search) add(m Match) {
+	switch {
+	case slices.ContainsFunc(s.matches, func(other Match) bool { return other.Order == m.Order }):
+	case len(s.matches) == maxMatches:
+		s.incomplete = true
+	default:
+		s.matches = append(s.matches, m)
+	}
+}
+
+func (s *search) run(ctx context.Context) error {
+	if !utf8.ValidString(s.value) || strings.ContainsRune(s.value, 0) {
+		return nil // PostgreSQL rejects such text, so no id has it
+	}
+	sagas, err := Sagas(ctx, s.Store, s.value)
+	if err == nil {
+		s.add(Match{Order: sagas[0].AggregateID, Kind: MatchID})
+		if _, err := saga.ParseID(s.value); err == nil {
+			return nil // a UUID is unambiguous
+		}
+	} else if !errors.Is(err, sagastore.ErrNoSaga) {
+		return err
+	}
+	if err := unlessMissing(s.orders(ctx)); err != nil {
+		return fmt.Errorf("search orders: %w", err)
+	}
+	if len(s.value) < minScanned || len(s.value) > maxScanned || s.value == render.Mask {
+		return nil
+	}
+	return s.payloads(ctx)
+}
+
+// orders matches order ids, client keys and customers. A customer's open orders come first.
+func (s *search) orders(ctx context.Context) error {
+	rows, err := s.Pool.Query(ctx, `
+		SELECT id::text, 'id' FROM orders.orders WHERE id = CASE WHEN $1 ~ '^[1-9][0-9]{0,17}$' THEN $1::bigint END
+		UNION ALL SELECT order_id::text, 'clientKey' FROM orders.request_keys WHERE key = $1 AND order_id IS NOT NULL
+		UNION ALL (SELECT id::text, 'customer' FROM (
+			SELECT id, status FROM orders.orders WHERE customer_id = $1 AND deleted_at IS NULL ORDER BY id DESC LIMIT 100
+		) o ORDER BY status IN ('PENDING', 'CANCELLING') DESC, o.id DESC)`, s.value)
+	if err != nil {
+		return err
+	}
+	var m Match
+	_, err = pgx.ForEachRow(rows, []any{&m.Order, &m.Kind}, func() error { s.add(m); return nil })
+	return err
+}
+
+// payloads scans events, requests and responses: those of the last hour, then of the last day, then
+// the rest, so that recent matches are found before the time runs out.
+func (s *search) payloads(ctx context.Context) error {
+	m, err := masksOf(ctx, s.Store)
+	if err != nil {
+		return err
+	}
+	now := time.Now()
+	deadline, before := now.Add(searchFor), saga.ID(slices.Repeat([]byte{0xff}, 16))
+	for _, from := range []saga.ID{firstID(now.Add(-time.Hour)), firstID(now.Add(-24 * time.Hour)), {}} {
+		for before != from && !s.incomplete {
+			if len(s.matches) > 0 && time.Until(deadline) > searchMoreFor {
+				deadline = time.Now().Add(searchMoreFor)
+			}
+			ids, err := s.candidates(ctx, deadline, !m.redacts(), from, before)
+			if err != nil && ctx.Err() == nil && time.Until(deadline) <= 0 {
+				s.incomplete = true
+				return nil
+			}
+			if err == nil && len(ids) > 0 {
+				err = s.verify(ctx, m, ids)
+			}
+			if err != nil {
+				return fmt.Errorf("search events, requests and responses: %w", err)
+			}
+			if before = from; len(ids) == scanBatch {
+				before = ids[scanBatch-1].Bytes
+			}
+		}
+	}
+	return nil
+}
+
+// firstID returns the lowest UUIDv7 of a time.
+func firstID(t time.Time) (id saga.ID) {
+	for i := range 6 {
+		id[i] = byte(t.UnixMilli() >> (40 - 8*i))
+	}
+	return id
+}
+
+// candidates returns the latest sagas in [from, before) whose stored bytes have the value between
+// delimiters. It sees unmasked data, so only verify may decide what matches.
+func (s *search) candidates(ctx context.Context, deadline time.Time, events bool, from, before saga.ID) ([]pgtype.UUID, error) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	var contains, forms []string
+	for _, form := range encodings(s.value) {
+		digits := hex.EncodeToString([]byte(form))
+		forms, contains = append(forms, digits), append(contains, "position(decode('"+digits+"', 'hex') IN data) > 0")
+	}
+	// The pattern runs on hex digits because a body need not be text.
+	delimiter := strings.ReplaceAll(fmt.Sprintf("% x", delimiters), " ", "|")
+	pattern := fmt.Sprintf("(^|%s)(%s)($|%[1]s)", delimiter, strings.Join(forms, "|"))
+	var scans []string
+	for _, source := range []string{
+		"id, coalesce(body, payload) FROM ebb.events WHERE $5::boolean AND NOT sealed",
+		"saga_id, reply_body FROM ebb.calls",
+		"saga_id, content FROM ebb.requests",
+	} {
+		scans = append(scans, `(SELECT DISTINCT id FROM (SELECT `+source+`) t (id, data) WHERE id >= $1::uuid AND id < $2::uuid
+			AND CASE WHEN `+strings.Join(contains, " OR ")+` THEN encode(data, 'hex') ~ $3 END ORDER BY id DESC LIMIT $4)`)
+	}
+	rows, err := s.Pool.Query(ctx, strings.Join(scans, " UNION ")+" ORDER BY id DESC LIMIT $4",
+		pgx.QueryExecModeExec, from.String(), before.String(), pattern, scanBatch, events)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, pgx.RowTo[pgtype.UUID])
+}
+
+// encodings returns a value as it appears in URLs and in the output of common JSON encoders.
+func encodings(value string) []string {
+	unquote := func(quoted []byte) string { return string(quoted[1 : len(quoted)-1]) }
+	htmlSafe, _ := json.Marshal(value) // a string always encodes
+	plain := unquote(render.AppendText(nil, value))
+	var ascii []byte
+	for _, unit := range utf16.Encode([]rune(plain)) {
+		if unit < utf8.RuneSelf {
+			ascii = append(ascii, byte(unit))
+		} else {
+			ascii = fmt.Appendf(ascii, `\u%04x`, unit)
+		}
+	}
+	forms := []string{value, config.EscapeURL(value), plain, unquote(htmlSafe), string(ascii), strings.ReplaceAll(string(ascii), "/", `\/`)}
+	slices.Sort(forms)
+	return slices.Compact(forms)
+}
+
+// verify adds the candidates that have the value in data that users may read.
+func (s *search) verify(ctx context.Context, m masks, ids []pgtype.UUID) error {
+	steps, err := m.steps(ctx, s.Pool, s.Store, ids)
+	if err != nil {
+		return err
+	}
+	rows, err := s.Pool.Query(ctx, `SELECT id, s.aggregate_id, CASE WHEN $2 AND NOT e.sealed THEN coalesce(e.body, e.payload) END
+		FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE id = ANY ($1::uuid[]) ORDER BY id DESC`, ids, !m.redacts())
+	if err != nil {
+		return err
+	}
+	var id saga.ID
+	var order string
+	var event []byte
+	add := func(kind MatchKind, destination, field string) {
+		if field != "" {
+			s.add(Match{order, kind, destination, field})
+		}
+	}
+	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &order, &event}, func() error {
+		add(MatchEvent, "", fieldOfBody(event, s.value))
+		for _, step := range steps[id] {
+			for _, response := range step.responses {
+				add(MatchResponse, step.destination, fieldOfBody(response.Body, s.value))
+			}
+		}
+		for _, step := range steps[id] {
+			add(MatchRequest, step.destination, fieldOfRequest(step.request, s.value))
+		}
+		return nil
+	})
+	return err
+}
