@@ -102,13 +102,13 @@ func TestOnlyOwnNamesAreServed(t *testing.T) {
 	}
 }
 
-// A connection beyond the limit waits until another one ends.
+// A connection beyond the limit waits while all others are being served.
 func TestConnectionsAreLimited(t *testing.T) {
 	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer ln.Close()
-	limited := limitedListener{ln, make(chan struct{}, 1)}
+	limited := limitConns(&http.Server{}, ln, 1)
 	accepted := make(chan net.Conn)
 	go func() {
 		for range 2 {
@@ -116,6 +116,7 @@ func TestConnectionsAreLimited(t *testing.T) {
 			if err != nil {
 				return
 			}
+			conn.(*limitedConn).serving.Store(true)
 			accepted <- conn
 		}
 	}()

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
@@ -43,7 +44,10 @@ func (m masks) steps(ctx context.Context, db Database, versions Versions, ids []
 	for _, c := range calls {
 		files := []*sagastore.Version{m.newest[c.Destination]}
 		for _, n := range c.Versions {
-			pinned, _ := versions.VersionOf(ctx, c.Destination, n) // apply rejects nil
+			pinned, err := versions.VersionOf(ctx, c.Destination, n)
+			if err != nil && !errors.Is(err, sagastore.ErrUnknownVersion) { // apply rejects a nil version
+				return nil, err
+			}
 			files = append(files, pinned)
 		}
 		for _, dir := range []saga.Direction{saga.Do, saga.Undo} {

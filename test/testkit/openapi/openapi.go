@@ -60,13 +60,13 @@ func At(path string) Document {
 func (d Document) Check(t testing.TB, r *http.Request, body string, w *httptest.ResponseRecorder) {
 	t.Helper()
 	isForm := strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded") // only of pages
-	if !strings.HasPrefix(r.URL.Path, "/api/") || isForm || w.Code == http.StatusNotFound || w.Code == http.StatusMethodNotAllowed {
+	if !strings.HasPrefix(r.URL.EscapedPath(), "/api/") || isForm || w.Code == http.StatusNotFound || w.Code == http.StatusMethodNotAllowed {
 		return
 	}
 	compiler, root, err := d.read()
 	require.NoError(t, err)
 	about := r.Method + " " + r.URL.String()
-	path := find(root["paths"].(map[string]any), r.URL.Path)
+	path := find(root["paths"].(map[string]any), r.URL.EscapedPath())
 	require.NotEmpty(t, path, "the document does not have %s", about)
 	at := node{root, []string{"paths", path, strings.ToLower(strings.Replace(r.Method, http.MethodHead, http.MethodGet, 1))}}
 	require.NotNil(t, at.value(), "the document does not have %s", about)

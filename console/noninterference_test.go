@@ -1,0 +1,158 @@
+package console_test
+
+import (
+	"fmt"
+	"net/url"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/console"
+	"github.com/ebbline/ebb/internal/seal"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit/orders"
+)
+
+const (
+	payWhen = "when: { path: $.kind, op: eq, value: card }\n"
+	payFile = payHead + payWhen + `request:
+  url: "/pay/{event:$.pan}"
+  headers: { X-Pin: "{event:$.pin}" }
+  body: { card: "{event:$.pan}", currency: "{event:$.currency}", payer: "{event:$.payer}" }
+revert: { url: "/refund/{response:$.token}", method: POST, body: { source: "{request:$.card}" } }
+`
+	payRedact = "redact: { headers: [X-Pin], body: [$.card, $.token, $.payer.pin] }\n"
+)
+
+// secrets are the values in which two data sets differ. No destination receives cvv.
+type secrets struct{ pan, pin, cvv, token, setting string }
+
+// withSecrets returns a console with a completed, a rejected and a compensating order and a dead
+// letter. If late is set, they were stored in plain text before the fields were redacted.
+func withSecrets(t *testing.T, s secrets, late bool) (b bundle, sagaID string) {
+	t.Helper()
+	b = setup(t)
+	source := payFile
+	if !late {
+		ring, err := seal.Parse(sealKey)
+		require.NoError(t, err)
+		b.sagas, err = sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: orders.Encoder{}, Ring: ring})
+		require.NoError(t, err)
+		b.console.Store, source = b.sagas, payFile+payRedact
+	}
+	file := b.registerFile(source)
+	event := fmt.Sprintf(`{"kind":"card","currency":"EUR","pan":%q,"pin":%q,"cvv":%q,"payer":{"name":"Kim","pin":%[2]q}}`, s.pan, s.pin, s.cvv)
+	response := fmt.Sprintf(`{"id":"ch_1","token":%q,"echo":%q}`, s.token, s.pan)
+	id := b.charge(file, event, 200, response)
+	b.charge(file, event, 402, response)
+	require.NoError(t, b.sagas.CompensateSaga(t.Context(), b.charge(file, event, 200, response), sagastore.Action{Who: "kim", Reason: "test"}))
+	_, err := b.sagas.Sweep(t.Context(), 0, 100)
+	require.NoError(t, err)
+	record := &kgo.Record{Topic: schemas.TopicOrder, Key: []byte("9"), Value: []byte(event)}
+	require.NoError(t, b.sagas.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, "no header id")))
+	b.registerFile(payFile + payRedact)
+	return b, id.String()
+}
+
+// volatile matches what differs between any two runs: random ids, times and the time axis.
+var volatile = regexp.MustCompile(`(?s)[0-9a-f]{8}-[0-9a-f-]{27}|[A-Z2-7]{26}|\d{4}-\d\d-\d\d|\d\d:\d\d(:\d\d(\.\d+)?)?|` +
+	`[\d.]+\x{a0}(ms|s|min)|<svg.*?</svg>|(?i:seconds)":[\d.e-]+`)
+
+// observe returns the responses of every reading route to the guesses, by request.
+func (b bundle) observe(sagaID string, guesses []string) map[string]string {
+	seen := map[string]string{}
+	record := func(request string, a answer) {
+		require.Less(b, a.status, 500, "%s: %s", request, a.text)
+		seen[volatile.ReplaceAllString(request, "~")] = volatile.ReplaceAllString(fmt.Sprint(a.status, a.header, a.text), "~")
+	}
+	get := func(path string) { record(path, b.get(path)) }
+	compare := func(from, to string) {
+		record(to, b.post("/api/destinations/pay/compare", url.Values{"file": {strings.Replace(payFile, from, to, 1)}}))
+	}
+	for _, value := range append([]string{"1", "2", "3"}, guesses...) {
+		fill := strings.NewReplacer("{$}", "", "{id}", value, "{saga}", sagaID, "{name}", "pay", "{action}", "cancel")
+		for _, route := range console.Routes() {
+			if path := fill.Replace(route[1]); route[0] == "GET" && seen[path] == "" {
+				get(path)
+			}
+		}
+		for _, filter := range []string{
+			"/find?id=", "/orders?customer=", "/deadletters/redrive?cause=", "/api/plan?action=retry&cause=",
+			"/api/plan?action=cancel&id=", "/operations/new?action=cancel&customer=",
+		} {
+			get(filter + value)
+		}
+	}
+	for _, guess := range guesses {
+		for _, path := range []string{"$.pan", "$.payer.pin", "$..cvv"} {
+			compare(payWhen, fmt.Sprintf("when: { path: %s, op: contains, value: %q }\n", path, guess))
+		}
+		compare(payWhen, fmt.Sprintf("when: { path: \"$[?@=='%s']\", op: exists }\n", guess))
+		compare(`card: "{event:$.pan}"`, fmt.Sprintf("card: %q", guess))
+		compare("/pay/{event:$.pan}", "/pay/"+guess)
+		compare("{event:$.pin}", guess)
+		compare("{event:$.pin}", fmt.Sprintf("{event:$[?search(@,'%s')]}", guess))
+		compare("revert:", fmt.Sprintf("failure_when: { any: [{ path: $.token, op: eq, value: %q }, { path: $.echo, op: eq, value: %[1]q }] }\nrevert:", guess))
+	}
+	compare(payWhen, "when: { path: $.pan, op: lt, value: 5000000000000000 }\n")
+	compare("{event:$.pin}", "{event:$.pin | number}")
+	compare("{event:$.pin}", strings.Repeat("x", 4080)+"{event:$.pan}") // probes the length
+	for _, reference := range []string{"${env:PAY_SETTING}", "${file:secrets/setting}"} {
+		compare("${env:PAY_URL}", reference)
+		compare("{event:$.pin}", "x"+reference)
+		compare("revert:", `auth: { bearer: "`+reference+"\" }\nrevert:")
+	}
+	return seen
+}
+
+func TestResponsesDoNotDependOnRedactedValues(t *testing.T) {
+	a := secrets{pan: "4111111111111111", pin: "7391", cvv: "737", token: "tok_alpha", setting: "http://pay"}
+	other := secrets{pan: "5500005555555559123", pin: "x20", cvv: "8642", token: "tok_bravo_2"}
+	guesses := []string{a.pan, a.pan[:5], a.pin, a.cvv, a.token}
+	setup(t).get("/api/status") // loads openapi.yaml before the directory changes
+	for name, late := range map[string]bool{"redacted from the start": false, "redacted later": true} {
+		t.Run(name, func(t *testing.T) {
+			observe := func(s secrets) map[string]string {
+				t.Chdir(t.TempDir())
+				t.Setenv("PAY_SETTING", s.setting)
+				if s.setting != "" {
+					require.NoError(t, os.Mkdir("secrets", 0o700))
+					require.NoError(t, os.WriteFile("secrets/setting", []byte(s.setting), 0o600))
+				}
+				b, sagaID := withSecrets(t, s, late)
+				return b.observe(sagaID, guesses)
+			}
+			want, got := observe(a), observe(other)
+			require.Contains(t, want["/orders/3"], "/refund/")
+			for request := range want {
+				require.Equal(t, want[request], got[request], request)
+			}
+		})
+	}
+}
+
+func TestSearchAndCompareUseVisibleValues(t *testing.T) {
+	t.Parallel()
+	b, _ := withSecrets(t, secrets{pan: "4111111111111111", pin: "7391", token: "tok_alpha"}, false)
+	require.Len(t, b.search("ch_1").Matches, 3)
+	require.Len(t, b.search("Kim").Matches, 3)
+	for _, c := range []struct{ from, to, want string }{
+		{"", "", "(3): nothing differs"},
+		{"{event:$.currency}", "EUR", "nothing differs"},
+		{"{event:$.currency}", "USD", "another body"},
+		{"{event:$.pin}", "{event:$.cvv}", "another header"},
+		{payWhen, "when: { path: $.payer.name, op: eq, value: Kim }\n", "nothing differs"},
+		{payWhen, "when: { path: $.currency, op: eq, value: USD }\n", "no call: when is false"},
+		{payWhen, "when: { path: $.pan, op: exists }\n", "not compared: a condition reads $.pan"},
+		{"revert:", "failure_when: { path: $.id, op: eq, value: ch_1 }\nrevert:", "REFUSED instead of SUCCEEDED"},
+	} {
+		got := b.post("/api/destinations/pay/compare", url.Values{"file": {strings.Replace(payFile, c.from, c.to, 1)}})
+		require.Contains(t, got.text, c.want, c.to)
+	}
+}

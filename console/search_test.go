@@ -1,0 +1,137 @@
+package console_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"path"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+const (
+	sealKey = "a2tra2tra2tra2tra2tra2tra2tra2tra2tra2tra2s="
+	payHead = "destination: pay\non: OrderCreated\nbase_url: \"${env:PAY_URL}\"\nidempotent: true\n"
+)
+
+func (b bundle) registerFile(source string) *config.Spec {
+	b.Helper()
+	file, err := config.Parse("pay.yaml", []byte(source))
+	require.NoError(b, err)
+	_, err = b.sagas.Apply(b.Context(), []sagastore.Destination{endpoint.Destination(file)}, sagastore.Replace)
+	require.NoError(b, err)
+	return file
+}
+
+// charge creates an order with the event, sends it to an API that gives the response, and returns its saga.
+func (b bundle) charge(file *config.Spec, event string, status int, response string) (id saga.ID) {
+	b.Helper()
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, response)
+	}))
+	defer api.Close()
+	env := map[string]string{"PAY_URL": api.URL, "EBB_SEAL_KEY": sealKey, "EBB_ALLOW_PRIVATE": "1"}
+	lookup := config.Lookup{Env: func(name string) (string, bool) { return env[name], env[name] != "" }}
+	ep, err := endpoint.New(endpoint.Config{Live: file, Store: b.sagas, Lookup: lookup})
+	require.NoError(b, err)
+	defer ep.Close()
+
+	ctx, order := b.Context(), path.Base(b.create())
+	number, err := strconv.ParseInt(order, 10, 64)
+	require.NoError(b, err)
+	require.NoError(b, b.pool.QueryRow(ctx, "SELECT created_event FROM orders.orders WHERE id = $1", number).Scan((*[16]byte)(&id)))
+	_, err = b.sagas.Ingest(ctx, sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.pay", Destination: "pay"}, Records: []sagastore.Record{{
+		Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: number},
+		Event: &sagastore.Event{
+			ID: id, Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: "order", ID: order}, Version: 1,
+			Body: []byte(event), CreatedAt: time.Now(),
+		},
+	}}})
+	require.NoError(b, err)
+	got, err := b.sagas.Claim(ctx, sagastore.ClaimRequest{
+		Destination: "pay", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute, Prepare: ep.Prepare,
+	})
+	require.NoError(b, err)
+	require.Len(b, got.Claimed, 1)
+	result := ep.Attempt(ctx, got.Claimed[0])
+	require.Equal(b, status, result.Exchange.Status, result.Result.Reason)
+	result.Claimed, result.Worker = got.Claimed[0], "w"
+	_, err = b.sagas.Record(ctx, []sagastore.AttemptResult{result})
+	require.NoError(b, err)
+	return id
+}
+
+func (b bundle) search(value string) (a inspect.Answer) {
+	b.Helper()
+	got := b.get("/api/why/" + url.PathEscape(value))
+	require.Contains(b, []int{200, 404}, got.status, got.text)
+	require.NoError(b, json.Unmarshal([]byte(got.text), &a))
+	return a
+}
+
+func TestSearch_MatchesWholeValues(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	_, err := b.pool.Exec(t.Context(), "ALTER TABLE orders.orders ALTER id RESTART 101")
+	require.NoError(t, err)
+	file := b.registerFile(payHead + `request: { url: "/pay/u-{aggregateId}?q=q-{aggregateId}", headers: { X-Ref: "h-{aggregateId}" } }
+revert: none`)
+	b.charge(file, `{"ref":"REF-1"}`, 200, `{"id":"ch_250","batch":"b_1","n":9007199254740993,"name":"Zo\u00eb a\/b"}`)
+	b.charge(file, `{}`, 200, `{"id":"ch_2500","items":[{"batch":"b_1"}],"charge":101,"note":"see ch_250"}`)
+	b.charge(file, `{}`, 200, `<id>x-ch_250</id>`)
+	const response = " in a response from pay"
+	for value, want := range map[string][]string{
+		"ch_25": nil, "h_250": nil, "CH_250": nil, "ch_25%": nil, "ch_25.": nil, "batch": nil, "Method": nil, "REF": nil, "u-10": nil,
+		"9007199254740992": nil, `"id":"ch_250"`: nil, "0101": nil,
+		"ch_250":           {"101 $.id" + response},
+		"9007199254740993": {"101 $.n" + response},
+		"Zoë a/b":          {"101 $.name" + response},
+		"x-ch_250":         {"103 body" + response},
+		"b_1":              {"102 $.items[0].batch" + response, "101 $.batch" + response},
+		"101":              {"101 its own id", "102 $.charge" + response},
+		"REF-1":            {"101 $.ref in an event"},
+		"u-102":            {"102 URL in a request to pay"},
+		"q-102":            {"102 URL in a request to pay"},
+		"h-102":            {"102 header X-Ref in a request to pay"},
+	} {
+		var got []string
+		page := b.get("/find?id=" + url.QueryEscape(value))
+		require.Empty(t, page.header.Get("Location"), value)
+		for _, m := range b.search(value).Matches {
+			got = append(got, m.Order+" "+m.Where())
+			require.Contains(t, page.text, `href="/orders/`+m.Order+`"`)
+			require.Contains(t, page.text, m.Where())
+		}
+		require.Equal(t, want, got, value)
+	}
+	require.Empty(t, b.search("b_1").Order, "an ambiguous value selects no order")
+	require.Equal(t, "/orders/103", b.get("/find?id=103").header.Get("Location"))
+}
+
+func TestSearch_PagesThroughCandidates(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	file := b.registerFile(payHead + "request: { url: /pay }\nrevert: none")
+	b.charge(file, `{}`, 200, `{"id":"rare"}`)
+	for i := range 101 {
+		b.charge(file, `{}`, 200, fmt.Sprintf(`{"rare":%d,"currency":"EUR"}`, i))
+	}
+	require.Equal(t, "1", b.search("rare").Order)
+	common := b.search("EUR")
+	require.Len(t, common.Matches, 50)
+	require.True(t, common.Incomplete)
+}
