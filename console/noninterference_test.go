@@ -62,7 +62,7 @@ func withSecrets(t *testing.T, s secrets, late bool) (b bundle, sagaID string) {
 
 // volatile matches what differs between any two runs: random ids, times and the time axis.
 var volatile = regexp.MustCompile(`(?s)[0-9a-f]{8}-[0-9a-f-]{27}|[A-Z2-7]{26}|\d{4}-\d\d-\d\d|\d\d:\d\d(:\d\d(\.\d+)?)?|` +
-	`[\d.]+\x{a0}(ms|s|min)|<svg.*?</svg>|(?i:seconds)":[\d.e-]+`)
+	`[\d.]+\x{a0}(ms|s|min)|<svg.*?</svg>|(?i:seconds?)":[\d.e-]+`)
 
 // observe returns the responses of every reading route to the guesses, by request.
 func (b bundle) observe(sagaID string, guesses []string) map[string]string {
