@@ -112,6 +112,9 @@ func (a answer) safe(t *testing.T) {
 		require.Regexp(t, `^(/($|[^/])|#)`, m[1], "a reference out of this site")
 	}
 	require.NotContains(t, a.text, "ZgotmplZ")
+	if !strings.Contains(a.text, `action="/api/simulator"`) { // the simulator has no audit log
+		require.NotRegexp(t, `name="reason"[^>]* value=`, a.text, "the audit reason is prefilled")
+	}
 }
 
 func (b bundle) get(path string) answer { b.Helper(); return call(b.T, b.console, "GET", path, nil) }

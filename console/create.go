@@ -52,6 +52,9 @@ func (c *Console) create(w http.ResponseWriter, r *http.Request) error {
 		key = newKey()
 	}
 	v := formView(key)
+	if err := checkFields(r.Form, func(name string) bool { return name == "key" || v.fields()[name] != nil }); err != nil {
+		return &inputError{err}
+	}
 	for name, f := range v.fields() {
 		f.Value = strings.TrimSpace(r.PostForm.Get(name))
 	}

@@ -2,7 +2,6 @@ package console
 
 import (
 	"bytes"
-	"context"
 	"encoding/hex"
 	"net/http"
 	"path"
@@ -65,7 +64,7 @@ func (c *Console) deadLetter(r *http.Request) (v letterView, err error) {
 
 // letters selects dead letters. The names of its fields are those of the command's flags.
 type letters struct {
-	ID    int64  `json:"id,omitempty"`
+	ID    *int64 `json:"id,omitempty"`
 	Topic string `json:"topic,omitempty"`
 	Cause string `json:"cause,omitempty"`
 	Since string `json:"since,omitempty"`
@@ -74,49 +73,39 @@ type letters struct {
 // redriveView is what would become of dead letters.
 type redriveView struct {
 	letters
-	Results  []bulk.Redriven
-	Redriven int // records that would be redriven
-	Records  int
+	Redrive, Dismiss bulk.LetterPlan
+}
+
+func (c *Console) redriver() bulk.Redriver {
+	return bulk.Redriver{Pool: c.Pool, Store: c.Store, Envelope: c.Envelope, Outcome: c.Outcome}
 }
 
 func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {
-	if err := forms.Decode(&v.letters, r.URL.Query()); err != nil {
-		return v, &inputError{err}
-	}
-	v.Results, err = c.end(r.Context(), true, "redrive", v.letters, sagastore.Action{})
-	for _, d := range v.Results {
-		v.Records += d.Records
-		if d.Action == "redrive" {
-			v.Redriven += d.Records
-		}
+	if v.Redrive, err = c.previewLetters(r, bulk.Redrive, &v.letters); err == nil {
+		v.Dismiss, err = c.previewLetters(r, bulk.Dismiss, &v.letters)
 	}
 	return v, err
 }
 
-// end redrives or dismisses dead letters.
-func (c *Console) end(ctx context.Context, dryRun bool, action string, l letters, by sagastore.Action) ([]bulk.Redriven, error) {
-	since, err := bulk.ParseTime(l.Since, time.Now())
-	if err != nil {
-		return nil, &inputError{err}
-	}
-	from := bulk.Redriver{Pool: c.Pool, Store: c.Store, Envelope: c.Envelope, Outcome: c.Outcome, DryRun: dryRun}
-	which := bulk.Letters{ID: l.ID, Topic: l.Topic, Cause: l.Cause, Since: since}
-	switch action {
-	case "redrive":
-		return from.Redrive(ctx, which, by)
-	case "dismiss":
-		return from.Dismiss(ctx, which, by)
-	}
-	return nil, errNoPage
+// planLetters previews the action in the last element of the path.
+func (c *Console) planLetters(r *http.Request) (bulk.LetterPlan, error) {
+	return c.previewLetters(r, bulk.Action(path.Base(r.URL.Path)), &letters{})
 }
 
-type lettersInput struct {
-	letters
-	reasoned
+// previewLetters reads the filters from the query string into l and previews the action.
+func (c *Console) previewLetters(r *http.Request, action bulk.Action, l *letters) (bulk.LetterPlan, error) {
+	if err := readQuery(r, l); err != nil {
+		return bulk.LetterPlan{}, err
+	}
+	since, err := bulk.ParseTime(l.Since, time.Now())
+	if err != nil {
+		return bulk.LetterPlan{}, &inputError{err}
+	}
+	return c.redriver().Preview(r.Context(), action, bulk.Letters{ID: l.ID, Topic: l.Topic, Cause: l.Cause, Since: since})
 }
 
 // endLetters does with dead letters what the last element of the path says.
-func (c *Console) endLetters(r *http.Request, in lettersInput, by sagastore.Action) (done, error) {
-	results, err := c.end(r.Context(), false, path.Base(r.URL.Path), in.letters, by)
+func (c *Console) endLetters(r *http.Request, in planInput, by sagastore.Action) (done, error) {
+	results, err := c.redriver().Execute(r.Context(), bulk.Action(path.Base(r.URL.Path)), in.Plan, by)
 	return done{Result: results, Page: "/deadletters"}, err
 }

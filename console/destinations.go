@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -172,10 +173,16 @@ type destinationInput struct {
 	For string `json:"for,omitempty"` // how long a pause lasts, such as 2h; empty until it is resumed
 }
 
-// changeDestination pauses or resumes a destination, or compensates what is on hold because of it.
+// changeDestination pauses or resumes a destination.
 func (c *Console) changeDestination(r *http.Request, in destinationInput, by sagastore.Action) (done, error) {
 	name, action := r.PathValue("name"), r.PathValue("action")
-	var err error
+	if in.For != "" && action != "pause" {
+		return done{}, &inputError{errors.New("for applies only to pause")}
+	}
+	_, err := c.Store.VersionOf(r.Context(), name, 1)
+	if err != nil {
+		return done{}, err
+	}
 	switch action {
 	case "pause":
 		var during time.Duration
@@ -187,8 +194,6 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 		err = c.Store.Pause(r.Context(), name, during, by)
 	case "resume":
 		err = c.Store.Resume(r.Context(), name, by)
-	case "compensate":
-		err = c.Store.ReleaseHold(r.Context(), name, by)
 	default:
 		err = errNoPage
 	}
@@ -196,5 +201,24 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 		Destination string `json:"destination"`
 		Action      string `json:"action"`
 	}{name, action}
+	return done{Result: result, Page: "/destinations/" + name}, err
+}
+
+// planHold previews the release of a destination's compensation hold.
+func (c *Console) planHold(r *http.Request) (bulk.Plan, error) {
+	if err := readQuery(r, &struct{}{}); err != nil {
+		return bulk.Plan{}, err
+	}
+	return bulk.Preview(r.Context(), c.Pool, c.Store, bulk.Selection{Action: bulk.Compensate, Destination: r.PathValue("name")}, 0, nil)
+}
+
+func (c *Console) holdPage(r *http.Request) (planView, error) {
+	plan, err := c.planHold(r)
+	return planView{Plan: &plan, Submit: "/api" + r.URL.EscapedPath()}, err
+}
+
+func (c *Console) releaseHold(r *http.Request, in planInput, by sagastore.Action) (done, error) {
+	name := r.PathValue("name")
+	result, err := bulk.ReleaseHold(r.Context(), c.Pool, c.Store, name, in.Plan, by)
 	return done{Result: result, Page: "/destinations/" + name}, err
 }

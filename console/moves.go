@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,9 +9,9 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -19,9 +20,8 @@ import (
 // offer is a move as the order's page offers it.
 type offer struct {
 	inspect.Move
-	Path   string // where its form is sent
-	First  bool   // it is shown with its form, since it most likely helps
-	Reason string // proposed in its form
+	Path  string // where its form is sent
+	First bool   // it is shown with its form, since it most likely helps
 }
 
 // ByHand reports whether the form asks where the work is on record.
@@ -59,7 +59,7 @@ func (c *Console) offers(ctx context.Context, o *order.Order, sagas []sagastore.
 				continue
 			}
 			first := j == 0 && v.Attention != "" && (m.Action == inspect.Retry || m.Action == inspect.Keep)
-			out = append(out, offer{Move: m, Path: "/api/moves", First: first, Reason: inspect.Deciding(sagas).Waits})
+			out = append(out, offer{Move: m, Path: "/api/moves", First: first})
 		}
 	}
 	if o == nil {
@@ -67,10 +67,10 @@ func (c *Console) offers(ctx context.Context, o *order.Order, sagas []sagastore.
 	}
 	page := "/orders/" + o.Number()
 	if may(order.Ship) {
-		out = append(out, offer{Move: inspect.Move{Title: "Ship", Does: "The goods have left: the destinations that want to know it are told."}, Path: page + "/ship", Reason: "the goods have left"})
+		out = append(out, offer{Move: inspect.Move{Title: "Ship", Does: "The goods have left: the destinations that want to know it are told."}, Path: page + "/ship"})
 	}
 	if may(order.Deliver) {
-		out = append(out, offer{Move: inspect.Move{Title: "Deliver", Does: "The goods have arrived: the destinations that want to know it are told."}, Path: page + "/deliver", Reason: "the goods have arrived"})
+		out = append(out, offer{Move: inspect.Move{Title: "Deliver", Does: "The goods have arrived: the destinations that want to know it are told."}, Path: page + "/deliver"})
 	}
 	if may(order.Cancel) {
 		out = append(out, offer{Move: inspect.Move{Action: inspect.Cancel, Title: "Cancel the order…"}, Path: page + "/cancel"})
@@ -90,14 +90,8 @@ func (c *Console) moves(r *http.Request) ([]inspect.Move, error) {
 // moveInput is one of the moves of a saga, with what an operator adds to it.
 type moveInput struct {
 	reasoned
-	Action      inspect.Action `json:"action"`
-	Saga        string         `json:"saga"`
-	Destination string         `json:"destination"`
-	Direction   string         `json:"direction"`
-	// Where says where work that was done by hand is on record.
-	Where string `json:"where"`
-	// Reply is the body of the destination's reply to the call, if it is known. Without it the undo may have to be done by hand.
-	Reply string `json:"reply"`
+	resolve.Request
+	Saga string `json:"saga"`
 }
 
 // makeMove makes one of the moves of a saga.
@@ -112,51 +106,31 @@ func (c *Console) makeMove(r *http.Request, in moveInput, by sagastore.Action) (
 		return d, err
 	}
 	d = done{Result: in, Page: "/orders/" + url.PathEscape(v.AggregateID)}
-	switch in.Action {
-	case inspect.Retry:
-		_, err = bulk.Begin(ctx, c.Pool, bulk.Selection{Action: bulk.Retry, ID: in.Saga, Destination: in.Destination}, 0, by)
-	case inspect.Keep:
-		err = c.Store.KeepPastPivot(ctx, id, by)
-	case inspect.Compensate:
-		err = c.Store.CompensateSaga(ctx, id, by)
-	default:
-		err = c.settle(ctx, id, in, by)
+	if in.Action == inspect.Retry {
+		return d, c.retry(ctx, v, in.Request, by)
+	}
+	err = resolve.Apply(ctx, c.Store, id, in.Request, by)
+	if errors.Is(err, resolve.ErrUnconfirmed) {
+		err = &inputError{fmt.Errorf("%w; provide the reply, or confirm that there is none (withoutReply)", err)}
 	}
 	return d, err
 }
 
-// settle makes a move that settles a step.
-func (c *Console) settle(ctx context.Context, id saga.ID, in moveInput, by sagastore.Action) error {
-	dir, err := saga.ParseDirection(in.Direction)
-	if err != nil {
-		return &inputError{err}
-	}
-	switch in.Action {
-	case inspect.NotHappened:
-		return c.Store.ResolveNotHappened(ctx, id, in.Destination, dir, by)
-	case inspect.Waive:
-		return c.Store.Waive(ctx, id, in.Destination, dir, by)
-	case inspect.Happened, inspect.ByHand:
-	default:
-		return &inputError{fmt.Errorf("there is no move %q", in.Action)}
-	}
-	if in.Action == inspect.ByHand && in.Where == "" {
-		return &inputError{errors.New("say where it is on record, such as a ticket or a booking")}
-	}
-	step, err := c.Store.OpenStep(ctx, id, in.Destination, dir)
-	if err != nil {
+// retry retries the parked steps of one saga, like `ebb retry SAGA --yes`.
+func (c *Console) retry(ctx context.Context, v sagastore.SagaView, in resolve.Request, by sagastore.Action) error {
+	if err := in.Validate(); err != nil {
 		return err
 	}
-	var reply *sagastore.Response
-	if in.Reply != "" {
-		reply = &sagastore.Response{Status: http.StatusOK, Body: []byte(in.Reply)}
+	for _, t := range v.Steps {
+		selected := t.State == saga.Parked.String() && (in.Destination == "" || t.Destination == in.Destination)
+		if selected && in.Direction != "" && t.Direction != in.Direction {
+			return fmt.Errorf("%w: the parked step is %s %s", bulk.ErrBlocked, t.Destination, t.Direction)
+		}
 	}
-	proof, err := endpoint.ResolutionOf(ctx, c.Store, step, reply)
-	if err != nil {
-		return err
+	plan, err := bulk.Preview(ctx, c.Pool, c.Store, bulk.Selection{Action: bulk.Retry, ID: v.ID, Destination: in.Destination}, 0, nil)
+	if err != nil || plan.ID == "" {
+		return cmp.Or(err, plan.Blocked(), bulk.ErrNothing)
 	}
-	if in.Action == inspect.ByHand {
-		return c.Store.ResolveByHand(ctx, id, in.Destination, dir, in.Where, proof, by)
-	}
-	return c.Store.ResolveHappened(ctx, id, in.Destination, dir, proof, by)
+	_, err = bulk.Start(ctx, c.Pool, plan.ID, by)
+	return err
 }

@@ -192,7 +192,10 @@ paths:
   /api/plan:
     get:
       tags: [operations]
-      summary: What an operation would do
+      summary: Preview an operation
+      description: >-
+        Saves the affected items as a plan that is valid for one hour. Unknown and repeated parameters are rejected, and so is cause
+        for replay, again and redo. For cancel, destination and cause select orders with a matching parked step.
       x-role: operator
       parameters:
         - { name: action, in: query, required: true, schema: { $ref: "#/components/schemas/OperationAction" } }
@@ -220,26 +223,10 @@ paths:
         default: { $ref: "#/components/responses/Problem" }
     post:
       tags: [operations]
-      summary: Begin an operation
+      summary: Start a previewed operation
+      description: Starting the same plan again returns the same operation.
       x-role: admin
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              required: [action, reason]
-              additionalProperties: false
-              properties:
-                action: { $ref: "#/components/schemas/OperationAction" }
-                id: { type: string }
-                destination: { type: string }
-                cause: { type: string }
-                customer: { type: string }
-                from: { type: string }
-                to: { type: string }
-                rate: { type: integer, minimum: 0 }
-                reason: { $ref: "#/components/schemas/Reason" }
+      requestBody: { $ref: "#/components/requestBodies/Plan" }
       responses:
         "200": { $ref: "#/components/responses/Operation" }
         default: { $ref: "#/components/responses/Problem" }
@@ -304,12 +291,35 @@ paths:
                 required: [calls, differences]
                 properties: { calls: { type: integer }, differences: { type: array, items: { type: object, required: [what, calls, example] } } }
         default: { $ref: "#/components/responses/Problem" }
+  /api/destinations/{name}/compensate:
+    get:
+      tags: [destinations]
+      summary: Preview the release of a compensation hold
+      x-role: operator
+      parameters: [{ $ref: "#/components/parameters/Name" }]
+      responses:
+        "200":
+          description: The plan
+          content: { application/json: { schema: { $ref: "#/components/schemas/Plan" } } }
+        default: { $ref: "#/components/responses/Problem" }
+    post:
+      tags: [destinations]
+      summary: Compensate the previewed sagas
+      description: Sagas that failed after the preview stay on hold. The hold is lifted if there are none.
+      x-role: admin
+      parameters: [{ $ref: "#/components/parameters/Name" }]
+      requestBody: { $ref: "#/components/requestBodies/Plan" }
+      responses:
+        "200":
+          description: The number of sagas released and still held
+          content: { application/json: { schema: { type: object, required: [destination, released, held] } } }
+        default: { $ref: "#/components/responses/Problem" }
   /api/destinations/{name}/{action}:
     post:
       tags: [destinations]
-      summary: Pause or resume a destination, or compensate what is on hold because of it
+      summary: Pause or resume a destination
       x-role: operator
-      parameters: [{ $ref: "#/components/parameters/Name" }, { name: action, in: path, required: true, schema: { enum: [pause, resume, compensate] } }]
+      parameters: [{ $ref: "#/components/parameters/Name" }, { name: action, in: path, required: true, schema: { enum: [pause, resume] } }]
       requestBody:
         required: true
         content:
@@ -354,31 +364,33 @@ paths:
           content: { application/json: { schema: { $ref: "#/components/schemas/DeadLetter" } } }
         default: { $ref: "#/components/responses/Problem" }
   /api/deadletters/redrive:
+    get: &lettersPreview
+      tags: [deadletters]
+      summary: Preview a redrive or a dismissal
+      x-role: operator
+      parameters:
+        - { name: id, in: query, schema: { type: integer } }
+        - { name: topic, in: query, schema: { type: string } }
+        - { name: cause, in: query, description: A part of their reason, schema: { type: string } }
+        - { name: since, in: query, schema: { type: string } }
+      responses:
+        "200":
+          description: The plan
+          content: { application/json: { schema: { allOf: [{ $ref: "#/components/schemas/PlanHeader" }], required: [results] } } }
+        default: { $ref: "#/components/responses/Problem" }
     post: &letters
       tags: [deadletters]
       summary: Read dead letters again, or dismiss them
-      description: What still cannot be read stays a dead letter.
+      description: Affects only the previewed records. What still cannot be read stays a dead letter.
       x-role: admin
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              required: [reason]
-              additionalProperties: false
-              properties:
-                id: { type: integer }
-                topic: { type: string }
-                cause: { type: string, description: A part of their reason }
-                since: { type: string }
-                reason: { $ref: "#/components/schemas/Reason" }
+      requestBody: { $ref: "#/components/requestBodies/Plan" }
       responses:
         "200":
           description: How many records have which end
           content: { application/json: { schema: { type: [array, "null"], items: { type: object, required: [topic, action, result, records] } } } }
         default: { $ref: "#/components/responses/Problem" }
   /api/deadletters/dismiss:
+    get: *lettersPreview
     post: *letters
 
   /api/simulator:
@@ -427,6 +439,17 @@ components:
     IdempotencyKey: { name: Idempotency-Key, in: header, description: The same key with the same request gives the first answer again, schema: { type: string, minLength: 1, maxLength: 255 } }
     TraceParent: { name: traceparent, in: header, schema: { type: string } }
   requestBodies:
+    Plan:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [plan, reason]
+            additionalProperties: false
+            properties:
+              plan: { type: string, format: uuid, description: The id that the preview returned }
+              reason: { $ref: "#/components/schemas/Reason" }
     Reason:
       required: true
       content:
@@ -515,9 +538,21 @@ components:
         direction: { enum: [do, undo, ""] }
         where: { type: string, description: Where work that was done by hand is on record }
         reply: { type: string, description: "The body of the destination's reply, if it is known: the undo request is made of it" }
+        status: { type: integer, description: The HTTP status of that reply; 200 by default }
+        withoutReply: { type: boolean, description: Accepts a manual undo; required if the undo request cannot be rendered }
         reason: { $ref: "#/components/schemas/Reason" }
     OperationAction: { enum: [retry, replay, again, redo, cancel] }
+    PlanHeader:
+      type: object
+      required: [action, summary, items]
+      properties:
+        plan: { type: string, format: uuid, description: Executes the plan; absent if there is nothing to do }
+        action: { type: string }
+        selection: { type: string }
+        summary: { type: string, description: "The action with its size, such as Cancel 351 orders" }
+        items: { type: integer }
     Plan:
+      allOf: [{ $ref: "#/components/schemas/PlanHeader" }]
       type: object
       required: [steps, worth]
       properties:

@@ -46,6 +46,8 @@ func TestTheAPITakesJSON(t *testing.T) {
 	for range 2 {
 		b.parked("Timeout of the gateway")
 	}
+	plan := planIn(t, b.get("/api/plan?action=retry&destination=inventory").text)
+	b.parked("parked after the preview")
 	for _, c := range []struct {
 		path, body, says string
 		status           int
@@ -54,10 +56,10 @@ func TestTheAPITakesJSON(t *testing.T) {
 		{"/api/destinations/inventory/pause", `{"reason":"maintenance"}`, `paused already`, 409},
 		{"/api/destinations/inventory/resume", `{"reason":"it is over"}`, `"action":"resume"`, 200},
 		{"/api/destinations/inventory/resume", `{"why":"it is over"}`, `unknown field`, 400},
-		{"/api/operations", `{"action":"retry","destination":"inventory","reason":"the gateway is back"}`, `"items":2`, 200},
+		{"/api/operations", `{"plan":"` + plan + `","reason":"the gateway is back"}`, `"items":2`, 200},
 		{"/api/operations/1/pause", `{"reason":"too fast"}`, `"state":"PAUSED"`, 200},
-		{"/api/operations", `{"action":"retry","reason":"everything"}`, `selects everything`, 400},
-		{"/api/deadletters/redrive", `{"reason":"the header is right now"}`, `there are none`, 409},
+		{"/api/operations", `{"action":"retry","reason":"everything"}`, `unknown field`, 400},
+		{"/api/deadletters/redrive", `{"reason":"the header is right now"}`, `preview`, 400},
 		{"/api/simulator", `{"rates":{"billing.charge":"0.5"},"reason":"a test"}`, `"billing.charge":"0.5"`, 200},
 	} {
 		r := httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Name: "kim", Role: signin.Admin}), "POST", c.path, strings.NewReader(c.body))

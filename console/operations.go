@@ -70,9 +70,6 @@ func (in *selected) selection() (s bulk.Selection, err error) {
 	if !slices.ContainsFunc(choices, func(c choice) bool { return c.Action == in.Action }) {
 		return s, &inputError{errors.New("action is retry, replay, again, redo or cancel")}
 	}
-	if in.Rate < 0 {
-		return s, &inputError{errors.New("rate is negative")}
-	}
 	now := time.Now()
 	for _, t := range []struct {
 		name string
@@ -86,30 +83,24 @@ func (in *selected) selection() (s bulk.Selection, err error) {
 			*t.text = t.at.UTC().Format(time.RFC3339)
 		}
 	}
-	if !s.IsLimited() {
-		return s, &inputError{errors.New("this selects everything: name an order, a customer or a time; for a retry, a destination is enough")}
-	}
 	return s, nil
 }
 
 // plan returns what an operation would do.
 func (c *Console) plan(r *http.Request) (bulk.Plan, error) {
 	var in selected
-	if err := forms.Decode(&in, r.URL.Query()); err != nil {
-		return bulk.Plan{}, &inputError{err}
+	if err := readQuery(r, &in); err != nil {
+		return bulk.Plan{}, err
 	}
 	return c.planOf(r, &in)
 }
 
 func (c *Console) planOf(r *http.Request, in *selected) (plan bulk.Plan, err error) {
 	s, err := in.selection()
-	if err == nil {
-		err = s.Complete(r.Context(), c.Store, c.Learn)
-	}
 	if err != nil {
 		return plan, err
 	}
-	return bulk.PlanOf(r.Context(), c.Pool, c.Store, s, in.Rate)
+	return bulk.Preview(r.Context(), c.Pool, c.Store, s, in.Rate, c.Learn)
 }
 
 // planView is the form of an operation, with its plan once it is filled in.
@@ -119,7 +110,7 @@ type planView struct {
 	Destinations []string
 	Problem      string
 	Plan         *bulk.Plan
-	Calls        int // the steps of the plan with which something would be done
+	Submit       string // path that executes the plan
 }
 
 // mostUndone is how many orders of a plan are shown with what would be undone.
@@ -131,9 +122,9 @@ func (v planView) UndoneFirst() []bulk.Undone {
 }
 
 func (c *Console) newOperation(r *http.Request) (v planView, err error) {
-	v.Choices = choices
-	if err := forms.Decode(&v.selected, r.URL.Query()); err != nil {
-		return v, &inputError{err}
+	v.Choices, v.Submit = choices, "/api/operations"
+	if err := readQuery(r, &v.selected); err != nil {
+		return v, err
 	}
 	versions, err := c.Store.Versions(r.Context())
 	if err != nil {
@@ -155,29 +146,18 @@ func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 		return v, err
 	}
 	v.Plan = &plan
-	for _, p := range plan.Steps {
-		if p.Effect != bulk.Done && p.Effect != bulk.Impossible {
-			v.Calls += p.Steps
-		}
-	}
 	return v, nil
 }
 
-type beginInput struct {
-	selected
+// planInput confirms a previewed plan.
+type planInput struct {
 	reasoned
+	Plan string `json:"plan"`
 }
 
 // begin begins an operation. A process of the pipeline carries it out.
-func (c *Console) begin(r *http.Request, in beginInput, by sagastore.Action) (done, error) {
-	s, err := in.selection()
-	if err == nil {
-		err = s.Complete(r.Context(), c.Store, c.Learn)
-	}
-	if err != nil {
-		return done{}, err
-	}
-	id, err := bulk.Begin(r.Context(), c.Pool, s, in.Rate, by)
+func (c *Console) begin(r *http.Request, in planInput, by sagastore.Action) (done, error) {
+	id, err := bulk.Start(r.Context(), c.Pool, in.Plan, by)
 	if err != nil {
 		return done{}, err
 	}

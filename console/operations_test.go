@@ -31,7 +31,7 @@ func TestAnOperationFromItsPlanToItsEnd(t *testing.T) {
 	require.Contains(t, b.get("/api/plan?action=retry&destination=inventory").text, `"steps":3`)
 
 	why := url.Values{"reason": {"the gateway is back"}}
-	begun := b.post("/api/operations", url.Values{"action": {"retry"}, "destination": {"inventory"}, "reason": why["reason"]})
+	begun := b.post("/api/operations", url.Values{"plan": {planIn(t, shown)}, "reason": why["reason"]})
 	require.Equal(t, 303, begun.status, begun.text)
 	path := begun.header.Get("Location")
 	require.Contains(t, b.get(path).text, "0 of 3 done")
@@ -45,8 +45,8 @@ func TestAnOperationFromItsPlanToItsEnd(t *testing.T) {
 	require.Contains(t, b.get("/operations").text, "STOPPED")
 	require.Equal(t, 409, b.post("/api"+path+"/resume", why).status, "it was stopped")
 	require.Equal(t, 404, b.get("/operations/99").status)
-	require.Equal(t, 400, b.post("/api/operations", url.Values{"action": {"retry"}, "destination": {"inventory"}}).status, "without a reason")
-	require.Equal(t, 409, b.post("/api/operations", url.Values{"action": {"retry"}, "destination": {"inventory"}, "cause": {"none"}, "reason": why["reason"]}).status)
+	require.Equal(t, 400, b.post("/api/operations", url.Values{"plan": {planIn(t, shown)}}).status, "without a reason")
+	require.Contains(t, b.get("/operations/new?action=retry&destination=inventory&cause=none").text, "There is nothing to do")
 }
 
 func TestADestinationIsPausedForAWhile(t *testing.T) {
@@ -60,7 +60,9 @@ func TestADestinationIsPausedForAWhile(t *testing.T) {
 	require.Contains(t, shown, "destination: inventory")
 	require.Equal(t, 409, b.post("/api/destinations/inventory/pause", why).status)
 	require.Equal(t, 303, b.post("/api/moves", move(t, b.get(page).text, "retry")).status)
-	require.Regexp(t, `inventory/resume"><input type="hidden" name="reason" value="inventory [^"]+: maintenance`, b.get("/").text)
+	require.Contains(t, b.get("/").text, `href="/destinations/inventory">Resume inventory`)
+	require.Equal(t, 400, b.post("/api/destinations/inventory/resume", why).status, "for applies only to pause")
+	why.Del("for")
 	require.Equal(t, 303, b.post("/api/destinations/inventory/resume", why).status)
 	require.NotContains(t, b.get("/destinations").text, "paused")
 	require.Equal(t, 404, b.post("/api/destinations/partner/pause", why).status)
@@ -95,10 +97,10 @@ func TestDeadLettersShowTheirBytesAndEnd(t *testing.T) {
 	require.Contains(t, list, `href="/deadletters/redrive?topic=outbox.event.order&amp;cause=no%20header%20id"`)
 	require.Contains(t, b.get("/deadletters/1").text, "00 01 3c 73 63 72 69 70")
 	require.Contains(t, b.get("/deadletters/redrive?cause=no+header").text, "These still cannot be read")
-	ended := b.post("/api/deadletters/dismiss", url.Values{"cause": {"no header"}, "reason": {"a test"}})
+	ended := b.post("/api/deadletters/dismiss", url.Values{"plan": {planIn(t, b.get("/deadletters/redrive?cause=no+header").text)}, "reason": {"a test"}})
 	require.Equal(t, 303, ended.status, ended.text)
 	require.Contains(t, b.get("/deadletters").text, "There are none")
-	require.Equal(t, 409, b.post("/api/deadletters/redrive", url.Values{"reason": {"again"}}).status)
+	require.Contains(t, b.get("/api/deadletters/dismiss").text, `"items":0`)
 }
 
 func TestTheRatesOfTheSimulator(t *testing.T) {
@@ -116,7 +118,8 @@ func TestTheRatesOfTheSimulator(t *testing.T) {
 func TestAnOperatorChangesNothingInBulk(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	for _, path := range []string{"/api/operations", "/api/operations/1/stop", "/api/deadletters/redrive", "/api/simulator"} {
+	for _, path := range []string{"/api/operations", "/api/operations/1/stop", "/api/deadletters/redrive", "/api/simulator",
+		"/api/deadletters/dismiss", "/api/destinations/inventory/compensate"} {
 		r := httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Role: signin.Operator}), "POST", path, strings.NewReader(""))
 		w := httptest.NewRecorder()
 		b.console.ServeHTTP(w, r)

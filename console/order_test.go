@@ -71,7 +71,7 @@ func move(t *testing.T, text, action string) url.Values {
 	_, rest, found := strings.Cut(text, `name="action" value="`+action+`"`)
 	require.True(t, found, "%s is not offered: %s", action, text)
 	fields, _, _ := strings.Cut(rest, "</form>")
-	v := url.Values{"action": {action}}
+	v := url.Values{"action": {action}, "reason": {"checked with the warehouse"}}
 	for _, m := range regexp.MustCompile(`name="([a-z]+)"[^>]* value="([^"]*)"`).FindAllStringSubmatch(fields, -1) {
 		v.Set(m[1], m[2])
 	}
@@ -91,11 +91,18 @@ func TestOneOrderWithItsSagas(t *testing.T) {
 	byHand := move(t, text, "by hand")
 	require.Equal(t, 400, b.post("/api/moves", byHand).status, "it is not said where it is on record")
 	byHand.Set("where", "ticket 7")
+	for _, reply := range []string{"{}", ""} {
+		byHand.Set("reply", reply)
+		unconfirmed := b.post("/api/moves", byHand)
+		require.Equal(t, 400, unconfirmed.status)
+		require.Contains(t, unconfirmed.text, "withoutReply")
+	}
+	byHand.Set("withoutReply", "on")
 	done := b.post("/api/moves", byHand)
 	require.Equal(t, 303, done.status, done.text)
 	require.Equal(t, page, done.header.Get("Location"))
 	text = b.get(page).text
-	require.Contains(t, text, "<strong>operator-1</strong> done inventory do by hand, ticket 7: inventory needs a decision: status 409: no such article")
+	require.Contains(t, text, "<strong>operator-1</strong> done inventory do by hand, ticket 7: checked with the warehouse")
 	require.Contains(t, text, "inventory do PARKED → SUCCEEDED")
 	require.NotContains(t, text, "Done by hand")
 	require.Equal(t, 409, b.post("/api/moves", byHand).status, "it is settled")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -132,14 +133,17 @@ var forms = func() *form.Decoder {
 	return d
 }()
 
-// readInput reads a form, or a JSON object without unknown fields.
+// readInput reads a form or a JSON object. It rejects unknown fields.
 func readInput(r *http.Request, in any) (isForm bool, err error) {
+	if r.URL.RawQuery != "" {
+		return false, errors.New("query parameters are not supported here; send the fields in the body")
+	}
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if kind != "application/json" {
 		if err := r.ParseForm(); err != nil {
 			return true, err
 		}
-		return true, forms.Decode(in, r.PostForm)
+		return true, decodeForm(in, r.PostForm)
 	}
 	d := json.NewDecoder(r.Body)
 	d.DisallowUnknownFields()
@@ -258,7 +262,7 @@ func statusOf(err error) int {
 	switch {
 	case errors.As(err, &tooLarge):
 		return http.StatusRequestEntityTooLarge
-	case errors.As(err, &input), errors.As(err, &invalid):
+	case errors.As(err, &input), errors.As(err, &invalid), errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid):
 		return http.StatusBadRequest
 	case errors.As(err, &forbidden), errors.Is(err, errForeign):
 		return http.StatusForbidden

@@ -45,6 +45,8 @@ var table = []route{
 	{"GET", "/deadletters/{id}", signin.Viewer, page("deadletter", (*Console).deadLetter)},
 	{"GET", "/api/deadletters", signin.Viewer, query((*Console).deadLetters)},
 	{"GET", "/api/deadletters/{id}", signin.Viewer, query((*Console).deadLetter)},
+	{"GET", "/api/deadletters/redrive", signin.Operator, query((*Console).planLetters)},
+	{"GET", "/api/deadletters/dismiss", signin.Operator, query((*Console).planLetters)},
 	{"POST", "/api/deadletters/redrive", signin.Admin, move((*Console).endLetters)},
 	{"POST", "/api/deadletters/dismiss", signin.Admin, move((*Console).endLetters)},
 
@@ -54,6 +56,9 @@ var table = []route{
 	{"GET", "/api/destinations/{name}", signin.Viewer, query((*Console).destination)},
 	{"POST", "/api/destinations/{name}/compare", signin.Operator, (*Console).compare},
 	{"POST", "/api/destinations/{name}/{action}", signin.Operator, move((*Console).changeDestination)},
+	{"GET", "/destinations/{name}/compensate", signin.Operator, still("plan", (*Console).holdPage)},
+	{"GET", "/api/destinations/{name}/compensate", signin.Operator, query((*Console).planHold)},
+	{"POST", "/api/destinations/{name}/compensate", signin.Admin, move((*Console).releaseHold)},
 
 	{"GET", "/simulator", signin.Viewer, page("simulator", (*Console).simulated)},
 	{"GET", "/api/simulator", signin.Viewer, query((*Console).simulated)},

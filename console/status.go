@@ -18,17 +18,16 @@ func (c *Console) status(r *http.Request) (inspect.Status, error) {
 type remedy struct {
 	Title string
 	Path  string
-	Post  bool // Path is of the API; else it is a page that shows first what would be done
 }
 
 // remedyOf returns the move that helps against a cause, nil if it is not made in the console.
 func remedyOf(c inspect.Cause) *remedy {
-	at := "/api/destinations/" + url.PathEscape(c.Destination)
+	at := "/destinations/" + url.PathEscape(c.Destination)
 	switch {
 	case c.Kind == inspect.Paused:
-		return &remedy{"Resume " + c.Destination, at + "/resume", true}
+		return &remedy{"Resume " + c.Destination + "…", at}
 	case c.Kind == inspect.Held:
-		return &remedy{"Undo these orders", at + "/compensate", true}
+		return &remedy{"Undo these orders…", at + "/compensate"}
 	case c.Kind == inspect.Unreadable:
 		return &remedy{Title: "Look at them…", Path: "/deadletters"}
 	case c.Kind == inspect.Decision && c.Orders > 1 && strings.HasPrefix(c.Next, "ebb retry "):

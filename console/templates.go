@@ -12,9 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
-	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -48,7 +46,7 @@ func serveDocument(_ *Console, w http.ResponseWriter, _ *http.Request) error {
 // loadTemplates parses every page with the layout around it. A page is a file that defines "title" and "content".
 func loadTemplates() (map[string]*template.Template, error) {
 	funcs := template.FuncMap{
-		"asset": asset, "lower": strings.ToLower, "utc": utc, "clock": clock, "iso": iso, "span": span, "seconds": seconds, "hour": hour, "remedy": remedyOf, "marked": marked, "cut": cut, "age": age, "took": took, "pretty": pretty, "proposed": proposed,
+		"asset": asset, "lower": strings.ToLower, "utc": utc, "clock": clock, "iso": iso, "span": span, "seconds": seconds, "hour": hour, "remedy": remedyOf, "marked": marked, "cut": cut, "age": age, "took": took, "pretty": pretty,
 	}
 	pages, err := fs.Glob(files, "templates/*.html")
 	if err != nil {
@@ -78,17 +76,6 @@ func age(now, t time.Time) string {
 		return span(since)
 	}
 	return ""
-}
-
-// proposed returns a cause as the reason of a move, in a form that order.CheckReason accepts.
-func proposed(cause string) string {
-	text := []rune(strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return ' '
-	}, cause))
-	return string(text[:min(len(text), order.MaxReason)])
 }
 
 // cut returns what has happened, and the reason behind the first colon if there is one.

@@ -2,11 +2,9 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,61 +16,44 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// changeFlags are the flags of commands that change many steps or orders at once, or only print what they would do.
-type changeFlags struct {
-	DryRun bool   `help:"Only print what would be done."`
-	Yes    bool   `help:"Skip the confirmation prompt. Required when standard input is not a terminal." short:"y"`
-	Reason string `help:"Why; it is kept with all that is changed. Required without --dry-run." placeholder:"TEXT"`
-}
-
-func (f changeFlags) check() error {
-	if f.Reason == "" && !f.DryRun {
-		return &usageError{errors.New("missing --reason TEXT")}
-	}
-	return nil
-}
-
 // bulkFlags are the flags of commands that begin a bulk operation.
 type bulkFlags struct {
+	Customer string `help:"Only orders of this customer." placeholder:"ID" nonempty:""`
 	where
 	changeFlags
 	Rate int `help:"At most so many per second; 0: as many as are answered." placeholder:"N"`
 }
 
-// run prints the plan of an operation, or begins it. missing is returned where nothing limits the selection. learn is needed for a replay.
-func (f bulkFlags) run(e *env, s bulk.Selection, missing string, learn bulk.Learn) error {
-	if f.Rate < 0 {
-		return &usageError{errors.New("--rate is negative")}
-	}
-	if err := f.check(); err != nil {
+// approveSelection is approve for the plan of a selection. learn is needed for a replay.
+func (f changeFlags) approveSelection(e *env, r *reader, s bulk.Selection, rate int, learn bulk.Learn) (string, error) {
+	return f.approve(e, r.pool, s.Action, s.Target(), func() (preview, error) {
+		plan, err := bulk.Preview(e.ctx, r.pool, r.store, s, rate, learn)
+		if blocked := plan.Blocked(); blocked != nil && !f.DryRun {
+			err = fmt.Errorf("%w; see `ebb why %s`", blocked, plain(s.ID))
+		}
+		return preview{plan.Header, plan, func(w io.Writer) { printPlan(w, plan) }}, err
+	})
+}
+
+// run previews an operation and starts it after confirmation.
+func (f bulkFlags) run(e *env, s bulk.Selection, learn bulk.Learn) error {
+	s.Customer = f.Customer
+	if err := f.check(s.HasFilters() || f.Rate != 0); err != nil {
 		return err
 	}
-	if !s.IsLimited() {
-		return &usageError{errors.New(missing)}
+	if err := s.Validate(); err != nil && f.Plan == "" {
+		return err
 	}
 	r, err := e.read(f.where)
 	if err != nil {
 		return err
 	}
 	defer r.close()
-	if err := s.Complete(e.ctx, r.store, learn); err != nil {
+	plan, err := f.approveSelection(e, r, s, f.Rate, learn)
+	if err != nil || plan == "" {
 		return err
 	}
-	if f.DryRun || s.Action == bulk.Retry && s.ID != "" { // of one order it is said at once why it cannot be retried
-		plan, err := bulk.PlanOf(e.ctx, r.pool, r.store, s, f.Rate)
-		switch {
-		case err != nil:
-			return err
-		case f.DryRun:
-			return one(e, plan, printPlan)
-		case len(plan.Steps) > 0 && !slices.ContainsFunc(plan.Steps, func(p bulk.Planned) bool { return p.Effect != bulk.Impossible }):
-			return fmt.Errorf("%w that can be retried: %s: %s; see `ebb why %s`", bulk.ErrNothing, plan.Steps[0].Destination, plan.Steps[0].Reason, plain(s.ID))
-		}
-	}
-	id, err := bulk.Begin(e.ctx, r.pool, s, f.Rate, e.action(f.Reason))
-	if errors.Is(err, bulk.ErrNothing) {
-		return fmt.Errorf("%w; see `ebb saga list`", err)
-	}
+	id, err := bulk.Start(e.ctx, r.pool, plan, e.action(f.Reason))
 	if err != nil {
 		return err
 	}
@@ -104,8 +85,8 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 
 // period selects by time.
 type period struct {
-	From string `help:"Only what was created since then: 09:00 (today, UTC), 2h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME"`
-	To   string `help:"Only what was created before then." placeholder:"TIME"`
+	From string `help:"Only what was created since then: 09:00 (today, UTC), 2h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
+	To   string `help:"Only what was created before then." placeholder:"TIME" nonempty:""`
 }
 
 // in sets the times of a selection.
@@ -121,10 +102,11 @@ func (p period) in(s *bulk.Selection) (err error) {
 }
 
 type retryCmd struct {
-	ID          string `arg:"" optional:"" help:"Id of an order, or of one of its sagas."`
-	Destination string `help:"Only steps of this destination." placeholder:"NAME"`
-	Cause       string `help:"Only steps that are parked for a reason with this text in it." placeholder:"TEXT"`
-	Since       string `help:"Only steps that were parked since then: 09:00 (today, UTC), 2h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME"`
+	ID          string `arg:"" optional:"" help:"Id of an order, or of one of its sagas." nonempty:""`
+	Destination string `help:"Only steps of this destination." placeholder:"NAME" nonempty:""`
+	Cause       string `help:"Only steps that are parked for a reason with this text in it." placeholder:"TEXT" nonempty:""`
+	Since       string `help:"Only steps that were parked since then: 09:00 (today, UTC), 2h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
+	To          string `help:"Only steps that were parked before then." placeholder:"TIME" nonempty:""`
 	bulkFlags
 }
 
@@ -144,13 +126,16 @@ func (c *retryCmd) Run(e *env) error {
 	if err != nil {
 		return &usageError{fmt.Errorf("--since: %w", err)}
 	}
-	return c.run(e, bulk.Selection{Action: bulk.Retry, ID: c.ID, Destination: c.Destination, Cause: c.Cause, From: since},
-		"name an order, or say which steps with --destination, --cause or --since", nil)
+	until, err := bulk.ParseTime(c.To, time.Now())
+	if err != nil {
+		return &usageError{fmt.Errorf("--to: %w", err)}
+	}
+	return c.run(e, bulk.Selection{Action: bulk.Retry, ID: c.ID, Destination: c.Destination, Cause: c.Cause, From: since, Until: until}, nil)
 }
 
 type replayCmd struct {
 	Destination string `arg:"" help:"Name of the destination."`
-	ID          string `arg:"" optional:"" help:"Id of an order, or of one of its sagas."`
+	ID          string `arg:"" optional:"" help:"Id of an order, or of one of its sagas." nonempty:""`
 	period
 	Again bool `help:"For a destination that has lost its data: send again what succeeded there from --from to --to, under the same keys." xor:"how"`
 	Redo  bool `help:"For a wrong request: undo what was done for finished orders, and do it again with the destination's newest file." xor:"how"`
@@ -184,7 +169,7 @@ func (c *replayCmd) Run(e *env) error {
 	if err := c.in(&s); err != nil {
 		return err
 	}
-	return c.run(e, s, "name an order, or say which events with --from or --to", func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
+	return c.run(e, s, func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
 		w := c.where
 		if err := w.fill(true, true); err != nil {
 			return err
@@ -215,14 +200,15 @@ func (s *session) learner(envelope inbox.Envelope, log *slog.Logger) bulk.Learn 
 }
 
 type cancelCmd struct {
-	ID       string `arg:"" optional:"" help:"Id of an order."`
-	Customer string `help:"Only orders of this customer." placeholder:"ID"`
+	ID          string `arg:"" optional:"" help:"Id of an order." nonempty:""`
+	Destination string `help:"Only orders with a step parked at this destination." placeholder:"NAME" nonempty:""`
+	Cause       string `help:"Only orders with a parked step whose reason contains this text." placeholder:"TEXT" nonempty:""`
 	period
 	bulkFlags
 }
 
 func (cancelCmd) Help() string {
-	return `With --dry-run it prints what would be undone for each order, and the sums. The order service carries the cancels out, also after this command has
+	return `It prints what would be undone for each order and asks for confirmation. The order service carries the cancels out, also after this command has
 ended: one order at a time until one is undone, and then more and more. If three fail, or later a whole batch, it stops and skips the rest.
 
 Examples:
@@ -233,9 +219,9 @@ Examples:
 }
 
 func (c *cancelCmd) Run(e *env) error {
-	s := bulk.Selection{Action: bulk.Cancel, ID: c.ID, Customer: c.Customer}
+	s := bulk.Selection{Action: bulk.Cancel, ID: c.ID, Destination: c.Destination, Cause: c.Cause}
 	if err := c.in(&s); err != nil {
 		return err
 	}
-	return c.run(e, s, "name an order, or say which ones with --customer, --from or --to", nil)
+	return c.run(e, s, nil)
 }

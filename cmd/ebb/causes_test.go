@@ -154,7 +154,11 @@ func (c *causes) asks(id, says, next string, flags ...string) {
 	if strings.HasPrefix(found, "ebb saga") {
 		args = append(args, "--registry", c.kafka.Registry())
 	}
-	status, _, stderr = ebb(c.T, args...)
+	if args[0] == "retry" || args[0] == "destination" {
+		args = append(args, "--yes")
+	}
+	status, out, stderr = ebb(c.T, args...)
+	require.NotContains(c, out, "Nothing to do", found)
 	require.Equal(c, exitOK, status, "%s: %s", found, stderr)
 }
 
@@ -327,7 +331,9 @@ func (c *causes) id(order string) (id saga.ID) {
 func (c *causes) operation(name string) {
 	c.Helper()
 	c.claim(name, saga.Do, sagastore.Prepared{Class: saga.ClassParked, Reason: "the event has no address"})
-	_, err := bulk.Begin(c.Context(), c.pool, bulk.Selection{Action: bulk.Retry, Destination: name}, 0, tester)
+	plan, err := bulk.Preview(c.Context(), c.pool, c.store, bulk.Selection{Action: bulk.Retry, Destination: name}, 0, nil)
+	require.NoError(c, err)
+	_, err = bulk.Start(c.Context(), c.pool, plan.ID, tester)
 	require.NoError(c, err)
 }
 
@@ -373,7 +379,9 @@ func TestWhyOfOrdersThatWereNotRead(t *testing.T) {
 	c.asks("invoice-7", "^its record in t is dead letter 2: no header id", "ebb redrive 2 --reason TEXT")
 
 	c.asks("kim-2", "^the newest of customer kim-2: order 2 of", "`ebb recover` creates it")
-	erased, err := retention.Erase(t.Context(), c.pool, "kim-3", sagastore.Action{Who: "kim", Reason: "asked for it"})
+	plan, err := retention.PlanErasure(t.Context(), c.pool, "kim-3")
+	require.NoError(t, err)
+	erased, err := retention.Erase(t.Context(), c.pool, "kim-3", plan, sagastore.Action{Who: "kim", Reason: "asked for it"})
 	require.NoError(t, err)
 	require.Empty(t, erased[0].Kept)
 	c.asks("3", "is DELIVERED, and what was done for it has been deleted: its customer was erased$", "")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -17,13 +18,13 @@ type destinationCmd struct {
 	Action string `arg:"" help:"pause: send it nothing, from any process; calls that are out end as they do. resume: let it go on. compensate: undo the sagas that are on hold because too many failed because of it." enum:"pause,resume,compensate"`
 	Name   string `arg:"" help:"Name of the destination."`
 	where
-	For    time.Duration `help:"With pause: resume it after this time." placeholder:"DURATION"`
-	Yes    bool          `help:"With compensate: skip the confirmation prompt." short:"y"`
-	Reason string        `help:"Why; it is kept with the action." required:"" placeholder:"TEXT"`
+	For time.Duration `help:"With pause: resume it after this time." placeholder:"DURATION"`
+	changeFlags
 }
 
 func (destinationCmd) Help() string {
-	return `Before compensate, look at what fails, and pause the destination if it still does.
+	return `Before compensate, look at what fails, and pause the destination if it still does. It shows the orders on hold and asks for
+confirmation; orders that fail after the preview stay on hold.
 
 Examples:
 
@@ -43,6 +44,12 @@ func (c *destinationCmd) Run(e *env) error {
 	if c.For < 0 || c.For > 0 && c.Action != "pause" {
 		return &usageError{errors.New("--for is how long a pause lasts")}
 	}
+	if c.Action != "compensate" && (c.DryRun || c.Plan != "") {
+		return &usageError{errors.New("--dry-run and --plan apply only to compensate")}
+	}
+	if err := c.check(false); err != nil {
+		return err
+	}
 	r, err := e.read(c.where)
 	if err != nil {
 		return err
@@ -55,13 +62,35 @@ func (c *destinationCmd) Run(e *env) error {
 	case "resume":
 		do, says = r.store.Resume, "goes on"
 	case "compensate":
-		do, says = r.store.ReleaseHold, "no longer on hold: its failed sagas are compensated"
+		return c.releaseHold(e, r)
 	}
 	if err := do(e.ctx, c.Name, e.action(c.Reason)); err != nil {
 		return c.explain(e, r, err)
 	}
 	return one(e, destinationChange{c.Name, c.Action}, func(w io.Writer, m destinationChange) {
 		fmt.Fprintf(w, "%s %s\n", m.Destination, says)
+	})
+}
+
+func (c *destinationCmd) releaseHold(e *env, r *reader) error {
+	plan, err := c.approveSelection(e, r, bulk.Selection{Action: bulk.Compensate, Destination: c.Name}, 0, nil)
+	if errors.Is(err, sagastore.ErrUnknownVersion) {
+		return c.explain(e, r, err)
+	}
+	if err != nil || plan == "" {
+		return err
+	}
+	result, err := bulk.ReleaseHold(e.ctx, r.pool, r.store, c.Name, plan, e.action(c.Reason))
+	if err != nil {
+		return err
+	}
+	return one(e, result, func(w io.Writer, h sagastore.HoldRelease) {
+		fmt.Fprintf(w, "sagas released for compensation: %d\n", h.Released)
+		if h.Held == 0 {
+			fmt.Fprintf(w, "%s is no longer on hold\n", c.Name)
+			return
+		}
+		fmt.Fprintf(w, "still on hold: %d that failed after the preview; see `ebb destination compensate %s --dry-run`\n", h.Held, c.Name)
 	})
 }
 

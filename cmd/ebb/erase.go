@@ -11,13 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/retention"
 )
 
 type eraseCmd struct {
 	where
-	Customer string `help:"Id of the customer." required:"" placeholder:"ID"`
-	changeFlags
+	Customer string `help:"Id of the customer." required:"" placeholder:"ID" nonempty:""`
+	confirmFlags
 }
 
 func (eraseCmd) Help() string {
@@ -59,10 +60,12 @@ func (c *eraseCmd) Run(e *env) error {
 		return c.kafkaAway(err)
 	}
 	out := erasure{dry: c.DryRun}
-	if c.DryRun {
-		out.Orders, err = retention.PlanErasure(e.ctx, pool, c.Customer)
-	} else {
-		out.Orders, err = retention.Erase(e.ctx, pool, c.Customer, e.action(c.Reason))
+	out.Orders, err = retention.PlanErasure(e.ctx, pool, c.Customer)
+	if err == nil && !c.DryRun {
+		if err := c.ask(e, erasurePreview(out.Orders)); err != nil {
+			return err
+		}
+		out.Orders, err = retention.Erase(e.ctx, pool, c.Customer, out.Orders, e.action(c.Reason))
 	}
 	if errors.Is(err, retention.ErrNamesCustomer) {
 		return &usageError{fmt.Errorf("--reason: %w", err)}
@@ -128,7 +131,19 @@ func (c *eraseCmd) longestRetention(e *env) (longest time.Duration, err error) {
 	return longest, nil
 }
 
-func printErasure(w io.Writer, out erasure) {
+// erasurePreview returns the plan to confirm. It is not saved, because it would name the customer.
+func erasurePreview(orders []retention.Erased) preview {
+	h := bulk.Header{Action: "erase"}
+	for _, o := range orders {
+		if o.Kept == "" {
+			h.Items++
+		}
+	}
+	h.Summary = fmt.Sprintf("Erase the customer from %d of %d orders", h.Items, len(orders))
+	return preview{h, h, func(w io.Writer) { printErasedOrders(w, erasure{Orders: orders, dry: true}) }}
+}
+
+func printErasedOrders(w io.Writer, out erasure) {
 	if len(out.Orders) == 0 {
 		fmt.Fprintln(w, "there is no order of that customer")
 		return
@@ -143,6 +158,13 @@ func printErasure(w io.Writer, out erasure) {
 		} else {
 			fmt.Fprintf(w, "order %d: stays as it is: %s\n", o.Order, plain(o.Kept))
 		}
+	}
+}
+
+func printErasure(w io.Writer, out erasure) {
+	printErasedOrders(w, out)
+	if len(out.Orders) == 0 {
+		return
 	}
 	if out.Expires == nil {
 		fmt.Fprintln(w, "Kafka keeps records about them forever: a topic has no retention.ms")

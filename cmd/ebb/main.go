@@ -70,6 +70,8 @@ type env struct {
 	stderr io.Writer
 	json   bool   // print JSON
 	by     string // who runs the command
+
+	terminal io.Reader // standard input; nil unless it is a terminal
 }
 
 func main() {
@@ -103,6 +105,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if err != nil {
 		return e.fail(&usageError{fmt.Errorf("%w; see `%s --help`", err, nearest(err))})
 	}
+	if err := checkValues(command); err != nil {
+		return e.fail(&usageError{err})
+	}
+	e.terminal = terminalInput()
 	if err := command.Run(e); err != nil {
 		return e.fail(err)
 	}

@@ -230,14 +230,15 @@ func TestCommandsOnARunningPipeline(t *testing.T) {
 		require.Regexp(t, `(?s)billing +undo +1 .*inventory +undo +1 .*
 order 1: refund CHARGE\S+, release STOCK\S+
 orders: 1  99.90 USD
+Plan: Cancel 1 order\. [^\n]+
 $`, p.ok("cancel", "1", "--dry-run"))
 		require.Len(t, p.lines("cancel", "--customer", "c-1", "--from", "1h", "--dry-run")[0]["undone"], 1)
-		operation := p.lines("cancel", "1", "--reason", "changed my mind")[0]["id"].(json.Number).String()
+		operation := p.lines("cancel", "1", "--yes", "--reason", "changed my mind")[0]["id"].(json.Number).String()
 		testkit.Eventually(t, func() (bool, string) {
 			text := p.ok("operations", "show", operation)
 			return strings.Contains(text, "FINISHED") && strings.Contains(text, "1 succeeded"), text
 		})
-		p.exits(exitRefused, "cancel", "1", "--reason", "again")
+		require.Contains(t, p.ok("cancel", "1", "--reason", "again"), "Nothing to do")
 		testkit.Eventually(t, func() (bool, string) {
 			text := p.ok("saga", "show", "1")
 			return strings.Contains(text, "COMPENSATED"), text
@@ -326,14 +327,14 @@ func (p *pipeline) parks(t *testing.T) {
 	golden(t, "saga-show.shape", shape(p.lines("saga", "show", id)...))
 	golden(t, "saga-list-attention", p.ok("saga", "list", "--attention"))
 	require.Regexp(t, `billing +call +1 `, p.ok("retry", id, "--dry-run"))
-	operation := p.lines("retry", id, "--reason", "asked them")[0]["id"].(json.Number).String()
+	operation := p.lines("retry", id, "--yes", "--reason", "asked them")[0]["id"].(json.Number).String()
 	testkit.Eventually(t, func() (bool, string) {
 		text := p.ok("operations", "show", operation)
 		return strings.Contains(text, "FINISHED") && strings.Contains(text, "1 failed"), text
 	}) // the file is still the same
 
 	p.ok("destination", "pause", "billing", "--reason", "a test")
-	waits := p.lines("retry", id, "--reason", "asked them again")[0]["id"].(json.Number).String()
+	waits := p.lines("retry", id, "--yes", "--reason", "asked them again")[0]["id"].(json.Number).String()
 	testkit.Eventually(t, func() (bool, string) {
 		text := p.ok("operations", "show", waits)
 		return strings.Contains(text, "billing was paused") && strings.Contains(text, "a test"), text
@@ -343,13 +344,12 @@ func (p *pipeline) parks(t *testing.T) {
 		text := p.ok("operations", "show", waits)
 		return strings.Contains(text, "FINISHED"), text
 	})
-	_, stderr := p.exits(exitRefused, "retry", id, "--destination", "inventory", "--reason", "asked them")
-	require.Contains(t, stderr, "there are none; see `ebb saga list`")
-	p.exits(exitNotFound, "retry", "77777", "--reason", "asked them")
-	p.exits(exitUsage, "retry", "--reason", "asked them")
-	require.Regexp(t, `^DESTINATION +EFFECT +STEPS +REASON\nbilling +done already +\d+ +-\n$`, p.ok("replay", "billing", "--from", "1h", "--dry-run"))
+	require.Contains(t, p.ok("retry", id, "--destination", "inventory", "--reason", "asked them"), "Nothing to do")
+	p.exits(exitNotFound, "retry", "77777", "--yes", "--reason", "asked them")
+	p.exits(exitUsage, "retry", "--yes", "--reason", "asked them")
+	require.Regexp(t, `^DESTINATION +EFFECT +STEPS +REASON\nbilling +done already +\d+ +-\nNothing to do.\n$`, p.ok("replay", "billing", "--from", "1h", "--dry-run"))
 	require.Regexp(t, `billing +skip +\d+ +its destination's file has not changed`, p.ok("replay", "billing", "--redo", "--from", "1h", "--dry-run"))
-	p.exits(exitUsage, "replay", "billing", "--reason", "asked them")
+	p.exits(exitUsage, "replay", "billing", "--yes", "--reason", "asked them")
 	p.exits(exitNotFound, "replay", "nobody", "--from", "1h", "--dry-run")
 	p.exits(exitRefused, "operations", "pause", operation, "--reason", "too late")
 }
@@ -387,9 +387,10 @@ func (p *pipeline) deadLetters(t *testing.T) {
 
 	p.exits(exitUsage, "redrive", id)
 	require.Contains(t, p.ok("redrive", id, "--dry-run"), "header id is missing")
-	golden(t, "redrive.shape", shape(p.lines("redrive", id, "--dismiss", "--reason", "a test record")...))
+	golden(t, "redrive.shape", shape(p.lines("redrive", id, "--dismiss", "--yes", "--reason", "a test record")...))
 	require.Contains(t, p.ok("dlq", id), "ended:    dismissed")
-	p.exits(exitRefused, "redrive", id, "--dismiss", "--reason", "a test record")
+	require.Contains(t, p.ok("redrive", id, "--dismiss", "--reason", "a test record"), "Nothing to do")
+	p.exits(exitNotFound, "redrive", "0", "--dismiss", "--yes", "--reason", "0 does not mean all")
 }
 
 func (p *pipeline) simulator(t *testing.T) {

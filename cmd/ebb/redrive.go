@@ -17,10 +17,10 @@ import (
 
 type redriveCmd struct {
 	where
-	ID      int64  `arg:"" optional:"" help:"Id of one dead letter."`
-	Topic   string `help:"Only records of this topic." placeholder:"TOPIC"`
-	Cause   string `help:"Only records with this text in their reason." placeholder:"TEXT"`
-	Since   string `help:"Only records that were stored since then: 09:00 (today, UTC), 2h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME"`
+	ID      *int64 `arg:"" optional:"" help:"Id of one dead letter."`
+	Topic   string `help:"Only records of this topic." placeholder:"TOPIC" nonempty:""`
+	Cause   string `help:"Only records with this text in their reason." placeholder:"TEXT" nonempty:""`
+	Since   string `help:"Only records that were stored since then: 09:00 (today, UTC), 2h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
 	Dismiss bool   `help:"Do not read them again: they are settled otherwise, or need nothing."`
 	changeFlags
 	recordFlags
@@ -42,7 +42,8 @@ func (c *redriveCmd) Run(e *env) error {
 	if err != nil {
 		return &usageError{fmt.Errorf("--since: %w", err)}
 	}
-	if err := c.check(); err != nil {
+	letters := bulk.Letters{ID: c.ID, Topic: c.Topic, Cause: c.Cause, Since: since}
+	if err := c.check(letters != bulk.Letters{}); err != nil {
 		return err
 	}
 	if err := c.envelope().Validate(); err != nil {
@@ -57,22 +58,31 @@ func (c *redriveCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	r := bulk.Redriver{Pool: s.pool, Store: s.store, Envelope: c.envelope(), Outcome: outcomeOf(s, orders), DryRun: c.DryRun}
-	do := r.Redrive
+	r := bulk.Redriver{Pool: s.pool, Store: s.store, Envelope: c.envelope(), Outcome: outcomeOf(s, orders)}
+	action := bulk.Redrive
 	if c.Dismiss {
-		do = r.Dismiss
+		action = bulk.Dismiss
 	}
-	done, err := do(e.ctx, bulk.Letters{ID: c.ID, Topic: c.Topic, Cause: c.Cause, Since: since}, e.action(c.Reason))
+	plan, err := c.approve(e, s.pool, action, r.Target(action), func() (preview, error) {
+		plan, err := r.Preview(e.ctx, action, letters)
+		return preview{plan.Header, plan, func(w io.Writer) { printRedriven(w, plan.Results) }}, err
+	})
+	if err != nil || plan == "" {
+		return err
+	}
+	done, err := r.Execute(e.ctx, action, plan, e.action(c.Reason))
 	if err != nil {
 		return fmt.Errorf("%w; see `ebb dlq`", err)
 	}
-	return list(e, done, func(w io.Writer, done []bulk.Redriven) {
-		rows := make([][]string, len(done))
-		for i, d := range done {
-			rows[i] = []string{d.Topic, strconv.Itoa(d.Records), d.Action, dash(d.Result)}
-		}
-		table(w, "dead letters", []string{"TOPIC", "RECORDS", "ACTION", "RESULT"}, rows)
-	})
+	return list(e, done, printRedriven)
+}
+
+func printRedriven(w io.Writer, results []bulk.Redriven) {
+	rows := make([][]string, len(results))
+	for i, d := range results {
+		rows[i] = []string{dash(d.Topic), strconv.Itoa(d.Records), d.Action, dash(d.Result)}
+	}
+	table(w, "dead letters", []string{"TOPIC", "RECORDS", "ACTION", "RESULT"}, rows)
 }
 
 // outcomeOf returns a function that applies a saga's outcome to its order.

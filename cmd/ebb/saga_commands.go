@@ -1,14 +1,14 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
 
-	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -21,7 +21,10 @@ type sagaMove struct {
 }
 
 // act runs a command on the saga with the id, or on the order's only saga that it applies to.
-func (c *sagaMove) act(e *env, has func(sagastore.SagaView) bool, do func(*session, saga.ID, sagastore.Action) error) (saga.ID, error) {
+func (c *sagaMove) act(e *env, has func(sagastore.SagaView) bool, r resolve.Request) (saga.ID, error) {
+	if err := r.Validate(); err != nil {
+		return saga.ID{}, err
+	}
 	s, err := e.operate(c.where)
 	if err != nil {
 		return saga.ID{}, err
@@ -31,19 +34,19 @@ func (c *sagaMove) act(e *env, has func(sagastore.SagaView) bool, do func(*sessi
 	if err != nil {
 		return id, err
 	}
-	if err := do(s, id, e.action(c.Reason)); err != nil {
+	if err := resolve.Apply(e.ctx, s.store, id, r, e.action(c.Reason)); err != nil {
 		return id, fmt.Errorf("%w; see `ebb saga show %s`", err, id)
 	}
 	return id, nil
 }
 
 // make runs the command and prints the result. says is what happens to the saga.
-func (c *sagaMove) make(e *env, action, says string, do func(*session, saga.ID, sagastore.Action) error) error {
-	id, err := c.act(e, func(sagastore.SagaView) bool { return true }, do)
+func (c *sagaMove) make(e *env, action inspect.Action, says string) error {
+	id, err := c.act(e, func(sagastore.SagaView) bool { return true }, resolve.Request{Action: action})
 	if err != nil {
 		return err
 	}
-	return one(e, move{Saga: id.String(), Action: action}, func(w io.Writer, m move) {
+	return one(e, move{Saga: id.String(), Action: string(action)}, func(w io.Writer, m move) {
 		fmt.Fprintf(w, "saga %s %s\n", m.Saga, says)
 	})
 }
@@ -60,29 +63,6 @@ func (c *stepMove) in(s sagastore.SagaView) bool {
 	return slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Destination == c.Destination && t.Direction == c.Direction })
 }
 
-type namedStep struct {
-	saga saga.ID
-	dest string
-	dir  saga.Direction
-}
-
-// make finds the step, runs the command and prints the result. says is what happens to the step.
-func (c *stepMove) make(e *env, action, says string, do func(*session, namedStep, sagastore.Action) error) error {
-	dir, err := saga.ParseDirection(c.Direction)
-	if err != nil {
-		return &usageError{err}
-	}
-	id, err := c.act(e, c.in, func(s *session, id saga.ID, by sagastore.Action) error {
-		return do(s, namedStep{id, c.Destination, dir}, by)
-	})
-	if err != nil {
-		return err
-	}
-	return one(e, move{id.String(), c.Destination, c.Direction, action}, func(w io.Writer, m move) {
-		fmt.Fprintf(w, "saga %s: %s %s %s\n", m.Saga, m.Destination, m.Direction, says)
-	})
-}
-
 // move is the output of an operator's command.
 type move struct {
 	Saga        string `json:"saga"`
@@ -94,40 +74,13 @@ type move struct {
 // replyFlags hold a reply of the destination that was received outside of Ebb.
 type replyFlags struct {
 	Reply  string `help:"File with the body of the destination's answer, - for standard input: the undo request and later steps are made of it." placeholder:"FILE" type:"existingfile"`
-	Status int    `help:"Status of that answer." default:"200"`
+	Status int    `help:"Status of that answer; 200 by default." placeholder:"CODE"`
 
 	WithoutReply bool `help:"There is no such answer: if the saga is undone, the undo has to be done by hand."`
 }
 
 // maxReply is the size limit of a destination's reply.
 const maxReply = 1 << 20
-
-// prove reads the reply and renders the undo request. A step without an undo must be confirmed by a flag, since the
-// command cannot be reverted.
-func (f replyFlags) prove(ctx context.Context, s *session, t namedStep) (sagastore.Resolution, error) {
-	p, err := f.proof(ctx, s, t)
-	if err == nil && p.Revert == saga.RevertBroken && f.Reply == "" && !f.WithoutReply {
-		return p, &usageError{errors.New("the undo request is made of the destination's answer: nothing was changed; " +
-			"give it with --reply FILE, or say --without-reply, and the undo has to be done by hand if the saga is undone")}
-	}
-	return p, err
-}
-
-func (f replyFlags) proof(ctx context.Context, s *session, t namedStep) (sagastore.Resolution, error) {
-	var reply *sagastore.Response
-	if f.Reply != "" {
-		body, err := f.read()
-		if err != nil {
-			return sagastore.Resolution{}, &usageError{err}
-		}
-		reply = &sagastore.Response{Status: f.Status, Body: body}
-	}
-	step, err := s.store.OpenStep(ctx, t.saga, t.dest, t.dir)
-	if err != nil {
-		return sagastore.Resolution{}, err
-	}
-	return endpoint.ResolutionOf(ctx, s.store, step, reply)
-}
 
 func (f replyFlags) read() ([]byte, error) {
 	in := io.Reader(os.Stdin)
@@ -170,32 +123,34 @@ Examples:
 }
 
 func (c *sagaResolveCmd) Run(e *env) error {
-	if c.Reply != "" && (c.NotHappened || c.Waive) {
-		return &usageError{errors.New("--reply belongs to --happened and --by-hand")}
-	}
+	r := resolve.Request{Destination: c.Destination, Direction: c.Direction, Where: c.ByHand, Status: c.Status, WithoutReply: c.WithoutReply}
+	var action, says string
 	switch {
+	case c.Happened:
+		r.Action, action, says = inspect.Happened, "resolve as happened", "happened"
 	case c.NotHappened:
-		return c.make(e, "resolve as not happened", "did not happen", func(s *session, t namedStep, by sagastore.Action) error {
-			return s.store.ResolveNotHappened(e.ctx, t.saga, t.dest, t.dir, by)
-		})
+		r.Action, action, says = inspect.NotHappened, "resolve as not happened", "did not happen"
 	case c.Waive:
-		return c.make(e, "waive", "is waived", func(s *session, t namedStep, by sagastore.Action) error {
-			return s.store.Waive(e.ctx, t.saga, t.dest, t.dir, by)
-		})
+		r.Action, action, says = inspect.Waive, "waive", "is waived"
+	default:
+		r.Action, action, says = inspect.ByHand, "resolve as done by hand", "is done"
 	}
-	action, says := "resolve as happened", "happened"
-	if c.ByHand != "" {
-		action, says = "resolve as done by hand", "is done"
-	}
-	return c.make(e, action, says, func(s *session, t namedStep, by sagastore.Action) error {
-		p, err := c.prove(e.ctx, s, t)
-		switch {
-		case err != nil:
-			return err
-		case c.ByHand != "":
-			return s.store.ResolveByHand(e.ctx, t.saga, t.dest, t.dir, c.ByHand, p, by)
+	if c.Reply != "" {
+		body, err := c.read()
+		if err != nil {
+			return &usageError{err}
 		}
-		return s.store.ResolveHappened(e.ctx, t.saga, t.dest, t.dir, p, by)
+		r.Reply = string(body)
+	}
+	id, err := c.act(e, c.in, r)
+	if errors.Is(err, resolve.ErrUnconfirmed) {
+		return &usageError{fmt.Errorf("%w; pass it with --reply FILE, or accept a manual undo with --without-reply", resolve.ErrUnconfirmed)}
+	}
+	if err != nil {
+		return err
+	}
+	return one(e, move{id.String(), c.Destination, c.Direction, action}, func(w io.Writer, m move) {
+		fmt.Fprintf(w, "saga %s: %s %s %s\n", m.Saga, m.Destination, m.Direction, says)
 	})
 }
 
@@ -210,9 +165,7 @@ func (sagaCompensateCmd) Help() string {
 }
 
 func (c *sagaCompensateCmd) Run(e *env) error {
-	return c.make(e, "compensate", "is undone", func(s *session, id saga.ID, by sagastore.Action) error {
-		return s.store.CompensateSaga(e.ctx, id, by)
-	})
+	return c.make(e, inspect.Compensate, "is undone")
 }
 
 type sagaKeepCmd struct {
@@ -229,7 +182,5 @@ Example:
 }
 
 func (c *sagaKeepCmd) Run(e *env) error {
-	return c.make(e, "keep", "stays", func(s *session, id saga.ID, by sagastore.Action) error {
-		return s.store.KeepPastPivot(e.ctx, id, by)
-	})
+	return c.make(e, inspect.Keep, "stays")
 }

@@ -16,6 +16,12 @@
   }
   localTimes(document);
 
+  // The button executes the previewed plan, so it must not appear to apply edited filters.
+  document.getElementById("selection")?.addEventListener("input", () => {
+    document.getElementById("begin")?.setAttribute("disabled", "");
+    document.getElementById("edited")?.removeAttribute("hidden");
+  });
+
   document.addEventListener("keydown", (e) => {
     if (e.ctrlKey || e.metaKey || e.altKey || e.target.closest("input, select, textarea")) return;
     if (e.key === "/") {

@@ -68,7 +68,7 @@ func TestAgainChargesOnlyWhatWasLost(t *testing.T) {
 	plan := b.plan(s)
 	require.Equal(t, []Planned{{Destination: "billing", Effect: InDoubt, Steps: n}}, plan.Steps)
 	require.Equal(t, int64(3), plan.Seconds, "10 per second")
-	id, err := Begin(t.Context(), b.pool, s, 0, by)
+	id, err := b.start(s, 0)
 	require.NoError(t, err)
 	b.killed("bulk.release.after=kill@3")
 	b.run()
@@ -100,7 +100,7 @@ func TestRedoUndoesAndDoesAgain(t *testing.T) {
 	require.Equal(t, []Planned{{Destination: "billing", Effect: UndoAndDo, Steps: n}}, plan.Steps)
 	require.Len(t, plan.Undone, n)
 
-	id, err := Begin(t.Context(), b.pool, s, 0, by)
+	id, err := b.start(s, 0)
 	require.NoError(t, err)
 	b.killed("bulk.release.before=kill@3")
 	b.run()
@@ -113,7 +113,7 @@ func TestRedoUndoesAndDoesAgain(t *testing.T) {
 	}
 	require.Equal(t, want, p.effects())
 
-	cancel, err := Begin(t.Context(), b.pool, Selection{Action: Cancel, ID: "1"}, 0, by)
+	cancel, err := b.start(Selection{Action: Cancel, ID: "1"}, 0)
 	require.NoError(t, err)
 	require.Equal(t, 1, b.await(cancel, ended).Succeeded)
 	want[saga.Key(eventID(1), "billing", saga.Undo, 2)] = 1

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -220,10 +221,21 @@ func (b *bundle) run() (stop func()) {
 	return stop
 }
 
+// start plans and starts an operation. Unlike Preview, it accepts a selection without filters.
+func (b *bundle) start(s Selection, rate int) (int64, error) {
+	b.Helper()
+	plan, err := PlanOf(b.Context(), b.pool, b.store, s, rate)
+	if err != nil || plan.Items == 0 {
+		return 0, cmp.Or(err, ErrNothing)
+	}
+	require.NoError(b, plan.save(b.Context(), b.pool, plan.items))
+	return Start(b.Context(), b.pool, plan.ID, by)
+}
+
 func (b *bundle) retry(s Selection) int64 {
 	b.Helper()
 	s.Action = Retry
-	id, err := Begin(b.Context(), b.pool, s, 0, by)
+	id, err := b.start(s, 0)
 	require.NoError(b, err)
 	return id
 }

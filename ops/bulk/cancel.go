@@ -7,6 +7,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/producer/order"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 const (
@@ -76,4 +79,39 @@ func (r *Runner) observeCancels(ctx context.Context, o operation) error {
 	}
 	_, err = r.cfg.Pool.Exec(ctx, observeCancelsSQL, o.id)
 	return err
+}
+
+// simulateCancels returns what canceling the orders would undo. It skips those that the order
+// service would not cancel.
+func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.SelectedStep) ([]sagastore.Released, error) {
+	ids := make([]string, len(steps))
+	for i, t := range steps {
+		ids[i] = p.orders[t.Saga].ID
+	}
+	rows, err := p.pool.Query(ctx, `SELECT coalesce(o.status::text, '') FROM unnest($1::text[]) WITH ORDINALITY AS x (id, n)
+LEFT JOIN orders.orders o ON o.id = CASE WHEN x.id ~ '^[0-9]{1,18}$' THEN x.id::bigint END AND o.deleted_at IS NULL ORDER BY x.n`, ids)
+	if err != nil {
+		return nil, err
+	}
+	statuses, err := pgx.CollectRows(rows, pgx.RowTo[order.Status])
+	if err != nil {
+		return nil, err
+	}
+	var sagas []saga.ID
+	for i, t := range steps {
+		_, changed, err := order.Order{Status: statuses[i]}.Command(order.Cancel)
+		switch {
+		case statuses[i] == "":
+			p.count(Planned{Effect: Impossible, Reason: "the order service has no such order"}, 1)
+		case err != nil:
+			p.count(Planned{Effect: Impossible, Reason: "the order is " + string(statuses[i])}, 1)
+		case !changed:
+			p.count(Planned{Effect: Done}, 1)
+		default:
+			sagas = append(sagas, t.Saga)
+			continue
+		}
+		p.skipped[t] = true
+	}
+	return p.store.WouldCancel(ctx, sagas)
 }

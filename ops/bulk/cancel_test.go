@@ -36,7 +36,7 @@ func TestCancelOfManyOrders(t *testing.T) {
 	require.Len(t, plan.Undone, 30)
 	require.Equal(t, Undone{"1", []string{"refund 9.90 USD (TXN-1)"}}, plan.Undone[0])
 
-	id, err := Begin(t.Context(), b.pool, customer, 0, by)
+	id, err := b.start(customer, 0)
 	require.NoError(t, err)
 	b.killed("bulk.cancel.sent=kill@3")
 	b.run()
@@ -54,7 +54,7 @@ func TestACancelThatCannotBeUndoneStops(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.completed(40, no)
-	id, err := Begin(t.Context(), b.pool, Selection{Action: Cancel, Until: time.Now()}, 0, by)
+	id, err := b.start(Selection{Action: Cancel, Until: time.Now()}, 0)
 	require.NoError(t, err)
 	b.run()
 	o := b.await(id, ended)

@@ -3,8 +3,11 @@
 //
 // # Model
 //
-// An operation is a row in ebb.operations with an item per step or order in ebb.operation_items, written in one transaction by the command that asks
-// for it; a [Selection] says which, and [PlanOf] what would be done with them. From then on a [Runner] carries it out, and the command may end:
+// [Preview] evaluates a [Selection] once and saves the items that it would affect as a plan. [Start],
+// [ReleaseHold] and [Redriver.Execute] take the id of a plan, never filters.
+//
+// An operation is a row in ebb.operations with an item per step or order in ebb.operation_items, which
+// Start copies from the plan. From then on a [Runner] carries it out, and the command may end:
 // cancels in the process of the order service, all else in that of the compensator.
 //
 //	PENDING ──release──▶ RELEASED ──▶ SUCCEEDED
@@ -18,6 +21,7 @@
 //
 // # Invariants
 //
+//   - Only previewed items are affected. Every filter is applied or rejected.
 //   - An operation that does not help stops after three items. A later batch without a success stops it too.
 //   - No order is undone because of an operation: a refused step parks again.
 //   - Every item is in one state, and has one end: the sums agree at any moment.

@@ -11,13 +11,13 @@ import (
 
 // IsMissing reports whether an error of an operator's move, or of a question, means that the named object does not exist.
 func IsMissing(err error) bool {
-	return isOf(err, sagastore.ErrNoSaga, sagastore.ErrUnknownVersion, saga.ErrNoStep, inspect.ErrNoDeadLetter, ErrNoOperation)
+	return isOf(err, sagastore.ErrNoSaga, sagastore.ErrUnknownVersion, saga.ErrNoStep, inspect.ErrNoDeadLetter, ErrNoOperation, ErrNoPlan)
 }
 
 // IsRefused reports whether an error of an operator's move means that the object's state forbids it.
 func IsRefused(err error) bool {
 	return isOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt,
-		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, sagastore.ErrPaused, sagastore.ErrNotPaused, sagastore.ErrNoHold, ErrNothing, ErrState)
+		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, sagastore.ErrPaused, sagastore.ErrNotPaused, ErrBlocked, ErrNothing, ErrState)
 }
 
 func isOf(err error, any ...error) bool {

@@ -61,7 +61,14 @@ type Item struct {
 // Errors of commands for operations.
 var (
 	ErrNoOperation = errors.New("no such operation")
-	ErrNothing     = errors.New("there are none")
+	// ErrNothing is returned for an attempt to execute a plan without items.
+	ErrNothing = errors.New("nothing to do")
+	// ErrInvalid is returned for a request that is wrong regardless of the state.
+	ErrInvalid = errors.New("invalid request")
+	// ErrNoPlan is returned for an unknown or expired plan id.
+	ErrNoPlan = errors.New("the plan does not exist or has expired; preview the action again")
+	// ErrBlocked is returned by Plan.Blocked.
+	ErrBlocked = errors.New("the action is not possible")
 	// ErrState is returned where the operation's state does not allow the command.
 	ErrState = errors.New("the operation's state does not allow it")
 )

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -26,7 +27,8 @@ const (
 	Call       Effect = "call"
 	Undo       Effect = "undo"
 	UndoAndDo  Effect = "undo, then call"
-	InDoubt    Effect = "in doubt" // it is looked up, or sent again under the same key
+	InDoubt    Effect = "in doubt"          // it is looked up, or sent again under the same key
+	Manual     Effect = "needs an operator" // the order is affected, but this part is not undone automatically
 	Impossible Effect = "skip"
 )
 
@@ -56,56 +58,147 @@ type Worth struct {
 
 // Plan is what an operation would do.
 type Plan struct {
+	Header
 	Steps  []Planned `json:"steps"`
 	Undone []Undone  `json:"undone,omitempty"`
 	// Worth sums up the orders with which something would be done, by currency.
 	Worth []Worth `json:"worth"`
 	// Seconds is the least time that it takes under the rate limits of the destinations and its own; 0 if there are none.
 	Seconds int64 `json:"seconds,omitempty"`
+
+	items []planItem
+	named bool // the selection names one order or saga
+}
+
+// Blocked returns ErrBlocked with the reason if the plan is for one order or saga and its state
+// forbids the action. That differs from having nothing to do.
+func (p Plan) Blocked() error {
+	for _, step := range p.Steps {
+		if p.named && p.Items == 0 && step.Effect == Impossible {
+			return fmt.Errorf("%w: %s", ErrBlocked, strings.TrimPrefix(step.Destination+": "+step.Reason, ": "))
+		}
+	}
+	return nil
 }
 
 // errPlanned ends the transaction of a plan, so that nothing changes.
 var errPlanned = errors.New("only planned")
 
 // PlanOf returns what an operation would do with the selection and the rate. It makes the transitions and rolls them back.
-func PlanOf(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s Selection, rate int) (plan Plan, err error) {
-	p := planner{pool: pool, store: store, action: s.Action, counts: map[Planned]int{}, undone: map[string]int{}}
-	rows, err := pool.Query(ctx, selections[s.Action]+" ORDER BY number", s.args())
+// Unlike Preview, it does not save the plan.
+func PlanOf(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s Selection, rate int) (Plan, error) {
+	if err := s.checkFilters(); err != nil {
+		return Plan{}, err
+	}
+	named, err := s.namedSagas(ctx, store)
 	if err != nil {
-		return plan, fmt.Errorf("plan: %w", err)
+		return Plan{}, err
+	}
+	p := planner{
+		pool: pool, store: store, action: s.Action,
+		counts: map[Planned]int{}, undone: map[string]int{}, skipped: map[sagastore.SelectedStep]bool{},
+		plan: Plan{Header: Header{Action: s.Action, Selection: s.String(), target: s.Target(), rate: rate}, named: s.ID != ""},
+	}
+	if err := p.build(ctx, s.args(named)); err != nil {
+		return Plan{}, fmt.Errorf("plan: %w", err)
+	}
+	return p.plan, nil
+}
+
+func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
+	rows, err := p.pool.Query(ctx, selections[p.action]+" ORDER BY number", args)
+	if err != nil {
+		return err
 	}
 	steps, _, err := collectSteps(rows)
 	if err != nil {
-		return plan, fmt.Errorf("plan: %w", err)
+		return err
 	}
-	if s.Action == Replay {
+	if p.action == Replay {
 		var n int
-		if err := pool.QueryRow(ctx, "SELECT count(*) "+fmt.Sprintf(events, "EXISTS"), s.args()).Scan(&n); err != nil {
-			return plan, fmt.Errorf("plan: %w", err)
+		if err := p.pool.QueryRow(ctx, "SELECT count(*) "+fmt.Sprintf(events, "EXISTS"), args).Scan(&n); err != nil {
+			return err
 		}
-		p.count(Planned{Destination: s.Destination, Effect: Done}, n)
+		p.count(Planned{Destination: p.plan.target, Effect: Done}, n)
 	}
-	for chunk := range slices.Chunk(steps, chunkSize) {
+	if p.orders, err = p.store.AggregatesOf(ctx, sagasOf(steps)); err != nil {
+		return err
+	}
+	for _, chunk := range p.chunks(steps) {
 		if err := p.add(ctx, chunk); err != nil {
-			return plan, fmt.Errorf("plan: %w", err)
+			return err
 		}
 	}
-	if p.plan.Worth, err = worthOf(ctx, pool, p.sagas); err != nil {
-		return plan, err
+	// A step shown as skipped must not run, even if it becomes possible later.
+	return p.setItems(ctx, slices.DeleteFunc(steps, func(t sagastore.SelectedStep) bool { return p.skipped[t] }))
+}
+
+// chunks splits steps without separating those of one order: each chunk is simulated and rolled
+// back on its own, and a step may be possible only after an earlier one.
+func (p *planner) chunks(steps []sagastore.SelectedStep) (out [][]sagastore.SelectedStep) {
+	index := map[sagastore.Key]int{}
+	for _, t := range steps {
+		at, known := index[p.orders[t.Saga]]
+		if !known {
+			at = len(index) / chunkSize
+			index[p.orders[t.Saga]] = at
+		}
+		if at == len(out) {
+			out = append(out, nil)
+		}
+		out[at] = append(out[at], t)
 	}
-	p.plan.Seconds, err = p.seconds(ctx, len(steps), rate)
-	return p.plan, err
+	return out
+}
+
+// setItems sets the steps that the plan executes, and everything derived from them.
+func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) (err error) {
+	sagas, orders := make([]pgtype.UUID, len(steps)), map[sagastore.Key]bool{}
+	p.plan.Items, p.plan.items = len(steps), make([]planItem, len(steps))
+	for i, t := range steps {
+		p.plan.items[i] = planItem{i + 1, t.Saga.String(), t.Dest, t.Dir.String(), t.Epoch}
+		sagas[i], orders[p.orders[t.Saga]] = pgtype.UUID{Bytes: t.Saga, Valid: true}, true
+	}
+	p.plan.Summary = map[Action]string{
+		Retry:      "Retry " + plural(len(steps), "step"),
+		Replay:     "Replay " + plural(len(steps), "event") + " to " + p.plan.target,
+		Again:      "Resend " + plural(len(steps), "call") + " to " + p.plan.target,
+		Redo:       "Undo and redo " + plural(len(steps), "call") + " to " + p.plan.target,
+		Cancel:     "Cancel " + plural(len(orders), "order"),
+		Compensate: "Release the hold and compensate " + plural(len(orders), "order"),
+	}[p.action]
+	if p.plan.Worth, err = worthOf(ctx, p.pool, sagas); err != nil {
+		return err
+	}
+	p.plan.Seconds, err = p.seconds(ctx, len(steps), p.plan.rate)
+	return err
+}
+
+func plural(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
+
+func sagasOf(steps []sagastore.SelectedStep) []saga.ID {
+	sagas := make([]saga.ID, len(steps))
+	for i, t := range steps {
+		sagas[i] = t.Saga
+	}
+	return sagas
 }
 
 // planner makes a plan.
 type planner struct {
-	pool   *pgxpool.Pool
-	store  *sagastore.Store
-	action Action
-	plan   Plan
-	counts map[Planned]int // index in plan.Steps
-	undone map[string]int  // by order, index in plan.Undone
-	sagas  []pgtype.UUID   // with which something would be done
+	pool    *pgxpool.Pool
+	store   *sagastore.Store
+	action  Action
+	plan    Plan
+	counts  map[Planned]int // index in plan.Steps
+	undone  map[string]int  // by order, index in plan.Undone
+	orders  map[saga.ID]sagastore.Key
+	skipped map[sagastore.SelectedStep]bool
 }
 
 func (p *planner) count(what Planned, steps int) {
@@ -130,8 +223,6 @@ func (p *planner) add(ctx context.Context, steps []sagastore.SelectedStep) error
 		what := Planned{Destination: r.Dest, Effect: p.effect(r)}
 		if r.Err != nil {
 			what.Reason = r.Err.Error()
-		} else {
-			p.sagas = append(p.sagas, pgtype.UUID{Bytes: r.Saga, Valid: true})
 		}
 		p.count(what, 1)
 		sagas = append(sagas, r.Saga)
@@ -162,11 +253,10 @@ func (p *planner) add(ctx context.Context, steps []sagastore.SelectedStep) error
 // simulate returns what would become of the steps.
 func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) (results []sagastore.Released, err error) {
 	if p.action == Cancel {
-		sagas := make([]saga.ID, len(steps))
-		for i, t := range steps {
-			sagas[i] = t.Saga
-		}
-		return p.store.WouldCancel(ctx, sagas)
+		return p.simulateCancels(ctx, steps)
+	}
+	if p.action == Compensate {
+		return p.store.WouldRelease(ctx, sagasOf(steps))
 	}
 	err = moves(p.store)[p.action](ctx, steps, len(steps), sagastore.Action{Who: "plan", Reason: "plan"}, func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {
 		results = r
@@ -175,13 +265,18 @@ func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) 
 	if errors.Is(err, errPlanned) {
 		err = nil
 	}
+	for _, r := range results {
+		p.skipped[r.SelectedStep] = r.Err != nil
+	}
 	return results, err
 }
 
 func (p *planner) effect(r sagastore.Released) Effect {
 	switch {
-	case r.Err != nil:
+	case p.skipped[r.SelectedStep]:
 		return Impossible
+	case r.Err != nil:
+		return Manual
 	case r.InDoubt:
 		return InDoubt
 	case r.Dir == saga.Undo:
@@ -209,7 +304,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 			calls[what.Destination] += what.Steps
 		case UndoAndDo:
 			calls[what.Destination] += 2 * what.Steps
-		case Done, Impossible:
+		case Done, Manual, Impossible:
 		}
 	}
 	for name, n := range calls {

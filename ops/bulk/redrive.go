@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -21,8 +22,8 @@ import (
 
 // Letters selects dead letters that are neither redriven nor dismissed. Its zero value selects all.
 type Letters struct {
-	// ID is that of one dead letter, 0 for all.
-	ID int64
+	// ID is that of one dead letter, nil for all.
+	ID *int64
 	// Topic is that of the records, empty for all.
 	Topic string
 	// Cause is a part of the reason why they are dead letters, in upper or lower case.
@@ -40,8 +41,6 @@ type Redriver struct {
 	Envelope inbox.Envelope
 	// Outcome applies a record of the saga topic to its order. An error says why it cannot.
 	Outcome func(context.Context, *kgo.Record) error
-	// DryRun only reports what would be done.
-	DryRun bool
 }
 
 // Redriven counts dead letters with the same end.
@@ -55,75 +54,115 @@ type Redriven struct {
 }
 
 const (
-	lettersSQL = `SELECT id FROM ebb.dead_letters WHERE ended = '' AND ($1::bigint = 0 OR id = $1) AND ($2 = '' OR topic = $2)
+	lettersSQL = `SELECT id FROM ebb.dead_letters WHERE ended = '' AND ($1::bigint IS NULL OR id = $1) AND ($2 = '' OR topic = $2)
 	AND strpos(lower(reason), lower($3)) > 0 AND ($4::timestamptz IS NULL OR created_at >= $4) ORDER BY topic, partition, record_offset, id`
 
-	letterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time FROM ebb.dead_letters WHERE id = $1`
+	letterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time FROM ebb.dead_letters WHERE id = $1 AND ended = ''`
 )
 
-// Redrive reads the selected dead letters again. It may be repeated: an event has one effect, however often it is read.
-func (r Redriver) Redrive(ctx context.Context, l Letters, by sagastore.Action) ([]Redriven, error) {
-	return r.each(ctx, l, func(id int64) (topic, action, result string, err error) {
-		record, err := r.record(ctx, id)
-		if err != nil {
-			return "", "", "", err
-		}
-		result, err = r.redrive(ctx, id, record, by)
-		if _, unreadable := errors.AsType[skipped](err); unreadable {
-			return record.Topic, "skip", err.Error(), nil
-		}
-		return record.Topic, "redrive", result, err
-	})
+// LetterPlan is what Redrive or Dismiss would do.
+type LetterPlan struct {
+	Header
+	Results []Redriven `json:"results"`
 }
 
-// Dismiss ends the selected dead letters: they are not read again.
-func (r Redriver) Dismiss(ctx context.Context, l Letters, by sagastore.Action) ([]Redriven, error) {
-	return r.each(ctx, l, func(id int64) (topic, action, result string, err error) {
-		record, err := r.record(ctx, id)
-		if err == nil && !r.DryRun {
-			err = r.Store.EndDeadLetter(ctx, id, "dismissed", by)
-		}
-		if err != nil {
-			return "", "", "", err
-		}
-		return record.Topic, "dismiss", "", nil
-	})
+// Target returns the settings that a plan depends on: with other headers, a record would be read
+// as an event other than the previewed one.
+func (r Redriver) Target(action Action) string {
+	if action == Dismiss {
+		return ""
+	}
+	return fmt.Sprintf("headers %+v", r.Envelope)
 }
 
-// each calls end for each selected dead letter, in the order of the records, and counts the results.
-func (r Redriver) each(ctx context.Context, l Letters, end func(id int64) (topic, action, result string, err error)) ([]Redriven, error) {
+// Preview plans Redrive or Dismiss and saves the plan for Execute, unless there is nothing to do.
+// Errors: ErrInvalid, inspect.ErrNoDeadLetter.
+func (r Redriver) Preview(ctx context.Context, action Action, l Letters) (LetterPlan, error) {
+	plan := LetterPlan{Header: Header{Action: action, target: r.Target(action)}}
+	verb, known := map[Action]string{Redrive: "Redrive", Dismiss: "Dismiss"}[action]
+	if !known {
+		return plan, fmt.Errorf("%w: %q does not apply to dead letters", ErrInvalid, action)
+	}
+	if l.ID != nil {
+		if _, err := inspect.DeadLetterByID(ctx, r.Pool, *l.ID); err != nil {
+			return plan, err
+		}
+	}
 	rows, err := r.Pool.Query(ctx, lettersSQL, l.ID, l.Topic, l.Cause, pgtype.Timestamptz{Time: l.Since, Valid: !l.Since.IsZero()})
 	if err != nil {
-		return nil, fmt.Errorf("select dead letters: %w", err)
+		return plan, fmt.Errorf("select dead letters: %w", err)
 	}
 	ids, err := pgx.CollectRows(rows, pgx.RowTo[int64])
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("select dead letters: %w", err)
-	case len(ids) == 0 && !r.DryRun:
-		return nil, ErrNothing
+	if err != nil {
+		return plan, fmt.Errorf("select dead letters: %w", err)
 	}
-	var out []Redriven
+	if plan.Results, ids, err = r.each(ctx, action, ids, true, sagastore.Action{}); err != nil {
+		return plan, err
+	}
+	plan.Items, plan.Summary = len(ids), verb+" "+plural(len(ids), "dead letter")
+	if len(ids) > 0 {
+		err = plan.save(ctx, r.Pool, ids)
+	}
+	return plan, err
+}
+
+// Execute redrives or dismisses the dead letters of a saved plan. It skips those that are no longer
+// open, so it is safe to repeat after a crash. Its errors are those of Start.
+func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sagastore.Action) ([]Redriven, error) {
+	_, ids, err := loadFor[int64](ctx, r.Pool, plan, action, r.Target(action))
+	if err != nil {
+		return nil, err
+	}
+	results, _, err := r.each(ctx, action, ids, false, by)
+	return results, err
+}
+
+// each applies the action to the dead letters in order. It returns the counted results and the ids
+// that were not skipped.
+func (r Redriver) each(ctx context.Context, action Action, ids []int64, dryRun bool, by sagastore.Action,
+) (out []Redriven, affected []int64, err error) {
 	at := map[Redriven]int{} // index in out
 	for _, id := range ids {
-		var one Redriven
-		one.Topic, one.Action, one.Result, err = end(id)
-		if errors.Is(err, sagastore.ErrLetterEnded) {
-			continue // by another command
-		}
-		if err != nil {
-			return out, fmt.Errorf("dead letter %d: %w", id, err)
+		one := Redriven{Action: string(action)}
+		one.Topic, one.Result, err = r.apply(ctx, action, id, dryRun, by)
+		switch reason, unreadable := errors.AsType[skipped](err); {
+		case unreadable:
+			one.Action, one.Result = "skip", string(reason)
+		case errors.Is(err, sagastore.ErrLetterEnded):
+			one.Action, one.Result = "skip", "already redriven or dismissed"
+		case err != nil:
+			return out, nil, fmt.Errorf("dead letter %d: %w", id, err)
+		default:
+			affected = append(affected, id)
 		}
 		if _, known := at[one]; !known {
 			at[one] = len(out)
 			out = append(out, one)
 		}
 		out[at[one]].Records++
+		if dryRun {
+			continue
+		}
 		if err := failpoint.Hit("bulk.redrive.next"); err != nil {
-			return out, err
+			return out, nil, err
 		}
 	}
-	return out, nil
+	return out, affected, nil
+}
+
+func (r Redriver) apply(ctx context.Context, action Action, id int64, dryRun bool, by sagastore.Action) (topic, result string, err error) {
+	record, err := r.record(ctx, id)
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		return "", "", sagastore.ErrLetterEnded
+	case err != nil:
+		return "", "", err
+	case action == Redrive:
+		result, err = r.redrive(ctx, id, record, dryRun, by)
+	case !dryRun:
+		err = r.Store.EndDeadLetter(ctx, id, "dismissed", by)
+	}
+	return record.Topic, result, err
 }
 
 // record returns the record of a dead letter as it was read from Kafka.
@@ -148,9 +187,9 @@ type skipped string
 func (s skipped) Error() string { return string(s) }
 
 // redrive reads one record again, and returns who gets it.
-func (r Redriver) redrive(ctx context.Context, id int64, record *kgo.Record, by sagastore.Action) (to string, err error) {
+func (r Redriver) redrive(ctx context.Context, id int64, record *kgo.Record, dryRun bool, by sagastore.Action) (to string, err error) {
 	if record.Topic == schemas.TopicSaga {
-		if r.DryRun {
+		if dryRun {
 			return "the order service", nil
 		}
 		if err := r.Outcome(ctx, record); err != nil {
@@ -163,7 +202,7 @@ func (r Redriver) redrive(ctx context.Context, id int64, record *kgo.Record, by 
 	case fault != "":
 		return "", skipped(fault)
 	case sagastore.RoleOf(event.Type) == saga.Cancelling:
-		return "", skipped("it is a cancel: run `ebb cancel " + event.Aggregate.ID + "`, then dismiss it")
+		return "", skipped("it is a cancel: run `ebb cancel " + event.Aggregate.ID + " --reason TEXT`, then dismiss it")
 	}
 	destinations, err := r.Store.DestinationsOf(ctx, event)
 	switch {
@@ -171,7 +210,7 @@ func (r Redriver) redrive(ctx context.Context, id int64, record *kgo.Record, by 
 		return "", err
 	case len(destinations) == 0:
 		return "", skipped("no destination gets events of type " + event.Type)
-	case !r.DryRun:
+	case !dryRun:
 		err = r.Store.Redrive(ctx, id, inbox.PositionOf(record), event, by)
 	}
 	return strings.Join(destinations, ", "), err

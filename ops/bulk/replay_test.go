@@ -25,7 +25,7 @@ func TestReplaySendsWhatADestinationHasMissed(t *testing.T) {
 	missed := Selection{Action: Replay, Destination: "shipping", From: time.Now().Add(-time.Hour)}
 	require.Equal(t, []Planned{{Destination: "shipping", Effect: Done, Steps: 1}, {Destination: "shipping", Effect: Call, Steps: n}}, b.plan(missed).Steps)
 	require.Equal(t, 1, b.count(steps), "a plan changes nothing")
-	id, err := Begin(t.Context(), b.pool, missed, 0, by)
+	id, err := b.start(missed, 0)
 	require.NoError(t, err)
 	b.run()
 	require.Equal(t, n, b.await(id, ended).Succeeded)
@@ -36,9 +36,9 @@ func TestReplaySendsWhatADestinationHasMissed(t *testing.T) {
 	}
 	b.mu.Unlock()
 
-	_, err = Begin(t.Context(), b.pool, missed, 0, by)
+	_, err = b.start(missed, 0)
 	require.ErrorIs(t, err, ErrNothing, "what is finished is not sent again")
-	_, err = Begin(t.Context(), b.pool, Selection{Action: Replay, Destination: "shipping", Until: time.Now().Add(-time.Hour)}, 0, by)
+	_, err = b.start(Selection{Action: Replay, Destination: "shipping", Until: time.Now().Add(-time.Hour)}, 0)
 	require.ErrorIs(t, err, ErrNothing)
 }
 
@@ -47,7 +47,7 @@ func TestARefusedReplayUndoesNothing(t *testing.T) {
 	b := setup(t)
 	b.completed(10, no)
 	b.apply("billing", "shipping")
-	id, err := Begin(t.Context(), b.pool, Selection{Action: Replay, Destination: "shipping"}, 0, by)
+	id, err := b.start(Selection{Action: Replay, Destination: "shipping"}, 0)
 	require.NoError(t, err)
 	b.run()
 	o := b.await(id, ended)

@@ -204,7 +204,7 @@ func TestRate(t *testing.T) {
 	b := setup(t)
 	b.parked(8)
 	b.serve(yes)
-	id, err := Begin(t.Context(), b.pool, Selection{Action: Retry}, 3, by)
+	id, err := b.start(Selection{Action: Retry}, 3)
 	require.NoError(t, err)
 	b.run()
 	require.Equal(t, 8, b.await(id, ended).Succeeded)
@@ -215,10 +215,14 @@ func TestNothingIsSelected(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(3)
-	for _, s := range []Selection{{Destination: "shipping"}, {Cause: "refused"}, {From: time.Now().Add(time.Hour)}, {ID: eventID(9).String()}, {ID: "9"}} {
+	for _, s := range []Selection{{Destination: "shipping"}, {Cause: "refused"}, {From: time.Now().Add(time.Hour)}} {
 		s.Action = Retry
-		_, err := Begin(t.Context(), b.pool, s, 0, by)
+		_, err := b.start(s, 0)
 		require.ErrorIs(t, err, ErrNothing, s)
+	}
+	for _, id := range []string{eventID(9).String(), "9"} {
+		_, err := b.start(Selection{Action: Retry, ID: id}, 0)
+		require.ErrorIs(t, err, sagastore.ErrNoSaga, id)
 	}
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.operations"))
 }
@@ -236,10 +240,10 @@ func TestThePipelinesRoleMayBeginOperations(t *testing.T) {
 	t.Cleanup(pool.Close)
 	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: encoder{}})
 	require.NoError(t, err)
-	for _, s := range []Selection{{Action: Retry}, {Action: Cancel, Customer: "c-1"}} {
-		_, err := PlanOf(t.Context(), pool, store, s, 0)
+	for _, s := range []Selection{{Action: Retry, Customer: "c-1"}, {Action: Cancel, Customer: "c-1"}} {
+		plan, err := Preview(t.Context(), pool, store, s, 0, nil)
 		require.NoError(t, err)
-		_, err = Begin(t.Context(), pool, s, 0, by)
+		_, err = Start(t.Context(), pool, plan.ID, by)
 		require.NoError(t, err)
 	}
 }

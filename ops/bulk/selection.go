@@ -3,16 +3,18 @@ package bulk
 import (
 	"context"
 	"fmt"
+	"reflect"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // Action is what an operation does.
@@ -30,6 +32,11 @@ const (
 	Redo Action = "redo"
 	// Cancel cancels orders.
 	Cancel Action = "cancel"
+	// Compensate releases the sagas in a destination's compensation hold; see ReleaseHold.
+	Compensate Action = "compensate"
+	// Redrive and Dismiss apply to dead letters; see Redriver.
+	Redrive Action = "redrive"
+	Dismiss Action = "dismiss"
 )
 
 // Selection says what an operation does, and to which steps or orders. An empty field selects all.
@@ -37,40 +44,109 @@ type Selection struct {
 	Action Action
 	// ID is that of an order or of a saga.
 	ID string
-	// Destination is required by Replay, Again and Redo.
+	// Destination is required by Replay, Again, Redo and Compensate. For Cancel, Destination and
+	// Cause select the orders that have a matching parked step.
 	Destination string
 	// Cause is a part of the reason why steps are parked, in upper or lower case.
 	Cause string
-	// Customer is whose orders are cancelled.
+	// Customer limits the selection to the orders of one customer.
 	Customer string
 	// From and Until bound a time: for Retry when a step was parked, for Again when a call succeeded, for the others the event's own time.
 	From, Until time.Time
 }
 
-// IsLimited reports whether the selection names more than an action and its destination. For Retry a destination is enough.
-func (s Selection) IsLimited() bool {
-	return s.Action == Retry && s.Destination != "" || s != Selection{Action: s.Action, Destination: s.Destination}
+// filters lists the fields of Selection that each action's query applies. All others are rejected,
+// including any that are added later.
+var filters = map[Action][]string{
+	Retry:      {"ID", "Destination", "Cause", "Customer", "From", "Until"},
+	Cancel:     {"ID", "Destination", "Cause", "Customer", "From", "Until"},
+	Replay:     {"ID", "Destination", "Customer", "From", "Until"},
+	Again:      {"ID", "Destination", "Customer", "From", "Until"},
+	Redo:       {"ID", "Destination", "Customer", "From", "Until"},
+	Compensate: {"Destination"},
+}
+
+// checkFilters returns ErrInvalid unless the action applies every filter that is set.
+func (s Selection) checkFilters() error {
+	if filters[s.Action] == nil {
+		return fmt.Errorf("%w: unknown action %q", ErrInvalid, s.Action)
+	}
+	for field, value := range reflect.ValueOf(s).Fields() {
+		if field.Name != "Action" && !value.IsZero() && !slices.Contains(filters[s.Action], field.Name) {
+			return fmt.Errorf("%w: %s does not support the %s filter", ErrInvalid, s.Action, strings.ToLower(field.Name))
+		}
+	}
+	return nil
+}
+
+func (a Action) needsDestination() bool { return a != Retry && a != Cancel }
+
+// Target returns the destination if the action requires one. Otherwise it is a filter, and Target
+// returns "".
+func (s Selection) Target() string {
+	if s.Action.needsDestination() {
+		return s.Destination
+	}
+	return ""
+}
+
+// HasFilters reports whether anything but the action and its target is set.
+func (s Selection) HasFilters() bool {
+	return s != Selection{Action: s.Action, Destination: s.Target()}
+}
+
+// Validate returns ErrInvalid for a selection that is unsupported, contradictory or unbounded.
+func (s Selection) Validate() error {
+	switch err := s.checkFilters(); {
+	case err != nil:
+		return err
+	case s.Action.needsDestination() && s.Destination == "":
+		return fmt.Errorf("%w: %s requires a destination", ErrInvalid, s.Action)
+	case !s.Until.IsZero() && !s.From.Before(s.Until):
+		return fmt.Errorf("%w: the start time %s is not before the end time %s", ErrInvalid, clock(s.From), clock(s.Until))
+	case !s.HasFilters() && s.Action != Compensate:
+		return fmt.Errorf("%w: this selects everything; specify an order or a filter, such as a customer or a time", ErrInvalid)
+	}
+	return nil
 }
 
 // Learn stores the events of a destination from one time until another that the saga store does not have, see Topic.Learn.
 type Learn func(ctx context.Context, destination *sagastore.Version, from, until time.Time) error
 
-// Complete returns an error if the saga store does not have what the selection names: sagastore.ErrNoSaga or ErrUnknownVersion. Before the Replay of a
-// period it calls learn.
-func (s Selection) Complete(ctx context.Context, store *sagastore.Store, learn Learn) error {
-	if s.ID != "" {
-		if _, err := inspect.Sagas(ctx, store, s.ID); err != nil {
-			return err
-		}
-	}
-	if s.Action == Retry || s.Action == Cancel {
+// prepare checks that the destination exists, so that a typo is not reported as nothing to do.
+// Before a Replay of more than one order it calls learn.
+func (s Selection) prepare(ctx context.Context, store *sagastore.Store, learn Learn) error {
+	switch {
+	case s.Destination == "":
 		return nil
+	case s.Action == Retry, s.Action == Cancel, s.Action == Compensate: // also valid for a removed destination
+		_, err := store.VersionOf(ctx, s.Destination, 1)
+		return err
 	}
 	destination, err := store.Latest(ctx, s.Destination)
-	if err != nil || s.Action != Replay || s.From.IsZero() && s.Until.IsZero() {
+	if err != nil || s.Action != Replay || s.ID != "" && s.From.IsZero() && s.Until.IsZero() {
 		return err
 	}
 	return learn(ctx, destination, s.From, s.Until)
+}
+
+// namedSagas returns the sagas that ID names, or sagastore.ErrNoSaga. It returns none for the id
+// of an order, which takes precedence over other aggregates with the same id.
+func (s Selection) namedSagas(ctx context.Context, store *sagastore.Store) (ids []string, err error) {
+	if s.ID == "" {
+		return nil, nil
+	}
+	views, err := inspect.Sagas(ctx, store, s.ID)
+	for _, v := range views {
+		if v.Aggregate == schemas.AggregateOrder && v.AggregateID == s.ID {
+			return nil, nil
+		}
+		if s.Action == Cancel && (v.Aggregate != schemas.AggregateOrder || sagastore.RoleOf(v.EventType) != saga.Create) {
+			return nil, fmt.Errorf("%w: %q is not an order", ErrInvalid, s.ID)
+		}
+		ids = append(ids, v.ID)
+	}
+	return ids, err
 }
 
 // ParseTime parses a time of today such as 09:00, a duration before now such as 2h, or a time as in RFC 3339. The empty text is the zero time.
@@ -95,11 +171,15 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 func (s Selection) String() string {
 	what := map[Action]string{
 		Retry: "parked steps", Replay: "events that " + s.Destination + " has not got", Again: "what succeeded", Redo: "finished orders", Cancel: "orders",
+		Compensate: "orders on hold",
 	}[s.Action]
+	if s.Action == Cancel && s.Destination+s.Cause != "" {
+		what = "parked orders"
+	}
 	for _, part := range []struct{ text, value string }{
 		{" of ", s.ID}, {" of customer ", s.Customer}, {" at ", s.Destination}, {" because of ", s.Cause}, {" from ", clock(s.From)}, {" until ", clock(s.Until)},
 	} {
-		if part.value != "" && !(s.Action == Replay && part.value == s.Destination) {
+		if part.value != "" && !(s.Action == Replay && part.text == " at ") {
 			what += part.text + part.value
 		}
 	}
@@ -113,7 +193,8 @@ func clock(t time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-func (s Selection) args() pgx.NamedArgs {
+// args returns the query arguments. sagas are those that ID names, unless it is an order's id.
+func (s Selection) args(sagas []string) pgx.NamedArgs {
 	from, until := pgtype.Timestamptz{Time: s.From, Valid: true}, pgtype.Timestamptz{Time: s.Until, Valid: true}
 	if s.From.IsZero() {
 		from.InfinityModifier = pgtype.NegativeInfinity
@@ -121,30 +202,35 @@ func (s Selection) args() pgx.NamedArgs {
 	if s.Until.IsZero() {
 		until.InfinityModifier = pgtype.Infinity
 	}
-	id, err := saga.ParseID(s.ID)
 	return pgx.NamedArgs{
-		"id": s.ID, "saga": pgtype.UUID{Bytes: id, Valid: err == nil}, "destination": s.Destination, "cause": s.Cause, "customer": s.Customer,
+		"id": s.ID, "sagas": sagas, "destination": s.Destination, "cause": s.Cause, "customer": s.Customer,
 		"from": from, "until": until,
 	}
 }
 
-// byID is the condition for the sagas of an id.
-const byID = `(@id = '' OR s.aggregate_type = 'order' AND s.aggregate_id = @id OR s.id = @saga)`
+// byOrder returns the ID and Customer filters for an alias of ebb.sagas or ebb.events.
+func byOrder(alias string) string {
+	return fmt.Sprintf(`(@id = '' OR %[1]s.aggregate_type = 'order' AND %[1]s.aggregate_id = @id OR %[1]s.id = ANY (@sagas::text[]::uuid[]))
+	AND (@customer = '' OR %[1]s.aggregate_type = 'order'
+		AND %[1]s.aggregate_id IN (SELECT id::text FROM orders.orders WHERE customer_id = @customer))`, alias)
+}
+
+// parkedStep has the Destination and Cause filters for a step t.
+const parkedStep = `t.state = 'PARKED' AND (@destination = '' OR t.destination = @destination)
+	AND strpos(lower(t.reason), lower(@cause)) > 0`
 
 // events are those that a destination subscribes to. One that no destination has got has no saga.
-const events = `FROM ebb.events e LEFT JOIN ebb.sagas s ON s.id = e.id
+var events = `FROM ebb.events e LEFT JOIN ebb.sagas s ON s.id = e.id
 JOIN (SELECT * FROM ebb.destinations WHERE name = @destination ORDER BY version DESC LIMIT 1) AS d ON e.aggregate_type = d.aggregate AND e.type = ANY (d.event_types)
 WHERE e.created_at >= @from AND e.created_at < @until AND coalesce(s.state, 'RUNNING') IN ('RUNNING', 'COMPLETED')
-	AND (@id = '' OR e.aggregate_type = 'order' AND e.aggregate_id = @id OR e.id = @saga)
-	AND %s (SELECT FROM ebb.steps t WHERE t.saga_id = e.id AND t.destination = @destination AND t.direction = 'do')`
+	AND %s (SELECT FROM ebb.steps t WHERE t.saga_id = e.id AND t.destination = @destination AND t.direction = 'do') AND ` + byOrder("e")
 
 // selections have the columns of ebb.operation_items from number to epoch. Items are released in the order of their numbers: earlier events of
 // an order come first.
 var selections = map[Action]string{
 	Retry: `SELECT row_number() OVER (ORDER BY s.aggregate_version, t.updated_at, t.saga_id) AS number, t.saga_id, t.destination, t.direction, t.epoch
 FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
-WHERE t.state = 'PARKED' AND (@destination = '' OR t.destination = @destination) AND strpos(lower(t.reason), lower(@cause)) > 0
-	AND t.updated_at >= @from AND t.updated_at < @until AND ` + byID,
+WHERE ` + parkedStep + ` AND t.updated_at >= @from AND t.updated_at < @until AND ` + byOrder("s"),
 
 	Replay: `SELECT row_number() OVER (ORDER BY e.aggregate_version, e.created_at, e.id) AS number, e.id AS saga_id, @destination, 'do', 0 ` +
 		fmt.Sprintf(events, "NOT EXISTS"),
@@ -156,13 +242,13 @@ WHERE t.state = 'PARKED' AND (@destination = '' OR t.destination = @destination)
 		AND c.recorded_at >= @from AND c.recorded_at < @until
 ), orders AS MATERIALIZED (
 	SELECT s.aggregate_type, s.aggregate_id, min(s.aggregate_version) AS first FROM done JOIN ebb.sagas s ON s.id = done.saga_id
-	WHERE done.direction = 'do' AND ` + byID + ` GROUP BY s.aggregate_type, s.aggregate_id
+	WHERE done.direction = 'do' AND ` + byOrder("s") + ` GROUP BY s.aggregate_type, s.aggregate_id
 ), lost AS (
 	SELECT s.aggregate_version, s.id, 'do' AS direction FROM orders o JOIN ebb.sagas s ON s.aggregate_type = o.aggregate_type
 		AND s.aggregate_id = o.aggregate_id AND s.aggregate_version >= o.first WHERE s.state IN ('RUNNING', 'COMPLETED')
 	UNION ALL
 	SELECT s.aggregate_version, s.id, 'undo' FROM done JOIN ebb.sagas s ON s.id = done.saga_id
-	WHERE done.direction = 'undo' AND s.state = 'COMPENSATED' AND ` + byID + `
+	WHERE done.direction = 'undo' AND s.state = 'COMPENSATED' AND ` + byOrder("s") + `
 		AND NOT EXISTS (SELECT FROM done d WHERE d.saga_id = s.id AND d.direction = 'do')
 )
 SELECT row_number() OVER (ORDER BY l.aggregate_version, l.id) AS number, t.saga_id, t.destination, t.direction, t.epoch
@@ -171,37 +257,15 @@ FROM lost l JOIN ebb.steps t ON t.saga_id = l.id AND t.destination = @destinatio
 	Redo: `SELECT row_number() OVER (ORDER BY e.created_at, s.id) AS number, t.saga_id, t.destination, t.direction, t.epoch
 FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id JOIN ebb.steps t ON t.saga_id = s.id
 WHERE t.destination = @destination AND t.direction = 'do' AND t.state = 'SUCCEEDED' AND s.state = 'COMPLETED'
-	AND e.created_at >= @from AND e.created_at < @until AND ` + byID,
+	AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s"),
 
 	Cancel: `SELECT row_number() OVER (ORDER BY e.created_at, s.id) AS number, s.id AS saga_id, '', 'undo', 0
 FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
-WHERE s.aggregate_type = 'order' AND s.role = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND e.created_at >= @from AND e.created_at < @until AND ` + byID + `
-	AND (@customer = '' OR s.aggregate_id IN (SELECT id::text FROM orders.orders WHERE customer_id = @customer AND deleted_at IS NULL))`,
-}
+WHERE s.aggregate_type = 'order' AND s.role = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s") + `
+	AND (@destination = '' AND @cause = '' OR s.aggregate_id IN (
+		SELECT p.aggregate_id FROM ebb.steps t JOIN ebb.sagas p ON p.id = t.saga_id WHERE p.aggregate_type = 'order' AND ` + parkedStep + `))`,
 
-// Begin begins an operation with an item for everything that is selected, and returns its id. rate is the largest number of items that it releases
-// per second, 0 for no limit. Errors: ErrNothing, sagastore.ErrNoReason.
-func Begin(ctx context.Context, pool *pgxpool.Pool, s Selection, rate int, by sagastore.Action) (id int64, err error) {
-	if by.Who == "" || by.Reason == "" {
-		return 0, sagastore.ErrNoReason
-	}
-	err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		err := tx.QueryRow(ctx, `INSERT INTO ebb.operations (action, selection, who, reason, rate) VALUES ($1, $2, $3, $4, $5) RETURNING id`,
-			s.Action, s.String(), by.Who, by.Reason, rate).Scan(&id)
-		if err != nil {
-			return err
-		}
-		args := s.args()
-		args["operation"] = id
-		done, err := tx.Exec(ctx, `INSERT INTO ebb.operation_items (operation, number, saga_id, destination, direction, epoch)
-SELECT @operation, x.* FROM (`+selections[s.Action]+`) AS x`, args)
-		if err == nil && done.RowsAffected() == 0 {
-			return ErrNothing
-		}
-		return err
-	})
-	if err != nil {
-		return 0, fmt.Errorf("%s: %w", strings.TrimSpace(s.String()), err)
-	}
-	return id, nil
+	Compensate: `SELECT row_number() OVER (ORDER BY s.failing_since, s.id) AS number, s.id AS saga_id, '', 'undo', 0
+FROM ebb.sagas s JOIN ebb.compensation_holds h ON h.destination = s.cause AND h.active
+WHERE s.state = 'FAILING' AND s.cause = @destination AND NOT EXISTS (SELECT FROM ebb.hold_releases r WHERE r.saga_id = s.id)`,
 }

@@ -61,7 +61,7 @@ func TestReplayReadsFromTheTopicWhatNobodyGot(t *testing.T) {
 
 	s := Selection{Action: Replay, Destination: "shipping", From: from}
 	require.Equal(t, []Planned{{Destination: "shipping", Effect: Call, Steps: n + updated}}, b.plan(s).Steps)
-	id, err := Begin(t.Context(), b.pool, s, 0, by)
+	id, err := b.start(s, 0)
 	require.NoError(t, err)
 	b.run()
 	require.Equal(t, n+updated, b.await(id, ended).Succeeded)
@@ -91,7 +91,7 @@ func BenchmarkReplay(t *testing.B) {
 	t.ResetTimer()
 	learned, err := topic.Learn(t.Context(), billing, time.Time{}, time.Time{})
 	require.NoError(t, err)
-	_, err = Begin(t.Context(), b.pool, Selection{Action: Replay, Destination: "billing"}, 0, by)
+	_, err = b.start(Selection{Action: Replay, Destination: "billing"}, 0)
 	require.ErrorIs(t, err, ErrNothing)
 	t.Logf("%d orders after %s, %d learned, %d calls", n, t.Elapsed(), learned, len(p.effects())-n)
 }

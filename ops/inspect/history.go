@@ -24,13 +24,22 @@ type OperatorAction struct {
 	Result string `json:"result,omitempty"`
 }
 
+// The order service executes the cancels of an operation and may not write ebb.operator_actions,
+// so those are read from the operation's items.
+const historySQL = `SELECT at, who, action, reason, before, after FROM (
+	SELECT id, at, who, action, reason, before, after FROM ebb.operator_actions WHERE target = ANY ($1)
+	UNION ALL
+	SELECT 0, o.created_at, o.who, o.action, o.reason, NULL, NULL FROM ebb.operation_items i JOIN ebb.operations o ON o.id = i.operation
+	WHERE i.saga_id = ANY ($2::text[]::uuid[]) AND i.destination = '' AND i.answer <> '' AND i.state <> 'SKIPPED'
+) AS a ORDER BY at DESC, id DESC LIMIT 50`
+
 // OperatorActions returns the 50 latest actions of operators about an order and its sagas, the latest first.
 func OperatorActions(ctx context.Context, db Database, order string, sagas []sagastore.SagaView) ([]OperatorAction, error) {
 	targets := []string{"order " + order}
 	for _, v := range sagas {
 		targets = append(targets, v.ID)
 	}
-	rows, err := db.Query(ctx, "SELECT at, who, action, reason, before, after FROM ebb.operator_actions WHERE target = ANY ($1) ORDER BY id DESC LIMIT 50", targets)
+	rows, err := db.Query(ctx, historySQL, targets, targets[1:])
 	if err != nil {
 		return nil, fmt.Errorf("read operators' actions: %w", err)
 	}

@@ -76,16 +76,13 @@ func ordersNow(ctx context.Context, db interface {
 
 // Erase removes a customer's data from all tables. Ids, amounts and states of the orders stay. It is repeatable: after a kill, the next call
 // continues. Orders that have to stay are returned with the reason, and keep the customer.
-func Erase(ctx context.Context, pool *pgxpool.Pool, customer string, by sagastore.Action) ([]Erased, error) {
+// It affects only the orders in list, the result of PlanErasure, and updates list in place.
+func Erase(ctx context.Context, pool *pgxpool.Pool, customer string, list []Erased, by sagastore.Action) ([]Erased, error) {
 	switch {
 	case by.Who == "" || by.Reason == "":
 		return nil, sagastore.ErrNoReason
 	case regexp.MustCompile(word(customer) + `($|[^\pL\pN_-])`).MatchString(by.Reason):
 		return nil, ErrNamesCustomer
-	}
-	list, err := PlanErasure(ctx, pool, customer)
-	if err != nil {
-		return nil, err
 	}
 	if err := eraseFromRecords(ctx, pool, customer, list); err != nil {
 		return nil, err
@@ -117,6 +114,7 @@ func eraseFromRecords(ctx context.Context, pool *pgxpool.Pool, customer string, 
 	b := &pgx.Batch{}
 	// A repeated request is still recognized, and changes nothing.
 	b.Queue("UPDATE orders.request_keys SET response_body = '{}' WHERE order_id = ANY ($1)", ids)
+	b.Queue("DELETE FROM ebb.plans WHERE selection ~ $1", named)
 	b.Queue("UPDATE ebb.operations SET selection = regexp_replace(selection, $1, $2, 'g') WHERE selection ~ $1", "( customer )"+regexp.QuoteMeta(customer)+"(?= |$)", erased)
 	b.Queue("UPDATE ebb.operations SET reason = regexp_replace(reason, $1, $2, 'g'), note = regexp_replace(note, $1, $2, 'g') WHERE reason ~ $1 OR note ~ $1", named, erased)
 	b.Queue("UPDATE ebb.operator_actions SET reason = regexp_replace(reason, $1, $2, 'g') WHERE reason ~ $1", named, erased)

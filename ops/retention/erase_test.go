@@ -1,10 +1,12 @@
 package retention_test
 
 import (
+	"context"
 	"strconv"
 	"testing"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/retention"
@@ -29,7 +31,7 @@ func TestAnErasureIsKilled(t *testing.T) {
 	}
 	b.exec("INSERT INTO ebb.operations (action, selection, who, reason, rate) VALUES ('cancel', 'order 1 of customer c-1', 'ops', 'c-1 and c-1 c-1, not c-12', 0)")
 	by := sagastore.Action{Who: "ops", Reason: "request 114"}
-	left, err := retention.Erase(t.Context(), b.pool, "c-1", by)
+	left, err := planAndErase(t.Context(), b.pool, "c-1", by)
 	require.NoError(t, err)
 	require.Len(t, left, 2)
 	require.Equal(t, []string{"4"}, b.texts("SELECT count(*)::text FROM orders.orders WHERE customer_id = 'erased' AND total_amount = 1"))
@@ -46,10 +48,18 @@ func TestAnErasureIsKilled(t *testing.T) {
 
 	require.Equal(t, []string{"order 1 of customer [erased]: [erased] and [erased] [erased], not c-12"}, b.texts("SELECT selection || ': ' || reason FROM ebb.operations"))
 
-	_, err = retention.Erase(t.Context(), b.pool, "1", by)
+	_, err = planAndErase(t.Context(), b.pool, "1", by)
 	require.NoError(t, err, "the number 114 does not name customer 1")
-	_, err = retention.Erase(t.Context(), b.pool, "c-1", sagastore.Action{Who: "ops", Reason: "c-1 has asked"})
+	_, err = planAndErase(t.Context(), b.pool, "c-1", sagastore.Action{Who: "ops", Reason: "c-1 has asked"})
 	require.ErrorIs(t, err, retention.ErrNamesCustomer)
-	_, err = retention.Erase(t.Context(), b.pool, "c-1", sagastore.Action{Who: "ops"})
+	_, err = planAndErase(t.Context(), b.pool, "c-1", sagastore.Action{Who: "ops"})
 	require.ErrorIs(t, err, sagastore.ErrNoReason)
+}
+
+func planAndErase(ctx context.Context, pool *pgxpool.Pool, customer string, by sagastore.Action) ([]retention.Erased, error) {
+	plan, err := retention.PlanErasure(ctx, pool, customer)
+	if err != nil {
+		return nil, err
+	}
+	return retention.Erase(ctx, pool, customer, plan, by)
 }

@@ -109,6 +109,8 @@ var byAge = []struct{ table, old string }{
 	{"ebb.operator_actions", "at < $1"},
 	{"ebb.operation_items", "operation IN (SELECT id FROM ebb.operations WHERE ended_at < $1)"},
 	{"ebb.operations", "ended_at < $1"},
+	{"ebb.plans", "created_at < $1"},
+	{"ebb.hold_releases", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.saga_id AND s.state = 'FAILING')"},
 	{"ebb.tombstones", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))"},
 }
 

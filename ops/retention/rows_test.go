@@ -163,7 +163,7 @@ func crashChild(dsn string) int {
 	}
 	defer pool.Close()
 	if customer := os.Getenv(eraseEnv); customer != "" {
-		_, _ = retention.Erase(context.Background(), pool, customer, sagastore.Action{Who: "ops", Reason: "request 114"})
+		_, _ = planAndErase(context.Background(), pool, customer, sagastore.Action{Who: "ops", Reason: "request 114"})
 		return 1
 	}
 	c, err := retention.New(retention.Config{Pool: pool, Slot: "none", Outboxes: []string{"ebb.outbox"}, Keep: 7 * 24 * time.Hour})

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/saga"
 )
@@ -114,7 +113,7 @@ func (u *unitOfWork) signal(ctx context.Context, sig Signal, owners map[saga.ID]
 		if s := l.agg.Find(sig.Begin.Saga); s != nil && s.State != saga.Failing {
 			u.store.log.DebugContext(ctx, "compensation was asked for again", "saga", s.ID.String(), "state", s.State.String())
 		}
-		l.agg.Begin(u.env, sig.Begin.Saga)
+		u.beginCompensation(l.agg, sig.Begin.Saga)
 	}
 	return nil
 }
@@ -144,11 +143,7 @@ func (s *Store) AggregatesOf(ctx context.Context, ids []saga.ID) (map[saga.ID]Ke
 	if len(ids) == 0 {
 		return out, nil
 	}
-	list := make([]pgtype.UUID, len(ids))
-	for i, v := range ids {
-		list[i] = pgtype.UUID{Bytes: v, Valid: true}
-	}
-	rows, err := s.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id FROM ebb.events WHERE id = ANY ($1::uuid[])", list)
+	rows, err := s.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id FROM ebb.events WHERE id = ANY ($1::uuid[])", uuidsOf(ids))
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +164,8 @@ type Swept struct {
 
 const (
 	lateFailingSQL = `SELECT id FROM ebb.sagas s WHERE state = 'FAILING' AND failing_since < statement_timestamp() - $1::interval
-	AND NOT (on_hold AND EXISTS (SELECT FROM ebb.compensation_holds b WHERE b.destination = s.cause AND b.active))
+	AND NOT (on_hold AND EXISTS (SELECT FROM ebb.compensation_holds b WHERE b.destination = s.cause AND b.active)
+		AND NOT EXISTS (SELECT FROM ebb.hold_releases r WHERE r.saga_id = s.id))
 ORDER BY failing_since LIMIT $2`
 
 	// In this order: events that a group has not read in time; steps in doubt that are out of patience at a paused destination (patience is
@@ -218,7 +214,7 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 		}
 		for _, v := range late {
 			if l := u.aggs[owners[v]]; l != nil && l.err == nil {
-				l.agg.Begin(u.env, v)
+				u.beginCompensation(l.agg, v)
 				got.Begun++
 			}
 		}

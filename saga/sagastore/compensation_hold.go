@@ -2,16 +2,15 @@ package sagastore
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/saga"
 )
-
-// ErrNoHold is returned by ReleaseHold for a destination without a hold.
-var ErrNoHold = errors.New("no sagas are on hold because of it")
 
 const (
 	activeSQL = `SELECT destination FROM ebb.compensation_holds WHERE active`
@@ -56,7 +55,33 @@ func (u *unitOfWork) holdCompensations(ctx context.Context, ids []saga.ID, owner
 		}
 	}
 	u.env.OnHold = func(dest string) bool { return onHold[dest] }
-	return nil
+	if !slices.Contains(slices.Collect(maps.Values(onHold)), true) {
+		return nil
+	}
+	if rows, err = u.tx.Query(ctx, "SELECT saga_id FROM ebb.hold_releases WHERE saga_id = ANY ($1::uuid[])", uuidsOf(ids)); err != nil {
+		return fmt.Errorf("read hold releases: %w", err)
+	}
+	u.released, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (id saga.ID, err error) {
+		return id, row.Scan((*[16]byte)(&id))
+	})
+	return err
+}
+
+// beginCompensation starts compensating a FAILING saga, unless a hold applies to it.
+func (u *unitOfWork) beginCompensation(a *saga.Aggregate, id saga.ID) {
+	env := u.env
+	if slices.Contains(u.released, id) {
+		env.OnHold = nil
+	}
+	a.Begin(env, id)
+}
+
+func uuidsOf(ids []saga.ID) []pgtype.UUID {
+	out := make([]pgtype.UUID, len(ids))
+	for i, id := range ids {
+		out[i] = pgtype.UUID{Bytes: id, Valid: true}
+	}
+	return out
 }
 
 // causes returns the destinations because of which the sagas fail, with the rules that the sagas have of them.
@@ -97,9 +122,68 @@ func (u *unitOfWork) holdIfTooManyFail(ctx context.Context, dest string, b saga.
 	return true, nil
 }
 
-// ReleaseHold releases the sagas that failed because of the destination; the sweeper starts their compensation. Errors: ErrNoHold,
-// ErrNoReason.
-func (s *Store) ReleaseHold(ctx context.Context, dest string, by Action) error {
-	return s.setPaused(ctx, "release the hold of", dest, by, ErrNoHold,
-		`UPDATE ebb.compensation_holds SET active = false, changed_at = clock_timestamp() WHERE destination = $1 AND active`, dest)
+// HoldRelease is the result of ReleaseHold.
+type HoldRelease struct {
+	Destination string `json:"destination"`
+	// Released is the number of sagas that this call released.
+	Released int64 `json:"released"`
+	// Held is the number of sagas still on hold. The hold is lifted if there are none.
+	Held int64 `json:"held"`
+}
+
+const (
+	releaseSagasSQL = `INSERT INTO ebb.hold_releases (saga_id)
+SELECT id FROM ebb.sagas WHERE id = ANY ($2::uuid[]) AND state = 'FAILING' AND cause = $1 ORDER BY id ON CONFLICT DO NOTHING`
+
+	liftHoldSQL = `WITH held AS (
+	SELECT count(*) AS n FROM ebb.sagas s JOIN ebb.compensation_holds h ON h.destination = s.cause AND h.active
+	WHERE s.state = 'FAILING' AND s.cause = $1 AND NOT EXISTS (SELECT FROM ebb.hold_releases r WHERE r.saga_id = s.id)
+), lifted AS (
+	UPDATE ebb.compensation_holds SET active = false, changed_at = clock_timestamp() FROM held
+	WHERE destination = $1 AND active AND n = 0 RETURNING 1
+) SELECT n, EXISTS (SELECT FROM lifted) FROM held`
+)
+
+// ReleaseHold exempts the given sagas from the destination's hold; the sweeper then starts their
+// compensation. The hold is lifted only if it holds no other saga. ReleaseHold is atomic and
+// idempotent. Errors: ErrNoReason.
+func (s *Store) ReleaseHold(ctx context.Context, dest string, sagas []saga.ID, by Action) (HoldRelease, error) {
+	out := HoldRelease{Destination: dest}
+	if by.Who == "" || by.Reason == "" {
+		return out, ErrNoReason
+	}
+	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+		tag, err := tx.Exec(ctx, releaseSagasSQL, dest, uuidsOf(sagas))
+		if err != nil {
+			return err
+		}
+		out.Released = tag.RowsAffected()
+		var lifted bool
+		if err := tx.QueryRow(ctx, liftHoldSQL, dest).Scan(&out.Held, &lifted); err != nil || out.Released == 0 && !lifted {
+			return err
+		}
+		_, err = tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason)
+VALUES ($1, 'release the hold of destination', $2, $3)`, clean(by.Who), dest, clean(by.Reason))
+		return err
+	})
+	if err != nil {
+		return HoldRelease{}, fmt.Errorf("release the hold on %s: %w", dest, err)
+	}
+	return out, nil
+}
+
+// WouldRelease is like WouldCancel for releasing the sagas from a hold.
+func (s *Store) WouldRelease(ctx context.Context, sagas []saga.ID) (out []Released, err error) {
+	u, owners, err := s.look(ctx, sagas)
+	if err != nil {
+		return nil, fmt.Errorf("plan hold release: %w", err)
+	}
+	seen := map[Key]bool{}
+	for _, id := range sagas {
+		if l := u.aggs[owners[id]]; l != nil && l.err == nil && !seen[owners[id]] {
+			seen[owners[id]] = true
+			out = append(out, u.undone(l.agg)...)
+		}
+	}
+	return slices.DeleteFunc(out, func(r Released) bool { return !slices.Contains(sagas, r.Saga) }), nil
 }

@@ -133,8 +133,13 @@ func TestG10TooManyFailuresAreNotCompensated(t *testing.T) {
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT string_agg(destination, ',') FROM ebb.compensation_holds WHERE active").Scan(&holds))
 	require.Equal(t, "b", holds)
 
-	require.ErrorIs(t, b.ReleaseHold(t.Context(), "a", by), ErrNoHold)
-	require.NoError(t, b.ReleaseHold(t.Context(), "b", by))
+	held, err := b.sagaIDs(t.Context(), "SELECT id FROM ebb.sagas WHERE on_hold")
+	require.NoError(t, err)
+	for _, want := range []HoldRelease{{Destination: "a"}, {Destination: "b", Released: 3}} {
+		released, err := b.ReleaseHold(t.Context(), want.Destination, held, by)
+		require.NoError(t, err)
+		require.Equal(t, want, released)
+	}
 	_, err = b.Sweep(t.Context(), 0, 100)
 	require.NoError(t, err)
 	for _, n := range []int{10, 11, 12} {

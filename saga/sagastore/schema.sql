@@ -249,6 +249,12 @@ CREATE TABLE ebb.compensation_holds (
 );
 COMMENT ON TABLE ebb.compensation_holds IS 'Destinations because of which too many sagas fail at once; these sagas are not compensated while active.';
 
+CREATE TABLE ebb.hold_releases (
+	saga_id    uuid        PRIMARY KEY,
+	created_at timestamptz NOT NULL DEFAULT clock_timestamp()
+);
+COMMENT ON TABLE ebb.hold_releases IS 'Sagas that an operator has approved for compensation; no hold applies to them.';
+
 -- ---------------------------------------------------------------------------------------------------------------------------------- Kafka
 
 CREATE TABLE ebb.offsets (
@@ -349,6 +355,7 @@ CREATE INDEX operator_actions_target ON ebb.operator_actions (target);
 -- A bulk operation moves many steps of many orders; package ops/bulk carries it out.
 CREATE TABLE ebb.operations (
 	id         bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+	plan       uuid        UNIQUE, -- a plan starts at most one operation
 	action     text        NOT NULL, -- retry, replay, again, redo, cancel
 	selection  text        NOT NULL, -- what was asked for, for people
 	who        text        NOT NULL,
@@ -380,6 +387,19 @@ CREATE TABLE ebb.operation_items (
 );
 CREATE INDEX operation_items_state ON ebb.operation_items (operation, state, number);
 CREATE INDEX operation_items_batch ON ebb.operation_items (operation, batch) WHERE batch > 0;
+CREATE INDEX operation_items_cancels ON ebb.operation_items (saga_id) WHERE destination = '';
+
+CREATE TABLE ebb.plans (
+	id         uuid        PRIMARY KEY DEFAULT gen_random_uuid(),
+	action     text        NOT NULL, -- as in ebb.operations, or compensate, redrive, dismiss
+	target     text        NOT NULL, -- the destination if the action requires one; for redrive, the header settings
+	selection  text        NOT NULL, -- description of the filters; never evaluated
+	summary    text        NOT NULL, -- such as "Cancel 351 orders"
+	rate       int         NOT NULL,
+	items      json        NOT NULL, -- array of steps, sagas or dead letter ids
+	created_at timestamptz NOT NULL DEFAULT clock_timestamp()
+);
+COMMENT ON TABLE ebb.plans IS 'The items that a preview showed. Bulk actions execute these and nothing else.';
 
 -- A closed partition takes no more rows, so the WAL position at which it was closed is behind every row in it.
 CREATE TABLE ebb.closed_partitions (

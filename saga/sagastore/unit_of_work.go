@@ -52,6 +52,8 @@ type unitOfWork struct {
 	ignored        int
 	// ready collects the destinations and directions with new steps to claim.
 	ready map[queue]bool
+	// released are the sagas that an operator has exempted from a compensation hold.
+	released []saga.ID
 }
 
 // loaded is an aggregate with a copy of its state before the transitions.

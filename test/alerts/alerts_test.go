@@ -276,6 +276,7 @@ func (s *stack) order(customer string) {
 // nothing left to do.
 func (s *stack) ebb(command string) string {
 	s.t.Helper()
+	command = needsConfirmation.ReplaceAllString(command, "$0 --yes")
 	cmd := exec.CommandContext(testkit.Within(s.t), "bash", "-c", `ebb() { "$EBB_BINARY" "$@"; }; `+strings.ReplaceAll(command, "TEXT", "drill"))
 	cmd.Env = append(os.Environ(), "EBB_BINARY="+harness.Build(s.t), "EBB_DATA="+s.infra.Data())
 	out, err := cmd.CombinedOutput()
@@ -285,6 +286,9 @@ func (s *stack) ebb(command string) string {
 	require.NoError(s.t, err, "%s\n%s", command, out)
 	return string(out)
 }
+
+// needsConfirmation matches the commands that prompt an operator; the test has no terminal.
+var needsConfirmation = regexp.MustCompile(`ebb (retry|replay|cancel|redrive|destination compensate)\b`)
 
 var quoted = regexp.MustCompile("`(ebb [^`]+)`")
 

@@ -75,6 +75,7 @@ func TestTasksForManyOrders(t *testing.T) {
 	b.task("resume a destination", func() {
 		b.click(`nav a[href="/destinations"]`)
 		b.click("#destination-shipping")
+		b.fill("input[name=reason]", "rolled back")
 		b.click("#resume")
 		b.sees("h1 .badge", "ok")
 	})
@@ -133,6 +134,7 @@ func TestDeadLettersAreRedriven(t *testing.T) {
 		b.click(".redrive")
 		b.sees("h1", "Redrive 1 of 1 record")
 		b.shoot("redrive")
+		b.fill("input[name=reason]", "header fixed")
 		b.click("#redrive")
 		b.sees(".empty", "There are none")
 	})

@@ -112,6 +112,7 @@ func TestWaitsAndAttentionAreShown(t *testing.T) {
 
 	s.sim.AddFaults(simulator.Fault{ID: "refuse", Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.ReplyWith, Status: 422, Body: []byte(`{"error":"closed"}`)})
 	b.click("#cancel")
+	b.fill("#reason", "customer request")
 	b.click(`main button[type="submit"]`)
 	b.sees("#why", "status 422")
 	b.sees(".move.first", "ebb retry")
@@ -122,7 +123,7 @@ func TestWaitsAndAttentionAreShown(t *testing.T) {
 
 	s.sim.RemoveFault("refuse")
 	b.click("#order-" + id)
-	out, code := s.CLI("retry", id, "--reason", "the account is open again")
+	out, code := s.CLI("retry", id, "--yes", "--reason", "the account is open again")
 	require.Zero(t, code, out)
 	b.sees("h1 .badge", "CANCELLED")
 	b.misses(".why.wrong")
@@ -152,6 +153,7 @@ func TestWithoutScripts(t *testing.T) {
 	b.create("customer-4", "10")
 	b.sees("h1 .badge", "CONFIRMED")
 	b.click("#cancel")
+	b.fill("#reason", "customer request")
 	b.click(`main button[type="submit"]`)
 	b.sees("h1 .badge", "CANCELLED")
 }
@@ -178,6 +180,7 @@ func TestByKeyboardAlone(t *testing.T) {
 	b.press("Enter")
 	b.sees("h1", "Cancel order")
 	b.tabTo("reason")
+	b.typeText("customer request")
 	b.press("Enter")
 	b.sees("h1 .badge", "CANCELLED")
 }

@@ -94,6 +94,7 @@ func TestTasksOfWhoIsOnCall(t *testing.T) {
 	b.task("retry one", func() {
 		s.sim.RemoveFault(ids[0])
 		b.find(ids[0])
+		b.fill(".move.first input[name=reason]", "the account is open again")
 		b.click(".move.first button")
 		b.sees("h1 .badge", "CANCELLED")
 		b.sees("#actions + .log", "retry")
@@ -107,6 +108,7 @@ func TestTasksOfWhoIsOnCall(t *testing.T) {
 		s.refundByHand(t, ids[1])
 		b.unfold("Undone by hand at billing")
 		b.fill("details[open] input[name=where]", "ticket 4711")
+		b.fill("details[open] input[name=reason]", "refunded in the dashboard")
 		b.click("details.move[open] button")
 		b.sees("h1 .badge", "CANCELLED")
 		b.sees("#actions + .log", "by hand, ticket 4711")
@@ -129,6 +131,7 @@ func TestTasksOfWhoIsOnCall(t *testing.T) {
 		b.sees("#undone li", "cancel 10.50 USD")
 		preview = b.texts("#undone li")
 		b.shoot("cancel")
+		b.fill("#reason", "customer request")
 		b.click("main button[type=submit]")
 		b.sees("h1 .badge", "CANCELLED")
 	})
@@ -157,9 +160,10 @@ func TestShipAndDeliver(t *testing.T) {
 	b.sees("h1 .badge", "CONFIRMED")
 	for _, move := range []struct{ title, status string }{{"Ship", "SHIPPED"}, {"Deliver", "DELIVERED"}} {
 		b.unfold(move.title)
+		b.fill("details[open] input[name=reason]", "carrier update")
 		b.click("details.move[open] button")
 		b.sees("h1 .badge", move.status)
 	}
 	s.Orders().AwaitOrder(id, "DELIVERED")
-	b.sees("#actions + .log", "deliver: the goods have arrived")
+	b.sees("#actions + .log", "deliver: carrier update")
 }

@@ -42,7 +42,7 @@ func TestUndoFailsOrIsMissing(t *testing.T) {
 		tries := len(s.calls(id, simulator.Shipping, simulator.Undo))
 
 		s.heal()
-		out, code = s.run("retry", s.sagaID(id), "--reason", "the carrier is back")
+		out, code = s.run("retry", s.sagaID(id), "--yes", "--reason", "the carrier is back")
 		require.Zero(t, code, out)
 		s.await(id, "REJECTED")
 		require.Empty(t, s.order(id).Attention)
@@ -64,7 +64,7 @@ func TestUndoFailsOrIsMissing(t *testing.T) {
 		require.Equal(t, "COMPENSATING", s.saga(id).State)
 		tries := len(s.calls(id, simulator.Shipping, simulator.Undo))
 		s.heal()
-		out, code := s.run("retry", s.sagaID(id), "--reason", "the carrier is back")
+		out, code := s.run("retry", s.sagaID(id), "--yes", "--reason", "the carrier is back")
 		require.Zero(t, code, out)
 		s.await(id, "REJECTED")
 		s.sameCalls(id, simulator.Shipping, simulator.Undo, tries+1)

@@ -121,9 +121,14 @@ func TestCompensationHold(t *testing.T) {
 	require.NotEmpty(t, waiting)
 	first, _, _ := strings.Cut(waiting, ",")
 	s.comesTo(first, "FAILING", "compensation on hold: too many sagas fail because of charge")
-	out, code := s.run("destination", "compensate", "stock", "--reason", "wrong name")
-	require.Equal(t, refused, code, out)
-	out, code = s.run("destination", "compensate", "charge", "--reason", "they are right")
+	out, code := s.run("destination", "compensate", "stock", "--yes", "--reason", "wrong name")
+	require.Zero(t, code, out)
+	require.Contains(t, out, "Nothing to do")
+	s.until(func() (bool, string) { // a saga that fails after the preview would stay on hold
+		failed := s.text(`SELECT count(*)::text FROM ebb.sagas WHERE cause = 'charge'`)
+		return failed == "6", failed + " sagas have failed"
+	})
+	out, code = s.run("destination", "compensate", "charge", "--yes", "--reason", "they are right")
 	require.Zero(t, code, out)
 	for _, id := range ids {
 		s.comesTo(id, "COMPENSATED")

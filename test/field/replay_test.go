@@ -78,7 +78,7 @@ func TestChargesAreRedoneAndSentAgain(t *testing.T) {
 		out, _ := s.run("replay", "charge", "--redo", "--from", "1h", "--dry-run")
 		return strings.Contains(out, fmt.Sprintf("undo, then call  %d", n)) && strings.Count(out, ": refund CH-") == n, out
 	})
-	s.operation(func() bool { return len(api.of(orders[1])) > 1 }, "replay", "charge", "--redo", "--from", "1h", "--reason", "wrong amount")
+	s.operation(func() bool { return len(api.of(orders[1])) > 1 }, "replay", "charge", "--redo", "--from", "1h", "--yes", "--reason", "wrong amount")
 	for _, order := range orders {
 		got := api.of(order)
 		require.Len(t, got, 3, "%s: %v", order, got)
@@ -92,7 +92,7 @@ func TestChargesAreRedoneAndSentAgain(t *testing.T) {
 		delete(api.replies, keyOf(id, "charge", saga.Do, 2))
 	}
 	api.mu.Unlock()
-	s.operation(func() bool { return len(api.of(orders[1])) > 3 }, "replay", "charge", "--again", "--from", "1h", "--reason", "restored from a backup")
+	s.operation(func() bool { return len(api.of(orders[1])) > 3 }, "replay", "charge", "--again", "--from", "1h", "--yes", "--reason", "restored from a backup")
 	for i, order := range orders {
 		want := 3
 		if i < lost {

@@ -178,7 +178,7 @@ func TestNoSpanIsLostInACrash(t *testing.T) {
 
 	// The replay's lookup is checked against the newest charge if that took the same route, as orders with odd numbers do.
 	client.AwaitOrder(client.Create("newest", harness.Order{}), "CONFIRMED")
-	out, code := ebb.CLI("replay", "billing", first, "--again", "--reason", "billing lost it")
+	out, code := ebb.CLI("replay", "billing", first, "--again", "--yes", "--reason", "billing lost it")
 	require.Zero(t, code, out)
 	equalCalls(t, c.await(orders+2, "SagaCompleted"), sim)
 

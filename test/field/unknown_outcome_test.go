@@ -101,7 +101,7 @@ func TestRetriesUsedUpInDoubt(t *testing.T) {
 			out, code = s.run("retry", s.sagaID(id), "--dry-run")
 			require.Zero(t, code, out)
 			require.Contains(t, out, "not idempotent")
-			out, code = s.run("retry", s.sagaID(id), "--reason", "it may be lost")
+			out, code = s.run("retry", s.sagaID(id), "--yes", "--reason", "it may be lost")
 			require.Equal(t, refused, code, out)
 			require.Contains(t, out, "not idempotent")
 			out, code = s.run("saga", "resolve", s.sagaID(id), "inventory", "do", "--without-reply", "--by-hand", "none", "--reason", "it is done already")

@@ -100,7 +100,7 @@ func TestEventsWithoutASchemaAreSentByOneCommand(t *testing.T) {
 	require.Empty(t, s.charged(901))
 
 	require.Equal(t, schema, s.register("fees", feeDue))
-	out, code := s.run("retry", "--destination", "fees", "--cause", "schema id", "--reason", "the schema is registered")
+	out, code := s.run("retry", "--destination", "fees", "--cause", "schema id", "--yes", "--reason", "the schema is registered")
 	require.Zero(t, code, out)
 	s.kill()
 	s.ebb.Launch("EBB_FAILPOINTS=sagastore.read.after-commit=kill@2")
@@ -138,12 +138,12 @@ func TestDeadLettersAreRedrivenOnce(t *testing.T) {
 	out, code := s.run("dlq", "--groups")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "header id is missing")
-	out, code = s.run("redrive", "--reason", "not yet")
+	out, code = s.run("redrive", "--yes", "--reason", "not yet")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "skip")
 	require.Equal(t, "4", letters())
 
-	redrive := []string{"redrive", "--header-id", "event_id", "--reason", "the outbox names it so"}
+	redrive := []string{"redrive", "--header-id", "event_id", "--yes", "--reason", "the outbox names it so"}
 	out, code = s.run("redrive", "--header-id", "event_id", "--dry-run")
 	require.Zero(t, code, out)
 	require.Regexp(t, `outbox\.event\.order +3 +redrive +fees`, out)
@@ -160,7 +160,7 @@ func TestDeadLettersAreRedrivenOnce(t *testing.T) {
 		done := s.charged(901) + s.charged(902) + s.charged(903)
 		return done == "1 1 1 ", "charged: " + done
 	})
-	out, code = s.run("redrive", "--dismiss", "--cause", "header id", "--reason", "written again with a key")
+	out, code = s.run("redrive", "--dismiss", "--cause", "header id", "--yes", "--reason", "written again with a key")
 	require.Zero(t, code, out)
 	require.Equal(t, "0", letters())
 	require.Equal(t, "4", s.text(`SELECT count(*)::text FROM ebb.operator_actions WHERE target LIKE 'dead letter %'`))

@@ -1,0 +1,153 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/alecthomas/kong"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/mattn/go-isatty"
+
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/producer/order"
+)
+
+// confirmFlags are the flags of commands that print a plan and execute it after confirmation.
+type confirmFlags struct {
+	DryRun bool   `help:"Print the plan without executing it."`
+	Yes    bool   `help:"Skip the confirmation prompt. Required when standard input is not a terminal." short:"y"`
+	Reason string `help:"Why; it is kept with all that is changed. Required without --dry-run." placeholder:"TEXT"`
+}
+
+func (f confirmFlags) check() error {
+	if f.Reason == "" && !f.DryRun {
+		return &usageError{errors.New("missing --reason TEXT")}
+	}
+	return nil
+}
+
+// changeFlags are confirmFlags for commands whose plans are saved.
+type changeFlags struct {
+	confirmFlags
+	Plan string `help:"Execute the plan that --dry-run printed within the last hour. Replaces the filters." placeholder:"ID" nonempty:""`
+}
+
+// check validates the flags. filtered reports whether other options define a new plan.
+func (f changeFlags) check(filtered bool) error {
+	if f.Plan != "" && (filtered || f.DryRun) {
+		return &usageError{errors.New("--plan cannot be combined with filters, --rate or --dry-run")}
+	}
+	return f.confirmFlags.check()
+}
+
+// preview is a plan of any kind.
+type preview struct {
+	bulk.Header
+	document any // for --json
+	print    func(io.Writer)
+}
+
+// approve shows the plan, which is either new or named by --plan, and asks for confirmation. It
+// returns the id of the plan to execute, or "" after a dry run or if there is nothing to do.
+func (f changeFlags) approve(e *env, pool *pgxpool.Pool, action bulk.Action, target string, plan func() (preview, error)) (string, error) {
+	if f.Plan != "" {
+		plan = func() (preview, error) {
+			h, err := bulk.Saved(e.ctx, pool, f.Plan, action, target)
+			return preview{h, h, func(w io.Writer) { fmt.Fprintln(w, trimRight("plan "+h.ID+"  "+plain(h.Selection))) }}, err
+		}
+	}
+	p, err := plan()
+	switch {
+	case err != nil:
+		return "", err
+	case f.DryRun || p.ID == "":
+		return "", p.show(e)
+	}
+	if err := f.ask(e, p); err != nil {
+		return "", err
+	}
+	return p.ID, nil
+}
+
+// ask prints the plan and returns an error unless --yes or the operator confirms it.
+func (f confirmFlags) ask(e *env, p preview) error {
+	switch {
+	case f.Yes:
+		if !e.json {
+			p.print(e.stdout)
+			fmt.Fprintf(e.stdout, "%s.\n", p.Summary)
+		}
+		return nil
+	case e.terminal == nil:
+		err := fmt.Errorf("nothing was changed: %q requires confirmation, but standard input is not a terminal; add --yes", p.Summary)
+		return errors.Join(one(e, p.document, func(w io.Writer, _ any) { p.print(w) }), &usageError{err})
+	}
+	p.print(e.stderr) // with the prompt, in case standard output is redirected
+	return e.confirm(p.Summary)
+}
+
+// show prints a plan that is not executed.
+func (p preview) show(e *env) error {
+	return one(e, p.document, func(w io.Writer, _ any) {
+		p.print(w)
+		if p.ID == "" {
+			fmt.Fprintln(w, "Nothing to do.")
+			return
+		}
+		fmt.Fprintf(w, "Plan: %s. To execute exactly this plan, use --plan %s instead of the filters and --dry-run.\n", p.Summary, p.ID)
+	})
+}
+
+var errDeclined = errors.New("not confirmed; nothing was changed")
+
+// confirm asks a question on the terminal and returns errDeclined unless the answer is yes.
+func (e *env) confirm(question string) error {
+	fmt.Fprintf(e.stderr, "%s? [y/N] ", question)
+	confirmed := make(chan bool, 1)
+	go func() { // a read from a terminal cannot be canceled
+		line, err := bufio.NewReader(e.terminal).ReadString('\n')
+		line = strings.ToLower(strings.TrimSpace(line))
+		confirmed <- err == nil && (line == "y" || line == "yes")
+	}()
+	select {
+	case yes := <-confirmed:
+		if yes {
+			return nil
+		}
+	case <-e.ctx.Done():
+	}
+	return errDeclined
+}
+
+// terminalInput returns standard input if it is a terminal, and nil otherwise.
+func terminalInput() io.Reader {
+	if isatty.IsTerminal(os.Stdin.Fd()) {
+		return os.Stdin
+	}
+	return nil
+}
+
+// checkValues validates --reason as the console does, and rejects blank values of options tagged
+// nonempty: --customer "$UNSET" must not select all customers.
+func checkValues(command *kong.Context) error {
+	for _, p := range command.Path {
+		v := p.Positional
+		if p.Flag != nil {
+			v = p.Flag.Value
+		}
+		switch {
+		case v == nil:
+		case v.Tag.Has("nonempty") && strings.TrimSpace(v.Target.String()) == "":
+			return fmt.Errorf("%s must not be empty", v.ShortSummary())
+		case v.Name == "reason":
+			if err := order.CheckReason(v.Target.String()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,94 @@
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+func (c *causes) parkOrder(order string) {
+	c.Helper()
+	c.read("crm", schemas.EventOrderCreated, order, 1)
+	c.claim("crm", saga.Do, sagastore.Prepared{Class: saga.ClassParked, Reason: "timeout"})
+}
+
+func (c *causes) requireOperationItems(want int) {
+	c.Helper()
+	var got int
+	require.NoError(c, c.pool.QueryRow(c.Context(), "SELECT count(*) FROM ebb.operation_items").Scan(&got))
+	require.Equal(c, want, got)
+}
+
+func TestBulkCommands_WithoutTerminal(t *testing.T) {
+	t.Parallel()
+	c := newCauses(t)
+	c.parkOrder("1")
+	c.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('crm', true, 'test')")
+	c.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 0, 'no id', '[]')")
+	exits := func(want int, args ...string) string {
+		t.Helper()
+		status, stdout, stderr := ebb(t, append(args, "--dsn", c.dsn, "--registry", c.kafka.Registry())...)
+		require.Equal(t, want, status, "%v: %s%s", args, stdout, stderr)
+		return stdout + stderr
+	}
+	for range 2 { // had the first round changed anything, the second would have nothing to do
+		for _, args := range [][]string{{"retry", "1"}, {"destination", "compensate", "crm"}, {"redrive", "--dismiss"}} {
+			require.Regexp(t, "nothing was changed.*--yes", exits(exitUsage, append(args, "--reason", "test")...))
+		}
+	}
+	require.Contains(t, exits(exitOK, "retry", "--cause", "other", "--reason", "test"), "Nothing to do")
+	exits(exitNotFound, "retry", "--destination", "cmr", "--yes", "--reason", "test")
+	exits(exitUsage, "retry", "--destination", "crm", "--customer", "", "--yes", "--reason", "test")
+	exits(exitUsage, "retry", "", "--destination", "crm", "--yes", "--reason", "test")
+	exits(exitUsage, "retry", "1", "--yes", "--reason", " ")
+
+	var plan bulk.Header
+	require.NoError(t, json.Unmarshal([]byte(exits(exitOK, "retry", "--destination", "crm", "--dry-run", "--json")), &plan))
+	c.parkOrder("2")
+	exits(exitUsage, "cancel", "--plan", plan.ID, "--yes", "--reason", "test")
+	exits(exitUsage, "retry", "2", "--plan", plan.ID, "--yes", "--reason", "test")
+	c.requireOperationItems(0)
+	for range 2 {
+		exits(exitOK, "retry", "--plan", plan.ID, "--yes", "--reason", "test")
+		c.requireOperationItems(1)
+	}
+}
+
+// typist is a terminal whose input is the result of the function.
+type typist func() string
+
+func (f typist) Read(p []byte) (int, error) { return copy(p, f()), io.EOF }
+
+func TestBulkCommands_Prompt(t *testing.T) {
+	t.Parallel()
+	c := newCauses(t)
+	c.parkOrder("1")
+	retry := func(answer typist) error {
+		parser, err := newParser(&cli{}, io.Discard, io.Discard, func(int) {})
+		require.NoError(t, err)
+		command, err := parser.Parse([]string{"retry", "--destination", "crm", "--reason", "test", "--dsn", c.dsn})
+		require.NoError(t, err)
+		var out strings.Builder
+		err = command.Run(&env{ctx: t.Context(), log: slog.New(slog.DiscardHandler), stdout: &out, stderr: &out, by: "ops", terminal: answer})
+		require.Contains(t, out.String(), "Retry 1 step? [y/N]")
+		return err
+	}
+	for _, answer := range []string{"\n", "no\n", ""} {
+		require.ErrorIs(t, retry(func() string { return answer }), errDeclined)
+	}
+	c.requireOperationItems(0)
+	require.NoError(t, retry(func() string {
+		c.parkOrder("2") // while the prompt is open
+		return "y\n"
+	}))
+	c.requireOperationItems(1)
+}

@@ -1,0 +1,171 @@
+package bulk
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// planTTL is how long a plan can be executed after its preview.
+const planTTL = time.Hour
+
+// Header identifies a plan and states its size.
+type Header struct {
+	// ID is what executes the plan. It is empty if there is nothing to do.
+	ID     string `json:"plan,omitempty"`
+	Action Action `json:"action"`
+	// Selection describes the filters.
+	Selection string `json:"selection,omitempty"`
+	// Summary is the action with its size, such as "Cancel 351 orders".
+	Summary string `json:"summary"`
+	// Items is the number of steps, sagas or dead letters that the plan affects.
+	Items int `json:"items"`
+
+	target string
+	rate   int
+}
+
+// planItem is a step or saga of a saved plan, with the column names of ebb.operation_items.
+type planItem struct {
+	Number      int    `json:"number"`
+	Saga        string `json:"saga_id"`
+	Destination string `json:"destination"`
+	Direction   string `json:"direction"`
+	Epoch       int64  `json:"epoch"`
+}
+
+// save stores the plan with a non-nil slice of items, and sets its ID.
+func (h *Header) save(ctx context.Context, pool *pgxpool.Pool, items any) error {
+	encoded, err := json.Marshal(items)
+	if err == nil {
+		err = pool.QueryRow(ctx, `WITH expired AS (DELETE FROM ebb.plans WHERE created_at < statement_timestamp() - $7::interval)
+INSERT INTO ebb.plans (action, target, selection, summary, rate, items) VALUES ($1, $2, $3, $4, $5, $6::text::json) RETURNING id::text`,
+			h.Action, h.target, h.Selection, h.Summary, h.rate, string(encoded), planTTL).Scan(&h.ID)
+	}
+	if err != nil {
+		return fmt.Errorf("save plan: %w", err)
+	}
+	return nil
+}
+
+// load returns a saved plan and its items as a JSON array.
+func load(ctx context.Context, pool *pgxpool.Pool, id string) (h Header, items []byte, err error) {
+	var key pgtype.UUID
+	if err := key.Scan(id); err != nil {
+		return h, nil, fmt.Errorf("%w: plan must be the id that a preview returned", ErrInvalid)
+	}
+	err = pool.QueryRow(ctx, `SELECT id::text, action, target, selection, summary, rate, json_array_length(items), items::text
+FROM ebb.plans WHERE id = $1 AND created_at >= statement_timestamp() - $2::interval`, key, planTTL).
+		Scan(&h.ID, &h.Action, &h.target, &h.Selection, &h.Summary, &h.rate, &h.Items, &items)
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		return h, nil, ErrNoPlan
+	case err != nil:
+		return h, nil, fmt.Errorf("load plan: %w", err)
+	}
+	return h, items, nil
+}
+
+// loadFor is like load for a plan that must have the given action and target.
+func loadFor[T any](ctx context.Context, pool *pgxpool.Pool, id string, action Action, target string) (h Header, items []T, err error) {
+	h, encoded, err := load(ctx, pool, id)
+	switch {
+	case err != nil:
+		return h, nil, err
+	case h.Action != action:
+		return h, nil, fmt.Errorf("%w: the plan's action is %s, not %s", ErrInvalid, h.Action, action)
+	case h.target != target:
+		return h, nil, fmt.Errorf("%w: the plan is for %s, not %s", ErrInvalid, h.target, target)
+	}
+	err = json.Unmarshal(encoded, &items)
+	return h, items, err
+}
+
+// Saved returns the header of a saved plan. Errors: ErrNoPlan, or ErrInvalid if the plan has
+// another action or target (see Selection.Target and Redriver.Target).
+func Saved(ctx context.Context, pool *pgxpool.Pool, id string, action Action, target string) (Header, error) {
+	h, _, err := loadFor[json.RawMessage](ctx, pool, id, action, target)
+	return h, err
+}
+
+// Preview plans an action and saves the plan for Start or ReleaseHold, unless there is nothing to
+// do. rate is the maximum number of items per second, 0 for no limit. Only Replay needs learn.
+// Errors: ErrInvalid, sagastore.ErrNoSaga, sagastore.ErrUnknownVersion.
+func Preview(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s Selection, rate int, learn Learn) (Plan, error) {
+	if err := s.Validate(); err != nil {
+		return Plan{}, err
+	}
+	if rate < 0 || rate > math.MaxInt32 {
+		return Plan{}, fmt.Errorf("%w: rate %d is out of range", ErrInvalid, rate)
+	}
+	if err := s.prepare(ctx, store, learn); err != nil {
+		return Plan{}, err
+	}
+	plan, err := PlanOf(ctx, pool, store, s, rate)
+	if err != nil || plan.Items == 0 && s.Action != Compensate {
+		return plan, err
+	}
+	if plan.Items == 0 { // an empty hold still has to be lifted
+		if backlog, err := store.BacklogOf(ctx, s.Destination); err != nil || !backlog.OnHold {
+			return plan, err
+		}
+	}
+	err = plan.save(ctx, pool, plan.items)
+	return plan, err
+}
+
+const startSQL = `WITH started AS (
+	INSERT INTO ebb.operations (plan, action, selection, rate, who, reason) VALUES ($1::text::uuid, $2, $3, $4, $5, $6)
+	ON CONFLICT (plan) DO NOTHING RETURNING id
+) INSERT INTO ebb.operation_items (operation, number, saga_id, destination, direction, epoch)
+SELECT started.id, i.*
+FROM started, json_to_recordset($7::text::json) AS i (number int, saga_id uuid, destination text, direction text, epoch bigint)`
+
+// Start creates an operation with the items of a saved plan and returns its id. Starting the same
+// plan again returns the same operation. Errors: ErrNoPlan, ErrInvalid, sagastore.ErrNoReason.
+func Start(ctx context.Context, pool *pgxpool.Pool, plan string, by sagastore.Action) (id int64, err error) {
+	if by.Who == "" || by.Reason == "" {
+		return 0, sagastore.ErrNoReason
+	}
+	h, items, err := load(ctx, pool, plan)
+	if err != nil {
+		return 0, err
+	}
+	if filters[h.Action] == nil || h.Action == Compensate {
+		return 0, fmt.Errorf("%w: a %s plan does not start an operation", ErrInvalid, h.Action)
+	}
+	if _, err = pool.Exec(ctx, startSQL, h.ID, h.Action, h.Selection, h.rate, by.Who, by.Reason, string(items)); err == nil {
+		err = pool.QueryRow(ctx, "SELECT id FROM ebb.operations WHERE plan = $1::text::uuid", h.ID).Scan(&id)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("start plan %s: %w", h.ID, err)
+	}
+	return id, nil
+}
+
+// ReleaseHold executes a saved Compensate plan. Sagas that failed after the preview stay on hold.
+// Its errors are those of Start.
+func ReleaseHold(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, destination, plan string, by sagastore.Action,
+) (sagastore.HoldRelease, error) {
+	_, items, err := loadFor[planItem](ctx, pool, plan, Compensate, destination)
+	if err != nil {
+		return sagastore.HoldRelease{}, err
+	}
+	sagas := make([]saga.ID, len(items))
+	for i, item := range items {
+		if sagas[i], err = saga.ParseID(item.Saga); err != nil {
+			return sagastore.HoldRelease{}, err
+		}
+	}
+	return store.ReleaseHold(ctx, destination, sagas, by)
+}

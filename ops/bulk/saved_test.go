@@ -1,0 +1,315 @@
+package bulk
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+func noLearn(context.Context, *sagastore.Version, time.Time, time.Time) error { return nil }
+
+func (b *bundle) preview(s Selection) Plan {
+	b.Helper()
+	plan, err := Preview(b.Context(), b.pool, b.store, s, 0, noLearn)
+	require.NoError(b, err)
+	return plan
+}
+
+func (b *bundle) exec(sql string) {
+	b.Helper()
+	_, err := b.pool.Exec(b.Context(), sql)
+	require.NoError(b, err)
+}
+
+// eligible creates orders 1 to n in a state that allows the action, and returns a selection of all.
+func (b *bundle) eligible(action Action, n int) (Selection, *partner) {
+	b.Helper()
+	b.repeatsReplies()
+	s := Selection{Action: action, From: time.Unix(1, 0)}
+	if action == Retry {
+		b.parked(n)
+		p := &partner{replies: map[string]string{}}
+		b.answer(p.answer)
+		return s, p
+	}
+	p := b.charged(n)
+	b.applyVersion("2", "billing", "shipping")
+	s.Destination = map[Action]string{Replay: "shipping", Again: "billing", Redo: "billing", Compensate: "billing"}[action]
+	return s, p
+}
+
+// The test enumerates the fields of Selection and the actions, so it fails for a new one of either
+// until the expected result is stated here.
+func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
+	t.Parallel()
+	const rejected = -1
+	cases := map[string]struct {
+		value any
+		want  map[Action]int // items out of 4
+	}{
+		"ID":          {"2", map[Action]int{Retry: 1, Cancel: 1, Replay: 1, Again: 1, Redo: 1, Compensate: rejected}},
+		"Customer":    {"c-1", map[Action]int{Retry: 2, Cancel: 2, Replay: 2, Again: 2, Redo: 2, Compensate: rejected}},
+		"Cause":       {"declined", map[Action]int{Retry: 0, Cancel: 0, Replay: rejected, Again: rejected, Redo: rejected, Compensate: rejected}},
+		"From":        {time.Now().Add(time.Hour), map[Action]int{Retry: 0, Cancel: 0, Replay: 0, Again: 0, Redo: 0, Compensate: rejected}},
+		"Until":       {time.Unix(2, 0), map[Action]int{Retry: 0, Cancel: 0, Replay: 0, Again: 0, Redo: 0, Compensate: rejected}},
+		"Destination": {"crm", map[Action]int{Retry: 0, Cancel: 0, Replay: 0, Again: 0, Redo: 0, Compensate: 0}},
+	}
+	for action := range selections {
+		t.Run(string(action), func(t *testing.T) {
+			t.Parallel()
+			b := setup(t)
+			all := Selection{Action: Compensate, Destination: "shipping"}
+			if action == Compensate {
+				b.hold()
+				b.fail(1, 5)
+			} else {
+				all, _ = b.eligible(action, 4)
+			}
+			_, err := b.store.Apply(t.Context(), []sagastore.Destination{{
+				Name: "crm", Hash: "1", Source: fmt.Appendf(nil, source, "crm"), Aggregate: "invoice", EventTypes: []string{"Issued"},
+			}}, sagastore.Extend)
+			require.NoError(t, err)
+			require.Equal(t, 4, b.preview(all).Items)
+			for field := range reflect.TypeFor[Selection]().Fields() {
+				if field.Name == "Action" {
+					continue
+				}
+				want, decided := cases[field.Name].want[action]
+				require.True(t, decided, "decide whether %s applies or rejects %s", action, field.Name)
+				s := all
+				reflect.ValueOf(&s).Elem().FieldByName(field.Name).Set(reflect.ValueOf(cases[field.Name].value))
+				plan, err := Preview(t.Context(), b.pool, b.store, s, 0, noLearn)
+				if want == rejected {
+					require.ErrorIs(t, err, ErrInvalid, field.Name)
+					continue
+				}
+				require.NoError(t, err, field.Name)
+				require.Equal(t, want, plan.Items, field.Name)
+				require.Equal(t, want == 0, plan.ID == "", field.Name)
+			}
+		})
+	}
+}
+
+func TestPreview_CancelSelectsByParkedStep(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.parked(2)
+	b.read("billing", 3, 4)
+	b.claim("billing", saga.Do, sagastore.Prepared{Class: saga.ClassParked, Reason: "no address"})
+	b.read("billing", 4, 9)
+	require.Equal(t, "Cancel 3 orders", b.preview(Selection{Action: Cancel, Destination: "billing"}).Summary)
+	plan := b.preview(Selection{Action: Cancel, Destination: "billing", Cause: "timeout"})
+	require.Equal(t, "Cancel 2 orders", plan.Summary)
+	require.Equal(t, []Worth{{Orders: 2, Currency: "USD", Amount: "19.80"}}, plan.Worth, "orders with nothing to undo count too")
+}
+
+// Orders 2, 4 and 6 are previewed. Then the other orders start to match and order 6 is canceled. The
+// plan is submitted several times, and the runner is killed.
+func TestStart_AffectsOnlyPreviewedItems(t *testing.T) {
+	t.Parallel()
+	type call struct {
+		dest    string
+		dir     saga.Direction
+		version int
+	}
+	for action, calls := range map[Action][]call{
+		Retry: {{"billing", saga.Do, 1}}, Again: {{"billing", saga.Do, 1}}, Replay: {{"shipping", saga.Do, 1}},
+		Cancel: {{"billing", saga.Undo, 1}}, Redo: {{"billing", saga.Undo, 1}, {"billing", saga.Do, 2}},
+	} {
+		t.Run(string(action), func(t *testing.T) {
+			t.Parallel()
+			b := setup(t)
+			s, p := b.eligible(action, 7)
+			s.Customer = "c-0"
+			plan := b.preview(s)
+			require.Equal(t, 3, plan.Items)
+
+			b.exec("UPDATE orders.orders SET customer_id = 'c-0'")
+			require.Equal(t, 7, b.preview(s).Items)
+			_, err := cancelIn(b.store)(t.Context(), "6", by)
+			require.NoError(t, err)
+			b.awaitSagas("state = 'COMPENSATED'", 1)
+			p.mu.Lock()
+			p.replies, p.ledger = map[string]string{}, nil // from now on, any call has an effect
+			p.mu.Unlock()
+
+			var submits errgroup.Group
+			ids := make([]int64, 3)
+			for i := range ids {
+				submits.Go(func() (err error) { ids[i], err = Start(t.Context(), b.pool, plan.ID, by); return err })
+			}
+			require.NoError(t, submits.Wait())
+			require.Len(t, slices.Compact(ids), 1)
+			b.killed(map[bool]string{true: "bulk.cancel.sent", false: "bulk.release.after"}[action == Cancel] + "=kill@1")
+			b.run()
+			require.Equal(t, 3, b.await(ids[0], ended).Items)
+			want := map[string]int{}
+			for _, c := range calls {
+				want[saga.Key(eventID(2), c.dest, c.dir, c.version)], want[saga.Key(eventID(4), c.dest, c.dir, c.version)] = 1, 1
+			}
+			require.Equal(t, want, p.effects())
+			history, err := inspect.OperatorActions(t.Context(), b.pool, "2", []sagastore.SagaView{{ID: eventID(2).String()}})
+			require.NoError(t, err)
+			require.Len(t, history, 1)
+			require.Equal(t, by.Reason, history[0].Reason)
+		})
+	}
+}
+
+func TestStart_OmitsItemsPreviewedAsSkipped(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	s, p := b.eligible(Cancel, 2)
+	b.exec("UPDATE orders.orders SET status = 'SHIPPED' WHERE id = 2")
+	require.ErrorIs(t, b.preview(Selection{Action: Cancel, ID: "2"}).Blocked(), ErrBlocked)
+	plan := b.preview(s)
+	require.Equal(t, "Cancel 1 order", plan.Summary)
+	id, err := Start(t.Context(), b.pool, plan.ID, by)
+	require.NoError(t, err)
+	b.run() // its order service would cancel order 2
+	b.await(id, ended)
+	require.Equal(t, []int{1}, refunded(p, 2))
+}
+
+func TestStart_RejectsExpiredPlan(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.parked(1)
+	plan := b.preview(Selection{Action: Cancel, ID: "1"})
+	b.exec("UPDATE ebb.plans SET created_at = created_at - interval '61 minutes'")
+	_, err := Start(t.Context(), b.pool, plan.ID, by)
+	require.ErrorIs(t, err, ErrNoPlan)
+}
+
+// refunded returns the orders up to n for which the ledger has a refund.
+func refunded(p *partner, n int) (orders []int) {
+	for i := 1; i <= n; i++ {
+		if p.effects()[saga.Key(eventID(i), "billing", saga.Undo, 1)] > 0 {
+			orders = append(orders, i)
+		}
+	}
+	return orders
+}
+
+// awaitSagas sweeps until n sagas match the condition.
+func (b *bundle) awaitSagas(condition string, n int) {
+	b.Helper()
+	testkit.Eventually(b, func() (bool, string) {
+		_, err := b.store.Sweep(b.Context(), 0, 100)
+		got := b.count("SELECT count(*) FROM ebb.sagas WHERE " + condition)
+		return err == nil && got == n, fmt.Sprintf("%d sagas with %s, sweep error: %v", got, condition, err)
+	})
+}
+
+// hold puts shipping on hold and makes it reject every order. It returns billing's ledger.
+func (b *bundle) hold() *partner {
+	b.Helper()
+	b.apply("billing", "shipping")
+	b.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('shipping', true, 'too many failures')")
+	p := &partner{replies: map[string]string{}}
+	b.answer(func(c sagastore.Claimed) (saga.Result, []byte) {
+		if c.Dest == "shipping" {
+			return no(0), nil
+		}
+		return p.answer(c)
+	})
+	return p
+}
+
+// fail creates orders from first to before end, which are charged and then held.
+func (b *bundle) fail(first, end int) {
+	b.Helper()
+	b.read("billing", first, end)
+	b.awaitSagas("id IN (SELECT saga_id FROM ebb.steps WHERE state = 'SUCCEEDED')", end-1)
+	b.read("shipping", first, end)
+	b.awaitSagas("on_hold", end-1)
+}
+
+func TestReleaseHold_KeepsLaterFailuresOnHold(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	p := b.hold()
+	s := Selection{Action: Compensate, Destination: "shipping"}
+	release := func(plan Plan, released, held int64) {
+		t.Helper()
+		got, err := ReleaseHold(t.Context(), b.pool, b.store, "shipping", plan.ID, by)
+		require.NoError(t, err)
+		require.Equal(t, sagastore.HoldRelease{Destination: "shipping", Released: released, Held: held}, got)
+	}
+	b.fail(1, 3)
+	plan := b.preview(s)
+	require.Equal(t, "Release the hold and compensate 2 orders", plan.Summary)
+	require.Len(t, plan.Undone, 2)
+	b.fail(3, 6)
+	_, err := ReleaseHold(t.Context(), b.pool, b.store, "billing", plan.ID, by)
+	require.ErrorIs(t, err, ErrInvalid)
+	_, err = Start(t.Context(), b.pool, plan.ID, by)
+	require.ErrorIs(t, err, ErrInvalid)
+
+	release(plan, 2, 3)
+	b.awaitSagas("state = 'COMPENSATED'", 2)
+	release(plan, 0, 3)
+	require.Equal(t, []int{1, 2}, refunded(p, 5))
+
+	release(b.preview(s), 3, 0)
+	b.awaitSagas("state = 'COMPENSATED'", 5)
+	require.Len(t, refunded(p, 5), 5)
+	require.Empty(t, b.preview(s).ID, "the hold is lifted")
+}
+
+func TestRedriver_AffectsOnlyPreviewedLetters(t *testing.T) {
+	t.Parallel()
+	for action, other := range map[Action]Action{Redrive: Dismiss, Dismiss: Redrive} {
+		b := setup(t)
+		r := Redriver{Pool: b.pool, Store: b.store}
+		add := func(n int) {
+			record := &kgo.Record{
+				Topic: schemas.TopicOrder, Offset: int64(n), Key: []byte(strconv.Itoa(n)), Value: []byte("{}"), Timestamp: time.Now().Add(time.Second),
+				Headers: []kgo.RecordHeader{{Key: "id", Value: fmt.Append(nil, "e-", n)}, {Key: "eventType", Value: []byte(schemas.EventOrderCreated)}},
+			}
+			require.NoError(t, b.store.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, fmt.Sprint("cause ", n))))
+		}
+		add(1)
+		add(2)
+		narrowing := map[string]Letters{
+			"ID": {ID: new(int64(1))}, "Topic": {Topic: "other"}, "Cause": {Cause: "cause 2"}, "Since": {Since: time.Now().Add(time.Hour)},
+		}
+		for field := range reflect.TypeFor[Letters]().Fields() {
+			require.Contains(t, slices.Collect(maps.Keys(narrowing)), field.Name, "add a case for the new filter")
+			plan, err := r.Preview(t.Context(), action, narrowing[field.Name])
+			require.NoError(t, err)
+			require.Equal(t, map[string]int{"ID": 1, "Cause": 1}[field.Name], plan.Items, "%s: %+v", field.Name, plan)
+		}
+
+		plan, err := r.Preview(t.Context(), action, Letters{})
+		require.NoError(t, err)
+		require.Equal(t, 2, plan.Items)
+		add(3)
+		require.NoError(t, b.store.EndDeadLetter(t.Context(), 2, "dismissed", by))
+		_, err = r.Execute(t.Context(), other, plan.ID, by)
+		require.ErrorIs(t, err, ErrInvalid)
+		for range 2 {
+			_, err = r.Execute(t.Context(), action, plan.ID, by)
+			require.NoError(t, err)
+			require.Equal(t, 3, b.count("SELECT min(id) FROM ebb.dead_letters WHERE ended = ''"))
+			require.Equal(t, map[Action]int{Redrive: 1}[action], b.count("SELECT count(*) FROM ebb.sagas"))
+		}
+	}
+}

@@ -1,0 +1,108 @@
+// Package resolve applies an operator's decision about a saga or one of its steps. The CLI and the
+// console both call [Apply], so they validate and confirm in the same way.
+package resolve
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// Errors of Apply. Nothing is changed in either case.
+var (
+	ErrInvalid = errors.New("invalid request")
+	// ErrUnconfirmed means that the step could not be undone automatically afterward, and
+	// Request.WithoutReply is not set.
+	ErrUnconfirmed = errors.New("nothing was changed: the undo request needs the destination's response, which is missing or unusable")
+)
+
+// Request is an operator's decision.
+type Request struct {
+	Action inspect.Action `json:"action"`
+	// Destination and Direction (do by default, or undo) name the step. Keep and Compensate apply
+	// to the whole saga and take neither.
+	Destination string `json:"destination"`
+	Direction   string `json:"direction"`
+	// Where refers to the record of manual work, such as a ticket. ByHand requires it.
+	Where string `json:"where"`
+	// Reply and Status (200 by default) are the destination's response, for Happened and ByHand.
+	Reply  string `json:"reply"`
+	Status int    `json:"status,omitempty"`
+	// WithoutReply confirms that the step may have to be undone manually.
+	WithoutReply bool `json:"withoutReply,omitempty"`
+}
+
+// Validate returns ErrInvalid if the request lacks a field, or has one that its action ignores.
+func (r Request) Validate() error {
+	var problem string
+	switch succeeded := r.Action == inspect.Happened || r.Action == inspect.ByHand; {
+	case (r.Action == inspect.Keep || r.Action == inspect.Compensate) && r.Destination+r.Direction != "":
+		problem = string(r.Action) + " applies to the whole saga and takes no destination or direction"
+	case r.Action == inspect.ByHand && strings.TrimSpace(r.Where) == "":
+		problem = "specify where the manual work is recorded, such as a ticket"
+	case r.Action != inspect.ByHand && r.Where != "":
+		problem = "where applies only to a step that was done by hand"
+	case !succeeded && (r.Reply != "" || r.WithoutReply):
+		problem = "the reply options apply only to a step that happened or was done by hand"
+	case r.Status != 0 && (r.Reply == "" || r.Status < 100 || r.Status > 599):
+		problem = "status must be an HTTP status code and requires a reply"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%w: %s", ErrInvalid, problem)
+}
+
+// Apply applies the decision to the saga. Retries and cancels belong to package bulk. Errors:
+// ErrInvalid, ErrUnconfirmed, and those of the saga store.
+func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, by sagastore.Action) error {
+	if err := r.Validate(); err != nil {
+		return err
+	}
+	dir, err := saga.ParseDirection(cmp.Or(r.Direction, saga.Do.String()))
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	switch r.Action {
+	case inspect.Keep:
+		return store.KeepPastPivot(ctx, id, by)
+	case inspect.Compensate:
+		return store.CompensateSaga(ctx, id, by)
+	case inspect.NotHappened:
+		return store.ResolveNotHappened(ctx, id, r.Destination, dir, by)
+	case inspect.Waive:
+		return store.Waive(ctx, id, r.Destination, dir, by)
+	case inspect.Happened, inspect.ByHand:
+		return markSucceeded(ctx, store, id, dir, r, by)
+	default:
+		return fmt.Errorf("%w: unsupported action %q", ErrInvalid, r.Action)
+	}
+}
+
+func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir saga.Direction, r Request, by sagastore.Action) error {
+	step, err := store.OpenStep(ctx, id, r.Destination, dir)
+	if err != nil {
+		return err
+	}
+	var reply *sagastore.Response
+	if r.Reply != "" {
+		reply = &sagastore.Response{Status: cmp.Or(r.Status, http.StatusOK), Body: []byte(r.Reply)}
+	}
+	resolution, err := endpoint.ResolutionOf(ctx, store, step, reply)
+	switch {
+	case err != nil:
+		return err
+	case resolution.Revert == saga.RevertBroken && !r.WithoutReply:
+		return ErrUnconfirmed
+	case r.Action == inspect.ByHand:
+		return store.ResolveByHand(ctx, id, r.Destination, dir, r.Where, resolution, by)
+	}
+	return store.ResolveHappened(ctx, id, r.Destination, dir, resolution, by)
+}
