@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -26,11 +28,16 @@ type ClientConfig struct {
 	// Credentials do not belong in it.
 	URLs []string
 
-	// Username and Password authenticate by HTTP basic auth. Zero: none.
-	Username, Password string
+	// Username and Password authenticate by HTTP basic auth. Zero: none. Password is called for
+	// every request, so that it can be rotated.
+	Username string
+	Password func() (string, error)
 
 	// TLS for https URLs. Nil: the system's defaults.
 	TLS *tls.Config
+
+	// DialTLS, if set, opens https connections that use no proxy, in place of TLS.
+	DialTLS func(ctx context.Context, network, address string) (net.Conn, error)
 
 	// Timeout of one request. Zero: 30 seconds.
 	Timeout time.Duration
@@ -74,7 +81,7 @@ func (c ClientConfig) validate() error {
 			errs = append(errs, fmt.Errorf("URLs[%d]: it holds credentials; use Username and Password", i))
 		}
 	}
-	if c.Username == "" && c.Password != "" {
+	if c.Username == "" && c.Password != nil {
 		errs = append(errs, errors.New("setting Username is missing, and Password is set"))
 	}
 	if c.Timeout < 0 {
@@ -83,7 +90,7 @@ func (c ClientConfig) validate() error {
 	return errors.Join(errs...)
 }
 
-// Client finds and registers schemas. It caches responses without limit, since the meaning of an id never changes. It is safe for
+// Client finds and registers schemas. It caches responses until [Client.Refresh] finds that ids have changed. It is safe for
 // concurrent use.
 type Client struct {
 	sr      *sr.Client
@@ -96,6 +103,8 @@ type Client struct {
 	flight  singleflight.Group
 	writers sync.Map // int -> *writer
 	ids     sync.Map // *message -> int
+	// generation counts how often Refresh has changed the meaning of ids.
+	generation atomic.Int64
 }
 
 // NewClient returns a client; it does not connect yet.
@@ -105,7 +114,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	}
 	cfg = cfg.withDefaults()
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.TLSClientConfig = cfg.TLS
+	transport.TLSClientConfig, transport.DialTLSContext = cfg.TLS, cfg.DialTLS
 	hc := &http.Client{
 		Timeout:   cfg.Timeout,
 		Transport: limitedTransport{transport},
@@ -114,7 +123,14 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	}
 	opts := []sr.ClientOpt{sr.URLs(cfg.URLs...), sr.HTTPClient(hc), sr.UserAgent("ebb")}
 	if cfg.Username != "" {
-		opts = append(opts, sr.BasicAuth(cfg.Username, cfg.Password))
+		opts = append(opts, sr.PreReq(func(r *http.Request) (err error) {
+			var password string
+			if cfg.Password != nil {
+				password, err = cfg.Password()
+			}
+			r.SetBasicAuth(cfg.Username, password)
+			return err
+		}))
 	}
 	client, err := sr.NewClient(opts...)
 	if err != nil {
@@ -184,19 +200,16 @@ func (c *Client) idOf(ctx context.Context, m *message) (int, error) {
 		if id, ok := c.ids.Load(m); ok {
 			return id, nil
 		}
-		found, err := c.sr.LookupSchema(ctx, m.Subject, sr.Schema{Schema: m.Schema})
-		if notFound(err, codeSubject, codeVersion, codeSchema) {
-			return nil, &NotRegisteredError{Subject: m.Subject}
-		}
-		if err == nil && found.ID <= 0 {
-			err = errors.New("the reply has no schema id")
+		id, err := c.lookUp(ctx, m)
+		if _, away := errors.AsType[*UnavailableError](err); away {
+			return c.knownID(ctx, m, err)
 		}
 		if err != nil {
-			return c.knownID(ctx, m, unavailable("subject "+m.Subject, err))
+			return nil, err
 		}
-		c.learn(m, found.ID)
-		c.known.learnID(ctx, m, found.ID)
-		return found.ID, nil
+		c.learn(m, id)
+		c.known.learnID(ctx, m, id)
+		return id, nil
 	})
 	if err != nil {
 		return 0, err
@@ -218,7 +231,7 @@ func (c *Client) knownID(ctx context.Context, m *message, away error) (any, erro
 // learn caches the id of one of our types, in both directions.
 func (c *Client) learn(m *message, id int) {
 	if w, err := newWriter(id, m.schema); err == nil {
-		c.writers.LoadOrStore(id, w)
+		c.writers.Store(id, w)
 	}
 	c.ids.Store(m, id)
 }

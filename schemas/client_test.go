@@ -280,7 +280,7 @@ func TestRegisterChecksForItself(t *testing.T) {
 func TestClientConfig(t *testing.T) {
 	t.Parallel()
 	_, err := schemas.NewClient(schemas.ClientConfig{
-		URLs: []string{"localhost:8081", "http://u:hunter2@h"}, Password: "hunter2", Timeout: -1,
+		URLs: []string{"localhost:8081", "http://u:hunter2@h"}, Password: password("hunter2"), Timeout: -1,
 	})
 	require.ErrorContains(t, err, "URLs[0]")
 	require.ErrorContains(t, err, "URLs[1]")
@@ -299,9 +299,13 @@ func TestCredentialsAreSent(t *testing.T) {
 		seen <- r.Header.Get("Authorization")
 		w.WriteHeader(http.StatusForbidden)
 	})
-	client, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{registry.url}, Username: "u", Password: "p"})
+	client, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{registry.url}, Username: "u", Password: password("p")})
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	require.Error(t, client.Warm(t.Context()))
 	require.Equal(t, "Basic dTpw", testkit.Receive(t, seen, "a request"))
+}
+
+func password(text string) func() (string, error) {
+	return func() (string, error) { return text, nil }
 }

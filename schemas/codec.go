@@ -21,15 +21,16 @@ const (
 // Codec encodes event values as Kafka payloads and decodes them. It is safe for concurrent use.
 type Codec struct {
 	client   *Client
-	resolved sync.Map // int -> *twmb.Schema, by the writer's id
+	resolved sync.Map // *writer -> *twmb.Schema
 	seed     maphash.Seed
 	recent   [1 << 10]atomic.Pointer[recentPayload] // by hash
 }
 
 // recentPayload is a payload that was decoded: the consumers of all destinations of a process decode the same ones.
 type recentPayload struct {
-	payload []byte
-	decoded Decoded
+	payload    []byte
+	decoded    Decoded
+	generation int64 // of the client
 }
 
 // maxRecent is the largest payload that is cached, and the largest JSON made of one, in bytes.
@@ -55,13 +56,14 @@ func (c *Codec) Decode(ctx context.Context, payload []byte) (Decoded, error) {
 		return c.decode(ctx, payload, 0)
 	}
 	at := &c.recent[maphash.Bytes(c.seed, payload)%uint64(len(c.recent))]
-	if r := at.Load(); r != nil && bytes.Equal(r.payload, payload) {
+	generation := c.client.generation.Load()
+	if r := at.Load(); r != nil && r.generation == generation && bytes.Equal(r.payload, payload) {
 		return r.decoded, nil
 	}
 	payload = bytes.Clone(payload) // a record's value shares the memory of all records that were fetched with it
 	out, err := c.decode(ctx, payload, 0)
 	if err == nil && len(out.JSON) <= maxRecent {
-		at.Store(&recentPayload{payload, out})
+		at.Store(&recentPayload{payload, out, generation})
 	}
 	return out, err
 }
@@ -123,7 +125,7 @@ func (c *Codec) DecodeMessage(ctx context.Context, payload []byte) (Event, error
 
 // resolve returns the schema that reads the writer's bytes as our type.
 func (c *Codec) resolve(w *writer, m *message) (*twmb.Schema, error) {
-	if schema, ok := c.resolved.Load(w.id); ok {
+	if schema, ok := c.resolved.Load(w); ok {
 		return schema.(*twmb.Schema), nil
 	}
 	schema, err := twmb.Resolve(w.schema, m.schema)
@@ -133,7 +135,7 @@ func (c *Codec) resolve(w *writer, m *message) (*twmb.Schema, error) {
 	if err := sameMeaning(m, w); err != nil {
 		return nil, err
 	}
-	c.resolved.Store(w.id, schema)
+	c.resolved.Store(w, schema)
 	return schema, nil
 }
 

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"net/http"
 	"sync"
+	"time"
 
+	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -17,8 +19,9 @@ type schemaWait struct {
 	registry *schemas.Client
 	known    chan struct{} // closed when the ids are known
 
-	mu  sync.Mutex
-	err error // of the last attempt
+	mu   sync.Mutex
+	err  error // of the last attempt
+	lost error // of the last refresh that reached the registry
 }
 
 func newSchemaWait(registry *schemas.Client) *schemaWait {
@@ -44,8 +47,26 @@ func (w *schemaWait) actor(ctx context.Context) error {
 	if err := w.run(ctx); err != nil {
 		return err
 	}
-	<-ctx.Done()
+	for sleep.For(ctx, schemaRefreshInterval) {
+		if err := w.registry.Refresh(ctx); !isAny[*schemas.UnavailableError](err) {
+			w.mu.Lock()
+			w.lost = err
+			w.mu.Unlock()
+		}
+	}
 	return nil
+}
+
+const schemaRefreshInterval = 10 * time.Second
+
+// current is the readiness check. It also fails while the registry has lost the schemas.
+func (w *schemaWait) current(ctx context.Context) error {
+	if err := w.check(ctx); err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.lost
 }
 
 // after runs a part of a role once the ids are known.
@@ -60,7 +81,7 @@ func (w *schemaWait) after(run func(ctx context.Context) error) func(ctx context
 	}
 }
 
-// check is the readiness check.
+// check fails until the ids are known.
 func (w *schemaWait) check(context.Context) error {
 	select {
 	case <-w.known:

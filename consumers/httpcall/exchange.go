@@ -13,6 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
 )
 
 // errAttemptTimeout is the cause of a context that ran out of the attempt's own time, as opposed to the caller's.
@@ -59,7 +60,9 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 	if failure = s.receive(ctx, reply, newScrubber(live.Secrets), a, x); failure != nil {
 		failure.Host = host
 	}
-	if x.Status == http.StatusUnauthorized && token != "" {
+	// A token also keeps getting 403 after its client has been granted the missing scope.
+	forbidden := x.Status == http.StatusForbidden && Classify(a, *x).Class == saga.ClassMisconfigured
+	if token != "" && (x.Status == http.StatusUnauthorized || forbidden) {
 		s.tokens.drop(token)
 	}
 	return failure

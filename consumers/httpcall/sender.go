@@ -23,6 +23,10 @@ const (
 	maxHeader      = 64 << 10
 	idleTimeout    = 20 * time.Second // below what servers usually allow, so that an idle connection is rarely a dead one
 	connectTimeout = 10 * time.Second
+	// A busy connection never times out, so it would never follow a DNS change. Connections are
+	// replaced at maxConnAge, or at minConnAge once the server looks like the wrong one.
+	maxConnAge = time.Minute
+	minConnAge = time.Second
 )
 
 // Config describes a Sender; FromSpec fills it.
@@ -64,12 +68,16 @@ type Sender struct {
 	mu           sync.Mutex
 	certificates config.Certificates
 	transport    *http.Transport // for these certificates
+	created      time.Time       // of transport
+	suspect      bool            // transport has received a response that a retired server would send
 }
 
 // NewSender returns a Sender.
 func NewSender(cfg Config) *Sender {
 	// The token endpoint is another host: it is not shown our certificate.
-	return &Sender{cfg: cfg, transport: cfg.transport(cfg.TLS), tokens: newTokens(cfg.transport(cfg.TLS), min(connectTimeout, cfg.Timeout))}
+	forTokens := cfg.transport(cfg.TLS)
+	forTokens.DisableKeepAlives = true
+	return &Sender{cfg: cfg, transport: cfg.transport(cfg.TLS), created: time.Now(), tokens: newTokens(forTokens, min(connectTimeout, cfg.Timeout))}
 }
 
 // Close closes idle connections. Calls in flight go on.
@@ -77,13 +85,12 @@ func (s *Sender) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.transport.CloseIdleConnections()
-	s.tokens.client.CloseIdleConnections()
 }
 
 // Attempt is one attempt of a step.
 type Attempt struct {
 	Request render.Request
-	// Key is the Idempotency-Key, for example "<event id>:billing:do". Required.
+	// Key is the Idempotency-Key, from [saga.Key]. Required.
 	Key string
 	// Traceparent is the W3C trace context of the step; empty for none.
 	Traceparent string
@@ -140,6 +147,11 @@ func (s *Sender) Send(ctx context.Context, a Attempt) Exchange {
 	if x.Result = Classify(a, x); x.Class == saga.ClassRetry {
 		x.RetryAfter = wait
 	}
+	if x.Status >= 500 || x.Status == http.StatusNotFound || x.Status == http.StatusGone || x.Class == saga.ClassMisconfigured {
+		s.mu.Lock()
+		s.suspect = true
+		s.mu.Unlock()
+	}
 	s.cfg.Logger.LogAttrs(ctx, slog.LevelDebug, "httpcall: attempt ended",
 		slog.String("destination", s.cfg.Destination),
 		slog.String("key", a.Key),
@@ -174,6 +186,10 @@ func (s *Sender) transportFor(c config.Certificates) (*http.Transport, *Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if c == s.certificates {
+		if age := time.Since(s.created); age > maxConnAge || s.suspect && age > minConnAge {
+			s.transport.CloseIdleConnections()
+			s.transport, s.created, s.suspect = s.transport.Clone(), time.Now(), false
+		}
 		return s.transport, nil
 	}
 	config, bad := clientTLS(c)

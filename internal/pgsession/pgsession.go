@@ -51,6 +51,8 @@ func Pool(dsn, app string, conns int32) (*pgxpool.Config, error) {
 	}
 	bound(cfg.ConnConfig, app)
 	cfg.MaxConns = conns
+	reloadCredentials(cfg, dsn)
+	discardStale(cfg)
 	return cfg, nil
 }
 

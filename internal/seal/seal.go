@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync"
+	"time"
 )
 
 // Env is the environment variable that holds the ring, and FileEnv the one that names a file with it.
@@ -35,7 +37,38 @@ func (e *KeyError) Error() string {
 }
 
 // Ring is a list of keys. It seals with the first and opens with any. The zero value has none.
-type Ring struct{ keys []key }
+type Ring struct {
+	keys []key
+	file *keyFile // nil unless the keys came from a file
+}
+
+// keyFile caches the keys of a file that may be rotated while the process runs.
+type keyFile struct {
+	read func() ([]byte, error)
+
+	mu     sync.Mutex
+	keys   []key
+	readAt time.Time
+}
+
+// current returns the ring's keys, reading its file at most once a second. The last valid keys stay
+// in use while the file is missing or invalid.
+func (r Ring) current() []key {
+	f := r.file
+	if f == nil {
+		return r.keys
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.readAt) > time.Second {
+		f.readAt = time.Now()
+		data, readErr := f.read()
+		if latest, err := Parse(string(data)); readErr == nil && err == nil && !latest.IsZero() {
+			f.keys = latest.keys
+		}
+	}
+	return f.keys
+}
 
 type key struct {
 	id   string
@@ -70,7 +103,11 @@ func Load(env func(name string) (string, bool), readFile func(path string) ([]by
 	if len(strings.TrimSpace(string(data))) == 0 {
 		return Ring{}, fmt.Errorf("%s: %s is empty; write a key into it with: openssl rand -base64 %d", FileEnv, path, keyBytes)
 	}
-	return Parse(string(data))
+	r, err := Parse(string(data))
+	if err == nil {
+		r.file = &keyFile{read: func() ([]byte, error) { return readFile(path) }, keys: r.keys}
+	}
+	return r, err
 }
 
 // Parse parses keys in base64, separated by commas or line breaks. Empty text is the zero Ring. The error has the position of the
@@ -112,7 +149,7 @@ func (r Ring) Seal(plain []byte, row string) (string, error) {
 	if r.IsZero() {
 		return "", ErrNoKey
 	}
-	k := r.keys[0]
+	k := r.current()[0]
 	nonce := make([]byte, k.aead.NonceSize(), k.aead.NonceSize()+len(plain)+k.aead.Overhead())
 	_, _ = rand.Read(nonce) // never fails
 	return k.id + ":" + base64.StdEncoding.EncodeToString(k.aead.Seal(nonce, nonce, plain, []byte(row))), nil
@@ -125,7 +162,7 @@ func (r Ring) Open(text, row string) ([]byte, error) {
 	if err != nil || id == "" {
 		return nil, ErrBroken
 	}
-	for _, k := range r.keys {
+	for _, k := range r.current() {
 		if k.id != id {
 			continue
 		}

@@ -60,11 +60,10 @@ func (k Kafka) Options() ([]kgo.Opt, error) {
 	}
 	var out []kgo.Opt
 	if k.encrypted() {
-		config, err := k.tls()
-		if err != nil {
+		if _, err := k.tls(); err != nil {
 			return nil, err
 		}
-		out = append(out, kgo.DialTLSConfig(config))
+		out = append(out, kgo.Dialer(dialTLS(k.tls)))
 	}
 	if mechanism, err := k.sasl(); err != nil {
 		return nil, err
@@ -84,10 +83,11 @@ func (k Kafka) tls() (*tls.Config, error) {
 		config.RootCAs = pool
 	}
 	if k.CertFile != "" {
-		if _, err := tls.LoadX509KeyPair(k.CertFile, k.KeyFile); err != nil {
+		pair, err := tls.LoadX509KeyPair(k.CertFile, k.KeyFile)
+		if err != nil {
 			return nil, &SettingError{KafkaCert, err.Error(), "name a PEM certificate, and its own key in " + KafkaKey}
 		}
-		config.GetClientCertificate = clientCertificate(k.CertFile, k.KeyFile)
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	}
 	return config, nil
 }

@@ -15,6 +15,10 @@ func Registry(urls []string, lookup Lookup) (schemas.ClientConfig, error) {
 			return cfg, err
 		}
 		cfg.TLS = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pool}
+		cfg.DialTLS = dialTLS(func() (*tls.Config, error) {
+			latest, err := authorities(RegistryCA, path)
+			return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: latest}, err
+		})
 	}
 	path := lookup.value(RegistryPassword)
 	switch {
@@ -25,7 +29,7 @@ func Registry(urls []string, lookup Lookup) (schemas.ClientConfig, error) {
 	case path == "":
 		return cfg, &SettingError{RegistryPassword, "it is not set, and " + RegistryUser + " is", "name a file with the user's password"}
 	}
-	var err error
-	cfg.Password, err = secret(RegistryPassword, path)
+	cfg.Password = func() (string, error) { return secret(RegistryPassword, path) }
+	_, err := cfg.Password()
 	return cfg, err
 }

@@ -112,7 +112,7 @@ func (k Kafka) sasl() (sasl.Mechanism, error) {
 	return scram.Sha512(login), nil
 }
 
-// issued returns a function that gets tokens from the endpoint, and keeps each until shortly before it expires.
+// issued returns a function that gets tokens from the endpoint, and keeps each for at most a minute.
 func (k Kafka) issued(password func() (string, error)) func() (string, error) {
 	client := context.WithValue(context.Background(), oauth2.HTTPClient, &http.Client{Timeout: 10 * time.Second})
 	source := oauth2.ReuseTokenSource(nil, tokenSource(func() (*oauth2.Token, error) {
@@ -121,7 +121,12 @@ func (k Kafka) issued(password func() (string, error)) func() (string, error) {
 			return nil, err
 		}
 		c := clientcredentials.Config{ClientID: k.User, ClientSecret: secret, TokenURL: k.TokenURL, Scopes: strings.Fields(k.Scope)}
-		return c.Token(client)
+		token, err := c.Token(client)
+		// A broker's rejection is not reported here, so a revoked token must age out.
+		if limit := time.Now().Add(time.Minute); err == nil && (token.Expiry.IsZero() || token.Expiry.After(limit)) {
+			token.Expiry = limit
+		}
+		return token, err
 	}))
 	return func() (string, error) {
 		token, err := source.Token()

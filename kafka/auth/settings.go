@@ -2,11 +2,14 @@ package auth
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"net"
 	"os"
 	"strconv"
+	"time"
 )
 
 // Environment variables.
@@ -84,11 +87,15 @@ func authorities(variable, path string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// clientCertificate reads the client certificate from its files for every new connection.
-func clientCertificate(cert, key string) func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-	return func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		pair, err := tls.LoadX509KeyPair(cert, key)
-		return &pair, err
+// dialTLS returns a dial function that loads its certificates for every new connection.
+func dialTLS(load func() (*tls.Config, error)) func(ctx context.Context, network, address string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		cfg, err := load()
+		if err != nil {
+			return nil, err
+		}
+		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: cfg}
+		return dialer.DialContext(ctx, network, address)
 	}
 }
 

@@ -159,7 +159,12 @@ func Read(ctx context.Context, d Decoder, r *kgo.Record) (order.Outcome, error) 
 	if err != nil {
 		return order.Outcome{}, err
 	}
-	return Of(message)
+	out, err := Of(message)
+	// Saga events share one layout, so a reassigned schema id would turn one outcome into another.
+	if header := order.Trigger(topicread.Header(r, schemas.HeaderEventType)); err == nil && header != "" && header != out.Kind {
+		return order.Outcome{}, fmt.Errorf("the event type is %s, but the schema id is that of %s", header, out.Kind)
+	}
+	return out, err
 }
 
 // Of returns the outcome in a saga event. If the saga's aggregate is not an order of this service, OrderID is 0, which no order has.

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -42,7 +43,7 @@ func classifyCommit(err error) error {
 func unavailable(err error) bool {
 	var pg *pgconn.PgError
 	if errors.As(err, &pg) {
-		return transient(pg.Code)
+		return transient(pg.Code) || pgsession.Stale(pg.Code)
 	}
 	var (
 		connect    *pgconn.ConnectError
