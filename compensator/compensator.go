@@ -88,6 +88,8 @@ type Compensator struct {
 	cfg          Config
 	reader       *groupconsumer.Consumer
 	destinations *destinations.Runner
+	// polledAt is when the records being handled were first tried; zero between polls.
+	polledAt time.Time
 }
 
 // New checks the configuration; it does not connect.

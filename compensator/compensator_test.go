@@ -207,3 +207,13 @@ func TestG11TopicReadAgainCompensatesNothingAgain(t *testing.T) {
 	require.Equal(t, published, b.count("SELECT count(*) FROM ebb.outbox"))
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.steps WHERE state IN ('READY', 'WAITING', 'CALLING')"))
 }
+
+func TestCompensator_FutureTimestampDoesNotBlockPartition(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	request := b.kafka.Record(stream.EventID(101), 1, schemas.CompensationRequested{SagaID: uuid.New(), Class: "REFUSED", FailedAt: time.Now()}, 1)
+	request.Timestamp = time.Now().Add(50 * time.Minute)
+	b.kafka.Write(request)
+	b.start(never)
+	b.taken()
+}

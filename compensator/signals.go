@@ -13,10 +13,14 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// fresh is the age up to which a request may refer to a saga that is not visible yet. An older one is skipped: the sweeper finds the saga.
+// fresh is how long a poll waits for a saga that is not visible yet. After that the request is
+// skipped, and the sweeper finds the saga.
 const fresh = 2 * time.Second
 
 func (c *Compensator) take(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
+	if c.polledAt.IsZero() {
+		c.polledAt = time.Now()
+	}
 	signals := make([]sagastore.Signal, len(records))
 	within, cancel := context.WithTimeout(ctx, inbox.RegistryWait)
 	defer cancel()
@@ -26,7 +30,11 @@ func (c *Compensator) take(ctx context.Context, ids map[string][16]byte, records
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return c.cfg.Store.Compensate(ctx, sagastore.Reader{Name: c.cfg.Group, TopicIDs: ids}, signals)
+	err := c.cfg.Store.Compensate(ctx, sagastore.Reader{Name: c.cfg.Group, TopicIDs: ids}, signals)
+	if err == nil {
+		c.polledAt = time.Time{}
+	}
+	return err
 }
 
 // passes reports whether the headers show that a record is no signal, so that it is skipped undecoded: other groups handle it.
@@ -52,7 +60,7 @@ func (c *Compensator) read(ctx context.Context, r *kgo.Record) sagastore.Signal 
 	}
 	if !c.cancels(r) {
 		if m, ok := message.(*schemas.CompensationRequested); ok {
-			out.Begin = &sagastore.Begin{Saga: saga.ID(m.SagaID), Fresh: time.Since(r.Timestamp) < fresh}
+			out.Begin = &sagastore.Begin{Saga: saga.ID(m.SagaID), Fresh: time.Since(c.polledAt) < fresh}
 		}
 		out.Skip = out.Begin == nil
 		return out

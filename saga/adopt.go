@@ -1,17 +1,27 @@
 package saga
 
-import "slices"
+import (
+	"slices"
+)
 
 // Adopt pins a do step that certainly did not happen to another version of its destination, and reports whether it did. It does not where
 // steps of the saga would then wait for each other in a cycle, since each may be pinned to a version of its own time. The step is then as if
 // it had been planned with the new version; Claim checks again whether it may be sent.
 func (a *Aggregate) Adopt(id ID, dest string, version int, rules *Rules) bool {
 	s, t := a.lookup(id, dest, Do)
-	if t == nil || s.leadsTo(rules.After, dest, len(s.Steps)) {
+	if t == nil || s.leadsTo(rules.After, dest, len(s.Steps)) || s.replacesDependency(t.Rules.After, rules.After) {
 		return false
 	}
 	t.SpecVersion, t.Rules = version, rules
 	return true
+}
+
+// replacesDependency reports whether a new version swaps a dependency in this saga for one outside
+// it, as after a rename. The step would no longer wait for that call or see its response.
+func (s *Saga) replacesDependency(old, next []string) bool {
+	dropped := func(name string) bool { return s.Step(name, Do) != nil && !slices.Contains(next, name) }
+	unplanned := func(name string) bool { return s.Step(name, Do) == nil && !slices.Contains(old, name) }
+	return slices.ContainsFunc(old, dropped) && slices.ContainsFunc(next, unplanned)
 }
 
 // leadsTo reports whether one of the destinations in from comes after dest, directly or over at most depth others.

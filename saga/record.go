@@ -351,7 +351,7 @@ func (t *Step) nextAttemptAt(env Env, wait time.Duration) Instant {
 		d *= 2
 	}
 	if t.FirstAttempt != 0 {
-		d = min(d, t.Rules.BackoffBase+env.Now.Sub(t.FirstAttempt))
+		d = min(d, t.Rules.BackoffBase+max(0, env.Now.Sub(t.FirstAttempt)))
 	}
 	if t.Rules.BackoffMax > 0 {
 		d = min(d, t.Rules.BackoffMax)

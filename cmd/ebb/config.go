@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -126,7 +125,10 @@ func (c *configApplyCmd) Run(e *env) error {
 	if err != nil {
 		return e.problems(err)
 	}
-	changes, err := applyDestinations(e.ctx, s.store, set, c.mode())
+	changes, err := destinations.Apply(e.ctx, s.store, set, c.mode())
+	if isAny[*config.Problems](err) {
+		return e.problems(err)
+	}
 	printErr := list(e, appliedChanges(changes, set), func(w io.Writer, changes []appliedChange) {
 		for _, ch := range changes {
 			fmt.Fprintf(w, "%-20s %s, version %d", ch.Name, ch.Action, ch.Version)
@@ -179,12 +181,4 @@ func appliedChanges(changes []sagastore.Change, set []*config.Spec) []appliedCha
 		}
 	}
 	return out
-}
-
-func applyDestinations(ctx context.Context, store *sagastore.Store, set []*config.Spec, mode sagastore.Mode) ([]sagastore.Change, error) {
-	list := make([]sagastore.Destination, len(set))
-	for i, file := range set {
-		list[i] = endpoint.Destination(file)
-	}
-	return store.Apply(ctx, list, mode)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/seal"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -90,6 +91,16 @@ type kafka struct {
 // asking returns a client for questions, whose failures are shown at once.
 func (k kafka) asking() (*kgo.Client, error) {
 	return kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(k.brokers...), kgo.RequestRetries(1)}, k.options...)...)
+}
+
+// watermark returns the current end of a topic.
+func (k kafka) watermark(ctx context.Context, topic string) (*sagastore.Watermark, error) {
+	client, err := k.asking()
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	return inbox.Watermark(ctx, client, topic)
 }
 
 // checkKafka returns the configuration of Kafka clients, or an error if the brokers refuse the connection. Unreachable
@@ -192,7 +203,7 @@ func (e *env) begin(ctx context.Context, w where, conns int32) (*session, error)
 		return nil, &usageError{err}
 	}
 	s := &session{pool: pool, kafka: at, registry: registry, codec: schemas.NewCodec(registry), schemas: newSchemaWait(registry), guard: guard, ring: ring}
-	s.store, err = sagastore.Open(sagastore.Config{Pool: pool, Encoder: s.codec, Ring: ring, Logger: e.log})
+	s.store, err = sagastore.Open(sagastore.Config{Pool: pool, Encoder: s.codec, Ring: ring, Watermark: at.watermark, Logger: e.log})
 	if err != nil {
 		s.close()
 		return nil, err
@@ -211,6 +222,11 @@ func poolConfig(dsn string, conns int32) (*pgxpool.Config, error) {
 
 // ping checks the connection to the database. If the server refuses it, the error says how to fix that.
 func (s *session) ping(ctx context.Context) error { return auth.ExplainPostgres(s.pool.Ping(ctx)) }
+
+// writable is the readiness check of a service that writes to the database.
+func (s *session) writable(ctx context.Context) error {
+	return auth.ExplainPostgres(pgsession.Writable(ctx, s.pool))
+}
 
 func (s *session) close() {
 	for _, f := range slices.Backward(s.atEnd) {

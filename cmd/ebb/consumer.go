@@ -65,6 +65,7 @@ func addConsumers(g *lifecycle.Group, ops *lifecycle.Ops, s *session, dir string
 	folder := destinations.NewFolder(destinations.FolderConfig{
 		Dir: dir, Only: set.only, Store: s.store, Sealable: !s.ring.IsZero(), Worker: set.worker, Logger: log,
 	})
+	ops.Check("destination files", func(context.Context) error { return folder.Err() })
 	g.Add("destination files", s.ready(folder.Run))
 
 	consumers := destinations.New(destinations.Config{Versions: s.store, Only: set.only, Logger: log,

@@ -78,8 +78,8 @@ func (e *env) role(name string, w where, v served, conns int32, add func(g *life
 	var g lifecycle.Group
 	ops := lifecycle.NewOps()
 	addIdentityCheck(&g, ops, s.guard)
-	ops.Check("postgres", s.ping)
-	ops.Check("schema registry", s.schemas.check)
+	ops.Check("postgres", s.writable)
+	ops.Check("schema registry", s.schemas.current)
 	g.Add("schemas", s.schemas.actor)
 	if err := add(&g, ops, s); err != nil {
 		return err

@@ -179,7 +179,7 @@ func (c *upCmd) serve(e *env, in *infra, set []*config.Spec, at listeners, gate 
 	var g lifecycle.Group
 	ops, mux := lifecycle.NewOps(), http.NewServeMux()
 	addIdentityCheck(&g, ops, s.guard)
-	ops.Check("postgres", s.pool.Ping)
+	ops.Check("postgres", s.writable)
 	in.watch(&g)
 	if at.simulator != nil {
 		sm, err := openSimulator(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync)
@@ -225,7 +225,14 @@ func applyAll(e *env, s *session, set []*config.Spec) error {
 			e.log.Warn("destination file", "problem", w.String())
 		}
 	}
-	changes, err := applyDestinations(e.ctx, s.store, set, sagastore.Replace)
+	registered, err := s.store.Versions(e.ctx)
+	if err != nil {
+		return err
+	}
+	if destinations.Ambiguous(set, registered) {
+		return nil // the consumers hold the file and report it, as under `ebb consumer`
+	}
+	changes, err := destinations.Apply(e.ctx, s.store, set, sagastore.Replace)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ var topKeys = []string{
 	"routes", "otherwise", "idempotent", "timeout", "concurrency", "rate_limit", "breaker", "retry",
 	"patience", "on_refused",
 	"success_when", "failure_when", "pending_when", "classify", "lookup", "redact",
-	"pivot", "compensation_hold",
+	"pivot", "compensation_hold", "renamed_from", "distinct_from",
 }
 
 // callKeys are the keys of a call, wherever it is written.
@@ -56,6 +56,7 @@ var callKeys = []string{"method", "url", "query", "headers", "content_type", "bo
 func (p *fileParser) document(root *node) {
 	p.fields(root, "", topKeys...)
 	p.identity(root)
+	p.renames(root)
 	p.spec.BaseURL = p.baseURL(root)
 	p.spec.Auth = p.auth(root.get("auth"))
 	if u, bad := checkBaseURL(p.spec.BaseURL.text); bad == "" && p.spec.Auth.Kind != AuthNone && checkTLS(u) != "" {

@@ -43,6 +43,13 @@ func (c *setChecker) add(s *Spec, pos Pos, message, suggestion string) {
 }
 
 func (c *setChecker) references(s *Spec) {
+	for _, name := range s.RenamedFrom {
+		if old := c.byName[name]; old != nil && old != s {
+			message := fmt.Sprintf("%q was renamed to %q, and both are defined: every call would be made twice", name, s.Name)
+			c.add(old, Pos{1, 1}, message, "remove this file")
+			c.add(s, Pos{1, 1}, message, "remove the other file, or renamed_from")
+		}
+	}
 	for _, n := range s.after {
 		c.known(s, n, "after")
 	}
@@ -194,7 +201,7 @@ func LoadDir(dir string, others ...*Spec) ([]*Spec, error) {
 	if named {
 		all := slices.Clone(specs)
 		for _, o := range others {
-			if !slices.ContainsFunc(specs, func(s *Spec) bool { return s.Name == o.Name }) {
+			if !slices.ContainsFunc(specs, func(s *Spec) bool { return s.Name == o.Name || slices.Contains(s.RenamedFrom, o.Name) }) {
 				all = append(all, o)
 			}
 		}

@@ -12,6 +12,10 @@ import (
 type Spec struct {
 	// Name is the destination, for example "billing".
 	Name string
+	// RenamedFrom lists earlier names of the destination. Registering the file removes them.
+	RenamedFrom []string
+	// DistinctFrom lists destinations that intentionally make the same call for the same events.
+	DistinctFrom []string
 	// File is the file's name as given to Parse.
 	File string
 	// Source is the file's content. It has references, never credentials.

@@ -32,9 +32,8 @@ type folder struct {
 	broken bool
 }
 
-// parse parses files, only that of one destination if only is not empty, and returns their problems. sealable says that there is a key for
-// the fields that they redact.
-func parse(files []config.File, only string, sealable bool) (folder, []config.Problem) {
+// parse parses files and returns their problems. sealable says that there is a key for the fields that they redact.
+func parse(files []config.File, sealable bool) (folder, []config.Problem) {
 	f := folder{files: map[string]*config.Spec{}}
 	var all []*config.Spec
 	var problems []config.Problem
@@ -53,7 +52,6 @@ func parse(files []config.File, only string, sealable bool) (folder, []config.Pr
 		f.names = append(f.names, s.Name)
 		first := f.files[s.Name]
 		switch {
-		case only != "" && s.Name != only:
 		case first != nil:
 			problems = append(problems, config.Problem{File: s.File, Line: 1, Column: 1, Message: fmt.Sprintf("destination %q is defined in %s too", s.Name, first.File)})
 		default:
@@ -111,9 +109,14 @@ func compare(f folder, registered history, seen map[string]fileState, alone bool
 	for name, was := range seen {
 		if was.present && !f.broken && f.files[name] == nil {
 			ended := firstFrom(was.version, registered[name], func(v *sagastore.Version) bool { return v.Removed })
+			if ended == 0 && !registered.active(name) { // the file was never accepted
+				now[name] = fileState{version: len(registered[name])}
+				continue
+			}
 			state(ended, sagastore.Destination{Name: name}, false)
 		}
 	}
+	next = withReverted(next, f, registered)
 	slices.SortFunc(next, func(a, b *sagastore.Version) int { return cmp.Compare(a.Name, b.Name) })
 	return next, now
 }
@@ -142,10 +145,18 @@ func last(versions []*sagastore.Version, wanted func(*sagastore.Version) bool) i
 // returns the reasons.
 func fitting(next []*sagastore.Version, f folder, registered history) ([]*sagastore.Version, []config.Problem) {
 	var problems []config.Problem
+	before, files := registered.inForce(), slices.Collect(maps.Values(f.files))
 	for len(next) > 0 {
-		found := problemsOf(config.CheckSet(together(next, f, registered)))
+		complete := withRemovals(next, f, registered)
+		after := together(complete, f, registered)
+		found := append(duplicates(before, after, files), problemsOf(config.CheckSet(after))...)
 		if len(found) == 0 {
-			break
+			for _, n := range next {
+				if !n.Removed {
+					n.FormerNames = formerNames(f.files[n.Name], before, after)
+				}
+			}
+			return complete, problems
 		}
 		problems = append(problems, found...)
 		named := func(n *sagastore.Version) bool {
@@ -155,6 +166,9 @@ func fitting(next []*sagastore.Version, f folder, registered history) ([]*sagast
 		removed := func(n *sagastore.Version) bool { return n.Removed }
 		// If the named files did not change, the end of a destination is the most likely cause.
 		switch {
+		case slices.ContainsFunc(next, func(n *sagastore.Version) bool { return named(n) && !registered.active(n.Name) }):
+			// A rejected new file may be the replacement of a removed one.
+			next = slices.DeleteFunc(slices.DeleteFunc(next, named), removed)
 		case slices.ContainsFunc(next, named):
 			next = slices.DeleteFunc(next, named)
 		case slices.ContainsFunc(next, removed):

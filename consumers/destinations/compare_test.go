@@ -8,14 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // file is a destination file whose content differs by n.
 func file(t testing.TB, name string, n int, after ...string) config.File {
 	t.Helper()
-	text := fmt.Sprintf("destination: %s\non: OrderCreated\nbase_url: http://v%d\nidempotent: true\nrequest: { method: POST, url: / }\nrevert: none\n", name, n)
+	text := fmt.Sprintf("destination: %s\non: OrderCreated\nbase_url: http://v%d\nidempotent: true\nrequest: { method: POST, url: /%[1]s }\nrevert: none\n", name, n)
 	for _, a := range after {
 		text += "after: " + a + "\n"
 	}
@@ -62,7 +61,7 @@ type replica struct {
 // look compares the folder with the registered versions, as a process does repeatedly.
 func (r *replica) look(alone bool, files ...config.File) {
 	r.t.Helper()
-	f, problems := parse(files, "", true)
+	f, problems := parse(files, true)
 	require.Empty(r.t, problems)
 	next, seen := compare(f, historyOf(r.versions), r.seen, alone)
 	r.put(next)
@@ -127,7 +126,7 @@ func TestAFileWithAnErrorEndsNothing(t *testing.T) {
 	reg := &registry{t: t}
 	r := &replica{registry: reg}
 	r.look(true, file(t, "billing", 0), file(t, "loyalty", 0))
-	f, problems := parse([]config.File{file(t, "billing", 0), {Path: "other.yaml", Data: []byte("destination: [")}}, "", true)
+	f, problems := parse([]config.File{file(t, "billing", 0), {Path: "other.yaml", Data: []byte("destination: [")}}, true)
 	require.NotEmpty(t, problems)
 	next, seen := compare(f, historyOf(reg.versions), r.seen, true)
 	require.Empty(t, next)
@@ -195,7 +194,7 @@ func TestFilesThatDoNotFitAreLeftOut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f, problems := parse(tc.files, "", true)
+			f, problems := parse(tc.files, true)
 			require.Empty(t, problems)
 			all := historyOf(reg.versions)
 			next, _ := compare(f, all, map[string]fileState{"billing": {1, true}, "shipping": {1, true}}, true)
@@ -208,12 +207,4 @@ func TestFilesThatDoNotFitAreLeftOut(t *testing.T) {
 			require.Contains(t, problems[0].String(), tc.why)
 		})
 	}
-}
-
-func TestOneDestinationOfAFolder(t *testing.T) {
-	t.Parallel()
-	f, problems := parse([]config.File{file(t, "billing", 0), file(t, "loyalty", 0)}, "loyalty", true)
-	require.Empty(t, problems)
-	require.Len(t, f.files, 1)
-	require.Equal(t, "loyalty", endpoint.Destination(f.files["loyalty"]).Name)
 }

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/ebbline/ebb/consumers/config"
@@ -36,6 +38,10 @@ type Folder struct {
 	versions    int
 	seen        map[string]fileState
 	problems    []string
+	// rejected has the files that could not be registered, by destination.
+	rejected map[string]*sagastore.Version
+	// loaded is set once the files found at startup have been processed.
+	loaded atomic.Bool
 
 	reads, registers logonce.Failure
 }
@@ -44,7 +50,8 @@ type Folder struct {
 type FolderConfig struct {
 	// Dir has the files. Required.
 	Dir string
-	// Only names the one destination to register. Empty means all.
+	// Only names the one destination that the process runs, which must exist. All files are
+	// registered regardless: orders would skip a destination whose own consumer starts later.
 	Only string
 	// Store has the registered versions. Required.
 	Store *sagastore.Store
@@ -61,7 +68,15 @@ func NewFolder(cfg FolderConfig) *Folder {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Folder{cfg: cfg}
+	return &Folder{cfg: cfg, rejected: map[string]*sagastore.Version{}}
+}
+
+// Err returns an error until the files found at startup have been registered or rejected.
+func (f *Folder) Err() error {
+	if !f.loaded.Load() {
+		return errors.New("destination files are not registered yet")
+	}
+	return nil
 }
 
 // UnknownError says that the one destination to be run has no file and is not registered.
@@ -91,6 +106,7 @@ func (f *Folder) look(ctx context.Context) (time.Duration, error) {
 	files, err := config.ReadDir(f.cfg.Dir)
 	f.reads.Observe(ctx, f.cfg.Logger, err, "destination files cannot be read, and the registered versions stay in force", "folder", f.cfg.Dir)
 	if err != nil {
+		f.loaded.Store(true) // a consumer may run without files
 		return interval, nil
 	}
 	if !slices.EqualFunc(files, f.read, sameFile) {
@@ -140,12 +156,13 @@ func (f *Folder) take(ctx context.Context, files []config.File) error {
 		return err
 	}
 	registered := historyOf(list)
-	found, problems := parse(files, f.cfg.Only, f.cfg.Sealable)
+	found, problems := parse(files, f.cfg.Sealable)
 	if err := f.known(found, registered); err != nil {
 		return err
 	}
-	next, seen := compare(found, registered, f.seen, f.alone)
-	next, unfit := fitting(next, found, registered)
+	proposed, seen := compare(found, registered, f.seen, f.alone)
+	proposed = slices.DeleteFunc(proposed, f.superseded)
+	next, unfit := fitting(slices.Clone(proposed), found, registered)
 	f.report(ctx, append(problems, unfit...))
 	if err := f.cfg.Store.SetProblem(ctx, f.cfg.Worker, strings.Join(f.problems, "; ")); err != nil {
 		return err
@@ -155,6 +172,7 @@ func (f *Folder) take(ctx context.Context, files []config.File) error {
 		changes, err = f.cfg.Store.Register(ctx, next)
 		if errors.Is(err, sagastore.ErrEmptyPlan) {
 			f.cfg.Logger.ErrorContext(ctx, "destination files are not taken", "problem", err)
+			next = nil
 		} else if err != nil {
 			return err
 		}
@@ -169,8 +187,32 @@ func (f *Folder) take(ctx context.Context, files []config.File) error {
 		}
 	}
 	f.reportOld(ctx, registered, seen)
+	f.track(proposed, next, seen)
 	f.seen, f.taken, f.versions = seen, files, len(list)+len(changes)
+	f.loaded.Store(true)
 	return nil
+}
+
+// track records which of the proposed versions were registered.
+func (f *Folder) track(proposed, accepted []*sagastore.Version, seen map[string]fileState) {
+	for _, v := range proposed {
+		switch {
+		case changeOf(accepted, v.Name) != nil:
+			seen[v.Name] = fileState{v.Version, !v.Removed}
+			delete(f.rejected, v.Name)
+		case v.Removed:
+			seen[v.Name] = f.seen[v.Name] // propose the removal again with the next change
+		default:
+			f.rejected[v.Name] = v
+		}
+	}
+	maps.DeleteFunc(f.rejected, func(name string, _ *sagastore.Version) bool { return !seen[name].present })
+}
+
+// superseded reports whether another replica has registered a correction of a rejected file.
+func (f *Folder) superseded(v *sagastore.Version) bool {
+	old := f.rejected[v.Name]
+	return old != nil && old.Hash == v.Hash && old.Version < v.Version
 }
 
 // known refuses a name that is neither in the folder nor registered: it is most likely mistyped.

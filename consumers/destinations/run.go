@@ -47,7 +47,7 @@ type Runner struct {
 type Config struct {
 	// Versions are the registered ones. Required.
 	Versions Versions
-	// Only names the one destination to run. Empty means all.
+	// Only names the one destination to run, under all names that it has had. Empty means all.
 	Only string
 	// Run does the work of this process for a destination until its context ends: at shutdown, or with the cause [worker.ErrReplaced] when
 	// there is a newer version. It is called for the newer version at once, while the earlier call may still have calls in flight. If it
@@ -59,9 +59,14 @@ type Config struct {
 
 // running is a destination's running function; Runner.mu guards it.
 type running struct {
-	version int
+	version *sagastore.Version
 	stop    context.CancelCauseFunc
 	err     error // why it does not run now
+}
+
+// runs also compares the content, because a restored database reuses version numbers.
+func (d *running) runs(v *sagastore.Version) bool {
+	return d.version.Version == v.Version && d.version.Hash == v.Hash
 }
 
 // New makes a Runner.
@@ -92,16 +97,22 @@ func (r *Runner) Run(ctx context.Context) error {
 func (r *Runner) update(ctx context.Context, versions map[string]*sagastore.Version) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for name, d := range r.running {
+		if versions[name] == nil { // lost in a restore
+			d.stop(worker.ErrReplaced)
+			delete(r.running, name)
+		}
+	}
 	for name, v := range versions {
 		before := r.running[name]
-		if r.cfg.Only != "" && name != r.cfg.Only || before != nil && before.version == v.Version {
+		if r.cfg.Only != "" && !sameLineage(versions, name, r.cfg.Only) || before != nil && before.runs(v) {
 			continue
 		}
 		if before != nil {
 			before.stop(worker.ErrReplaced)
 		}
 		own, stop := context.WithCancelCause(ctx)
-		now := &running{version: v.Version, stop: stop}
+		now := &running{version: v, stop: stop}
 		r.running[name] = now
 		r.all.Go(func() {
 			defer stop(nil)

@@ -192,6 +192,8 @@ func (h *health) faulted(id stepID, now time.Time) bool {
 type dbConnectivity struct {
 	mu    sync.Mutex
 	since time.Time
+	// clock is the last reading of the database's clock, requested at the local time clockSent.
+	clock, clockSent time.Time
 }
 
 func newDBConnectivity() *dbConnectivity { return &dbConnectivity{since: time.Now()} }
@@ -204,6 +206,17 @@ func (l *dbConnectivity) observe(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.since = time.Now()
+}
+
+// observeClock records a reading of the database's clock taken between two local times. A forward
+// jump counts as an interruption: it makes the leases of calls in flight look expired.
+func (l *dbConnectivity) observeClock(clock, sent, received time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.clock.IsZero() && clock.Sub(l.clock) > received.Sub(l.clockSent)+time.Second {
+		l.since = received
+	}
+	l.clock, l.clockSent = clock, sent
 }
 
 func (l *dbConnectivity) connectedFor(now time.Time) time.Duration {

@@ -65,7 +65,7 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	var err error
 	c.reader, err = groupconsumer.New(groupconsumer.Config{
 		Brokers: cfg.Brokers, Options: cfg.KafkaOptions, Group: c.group, Topics: []string{c.topic}, Logger: calls.log,
-		Offsets: c.positions, Since: c.addedAt, Handle: c.take, Ready: c.ready,
+		Offsets: c.positions, Since: c.addedAt, StartBy: c.addedOffset, Handle: c.take, Ready: c.ready,
 	})
 	return c, err
 }

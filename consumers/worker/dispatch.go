@@ -280,9 +280,9 @@ func (c *caller) expire(ctx context.Context) {
 		if sleep.For(ctx, every); ctx.Err() != nil {
 			return
 		}
+		// While there is no other traffic, only a successful ping shows that the connection works.
+		c.record.db.observe(c.ping(ctx, within))
 		if c.record.db.connectedFor(time.Now()) < c.dest.lease() {
-			// While there is no other traffic, only a successful ping shows that the connection works.
-			c.record.db.observe(c.ping(ctx, within))
 			continue
 		}
 		lost, err := c.cfg.Store.Expire(ctx, c.dest.Name, c.dir, c.cfg.Batch, within)
@@ -300,5 +300,10 @@ func (c *caller) expire(ctx context.Context) {
 func (c *caller) ping(ctx context.Context, within time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	return c.cfg.Store.Ping(ctx)
+	sent := time.Now()
+	now, err := c.cfg.Store.Now(ctx)
+	if err == nil {
+		c.record.db.observeClock(now, sent, time.Now())
+	}
+	return err
 }

@@ -27,6 +27,16 @@ func (c *Consumer) addedAt(ctx context.Context) (time.Time, error) {
 	return v.AppliedAt, nil
 }
 
+// addedOffset returns the end of a partition when the destination was added, or its start if that
+// is unknown.
+func (c *Consumer) addedOffset(ctx context.Context, topicID [16]byte, partition int32) (int64, error) {
+	v, err := c.calls.cfg.Store.VersionOf(ctx, c.calls.dest.Name, 1)
+	if err != nil || !v.Watermark.Covers(topicID) {
+		return 0, err
+	}
+	return v.Watermark.Ends[partition], nil
+}
+
 // readTopic reads until ctx ends. If the destination has never read anything, the topic may not exist yet, and is created.
 func (c *Consumer) readTopic(ctx context.Context) error {
 	if read, err := c.positions(ctx); err == nil && len(read) == 0 {

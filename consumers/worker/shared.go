@@ -115,6 +115,9 @@ func (s *shared) shareLimits(ctx context.Context, dir saga.Direction) {
 			s.updatePart(ctx)
 		}
 		s.sharing.Unlock()
+		if n, err := s.store.RebaseTimers(ctx, s.name); err == nil && n > 0 {
+			s.log.WarnContext(ctx, "the database clock was set back; rescheduled steps", "steps", n)
+		}
 		if n, err := s.store.EndFrozen(ctx, pgsession.IdleInTransaction); err == nil && n > 0 {
 			s.log.WarnContext(ctx, "a process was frozen in the middle of a transaction: what it held goes on", "sessions", n)
 		}

@@ -45,6 +45,9 @@ type Config struct {
 	// Since returns the time of the first record that the reader needs: partitions without a stored offset begin there. Nil means that they
 	// begin with their first record.
 	Since func(ctx context.Context) (time.Time, error)
+	// StartBy returns the highest offset at which a partition without a stored offset may start,
+	// whatever the timestamps of its records. Nil means no limit.
+	StartBy func(ctx context.Context, topicID [16]byte, partition int32) (int64, error)
 	// Handle stores records, in the order of each partition, and returns nil once they are stored. Required.
 	Handle func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error
 	// Skip reports whether the reader ignores a record. Polls with only such records are handled twice a second at most, with the last of
@@ -151,6 +154,7 @@ func (c *Consumer) options() []kgo.Opt {
 		kgo.AutoCommitInterval(commitInterval),
 		kgo.AdjustFetchOffsetsFn(c.adjustOffsets),
 		kgo.FetchMaxWait(500 * time.Millisecond),
+		kgo.MetadataMaxAge(10 * time.Second), // bounds how long new partitions go unread
 		kgo.MetadataMinAge(250 * time.Millisecond),
 	}, c.cfg.Options...)
 }

@@ -78,6 +78,13 @@ func (c *Consumer) startOffsets(ctx context.Context, assigned map[string]map[int
 			if err != nil {
 				return nil, err
 			}
+			if !known && committed.EpochOffset().Offset < 0 && c.cfg.StartBy != nil {
+				limit, err := c.cfg.StartBy(ctx, ids[topic], partition)
+				if err != nil {
+					return nil, err
+				}
+				start = min(start, max(limit, bounds.begin[topic][partition].Offset))
+			}
 			out[topic][partition] = kgo.NewOffset().At(start).WithEpoch(-1)
 		}
 	}

@@ -91,7 +91,9 @@ type operation struct {
 	pending    bool // it has pending items
 }
 
-const openSQL = `SELECT id, action, state, revision, batch, unreleased, rate, who, reason, release_at <= statement_timestamp(),
+// The rate delays a release by at most a second. A later release_at means that the clock was set back.
+const openSQL = `SELECT id, action, state, revision, batch, unreleased, rate, who, reason,
+	release_at <= statement_timestamp() OR release_at > clock_timestamp() + interval '2 seconds',
 	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING')
 FROM ebb.operations o WHERE ended_at IS NULL AND action = ANY ($1) ORDER BY id`
 

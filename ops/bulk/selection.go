@@ -223,7 +223,8 @@ const parkedStep = `t.state = 'PARKED' AND (@destination = '' OR t.destination =
 var events = `FROM ebb.events e LEFT JOIN ebb.sagas s ON s.id = e.id
 JOIN (SELECT * FROM ebb.destinations WHERE name = @destination ORDER BY version DESC LIMIT 1) AS d ON e.aggregate_type = d.aggregate AND e.type = ANY (d.event_types)
 WHERE e.created_at >= @from AND e.created_at < @until AND coalesce(s.state, 'RUNNING') IN ('RUNNING', 'COMPLETED')
-	AND %s (SELECT FROM ebb.steps t WHERE t.saga_id = e.id AND t.destination = @destination AND t.direction = 'do') AND ` + byOrder("e")
+	AND %s (SELECT FROM ebb.steps t WHERE t.saga_id = e.id AND t.destination = ANY (d.former_names || d.name) AND t.direction = 'do')
+	AND ` + byOrder("e")
 
 // selections have the columns of ebb.operation_items from number to epoch. Items are released in the order of their numbers: earlier events of
 // an order come first.

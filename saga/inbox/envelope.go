@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -197,13 +198,10 @@ func (e Envelope) readTime(h map[string]string, id saga.ID, r *kgo.Record) (time
 	return at.UTC(), ""
 }
 
-// maxSkew is how far the clock of a machine that makes event ids may be behind.
-const maxSkew = time.Hour
-
 // timeOf returns the record's time, or that of a much older id: such an event has been published again.
 func timeOf(id saga.ID, r *kgo.Record) time.Time {
 	if id := uuid.UUID(id); id.Version() == 7 {
-		if at := time.Unix(id.Time().UnixTime()); r.Timestamp.Sub(at) > maxSkew {
+		if at := time.Unix(id.Time().UnixTime()); r.Timestamp.Sub(at) > sagastore.MaxSkew {
 			return at.UTC()
 		}
 	}

@@ -76,6 +76,7 @@ func (e Envelope) Event(r *kgo.Record) (*sagastore.Event, string) {
 	return &sagastore.Event{
 		ID: m.ID, Type: m.Type, Aggregate: sagastore.Key{Type: strings.TrimPrefix(r.Topic, schemas.TopicPrefix), ID: m.Key}, Version: m.Version,
 		Payload: r.Value, TraceParent: m.TraceParent, CreatedAt: m.Time,
+		Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp},
 	}, ""
 }
 

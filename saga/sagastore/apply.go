@@ -74,7 +74,8 @@ func (s *Store) Apply(ctx context.Context, set []Destination, mode Mode) ([]Chan
 			}
 		}
 		for name, v := range newest {
-			if mode != Extend && !v.Removed && !slices.ContainsFunc(set, func(d Destination) bool { return d.Name == name }) {
+			renamed := slices.ContainsFunc(set, func(d Destination) bool { return slices.Contains(d.FormerNames, name) })
+			if (mode != Extend || renamed) && !v.Removed && !slices.ContainsFunc(set, func(d Destination) bool { return d.Name == name }) {
 				next = append(next, &Version{Destination: v.Destination, Version: v.Version + 1, Removed: true})
 			}
 		}
@@ -119,6 +120,11 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(newest map[s
 		if err != nil {
 			return err
 		}
+		for _, v := range known {
+			if !at.After(v.AppliedAt) { // the clock was set back
+				at = v.AppliedAt.Add(time.Microsecond)
+			}
+		}
 		newest := Newest(known)
 		next, err := decide(newest)
 		if err != nil {
@@ -128,13 +134,16 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(newest map[s
 		if err := CheckPlans(inForceAfter(next, newest), newest); err != nil || dry {
 			return err
 		}
+		marks := s.watermarks(ctx, next)
 		for _, v := range next {
 			rules, err := json.Marshal(v.Rules)
 			if err != nil {
 				return fmt.Errorf("%s: %w", v.Name, err)
 			}
-			_, err = tx.Exec(ctx, `INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, removed, applied_at)
-VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)`, v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, rules, v.Removed, at)
+			_, err = tx.Exec(ctx, `INSERT INTO ebb.destinations
+	(name, version, hash, spec, aggregate, event_types, rules, removed, applied_at, former_names, watermark)
+VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
+				v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, rules, v.Removed, at, allFormerNames(v, newest), marks[v.Aggregate])
 			if err != nil {
 				return fmt.Errorf("%s: %w", v.Name, err)
 			}
@@ -145,6 +154,18 @@ VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)`, v.Name, v.Version, v.Hash, v.Sourc
 		return nil, fmt.Errorf("register destinations: %w", err)
 	}
 	return changes, s.refresh(ctx)
+}
+
+// allFormerNames returns a version's former names, including those from earlier renames.
+func allFormerNames(v *Version, newest map[string]*Version) []string {
+	names := append([]string{v.Name}, v.FormerNames...)
+	for _, name := range names {
+		if old := newest[name]; old != nil {
+			names = append(names, old.FormerNames...)
+		}
+	}
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == v.Name })
 }
 
 func changesOf(next []*Version, newest map[string]*Version) []Change {

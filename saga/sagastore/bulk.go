@@ -65,6 +65,9 @@ func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, atMost int, b
 		if found == nil {
 			return a.JoinNew(u.env, ev, joined)
 		}
+		if slices.ContainsFunc(v.FormerNames, func(name string) bool { return found.Step(name, saga.Do) != nil }) {
+			return saga.ErrInPlan
+		}
 		return a.Join(u.env, p.Saga, joined)
 	})
 }

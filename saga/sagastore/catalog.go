@@ -29,6 +29,8 @@ type Destination struct {
 	Aggregate  string // type of the aggregates whose events it gets
 	EventTypes []string
 	Rules      saga.Rules
+	// FormerNames are the names of the destination before it was renamed.
+	FormerNames []string
 }
 
 // Version is one registered version of a destination; it never changes.
@@ -41,6 +43,8 @@ type Version struct {
 	Proven bool
 	// AppliedAt is when the version was registered: it is in force for events from then on.
 	AppliedAt time.Time
+	// Watermark is the end of the destination's topic at AppliedAt, or nil if unknown.
+	Watermark *Watermark
 }
 
 // TopicPartition names a partition.
@@ -57,7 +61,10 @@ type catalog struct {
 	versions map[string][]*Version // by name, ascending
 }
 
-const revisionSQL = `(SELECT count(*) FROM ebb.destinations) + (SELECT count(*) FROM ebb.proven_versions)`
+// revisionSQL includes the latest registration time, so that a restored database does not reach a
+// cached revision again with different versions.
+const revisionSQL = `(SELECT count(*) + coalesce(extract(epoch FROM max(applied_at)) * 1000000, 0)::bigint FROM ebb.destinations)
+	+ (SELECT count(*) FROM ebb.proven_versions)`
 
 func newCatalog() *catalog { return &catalog{versions: map[string][]*Version{}} }
 
@@ -68,15 +75,21 @@ type querier interface {
 }
 
 // refresh loads the catalog; the store's transactions do so themselves.
-func (s *Store) refresh(ctx context.Context) error { return s.catalog.refresh(ctx, s.pool) }
+func (s *Store) refresh(ctx context.Context) error {
+	return s.catalog.refresh(ctx, s.pool, s.catalog.at())
+}
 
-func (c *catalog) refresh(ctx context.Context, from querier) error {
+// refresh replaces the stale revision, even with a lower one. If a concurrent refresh has replaced
+// it already, the higher revision wins.
+func (c *catalog) refresh(ctx context.Context, from querier, stale int64) error {
 	versions, err := readVersions(ctx, from)
 	if err != nil {
 		return err
 	}
 	byName, revision := map[string][]*Version{}, int64(0)
+	var latest int64
 	for _, v := range versions {
+		latest = max(latest, v.AppliedAt.UnixMicro())
 		byName[v.Name] = append(byName[v.Name], v)
 		if revision++; v.Proven {
 			revision++
@@ -84,7 +97,7 @@ func (c *catalog) refresh(ctx context.Context, from querier) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if revision >= c.revision {
+	if revision += latest; revision >= c.revision || c.revision == stale {
 		c.names, c.versions, c.revision = slices.Sorted(maps.Keys(byName)), byName, revision
 	}
 	return nil
@@ -116,7 +129,7 @@ func (s *Store) Versions(ctx context.Context) ([]*Version, error) {
 
 func readVersions(ctx context.Context, from querier) ([]*Version, error) {
 	rows, err := from.Query(ctx, `SELECT d.name, d.version, d.hash, d.spec, d.aggregate, d.event_types, d.rules, d.removed,
-	EXISTS (SELECT FROM ebb.proven_versions p WHERE p.name = d.name AND p.version = d.version), d.applied_at
+	EXISTS (SELECT FROM ebb.proven_versions p WHERE p.name = d.name AND p.version = d.version), d.applied_at, d.former_names, d.watermark
 FROM ebb.destinations d ORDER BY d.name, d.version`)
 	if err != nil {
 		return nil, fmt.Errorf("read destinations: %w", err)
@@ -131,7 +144,8 @@ FROM ebb.destinations d ORDER BY d.name, d.version`)
 func scanVersion(row pgx.CollectableRow) (*Version, error) {
 	v := &Version{}
 	var rules []byte
-	if err := row.Scan(&v.Name, &v.Version, &v.Hash, &v.Source, &v.Aggregate, &v.EventTypes, &rules, &v.Removed, &v.Proven, &v.AppliedAt); err != nil {
+	if err := row.Scan(&v.Name, &v.Version, &v.Hash, &v.Source, &v.Aggregate, &v.EventTypes, &rules, &v.Removed, &v.Proven,
+		&v.AppliedAt, &v.FormerNames, &v.Watermark); err != nil {
 		return nil, err
 	}
 	if err := json.Unmarshal(rules, &v.Rules); err != nil {
@@ -201,14 +215,14 @@ func (c *catalog) at() int64 {
 	return c.revision
 }
 
-// plan returns the destinations of an event, in the order of their names. It follows from the time of the event alone, so that an event that is
-// published again, or in another topic, has the same destinations.
+// plan returns the destinations of an event, in the order of their names. They are those in force at its planTime.
 func (c *catalog) plan(e *Event) []saga.Planned {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	var out []saga.Planned
+	at := c.planTime(e)
 	for _, name := range c.names {
-		v := inForce(c.versions[name], e.CreatedAt)
+		v := inForce(c.versions[name], at)
 		if v != nil && !v.Removed && v.Aggregate == e.Aggregate.Type && slices.Contains(v.EventTypes, e.Type) {
 			out = append(out, saga.Planned{Dest: name, SpecVersion: v.Version, Rules: &v.Rules})
 		}

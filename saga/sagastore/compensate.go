@@ -163,7 +163,8 @@ type Swept struct {
 }
 
 const (
-	lateFailingSQL = `SELECT id FROM ebb.sagas s WHERE state = 'FAILING' AND failing_since < statement_timestamp() - $1::interval
+	lateFailingSQL = `SELECT id FROM ebb.sagas s WHERE state = 'FAILING'
+	AND failing_since NOT BETWEEN statement_timestamp() - $1::interval AND statement_timestamp() + $1::interval
 	AND NOT (on_hold AND EXISTS (SELECT FROM ebb.compensation_holds b WHERE b.destination = s.cause AND b.active)
 		AND NOT EXISTS (SELECT FROM ebb.hold_releases r WHERE r.saga_id = s.id))
 ORDER BY failing_since LIMIT $2`

@@ -36,6 +36,8 @@ type Event struct {
 	TraceParent string
 	// CreatedAt is the event's time, if its record has one. Zero: the time of the Ingest.
 	CreatedAt time.Time
+	// Origin is zero for an event that was not read from Kafka.
+	Origin Origin
 }
 
 // Reader identifies a consumer group, whose offsets are kept in the saga store.
@@ -95,7 +97,9 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]Ingested, error) {
 	plans := make([][][]saga.Planned, len(polls))
 	var needs []need
 	for i, p := range polls {
-		plans[i] = s.planAll(p)
+		if plans[i], err = s.planAll(ctx, conn, p); err != nil {
+			return nil, fmt.Errorf("ingest: %w", err)
+		}
 		for j, rec := range p.Records {
 			if planned(plans[i][j], p.Reader.Destination) {
 				needs = append(needs, need{rec.Event.Aggregate, rec.Event.ID, rec.Event.Version})
@@ -133,17 +137,6 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]Ingested, error) {
 	}
 	s.texts.keep(u.waiting)
 	return got, nil
-}
-
-// planAll returns the plan of each record, nil where there is no event.
-func (s *Store) planAll(p Poll) [][]saga.Planned {
-	out := make([][]saga.Planned, len(p.Records))
-	for i, rec := range p.Records {
-		if rec.Event != nil {
-			out[i] = s.catalog.plan(rec.Event)
-		}
-	}
-	return out
 }
 
 // takeAll applies one reader's records in their order.

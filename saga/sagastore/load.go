@@ -203,8 +203,8 @@ func (u *unitOfWork) finish(ctx context.Context, l *load) error {
 			return fmt.Errorf("load long histories: %w", err)
 		}
 	}
-	if l.revision > u.store.catalog.at() {
-		if err := u.store.catalog.refresh(ctx, u.tx); err != nil {
+	if cached := u.store.catalog.at(); l.revision > cached {
+		if err := u.store.catalog.refresh(ctx, u.tx, cached); err != nil {
 			return err
 		}
 	}

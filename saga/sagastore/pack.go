@@ -3,12 +3,14 @@ package sagastore
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/saga"
@@ -170,6 +172,17 @@ func registerTypes(ctx context.Context, conn *pgx.Conn) error {
 		m.RegisterType(t)
 	}
 	return nil
+}
+
+// errTypesChanged is temporary: new connections look up the types again.
+var errTypesChanged = errors.New("the types of schema ebb were recreated; reconnecting")
+
+// typesChanged reports whether a write failed because its arguments could not be encoded. Any table
+// can be, unless the connection's type OIDs are outdated, as after a dump was restored in place.
+func typesChanged(err error) bool {
+	_, preprocessing := errors.AsType[pgx.ErrPreprocessingBatch](err)
+	_, fromServer := errors.AsType[*pgconn.PgError](err)
+	return preprocessing && !fromServer && !Retryable(err) && !errors.Is(err, context.Canceled)
 }
 
 // packed is the codec of an array that is written from a table. Such arrays are never read.

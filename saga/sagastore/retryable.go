@@ -49,7 +49,7 @@ func Retryable(err error) bool {
 	var netErr net.Error
 	var connect *pgconn.ConnectError
 	return errors.As(err, &netErr) || errors.As(err, &connect) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
-		errors.Is(err, net.ErrClosed) || strings.Contains(err.Error(), "conn closed")
+		errors.Is(err, net.ErrClosed) || errors.Is(err, errTypesChanged) || strings.Contains(err.Error(), "conn closed")
 }
 
 // IsTransient reports whether an error is not the fault of the data to be stored, even if an operator has to repair its cause: a role that

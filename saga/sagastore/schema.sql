@@ -206,6 +206,8 @@ CREATE TABLE ebb.destinations (
 	rules       jsonb       NOT NULL, -- what saga.Rules has of the file
 	removed     boolean     NOT NULL DEFAULT false, -- the destination ends with this version
 	applied_at  timestamptz NOT NULL DEFAULT clock_timestamp(), -- the version is for events from then on
+	former_names text[]     NOT NULL DEFAULT '{}', -- of a renamed destination
+	watermark   jsonb, -- the end of its topic at applied_at; null if Kafka did not respond
 	PRIMARY KEY (name, version)
 );
 COMMENT ON TABLE ebb.destinations IS 'Every version of every destination''s file.';

@@ -32,6 +32,9 @@ type Config struct {
 	Encoder Encoder
 	// Ring encrypts the events that are stored. Without a key they are stored as they were read.
 	Ring seal.Ring
+	// Watermark returns the current end of a topic. If nil, only timestamps decide whether an event
+	// precedes a destination's version.
+	Watermark func(ctx context.Context, topic string) (*Watermark, error)
 	// ReadWithin is how long a planned destination may take to read an event before its saga gets attention. Zero means 15 min.
 	ReadWithin time.Duration
 	// Logger for what an operator should know. Nil means none.
@@ -139,9 +142,6 @@ func (s *Store) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	}
 	return conn, nil
 }
-
-// Ping checks that the database answers.
-func (s *Store) Ping(ctx context.Context) error { return s.pool.Ping(ctx) }
 
 // Maintain creates the partitions of the coming days; call it at least once a week.
 func (s *Store) Maintain(ctx context.Context) error {

@@ -197,6 +197,10 @@ func (u *unitOfWork) rollback(ctx context.Context) { _ = u.tx.Rollback(context.W
 func (u *unitOfWork) commit(ctx context.Context, name string) error {
 	if err := u.write(ctx, name); err != nil {
 		u.rollback(ctx)
+		if typesChanged(err) {
+			u.store.pool.Reset()
+			err = errTypesChanged
+		}
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	u.store.hub.ready(u.ready)

@@ -1,0 +1,152 @@
+package destinations
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// Apply registers the files like [sagastore.Store.Apply], with the same rules for renames as a
+// [Folder]. If a call could be made twice, it registers nothing and returns a *config.Problems.
+func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mode sagastore.Mode) ([]sagastore.Change, error) {
+	versions, err := store.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	before := InForce(versions)
+	after := extend(before, files)
+	if mode != sagastore.Extend {
+		after = files
+	}
+	if problems := duplicates(before, after, files); len(problems) > 0 {
+		return nil, &config.Problems{List: problems}
+	}
+	set := make([]sagastore.Destination, len(files))
+	for i, file := range files {
+		set[i] = endpoint.Destination(file)
+		set[i].FormerNames = formerNames(file, before, after)
+	}
+	return store.Apply(ctx, set, mode)
+}
+
+// Ambiguous reports whether a file may be an undeclared rename or copy of a registered destination.
+func Ambiguous(files []*config.Spec, registered []*sagastore.Version) bool {
+	before := InForce(registered)
+	return len(duplicates(before, extend(before, files), files)) > 0
+}
+
+// extend returns the files and the active destinations that they neither update nor rename.
+func extend(active, files []*config.Spec) []*config.Spec {
+	kept := slices.DeleteFunc(slices.Clone(active), func(old *config.Spec) bool {
+		return slices.ContainsFunc(files, func(s *config.Spec) bool { return s.Name == old.Name || slices.Contains(s.RenamedFrom, old.Name) })
+	})
+	return append(kept, files...)
+}
+
+func specNamed(specs []*config.Spec, name string) *config.Spec {
+	for _, s := range specs {
+		if s.Name == name {
+			return s
+		}
+	}
+	return nil
+}
+
+// duplicates reports the files that would start repeating the call of a destination that stays
+// active. The two would use different idempotency keys, so the API could not deduplicate them.
+func duplicates(before, after, files []*config.Spec) []config.Problem {
+	var problems []config.Problem
+	for _, s := range after {
+		previous := specNamed(before, s.Name)
+		if previous != nil && previous.Hash == s.Hash {
+			continue
+		}
+		for _, old := range before {
+			other := specNamed(after, old.Name)
+			same := (*config.Spec).Duplicates
+			if specNamed(files, old.Name) == nil {
+				same = (*config.Spec).Resembles
+			}
+			if other == nil || other == s || !same(s, other) || previous != nil && same(previous, old) {
+				continue
+			}
+			problems = append(problems, config.Problem{
+				File: s.File, Line: 1, Column: 1,
+				Message:    fmt.Sprintf("%q appears to make the same call as %q, which is still active", s.Name, old.Name),
+				Suggestion: fmt.Sprintf("add `renamed_from: %[1]s` and keep no file for %[1]s, or add `distinct_from: %[1]s` to call both", old.Name),
+			})
+		}
+	}
+	return problems
+}
+
+// formerNames returns the names that a file takes over: the declared ones, and those of similar
+// destinations that are removed by the change that adds it.
+func formerNames(file *config.Spec, before, after []*config.Spec) []string {
+	names := slices.Clone(file.RenamedFrom)
+	for _, old := range before {
+		if specNamed(before, file.Name) == nil && specNamed(after, old.Name) == nil && file.Resembles(old) {
+			names = append(names, old.Name)
+		}
+	}
+	return names
+}
+
+// active reports whether a destination is registered and not removed.
+func (h history) active(name string) bool {
+	versions := h[name]
+	return len(versions) > 0 && !versions[len(versions)-1].Removed
+}
+
+// changeOf returns the version of a destination in next, or nil.
+func changeOf(next []*sagastore.Version, name string) *sagastore.Version {
+	for _, n := range next {
+		if n.Name == name {
+			return n
+		}
+	}
+	return nil
+}
+
+// withRemovals returns next and the removal of every destination that its files rename.
+func withRemovals(next []*sagastore.Version, f folder, registered history) []*sagastore.Version {
+	out := slices.Clone(next)
+	for _, n := range next {
+		if n.Removed {
+			continue
+		}
+		for _, name := range f.files[n.Name].RenamedFrom {
+			if registered.active(name) && f.files[name] == nil && changeOf(out, name) == nil {
+				out = append(out, &sagastore.Version{Destination: sagastore.Destination{Name: name}, Version: len(registered[name]) + 1, Removed: true})
+			}
+		}
+	}
+	return out
+}
+
+// withReverted returns next and the files that take back the name of a destination that it removes.
+// Such a file equals an old version, so compare can mistake it for that of an outdated replica.
+func withReverted(next []*sagastore.Version, f folder, registered history) []*sagastore.Version {
+	for _, n := range next {
+		if !n.Removed {
+			continue
+		}
+		versions := registered[n.Name]
+		for _, name := range versions[len(versions)-1].FormerNames {
+			if file := f.files[name]; file != nil && !registered.active(name) && changeOf(next, name) == nil {
+				next = append(next, &sagastore.Version{Destination: endpoint.Destination(file), Version: len(registered[name]) + 1})
+			}
+		}
+	}
+	return next
+}
+
+// sameLineage reports whether two names belong to one destination, before and after renames.
+func sameLineage(latest map[string]*sagastore.Version, a, b string) bool {
+	renamed := func(from, to string) bool { return latest[to] != nil && slices.Contains(latest[to].FormerNames, from) }
+	return a == b || renamed(a, b) || renamed(b, a)
+}

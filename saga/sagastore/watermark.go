@@ -1,0 +1,158 @@
+package sagastore
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// MaxSkew is how much older than its record an event may be before it counts as republished.
+const MaxSkew = time.Hour
+
+// watermarkTimeout bounds how long a registration blocks ingestion while it waits for Kafka. It
+// must be below pgsession.IdleInTransaction.
+const watermarkTimeout = 5 * time.Second
+
+// Watermark is the end of a topic when a version was registered. It orders records relative to the
+// registration without comparing the publisher's clock with the database's.
+type Watermark struct {
+	// TopicID is zero if the topic did not exist yet.
+	TopicID uuid.UUID `json:"topicId"`
+	// Ends has the next offset of each partition. Partitions added later start at zero.
+	Ends map[int32]int64 `json:"ends"`
+	// MaxTimestamp is the highest record timestamp in Unix milliseconds, or zero if unknown. It
+	// identifies new records that reuse offsets after a partition was truncated.
+	MaxTimestamp int64 `json:"maxTimestamp"`
+}
+
+// Covers reports whether the offsets apply to the topic with this id. A zero id matches any topic,
+// and a nil Watermark none.
+func (w *Watermark) Covers(topicID uuid.UUID) bool {
+	return w != nil && (w.TopicID == topicID || w.TopicID == uuid.Nil || topicID == uuid.Nil)
+}
+
+// Origin identifies the Kafka record of an event.
+type Origin struct {
+	Position
+	// Timestamp is by the publisher's clock.
+	Timestamp time.Time
+
+	topicID uuid.UUID // zero if unknown
+	recent  bool      // the event is at most MaxSkew old by the database's clock
+}
+
+// republished reports whether the event is much older than its record.
+func (e *Event) republished() bool {
+	return !e.CreatedAt.IsZero() && !e.Origin.recent && e.Origin.Timestamp.Sub(e.CreatedAt) > MaxSkew
+}
+
+// watermarks returns the watermarks of new versions by aggregate type. The caller holds configLock,
+// so no record beyond them is ingested under the old versions.
+func (s *Store) watermarks(ctx context.Context, next []*Version) map[string]*Watermark {
+	ctx, cancel := context.WithTimeout(ctx, watermarkTimeout)
+	defer cancel()
+	marks := map[string]*Watermark{}
+	for _, v := range next {
+		if _, done := marks[v.Aggregate]; done || s.cfg.Watermark == nil {
+			continue
+		}
+		var err error
+		if marks[v.Aggregate], err = s.cfg.Watermark(ctx, schemas.TopicPrefix+v.Aggregate); err != nil {
+			s.log.WarnContext(ctx, "failed to read end offsets; the change takes effect by event time", "aggregate", v.Aggregate, "error", err)
+		}
+	}
+	return marks
+}
+
+// planTime returns the event's time, moved to the side of each registration on which its record
+// was published. One time for all destinations keeps a rename atomic. The caller holds c.mu.
+func (c *catalog) planTime(e *Event) time.Time {
+	at, o := e.CreatedAt, e.Origin
+	if o.Topic == "" || at.IsZero() || e.republished() {
+		return at
+	}
+	var floor time.Time
+	for _, versions := range c.versions {
+		for _, v := range versions {
+			switch w := v.Watermark; {
+			case v.Aggregate != e.Aggregate.Type || !w.Covers(o.topicID):
+			case o.Offset >= w.Ends[o.Partition]:
+				if v.AppliedAt.After(floor) {
+					floor = v.AppliedAt
+				}
+			case o.Timestamp.UnixMilli() <= w.MaxTimestamp && !at.Before(v.AppliedAt):
+				at = v.AppliedAt.Add(-time.Microsecond)
+			}
+		}
+	}
+	if floor.After(at) {
+		return floor
+	}
+	return at
+}
+
+// planAll returns the plan of each record, nil where there is no event.
+func (s *Store) planAll(ctx context.Context, conn *pgxpool.Conn, p Poll) ([][]saga.Planned, error) {
+	plans := make([][]saga.Planned, len(p.Records))
+	var now time.Time
+	for i, rec := range p.Records {
+		if rec.Event == nil {
+			continue
+		}
+		e := *rec.Event
+		e.Origin.topicID = p.Reader.TopicIDs[rec.Topic]
+		if e.republished() { // or the database's clock, which makes event ids, is far behind
+			if now.IsZero() {
+				if err := conn.QueryRow(ctx, clockSQL).Scan(&now); err != nil {
+					return nil, err
+				}
+			}
+			e.Origin.recent = now.Sub(e.CreatedAt) <= MaxSkew
+		}
+		plans[i] = s.catalog.plan(&e)
+	}
+	return plans, s.keepStoredPlans(ctx, conn, p, plans)
+}
+
+// keepStoredPlans plans the reader's destination for events whose sagas already expect it. Another
+// copy of the event, with a different timestamp and offset, may have created the saga.
+func (s *Store) keepStoredPlans(ctx context.Context, conn *pgxpool.Conn, p Poll, plans [][]saga.Planned) error {
+	dest := p.Reader.Destination
+	skipped := map[[16]byte]int{}
+	for i, rec := range p.Records {
+		if rec.Event != nil && !planned(plans[i], dest) && s.catalog.everSubscribed(dest, rec.Event.Type) {
+			skipped[rec.Event.ID] = i
+		}
+	}
+	if len(skipped) == 0 {
+		return nil
+	}
+	rows, err := conn.Query(ctx, `SELECT saga_id, spec_version FROM ebb.steps
+WHERE saga_id = ANY ($1::uuid[]) AND destination = $2 AND state = 'EXPECTED'`, slices.Collect(maps.Keys(skipped)), dest)
+	if err != nil {
+		return err
+	}
+	var id [16]byte
+	var version int
+	_, err = pgx.ForEachRow(rows, []any{&id, &version}, func() error {
+		if v := s.catalog.find(dest, version); v != nil {
+			plans[skipped[id]] = []saga.Planned{{Dest: dest, SpecVersion: version, Rules: &v.Rules}}
+		}
+		return nil
+	})
+	return err
+}
+
+func (c *catalog) everSubscribed(name, eventType string) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return slices.ContainsFunc(c.versions[name], func(v *Version) bool { return slices.Contains(v.EventTypes, eventType) })
+}
