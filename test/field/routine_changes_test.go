@@ -1,6 +1,8 @@
 package field
 
 import (
+	"io"
+	"net/http"
 	"os"
 	"regexp"
 	"strings"
@@ -8,10 +10,12 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit/stream"
@@ -125,4 +129,31 @@ func TestRunbook_IdempotencyKeyMatchesLedger(t *testing.T) {
 	require.NoError(t, uuid.Validate(charges[0].Key))
 	out, _ := s.run(append(strings.Fields(advice[1]), id)...)
 	require.Contains(t, out, advice[2]+charges[0].Key)
+}
+
+func TestReadOnlyDatabase_NotReadyUntilWritable(t *testing.T) {
+	t.Parallel()
+	s := start(t, chain(), "")
+	s.chargedOnceBy(s.create(), "billing")
+	admin, err := s.ebb.DB().Acquire(t.Context())
+	require.NoError(t, err)
+	defer admin.Release()
+	exec := func(sql string) {
+		_, err := admin.Exec(t.Context(), sql)
+		require.NoError(t, err)
+	}
+	setReadOnly := "ALTER DATABASE " + pgx.Identifier{admin.Conn().Config().Database}.Sanitize() + " SET default_transaction_read_only = "
+
+	exec(setReadOnly + "on")
+	exec("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'ebb'")
+	s.until(func() (bool, string) {
+		resp, err := http.Get(s.ebb.Ops() + "/readyz")
+		require.NoError(t, err)
+		defer resp.Body.Close()
+		body, _ := io.ReadAll(resp.Body)
+		return resp.StatusCode == http.StatusServiceUnavailable && strings.Contains(string(body), pgsession.ErrReadOnly.Error()), string(body)
+	})
+	exec(setReadOnly + "off")
+	s.ebb.AwaitReady()
+	s.chargedOnceBy(s.create(), "billing")
 }
