@@ -66,7 +66,7 @@ func TestRename_AcrossConsumerRestart(t *testing.T) {
 	out, code = a.run("replay", "payments", "--from", "2020-01-01T00:00:00Z", "--reason", "backfill", "--yes")
 	require.Zero(t, code, out)
 	require.Equal(t, "0", a.text("SELECT count(*)::text FROM ebb.operation_items"))
-	a.confirmed(4)
+	a.confirmed(3)
 }
 
 func TestRename_AcrossUpRestart(t *testing.T) {
