@@ -29,6 +29,9 @@ type Emission struct {
 	Class Class
 }
 
+// Redo reports whether the emission is the result of an undo that [Aggregate.Redo] requested.
+func (e Emission) Redo() bool { return e.Kind == StepUndone && e.Saga.isForward() }
+
 // TakeEmissions returns what the transitions since the last call published, in order.
 func (a *Aggregate) TakeEmissions() []Emission {
 	out := a.emissions

@@ -1,5 +1,7 @@
 package saga
 
+import "slices"
+
 // PublishedHistory is what was published of an aggregate whose saga store has lost a part of its history.
 type PublishedHistory struct {
 	// From is when the lost period began. After Until no request that was sent in it can take effect any more.
@@ -18,6 +20,28 @@ type PublishedStep struct {
 	Seq    int64
 	Revert Revert
 	Reason string
+	// Since is the step's Since at the time. It tells results before and after Again or Redo apart.
+	Since int64
+	// Redo marks an undo that Redo requested.
+	Redo bool
+}
+
+// Direction returns the direction of the step.
+func (p PublishedStep) Direction() Direction {
+	if p.Kind == StepUndone {
+		return Undo
+	}
+	return Do
+}
+
+// RestoredStep is a published result that Restore applied.
+type RestoredStep struct {
+	// Index is the position of the result in PublishedHistory.Steps.
+	Index int
+	// Step is a copy of the step right after the result was applied.
+	Step Step
+	// Resent marks the result of Again, which reuses the request of an earlier success.
+	Resent bool
 }
 
 // PublishedSaga is an event about a saga.
@@ -27,6 +51,10 @@ type PublishedSaga struct {
 	Revision int64
 	Reason   string
 	Cause    string
+	// FailedAt is the time of a CompensationRequested; zero if unknown.
+	FailedAt Instant
+	// Succeeded names the destinations whose do steps had succeeded.
+	Succeeded []string
 }
 
 // PublishedCancel is a cancel of the events below its version.
@@ -38,16 +66,18 @@ type PublishedCancel struct {
 // Restore repairs an aggregate whose saga store has lost a part of its history. Published results count as they did then. Any other step
 // that is not settled may have been sent: it is WAITING first, and is then looked up or parked (G3). So is every undo that is made from
 // now on: it may have been made before. Restoring the same history again changes nothing.
-func (a *Aggregate) Restore(env Env, past PublishedHistory) {
-	for _, p := range past.Steps {
-		a.restoreStep(env, p)
-	}
+//
+// The aggregate must already contain the operator actions of the lost period: the store restores
+// them from checkpoints first. Restore returns the results that changed a step.
+func (a *Aggregate) Restore(env Env, past PublishedHistory) []RestoredStep {
+	current := a.currentResults(past.Steps)
+	restored := a.applyResults(env, past.Steps, current, a.restoreStep)
 	for _, p := range past.Sagas {
 		switch p.Kind {
 		case SagaCompleted:
-			a.restoreEnd(p.ID, Skipped, "nothing was sent before its saga was completed")
+			a.restoreEnd(p, Skipped, "nothing was sent before its saga was completed")
 		case SagaCompensated:
-			a.restoreEnd(p.ID, Abandoned, "its saga was compensated before its history was lost")
+			a.restoreEnd(p, Abandoned, "its saga was compensated before its history was lost")
 		}
 	}
 	// Sagas to be compensated are fenced below: the steps in doubt have to be known by then.
@@ -70,20 +100,43 @@ func (a *Aggregate) Restore(env Env, past PublishedHistory) {
 	for _, p := range past.Sagas {
 		a.restoreSaga(env, p)
 	}
-	for _, p := range past.Steps {
-		if p.Kind == StepUndone {
-			a.restoreUndo(env, p)
+	restored = append(restored, a.applyResults(env, past.Steps, current, a.restoreUndo)...)
+	a.advance(env)
+	return restored
+}
+
+// currentResults returns the indexes of the results that Again or Redo has not invalidated.
+func (a *Aggregate) currentResults(results []PublishedStep) []int {
+	var out []int
+	for i, p := range results {
+		if _, t := a.lookup(p.Saga, p.Dest, p.Direction()); t == nil || p.Since >= t.Since {
+			out = append(out, i)
 		}
 	}
-	a.advance(env)
+	return out
+}
+
+// applyResults calls apply for the results at the indexes. apply returns the step it changed, or nil.
+func (a *Aggregate) applyResults(env Env, results []PublishedStep, indexes []int, apply func(Env, PublishedStep) *Step) []RestoredStep {
+	var out []RestoredStep
+	for _, i := range indexes {
+		p := results[i]
+		_, do := a.lookup(p.Saga, p.Dest, Do)
+		resent := do != nil && do.Seq != 0 && do.Seq == p.Seq && p.Since > 0
+		if t := apply(env, p); t != nil {
+			t.Since, t.Epoch = max(t.Since, p.Since), max(t.Epoch, p.Since)
+			out = append(out, RestoredStep{Index: i, Step: *t, Resent: resent && t.Dir == Do})
+		}
+	}
+	return out
 }
 
 // restoreStep settles a do step by its published result. One that Redo had undone begins again.
-func (a *Aggregate) restoreStep(env Env, p PublishedStep) {
+func (a *Aggregate) restoreStep(env Env, p PublishedStep) *Step {
 	s, t := a.lookup(p.Saga, p.Dest, Do)
 	switch {
 	case t == nil, p.Kind == StepSucceeded && s.isUndone(p):
-	case p.Kind == StepUndone && p.Reason == undoneByRedo && t.State == Succeeded && t.Seq == p.Seq && s.isForward():
+	case p.Kind == StepUndone && p.Redo && t.State == Succeeded && t.Seq == p.Seq && s.isForward():
 		u := s.undoOf(t)
 		if u == nil {
 			u = s.makeUndo(t)
@@ -91,13 +144,17 @@ func (a *Aggregate) restoreStep(env Env, p PublishedStep) {
 		u.settle(Succeeded, "succeeded")
 		u.Reason = undoneByRedo
 		a.redo(env, s)
-	case t.State == Succeeded:
+		return u
+	case t.State == Succeeded && p.Since <= t.Since:
 	case p.Kind == StepFailed && !t.State.Settled():
 		t.settle(Refused, "refused")
 		t.Reason = p.Reason
+		return t
 	case p.Kind == StepSucceeded:
 		a.restoreSuccess(s, t, p)
+		return t
 	}
+	return nil
 }
 
 // isUndone reports whether Redo is known to have undone the published success.
@@ -123,13 +180,14 @@ func (a *Aggregate) restoreSuccess(s *Saga, t *Step, p PublishedStep) {
 
 // restoreEnd settles the unfinished steps of a saga that had ended: every step of its plan was settled then, and every success was published
 // before (G9). Resolving them now could mean doing the work only to undo it. A step that an operator has added stays in doubt.
-func (a *Aggregate) restoreEnd(id ID, as StepState, outcome string) {
-	s := a.Find(id)
+// So does one whose success is missing from the history: skipping it would leave it without an undo.
+func (a *Aggregate) restoreEnd(p PublishedSaga, as StepState, outcome string) {
+	s := a.Find(p.ID)
 	if s == nil || as == Skipped && !s.isForward() {
 		return
 	}
 	for _, t := range s.Steps {
-		if t.Dir == Do && !t.State.Settled() && (as == Abandoned || !t.ParkRefusal) {
+		if t.Dir == Do && !t.State.Settled() && (as == Abandoned || !t.ParkRefusal && !slices.Contains(p.Succeeded, t.Dest)) {
 			t.settle(as, outcome)
 		}
 	}
@@ -150,12 +208,18 @@ func (a *Aggregate) restoreSaga(env Env, p PublishedSaga) {
 	if s == nil {
 		return
 	}
+	if p.Kind == SagaParked && p.Revision > s.Revision {
+		s.Attention = p.Reason // consumers saw this, so they need a SagaResumed if it no longer applies
+	}
 	s.Revision = max(s.Revision, p.Revision)
 	switch {
 	case p.Kind == SagaCompleted && s.State == Running && a.done(s):
 		s.State = Completed
 	case p.Kind == SagaCompensated || p.Kind == CompensationRequested:
 		a.compensateAgain(env, s, p.Cause, p.Reason)
+		if p.FailedAt != 0 { // otherwise old failures would count toward a new compensation hold
+			s.FailingSince = p.FailedAt
+		}
 	}
 }
 
@@ -167,10 +231,10 @@ func (a *Aggregate) compensateAgain(env Env, s *Saga, cause, reason string) {
 }
 
 // restoreUndo settles an undo step that was undone. A step that was undone without a known success was undone by its key.
-func (a *Aggregate) restoreUndo(env Env, p PublishedStep) {
+func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 	s, t := a.lookup(p.Saga, p.Dest, Do)
-	if t == nil || p.Reason == undoneByRedo {
-		return
+	if t == nil || p.Kind != StepUndone || p.Redo {
+		return nil
 	}
 	a.compensateAgain(env, s, "", "it was compensated before its history was lost")
 	if s.State == Failing {
@@ -181,9 +245,12 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) {
 		t.UndoByKey, t.Seq, t.Revert = true, a.nextSeq(), RevertPinned
 	}
 	a.makeUndos(s)
-	if u := s.Step(p.Dest, Undo); u != nil && !u.State.Settled() {
-		u.settle(Succeeded, "succeeded")
+	u := s.Step(p.Dest, Undo)
+	if u == nil || u.State == Succeeded {
+		return nil
 	}
+	u.settle(Succeeded, "succeeded")
+	return u
 }
 
 // markInDoubt marks the steps that may have happened in the lost period.

@@ -56,7 +56,7 @@ func samples(t *testing.T) map[string]struct {
 		return sample{schemas.SagaEvent{Type: eventType, SagaID: sagaID, AggregateID: "42", BegunBy: "OrderCreated", EventRole: "create", Revision: 3, Destinations: states}, sagaJSON}
 	}
 	const stepJSON = `{"sagaId":"` + sagaText + `","aggregateId":"42","destination":"billing","direction":"do","seq":7,"attempt":2,"specHash":"ab12",` +
-		`"request":"AAH/","response":"","responseStatus":200,"undoRequest":null,"reason":null}`
+		`"request":"AAH/","response":"","responseStatus":200,"undoRequest":null,"reason":null,"generation":0,"route":0,"redo":false}`
 	step := func(eventType string) sample {
 		return sample{schemas.StepEvent{Type: eventType,
 			SagaID: sagaID, AggregateID: "42", Destination: "billing", Direction: "do", Seq: 7, Attempt: 2, SpecHash: "ab12",

@@ -111,6 +111,9 @@ type StepEvent struct {
 	ResponseStatus int32     `avro:"responseStatus"` // HTTP status, 0 for no response
 	UndoRequest    []byte    `avro:"undoRequest"`    // always complete
 	Reason         string    `avro:"reason,omitzero"`
+	Generation     int64     `avro:"generation"` // increases when an operator resends or redoes the step
+	Route          int32     `avro:"route"`      // index of the route in the destination file
+	Redo           bool      `avro:"redo"`       // the step was undone in order to be redone
 }
 
 // EventType implements [Event].

@@ -8,6 +8,8 @@ const (
 	TopicCompensation = TopicPrefix + AggregateCompensation
 	TopicSaga         = TopicPrefix + AggregateSaga
 	TopicStep         = TopicPrefix + AggregateStep
+	// TopicJournal carries operator decisions for `ebb recover`, in an internal JSON format.
+	TopicJournal = TopicPrefix + AggregateJournal
 )
 
 // Aggregate types: the outbox column that picks the topic.
@@ -16,6 +18,7 @@ const (
 	AggregateCompensation = "compensation"
 	AggregateSaga         = "saga"
 	AggregateStep         = "step"
+	AggregateJournal      = "ebb-journal"
 )
 
 // Record headers. Values are text in UTF-8.

@@ -180,7 +180,7 @@ func topicSpecs(partitions int32, replication int16, aggregates ...string) []top
 	}
 	out := []topics.Spec{
 		kept(schemas.TopicOrder, week), kept(schemas.TopicCompensation, week), kept(schemas.TopicSaga, month),
-		kept(schemas.TopicStep, month),
+		kept(schemas.TopicStep, month), kept(schemas.TopicJournal, month),
 	}
 	for _, a := range aggregates {
 		out = append(out, kept(schemas.TopicPrefix+a, week))

@@ -184,10 +184,30 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 		return
 	}
 	fmt.Fprintf(w, "restored    %d orders; %d steps may have happened, and %d of them wait for a person\n", d.OrdersWritten, d.InDoubt, d.Parked)
+	for _, decision := range d.Decisions {
+		fmt.Fprintf(w, "restored    %s\n", decision)
+	}
+	printManualSteps(w, d.Manual)
 	if len(d.IDsTaken) > 0 {
 		fmt.Fprintf(w, "not written %d orders, whose ids other orders have here: %v\n", len(d.IDsTaken), d.IDsTaken)
 	}
 	if r.Err() == nil {
 		fmt.Fprintln(w, "services can be started; `ebb saga list --attention` shows what requires operator action")
+	}
+}
+
+// printManualSteps lists the steps that require operator action. Undos that depend on a future cancel
+// are only counted, since there can be one for every restored order.
+func printManualSteps(w io.Writer, steps []recovery.ManualStep) {
+	ifCanceled := map[string]int{}
+	for _, t := range steps {
+		if t.IfCanceled {
+			ifCanceled[t.Destination]++
+		} else {
+			fmt.Fprintf(w, "operator    order %s: %s %s requires operator action: %s\n", t.Order, t.Destination, t.Direction, t.Reason)
+		}
+	}
+	for _, dest := range slices.Sorted(maps.Keys(ifCanceled)) {
+		fmt.Fprintf(w, "operator    %s undo steps that will require operator action if their order is canceled: %d\n", dest, ifCanceled[dest])
 	}
 }

@@ -55,7 +55,7 @@ func TestG10StopInOrder(t *testing.T) {
 	require.Equal(t, step{State: "READY", Reason: "interrupted by shutdown", Epoch: 1}, b.step(3))
 	require.Equal(t, 3, b.count("SELECT count(*) FROM ebb.sagas"))
 	require.Equal(t, 3, b.world.count())
-	require.Zero(t, b.count("SELECT count(*) FROM ebb.outbox WHERE type <> ALL ('{StepSucceeded,SagaCompleted}')"))
+	require.Zero(t, b.count("SELECT count(*) FROM ebb.outbox WHERE type <> ALL ('{DestinationRegistered,StepSucceeded,SagaCompleted}')"))
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'CALLING'"))
 
 	b.world.on(nil)

@@ -214,7 +214,7 @@ func (d *Doctor) unsubscribed(ctx context.Context) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	ebbs := []string{schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep, monitor.CanaryTopic}
+	ebbs := []string{schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal, monitor.CanaryTopic}
 	var out []Finding
 	for _, topic := range topics.Names() {
 		aggregate, isEvents := strings.CutPrefix(topic, schemas.TopicPrefix)

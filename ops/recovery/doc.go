@@ -10,6 +10,7 @@
 //	ids       the sequences of orders and completions are set above the ids in Kafka
 //	orders    orders of lost events are inserted again, with their states
 //	sagas     the events of all destinations are stored up to the ends of their topics, without claims
+//	decisions journal entries are applied: saga checkpoints, pauses, holds, erasures; destination versions precede the sagas
 //	results   published results settle their steps; other open steps may have happened (saga.Aggregate.Restore)
 //	outcomes  the orders get the states of their sagas
 //	groups    the consumer groups go on at the offsets in the database

@@ -22,7 +22,7 @@ import (
 )
 
 // ownTopics have all that Ebb publishes.
-var ownTopics = []string{schemas.TopicOrder, schemas.TopicStep, schemas.TopicSaga, schemas.TopicCompensation}
+var ownTopics = []string{schemas.TopicOrder, schemas.TopicStep, schemas.TopicSaga, schemas.TopicCompensation, schemas.TopicJournal}
 
 // endsInterval is how often the ends of the topics are noted.
 const endsInterval = 5 * time.Second

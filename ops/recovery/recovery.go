@@ -83,6 +83,10 @@ type Done struct {
 	// InDoubt counts the steps that may have happened, and Parked those of them that wait for a person.
 	InDoubt int `json:"inDoubt"`
 	Parked  int `json:"parked"`
+	// Decisions describes the restored destination versions, pauses, holds, dead letters, operations and erasures.
+	Decisions []string `json:"decisions"`
+	// Manual lists the steps that require, or will require, operator action.
+	Manual []ManualStep `json:"manual"`
 	// WithoutOrder and WithoutSaga count the lost orders that are still missing, and those without a saga. Both are zero after a recovery that
 	// has restored everything.
 	WithoutOrder int `json:"withoutOrder"`
@@ -149,7 +153,7 @@ func (r *Recovery) Look(ctx context.Context) (*Report, error) {
 	switch {
 	case state.Refused != nil:
 		out.Reason = state.Refused.What
-	case len(out.lost.steps)+len(out.lost.sagas) > 0: // the committed offsets have expired or were deleted
+	case len(out.lost.steps)+len(out.lost.sagas)+len(out.lost.journal) > 0: // the committed offsets have expired or were deleted
 		out.Reason = "Kafka has results that are missing from this database"
 	case r.cfg.Takeover: // an up-to-date copy is indistinguishable from its original
 		out.Reason = "a takeover was requested"
@@ -185,6 +189,7 @@ func (r *Recovery) assessLoss(ctx context.Context, out *Report) error {
 	for _, gap := range out.gaps {
 		out.addLoss(gap)
 	}
+	out.Losses = append(out.Losses, out.lost.takeLosses()...)
 	return nil
 }
 
@@ -222,13 +227,14 @@ func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
 
 // restore runs the phases of the recovery. Each is idempotent.
 func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Identity) error {
-	out.Done = &Done{IDsTaken: []int64{}}
+	out.Done = &Done{IDsTaken: []int64{}, Decisions: []string{}, Manual: []ManualStep{}}
 	for _, part := range []struct {
 		name string
 		run  func(ctx context.Context, out *Report, id *dbidentity.Identity) error
 	}{
 		{"stream", func(ctx context.Context, _ *Report, _ *dbidentity.Identity) error { return r.cfg.Stream(ctx) }},
-		{"ids", r.ids}, {"orders", r.orders}, {"sagas", r.sagas}, {"results", r.results}, {"groups", r.groups},
+		{"ids", r.ids}, {"orders", r.orders}, {"destinations", r.destinations}, {"sagas", r.sagas}, {"decisions", r.decisions},
+		{"results", r.results}, {"groups", r.groups},
 	} {
 		r.cfg.Logger.InfoContext(ctx, "recovery", "part", part.name)
 		if err := part.run(ctx, out, id); err != nil {
@@ -238,6 +244,7 @@ func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Iden
 			return err
 		}
 	}
+	out.Losses = append(out.Losses, out.lost.takeLosses()...)
 	return r.count(ctx, out)
 }
 
@@ -311,7 +318,10 @@ func (r *Recovery) ids(ctx context.Context, out *Report, id *dbidentity.Identity
 func (r *Recovery) orders(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
 	done, err := r.cfg.Orders.Rebuild(ctx, out.lost.orders)
 	out.Done.OrdersWritten, out.Done.IDsTaken = done.Written, done.Taken
-	return err
+	if err != nil {
+		return err
+	}
+	return r.verifyOrders(ctx, out.lost, done.Taken)
 }
 
 // outcomeLag is how many records of a partition the order service may have been behind when the database was in its state.

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -92,13 +93,40 @@ func (r *Recovery) results(ctx context.Context, out *Report, id *dbidentity.Iden
 	}
 	loss := sagastore.Loss{From: id.From, Until: id.Until}
 	for list := range slices.Chunk(slices.Collect(maps.Values(known)), 50) {
-		inDoubt, parked, err := r.cfg.Store.Restore(ctx, loss, list)
+		restored, err := r.cfg.Store.Restore(ctx, loss, list)
 		if err != nil {
 			return err
 		}
-		out.Done.InDoubt, out.Done.Parked = out.Done.InDoubt+inDoubt, out.Done.Parked+parked
+		out.addRestored(restored)
 	}
+	slices.SortStableFunc(out.Done.Manual, func(x, y ManualStep) int { return cmp.Compare(x.Saga, y.Saga) })
 	return nil
+}
+
+// ManualStep is a step that requires operator action after the recovery.
+type ManualStep struct {
+	Order       string `json:"order"`
+	Saga        string `json:"saga"`
+	Destination string `json:"destination"`
+	Direction   string `json:"direction"`
+	// IfCanceled marks an undo that is needed only if the order is canceled later.
+	IfCanceled bool   `json:"ifCanceled"`
+	Reason     string `json:"reason"`
+}
+
+func (r *Report) addRestored(restored sagastore.Restored) {
+	r.Done.InDoubt += restored.InDoubt
+	r.Done.Parked += restored.Parked
+	for event, reason := range restored.Unapplied {
+		r.lost.markUnapplied(event, reason)
+	}
+	for k, steps := range restored.Manual {
+		for _, t := range steps {
+			r.Done.Manual = append(r.Done.Manual, ManualStep{
+				Order: k.ID, Saga: t.Saga.String(), Destination: t.Dest, Direction: t.Dir.String(), IfCanceled: t.IfCanceled, Reason: t.Reason,
+			})
+		}
+	}
 }
 
 // byAggregate groups the lost results by aggregate, and adds the undo of steps whose event does not have it.
@@ -108,6 +136,7 @@ func (r *Recovery) byAggregate(ctx context.Context, h *history) (map[sagastore.K
 	if err != nil {
 		return nil, err
 	}
+	h.markOrphans(owners)
 	known := map[sagastore.Key]*sagastore.Lost{}
 	at := func(k sagastore.Key) *sagastore.Lost {
 		if known[k] == nil {
@@ -139,6 +168,9 @@ func (r *Recovery) proven(ctx context.Context, p sagastore.LostStep) sagastore.L
 	step, err := r.cfg.Store.OpenStep(ctx, p.Saga, p.Dest, saga.Do)
 	if err != nil {
 		return p
+	}
+	if p.Request != nil { // not stored yet; its route determines the undo
+		step.Sent, step.Content, step.Route = true, p.Request, p.Route
 	}
 	proof := r.cfg.Resolve(ctx, step, p.Reply)
 	p.Revert, p.Undo = proof.Revert, proof.Undo

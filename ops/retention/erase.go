@@ -13,6 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // Erased is what becomes of one order of a customer whose data is erased.
@@ -118,6 +119,9 @@ func eraseFromRecords(ctx context.Context, pool *pgxpool.Pool, customer string, 
 	b.Queue("UPDATE ebb.operations SET selection = regexp_replace(selection, $1, $2, 'g') WHERE selection ~ $1", "( customer )"+regexp.QuoteMeta(customer)+"(?= |$)", erased)
 	b.Queue("UPDATE ebb.operations SET reason = regexp_replace(reason, $1, $2, 'g'), note = regexp_replace(note, $1, $2, 'g') WHERE reason ~ $1 OR note ~ $1", named, erased)
 	b.Queue("UPDATE ebb.operator_actions SET reason = regexp_replace(reason, $1, $2, 'g') WHERE reason ~ $1", named, erased)
+	b.Queue(`DELETE FROM ebb.outbox
+		WHERE CASE WHEN aggregatetype = $2 AND type = $3 THEN convert_from(payload, 'UTF8')::jsonb #>> '{data,reason}' ~ $1 END`,
+		named, schemas.AggregateJournal, string(sagastore.ActionRecorded))
 	// As Avro writes a text, with its length, or as JSON does.
 	b.Queue("DELETE FROM ebb.dead_letters WHERE position($1 in value) > 0 OR position($2 in value) > 0", avroText(customer), []byte(strconv.Quote(customer)))
 	if err := pool.SendBatch(ctx, b).Close(); err != nil {
@@ -170,16 +174,45 @@ func eraseOrder(ctx context.Context, pool *pgxpool.Pool, o *Erased, by sagastore
 			}
 			return err
 		}
-		last := now[0].Last.Add(time.Hour)
-		b := &pgx.Batch{}
-		b.Queue("DELETE FROM orders.outbox WHERE id >= $1 AND id < "+fmt.Sprintf(idAt, "$2")+" AND aggregatetype = 'order' AND aggregateid = $3", first, last, id)
-		b.Queue(forgetOrderSQL, id, first, last)
-		b.Queue("DELETE FROM ebb.events WHERE created_at BETWEEN $1 AND $2 AND aggregate_type = 'order' AND aggregate_id = $3", created, last, id) // without a saga
-		b.Queue("UPDATE orders.orders SET customer_id = 'erased' WHERE id = $1", o.Order)
-		b.Queue(`INSERT INTO ebb.tombstones AS t (aggregate_type, aggregate_id, version, cancel_event) VALUES ('order', $1, $2, '00000000-0000-0000-0000-000000000000')
-			ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE SET version = excluded.version, cancel_event = excluded.cancel_event, reason = '', created_at = clock_timestamp()`,
-			id, sagastore.ErasedVersion)
+		b := erasure(now[0], first, created)
 		b.Queue("INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, 'erase', 'order ' || $2, $3)", by.Who, id, by.Reason)
 		return tx.SendBatch(ctx, b).Close()
 	})
+}
+
+// erasure returns the statements that erase an order, given the id and time of its first event.
+func erasure(o Erased, first string, created time.Time) *pgx.Batch {
+	id, last := strconv.FormatInt(o.Order, 10), o.Last.Add(time.Hour)
+	b := &pgx.Batch{}
+	b.Queue("DELETE FROM orders.outbox WHERE id >= $1 AND id < "+fmt.Sprintf(idAt, "$2")+" AND aggregatetype = 'order' AND aggregateid = $3", first, last, id)
+	b.Queue(forgetOrderSQL, id, first, last)
+	b.Queue("DELETE FROM ebb.events WHERE created_at BETWEEN $1 AND $2 AND aggregate_type = 'order' AND aggregate_id = $3", created, last, id) // without a saga
+	b.Queue("UPDATE orders.orders SET customer_id = 'erased' WHERE id = $1", o.Order)
+	b.Queue(`INSERT INTO ebb.tombstones AS t (aggregate_type, aggregate_id, version, cancel_event) VALUES ('order', $1, $2, '00000000-0000-0000-0000-000000000000')
+			ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE SET version = excluded.version, cancel_event = excluded.cancel_event, reason = '', created_at = clock_timestamp()`,
+		id, sagastore.ErasedVersion)
+	return b
+}
+
+// RestoreErasure repeats the erasure of an order after a database restore, and reports whether the
+// order exists. Unlike Erase it ignores the order's restored status, which may be stale. It is
+// idempotent. No service may be running.
+func RestoreErasure(ctx context.Context, pool *pgxpool.Pool, order int64) (found bool, err error) {
+	list, err := ordersNow(ctx, pool, []int64{order})
+	if err != nil || len(list) == 0 {
+		return false, err
+	}
+	var customer, first string
+	var created time.Time
+	var erased bool
+	err = pool.QueryRow(ctx, `SELECT customer_id, created_event::text, created_at,
+		EXISTS (SELECT FROM ebb.tombstones WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND version = $2)
+		FROM orders.orders o WHERE id = $1`, order, sagastore.ErasedVersion).Scan(&customer, &first, &created, &erased)
+	if err != nil || erased {
+		return true, err
+	}
+	if err := eraseFromRecords(ctx, pool, customer, []Erased{{Order: order}}); err != nil {
+		return true, err
+	}
+	return true, pool.SendBatch(ctx, erasure(list[0], first, created)).Close() // a batch is one transaction
 }

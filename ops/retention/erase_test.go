@@ -42,7 +42,9 @@ func TestAnErasureIsKilled(t *testing.T) {
 	missing, err := store.Missing(t.Context(), []*sagastore.Event{note, other})
 	require.NoError(t, err)
 	require.Equal(t, []*sagastore.Event{other}, missing, "a replay that reads the topic leaves it out too")
-	for _, table := range []string{"sagas", "steps", "events", "requests", "calls", "outbox"} {
+	const outbox = `outbox WHERE position('c-1' in payload) > 0
+		OR type NOT IN ('DestinationRegistered', 'OperationChanged', 'ActionRecorded', 'OrderErased')`
+	for _, table := range []string{"sagas", "steps", "events", "requests", "calls", outbox} {
 		require.Equal(t, []string{"0"}, b.texts("SELECT count(*)::text FROM ebb."+table), table)
 	}
 

@@ -113,6 +113,7 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 		return fmt.Errorf("%s: %w", action, err)
 	}
 	err = s.transact(ctx, "operate", wholeOf(owners), func(u *unitOfWork) error {
+		u.byOperator = true
 		var results []Released
 		var done actions
 		for _, p := range steps {

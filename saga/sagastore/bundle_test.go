@@ -152,10 +152,10 @@ func (v SagaView) state(dest, dir string) string {
 	return ""
 }
 
-// published lists the types in ebb.outbox, in the order of their ids.
+// published lists the types in ebb.outbox, except for journal entries, in the order of their ids.
 func (b *testBundle) published() []string {
 	b.t.Helper()
-	return b.texts("SELECT type FROM ebb.outbox ORDER BY id")
+	return b.texts("SELECT type FROM ebb.outbox WHERE aggregatetype <> 'ebb-journal' ORDER BY id")
 }
 
 // actions lists the operators' actions, in their order.

@@ -328,7 +328,10 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	}
 	u.pin(l.agg, s, t)
 	stored := m.request
-	if stored != nil && t.Dir == saga.Do && (stored.version != t.SpecVersion && !t.InDoubt || stored.since < t.Since && t.Seq == 0) {
+	// A step adopts a version only if its old request had no effect, so doubt from a later restore is
+	// about the new request. A success that is being resent keeps its request.
+	resending := t.InDoubt && t.Seq != 0
+	if stored != nil && t.Dir == saga.Do && (stored.version != t.SpecVersion && !resending || stored.since < t.Since && t.Seq == 0) {
 		stored = nil // that of a corrected file replaces it, or its effect has been undone
 	}
 	lease := u.env.Now.Add(req.Lease)
@@ -359,6 +362,9 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		}
 		stored, claimed.Rendered = &request{t.Since, t.SpecVersion, p.Route, p.Content}, p.Rendered
 		u.rows.request(c.saga, t, t.Dir, p.Route, p.Content)
+		if m.requests > 1 || t.Since > 0 || len(p.Content) > maxEventBody {
+			u.checkpoint(c.saga) // the step event alone cannot restore this request under its key
+		}
 		if p.Undo != nil {
 			u.rows.request(c.saga, t, saga.Undo, p.Route, p.Undo)
 		}

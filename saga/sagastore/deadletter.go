@@ -122,6 +122,7 @@ func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) 
 // gets to the record later finds the event, and changes nothing.
 func (s *Store) Redrive(ctx context.Context, id int64, p Position, e *Event, by Action) error {
 	err := s.transact(ctx, "redrive", []need{{e.Aggregate, e.ID, e.Version}}, func(u *unitOfWork) error {
+		u.byOperator = true
 		plan := s.catalog.plan(e)
 		for _, d := range plan {
 			if err := u.take(ctx, d.Dest, Record{Position: p, Event: e}, plan); err != nil {

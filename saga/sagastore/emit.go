@@ -22,6 +22,7 @@ type evidence struct {
 	request  []byte
 	response []byte
 	undo     []byte
+	route    int
 }
 
 // maxEventBody is the largest request or response in a step event; a larger one is replaced by its hash, and is in ebb.calls. The undo
@@ -95,6 +96,7 @@ func (u *unitOfWork) stepEvent(k Key, e saga.Emission) schemas.StepEvent {
 	out := schemas.StepEvent{
 		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, Destination: e.Step.Dest, Direction: e.Step.Dir.String(), Seq: e.Step.Seq,
 		Attempt: int32(e.Step.Attempt), SpecHash: ev.specHash, ResponseStatus: int32(ev.status), UndoRequest: ev.undo,
+		Generation: e.Step.Since, Route: int32(ev.route), Redo: e.Redo(),
 	}
 	var notes []string
 	if e.Step.Reason != "" {

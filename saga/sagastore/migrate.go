@@ -13,6 +13,8 @@ import (
 var (
 	//go:embed schema.sql
 	schema string
+	//go:embed journal.sql
+	journal string
 	//go:embed grants.sql
 	grants string
 )
@@ -29,7 +31,7 @@ func Migrate(ctx context.Context, dsn string) error {
 	defer db.Close()
 	err = migrate.Schema{
 		Table:    "public.ebb_saga_versions",
-		Versions: []string{Outbox.DDL() + schema},
+		Versions: []string{Outbox.DDL() + schema + journal},
 		Grants:   grants,
 	}.Up(ctx, db)
 	if err != nil {

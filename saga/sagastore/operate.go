@@ -53,6 +53,7 @@ func (s *Store) operate(ctx context.Context, id saga.ID, what string, by Action,
 		return fmt.Errorf("%s: %w: %s", what, ErrNoSaga, id)
 	}
 	err = s.transact(ctx, "operate", []need{{key, id, wholeHistory}}, func(u *unitOfWork) error {
+		u.byOperator = true
 		l := u.aggs[key]
 		if l.err != nil {
 			return l.err

@@ -101,7 +101,7 @@ func (u *unitOfWork) record(m *AttemptResult) error {
 		return u.giveBack(m)
 	}
 	l := u.aggs[m.Aggregate]
-	u.evidence[stepKey{m.Saga, m.Dest, m.Dir}] = evidence{m.SpecHash, m.Exchange.Status, m.Content, m.Exchange.Body, m.Undo}
+	u.evidence[stepKey{m.Saga, m.Dest, m.Dir}] = evidence{m.SpecHash, m.Exchange.Status, m.Content, m.Exchange.Body, m.Undo, m.Route}
 	t := step(l.agg, m.Saga, m.Dest, m.Dir)
 	was := saga.StepState(0)
 	if t != nil {

@@ -3,6 +3,7 @@ package sagastore
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -15,13 +16,23 @@ type Lost struct {
 	Aggregate Key
 	Cancels   []Cancel
 	Steps     []LostStep
-	Sagas     []saga.PublishedSaga
+	Sagas     []LostSaga
+}
+
+// LostSaga is a saga event or a compensation request.
+type LostSaga struct {
+	saga.PublishedSaga
+	// Event is the id of the event.
+	Event saga.ID
 }
 
 // LostStep is a step that was settled, with the data of its event.
 type LostStep struct {
 	saga.PublishedStep
+	// Event is the id of the event.
+	Event    saga.ID
 	SpecHash string
+	Route    int
 	Attempt  int
 	// Request and Reply are those of the attempt that settled it; Undo is the request that undoes a success (G6).
 	Request []byte
@@ -32,58 +43,65 @@ type LostStep struct {
 // Loss is the period for which data was lost; until its end a request that was sent in it may still take effect.
 type Loss struct{ From, Until time.Time }
 
-// Restore repairs aggregates that have lost a part of their data, in one transaction: see saga.Aggregate.Restore. Repeating it changes
-// nothing. It returns how many of their steps may have happened, and how many of those are parked.
-func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (maybe, parked int, err error) {
+// Restored is the result of Restore.
+type Restored struct {
+	// InDoubt counts the steps that may have happened, and Parked those of them that are parked.
+	InDoubt, Parked int
+	// Manual holds the steps that require, or will require, operator action.
+	Manual map[Key][]saga.ManualStep
+	// Unapplied holds the reason for each event that the stored state does not reflect, by event id.
+	Unapplied map[saga.ID]string
+}
+
+// Restore repairs aggregates that have lost a part of their data, in one transaction: see
+// saga.Aggregate.Restore. Repeating it changes nothing and reports the same unapplied events.
+func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (Restored, error) {
 	needs := make([]need, len(lost))
 	for i, l := range lost {
 		needs[i] = need{key: l.Aggregate, from: wholeHistory}
 	}
-	err = s.transact(ctx, "recall", needs, func(u *unitOfWork) error {
-		maybe, parked = 0, 0
+	out := Restored{Manual: map[Key][]saga.ManualStep{}, Unapplied: map[saga.ID]string{}}
+	err := s.transact(ctx, "recall", needs, func(u *unitOfWork) error {
+		versions := s.catalog.list()
 		for _, l := range lost {
 			at := u.aggs[l.Aggregate]
 			if at.err != nil {
 				return at.err
 			}
 			u.restore(loss, l, at.agg)
-			doubtful, stopped := inDoubt(at.agg)
-			maybe, parked = maybe+doubtful, parked+stopped
+			out.countInDoubt(at.agg)
+			out.verify(l, at.agg, versions)
+			out.Manual[l.Aggregate] = at.agg.ManualSteps(u.env)
 		}
 		return nil
 	})
-	return maybe, parked, err
+	return out, err
 }
 
 func (u *unitOfWork) restore(loss Loss, l *Lost, a *saga.Aggregate) {
-	past := saga.PublishedHistory{From: saga.At(loss.From), Until: saga.At(loss.Until), Sagas: l.Sagas}
+	past := saga.PublishedHistory{From: saga.At(loss.From), Until: saga.At(loss.Until)}
 	for _, c := range l.Cancels {
 		past.Cancels = append(past.Cancels, saga.PublishedCancel{Version: c.Version, Reason: c.Reason})
 		u.saveTombstone(&c)
 	}
-	was := map[stepKey]saga.Step{}
 	for _, p := range l.Steps {
-		if t := step(a, p.Saga, p.Dest, p.direction()); t != nil {
-			was[p.key()] = *t
-		}
 		past.Steps = append(past.Steps, p.PublishedStep)
 	}
-	a.Restore(u.env, past)
+	for _, p := range l.Sagas {
+		past.Sagas = append(past.Sagas, p.PublishedSaga)
+	}
+	for _, r := range a.Restore(u.env, past) {
+		u.keepRestored(l.Steps[r.Index], &r.Step)
+		u.restoreRequests(a, l.Steps[r.Index], r)
+	}
 	for _, p := range l.Steps {
-		if t := step(a, p.Saga, p.Dest, p.direction()); t != nil && (was[p.key()].State != t.State || was[p.key()].Seq != t.Seq) && t.State.Settled() {
-			u.keepRestored(p, t)
+		t := step(a, p.Saga, p.Dest, saga.Do)
+		if p.Kind == saga.StepSucceeded && t != nil && !u.isProven(t.Dest, t.SpecVersion) &&
+			u.store.catalog.find(t.Dest, t.SpecVersion).Hash == p.SpecHash {
+			u.proven = append(u.proven, versionKey{t.Dest, t.SpecVersion})
 		}
 	}
 }
-
-func (p LostStep) direction() saga.Direction {
-	if p.Kind == saga.StepUndone {
-		return saga.Undo
-	}
-	return saga.Do
-}
-
-func (p LostStep) key() stepKey { return stepKey{p.Saga, p.Dest, p.direction()} }
 
 // keepRestored stores the reply of a step that was settled before: later steps and its undo are rendered from it.
 func (u *unitOfWork) keepRestored(p LostStep, t *saga.Step) {
@@ -99,27 +117,63 @@ func (u *unitOfWork) keepRestored(p LostStep, t *saga.Step) {
 		m.Exchange.Status, m.Exchange.Body = p.Reply.Status, p.Reply.Body
 	}
 	u.rows.call(u.env, &m, t.State == saga.Succeeded, false)
-	if p.Request != nil {
-		u.rows.request(p.Saga, t, t.Dir, 0, p.Request)
+}
+
+// restoreRequests stores exactly the requests that claim and keepEnd stored for the result. An
+// extra or missing row would change the step's idempotency key.
+func (u *unitOfWork) restoreRequests(a *saga.Aggregate, p LostStep, r saga.RestoredStep) {
+	t := &r.Step
+	if t.Dir == saga.Undo {
+		if do := step(a, p.Saga, p.Dest, saga.Do); do.UndoByKey && do.Since == 0 && p.Request != nil {
+			u.rows.request(p.Saga, do, saga.Undo, p.Route, p.Request)
+		}
+		return
 	}
-	if t.Dir == saga.Do && t.Revert == saga.RevertPinned && p.Undo != nil {
-		u.rows.request(p.Saga, t, saga.Undo, 0, p.Undo)
+	if p.Request != nil && !r.Resent {
+		u.rows.request(p.Saga, t, saga.Do, p.Route, p.Request)
+	}
+	if t.Revert == saga.RevertPinned && p.Undo != nil && (!r.Resent || !t.Rules.Tombstones) {
+		u.rows.request(p.Saga, t, saga.Undo, p.Route, p.Undo)
 	}
 }
 
-func inDoubt(a *saga.Aggregate) (maybe, parked int) {
+// verify compares each event with the restored state, so that it does not depend on which run of a
+// recovery applied the event.
+func (r *Restored) verify(l *Lost, a *saga.Aggregate, versions []*Version) {
+	for _, p := range l.Steps {
+		switch {
+		case step(a, p.Saga, p.Dest, saga.Do) == nil:
+			r.Unapplied[p.Event] = "the step is missing"
+		case !a.Reflects(p.PublishedStep):
+			r.Unapplied[p.Event] = "it conflicts with the stored state of the step"
+		case p.SpecHash != "" && !slices.ContainsFunc(versions, func(v *Version) bool { return v.Name == p.Dest && v.Hash == p.SpecHash }):
+			r.Unapplied[p.Event] = "the destination version that sent the request is missing"
+		}
+	}
+	for _, p := range l.Sagas {
+		if a.Find(p.ID) == nil {
+			r.Unapplied[p.Event] = "the saga is missing"
+		}
+		for _, dest := range p.Succeeded {
+			if step(a, p.ID, dest, saga.Do) == nil {
+				r.Unapplied[p.Event] = "the step that succeeded at " + dest + " is missing"
+			}
+		}
+	}
+}
+
+func (r *Restored) countInDoubt(a *saga.Aggregate) {
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
 			if t.State.Settled() || !t.InDoubt {
 				continue
 			}
-			maybe++
+			r.InDoubt++
 			if t.State == saga.Parked {
-				parked++
+				r.Parked++
 			}
 		}
 	}
-	return maybe, parked
 }
 
 // OpenAggregates returns the aggregates with a saga that is open, or has an open late step, in the order of their keys, after the given

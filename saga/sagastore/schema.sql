@@ -281,11 +281,13 @@ CREATE TABLE ebb.dead_letters (
 	value         bytea,
 	record_time   timestamptz, -- as Kafka has it
 	ended         text        NOT NULL DEFAULT '', -- what became of it: redriven or dismissed
+	digest        bytea, -- stands in for the content of a closed dead letter that was restored from the journal
 	created_at    timestamptz NOT NULL DEFAULT clock_timestamp()
 );
 COMMENT ON TABLE ebb.dead_letters IS 'Records without a readable id, type or key, byte for byte, one row for all readers of a record.';
 -- An offset has another record after a topic was deleted or has lost its end.
-CREATE UNIQUE INDEX dead_letters_record ON ebb.dead_letters (topic, partition, record_offset, sha256(headers || coalesce(key, '') || coalesce(value, '')));
+CREATE UNIQUE INDEX dead_letters_record ON ebb.dead_letters
+	(topic, partition, record_offset, coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))));
 
 CREATE TABLE ebb.revoked_sessions (
 	id         text        PRIMARY KEY,

@@ -140,7 +140,7 @@ func (u *unitOfWork) evidenceOf(a *saga.Aggregate, id saga.ID, dest string, dir 
 	if dir == saga.Do && p.Revert == saga.RevertPinned {
 		u.rows.request(id, t, saga.Undo, p.Route, p.Undo)
 	}
-	ev := evidence{undo: p.Undo}
+	ev := evidence{undo: p.Undo, route: p.Route}
 	if p.Reply != nil {
 		ev.status, ev.response = p.Reply.Status, p.Reply.Body
 		u.rows.call(u.env, &AttemptResult{

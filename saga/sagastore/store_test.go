@@ -383,7 +383,7 @@ func TestEventIDsAreOfTheDatabasesTimeAndAscend(t *testing.T) {
 	require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT count(*) FROM ebb.outbox o, ebb.sagas s
 WHERE abs(('x' || replace(left(o.id::text, 13), '-', ''))::bit(48)::bigint - extract(epoch FROM s.updated_at) * 1000) < 60000
 	AND substring(o.id::text, 15, 1) = '7' AND substring(o.id::text, 20, 1) IN ('8', '9', 'a', 'b')`).Scan(&right))
-	require.Equal(t, 2, right)
+	require.Equal(t, 3, right, "two events and the journal entry of the destination")
 	require.Equal(t, []string{"StepSucceeded", "SagaCompleted"}, b.published(), "in the order of their ids")
 }
 

@@ -37,6 +37,9 @@ type unitOfWork struct {
 	proven []versionKey
 	// evidence is the additional data of published step events, by step.
 	evidence map[stepKey]evidence
+	// byOperator marks an operator's action. checkpoints are the sagas to publish to the journal.
+	byOperator  bool
+	checkpoints [][16]byte
 	// emitted counts the events of this transaction.
 	emitted int64
 	// rendering is how long rendering requests took, with all locks held.
@@ -253,6 +256,7 @@ func (u *unitOfWork) write(ctx context.Context, name string) error {
 	b := &pgx.Batch{}
 	u.rows.queue(b)
 	u.queueProven(b)
+	u.queueCheckpoints(b)
 	if err := u.failpoint(name, ".before-commit"); err != nil {
 		return err
 	}
@@ -289,6 +293,9 @@ func (u *unitOfWork) collect(ctx context.Context) error {
 func (u *unitOfWork) diff(k Key, l *loaded) {
 	for _, s := range l.agg.Sagas {
 		was, known := l.sagas[s.ID]
+		if u.needsCheckpoint(was, s) {
+			u.checkpoint(s.ID)
+		}
 		switch {
 		case !known:
 			u.rows.newSaga(k, s)

@@ -53,7 +53,7 @@ func TestG13CredentialsAreInTheRequestAndNowhereElse(t *testing.T) {
 		require.NotContains(t, string(page), canary, path)
 	}
 	client, _ := s.ebb.Kafka()
-	records := harness.Records(t, client, schemas.TopicOrder, schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep)
+	records := harness.Records(t, client, schemas.TopicOrder, schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal)
 	require.NotEmpty(t, records)
 	for _, r := range records {
 		require.NotContains(t, string(r.Value), canary)

@@ -116,6 +116,6 @@ func rollingRestart(t *testing.T) {
 	a.confirmed(3)
 	require.Len(t, a.alike(), 4*orders, "keys")
 	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.steps WHERE attempt > 1 OR direction = 'undo'`), "a restart is not charged")
-	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('StepSucceeded', 'SagaCompleted')`))
+	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('DestinationRegistered', 'StepSucceeded', 'SagaCompleted')`))
 	a.oracle()
 }

@@ -85,7 +85,7 @@ func TestRebalanceWithCallsInFlight(t *testing.T) {
 	a.once(last, simulator.Billing, 1)
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'billing'`))
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT count(*)::text FROM ebb.calls WHERE destination = 'billing' AND settled`))
-	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('StepSucceeded', 'SagaCompleted')`))
+	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('DestinationRegistered', 'StepSucceeded', 'SagaCompleted')`))
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type = 'SagaCompleted'`))
 	// The zombie has committed nothing for the partition that it lost: the group stands at the end.
 	a.read(harness.Group(simulator.Billing))

@@ -135,7 +135,7 @@ func TestRecoverIsKilled(t *testing.T) {
 	server.FailOver(backup)
 	s.refusedToWork()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
-		for _, place := range []string{"begun", "stream", "ids", "orders", "sagas", "results", "groups"} {
+		for _, place := range []string{"begun", "stream", "ids", "orders", "destinations", "sagas", "decisions", "results", "groups"} {
 			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover." + place + "=kill@1"}, "recover", "--reason", "failed over", "--in-flight", "1ms")
 			require.Equal(t, -1, code, "at %s: %s", place, out)
 			out, code = infra.CLI("compensator")

@@ -73,7 +73,7 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 	require.NotContains(t, s.ebb.Output(), card)
 	require.NotContains(t, s.metrics(), card)
 	client, _ := s.ebb.Kafka()
-	for _, r := range harness.Records(t, client, schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep) {
+	for _, r := range harness.Records(t, client, schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal) {
 		require.NotContains(t, string(r.Value), card)
 		require.NotContains(t, string(r.Value), token)
 	}

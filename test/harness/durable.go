@@ -64,7 +64,7 @@ func (j *judge) offsets(e *Ebb) {
 	var topics, keys, ids, types, all []string
 	var partitions []int32
 	var offsets []int64
-	for _, r := range Records(j.t, client, schemas.TopicOrder, schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep) {
+	for _, r := range Records(j.t, client, schemas.TopicOrder, schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal) {
 		h := headers(r)
 		all = append(all, h[schemas.HeaderID])
 		if r.Value != nil {

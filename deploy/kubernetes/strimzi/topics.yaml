@@ -42,3 +42,14 @@ spec:
   config:
     cleanup.policy: delete
     retention.ms: "2592000000"
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaTopic
+metadata:
+  name: outbox.event.ebb-journal
+  labels: { strimzi.io/cluster: kafka }
+spec:
+  partitions: 12
+  config:
+    cleanup.policy: delete
+    retention.ms: "2592000000"

@@ -1,0 +1,129 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/google/uuid"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// orderEvents are the event types that change the orders table.
+var orderEvents = []string{schemas.EventOrderCreated, schemas.EventOrderStatusUpdated, schemas.EventOrderCancelled}
+
+// learn adds a record that is in no outbox. If it cannot be decoded, it is marked as unapplied.
+func (r *Recovery) learn(ctx context.Context, h *history, rec *kgo.Record) error {
+	meta, invalid := inbox.Envelope{}.Read(rec)
+	if invalid != "" || h.byID[meta.ID] != nil {
+		return nil // not written by an outbox, so consumers dead-letter it; or a duplicate
+	}
+	e := &lostEvent{
+		id: meta.ID, eventType: meta.Type, key: meta.Key,
+		subject: fmt.Sprintf("key %s at %s partition %d offset %d", meta.Key, rec.Topic, rec.Partition, rec.Offset),
+	}
+	h.all, h.byID[e.id] = append(h.all, e), e
+	h.count(rec)
+	err := r.decode(ctx, h, e, rec, meta.Version)
+	if away, ok := errors.AsType[*schemas.UnavailableError](err); ok {
+		return away
+	}
+	if err != nil {
+		h.markUnapplied(e.id, "cannot decode it: "+err.Error())
+	}
+	return ctx.Err()
+}
+
+func (r *Recovery) decode(ctx context.Context, h *history, e *lostEvent, rec *kgo.Record, version int64) error {
+	switch {
+	case rec.Topic == schemas.TopicJournal:
+		return h.addEntry(e, rec.Value)
+	case rec.Topic == schemas.TopicOrder && !slices.Contains(orderEvents, e.eventType):
+		return nil // a custom event only needs its saga, which Recovery.sagas creates
+	}
+	message, err := r.cfg.Codec.DecodeMessage(ctx, rec.Value)
+	if err != nil {
+		return err
+	}
+	if schemas.MessageOf(message).Topic != rec.Topic {
+		return fmt.Errorf("%s does not belong in this topic", message.EventType())
+	}
+	switch m := message.(type) {
+	case *schemas.StepEvent:
+		h.addStep(e, m)
+	case *schemas.SagaEvent:
+		h.addSaga(e, publishedSaga(m))
+	case *schemas.CompensationRequested:
+		h.addSaga(e, saga.PublishedSaga{
+			ID: saga.ID(m.SagaID), Kind: saga.CompensationRequested, Reason: m.Reason, Cause: m.Destination, FailedAt: saga.At(m.FailedAt),
+		})
+	default:
+		h.addOrder(e, message, version)
+	}
+	return nil
+}
+
+func (h *history) addEntry(e *lostEvent, value []byte) error {
+	entry, err := sagastore.ParseEntry(e.id, e.eventType, value)
+	if err == nil {
+		e.subject, h.journal, h.seq = entry.Subject, append(h.journal, entry), max(h.seq, entry.Seq)
+	}
+	return err
+}
+
+func (h *history) addOrder(e *lostEvent, message schemas.Event, version int64) {
+	e.subject = "order " + e.key
+	h.orders = append(h.orders, postgres.LostEvent{ID: e.id.String(), Version: version, Message: message})
+	switch m := message.(type) {
+	case *schemas.OrderCreated:
+		h.created = append(h.created, uuid.UUID(e.id))
+	case *schemas.OrderCancelled:
+		k := sagastore.Key{Type: schemas.AggregateOrder, ID: e.key}
+		h.cancels[k] = append(h.cancels[k], sagastore.Cancel{Event: e.id, Aggregate: k, Version: version, Reason: m.Why()})
+	}
+}
+
+var stepKinds = map[string]saga.Kind{
+	schemas.EventStepSucceeded: saga.StepSucceeded, schemas.EventStepFailed: saga.StepFailed, schemas.EventStepUndone: saga.StepUndone,
+}
+
+func (h *history) addStep(e *lostEvent, m *schemas.StepEvent) {
+	e.subject = fmt.Sprintf("order %s, destination %s, saga %s", e.key, m.Destination, m.SagaID)
+	step := sagastore.LostStep{
+		PublishedStep: saga.PublishedStep{
+			Saga: saga.ID(m.SagaID), Dest: m.Destination, Kind: stepKinds[m.Type], Seq: m.Seq, Reason: m.Reason, Since: m.Generation, Redo: m.Redo,
+		},
+		Event: e.id, SpecHash: m.SpecHash, Route: int(m.Route), Attempt: int(m.Attempt), Request: m.Request, Undo: m.UndoRequest,
+	}
+	if m.ResponseStatus != 0 || m.Response != nil {
+		step.Reply = &sagastore.Response{Status: int(m.ResponseStatus), Body: m.Response}
+	}
+	h.steps[step.Saga], h.seq = append(h.steps[step.Saga], step), max(h.seq, m.Seq)
+}
+
+var sagaKinds = map[string]saga.Kind{
+	schemas.EventSagaCompleted: saga.SagaCompleted, schemas.EventSagaCompensated: saga.SagaCompensated,
+	schemas.EventSagaParked: saga.SagaParked, schemas.EventSagaResumed: saga.SagaResumed, schemas.EventSagaKept: saga.SagaKept,
+}
+
+func publishedSaga(m *schemas.SagaEvent) saga.PublishedSaga {
+	p := saga.PublishedSaga{ID: saga.ID(m.SagaID), Kind: sagaKinds[m.Type], Revision: m.Revision, Reason: m.Reason}
+	for _, d := range m.Destinations {
+		if d.State == saga.Succeeded.String() {
+			p.Succeeded = append(p.Succeeded, d.Name)
+		}
+	}
+	return p
+}
+
+func (h *history) addSaga(e *lostEvent, p saga.PublishedSaga) {
+	e.subject = fmt.Sprintf("order %s, saga %s", e.key, p.ID)
+	h.sagas[p.ID] = append(h.sagas[p.ID], sagastore.LostSaga{PublishedSaga: p, Event: e.id})
+}

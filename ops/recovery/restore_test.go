@@ -1,0 +1,312 @@
+package recovery
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// run performs space-separated actions. Operator actions apply to billing: to its undo once the
+// order is canceled.
+func (b *testBundle) run(script string) {
+	for action := range strings.FieldsSeq(strings.ReplaceAll(script, "+", " ")) {
+		require.NoError(b.t, b.perform(action), action)
+	}
+}
+
+func (b *testBundle) perform(action string) error {
+	dir := saga.Do
+	if b.canceled {
+		dir = saga.Undo
+	}
+	switch v1 := "billing " + dir.String() + " v1"; action {
+	case "billing", "crm":
+		b.register(action, saga.Rules{Idempotency: saga.SameReply})
+	case "pivot":
+		b.register("billing", saga.Rules{Idempotency: saga.SameReply, Pivot: true})
+	case "create":
+		b.create()
+	case "call":
+		require.True(b.t, b.call())
+	case "cancel":
+		b.cancel()
+	case "rejected":
+		b.results[v1] = saga.Result{Class: saga.ClassRefused, Undeclared: true}
+		return b.perform("call")
+	case "unknown":
+		b.results[v1] = saga.Result{Class: saga.ClassPending}
+		return b.perform("call")
+	default:
+		return b.operate(action, dir)
+	}
+	return nil
+}
+
+func (b *testBundle) operate(action string, dir saga.Direction) error {
+	ctx, id := b.t.Context(), b.order.ID
+	resolution := sagastore.Resolution{Revert: saga.RevertPinned, Undo: []byte("refund resolved")}
+	clear(b.results) // a request that the decision should have prevented would now take effect
+	switch action {
+	case "replay":
+		return b.release((*sagastore.Store).JoinAll, "crm", dir)
+	case "again":
+		clear(b.responses) // the destination lost its data
+		return b.release((*sagastore.Store).SendAllAgain, "billing", dir)
+	case "redo":
+		return b.release((*sagastore.Store).RedoAll, "billing", dir)
+	case "retry":
+		return b.release((*sagastore.Store).RetryAll, "billing", dir)
+	case "happened":
+		return b.store.ResolveHappened(ctx, id, "billing", dir, resolution, by)
+	case "not-happened":
+		return b.store.ResolveNotHappened(ctx, id, "billing", dir, by)
+	case "by-hand":
+		return b.store.ResolveByHand(ctx, id, "billing", dir, "ticket 1", resolution, by)
+	case "waive":
+		return b.store.Waive(ctx, id, "billing", dir, by)
+	case "keep":
+		return b.store.KeepPastPivot(ctx, id, by)
+	case "compensate":
+		return b.store.CompensateSaga(ctx, id, by)
+	}
+	panic("unknown action " + action)
+}
+
+// finish replays, resends and cancels the order, and returns the ledger and the saga's state.
+func (b *testBundle) finish() []string {
+	b.drain()
+	for _, dest := range b.destinations() {
+		_ = b.release((*sagastore.Store).JoinAll, dest, saga.Do)
+		_ = b.release((*sagastore.Store).SendAllAgain, dest, saga.Do)
+		b.drain()
+	}
+	b.cancel()
+	b.drain()
+	return append(b.query("SELECT state || pending_decision FROM ebb.sagas"), b.ledger...)
+}
+
+// For every pair of backup and crash points, the ledger must end as it would have without a restore.
+// There is no such point between actions joined by "+".
+func TestRecovery_PreservesLedgerAcrossOperatorActions(t *testing.T) {
+	t.Parallel()
+	for _, script := range []string{
+		"billing crm create call call",
+		"billing create call crm replay call",
+		"billing create billing+call", // before the call, the step would stay in doubt under version 1
+		"billing create call again call again call",
+		"billing create call again call billing redo call call cancel call",
+		"billing create call billing redo call call billing redo call call",
+		"billing create call billing redo cancel call",
+		"billing create call cancel call again call",
+		"billing create rejected billing retry call",
+		"billing create rejected waive",
+		"billing create rejected by-hand",
+		"billing create unknown happened",
+		"billing create unknown not-happened call",
+		"billing create call cancel rejected waive",
+		"billing create call cancel rejected by-hand",
+		"billing create call cancel rejected retry call",
+		"billing create call compensate call",
+		"pivot create call cancel keep",
+		"pivot create call cancel compensate call",
+	} {
+		t.Run(script, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t)
+			actions := strings.Fields(script)
+			var points []snapshot
+			for _, action := range actions {
+				b.run(action)
+				points = append(points, b.snapshot())
+			}
+			for i := slices.Index(actions, "create"); i < len(points); i++ {
+				b.restore(points[i], points[i])
+				want := b.finish()
+				for j, backup := range points[:i] {
+					require.Empty(t, b.recover(b.restore(backup, points[i])).Losses)
+					require.Equal(t, want, b.finish(), "backup after %v, lost %v", actions[:j+1], actions[j+1:i+1])
+				}
+			}
+		})
+	}
+}
+
+func withoutTopic(records []*kgo.Record, topic string) []*kgo.Record {
+	return slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Topic == topic })
+}
+
+func requireLosses(t *testing.T, r *Report, patterns ...string) {
+	t.Helper()
+	require.Len(t, r.Losses, len(patterns))
+	for i, pattern := range patterns {
+		require.Regexp(t, pattern, r.Losses[i].What)
+		require.NotZero(t, r.Losses[i].From)
+	}
+}
+
+func TestRecovery_ListsUnappliedEvents(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.run("billing")
+	backup := b.snapshot()
+	b.run("create call")
+	charged, id := b.snapshot(), b.order.ID.String()
+	b.run("crm replay call")
+	replayed := b.snapshot()
+
+	lost := b.restore(backup, charged)
+	b.order = nil // the order event is gone
+	requireLosses(t, b.recover(lost), "StepSucceeded .*order 1, destination billing, saga "+id, "SagaCompleted .*"+id)
+
+	lost = withoutTopic(b.restore(backup, replayed), schemas.TopicJournal)
+	requireLosses(t, b.recover(lost), "StepSucceeded .*destination crm", "SagaCompleted .*crm")
+
+	lost = b.restore(charged, replayed)
+	b.run("crm") // conflicts with the lost version
+	requireLosses(t, b.recover(lost), "DestinationRegistered .*crm version 1")
+
+	lost = b.restore(backup, charged)
+	lost[0].Value = []byte("corrupt")
+	requireLosses(t, b.recover(lost), "StepSucceeded .*key 1 .*cannot decode")
+	b.run("call cancel call")
+	require.Len(t, b.ledger, 2, "the charge stays in doubt although its saga completed")
+	require.Contains(t, b.ledger[1], "refund #0")
+}
+
+func TestRecovery_ListsOversizedCheckpoint(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.run("billing create call")
+	b.query("UPDATE ebb.requests SET content = repeat('x', 300000)::bytea")
+	backup := b.snapshot()
+	b.run("again")
+	requireLosses(t, b.recover(b.restore(backup, b.snapshot())), "SagaCheckpoint .*order 1.*too large")
+}
+
+func TestRecovery_ReportsUndosThatNeedAnOperator(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.register("billing", saga.Rules{})
+	b.run("crm")
+	backup := b.snapshot()
+	b.run("create call call")
+	completed := b.snapshot()
+	b.cancel()
+	for _, crash := range []snapshot{completed, b.snapshot()} {
+		manual := b.recover(b.restore(backup, crash)).Done.Manual
+		require.Len(t, manual, 1)
+		require.Equal(t, !crash.canceled, manual[0].IfCanceled)
+		b.cancel()
+		b.drain()
+		require.Equal(t, []string{manual[0].Destination + manual[0].Direction},
+			b.query("SELECT destination || direction FROM ebb.steps WHERE state = 'PARKED'"))
+	}
+}
+
+func TestRecovery_RestoresPauses(t *testing.T) {
+	t.Parallel()
+	b, ctx := setup(t), t.Context()
+	b.run("billing crm")
+	require.NoError(t, b.store.Pause(ctx, "crm", 0, by))
+	backup := b.snapshot()
+	require.NoError(t, b.store.Pause(ctx, "billing", 0, by))
+	require.NoError(t, b.store.Resume(ctx, "crm", by))
+	paused := b.snapshot()
+	require.NoError(t, b.store.Resume(ctx, "billing", by))
+	resumed := b.snapshot()
+
+	requireLosses(t, b.recover(b.restore(backup, paused)))
+	require.Equal(t, []string{"billing"}, b.query("SELECT name FROM ebb.paused_destinations"))
+	require.Equal(t, []string{"crm", "billing", "crm"}, b.query("SELECT target FROM ebb.operator_actions ORDER BY id"))
+
+	lost := b.restore(backup, resumed)
+	require.NoError(t, b.store.Pause(ctx, "billing", 0, by))
+	requireLosses(t, b.recover(lost))
+	require.Equal(t, []string{"billing"}, b.query("SELECT name FROM ebb.paused_destinations"), "a pause after the restore stays")
+}
+
+func TestRecovery_RestoresHolds(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.run("billing crm")
+	backup := b.snapshot()
+	b.query("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('crm', true, 'too many failures')")
+	b.results["crm do v1"] = saga.Result{Class: saga.ClassRefused}
+	b.create()
+	b.drain()
+	held := b.snapshot()
+	_, err := b.store.ReleaseHold(t.Context(), "crm", []saga.ID{b.order.ID}, by)
+	require.NoError(t, err)
+	released := b.snapshot()
+
+	requireLosses(t, b.recover(b.restore(backup, held)))
+	b.drain()
+	require.Len(t, b.ledger, 1, "no refund during the hold")
+	requireLosses(t, b.recover(b.restore(held, released)))
+	require.Len(t, b.query("SELECT saga_id::text FROM ebb.hold_releases"), 1)
+	b.drain()
+	require.Len(t, b.ledger, 2)
+}
+
+func TestRecovery_KeepsSessionsRevoked(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	backup := b.snapshot()
+	b.query("INSERT INTO ebb.revoked_sessions (id) VALUES ('s1')")
+	requireLosses(t, b.recover(b.restore(backup, b.snapshot())))
+	require.Equal(t, []string{"s1"}, b.query("SELECT id FROM ebb.revoked_sessions"))
+}
+
+func TestRecovery_KeepsDeadLettersClosed(t *testing.T) {
+	t.Parallel()
+	b, ctx := setup(t), t.Context()
+	b.run("billing")
+	read := func() {
+		for offset := range int64(3) {
+			require.NoError(t, b.store.SaveDeadLetter(ctx, sagastore.Position{Offset: offset}, &sagastore.DeadLetter{Value: []byte("x")}))
+		}
+	}
+	unread := b.snapshot()
+	read()
+	open := b.snapshot()
+	event := &sagastore.Event{ID: saga.ID{1}, Type: schemas.EventOrderCreated, Aggregate: orderKey, Version: 1, Body: []byte("{}")}
+	require.NoError(t, b.store.EndDeadLetter(ctx, 1, "dismissed", by))
+	require.NoError(t, b.store.Redrive(ctx, 2, sagastore.Position{Offset: 1}, event, by))
+	crash := b.snapshot()
+	for _, backup := range []snapshot{unread, open} {
+		requireLosses(t, b.recover(b.restore(backup, crash)))
+		read()
+		require.Equal(t, []string{"dismissed", "redriven", ""}, b.query("SELECT ended FROM ebb.dead_letters ORDER BY record_offset"))
+		b.order = event
+		b.drain()
+		require.Len(t, b.ledger, 1)
+	}
+}
+
+func TestRecovery_RestoresBulkOperations(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	before := b.snapshot()
+	b.query(`WITH o AS (INSERT INTO ebb.operations (action, selection, who, reason, rate) VALUES ('cancel', '', 'ops', '', 0) RETURNING id)
+		INSERT INTO ebb.operation_items (operation, number, saga_id, destination, direction, epoch) SELECT id, 1, ebb.uuid7(), '', '', 0 FROM o`)
+	running := b.snapshot()
+	require.NoError(t, bulk.Pause(t.Context(), b.pool, 1, by))
+	paused := b.snapshot()
+	require.NoError(t, bulk.Stop(t.Context(), b.pool, 1, by))
+	stopped := b.snapshot()
+
+	for want, crash := range map[string]snapshot{"PAUSED PENDING": paused, "STOPPED SKIPPED": stopped} {
+		requireLosses(t, b.recover(b.restore(running, crash)))
+		require.Equal(t, []string{want}, b.query("SELECT o.state || ' ' || i.state FROM ebb.operations o, ebb.operation_items i"))
+	}
+	requireLosses(t, b.recover(b.restore(before, running)), `operation 1 \(cancel, by ops\).*unfinished`)
+	requireLosses(t, b.recover(b.restore(before, stopped)))
+}

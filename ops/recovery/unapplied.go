@@ -1,0 +1,87 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// lostEvent identifies a lost event in reports.
+type lostEvent struct {
+	id        saga.ID
+	eventType string
+	key       string
+	// subject names what the event is about, as far as it could be decoded.
+	subject string
+	// unapplied is the reason why the event was not applied, or "".
+	unapplied string
+}
+
+// markUnapplied records why an event was not applied.
+func (h *history) markUnapplied(event saga.ID, reason string) { h.byID[event].unapplied = reason }
+
+// takeLosses returns a Loss for each event marked as unapplied since the last call, in topic order.
+// Events of erased orders are not losses.
+func (h *history) takeLosses() []Loss {
+	var out []Loss
+	for _, e := range h.all {
+		if e.unapplied != "" && !h.erased[e.key] {
+			at := time.Unix(uuid.UUID(e.id).Time().UnixTime()).UTC()
+			what := fmt.Sprintf("%s not applied: %s: %s (event %s)", e.eventType, e.subject, e.unapplied, e.id)
+			out = append(out, Loss{What: what, From: at, To: at})
+		}
+		e.unapplied = ""
+	}
+	return out
+}
+
+// markOrphans marks the step and saga events whose saga is not in owners.
+func (h *history) markOrphans(owners map[saga.ID]sagastore.Key) {
+	mark := func(id, event saga.ID) {
+		if _, ok := owners[id]; !ok {
+			h.markUnapplied(event, "the event that started the saga is missing")
+		}
+	}
+	for id, steps := range h.steps {
+		for _, p := range steps {
+			mark(id, p.Event)
+		}
+	}
+	for id, events := range h.sagas {
+		for _, p := range events {
+			mark(id, p.Event)
+		}
+	}
+}
+
+// verifyOrders marks the order events that the orders table does not reflect.
+func (r *Recovery) verifyOrders(ctx context.Context, h *history, taken []int64) error {
+	var events []string
+	var orders, versions []int64
+	for _, e := range h.orders {
+		order, _ := strconv.ParseInt(h.byID[saga.ID(uuid.MustParse(e.ID))].key, 10, 64) // an invalid key matches no order
+		events, orders, versions = append(events, e.ID), append(orders, order), append(versions, e.Version)
+	}
+	rows, err := r.cfg.Pool.Query(ctx, `SELECT event::uuid,
+			CASE WHEN id = ANY ($4) THEN 'another order has the same id' ELSE 'the order is missing' END
+		FROM unnest($1::text[], $2::bigint[], $3::bigint[]) AS e (event, id, version)
+		WHERE id = ANY ($4) OR NOT EXISTS (SELECT FROM orders.orders o WHERE o.id = e.id AND o.version >= e.version)`,
+		events, orders, versions, taken)
+	if err != nil {
+		return fmt.Errorf("verify restored orders: %w", err)
+	}
+	var event [16]byte
+	var reason string
+	_, err = pgx.ForEachRow(rows, []any{&event, &reason}, func() error {
+		h.markUnapplied(event, reason)
+		return nil
+	})
+	return err
+}

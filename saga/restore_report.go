@@ -1,0 +1,61 @@
+package saga
+
+// Reflects reports whether the aggregate contains a published step result, or a later one.
+func (a *Aggregate) Reflects(p PublishedStep) bool {
+	_, t := a.lookup(p.Saga, p.Dest, p.Direction())
+	return t != nil && (t.Since > p.Since || t.State == Succeeded || p.Kind == StepFailed && t.State.Settled())
+}
+
+// ManualStep is a step that requires operator action, now or when its turn comes.
+type ManualStep struct {
+	Saga ID
+	Dest string
+	Dir  Direction
+	// IfCanceled marks an undo that is needed only if the saga is compensated later.
+	IfCanceled bool
+	Reason     string
+}
+
+// ManualSteps returns the steps of a restored aggregate that are parked or will park, including
+// undo steps that have not been created yet.
+func (a *Aggregate) ManualSteps(env Env) []ManualStep {
+	var out []ManualStep
+	for _, s := range a.Sagas {
+		for _, t := range s.Steps {
+			if reason := t.willPark(env); reason != "" {
+				out = append(out, ManualStep{Saga: s.ID, Dest: t.Dest, Dir: t.Dir, Reason: reason})
+			}
+			if reason := s.undoWillPark(env, t); reason != "" {
+				out = append(out, ManualStep{Saga: s.ID, Dest: t.Dest, Dir: Undo, IfCanceled: s.isForward(), Reason: reason})
+			}
+		}
+	}
+	return out
+}
+
+// willPark returns why the step cannot proceed without an operator, or "".
+func (t *Step) willPark(env Env) string {
+	switch {
+	case t.State == Parked:
+		return t.Reason
+	case !t.InDoubt || t.Rules.HasLookup(t.Dir):
+		return ""
+	case !t.Rules.repeatable(t.Dir):
+		return "may have been sent before the restore; the destination is not idempotent and has no lookup"
+	case t.keyExpired(env):
+		return "may have been sent before the restore, and its idempotency key has expired"
+	}
+	return ""
+}
+
+// undoWillPark is willPark for the undo step that makeUndos would create for t.
+func (s *Saga) undoWillPark(env Env, t *Step) string {
+	switch {
+	case t.Dir != Do || !t.needsUndo() || s.undoOf(t) != nil || t.Revert == RevertNone:
+		return ""
+	case t.Revert == RevertBroken:
+		return NoUndoRequest
+	}
+	undo := Step{Dir: Undo, InDoubt: s.LostUntil != 0, FirstSent: s.LostFrom, Rules: t.Rules}
+	return undo.willPark(env)
+}

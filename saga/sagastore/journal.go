@@ -1,0 +1,238 @@
+package sagastore
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// EntryKind is the event type of a journal entry.
+type EntryKind string
+
+// The kinds of journal entries. They are written by journal.sql.
+const (
+	DestinationRegistered EntryKind = "DestinationRegistered"
+	DestinationPaused     EntryKind = "DestinationPaused"
+	DestinationResumed    EntryKind = "DestinationResumed"
+	HoldChanged           EntryKind = "HoldChanged"
+	DeadLetterClosed      EntryKind = "DeadLetterClosed"
+	OperationChanged      EntryKind = "OperationChanged"
+	ActionRecorded        EntryKind = "ActionRecorded"
+	SagaReleased          EntryKind = "SagaReleased"
+	SessionRevoked        EntryKind = "SessionRevoked"
+	// SagaCheckpoint holds the complete state of a saga, and acts as a newer backup of it.
+	SagaCheckpoint EntryKind = "SagaCheckpoint"
+	// OrderErased has the order id as its subject. Package retention applies it.
+	OrderErased EntryKind = "OrderErased"
+)
+
+// Entry is a journal entry: a change that cannot be derived from order, step and saga events.
+type Entry struct {
+	ID   saga.ID   `json:"-"`
+	Kind EntryKind `json:"-"`
+	// Seq orders the entries of a subject. It comes from the sequence ebb.completion.
+	Seq int64 `json:"seq"`
+	// Subject identifies what changed, for example "billing version 2".
+	Subject string `json:"subject"`
+	// Data holds the changed rows, or nil if they were too large to publish.
+	Data *json.RawMessage `json:"data"`
+}
+
+// ParseEntry decodes the value of a journal record with the given id and event type.
+func ParseEntry(id saga.ID, eventType string, value []byte) (Entry, error) {
+	e := Entry{ID: id, Kind: EntryKind(eventType)}
+	err := json.Unmarshal(value, &e)
+	return e, err
+}
+
+// Compact returns entries in the order in which to apply them, without the states of sagas and
+// operations that a later entry replaces.
+func Compact(entries []Entry) []Entry {
+	entries = slices.SortedFunc(slices.Values(entries), func(x, y Entry) int { return cmp.Compare(x.Seq, y.Seq) })
+	latest := map[EntryKind]map[string]int64{SagaCheckpoint: {}, OperationChanged: {}}
+	for _, e := range entries {
+		if bySubject := latest[e.Kind]; bySubject != nil {
+			bySubject[e.Subject] = e.Seq
+		}
+	}
+	return slices.DeleteFunc(entries, func(e Entry) bool { return e.Seq < latest[e.Kind][e.Subject] })
+}
+
+// UnrestorableError reports why a journal entry cannot be applied. Retrying does not help.
+type UnrestorableError struct{ Reason string }
+
+func (e *UnrestorableError) Error() string { return e.Reason }
+
+// restorer applies one kind of entry. Every statement takes the entry's data as $1.
+type restorer struct {
+	apply []string
+	// verify is optional and runs last. If it returns a row, the entry is rolled back for that reason.
+	verify string
+}
+
+var restorers = map[EntryKind]restorer{
+	DestinationRegistered: {
+		apply: []string{`INSERT INTO ebb.destinations SELECT * FROM jsonb_populate_record(NULL::ebb.destinations, $1) j
+			WHERE j.version = 1 + (SELECT count(*) FROM ebb.destinations WHERE name = j.name)`},
+		verify: `SELECT 'the previous version is missing, or this version number was registered again after the restore'
+			FROM jsonb_populate_record(NULL::ebb.destinations, $1) j WHERE NOT EXISTS (SELECT FROM ebb.destinations d WHERE d = j)`,
+	},
+	// A pause that was set after the restore is neither replaced nor lifted.
+	DestinationPaused: insertRow("paused_destinations"),
+	DestinationResumed: {apply: []string{
+		`DELETE FROM ebb.paused_destinations p USING jsonb_populate_record(NULL::ebb.paused_destinations, $1) j
+			WHERE (p.name, p.paused_at) = (j.name, j.paused_at)`,
+	}},
+	HoldChanged: {apply: []string{
+		`DELETE FROM ebb.compensation_holds WHERE destination = $1::jsonb ->> 'destination'`,
+		`INSERT INTO ebb.compensation_holds SELECT * FROM jsonb_populate_record(NULL::ebb.compensation_holds, $1)`,
+	}},
+	SagaReleased:   insertRow("hold_releases"),
+	SessionRevoked: insertRow("revoked_sessions"),
+	// If the record has not been read again yet, a row without content keeps it from reopening.
+	DeadLetterClosed: {apply: []string{
+		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, ended, created_at, digest)
+			SELECT topic, partition, record_offset, reason, '[]', record_time, ended, created_at, digest
+			FROM jsonb_populate_record(NULL::ebb.dead_letters, $1)
+			ON CONFLICT (topic, partition, record_offset, coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))))
+			DO UPDATE SET ended = excluded.ended`,
+	}},
+	OperationChanged: {
+		apply: []string{
+			`SELECT setval('ebb.operations_id_seq', greatest(last_value, ($1::jsonb ->> 'id')::bigint)) FROM ebb.operations_id_seq`,
+			`UPDATE ebb.operations o SET state = j.state, note = 'state restored by ebb recover', revision = revision + 1
+				FROM ` + operationEntry + ` WHERE ` + sameOperation + ` AND o.state NOT IN (j.state, 'STOPPED')`,
+			`UPDATE ebb.operation_items i SET state = 'SKIPPED', reason = 'released or skipped before the database was restored'
+				FROM ebb.operations o, ` + operationEntry + `
+				WHERE ` + sameOperation + ` AND NOT j.pending AND i.operation = o.id AND i.state = 'PENDING'`,
+		},
+		verify: `SELECT 'it started after the backup and was unfinished; start a new operation for the remaining items'
+			FROM ` + operationEntry + `
+			WHERE j.pending AND j.state IN ('RUNNING', 'PAUSED') AND NOT EXISTS (SELECT FROM ebb.operations o WHERE ` + sameOperation + `)`,
+	},
+	ActionRecorded: {apply: []string{
+		`INSERT INTO ebb.operator_actions (at, who, action, target, reason)
+			SELECT at, who, action, target, reason FROM jsonb_populate_record(NULL::ebb.operator_actions, $1) j
+			WHERE NOT EXISTS (SELECT FROM ebb.operator_actions a WHERE (a.target, a.action, a.at) = (j.target, j.action, j.at))`,
+	}},
+	SagaCheckpoint: {
+		apply: []string{
+			`SELECT pg_advisory_xact_lock(($1::jsonb #>> '{saga,lock_key}')::bigint)`,
+			`DELETE FROM ebb.sagas WHERE id = ($1::jsonb #>> '{saga,id}')::uuid`,
+			`INSERT INTO ebb.sagas SELECT * FROM jsonb_populate_record(NULL::ebb.sagas, $1::jsonb -> 'saga')`,
+			// A step must not return to EXPECTED: its consumer will not read the event again.
+			`DELETE FROM ebb.steps t USING ` + checkpointRows("steps") + `
+				WHERE (t.saga_id, t.destination, t.direction) = (j.saga_id, j.destination, j.direction) AND j.state <> 'EXPECTED'`,
+			`INSERT INTO ebb.steps SELECT * FROM ` + checkpointRows("steps") + ` ON CONFLICT DO NOTHING`,
+			`INSERT INTO ebb.events SELECT * FROM ` + checkpointRows("events") + ` ON CONFLICT DO NOTHING`,
+			`INSERT INTO ebb.requests SELECT * FROM ` + checkpointRows("requests") + ` ON CONFLICT DO NOTHING`,
+			`INSERT INTO ebb.calls SELECT * FROM ` + checkpointRows("calls") + ` WHERE NOT EXISTS (SELECT FROM ebb.calls c
+				WHERE (c.saga_id, c.destination, c.direction, c.epoch, c.class) = (j.saga_id, j.destination, j.direction, j.epoch, j.class))`,
+		},
+		verify: `SELECT format('%s version %s is not registered', destination, spec_version) FROM ` + checkpointRows("steps") + `
+				WHERE NOT EXISTS (SELECT FROM ebb.destinations d WHERE (d.name, d.version) = (j.destination, j.spec_version))
+			UNION ALL SELECT 'the order was erased' FROM ebb.tombstones WHERE version = ` + strconv.FormatInt(ErasedVersion, 10) + `
+				AND aggregate_type = $1::jsonb #>> '{saga,aggregate_type}' AND aggregate_id = $1::jsonb #>> '{saga,aggregate_id}'
+			UNION ALL SELECT 'the event that started the saga is missing'
+				WHERE NOT EXISTS (SELECT FROM ebb.events WHERE id = ($1::jsonb #>> '{saga,id}')::uuid)`,
+	},
+}
+
+const (
+	operationEntry = `jsonb_to_record($1) AS j (id bigint, created_at timestamptz, state text, pending boolean)`
+	sameOperation  = `(o.id, o.created_at) = (j.id, j.created_at)`
+)
+
+// insertRow restores an entry whose data is a new row of the table.
+func insertRow(table string) restorer {
+	const sql = "INSERT INTO ebb.%s SELECT * FROM jsonb_populate_record(NULL::ebb.%[1]s, $1) ON CONFLICT DO NOTHING"
+	return restorer{apply: []string{fmt.Sprintf(sql, table)}}
+}
+
+// checkpointRows returns a FROM item named j with the rows of a table in a checkpoint.
+func checkpointRows(table string) string {
+	return fmt.Sprintf("jsonb_populate_recordset(NULL::ebb.%s, $1::jsonb -> '%[1]s') j", table)
+}
+
+// RestoreEntry applies a lost journal entry at most once. Apply destination versions before lost
+// events are ingested, and all other entries between that and [Store.Restore]. It returns an
+// *UnrestorableError, and changes no row, if the entry cannot be applied.
+func (s *Store) RestoreEntry(ctx context.Context, e Entry) error {
+	r, known := restorers[e.Kind]
+	switch {
+	case !known:
+		return &UnrestorableError{"unknown entry type"}
+	case e.Data == nil:
+		return &UnrestorableError{"the change was too large to publish"}
+	}
+	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+		tag, err := tx.Exec(ctx, "INSERT INTO ebb.restored_entries (id) VALUES ($1) ON CONFLICT DO NOTHING", [16]byte(e.ID))
+		if err != nil || tag.RowsAffected() == 0 {
+			return err
+		}
+		return r.run(ctx, tx, string(*e.Data))
+	})
+	// SQLSTATE classes 22 and 23 are invalid data and constraint violations.
+	if pg, ok := errors.AsType[*pgconn.PgError](err); ok && (strings.HasPrefix(pg.Code, "22") || strings.HasPrefix(pg.Code, "23")) {
+		return &UnrestorableError{"invalid data: " + pg.Message}
+	}
+	return err
+}
+
+func (r restorer) run(ctx context.Context, tx pgx.Tx, data string) error {
+	b := &pgx.Batch{}
+	b.Queue("SET LOCAL ebb.restoring = on")       // Kafka already has the entry
+	b.Queue("SET LOCAL synchronous_commit = off") // the commit that finishes the recovery flushes the WAL
+	for _, sql := range r.apply {
+		b.Queue(sql, data)
+	}
+	var reasons []string
+	if r.verify != "" {
+		b.Queue(r.verify, data).Query(func(rows pgx.Rows) (err error) {
+			reasons, err = pgx.CollectRows(rows, pgx.RowTo[string])
+			return err
+		})
+	}
+	if err := tx.SendBatch(ctx, b).Close(); err != nil || len(reasons) == 0 {
+		return err
+	}
+	return &UnrestorableError{strings.Join(reasons, "; ")}
+}
+
+// checkpoint publishes the saga's state when the transaction commits.
+func (u *unitOfWork) checkpoint(id saga.ID) {
+	if !slices.Contains(u.checkpoints, [16]byte(id)) {
+		u.checkpoints = append(u.checkpoints, id)
+	}
+}
+
+// needsCheckpoint reports whether a saga changed in a way that its events do not describe: by an
+// operator's action, or by moving a step to another destination version.
+func (u *unitOfWork) needsCheckpoint(was sagaImage, s *saga.Saga) bool {
+	if u.byOperator {
+		return !sameHead(&was.head, s) || !slices.EqualFunc(was.steps, s.Steps, func(x saga.Step, y *saga.Step) bool { return x == *y })
+	}
+	for i := range was.steps {
+		if t := s.Steps[i]; t.Dir == saga.Do && t.SpecVersion != was.steps[i].SpecVersion {
+			return true
+		}
+	}
+	return false
+}
+
+// queueCheckpoints must follow the statements that write the sagas.
+func (u *unitOfWork) queueCheckpoints(b *pgx.Batch) {
+	if len(u.checkpoints) > 0 {
+		b.Queue("SELECT ebb.checkpoint(id) FROM unnest($1::uuid[]) AS id", u.checkpoints)
+	}
+}

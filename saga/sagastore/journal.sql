@@ -1,0 +1,91 @@
+
+-- The journal publishes state that cannot be derived from order, step and saga events, so that
+-- `ebb recover` can restore it. Entries are outbox rows, written in the transaction that makes the
+-- change. journal.go applies them.
+
+CREATE TABLE ebb.restored_entries (
+	id          uuid        PRIMARY KEY,
+	restored_at timestamptz NOT NULL DEFAULT clock_timestamp()
+);
+COMMENT ON TABLE ebb.restored_entries IS 'Journal entries that a recovery has applied; a rerun skips them.';
+
+-- Callers hold a lock on the subject, so seq orders its entries without a clock. Data that would
+-- exceed the payload limit of the outbox is omitted, and a recovery reports the entry as lost.
+CREATE FUNCTION ebb.journal(kind text, subject text, data jsonb, key text DEFAULT NULL) RETURNS void
+LANGUAGE sql
+AS $ebb$
+	INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+	SELECT ebb.uuid7(), 'ebb-journal', coalesce(key, kind), kind, convert_to(jsonb_build_object(
+		'seq', nextval('ebb.completion'), 'subject', subject, 'data', CASE WHEN octet_length(data::text) <= 500000 THEN data END
+	)::text, 'UTF8'), 0, 1
+	WHERE current_setting('ebb.restoring', true) IS DISTINCT FROM 'on'
+$ebb$;
+
+-- A checkpoint includes all requests because their count determines the idempotency keys. Response
+-- bodies have the same size limit as in step events.
+CREATE FUNCTION ebb.checkpoint(saga uuid) RETURNS void
+LANGUAGE sql
+AS $ebb$
+	SELECT ebb.journal('SagaCheckpoint', format('saga %s of %s %s', s.id, s.aggregate_type, s.aggregate_id), jsonb_build_object(
+		'saga', to_jsonb(s),
+		'steps', ARRAY(SELECT to_jsonb(t) FROM ebb.steps t WHERE t.saga_id = saga),
+		'requests', ARRAY(SELECT to_jsonb(r) FROM ebb.requests r WHERE r.saga_id = saga),
+		'events', ARRAY(SELECT to_jsonb(e) FROM ebb.events e WHERE e.id = saga AND octet_length(coalesce(e.body, e.payload)) <= 65536),
+		'calls', ARRAY(SELECT to_jsonb(c) - 'reply_header' - CASE WHEN octet_length(c.reply_body) > 65536 THEN 'reply_body' ELSE '' END
+			FROM ebb.calls c WHERE c.saga_id = saga AND (c.settled OR c.class = 'REFUSED'))
+	), s.aggregate_id)
+	FROM ebb.sagas s WHERE s.id = saga
+$ebb$;
+
+-- SECURITY DEFINER because the order service updates operations but cannot write to ebb.outbox.
+CREATE FUNCTION ebb.journal_row() RETURNS trigger
+LANGUAGE plpgsql
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $ebb$
+DECLARE
+	kind constant text := TG_ARGV[0];
+BEGIN
+	CASE kind
+	WHEN 'DestinationRegistered' THEN
+		PERFORM ebb.journal(kind, format('%s version %s', NEW.name, NEW.version), to_jsonb(NEW));
+	WHEN 'DestinationPaused' THEN
+		PERFORM ebb.journal(kind, NEW.name, to_jsonb(NEW));
+	WHEN 'DestinationResumed' THEN
+		PERFORM ebb.journal(kind, OLD.name, to_jsonb(OLD));
+	WHEN 'HoldChanged' THEN
+		PERFORM ebb.journal(kind, NEW.destination, to_jsonb(NEW));
+	WHEN 'SagaReleased' THEN
+		PERFORM ebb.journal(kind, 'saga ' || NEW.saga_id, to_jsonb(NEW));
+	WHEN 'SessionRevoked' THEN
+		PERFORM ebb.journal(kind, 'session', to_jsonb(NEW));
+	WHEN 'DeadLetterClosed' THEN
+		PERFORM ebb.journal(kind, format('%s partition %s offset %s', NEW.topic, NEW.partition, NEW.record_offset),
+			to_jsonb(NEW) - '{id,key,headers,value}'::text[]
+				|| jsonb_build_object('digest', sha256(NEW.headers || coalesce(NEW.key, '') || coalesce(NEW.value, ''))));
+	WHEN 'OperationChanged' THEN -- without the selection and the reason, which may name a customer
+		PERFORM ebb.journal(kind, format('operation %s (%s, by %s)', NEW.id, NEW.action, NEW.who), jsonb_build_object(
+			'id', NEW.id, 'created_at', NEW.created_at, 'state', NEW.state,
+			'pending', EXISTS (SELECT FROM ebb.operation_items WHERE operation = NEW.id AND state = 'PENDING')));
+	WHEN 'ActionRecorded' THEN
+		PERFORM ebb.journal(kind, left(NEW.action || ' ' || NEW.target, 500), to_jsonb(NEW) - '{id,before,after}'::text[]);
+	WHEN 'OrderErased' THEN
+		PERFORM ebb.journal(kind, NEW.aggregate_id, '{}');
+	END CASE;
+	RETURN NULL;
+END
+$ebb$;
+
+CREATE TRIGGER journal AFTER INSERT ON ebb.destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationRegistered');
+CREATE TRIGGER journal AFTER INSERT ON ebb.paused_destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationPaused');
+CREATE TRIGGER journal_delete AFTER DELETE ON ebb.paused_destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationResumed');
+CREATE TRIGGER journal AFTER INSERT OR UPDATE ON ebb.compensation_holds FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('HoldChanged');
+CREATE TRIGGER journal AFTER INSERT ON ebb.hold_releases FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('SagaReleased');
+CREATE TRIGGER journal AFTER INSERT ON ebb.revoked_sessions FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('SessionRevoked');
+CREATE TRIGGER journal AFTER UPDATE OF ended ON ebb.dead_letters FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DeadLetterClosed');
+CREATE TRIGGER journal AFTER INSERT ON ebb.operator_actions FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('ActionRecorded');
+CREATE TRIGGER journal AFTER INSERT OR UPDATE ON ebb.tombstones
+	FOR EACH ROW WHEN (NEW.version = 9223372036854775807) EXECUTE FUNCTION ebb.journal_row('OrderErased'); -- ErasedVersion
+-- Deferred so that it sees the items that the same transaction writes.
+CREATE CONSTRAINT TRIGGER journal AFTER INSERT OR UPDATE OF state, batch ON ebb.operations INITIALLY DEFERRED
+	FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('OperationChanged');
