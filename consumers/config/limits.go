@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/goccy/go-yaml/token"
@@ -20,6 +21,10 @@ const (
 	maxBranches   = 8      // wildcards, descendant segments and commas per JSONPath
 	maxProblems   = 100
 )
+
+// blankLines matches more than 32 consecutive blank lines. The YAML lexer copies a block scalar once
+// for each blank line at its end.
+var blankLines = regexp.MustCompile(`(\n[ \t\r]*){34}|([\r\n][ \t]*){68}`)
 
 // withinLimits checks the tokens before they are parsed. The YAML parser stores the full path with
 // every node, so its memory grows with the product of node count, depth and key length.

@@ -93,6 +93,10 @@ func (r *reader) parseYAML(data []byte) *ast.File {
 			r.addSyntax(nil)
 		}
 	}()
+	if at := blankLines.FindIndex(data); at != nil {
+		r.add(Pos{2 + strings.Count(string(data[:at[0]]), "\n"), 1}, "too many consecutive blank lines", "remove them")
+		return nil
+	}
 	tokens := lexer.Tokenize(string(data))
 	if !r.withinLimits(tokens) {
 		return nil

@@ -75,6 +75,7 @@ func TestTasksOfWhoIsOnCall(t *testing.T) {
 	b.task("find an order by an id that a destination gave", func() {
 		b.find(charge.Resource)
 		b.sees("#matches", "in a response from billing")
+		b.shoot("search")
 		b.click("#matches a")
 		b.sees("h1", "Order "+ids[0])
 		b.sees("#why", "undo refused: status 422")
