@@ -50,9 +50,13 @@ func withSecrets(t *testing.T, s secrets, late bool) (b bundle, sagaID string) {
 	event := fmt.Sprintf(`{"kind":"card","currency":"EUR","pan":%q,"pin":%q,"cvv":%q,"payer":{"name":"Kim","pin":%[2]q}}`, s.pan, s.pin, s.cvv)
 	response := fmt.Sprintf(`{"id":"ch_1","token":%q,"echo":%q}`, s.token, s.pan)
 	id := b.charge(file, event, 200, response)
-	b.charge(file, event, 402, response)
+	// The second order also has a later, masked request, as after a resend.
+	_, err := b.pool.Exec(t.Context(), `INSERT INTO ebb.requests (saga_id, destination, direction, since_epoch, spec_version, route, content)
+		VALUES ($1, 'pay', 'do', 9, 1, 0, '{"Body":{"card":"***","currency":"EUR","payer":{"name":"Kim"}}}')`,
+		[16]byte(b.charge(file, event, 402, response)))
+	require.NoError(t, err)
 	require.NoError(t, b.sagas.CompensateSaga(t.Context(), b.charge(file, event, 200, response), sagastore.Action{Who: "kim", Reason: "test"}))
-	_, err := b.sagas.Sweep(t.Context(), 0, 100)
+	_, err = b.sagas.Sweep(t.Context(), 0, 100)
 	require.NoError(t, err)
 	record := &kgo.Record{Topic: schemas.TopicOrder, Key: []byte("9"), Value: []byte(event)}
 	require.NoError(t, b.sagas.SaveDeadLetter(t.Context(), inbox.PositionOf(record), inbox.DeadLetter(record, "no header id")))

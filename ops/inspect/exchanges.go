@@ -50,6 +50,7 @@ func Details(ctx context.Context, db Database, versions Versions, brief bool, sa
 // exchanged holds the stored request and attempts of a step.
 type exchanged struct {
 	request  body
+	earlier  [][]byte // requests that a redo or resend has replaced
 	attempts []sagastore.AttemptView
 	replies  []body     // of the attempts
 	forward  *exchanged // for an undo, a copy of the forward step
@@ -107,7 +108,11 @@ func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey
 	rows, err = db.Query(ctx, requestsSQL, ids, readable)
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &dest, &dir, &b.content, &b.size}, func() error {
-			of().request = b
+			x := of()
+			if x.request.content != nil {
+				x.earlier = append(x.earlier, x.request.content)
+			}
+			x.request = b
 			return nil
 		})
 	}
@@ -116,7 +121,7 @@ func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey
 	}
 	for key, x := range out {
 		if do := out[stepKey{key.saga, key.dest, saga.Do.String()}]; do != nil && do != x {
-			x.forward = &exchanged{request: do.request, replies: slices.Clone(do.replies)}
+			x.forward = &exchanged{request: do.request, earlier: do.earlier, replies: slices.Clone(do.replies)}
 		}
 	}
 	return out, nil

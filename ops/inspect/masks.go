@@ -107,6 +107,11 @@ func (m masks) apply(x *exchanged, versions ...*sagastore.Version) (*render.Requ
 }
 
 func (x *exchanged) maskWith(hide *httpcall.Redactor) (*render.Request, error) {
+	for _, content := range x.earlier { // their responses may echo a value that was not redacted yet
+		if _, err := endpoint.MaskedRequest(content, nil, hide); err != nil {
+			return nil, err
+		}
+	}
 	replies := make([][]byte, len(x.replies))
 	for i, r := range x.replies {
 		replies[i] = r.content
