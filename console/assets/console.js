@@ -77,7 +77,7 @@
     const reason = failure || (age > MAX_AGE ? overdue : "");
     stale.hidden = !reason;
     live.classList.toggle("outdated", !!failure);
-    setText(document.getElementById("stale-reason"), reason && reason + ".");
+    setText(document.getElementById("stale-reason"), reason && reason.replace(/\.?$/, "."));
     setText(document.getElementById("stale-age"), signedOut ? "Reload the page to sign in." : `Last updated ${duration(Math.floor(age / 1000))} ago.`);
     // A verdict such as "Nothing is wrong" must not outlive the check behind it.
     const verdict = live.querySelector("[data-stale]");

@@ -129,7 +129,8 @@ func answer(w http.ResponseWriter, r *http.Request, status int, text, link strin
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
-	if strings.HasPrefix(r.URL.Path, "/api/") && r.Header.Get("Content-Type") != "application/x-www-form-urlencoded" {
+	isAPI := strings.HasPrefix(r.URL.Path, "/api/") && r.Header.Get("Content-Type") != "application/x-www-form-urlencoded"
+	if isAPI || r.Header.Get(PollHeader) != "" {
 		h.Set("Content-Type", "application/problem+json")
 		w.WriteHeader(status)
 		_ = json.NewEncoder(w).Encode(map[string]any{"type": "about:blank", "title": http.StatusText(status), "status": status, "detail": text})

@@ -116,6 +116,7 @@ func (s *stack) followMessages(t *testing.T, order string) {
 		})
 		if done {
 			s.ebb.AwaitReady()
+			s.awaitStatus(0, `kafka +0 records to read`)
 			return
 		}
 		lines := strings.Split(strings.TrimSpace(s.ebb.Output()), "\n")
