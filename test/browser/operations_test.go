@@ -142,3 +142,16 @@ func TestDeadLettersAreRedriven(t *testing.T) {
 		return s.effects("901", simulator.Billing, simulator.Do) == 1, "order 901 is not charged once"
 	})
 }
+
+func TestPlan_EditingFiltersDisablesStart(t *testing.T) {
+	s := start(t)
+	b := openTab(t, s.API())
+	b.create("customer-1", "10")
+	b.sees("h1 .badge", "CONFIRMED")
+	b.open("/operations/new?action=cancel&from=1h")
+	b.sees("#begin:enabled", "Cancel 1 order")
+	b.shoot("plan-cancel")
+	b.fill("#selection input[name=customer]", "customer-2")
+	b.sees("#begin:disabled", "Cancel 1 order")
+	b.sees("#edited:not([hidden])", "Preview again")
+}

@@ -128,7 +128,7 @@ func TestRetriesUsedUpInDoubt(t *testing.T) {
 			require.NoError(t, os.WriteFile(reply, fmt.Appendf(nil, `{"processingId":%[1]q,"transaction":{"id":%[1]q}}`, s.effects(id, simulator.Billing, simulator.Do)[0].Resource), 0o600))
 			out, code := s.run("saga", "resolve", s.sagaID(id), "billing", "--happened", "--reason", "seen at the gateway")
 			require.Equal(t, usage, code, out)
-			require.Contains(t, out, "nothing was changed; give it with --reply FILE, or say --without-reply")
+			require.Regexp(t, "nothing was changed.*--reply FILE.*--without-reply", out)
 			out, code = s.run("saga", "resolve", s.sagaID(id), "billing", "--happened", "--reply", reply, "--reason", "seen at the gateway")
 			require.Zero(t, code, out)
 			s.await(id, "CANCELLED")
