@@ -112,7 +112,7 @@ func TestEveryWaitingOrderSaysWhy(t *testing.T) {
 	ends("COMPLETED", create("g")...)
 	waiting = create("h-refuse-crm", "i-refuse-crm", "j-refuse-crm")
 	next = says(waiting[2], `compensation has been on hold`+since+`: .* failed because of crm .*; \d orders? waits?`)
-	does(next)
+	does(next + " --yes")
 	ends("COMPENSATED", waiting...)
 
 	save("loyalty", loyaltyFile)

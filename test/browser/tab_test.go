@@ -143,6 +143,7 @@ func (b *tab) within() context.Context {
 
 func (b *tab) fill(selector, text string) {
 	b.t.Helper()
+	b.sees(selector, "") // the page may still be loading
 	run(b, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector(%q).value = \"\"", selector)))
 	run(b, chromedp.SendKeys(chromedp.CSS(selector), text))
 }
