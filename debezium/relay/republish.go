@@ -89,8 +89,7 @@ func (r *republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessag
 	if slices.Contains(columns, "created_at") {
 		sql, args = sql+" WHERE created_at >= $1", append(args, since)
 	}
-	order := slices.DeleteFunc([]string{"created_at", "version", "id"}, func(name string) bool { return !slices.Contains(columns, name) })
-	rows, err := r.conn.Query(ctx, sql+" ORDER BY "+strings.Join(order, ", "), args...)
+	rows, err := r.conn.Query(ctx, sql+" ORDER BY "+republishOrder(outbox.Namespace, columns), args...)
 	if err != nil {
 		return 0, err
 	}
@@ -154,4 +153,18 @@ func publishedOutboxes(ctx context.Context, conn *pgx.Conn, publication string) 
 		return nil, fmt.Errorf("read the tables of publication %q: %w", publication, err)
 	}
 	return out, nil
+}
+
+// republishOrder returns the ORDER BY list for an outbox. A row never sorts before a lower version of
+// its aggregate, even if the writer's clock went backward. In Ebb's own outbox the version is that of
+// the saga's event, which does not order the rows.
+func republishOrder(schema string, columns []string) string {
+	has := func(name string) bool { return slices.Contains(columns, name) }
+	order := slices.DeleteFunc([]string{"created_at", "version", "id"}, func(name string) bool { return !has(name) })
+	if has("created_at") && has("version") && schema != "ebb" {
+		// Versions are compared as text, because the column may have any type. Zero means unversioned.
+		order[0] = `max(created_at) OVER (PARTITION BY aggregatetype, aggregateid, version::text = '0'
+			ORDER BY length(version::text), version::text, created_at)`
+	}
+	return strings.Join(order, ", ")
 }
