@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/producer/outcome"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -46,12 +48,14 @@ type Snapshot struct {
 type subscription struct {
 	Group, Topic, Destination string
 	// Since is when the destination was added. Nil means that the group reads from the start.
-	Since *time.Time
+	Since     *time.Time
+	Watermark *sagastore.Watermark
 }
 
 // subscriptionsSQL does not use ebb.offsets: a group that fails on its first record has no row there.
-const subscriptionsSQL = `SELECT 'ebb.' || name, $1 || aggregate, name, added FROM (
-	SELECT DISTINCT ON (name) name, aggregate, removed, min(applied_at) OVER (PARTITION BY name) AS added
+const subscriptionsSQL = `SELECT 'ebb.' || name, $1 || aggregate, name, added, watermark FROM (
+	SELECT DISTINCT ON (name) name, aggregate, removed, min(applied_at) OVER (PARTITION BY name) AS added,
+		first_value(watermark) OVER (PARTITION BY name ORDER BY version) AS watermark
 	FROM ebb.destinations ORDER BY name, version DESC
 ) latest WHERE NOT removed ORDER BY name`
 
@@ -170,6 +174,9 @@ func (s *Snapshot) add(ctx context.Context, o offsets, sub subscription) (err er
 				}
 			}
 			at.next = since[p.Topic][partition].Offset
+			if sub.Watermark.Covers(uuid.UUID(o.topics[p.Topic].ID)) { // record timestamps may be skewed
+				at.next = min(at.next, sub.Watermark.Ends[partition])
+			}
 		}
 		if next := max(at.next, start); next < end {
 			s.Lags = append(s.Lags, Lag{GroupPartition: p, Next: next, End: end, Destination: sub.Destination})
