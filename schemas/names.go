@@ -58,3 +58,8 @@ const Namespace = "ebb"
 // Avro namespace: Subject("outbox.event.order", "ebb.OrderCreated") is
 // "outbox.event.order-ebb.OrderCreated".
 func Subject(topic, fullName string) string { return topic + "-" + fullName }
+
+// Topics returns the topics to which Ebb publishes events.
+func Topics() []string {
+	return []string{TopicOrder, TopicStep, TopicSaga, TopicCompensation, TopicJournal}
+}

@@ -21,9 +21,6 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// ownTopics have all that Ebb publishes.
-var ownTopics = []string{schemas.TopicOrder, schemas.TopicStep, schemas.TopicSaga, schemas.TopicCompensation, schemas.TopicJournal}
-
 // endsInterval is how often the ends of the topics are noted.
 const endsInterval = 5 * time.Second
 
@@ -52,11 +49,11 @@ func KeepEnds(ctx context.Context, store *sagastore.Store, brokers []string, opt
 
 // noteEnds stores and commits the ends if they are not those that were noted before, and returns them.
 func noteEnds(ctx context.Context, store *sagastore.Store, admin *kadm.Client, noted map[sagastore.Position]bool) (map[sagastore.Position]bool, error) {
-	topics, err := admin.ListTopics(ctx, ownTopics...)
+	topics, err := admin.ListTopics(ctx, schemas.Topics()...)
 	if err != nil {
 		return nil, fmt.Errorf("list topics: %w", err)
 	}
-	ends, err := admin.ListEndOffsets(ctx, ownTopics...)
+	ends, err := admin.ListEndOffsets(ctx, schemas.Topics()...)
 	if err != nil {
 		return nil, fmt.Errorf("list the ends of the topics: %w", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -89,8 +90,8 @@ func (r *Recovery) outboxes(ctx context.Context) (topics []string, since time.Ti
 	if err != nil {
 		return nil, since, fmt.Errorf("read what the database has: %w", err)
 	}
-	if topics = ownTopics; !orders {
-		topics = ownTopics[1:]
+	if topics = schemas.Topics(); !orders {
+		topics = slices.DeleteFunc(topics, func(topic string) bool { return topic == schemas.TopicOrder })
 	}
 	return topics, since, nil
 }

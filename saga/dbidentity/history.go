@@ -59,7 +59,7 @@ type verifiedTopic struct {
 }
 
 func (c *Checker) readHistory(ctx context.Context, server Server) (History, error) {
-	always := []string{c.cfg.Topic, schemas.TopicOrder, schemas.TopicStep, schemas.TopicSaga, schemas.TopicCompensation}
+	always := append(schemas.Topics(), c.cfg.Topic)
 	rows, _ := c.conn.Query(ctx, `SELECT topic, coalesce(topic_id, $3), coalesce(instance, '')
 		FROM (SELECT unnest($1::text[]) UNION SELECT $2::text || aggregate FROM ebb.destinations) AS t (topic)
 		LEFT JOIN ebb.verified_topics USING (topic)`, always, schemas.TopicPrefix, [16]byte{})

@@ -28,11 +28,10 @@ func TestRecover_ReportsMissingHistory(t *testing.T) {
 		"order topic deleted":               {damage: deleteTopics(schemas.TopicOrder)},
 		"order topic deleted, empty backup": {emptyBackup: true, damage: deleteTopics(schemas.TopicOrder)},
 		"step topic deleted":                {damage: deleteTopics(schemas.TopicStep)},
-		"all event topics deleted": {
-			damage: deleteTopics(schemas.TopicOrder, schemas.TopicStep, schemas.TopicSaga, schemas.TopicCompensation),
-		},
-		"Kafka lost, files restored": {damage: (*stack).loseKafka},
-		"Kafka lost, dump restored":  {dump: true, damage: (*stack).loseKafka},
+		"journal deleted":                   {damage: deleteTopics(schemas.TopicJournal)},
+		"all event topics deleted":          {damage: deleteTopics(schemas.Topics()...)},
+		"Kafka lost, files restored":        {damage: (*stack).loseKafka},
+		"Kafka lost, dump restored":         {dump: true, damage: (*stack).loseKafka},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
