@@ -144,8 +144,8 @@ func checkValues(command *kong.Context) error {
 		case v.Tag.Has("nonempty") && strings.TrimSpace(v.Target.String()) == "":
 			return fmt.Errorf("%s must not be empty", v.ShortSummary())
 		case v.Name == "reason":
-			if err := order.CheckReason(v.Target.String()); err != nil {
-				return err
+			if invalid, ok := errors.AsType[*order.InvalidError](order.CheckReason(v.Target.String())); ok {
+				return errors.New("--reason " + invalid.Problems[0].Detail)
 			}
 		}
 	}

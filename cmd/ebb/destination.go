@@ -74,7 +74,7 @@ func (c *destinationCmd) Run(e *env) error {
 
 func (c *destinationCmd) releaseHold(e *env, r *reader) error {
 	plan, err := c.approveSelection(e, r, bulk.Selection{Action: bulk.Compensate, Destination: c.Name}, 0, nil)
-	if errors.Is(err, sagastore.ErrUnknownVersion) {
+	if errors.Is(err, bulk.ErrNoDestination) {
 		return c.explain(e, r, err)
 	}
 	if err != nil || plan == "" {

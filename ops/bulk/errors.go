@@ -11,7 +11,8 @@ import (
 
 // IsMissing reports whether an error of an operator's move, or of a question, means that the named object does not exist.
 func IsMissing(err error) bool {
-	return isOf(err, sagastore.ErrNoSaga, sagastore.ErrUnknownVersion, saga.ErrNoStep, inspect.ErrNoDeadLetter, ErrNoOperation, ErrNoPlan)
+	return isOf(err, sagastore.ErrNoSaga, sagastore.ErrUnknownVersion, saga.ErrNoStep, inspect.ErrNoDeadLetter, ErrNoOperation,
+		ErrNoPlan, ErrNoDestination)
 }
 
 // IsRefused reports whether an error of an operator's move means that the object's state forbids it.

@@ -67,6 +67,8 @@ var (
 	ErrInvalid = errors.New("invalid request")
 	// ErrNoPlan is returned for an unknown or expired plan id.
 	ErrNoPlan = errors.New("the plan does not exist or has expired; preview the action again")
+	// ErrNoDestination is returned for a destination that was never registered.
+	ErrNoDestination = errors.New("no such destination")
 	// ErrBlocked is returned by Plan.Blocked.
 	ErrBlocked = errors.New("the action is not possible")
 	// ErrState is returned where the operation's state does not allow the command.

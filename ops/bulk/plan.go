@@ -114,12 +114,8 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if err != nil {
 		return err
 	}
-	if p.action == Replay {
-		var n int
-		if err := p.pool.QueryRow(ctx, "SELECT count(*) "+fmt.Sprintf(events, "EXISTS"), args).Scan(&n); err != nil {
-			return err
-		}
-		p.count(Planned{Destination: p.plan.target, Effect: Done}, n)
+	if err := p.countExcluded(ctx, args); err != nil {
+		return err
 	}
 	if p.orders, err = p.store.AggregatesOf(ctx, sagasOf(steps)); err != nil {
 		return err
@@ -131,6 +127,27 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	}
 	// A step shown as skipped must not run, even if it becomes possible later.
 	return p.setItems(ctx, slices.DeleteFunc(steps, func(t sagastore.SelectedStep) bool { return p.skipped[t] }))
+}
+
+// unreadOrdersSQL counts the orders that match a bulk cancel but have no saga yet.
+const unreadOrdersSQL = `SELECT count(*) FROM orders.orders o
+WHERE @id = '' AND @destination = '' AND @cause = '' AND (@customer = '' OR o.customer_id = @customer)
+	AND o.created_at >= @from AND o.created_at < @until AND o.status = 'PENDING' AND o.deleted_at IS NULL
+	AND NOT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = o.id::text)`
+
+// countExcluded reports what matches the filters but is not selected by the action's query.
+func (p *planner) countExcluded(ctx context.Context, args pgx.NamedArgs) (err error) {
+	var n int
+	switch p.action {
+	case Replay:
+		err = p.pool.QueryRow(ctx, "SELECT count(*) "+fmt.Sprintf(events, "EXISTS"), args).Scan(&n)
+		p.count(Planned{Destination: p.plan.target, Effect: Done}, n)
+	case Cancel:
+		err = p.pool.QueryRow(ctx, unreadOrdersSQL, args).Scan(&n)
+		p.count(Planned{Effect: Impossible, Reason: "no consumer has read the order yet; cancel it on its console page, or try again later"}, n)
+	default:
+	}
+	return err
 }
 
 // chunks splits steps without separating those of one order: each chunk is simulated and rolled

@@ -100,7 +100,7 @@ func Saved(ctx context.Context, pool *pgxpool.Pool, id string, action Action, ta
 
 // Preview plans an action and saves the plan for Start or ReleaseHold, unless there is nothing to
 // do. rate is the maximum number of items per second, 0 for no limit. Only Replay needs learn.
-// Errors: ErrInvalid, sagastore.ErrNoSaga, sagastore.ErrUnknownVersion.
+// Errors: ErrInvalid, ErrNoDestination, sagastore.ErrNoSaga, sagastore.ErrUnknownVersion.
 func Preview(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s Selection, rate int, learn Learn) (Plan, error) {
 	if err := s.Validate(); err != nil {
 		return Plan{}, err

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -116,11 +117,14 @@ type Learn func(ctx context.Context, destination *sagastore.Version, from, until
 // prepare checks that the destination exists, so that a typo is not reported as nothing to do.
 // Before a Replay of more than one order it calls learn.
 func (s Selection) prepare(ctx context.Context, store *sagastore.Store, learn Learn) error {
-	switch {
-	case s.Destination == "":
+	if s.Destination == "" {
 		return nil
-	case s.Action == Retry, s.Action == Cancel, s.Action == Compensate: // also valid for a removed destination
-		_, err := store.VersionOf(ctx, s.Destination, 1)
+	}
+	_, err := store.VersionOf(ctx, s.Destination, 1)
+	if errors.Is(err, sagastore.ErrUnknownVersion) {
+		return fmt.Errorf("%w: %q", ErrNoDestination, s.Destination)
+	}
+	if err != nil || s.Action == Retry || s.Action == Cancel || s.Action == Compensate { // also valid for a removed destination
 		return err
 	}
 	destination, err := store.Latest(ctx, s.Destination)

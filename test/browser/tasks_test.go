@@ -37,7 +37,7 @@ func (b *tab) find(id string) {
 func (s stack) refundsRefused(customers ...string) (ids []string) {
 	orders := s.Orders()
 	for _, customer := range customers {
-		id := orders.Create(customer, harness.Order{Customer: customer})
+		id := orders.Create("create-"+customer, harness.Order{Customer: customer})
 		orders.AwaitOrder(id, "CONFIRMED")
 		s.sim.AddFaults(simulator.Fault{
 			ID: id, Aggregate: id, Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.ReplyWith, Status: 422, Body: []byte(`{"error":"the account is closed"}`),
