@@ -148,8 +148,16 @@ func (w *world) encodeStep(out []byte, t *saga.Step) []byte {
 	if t.Outage {
 		bits |= flagOutage
 	}
-	return append(out, bits, bit(t.Epoch > 0, 0)|bit(t.LookingUp, 1)|bit(t.ParkRefusal, 2)|bit(t.Held, 3)|bit(t.Reason == saga.UndoneByRedo, 4), w.rank(t.Seq))
+	flags := bit(t.Epoch > 0, 0) | bit(t.LookingUp, 1) | bit(t.ParkRefusal, 2) | bit(t.Held, 3) | bit(t.Reason == saga.UndoneByRedo, 4)
+	if w.b.losses > 0 {
+		flags |= byte((t.Since+generation-1)/generation) << 5
+	}
+	return append(out, bits, flags, w.rank(t.Seq))
 }
+
+// generation is the distance between canonical values of Step.Since. Rounding up to a multiple of it
+// keeps the values of a backup and of a later store comparable.
+const generation = 8
 
 // rank is the place of a completion number among those there are, from 1; 0 stands for none.
 func (w *world) rank(seq int64) byte {
@@ -225,8 +233,9 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 	if dir == saga.Do && (t.State == saga.Succeeded || t.UndoByKey) {
 		t.Revert = w.revert(e, d)
 	}
+	t.Since = int64(in[1]>>5) * generation
 	if in[1]&flagClaimed != 0 {
-		t.Epoch, t.Attempt, t.FirstAttempt, t.FirstSent = 2, 1, early, early
+		t.Epoch, t.Attempt, t.FirstAttempt, t.FirstSent = t.Since+2, 1, early, early
 	}
 	if t.InDoubt {
 		t.FirstSent = early

@@ -21,7 +21,9 @@ func (w *world) lossMoves(out []move) []move {
 	case w.b.losses == 0 || w.loss == lossHappened:
 	case w.loss == noLoss:
 		out = append(out, move{kind: moveBackup})
-	case w.b.redos > 0:
+	case w.resends > 0 && generations(w.met.all[w.kept]) != generations(w.at):
+		// Again publishes a checkpoint, which is equivalent to a later backup.
+	case w.b.redos+w.b.resends > 0:
 		// The store does not remember the operator's wish: an undo that left no trace is a limit.
 		if !w.undoing() {
 			out = append(out, move{kind: moveRestore, i: knowsAll})
@@ -37,6 +39,16 @@ func (w *world) lossMoves(out []move) []move {
 		}
 	}
 	return out
+}
+
+// generations returns a number that grows whenever a step of the store begins again.
+func generations(j *store) (sum int64) {
+	for _, s := range j.sagas {
+		for _, t := range s.Steps {
+			sum += t.Since
+		}
+	}
+	return sum
 }
 
 // undoing reports whether an undo is under way, or has happened without being recorded.
@@ -112,7 +124,13 @@ func (w *world) known(knows uint8) saga.PublishedHistory {
 	}
 	for _, s := range w.agg.Sagas {
 		for _, t := range s.Steps {
-			p := saga.PublishedStep{Saga: s.ID, Dest: t.Dest}
+			p := saga.PublishedStep{Saga: s.ID, Dest: t.Dest, Since: t.Since}
+			if t.Dir == saga.Do && t.Since > 0 && t.Seq != 0 && w.resends > 0 {
+				stale := p // the success that Again invalidated
+				stale.Kind, stale.Since = saga.StepSucceeded, t.Since-generation
+				stale.Seq, stale.Revert = t.Seq, w.revert(eventIndex(s), destIndex(t.Dest))
+				out.Steps = append(out.Steps, stale)
+			}
 			switch {
 			case t.Dir == saga.Undo && t.State == saga.Succeeded && knows == knowsAll:
 				p.Kind, p.Seq, p.Redo = saga.StepUndone, t.Seq, t.Reason == saga.UndoneByRedo

@@ -325,6 +325,8 @@ func TestAgainHasOneEffect(t *testing.T) {
 		"1 fault, not idempotent, lookups":    orders(ab, resends(1), faults(1), lookup, undoLookup, promises(saga.NotIdempotent)),
 		"a step parks, is retried":            orders(ab, resends(1), parks(1, 1)),
 		"A is the pivot, an operator decides": orders(ab, resends(1), pivot(0), looks(1)),
+		"its history is lost":                 orders(ab, resends(2), loss, cancelAt(0)),
+		"its history is lost, a cancel":       orders(ab, resends(1), loss),
 	})
 }
 
