@@ -135,3 +135,15 @@ func TestSearch_PagesThroughCandidates(t *testing.T) {
 	require.Len(t, common.Matches, 50)
 	require.True(t, common.Incomplete)
 }
+
+func TestSearch_MatchesCustomerAndClientKey(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	_, err := b.pool.Exec(t.Context(), `INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type)
+			SELECT CASE i WHEN 1 THEN 'small' ELSE 'large' END, 1, 0, 'JPY', 'domestic' FROM generate_series(1, 60) i;
+		INSERT INTO orders.request_keys (key, request_hash, order_id) VALUES ('small', sha256(''), 1), ('large', sha256(''), 1)`)
+	require.NoError(t, err)
+	require.True(t, b.search("small").Only(inspect.MatchCustomer))
+	require.Subset(t, b.search("large").Matches,
+		[]inspect.Match{{Order: "1", Kind: inspect.MatchClientKey}, {Order: "60", Kind: inspect.MatchCustomer}})
+}

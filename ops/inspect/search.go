@@ -103,13 +103,15 @@ func (s *search) run(ctx context.Context) error {
 }
 
 // orders matches order ids, client keys and customers. A customer's open orders come first.
+// The key of another customer's order precedes them, so that maxMatches cannot hide it.
 func (s *search) orders(ctx context.Context) error {
 	rows, err := s.Pool.Query(ctx, `
 		SELECT id::text, 'id' FROM orders.orders WHERE id = CASE WHEN $1 ~ '^[1-9][0-9]{0,17}$' THEN $1::bigint END
+		UNION ALL SELECT order_id::text, 'clientKey' FROM orders.request_keys WHERE key = $1 AND order_id IS NOT NULL
+			AND NOT EXISTS (SELECT FROM orders.orders WHERE id = order_id AND customer_id = $1 AND deleted_at IS NULL)
 		UNION ALL (SELECT id::text, 'customer' FROM (
 			SELECT id, status FROM orders.orders WHERE customer_id = $1 AND deleted_at IS NULL ORDER BY id DESC LIMIT 100
-		) o ORDER BY status IN ('PENDING', 'CANCELLING') DESC, o.id DESC)
-		UNION ALL SELECT order_id::text, 'clientKey' FROM orders.request_keys WHERE key = $1 AND order_id IS NOT NULL`, s.value)
+		) o ORDER BY status IN ('PENDING', 'CANCELLING') DESC, o.id DESC)`, s.value)
 	if err != nil {
 		return err
 	}
