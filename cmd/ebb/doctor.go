@@ -181,13 +181,17 @@ func (c *doctorCmd) status(ctx context.Context, e *env) (findings []doctor.Findi
 	defer r.close()
 	s, err := inspect.ReadStatus(ctx, cfg)
 	for _, p := range s.Problems {
-		level := doctor.Warn
-		if p.Kind == inspect.Service || p.Kind == inspect.Stalled || p.Kind == inspect.Recovery {
-			level = doctor.Error
-		}
-		findings = append(findings, doctor.Finding{ID: "status." + string(p.Kind), Level: level, What: p.What, Fix: p.Next})
+		findings = append(findings, doctor.Finding{ID: "status." + string(p.Kind), Level: c.levelOf(p.Kind), What: p.What, Fix: p.Next})
 	}
 	return findings, err
+}
+
+// levelOf returns the level of a status problem. Without brokers, Kafka is not expected to be checked.
+func (c *doctorCmd) levelOf(kind inspect.Kind) doctor.Level {
+	if kind == inspect.Service || kind == inspect.Stalled || kind == inspect.Recovery || kind == inspect.Unchecked && len(c.Brokers) > 0 {
+		return doctor.Error
+	}
+	return doctor.Warn
 }
 
 func count(findings []doctor.Finding, level doctor.Level) (n int) {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/ops/doctor"
+	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -66,4 +68,12 @@ func TestARoleRefusesADatabaseThatIsNotMigrated(t *testing.T) {
 	require.Equal(t, exitFailed, status)
 	require.Contains(t, stderr, "tables are missing")
 	require.Contains(t, stderr, "ebb migrate")
+}
+
+func TestDoctor_UncheckedIsAnErrorWithBrokers(t *testing.T) {
+	t.Parallel()
+	var c doctorCmd
+	require.Equal(t, doctor.Warn, c.levelOf(inspect.Unchecked))
+	c.Brokers = []string{"kafka:9092"}
+	require.Equal(t, doctor.Error, c.levelOf(inspect.Unchecked))
 }
