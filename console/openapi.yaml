@@ -318,6 +318,7 @@ paths:
     post:
       tags: [destinations]
       summary: Pause or resume a destination
+      description: A pause replaces an existing one. Resuming a destination that is not paused does nothing.
       x-role: operator
       parameters: [{ $ref: "#/components/parameters/Name" }, { name: action, in: path, required: true, schema: { enum: [pause, resume] } }]
       requestBody:

@@ -53,7 +53,7 @@ func TestTheAPITakesJSON(t *testing.T) {
 		status           int
 	}{
 		{"/api/destinations/inventory/pause", `{"reason":"maintenance","for":"2h"}`, `"action":"pause"`, 200},
-		{"/api/destinations/inventory/pause", `{"reason":"maintenance"}`, `paused already`, 409},
+		{"/api/destinations/inventory/pause", `{"reason":"maintenance"}`, `"action":"pause"`, 200},
 		{"/api/destinations/inventory/resume", `{"reason":"it is over"}`, `"action":"resume"`, 200},
 		{"/api/destinations/inventory/resume", `{"why":"it is over"}`, `unknown field`, 400},
 		{"/api/operations", `{"plan":"` + plan + `","reason":"the gateway is back"}`, `"items":2`, 200},

@@ -2,36 +2,34 @@ package sagastore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/ebbline/ebb/saga"
 )
 
-// Errors of Pause and Resume.
-var (
-	ErrPaused    = errors.New("destination is paused already")
-	ErrNotPaused = errors.New("destination is not paused")
-)
-
 // Pause stops the claims of a destination in every process: nothing new is sent to it, neither undo calls nor lookups. Calls in flight end
-// normally; records are still read. After the given time Sweep resumes the destination; 0 means never. Errors: ErrUnknownVersion, ErrPaused,
-// ErrNoReason.
+// normally; records are still read. After the given time Sweep resumes the destination; 0 means never.
+// It replaces an existing pause. Errors: ErrUnknownVersion, ErrNoReason.
 func (s *Store) Pause(ctx context.Context, name string, during time.Duration, by Action) error {
-	if _, err := s.VersionOf(ctx, name, 1); err != nil {
-		return fmt.Errorf("pause %s: %w", name, err)
-	}
-	return s.setPaused(ctx, "pause", name, by, ErrPaused,
-		`INSERT INTO ebb.paused_destinations (name, who, reason, until)
-VALUES ($1, $2, $3, clock_timestamp() + nullif($4::interval, interval '0')) ON CONFLICT DO NOTHING`, name, clean(by.Who), clean(by.Reason), during)
+	return s.setPaused(ctx, "pause", name, by, func(tx pgx.Tx) (pgconn.CommandTag, error) {
+		if tag, err := tx.Exec(ctx, resumeSQL, name); err != nil {
+			return tag, err
+		}
+		return tx.Exec(ctx, `INSERT INTO ebb.paused_destinations (name, who, reason, until)
+VALUES ($1, $2, $3, clock_timestamp() + nullif($4::interval, interval '0'))`, name, clean(by.Who), clean(by.Reason), during)
+	})
 }
 
-// Resume resumes the claims of a paused destination. Errors: ErrNotPaused, ErrNoReason.
+const resumeSQL = "DELETE FROM ebb.paused_destinations WHERE name = $1"
+
+// Resume resumes the claims of a destination. It does nothing if the destination is not paused.
+// Errors: ErrUnknownVersion, ErrNoReason.
 func (s *Store) Resume(ctx context.Context, name string, by Action) error {
-	err := s.setPaused(ctx, "resume", name, by, ErrNotPaused, `DELETE FROM ebb.paused_destinations WHERE name = $1`, name)
+	err := s.setPaused(ctx, "resume", name, by, func(tx pgx.Tx) (pgconn.CommandTag, error) { return tx.Exec(ctx, resumeSQL, name) })
 	if err == nil {
 		s.resumed(ctx, name)
 	}
@@ -60,17 +58,20 @@ INSERT INTO ebb.operator_actions (who, action, target, reason) SELECT who, 'resu
 	return err
 }
 
-// setPaused runs the statement, which changes one row unless there is nothing to do, and records the operator's action.
-func (s *Store) setPaused(ctx context.Context, action, name string, by Action, none error, sql string, args ...any) error {
+// setPaused runs change, and records the operator's action if it affected a row.
+func (s *Store) setPaused(ctx context.Context, action, name string, by Action, change func(pgx.Tx) (pgconn.CommandTag, error)) error {
 	if by.Who == "" || by.Reason == "" {
 		return fmt.Errorf("%s %s: %w", action, name, ErrNoReason)
 	}
+	if _, err := s.VersionOf(ctx, name, 1); err != nil {
+		return fmt.Errorf("%s %s: %w", action, name, err)
+	}
 	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		tag, err := tx.Exec(ctx, sql, args...)
-		if err == nil && tag.RowsAffected() == 0 {
-			err = none
+		if _, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended('ebb pause ' || $1, 0))", name); err != nil {
+			return err
 		}
-		if err != nil {
+		tag, err := change(tx)
+		if err != nil || tag.RowsAffected() == 0 {
 			return err
 		}
 		_, err = tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, $2, $3, $4)`,

@@ -16,10 +16,11 @@ func TestPausedDestinationIsNotClaimed(t *testing.T) {
 	b := setup(t, dest("a"), dest("c", "a"), dest("b"))
 	require.NoError(t, b.Pause(t.Context(), "b", 0, by))
 	require.NoError(t, b.Pause(t.Context(), "c", 0, by))
-	require.ErrorIs(t, b.Pause(t.Context(), "b", 0, by), ErrPaused)
+	require.ErrorIs(t, b.Resume(t.Context(), "x", by), ErrUnknownVersion)
 	require.ErrorIs(t, b.Pause(t.Context(), "x", 0, by), ErrUnknownVersion)
 	require.ErrorIs(t, b.Pause(t.Context(), "a", 0, Action{}), ErrNoReason)
-	require.ErrorIs(t, b.Resume(t.Context(), "a", by), ErrNotPaused)
+	require.NoError(t, b.Resume(t.Context(), "a", by))
+	require.Len(t, b.actions(), 2, "resuming an unpaused destination records nothing")
 
 	o := &offering{places: 9}
 	got, err := b.Ingest(t.Context(), Poll{
@@ -47,6 +48,9 @@ func TestPausedDestinationIsNotClaimed(t *testing.T) {
 func TestAPauseEndsByItself(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
+	require.NoError(t, b.Pause(t.Context(), "a", 0, by))
+	require.NoError(t, b.Pause(t.Context(), "b", time.Hour, by))
+	// The second pause of each destination replaces the first.
 	require.NoError(t, b.Pause(t.Context(), "a", time.Hour, by))
 	require.NoError(t, b.Pause(t.Context(), "b", 0, by))
 	b.read("a", event(1, "OrderCreated", "7", 1))
@@ -62,8 +66,9 @@ func TestAPauseEndsByItself(t *testing.T) {
 	require.NoError(t, err)
 	testkit.Receive(t, wakes, "a wake-up")
 	require.Len(t, b.claim("a"), 1)
-	require.ErrorIs(t, b.Resume(t.Context(), "a", by), ErrNotPaused)
-	require.NoError(t, b.Resume(t.Context(), "b", by))
+	var paused []string
+	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT array_agg(name) FROM ebb.paused_destinations").Scan(&paused))
+	require.Equal(t, []string{"b"}, paused)
 }
 
 // G9: a step in doubt parks when patience ends, even where a pause prevents its lookup; a step that was never sent waits.

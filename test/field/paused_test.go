@@ -12,10 +12,10 @@ import (
 func TestPausedDestination(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
-	out, code := s.run("destination", "pause", "billing", "--reason", "it double-books")
+	out, code := s.run("destination", "pause", "billing", "--for", "1h", "--reason", "maintenance")
 	require.Zero(t, code, out)
-	out, code = s.run("destination", "pause", "billing", "--reason", "again")
-	require.Equal(t, refused, code, out)
+	out, code = s.run("destination", "pause", "billing", "--reason", "it double-books")
+	require.Zero(t, code, out)
 	id := s.create()
 	s.until(func() (bool, string) { return s.states(id)["billing do"] == "READY", "billing is not due" })
 	s.kill()
