@@ -109,7 +109,7 @@ func (c *Console) cancelPreview(r *http.Request) (v cancelView, err error) {
 		return v, err
 	}
 	v.Plan, err = bulk.PlanOf(r.Context(), c.Pool, c.Store, bulk.Selection{Action: bulk.Cancel, ID: v.Order.Number()}, 0)
-	if errors.Is(err, sagastore.ErrNoSaga) { // no consumer has read its event yet
+	if errors.Is(err, sagastore.ErrNoSaga) { // the order is confirmed and its saga was deleted
 		err = nil
 	}
 	return v, err

@@ -57,14 +57,13 @@ func TestConsole_RejectsFieldsItWouldIgnore(t *testing.T) {
 	}
 }
 
-func TestCancelPlan_ReportsUnreadOrders(t *testing.T) {
+func TestCancelPlan_IncludesUnreadOrders(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked("timeout")
 	b.create()
 	plan := b.get("/api/plan?action=cancel&from=1h").text
-	require.Contains(t, plan, `"Cancel 1 order"`)
-	require.Regexp(t, `"effect":"skip","reason":"no consumer has read[^"]+","steps":1`, plan)
+	require.Contains(t, plan, `"Cancel 2 orders"`)
 }
 
 func TestHoldRelease_RequiresPreview(t *testing.T) {

@@ -10,13 +10,15 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
 )
 
 const (
 	releaseCancelsSQL = `UPDATE ebb.operation_items SET state = 'RELEASED', batch = $2
 WHERE operation = $1 AND number IN (SELECT number FROM ebb.operation_items WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $3)`
 
-	unsentSQL = `SELECT i.number, s.aggregate_id FROM ebb.operation_items i JOIN ebb.sagas s ON s.id = i.saga_id
+	unsentSQL = `SELECT i.number, coalesce(s.aggregate_id, o.id::text, '') FROM ebb.operation_items i
+LEFT JOIN ebb.sagas s ON s.id = i.saga_id LEFT JOIN orders.orders o ON o.created_event = i.saga_id
 WHERE i.operation = $1 AND i.state = 'RELEASED' AND i.answer = '' ORDER BY i.number`
 
 	sentSQL = `UPDATE ebb.operation_items SET answer = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END, reason = $3
@@ -26,11 +28,13 @@ WHERE operation = $1 AND number = $2 AND state = 'RELEASED' AND answer = ''`
 	observeCancelsSQL = `UPDATE ebb.operation_items i SET answer = x.answer, state = x.state, reason = x.reason
 FROM (
 	SELECT i.number, CASE WHEN i.answer = 'ACCEPTED' THEN coalesce(c.answer, i.answer) ELSE i.answer END AS answer,
-		CASE WHEN s.state = 'COMPENSATED' THEN 'SUCCEEDED' WHEN s.state IS NULL THEN 'SKIPPED'
+		CASE WHEN s.state = 'COMPENSATED' OR unread.id IS NOT NULL THEN 'SUCCEEDED' WHEN s.state IS NULL THEN 'SKIPPED'
 			WHEN s.pending_decision <> '' OR s.state IN ('FAILING', 'COMPENSATING') AND s.attention <> '' THEN 'FAILED' ELSE 'RELEASED' END AS state,
-		CASE WHEN s.state IS NULL THEN 'its saga has been deleted' WHEN s.state <> 'COMPENSATED' THEN s.attention ELSE '' END AS reason
+		CASE WHEN s.state IS NULL AND unread.id IS NULL THEN 'its saga has been deleted'
+			WHEN s.state <> 'COMPENSATED' THEN s.attention ELSE '' END AS reason
 	FROM ebb.operation_items i
 	LEFT JOIN ebb.sagas s ON s.id = i.saga_id
+	LEFT JOIN orders.orders unread ON s.id IS NULL AND unread.created_event = i.saga_id AND unread.saga_revision = 0
 	LEFT JOIN LATERAL (
 		SELECT class || CASE WHEN status > 0 THEN ' ' || status ELSE '' END AS answer FROM ebb.calls
 		WHERE saga_id = i.saga_id AND direction = 'undo' AND class <> 'NOT_FOUND' ORDER BY recorded_at LIMIT 1
@@ -78,6 +82,24 @@ func (r *Runner) observeCancels(ctx context.Context, o operation) error {
 		}
 	}
 	_, err = r.cfg.Pool.Exec(ctx, observeCancelsSQL, o.id)
+	return err
+}
+
+// addUnreadOrders adds the selected orders that have no saga yet to p.orders.
+func (p *planner) addUnreadOrders(ctx context.Context, steps []sagastore.SelectedStep) error {
+	var unread [][16]byte
+	for _, t := range steps {
+		if _, ok := p.orders[t.Saga]; !ok {
+			unread = append(unread, t.Saga)
+		}
+	}
+	rows, err := p.pool.Query(ctx, "SELECT created_event, id::text FROM orders.orders WHERE created_event = ANY ($1::uuid[])", unread)
+	if err != nil {
+		return err
+	}
+	var event [16]byte
+	key := sagastore.Key{Type: schemas.AggregateOrder}
+	_, err = pgx.ForEachRow(rows, []any{&event, &key.ID}, func() error { p.orders[event] = key; return nil })
 	return err
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // completed creates orders 1 to n, which billing has charged; afterwards it answers as the function says.
@@ -61,4 +62,34 @@ func TestACancelThatCannotBeUndoneStops(t *testing.T) {
 	require.Equal(t, Stopped, o.State)
 	require.Equal(t, []int{3, 37}, []int{o.Failed, o.Skipped})
 	require.Contains(t, o.Note, "undo refused: status 422")
+}
+
+func TestCancel_IncludesUnreadOrders(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	for i := 1; i <= 2; i++ {
+		b.count(`INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, created_event)
+			VALUES ('c-1', 9.90, 2, 'USD', 'domestic', $1) RETURNING id`, [16]byte(eventID(i)))
+	}
+	require.Equal(t, []Worth{{Orders: 2, Currency: "USD", Amount: "19.80"}}, b.plan(Selection{Action: Cancel, Customer: "c-1"}).Worth)
+	for _, s := range []Selection{
+		{Customer: "c-2"}, {Destination: "billing"}, {Cause: "timeout"}, {From: time.Now().Add(time.Hour)}, {Until: time.Unix(1, 0)},
+	} {
+		s.Action = Cancel
+		require.Zero(t, b.plan(s).Items, s)
+	}
+
+	id, err := b.start(Selection{Action: Cancel, ID: "1"}, 0)
+	require.NoError(t, err)
+	b.run()
+	b.await(id, ended)
+	canceled, err := Items(t.Context(), b.pool, id, "SUCCEEDED", 10)
+	require.NoError(t, err)
+	require.Len(t, canceled, 1)
+	require.Equal(t, "1", canceled[0].Order)
+
+	b.read("billing", 1, 3)
+	charges := b.claim("billing", saga.Do, sagastore.Prepared{Content: []byte("charge")}).Claimed
+	require.Len(t, charges, 1)
+	require.Equal(t, eventID(2), charges[0].Saga)
 }

@@ -165,7 +165,8 @@ func waitsFor(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, o
 	return "for order " + item.Order, nil
 }
 
-const itemsSQL = `SELECT i.saga_id::text, coalesce(s.aggregate_id, ''), i.destination, i.direction, i.state, i.answer, i.reason
+const itemsSQL = `SELECT i.saga_id::text, coalesce(s.aggregate_id, (SELECT id::text FROM orders.orders WHERE created_event = i.saga_id), ''),
+	i.destination, i.direction, i.state, i.answer, i.reason
 FROM ebb.operation_items i LEFT JOIN ebb.sagas s ON s.id = i.saga_id
 WHERE i.operation = $1 AND i.state = $2 `
 

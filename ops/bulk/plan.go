@@ -90,7 +90,7 @@ func PlanOf(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s S
 	if err := s.checkFilters(); err != nil {
 		return Plan{}, err
 	}
-	named, err := s.namedSagas(ctx, store)
+	named, err := s.namedSagas(ctx, pool, store)
 	if err != nil {
 		return Plan{}, err
 	}
@@ -120,6 +120,9 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if p.orders, err = p.store.AggregatesOf(ctx, sagasOf(steps)); err != nil {
 		return err
 	}
+	if err := p.addUnreadOrders(ctx, steps); err != nil {
+		return err
+	}
 	for _, chunk := range p.chunks(steps) {
 		if err := p.add(ctx, chunk); err != nil {
 			return err
@@ -129,23 +132,12 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	return p.setItems(ctx, slices.DeleteFunc(steps, func(t sagastore.SelectedStep) bool { return p.skipped[t] }))
 }
 
-// unreadOrdersSQL counts the orders that match a bulk cancel but have no saga yet.
-const unreadOrdersSQL = `SELECT count(*) FROM orders.orders o
-WHERE @id = '' AND @destination = '' AND @cause = '' AND (@customer = '' OR o.customer_id = @customer)
-	AND o.created_at >= @from AND o.created_at < @until AND o.status = 'PENDING' AND o.deleted_at IS NULL
-	AND NOT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = o.id::text)`
-
 // countExcluded reports what matches the filters but is not selected by the action's query.
 func (p *planner) countExcluded(ctx context.Context, args pgx.NamedArgs) (err error) {
-	var n int
-	switch p.action {
-	case Replay:
+	if p.action == Replay {
+		var n int
 		err = p.pool.QueryRow(ctx, "SELECT count(*) "+fmt.Sprintf(events, "EXISTS"), args).Scan(&n)
 		p.count(Planned{Destination: p.plan.target, Effect: Done}, n)
-	case Cancel:
-		err = p.pool.QueryRow(ctx, unreadOrdersSQL, args).Scan(&n)
-		p.count(Planned{Effect: Impossible, Reason: "no consumer has read the order yet; cancel it on its console page, or try again later"}, n)
-	default:
 	}
 	return err
 }
@@ -334,7 +326,8 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 
 // worthSQL takes sagas and counts their orders once each.
 const worthSQL = `SELECT count(*), coalesce(o.currency, ''), coalesce(sum(round(o.total_amount, o.amount_scale))::text, '')
-FROM (SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.events WHERE id = ANY ($1::uuid[])) AS s
+FROM (SELECT aggregate_type, aggregate_id FROM ebb.events WHERE id = ANY ($1::uuid[])
+	UNION SELECT 'order', id::text FROM orders.orders WHERE created_event = ANY ($1::uuid[])) AS s
 LEFT JOIN orders.orders o ON s.aggregate_type = 'order' AND o.id = CASE WHEN s.aggregate_id ~ '^[0-9]{1,18}$' THEN s.aggregate_id::bigint END
 GROUP BY o.currency ORDER BY o.currency`
 

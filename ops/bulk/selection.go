@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
@@ -136,9 +137,16 @@ func (s Selection) prepare(ctx context.Context, store *sagastore.Store, learn Le
 
 // namedSagas returns the sagas that ID names, or sagastore.ErrNoSaga. It returns none for the id
 // of an order, which takes precedence over other aggregates with the same id.
-func (s Selection) namedSagas(ctx context.Context, store *sagastore.Store) (ids []string, err error) {
+func (s Selection) namedSagas(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store) (ids []string, err error) {
 	if s.ID == "" {
 		return nil, nil
+	}
+	if s.Action == Cancel {
+		var isOrder bool
+		err := pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM orders.orders o WHERE "+namedOrder+")", s.args(nil)).Scan(&isOrder)
+		if err != nil || isOrder {
+			return nil, err
+		}
 	}
 	views, err := inspect.Sagas(ctx, store, s.ID)
 	for _, v := range views {
@@ -219,6 +227,10 @@ func byOrder(alias string) string {
 		AND %[1]s.aggregate_id IN (SELECT id::text FROM orders.orders WHERE customer_id = @customer))`, alias)
 }
 
+// namedOrder has the ID filter for an order o that may have no saga. It excludes confirmed orders:
+// without the saga, their effects cannot be undone.
+const namedOrder = `o.id = substring(@id::text from '^[1-9][0-9]{0,17}$')::bigint AND o.status <> 'CONFIRMED'`
+
 // parkedStep has the Destination and Cause filters for a step t.
 const parkedStep = `t.state = 'PARKED' AND (@destination = '' OR t.destination = @destination)
 	AND strpos(lower(t.reason), lower(@cause)) > 0`
@@ -264,11 +276,19 @@ FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id JOIN ebb.steps t ON t.saga_id 
 WHERE t.destination = @destination AND t.direction = 'do' AND t.state = 'SUCCEEDED' AND s.state = 'COMPLETED'
 	AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s"),
 
-	Cancel: `SELECT row_number() OVER (ORDER BY e.created_at, s.id) AS number, s.id AS saga_id, '', 'undo', 0
-FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
+	// An order that no consumer has read is identified by its create event, the id of its future saga.
+	// Such orders come last: canceling them does not show whether undo calls work.
+	Cancel: `SELECT row_number() OVER (ORDER BY unread, created_at, id) AS number, id AS saga_id, '', 'undo', 0 FROM (
+SELECT false AS unread, e.created_at, s.id FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
 WHERE s.aggregate_type = 'order' AND s.role = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s") + `
 	AND (@destination = '' AND @cause = '' OR s.aggregate_id IN (
-		SELECT p.aggregate_id FROM ebb.steps t JOIN ebb.sagas p ON p.id = t.saga_id WHERE p.aggregate_type = 'order' AND ` + parkedStep + `))`,
+		SELECT p.aggregate_id FROM ebb.steps t JOIN ebb.sagas p ON p.id = t.saga_id WHERE p.aggregate_type = 'order' AND ` + parkedStep + `))
+UNION ALL
+SELECT true, o.created_at, o.created_event FROM orders.orders o
+WHERE (@id = '' AND o.status = 'PENDING' OR ` + namedOrder + `) AND (@customer = '' OR o.customer_id = @customer)
+	AND @destination = '' AND @cause = '' AND o.created_at >= @from AND o.created_at < @until AND o.deleted_at IS NULL
+	AND NOT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND role = 'create')
+) AS selected`,
 
 	Compensate: `SELECT row_number() OVER (ORDER BY s.failing_since, s.id) AS number, s.id AS saga_id, '', 'undo', 0
 FROM ebb.sagas s JOIN ebb.compensation_holds h ON h.destination = s.cause AND h.active
