@@ -26,7 +26,7 @@ func (r *Recovery) learn(ctx context.Context, h *history, rec *kgo.Record) error
 		return nil // not written by an outbox, so consumers dead-letter it; or a duplicate
 	}
 	e := &lostEvent{
-		id: meta.ID, eventType: meta.Type, key: meta.Key,
+		id: meta.ID, eventType: meta.Type, key: meta.Key, ofOrder: rec.Topic == schemas.TopicOrder,
 		subject: fmt.Sprintf("key %s at %s partition %d offset %d", meta.Key, rec.Topic, rec.Partition, rec.Offset),
 	}
 	h.all, h.byID[e.id] = append(h.all, e), e
@@ -59,6 +59,9 @@ func (r *Recovery) decode(ctx context.Context, h *history, e *lostEvent, rec *kg
 	case *schemas.StepEvent:
 		h.addStep(e, m)
 	case *schemas.SagaEvent:
+		for _, d := range m.Destinations {
+			e.destinations = append(e.destinations, d.Name)
+		}
 		h.addSaga(e, publishedSaga(m))
 	case *schemas.CompensationRequested:
 		h.addSaga(e, saga.PublishedSaga{
@@ -74,6 +77,7 @@ func (h *history) addEntry(e *lostEvent, value []byte) error {
 	entry, err := sagastore.ParseEntry(e.id, e.eventType, value)
 	if err == nil {
 		e.subject, h.journal, h.seq = entry.Subject, append(h.journal, entry), max(h.seq, entry.Seq)
+		e.ofOrder = entry.AggregateType() == schemas.AggregateOrder
 	}
 	return err
 }
@@ -96,6 +100,7 @@ var stepKinds = map[string]saga.Kind{
 
 func (h *history) addStep(e *lostEvent, m *schemas.StepEvent) {
 	e.subject = fmt.Sprintf("order %s, destination %s, saga %s", e.key, m.Destination, m.SagaID)
+	e.saga, e.destinations = saga.ID(m.SagaID), []string{m.Destination}
 	step := sagastore.LostStep{
 		PublishedStep: saga.PublishedStep{
 			Saga: saga.ID(m.SagaID), Dest: m.Destination, Kind: stepKinds[m.Type], Seq: m.Seq, Reason: m.Reason, Since: m.Generation, Redo: m.Redo,
@@ -124,6 +129,6 @@ func publishedSaga(m *schemas.SagaEvent) saga.PublishedSaga {
 }
 
 func (h *history) addSaga(e *lostEvent, p saga.PublishedSaga) {
-	e.subject = fmt.Sprintf("order %s, saga %s", e.key, p.ID)
+	e.saga, e.subject = p.ID, fmt.Sprintf("order %s, saga %s", e.key, p.ID)
 	h.sagas[p.ID] = append(h.sagas[p.ID], sagastore.LostSaga{PublishedSaga: p, Event: e.id})
 }

@@ -46,6 +46,12 @@ func newHistory() *history {
 	}
 }
 
+// hasOwnEvents reports whether any lost record decodes as an event that Ebb writes. Other records
+// may come from another producer, so they do not indicate a restore.
+func (h *history) hasOwnEvents() bool {
+	return len(h.orders)+len(h.steps)+len(h.sagas)+len(h.journal) > 0
+}
+
 // batch bounds the records that one transaction or query concerns.
 const batch = 250
 
@@ -129,8 +135,8 @@ func (r *Recovery) read(ctx context.Context, topic string, from func(partition i
 	return errors.Join(err, failed)
 }
 
-// unknown returns the records whose ids are in no outbox. Events that are older than what the database remembers are left out, and so are those of
-// orders that were erased, unless another aggregate type may use the same key.
+// unknown returns the records whose ids are in no outbox. Events that are older than what the database remembers are left out, and so are those
+// that an erasure deleted.
 func (r *Recovery) unknown(ctx context.Context, h *history, since time.Time, records []*kgo.Record) ([]*kgo.Record, error) {
 	byID := map[uuid.UUID]*kgo.Record{}
 	ids, keys := make([][16]byte, 0, len(records)), make([]string, 0, len(records))
@@ -142,18 +148,18 @@ func (r *Recovery) unknown(ctx context.Context, h *history, since time.Time, rec
 		byID[id], ids, keys = rec, append(ids, id), append(keys, string(rec.Key))
 	}
 	rows, _ := r.cfg.Pool.Query(ctx, `SELECT id,
-			EXISTS (SELECT FROM ebb.tombstones WHERE aggregate_type = $3 AND aggregate_id = key AND version = $4),
-			EXISTS (SELECT FROM ebb.destinations WHERE aggregate <> $3)
+			EXISTS (SELECT FROM ebb.tombstones WHERE aggregate_type = $3 AND aggregate_id = key AND version = $4)
 		FROM unnest($1::uuid[], $2::text[]) WITH ORDINALITY AS i (id, key, n)
-		WHERE NOT EXISTS (SELECT FROM orders.outbox o WHERE o.id = i.id) AND NOT EXISTS (SELECT FROM ebb.outbox o WHERE o.id = i.id) ORDER BY n`,
+		WHERE NOT EXISTS (SELECT FROM orders.outbox o WHERE o.id = i.id) AND NOT EXISTS (SELECT FROM ebb.outbox o WHERE o.id = i.id)
+			AND NOT EXISTS (SELECT FROM ebb.erased_events e WHERE e.id = i.id) ORDER BY n`,
 		ids, keys, schemas.AggregateOrder, int64(sagastore.ErasedVersion))
 	var out []*kgo.Record
 	var id [16]byte
-	var erased, otherTypes bool
-	_, err := pgx.ForEachRow(rows, []any{&id, &erased, &otherTypes}, func() error {
+	var erased bool
+	_, err := pgx.ForEachRow(rows, []any{&id, &erased}, func() error {
 		rec := byID[id]
 		h.erased[string(rec.Key)] = erased
-		if !erased || otherTypes && rec.Topic != schemas.TopicOrder {
+		if !erased || rec.Topic != schemas.TopicOrder { // in other topics, the key may be that of another aggregate type
 			out = append(out, rec)
 		}
 		return nil

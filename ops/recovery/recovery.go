@@ -80,7 +80,7 @@ type Done struct {
 	OrdersWritten int `json:"ordersWritten"`
 	// IDsTaken are the ids of lost orders that other orders have here. The lost ones are not written.
 	IDsTaken []int64 `json:"idsTaken"`
-	// InDoubt counts the steps that may have happened, and Parked those of them that wait for a person.
+	// InDoubt counts the steps that may have happened, and Parked those of them that require operator action.
 	InDoubt int `json:"inDoubt"`
 	Parked  int `json:"parked"`
 	// Decisions describes the restored destination versions, pauses, holds, dead letters, operations and erasures.
@@ -153,8 +153,8 @@ func (r *Recovery) Look(ctx context.Context) (*Report, error) {
 	switch {
 	case state.Refused != nil:
 		out.Reason = state.Refused.What
-	case len(out.lost.steps)+len(out.lost.sagas)+len(out.lost.journal) > 0: // the committed offsets have expired or were deleted
-		out.Reason = "Kafka has results that are missing from this database"
+	case out.lost.hasOwnEvents(): // no service has read them, or the committed offsets are gone
+		out.Reason = "Kafka has events that are missing from this database"
 	case r.cfg.Takeover: // an up-to-date copy is indistinguishable from its original
 		out.Reason = "a takeover was requested"
 	default:

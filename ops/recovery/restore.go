@@ -136,6 +136,11 @@ func (r *Recovery) byAggregate(ctx context.Context, h *history) (map[sagastore.K
 	if err != nil {
 		return nil, err
 	}
+	versions, err := r.cfg.Store.Versions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	h.markOrderEvents(versions)
 	h.markOrphans(owners)
 	known := map[sagastore.Key]*sagastore.Lost{}
 	at := func(k sagastore.Key) *sagastore.Lost {

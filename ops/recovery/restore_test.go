@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -231,6 +232,13 @@ func TestRecovery_RestoresPauses(t *testing.T) {
 	require.NoError(t, b.store.Pause(ctx, "billing", 0, by))
 	requireLosses(t, b.recover(lost))
 	require.Equal(t, []string{"billing"}, b.query("SELECT name FROM ebb.paused_destinations"), "a pause after the restore stays")
+
+	for indefinite, crash := range map[string]snapshot{"true": paused, "false": resumed} {
+		lost = b.restore(backup, crash)
+		require.NoError(t, b.store.Pause(ctx, "billing", time.Hour, by))
+		requireLosses(t, b.recover(lost))
+		require.Equal(t, []string{indefinite}, b.query("SELECT (until IS NULL)::text FROM ebb.paused_destinations"))
+	}
 }
 
 func TestRecovery_RestoresHolds(t *testing.T) {

@@ -3,6 +3,7 @@ package recovery
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
 )
 
 // lostEvent identifies a lost event in reports.
@@ -18,6 +20,11 @@ type lostEvent struct {
 	id        saga.ID
 	eventType string
 	key       string
+	// ofOrder reports whether key is known to be an order id. Other aggregate types may share it.
+	ofOrder bool
+	// saga and destinations are those that a step or saga event names.
+	saga         saga.ID
+	destinations []string
 	// subject names what the event is about, as far as it could be decoded.
 	subject string
 	// unapplied is the reason why the event was not applied, or "".
@@ -32,7 +39,7 @@ func (h *history) markUnapplied(event saga.ID, reason string) { h.byID[event].un
 func (h *history) takeLosses() []Loss {
 	var out []Loss
 	for _, e := range h.all {
-		if e.unapplied != "" && !h.erased[e.key] {
+		if e.unapplied != "" && (!e.ofOrder || !h.erased[e.key]) {
 			at := time.Unix(uuid.UUID(e.id).Time().UnixTime()).UTC()
 			what := fmt.Sprintf("%s not applied: %s: %s (event %s)", e.eventType, e.subject, e.unapplied, e.id)
 			out = append(out, Loss{What: what, From: at, To: at})
@@ -40,6 +47,25 @@ func (h *history) takeLosses() []Loss {
 		e.unapplied = ""
 	}
 	return out
+}
+
+// markOrderEvents sets ofOrder for step and saga events. They do not carry their aggregate type, and
+// an erased saga is not in the database, so the type comes from the saga's destinations.
+func (h *history) markOrderEvents(versions []*sagastore.Version) {
+	onlyOrders := map[string]bool{}
+	for _, v := range versions {
+		only, seen := onlyOrders[v.Name]
+		onlyOrders[v.Name] = (only || !seen) && v.Aggregate == schemas.AggregateOrder
+	}
+	sagas := map[saga.ID]bool{}
+	for _, e := range h.all {
+		if slices.ContainsFunc(e.destinations, func(name string) bool { return onlyOrders[name] }) {
+			sagas[e.saga] = true
+		}
+	}
+	for _, e := range h.all {
+		e.ofOrder = e.ofOrder || sagas[e.saga]
+	}
 }
 
 // markOrphans marks the step and saga events whose saga is not in owners.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/failpoint"
@@ -104,6 +105,35 @@ func Erase(ctx context.Context, pool *pgxpool.Pool, customer string, list []Eras
 
 // eraseFromRecords removes what is found by the customer's id, not by an order. It comes first: an erased order no longer names its customer.
 func eraseFromRecords(ctx context.Context, pool *pgxpool.Pool, customer string, list []Erased) error {
+	if err := pool.SendBatch(ctx, recordErasure(customer, list)).Close(); err != nil {
+		return fmt.Errorf("erase the customer from what was recorded: %w", err)
+	}
+	return nil
+}
+
+// CountMentions returns how many rows Erase would change apart from the customer's orders, such as
+// dead letters and audit reasons. It changes nothing.
+func CountMentions(ctx context.Context, pool *pgxpool.Pool, customer string) (rows int64, err error) {
+	tx, err := pool.Begin(ctx)
+	if err != nil {
+		return 0, err
+	}
+	b := recordErasure(customer, nil)
+	for _, q := range b.QueuedQueries {
+		q.Exec(func(tag pgconn.CommandTag) error {
+			rows += tag.RowsAffected()
+			return nil
+		})
+	}
+	err = errors.Join(tx.SendBatch(ctx, b).Close(), tx.Rollback(ctx))
+	return rows, err
+}
+
+// rememberDeleted ends a statement whose CTE "deleted" returns the ids of rows of ebb.outbox.
+const rememberDeleted = " INSERT INTO ebb.erased_events (id) SELECT id FROM deleted ON CONFLICT DO NOTHING"
+
+// recordErasure returns the statements of eraseFromRecords.
+func recordErasure(customer string, list []Erased) *pgx.Batch {
 	var ids []int64
 	for _, o := range list {
 		if o.Kept == "" {
@@ -119,15 +149,13 @@ func eraseFromRecords(ctx context.Context, pool *pgxpool.Pool, customer string, 
 	b.Queue("UPDATE ebb.operations SET selection = regexp_replace(selection, $1, $2, 'g') WHERE selection ~ $1", "( customer )"+regexp.QuoteMeta(customer)+"(?= |$)", erased)
 	b.Queue("UPDATE ebb.operations SET reason = regexp_replace(reason, $1, $2, 'g'), note = regexp_replace(note, $1, $2, 'g') WHERE reason ~ $1 OR note ~ $1", named, erased)
 	b.Queue("UPDATE ebb.operator_actions SET reason = regexp_replace(reason, $1, $2, 'g') WHERE reason ~ $1", named, erased)
-	b.Queue(`DELETE FROM ebb.outbox
-		WHERE CASE WHEN aggregatetype = $2 AND type = $3 THEN convert_from(payload, 'UTF8')::jsonb #>> '{data,reason}' ~ $1 END`,
-		named, schemas.AggregateJournal, string(sagastore.ActionRecorded))
+	b.Queue("UPDATE ebb.paused_destinations SET reason = regexp_replace(reason, $1, $2, 'g') WHERE reason ~ $1", named, erased)
+	b.Queue(`WITH deleted AS (DELETE FROM ebb.outbox
+		WHERE CASE WHEN aggregatetype = $2 THEN convert_from(payload, 'UTF8')::jsonb #>> '{data,reason}' ~ $1 END RETURNING id)`+rememberDeleted,
+		named, schemas.AggregateJournal)
 	// As Avro writes a text, with its length, or as JSON does.
 	b.Queue("DELETE FROM ebb.dead_letters WHERE position($1 in value) > 0 OR position($2 in value) > 0", avroText(customer), []byte(strconv.Quote(customer)))
-	if err := pool.SendBatch(ctx, b).Close(); err != nil {
-		return fmt.Errorf("erase the customer from what was recorded: %w", err)
-	}
-	return nil
+	return b
 }
 
 // word returns the pattern of an id where a word begins.
@@ -151,7 +179,9 @@ var forgetOrderSQL = fmt.Sprintf(`WITH gone AS (DELETE FROM ebb.sagas WHERE aggr
 ), events AS (DELETE FROM ebb.events e USING gone WHERE e.id = gone.id
 ), items AS (UPDATE ebb.operation_items i SET reason = '' FROM gone WHERE i.saga_id = gone.id AND i.reason <> ''
 ), actions AS (UPDATE ebb.operator_actions a SET before = '{}', after = '{}' FROM gone WHERE a.target = gone.id::text
-) DELETE FROM ebb.outbox o USING gone WHERE o.id >= $2 AND o.id < %s AND o.aggregateid = $1 AND position(convert_to(gone.id::text, 'UTF8') in o.payload) > 0`, fmt.Sprintf(idAt, "$3"))
+), deleted AS (DELETE FROM ebb.outbox o USING gone
+	WHERE o.id >= $2 AND o.id < %s AND o.aggregateid = $1 AND position(convert_to(gone.id::text, 'UTF8') in o.payload) > 0 RETURNING o.id
+)`+rememberDeleted, fmt.Sprintf(idAt, "$3"))
 
 // eraseOrder erases one order in a transaction, unless it has to stay by now. A row that is deleted from an outbox has been streamed, or still
 // will be: the change stream reads the WAL.

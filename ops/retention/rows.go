@@ -107,6 +107,7 @@ var byAge = []struct{ table, old string }{
 	{"ebb.events", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.id)"}, // learned for a replay
 	{"ebb.dead_letters", "created_at < $1"},
 	{"ebb.operator_actions", "at < $1"},
+	{"ebb.erased_events", "erased_at < $1"},
 	{"ebb.restored_entries", "restored_at < $1"},
 	{"ebb.operation_items", "operation IN (SELECT id FROM ebb.operations WHERE ended_at < $1)"},
 	{"ebb.operations", "ended_at < $1"},

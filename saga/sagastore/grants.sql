@@ -21,6 +21,7 @@ BEGIN
 		GRANT SELECT, INSERT ON ALL TABLES IN SCHEMA ebb TO ebb_pipeline;
 		GRANT USAGE ON ALL SEQUENCES IN SCHEMA ebb TO ebb_pipeline;
 		GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA ebb TO ebb_pipeline;
+		REVOKE EXECUTE ON FUNCTION ebb.journal_row() FROM ebb_pipeline;
 		-- All but what is written once.
 		FOR t IN SELECT format('ebb.%I', relname) FROM pg_class
 			WHERE relnamespace = 'ebb'::regnamespace AND relkind IN ('r', 'p') AND NOT relispartition

@@ -64,3 +64,16 @@ func TestTheOrderServicesRoleCannotWriteSagas(t *testing.T) {
 		}
 	}
 }
+
+func TestGrants_RestrictSecurityDefinerFunctions(t *testing.T) {
+	t.Parallel()
+	pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate))
+	var exposed []string
+	require.NoError(t, pool.QueryRow(t.Context(), `SELECT array_agg(proname::text) FROM pg_proc WHERE prosecdef
+		AND (has_function_privilege('public', oid, 'EXECUTE')
+			OR prorettype = 'trigger'::regtype AND has_function_privilege('ebb_pipeline', oid, 'EXECUTE'))`).Scan(&exposed))
+	require.Empty(t, exposed)
+
+	_, err := pool.Exec(t.Context(), "SET LOCAL ROLE ebb_producer; INSERT INTO ebb.revoked_sessions (id) VALUES ('s1')")
+	require.NoError(t, err, "the journal trigger still fires")
+}

@@ -55,12 +55,28 @@ func ParseEntry(id saga.ID, eventType string, value []byte) (Entry, error) {
 	return e, err
 }
 
+// AggregateType returns the aggregate type of a SagaCheckpoint, or "" if the entry has none.
+func (e Entry) AggregateType() string {
+	var data struct {
+		Saga struct {
+			Type string `json:"aggregate_type"`
+		} `json:"saga"`
+	}
+	if e.Data == nil || json.Unmarshal(*e.Data, &data) != nil {
+		return ""
+	}
+	return data.Saga.Type
+}
+
 // Compact returns entries in the order in which to apply them, without the states of sagas and
-// operations that a later entry replaces.
+// operations that a later entry replaces, and without pauses that were lifted.
 func Compact(entries []Entry) []Entry {
 	entries = slices.SortedFunc(slices.Values(entries), func(x, y Entry) int { return cmp.Compare(x.Seq, y.Seq) })
-	latest := map[EntryKind]map[string]int64{SagaCheckpoint: {}, OperationChanged: {}}
+	latest := map[EntryKind]map[string]int64{SagaCheckpoint: {}, OperationChanged: {}, DestinationPaused: {}}
 	for _, e := range entries {
+		if e.Kind == DestinationResumed {
+			latest[DestinationPaused][e.Subject] = e.Seq
+		}
 		if bySubject := latest[e.Kind]; bySubject != nil {
 			bySubject[e.Subject] = e.Seq
 		}
@@ -87,8 +103,12 @@ var restorers = map[EntryKind]restorer{
 		verify: `SELECT 'the previous version is missing, or this version number was registered again after the restore'
 			FROM jsonb_populate_record(NULL::ebb.destinations, $1) j WHERE NOT EXISTS (SELECT FROM ebb.destinations d WHERE d = j)`,
 	},
-	// A pause that was set after the restore is neither replaced nor lifted.
-	DestinationPaused: insertRow("paused_destinations"),
+	// A pause that was set after the restore is never shortened or lifted: the longer pause wins.
+	DestinationPaused: {apply: []string{
+		`INSERT INTO ebb.paused_destinations AS p SELECT * FROM jsonb_populate_record(NULL::ebb.paused_destinations, $1)
+			ON CONFLICT (name) DO UPDATE SET who = excluded.who, reason = excluded.reason, until = excluded.until
+			WHERE coalesce(excluded.until, 'infinity') > p.until`,
+	}},
 	DestinationResumed: {apply: []string{
 		`DELETE FROM ebb.paused_destinations p USING jsonb_populate_record(NULL::ebb.paused_destinations, $1) j
 			WHERE (p.name, p.paused_at) = (j.name, j.paused_at)`,

@@ -9,6 +9,12 @@ CREATE TABLE ebb.restored_entries (
 );
 COMMENT ON TABLE ebb.restored_entries IS 'Journal entries that a recovery has applied; a rerun skips them.';
 
+CREATE TABLE ebb.erased_events (
+	id        uuid        PRIMARY KEY,
+	erased_at timestamptz NOT NULL DEFAULT clock_timestamp()
+);
+COMMENT ON TABLE ebb.erased_events IS 'Rows that an erasure deleted from ebb.outbox; a recovery does not count them as lost.';
+
 -- Callers hold a lock on the subject, so seq orders its entries without a clock. Data that would
 -- exceed the payload limit of the outbox is omitted, and a recovery reports the entry as lost.
 CREATE FUNCTION ebb.journal(kind text, subject text, data jsonb, key text DEFAULT NULL) RETURNS void
@@ -75,6 +81,9 @@ BEGIN
 	RETURN NULL;
 END
 $ebb$;
+-- Firing a trigger needs no privilege. With EXECUTE, a role could attach the function to a
+-- temporary table and forge entries.
+REVOKE EXECUTE ON FUNCTION ebb.journal_row() FROM PUBLIC;
 
 CREATE TRIGGER journal AFTER INSERT ON ebb.destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationRegistered');
 CREATE TRIGGER journal AFTER INSERT ON ebb.paused_destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationPaused');

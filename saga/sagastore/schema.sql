@@ -192,6 +192,7 @@ BEGIN
 	RETURN made;
 END
 $ebb$;
+REVOKE EXECUTE ON FUNCTION ebb.calls_make_partitions(integer) FROM PUBLIC;
 SELECT ebb.calls_make_partitions();
 
 -- --------------------------------------------------------------------------------------------------------------------------- destinations

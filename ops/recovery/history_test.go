@@ -1,0 +1,96 @@
+package recovery
+
+import (
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// record returns a record with the order's key that is in no outbox.
+func (b *testBundle) record(event schemas.Event) *kgo.Record {
+	value, err := b.codec.Encode(b.t.Context(), event)
+	require.NoError(b.t, err)
+	return &kgo.Record{Topic: schemas.MessageOf(event).Topic, Key: []byte(orderKey.ID), Value: value, Headers: []kgo.RecordHeader{
+		{Key: schemas.HeaderID, Value: []byte(uuid.Must(uuid.NewV7()).String())},
+		{Key: schemas.HeaderEventType, Value: []byte(event.EventType())},
+	}}
+}
+
+// compare returns the history of the records that the database does not know.
+func (b *testBundle) compare(records ...*kgo.Record) *history {
+	h, r := newHistory(), &Recovery{cfg: Config{Pool: b.pool, Codec: b.codec}}
+	unknown, err := r.unknown(b.t.Context(), h, time.Time{}, records)
+	require.NoError(b.t, err)
+	for _, rec := range unknown {
+		require.NoError(b.t, r.learn(b.t.Context(), h, rec))
+	}
+	return h
+}
+
+// deliver stores the order as a delivered order of customer c-1.
+func (b *testBundle) deliver() {
+	b.query(`INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, status, created_event)
+		VALUES ('c-1', 1, 0, 'JPY', 'domestic', 'DELIVERED', $1)`, [16]byte(b.order.ID))
+}
+
+func (b *testBundle) erase() {
+	erased, err := retention.Erase(b.t.Context(), b.pool, "c-1", []retention.Erased{{Order: 1}}, by)
+	require.NoError(b.t, err)
+	require.Empty(b.t, erased[0].Kept)
+}
+
+func TestHistory_OnlyOwnOrderEventsIndicateARestore(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	cancel := schemas.OrderCancelled{OrderID: 1, Version: 2, At: time.Now()}
+	require.True(t, b.compare(b.record(cancel)).hasOwnEvents())
+
+	otherSchema, otherType, noHeaders := b.record(cancel), b.record(cancel), b.record(cancel)
+	otherSchema.Value, otherType.Headers[1].Value, noHeaders.Headers = []byte(`{"id":1}`), []byte("OrderNoted"), nil
+	require.False(t, b.compare(otherSchema, otherType, noHeaders).hasOwnEvents())
+}
+
+func TestHistory_ErasedEventsAreNotLost(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.run("billing create call")
+	b.deliver()
+	for range 2 {
+		require.NoError(t, b.store.Pause(t.Context(), "billing", 0, sagastore.Action{Who: "ops", Reason: "c-1 was charged twice"}))
+	}
+	published := b.snapshot().records
+	b.erase()
+	require.Empty(t, b.compare(published...).all)
+	require.NoError(t, b.store.Resume(t.Context(), "billing", by))
+	require.Empty(t, b.query("SELECT type FROM ebb.outbox WHERE position('c-1 was' in payload) > 0"))
+}
+
+func TestRecovery_ErasureDoesNotHideOtherAggregates(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.run("billing create")
+	b.deliver()
+	backup := b.snapshot()
+	b.run("call again call")
+	lost := b.snapshot().records[len(backup.records):]
+	b.erase()
+	invoice := b.record(schemas.StepEvent{Type: schemas.EventStepSucceeded, SagaID: uuid.New(), Destination: "accounting"})
+	require.Len(t, b.compare(invoice).all, 1, "even if the invoice's destination was lost")
+
+	_, err := b.store.Apply(t.Context(), []sagastore.Destination{{
+		Name: "accounting", Hash: "1", Source: []byte("x"), Aggregate: "invoice", EventTypes: []string{"InvoiceCreated"},
+		Rules: saga.Rules{MaxAttempts: 3},
+	}}, sagastore.Extend)
+	require.NoError(t, err)
+	lost = append(lost, b.restore(backup, b.snapshot())...)
+	b.order = nil // already ingested
+	requireLosses(t, b.recover(append(lost, invoice)), "StepSucceeded .*destination accounting")
+}
