@@ -20,7 +20,7 @@ import (
 type confirmFlags struct {
 	DryRun bool   `help:"Print the plan without executing it."`
 	Yes    bool   `help:"Skip the confirmation prompt. Required when standard input is not a terminal." short:"y"`
-	Reason string `help:"Why; it is kept with all that is changed. Required without --dry-run." placeholder:"TEXT"`
+	Reason string `help:"Reason to record in the audit log. Required without --dry-run." placeholder:"TEXT"`
 }
 
 func (f confirmFlags) check() error {

@@ -40,7 +40,7 @@ func (c *consoleCmd) Run(e *env) error {
 		if err != nil {
 			return err
 		}
-		if err := addConsole(g, mux, s, orders, consoleSettings{slot: c.slot(c.where), simulator: c.Simulator, envelope: c.envelope()}, e.log); err != nil {
+		if err := addConsole(mux, s, orders, consoleSettings{slot: c.slot(c.where), simulator: c.Simulator, envelope: c.envelope()}, e.log); err != nil {
 			return err
 		}
 		return c.listen(e, g, "http", c.HTTP, s.public(gate, ops, mux))
@@ -54,11 +54,12 @@ type consoleSettings struct {
 }
 
 // addConsole adds the console to the mux, for all paths that have no other handler.
-func addConsole(g *lifecycle.Group, mux *http.ServeMux, s *session, orders *postgres.Store, set consoleSettings, log *slog.Logger) error {
+func addConsole(mux *http.ServeMux, s *session, orders *postgres.Store, set consoleSettings, log *slog.Logger) error {
 	client, err := s.kafka.asking()
 	if err != nil {
 		return err
 	}
+	s.atEnd = append(s.atEnd, client.Close)
 	cfg := console.Config{
 		StatusConfig: inspect.StatusConfig{Pool: s.pool, Store: s.store, Slot: set.slot, Kafka: client},
 		Orders:       orders, CurrencyScale: schemas.CurrencyScale, Learn: s.learner(set.envelope, log), Envelope: set.envelope, Outcome: outcomeOf(s, orders), Logger: log,
@@ -69,14 +70,8 @@ func addConsole(g *lifecycle.Group, mux *http.ServeMux, s *session, orders *post
 	}
 	c, err := console.New(cfg)
 	if err != nil {
-		client.Close()
 		return err
 	}
 	mux.Handle("/", s.guarded(c))
-	g.Add("console", func(ctx context.Context) error {
-		defer client.Close()
-		<-ctx.Done()
-		return nil
-	})
 	return nil
 }

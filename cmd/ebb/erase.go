@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -62,7 +63,7 @@ func (c *eraseCmd) Run(e *env) error {
 	out := erasure{dry: c.DryRun}
 	out.Orders, err = retention.PlanErasure(e.ctx, pool, c.Customer)
 	if err == nil && !c.DryRun {
-		if err := c.ask(e, erasurePreview(out.Orders)); err != nil {
+		if err := c.approve(e, pool, out.Orders); err != nil {
 			return err
 		}
 		out.Orders, err = retention.Erase(e.ctx, pool, c.Customer, out.Orders, e.action(c.Reason))
@@ -89,6 +90,15 @@ func (c *eraseCmd) Run(e *env) error {
 		err = errors.Join(err, errKept)
 	}
 	return err
+}
+
+// approve asks for confirmation, unless there is nothing to erase.
+func (c *eraseCmd) approve(e *env, pool *pgxpool.Pool, orders []retention.Erased) error {
+	mentions, err := retention.CountMentions(e.ctx, pool, c.Customer)
+	if err != nil || len(orders) == 0 && mentions == 0 {
+		return err
+	}
+	return c.ask(e, erasurePreview(orders, mentions))
 }
 
 // longestRetention returns how long a topic of the pipeline has a record at most, 0 forever. Kafka deletes whole segments, by their youngest record.
@@ -132,7 +142,7 @@ func (c *eraseCmd) longestRetention(e *env) (longest time.Duration, err error) {
 }
 
 // erasurePreview returns the plan to confirm. It is not saved, because it would name the customer.
-func erasurePreview(orders []retention.Erased) preview {
+func erasurePreview(orders []retention.Erased, mentions int64) preview {
 	h := bulk.Header{Action: "erase"}
 	for _, o := range orders {
 		if o.Kept == "" {
@@ -140,6 +150,9 @@ func erasurePreview(orders []retention.Erased) preview {
 		}
 	}
 	h.Summary = fmt.Sprintf("Erase the customer from %d of %d orders", h.Items, len(orders))
+	if mentions > 0 {
+		h.Summary += fmt.Sprintf(" and %d other records", mentions)
+	}
 	return preview{h, h, func(w io.Writer) { printErasedOrders(w, erasure{Orders: orders, dry: true}) }}
 }
 

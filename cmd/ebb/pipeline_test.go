@@ -282,6 +282,14 @@ $`, p.ok("cancel", "1", "--dry-run"))
 		require.Equal(t, "unchanged", p.lines("config", "apply", "testdata/destinations")[0]["action"])
 	})
 	t.Run("the page for when something went wrong", func(t *testing.T) { p.runsItsPage(t) })
+	t.Run("nothing to do", func(*testing.T) {
+		p.ok("erase", "--customer", "nobody", "--reason", "x")
+		p.ok("destination", "compensate", "billing", "--reason", "x")
+		for _, action := range []string{"pause", "pause", "resume", "resume"} {
+			p.ok("destination", action, "billing", "--reason", "ticket of customer-77")
+		}
+		p.exits(exitUsage, "erase", "--customer", "customer-77", "--reason", "x") // the audit log would change
+	})
 	t.Run("what does not exist", func(t *testing.T) {
 		for _, args := range [][]string{{"saga", "show", "999"}, {"dlq", "999"}} {
 			_, stderr := p.exits(exitNotFound, args...)

@@ -25,8 +25,8 @@ type recoverCmd struct {
 	where
 	connectAddress
 	slotFlag
-	DryRun      bool          `help:"Only say what was lost." name:"dry-run" xor:"dry"`
-	Reason      string        `help:"Why; it is kept." placeholder:"TEXT"`
+	DryRun      bool          `help:"Report what was lost without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
+	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
 	Since       string        `help:"Publish the events of the outboxes since then again, whatever was found: 72h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME"`
 	NothingLost bool          `help:"The server kept every commit, as after a planned switchover: no step is in doubt. Refused if Kafka shows otherwise." xor:"loss"`
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume." xor:"loss,dry"`
@@ -183,7 +183,7 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	if d == nil {
 		return
 	}
-	fmt.Fprintf(w, "restored    %d orders; %d steps may have happened, and %d of them wait for a person\n", d.OrdersWritten, d.InDoubt, d.Parked)
+	fmt.Fprintf(w, "restored    %d orders; %d steps may have happened, and %d of them require operator action\n", d.OrdersWritten, d.InDoubt, d.Parked)
 	for _, decision := range d.Decisions {
 		fmt.Fprintf(w, "restored    %s\n", decision)
 	}

@@ -265,7 +265,7 @@ func (c *upCmd) addRoles(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.Serve
 	if err != nil {
 		return err
 	}
-	if err := addConsole(g, mux, s, orders, consoleSettings{slot: c.Slot, simulator: in.run.Simulator, envelope: c.envelope()}, log); err != nil {
+	if err := addConsole(mux, s, orders, consoleSettings{slot: c.Slot, simulator: in.run.Simulator, envelope: c.envelope()}, log); err != nil {
 		return err
 	}
 	if err := addRelay(g, ops, in.run.DSN, c.Slot, s.kafka, s.guard, log); err != nil {
