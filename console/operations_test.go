@@ -58,7 +58,7 @@ func TestADestinationIsPausedForAWhile(t *testing.T) {
 	shown := b.get("/destinations/inventory").text
 	require.Contains(t, shown, "by operator-1 until 20")
 	require.Contains(t, shown, "destination: inventory")
-	require.Equal(t, 409, b.post("/api/destinations/inventory/pause", why).status)
+	require.Equal(t, 303, b.post("/api/destinations/inventory/pause", why).status)
 	require.Equal(t, 303, b.post("/api/moves", move(t, b.get(page).text, "retry")).status)
 	require.Contains(t, b.get("/").text, `href="/destinations/inventory">Resume inventory`)
 	require.Equal(t, 400, b.post("/api/destinations/inventory/resume", why).status, "for applies only to pause")
