@@ -12,6 +12,8 @@ DEMO          ?= 20
 ORDERS        ?= 100
 CHAOS_FLAGS   ?=
 UP_FLAGS      ?=
+# Not read from the environment: --accept-loss and --takeover must be given explicitly each time.
+RECOVER_FLAGS :=
 
 # All commands share what is compiled, and only the race detector needs a C compiler.
 export CGO_ENABLED = 0
@@ -42,6 +44,14 @@ compose-demo: ## Send 100 orders through it, and check how each ends
 .PHONY: compose-down
 compose-down: ## Stop it; what it keeps stays
 	docker compose down
+
+.PHONY: compose-recover
+compose-recover: ## Recover the stack after a restore or data loss; RECOVER_FLAGS are passed to ebb recover
+	@deploy/compose/recover $(RECOVER_FLAGS)
+
+.PHONY: compose-recover-test
+compose-recover-test: ## Test backup, restore and compose-recover on a separate stack
+	cd test/contract && $(GO) test -tags compose $(GO_TEST_FLAGS) -timeout 60m -v -run TestRecover $(COMPOSE_TEST_FLAGS) ./compose
 
 .PHONY: compose-test
 compose-test: ## Start it anew beside, send orders, kill everything in the middle, remove it
@@ -126,7 +136,7 @@ alerts: ## Cause every alert of deploy/prometheus, and end it as the docs say; c
 
 .PHONY: lint
 lint: ## Check style and the import arrows of the layout, in every module
-	for module in $(MODULES); do (cd $$module && $(GO) run $(LINT) run --build-tags browser,containers,bench,prometheus ./...) || exit 1; done
+	for module in $(MODULES); do (cd $$module && $(GO) run $(LINT) run --build-tags browser,compose,containers,bench,prometheus ./...) || exit 1; done
 	@if git grep -nE '[<>]=? *clock_timestamp\(\)' -- '*.go' '*.sql' ':!*_test.go'; then echo 'PostgreSQL uses no index to compare with clock_timestamp(): write statement_timestamp()' >&2; exit 1; fi
 
 .PHONY: clean

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/seal"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -136,7 +137,7 @@ func (w *where) registryAway(err error) error {
 // kafkaAway explains an error of a command that uses Kafka if Kafka is unreachable.
 func (w *where) kafkaAway(err error) error {
 	away := isAny[*net.OpError](err) || errors.Is(err, context.DeadlineExceeded)
-	if !away || isAny[*pgconn.ConnectError](err) || isAny[*schemas.UnavailableError](err) {
+	if !away || isAny[*pgconn.ConnectError](err) || isAny[*schemas.UnavailableError](err) || isAny[*connector.UnreachableError](err) {
 		return err
 	}
 	return &unreachableError{fmt.Errorf("%w%s", &auth.UnreachableError{Server: "Kafka", Err: err},

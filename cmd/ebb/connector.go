@@ -50,8 +50,9 @@ func (f streamFlags) config(name string) connector.Config {
 type connectorApplyCmd struct {
 	connectAddress
 	streamFlags
-	DryRun bool          `help:"Only show what would change."`
-	Wait   time.Duration `help:"How long the connector may take until it runs; 0 does not wait." default:"2m"`
+	DryRun  bool          `help:"Only show what would change."`
+	Stopped bool          `help:"Leave the connector stopped, for ebb recover. A new connector is created without starting." env:"EBB_CONNECTOR_STOPPED"`
+	Wait    time.Duration `help:"How long the connector may take until it runs; 0 does not wait." default:"2m"`
 }
 
 func (connectorApplyCmd) Help() string {
@@ -87,6 +88,13 @@ func (c *connectorApplyCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
+	if c.Stopped && !c.DryRun {
+		ctx, cancel := context.WithTimeout(e.ctx, following)
+		defer cancel()
+		if err := connector.TakeOver(ctx, client, c.Name); err != nil {
+			return err
+		}
+	}
 	if c.Wait > 0 && !c.DryRun {
 		var status connector.Status
 		status, err = awaitRunning(e.ctx, client, c.Name, c.Wait)
@@ -115,6 +123,9 @@ func (c *connectorApplyCmd) apply(ctx context.Context, client *connector.Client,
 	}
 	if c.DryRun {
 		return done, nil
+	}
+	if unknown && c.Stopped {
+		return done, client.CreateStopped(ctx, c.Name, config)
 	}
 	_, err = client.Put(ctx, c.Name, config)
 	return done, err

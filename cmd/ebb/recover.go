@@ -108,7 +108,7 @@ func (c *recoverCmd) recover(e *env, s *session, cdc *lostConnector, stream repu
 	} else if err != nil {
 		return out, err
 	}
-	if *out.Stream, err = republish.Find(e.ctx, stream); err != nil {
+	if *out.Stream, err = cdc.find(e.ctx, stream); err != nil {
 		return out, err
 	}
 	if c.DryRun {

@@ -121,7 +121,7 @@ func TestRecoverNeedsTheConnector(t *testing.T) {
 		says   string
 	}{
 		{[]string{"--connect", "http://127.0.0.1:1"}, exitUnreachable, "nothing was changed: run `ebb recover` again"},
-		{[]string{"--connect", fake.URL}, exitNotFound, "`ebb connector apply` makes it"},
+		{[]string{"--connect", fake.URL}, exitNotFound, "`ebb connector apply --stopped`"},
 	} {
 		status, _, stderr := ebb(t, append([]string{"recover", "--reason", "x", "--dsn", "x", "--brokers", "x", "--registry", "x"}, c.args...)...)
 		require.Equal(t, c.status, status, stderr)

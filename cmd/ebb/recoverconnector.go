@@ -26,6 +26,7 @@ type lostConnector struct {
 
 	client    *connector.Client
 	dsn, slot string
+	lsn       uint64
 }
 
 // connector looks for such a connector before anything is changed.
@@ -38,10 +39,27 @@ func (c *recoverCmd) connector(e *env) (*lostConnector, error) {
 		return nil, err
 	}
 	status, err := client.Status(e.ctx, c.Name)
+	if isAny[*connector.UnknownError](err) {
+		// A running connector would recreate the slot and topics, and publish ahead of the lost events.
+		return nil, &unknownError{fmt.Errorf("connector %s does not exist in Kafka Connect; nothing was changed: create it with "+
+			"`ebb connector apply --stopped` and run `ebb recover` again, or pass --connect= if you use the relay", c.Name)}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w; nothing was changed: run `ebb recover` again when the connector is there, or with --connect= if only the relay streams", err)
 	}
-	return &lostConnector{Name: c.Name, State: status.Says(), client: client, dsn: c.DSN, slot: c.Slot}, nil
+	lsn, err := client.Position(e.ctx, c.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &lostConnector{Name: c.Name, State: status.Says(), client: client, dsn: c.DSN, slot: c.Slot, lsn: lsn}, nil
+}
+
+// find returns what the change stream has lost, taking the connector's offsets into account.
+func (l *lostConnector) find(ctx context.Context, stream republish.Config) (republish.Loss, error) {
+	if l != nil {
+		stream.ConnectorLSN = l.lsn
+	}
+	return republish.Find(ctx, stream)
 }
 
 // restore publishes again what was lost on the way to Kafka. The connector is stopped before, which releases the slot, and forgets its

@@ -97,6 +97,14 @@ func (c *Client) Put(ctx context.Context, name string, config map[string]string)
 	return status == http.StatusCreated, err
 }
 
+// CreateStopped creates the connector without starting it. It requires Kafka Connect 3.7 or later
+// (KIP-980).
+func (c *Client) CreateStopped(ctx context.Context, name string, config map[string]string) error {
+	// No retry on 409: for this endpoint it also means that the connector already exists.
+	_, err := c.once(ctx, http.MethodPost, "/connectors", map[string]any{"name": name, "config": config, "initial_state": Stopped}, nil)
+	return err
+}
+
 // Status returns the states of the connector and its tasks. Just after the connector is created it returns an
 // *UnknownError.
 func (c *Client) Status(ctx context.Context, name string) (Status, error) {

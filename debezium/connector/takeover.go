@@ -11,10 +11,36 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
+// restartAdvice accompanies failed state changes. A worker whose internal topics were lost still
+// serves the cached status, but cannot apply changes until it is restarted.
+const restartAdvice = "if Kafka lost its data, restart the Kafka Connect workers; then run the same command again"
+
 // Stop stops the connector's tasks until Resume, and keeps its configuration and offsets. Unlike a paused connector, a
 // stopped one releases the slot.
 func (c *Client) Stop(ctx context.Context, name string) error {
 	return c.connector(ctx, http.MethodPut, name, "/stop", nil)
+}
+
+// Position returns the highest WAL position in the connector's committed offsets, or 0 if it has
+// none. With lsn.flush.mode=connector, Debezium never confirms the slot beyond this position.
+func (c *Client) Position(ctx context.Context, name string) (uint64, error) {
+	var response struct {
+		Offsets []struct {
+			Offset struct {
+				LSN       uint64 `json:"lsn"`
+				Processed uint64 `json:"lsn_proc"`
+				Committed uint64 `json:"lsn_commit"`
+			} `json:"offset"`
+		} `json:"offsets"`
+	}
+	if err := c.connector(ctx, http.MethodGet, name, "/offsets", &response); err != nil {
+		return 0, fmt.Errorf("read the offsets of the connector: %w; %s", err, restartAdvice)
+	}
+	var position uint64
+	for _, o := range response.Offsets {
+		position = max(position, o.Offset.LSN, o.Offset.Processed, o.Offset.Committed)
+	}
+	return position, nil
 }
 
 // DeleteOffsets deletes the offsets of a stopped connector.
@@ -26,7 +52,7 @@ func (c *Client) DeleteOffsets(ctx context.Context, name string) error {
 // idempotent.
 func TakeOver(ctx context.Context, c *Client, name string) error {
 	if err := c.Stop(ctx, name); err != nil {
-		return fmt.Errorf("stop the connector: %w; run the same command again", err)
+		return fmt.Errorf("stop the connector: %w; %s", err, restartAdvice)
 	}
 	if err := failpoint.Hit("takeover.asked"); err != nil {
 		return err
@@ -41,7 +67,7 @@ func Forget(ctx context.Context, c *Client, name string) error {
 		return err
 	}
 	if err := c.DeleteOffsets(ctx, name); err != nil {
-		return fmt.Errorf("delete the offsets of the connector: %w; run the same command again", err)
+		return fmt.Errorf("delete the offsets of the connector: %w; %s", err, restartAdvice)
 	}
 	return nil
 }
@@ -100,7 +126,7 @@ func (c *Client) await(ctx context.Context, name string, is func(Status) bool) e
 			if err == nil {
 				err = fmt.Errorf("it is %s with %d tasks", s.Says(), len(s.Tasks))
 			}
-			return fmt.Errorf("connector %s did not follow in time: %w; run the same command again", name, err)
+			return fmt.Errorf("connector %s did not follow in time: %w; %s", name, err, restartAdvice)
 		case <-time.After(c.pause):
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/ops/retention"
 )
 
-// Config configures a recovery of the stream. All fields but Since are required.
+// Config configures a recovery of the stream. All fields but Since and ConnectorLSN are required.
 type Config struct {
 	Pool *pgxpool.Pool
 	// Relay has the addresses and names of the stream, also if Debezium's connector reads the slot.
@@ -26,6 +26,8 @@ type Config struct {
 	Topics []topics.Spec
 	// Since is the time from which rows are published again, whatever Find finds. Zero: from the time that it finds.
 	Since time.Time
+	// ConnectorLSN is the WAL position up to which Debezium has published, or 0 if unknown.
+	ConnectorLSN uint64
 }
 
 // Loss is what the way from the outboxes to Kafka has lost.
@@ -73,6 +75,13 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 	if len(changed) > 0 {
 		l.Reasons, l.Since = append(l.Reasons, changed...), time.Now().Add(-kept(cfg.Topics))
 	}
+	ahead, err := aheadOfConnector(ctx, cfg)
+	if err != nil {
+		return l, err
+	}
+	if ahead {
+		l.Reasons = append(l.Reasons, "the slot is ahead of the connector's offsets")
+	}
 	var refused *relay.RefusedError
 	err = relay.Preflight(ctx, cfg.Relay)
 	switch {
@@ -82,6 +91,8 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 		}
 	case refused.Refusal == relay.SystemChanged, refused.Refusal == relay.WALBehind:
 		// The slot came with the database: what Kafka has not got is still in it.
+	case refused.Refusal == relay.SlotAhead && cfg.ConnectorLSN != 0:
+		// The connector does not update the relay's position. Its own was compared above.
 	case unusable == "":
 		l.Reasons = append(l.Reasons, string(refused.Refusal))
 	}
@@ -92,6 +103,20 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 		l.Reasons = append(l.Reasons, "events were asked for")
 	}
 	return l, nil
+}
+
+// aheadOfConnector reports whether the slot has skipped WAL that the connector never published, as
+// happens when a dropped slot is recreated. An active slot is moving and cannot be compared.
+func aheadOfConnector(ctx context.Context, cfg Config) (ahead bool, err error) {
+	if cfg.ConnectorLSN == 0 {
+		return false, nil
+	}
+	err = cfg.Pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_replication_slots
+		WHERE slot_name = $1 AND NOT active AND confirmed_flush_lsn - '0/0' > $2)`, cfg.Relay.Slot, cfg.ConnectorLSN).Scan(&ahead)
+	if err != nil {
+		return false, fmt.Errorf("compare slot %s with the connector's offsets: %w", cfg.Relay.Slot, err)
+	}
+	return ahead, nil
 }
 
 // store stores the loss, so that Find returns it again if the recovery is killed.

@@ -35,6 +35,8 @@ type Server struct {
 	Late int
 	// Fails is the trace with which tasks fail at the start. Empty: they run.
 	Fails string
+	// LSN is the WAL position in the connector's offsets.
+	LSN uint64
 	// Calls holds the method and path of all calls so far.
 	Calls []string
 }
@@ -49,6 +51,7 @@ func Start(t testing.TB) *Server {
 	mux.HandleFunc("GET /connectors/{name}/config", s.known(func(w http.ResponseWriter, _ *http.Request, name string) {
 		answer(w, http.StatusOK, s.Configs[name])
 	}))
+	mux.HandleFunc("POST /connectors", s.create)
 	mux.HandleFunc("PUT /connectors/{name}/config", s.put)
 	mux.HandleFunc("GET /connectors/{name}/status", s.known(s.status))
 	mux.HandleFunc("POST /connectors/{name}/restart", s.known(s.restart))
@@ -59,6 +62,9 @@ func Start(t testing.TB) *Server {
 		st.Connector.State, st.Tasks = connector.Stopped, nil
 		s.Statuses[name] = st
 		w.WriteHeader(http.StatusNoContent)
+	}))
+	mux.HandleFunc("GET /connectors/{name}/offsets", s.known(func(w http.ResponseWriter, _ *http.Request, _ string) {
+		answer(w, http.StatusOK, map[string]any{"offsets": []any{map[string]any{"offset": map[string]uint64{"lsn": s.LSN}}}})
 	}))
 	mux.HandleFunc("DELETE /connectors/{name}/offsets", s.known(func(w http.ResponseWriter, _ *http.Request, name string) {
 		if s.Statuses[name].Connector.State != connector.Stopped {
@@ -182,6 +188,22 @@ func (s *Server) put(w http.ResponseWriter, r *http.Request) {
 	s.Configs[name] = config
 	s.begin(name)
 	answer(w, code, map[string]any{"name": name, "config": config})
+}
+
+func (s *Server) create(w http.ResponseWriter, r *http.Request) {
+	var req struct {
+		Name   string            `json:"name"`
+		Config map[string]string `json:"config"`
+		State  connector.State   `json:"initial_state"`
+	}
+	if err := json.NewDecoder(r.Body).Decode(&req); err != nil || req.State != connector.Stopped {
+		refuse(w, http.StatusBadRequest, "the fake only supports initial_state STOPPED")
+		return
+	}
+	req.Config["name"] = req.Name
+	s.Configs[req.Name] = req.Config
+	s.Statuses[req.Name] = connector.Status{Name: req.Name, Connector: connector.Part{State: req.State}}
+	answer(w, http.StatusCreated, req)
 }
 
 // begin restarts the task.

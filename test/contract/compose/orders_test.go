@@ -1,0 +1,111 @@
+//go:build compose
+
+package compose
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+const (
+	amount = "99.90"
+
+	confirmed = "CONFIRMED"
+	canceled  = "CANCELLED"
+	// lost marks a confirmed order that is no longer in the database. Its effects remain.
+	lost = ""
+)
+
+// shop places orders and tracks their expected outcomes independently of Ebb's database.
+type shop struct {
+	*stack
+	want map[string]string // final status by order ID
+}
+
+func (s *stack) simulator(t *testing.T) *simulator.Client {
+	t.Helper()
+	return simulator.NewClient(s.url(t, "simulator", "8090/tcp"), http.DefaultClient)
+}
+
+// post sends one request to the order API and returns the response body.
+func (s *shop) post(t *testing.T, path, body string) []byte {
+	t.Helper()
+	// The simulator reverts to random failures whenever it restarts.
+	_, err := s.simulator(t).ChangeSettings(testkit.Within(t), simulator.Quiet())
+	require.NoError(t, err)
+
+	req, err := http.NewRequestWithContext(testkit.Within(t), http.MethodPost, s.url(t, "producer", "8080/tcp")+path, strings.NewReader(body))
+	require.NoError(t, err)
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Idempotency-Key", rand.Text())
+	resp, err := http.DefaultClient.Do(req)
+	require.NoError(t, err)
+	defer resp.Body.Close()
+	data, err := io.ReadAll(resp.Body)
+	require.NoError(t, err)
+	require.Less(t, resp.StatusCode, http.StatusMultipleChoices, "%s", data)
+	return data
+}
+
+// order places an order and returns its ID without waiting for the saga.
+func (s *shop) order(t *testing.T) string {
+	t.Helper()
+	var created struct{ ID json.Number }
+	body := s.post(t, "/api/orders", `{"customerId":"c-1","totalAmount":`+amount+`,"currency":"USD","shippingType":"domestic"}`)
+	require.NoError(t, json.Unmarshal(body, &created))
+	id := created.ID.String()
+	require.NotContains(t, s.want, id, "order ID was reused")
+	s.want[id] = confirmed
+	return id
+}
+
+// cancel cancels a confirmed order without waiting for the compensation.
+func (s *shop) cancel(t *testing.T, id string) {
+	t.Helper()
+	s.post(t, "/api/orders/"+id+"/cancel", `{"reason":"test"}`)
+	s.want[id] = canceled
+}
+
+// verify waits until every order has its expected status, then checks the simulator's ledger: each
+// order was charged, reserved and shipped exactly once, and undone only if it was canceled.
+func (s *shop) verify(t *testing.T) {
+	t.Helper()
+	testkit.Eventually(t, func() (bool, string) {
+		var got map[string]string
+		require.NoError(t, json.Unmarshal([]byte(s.sql(t, "SELECT coalesce(json_object_agg(id, status), '{}') FROM orders.orders")), &got))
+		for id, want := range s.want {
+			if got[id] != want {
+				return false, fmt.Sprintf("order %s is %q, want %q", id, got[id], want)
+			}
+		}
+		open := s.sql(t, "SELECT aggregate_id, state, attention FROM ebb.sagas WHERE state NOT IN ('COMPLETED', 'COMPENSATED')")
+		return open == "", "open sagas: " + open
+	})
+
+	effects, err := s.simulator(t).Effects(testkit.Within(t), simulator.Filter{})
+	require.NoError(t, err)
+	require.Empty(t, simulator.Check(effects))
+	want, got, amounts := map[string][3]simulator.Count{}, map[string][3]simulator.Count{}, map[string]string{}
+	for id, status := range s.want {
+		count := simulator.Count{Made: 1, Live: 1}
+		if status == canceled {
+			count.Live = 0
+		}
+		want[id], amounts[id] = [3]simulator.Count{count, count, count}, amount
+	}
+	for _, order := range simulator.Summarize(effects) {
+		got[order.Aggregate] = [3]simulator.Count{order.Charges, order.Holds, order.Shipments}
+	}
+	require.Equal(t, want, got, "charges, holds and shipments by order")
+	require.Empty(t, simulator.CheckAmounts(effects, amounts))
+}

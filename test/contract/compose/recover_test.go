@@ -1,0 +1,175 @@
+//go:build compose
+
+package compose
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+const backupPage = "docs/operations/backup.md"
+
+// TestRecover runs the commands of the backup guide, each exactly once, after each kind of loss.
+// The scenarios share one stack but do not depend on each other.
+func TestRecover(t *testing.T) {
+	s := &shop{stack: startStack(t), want: map[string]string{}}
+	for _, scenario := range []struct {
+		name string
+		// run causes a loss, recovers, and returns an order that the loss affected.
+		run func(*testing.T) string
+	}{
+		{"LostSlot", s.lostSlot},
+		{"PhysicalRestore", s.physicalRestore},
+		{"LogicalRestore", s.logicalRestore},
+		{"LostKafka", s.lostKafka},
+		{"DeletedTopic", s.deletedTopic},
+		{"Healthy", s.healthy},
+		{"LostBothVolumes", s.lostBothVolumes},
+	} {
+		passed := t.Run(scenario.name, func(t *testing.T) {
+			s.setenv("BACKUP", t.TempDir())
+			s.confirmedOrder(t)
+			id := scenario.run(t)
+			s.verify(t)
+			// A refund requires the recovered step results, and a new order the whole pipeline.
+			s.cancel(t, id)
+			s.confirmedOrder(t)
+		})
+		if !passed {
+			return // the stack is in an unknown state
+		}
+	}
+}
+
+func (s *shop) confirmedOrder(t *testing.T) string {
+	t.Helper()
+	id := s.order(t)
+	s.verify(t)
+	return id
+}
+
+// follow runs the commands in a section of the backup guide.
+func (s *shop) follow(t *testing.T, heading string) {
+	t.Helper()
+	t.Log(s.run(t, documented(t, backupPage, heading)))
+}
+
+// recoverFails requires recovery to fail and leave the services stopped. It returns the output.
+func (s *shop) recoverFails(t *testing.T) string {
+	t.Helper()
+	out, err := s.try(t, documented(t, backupPage, "Recover"))
+	t.Log(out)
+	require.Error(t, err)
+	for _, service := range []string{"producer", "console", "consumers", "compensator", "monitor"} {
+		require.Empty(t, s.containers(t, service), "%s is running", service)
+	}
+	return out
+}
+
+// removeVolume kills a service and deletes its volume.
+func (s *shop) removeVolume(t *testing.T, service string) {
+	t.Helper()
+	s.run(t, "docker compose kill "+service+"; docker compose rm --force --stop "+service+"; docker volume rm "+s.project+"_"+service)
+}
+
+// awaitPublished waits until the connector has confirmed everything committed so far.
+func (s *shop) awaitPublished(t *testing.T) {
+	t.Helper()
+	lsn := s.sql(t, "SELECT pg_current_wal_lsn()")
+	testkit.Eventually(t, func() (bool, string) {
+		return s.sql(t, "SELECT confirmed_flush_lsn >= '"+lsn+"' FROM pg_replication_slots") == "t", "the slot is behind " + lsn
+	})
+}
+
+// lostSlot drops the slot while it holds an order and no monitor is running to record the gap. The
+// slot is then recreated, so that only the connector's offsets reveal the loss. The restore
+// scenarios cover a slot that is missing.
+func (s *shop) lostSlot(t *testing.T) string {
+	s.awaitPublished(t)
+	s.run(t, "docker compose stop connect monitor")
+	id := s.order(t)
+	testkit.Eventually(t, func() (bool, string) {
+		return s.sql(t, "SELECT active FROM pg_replication_slots") == "f", "the slot is active"
+	})
+	s.sql(t, "SELECT pg_drop_replication_slot('ebb_outbox')")
+	s.sql(t, "SELECT pg_create_logical_replication_slot('ebb_outbox', 'pgoutput')")
+	s.follow(t, "Recover")
+	return id
+}
+
+// physicalRestore replaces the database while all of its clients keep running.
+func (s *shop) physicalRestore(t *testing.T) string {
+	earlier := s.confirmedOrder(t)
+	s.follow(t, "Create a physical backup")
+	s.cancel(t, earlier)
+	id := s.confirmedOrder(t)
+	s.follow(t, "Restore a physical backup")
+	s.run(t, "docker compose up --detach --wait postgres")
+	require.Empty(t, s.sql(t, "SELECT id FROM orders.orders WHERE id = "+id))
+	testkit.Eventually(t, func() (bool, string) {
+		logs := s.run(t, "docker compose logs --tail 20 producer consumers")
+		return strings.Contains(logs, "`ebb recover"), "no service suggests recovery: " + logs
+	})
+	s.follow(t, "Recover")
+	return id
+}
+
+// logicalRestore loses the database volume. The empty replacement must not take over Kafka.
+func (s *shop) logicalRestore(t *testing.T) string {
+	s.follow(t, "Create a logical backup")
+	id := s.confirmedOrder(t)
+	s.removeVolume(t, "postgres")
+	require.Contains(t, s.recoverFails(t), "The database is empty")
+	// `docker compose up` would create the tables, after which only Kafka shows the difference.
+	s.run(t, "docker compose run --rm --no-deps -T --env EBB_REGISTRY_URL= migrate")
+	require.Contains(t, s.recoverFails(t), "restore this installation's backup")
+	s.follow(t, "Restore a logical backup")
+	s.follow(t, "Recover")
+	return id
+}
+
+// lostKafka replaces the broker's data while Connect keeps running.
+func (s *shop) lostKafka(t *testing.T) string {
+	s.removeVolume(t, "kafka")
+	id := s.order(t)
+	s.run(t, "docker compose up --detach --wait kafka")
+	s.follow(t, "Recover")
+	return id
+}
+
+// deletedTopic deletes the order topic before the consumers have read an order.
+func (s *shop) deletedTopic(t *testing.T) string {
+	s.run(t, "docker compose stop consumers")
+	id := s.order(t)
+	s.awaitPublished(t)
+	s.exec(t, "kafka", "/opt/kafka/bin/kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--delete", "--topic", "outbox.event.order")
+	s.follow(t, "Recover")
+	return id
+}
+
+func (s *shop) healthy(t *testing.T) string {
+	const identity = "SELECT max(number) FROM ebb.database_identities"
+	before := s.sql(t, identity)
+	s.run(t, "docker compose up --detach --wait --no-deps --scale consumers=2 consumers")
+	id := s.order(t)
+	s.follow(t, "Recover")
+	require.Equal(t, before, s.sql(t, identity))
+	require.Len(t, s.containers(t, "consumers"), 2)
+	return id
+}
+
+// lostBothVolumes loses an order permanently, with the stack down.
+func (s *shop) lostBothVolumes(t *testing.T) string {
+	id := s.confirmedOrder(t)
+	s.follow(t, "Create a logical backup")
+	s.want[s.confirmedOrder(t)] = lost
+	s.run(t, "docker compose down --timeout 0; docker volume rm "+s.project+"_postgres "+s.project+"_kafka")
+	s.follow(t, "Restore a logical backup")
+	require.Contains(t, s.recoverFails(t), documented(t, backupPage, "Accept data loss"))
+	s.follow(t, "Accept data loss")
+	return id
+}
