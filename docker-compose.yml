@@ -164,6 +164,7 @@ services:
       EBB_CDC_USER: cdc
       EBB_CDC_PASSWORD: ${CDC_DB_PASSWORD}
       EBB_CDC_SSLMODE: disable # inside this network; verify-full elsewhere
+      CONNECT_PLUGIN_DISCOVERY: service_load # skips the classpath scan that dominates startup time
       HEAP_OPTS: -Xms256m -Xmx768m
     depends_on:
       kafka: { condition: service_healthy }
