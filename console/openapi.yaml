@@ -224,7 +224,7 @@ paths:
     post:
       tags: [operations]
       summary: Start a previewed operation
-      description: Starting the same plan again returns the same operation.
+      description: Starting the same plan again returns the same operation. A plan whose destination has changed since the preview is rejected.
       x-role: admin
       requestBody: { $ref: "#/components/requestBodies/Plan" }
       responses:

@@ -114,7 +114,7 @@ func callable(store *sagastore.Store, from config.Lookup, only string) func(ctx 
 	return func(ctx context.Context) error {
 		versions, err := store.Versions(ctx)
 		for _, file := range destinations.InForce(versions) {
-			if _, missing := file.Resolve(from); missing != nil && (only == "" || file.Name == only) {
+			if _, missing := file.Resolve(from); missing != nil && destinations.Serves(sagastore.Newest(versions), only, file.Name) {
 				err = errors.Join(err, missing)
 			}
 		}

@@ -145,15 +145,15 @@ func last(versions []*sagastore.Version, wanted func(*sagastore.Version) bool) i
 // returns the reasons.
 func fitting(next []*sagastore.Version, f folder, registered history) ([]*sagastore.Version, []config.Problem) {
 	var problems []config.Problem
-	before, files := registered.inForce(), slices.Collect(maps.Values(f.files))
+	before, latest, files := registered.inForce(), registered.latest(), slices.Collect(maps.Values(f.files))
 	for len(next) > 0 {
 		complete := withRemovals(next, f, registered)
 		after := together(complete, f, registered)
-		found := append(duplicates(before, after, files), problemsOf(config.CheckSet(after))...)
+		found := append(duplicates(before, after, files, latest), problemsOf(config.CheckSet(after))...)
 		if len(found) == 0 {
 			for _, n := range next {
 				if !n.Removed {
-					n.FormerNames = formerNames(f.files[n.Name], before, after)
+					n.FormerNames = formerNames(f.files[n.Name], before, after, latest)
 				}
 			}
 			return complete, problems

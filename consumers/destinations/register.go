@@ -240,7 +240,7 @@ func (f *Folder) report(ctx context.Context, problems []config.Problem) {
 func (f *Folder) reportOld(ctx context.Context, registered history, seen map[string]fileState) {
 	for name, versions := range registered {
 		newest, file := versions[len(versions)-1], seen[name]
-		if was, known := f.seen[name]; known && was == file || f.cfg.Only != "" && name != f.cfg.Only {
+		if was, known := f.seen[name]; known && was == file || !Serves(registered.latest(), f.cfg.Only, name) {
 			continue
 		}
 		switch {

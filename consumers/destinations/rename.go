@@ -3,6 +3,7 @@ package destinations
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/ebbline/ebb/consumers/config"
@@ -17,18 +18,18 @@ func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mo
 	if err != nil {
 		return nil, err
 	}
-	before := InForce(versions)
+	before, latest := InForce(versions), sagastore.Newest(versions)
 	after := extend(before, files)
 	if mode != sagastore.Extend {
 		after = files
 	}
-	if problems := duplicates(before, after, files); len(problems) > 0 {
+	if problems := duplicates(before, after, files, latest); len(problems) > 0 {
 		return nil, &config.Problems{List: problems}
 	}
 	set := make([]sagastore.Destination, len(files))
 	for i, file := range files {
 		set[i] = endpoint.Destination(file)
-		set[i].FormerNames = formerNames(file, before, after)
+		set[i].FormerNames = formerNames(file, before, after, latest)
 	}
 	return store.Apply(ctx, set, mode)
 }
@@ -36,7 +37,7 @@ func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mo
 // Ambiguous reports whether a file may be an undeclared rename or copy of a registered destination.
 func Ambiguous(files []*config.Spec, registered []*sagastore.Version) bool {
 	before := InForce(registered)
-	return len(duplicates(before, extend(before, files), files)) > 0
+	return len(duplicates(before, extend(before, files), files, sagastore.Newest(registered))) > 0
 }
 
 // extend returns the files and the active destinations that they neither update nor rename.
@@ -58,42 +59,77 @@ func specNamed(specs []*config.Spec, name string) *config.Spec {
 
 // duplicates reports the files that would start repeating the call of a destination that stays
 // active. The two would use different idempotency keys, so the API could not deduplicate them.
-func duplicates(before, after, files []*config.Spec) []config.Problem {
+func duplicates(before, after, files []*config.Spec, latest map[string]*sagastore.Version) []config.Problem {
 	var problems []config.Problem
 	for _, s := range after {
 		previous := specNamed(before, s.Name)
 		if previous != nil && previous.Hash == s.Hash {
 			continue
 		}
-		for _, old := range before {
-			other := specNamed(after, old.Name)
+		for _, other := range after {
+			old := specNamed(before, other.Name)
+			// A conflict that both had before this change is not reported again.
+			introduces := func(conflict func(a, b *config.Spec) bool) bool {
+				return other != s && conflict(s, other) && (previous == nil || old == nil || !conflict(previous, old))
+			}
 			same := (*config.Spec).Duplicates
-			if specNamed(files, old.Name) == nil {
+			if specNamed(files, other.Name) == nil {
 				same = (*config.Spec).Resembles
 			}
-			if other == nil || other == s || !same(s, other) || previous != nil && same(previous, old) {
+			var message string
+			switch {
+			case old != nil && introduces(same):
+				message = fmt.Sprintf("%q appears to make the same call as %q, which is still active", s.Name, other.Name)
+			case introduces(func(a, b *config.Spec) bool { return related(a, b, latest) }):
+				message = fmt.Sprintf("%q and %q are names of the same renamed destination, and both would be active", s.Name, other.Name)
+			default:
 				continue
 			}
 			problems = append(problems, config.Problem{
-				File: s.File, Line: 1, Column: 1,
-				Message:    fmt.Sprintf("%q appears to make the same call as %q, which is still active", s.Name, old.Name),
-				Suggestion: fmt.Sprintf("add `renamed_from: %[1]s` and keep no file for %[1]s, or add `distinct_from: %[1]s` to call both", old.Name),
+				File: s.File, Line: 1, Column: 1, Message: message,
+				Suggestion: fmt.Sprintf("add `renamed_from: %[1]s` and keep no file for %[1]s, or add `distinct_from: %[1]s` to call both", other.Name),
 			})
 		}
 	}
 	return problems
 }
 
-// formerNames returns the names that a file takes over: the declared ones, and those of similar
-// destinations that are removed by the change that adds it.
-func formerNames(file *config.Spec, before, after []*config.Spec) []string {
-	names := slices.Clone(file.RenamedFrom)
-	for _, old := range before {
-		if specNamed(before, file.Name) == nil && specNamed(after, old.Name) == nil && file.Resembles(old) {
-			names = append(names, old.Name)
-		}
+// lineage returns the lineages of a file's name and of its renamed_from. Names may repeat.
+func lineage(file *config.Spec, latest map[string]*sagastore.Version) []string {
+	names := sagastore.Lineage(latest, file.Name)
+	for _, name := range file.RenamedFrom {
+		names = append(names, sagastore.Lineage(latest, name)...)
 	}
 	return names
+}
+
+// related reports whether two files share a lineage and are not declared distinct.
+func related(a, b *config.Spec, latest map[string]*sagastore.Version) bool {
+	names := lineage(a, latest)
+	return !slices.Contains(a.DistinctFrom, b.Name) && !slices.Contains(b.DistinctFrom, a.Name) &&
+		slices.ContainsFunc(lineage(b, latest), func(name string) bool { return slices.Contains(names, name) })
+}
+
+// formerNames returns the inactive names that a file takes over: its lineage and, if the file is
+// being added, the lineage of every similar destination that is or has been removed.
+func formerNames(file *config.Spec, before, after []*config.Spec, latest map[string]*sagastore.Version) []string {
+	names := lineage(file, latest)
+	for name, v := range latest {
+		if specNamed(before, file.Name) != nil || specNamed(after, name) != nil {
+			continue
+		}
+		if old, err := readVersion(v); err == nil && file.Resembles(old) {
+			names = append(names, sagastore.Lineage(latest, name)...)
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		return specNamed(after, name) != nil || slices.Contains(file.DistinctFrom, name)
+	})
+}
+
+// latest returns the newest version of each destination.
+func (h history) latest() map[string]*sagastore.Version {
+	return sagastore.Newest(slices.Concat(slices.Collect(maps.Values(h))...))
 }
 
 // active reports whether a destination is registered and not removed.
@@ -145,8 +181,8 @@ func withReverted(next []*sagastore.Version, f folder, registered history) []*sa
 	return next
 }
 
-// sameLineage reports whether two names belong to one destination, before and after renames.
-func sameLineage(latest map[string]*sagastore.Version, a, b string) bool {
-	renamed := func(from, to string) bool { return latest[to] != nil && slices.Contains(latest[to].FormerNames, from) }
-	return a == b || renamed(a, b) || renamed(b, a)
+// Serves reports whether a consumer that is limited to the destination only, or to none if only is
+// empty, runs the named one.
+func Serves(latest map[string]*sagastore.Version, only, name string) bool {
+	return only == "" || slices.Contains(sagastore.Lineage(latest, only), name)
 }

@@ -20,6 +20,7 @@ func TestFolder_RenameKeepsOneDestinationActive(t *testing.T) {
 	}
 	charge := func(name, extra string) config.File { return yaml(name, "http://psp", "/v1/charges", extra) }
 	pay, payments, declared := charge("pay", ""), charge("payments", ""), charge("payments", "renamed_from: pay")
+	moved := yaml("payments", "http://psp", "/intents", "")
 	mail := file(t, "mail", 0)
 	type files = []config.File
 	// A step shows files to a process, which starts on first use. Process "first" has registered pay.
@@ -41,6 +42,12 @@ func TestFolder_RenameKeepsOneDestinationActive(t *testing.T) {
 		"invalid new file":  {{"first", files{charge("payments", "after: typo")}, "pay", true}, {"first", files{payments}, "payments", false}},
 		"reverted":          {{"new", files{declared}, "payments", false}, {"new", files{pay}, "pay", false}},
 		"renamed back":      {{"new", files{declared}, "payments", false}, {"back", files{charge("pay", "renamed_from: payments")}, "pay", false}},
+		"two successors":    {{"first", files{declared, yaml("psp", "http://psp", "/intents", "renamed_from: pay")}, "pay", true}},
+		"split":             {{"first", files{declared, charge("psp", "renamed_from: pay\ndistinct_from: payments")}, "payments psp", false}},
+		"old file returns": {
+			{"first", files{declared}, "payments", false}, {"first", files{moved}, "payments", false}, {"first", files{moved, pay}, "payments", true},
+			{"first", files{moved, charge("pay", "distinct_from: payments")}, "pay payments", false},
+		},
 		"rolling": {
 			{"held", files{payments}, "pay", true}, {"new", files{declared}, "payments", false}, {"held", files{payments}, "payments", false},
 			{"first", files{pay}, "payments", false}, {"old", files{pay}, "payments", false}, {"alone", files{pay}, "payments", true},
@@ -74,6 +81,60 @@ func TestFolder_RenameKeepsOneDestinationActive(t *testing.T) {
 				require.ElementsMatch(t, strings.Fields("mail "+s.active), active, "step %d", i)
 				require.Equal(t, s.problem, len(f.problems) > 0, "step %d: %v", i, f.problems)
 			}
+		})
+	}
+}
+
+func TestApply_CarriesLineagePauseAndHold(t *testing.T) {
+	t.Parallel()
+	spec := func(name, path, extra string) []*config.Spec {
+		const text = "destination: %s\non: OrderCreated\nbase_url: http://psp\nidempotent: true\nrequest: { url: %s }\nrevert: none\n%s\n"
+		s, err := config.Parse(name+".yaml", fmt.Appendf(nil, text, name, path, extra))
+		require.NoError(t, err)
+		return []*config.Spec{s}
+	}
+	pay, moved, mail := spec("pay", "/charges", ""), spec("payments", "/intents", "renamed_from: pay"), spec("mail", "/mail", "")
+	type steps = [][]*config.Spec
+	for name, c := range map[string]struct {
+		steps  steps
+		former string // of the last file
+	}{
+		"renamed":       {steps{moved}, "pay"},
+		"reverted":      {steps{moved, pay}, "payments"},
+		"deleted first": {steps{nil, spec("payments", "/charges", "")}, "pay"},
+		"second rename": {steps{moved, spec("psp", "/psp", "renamed_from: pay")}, "pay payments"},
+		"distinct":      {steps{nil, spec("payments", "/charges", "distinct_from: pay")}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			ctx, pool, by := t.Context(), testkit.Pool(t, testkit.DB(t, sagastore.Migrate)), sagastore.Action{Who: "ops", Reason: "outage"}
+			store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: noEncoder{}})
+			require.NoError(t, err)
+			_, err = Apply(ctx, store, pay, sagastore.Replace)
+			require.NoError(t, err)
+			require.NoError(t, store.Pause(ctx, "pay", 0, by))
+			_, err = pool.Exec(ctx, "INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('pay', true, 'failures')")
+			require.NoError(t, err)
+			for _, files := range c.steps {
+				_, err = Apply(ctx, store, append(files, mail...), sagastore.Replace)
+				require.NoError(t, err)
+			}
+			versions, err := store.Versions(ctx)
+			require.NoError(t, err)
+			latest, current, inherits := sagastore.Newest(versions), c.steps[len(c.steps)-1][0].Name, c.former != ""
+			require.Equal(t, c.former, strings.Join(latest[current].FormerNames, " "))
+			require.Equal(t, inherits, Serves(latest, "pay", current))
+			expect := func(paused bool) {
+				t.Helper()
+				backlog, err := store.BacklogOf(ctx, current)
+				require.NoError(t, err)
+				require.Equal(t, []bool{paused, inherits}, []bool{backlog.Paused, backlog.OnHold})
+			}
+			expect(inherits)
+			require.NoError(t, store.Resume(ctx, "pay", by))
+			expect(false)
+			require.NoError(t, store.Pause(ctx, "pay", 0, by))
+			expect(inherits)
 		})
 	}
 }

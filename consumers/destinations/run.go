@@ -105,7 +105,7 @@ func (r *Runner) update(ctx context.Context, versions map[string]*sagastore.Vers
 	}
 	for name, v := range versions {
 		before := r.running[name]
-		if r.cfg.Only != "" && !sameLineage(versions, name, r.cfg.Only) || before != nil && before.runs(v) {
+		if !Serves(versions, r.cfg.Only, name) || before != nil && before.runs(v) {
 			continue
 		}
 		if before != nil {

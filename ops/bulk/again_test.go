@@ -120,6 +120,23 @@ func TestRedoUndoesAndDoesAgain(t *testing.T) {
 	require.Equal(t, want, p.effects(), "the second charge is refunded, too")
 }
 
+func TestPreview_ListsCallsBeforeRenameAsSkipped(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.eligible(Redo, 2)
+	old, err := b.store.Latest(t.Context(), "billing")
+	require.NoError(t, err)
+	renamed := old.Destination
+	renamed.Name, renamed.FormerNames = "payments", []string{"billing"}
+	_, err = b.store.Apply(t.Context(), []sagastore.Destination{renamed}, sagastore.Extend)
+	require.NoError(t, err)
+	want := []Planned{{Destination: "billing", Effect: Impossible, Reason: "the call was made before the rename to payments", Steps: 2}}
+	for _, action := range []Action{Again, Redo} {
+		require.Equal(t, want, b.preview(Selection{Action: action, Destination: "payments", From: time.Unix(1, 0)}).Steps)
+		require.ErrorIs(t, b.preview(Selection{Action: action, Destination: "payments", ID: "1"}).Blocked(), ErrBlocked)
+	}
+}
+
 func (b *bundle) repeatsReplies() {
 	b.idempotency = saga.SameReply
 	b.applyVersion("0", "billing")

@@ -18,7 +18,7 @@ func IsMissing(err error) bool {
 // IsRefused reports whether an error of an operator's move means that the object's state forbids it.
 func IsRefused(err error) bool {
 	return isOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt,
-		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, ErrBlocked, ErrNothing, ErrState)
+		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, ErrBlocked, ErrNothing, ErrState, ErrStale)
 }
 
 func isOf(err error, any ...error) bool {

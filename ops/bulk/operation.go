@@ -65,6 +65,8 @@ var (
 	ErrNothing = errors.New("nothing to do")
 	// ErrInvalid is returned for a request that is wrong regardless of the state.
 	ErrInvalid = errors.New("invalid request")
+	// ErrStale is returned for a plan that was previewed with an older version of a destination.
+	ErrStale = errors.New("the destination has changed since the preview; preview the action again")
 	// ErrNoPlan is returned for an unknown or expired plan id.
 	ErrNoPlan = errors.New("the plan does not exist or has expired; preview the action again")
 	// ErrNoDestination is returned for a destination that was never registered.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -106,6 +107,11 @@ func PlanOf(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s S
 }
 
 func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
+	versions, err := p.store.Versions(ctx) // first, so that a change during the preview makes the plan stale
+	if err != nil {
+		return err
+	}
+	p.latest = sagastore.Newest(versions)
 	rows, err := p.pool.Query(ctx, selections[p.action]+" ORDER BY number", args)
 	if err != nil {
 		return err
@@ -139,7 +145,27 @@ func (p *planner) countExcluded(ctx context.Context, args pgx.NamedArgs) (err er
 		err = p.pool.QueryRow(ctx, "SELECT count(*) "+fmt.Sprintf(events, "EXISTS"), args).Scan(&n)
 		p.count(Planned{Destination: p.plan.target, Effect: Done}, n)
 	}
+	if p.action == Again || p.action == Redo {
+		err = p.countRenamed(ctx, maps.Clone(args))
+	}
 	return err
+}
+
+// countRenamed reports the calls made under the destination's other names. Those have no newer file
+// to redo them with, and resending them would not be ordered with the calls of the current name.
+func (p *planner) countRenamed(ctx context.Context, args pgx.NamedArgs) error {
+	for _, name := range sagastore.Lineage(p.latest, p.plan.target) {
+		if name == p.plan.target {
+			continue
+		}
+		args["destination"] = name
+		var n int
+		if err := p.pool.QueryRow(ctx, "SELECT count(*) FROM ("+selections[p.action]+") AS calls", args).Scan(&n); err != nil {
+			return err
+		}
+		p.count(Planned{Destination: name, Effect: Impossible, Reason: "the call was made before the rename to " + p.plan.target}, n)
+	}
+	return nil
 }
 
 // chunks splits steps without separating those of one order: each chunk is simulated and rolled
@@ -165,7 +191,10 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 	sagas, orders := make([]pgtype.UUID, len(steps)), map[sagastore.Key]bool{}
 	p.plan.Items, p.plan.items = len(steps), make([]planItem, len(steps))
 	for i, t := range steps {
-		p.plan.items[i] = planItem{i + 1, t.Saga.String(), t.Dest, t.Dir.String(), t.Epoch}
+		p.plan.items[i] = planItem{i + 1, t.Saga.String(), t.Dest, t.Dir.String(), t.Epoch, 0}
+		if v := p.latest[t.Dest]; v != nil {
+			p.plan.items[i].Version = v.Version
+		}
 		sagas[i], orders[p.orders[t.Saga]] = pgtype.UUID{Bytes: t.Saga, Valid: true}, true
 	}
 	p.plan.Summary = map[Action]string{
@@ -204,6 +233,7 @@ type planner struct {
 	store   *sagastore.Store
 	action  Action
 	plan    Plan
+	latest  map[string]*sagastore.Version
 	counts  map[Planned]int // index in plan.Steps
 	undone  map[string]int  // by order, index in plan.Undone
 	orders  map[saga.ID]sagastore.Key

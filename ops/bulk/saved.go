@@ -42,6 +42,8 @@ type planItem struct {
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
 	Epoch       int64  `json:"epoch"`
+	// Version is the destination's newest version at the preview. Only the plan stores it.
+	Version int `json:"version,omitempty"`
 }
 
 // save stores the plan with a non-nil slice of items, and sets its ID.
@@ -131,8 +133,26 @@ const startSQL = `WITH started AS (
 SELECT started.id, i.*
 FROM started, json_to_recordset($7::text::json) AS i (number int, saga_id uuid, destination text, direction text, epoch bigint)`
 
+// checkVersions returns ErrStale if the plan has not been started and one of its destinations has
+// changed since the preview.
+func checkVersions(ctx context.Context, pool *pgxpool.Pool, plan string) error {
+	var changed string
+	err := pool.QueryRow(ctx, `SELECT coalesce(string_agg(DISTINCT d.name, ', '), '')
+FROM ebb.plans p, json_to_recordset(p.items) AS i (destination text, version int), ebb.destinations d
+WHERE p.id = $1::text::uuid AND d.name = i.destination AND d.version > i.version
+	AND NOT EXISTS (SELECT FROM ebb.operations WHERE plan = p.id)`, plan).Scan(&changed)
+	if err != nil {
+		return fmt.Errorf("check plan %s: %w", plan, err)
+	}
+	if changed != "" {
+		return fmt.Errorf("%s: %w", changed, ErrStale)
+	}
+	return nil
+}
+
 // Start creates an operation with the items of a saved plan and returns its id. Starting the same
-// plan again returns the same operation. Errors: ErrNoPlan, ErrInvalid, sagastore.ErrNoReason.
+// plan again returns the same operation. Errors: ErrNoPlan, ErrStale, ErrInvalid,
+// sagastore.ErrNoReason.
 func Start(ctx context.Context, pool *pgxpool.Pool, plan string, by sagastore.Action) (id int64, err error) {
 	if by.Who == "" || by.Reason == "" {
 		return 0, sagastore.ErrNoReason
@@ -143,6 +163,9 @@ func Start(ctx context.Context, pool *pgxpool.Pool, plan string, by sagastore.Ac
 	}
 	if filters[h.Action] == nil || h.Action == Compensate {
 		return 0, fmt.Errorf("%w: a %s plan does not start an operation", ErrInvalid, h.Action)
+	}
+	if err := checkVersions(ctx, pool, h.ID); err != nil {
+		return 0, err
 	}
 	if _, err = pool.Exec(ctx, startSQL, h.ID, h.Action, h.Selection, h.rate, by.Who, by.Reason, string(items)); err == nil {
 		err = pool.QueryRow(ctx, "SELECT id FROM ebb.operations WHERE plan = $1::text::uuid", h.ID).Scan(&id)

@@ -313,3 +313,24 @@ func TestRedriver_AffectsOnlyPreviewedLetters(t *testing.T) {
 		}
 	}
 }
+
+func TestStart_RejectsPlanAfterDestinationChange(t *testing.T) {
+	t.Parallel()
+	for _, action := range []Action{Retry, Replay, Redo} {
+		t.Run(string(action), func(t *testing.T) {
+			t.Parallel()
+			b := setup(t)
+			s, _ := b.eligible(action, 1)
+			started, stale := b.preview(s), b.preview(s)
+			id, err := Start(t.Context(), b.pool, started.ID, by)
+			require.NoError(t, err)
+			b.applyVersion("3", "billing", "shipping")
+			_, err = Start(t.Context(), b.pool, stale.ID, by)
+			require.ErrorIs(t, err, ErrStale)
+			require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.operations"))
+			again, err := Start(t.Context(), b.pool, started.ID, by)
+			require.NoError(t, err)
+			require.Equal(t, id, again)
+		})
+	}
+}

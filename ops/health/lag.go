@@ -50,14 +50,18 @@ type subscription struct {
 	// Since is when the destination was added. Nil means that the group reads from the start.
 	Since     *time.Time
 	Watermark *sagastore.Watermark
+	// Until is when the destination was removed, or nil. It still has to read the earlier records.
+	Until        *time.Time
+	EndWatermark *sagastore.Watermark
 }
 
 // subscriptionsSQL does not use ebb.offsets: a group that fails on its first record has no row there.
-const subscriptionsSQL = `SELECT 'ebb.' || name, $1 || aggregate, name, added, watermark FROM (
-	SELECT DISTINCT ON (name) name, aggregate, removed, min(applied_at) OVER (PARTITION BY name) AS added,
-		first_value(watermark) OVER (PARTITION BY name ORDER BY version) AS watermark
+const subscriptionsSQL = `SELECT 'ebb.' || name, $1 || aggregate, name, added, watermark, until, end_watermark FROM (
+	SELECT DISTINCT ON (name) name, aggregate, min(applied_at) OVER (PARTITION BY name) AS added,
+		first_value(watermark) OVER (PARTITION BY name ORDER BY version) AS watermark,
+		CASE WHEN removed THEN applied_at END AS until, watermark AS end_watermark
 	FROM ebb.destinations ORDER BY name, version DESC
-) latest WHERE NOT removed ORDER BY name`
+) latest ORDER BY name`
 
 func subscriptions(ctx context.Context, pool *pgxpool.Pool) ([]subscription, error) {
 	rows, _ := pool.Query(ctx, subscriptionsSQL, schemas.TopicPrefix) // CollectRows returns the error
@@ -125,11 +129,11 @@ func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client) (s Sna
 		return s, err
 	}
 	required := map[string]bool{}
-	for _, m := range schemas.Messages() {
-		required[m.Topic] = true
+	for _, topic := range schemas.Topics() {
+		required[topic] = true
 	}
 	for _, sub := range subs {
-		required[sub.Topic] = true
+		required[sub.Topic] = required[sub.Topic] || sub.Until == nil
 	}
 	names := slices.Sorted(maps.Keys(required))
 	o := offsets{admin: kadm.NewClient(client)}
@@ -146,7 +150,7 @@ func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client) (s Sna
 	if o.topics, err = o.admin.ListTopics(ctx, names...); err != nil {
 		return s, fmt.Errorf("list topics: %w", err)
 	}
-	s.Missing = slices.DeleteFunc(names, func(topic string) bool { return len(o.ends[topic]) > 0 })
+	s.Missing = slices.DeleteFunc(names, func(topic string) bool { return !required[topic] || len(o.ends[topic]) > 0 })
 	for _, sub := range subs {
 		if err := s.add(ctx, o, sub); err != nil {
 			return s, err
@@ -157,16 +161,41 @@ func ReadLag(ctx context.Context, pool *pgxpool.Pool, client *kgo.Client) (s Sna
 	return s, nil
 }
 
-func (s *Snapshot) add(ctx context.Context, o offsets, sub subscription) (err error) {
+// limits returns the offset in each partition at which a subscription ends.
+func (o offsets) limits(ctx context.Context, sub subscription) (limits map[int32]int64, err error) {
+	ends := o.ends
+	if sub.Until != nil && len(ends[sub.Topic]) > 0 {
+		if sub.EndWatermark.Covers(uuid.UUID(o.topics[sub.Topic].ID)) {
+			return sub.EndWatermark.Ends, nil
+		}
+		if ends, err = topics.OffsetsSince(ctx, o.admin, *sub.Until, sub.Topic); err != nil {
+			return nil, err
+		}
+	}
+	limits = map[int32]int64{}
+	for partition, end := range ends[sub.Topic] {
+		limits[partition] = end.Offset
+	}
+	return limits, nil
+}
+
+func (s *Snapshot) add(ctx context.Context, o offsets, sub subscription) error {
+	limits, err := o.limits(ctx, sub)
+	if err != nil {
+		return err
+	}
 	var since kadm.ListedOffsets
 	for _, partition := range slices.Sorted(maps.Keys(o.ends[sub.Topic])) {
 		p := GroupPartition{sub.Group, sub.Topic, partition}
 		start, end := o.starts[p.Topic][partition].Offset, o.ends[p.Topic][partition].Offset
 		at, known := o.positions[p]
 		if at.topicID != [16]byte{} && (at.topicID != o.topics[p.Topic].ID || at.next > end) {
-			s.Reset = append(s.Reset, p.Topic)
+			if sub.Until == nil {
+				s.Reset = append(s.Reset, p.Topic)
+			}
 			continue
 		}
+		end = min(end, limits[partition])
 		if !known && sub.Since != nil && start < end {
 			if since == nil {
 				if since, err = topics.OffsetsSince(ctx, o.admin, *sub.Since, p.Topic); err != nil {

@@ -133,7 +133,8 @@ func missingServices(latest map[string]*sagastore.Version, started map[string]bo
 		return nil
 	}
 	unserved := slices.DeleteFunc(slices.Sorted(maps.Keys(latest)), func(name string) bool {
-		return latest[name].Removed || started[health.Consumer("")] || started[health.Consumer(name)]
+		return latest[name].Removed || started[health.Consumer("")] ||
+			slices.ContainsFunc(sagastore.Lineage(latest, name), func(alias string) bool { return started[health.Consumer(alias)] })
 	})
 	if len(unserved) > 0 {
 		what := "no consumer is running for " + strings.Join(unserved, ", ")

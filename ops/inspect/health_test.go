@@ -37,7 +37,7 @@ func newHealthFixture(t *testing.T) *healthFixture {
 	t.Helper()
 	f := &healthFixture{T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate)}
 	f.brokers = testkit.KafkaCluster(t, map[string]int32{
-		schemas.TopicOrder: 2, schemas.TopicCompensation: 1, schemas.TopicSaga: 1, schemas.TopicStep: 1,
+		schemas.TopicOrder: 2, schemas.TopicCompensation: 1, schemas.TopicSaga: 1, schemas.TopicStep: 1, schemas.TopicJournal: 1,
 	}).ListenAddrs()
 	f.Pool, f.Kafka, f.Slot = testkit.Pool(t, f.dsn), f.client(), "none"
 	var err error
@@ -178,6 +178,8 @@ func TestStatus_ReportsStalledPartitions(t *testing.T) {
 	require.Regexp(t, `ebb.billing .*partition 1 offset 0`, f.problems(inspect.Stalled), "a partition that was never read")
 	f.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, removed)
 		VALUES ('billing', 2, '', '', 'order', '{OrderCreated}', '{}', true)`)
+	require.Contains(t, f.problems(inspect.Stalled), "billing", "the record was published before the removal")
+	f.storeOffset(1, 1)
 	require.NotContains(t, f.problems(inspect.Stalled), "billing")
 
 	f.produce(schemas.TopicSaga, 0)
@@ -244,4 +246,32 @@ func TestStatus_ReportsWhatItCouldNotCheck(t *testing.T) {
 	f.brokers = []string{frozen.Addr().String()}
 	f.Kafka = f.client()
 	require.Regexp(t, "failed to check Kafka|no event reaches", f.problems(inspect.Stream))
+}
+
+func TestStatus_FollowsRename(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.produce(schemas.TopicOrder, 0)
+	f.produce(schemas.TopicOrder, 0)
+	f.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, removed, former_names, watermark)
+		VALUES ('billing', 2, '', '', 'order', '{OrderCreated}', '{}', true, '{}', $1),
+			('payments', 1, '', '', 'order', '{OrderCreated}', '{}', false, '{billing}', $1)`, `{"ends": {"0": 1}}`)
+	f.storeOffset(0, 0)
+	f.elapse()
+	require.Regexp(t, `ebb.billing .*: 1 unread`, f.problems(inspect.Stalled))
+	f.storeOffset(0, 1)
+	f.elapse()
+	require.NotContains(t, f.problems(inspect.Stalled), "billing", "the second record belongs to the new name")
+
+	require.Contains(t, f.problems(inspect.Unattended), "payments")
+	f.exec("INSERT INTO ebb.services (id, service, host, pid, seen_at) VALUES ('a', $1, 'a', 1, now())", health.Consumer("billing"))
+	require.NotContains(t, f.problems(inspect.Unattended), "payments")
+}
+
+func TestStatus_ReportsMissingJournalTopic(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	_, err := kadm.NewClient(f.client()).DeleteTopic(t.Context(), schemas.TopicJournal)
+	require.NoError(t, err)
+	require.Contains(t, f.problems(inspect.Stream), schemas.TopicJournal+" is missing")
 }

@@ -116,7 +116,7 @@ func queryKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 	out := kafkaState{Snapshot: snapshot, checked: true, state: fmt.Sprintf("%d records to read", unread)}
 	for _, topic := range snapshot.Missing {
 		what, fix := "topic "+topic+" is missing: the stream stops at the first record for it", "ebb migrate"
-		if !slices.ContainsFunc(schemas.Messages(), func(m schemas.Message) bool { return m.Topic == topic }) {
+		if !slices.Contains(schemas.Topics(), topic) {
 			fix += " --aggregate " + strings.TrimPrefix(topic, schemas.TopicPrefix)
 		}
 		out.problems = append(out.problems, monitor.Problem{Fatal: true, What: what, Fix: fix})

@@ -144,6 +144,9 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(newest map[s
 	(name, version, hash, spec, aggregate, event_types, rules, removed, applied_at, former_names, watermark)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
 				v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, rules, v.Removed, at, allFormerNames(v, newest), marks[v.Aggregate])
+			if err == nil {
+				err = inherit(ctx, tx, v, newest[v.Name])
+			}
 			if err != nil {
 				return fmt.Errorf("%s: %w", v.Name, err)
 			}

@@ -13,25 +13,35 @@ import (
 
 // Pause stops the claims of a destination in every process: nothing new is sent to it, neither undo calls nor lookups. Calls in flight end
 // normally; records are still read. After the given time Sweep resumes the destination; 0 means never.
-// It replaces an existing pause. Errors: ErrUnknownVersion, ErrNoReason.
+// It replaces an existing pause. Pause and Resume apply to every name in the [Lineage].
+// Errors: ErrUnknownVersion, ErrNoReason.
 func (s *Store) Pause(ctx context.Context, name string, during time.Duration, by Action) error {
+	names, err := s.lineage(ctx, name)
+	if err != nil {
+		return fmt.Errorf("pause %s: %w", name, err)
+	}
 	return s.setPaused(ctx, "pause", name, by, func(tx pgx.Tx) (pgconn.CommandTag, error) {
-		if tag, err := tx.Exec(ctx, resumeSQL, name); err != nil {
+		if tag, err := tx.Exec(ctx, resumeSQL, names); err != nil {
 			return tag, err
 		}
 		return tx.Exec(ctx, `INSERT INTO ebb.paused_destinations (name, who, reason, until)
-VALUES ($1, $2, $3, clock_timestamp() + nullif($4::interval, interval '0'))`, name, clean(by.Who), clean(by.Reason), during)
+SELECT name, $2, $3, clock_timestamp() + nullif($4::interval, interval '0')
+FROM ebb.destinations WHERE name = ANY ($1) AND version = 1`, names, clean(by.Who), clean(by.Reason), during)
 	})
 }
 
-const resumeSQL = "DELETE FROM ebb.paused_destinations WHERE name = $1"
+const resumeSQL = "DELETE FROM ebb.paused_destinations WHERE name = ANY ($1)"
 
 // Resume resumes the claims of a destination. It does nothing if the destination is not paused.
 // Errors: ErrUnknownVersion, ErrNoReason.
 func (s *Store) Resume(ctx context.Context, name string, by Action) error {
-	err := s.setPaused(ctx, "resume", name, by, func(tx pgx.Tx) (pgconn.CommandTag, error) { return tx.Exec(ctx, resumeSQL, name) })
+	names, err := s.lineage(ctx, name)
+	if err != nil {
+		return fmt.Errorf("resume %s: %w", name, err)
+	}
+	err = s.setPaused(ctx, "resume", name, by, func(tx pgx.Tx) (pgconn.CommandTag, error) { return tx.Exec(ctx, resumeSQL, names) })
 	if err == nil {
-		s.resumed(ctx, name)
+		s.resumed(ctx, names...)
 	}
 	return err
 }
@@ -67,7 +77,7 @@ func (s *Store) setPaused(ctx context.Context, action, name string, by Action, c
 		return fmt.Errorf("%s %s: %w", action, name, err)
 	}
 	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended('ebb pause ' || $1, 0))", name); err != nil {
+		if _, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtextextended('ebb pause', 0))"); err != nil {
 			return err
 		}
 		tag, err := change(tx)
