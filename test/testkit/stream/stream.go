@@ -39,8 +39,8 @@ type Stream struct {
 func New(t testing.TB, partitions int32) *Stream {
 	t.Helper()
 	topics := map[string]int32{}
-	for _, m := range schemas.Messages() {
-		topics[m.Topic] = partitions
+	for _, topic := range schemas.Topics() {
+		topics[topic] = partitions
 	}
 	s := &Stream{t: t, Brokers: testkit.Kafka(t, topics), created: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.Brokers...), kgo.ProducerLinger(0), kgo.RecordPartitioner(partitioner()), kgo.MetadataMinAge(50*time.Millisecond))
