@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// readQuery decodes the query string like decodeForm.
+// readQuery decodes the query string like decodeForm. The API also rejects empty values, so that
+// customer=$UNSET does not select all customers. Pages accept them: a form submits unused fields.
 func readQuery(r *http.Request, in any) error {
 	values, err := url.ParseQuery(r.URL.RawQuery) // URL.Query would drop malformed pairs
 	if err == nil {
@@ -18,6 +19,11 @@ func readQuery(r *http.Request, in any) error {
 	}
 	if err != nil {
 		return &inputError{err}
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if values.Get(key) == "" && strings.HasPrefix(r.URL.Path, "/api/") {
+			return &inputError{fmt.Errorf("parameter %q must not be empty", key)}
+		}
 	}
 	return nil
 }

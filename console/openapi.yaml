@@ -194,7 +194,7 @@ paths:
       tags: [operations]
       summary: Preview an operation
       description: >-
-        Saves the affected items as a plan that is valid for one hour. Unknown and repeated parameters are rejected, and so is cause
+        Saves the affected items as a plan that is valid for one hour. Unknown, repeated and empty parameters are rejected, and so is cause
         for replay, again and redo. For cancel, destination and cause select orders with a matching parked step.
       x-role: operator
       parameters:

@@ -127,3 +127,16 @@ func TestAnOperatorChangesNothingInBulk(t *testing.T) {
 		require.Contains(t, w.Body.String(), "admin")
 	}
 }
+
+func TestPreview_RejectsFiltersThatWouldBeIgnored(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.parked("timeout")
+	for _, filter := range []string{"id=", "customer=", "destination=", "cause", "to=", "to=0001-01-01T00:00:00Z"} {
+		require.Equal(t, 400, b.get("/api/plan?action=cancel&from=1h&"+filter).status, filter)
+	}
+	for _, filter := range []string{"id=", "topic=", "cause=", "since="} {
+		require.Equal(t, 400, b.get("/api/deadletters/dismiss?"+filter).status, filter)
+	}
+	require.Contains(t, b.get("/operations/new?action=retry&destination=inventory&customer=&to=").text, "Retry 1 step")
+}

@@ -132,8 +132,10 @@ func terminalInput() io.Reader {
 }
 
 // checkValues validates --reason as the console does, and rejects blank values of options tagged
-// nonempty: --customer "$UNSET" must not select all customers.
+// nonempty: --customer "$UNSET" must not select all customers. It also rejects repeating them,
+// because only the last value would apply.
 func checkValues(command *kong.Context) error {
+	given := map[string]bool{}
 	for _, p := range command.Path {
 		v := p.Positional
 		if p.Flag != nil {
@@ -141,6 +143,9 @@ func checkValues(command *kong.Context) error {
 		}
 		switch {
 		case v == nil:
+			continue
+		case v.Tag.Has("nonempty") && given[v.Name]:
+			return fmt.Errorf("%s must not be repeated", v.ShortSummary())
 		case v.Tag.Has("nonempty") && strings.TrimSpace(v.Target.String()) == "":
 			return fmt.Errorf("%s must not be empty", v.ShortSummary())
 		case v.Name == "reason":
@@ -148,6 +153,10 @@ func checkValues(command *kong.Context) error {
 				return errors.New("--reason " + invalid.Problems[0].Detail)
 			}
 		}
+		given[v.Name] = true
+	}
+	if given["event-type"] && (given["again"] || given["redo"] || given["dismiss"]) {
+		return errors.New("--event-type is not a filter, and does not apply to --again, --redo or --dismiss")
 	}
 	return nil
 }

@@ -177,6 +177,9 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 	if err != nil {
 		return at, fmt.Errorf("%q is no time such as 09:00, 2h or 2026-01-31T09:00:00Z", text)
 	}
+	if at.IsZero() { // callers would treat it as no bound
+		return at, fmt.Errorf("%q is out of range", text)
+	}
 	return at, nil
 }
 
