@@ -51,6 +51,10 @@ func parsePath(text string) (p Path, message, suggestion string) {
 		return Path{}, "JSONPath is too complex",
 			fmt.Sprintf("use at most %d filters and %d wildcards, descendant segments or commas", maxFilters, maxBranches)
 	}
+	if !patternsBounded(query.String()) {
+		return Path{}, "JSONPath has an invalid or oversized regular expression",
+			fmt.Sprintf("use a string literal that expands to at most %d characters", maxPatternSize)
+	}
 	if comparesNumbers(query.String()) {
 		return Path{}, "JSONPath filter compares numbers, which would be rounded to floating point",
 			"compare with a string, true, false or null, or use a condition with op"
