@@ -27,9 +27,10 @@ type Config struct {
 type Gate struct {
 	Config
 
-	mu    sync.Mutex
-	users *users
-	read  os.FileInfo // of the file when it was read last
+	mu      sync.Mutex
+	users   *users
+	read    os.FileInfo // of the file when it was read last
+	failure string      // why the latest reload failed, if it did
 }
 
 // NewGate reads the users file. An error names the field and says what to write.
@@ -42,7 +43,7 @@ func NewGate(cfg Config) (*Gate, error) {
 	if g.read, err = os.Stat(g.UsersFile); err != nil {
 		return nil, err
 	}
-	g.users, err = readUsers(g.UsersFile)
+	g.users, err = readUsers(g.UsersFile, false)
 	return g, err
 }
 
@@ -51,17 +52,34 @@ func (g *Gate) current() *users {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	info, err := os.Stat(g.UsersFile)
-	if err != nil || info.ModTime().Equal(g.read.ModTime()) && info.Size() == g.read.Size() {
+	if err == nil && g.failure == "" && os.SameFile(info, g.read) && info.ModTime().Equal(g.read.ModTime()) && info.Size() == g.read.Size() {
 		return g.users
 	}
-	g.read = info
-	if changed, err := readUsers(g.UsersFile); err != nil {
-		g.Logger.Error("the users file has an error; the users from before stay", "error", err)
-	} else {
-		g.users = changed
+	var changed *users
+	if err == nil {
+		changed, err = readUsers(g.UsersFile, true) // removing the last user must revoke their access
+	}
+	switch {
+	case err == nil:
+		g.users, g.read, g.failure = changed, info, ""
 		g.Logger.Info("the users file was read again", "file", g.UsersFile)
+	case err.Error() != g.failure:
+		g.failure = err.Error()
+		g.Logger.Error("the users file has an error; the users from before stay", "error", err)
 	}
 	return g.users
+}
+
+// Stale reports whether the users file is missing or invalid, so that an earlier version still
+// applies. The error is only logged, because it may quote the file.
+func (g *Gate) Stale() bool {
+	if g.UsersFile == "" {
+		return false
+	}
+	g.current()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.failure != ""
 }
 
 // Handler returns the handler that signs users in. It answers 401 itself; what a role may do is for next to decide.

@@ -197,3 +197,29 @@ func TestTheExampleOfTheHandbook(t *testing.T) {
 		require.NoError(t, err)
 	}
 }
+
+func TestGate_RemovingLastUserRevokesAccess(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{"users: []", "users:\n", "users:\n# - { name: ada }\n"} {
+		path := write(t, "users: [{ name: ada, role: admin, token_sha256: %s }]", hash("a-token"))
+		h := protected(t, path)
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		status, _, _ := send(h, "GET", "/", "Authorization", "Bearer a-token")
+		require.Equal(t, http.StatusUnauthorized, status, text)
+	}
+}
+
+func TestGate_StaleWhileUsersFileIsUnusable(t *testing.T) {
+	t.Parallel()
+	path := write(t, "users: [{ name: ada, role: admin }]")
+	gate, err := signin.NewGate(config(path))
+	require.NoError(t, err)
+	require.NoError(t, os.Rename(path, path+".old"))
+	require.True(t, gate.Stale())
+	for _, text := range []string{"", "users: ["} {
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		require.True(t, gate.Stale(), text)
+	}
+	require.NoError(t, os.Rename(path+".old", path))
+	require.False(t, gate.Stale())
+}

@@ -41,7 +41,7 @@ type proxy struct {
 }
 
 // readUsers reads a users file and the secrets that it names. An error names the field and says what to write.
-func readUsers(path string) (*users, error) {
+func readUsers(path string, allowNone bool) (*users, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -50,7 +50,8 @@ func readUsers(path string) (*users, error) {
 	if err := yaml.UnmarshalWithOptions(text, u, yaml.Strict()); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	problems := []error{check(len(u.Users) > 0, "users: it is empty; name at least one user and a role")}
+	// A zero-length file is probably being written.
+	problems := []error{check(len(u.Users) > 0 || allowNone && len(text) > 0, "users: it is empty; name at least one user and a role")}
 	for i := range u.Users {
 		problems = append(problems, u.Users[i].parse(fmt.Sprintf("users[%d]", i)))
 	}
