@@ -15,6 +15,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/embedded/pgserver"
@@ -72,6 +73,8 @@ type env struct {
 	by     string // who runs the command
 
 	terminal io.Reader // standard input; nil unless it is a terminal
+
+	gate *signin.Gate // nil unless the service serves the console or the order API
 }
 
 func main() {

@@ -2,18 +2,30 @@ package main
 
 import (
 	"context"
+	"slices"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/logonce"
 	"github.com/ebbline/ebb/ops/health"
 )
 
 // runService runs a service's group and publishes its heartbeat and readiness for `ebb status`.
+// Failing retry loops and an unusable users file are published too. They do not affect /readyz,
+// because the service can still serve requests.
 func (e *env) runService(name, dsn string, g *lifecycle.Group, ops *lifecycle.Ops) error {
-	reporter := &health.Reporter{DSN: dsn, Service: name, Failures: ops.Failures, Changed: ops.Changed(), Logger: e.log}
+	var retries logonce.Registry
+	failures := func() []string {
+		all := slices.Concat(ops.Failures(), retries.Failures())
+		if e.gate != nil && e.gate.Stale() {
+			all = append(all, "the users file is missing or invalid, so the previous users still have access")
+		}
+		return all
+	}
+	reporter := &health.Reporter{DSN: dsn, Service: name, Failures: failures, Changed: ops.Changed(), Logger: e.log}
 	g.Add("health", reporter.Run)
-	return g.Run(e.ctx)
+	return g.Run(logonce.WithRegistry(e.ctx, &retries))
 }
 
 // trackLag returns an actor that records consumer lag for `ebb status`. A tracker that fails makes

@@ -32,6 +32,7 @@ func (a access) gate(e *env, addr string) (*signin.Gate, error) {
 	if err != nil {
 		return nil, &usageError{fmt.Errorf("--users: %w", err)}
 	}
+	e.gate = g
 	return g, nil
 }
 

@@ -249,9 +249,9 @@ func (c *caller) reportHealth(ctx context.Context, end *sagastore.AttemptResult)
 	after := c.breaker.result(now, end.Saga, said)
 	switch after {
 	case BreakerOpen:
-		c.outages.Observe(ctx, c.log, errors.New(end.Result.Reason), "the destination fails")
+		c.outages.Log(ctx, c.log, errors.New(end.Result.Reason), "the destination fails")
 	case BreakerClosed:
-		c.outages.Observe(ctx, c.log, nil, "the destination fails")
+		c.outages.Log(ctx, c.log, nil, "the destination fails")
 	}
 	c.cfg.Metrics.called(end)
 	end.Result.Outage = said != signAnswer && after != BreakerClosed

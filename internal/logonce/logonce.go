@@ -16,7 +16,15 @@ type Failure struct {
 }
 
 // Observe records the result of an attempt, nil for success. It ignores errors after the end of ctx.
+// A persistent failure is also reported to the context's Registry.
 func (s *Failure) Observe(ctx context.Context, log *slog.Logger, err error, what string, args ...any) {
+	s.report(ctx, err, what)
+	s.Log(ctx, log, err, what, args...)
+}
+
+// Log is like Observe for a failure that does not affect the service's own health, such as an
+// outage of a destination.
+func (s *Failure) Log(ctx context.Context, log *slog.Logger, err error, what string, args ...any) {
 	if ctx.Err() != nil {
 		return
 	}

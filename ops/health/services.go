@@ -38,6 +38,8 @@ const (
 	// AllInOne is `ebb up`, which runs all services in one process.
 	AllInOne    = "up"
 	Compensator = "compensator"
+	// Producer is needed only while a bulk cancel is running.
+	Producer = "producer"
 )
 
 // Consumer returns the service name of a destination's consumer, or of the consumer of all
@@ -79,7 +81,7 @@ func (r *Reporter) Run(ctx context.Context) error {
 	defer r.disconnect(writes)
 	var failing logonce.Failure
 	for ctx.Err() == nil {
-		failing.Observe(ctx, r.Logger, r.heartbeat(writes), "failed to report service health")
+		failing.Log(ctx, r.Logger, r.heartbeat(writes), "failed to report service health")
 		select {
 		case <-ctx.Done():
 		case <-tick.C:

@@ -106,6 +106,11 @@ func services(ctx context.Context, cfg StatusConfig) (part Part, problems []Caus
 		}
 	}
 	state := fmt.Sprintf("%d of %d ready", len(instances)-len(problems), len(instances))
+	cancels, err := unattendedCancels(ctx, cfg, started)
+	if err != nil {
+		return part, nil, err
+	}
+	problems = append(problems, cancels...)
 	versions, err := cfg.Store.Versions(ctx)
 	problems = append(problems, missingServices(sagastore.Newest(versions), started)...)
 	return Part{Name: "services", State: state, Wrong: len(problems) > 0}, problems, err
@@ -144,6 +149,21 @@ func missingServices(latest map[string]*sagastore.Version, started map[string]bo
 		problems = append(problems, Cause{Kind: Unattended, What: "no compensator is running", Next: "ebb compensator # or ebb up"})
 	}
 	return problems
+}
+
+// unattendedCancels reports bulk cancels that are waiting for the order service to start.
+func unattendedCancels(ctx context.Context, cfg StatusConfig, started map[string]bool) ([]Cause, error) {
+	if started[health.AllInOne] || started[health.Producer] {
+		return nil, nil
+	}
+	var id int64
+	err := cfg.Pool.QueryRow(ctx, `SELECT coalesce(min(id), 0) FROM ebb.operations
+		WHERE ended_at IS NULL AND state = 'RUNNING' AND action = 'cancel'`).Scan(&id)
+	if err != nil || id == 0 {
+		return nil, err
+	}
+	what := fmt.Sprintf("operation %d cannot cancel its orders: no order service is running", id)
+	return []Cause{{Kind: Unattended, What: what, Next: "ebb producer # or ebb up"}}, nil
 }
 
 // stalls returns one problem for each consumer group with unread records that make no progress.

@@ -275,3 +275,14 @@ func TestStatus_ReportsMissingJournalTopic(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, f.problems(inspect.Stream), schemas.TopicJournal+" is missing")
 }
+
+func TestStatus_ReportsBulkCancelWithoutOrderService(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.exec("INSERT INTO ebb.operations (action, selection, who, reason, rate, state) VALUES ('cancel', '', 'ada', 'test', 0, 'PAUSED')")
+	require.NotContains(t, f.problems(inspect.Unattended), "order service")
+	f.exec("UPDATE ebb.operations SET state = 'RUNNING'")
+	require.Contains(t, f.problems(inspect.Unattended), "operation 1 cannot cancel its orders")
+	f.exec("INSERT INTO ebb.services (id, service, host, pid) VALUES ('a', 'producer', 'a', 1)")
+	require.NotContains(t, f.problems(inspect.Unattended), "order service")
+}
