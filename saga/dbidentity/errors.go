@@ -12,7 +12,7 @@ type Code string
 const (
 	// ServerChanged: another system identifier or timeline, after a point-in-time restore or a failover.
 	ServerChanged Code = "server changed"
-	// SetBack: a consumer group has committed an offset to Kafka that this database does not remember.
+	// SetBack: Kafka has a committed offset or a published event that is missing from this database.
 	SetBack Code = "set back"
 	// Superseded: Kafka has a later identity, or another one of the same number: this is an older state of the database, or a copy.
 	Superseded Code = "superseded"

@@ -50,6 +50,9 @@ func (c *Checker) checkHistory(ctx context.Context, server Server) error {
 	if err := h.check(); err != nil {
 		return err
 	}
+	if err := c.checkTail(ctx, h); err != nil {
+		return err
+	}
 	return c.saveHistory(ctx, server, h)
 }
 

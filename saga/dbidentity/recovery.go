@@ -34,7 +34,7 @@ type State struct {
 	Newest int
 	// Refused says why a role would be refused, nil if it would not be.
 	Refused *RefusedError
-	// Behind reports whether Kafka has a later identity or committed offsets than the database.
+	// Behind reports whether Kafka has a later identity, committed offsets or events than the database.
 	Behind  bool
 	History History
 
@@ -101,6 +101,9 @@ func (r *Recovery) Look(ctx context.Context) (s State, err error) {
 		return s, err
 	}
 	setBack := c.checkOffsets(ctx)
+	if setBack == nil {
+		setBack = c.checkTail(ctx, s.History)
+	}
 	if setBack != nil && !errors.As(setBack, &s.Refused) {
 		return s, setBack
 	}

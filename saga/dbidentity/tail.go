@@ -1,0 +1,64 @@
+package dbidentity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/kafka/topicread"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// tailRecords limits how many records checkTail reads per partition. Lost records are among the
+// last, because no service has used the database since its restart.
+const tailRecords = 100
+
+// checkTail rejects a restarted database that lacks a step result or journal entry that it published.
+// Committed offsets cannot show this for records after the last commit of [Ends], which lags by
+// seconds and does not advance while the compensator is down.
+func (c *Checker) checkTail(ctx context.Context, h History) error {
+	if !h.Restarted || c.cfg.ReadOnly { // read-only roles have no access to these topics, and make no calls
+		return nil
+	}
+	noted, err := c.storedOffsets(ctx)
+	if err != nil {
+		return err
+	}
+	from := func(topic string, p int32, start, end int64) int64 {
+		return max(start, end-tailRecords, noted[partition{Ends, topic, p}].next)
+	}
+	var ids [][16]byte
+	var keys, types []string
+	var times []time.Time
+	err = topicread.Each(ctx, c.kafka.client, from, func(r *kgo.Record) {
+		meta, invalid := inbox.Envelope{}.Read(r)
+		if id := uuid.UUID(meta.ID); invalid == "" && r.Value != nil && id.Version() == 7 {
+			ids, keys, types = append(ids, id), append(keys, meta.Key), append(types, meta.Type)
+			times = append(times, time.Unix(id.Time().UnixTime()))
+		}
+	}, schemas.TopicStep, schemas.TopicJournal)
+	if err != nil {
+		return err
+	}
+	var event string
+	// Retention and erasure delete outbox rows on purpose.
+	err = c.conn.QueryRow(ctx, `SELECT format('%s event %s', e.type, e.id)
+		FROM unnest($1::uuid[], $2::text[], $3::text[], $4::timestamptz[]) AS e (id, key, type, at)
+		WHERE e.at >= (SELECT remembers_since FROM ebb.retention) AND NOT EXISTS (SELECT FROM ebb.outbox o WHERE o.id = e.id)
+			AND NOT EXISTS (SELECT FROM ebb.tombstones WHERE aggregate_type = $5 AND aggregate_id = e.key AND version = $6) LIMIT 1`,
+		ids, keys, types, times, schemas.AggregateOrder, int64(sagastore.ErasedVersion)).Scan(&event)
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		return nil
+	case err != nil:
+		return fmt.Errorf("compare the latest records with the outbox: %w", err)
+	}
+	return refuse(SetBack, "Kafka has %s, which is missing from this database: it was restored to an earlier state, or is a copy", event)
+}
