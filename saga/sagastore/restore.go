@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/saga"
@@ -103,6 +104,10 @@ func (u *unitOfWork) restore(loss Loss, l *Lost, a *saga.Aggregate) {
 	}
 }
 
+// recoveredWorker marks restored calls. They are recorded at the time of their event, because
+// `ebb replay --again` selects calls by time.
+const recoveredWorker = "recovered"
+
 // keepRestored stores the reply of a step that was settled before: later steps and its undo are rendered from it.
 func (u *unitOfWork) keepRestored(p LostStep, t *saga.Step) {
 	class := saga.ClassSucceeded
@@ -110,13 +115,17 @@ func (u *unitOfWork) keepRestored(p LostStep, t *saga.Step) {
 		class = saga.ClassRefused
 	}
 	m := AttemptResult{
-		Claimed: Claimed{Saga: p.Saga, Dest: p.Dest, Dir: t.Dir, Epoch: t.Epoch, Attempt: p.Attempt}, Worker: "recovered",
+		Claimed: Claimed{Saga: p.Saga, Dest: p.Dest, Dir: t.Dir, Epoch: t.Epoch, Attempt: p.Attempt}, Worker: recoveredWorker,
 		Result: saga.Result{Class: class}, Exchange: Exchange{Sent: true, Err: "taken over from the topic of steps"},
 	}
 	if p.Reply != nil {
 		m.Exchange.Status, m.Exchange.Body = p.Reply.Status, p.Reply.Body
 	}
-	u.rows.call(u.env, &m, t.State == saga.Succeeded, false)
+	env := u.env
+	if id := uuid.UUID(p.Event); id.Version() == 7 {
+		env.Now = saga.At(time.Unix(id.Time().UnixTime()))
+	}
+	u.rows.call(env, &m, t.State == saga.Succeeded, false)
 }
 
 // restoreRequests stores exactly the requests that claim and keepEnd stored for the result. An

@@ -177,8 +177,8 @@ SELECT * FROM unnest($1::ebb.new_request[])
 ON CONFLICT (saga_id, destination, direction, since_epoch, spec_version) DO NOTHING`
 
 	insertCalls = `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, class, status,
-	reply_header, reply_body, error, started_at, duration_us)
-SELECT * FROM unnest($1::ebb.new_call[])`
+	reply_header, reply_body, error, started_at, duration_us, recorded_at)
+SELECT *, CASE worker WHEN '` + recoveredWorker + `' THEN started_at ELSE clock_timestamp() END FROM unnest($1::ebb.new_call[])`
 
 	upsertOffsets = `INSERT INTO ebb.offsets AS o (reader, topic, topic_id, partition, next_offset)
 SELECT * FROM unnest($1::ebb.new_offset[])
