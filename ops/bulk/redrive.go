@@ -128,6 +128,8 @@ func (r Redriver) each(ctx context.Context, action Action, ids []int64, dryRun b
 		switch reason, unreadable := errors.AsType[skipped](err); {
 		case unreadable:
 			one.Action, one.Result = "skip", string(reason)
+		case errors.Is(err, sagastore.ErrReusedID):
+			one.Action, one.Result = "skip", err.Error()
 		case errors.Is(err, sagastore.ErrLetterEnded):
 			one.Action, one.Result = "skip", "already redriven or dismissed"
 		case err != nil:

@@ -310,8 +310,10 @@ func (r *Recovery) ids(ctx context.Context, out *Report, id *dbidentity.Identity
 	if err != nil {
 		return fmt.Errorf("move the sequence of completions: %w", err)
 	}
-	_, err = r.cfg.Orders.SkipIDs(ctx, out.lost.topID, gap)
-	return err
+	if _, err := r.cfg.Orders.SkipIDs(ctx, out.lost.topID, gap); err != nil {
+		return err
+	}
+	return r.skipEventIDs(ctx, out, gap)
 }
 
 // orders writes the lost orders.

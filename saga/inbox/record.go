@@ -50,6 +50,7 @@ func (e Envelope) Records(ctx context.Context, d Decoder, records []*kgo.Record)
 			continue
 		}
 		out[i].Event = event
+		out[i].Reject = func(reason string) *sagastore.DeadLetter { return DeadLetter(r, reason) }
 		events = append(events, event)
 	}
 	ReadBodies(ctx, d, events)

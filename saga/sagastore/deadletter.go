@@ -131,6 +131,9 @@ func (s *Store) Redrive(ctx context.Context, id int64, p Position, e *Event, by 
 		}
 		return endLetter(ctx, u.tx, id, "redriven", by)
 	})
+	if isReusedID(err) {
+		return ErrReusedID
+	}
 	if err == nil {
 		s.notifyNow(ctx)
 	}

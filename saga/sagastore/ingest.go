@@ -21,6 +21,8 @@ type Record struct {
 	DeadLetter *DeadLetter
 	// Skip marks a record to be skipped: a null value, or an event that is not for this reader.
 	Skip bool
+	// Reject returns the record of Event as a dead letter. If it is nil, a reused id fails the Ingest.
+	Reject func(reason string) *DeadLetter
 }
 
 // Event is a decoded event.
@@ -78,6 +80,14 @@ type Poll struct {
 func (s *Store) Ingest(ctx context.Context, polls ...Poll) ([]Ingested, error) {
 	for {
 		got, err := s.ingest(ctx, polls)
+		if isReusedID(err) {
+			rest, found, lookupErr := s.rejectReusedIDs(ctx, polls)
+			if !found {
+				return nil, errors.Join(err, lookupErr)
+			}
+			polls = rest
+			continue
+		}
 		if !errors.Is(err, errStale) {
 			return got, err
 		}
