@@ -14,7 +14,11 @@ func TestAPageOfAnotherSiteReachesNothing(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 	send := func(method, url, host string, header ...string) int {
-		r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(`{"schema":"\"string\""}`))
+		var body string
+		if method == http.MethodPost {
+			body = `{"schema":"\"string\""}`
+		}
+		r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 		require.NoError(t, err)
 		r.Host = host
 		for i := 0; i < len(header); i += 2 {
