@@ -63,3 +63,6 @@ func Subject(topic, fullName string) string { return topic + "-" + fullName }
 func Topics() []string {
 	return []string{TopicOrder, TopicStep, TopicSaga, TopicCompensation, TopicJournal}
 }
+
+// GroupOrderService is the consumer group in which the order service reads [TopicSaga].
+const GroupOrderService = "ebb.producer"

@@ -7,7 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/internal/failpoint"
-	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -103,6 +102,10 @@ func (p *planner) addUnreadOrders(ctx context.Context, steps []sagastore.Selecte
 	return err
 }
 
+// cancelChanges has the statuses in which the order service accepts a cancel, and whether the cancel
+// changes the order.
+var cancelChanges = map[string]bool{"PENDING": true, "CONFIRMED": true, "CANCELLING": false, "CANCELLED": false}
+
 // simulateCancels returns what canceling the orders would undo. It skips those that the order
 // service would not cancel.
 func (p *planner) simulateCancels(ctx context.Context, steps []sagastore.SelectedStep) ([]sagastore.Released, error) {
@@ -115,18 +118,18 @@ LEFT JOIN orders.orders o ON o.id = CASE WHEN x.id ~ '^[0-9]{1,18}$' THEN x.id::
 	if err != nil {
 		return nil, err
 	}
-	statuses, err := pgx.CollectRows(rows, pgx.RowTo[order.Status])
+	statuses, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, err
 	}
 	var sagas []saga.ID
 	for i, t := range steps {
-		_, changed, err := order.Order{Status: statuses[i]}.Command(order.Cancel)
+		changed, accepted := cancelChanges[statuses[i]]
 		switch {
 		case statuses[i] == "":
 			p.count(Planned{Effect: Impossible, Reason: "the order service has no such order"}, 1)
-		case err != nil:
-			p.count(Planned{Effect: Impossible, Reason: "the order is " + string(statuses[i])}, 1)
+		case !accepted:
+			p.count(Planned{Effect: Impossible, Reason: "the order is " + statuses[i]}, 1)
 		case !changed:
 			p.count(Planned{Effect: Done}, 1)
 		default:

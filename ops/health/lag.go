@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/topics"
-	"github.com/ebbline/ebb/producer/outcome"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -81,7 +80,7 @@ func subscriptions(ctx context.Context, pool *pgxpool.Pool) ([]subscription, err
 		return nil, fmt.Errorf("check for orders: %w", err)
 	}
 	if hasOrders {
-		subs = append(subs, subscription{Group: outcome.Group, Topic: schemas.TopicSaga})
+		subs = append(subs, subscription{Group: schemas.GroupOrderService, Topic: schemas.TopicSaga})
 	}
 	return subs, nil
 }
@@ -94,12 +93,12 @@ type position struct {
 
 func positions(ctx context.Context, pool *pgxpool.Pool, admin *kadm.Client) (map[GroupPartition]position, error) {
 	out := map[GroupPartition]position{}
-	committed, err := admin.FetchOffsets(ctx, outcome.Group) // the only group without stored offsets
+	committed, err := admin.FetchOffsets(ctx, schemas.GroupOrderService) // the only group without stored offsets
 	if err = errors.Join(err, committed.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return nil, fmt.Errorf("fetch the offsets of %s: %w", outcome.Group, err)
+		return nil, fmt.Errorf("fetch the offsets of %s: %w", schemas.GroupOrderService, err)
 	}
 	committed.Each(func(o kadm.OffsetResponse) {
-		out[GroupPartition{outcome.Group, o.Topic, o.Partition}] = position{next: o.At}
+		out[GroupPartition{schemas.GroupOrderService, o.Topic, o.Partition}] = position{next: o.At}
 	})
 	var p GroupPartition
 	var at position

@@ -18,7 +18,7 @@ import (
 )
 
 // Group is the consumer group.
-const Group = "ebb.producer"
+const Group = schemas.GroupOrderService
 
 const (
 	// schemaWait is how long records wait for a schema that the registry does not have: a replica of it may lag, or is being restored.
