@@ -114,7 +114,7 @@ func TestComposeCommandsInTheReadmeAreRun(t *testing.T) {
 	_, section, ok := strings.Cut(read(t, "README.md"), "## Docker compose\n")
 	require.True(t, ok)
 	section, _, _ = strings.Cut(section, "\n## ")
-	run := strings.ReplaceAll(read(t, "test/compose/run")+read(t, "test/compose/lib"), " -T ", " ")
+	run := strings.ReplaceAll(read(t, "test/compose/run"), " -T ", " ")
 	lines := 0
 	for _, block := range shellBlock.FindAllStringSubmatch(section, -1) {
 		for line := range strings.Lines(block[1]) {
