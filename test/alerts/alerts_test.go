@@ -189,11 +189,11 @@ const file = `destination: %s
 on: OrderCreated
 base_url: "${env:DESTINATION_URL}"
 idempotent: true
-request: { url: /, body: { customer: "{event:$.customerId}" } }
+request: { url: /%[1]s, body: { customer: "{event:$.customerId}" } }
 revert: none
 retry: { base: 100ms, max: 1s }
 breaker: { probe: 100ms, probe_max: 1s }
-%s
+%[2]s
 `
 
 func start(t *testing.T) *stack {
