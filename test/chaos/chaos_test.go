@@ -158,7 +158,7 @@ func (p *pipeline) killUntilDone(c *clients) {
 			c.allowed.Store(int64(ended + atOnce))
 			return ended != before || over(), fmt.Sprintf("no order has ended after the first %d", ended)
 		})
-		if ended >= next {
+		if ended >= next && !over() { // a kill after the last order would race with the final checks
 			p.t.Logf("%d orders have ended", ended)
 			p.kill(kills)
 			kills++
