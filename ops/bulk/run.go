@@ -93,7 +93,7 @@ type operation struct {
 
 // The rate delays a release by at most a second. A later release_at means that the clock was set back.
 const openSQL = `SELECT id, action, state, revision, batch, unreleased, rate, who, reason,
-	release_at <= statement_timestamp() OR release_at > clock_timestamp() + interval '2 seconds',
+	release_at <= statement_timestamp() OR release_at > (SELECT clock_timestamp()) + interval '2 seconds',
 	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING')
 FROM ebb.operations o WHERE ended_at IS NULL AND action = ANY ($1) ORDER BY id`
 

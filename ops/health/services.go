@@ -97,7 +97,7 @@ func (r *Reporter) Run(ctx context.Context) error {
 const heartbeatSQL = `WITH updated AS (
 	UPDATE ebb.services SET seen_at = clock_timestamp(), failures = $5, exit_error = $6 WHERE id = $1 RETURNING id
 ), expired AS ( -- replicas that were scaled down without a clean shutdown
-	DELETE FROM ebb.services WHERE service = $2 AND seen_at < clock_timestamp() - interval '1 hour' AND NOT ` + connectedSQL + `
+	DELETE FROM ebb.services WHERE service = $2 AND seen_at < statement_timestamp() - interval '1 hour' AND NOT ` + connectedSQL + `
 )
 INSERT INTO ebb.services (id, service, host, pid, failures, exit_error) SELECT $1, $2, $3, $4, $5, $6 WHERE NOT EXISTS (SELECT FROM updated)`
 

@@ -143,7 +143,7 @@ func Stalls(ctx context.Context, pool *pgxpool.Pool, lags []Lag) (stalls []Stall
 		current[l.GroupPartition] = l
 	}
 	rows, _ := pool.Query(ctx, `SELECT reader, topic, partition, next_offset, since FROM ebb.consumer_lag
-		WHERE since < clock_timestamp() - $1::interval ORDER BY since`, StallTimeout) // ForEachRow returns the error
+		WHERE since < statement_timestamp() - $1::interval ORDER BY since`, StallTimeout) // ForEachRow returns the error
 	var s Stall
 	if _, err = pgx.ForEachRow(rows, []any{&s.Group, &s.Topic, &s.Partition, &s.Next, &s.Since}, func() error {
 		if l, ok := current[s.GroupPartition]; ok && l.Next == s.Next {

@@ -17,12 +17,12 @@ func (s *Store) Now(ctx context.Context) (now time.Time, err error) {
 // A row that was last written in the future shows that the clock was set back at least that far.
 const rebaseSQL = `WITH heartbeats AS (
 	UPDATE ebb.workers SET seen_at = clock_timestamp()
-	WHERE id IN (SELECT id FROM ebb.workers WHERE seen_at > clock_timestamp() + interval '1 second' FOR UPDATE SKIP LOCKED)
+	WHERE id IN (SELECT id FROM ebb.workers WHERE seen_at > (SELECT clock_timestamp()) + interval '1 second' FOR UPDATE SKIP LOCKED)
 ), future AS MATERIALIZED (
 	SELECT saga_id, direction, updated_at, make_interval(secs => extract(epoch FROM updated_at - clock_timestamp())) AS shift,
 		(SELECT lock_key FROM ebb.sagas WHERE id = saga_id)
 	FROM ebb.steps
-	WHERE destination = $1 AND updated_at > clock_timestamp() + interval '1 second'
+	WHERE destination = $1 AND updated_at > (SELECT clock_timestamp()) + interval '1 second'
 		AND (state = 'CALLING' OR state IN ('READY', 'RESOLVING') AND next_attempt_at > statement_timestamp())
 	LIMIT 1000
 ), locked AS MATERIALIZED (
