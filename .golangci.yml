@@ -25,6 +25,8 @@ linters:
           msg: test tiers are defined in the Makefile; a test that skips under -short may run in neither
         - pattern: ^(pgx\.(Connect|ParseConfig)|pgxpool\.(New|ParseConfig)|sql\.Open)$
           msg: internal/pgsession opens sessions that do not outlive the machine at their other end
+        - pattern: ^kgo\.NewClient$
+          msg: use internal/kafkaclient, which applies the configured TLS and SASL options
     revive:
       rules:
         - name: exported
@@ -107,6 +109,9 @@ linters:
       - path: (_test\.go|^(test|examples|internal/pgsession|embedded/pgserver)/)
         linters: [forbidigo]
         text: pgsession
+      - path: (_test\.go|^(test|internal/kafkaclient)/)
+        linters: [forbidigo]
+        text: kafkaclient
       - path: ^saga/model_test\.go
         linters: [forbidigo]
         text: test tiers

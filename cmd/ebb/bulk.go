@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -186,7 +187,7 @@ func (c *replayCmd) Run(e *env) error {
 // learner returns a function that reads from the topic the events for which there was no destination.
 func (s *session) learner(envelope inbox.Envelope, log *slog.Logger) bulk.Learn {
 	return func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
-		client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(s.kafka.brokers...), kgo.ClientID("ebb-replay"), kgo.KeepControlRecords()}, s.kafka.options...)...)
+		client, err := kafkaclient.New(s.kafka.brokers, s.kafka.options, kgo.ClientID("ebb-replay"), kgo.KeepControlRecords())
 		if err != nil {
 			return err
 		}

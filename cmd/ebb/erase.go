@@ -10,8 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/retention"
 )
@@ -107,7 +107,7 @@ func (c *eraseCmd) longestRetention(e *env) (longest time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(at.brokers...)}, at.options...)...)
+	client, err := kafkaclient.New(at.brokers, at.options)
 	if err != nil {
 		return 0, err
 	}

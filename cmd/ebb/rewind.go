@@ -7,8 +7,8 @@ import (
 	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -18,7 +18,7 @@ import (
 // see kafkaserver.BrokerConfig.Resent. It also counts from 0 again when it starts with a topic whose records have all
 // expired.
 func rewind(ctx context.Context, dsn string, brokers []string, sync bool, log *slog.Logger) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...))
+	client, err := kafkaclient.New(brokers, nil)
 	if err != nil {
 		return err
 	}

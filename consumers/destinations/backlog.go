@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -89,7 +90,7 @@ func oneIf(b bool) float64 {
 
 // collectUnread counts the records that are older than ten seconds: newer ones may be on their way, however many there are.
 func (b Backlog) collectUnread(ctx context.Context, all history, gauge func(desc *prometheus.Desc, v float64, labels ...string)) {
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(b.Brokers...)}, b.KafkaOptions...)...)
+	client, err := kafkaclient.New(b.Brokers, b.KafkaOptions)
 	if err != nil {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -50,7 +51,7 @@ func (c *Consumer) readTopic(ctx context.Context) error {
 func (c *Consumer) createTopic(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(c.cfg.Brokers...)}, c.cfg.KafkaOptions...)...)
+	client, err := kafkaclient.New(c.cfg.Brokers, c.cfg.KafkaOptions)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/schemas"
@@ -62,9 +63,9 @@ type Canary struct {
 func NewCanary(cfg CanaryConfig) (*Canary, error) {
 	cfg.Every, cfg.Late = cmp.Or(cfg.Every, 10*time.Second), cmp.Or(cfg.Late, time.Minute)
 	// From the start of the topic, which is short: the end may be behind the first event by the time that the broker is asked for it.
-	client, err := kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(cfg.Brokers...), kgo.ConsumeTopics(CanaryTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-	}, cfg.KafkaOptions...)...)
+	client, err := kafkaclient.New(cfg.Brokers, cfg.KafkaOptions,
+		kgo.ConsumeTopics(CanaryTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+	)
 	if err != nil {
 		return nil, fmt.Errorf("canary: kafka client: %w", err)
 	}

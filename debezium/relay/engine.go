@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topics"
 )
@@ -51,7 +52,7 @@ func newEngine(ctx context.Context, r *Relay) (*engine, error) {
 		time.AfterFunc(r.cfg.Grace, e.endLife)
 	})
 	var err error
-	if e.events, err = kgo.NewClient(eventOptions(r.cfg)...); err != nil {
+	if e.events, err = kafkaclient.New(r.cfg.Brokers, eventOptions(r.cfg)); err != nil {
 		e.close()
 		return nil, fmt.Errorf("kafka client: %w", err)
 	}
@@ -68,7 +69,6 @@ func newEngine(ctx context.Context, r *Relay) (*engine, error) {
 func eventOptions(cfg Config) []kgo.Opt {
 	opts := append([]kgo.Opt{
 		kgo.ClientID("ebb-relay"),
-		kgo.SeedBrokers(cfg.Brokers...),
 		kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression()),
 	}, cfg.KafkaOptions...)
 	return append(opts,

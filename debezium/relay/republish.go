@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 )
@@ -47,7 +48,7 @@ func Republish(ctx context.Context, cfg Config, since time.Time) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	client, err := kgo.NewClient(eventOptions(cfg)...)
+	client, err := kafkaclient.New(cfg.Brokers, eventOptions(cfg))
 	if err != nil {
 		return 0, fmt.Errorf("kafka client: %w", err)
 	}

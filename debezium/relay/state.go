@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/topicread"
 )
 
@@ -56,9 +57,9 @@ type state struct {
 }
 
 func newState(cfg Config) (*state, error) {
-	opts := append([]kgo.Opt{kgo.ClientID("ebb-relay-state"), kgo.SeedBrokers(cfg.Brokers...)}, cfg.KafkaOptions...)
-	client, err := kgo.NewClient(append(opts, kgo.KeepControlRecords(), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0),
-		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)))...)
+	opts := append(slices.Clone(cfg.KafkaOptions), kgo.KeepControlRecords(), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0),
+		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)))
+	client, err := kafkaclient.New(cfg.Brokers, opts, kgo.ClientID("ebb-relay-state"))
 	if err != nil {
 		return nil, fmt.Errorf("kafka client: %w", err)
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/ebbline/ebb/internal/kafkaclient"
 )
 
 // reaper removes dead group members that the broker does not detect. kfake starts a member's session timer with its
@@ -45,7 +47,7 @@ type memberDeadline struct {
 
 // startReaper starts a reaper for a cluster's groups, which checks them at the interval every.
 func startReaper(cluster *kfake.Cluster, addr string, every time.Duration, log *slog.Logger) (*reaper, error) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.ClientID("kafkarun"))
+	client, err := kafkaclient.New([]string{addr}, nil, kgo.ClientID("kafkarun"))
 	if err != nil {
 		return nil, err
 	}

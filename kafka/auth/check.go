@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/oauth2"
+
+	"github.com/ebbline/ebb/internal/kafkaclient"
 )
 
 // RefusedError means that a server refuses the client, or the client the server. Trying again does not help.
@@ -34,9 +36,9 @@ const checkTimeout = 5 * time.Second
 // Check connects to the brokers and returns a *RefusedError if they refuse the client. It returns nil if they are
 // unreachable.
 func Check(ctx context.Context, brokers []string, opts []kgo.Opt) error {
-	client, err := kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(brokers...), kgo.ClientID("ebb"), kgo.RequestRetries(1), kgo.RetryTimeout(checkTimeout),
-	}, opts...)...)
+	client, err := kafkaclient.New(brokers, opts,
+		kgo.ClientID("ebb"), kgo.RequestRetries(1), kgo.RetryTimeout(checkTimeout),
+	)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/logonce"
 	"github.com/ebbline/ebb/internal/sleep"
 )
@@ -136,8 +137,7 @@ func New(cfg Config) (*Consumer, error) {
 }
 
 func (c *Consumer) options() []kgo.Opt {
-	return append([]kgo.Opt{
-		kgo.SeedBrokers(c.cfg.Brokers...),
+	return []kgo.Opt{
 		kgo.ClientID("ebb"),
 		kgo.ConsumerGroup(c.cfg.Group),
 		kgo.ConsumeTopics(c.cfg.Topics...),
@@ -156,7 +156,7 @@ func (c *Consumer) options() []kgo.Opt {
 		kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.MetadataMaxAge(10 * time.Second), // bounds how long new partitions go unread
 		kgo.MetadataMinAge(250 * time.Millisecond),
-	}, c.cfg.Options...)
+	}
 }
 
 // errFailureTimeout ends a membership: this member cannot store records.
@@ -219,7 +219,7 @@ func (c *Consumer) handleOnce(ctx context.Context, records []*kgo.Record) error 
 func (c *Consumer) join() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	client, err := kgo.NewClient(c.options()...)
+	client, err := kafkaclient.New(c.cfg.Brokers, c.cfg.Options, c.options()...)
 	if err != nil {
 		return fmt.Errorf("kafka client of %s: %w", c.cfg.Group, err)
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/internal/kafkaclient"
 )
 
 // Spec describes a required topic.
@@ -61,9 +63,9 @@ func Ensure(ctx context.Context, brokers []string, specs []Spec, opts ...kgo.Opt
 	if err := checkSpecs(brokers, specs); err != nil {
 		return nil, fmt.Errorf("topics: %w", err)
 	}
-	client, err := kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(brokers...), kgo.MetadataMinAge(50 * time.Millisecond),
-	}, opts...)...)
+	client, err := kafkaclient.New(brokers, opts,
+		kgo.MetadataMinAge(50*time.Millisecond),
+	)
 	if err != nil {
 		return nil, fmt.Errorf("topics: %w", err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/monitor"
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -28,8 +29,8 @@ func (d *Doctor) openKafka(ctx context.Context) (err error) {
 	if len(d.cfg.Brokers) == 0 {
 		return Skipped("no broker is named (--brokers)")
 	}
-	if d.kafka, err = kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(d.cfg.Brokers...), kgo.ClientID("ebb-doctor"), kgo.KeepControlRecords(),
-		kgo.RetryTimeout(5 * time.Second), kgo.RequestRetries(2)}, d.cfg.KafkaOptions...)...); err != nil {
+	if d.kafka, err = kafkaclient.New(d.cfg.Brokers, d.cfg.KafkaOptions, kgo.ClientID("ebb-doctor"), kgo.KeepControlRecords(),
+		kgo.RetryTimeout(5*time.Second), kgo.RequestRetries(2)); err != nil {
 		return err
 	}
 	d.admin = kadm.NewClient(d.kafka)

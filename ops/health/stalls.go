@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topicread"
 )
@@ -109,7 +110,7 @@ func (t *LagTracker) Sample(ctx context.Context) error {
 // fetch reads the offsets of a lag. A transactional producer ends each transaction with a marker that
 // has an offset but is never delivered, so a consumer that has read everything still appears to lag.
 func (t *LagTracker) fetch(ctx context.Context, l Lag) contents {
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.KeepControlRecords()}, t.Kafka.Opts()...)...)
+	client, err := kafkaclient.New(nil, t.Kafka.Opts(), kgo.KeepControlRecords()) // Opts includes the brokers
 	if err != nil {
 		return unfetched
 	}

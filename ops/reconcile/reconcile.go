@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
@@ -146,10 +147,10 @@ func (c Config) scan(ctx context.Context, w *window, report *Report) (map[string
 	if len(w.topics) == 0 {
 		return nil, nil
 	}
-	client, err := kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(c.Brokers...), kgo.ClientID("ebb-reconcile"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
+	client, err := kafkaclient.New(c.Brokers, c.KafkaOptions,
+		kgo.ClientID("ebb-reconcile"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-	}, c.KafkaOptions...)...)
+	)
 	if err != nil {
 		return nil, fmt.Errorf("kafka client: %w", err)
 	}

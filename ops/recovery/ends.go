@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/logonce"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
@@ -27,7 +28,7 @@ const endsInterval = 5 * time.Second
 // KeepEnds notes the ends of Ebb's topics under the group [dbidentity.Ends] until ctx ends, whenever they have changed: first in the database,
 // then in Kafka. Several processes may do so. It returns nil.
 func KeepEnds(ctx context.Context, store *sagastore.Store, brokers []string, opts []kgo.Opt, log *slog.Logger) error {
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(brokers...)}, opts...)...)
+	client, err := kafkaclient.New(brokers, opts)
 	if err != nil {
 		return fmt.Errorf("kafka client: %w", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/producer/outcome"
@@ -103,9 +104,9 @@ type Recovery struct {
 
 // Open connects to the database and to Kafka.
 func Open(ctx context.Context, cfg Config) (*Recovery, error) {
-	client, err := kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(cfg.Identity.Brokers...), kgo.ClientID("ebb-recover"), kgo.FetchMaxWait(500 * time.Millisecond), kgo.KeepControlRecords(),
-	}, cfg.Identity.Options...)...)
+	client, err := kafkaclient.New(cfg.Identity.Brokers, cfg.Identity.Options,
+		kgo.ClientID("ebb-recover"), kgo.FetchMaxWait(500*time.Millisecond), kgo.KeepControlRecords(),
+	)
 	if err != nil {
 		return nil, fmt.Errorf("kafka client: %w", err)
 	}

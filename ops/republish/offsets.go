@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/traces"
@@ -19,7 +19,7 @@ import (
 // resetOffsets forgets the offsets in topics that were lost, so that they are read from their beginning. Kafka forgets them first: an offset that
 // only Kafka knows is a sign that the database was set back.
 func resetOffsets(ctx context.Context, cfg Config) error {
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(cfg.Relay.Brokers...)}, cfg.Relay.KafkaOptions...)...)
+	client, err := kafkaclient.New(cfg.Relay.Brokers, cfg.Relay.KafkaOptions)
 	if err != nil {
 		return fmt.Errorf("kafka client: %w", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
@@ -27,7 +28,7 @@ func EnsureTopics(ctx context.Context, dsn string, brokers []string, specs []top
 		return nil, err
 	}
 	defer func() { _ = db.Close(context.WithoutCancel(ctx)) }()
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(brokers...)}, opts...)...)
+	client, err := kafkaclient.New(brokers, opts)
 	if err != nil {
 		return nil, fmt.Errorf("kafka client: %w", err)
 	}
@@ -49,7 +50,7 @@ type database interface {
 
 // lostTopics returns the topics that are gone, and describes those that have other or fewer records than were read.
 func lostTopics(ctx context.Context, cfg Config) (gone, changed []string, err error) {
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(cfg.Relay.Brokers...)}, cfg.Relay.KafkaOptions...)...)
+	client, err := kafkaclient.New(cfg.Relay.Brokers, cfg.Relay.KafkaOptions)
 	if err != nil {
 		return nil, nil, fmt.Errorf("kafka client: %w", err)
 	}

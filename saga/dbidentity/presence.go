@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/internal/kafkaclient"
 )
 
 // PresenceGroup is the consumer group that every running service joins. It consumes nothing. Its
@@ -44,12 +45,12 @@ func (p *presence) join(server Server) error {
 	p.leave()
 	host, _ := os.Hostname() // only shown in messages
 	ctx, cancel := context.WithCancel(context.Background())
-	client, err := kgo.NewClient(append(slices.Clone(p.cfg.Options),
-		kgo.WithContext(ctx), kgo.SeedBrokers(p.cfg.Brokers...), kgo.WithHooks(p),
+	client, err := kafkaclient.New(p.cfg.Brokers, p.cfg.Options,
+		kgo.WithContext(ctx), kgo.WithHooks(p),
 		kgo.ClientID(fmt.Sprintf("%s_%s-%d", server.instance(), host, os.Getpid())),
 		kgo.ConsumerGroup(PresenceGroup), kgo.ConsumeTopics(p.cfg.Topic), kgo.DisableAutoCommit(),
 		kgo.SessionTimeout(presenceTimeout), kgo.RebalanceTimeout(presenceTimeout),
-	)...)
+	)
 	if err != nil {
 		cancel()
 		return fmt.Errorf("kafka client: %w", err)

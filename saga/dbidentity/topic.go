@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/topicread"
 )
@@ -39,11 +40,10 @@ type kafka struct {
 }
 
 func newKafka(brokers []string, opts []kgo.Opt, topic string) (*kafka, error) {
-	all := append([]kgo.Opt{
-		kgo.SeedBrokers(brokers...), kgo.ClientID("ebb-identity"), kgo.RequiredAcks(kgo.AllISRAcks()),
-		kgo.KeepControlRecords(), kgo.FetchMaxWait(500 * time.Millisecond), kgo.MetadataMinAge(250 * time.Millisecond),
-	}, opts...)
-	client, err := kgo.NewClient(all...)
+	client, err := kafkaclient.New(brokers, opts,
+		kgo.ClientID("ebb-identity"), kgo.RequiredAcks(kgo.AllISRAcks()),
+		kgo.KeepControlRecords(), kgo.FetchMaxWait(500*time.Millisecond), kgo.MetadataMinAge(250*time.Millisecond),
+	)
 	if err != nil {
 		return nil, fmt.Errorf("kafka client: %w", err)
 	}

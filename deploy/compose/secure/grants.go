@@ -13,6 +13,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/monitor"
+	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/schemas"
@@ -96,7 +97,7 @@ func grant(ctx context.Context, brokers, dir string) error {
 	if err != nil {
 		return err
 	}
-	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(brokers), kgo.RetryTimeout(time.Minute))...)
+	client, err := kafkaclient.New([]string{brokers}, opts, kgo.RetryTimeout(time.Minute))
 	if err != nil {
 		return err
 	}
