@@ -3,13 +3,12 @@ package outbox_test
 import (
 	"context"
 	"fmt"
-	"testing"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/producer/outbox"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 var events = outbox.Table{Schema: "shop", Name: "outbox"} // events.DDL() creates it
@@ -28,17 +27,28 @@ func placeOrder(ctx context.Context, pool *pgxpool.Pool, id, total string) error
 	})
 }
 
-// ExampleTable_Write is the README's service.
-func ExampleTable_Write() { _ = placeOrder }
+// This example commits an order and its event in one transaction.
+func Example() {
+	ctx := context.Background()
+	pool, cleanup := testkit.TempPool(ctx) // in your service, use pgxpool.New
+	defer cleanup()
 
-func TestTheExampleWritesBothOrNeither(t *testing.T) {
-	t.Parallel()
-	pool := setup(t, events)
-	_, err := pool.Exec(t.Context(), "CREATE TABLE shop.orders (id text PRIMARY KEY, total text NOT NULL)")
-	require.NoError(t, err)
-	require.NoError(t, placeOrder(t.Context(), pool, "A-1", "12.50"))
-	require.Error(t, placeOrder(t.Context(), pool, "A-1", "12.50"), "the order exists")
-	stored := rows(t, pool, "shop.outbox")
-	require.Len(t, stored, 1)
-	require.JSONEq(t, `{"orderId":"A-1","total":12.50}`, string(stored[0].Payload))
+	for _, migration := range []string{events.DDL(), "CREATE TABLE shop.orders (id text PRIMARY KEY, total numeric)"} {
+		if _, err := pool.Exec(ctx, migration); err != nil {
+			panic(err)
+		}
+	}
+
+	if err := placeOrder(ctx, pool, "A-1", "12.50"); err != nil {
+		panic(err)
+	}
+
+	// Debezium or Ebb's relay publishes this row to the topic outbox.event.shop.
+	var eventType string
+	var payload []byte
+	if err := pool.QueryRow(ctx, "SELECT type, payload FROM shop.outbox").Scan(&eventType, &payload); err != nil {
+		panic(err)
+	}
+	fmt.Printf("%s %s\n", eventType, payload)
+	// Output: OrderPlaced {"orderId":"A-1","total":12.50}
 }

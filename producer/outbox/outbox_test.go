@@ -399,3 +399,15 @@ func TestLeastPrivilegeWriter(t *testing.T) {
 	})
 	require.ErrorIs(t, err, pgx.ErrTxCommitRollback, "the refused update aborted it")
 }
+
+func TestTheExampleWritesBothOrNeither(t *testing.T) {
+	t.Parallel()
+	pool := setup(t, events)
+	_, err := pool.Exec(t.Context(), "CREATE TABLE shop.orders (id text PRIMARY KEY, total text NOT NULL)")
+	require.NoError(t, err)
+	require.NoError(t, placeOrder(t.Context(), pool, "A-1", "12.50"))
+	require.Error(t, placeOrder(t.Context(), pool, "A-1", "12.50"), "the order exists")
+	stored := rows(t, pool, "shop.outbox")
+	require.Len(t, stored, 1)
+	require.JSONEq(t, `{"orderId":"A-1","total":12.50}`, string(stored[0].Payload))
+}

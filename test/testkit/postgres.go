@@ -188,6 +188,28 @@ func Pool(t testing.TB, dsn string) *pgxpool.Pool {
 	return pool
 }
 
+// TempPool opens a pool on a new, empty database for Example functions, which have no testing.TB.
+// Calling cleanup closes the pool and drops the database. Both panic on failure.
+func TempPool(ctx context.Context) (pool *pgxpool.Pool, cleanup func()) {
+	must := func(err error) {
+		if err != nil {
+			panic(err)
+		}
+	}
+	admin, err := serverDSN()
+	must(err)
+	name := "example_" + strings.ToLower(rand.Text())
+	must(exec(ctx, admin, "CREATE DATABASE "+name))
+	dsn, err := withDatabase(admin, name)
+	must(err)
+	pool, err = pgxpool.New(ctx, dsn)
+	must(err)
+	return pool, func() {
+		pool.Close()
+		must(dropDatabase(context.WithoutCancel(ctx), admin, name))
+	}
+}
+
 // Name returns a name that no other test has: the prefix and 16 hexadecimal digits, lower case, fit for a database, a replication slot or
 // a Kafka topic.
 func Name(t testing.TB, prefix string) string {
