@@ -18,7 +18,11 @@ linters:
     misspell:
       ignore-rules: [agregate] # a planted typing error
     forbidigo:
+      analyze-types: true # match methods and aliased imports
       forbid:
+        - pattern: ^avro\..*(Unmarshal|Decode|Read)
+          pkg: ^github\.com/hamba/avro/v2$
+          msg: hamba's decoders are unsafe on untrusted input; decode with twmb/avro (see SECURITY.md)
         - pattern: ^time\.Sleep$
           msg: wait for a condition, or for a timer beside a context
         - pattern: ^testing\.Short$
@@ -101,6 +105,11 @@ linters:
           files: ["!${base-path}/{schemas,embedded/kafkaserver}/**"]
           deny:
             - {pkg: github.com/twmb/avro, desc: package schemas is the only one that knows Avro}
+        hamba-only-in-schemas:
+          files: ["!${base-path}/schemas/**"]
+          deny: [{pkg: github.com/hamba/avro, desc: encode events with package schemas}]
+        hamba-subpackages:
+          deny: [{pkg: github.com/hamba/avro/v2/, desc: "ocf, registry and soe wrap hamba's unsafe decoders (see SECURITY.md)"}]
   exclusions:
     presets: [std-error-handling, common-false-positives]
     rules:

@@ -161,6 +161,7 @@ func TestEncodeRefuses(t *testing.T) {
 		"no time":           change(func(o *schemas.OrderCreated) { o.CreatedAt = time.Time{} }),
 		"bad UTF-8":         change(func(o *schemas.OrderCreated) { o.CustomerID = "a\xff" }),
 		"nested bad UTF-8":  schemas.SagaEvent{Type: schemas.EventSagaParked, SagaID: sagaID, Destinations: []schemas.DestinationState{{Name: "\xff"}}},
+		"mismatched type":   schemas.SagaEvent{Type: schemas.EventStepFailed, SagaID: sagaID},
 		"no type":           schemas.SagaEvent{SagaID: sagaID},
 		"larger than 1 MiB": schemas.StepEvent{Type: schemas.EventStepFailed, SagaID: sagaID, Request: make([]byte, schemas.MaxPayload)},
 	} {

@@ -3,6 +3,9 @@
 // subjects, and how values are encoded to and decoded from Kafka records. No
 // other package uses Avro.
 //
+// Events are encoded with hamba/avro and decoded with twmb/avro. The hamba decoders are unsafe on
+// untrusted input and must not be used; see SECURITY.md.
+//
 // # Model
 //
 //	value ──Codec.Encode──▶ 0x00 | schema id (4 bytes, big endian) | Avro body

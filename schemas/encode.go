@@ -5,14 +5,19 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/big"
 	"reflect"
-	"strings"
 	"time"
 	"unicode/utf8"
+
+	hamba "github.com/hamba/avro/v2"
 )
 
 // headerLen is the Confluent wire header: a zero byte and the schema id.
 const headerLen = 5
+
+// encoder omits the optional byte size of array blocks, which not all Avro readers support.
+var encoder = hamba.Config{DisableBlockSizeHeader: true}.Freeze()
 
 // Encode writes an event in Confluent wire format. The schema id comes from the
 // registry the first time a type is encoded and from memory afterwards; call
@@ -25,59 +30,88 @@ func (c *Codec) Encode(ctx context.Context, e Event) ([]byte, error) {
 	if m == nil {
 		return nil, &EncodeError{Type: fmt.Sprintf("%T", e), Detail: fmt.Sprintf("it has the unknown event type %q", e.EventType())}
 	}
-	value := reflect.ValueOf(e)
-	if value.Kind() != reflect.Pointer { // the encoder copies the bytes of a struct behind a pointer, and writes those of another one by one
-		pointer := reflect.New(value.Type())
-		pointer.Elem().Set(value)
-		value = pointer
+	value := reflect.Indirect(reflect.ValueOf(e))
+	if value.Type() != m.goType {
+		return nil, &EncodeError{Type: m.EventType, Detail: fmt.Sprintf("expected %s, got %T", m.goType, e)}
 	}
-	if err := check(value.Elem()); err != nil {
+	datum, err := toDatum(m.encodeSchema, value)
+	if err != nil {
 		return nil, &EncodeError{Type: m.EventType, Detail: err.Error()}
 	}
 	id, err := c.client.idOf(ctx, m)
 	if err != nil {
 		return nil, err
 	}
-	out := binary.BigEndian.AppendUint32(make([]byte, 1, 2<<10), uint32(id)) // most events fit
-	if out, err = m.schema.AppendEncode(out, value.Interface()); err != nil {
+	body, err := encoder.Marshal(m.encodeSchema, datum)
+	if err != nil {
 		return nil, &EncodeError{Type: m.EventType, Detail: err.Error()}
 	}
-	if len(out) > MaxPayload {
-		return nil, &EncodeError{Type: m.EventType, Detail: fmt.Sprintf("%d bytes, at most %d may be sent", len(out), MaxPayload)}
+	size := headerLen + len(body)
+	if size > MaxPayload {
+		return nil, &EncodeError{Type: m.EventType, Detail: fmt.Sprintf("%d bytes, at most %d may be sent", size, MaxPayload)}
 	}
-	return out, nil
+	header := binary.BigEndian.AppendUint32(make([]byte, 1, size), uint32(id))
+	return append(header, body...), nil
 }
 
-// check refuses values that Avro would write and no reader could use: text that is not UTF-8, and times that are unset or beyond RFC 3339.
-// The error names the field.
-func check(v reflect.Value) error {
-	switch v.Kind() {
-	case reflect.String:
-		if text := v.String(); !utf8.ValidString(text) {
-			return fmt.Errorf("text of %d bytes is not valid UTF-8", len(text))
-		}
-	case reflect.Slice:
-		if v.Type().Elem().Kind() != reflect.Struct {
-			return nil // bytes
-		}
-		for i := range v.Len() {
-			if err := check(v.Index(i)); err != nil {
-				return err
+// toDatum validates v and converts it to hamba's generic representation. Event structs are not
+// marshaled directly because hamba ignores omitzero and would write "" instead of null.
+func toDatum(schema hamba.Schema, v reflect.Value) (any, error) {
+	switch schema := schema.(type) {
+	case *hamba.RecordSchema:
+		return toRecord(schema, v)
+	case *hamba.ArraySchema:
+		items := make([]any, v.Len())
+		for i := range items {
+			var err error
+			if items[i], err = toDatum(schema.Items(), v.Index(i)); err != nil {
+				return nil, err
 			}
 		}
-	case reflect.Struct:
-		if at, ok := v.Addr().Interface().(*time.Time); ok {
-			if y := at.UTC().Year(); at.IsZero() || y < 1 || y > 9999 {
-				return errors.New("time is unset or outside the years 1 to 9999")
-			}
-			return nil
+		return items, nil
+	case *hamba.UnionSchema: // always ["null", T], which TestContract enforces
+		if v.IsZero() {
+			return nil, nil
 		}
-		for i := range v.NumField() {
-			if err := check(v.Field(i)); err != nil {
-				name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("avro"), ",")
-				return fmt.Errorf("%s: %w", name, err)
-			}
+		return toDatum(schema.Types()[1], v)
+	default:
+		datum := v.Interface()
+		return datum, checkScalar(schema, datum)
+	}
+}
+
+// toRecord converts a struct whose fields, except those tagged "-", are in schema order.
+func toRecord(schema *hamba.RecordSchema, v reflect.Value) (map[string]any, error) {
+	fields := schema.Fields()
+	record := make(map[string]any, len(fields))
+	for i := range v.NumField() {
+		if v.Type().Field(i).Tag.Get("avro") == "-" {
+			continue
 		}
+		field := fields[len(record)]
+		datum, err := toDatum(field.Type(), v.Field(i))
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", field.Name(), err)
+		}
+		record[field.Name()] = datum
+	}
+	return record, nil
+}
+
+// checkScalar rejects values that hamba would accept but that would not survive a round trip.
+func checkScalar(schema hamba.Schema, v any) error {
+	switch v := v.(type) {
+	case string:
+		if !utf8.ValidString(v) {
+			return fmt.Errorf("text of %d bytes is not valid UTF-8", len(v))
+		}
+	case time.Time:
+		if y := v.UTC().Year(); v.IsZero() || y < 1 || y > 9999 {
+			return errors.New("time is unset or outside the years 1 to 9999")
+		}
+	case *big.Rat: // hamba silently drops excess fraction digits
+		decimal := schema.(hamba.LogicalTypeSchema).Logical().(*hamba.DecimalLogicalSchema)
+		return checkDecimal(v, decimal.Precision(), decimal.Scale())
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"sync"
 
+	hamba "github.com/hamba/avro/v2"
 	twmb "github.com/twmb/avro"
 )
 
@@ -51,8 +52,9 @@ func MessageOf(e Event) Message { return contract().byType[e.EventType()].Messag
 // message is a Message with what is needed to encode and decode it.
 type message struct {
 	Message
-	goType reflect.Type
-	schema *twmb.Schema
+	goType       reflect.Type
+	schema       *twmb.Schema // for decoding
+	encodeSchema hamba.Schema
 }
 
 type contractTable struct {
@@ -77,8 +79,9 @@ var contract = sync.OnceValue(func() *contractTable {
 					EventType: e.EventType(), FullName: full, AggregateType: aggregate, Topic: topic,
 					Subject: Subject(topic, full), Schema: string(text),
 				},
-				goType: reflect.TypeOf(e),
-				schema: twmb.MustParse(string(text)),
+				goType:       reflect.TypeOf(e),
+				schema:       twmb.MustParse(string(text)),
+				encodeSchema: hamba.MustParse(string(text)),
 			}
 			t.messages = append(t.messages, m)
 			t.byType[m.EventType], t.byName[m.FullName] = m, m

@@ -36,6 +36,7 @@ func TestRandomValuesAreKept(t *testing.T) {
 				same, err := codec.DecodeMessage(ctx, again)
 				require.NoError(t, err)
 				require.Equal(t, event, same)
+				requireSameDatum(t, schema, event, again[5:])
 
 				decoded, err := codec.Decode(ctx, payload)
 				require.NoError(t, err)
@@ -47,6 +48,19 @@ func TestRandomValuesAreKept(t *testing.T) {
 			})
 		})
 	}
+}
+
+// requireSameDatum checks body against an independent encoder. It compares generic values, which,
+// unlike event structs, distinguish null from an empty string.
+func requireSameDatum(t *rapid.T, schema *twmb.Schema, event schemas.Event, body []byte) {
+	reference, err := schema.AppendEncode(nil, event)
+	require.NoError(t, err)
+	var want, got any
+	_, err = schema.Decode(reference, &want)
+	require.NoError(t, err)
+	_, err = schema.Decode(body, &got)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
 }
 
 func sameDigits(t *rapid.T, v any, text, field string) {
