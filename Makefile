@@ -7,6 +7,8 @@ TESTS          = $(GO) run ./test/setup $(GO) run gotest.tools/gotestsum@v1.13.0
 # Where git does not answer (it is missing, or the clone belongs to another user), the binary does not name its commit.
 VCS            = $(shell git rev-parse HEAD >/dev/null 2>&1 || echo -buildvcs=false)
 LINT          := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+ACTIONLINT    := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+GOVULNCHECK   := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 MODULES       := . deploy/kubernetes/check examples test/benchmark test/browser test/contract
 DEMO          ?= 20
 ORDERS        ?= 100
@@ -138,6 +140,17 @@ alerts: ## Cause every alert of deploy/prometheus, and end it as the docs say; c
 lint: ## Check style and the import arrows of the layout, in every module
 	for module in $(MODULES); do (cd $$module && $(GO) run $(LINT) run --build-tags browser,compose,containers,bench,prometheus ./...) || exit 1; done
 	@if git grep -nE '[<>]=? *clock_timestamp\(\)' -- '*.go' '*.sql' ':!*_test.go'; then echo 'PostgreSQL uses no index to compare with clock_timestamp(): write statement_timestamp()' >&2; exit 1; fi
+
+.PHONY: lint-workflows
+lint-workflows: ## Check the GitHub Actions workflows with actionlint
+	$(GO) run $(ACTIONLINT) .github/workflows/*.yml
+
+# Uses a file, not a pipe, so that a failed scan fails the target.
+.PHONY: vulncheck
+vulncheck: ## Scan for known vulnerabilities; SECURITY.md lists the exceptions
+	@mkdir -p bin
+	$(GO) run $(GOVULNCHECK) -format json $(VULNCHECK_FLAGS) ./... >bin/govulncheck.json
+	$(GO) run ./test/vulncheck <bin/govulncheck.json
 
 .PHONY: clean
 clean: ## Remove what was built and what `make run` keeps

@@ -1,0 +1,52 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  make:
+    name: make ${{ matrix.args }}
+    # The runner image includes PostgreSQL, Docker, Chrome, npm and a C compiler.
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        args:
+          - lint lint-workflows
+          - vulncheck
+          - run UP_FLAGS=--exit
+          - test
+          - test-e2e
+          - race
+          - examples kubernetes
+          - chaos CHAOS_FLAGS='-for 2m'
+          - browser
+          - alerts
+          - bench BENCH_FLAGS=--quick
+          - contract
+          - compose-test
+          - compose-recover-test
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          # Use the latest patch release. The minimum version in go.mod lacks security fixes.
+          go-version: "1.26"
+          check-latest: true
+          cache-dependency-path: "**/go.sum"
+      - name: Install Prometheus
+        if: matrix.args == 'alerts'
+        run: sudo apt-get update && sudo apt-get install -y prometheus
+      - run: make ${{ matrix.args }}
