@@ -3,7 +3,6 @@ package console
 import (
 	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -30,7 +29,7 @@ func remedyOf(c inspect.Cause) *remedy {
 		return &remedy{"Undo these orders…", at + "/compensate"}
 	case c.Kind == inspect.Unreadable:
 		return &remedy{Title: "Look at them…", Path: "/deadletters"}
-	case c.Kind == inspect.Decision && c.Orders > 1 && strings.HasPrefix(c.Next, "ebb retry "):
+	case c.BulkRetry:
 		selection := url.Values{"action": {string(bulk.Retry)}, "destination": {c.Destination}, "cause": {c.Reason}}
 		return &remedy{Title: "Retry all…", Path: "/operations/new?" + selection.Encode()}
 	}

@@ -60,9 +60,6 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	return nil
 }
 
-// undoneByRedo is the reason of an undo step whose saga is not compensated.
-const undoneByRedo = "undone, to be done again"
-
 // isUsed reports whether a step that was done, or may still be, depends on the unit.
 func (a *Aggregate) isUsed(q undoUnit) bool {
 	for _, s := range a.Sagas {

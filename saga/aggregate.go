@@ -107,6 +107,9 @@ type Step struct {
 	// Outcome says for people how the step settled; Reason says why it is parked, refused or retried.
 	Outcome string
 	Reason  string
+	// Code classifies Reason. CodeArg is its argument, if the code has one.
+	Code    ReasonCode
+	CodeArg string
 	// Rules are those of the destination's version that the step is pinned to.
 	Rules *Rules
 }

@@ -136,5 +136,6 @@ func (a *Aggregate) lookup(id ID, dest string, dir Direction) (*Saga, *Step) {
 }
 
 func (t *Step) park(reason string) {
-	t.State, t.Reason, t.Due = Parked, reason, 0
+	t.State, t.Due = Parked, 0
+	t.setReason(reason)
 }

@@ -148,7 +148,7 @@ func (w *world) encodeStep(out []byte, t *saga.Step) []byte {
 	if t.Outage {
 		bits |= flagOutage
 	}
-	flags := bit(t.Epoch > 0, 0) | bit(t.LookingUp, 1) | bit(t.ParkRefusal, 2) | bit(t.Held, 3) | bit(t.Reason == saga.UndoneByRedo, 4)
+	flags := bit(t.Epoch > 0, 0) | bit(t.LookingUp, 1) | bit(t.ParkRefusal, 2) | bit(t.Held, 3) | bit(t.Code == saga.ReasonUndoneByRedo, 4)
 	if w.b.losses > 0 {
 		flags |= byte((t.Since+generation-1)/generation) << 5
 	}
@@ -241,7 +241,7 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 		t.FirstSent = early
 	}
 	if in[1]&flagRedo != 0 {
-		t.Reason = saga.UndoneByRedo
+		t.Code = saga.ReasonUndoneByRedo
 	}
 	switch t.State {
 	case saga.Expected:

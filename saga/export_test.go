@@ -26,9 +26,6 @@ const (
 	SkipLoss      = skipLoss
 )
 
-// UndoneByRedo is the reason of an undo step that Redo has made.
-const UndoneByRedo = undoneByRedo
-
 // Skip leaves a rule out of the aggregate's transitions.
 func (a *Aggregate) Skip(m Mutation) { a.skip = m }
 

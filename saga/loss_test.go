@@ -133,7 +133,7 @@ func (w *world) known(knows uint8) saga.PublishedHistory {
 			}
 			switch {
 			case t.Dir == saga.Undo && t.State == saga.Succeeded && knows == knowsAll:
-				p.Kind, p.Seq, p.Redo = saga.StepUndone, t.Seq, t.Reason == saga.UndoneByRedo
+				p.Kind, p.Seq, p.Redo = saga.StepUndone, t.Seq, t.Code == saga.ReasonUndoneByRedo
 				if p.Redo { // between two successes
 					done := saga.PublishedStep{Saga: s.ID, Dest: t.Dest, Kind: saga.StepSucceeded, Seq: t.Seq, Revert: w.revert(eventIndex(s), destIndex(t.Dest))}
 					out.Steps = append([]saga.PublishedStep{done, p}, out.Steps...)

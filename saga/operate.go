@@ -60,7 +60,8 @@ func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) err
 // restart makes the step WAITING again, with fresh attempts and patience.
 func (t *Step) restart(env Env) {
 	t.State = Waiting
-	t.Attempt, t.FirstAttempt, t.Outage, t.Held, t.Due, t.Reason = 0, 0, false, false, env.Now, ""
+	t.Attempt, t.FirstAttempt, t.Outage, t.Held, t.Due = 0, 0, false, false, env.Now
+	t.setReason("")
 }
 
 // ResolveHappened settles a step as done: an operator has verified at the destination that it happened. revert says how a do step is undone
@@ -135,7 +136,7 @@ func (a *Aggregate) Waive(env Env, id ID, dest string, dir Direction, reason str
 		return ErrInProgress
 	}
 	t.settle(Skipped, "waived")
-	t.Reason = reason
+	t.setReason(reason)
 	if dir == Undo && s.isForward() {
 		t.Seq = 0 // the step is not done again, and a later cancel undoes it
 	}

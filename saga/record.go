@@ -32,6 +32,9 @@ func (c Class) String() string { return name(classNames[:], int(c)) }
 type Result struct {
 	Class  Class
 	Reason string
+	// Code classifies Reason. CodeArg is its argument, if the code has one.
+	Code    ReasonCode
+	CodeArg string
 	// RetryAfter is the wait that the destination asked for, zero for none; it is not checked here.
 	RetryAfter time.Duration
 	// Revert says how a successful do step is undone (G6).
@@ -83,7 +86,7 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 	t.settle(Succeeded, "succeeded")
 	if t.Dir == Undo {
 		if s.isForward() {
-			t.Reason = undoneByRedo
+			t.markUndoneByRedo()
 		}
 		a.emitStep(StepUndone, s, t, r.Class)
 		return
@@ -103,7 +106,8 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 
 // settle moves the step to an end state.
 func (t *Step) settle(st StepState, outcome string) {
-	t.State, t.Outcome, t.Reason = st, outcome, ""
+	t.State, t.Outcome = st, outcome
+	t.setReason("")
 	t.InDoubt, t.Outage, t.Superseded, t.ParkRefusal, t.Held = false, false, false, false, false
 	t.Worker, t.Lease, t.Due, t.ExpectBy, t.LookingUp = "", 0, 0, 0, false
 }
@@ -111,14 +115,14 @@ func (t *Step) settle(st StepState, outcome string) {
 // endCall handles every result of a call but success. An undo is ended by proof or by an operator only: it is tried again or parked.
 func (a *Aggregate) endCall(env Env, s *Saga, t *Step, r Result) {
 	t.release()
-	t.Reason = r.Reason
+	t.setReasonFrom(r)
 	if (r.Class == ClassUnknown || r.Class == ClassPending) && a.skip != skipInDoubt {
 		t.InDoubt = true
 	}
 	switch r.Class {
 	case ClassParked:
 		t.Attempt--
-		a.parkOrAbandon(s, t, r.Reason)
+		a.parkOrAbandon(s, t, r)
 	case ClassNotSent, ClassMisconfigured, ClassRetry:
 		t.Attempt--
 		a.notDone(env, s, t, r)
@@ -164,7 +168,7 @@ func (t *Step) resolve(env Env, r Result) {
 // good or, once no attempt can take effect any more, that it refused the step or does not know it.
 func (a *Aggregate) endLookup(env Env, s *Saga, t *Step, r Result) {
 	t.release()
-	t.Reason = r.Reason
+	t.setReasonFrom(r)
 	settled := env.Now >= t.settledRemotelyAt() || a.skip == skipSettle
 	switch {
 	case r.Class == ClassRefused && (settled && !r.InDoubt || t.Rules.Idempotency == SameReply):
@@ -219,12 +223,13 @@ func (a *Aggregate) endNotFound(env Env, s *Saga, t *Step) {
 }
 
 // parkOrAbandon parks a step; in a saga that is being compensated, it abandons a do step that certainly did not happen.
-func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, reason string) {
+func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 	if t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt {
-		t.settle(Abandoned, reason)
+		t.settle(Abandoned, r.Reason)
 		return
 	}
-	t.park(reason)
+	t.park(r.Reason)
+	t.setReasonFrom(r)
 }
 
 // refused handles the refusal of a do attempt.
@@ -278,7 +283,7 @@ func (a *Aggregate) refuse(env Env, s *Saga, t *Step, c Class, reason string) {
 		return
 	}
 	t.settle(Refused, "refused")
-	t.Reason = reason
+	t.setReason(reason)
 	a.emitStep(StepFailed, s, t, c)
 	if s.State == Running && !t.Rules.IgnoreRefusals {
 		a.failFrom(env, s, t, c, t.reasonForSaga(reason))
@@ -293,7 +298,7 @@ func (t *Step) reasonForSaga(reason string) string { return t.Dest + ": " + reas
 func (a *Aggregate) notDone(env Env, s *Saga, t *Step, r Result) {
 	switch {
 	case r.Class == ClassMisconfigured && r.Healthy:
-		a.parkOrAbandon(s, t, "misconfigured, while other sagas pass: "+r.Reason)
+		a.parkOrAbandon(s, t, Result{Reason: "misconfigured, while other sagas pass: " + r.Reason})
 	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt:
 		t.settle(Abandoned, "not done: "+r.Reason)
 	default:
@@ -401,7 +406,7 @@ func (a *Aggregate) Expire(env Env, id ID, dest string, dir Direction) error {
 func (a *Aggregate) returnClaim(env Env, s *Saga, t *Step, sent bool, reason string) {
 	asked := t.LookingUp
 	t.release()
-	t.Reason = reason
+	t.setReason(reason)
 	if sent && a.skip != skipInDoubt {
 		t.InDoubt = true
 	}

@@ -142,13 +142,13 @@ func (a *Aggregate) restoreStep(env Env, p PublishedStep) *Step {
 			u = s.makeUndo(t)
 		}
 		u.settle(Succeeded, "succeeded")
-		u.Reason = undoneByRedo
+		u.markUndoneByRedo()
 		a.redo(env, s)
 		return u
 	case t.State == Succeeded && p.Since <= t.Since:
 	case p.Kind == StepFailed && !t.State.Settled():
 		t.settle(Refused, "refused")
-		t.Reason = p.Reason
+		t.setReason(p.Reason)
 		return t
 	case p.Kind == StepSucceeded:
 		a.restoreSuccess(s, t, p)
@@ -160,7 +160,7 @@ func (a *Aggregate) restoreStep(env Env, p PublishedStep) *Step {
 // isUndone reports whether Redo is known to have undone the published success.
 func (s *Saga) isUndone(p PublishedStep) bool {
 	u := s.Step(p.Dest, Undo)
-	return u != nil && u.Reason == undoneByRedo && p.Seq <= u.Seq
+	return u != nil && u.Code == ReasonUndoneByRedo && p.Seq <= u.Seq
 }
 
 func (a *Aggregate) restoreSuccess(s *Saga, t *Step, p PublishedStep) {

@@ -186,7 +186,7 @@ func TestWhyOfPlantedCauses(t *testing.T) {
 		{name: "pause", plant: func(c *causes, name string) { require.NoError(c, c.store.Pause(c.Context(), name, 0, tester)) },
 			says: "waits: %s was paused at" + at + " by kim: it double-books; 1 order waits$", next: "ebb destination resume pause --reason TEXT"},
 		{name: "down", rules: saga.Rules{Idempotency: saga.SameReply}, plant: func(c *causes, name string) {
-			c.call(name, saga.Do, saga.Result{Class: saga.ClassUnknown, Outage: true, Reason: "status 503"})
+			c.call(name, saga.Do, saga.Result{Class: saga.ClassUnknown, Outage: true, Code: saga.ReasonHTTPStatus, Reason: "status 503"})
 		}, says: "waits: %s has failed since" + at + " with status 503; 1 order waits$", next: "nothing, they go on once it answers"},
 		{name: "refuse", plant: func(c *causes, name string) { c.call(name, saga.Do, failed(saga.ClassNotSent, httpcall.KindConnect)) },
 			says: "waits: %s has failed since.*no connection; check that the destination is up", next: "nothing"},
@@ -196,10 +196,12 @@ func TestWhyOfPlantedCauses(t *testing.T) {
 			c.call(name, saga.Do, failed(saga.ClassMisconfigured, httpcall.KindUntrusted))
 		}, says: "waits: %s has been misconfigured since.*certificate is not trusted", next: "correct the destination's file or what it refers to"},
 		{name: "login", plant: func(c *causes, name string) {
-			c.call(name, saga.Do, saga.Result{Class: saga.ClassMisconfigured, Reason: "status 401"})
+			c.call(name, saga.Do, saga.Result{Class: saga.ClassMisconfigured, Code: saga.ReasonUnauthorized, Reason: "status 401"})
 		}, says: "waits: %s has refused Ebb's credentials since.*status 401", next: "correct the credential that `auth`"},
 		{name: "unset", plant: func(c *causes, name string) {
-			c.call(name, saga.Do, saga.Result{Class: saga.ClassMisconfigured, Reason: "base_url ${env:UNSET_URL} is not set"})
+			c.call(name, saga.Do, saga.Result{
+				Class: saga.ClassMisconfigured, Code: saga.ReasonInvalidEnv, CodeArg: "UNSET_URL", Reason: "base_url ${env:UNSET_URL} is not set",
+			})
 		}, says: `waits: %s has been misconfigured since.*UNSET_URL`, next: "set UNSET_URL and start"},
 		{name: "idle", plant: func(c *causes, name string) { c.exec("DELETE FROM ebb.workers WHERE role = 'do ' || $1", name) },
 			says: "waits: no process calls %s, the oldest order has waited since", next: "ebb consumer # or ebb up"},

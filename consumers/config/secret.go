@@ -91,6 +91,17 @@ func (e *ResolveError) Error() string {
 	return fmt.Sprintf("destination %s: %s %s %s", e.Destination, e.Field, e.Reference, e.Reason)
 }
 
+// EnvVar returns the first environment variable that Reference names, or "".
+func (e *ResolveError) EnvVar() string {
+	s, _ := parseSecret(e.Reference)
+	for _, p := range s.parts {
+		if p.source == "env" {
+			return p.name
+		}
+	}
+	return ""
+}
+
 // resolver resolves the references of a destination; err is the first failure.
 type resolver struct {
 	Lookup

@@ -253,6 +253,7 @@ func (h *HTTP) result(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 	if done {
 		if what := h.unreadable(ctx, s, c.Route, x.Reply); what != "" {
 			done, x.Class, x.InDoubt = false, saga.ClassUnknown, true
+			x.Code = saga.ReasonHTTPStatus
 			x.Reason = fmt.Sprintf("status %d: the reply cannot be read, and is needed for %s", x.Status, what)
 		}
 	}

@@ -22,12 +22,22 @@ func Classify(a Attempt, x Exchange) saga.Result {
 		r.Reason = ""
 	case x.Err != nil:
 		r.Reason = x.Err.Error()
+		if unresolved, ok := errors.AsType[*config.ResolveError](x.Err); ok && unresolved.EnvVar() != "" {
+			r.Code, r.CodeArg = saga.ReasonInvalidEnv, unresolved.EnvVar()
+		}
 	case r.Reason != "":
-		r.Reason = fmt.Sprintf("status %d: %s", x.Status, r.Reason)
+		r.Code, r.Reason = reasonCode(x.Status), fmt.Sprintf("status %d: %s", x.Status, r.Reason)
 	default:
-		r.Reason = fmt.Sprintf("status %d", x.Status)
+		r.Code, r.Reason = reasonCode(x.Status), fmt.Sprintf("status %d", x.Status)
 	}
 	return r
+}
+
+func reasonCode(status int) saga.ReasonCode {
+	if status == http.StatusUnauthorized || status == http.StatusForbidden {
+		return saga.ReasonUnauthorized
+	}
+	return saga.ReasonHTTPStatus
 }
 
 // classify is Classify with a reason that says only what status and error do not.

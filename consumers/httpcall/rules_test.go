@@ -73,7 +73,7 @@ classify:
 
 	a := attemptBy(saga.Do, "POST")
 	a.Answer, a.InDoubt = rules, true
-	require.Equal(t, saga.Result{Class: saga.ClassRetry, InDoubt: true, Reason: "status 418"}, httpcall.Classify(a, replied(418, "")),
+	require.Equal(t, saga.Result{Class: saga.ClassRetry, InDoubt: true, Code: saga.ReasonHTTPStatus, Reason: "status 418"}, httpcall.Classify(a, replied(418, "")),
 		"what may have happened before stays open")
 
 	a = attemptBy(saga.Do, "POST")
@@ -111,4 +111,16 @@ classify: [ { status: 409, when: { path: $.code, op: eq, value: in_progress }, a
 		require.Equal(t, c.want, got.Class, "%d %s", c.status, c.body)
 		require.Equal(t, c.want == saga.ClassPending || c.want == saga.ClassUnknown, got.InDoubt)
 	}
+}
+
+func TestClassify_SetsReasonCode(t *testing.T) {
+	t.Parallel()
+	for status, want := range map[int]saga.ReasonCode{401: saga.ReasonUnauthorized, 403: saga.ReasonUnauthorized, 503: saga.ReasonHTTPStatus} {
+		got := httpcall.Classify(httpcall.Attempt{Direction: saga.Do}, httpcall.Exchange{Sent: true, Complete: true, Status: status})
+		require.Equal(t, want, got.Code, status)
+	}
+	got := httpcall.Classify(httpcall.Attempt{}, httpcall.Exchange{Err: &config.ResolveError{Reference: "https://${env:HOST}/v1"}})
+	require.Equal(t, saga.ReasonInvalidEnv, got.Code)
+	require.Equal(t, "HOST", got.CodeArg)
+	require.Empty(t, httpcall.Classify(httpcall.Attempt{}, httpcall.Exchange{Err: &config.ResolveError{Reference: "${file:token}"}}).Code)
 }

@@ -97,8 +97,8 @@ func TestWhatIsBrokenIsFound(t *testing.T) {
 				b.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ($1, 0, 1, 'header id is missing', '[]')", order)
 			}, "records.dead", doctor.Warn, "1 dead letters of " + order + ": header id is missing"},
 			"an event without its schema": {func(b *bundle) {
-				b.exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version, state, reason)
-					VALUES (gen_random_uuid(), 'billing', 'do', 0, 1, 'PARKED', 'its event cannot be read: schema id 7')`)
+				b.exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version, state, reason_code, reason)
+					VALUES (gen_random_uuid(), 'billing', 'do', 0, 1, 'PARKED', 'unreadable_event', 'its event cannot be read: schema id 7')`)
 			}, "records.unread", doctor.Warn, "1 orders wait for billing: its event cannot be read: schema id 7"},
 			"a topic that is compacted":        {func(b *bundle) { b.alter(order, "cleanup.policy", "compact") }, "topics.compacted", doctor.Error, order},
 			"a topic that takes small records": {func(b *bundle) { b.alter(order, "max.message.bytes", "1000") }, "topics.size", doctor.Error, "1000 bytes"},

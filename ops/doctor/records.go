@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/saga"
 )
 
 // records reports dead letters, and parked steps whose events cannot be read.
@@ -21,7 +22,7 @@ func (d *Doctor) records(ctx context.Context) ([]Finding, error) {
 			Fix: "correct the cause, then ebb redrive --topic " + g.Topic + " --reason TEXT; ebb dlq lists them"})
 	}
 	rows, err := d.conn.Query(ctx, `SELECT destination, count(*), min(reason) FROM ebb.steps
-WHERE state = 'PARKED' AND reason LIKE 'its event cannot be read%' GROUP BY destination ORDER BY destination`)
+WHERE state = 'PARKED' AND reason_code = $1 GROUP BY destination ORDER BY destination`, saga.ReasonUnreadableEvent)
 	if err != nil {
 		return out, err
 	}

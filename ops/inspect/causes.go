@@ -1,16 +1,16 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga"
 )
 
 // Kind is the kind of a Cause.
@@ -52,15 +52,17 @@ type Cause struct {
 	direction string
 	// Late reports whether the oldest order is due for longer than a running process needs to take it.
 	Late bool `json:"late,omitempty"`
+	// BulkRetry reports whether Next retries all of these orders.
+	BulkRetry bool `json:"-"`
+
+	why string // set by describe
 }
 
 // Why is What without the number of orders.
-func (c Cause) Why() string {
-	if at := strings.LastIndex(c.What, "; "); at >= 0 && (c.Orders > 0 || c.Destination != "") {
-		return c.What[:at]
-	}
-	return c.What
-}
+func (c Cause) Why() string { return cmp.Or(c.why, c.What) }
+
+// describe sets What to the explanation followed by the number of orders.
+func (c *Cause) describe(why, orders string) { c.why, c.What = why, why+"; "+orders }
 
 // Database is a connection, a pool or a transaction.
 type Database interface {
@@ -70,16 +72,20 @@ type Database interface {
 // causesSQL returns a row for each destination that is paused, holds compensations or has waiting steps. $1 is the time after which a due step
 // is late, $2 the time after which a process without a heartbeat is gone.
 const causesSQL = `WITH waiting AS MATERIALIZED ( -- one part for each partial index
-	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, next_attempt_at AS due, outage, reason
+	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, next_attempt_at AS due, outage, reason,
+		reason_code, reason_arg
 	FROM ebb.steps WHERE state IN ('READY', 'RESOLVING')
 	UNION ALL
-	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, lease_until, outage, reason FROM ebb.steps WHERE state = 'CALLING'
+	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, lease_until, outage, reason, reason_code, reason_arg
+	FROM ebb.steps WHERE state = 'CALLING'
 	UNION ALL
-	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, created_at, outage, reason FROM ebb.steps WHERE state = 'EXPECTED'
+	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, created_at, outage, reason, reason_code, reason_arg
+	FROM ebb.steps WHERE state = 'EXPECTED'
 )
 SELECT n.name, p.paused_at, coalesce(p.who, '') || coalesce(to_char(p.until AT TIME ZONE 'UTC', '" until "YYYY-MM-DD HH24:MI:SS"Z"'), ''), coalesce(p.reason, ''), h.changed_at, coalesce(h.reason, ''),
 	CASE WHEN h.active THEN (SELECT count(*) FROM ebb.sagas WHERE state = 'FAILING' AND cause = n.name AND on_hold) ELSE 0 END,
-	w.steps, w.calling, w.since, w.late, w.idle, n.spec, failed.since, coalesce(failed.reason, ''), coalesce(failed.class = 'MISCONFIGURED', false)
+	w.steps, w.calling, w.since, w.late, w.idle, n.spec, failed.since, coalesce(failed.reason, ''), coalesce(failed.class = 'MISCONFIGURED', false),
+	coalesce(failed.reason_code, ''), coalesce(failed.reason_arg, '')
 FROM (SELECT DISTINCT ON (name) name, spec FROM ebb.destinations ORDER BY name, version DESC) n
 LEFT JOIN ebb.paused_destinations p ON p.name = n.name
 LEFT JOIN ebb.compensation_holds h ON h.destination = n.name AND h.active
@@ -91,8 +97,8 @@ CROSS JOIN LATERAL (
 	FROM waiting WHERE destination = n.name
 ) w
 LEFT JOIN LATERAL (
-	SELECT greatest(f.began, f.success) AS since, f.reason, f.class FROM (
-		SELECT coalesce(t.first_attempt_at, t.created_at) AS began, t.reason,
+	SELECT greatest(f.began, f.success) AS since, f.reason, f.reason_code, f.reason_arg, f.class FROM (
+		SELECT coalesce(t.first_attempt_at, t.created_at) AS began, t.reason, t.reason_code, t.reason_arg,
 			(SELECT max(updated_at) FROM waiting WHERE destination = n.name AND outage) AS failure,
 			(SELECT recorded_at FROM ebb.calls WHERE destination = n.name AND direction = 'do' AND class = 'SUCCEEDED' AND settled
 				ORDER BY recorded_at DESC LIMIT 1) AS success,
@@ -139,6 +145,8 @@ type waiting struct {
 	file            []byte // the newest
 	failing         *time.Time
 	reason          string
+	code            saga.ReasonCode
+	codeArg         string
 	isMisconfigured bool
 }
 
@@ -162,7 +170,8 @@ func waits(ctx context.Context, db Database) ([]Cause, error) {
 	var out []Cause
 	var w waiting
 	_, err = pgx.ForEachRow(rows, []any{&w.name, &w.paused, &w.who, &w.why, &w.held, &w.heldWhy, &w.heldOrders,
-		&w.orders, &w.calling, &w.since, &w.late, &w.unattended, &w.file, &w.failing, &w.reason, &w.isMisconfigured}, func() error {
+		&w.orders, &w.calling, &w.since, &w.late, &w.unattended, &w.file, &w.failing, &w.reason, &w.isMisconfigured,
+		&w.code, &w.codeArg}, func() error {
 		if w.paused != nil || w.orders > 0 {
 			out = append(out, w.cause())
 		}
@@ -186,7 +195,8 @@ func refusals(ctx context.Context, db Database) (out []Cause, err error) {
 	c := Cause{Kind: Refusing}
 	_, err = pgx.ForEachRow(rows, []any{&c.Destination, &c.Orders, &c.Since, &c.Reason}, func() error {
 		c.Since, c.Reason = c.Since.UTC(), strings.TrimPrefix(c.Reason, c.Destination+": ")
-		c.What = fmt.Sprintf("%s has refused every order since %s: %s; %d orders", c.Destination, stamp(&c.Since), c.Reason, c.Orders)
+		why := fmt.Sprintf("%s has refused every order since %s: %s", c.Destination, stamp(&c.Since), c.Reason)
+		c.describe(why, fmt.Sprintf("%d orders", c.Orders))
 		c.Next = "if it should accept them, `ebb destination pause " + c.Destination + " --reason TEXT` lets new orders wait"
 		out = append(out, c)
 		return nil
@@ -202,23 +212,23 @@ func (w *waiting) cause() Cause {
 	c := Cause{Destination: w.name, Orders: w.orders, Late: w.late}
 	says := func(kind Kind, since *time.Time, next, format string, args ...any) Cause {
 		c.Kind, c.Since, c.Next = kind, since.UTC(), next
-		c.What = fmt.Sprintf(format, args...) + "; " + OrdersWait(w.orders)
+		c.describe(fmt.Sprintf(format, args...), OrdersWait(w.orders))
 		return c
 	}
 	switch {
 	case w.paused != nil:
 		return says(Paused, w.paused, "ebb destination resume "+w.name+" --reason TEXT", "%s was paused at %s by %s: %s", w.name, stamp(w.paused), w.who, w.why)
-	case w.failing != nil && w.isMisconfigured && isLogin(w.reason):
+	case w.failing != nil && w.isMisconfigured && w.code == saga.ReasonUnauthorized:
 		return says(Misconfigured, w.failing, "correct the credential that `auth` in the destination's file refers to: it is read at each call, and the orders go on",
 			"%s has refused Ebb's credentials since %s: %s", w.name, stamp(w.failing), w.reason)
 	case w.failing != nil && w.isMisconfigured:
-		return says(Misconfigured, w.failing, correction(w.reason), "%s has been misconfigured since %s: %s", w.name, stamp(w.failing), w.reason)
-	case w.failing != nil && strings.HasPrefix(w.reason, sagastore.Unreadable):
+		return says(Misconfigured, w.failing, w.correction(), "%s has been misconfigured since %s: %s", w.name, stamp(w.failing), w.reason)
+	case w.failing != nil && w.code == saga.ReasonUnreadableEvent:
 		return says(Stream, w.failing, "start the schema registry, or register the schema there; they go on by themselves",
 			"%s has not been called since %s: %s", w.name, stamp(w.failing), w.reason)
 	case w.failing != nil:
 		how := ": " + w.reason
-		if strings.HasPrefix(w.reason, "status ") {
+		if w.code == saga.ReasonHTTPStatus || w.code == saga.ReasonUnauthorized {
 			how = " with " + w.reason
 		}
 		return says(Failing, w.failing, "nothing, they go on once it answers; `ebb destination pause "+w.name+" --reason TEXT` stops the attempts",
@@ -243,26 +253,20 @@ func (w *waiting) cause() Cause {
 }
 
 func (w *waiting) hold() Cause {
-	return Cause{
+	c := Cause{
 		Kind: Held, Destination: w.name, Since: w.held.UTC(), Orders: w.heldOrders,
-		What: fmt.Sprintf("compensation has been on hold since %s: %s; %s", stamp(w.held), w.heldWhy, OrdersWait(w.heldOrders)),
 		Next: "ebb destination compensate " + w.name + " --reason TEXT",
 	}
+	c.describe(fmt.Sprintf("compensation has been on hold since %s: %s", stamp(w.held), w.heldWhy), OrdersWait(w.heldOrders))
+	return c
 }
-
-// variable matches a reference to an environment variable in a destination file.
-var variable = regexp.MustCompile(`\$\{env:([A-Za-z0-9_]+)\}`)
 
 // correction returns how to correct what prevents a call.
-func correction(reason string) string {
-	if m := variable.FindStringSubmatch(reason); m != nil {
-		return "set " + m[1] + " and start `ebb consumer` and `ebb compensator`, or `ebb up`, again"
+func (w *waiting) correction() string {
+	if w.code == saga.ReasonInvalidEnv {
+		return "set " + w.codeArg + " and start `ebb consumer` and `ebb compensator`, or `ebb up`, again"
 	}
 	return "correct the destination's file or what it refers to: it is read at each call, and the orders go on"
-}
-
-func isLogin(reason string) bool {
-	return strings.HasPrefix(reason, "status 401") || strings.HasPrefix(reason, "status 403")
 }
 
 // OrdersWait says how many orders wait.

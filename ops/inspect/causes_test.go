@@ -41,6 +41,7 @@ func TestCauses(t *testing.T) {
 	plant("crm", 3, "READY", "do", false, "")
 	exec("INSERT INTO ebb.paused_destinations (name, who, reason) VALUES ('crm', 'kim', 'it double-books')")
 	plant("mail", 1, "READY", "do", true, "status 503")
+	exec("UPDATE ebb.steps SET reason_code = 'http_status' WHERE destination = 'mail'")
 	called("mail", "do", "SUCCEEDED", "30 min")
 	plant("fax", 1, "CALLING", "do", true, "connection refused")
 	plant("lone", 1, "READY", "do", true, "status 429") // others pass
@@ -51,6 +52,7 @@ func TestCauses(t *testing.T) {
 	exec("UPDATE ebb.workers SET seen_at = now() - interval '1 min' WHERE role IN ('do stamps', 'undo gifts')")
 	plant("tax", 2, "PARKED", "do", false, "refused: status 422")
 	plant("loyalty", 2, "READY", "undo", true, "base_url ${env:LOYALTY_URL} is not set")
+	exec("UPDATE ebb.steps SET reason_code = 'invalid_env', reason_arg = 'LOYALTY_URL' WHERE destination = 'loyalty'")
 	called("loyalty", "undo", "MISCONFIGURED", "0 s")
 	plant("bank", 0, "", "", false, "")
 	exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('bank', true, '9 sagas failed because of bank')")

@@ -64,6 +64,7 @@ func explain(ctx context.Context, db Database, store *sagastore.Store, causes []
 				x.rules = &version.Rules
 			}
 			t.Waits, t.Next = x.step(*t)
+			t.NextIsRetry = isParked(*t) && !x.isHeld(*t) && x.bestMove(*t).Action == Retry
 		}
 		v.Waits, v.Next = x.whole(v.Steps)
 	}
@@ -132,7 +133,7 @@ func (x *explainer) whole(steps []sagastore.StepView) (waits, next string) {
 		}
 	}
 	if x.saga.Attention != "" {
-		return "a decision is needed: " + x.saga.Attention, x.first(func(Move) bool { return true })
+		return "a decision is needed: " + x.saga.Attention, x.first(func(Move) bool { return true }).Command
 	}
 	switch {
 	case x.saga.State != saga.Failing.String():
@@ -196,36 +197,45 @@ func (x *explainer) looksUp(t sagastore.StepView) bool {
 	return err == nil && x.rules != nil && x.rules.HasLookup(dir)
 }
 
+// isHeld reports whether the step waits for a corrected destination file.
+func (x *explainer) isHeld(t sagastore.StepView) bool {
+	dir, _ := saga.ParseDirection(t.Direction)
+	return x.now != nil && x.now.Step(t.Destination, dir) != nil && x.now.Step(t.Destination, dir).Held
+}
+
+func (x *explainer) bestMove(t sagastore.StepView) Move {
+	return x.first(func(m Move) bool { return m.Destination == t.Destination && m.Direction == t.Direction })
+}
+
 // parked returns what helps a parked step most.
 func (x *explainer) parked(t sagastore.StepView) string {
-	dir, _ := saga.ParseDirection(t.Direction)
-	if x.now != nil && x.now.Step(t.Destination, dir) != nil && x.now.Step(t.Destination, dir).Held {
+	if x.isHeld(t) {
 		return "ebb config apply DIR # once the file is corrected: the step goes on by itself"
 	}
-	command := x.first(func(m Move) bool { return m.Destination == t.Destination && m.Direction == t.Direction })
+	best := x.bestMove(t)
 	byHand := x.first(func(m Move) bool {
 		return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == ByHand
-	})
+	}).Command
 	switch {
-	case strings.HasPrefix(command, "ebb retry ") && dir == saga.Undo && byHand != "":
-		return command + corrected + "; if it is undone already: " + byHand
-	case strings.HasPrefix(command, "ebb retry "):
-		return command + corrected
-	case strings.Contains(command, "--happened"):
-		return command + " # once you have seen it at " + t.Destination + "; else with --not-happened"
+	case best.Action == Retry && t.Direction == saga.Undo.String() && byHand != "":
+		return best.Command + corrected + "; if it is undone already: " + byHand
+	case best.Action == Retry:
+		return best.Command + corrected
+	case best.Action == Happened:
+		return best.Command + " # once you have seen it at " + t.Destination + "; else with --not-happened"
 	}
-	return command
+	return best.Command
 }
 
 // corrected follows a command that does not help before. It is a comment, so that a shell runs the line as it is.
 const corrected = " # once the cause is corrected"
 
-// first returns the command of the first move for which the function returns true.
-func (x *explainer) first(is func(Move) bool) string {
+// first returns the first move that matches, or the zero Move.
+func (x *explainer) first(is func(Move) bool) Move {
 	if i := slices.IndexFunc(x.moves, is); i >= 0 {
-		return x.moves[i].Command
+		return x.moves[i]
 	}
-	return ""
+	return Move{}
 }
 
 func what(t sagastore.StepView) string {

@@ -27,7 +27,7 @@ type Part struct {
 // Summary says in a few words what a destination does, and how many steps wait for it.
 func (p Part) Summary() string {
 	var words []string
-	if p.State != "ok" || p.Waiting+p.Parked == 0 {
+	if p.State != stateOK || p.Waiting+p.Parked == 0 {
 		words = append(words, p.State)
 	}
 	if p.Waiting > 0 {

@@ -98,7 +98,7 @@ func unreadOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 	if err != nil || c.Orders == 0 {
 		return nil, unlessMissing(err)
 	}
-	c.What = fmt.Sprintf("no consumer has read the event of new orders since %s; %s", stamp(&c.Since), OrdersWait(c.Orders))
+	c.describe(fmt.Sprintf("no consumer has read the event of new orders since %s", stamp(&c.Since)), OrdersWait(c.Orders))
 	return []Cause{c}, nil
 }
 
@@ -147,7 +147,7 @@ func failedOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 	if err != nil || c.Orders == 0 {
 		return nil, err
 	}
-	c.What = fmt.Sprintf("no compensator runs, and what was refused or cancelled since %s is not undone; %s", stamp(&c.Since), OrdersWait(c.Orders))
+	c.describe(fmt.Sprintf("no compensator runs, and what was refused or cancelled since %s is not undone", stamp(&c.Since)), OrdersWait(c.Orders))
 	return []Cause{c}, nil
 }
 
@@ -225,13 +225,13 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 				return t.Destination == c.Destination && t.State == saga.Parked.String()
 			})
 			if parked >= 0 { // else it was settled just now
-				c.Next = v.Steps[parked].Next
+				c.Next, c.BulkRetry = v.Steps[parked].Next, c.Orders > 1 && v.Steps[parked].NextIsRetry
 			}
 		}
-		if c.Orders > 1 && strings.HasPrefix(c.Next, "ebb retry ") {
+		if c.BulkRetry {
 			c.Next = fmt.Sprintf("ebb retry --destination %s --cause '%s' --reason TEXT", c.Destination, strings.ReplaceAll(reasons[i], "'", `'\''`)) + corrected
 		}
-		c.What = fmt.Sprintf("%s, since %s: %s; %s", what, stamp(&c.Since), reasons[i], OrdersWait(c.Orders))
+		c.describe(fmt.Sprintf("%s, since %s: %s", what, stamp(&c.Since), reasons[i]), OrdersWait(c.Orders))
 		if c.Amounts, err = amounts(ctx, cfg.Pool, sagas, args...); err != nil {
 			return nil, err
 		}
@@ -264,6 +264,15 @@ func unlessMissing(err error) error {
 	return err
 }
 
+const stateOK = "ok"
+
+func (p *Part) addState(state string) {
+	if p.State != stateOK {
+		state = p.State + ", " + state
+	}
+	p.State = state
+}
+
 // destinations returns the destinations that get events, or still have steps to make.
 func destinations(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Part, error) {
 	versions, err := cfg.Store.Versions(ctx)
@@ -272,7 +281,7 @@ func destinations(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Part
 	}
 	parts := map[string]*Part{}
 	for name := range sagastore.Newest(versions) {
-		parts[name] = &Part{Name: name, State: "ok"}
+		parts[name] = &Part{Name: name, State: stateOK}
 	}
 	for _, c := range causes {
 		p := parts[c.Destination]
@@ -281,9 +290,9 @@ func destinations(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Part
 		}
 		switch c.Kind {
 		case Held:
-			p.State = strings.TrimPrefix(p.State+", compensation on hold", "ok, ")
+			p.addState("compensation on hold")
 		case Refusing:
-			p.State = strings.TrimPrefix(p.State+", refuses every order", "ok, ")
+			p.addState("refuses every order")
 		default:
 			p.State, p.Waiting = string(c.Kind), c.Orders
 		}

@@ -140,6 +140,31 @@ func TestRecovery_PreservesLedgerAcrossOperatorActions(t *testing.T) {
 	}
 }
 
+func TestRecovery_RestoresReasonCodes(t *testing.T) {
+	t.Parallel()
+	const codes = "SELECT concat_ws(' ', destination, direction, reason_code, reason_arg) FROM ebb.steps WHERE reason_code <> ''"
+	t.Run("from a step event", func(t *testing.T) {
+		t.Parallel()
+		b := setup(t)
+		b.run("billing create call billing redo")
+		backup := b.snapshot()
+		b.run("call")
+		b.recover(withoutTopic(b.restore(backup, b.snapshot()), schemas.TopicJournal))
+		require.Equal(t, []string{"billing undo undone_by_redo "}, b.query(codes))
+	})
+	t.Run("from a checkpoint", func(t *testing.T) {
+		t.Parallel()
+		b := setup(t)
+		b.run("billing create")
+		backup := b.snapshot()
+		b.results["billing do v1"] = saga.Result{Class: saga.ClassParked, Code: saga.ReasonInvalidEnv, CodeArg: "URL"}
+		b.run("call")
+		b.query("SELECT '' FROM ebb.sagas, ebb.checkpoint(id)")
+		b.recover(b.restore(backup, b.snapshot()))
+		require.Equal(t, []string{"billing do invalid_env URL"}, b.query(codes))
+	})
+}
+
 func withoutTopic(records []*kgo.Record, topic string) []*kgo.Record {
 	return slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Topic == topic })
 }

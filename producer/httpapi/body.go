@@ -151,7 +151,7 @@ func (b *body) text(field string) string {
 		b.report(field, "is missing")
 		return ""
 	}
-	if typeOf(raw) != "a string" {
+	if typeOf(raw) != typeString {
 		b.report(field, "must be a string, not %s", typeOf(raw))
 		return ""
 	}
@@ -162,11 +162,16 @@ func (b *body) text(field string) string {
 	return text
 }
 
+const (
+	typeString = "a string"
+	typeNumber = "a number"
+)
+
 // typeOf returns the name of a value's JSON type.
 func typeOf(raw json.RawMessage) string {
 	switch raw[0] {
 	case '"':
-		return "a string"
+		return typeString
 	case '{':
 		return "an object"
 	case '[':
@@ -176,7 +181,7 @@ func typeOf(raw json.RawMessage) string {
 	case 'n':
 		return "null"
 	default:
-		return "a number"
+		return typeNumber
 	}
 }
 
@@ -202,8 +207,8 @@ func (b *body) amount(field string, scale int) order.Amount {
 	}
 	text := string(raw)
 	switch typeOf(raw) {
-	case "a number":
-	case "a string":
+	case typeNumber:
+	case typeString:
 		text, _ = textOf(raw)
 	default:
 		b.report(field, "must be a number, or a string of its digits, not %s", typeOf(raw))

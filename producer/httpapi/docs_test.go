@@ -41,7 +41,7 @@ func TestTheReferenceHasEveryFieldOfASaga(t *testing.T) {
 	text := reference(t)
 	for _, view := range []any{sagastore.SagaView{}, sagastore.StepView{}} {
 		for _, field := range reflect.VisibleFields(reflect.TypeOf(view)) {
-			if field.Anonymous || len(field.Index) > 1 {
+			if field.Anonymous || len(field.Index) > 1 || field.Tag.Get("json") == "-" {
 				continue // details are not part of the response
 			}
 			name, _, _ := strings.Cut(field.Tag.Get("json"), ",")

@@ -75,7 +75,7 @@ const (
 
 	stepColumns = `t.destination, t.direction, t.state, t.in_doubt, t.attempt, t.epoch, t.worker, t.lease_until, t.next_attempt_at,
 	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch, t.superseded, t.held, t.outage, t.revert, t.outcome, t.reason,
-	t.looking_up, t.sent_until, t.undo_by_key, t.park_refusal, t.plan_position`
+	t.reason_code, t.reason_arg, t.looking_up, t.sent_until, t.undo_by_key, t.park_refusal, t.plan_position`
 
 	// The newest sagas, one more than longHistory.
 	fewSQL = `SELECT ` + sagaColumns + `, ` + stepColumns + `
@@ -260,7 +260,8 @@ func readStep(r *record) *saga.Step {
 		Dest: r.text(), Dir: named(r, saga.ParseDirection), State: named(r, saga.ParseStepState), InDoubt: r.bool(), Attempt: r.int32(), Epoch: r.int64(),
 		Worker: r.text(), Lease: r.time(), Due: r.time(), FirstAttempt: r.time(), FirstSent: r.time(), ExpectBy: r.time(), Seq: r.int64(),
 		SpecVersion: r.int32(), Since: r.int64(), Superseded: r.bool(), Held: r.bool(), Outage: r.bool(), Revert: named(r, saga.ParseRevert),
-		Outcome: r.text(), Reason: r.text(), LookingUp: r.bool(), SentUntil: r.time(), UndoByKey: r.bool(), ParkRefusal: r.bool(),
+		Outcome: r.text(), Reason: r.text(), Code: saga.ReasonCode(r.text()), CodeArg: r.text(),
+		LookingUp: r.bool(), SentUntil: r.time(), UndoByKey: r.bool(), ParkRefusal: r.bool(),
 	}
 }
 

@@ -54,6 +54,8 @@ type StepView struct {
 	// Waits says what an unsettled step waits for and why, and Next which command helps; empty unless requested.
 	Waits string `json:"waits,omitempty"`
 	Next  string `json:"next,omitempty"`
+	// NextIsRetry reports whether Next retries a parked step.
+	NextIsRetry bool `json:"-"`
 	// StepDetails is nil unless requested.
 	*StepDetails
 }

@@ -169,7 +169,7 @@ func (r *rows) call(env saga.Env, m *AttemptResult, settled, fenced bool) {
 func (m AttemptResult) Minimal() AttemptResult {
 	note := fmt.Sprintf("stored without its reply: status %d, %d bytes, sha256 %x", m.Exchange.Status, len(m.Exchange.Body), sha256.Sum256(m.Exchange.Body))
 	m.Exchange.Body, m.Exchange.Header, m.Exchange.Err = nil, nil, note
-	m.Result.Reason = ""
+	m.Result.Reason, m.Result.Code, m.Result.CodeArg = "", "", ""
 	m.Undo = nil
 	if m.Result.Revert == saga.RevertPinned {
 		m.Result.Revert = saga.RevertBroken

@@ -120,6 +120,8 @@ func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
 	w.name(t.Revert.String())
 	w.text(t.Outcome)
 	w.text(t.Reason)
+	w.name(string(t.Code))
+	w.text(t.CodeArg)
 	w.bool(t.LookingUp)
 	w.time(t.SentUntil)
 	w.bool(t.UndoByKey)
@@ -155,14 +157,15 @@ FROM unnest($1::ebb.saga_change[]) AS u
 WHERE s.id = u.id`
 
 	insertSteps = `INSERT INTO ebb.steps (saga_id, destination, direction, state, in_doubt, attempt, epoch, worker, lease_until, next_attempt_at,
-	first_attempt_at, expect_by, first_sent_at, seq, superseded, held, outage, revert, outcome, reason, looking_up, sent_until, undo_by_key, park_refusal, spec_version,
-	since_epoch, plan_position)
+	first_attempt_at, expect_by, first_sent_at, seq, superseded, held, outage, revert, outcome, reason, reason_code, reason_arg,
+	looking_up, sent_until, undo_by_key, park_refusal, spec_version, since_epoch, plan_position)
 SELECT * FROM unnest($1::ebb.new_step[])`
 
 	updateSteps = `UPDATE ebb.steps t SET state = u.state, in_doubt = u.in_doubt, attempt = u.attempt, epoch = u.epoch, worker = u.worker,
 	lease_until = u.lease_until, next_attempt_at = u.next_attempt_at, first_attempt_at = u.first_attempt_at, expect_by = u.expect_by,
 	first_sent_at = u.first_sent_at, seq = u.seq, superseded = u.superseded, held = u.held, outage = u.outage, revert = u.revert, outcome = u.outcome,
-	reason = u.reason, looking_up = u.looking_up, sent_until = u.sent_until, undo_by_key = u.undo_by_key,
+	reason = u.reason, reason_code = u.reason_code, reason_arg = u.reason_arg,
+	looking_up = u.looking_up, sent_until = u.sent_until, undo_by_key = u.undo_by_key,
 	park_refusal = u.park_refusal, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp()
 FROM unnest($1::ebb.step_change[]) AS u
 WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`

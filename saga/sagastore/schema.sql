@@ -77,6 +77,8 @@ CREATE TABLE ebb.steps (
 	outage           boolean     NOT NULL DEFAULT false, -- the last attempt decided nothing and is not charged
 	outcome          text        NOT NULL DEFAULT '', -- how it settled, for people
 	reason           text        NOT NULL DEFAULT '', -- why it is parked, refused or retried
+	reason_code      text        NOT NULL DEFAULT '', -- saga.ReasonCode; match on this, never on reason
+	reason_arg       text        NOT NULL DEFAULT '', -- argument of reason_code
 	created_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
 	updated_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (saga_id, destination, direction)
@@ -481,14 +483,14 @@ CREATE TYPE ebb.saga_change AS (
 CREATE TYPE ebb.new_step AS (
 	saga_id uuid, destination text, direction text, state text, in_doubt boolean, attempt int, epoch bigint, worker text,
 	lease_until timestamptz, next_attempt_at timestamptz, first_attempt_at timestamptz, expect_by timestamptz, first_sent_at timestamptz,
-	seq bigint, superseded boolean, held boolean, outage boolean, revert text, outcome text, reason text, looking_up boolean, sent_until timestamptz,
-	undo_by_key boolean, park_refusal boolean, spec_version int, since_epoch bigint, plan_position smallint
+	seq bigint, superseded boolean, held boolean, outage boolean, revert text, outcome text, reason text, reason_code text, reason_arg text,
+	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_refusal boolean, spec_version int, since_epoch bigint, plan_position smallint
 );
 CREATE TYPE ebb.step_change AS (
 	saga_id uuid, destination text, direction text, state text, in_doubt boolean, attempt int, epoch bigint, worker text,
 	lease_until timestamptz, next_attempt_at timestamptz, first_attempt_at timestamptz, expect_by timestamptz, first_sent_at timestamptz,
-	seq bigint, superseded boolean, held boolean, outage boolean, revert text, outcome text, reason text, looking_up boolean, sent_until timestamptz,
-	undo_by_key boolean, park_refusal boolean, spec_version int, since_epoch bigint
+	seq bigint, superseded boolean, held boolean, outage boolean, revert text, outcome text, reason text, reason_code text, reason_arg text,
+	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_refusal boolean, spec_version int, since_epoch bigint
 );
 CREATE TYPE ebb.new_event AS (
 	id uuid, type text, aggregate_type text, aggregate_id text, aggregate_version bigint, schema_id int, payload bytea, body bytea, sealed boolean,

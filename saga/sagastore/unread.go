@@ -39,9 +39,6 @@ const (
 // schemaWait is how long a step waits for a schema that the registry does not have. A step that an operator has retried does not wait.
 const schemaWait = 10 * time.Minute
 
-// Unreadable begins the reason of a step whose event has no body yet.
-const Unreadable = "its event cannot be read"
-
 // StoreRead stores what became of reading the events of steps: a body, with which the step can be claimed, or the reason why the step is
 // tried again later or parked.
 func (s *Store) StoreRead(ctx context.Context, list []Unread) error {
@@ -80,5 +77,6 @@ func (u *unitOfWork) postpone(r Unread) {
 	if r.Fault == BodyFaulty || r.Fault == SchemaMissing && (t.ParkRefusal || u.env.Now.Sub(t.FirstAttempt) >= schemaWait) {
 		class = saga.ClassParked
 	}
-	_ = l.agg.Record(u.env, r.Saga, r.Dest, saga.Do, epoch, saga.Result{Class: class, Reason: Unreadable + ": " + r.Reason})
+	result := saga.Result{Class: class, Code: saga.ReasonUnreadableEvent, Reason: "its event cannot be read: " + r.Reason}
+	_ = l.agg.Record(u.env, r.Saga, r.Dest, saga.Do, epoch, result)
 }

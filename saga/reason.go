@@ -1,0 +1,30 @@
+package saga
+
+// ReasonCode classifies a step's Reason. Logic depends on the code, never on the text, which is
+// for operators and may change. Reasons that nothing depends on have the empty code.
+//
+// The values are stored in the database and in journal checkpoints. Step events have no code
+// field: the only code of a settled step is ReasonUndoneByRedo, which [PublishedStep.Redo] carries.
+type ReasonCode string
+
+const (
+	// ReasonUndoneByRedo marks a successful undo that [Aggregate.Redo] requested.
+	ReasonUndoneByRedo ReasonCode = "undone_by_redo"
+	// ReasonUnreadableEvent means that the step's event could not be decoded.
+	ReasonUnreadableEvent ReasonCode = "unreadable_event"
+	// ReasonUnauthorized means that the destination responded with status 401 or 403.
+	ReasonUnauthorized ReasonCode = "unauthorized"
+	// ReasonHTTPStatus means that any other complete HTTP response was not a success.
+	ReasonHTTPStatus ReasonCode = "http_status"
+	// ReasonInvalidEnv means that an environment variable is unset or invalid. CodeArg is its name.
+	ReasonInvalidEnv ReasonCode = "invalid_env"
+)
+
+// setReason sets a reason that has no code, and clears the previous code.
+func (t *Step) setReason(text string) { t.setReasonFrom(Result{Reason: text}) }
+
+func (t *Step) setReasonFrom(r Result) { t.Reason, t.Code, t.CodeArg = r.Reason, r.Code, r.CodeArg }
+
+func (t *Step) markUndoneByRedo() {
+	t.setReasonFrom(Result{Code: ReasonUndoneByRedo, Reason: "undone, to be done again"})
+}
