@@ -192,7 +192,8 @@ func (s Selection) String() string {
 		what = "parked orders"
 	}
 	for _, part := range []struct{ text, value string }{
-		{" of ", s.ID}, {" of customer ", s.Customer}, {" at ", s.Destination}, {" because of ", s.Cause}, {" from ", clock(s.From)}, {" until ", clock(s.Until)},
+		{" of ", s.ID}, {" of" + sagastore.CustomerLabel, s.Customer}, {" at ", s.Destination},
+		{" because of ", s.Cause}, {" from ", clock(s.From)}, {" until ", clock(s.Until)},
 	} {
 		if part.value != "" && !(s.Action == Replay && part.text == " at ") {
 			what += part.text + part.value

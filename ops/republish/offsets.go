@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/traces"
 	"github.com/ebbline/ebb/producer/outcome"
+	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -64,8 +65,5 @@ func resetOffsets(ctx context.Context, cfg Config) error {
 	if err := groupconsumer.Delete(ctx, admin, slices.Compact(groups)...); err != nil {
 		return err
 	}
-	if _, err := cfg.Pool.Exec(ctx, "DELETE FROM ebb.offsets WHERE topic = ANY($1)", lost); err != nil {
-		return fmt.Errorf("forget the offsets of lost topics: %w", err)
-	}
-	return nil
+	return sagastore.DeleteOffsets(ctx, cfg.Pool, lost)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 )
 
 // Erased is what becomes of one order of a customer whose data is erased.
@@ -28,9 +26,6 @@ type Erased struct {
 
 // ErrNamesCustomer is returned for a reason that names the customer: it would be kept.
 var ErrNamesCustomer = errors.New("the reason names the customer, and it is kept: leave the name out")
-
-// idAt is the SQL of the lowest UUIDv7 of a time.
-const idAt = "(lpad(to_hex((extract(epoch FROM (%s)::timestamptz) * 1000)::bigint), 12, '0') || repeat('0', 20))::uuid"
 
 // An order can be erased once it has ended, and Ebb has read all of its events and finished their calls. An event of the last hour that is not
 // known yet is on its way.
@@ -46,7 +41,7 @@ FROM orders.orders o CROSS JOIN LATERAL (
 	SELECT coalesce(bool_or(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened), false) AS open, max(updated_at) AS last
 	FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = o.id::text
 ) AS s
-WHERE o.id = ANY ($1) ORDER BY o.id`, fmt.Sprintf(idAt, "statement_timestamp() - interval '1 hour'"))
+WHERE o.id = ANY ($1) ORDER BY o.id`, sagastore.MinIDSQL("statement_timestamp() - interval '1 hour'"))
 
 // PlanErasure returns the orders of a customer, and which of them have to stay for now.
 func PlanErasure(ctx context.Context, pool *pgxpool.Pool, customer string) ([]Erased, error) {
@@ -83,7 +78,7 @@ func Erase(ctx context.Context, pool *pgxpool.Pool, customer string, list []Eras
 	switch {
 	case by.Who == "" || by.Reason == "":
 		return nil, sagastore.ErrNoReason
-	case regexp.MustCompile(word(customer) + `($|[^\pL\pN_-])`).MatchString(by.Reason):
+	case sagastore.Mentions(by.Reason, customer):
 		return nil, ErrNamesCustomer
 	}
 	if err := eraseFromRecords(ctx, pool, customer, list); err != nil {
@@ -129,9 +124,6 @@ func CountMentions(ctx context.Context, pool *pgxpool.Pool, customer string) (ro
 	return rows, err
 }
 
-// rememberDeleted ends a statement whose CTE "deleted" returns the ids of rows of ebb.outbox.
-const rememberDeleted = " INSERT INTO ebb.erased_events (id) SELECT id FROM deleted ON CONFLICT DO NOTHING"
-
 // recordErasure returns the statements of eraseFromRecords.
 func recordErasure(customer string, list []Erased) *pgx.Batch {
 	var ids []int64
@@ -140,48 +132,12 @@ func recordErasure(customer string, list []Erased) *pgx.Batch {
 			ids = append(ids, o.Order)
 		}
 	}
-	named := word(customer) + `(?=$|[^[:alnum:]_-])`
-	const erased = `\1[erased]`
 	b := &pgx.Batch{}
 	// A repeated request is still recognized, and changes nothing.
 	b.Queue("UPDATE orders.request_keys SET response_body = '{}' WHERE order_id = ANY ($1)", ids)
-	b.Queue("DELETE FROM ebb.plans WHERE selection ~ $1", named)
-	b.Queue("UPDATE ebb.operations SET selection = regexp_replace(selection, $1, $2, 'g') WHERE selection ~ $1", "( customer )"+regexp.QuoteMeta(customer)+"(?= |$)", erased)
-	b.Queue("UPDATE ebb.operations SET reason = regexp_replace(reason, $1, $2, 'g'), note = regexp_replace(note, $1, $2, 'g') WHERE reason ~ $1 OR note ~ $1", named, erased)
-	b.Queue("UPDATE ebb.operator_actions SET reason = regexp_replace(reason, $1, $2, 'g') WHERE reason ~ $1", named, erased)
-	b.Queue("UPDATE ebb.paused_destinations SET reason = regexp_replace(reason, $1, $2, 'g') WHERE reason ~ $1", named, erased)
-	b.Queue(`WITH deleted AS (DELETE FROM ebb.outbox
-		WHERE CASE WHEN aggregatetype = $2 THEN convert_from(payload, 'UTF8')::jsonb #>> '{data,reason}' ~ $1 END RETURNING id)`+rememberDeleted,
-		named, schemas.AggregateJournal)
-	// As Avro writes a text, with its length, or as JSON does.
-	b.Queue("DELETE FROM ebb.dead_letters WHERE position($1 in value) > 0 OR position($2 in value) > 0", avroText(customer), []byte(strconv.Quote(customer)))
+	sagastore.QueueEraseMentions(b, customer)
 	return b
 }
-
-// word returns the pattern of an id where a word begins.
-func word(id string) string { return `(^|[^[:alnum:]_-])` + regexp.QuoteMeta(id) }
-
-// avroText returns a text as Avro encodes it: its length in bytes, doubled, in groups of 7 bits, and the text.
-func avroText(s string) []byte {
-	var out []byte
-	n := 2 * len(s)
-	for ; n > 0x7f; n >>= 7 {
-		out = append(out, byte(n)|0x80)
-	}
-	return append(append(out, byte(n)), s...)
-}
-
-// forgetOrderSQL deletes all that is known of an order's sagas. Events about them were published between $2 and $3.
-var forgetOrderSQL = fmt.Sprintf(`WITH gone AS (DELETE FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = $1 RETURNING id
-), steps AS (DELETE FROM ebb.steps t USING gone WHERE t.saga_id = gone.id
-), requests AS (DELETE FROM ebb.requests r USING gone WHERE r.saga_id = gone.id
-), calls AS (DELETE FROM ebb.calls c USING gone WHERE c.saga_id = gone.id
-), events AS (DELETE FROM ebb.events e USING gone WHERE e.id = gone.id
-), items AS (UPDATE ebb.operation_items i SET reason = '' FROM gone WHERE i.saga_id = gone.id AND i.reason <> ''
-), actions AS (UPDATE ebb.operator_actions a SET before = '{}', after = '{}' FROM gone WHERE a.target = gone.id::text
-), deleted AS (DELETE FROM ebb.outbox o USING gone
-	WHERE o.id >= $2 AND o.id < %s AND o.aggregateid = $1 AND position(convert_to(gone.id::text, 'UTF8') in o.payload) > 0 RETURNING o.id
-)`+rememberDeleted, fmt.Sprintf(idAt, "$3"))
 
 // eraseOrder erases one order in a transaction, unless it has to stay by now. A row that is deleted from an outbox has been streamed, or still
 // will be: the change stream reads the WAL.
@@ -205,7 +161,7 @@ func eraseOrder(ctx context.Context, pool *pgxpool.Pool, o *Erased, by sagastore
 			return err
 		}
 		b := erasure(now[0], first, created)
-		b.Queue("INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, 'erase', 'order ' || $2, $3)", by.Who, id, by.Reason)
+		sagastore.QueueErasureAudit(b, id, by)
 		return tx.SendBatch(ctx, b).Close()
 	})
 }
@@ -214,13 +170,9 @@ func eraseOrder(ctx context.Context, pool *pgxpool.Pool, o *Erased, by sagastore
 func erasure(o Erased, first string, created time.Time) *pgx.Batch {
 	id, last := strconv.FormatInt(o.Order, 10), o.Last.Add(time.Hour)
 	b := &pgx.Batch{}
-	b.Queue("DELETE FROM orders.outbox WHERE id >= $1 AND id < "+fmt.Sprintf(idAt, "$2")+" AND aggregatetype = 'order' AND aggregateid = $3", first, last, id)
-	b.Queue(forgetOrderSQL, id, first, last)
-	b.Queue("DELETE FROM ebb.events WHERE created_at BETWEEN $1 AND $2 AND aggregate_type = 'order' AND aggregate_id = $3", created, last, id) // without a saga
+	b.Queue("DELETE FROM orders.outbox WHERE id >= $1 AND id < "+sagastore.MinIDSQL("$2")+" AND aggregatetype = 'order' AND aggregateid = $3", first, last, id)
 	b.Queue("UPDATE orders.orders SET customer_id = 'erased' WHERE id = $1", o.Order)
-	b.Queue(`INSERT INTO ebb.tombstones AS t (aggregate_type, aggregate_id, version, cancel_event) VALUES ('order', $1, $2, '00000000-0000-0000-0000-000000000000')
-			ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE SET version = excluded.version, cancel_event = excluded.cancel_event, reason = '', created_at = clock_timestamp()`,
-		id, sagastore.ErasedVersion)
+	sagastore.QueueEraseOrder(b, id, first, created, last)
 	return b
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // Cleaner drops old partitions. Create it with New.
@@ -78,18 +79,16 @@ func (c *Cleaner) outboxes(ctx context.Context, add func(Outcome, error)) {
 
 // sagas deletes old sagas and all that belongs to them, and other old rows.
 func (c *Cleaner) sagas(ctx context.Context, add func(Outcome, error)) {
-	since, err := c.remember(ctx)
+	purger := sagastore.Purger{Pool: c.cfg.Pool}
+	since, err := purger.AdvanceHorizon(ctx, c.cfg.Keep)
 	if err != nil {
 		add(Outcome{Table: "ebb.retention"}, err)
 		return
 	}
-	n, err := c.deleteSagas(ctx, since)
+	n, err := purger.DeleteSagas(ctx, since)
 	add(Outcome{Table: "ebb.sagas", Action: Deleted, Rows: n}, err)
 	c.days(ctx, "ebb.calls", add, func(p partition) (Action, string, error) { return c.calls(ctx, p) })
-	for _, t := range byAge {
-		n, err := c.deleteRows(ctx, t.table, t.old, since)
-		add(Outcome{Table: t.table, Action: Deleted, Rows: n}, err)
-	}
+	purger.DeleteExpired(ctx, since, func(table string, n int64, err error) { add(Outcome{Table: table, Action: Deleted, Rows: n}, err) })
 }
 
 // days calls settle for each old partition of the table.
@@ -192,7 +191,7 @@ func (c *Cleaner) calls(ctx context.Context, p partition) (Action, string, error
 	case err != nil:
 		return "", "", err
 	case kept:
-		_, err := c.deleteRows(ctx, quote(p.name), "NOT EXISTS (SELECT FROM ebb.sagas WHERE id = t.saga_id)")
+		err := sagastore.Purger{Pool: c.cfg.Pool}.DeleteOrphanedCalls(ctx, p.name)
 		return Held, "sagas of that day are open, or belong to orders that were changed later", err
 	}
 	return c.drop(ctx, p)

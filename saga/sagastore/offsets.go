@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // Stored is a reader's offset in one partition.
@@ -56,6 +57,14 @@ func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]Stored,
 		return 0, fmt.Errorf("take readers back to the ends of their topics: %w", err)
 	}
 	return done.RowsAffected(), nil
+}
+
+// DeleteOffsets deletes every reader's offsets in the lost topics.
+func DeleteOffsets(ctx context.Context, pool *pgxpool.Pool, lost []string) error {
+	if _, err := pool.Exec(ctx, "DELETE FROM ebb.offsets WHERE topic = ANY($1)", lost); err != nil {
+		return fmt.Errorf("forget the offsets of lost topics: %w", err)
+	}
+	return nil
 }
 
 // Latest returns a destination's newest version, or ErrUnknownVersion if it was never applied or is removed.

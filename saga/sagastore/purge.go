@@ -1,12 +1,14 @@
-package retention
+package sagastore
 
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/sleep"
@@ -14,23 +16,26 @@ import (
 
 // Limits of one transaction: so many aggregates are locked, and so many rows deleted.
 const (
-	batch     = 250
-	rowsBatch = 10_000
+	purgeAggregates = 250
+	purgeRows       = 10_000
 )
 
-// remember moves the time forward since which the saga store knows all events, and returns it. Only then may older sagas be deleted: an
+// Purger deletes rows that are past their retention. Call AdvanceHorizon first.
+type Purger struct{ Pool *pgxpool.Pool }
+
+// AdvanceHorizon moves the time forward since which the saga store knows all events, and returns it. Only then may older sagas be deleted: an
 // unknown event from before that time causes no call.
-func (c *Cleaner) remember(ctx context.Context) (since time.Time, err error) {
-	err = c.cfg.Pool.QueryRow(ctx, `UPDATE ebb.retention SET remembers_since = greatest(remembers_since, clock_timestamp() - $1::interval)
-		RETURNING clock_timestamp() - $1::interval`, c.cfg.Keep).Scan(&since)
+func (p Purger) AdvanceHorizon(ctx context.Context, keep time.Duration) (since time.Time, err error) {
+	err = p.Pool.QueryRow(ctx, `UPDATE ebb.retention SET remembers_since = greatest(remembers_since, clock_timestamp() - $1::interval)
+		RETURNING clock_timestamp() - $1::interval`, keep).Scan(&since)
 	if err != nil {
 		return since, fmt.Errorf("move the time since which events are known: %w", err)
 	}
 	return since, failpoint.Hit("retention.remembered")
 }
 
-// settled is the condition for a saga s with its event e that has ended, and to which nothing has happened since $1.
-const settled = "(s.state IN ('COMPLETED', 'COMPENSATED') AND s.attention = '' AND NOT s.reopened AND s.updated_at < $1 AND e.created_at < $1)"
+// purgeable is the condition for a saga s with its event e that has ended, and to which nothing has happened since $1.
+const purgeable = "(s.state IN ('COMPLETED', 'COMPENSATED') AND s.attention = '' AND NOT s.reopened AND s.updated_at < $1 AND e.created_at < $1)"
 
 const (
 	// Another process may hold the lock of an aggregate: it is left for the next run.
@@ -43,7 +48,7 @@ LEFT JOIN ebb.sagas s ON s.id = e.id ORDER BY e.created_at, e.id`
 	deleteSagasSQL = `WITH candidate AS MATERIALIZED (
 	SELECT s.id, s.aggregate_type, s.aggregate_id, (SELECT f.role FROM ebb.sagas f WHERE f.aggregate_type = s.aggregate_type
 		AND f.aggregate_id = s.aggregate_id ORDER BY f.aggregate_version LIMIT 1) = 'create' AS whole
-	FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id WHERE s.id = ANY ($2::uuid[]) AND ` + settled + `
+	FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id WHERE s.id = ANY ($2::uuid[]) AND ` + purgeable + `
 ), old AS MATERIALIZED (
 	SELECT id FROM candidate WHERE NOT whole
 	UNION
@@ -51,7 +56,7 @@ LEFT JOIN ebb.sagas s ON s.id = e.id ORDER BY e.created_at, e.id`
 	UNION
 	SELECT o.id FROM candidate c JOIN ebb.sagas o ON o.aggregate_type = c.aggregate_type AND o.aggregate_id = c.aggregate_id
 	WHERE c.whole AND NOT EXISTS (SELECT FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id
-		WHERE s.aggregate_type = c.aggregate_type AND s.aggregate_id = c.aggregate_id AND NOT ` + settled + `)
+		WHERE s.aggregate_type = c.aggregate_type AND s.aggregate_id = c.aggregate_id AND NOT ` + purgeable + `)
 		AND NOT EXISTS (SELECT FROM orders.orders p WHERE p.status = 'CANCELLING' -- its cancel is on the way
 			AND p.id = CASE WHEN c.aggregate_type = 'order' AND c.aggregate_id ~ '^[0-9]{1,18}$' THEN c.aggregate_id::bigint END)
 ), steps AS (DELETE FROM ebb.steps t USING old WHERE t.saga_id = old.id
@@ -61,16 +66,16 @@ LEFT JOIN ebb.sagas s ON s.id = e.id ORDER BY e.created_at, e.id`
 ) DELETE FROM ebb.sagas s USING old WHERE s.id = old.id`
 )
 
-// deleteSagas deletes the sagas that ended before the given time, with all that belongs to them, in small transactions. Calls of a day are
-// left to dropCalls.
-func (c *Cleaner) deleteSagas(ctx context.Context, since time.Time) (deleted int64, err error) {
+// DeleteSagas deletes the sagas that ended before the given time, with all that belongs to them, in small transactions. Calls of a day are
+// left to DeleteOrphanedCalls.
+func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64, err error) {
 	last := pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
 	var id pgtype.UUID
 	id.Valid = true
-	for looked := batch; looked == batch; {
+	for looked := purgeAggregates; looked == purgeAggregates; {
 		began := time.Now()
-		err := pgx.BeginFunc(ctx, c.cfg.Pool, func(tx pgx.Tx) error {
-			rows, err := tx.Query(ctx, oldEventsSQL, since, last, id, batch)
+		err := pgx.BeginFunc(ctx, p.Pool, func(tx pgx.Tx) error {
+			rows, err := tx.Query(ctx, oldEventsSQL, since, last, id, purgeAggregates)
 			if err != nil {
 				return err
 			}
@@ -95,7 +100,7 @@ func (c *Cleaner) deleteSagas(ctx context.Context, since time.Time) (deleted int
 		if err != nil {
 			return deleted, fmt.Errorf("delete old sagas: %w", err)
 		}
-		if looked == batch && !sleep.For(ctx, time.Since(began)) { // others need the database too
+		if looked == purgeAggregates && !sleep.For(ctx, time.Since(began)) { // others need the database too
 			return deleted, ctx.Err()
 		}
 	}
@@ -116,16 +121,33 @@ var byAge = []struct{ table, old string }{
 	{"ebb.tombstones", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))"},
 }
 
+// DeleteExpired deletes the rows older than since that belong to no saga, such as dead letters and
+// audit entries. It calls report once per table and continues after an error.
+func (p Purger) DeleteExpired(ctx context.Context, since time.Time, report func(table string, deleted int64, err error)) {
+	for _, t := range byAge {
+		n, err := p.deleteRows(ctx, t.table, t.old, since)
+		report(t.table, n, err)
+	}
+}
+
+// DeleteOrphanedCalls deletes the calls of deleted sagas from a partition of ebb.calls, named as
+// schema.table.
+func (p Purger) DeleteOrphanedCalls(ctx context.Context, partition string) error {
+	table := pgx.Identifier(strings.SplitN(partition, ".", 2)).Sanitize()
+	_, err := p.deleteRows(ctx, table, "NOT EXISTS (SELECT FROM ebb.sagas WHERE id = t.saga_id)")
+	return err
+}
+
 // deleteRows deletes the rows of a table that meet the condition, in small transactions.
-func (c *Cleaner) deleteRows(ctx context.Context, table, condition string, args ...any) (deleted int64, err error) {
+func (p Purger) deleteRows(ctx context.Context, table, condition string, args ...any) (deleted int64, err error) {
 	for {
 		began := time.Now()
-		done, err := c.cfg.Pool.Exec(ctx, fmt.Sprintf("DELETE FROM %s WHERE ctid = ANY (ARRAY(SELECT ctid FROM %[1]s AS t WHERE %s LIMIT %d))", table, condition, rowsBatch), args...)
+		done, err := p.Pool.Exec(ctx, fmt.Sprintf("DELETE FROM %s WHERE ctid = ANY (ARRAY(SELECT ctid FROM %[1]s AS t WHERE %s LIMIT %d))", table, condition, purgeRows), args...)
 		if err != nil {
 			return deleted, fmt.Errorf("delete old rows of %s: %w", table, err)
 		}
 		deleted += done.RowsAffected()
-		if done.RowsAffected() < rowsBatch || !sleep.For(ctx, time.Since(began)) {
+		if done.RowsAffected() < purgeRows || !sleep.For(ctx, time.Since(began)) {
 			return deleted, ctx.Err()
 		}
 	}
