@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
 )
 
 // bulkFlags are the flags of commands that begin a bulk operation.
@@ -179,20 +180,20 @@ func (c *replayCmd) Run(e *env) error {
 		if err != nil {
 			return err
 		}
-		defer open.close()
-		return open.learner(c.envelope(), e.log)(ctx, v, from, until)
+		defer open.Close()
+		return learner(open, c.envelope(), e.log)(ctx, v, from, until)
 	})
 }
 
 // learner returns a function that reads from the topic the events for which there was no destination.
-func (s *session) learner(envelope inbox.Envelope, log *slog.Logger) bulk.Learn {
+func learner(s *service.Session, envelope inbox.Envelope, log *slog.Logger) bulk.Learn {
 	return func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
-		client, err := kafkaclient.New(s.kafka.brokers, s.kafka.options, kgo.ClientID("ebb-replay"), kgo.KeepControlRecords())
+		client, err := kafkaclient.New(s.Kafka.Brokers, s.Kafka.Options, kgo.ClientID("ebb-replay"), kgo.KeepControlRecords())
 		if err != nil {
 			return err
 		}
 		defer client.Close()
-		n, err := bulk.Topic{Client: client, Envelope: envelope, Decoder: s.codec, Store: s.store}.Learn(ctx, v, from, until)
+		n, err := bulk.Topic{Client: client, Envelope: envelope, Decoder: s.Codec, Store: s.Store}.Learn(ctx, v, from, until)
 		if n > 0 {
 			log.InfoContext(ctx, "events for which there was no destination were read from the topic", "events", n)
 		}

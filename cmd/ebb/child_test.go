@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -45,7 +46,7 @@ func TestTheBinaryInAnotherFolderAndTimeZone(t *testing.T) {
 
 	data := filepath.Join(root, ".ebb")
 	require.NoError(t, os.Mkdir(data, 0o755))
-	require.NoError(t, runFile{PID: sim.Process.Pid, Simulator: said.HTTP}.write(data))
+	require.NoError(t, runfile.File{PID: sim.Process.Pid, Simulator: said.HTTP}.Write(data))
 	out, err := child(below, "simulator", "ledger", "--check").CombinedOutput()
 	require.NoError(t, err, string(out))
 	require.Equal(t, "no violations\n", string(out))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -35,8 +36,8 @@ func TestExitCodes(t *testing.T) {
 func TestNobodyAnswers(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
-	gone := runFile{PID: 1 << 30, HTTP: "http://" + noServer, Simulator: "http://" + noServer, DSN: "postgres://postgres:secret@" + noServer + "/ebb", Registry: []string{"http://" + noServer}}
-	require.NoError(t, gone.write(data))
+	gone := runfile.File{PID: 1 << 30, HTTP: "http://" + noServer, Simulator: "http://" + noServer, DSN: "postgres://postgres:secret@" + noServer + "/ebb", Registry: []string{"http://" + noServer}}
+	require.NoError(t, gone.Write(data))
 	for _, args := range [][]string{
 		{"simulator", "ledger", "--url", "http://" + noServer},
 		{"simulator", "rates"},
@@ -50,7 +51,7 @@ func TestNobodyAnswers(t *testing.T) {
 		require.Empty(t, stdout)
 		require.NotContains(t, stderr, "secret")
 		if args[len(args)-1] != "http://"+noServer {
-			require.Contains(t, stderr, runPath(data)+", whose process 1073741824 has ended: start `ebb up` again", args)
+			require.Contains(t, stderr, runfile.Path(data)+", whose process 1073741824 has ended: start `ebb up` again", args)
 		}
 	}
 }
@@ -71,7 +72,7 @@ func TestNoAddressSaysBothWays(t *testing.T) {
 		}
 		require.NoError(t, json.Unmarshal([]byte(stderr), &said))
 		require.Equal(t, exitUsage, said.Exit)
-		require.Contains(t, said.Error, runPath(data))
+		require.Contains(t, said.Error, runfile.Path(data))
 		require.Contains(t, said.Error, "set "+variable)
 	}
 }
@@ -82,26 +83,26 @@ func TestARunningEbbIsFoundFromFoldersBelow(t *testing.T) {
 	below := filepath.Join(root, "a", "b")
 	require.NoError(t, os.MkdirAll(below, 0o755))
 	require.NoError(t, os.MkdirAll(filepath.Join(root, ".ebb"), 0o755))
-	require.NoError(t, runFile{PID: os.Getpid(), HTTP: "http://above"}.write(filepath.Join(root, ".ebb")))
+	require.NoError(t, runfile.File{PID: os.Getpid(), HTTP: "http://above"}.Write(filepath.Join(root, ".ebb")))
 	t.Chdir(below)
 	here, err := os.Getwd()
 	require.NoError(t, err)
 	found, err := dataFolder{filepath.Join(here, ".ebb")}.find()
 	require.NoError(t, err)
 	require.Equal(t, "http://above", found.HTTP)
-	require.False(t, found.ended())
+	require.False(t, found.Exited())
 
 	none, err := dataFolder{filepath.Join(here, "other")}.find()
 	require.NoError(t, err)
 	require.Empty(t, none.HTTP, "a folder that is named is not looked for elsewhere")
 
 	require.NoError(t, os.MkdirAll(filepath.Join(here, ".ebb"), 0o755))
-	require.NoError(t, runFile{HTTP: "http://near"}.write(filepath.Join(here, ".ebb")))
+	require.NoError(t, runfile.File{HTTP: "http://near"}.Write(filepath.Join(here, ".ebb")))
 	near, err := dataFolder{filepath.Join(here, ".ebb")}.find()
 	require.NoError(t, err)
 	require.Equal(t, "http://near", near.HTTP, "the nearest counts")
 
-	require.NoError(t, os.WriteFile(runPath(filepath.Join(here, ".ebb")), []byte("{"), 0o600))
+	require.NoError(t, os.WriteFile(runfile.Path(filepath.Join(here, ".ebb")), []byte("{"), 0o600))
 	_, err = dataFolder{filepath.Join(here, ".ebb")}.find()
 	require.ErrorContains(t, err, "remove it and start `ebb up` again")
 }
@@ -115,11 +116,11 @@ func TestAFileOfAnotherUserIsNotFollowed(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte("{}"), 0o600))
 	info, err := os.Stat(path)
 	require.NoError(t, err)
-	require.True(t, owned(info))
+	require.True(t, runfile.Owned(info))
 	require.NoError(t, os.Chown(path, 65534, 65534))
 	info, err = os.Stat(path)
 	require.NoError(t, err)
-	require.False(t, owned(info))
+	require.False(t, runfile.Owned(info))
 }
 
 func TestTextsFromOutsideCannotMoveTheCursor(t *testing.T) {

@@ -114,10 +114,10 @@ func (c *configApplyCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	defer s.close()
+	defer s.Close()
 	var registered []*sagastore.Version
 	if !c.Prune { // else the folder is the whole set
-		if registered, err = s.store.Versions(e.ctx); err != nil {
+		if registered, err = s.Store.Versions(e.ctx); err != nil {
 			return err
 		}
 	}
@@ -125,7 +125,7 @@ func (c *configApplyCmd) Run(e *env) error {
 	if err != nil {
 		return e.problems(err)
 	}
-	changes, err := destinations.Apply(e.ctx, s.store, set, c.mode())
+	changes, err := destinations.Apply(e.ctx, s.Store, set, c.mode())
 	if isAny[*config.Problems](err) {
 		return e.problems(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/internal/seal"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -64,12 +65,9 @@ func (r *reader) close() {
 
 // connect opens a pool and checks the connection.
 func (e *env) connect(w where, conns int32) (*pgxpool.Pool, error) {
-	cfg, err := poolConfig(w.DSN, conns)
+	cfg, err := w.connection(e.log).PoolConfig(conns)
 	if err != nil {
 		return nil, err
-	}
-	if w.app != "" {
-		cfg.ConnConfig.RuntimeParams["application_name"] = w.app
 	}
 	ctx, cancel := context.WithTimeout(e.ctx, patience)
 	defer cancel()
@@ -94,7 +92,7 @@ func (noEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
 }
 
 // operate opens the saga store for an operator's command that publishes events and so needs the registry.
-func (e *env) operate(w where) (*session, error) {
+func (e *env) operate(w where) (*service.Session, error) {
 	if err := w.fill(false, true); err != nil {
 		return nil, err
 	}
@@ -102,20 +100,20 @@ func (e *env) operate(w where) (*session, error) {
 }
 
 // openSoon is open for a short command: it does not wait for the database or the registry.
-func (e *env) openSoon(w where, conns int32) (*session, error) {
+func (e *env) openSoon(w where, conns int32) (*service.Session, error) {
 	pool, err := e.connect(w, 1)
 	if err != nil {
 		return nil, err
 	}
 	pool.Close()
-	s, err := e.begin(e.ctx, w, conns)
+	s, err := service.Open(e.ctx, w.connection(e.log), conns)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(e.ctx, patience)
 	defer cancel()
-	if err := s.registry.Warm(ctx); err != nil {
-		s.close()
+	if err := s.Registry.Warm(ctx); err != nil {
+		s.Close()
 		return nil, w.registryAway(err)
 	}
 	return s, nil
@@ -147,7 +145,7 @@ func (w *where) kafkaAway(err error) error {
 // from says where an address is from, and so where to change it.
 func (w *where) from(embedded bool, variable, value string) string {
 	if embedded {
-		return w.found.hint()
+		return w.found.Hint()
 	}
 	return addressFrom(variable, value)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -34,7 +35,7 @@ func (c *consoleCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	return e.role("console", c.on(c.where), c.served, 10, func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error {
+	return e.role("console", c.on(c.where), c.served, 10, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		mux := http.NewServeMux()
 		orders, err := addOrders(ops, mux, s, e.log)
 		if err != nil {
@@ -43,7 +44,7 @@ func (c *consoleCmd) Run(e *env) error {
 		if err := addConsole(mux, s, orders, consoleSettings{slot: c.slot(c.where), simulator: c.Simulator, envelope: c.envelope()}, e.log); err != nil {
 			return err
 		}
-		return c.listen(e, g, "http", c.HTTP, s.public(gate, ops, mux))
+		return c.listen(e, g, "http", c.HTTP, public(s, gate, ops, mux))
 	})
 }
 
@@ -54,17 +55,17 @@ type consoleSettings struct {
 }
 
 // addConsole adds the console to the mux, for all paths that have no other handler.
-func addConsole(mux *http.ServeMux, s *session, orders *postgres.Store, set consoleSettings, log *slog.Logger) error {
-	client, err := s.kafka.asking()
+func addConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, set consoleSettings, log *slog.Logger) error {
+	client, err := s.Kafka.Client()
 	if err != nil {
 		return err
 	}
-	s.atEnd = append(s.atEnd, client.Close)
+	s.OnClose(client.Close)
 	cfg := console.Config{
-		StatusConfig: inspect.StatusConfig{Pool: s.pool, Store: s.store, Slot: set.slot, Kafka: client},
-		Orders:       orders, CurrencyScale: schemas.CurrencyScale, Learn: s.learner(set.envelope, log), Envelope: set.envelope, Outcome: outcomeOf(s, orders), Logger: log,
+		StatusConfig: inspect.StatusConfig{Pool: s.Pool, Store: s.Store, Slot: set.slot, Kafka: client},
+		Orders:       orders, CurrencyScale: schemas.CurrencyScale, Learn: learner(s, set.envelope, log), Envelope: set.envelope, Outcome: outcomeOf(s, orders), Logger: log,
 	}
-	cfg.Identity = func(context.Context) error { return s.guard.Verified() }
+	cfg.Identity = func(context.Context) error { return s.Guard.Verified() }
 	if set.simulator != "" {
 		cfg.Simulator = simulator.NewClient(set.simulator, &http.Client{Timeout: 10 * time.Second})
 	}
@@ -72,6 +73,6 @@ func addConsole(mux *http.ServeMux, s *session, orders *postgres.Store, set cons
 	if err != nil {
 		return err
 	}
-	mux.Handle("/", s.guarded(c))
+	mux.Handle("/", guarded(s, c))
 	return nil
 }

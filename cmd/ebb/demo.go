@@ -17,6 +17,7 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -44,7 +45,7 @@ Examples:
 }
 
 func (c *demoCmd) Run(e *env) error {
-	base, from, err := c.resolve("the order API", c.URL, "EBB_URL", func(r runFile) string { return r.HTTP })
+	base, from, err := c.resolve("the order API", c.URL, "EBB_URL", func(r runfile.File) string { return r.HTTP })
 	if err != nil {
 		return err
 	}

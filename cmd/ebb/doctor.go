@@ -96,7 +96,7 @@ func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 	if err != nil {
 		return cfg, err
 	}
-	cfg.KafkaOptions = at.options
+	cfg.KafkaOptions = at.Options
 	if c.DSN != "" && len(c.Brokers) > 0 {
 		cfg.Identity = verifyIdentity(c.where, at)
 	}

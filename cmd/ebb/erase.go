@@ -107,7 +107,7 @@ func (c *eraseCmd) longestRetention(e *env) (longest time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
-	client, err := kafkaclient.New(at.brokers, at.options)
+	client, err := kafkaclient.New(at.Brokers, at.Options)
 	if err != nil {
 		return 0, err
 	}

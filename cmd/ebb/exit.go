@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -50,7 +51,7 @@ func (e *unknownError) Unwrap() error { return e.error }
 func exitOf(err error) int {
 	switch {
 	case isAny[*usageError](err), isAny[*lifecycle.TakenError](err), isAny[*connector.InvalidError](err), isAny[*reconcile.TooManyError](err),
-		isAny[*auth.SettingError](err), isAny[*destinations.UnknownError](err),
+		isAny[*auth.SettingError](err), isAny[*service.ConfigError](err), isAny[*destinations.UnknownError](err),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid):
 		return exitUsage
 	case isAny[*unreachableError](err), isAny[*pgconn.ConnectError](err), isAny[*schemas.UnavailableError](err),

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/embedded/pgserver"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -33,7 +34,7 @@ type infra struct {
 	server   *pgserver.Server
 	broker   *kafkaserver.Broker
 	registry *kafkaserver.Registry
-	run      runFile
+	run      runfile.File
 }
 
 // startInfra starts database, broker and registry in a locked data folder, and migrates them. If it fails, it stops
@@ -170,10 +171,10 @@ func (c *upCmd) runInfra(e *env) error {
 		return err
 	}
 	defer func() { _ = in.stop(e.ctx) }()
-	if err := in.run.write(c.Data); err != nil {
+	if err := in.run.Write(c.Data); err != nil {
 		return err
 	}
-	fmt.Fprintf(e.stdout, "ready; addresses in %s\n", runPath(c.Data))
+	fmt.Fprintf(e.stdout, "ready; addresses in %s\n", runfile.Path(c.Data))
 	var g lifecycle.Group
 	in.watch(&g)
 	g.Add("signal", func(ctx context.Context) error { <-ctx.Done(); return nil })

@@ -5,12 +5,14 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/ebbline/ebb/internal/runfile"
 )
 
 // lockDir creates the data folder and locks it until the file is closed or this process ends.
 func lockDir(dir string) (*os.File, error) {
 	path := filepath.Join(dir, "lock")
-	if info, err := os.Stat(path); err == nil && !owned(info) {
+	if info, err := os.Stat(path); err == nil && !runfile.Owned(info) {
 		return nil, &usageError{fmt.Errorf("%s was made by another user: remove it, or choose another folder with --data", dir)}
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -29,8 +31,8 @@ func lockDir(dir string) (*os.File, error) {
 
 // address returns the address of the process that uses the folder, or "" if it does not listen yet.
 func address(dir string) string {
-	r, err := readRunFile(runPath(dir))
-	if err != nil || r.HTTP == "" || r.ended() {
+	r, err := runfile.Read(runfile.Path(dir))
+	if err != nil || r.HTTP == "" || r.Exited() {
 		return ""
 	}
 	return fmt.Sprintf(" at %s (process %d)", r.HTTP, r.PID)

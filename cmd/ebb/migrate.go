@@ -90,9 +90,9 @@ func (c *migrateCmd) topics(e *env) ([]migratedTopic, error) {
 	specs := topicSpecs(cmp.Or(c.Partitions, c.partitions()), c.Replication, c.Aggregate...)
 	var results []topics.Result
 	if c.DSN != "" {
-		results, err = republish.EnsureTopics(e.ctx, c.DSN, at.brokers, specs, at.options...)
+		results, err = republish.EnsureTopics(e.ctx, c.DSN, at.Brokers, specs, at.Options...)
 	} else {
-		results, err = topics.Ensure(e.ctx, at.brokers, specs, at.options...)
+		results, err = topics.Ensure(e.ctx, at.Brokers, specs, at.Options...)
 	}
 	if err != nil {
 		return nil, c.kafkaAway(err)

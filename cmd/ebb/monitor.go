@@ -16,6 +16,7 @@ import (
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
 )
 
 type monitorCmd struct {
@@ -53,7 +54,7 @@ func (c *monitorCmd) Run(e *env) error {
 		return err
 	}
 	frugal()
-	cfg, err := poolConfig(c.DSN, 4)
+	cfg, err := c.connection(e.log).PoolConfig(4)
 	if err != nil {
 		return err
 	}
@@ -98,16 +99,16 @@ func (c *monitorCmd) Run(e *env) error {
 }
 
 // addMonitor adds the monitors of the replication slot and of the destinations' backlog, with their metrics.
-func addMonitor(g *lifecycle.Group, ops *lifecycle.Ops, store *sagastore.Store, pool *pgxpool.Pool, at kafka, slot string, log *slog.Logger) {
+func addMonitor(g *lifecycle.Group, ops *lifecycle.Ops, store *sagastore.Store, pool *pgxpool.Pool, at service.Kafka, slot string, log *slog.Logger) {
 	w := monitor.New(monitor.Config{Pool: pool, Slot: slot, Registerer: ops.Registry, Logger: log})
-	ops.Registry.MustRegister(destinations.Backlog{Store: store, Brokers: at.brokers, KafkaOptions: at.options})
+	ops.Registry.MustRegister(destinations.Backlog{Store: store, Brokers: at.Brokers, KafkaOptions: at.Options})
 	ops.Check("slot", func(context.Context) error { return w.Healthy() })
 	g.Add("slot", w.Run)
 }
 
-func addCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, at kafka, log *slog.Logger) error {
+func addCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, at service.Kafka, log *slog.Logger) error {
 	canary, err := monitor.NewCanary(monitor.CanaryConfig{
-		Pool: pool, Table: sagastore.Outbox, Brokers: at.brokers, KafkaOptions: at.options, Registerer: ops.Registry, Logger: log,
+		Pool: pool, Table: sagastore.Outbox, Brokers: at.Brokers, KafkaOptions: at.Options, Registerer: ops.Registry, Logger: log,
 	})
 	if err != nil {
 		return err
@@ -117,7 +118,7 @@ func addCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, at ka
 	g.Add("canary", func(ctx context.Context) error {
 		var failure logonce.Failure
 		for {
-			_, err := topics.Ensure(ctx, at.brokers, []topics.Spec{topic}, at.options...)
+			_, err := topics.Ensure(ctx, at.Brokers, []topics.Spec{topic}, at.Options...)
 			failure.Observe(ctx, log, err, "the canary's topic cannot be made", "topic", topic.Name)
 			if err == nil {
 				return canary.Run(ctx)

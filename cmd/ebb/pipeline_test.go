@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -33,7 +34,7 @@ type pipeline struct {
 	t    *testing.T
 	data string
 	slot string
-	run  runFile
+	run  runfile.File
 }
 
 func startPipeline(t *testing.T, destinations string, flags ...string) *pipeline {
@@ -61,7 +62,7 @@ func startPipeline(t *testing.T, destinations string, flags ...string) *pipeline
 			t.Fatalf("ebb up ended with %d: %s", status, errs.String())
 		default:
 		}
-		r, err := readRunFile(runPath(p.data))
+		r, err := runfile.Read(runfile.Path(p.data))
 		if err != nil {
 			return false, err.Error()
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -42,12 +43,12 @@ func (c *producerCmd) Run(e *env) error {
 	}
 	w := c.on(c.where)
 	w.lenient = true // accept orders while Kafka is unreachable
-	return e.role("producer", w, c.served, 20, func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error {
+	return e.role("producer", w, c.served, 20, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		mux := http.NewServeMux()
 		if _, err := addProducer(g, ops, mux, s, e.log); err != nil {
 			return err
 		}
-		return c.listen(e, g, "http", c.HTTP, s.public(gate, ops, mux))
+		return c.listen(e, g, "http", c.HTTP, public(s, gate, ops, mux))
 	})
 }
 
@@ -72,20 +73,20 @@ func measureOrders(r prometheus.Registerer) func(status order.Status, took time.
 }
 
 // addOrders adds the API of the orders to the mux, and returns their store.
-func addOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *session, log *slog.Logger) (*postgres.Store, error) {
+func addOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *slog.Logger) (*postgres.Store, error) {
 	orders, err := postgres.New(postgres.Config{
-		Pool: s.pool, Encoder: s.codec, Forgotten: sagastore.Forgotten, Ended: measureOrders(ops.Registry), Logger: log,
+		Pool: s.Pool, Encoder: s.Codec, Forgotten: sagastore.Forgotten, Ended: measureOrders(ops.Registry), Logger: log,
 	})
 	if err != nil {
 		return nil, err
 	}
-	api, err := httpapi.New(httpapi.Config{Store: orders, CurrencyScale: schemas.CurrencyScale, Sagas: orderSagas{s.store}, User: orderUser, Logger: log})
+	api, err := httpapi.New(httpapi.Config{Store: orders, CurrencyScale: schemas.CurrencyScale, Sagas: orderSagas{s.Store}, User: orderUser, Logger: log})
 	if err != nil {
 		return nil, err
 	}
-	taken := onceTrue(func(ctx context.Context) error { return ordersTaken(ctx, s.store) })
+	taken := onceTrue(func(ctx context.Context) error { return ordersTaken(ctx, s.Store) })
 	ops.Check("orders", taken)
-	handler := s.guarded(changesOnceOpen(api, taken, problem{"no-destination", "No destination takes new orders yet",
+	handler := guarded(s, changesOnceOpen(api, taken, problem{"no-destination", "No destination takes new orders yet",
 		"an order that is created now would wait forever, so that nothing was changed; try again once the consumers have registered their files"}))
 	mux.Handle("/api/orders", handler)
 	mux.Handle("/api/orders/", handler)
@@ -93,20 +94,20 @@ func addOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *session, log *slog.Log
 }
 
 // addProducer adds the order service: its API to the mux, and the consumer of outcomes to the group.
-func addProducer(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *session, log *slog.Logger) (*postgres.Store, error) {
+func addProducer(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *slog.Logger) (*postgres.Store, error) {
 	orders, err := addOrders(ops, mux, s, log)
 	if err != nil {
 		return nil, err
 	}
-	g.Add("outcome", s.ready(func(ctx context.Context) error {
+	g.Add("outcome", s.Ready(func(ctx context.Context) error {
 		return outcome.Run(ctx, outcome.Config{
-			Brokers: s.kafka.brokers, Options: s.kafka.options, Store: orders, Decoder: s.codec, Logger: log,
+			Brokers: s.Kafka.Brokers, Options: s.Kafka.Options, Store: orders, Decoder: s.Codec, Logger: log,
 			DeadLetter: func(ctx context.Context, r *kgo.Record, why error) error {
-				return s.store.SaveDeadLetter(ctx, inbox.PositionOf(r), inbox.DeadLetter(r, why.Error()))
+				return s.Store.SaveDeadLetter(ctx, inbox.PositionOf(r), inbox.DeadLetter(r, why.Error()))
 			},
 		})
 	}))
-	g.Add("cancels", s.ready(bulk.New(bulk.Config{Pool: s.pool, Logger: log, Every: time.Second, Cancel: canceller(orders)}).Run))
+	g.Add("cancels", s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Logger: log, Every: time.Second, Cancel: canceller(orders)}).Run))
 	g.Add("maintenance", func(ctx context.Context) error {
 		every(ctx, time.Hour, func() {
 			if err := orders.Maintain(ctx); err != nil && ctx.Err() == nil {

@@ -53,7 +53,7 @@ func (c *reconcileCmd) Run(e *env) error {
 	defer pool.Close()
 	compare := func(ctx context.Context) (*reconcile.Report, error) {
 		return reconcile.Run(ctx, reconcile.Config{
-			Pool: pool, Brokers: at.brokers, KafkaOptions: at.options, Slot: c.slot(c.where), Outboxes: append([]string{"orders.outbox", "ebb.outbox"}, c.Outbox...),
+			Pool: pool, Brokers: at.Brokers, KafkaOptions: at.Options, Slot: c.slot(c.where), Outboxes: append([]string{"orders.outbox", "ebb.outbox"}, c.Outbox...),
 			Wait: c.Wait,
 		}, time.Now().Add(-c.Since))
 	}

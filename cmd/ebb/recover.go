@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
 )
 
 type recoverCmd struct {
@@ -80,7 +81,7 @@ func (c *recoverCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	defer s.close()
+	defer s.Close()
 	out, err := c.recover(e, s, cdc, c.stream(e, s, since))
 	if err != nil {
 		return c.kafkaAway(err)
@@ -95,7 +96,7 @@ func (c *recoverCmd) Run(e *env) error {
 }
 
 // recover restores the database and the change stream. With --dry-run it only inspects them.
-func (c *recoverCmd) recover(e *env, s *session, cdc *lostConnector, stream republish.Config) (recovered, error) {
+func (c *recoverCmd) recover(e *env, s *service.Session, cdc *lostConnector, stream republish.Config) (recovered, error) {
 	out := recovered{Stream: new(republish.Loss), Connector: cdc}
 	restoreStream := func(ctx context.Context) error { return cdc.restore(ctx, stream, out.Stream) }
 	r, err := c.open(e, s, restoreStream)
@@ -122,19 +123,19 @@ func (c *recoverCmd) recover(e *env, s *session, cdc *lostConnector, stream repu
 }
 
 // session is like that of an operator's command, on connections that do not count as those of a role.
-func (c *recoverCmd) session(e *env) (*session, error) {
+func (c *recoverCmd) session(e *env) (*service.Session, error) {
 	w := c.where
 	w.app = "ebb-recover"
 	return e.openSoon(w, 4)
 }
 
-func (c *recoverCmd) open(e *env, s *session, stream func(ctx context.Context) error) (*recovery.Recovery, error) {
-	orders, err := postgres.New(postgres.Config{Pool: s.pool, Encoder: s.codec, Logger: e.log})
+func (c *recoverCmd) open(e *env, s *service.Session, stream func(ctx context.Context) error) (*recovery.Recovery, error) {
+	orders, err := postgres.New(postgres.Config{Pool: s.Pool, Encoder: s.Codec, Logger: e.log})
 	if err != nil {
 		return nil, err
 	}
 	return recovery.Open(e.ctx, recovery.Config{
-		Pool: s.pool, Store: s.store, Orders: orders, Codec: s.codec, Identity: identityConfig(c.where, s.kafka, e.log), Envelope: c.envelope(),
+		Pool: s.Pool, Store: s.Store, Orders: orders, Codec: s.Codec, Identity: identityConfig(c.where, s.Kafka, e.log), Envelope: c.envelope(),
 		Stream: stream,
 		Resolve: func(ctx context.Context, step sagastore.OpenStep, reply *sagastore.Response) sagastore.Resolution {
 			return proofOf(ctx, s, step, reply)
@@ -146,8 +147,8 @@ func (c *recoverCmd) open(e *env, s *session, stream func(ctx context.Context) e
 
 // proofOf renders the undo request by the file of the version that the step is pinned to. If that file cannot be read,
 // the undo has to be done by hand.
-func proofOf(ctx context.Context, s *session, step sagastore.OpenStep, reply *sagastore.Response) sagastore.Resolution {
-	out, err := endpoint.ResolutionOf(ctx, s.store, step, reply)
+func proofOf(ctx context.Context, s *service.Session, step sagastore.OpenStep, reply *sagastore.Response) sagastore.Resolution {
+	out, err := endpoint.ResolutionOf(ctx, s.Store, step, reply)
 	if err != nil {
 		out = sagastore.Resolution{Reply: reply, Route: step.Route}
 		if step.Dir == saga.Do {

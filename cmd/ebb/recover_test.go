@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 	"github.com/ebbline/ebb/embedded/kafkaserver"
 	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
@@ -44,7 +45,7 @@ func startRestored(t *testing.T) *restored {
 		status, _, stderr := ebb(t, args...)
 		require.Equal(t, exitOK, status, stderr)
 	}
-	guard, err := dbidentity.New(identityConfig(where{DSN: dsn}, kafka{brokers: brokers}, slog.New(slog.DiscardHandler)))
+	guard, err := dbidentity.New(identityConfig(where{DSN: dsn}, service.Kafka{Brokers: brokers}, slog.New(slog.DiscardHandler)))
 	require.NoError(t, err)
 	require.NoError(t, guard.Verify(t.Context()))
 	guard.Close()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/ops/republish"
+	"github.com/ebbline/ebb/saga/service"
 )
 
 // infrastructure finds the addresses. The servers of an `ebb up` that has ended are started until stop is called.
@@ -14,10 +15,10 @@ func (c *recoverCmd) infrastructure(e *env) (stop func(), err error) {
 		return nil, err
 	}
 	c.Slot = c.slot(c.where)
-	if !c.embedded.kafka || !c.found.ended() {
+	if !c.embedded.kafka || !c.found.Exited() {
 		return func() {}, nil
 	}
-	data := filepath.Dir(c.found.path)
+	data := filepath.Dir(c.found.Path)
 	lock, err := lockDir(data)
 	if err != nil {
 		return nil, err
@@ -42,9 +43,9 @@ func (c *recoverCmd) infrastructure(e *env) (stop func(), err error) {
 }
 
 // stream returns the configuration of the way from the outboxes to Kafka.
-func (c *recoverCmd) stream(e *env, s *session, since time.Time) republish.Config {
+func (c *recoverCmd) stream(e *env, s *service.Session, since time.Time) republish.Config {
 	return republish.Config{
-		Pool: s.pool, Topics: topicSpecs(c.partitions(), 0), Since: since,
-		Relay: relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: s.kafka.brokers, KafkaOptions: s.kafka.options, Logger: e.log},
+		Pool: s.Pool, Topics: topicSpecs(c.partitions(), 0), Since: since,
+		Relay: relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: e.log},
 	}
 }

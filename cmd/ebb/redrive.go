@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 	"github.com/ebbline/ebb/producer/outcome"
 	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/saga/service"
 )
 
 type redriveCmd struct {
@@ -53,17 +54,17 @@ func (c *redriveCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	defer s.close()
-	orders, err := postgres.New(postgres.Config{Pool: s.pool, Encoder: s.codec, Logger: e.log})
+	defer s.Close()
+	orders, err := postgres.New(postgres.Config{Pool: s.Pool, Encoder: s.Codec, Logger: e.log})
 	if err != nil {
 		return err
 	}
-	r := bulk.Redriver{Pool: s.pool, Store: s.store, Envelope: c.envelope(), Outcome: outcomeOf(s, orders)}
+	r := bulk.Redriver{Pool: s.Pool, Store: s.Store, Envelope: c.envelope(), Outcome: outcomeOf(s, orders)}
 	action := bulk.Redrive
 	if c.Dismiss {
 		action = bulk.Dismiss
 	}
-	plan, err := c.approve(e, s.pool, action, r.Target(action), func() (preview, error) {
+	plan, err := c.approve(e, s.Pool, action, r.Target(action), func() (preview, error) {
 		plan, err := r.Preview(e.ctx, action, letters)
 		return preview{plan.Header, plan, func(w io.Writer) { printRedriven(w, plan.Results) }}, err
 	})
@@ -86,9 +87,9 @@ func printRedriven(w io.Writer, results []bulk.Redriven) {
 }
 
 // outcomeOf returns a function that applies a saga's outcome to its order.
-func outcomeOf(s *session, orders *postgres.Store) func(context.Context, *kgo.Record) error {
+func outcomeOf(s *service.Session, orders *postgres.Store) func(context.Context, *kgo.Record) error {
 	return func(ctx context.Context, r *kgo.Record) error {
-		out, err := outcome.Read(ctx, s.codec, r)
+		out, err := outcome.Read(ctx, s.Codec, r)
 		if err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/service"
 )
 
 type relayCmd struct {
@@ -51,7 +52,7 @@ func (c *relayCmd) Run(e *env) error {
 		return err
 	}
 	defer guard.Close()
-	addIdentityCheck(&g, ops, guard)
+	service.AddIdentityCheck(&g, ops, guard)
 	if err := addRelay(&g, ops, c.DSN, c.Slot, at, guard, e.log); err != nil {
 		return err
 	}
@@ -62,11 +63,11 @@ func (c *relayCmd) Run(e *env) error {
 }
 
 // addRelay adds the relay with its metrics and its readiness.
-func addRelay(g *lifecycle.Group, ops *lifecycle.Ops, dsn, slot string, at kafka, guard *dbidentity.Checker, log *slog.Logger) error {
+func addRelay(g *lifecycle.Group, ops *lifecycle.Ops, dsn, slot string, at service.Kafka, guard *dbidentity.Checker, log *slog.Logger) error {
 	latency := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "ebb_commit_to_kafka_seconds",
 		Help: "From the commit of an event to its record in Kafka.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 15)})
 	r, err := relay.New(relay.Config{
-		DSN: dsn, Slot: slot, Brokers: at.brokers, KafkaOptions: at.options, Logger: log,
+		DSN: dsn, Slot: slot, Brokers: at.Brokers, KafkaOptions: at.Options, Logger: log,
 		Admit: guard.Verify, OnRecord: func(d time.Duration) { latency.Observe(d.Seconds()) },
 	})
 	if err != nil {
@@ -99,7 +100,7 @@ Examples:
 const following = 2 * time.Minute
 
 // takeOver stops the connector and lets the relay begin at the slot's position.
-func (c *relayCmd) takeOver(e *env, at kafka) error {
+func (c *relayCmd) takeOver(e *env, at service.Kafka) error {
 	client, err := c.client()
 	if err != nil {
 		return err
@@ -117,7 +118,7 @@ func (c *relayCmd) takeOver(e *env, at kafka) error {
 		return err
 	}
 	// The connector has moved the slot, so everything before it is in Kafka. Any other refusal remains.
-	cfg := relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: at.brokers, KafkaOptions: at.options}
+	cfg := relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: at.Brokers, KafkaOptions: at.Options}
 	err = relay.Preflight(ctx, cfg)
 	var refused *relay.RefusedError
 	if errors.As(err, &refused) && (refused.Refusal == relay.SlotAhead || refused.Refusal == relay.SlotUnknown) {

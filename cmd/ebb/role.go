@@ -2,18 +2,14 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"os"
 	"runtime/debug"
 	"sync/atomic"
 	"time"
 
-	"github.com/ebbline/ebb/consumers/worker"
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/kafka/auth"
-	"github.com/ebbline/ebb/ops/doctor"
+	"github.com/ebbline/ebb/saga/service"
 )
 
 // grace bounds the work after a stop, except requests and calls in flight, which have their own setting.
@@ -36,91 +32,12 @@ func (v served) serve(e *env, g *lifecycle.Group, ops *lifecycle.Ops) error {
 	return v.listen(e, g, "ops", v.Ops, ops.Handler())
 }
 
-// listen adds an HTTP server to the group. Its name is that of the flag with its address.
-func (v served) listen(e *env, g *lifecycle.Group, name, addr string, h http.Handler) error {
-	ln, err := lifecycle.Listen(e.ctx, addr, "--"+name)
-	if err != nil {
-		return err
-	}
-	e.log.Info("listening", name, "http://"+ln.Addr().String())
-	g.Add(name, func(ctx context.Context) error { return lifecycle.Serve(ctx, ln, h, v.Grace, v.Hosts...) })
-	return nil
-}
-
 // frugal collects garbage twice as often as by default, unless GOGC is set: there are many processes of one role each,
 // with a small live heap, and half of their memory was garbage.
 func frugal() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(50)
 	}
-}
-
-// role runs one role with its own session.
-func (e *env) role(name string, w where, v served, conns int32, add func(g *lifecycle.Group, ops *lifecycle.Ops, s *session) error) error {
-	if err := w.fill(true, true); err != nil {
-		return err
-	}
-	frugal()
-	if _, err := e.checkKafka(w); err != nil {
-		return err
-	}
-	s, err := e.begin(e.ctx, w, conns)
-	if err != nil {
-		return err
-	}
-	defer s.close()
-	if err := e.startable(s); err != nil {
-		return err
-	}
-	if err := s.admit(e.ctx); err != nil {
-		return err
-	}
-	var g lifecycle.Group
-	ops := lifecycle.NewOps()
-	addIdentityCheck(&g, ops, s.guard)
-	ops.Check("postgres", s.writable)
-	ops.Check("schema registry", s.schemas.current)
-	g.Add("schemas", s.schemas.actor)
-	if err := add(&g, ops, s); err != nil {
-		return err
-	}
-	if err := v.serve(e, &g, ops); err != nil {
-		return err
-	}
-	g.Add("wake-ups", func(ctx context.Context) error {
-		s.store.Listen(ctx)
-		return nil
-	})
-	return e.runService(name, w.DSN, &g, ops)
-}
-
-// startable returns an error if the role would do harm on the database, could not work on it, or is refused by it. An
-// unreachable database is not an error: the role waits for it.
-func (e *env) startable(s *session) error {
-	ctx, cancel := context.WithTimeout(e.ctx, 3*time.Second)
-	defer cancel()
-	if err := s.ping(ctx); isAny[*auth.RefusedError](err) {
-		return err
-	}
-	return doctor.Startup(ctx, s.pool, cdc.DefaultTables())
-}
-
-// newProcess returns what the destinations of this process share. It ends with the session.
-func newProcess(g *lifecycle.Group, s *session, cfg worker.ProcessConfig) *worker.Process {
-	cfg.Store = s.store
-	p := worker.NewProcess(cfg)
-	g.Add("results", func(ctx context.Context) error {
-		s.atEnd = append(s.atEnd, p.Start(ctx))
-		<-ctx.Done()
-		return nil
-	})
-	return p
-}
-
-// processName returns the name of this process in claims.
-func processName() string {
-	host, _ := os.Hostname()
-	return fmt.Sprintf("%s/%d", host, os.Getpid())
 }
 
 // onceTrue returns a check that calls check until it succeeds, and then always succeeds.
@@ -148,4 +65,34 @@ func every(ctx context.Context, d time.Duration, f func()) {
 		case <-tick.C:
 		}
 	}
+}
+
+// service returns the service that the flags describe.
+func (e *env) service(name string, w where, v served) service.Service {
+	problems := func() []string {
+		if e.gate != nil && e.gate.Stale() {
+			return []string{"the users file is missing or invalid, so the previous users still have access"}
+		}
+		return nil
+	}
+	return service.Service{Config: w.connection(e.log), Name: name, Ops: v.Ops, Hosts: v.Hosts, Grace: v.Grace, Problems: problems}
+}
+
+// role runs one service with its own session.
+func (e *env) role(name string, w where, v served, conns int32, setup service.Setup) error {
+	if err := w.fill(true, true); err != nil {
+		return err
+	}
+	frugal()
+	return e.service(name, w, v).Run(e.ctx, conns, setup)
+}
+
+// runService runs a service that opens its own connections.
+func (e *env) runService(name, dsn string, g *lifecycle.Group, ops *lifecycle.Ops) error {
+	return e.service(name, where{DSN: dsn}, served{}).RunGroup(e.ctx, g, ops)
+}
+
+// listen adds an HTTP server to the group. name is the flag that sets its address.
+func (v served) listen(e *env, g *lifecycle.Group, name, addr string, h http.Handler) error {
+	return e.service(name, where{}, v).Listen(e.ctx, g, name, addr, h)
 }

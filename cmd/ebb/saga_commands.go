@@ -29,12 +29,12 @@ func (c *sagaMove) act(e *env, has func(sagastore.SagaView) bool, r resolve.Requ
 	if err != nil {
 		return saga.ID{}, err
 	}
-	defer s.close()
-	id, err := sagaMeant(e.ctx, s.store, c.ID, has)
+	defer s.Close()
+	id, err := sagaMeant(e.ctx, s.Store, c.ID, has)
 	if err != nil {
 		return id, err
 	}
-	if err := resolve.Apply(e.ctx, s.store, id, r, e.action(c.Reason)); err != nil {
+	if err := resolve.Apply(e.ctx, s.Store, id, r, e.action(c.Reason)); err != nil {
 		return id, fmt.Errorf("%w; see `ebb saga show %s`", err, id)
 	}
 	return id, nil

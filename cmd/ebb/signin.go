@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
 )
 
 // access holds the flags that say who may use the order API and the console.
@@ -37,8 +38,8 @@ func (a access) gate(e *env, addr string) (*signin.Gate, error) {
 }
 
 // public returns the handler of an address for clients: the health of the process for everybody, and h for users.
-func (s *session) public(g *signin.Gate, ops *lifecycle.Ops, h http.Handler) http.Handler {
-	g.Revocations = signin.PostgresRevocations{Pool: s.pool}
+func public(s *service.Session, g *signin.Gate, ops *lifecycle.Ops, h http.Handler) http.Handler {
+	g.Revocations = signin.PostgresRevocations{Pool: s.Pool}
 	mux := http.NewServeMux()
 	ops.Status(mux)
 	mux.Handle("/", g.Handler(h))

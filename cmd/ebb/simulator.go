@@ -14,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/kafka/auth"
 )
 
@@ -72,7 +73,7 @@ type simulatorAddress struct {
 
 // simulator returns a client of the given simulated destinations, or of those in the run file.
 func (e *env) simulator(at simulatorAddress) (*simulator.Client, error) {
-	base, from, err := at.resolve("the simulator", at.URL, "EBB_SIMULATOR_URL", func(r runFile) string { return r.Simulator })
+	base, from, err := at.resolve("the simulator", at.URL, "EBB_SIMULATOR_URL", func(r runfile.File) string { return r.Simulator })
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
@@ -33,7 +33,7 @@ func (c *statusFlags) open(e *env) (*reader, inspect.StatusConfig, error) {
 	if len(c.Brokers) > 0 {
 		at, err := c.kafka()
 		if err == nil {
-			r.kafka, err = at.asking()
+			r.kafka, err = at.Client()
 		}
 		if err != nil {
 			r.close()
@@ -71,7 +71,7 @@ func (c *statusCmd) Run(e *env) error {
 	ctx, cancel := context.WithTimeout(e.ctx, patience)
 	defer cancel()
 	if c.Prune {
-		if err := health.Prune(ctx, r.pool); err != nil {
+		if err := heartbeat.Prune(ctx, r.pool); err != nil {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/tracecontext"
 	"github.com/ebbline/ebb/ops/traces"
+	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -16,7 +17,7 @@ import (
 func traced() bool { return tracecontext.Collector(os.Getenv) != "" }
 
 // addTraces exports the traces of finished sagas, if a collector is named.
-func addTraces(e *env, g *lifecycle.Group, w where, pool *pgxpool.Pool, at kafka) error {
+func addTraces(e *env, g *lifecycle.Group, w where, pool *pgxpool.Pool, at service.Kafka) error {
 	collector, err := traces.NewCollector(os.Getenv)
 	if err != nil {
 		return &usageError{err}
@@ -31,7 +32,7 @@ func addTraces(e *env, g *lifecycle.Group, w where, pool *pgxpool.Pool, at kafka
 	g.Add("traces", func(ctx context.Context) error {
 		defer registry.Close()
 		return traces.Run(ctx, traces.Config{
-			Collector: collector, Pool: pool, Decoder: schemas.NewCodec(registry), Brokers: at.brokers, Options: at.options, Logger: e.log,
+			Collector: collector, Pool: pool, Decoder: schemas.NewCodec(registry), Brokers: at.Brokers, Options: at.Options, Logger: e.log,
 		})
 	})
 	return nil

@@ -18,11 +18,14 @@ import (
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
+	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
 )
 
 type upCmd struct {
@@ -169,8 +172,8 @@ func (c *upCmd) serve(e *env, in *infra, set []*config.Spec, at listeners, gate 
 	if err != nil {
 		return err
 	}
-	defer s.close()
-	if err := s.admit(e.ctx); err != nil {
+	defer s.Close()
+	if err := s.Admit(e.ctx); err != nil {
 		return err
 	}
 	if err := applyAll(e, s, set); err != nil {
@@ -178,8 +181,8 @@ func (c *upCmd) serve(e *env, in *infra, set []*config.Spec, at listeners, gate 
 	}
 	var g lifecycle.Group
 	ops, mux := lifecycle.NewOps(), http.NewServeMux()
-	addIdentityCheck(&g, ops, s.guard)
-	ops.Check("postgres", s.writable)
+	service.AddIdentityCheck(&g, ops, s.Guard)
+	ops.Check("postgres", s.Writable)
 	in.watch(&g)
 	if at.simulator != nil {
 		sm, err := openSimulator(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync)
@@ -197,11 +200,11 @@ func (c *upCmd) serve(e *env, in *infra, set []*config.Spec, at listeners, gate 
 	if err := c.addRoles(&g, ops, mux, s, in, e.log); err != nil {
 		return err
 	}
-	if err := addTraces(e, &g, here, s.pool, s.kafka); err != nil {
+	if err := addTraces(e, &g, here, s.Pool, s.Kafka); err != nil {
 		return err
 	}
 	g.Add("http", func(ctx context.Context) error {
-		return lifecycle.Serve(ctx, at.api, s.public(gate, ops, mux), c.Grace, c.Hosts...)
+		return lifecycle.Serve(ctx, at.api, public(s, gate, ops, mux), c.Grace, c.Hosts...)
 	})
 	g.Add("ops", func(ctx context.Context) error {
 		return lifecycle.Serve(ctx, at.ops, ops.Handler(), c.Grace, c.Hosts...)
@@ -209,30 +212,30 @@ func (c *upCmd) serve(e *env, in *infra, set []*config.Spec, at listeners, gate 
 	if at.pprof != nil {
 		g.Add("pprof", func(ctx context.Context) error { return lifecycle.Serve(ctx, at.pprof, profiles(), time.Second) })
 	}
-	if err := in.run.write(c.Data); err != nil {
+	if err := in.run.Write(c.Data); err != nil {
 		return err
 	}
-	e.log.Info("up", "api", in.run.HTTP, "ops", in.run.Ops, "simulator", in.run.Simulator, "addresses", runPath(c.Data))
+	e.log.Info("up", "api", in.run.HTTP, "ops", in.run.Ops, "simulator", in.run.Simulator, "addresses", runfile.Path(c.Data))
 	c.addDemo(e, &g, in)
-	err = e.runService(health.AllInOne, in.run.DSN, &g, ops)
+	err = e.runService(heartbeat.AllInOne, in.run.DSN, &g, ops)
 	c.sayWhatIsOpen(e, s)
 	return err
 }
 
-func applyAll(e *env, s *session, set []*config.Spec) error {
+func applyAll(e *env, s *service.Session, set []*config.Spec) error {
 	for _, file := range set {
 		for _, w := range destinations.Warnings(file) {
 			e.log.Warn("destination file", "problem", w.String())
 		}
 	}
-	registered, err := s.store.Versions(e.ctx)
+	registered, err := s.Store.Versions(e.ctx)
 	if err != nil {
 		return err
 	}
 	if destinations.Ambiguous(set, registered) {
 		return nil // the consumers hold the file and report it, as under `ebb consumer`
 	}
-	changes, err := destinations.Apply(e.ctx, s.store, set, sagastore.Replace)
+	changes, err := destinations.Apply(e.ctx, s.Store, set, sagastore.Replace)
 	if err != nil {
 		return err
 	}
@@ -260,7 +263,7 @@ func background(e *env, name string, run func(ctx context.Context) error) (stop 
 	}
 }
 
-func (c *upCmd) addRoles(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *session, in *infra, log *slog.Logger) error {
+func (c *upCmd) addRoles(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, in *infra, log *slog.Logger) error {
 	orders, err := addProducer(g, ops, mux, s, log)
 	if err != nil {
 		return err
@@ -268,24 +271,21 @@ func (c *upCmd) addRoles(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.Serve
 	if err := addConsole(mux, s, orders, consoleSettings{slot: c.Slot, simulator: in.run.Simulator, envelope: c.envelope()}, log); err != nil {
 		return err
 	}
-	if err := addRelay(g, ops, in.run.DSN, c.Slot, s.kafka, s.guard, log); err != nil {
+	if err := addRelay(g, ops, in.run.DSN, c.Slot, s.Kafka, s.Guard, log); err != nil {
 		return err
 	}
-	addMonitor(g, ops, s.store, s.pool, s.kafka, c.Slot, log)
-	if err := addRetention(g, s.store, c.keeping.config(s.pool, c.Slot, log), log); err != nil {
+	addMonitor(g, ops, s.Store, s.Pool, s.Kafka, c.Slot, log)
+	if err := addRetention(g, s.Store, c.keeping.config(s.Pool, c.Slot, log), log); err != nil {
 		return err
 	}
-	p := newProcess(g, s, worker.ProcessConfig{Worker: "up", Batch: c.Batch, Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: log})
+	p := host.NewProcess(g, s, worker.ProcessConfig{Worker: "up", Batch: c.Batch, Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: log})
 	addresses := lookup(in.run.Simulator)
 	if err := addCompensator(g, ops, s, p, addresses, log); err != nil {
 		return err
 	}
-	consumers := consumerSettings{process: p, worker: "up", lookup: addresses, envelope: c.envelope()}
-	if err := addConsumers(g, ops, s, c.Destinations, consumers, log); err != nil {
-		return err
-	}
+	host.Add(g, ops, s, p, host.Config{Dir: c.Destinations, Worker: "up", Lookup: addresses, Envelope: c.envelope()}, log)
 	g.Add("wake-ups", func(ctx context.Context) error {
-		s.store.Listen(ctx)
+		s.Store.Listen(ctx)
 		return nil
 	})
 	return nil
@@ -320,10 +320,10 @@ func loadDestinations(dir string) ([]*config.Spec, error) {
 }
 
 // sayWhatIsOpen prints at the end which sagas continue at the next start.
-func (c *upCmd) sayWhatIsOpen(e *env, s *session) {
+func (c *upCmd) sayWhatIsOpen(e *env, s *service.Session) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(e.ctx), grace)
 	defer cancel()
-	open, parked, err := s.store.Unfinished(ctx)
+	open, parked, err := s.Store.Unfinished(ctx)
 	if err != nil {
 		e.log.Warn("cannot tell what is still open", "error", err)
 		return

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -63,12 +64,12 @@ func TestSecondEbbInTheSameFolderNamesTheFirst(t *testing.T) {
 	require.NoError(t, err)
 	defer lock.Close()
 
-	require.NoError(t, runFile{PID: 1 << 30, HTTP: "http://127.0.0.1:1"}.write(dir))
+	require.NoError(t, runfile.File{PID: 1 << 30, HTTP: "http://127.0.0.1:1"}.Write(dir))
 	status, _, stderr := ebb(t, "up", "--data", dir)
 	require.Equal(t, exitUsage, status)
 	require.Equal(t, "ebb: another ebb runs in "+dir+": stop it, or choose another folder with --data\n", stderr, "the file is of a run before")
 
-	require.NoError(t, runFile{PID: os.Getpid(), HTTP: "http://127.0.0.1:1"}.write(dir))
+	require.NoError(t, runfile.File{PID: os.Getpid(), HTTP: "http://127.0.0.1:1"}.Write(dir))
 	_, _, stderr = ebb(t, "up", "--data", dir)
 	require.Contains(t, stderr, "another ebb runs in "+dir+" at http://127.0.0.1:1 (process ")
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/ops/doctor"
+	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -227,9 +228,9 @@ func TestAnEmptyDatabaseHasOneErrorThatSaysWhatToDo(t *testing.T) {
 func TestStartupSaysWhatTheDoctorSays(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	require.NoError(t, doctor.Startup(t.Context(), b.pool, b.cfg.Tables))
-	require.ErrorContains(t, doctor.Startup(t.Context(), b.pool, []string{"ebb.outbox", "x.y"}), "x.y; ebb migrate")
+	require.NoError(t, service.CheckDatabase(t.Context(), b.pool, b.cfg.Tables))
+	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, []string{"ebb.outbox", "x.y"}), "x.y; ebb migrate")
 	b.exec("ALTER DATABASE " + pgx.Identifier{b.pool.Config().ConnConfig.Database}.Sanitize() + " SET synchronous_commit = off")
 	b.pool.Reset()
-	require.ErrorContains(t, doctor.Startup(t.Context(), b.pool, b.cfg.Tables), "synchronous_commit is off")
+	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, b.cfg.Tables), "synchronous_commit is off")
 }

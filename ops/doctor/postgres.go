@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -90,9 +91,13 @@ func (d *Doctor) direct(ctx context.Context) ([]Finding, error) {
 }
 
 func (d *Doctor) migrated(ctx context.Context) ([]Finding, error) {
-	missing, err := missingTables(ctx, d.conn, d.cfg.Tables)
+	missing, err := pgsession.MissingTables(ctx, d.conn, d.cfg.Tables)
 	if err != nil || len(missing) == 0 {
 		return nil, err
 	}
 	return []Finding{unmigrated(missing)}, nil
+}
+
+func unmigrated(missing []string) Finding {
+	return Finding{ID: "postgres.migrated", Level: Error, What: fmt.Sprintf("tables are missing: %s", strings.Join(missing, ", ")), Fix: "ebb migrate"}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/monitor"
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/pgsession"
 )
 
 func (d *Doctor) publication(ctx context.Context) ([]Finding, error) {
@@ -62,9 +63,9 @@ func (d *Doctor) columns(ctx context.Context) ([]Finding, error) {
 
 // partitions checks that the coming week has partitions, of the outboxes and of the calls: they are created two weeks ahead, every hour.
 func (d *Doctor) partitions(ctx context.Context) ([]Finding, error) {
-	rows, err := d.conn.Query(ctx, `SELECT t, min(day) FROM unnest($1::text[]) t JOIN pg_class c ON c.relkind = 'p' AND c.oid = `+oidOf("t")+`
+	rows, err := d.conn.Query(ctx, `SELECT t, min(day) FROM unnest($1::text[]) t JOIN pg_class c ON c.relkind = 'p' AND c.oid = `+pgsession.TableOID("t")+`
 		CROSS JOIN LATERAL (SELECT to_char((clock_timestamp() AT TIME ZONE 'UTC')::date + i, 'YYYYMMDD') AS day FROM generate_series(0, 7) i) days
-		WHERE `+oidOf("t || '_' || day")+` IS NULL GROUP BY t ORDER BY t`, append([]string{"ebb.calls"}, d.cfg.Tables...))
+		WHERE `+pgsession.TableOID("t || '_' || day")+` IS NULL GROUP BY t ORDER BY t`, append([]string{"ebb.calls"}, d.cfg.Tables...))
 	if err != nil {
 		return nil, err
 	}
@@ -85,8 +86,8 @@ func (d *Doctor) role(ctx context.Context) ([]Finding, error) {
 	err := d.conn.QueryRow(ctx, `
 		SELECT r.rolname::text, r.rolreplication OR r.rolsuper OR
 				EXISTS (SELECT FROM pg_roles m WHERE m.rolname = 'rds_replication' AND pg_has_role(r.oid, m.oid, 'member')),
-			ARRAY(SELECT t FROM unnest($2::text[]) t WHERE `+oidOf("t")+` IS NOT NULL AND
-				(NOT has_table_privilege(r.oid, `+oidOf("t")+`, 'SELECT') OR NOT has_schema_privilege(r.oid, split_part(t, '.', 1), 'USAGE')))
+			ARRAY(SELECT t FROM unnest($2::text[]) t WHERE `+pgsession.TableOID("t")+` IS NOT NULL AND
+				(NOT has_table_privilege(r.oid, `+pgsession.TableOID("t")+`, 'SELECT') OR NOT has_schema_privilege(r.oid, split_part(t, '.', 1), 'USAGE')))
 		FROM pg_roles r WHERE r.rolname = coalesce(nullif($1, ''), current_user)`, d.cfg.CDCRole, d.cfg.Tables).Scan(&name, &replicate, &unreadable)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return []Finding{{ID: "role.missing", Level: Error, What: fmt.Sprintf("role %s does not exist", d.cfg.CDCRole),

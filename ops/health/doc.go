@@ -1,7 +1,6 @@
 // Package health records in the database what only running services can observe, so that a status
 // check in any process can read it.
 //
-//	ebb.services       one row per process: its last heartbeat and its failing readiness checks
 //	ebb.consumer_lag   partitions with unread records, and since when their offset has not advanced
 //
 // All ages are measured with the database's clock. Package inspect turns the data into problems.

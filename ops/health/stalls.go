@@ -156,3 +156,6 @@ func Stalls(ctx context.Context, pool *pgxpool.Pool, lags []Lag) (stalls []Stall
 	}
 	return stalls, nil
 }
+
+// writeTimeout bounds one update of the recorded lag.
+const writeTimeout = 10 * time.Second

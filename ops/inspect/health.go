@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/consumers/worker"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/dbidentity"
@@ -94,7 +95,7 @@ func lostRecords(ctx context.Context, cfg StatusConfig, kafka kafkaState) (probl
 
 // services reports instances that are dead, frozen or not ready, and required services without an instance.
 func services(ctx context.Context, cfg StatusConfig) (part Part, problems []Cause, err error) {
-	instances, err := health.Instances(ctx, cfg.Pool)
+	instances, err := heartbeat.Instances(ctx, cfg.Pool)
 	if err != nil {
 		return part, nil, err
 	}
@@ -116,7 +117,7 @@ func services(ctx context.Context, cfg StatusConfig) (part Part, problems []Caus
 	return Part{Name: "services", State: state, Wrong: len(problems) > 0}, problems, err
 }
 
-func instanceProblem(in health.Instance) (c Cause, unhealthy bool) {
+func instanceProblem(in heartbeat.Instance) (c Cause, unhealthy bool) {
 	name := fmt.Sprintf("ebb %s (host %s, pid %d)", in.Service, in.Host, in.PID)
 	c = Cause{Kind: Service, Since: in.SeenAt.UTC(), Next: "check its log and restart it; if it was removed on purpose, run `ebb status --prune`"}
 	switch {
@@ -134,18 +135,18 @@ func instanceProblem(in health.Instance) (c Cause, unhealthy bool) {
 
 // missingServices reports the services that the registered destinations need and that are stopped.
 func missingServices(latest map[string]*sagastore.Version, started map[string]bool) (problems []Cause) {
-	if len(latest) == 0 || started[health.AllInOne] {
+	if len(latest) == 0 || started[heartbeat.AllInOne] {
 		return nil
 	}
 	unserved := slices.DeleteFunc(slices.Sorted(maps.Keys(latest)), func(name string) bool {
-		return latest[name].Removed || started[health.Consumer("")] ||
-			slices.ContainsFunc(sagastore.Lineage(latest, name), func(alias string) bool { return started[health.Consumer(alias)] })
+		return latest[name].Removed || started[heartbeat.Consumer("")] ||
+			slices.ContainsFunc(sagastore.Lineage(latest, name), func(alias string) bool { return started[heartbeat.Consumer(alias)] })
 	})
 	if len(unserved) > 0 {
 		what := "no consumer is running for " + strings.Join(unserved, ", ")
 		problems = append(problems, Cause{Kind: Unattended, What: what, Next: "ebb consumer # or ebb up"})
 	}
-	if !started[health.Compensator] {
+	if !started[heartbeat.Compensator] {
 		problems = append(problems, Cause{Kind: Unattended, What: "no compensator is running", Next: "ebb compensator # or ebb up"})
 	}
 	return problems
@@ -153,7 +154,7 @@ func missingServices(latest map[string]*sagastore.Version, started map[string]bo
 
 // unattendedCancels reports bulk cancels that are waiting for the order service to start.
 func unattendedCancels(ctx context.Context, cfg StatusConfig, started map[string]bool) ([]Cause, error) {
-	if started[health.AllInOne] || started[health.Producer] {
+	if started[heartbeat.AllInOne] || started[heartbeat.Producer] {
 		return nil, nil
 	}
 	var id int64

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/ops/inspect"
@@ -89,7 +90,7 @@ func (f *healthFixture) startService(name, role string, failures ...string) (sto
 	if strings.Contains(f.dsn, "?") {
 		separator = "&"
 	}
-	reporter := &health.Reporter{
+	reporter := &heartbeat.Reporter{
 		DSN: f.dsn + separator + "role=" + role, Service: name, Failures: func() []string { return failures },
 		Logger: slog.New(slog.NewTextHandler(f.Output(), nil)),
 	}
@@ -152,7 +153,7 @@ func TestStatus_ReportsDeadInstancesUntilReplacedOrPruned(t *testing.T) {
 	f.awaitServiceProblems("has died", 1)
 	require.Contains(t, f.problems(inspect.Service), "ebb monitor")
 
-	require.NoError(t, health.Prune(t.Context(), f.Pool))
+	require.NoError(t, heartbeat.Prune(t.Context(), f.Pool))
 	require.Empty(t, f.problems(inspect.Service))
 	require.NotContains(t, f.problems(inspect.Unattended), "consumer")
 }
@@ -264,7 +265,7 @@ func TestStatus_FollowsRename(t *testing.T) {
 	require.NotContains(t, f.problems(inspect.Stalled), "billing", "the second record belongs to the new name")
 
 	require.Contains(t, f.problems(inspect.Unattended), "payments")
-	f.exec("INSERT INTO ebb.services (id, service, host, pid, seen_at) VALUES ('a', $1, 'a', 1, now())", health.Consumer("billing"))
+	f.exec("INSERT INTO ebb.services (id, service, host, pid, seen_at) VALUES ('a', $1, 'a', 1, now())", heartbeat.Consumer("billing"))
 	require.NotContains(t, f.problems(inspect.Unattended), "payments")
 }
 

@@ -1,4 +1,6 @@
-package health
+// Package heartbeat maintains ebb.services, which has one row per process: its last heartbeat and
+// its failing readiness checks. Ages are measured with the database's clock.
+package heartbeat
 
 import (
 	"context"

@@ -1,0 +1,152 @@
+// Package host assembles the consumer service. [Run] is the entry point of both `ebb consumer` and
+// programs that serve Go handlers.
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/destinations"
+	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/consumers/worker"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
+)
+
+// Config holds the consumer settings that are not in destination files.
+type Config struct {
+	// Dir is the directory of destination files to register and watch. Empty means none.
+	Dir string
+	// Only restricts the process to one destination. Empty means all.
+	Only string
+	// Batch is the maximum batch size per transaction. Zero selects the default.
+	Batch int
+	// Worker identifies this process in claims.
+	Worker   string
+	Lookup   config.Lookup
+	Envelope inbox.Envelope
+}
+
+// Run runs the consumer service until ctx is canceled or the service fails.
+func Run(ctx context.Context, svc service.Service, cfg Config) error {
+	return svc.Run(ctx, 16, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
+		p := NewProcess(g, s, worker.ProcessConfig{
+			Worker: cfg.Worker, Batch: cfg.Batch, Grace: svc.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: svc.Logger,
+		})
+		Add(g, ops, s, p, cfg, svc.Logger)
+		return nil
+	})
+}
+
+// Add adds the consumers to an existing service.
+func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, cfg Config, log *slog.Logger) {
+	if cfg.Dir != "" {
+		folder := destinations.NewFolder(destinations.FolderConfig{
+			Dir: cfg.Dir, Only: cfg.Only, Store: s.Store, Sealable: !s.Ring.IsZero(), Worker: cfg.Worker, Logger: log,
+		})
+		ops.Check("destination files", func(context.Context) error { return folder.Err() })
+		g.Add("destination files", s.Ready(folder.Run))
+	}
+	h := &host{Config: cfg, session: s, process: p, ops: ops, log: log}
+	runner := destinations.New(destinations.Config{Versions: s.Store, Only: cfg.Only, Logger: log, Run: h.consume})
+	ops.Check("destinations", func(context.Context) error { return runner.Err() })
+	ops.Check("destination settings", Callable(s.Store, cfg.Lookup, cfg.Only))
+	g.Add("consumers", s.Ready(runner.Run))
+}
+
+type host struct {
+	Config
+	session *service.Session
+	process *worker.Process
+	ops     *lifecycle.Ops
+	log     *slog.Logger
+}
+
+// consume runs one version of a destination until ctx is canceled.
+func (h *host) consume(ctx context.Context, d destinations.Destination) error {
+	s := h.session
+	if err := sealable(ctx, s); err != nil {
+		return err
+	}
+	ep, err := endpoint.New(endpoint.Config{Live: d.File, Store: s.Store, Lookup: h.Lookup, Logger: h.log})
+	if err != nil {
+		return err
+	}
+	defer ep.Close()
+	printUnresolved(h.log, d.File, h.Lookup)
+	c, err := worker.NewConsumer(worker.ConsumerConfig{
+		Process: h.process, Destination: ep.Calls(), Decoder: s.Codec, Envelope: h.Envelope,
+		Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options,
+	})
+	if err != nil {
+		return err
+	}
+	h.ops.Check("records for "+d.File.Name, func(context.Context) error { return c.ReadingError() })
+	return c.Run(ctx)
+}
+
+// NewProcess returns what the destinations of this process share. It ends with the session.
+func NewProcess(g *lifecycle.Group, s *service.Session, cfg worker.ProcessConfig) *worker.Process {
+	cfg.Store = s.Store
+	p := worker.NewProcess(cfg)
+	g.Add("results", func(ctx context.Context) error {
+		s.OnClose(p.Start(ctx))
+		<-ctx.Done()
+		return nil
+	})
+	return p
+}
+
+// ProcessName returns the name of this process in claims.
+func ProcessName() string {
+	host, _ := os.Hostname()
+	return fmt.Sprintf("%s/%d", host, os.Getpid())
+}
+
+// sealable returns an error if a destination redacts fields and this process has no key: each consumer stores events for all destinations.
+func sealable(ctx context.Context, s *service.Session) error {
+	if !s.Ring.IsZero() {
+		return nil
+	}
+	versions, err := s.Store.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	return config.CheckSealed(destinations.InForce(versions))
+}
+
+// Callable returns a check that fails while a destination cannot be called, because a reference in its file cannot be resolved. Orders wait
+// for it meanwhile.
+func Callable(store *sagastore.Store, from config.Lookup, only string) func(ctx context.Context) error {
+	return func(ctx context.Context) error {
+		versions, err := store.Versions(ctx)
+		for _, file := range destinations.InForce(versions) {
+			if _, missing := file.Resolve(from); missing != nil && destinations.Serves(sagastore.Newest(versions), only, file.Name) {
+				err = errors.Join(err, missing)
+			}
+		}
+		return err
+	}
+}
+
+// printUnresolved logs at the start, before any order waits, that a destination cannot be called because a reference in
+// its file cannot be resolved. References are resolved again for each call.
+func printUnresolved(log *slog.Logger, file *config.Spec, from config.Lookup) {
+	var missing *config.ResolveError
+	if _, err := file.Resolve(from); !errors.As(err, &missing) {
+		return
+	}
+	next := "write the file: it is read at each call"
+	if strings.HasPrefix(missing.Reference, "${env:") {
+		next = "start this process again once it is set, or refer to a file as ${file:secrets/NAME}, which is read at each call"
+	}
+	log.Warn("the destination "+missing.Destination+" cannot be called, and its orders wait: "+missing.Reference+" "+missing.Reason,
+		"file", file.File, "key", missing.Field, "next", next)
+}

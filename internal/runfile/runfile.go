@@ -1,0 +1,101 @@
+// Package runfile reads and writes the file in which `ebb up` publishes its addresses.
+package runfile
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// File is .ebb/run.json, the addresses of a running `ebb up`.
+type File struct {
+	PID       int      `json:"pid"`
+	HTTP      string   `json:"http,omitempty"`
+	Ops       string   `json:"ops,omitempty"`
+	Simulator string   `json:"simulator,omitempty"`
+	DSN       string   `json:"dsn"`
+	Brokers   []string `json:"brokers"`
+	Registry  []string `json:"registry"`
+	Postgres  string   `json:"postgresDataDir,omitempty"`
+	Slot      string   `json:"slot"`
+
+	// Path is where the file was read from.
+	Path string `json:"-"`
+}
+
+// Path returns the path of the run file in a data directory.
+func Path(data string) string { return filepath.Join(data, "run.json") }
+
+// Write atomically replaces the file. Only its owner can read it, since the connection string holds a password.
+func (r File) Write(data string) error {
+	text, err := json.MarshalIndent(r, "", "  ")
+	if err != nil {
+		return err
+	}
+	tmp := Path(data) + ".tmp"
+	if err := os.WriteFile(tmp, append(text, '\n'), 0o600); err != nil {
+		return err
+	}
+	return os.Rename(tmp, Path(data))
+}
+
+// Read parses the run file at path.
+func Read(path string) (File, error) {
+	r := File{Path: path}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return r, err
+	}
+	if err := json.Unmarshal(text, &r); err != nil {
+		return r, fmt.Errorf("%s: %w; remove it and start `ebb up` again", path, err)
+	}
+	return r, nil
+}
+
+// Exited reports whether the process that wrote the file has ended. Its children may still run.
+func (r File) Exited() bool {
+	return r.PID > 0 && errors.Is(syscall.Kill(r.PID, 0), syscall.ESRCH)
+}
+
+// Hint says what may be wrong with addresses from the file.
+func (r File) Hint() string {
+	switch {
+	case r.Path == "":
+		return ""
+	case r.Exited():
+		return fmt.Sprintf("; the address is from %s, whose process %d has ended: start `ebb up` again", r.Path, r.PID)
+	}
+	return "; the address is from " + r.Path
+}
+
+// Find reads the run file in the data folder. For the default folder it also searches the parent folders, for a file
+// that belongs to the user. It returns the zero value if there is none.
+func Find(data string) (File, error) {
+	r, err := Read(Path(data))
+	if !errors.Is(err, os.ErrNotExist) {
+		return r, err
+	}
+	here, err := os.Getwd()
+	if err != nil || data != filepath.Join(here, ".ebb") {
+		return File{}, nil
+	}
+	for dir := filepath.Dir(here); ; dir = filepath.Dir(dir) {
+		path := Path(filepath.Join(dir, ".ebb"))
+		// Another user's file, say in /tmp, must not decide where orders are sent.
+		if info, err := os.Stat(path); err == nil && Owned(info) {
+			return Read(path)
+		}
+		if dir == filepath.Dir(dir) {
+			return File{}, nil
+		}
+	}
+}
+
+// Owned reports whether a file belongs to the current user.
+func Owned(info os.FileInfo) bool {
+	s, ok := info.Sys().(*syscall.Stat_t)
+	return ok && int(s.Uid) == os.Getuid()
+}

@@ -1,0 +1,118 @@
+// Package service connects a process to PostgreSQL, Kafka and the schema registry, and runs it with
+// the database identity guard and health reporting. The ebb command and programs that serve Go
+// handlers share it.
+package service
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// Config holds connection settings. Kafka and registry credentials and encryption keys are read from
+// the environment.
+type Config struct {
+	DSN string
+	// DSNSource names the flag or variable that DSN came from, for error messages.
+	DSNSource string
+	Brokers   []string
+	Registry  []string
+	// EmbeddedKafka and EmbeddedRegistry mark the servers of `ebb up`, which take no credentials.
+	EmbeddedKafka, EmbeddedRegistry bool
+	// SchemaFile optionally caches schemas, so that the process can start without the registry.
+	SchemaFile string
+	// App is the PostgreSQL application_name. The default is "ebb".
+	App string
+	// Lenient allows the process to start while Kafka is unreachable.
+	Lenient bool
+	Logger  *slog.Logger
+}
+
+// ConfigError reports an invalid setting.
+type ConfigError struct{ error }
+
+func (e *ConfigError) Unwrap() error { return e.error }
+
+// PoolConfig returns the configuration of a pool with at most conns connections.
+func (c Config) PoolConfig(conns int32) (*pgxpool.Config, error) {
+	cfg, err := pgsession.Pool(c.DSN, cmp.Or(c.App, "ebb"), conns)
+	if err != nil {
+		return nil, &ConfigError{fmt.Errorf("%s is %w; it looks like postgres://ROLE@HOST:5432/DATABASE", c.DSNSource, err)}
+	}
+	sagastore.Prepare(cfg)
+	return cfg, nil
+}
+
+// RegistryClient returns a schema registry client. It does not connect.
+func (c Config) RegistryClient() (*schemas.Client, error) {
+	cfg := schemas.ClientConfig{URLs: c.Registry}
+	if !c.EmbeddedRegistry {
+		var err error
+		if cfg, err = auth.Registry(c.Registry, os.LookupEnv); err != nil {
+			return nil, &ConfigError{err}
+		}
+	}
+	cfg.KnownFile, cfg.Logger = c.SchemaFile, c.Logger
+	return schemas.NewClient(cfg)
+}
+
+// Kafka returns the settings of Kafka clients.
+func (c Config) Kafka() (k Kafka, err error) {
+	k.Brokers = c.Brokers
+	if c.EmbeddedKafka {
+		return k, nil
+	}
+	if k.Options, err = auth.KafkaOptions(os.LookupEnv); err != nil {
+		return k, &ConfigError{err}
+	}
+	return k, nil
+}
+
+// CheckKafka is like Kafka, but fails if the brokers reject the connection. Unreachable brokers are
+// not an error.
+func (c Config) CheckKafka(ctx context.Context) (Kafka, error) {
+	k, err := c.Kafka()
+	if err != nil || c.EmbeddedKafka {
+		return k, err
+	}
+	return k, auth.Check(ctx, k.Brokers, k.Options)
+}
+
+// Identity returns the configuration of the database identity guard.
+func (c Config) Identity(k Kafka) dbidentity.Config {
+	return dbidentity.Config{DSN: c.DSN, Brokers: k.Brokers, Options: k.Options, Lenient: c.Lenient, Logger: c.Logger}
+}
+
+// Kafka holds the brokers and options that all Kafka clients of a process share.
+type Kafka struct {
+	Brokers []string
+	Options []kgo.Opt
+}
+
+// Client returns a client for metadata requests. It retries once, so that failures surface quickly.
+func (k Kafka) Client() (*kgo.Client, error) {
+	return kafkaclient.New(k.Brokers, k.Options, kgo.RequestRetries(1))
+}
+
+// watermark returns the current end of a topic.
+func (k Kafka) watermark(ctx context.Context, topic string) (*sagastore.Watermark, error) {
+	client, err := k.Client()
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	return inbox.Watermark(ctx, client, topic)
+}

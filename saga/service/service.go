@@ -1,0 +1,125 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/kafka/auth"
+)
+
+// Service is a long-running process.
+type Service struct {
+	Config
+	// Name identifies the service in `ebb status`.
+	Name string
+	// Ops is the listen address for health checks and metrics.
+	Ops string
+	// Hosts lists additional host names that the HTTP servers accept.
+	Hosts []string
+	// Grace is how long in-flight work may continue after shutdown starts.
+	Grace time.Duration
+	// Problems optionally returns failures to report that do not affect readiness.
+	Problems func() []string
+}
+
+// Setup adds a service's own actors and readiness checks.
+type Setup func(g *lifecycle.Group, ops *lifecycle.Ops, s *Session) error
+
+// Run opens a session, verifies the database, and runs the service until ctx is canceled or an actor
+// fails.
+func (v Service) Run(ctx context.Context, conns int32, setup Setup) error {
+	if _, err := v.CheckKafka(ctx); err != nil {
+		return err
+	}
+	s, err := Open(ctx, v.Config, conns)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if err := s.preflight(ctx); err != nil {
+		return err
+	}
+	if err := s.Admit(ctx); err != nil {
+		return err
+	}
+	var g lifecycle.Group
+	ops := lifecycle.NewOps()
+	AddIdentityCheck(&g, ops, s.Guard)
+	ops.Check("postgres", s.Writable)
+	ops.Check("schema registry", s.Schemas.current)
+	g.Add("schemas", s.Schemas.actor)
+	if err := setup(&g, ops, s); err != nil {
+		return err
+	}
+	if err := v.Listen(ctx, &g, "ops", v.Ops, ops.Handler()); err != nil {
+		return err
+	}
+	g.Add("wake-ups", func(ctx context.Context) error {
+		s.Store.Listen(ctx)
+		return nil
+	})
+	return v.RunGroup(ctx, &g, ops)
+}
+
+// Listen adds an HTTP server to the group. name is the flag that sets its address.
+func (v Service) Listen(ctx context.Context, g *lifecycle.Group, name, addr string, h http.Handler) error {
+	ln, err := lifecycle.Listen(ctx, addr, "--"+name)
+	if err != nil {
+		return err
+	}
+	v.Logger.InfoContext(ctx, "listening", name, "http://"+ln.Addr().String())
+	g.Add(name, func(ctx context.Context) error { return lifecycle.Serve(ctx, ln, h, v.Grace, v.Hosts...) })
+	return nil
+}
+
+// RunGroup runs the group and publishes its heartbeat and readiness for `ebb status`. Failing retry
+// loops are published too. They do not affect /readyz, because the service can still serve requests.
+func (v Service) RunGroup(ctx context.Context, g *lifecycle.Group, ops *lifecycle.Ops) error {
+	var retries logonce.Registry
+	failures := func() []string {
+		all := slices.Concat(ops.Failures(), retries.Failures())
+		if v.Problems != nil {
+			all = append(all, v.Problems()...)
+		}
+		return all
+	}
+	reporter := &heartbeat.Reporter{DSN: v.DSN, Service: v.Name, Failures: failures, Changed: ops.Changed(), Logger: v.Logger}
+	g.Add("health", reporter.Run)
+	return g.Run(logonce.WithRegistry(ctx, &retries))
+}
+
+// preflight fails if the database rejects the connection or is unsafe to use.
+func (s *Session) preflight(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	err := auth.ExplainPostgres(s.Pool.Ping(ctx))
+	if _, rejected := errors.AsType[*auth.RefusedError](err); rejected {
+		return err
+	}
+	return CheckDatabase(ctx, s.Pool, cdc.DefaultTables())
+}
+
+// CheckDatabase verifies that the tables exist and that commits are durable. An unreachable database
+// is not an error, because services wait for it.
+func CheckDatabase(ctx context.Context, db pgsession.Database, tables []string) error {
+	missing, err := pgsession.MissingTables(ctx, db, tables)
+	if len(missing) > 0 {
+		return fmt.Errorf("tables are missing: %s; ebb migrate", strings.Join(missing, ", "))
+	}
+	var commit string
+	if err == nil && db.QueryRow(ctx, "SELECT current_setting('synchronous_commit')").Scan(&commit) == nil && commit == "off" {
+		return errors.New("synchronous_commit is off: a server crash could lose the record of a call (G12); " +
+			"ALTER SYSTEM SET synchronous_commit = 'on'; SELECT pg_reload_conf(); also check role and database settings")
+	}
+	return nil
+}

@@ -1,0 +1,114 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/seal"
+	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// Session holds the connections of a process.
+type Session struct {
+	Pool     *pgxpool.Pool
+	Kafka    Kafka
+	Registry *schemas.Client
+	Codec    *schemas.Codec
+	Store    *sagastore.Store
+	Schemas  *SchemaWait
+	// Guard verifies that the database matches Kafka. It is nil if no brokers are configured.
+	Guard *dbidentity.Checker
+	// Ring holds the keys that encrypt stored events and requests.
+	Ring seal.Ring
+
+	closers []func()
+}
+
+// Open creates a session with at most conns pooled connections. It does not wait for any server, so
+// code that publishes events must wait for Schemas first.
+func Open(ctx context.Context, cfg Config, conns int32) (*Session, error) {
+	s := &Session{}
+	if err := s.open(ctx, cfg, conns); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
+	pool, err := cfg.PoolConfig(conns)
+	if err != nil {
+		return err
+	}
+	if s.Kafka, err = cfg.Kafka(); err != nil {
+		return err
+	}
+	if len(cfg.Brokers) > 0 {
+		if s.Guard, err = dbidentity.New(cfg.Identity(s.Kafka)); err != nil {
+			return err
+		}
+		s.OnClose(s.Guard.Close)
+		s.Guard.GuardPool(pool)
+	}
+	if s.Pool, err = pgxpool.NewWithConfig(ctx, pool); err != nil {
+		return fmt.Errorf("connect to PostgreSQL: %w", err)
+	}
+	s.OnClose(s.Pool.Close)
+	if s.Registry, err = cfg.RegistryClient(); err != nil {
+		return err
+	}
+	s.OnClose(s.Registry.Close)
+	if s.Ring, err = seal.Load(os.LookupEnv, os.ReadFile); err != nil {
+		return &ConfigError{err}
+	}
+	s.Codec, s.Schemas = schemas.NewCodec(s.Registry), newSchemaWait(s.Registry)
+	s.Store, err = sagastore.Open(sagastore.Config{
+		Pool: s.Pool, Encoder: s.Codec, Ring: s.Ring, Watermark: s.Kafka.watermark, Logger: cfg.Logger,
+	})
+	return err
+}
+
+// OnClose registers a function for Close to call. It is not safe for concurrent use.
+func (s *Session) OnClose(f func()) { s.closers = append(s.closers, f) }
+
+// Close calls the registered functions in reverse order, then closes the connections.
+func (s *Session) Close() {
+	for _, f := range slices.Backward(s.closers) {
+		f()
+	}
+}
+
+// Writable is the readiness check of a service that writes to the database.
+func (s *Session) Writable(ctx context.Context) error {
+	return auth.ExplainPostgres(pgsession.Writable(ctx, s.Pool))
+}
+
+// Admit makes the session's pool refuse any server other than the one that belongs to Kafka, and checks the current
+// one. It fails only if that is refused.
+func (s *Session) Admit(ctx context.Context) error {
+	if err := s.Guard.Start(ctx); err != nil {
+		return err
+	}
+	s.Pool.Reset() // existing connections have not been checked
+	return nil
+}
+
+// Ready runs a part of a role once the database is accepted and the schemas are known.
+func (s *Session) Ready(run func(ctx context.Context) error) func(ctx context.Context) error {
+	return s.Guard.WhenVerified(s.Schemas.after(run))
+}
+
+// AddIdentityCheck repeats the check while the group runs.
+func AddIdentityCheck(g *lifecycle.Group, ops *lifecycle.Ops, guard *dbidentity.Checker) {
+	ops.Check("database identity", func(context.Context) error { return guard.Verified() })
+	g.Add("database identity", guard.Run)
+}
