@@ -18,6 +18,15 @@ FROM gcr.io/distroless/static-debian12:nonroot AS secure
 COPY --from=build-secure /out/secure /usr/local/bin/secure
 ENTRYPOINT ["/usr/local/bin/secure"]
 
+# The Go handler of examples/compose.yml. The ebb binary provides its health check.
+FROM build AS build-ledger
+RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
+    CGO_ENABLED=0 go build -C examples -trimpath -ldflags "-s -w" -o /out/ledger ./ledger
+
+FROM gcr.io/distroless/static-debian12:nonroot AS ledger
+COPY --from=build-ledger /out/ebb /out/ledger /usr/local/bin/
+ENTRYPOINT ["/usr/local/bin/ledger"]
+
 FROM gcr.io/distroless/static-debian12:nonroot
 COPY --from=build /out/ebb /usr/local/bin/ebb
 # The only place that a role ever writes to: the ledger of the simulated destinations, and schemas that are kept for a start without the registry.

@@ -10,6 +10,10 @@ import (
 // undo makes the undo calls of a destination, even a removed one, until ctx ends. Package saga decides which step is due: it releases one
 // after the other, the last success first.
 func (c *Compensator) undo(ctx context.Context, d destinations.Destination) error {
+	if d.File.Handler { // the process that serves the handler makes its undo calls
+		<-ctx.Done()
+		return nil
+	}
 	ep, err := endpoint.New(endpoint.Config{Live: d.File, Store: c.cfg.Store, Lookup: c.cfg.Lookup, Logger: c.cfg.Logger})
 	if err != nil {
 		return err

@@ -1,4 +1,3 @@
-// Package consumers holds the shipped destination files.
 package consumers
 
 import "embed"

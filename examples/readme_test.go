@@ -4,8 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,9 +20,10 @@ import (
 // limit ends a test that hangs.
 const limit = 4 * time.Minute
 
-// The README's commands do what it says, one after the other as they stand there. Only the first line, which builds, and the port are others.
+// The README's commands do what it says, one after the other as they stand there. Only the first line, which builds, differs.
 // Before the last line, which ends all programs, the test looks at what they have done.
 func TestTheCommandsOfTheReadme(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile("README.md")
 	require.NoError(t, err)
 	_, block, _ := strings.Cut(string(text), "```bash\n")
@@ -34,9 +33,9 @@ func TestTheCommandsOfTheReadme(t *testing.T) {
 	end := strings.LastIndex(commands, "\n") + 1
 	require.True(t, strings.HasPrefix(commands[end:], "kill "), commands[end:])
 
-	dir, addr := folder(t), free(t)
-	require.NoError(t, os.CopyFS(filepath.Join(dir, "ledger"), os.DirFS("ledger")))
-	s := start(t, dir, strings.ReplaceAll(commands[:end], "127.0.0.1:9000", addr)+"echo all is done; read -r\n"+commands[end:]+"\nwait || true\n")
+	dir := folder(t)
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "invoices"), os.DirFS("invoices")))
+	s := start(t, dir, commands[:end]+"echo all is done; read -r\n"+commands[end:]+"\nwait || true\n")
 	output := s.until("all is done")
 	require.Contains(t, output, "INV-1\n")
 
@@ -45,27 +44,21 @@ func TestTheCommandsOfTheReadme(t *testing.T) {
 	db, err := pgx.Connect(t.Context(), regexp.MustCompile(`postgres:[^"]*`).FindString(string(runs)))
 	require.NoError(t, err)
 	defer db.Close(t.Context())
-	var entry, reference string
+	var entry string
 	books := func() (n int) {
-		require.NoError(t, db.QueryRow(t.Context(), `SELECT count(*), min(concat_ws(' ', invoice, amount, currency, cancelled_at IS NOT NULL)), min(reference)
-			FROM accounting.entries`).Scan(&n, &entry, &reference))
+		require.NoError(t, db.QueryRow(t.Context(), `SELECT count(*), min(concat_ws(' ', document, amount, currency, canceled_at IS NOT NULL))
+			FROM accounting.entries`).Scan(&n, &entry))
 		return n
 	}
 	require.Equal(t, 1, books())
 	require.Equal(t, "INV-1 99.90 EUR t", entry, "in the books, and cancelled")
-
-	url := "http://" + addr + "/entries"
-	require.Equal(t, 200, call(t, "POST", url, reference, `{"invoice": "INV-1", "amount": 99.90, "currency": "EUR"}`))
-	require.Equal(t, 1, books(), "a repeat adds no entry")
-	require.Equal(t, 422, call(t, "POST", url, "other", `{"invoice": "INV-2", "amount": 1, "currency": "XXX"}`))
-	require.Equal(t, 404, call(t, "GET", url+"/other", "", ""))
-	require.Equal(t, 200, call(t, "GET", url+"/"+reference, "", ""))
 	s.finish()
 }
 
 // script is a running one.
 type script struct {
 	t      *testing.T
+	bin    string // directory of the built programs
 	in     io.WriteCloser
 	out    *bufio.Reader
 	cmd    *exec.Cmd
@@ -82,7 +75,7 @@ func start(t *testing.T, dir, commands string) *script {
 	} else {
 		build(t, "..", filepath.Join(bin, "ebb"), "./cmd/ebb")
 	}
-	s := &script{t: t, cmd: exec.Command("bash", "-e", "-c", commands), stderr: &strings.Builder{}}
+	s := &script{t: t, bin: bin, cmd: exec.Command("bash", "-e", "-c", commands), stderr: &strings.Builder{}}
 	s.cmd.Dir, s.cmd.Stderr = dir, s.stderr
 	s.cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "EBB_DSN=", "EBB_BROKERS=", "EBB_REGISTRY_URL=", "EBB_DATA="+filepath.Join(dir, ".ebb"))
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that nothing outlives a test that fails
@@ -137,17 +130,6 @@ func build(t *testing.T, dir, out, what string) {
 	require.NoError(t, err, string(text))
 }
 
-func call(t *testing.T, method, url, key, body string) int {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	require.NoError(t, err)
-	r.Header.Set("Idempotency-Key", key)
-	resp, err := http.DefaultClient.Do(r)
-	require.NoError(t, err)
-	defer resp.Body.Close()
-	return resp.StatusCode
-}
-
 // folder is one that the account that runs the embedded PostgreSQL can get to, which t.TempDir is not.
 func folder(t *testing.T) string {
 	t.Helper()
@@ -156,13 +138,4 @@ func folder(t *testing.T) string {
 	require.NoError(t, os.Chmod(dir, 0o755))
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	return dir
-}
-
-// free is an address at which no server listens.
-func free(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().String()
 }

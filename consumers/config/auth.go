@@ -76,6 +76,9 @@ func (Connection) MarshalText() ([]byte, error) { return []byte(redacted), nil }
 
 // Resolve reads all references now. The error is a *ResolveError.
 func (s *Spec) Resolve(from Lookup) (*Connection, error) {
+	if s.Handler {
+		return &Connection{}, nil
+	}
 	r := &resolver{Lookup: from, destination: s.Name}
 	a := s.Auth
 	c := &Connection{BaseURL: r.address(s.BaseURL, "base_url", a.Kind != AuthNone)}

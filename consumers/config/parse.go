@@ -48,6 +48,7 @@ var topKeys = []string{
 	"patience", "on_refused",
 	"success_when", "failure_when", "pending_when", "classify", "lookup", "redact",
 	"pivot", "compensation_hold", "renamed_from", "distinct_from",
+	"handler", "input", "find",
 }
 
 // callKeys are the keys of a call, wherever it is written.
@@ -57,6 +58,11 @@ func (p *fileParser) document(root *node) {
 	p.fields(root, "", topKeys...)
 	p.identity(root)
 	p.renames(root)
+	if root.get("handler") != nil {
+		p.handler(root)
+		return
+	}
+	p.forbid(root, "requires handler: go", "input", "find")
 	p.spec.BaseURL = p.baseURL(root)
 	p.spec.Auth = p.auth(root.get("auth"))
 	if u, bad := checkBaseURL(p.spec.BaseURL.text); bad == "" && p.spec.Auth.Kind != AuthNone && checkTLS(u) != "" {
@@ -179,16 +185,19 @@ func (p *fileParser) idempotent(root *node) {
 	r := &p.spec.Rules
 	n := root.get("idempotent")
 	const waits = "after a lost reply, the order waits for a person: the destination neither takes keys nor can it be asked"
-	const remedy = "write idempotent: true if it honours Idempotency-Key, or a lookup"
+	remedy, hasLookup := "write idempotent: true if it honours Idempotency-Key, or a lookup", root.get("lookup") != nil
+	if p.spec.Handler {
+		remedy, hasLookup = "set idempotent: true if the handler deduplicates by key, or implement Find and set find: true", r.Lookup
+	}
 	switch {
 	case n == nil:
-		if root.get("lookup") == nil {
+		if !hasLookup {
 			p.warn(root.pos, waits, remedy)
 		}
 	case n.kind == kindBool && n.text == "true":
 		r.Idempotency = saga.Idempotent
 	case n.kind == kindBool:
-		if root.get("lookup") == nil {
+		if !hasLookup {
 			p.warn(n.pos, waits, remedy)
 		}
 	case n.kind == kindMap && len(n.pairs) > 0:

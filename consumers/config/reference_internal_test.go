@@ -45,6 +45,10 @@ base_url: http://h
 auth: { oauth2: {} }
 request: { url: /a }
 revert: none
+`, `destination: a
+on: E
+handler: go
+find: { settle: 1s }
 `}
 
 // known gives every key of the format with what the parser says of its value, "" where that is more than one value.

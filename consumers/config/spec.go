@@ -26,6 +26,9 @@ type Spec struct {
 	// order.
 	Aggregate  string
 	EventTypes []string
+	// Handler is true if a Go handler makes the calls. The spec then has no address and one route,
+	// whose body is the handler's input.
+	Handler bool
 	// BaseURL is scheme, host and an optional path prefix, with references.
 	BaseURL Secret
 	// Auth adds credentials at send. Zero means none.

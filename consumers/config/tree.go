@@ -43,7 +43,7 @@ type pair struct {
 }
 
 func (n *node) get(key string) *node {
-	for _, p := range n.pairs {
+	for _, p := range n.entries() {
 		if p.key == key {
 			return p.val
 		}

@@ -218,3 +218,9 @@ func Load(dir string, registered []*sagastore.Version) ([]*config.Spec, error) {
 func readVersion(v *sagastore.Version) (*config.Spec, error) {
 	return config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
 }
+
+// IsHandler reports whether a version declares "handler: go".
+func IsHandler(v *sagastore.Version) bool {
+	file, err := readVersion(v)
+	return err == nil && file.Handler
+}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/consumers/worker"
@@ -38,6 +39,8 @@ type Config struct {
 	// Lookup resolves references to credentials and addresses, and settings such as EBB_ALLOW_PRIVATE. The zero value reads the environment
 	// and files.
 	Lookup config.Lookup
+	// Handler makes the calls if Live declares "handler: go".
+	Handler *gocall.Caller
 	// Logger gets a debug record per attempt. Nil means none.
 	Logger *slog.Logger
 }
@@ -204,6 +207,9 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 	if err != nil {
 		return withoutRequest(err)
 	}
+	if s.Handler || h.cfg.Live.Handler {
+		return h.attemptHandler(ctx, s, c, request)
+	}
 	if c.LookingUp {
 		return h.lookup(ctx, s, c, request)
 	}
@@ -321,7 +327,7 @@ func (h *HTTP) undo(
 ) (revert saga.Revert, content []byte, why string) {
 	in := input(c)
 	in.Key = c.UndoKey
-	switch out := render.Undo(s, in, request, reply); out.Class {
+	switch out := renderUndo(s, in, request, reply); out.Class {
 	case saga.ClassSkipped:
 		return saga.RevertNone, nil, ""
 	case 0:
@@ -400,7 +406,9 @@ func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, reply *saga
 	hide.Learn(request)
 	var full render.Reply
 	if reply != nil {
-		full = render.NewReply(nil, reply.Body)
+		if !s.Handler || usableOutput(reply.Body) {
+			full = render.NewReply(nil, reply.Body)
+		}
 		_, masked := hide.Reply(nil, reply.Body)
 		out.Reply = &sagastore.Response{Status: reply.Status, Body: masked}
 	}

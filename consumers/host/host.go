@@ -9,10 +9,12 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -26,16 +28,22 @@ type Config struct {
 	Dir string
 	// Only restricts the process to one destination. Empty means all.
 	Only string
+	// Handlers are the Go handlers to serve, by destination. A process serves either handlers or, if
+	// there are none, HTTP destinations.
+	Handlers map[string]gocall.Handler
 	// Batch is the maximum batch size per transaction. Zero selects the default.
 	Batch int
 	// Worker identifies this process in claims.
 	Worker   string
 	Lookup   config.Lookup
 	Envelope inbox.Envelope
+
+	grace time.Duration
 }
 
 // Run runs the consumer service until ctx is canceled or the service fails.
 func Run(ctx context.Context, svc service.Service, cfg Config) error {
+	cfg.grace = svc.Grace
 	return svc.Run(ctx, 16, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		p := NewProcess(g, s, worker.ProcessConfig{
 			Worker: cfg.Worker, Batch: cfg.Batch, Grace: svc.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: svc.Logger,
@@ -57,7 +65,11 @@ func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.P
 	h := &host{Config: cfg, session: s, process: p, ops: ops, log: log}
 	runner := destinations.New(destinations.Config{Versions: s.Store, Only: cfg.Only, Logger: log, Run: h.consume})
 	ops.Check("destinations", func(context.Context) error { return runner.Err() })
-	ops.Check("destination settings", Callable(s.Store, cfg.Lookup, cfg.Only))
+	if len(cfg.Handlers) > 0 {
+		h.addHandlers(g)
+	} else {
+		ops.Check("destination settings", Callable(s.Store, cfg.Lookup, cfg.Only))
+	}
 	g.Add("consumers", s.Ready(runner.Run))
 }
 
@@ -67,15 +79,26 @@ type host struct {
 	process *worker.Process
 	ops     *lifecycle.Ops
 	log     *slog.Logger
+
+	locks   *gocall.Locks
+	abandon chan struct{} // closed when the grace period is over
 }
 
 // consume runs one version of a destination until ctx is canceled.
 func (h *host) consume(ctx context.Context, d destinations.Destination) error {
+	handler, err := h.handlerFor(ctx, d)
+	if err != nil {
+		return err
+	}
+	if handler == nil && (d.File.Handler || len(h.Handlers) > 0) { // another process serves it
+		<-ctx.Done()
+		return nil
+	}
 	s := h.session
 	if err := sealable(ctx, s); err != nil {
 		return err
 	}
-	ep, err := endpoint.New(endpoint.Config{Live: d.File, Store: s.Store, Lookup: h.Lookup, Logger: h.log})
+	ep, err := endpoint.New(endpoint.Config{Live: d.File, Store: s.Store, Handler: handler, Lookup: h.Lookup, Logger: h.log})
 	if err != nil {
 		return err
 	}
@@ -89,7 +112,13 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 		return err
 	}
 	h.ops.Check("records for "+d.File.Name, func(context.Context) error { return c.ReadingError() })
-	return c.Run(ctx)
+	if handler == nil {
+		return c.Run(ctx)
+	}
+	var g lifecycle.Group
+	g.Add("do", c.Run)
+	g.Add("undo", func(ctx context.Context) error { return h.process.Undo(ctx, ep.Calls()) })
+	return g.Run(ctx)
 }
 
 // NewProcess returns what the destinations of this process share. It ends with the session.

@@ -37,7 +37,7 @@ func (r *Redactor) Request(in render.Request) (view render.Request, hidden bool)
 	}
 	r.Learn(in)
 	view = in
-	view.Body, hidden = r.body(in.Body)
+	view.Body, hidden = r.requestBody(in)
 	clean := newScrubber(r.values)
 	view.URL = string(clean.bytes([]byte(in.URL)))
 	hidden = hidden || view.URL != in.URL
@@ -63,8 +63,25 @@ func (r *Redactor) Learn(in render.Request) {
 			r.learn(h.Value)
 		}
 	}
-	r.learn(render.Selected(in.Body, r.rule.Body)...)
+	input, output, _ := in.UndoArguments()
+	for _, body := range [][]byte{in.Body, input, output} {
+		r.learn(render.Selected(body, r.rule.Body)...)
+	}
 }
+
+// requestBody masks a request body. For a handler's Undo, paths are relative to each argument.
+func (r *Redactor) requestBody(in render.Request) ([]byte, bool) {
+	input, output, ok := in.UndoArguments()
+	if !ok {
+		return r.body(in.Body)
+	}
+	input, inputMasked := r.body(input)
+	output, outputMasked := r.body(output)
+	return render.UndoBody(input, output), inputMasked || outputMasked
+}
+
+// Text masks the learned values in free text, such as an error message.
+func (r *Redactor) Text(text string) string { return string(newScrubber(r.values).bytes([]byte(text))) }
 
 // Reply returns a reply as it may be stored.
 func (r *Redactor) Reply(header http.Header, body []byte) (http.Header, []byte) {

@@ -22,6 +22,14 @@ func NewReply(header http.Header, body []byte) Reply {
 	return Reply{header, &sources{event: document{data: body, parse: parseReply}}}
 }
 
+// Body returns the raw body.
+func (r Reply) Body() []byte {
+	if r.src == nil {
+		return nil
+	}
+	return r.src.event.data
+}
+
 // IsJSON reports whether a body is one JSON document.
 func IsJSON(body []byte) bool { return parseDocument(body) != nil }
 

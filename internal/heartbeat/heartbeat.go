@@ -53,6 +53,19 @@ func Consumer(destination string) string {
 	return "consumer --destination " + destination
 }
 
+const handlerPrefix = "handler "
+
+// Handlers returns the service name of a program that serves Go handlers for the destinations.
+func Handlers(destinations []string) string { return handlerPrefix + strings.Join(destinations, ",") }
+
+// HandlersOf returns the destinations in a service name from Handlers, or nil for any other service.
+func HandlersOf(service string) []string {
+	if list, ok := strings.CutPrefix(service, handlerPrefix); ok {
+		return strings.Split(list, ",")
+	}
+	return nil
+}
+
 // Reporter publishes the heartbeat and readiness of one process. It has its own connection, because
 // the service's pool may be exhausted or may reject the database.
 type Reporter struct {

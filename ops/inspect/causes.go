@@ -10,7 +10,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // Kind is the kind of a Cause.
@@ -233,6 +235,10 @@ func (w *waiting) cause() Cause {
 		}
 		return says(Failing, w.failing, "nothing, they go on once it answers; `ebb destination pause "+w.name+" --reason TEXT` stops the attempts",
 			"%s has failed since %s%s", w.name, stamp(w.failing), how)
+	case w.unattended != "" && destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: w.file}}):
+		c.direction = w.unattended
+		return says(Unattended, w.since, startHandler,
+			"no process serves the Go handler %s, the oldest order has waited since %s", w.name, stamp(w.since))
 	case w.unattended == "undo":
 		c.direction = w.unattended
 		return says(Unattended, w.since, "ebb compensator # or ebb up", "no process undoes anything at %s, the oldest order has waited since %s", w.name, stamp(w.since))

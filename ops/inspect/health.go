@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/ops/health"
@@ -113,12 +114,16 @@ func services(ctx context.Context, cfg StatusConfig) (part Part, problems []Caus
 	}
 	problems = append(problems, cancels...)
 	versions, err := cfg.Store.Versions(ctx)
+	problems = append(problems, missingHandlers(sagastore.Newest(versions), instances)...)
 	problems = append(problems, missingServices(sagastore.Newest(versions), started)...)
 	return Part{Name: "services", State: state, Wrong: len(problems) > 0}, problems, err
 }
 
 func instanceProblem(in heartbeat.Instance) (c Cause, unhealthy bool) {
 	name := fmt.Sprintf("ebb %s (host %s, pid %d)", in.Service, in.Host, in.PID)
+	if heartbeat.HandlersOf(in.Service) != nil { // not an ebb command
+		name = strings.TrimPrefix(name, "ebb ")
+	}
 	c = Cause{Kind: Service, Since: in.SeenAt.UTC(), Next: "check its log and restart it; if it was removed on purpose, run `ebb status --prune`"}
 	switch {
 	case in.ExitError != "":
@@ -139,7 +144,7 @@ func missingServices(latest map[string]*sagastore.Version, started map[string]bo
 		return nil
 	}
 	unserved := slices.DeleteFunc(slices.Sorted(maps.Keys(latest)), func(name string) bool {
-		return latest[name].Removed || started[heartbeat.Consumer("")] ||
+		return latest[name].Removed || started[heartbeat.Consumer("")] || destinations.IsHandler(latest[name]) ||
 			slices.ContainsFunc(sagastore.Lineage(latest, name), func(alias string) bool { return started[heartbeat.Consumer(alias)] })
 	})
 	if len(unserved) > 0 {
@@ -151,6 +156,27 @@ func missingServices(latest map[string]*sagastore.Version, started map[string]bo
 	}
 	return problems
 }
+
+// missingHandlers reports the Go handlers that no live process serves.
+func missingHandlers(latest map[string]*sagastore.Version, instances []heartbeat.Instance) (problems []Cause) {
+	var served []string
+	for _, in := range instances {
+		if in.Silent || in.ExitError != "" {
+			continue
+		}
+		for _, name := range heartbeat.HandlersOf(in.Service) {
+			served = append(served, sagastore.Lineage(latest, name)...)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(latest)) {
+		if v := latest[name]; !v.Removed && !slices.Contains(served, name) && destinations.IsHandler(v) {
+			problems = append(problems, Cause{Kind: Unattended, What: "no process serves the Go handler " + name, Next: startHandler})
+		}
+	}
+	return problems
+}
+
+const startHandler = "start the program that registers the handler with `consumers.Add`"
 
 // unattendedCancels reports bulk cancels that are waiting for the order service to start.
 func unattendedCancels(ctx context.Context, cfg StatusConfig, started map[string]bool) ([]Cause, error) {

@@ -82,7 +82,7 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 	if first := slices.IndexFunc(s.Problems, func(c Cause) bool { return c.Destination != "" || c.Kind == Decision }); first >= 0 {
 		slices.SortStableFunc(s.Problems[first:], func(x, y Cause) int { return cmp.Compare(y.Orders, x.Orders) })
 	}
-	if s.Destinations, err = destinations(ctx, cfg, causes); err != nil {
+	if s.Destinations, err = destinationParts(ctx, cfg, causes); err != nil {
 		return s, err
 	}
 	s.Orders, err = orders(ctx, cfg.Pool)
@@ -273,8 +273,8 @@ func (p *Part) addState(state string) {
 	p.State = state
 }
 
-// destinations returns the destinations that get events, or still have steps to make.
-func destinations(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Part, error) {
+// destinationParts returns the destinations that get events, or still have steps to make.
+func destinationParts(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Part, error) {
 	versions, err := cfg.Store.Versions(ctx)
 	if err != nil {
 		return nil, err

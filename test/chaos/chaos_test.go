@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,7 +28,13 @@ var (
 	seedFlag   = flag.Uint64("seed", 0, "repeat the run with this `seed`; 0 takes a new one")
 )
 
-func TestMain(m *testing.M) { harness.Main(m) }
+func TestMain(m *testing.M) {
+	if dir := os.Getenv(handlerDirVariable); dir != "" {
+		fmt.Println(serveHandler(dir))
+		os.Exit(1)
+	}
+	harness.Main(m)
+}
 
 const (
 	// calm is how many orders get true answers and no kill, so that each destination has proved that its file is right.
@@ -52,6 +59,10 @@ func TestG12EveryOrderEndsAsTheLedgerSays(t *testing.T) {
 	sim := harness.StartSim(t)
 	a, env := startAPI(t, s, sim)
 	p := startPipeline(t, s, harness.Options{Embedded: true, Destinations: destinations(t), Env: env})
+	ledger := t.TempDir()
+	for range 2 {
+		p.roles = append(p.roles, harness.StartHandler(t, p.infra, handlerDirVariable+"="+ledger))
+	}
 	orders := harness.OrdersAt(p.infra, p.roles[0])
 	sending, stop := context.WithTimeout(t.Context(), *sendFor)
 	defer stop()
@@ -60,7 +71,7 @@ func TestG12EveryOrderEndsAsTheLedgerSays(t *testing.T) {
 	total := int(c.created.Load())
 	orders.AwaitAllEnded(total, p.keepAlive)
 	t.Logf("killed: %v", p.killed)
-	judge(t, p.infra, sim, a, c)
+	judge(t, p.infra, sim, a, c, fileLedger(ledger).effects(t))
 }
 
 func destinations(t *testing.T) string {
@@ -176,7 +187,7 @@ func (p *pipeline) ended() (n int, err error) {
 }
 
 // judge compares each order with the ledger, with what its customer did and with what the destinations answered.
-func judge(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients) {
+func judge(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients, handlerEffects map[string]string) {
 	t.Helper()
 	problems := harness.Judge(t, e, sim)
 	refused := map[string]bool{}
@@ -186,15 +197,21 @@ func judge(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients) {
 	// A step is in doubt once its call is repeated: a reply was lost, or the process that made the call was killed, maybe before the API got it.
 	rows, err := e.DB().Query(testkit.Within(t), `SELECT id::text, status, coalesce(attention, ''),
 		EXISTS (SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id WHERE s.aggregate_type = 'order' AND s.aggregate_id = o.id::text
-			AND t.destination = $1 AND t.state = 'PARKED' AND t.attempt > 1)
-		FROM orders.orders o ORDER BY id`, simulator.Shipping)
+			AND t.destination = $1 AND t.state = 'PARKED' AND t.attempt > 1),
+		EXISTS (SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id WHERE s.aggregate_type = 'order' AND s.aggregate_id = o.id::text
+			AND t.destination = $2 AND t.state = 'PARKED' AND t.direction = 'undo' AND t.in_doubt)
+		FROM orders.orders o ORDER BY id`, simulator.Shipping, harness.HandlerDestination)
 	require.NoError(t, err)
 	ends := map[string]int{}
 	var id, status, attention string
-	var repeated bool
-	_, err = pgx.ForEachRow(rows, []any{&id, &status, &attention, &repeated}, func() error {
+	var repeated, undoInDoubt bool
+	_, err = pgx.ForEachRow(rows, []any{&id, &status, &attention, &repeated, &undoInDoubt}, func() error {
 		wrong := ""
 		switch {
+		case !validEffects(handlerEffects[id], status, attention != ""):
+			wrong = fmt.Sprintf("the handler's effects are %q", handlerEffects[id])
+		case undoInDoubt: // the handler was killed during Undo, which is not idempotent
+			status = "parked at the handler's Undo"
 		case attention != "":
 			if !strings.Contains(attention, simulator.Shipping) || !repeated {
 				wrong = "only shipping cannot say what happened"

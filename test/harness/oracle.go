@@ -173,7 +173,7 @@ func (j *judge) effectsOfSteps() {
 		s := j.steps[key]
 		e, has := done[key]
 		switch {
-		case s.state == "SUCCEEDED" && !has && s.destination != simulator.FraudCheck:
+		case s.state == "SUCCEEDED" && !has && s.destination != simulator.FraudCheck && s.destination != HandlerDestination:
 			j.about(s.order, "I2: step %s %s has succeeded without an effect: something was lost, or never done", s.destination, s.dir)
 		case s.dir == "do" && has && s.state == "SUCCEEDED" && s.sagaState == "COMPENSATED" && s.revert != "none":
 			if _, gone := undone[e.Resource]; !gone {

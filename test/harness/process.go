@@ -21,11 +21,12 @@ import (
 // Process is a program that may run many times, with the same flags and environment. Its end is never an error here:
 // the test checks what it expects.
 type Process struct {
-	t    testing.TB
-	name string
-	args []string
-	env  []string // NAME=value, for every run
-	logs string   // folder with a file for the output of each run
+	t       testing.TB
+	name    string
+	program string // empty for ebb
+	args    []string
+	env     []string // NAME=value, for every run
+	logs    string   // folder with a file for the output of each run
 
 	mu   sync.Mutex
 	runs []*run
@@ -59,7 +60,7 @@ func (p *Process) Launch(env ...string) {
 	require.False(p.t, p.Running(), "%s runs already", p.name)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r := &run{cmd: exec.Command(Build(p.t), p.args...), log: filepath.Join(p.logs, fmt.Sprintf("%d.log", len(p.runs)+1)), done: make(chan struct{})}
+	r := &run{cmd: exec.Command(cmp.Or(p.program, Build(p.t)), p.args...), log: filepath.Join(p.logs, fmt.Sprintf("%d.log", len(p.runs)+1)), done: make(chan struct{})}
 	log, err := os.Create(r.log)
 	require.NoError(p.t, err)
 	defer func() { _ = log.Close() }()

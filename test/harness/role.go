@@ -2,6 +2,7 @@ package harness
 
 import (
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -66,4 +67,18 @@ func (r *Role) address(name string) string {
 func (r *Role) AwaitReady() {
 	r.t.Helper()
 	r.await(func() (bool, string) { return ready(r.http, r.Ops()) })
+}
+
+// HandlerDestination is the destination of a test's Go handler. Its effects are not in the simulator's
+// ledger, so the test must check them.
+const HandlerDestination = "goHandler"
+
+// StartHandler runs the test binary with env, which must make its TestMain serve a Go handler, and
+// waits until it is ready.
+func StartHandler(t testing.TB, infra *Ebb, env ...string) *Role {
+	t.Helper()
+	r := &Role{Process: newProcess(t, "handler", nil, slices.Concat(infra.env, env, []string{"EBB_DATA=" + infra.data})), http: client(t)}
+	r.program = os.Args[0]
+	r.Restart()
+	return r
 }

@@ -1,0 +1,171 @@
+package consumers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/gocall"
+	"github.com/ebbline/ebb/consumers/host"
+	"github.com/ebbline/ebb/internal/heartbeat"
+	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/service"
+)
+
+// Config configures a [Client]. The zero value is ready to use: an empty field defaults to the
+// environment variable named in its comment.
+//
+// Kafka and registry credentials (EBB_KAFKA_*, EBB_REGISTRY_*), encryption keys (EBB_SEAL_KEY*),
+// record headers (EBB_HEADER_*, EBB_EVENT_TYPE), EBB_HOSTS and EBB_SCHEMA_FILE are read from the
+// environment, as they are by `ebb consumer`.
+type Config struct {
+	// DSN is the connection string of Ebb's PostgreSQL database (EBB_DSN).
+	DSN string
+	// Brokers are the Kafka addresses, as host:port (EBB_BROKERS, comma-separated).
+	Brokers []string
+	// RegistryURLs are the schema registry URLs (EBB_REGISTRY_URL, comma-separated).
+	RegistryURLs []string
+	// DataDir is the data directory of a local `ebb up`, which supplies any address that is still
+	// missing (EBB_DATA). The default is .ebb in the working directory or one of its parents.
+	DataDir string
+	// DestinationsDir is a directory of destination files to register and watch (EBB_DESTINATIONS).
+	// Leave it empty if `ebb up`, `ebb consumer` or `ebb config apply` registers the files.
+	DestinationsDir string
+	// OpsAddr is the listen address for /healthz, /readyz and /metrics (EBB_OPS). The default is a
+	// free port on 127.0.0.1.
+	OpsAddr string
+	// Grace is how long running calls may continue after shutdown starts (EBB_GRACE). The default is
+	// 10 seconds.
+	Grace time.Duration
+	// Logger defaults to [slog.Default].
+	Logger *slog.Logger
+}
+
+// Client serves handlers. Create one with [NewClient], register handlers with [Add], then call
+// [Client.Run].
+type Client struct {
+	cfg      Config
+	handlers map[string]gocall.Handler
+	err      error // invalid registrations
+}
+
+// NewClient returns a client with no handlers. It does not connect.
+func NewClient(cfg Config) *Client { return &Client{cfg: cfg, handlers: map[string]gocall.Handler{}} }
+
+// Add registers h for the named destination. It must be called before [Client.Run], and is not safe
+// for concurrent use. Run returns an error if name is empty or already registered, h is nil, In or
+// Out is a struct with only unexported fields, or h has a Find method that does not match [Finder].
+func Add[In, Out any](c *Client, name string, h Handler[In, Out]) {
+	_, duplicate := c.handlers[name]
+	_, finder := h.(Finder[Out])
+	err := errors.Join(checkFields(reflect.TypeFor[In]()), checkFields(reflect.TypeFor[Out]()))
+	switch {
+	case name == "" || h == nil:
+		err = errors.New("name and handler are required")
+	case duplicate:
+		err = errors.New("already registered")
+	case !finder && reflect.ValueOf(h).MethodByName("Find").IsValid():
+		err = fmt.Errorf("method Find must be func(context.Context, string) (%s, error)", reflect.TypeFor[Out]())
+	}
+	if err != nil {
+		c.err = errors.Join(c.err, fmt.Errorf("consumers: handler %q: %w", name, err))
+		return
+	}
+	c.handlers[name] = adapt(h)
+}
+
+// Run serves the registered handlers until ctx is canceled. It then waits up to [Config.Grace] for
+// running calls and returns nil. Calls that are still running become in doubt.
+//
+// Run waits out PostgreSQL, Kafka and registry outages. It returns an error if the configuration is
+// invalid, credentials are rejected, or the database needs `ebb migrate` or `ebb recover`. Exit the
+// process after an error.
+func (c *Client) Run(ctx context.Context) error {
+	if c.err != nil {
+		return c.err
+	}
+	if len(c.handlers) == 0 {
+		return errors.New("consumers: no handlers are registered")
+	}
+	svc, err := c.cfg.service()
+	if err != nil {
+		return fmt.Errorf("consumers: %w", err)
+	}
+	svc.Name = heartbeat.Handlers(slices.Sorted(maps.Keys(c.handlers)))
+	err = host.Run(ctx, svc, host.Config{
+		Dir: cmp.Or(c.cfg.DestinationsDir, os.Getenv("EBB_DESTINATIONS")), Handlers: c.handlers,
+		Worker: host.ProcessName(), Lookup: config.OSLookup(),
+		Envelope: inbox.Envelope{
+			ID: os.Getenv("EBB_HEADER_ID"), Type: os.Getenv("EBB_HEADER_TYPE"), Version: os.Getenv("EBB_HEADER_VERSION"),
+			Time: os.Getenv("EBB_HEADER_TIME"), TraceParent: os.Getenv("EBB_HEADER_TRACE"), EventType: os.Getenv("EBB_EVENT_TYPE"),
+		},
+	})
+	if errors.Is(err, ctx.Err()) { // canceled during startup
+		return nil
+	}
+	return err
+}
+
+// service applies the defaults.
+func (c Config) service() (svc service.Service, err error) {
+	svc = service.Service{
+		Config: service.Config{
+			DSN: cmp.Or(c.DSN, os.Getenv("EBB_DSN")), DSNSource: "Config.DSN or EBB_DSN",
+			Brokers: listOrEnv(c.Brokers, "EBB_BROKERS"), Registry: listOrEnv(c.RegistryURLs, "EBB_REGISTRY_URL"),
+			SchemaFile: os.Getenv("EBB_SCHEMA_FILE"), Logger: cmp.Or(c.Logger, slog.Default()),
+		},
+		Ops: cmp.Or(c.OpsAddr, os.Getenv("EBB_OPS"), "127.0.0.1:0"), Hosts: listOrEnv(nil, "EBB_HOSTS"), Grace: c.Grace,
+	}
+	if svc.Grace == 0 {
+		svc.Grace, err = time.ParseDuration(cmp.Or(os.Getenv("EBB_GRACE"), "10s"))
+	}
+	if err != nil || svc.Grace <= 0 {
+		return svc, errors.New("the grace period (Config.Grace or EBB_GRACE) must be a positive duration")
+	}
+	err = discover(&svc.Config, cmp.Or(c.DataDir, os.Getenv("EBB_DATA"), ".ebb"))
+	return svc, err
+}
+
+// discover fills missing addresses from a local `ebb up`.
+func discover(cfg *service.Config, dir string) error {
+	if cfg.DSN != "" && len(cfg.Brokers) > 0 && len(cfg.Registry) > 0 {
+		return nil
+	}
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	local, err := runfile.Find(dir)
+	if err != nil {
+		return err
+	}
+	if local.DSN == "" {
+		return fmt.Errorf("%s not found: start `ebb up`, or set EBB_DSN, EBB_BROKERS and EBB_REGISTRY_URL", runfile.Path(dir))
+	}
+	cfg.DSN = cmp.Or(cfg.DSN, local.DSN)
+	if len(cfg.Brokers) == 0 {
+		cfg.Brokers, cfg.EmbeddedKafka = local.Brokers, true
+	}
+	if len(cfg.Registry) == 0 {
+		cfg.Registry, cfg.EmbeddedRegistry = local.Registry, true
+	}
+	return nil
+}
+
+func listOrEnv(list []string, variable string) []string {
+	if len(list) > 0 {
+		return list
+	}
+	return strings.Fields(strings.ReplaceAll(os.Getenv(variable), ",", " "))
+}

@@ -1,0 +1,58 @@
+package config
+
+import (
+	"cmp"
+	"time"
+)
+
+// Methods of the stored requests of a Go handler. They cannot collide with HTTP methods.
+const (
+	MethodDo   = "Do"
+	MethodUndo = "Undo"
+)
+
+// handler parses the rest of a file with "handler: go".
+func (p *fileParser) handler(root *node) {
+	s := p.spec
+	choice(p.reader, root.get("handler"), "handler", "go")
+	s.Handler, s.Single = true, true
+	const httpOnly = "does not apply to a Go handler"
+	p.forbid(root, httpOnly, "base_url", "auth", "headers", "request", "revert", "routes", "otherwise", "lookup")
+	p.forbid(root, httpOnly, answerKeys...)
+	p.forbid(root.get("redact"), httpOnly, "headers")
+	p.forbid(root.get("retry").get("retry_after"), httpOnly, "header", "body", "format", "fallback")
+	p.find(root.get("find"))
+	p.rules(root)
+	p.redact(root)
+
+	route := Route{Pos: root.pos, Call: Call{Method: MethodDo}}
+	if n := root.get("when"); n != nil {
+		route.When = p.condition(n, "when", false)
+	}
+	input := cmp.Or(root.get("input"), &node{kind: kindString, text: "{event:$}", pos: root.pos})
+	route.Call.Body = p.body(input, MethodDo, scope{what: "input", sources: forwardSources})
+	route.Call.URL.Path = Template{Parts: []Part{{Literal: "/" + s.Name}}}
+	s.Routes = []Route{route}
+	p.after(root)
+}
+
+// find parses the declaration that the handler implements Find: a boolean or a mapping.
+func (p *fileParser) find(n *node) {
+	var settle *node
+	if n != nil && n.kind == kindMap {
+		settle = p.fields(n, "find", "settle").get("settle")
+	} else if !p.boolean(n, "find") {
+		return
+	}
+	p.spec.Rules.Lookup = true
+	p.spec.Rules.Settle = p.duration(settle, "find.settle", 30*time.Second, time.Second, 24*time.Hour)
+}
+
+// forbid reports each of the keys that the mapping contains.
+func (p *fileParser) forbid(m *node, why string, keys ...string) {
+	for _, key := range keys {
+		if m.get(key) != nil {
+			p.add(keyPos(m, key), key+" "+why, "remove it")
+		}
+	}
+}

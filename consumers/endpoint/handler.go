@@ -1,0 +1,111 @@
+package endpoint
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/gocall"
+	"github.com/ebbline/ebb/consumers/httpcall"
+	"github.com/ebbline/ebb/consumers/render"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// attemptHandler makes one attempt through a Go handler. The result is redacted and stored like an
+// HTTP response, with the output as the body of a 200.
+func (h *HTTP) attemptHandler(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request) sagastore.AttemptResult {
+	x := httpcall.Exchange{Started: time.Now()}
+	r := h.callHandler(ctx, s, c, request)
+	if r.Skipped {
+		return sagastore.AttemptResult{GivenBack: true}
+	}
+	hide := h.redactor(s)
+	hide.Learn(request)
+	r.Reason = hide.Text(r.Reason)
+	r.Reason = strings.ToValidUTF8(r.Reason[:min(len(r.Reason), maxReason)], "?")
+	r.RetryAfter = min(r.RetryAfter, h.cfg.Live.RetryAfter.Cap)
+	if r.Stack != nil {
+		h.cfg.Logger.ErrorContext(ctx, "handler panicked", "destination", c.Dest, "key", c.Key, "error", r.Reason, "stack", string(r.Stack))
+	}
+	x.Result, x.Sent, x.Ended = r.Result, r.Class != saga.ClassNotSent && r.Class != saga.ClassParked, time.Now()
+	if r.Reason != "" {
+		x.Err = errors.New(r.Reason)
+	}
+	if r.Class == saga.ClassSucceeded {
+		x.Status, x.Body, x.Reply = http.StatusOK, r.Output, render.NewReply(nil, r.Output)
+	}
+	out := h.result(ctx, s, c, request, x)
+	out.Fault = out.Fault || r.Fault
+	return out
+}
+
+// maxReason is the maximum length of a stored error message, in bytes.
+const maxReason = 1000
+
+func (h *HTTP) callHandler(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request) gocall.Result {
+	call := gocall.Call{Key: c.Key, Input: request.Body, Timeout: h.cfg.Live.Timeout, StartBy: c.Deadline, InDoubt: c.InDoubt}
+	switch {
+	case !s.Handler || h.cfg.Handler == nil:
+		return gocall.Park("the destination was switched between HTTP and a Go handler after this step started")
+	case c.LookingUp:
+		return h.find(ctx, s, c)
+	case c.Dir == saga.Do:
+		return h.cfg.Handler.Do(ctx, call)
+	}
+	var ok bool
+	if call.Input, call.Output, ok = request.UndoArguments(); !ok {
+		return gocall.Park("the output of Do is unknown")
+	}
+	return h.cfg.Handler.Undo(ctx, call)
+}
+
+// find resolves an in-doubt Do. The conditions for trusting "not found" are checked before Find is
+// called: afterward, Do could have finished in between.
+func (h *HTTP) find(ctx context.Context, s *config.Spec, c sagastore.Claimed) gocall.Result {
+	var doubt string
+	switch {
+	case !h.cfg.Handler.Locks.Idle(c.Key, c.SinceSent, max(s.Rules.Settle, h.cfg.Live.Rules.Settle)):
+		doubt = "Do may still be running or taking effect"
+	case !h.findsKnownCall(ctx, c):
+		doubt = "Find also failed for a call that is known to have succeeded"
+	}
+	r := h.cfg.Handler.Find(ctx, c.Key, h.cfg.Live.Timeout)
+	if doubt != "" && (r.Class == saga.ClassNotFound || r.Class == saga.ClassRefused) {
+		r.InDoubt, r.Reason = true, r.Reason+", but "+doubt
+	}
+	return r
+}
+
+// findsKnownCall detects a Find that never finds anything, for example because Do does not pass the
+// key on. It reports true if no call has succeeded yet.
+func (h *HTTP) findsKnownCall(ctx context.Context, c sagastore.Claimed) bool {
+	known, _, err := h.cfg.Store.KnownDone(ctx, c.Dest, saga.Do, c.SinceSent)
+	if err != nil {
+		return errors.Is(err, saga.ErrNoStep)
+	}
+	return h.cfg.Handler.Find(ctx, known.Key, h.cfg.Live.Timeout).Class == saga.ClassSucceeded
+}
+
+// renderUndo builds the undo request. For a handler, it holds the original input and the output.
+func renderUndo(s *config.Spec, in render.Input, do render.Request, reply render.Reply) render.Rendered {
+	if !s.Handler {
+		return render.Undo(s, in, do, reply)
+	}
+	if !render.IsJSON(do.Body) || !render.IsJSON(reply.Body()) {
+		return render.Rendered{Class: saga.ClassParked, Reason: "the input or output of Do is unknown"}
+	}
+	do.Method, do.Body = config.MethodUndo, render.UndoBody(do.Body, reply.Body())
+	return render.Rendered{Request: do}
+}
+
+// usableOutput reports whether an output from an operator or a recovery can be passed to Undo. Both
+// may have only the masked copy.
+func usableOutput(output []byte) bool {
+	return len(output) <= gocall.MaxValue && string(bytes.TrimSpace(output)) != "null" &&
+		!bytes.Contains(output, []byte(`"`+render.Mask+`"`))
+}

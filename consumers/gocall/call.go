@@ -1,0 +1,180 @@
+// Package gocall invokes Go handlers and classifies their results, as package httpcall does for HTTP.
+// Applications use package consumers instead.
+package gocall
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"time"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// MaxValue is the maximum size of an encoded input or output, in bytes. An undo request holds both,
+// masked and encrypted, and must fit in one Kafka record.
+const MaxValue = 64 << 10
+
+// Handler is a handler whose input and output are JSON.
+type Handler struct {
+	Do, Undo Func
+	// Find is nil if the handler does not implement it.
+	Find Func
+}
+
+// Func is one method of a Handler.
+type Func func(context.Context, Call) (output []byte, err error)
+
+// Call describes one attempt.
+type Call struct {
+	Key           string
+	Input, Output []byte
+	Timeout       time.Duration
+	// StartBy is the latest start that keeps the timeout within the lease. Zero means no limit.
+	StartBy time.Time
+	// InDoubt is true if an earlier attempt may have taken effect.
+	InDoubt bool
+}
+
+// Error is an error with a known outcome.
+type Error struct {
+	Class      saga.Class
+	RetryAfter time.Duration
+	Err        error
+}
+
+func (e *Error) Error() string { return e.Err.Error() }
+
+func (e *Error) Unwrap() error { return e.Err }
+
+// Result is the outcome of an attempt. Reason and Output are not redacted.
+type Result struct {
+	saga.Result
+	Output []byte
+	// Skipped means that the handler was not invoked and the claim should be released.
+	Skipped bool
+	// Fault means that the result counts toward opening the circuit breaker.
+	Fault bool
+	// Stack is set after a panic.
+	Stack []byte
+}
+
+func outcome(class saga.Class, reason string) Result {
+	return Result{Result: saga.Result{Class: class, Reason: reason, InDoubt: class == saga.ClassUnknown}}
+}
+
+// Park returns the result of a call that cannot be made without operator action.
+func Park(reason string) Result { return outcome(saga.ClassParked, reason) }
+
+// Locker tracks running calls across processes. See [Locks].
+type Locker interface {
+	Acquire(key string) (release func(), err error)
+	Idle(key string, sinceLease, period time.Duration) bool
+}
+
+// Caller invokes one handler. It is safe for concurrent use.
+type Caller struct {
+	Handler Handler
+	Locks   Locker
+	// Abandon is closed when the process stops waiting for running calls.
+	Abandon <-chan struct{}
+}
+
+// Do invokes the handler's Do.
+func (c *Caller) Do(ctx context.Context, call Call) Result {
+	if len(call.Input) > MaxValue {
+		return Park(fmt.Sprintf("input is %d bytes, limit is %d; select fields with `input`", len(call.Input), MaxValue))
+	}
+	return c.exclusive(ctx, c.Handler.Do, call)
+}
+
+// Undo invokes the handler's Undo.
+func (c *Caller) Undo(ctx context.Context, call Call) Result {
+	return c.exclusive(ctx, c.Handler.Undo, call)
+}
+
+// exclusive invokes f while holding the key's lock. It keeps waiting after the timeout, so that an
+// overdue call occupies its concurrency slot and a late success is recorded. The step becomes in
+// doubt in the meantime, when its lease expires.
+func (c *Caller) exclusive(ctx context.Context, f Func, call Call) Result {
+	release, err := c.Locks.Acquire(call.Key)
+	switch {
+	case errors.Is(err, ErrRunning) && !call.InDoubt:
+		return outcome(saga.ClassUnknown, err.Error())
+	case errors.Is(err, ErrRunning):
+		return outcome(saga.ClassRetry, err.Error())
+	case err != nil:
+		return outcome(saga.ClassNotSent, err.Error())
+	}
+	// Checked under the lock, so that no call starts after another process has seen the key idle.
+	if ctx.Err() != nil || !call.StartBy.IsZero() && time.Now().After(call.StartBy) {
+		release()
+		return Result{Skipped: true}
+	}
+	r := c.invoke(ctx, f, call, release)
+	if r.Class == saga.ClassNotFound { // meaningful only from Find
+		return outcome(saga.ClassUnknown, r.Reason)
+	}
+	return r
+}
+
+// Find invokes the handler's Find. It has no side effects, so it is abandoned at the timeout.
+func (c *Caller) Find(ctx context.Context, key string, timeout time.Duration) Result {
+	if c.Handler.Find == nil {
+		return Park("the handler does not implement Find")
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	r := c.invoke(ctx, c.Handler.Find, Call{Key: key, Timeout: timeout}, func() {})
+	if r.Reason != "" {
+		r.Reason = "lookup: " + r.Reason
+	}
+	return r
+}
+
+// invoke runs f in its own goroutine. release is called when f exits, even if it was abandoned.
+func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) Result {
+	done := make(chan Result, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(ctx, call.Timeout)
+		r := outcome(saga.ClassUnknown, "handler called runtime.Goexit")
+		defer func() {
+			if p := recover(); p != nil {
+				r.Reason, r.Fault, r.Stack = fmt.Sprintf("panic: %v", p), true, debug.Stack()
+			}
+			cancel()
+			release()
+			done <- r
+		}()
+		output, err := f(ctx, call)
+		r = classify(ctx, err)
+		r.Output = output
+	}()
+	select {
+	case r := <-done:
+		return r
+	case <-ctx.Done():
+	case <-c.Abandon:
+	}
+	return outcome(saga.ClassUnknown, "handler did not return in time")
+}
+
+func classify(ctx context.Context, err error) Result {
+	known, classified := errors.AsType[*Error](err)
+	switch {
+	case err == nil:
+		return outcome(saga.ClassSucceeded, "")
+	case classified && known.Class == saga.ClassSucceeded: // only the output is unusable
+	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		// An interrupted call cannot know its outcome, however the handler has wrapped the error.
+		return outcome(saga.ClassUnknown, "timed out or canceled: "+err.Error())
+	case !classified:
+		r := outcome(saga.ClassUnknown, err.Error())
+		r.Fault = true
+		return r
+	}
+	r := outcome(known.Class, err.Error())
+	r.RetryAfter = known.RetryAfter
+	return r
+}

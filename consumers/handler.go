@@ -1,0 +1,164 @@
+package consumers
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/ebbline/ebb/consumers/gocall"
+	"github.com/ebbline/ebb/saga"
+)
+
+// Call holds the arguments of one Do or Undo.
+type Call[T any] struct {
+	// IdempotencyKey is the same for every attempt of a call, across restarts and replicas. Do and
+	// Undo have different keys. Pass it to the external system, or store it in the same transaction
+	// as the effect.
+	IdempotencyKey string
+	// Input is the event, or the destination file's input mapping, decoded with encoding/json.
+	Input T
+}
+
+// Handler performs and undoes one step of a saga. Its methods must be safe for concurrent use, and
+// must not leave work running after they return.
+type Handler[In, Out any] interface {
+	// Do performs the step. Ebb stores the output for Undo and for later steps. An error that does not
+	// wrap [Reject], [RetryAfter] or [Unavailable] leaves the step in doubt.
+	Do(ctx context.Context, call Call[In]) (Out, error)
+	// Undo reverses a successful Do. It receives the original input and the unmasked output, and is
+	// never called if the output is unknown.
+	Undo(ctx context.Context, call Call[In], output Out) error
+}
+
+// Finder is an optional interface of a [Handler] that resolves an in-doubt Do. The destination file
+// must declare it with "find: true".
+type Finder[Out any] interface {
+	// Find returns the output of the Do with the given idempotency key. It returns [ErrNotFound] if
+	// that call had no effect, or a [Reject] error if the external system recorded a rejection. It is
+	// retried after any other error or a nil output. Find must not have side effects.
+	Find(ctx context.Context, key string) (Out, error)
+}
+
+// ErrNotFound is returned by Find when the external system has no record of the key.
+var ErrNotFound error = &gocall.Error{Class: saga.ClassNotFound, Err: errors.New("not found")}
+
+// Reject reports that the call had no effect and will never succeed, as with a declined card. A
+// rejected Do compensates the saga. A rejected Undo parks the step. The result is never nil.
+func Reject(err error) error { return classified(saga.ClassRefused, 0, err, "rejected") }
+
+// RetryAfter reports that the call had no effect and should be retried after at least d, as with a
+// rate limit. d is capped by retry.retry_after.cap, 10 minutes by default. The attempt does not count
+// toward retry.max_attempts. The result is never nil.
+func RetryAfter(d time.Duration, err error) error {
+	return classified(saga.ClassRetry, d, err, "retry requested")
+}
+
+// Unavailable reports that the request was certainly not sent, as with a failure to connect. The
+// call is retried with backoff, and counts toward the circuit breaker but not toward
+// retry.max_attempts. Do not use it for a connection that broke mid-call. The result is never nil.
+func Unavailable(err error) error { return classified(saga.ClassNotSent, 0, err, "unavailable") }
+
+func classified(class saga.Class, wait time.Duration, err error, fallback string) error {
+	if err == nil {
+		err = errors.New(fallback)
+	}
+	return &gocall.Error{Class: class, RetryAfter: max(wait, 0), Err: err}
+}
+
+// adapt converts a typed handler to one that takes and returns JSON.
+func adapt[In, Out any](h Handler[In, Out]) gocall.Handler {
+	var adapted gocall.Handler
+	adapted.Do = func(ctx context.Context, c gocall.Call) ([]byte, error) {
+		call, err := decodeCall[In](c)
+		if err != nil {
+			return nil, err
+		}
+		return encodeOutput(h.Do(ctx, call))
+	}
+	adapted.Undo = func(ctx context.Context, c gocall.Call) ([]byte, error) {
+		call, err := decodeCall[In](c)
+		if err != nil {
+			return nil, err
+		}
+		output, err := decodeOutput[Out](c.Output)
+		if err != nil {
+			return nil, &gocall.Error{Class: saga.ClassParked, Err: fmt.Errorf("decode output: %w", err)}
+		}
+		return nil, h.Undo(ctx, call, output)
+	}
+	if finder, ok := h.(Finder[Out]); ok {
+		adapted.Find = func(ctx context.Context, c gocall.Call) ([]byte, error) {
+			output, err := encodeOutput(finder.Find(ctx, c.Key))
+			if string(output) == "null" { // many clients return nil, nil for a missing record
+				return nil, errors.New("nil output; return consumers.ErrNotFound if there is no record")
+			}
+			return output, err
+		}
+	}
+	return adapted
+}
+
+func newDecoder(data []byte) *json.Decoder {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	return d
+}
+
+func decodeCall[In any](c gocall.Call) (Call[In], error) {
+	call := Call[In]{IdempotencyKey: c.Key}
+	if err := newDecoder(c.Input).Decode(&call.Input); err != nil {
+		return call, &gocall.Error{Class: saga.ClassParked, Err: fmt.Errorf("decode input: %w", err)}
+	}
+	return call, nil
+}
+
+// decodeOutput is strict, so that a renamed field or an operator's typo does not reach Undo as a
+// zero value.
+func decodeOutput[Out any](data []byte) (output Out, err error) {
+	d := newDecoder(data)
+	d.DisallowUnknownFields()
+	if err := d.Decode(&output); err != nil {
+		return output, err
+	}
+	if string(bytes.Join(bytes.Fields(data), nil)) == "{}" {
+		if encoded, _ := json.Marshal(&output); string(encoded) != "{}" {
+			return output, errors.New("all fields are missing")
+		}
+	}
+	return output, nil
+}
+
+// encodeOutput encodes the result of Do or Find. A call whose output cannot be stored has still
+// succeeded, and must not be retried.
+func encodeOutput[Out any](output Out, err error) ([]byte, error) {
+	if err != nil {
+		return nil, err
+	}
+	data, err := json.Marshal(&output)
+	if len(data) > gocall.MaxValue {
+		err = fmt.Errorf("%d bytes exceed the limit of %d", len(data), gocall.MaxValue)
+	}
+	if err != nil {
+		return nil, &gocall.Error{Class: saga.ClassSucceeded, Err: fmt.Errorf("encode output: %w", err)}
+	}
+	return data, nil
+}
+
+// checkFields rejects a struct whose fields encoding/json would all drop silently.
+func checkFields(t reflect.Type) error {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	_, fromJSON := reflect.PointerTo(t).MethodByName("UnmarshalJSON")
+	_, fromText := reflect.PointerTo(t).MethodByName("UnmarshalText")
+	if t.Kind() != reflect.Struct || t.NumField() == 0 || fromJSON || fromText ||
+		slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported) {
+		return nil
+	}
+	return fmt.Errorf("%s has no exported fields", t)
+}

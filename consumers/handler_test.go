@@ -1,0 +1,193 @@
+package consumers
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/consumers/gocall"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+func TestImports_ExcludeConsoleAndEmbeddedServers(t *testing.T) {
+	t.Parallel()
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
+	require.NoError(t, err)
+	require.Contains(t, string(out), "/ebb/consumers/worker")
+	require.NotRegexp(t, `/ebb/(console|embedded|ops|cmd|test)\b|/kfake`, string(out))
+}
+
+type record struct {
+	ID  int64 `json:"id"`
+	PIN any   `json:"pin"`
+}
+
+// fake is a handler whose Do calls a function and whose Undo records its arguments.
+type fake struct {
+	do     func(context.Context) (record, error)
+	undone []record
+}
+
+func (f *fake) Do(ctx context.Context, _ Call[record]) (record, error) { return f.do(ctx) }
+
+func (f *fake) Undo(_ context.Context, call Call[record], output record) error {
+	f.undone = append(f.undone, call.Input, output)
+	return nil
+}
+
+func (*fake) Find(context.Context, string) (record, error) { return record{}, ErrNotFound }
+
+const file = "{ destination: vault, on: E, handler: go, find: true, redact: { body: [$.pin] } }"
+
+// fixture is an endpoint with an in-memory store and locks.
+type fixture struct {
+	*endpoint.HTTP
+	step     sagastore.Claimed
+	idle     bool
+	knownErr error
+}
+
+func (*fixture) VersionOf(context.Context, string, int) (*sagastore.Version, error) {
+	return &sagastore.Version{Destination: sagastore.Destination{Source: []byte(file)}}, nil
+}
+
+func (*fixture) Versions(context.Context) ([]*sagastore.Version, error) { return nil, nil }
+
+func (f *fixture) KnownDone(context.Context, string, saga.Direction, time.Duration) (sagastore.OpenStep, bool, error) {
+	return sagastore.OpenStep{}, false, f.knownErr
+}
+
+func (*fixture) Acquire(string) (func(), error) { return func() {}, nil }
+
+func (f *fixture) Idle(string, time.Duration, time.Duration) bool { return f.idle }
+
+func setup(t *testing.T, h *fake) *fixture {
+	spec, err := config.Parse("vault.yaml", []byte(file))
+	require.NoError(t, err)
+	env := map[string]string{"EBB_SEAL_KEY": strings.Repeat("A", 43) + "="}
+	f := &fixture{step: sagastore.Claimed{Dest: "vault", Dir: saga.Do, EventBody: []byte(`{"id":9007199254740993,"pin":"in-secret"}`)}}
+	f.HTTP, err = endpoint.New(endpoint.Config{
+		Live: spec, Store: f, Handler: &gocall.Caller{Handler: adapt(h), Locks: f},
+		Lookup: config.Lookup{Env: func(name string) (string, bool) { return env[name], true }},
+	})
+	require.NoError(t, err)
+	f.step.Content = f.Prepare(t.Context(), f.step, nil).Content
+	return f
+}
+
+func (f *fixture) undo(t *testing.T, content []byte) saga.Class {
+	return f.Attempt(t.Context(), sagastore.Claimed{Dest: "vault", Dir: saga.Undo, Content: content}).Result.Class
+}
+
+func TestDo_ClassifiesAndRedactsErrors(t *testing.T) {
+	t.Parallel()
+	cause := errors.New("bad pin in-secret")
+	for name, c := range map[string]struct {
+		do   func() error
+		want saga.Class
+	}{
+		"wrapped rejection": {func() error { return fmt.Errorf("charge: %w", Reject(cause)) }, saga.ClassRefused},
+		"nil rejection":     {func() error { return Reject(nil) }, saga.ClassRefused},
+		"retry":             {func() error { return RetryAfter(time.Second, cause) }, saga.ClassRetry},
+		"unavailable":       {func() error { return Unavailable(cause) }, saga.ClassNotSent},
+		"unclassified":      {func() error { return cause }, saga.ClassUnknown},
+		"rejected timeout":  {func() error { return Reject(context.DeadlineExceeded) }, saga.ClassUnknown},
+		"not found":         {func() error { return ErrNotFound }, saga.ClassUnknown},
+		"panic":             {func() error { panic(Reject(cause)) }, saga.ClassUnknown},
+		"goexit":            {func() error { runtime.Goexit(); return nil }, saga.ClassUnknown},
+	} {
+		f := setup(t, &fake{do: func(context.Context) (record, error) { return record{}, c.do() }})
+		got := f.Attempt(t.Context(), f.step)
+		require.Equal(t, c.want, got.Result.Class, name)
+		require.NotContains(t, got.Result.Reason+got.Exchange.Err, "in-secret", name)
+	}
+}
+
+func TestUndo_ReceivesExactUnmaskedValues(t *testing.T) {
+	t.Parallel()
+	output := record{ID: 1<<63 - 1, PIN: json.Number("1.10")}
+	h := &fake{do: func(context.Context) (record, error) { return output, nil }}
+	f := setup(t, h)
+	got := f.Attempt(t.Context(), f.step)
+	require.NotRegexp(t, `in-secret|1\.10`, string(slices.Concat(f.step.Content, got.Undo, got.Exchange.Body)))
+	require.Equal(t, saga.ClassSucceeded, f.undo(t, got.Undo))
+	require.Equal(t, []record{{ID: 1<<53 + 1, PIN: "in-secret"}, output}, h.undone)
+}
+
+func TestDo_UnstorableOutputSucceedsWithoutUndo(t *testing.T) {
+	t.Parallel()
+	for _, value := range []any{make(chan int), strings.Repeat("x", gocall.MaxValue)} {
+		f := setup(t, &fake{do: func(context.Context) (record, error) { return record{PIN: value}, nil }})
+		got := f.Attempt(t.Context(), f.step)
+		require.Equal(t, saga.ClassSucceeded, got.Result.Class)
+		require.Equal(t, saga.RevertBroken, got.Result.Revert)
+		require.Contains(t, got.Exchange.Err, "encode output")
+	}
+}
+
+func TestUndo_RequiresKnownOutput(t *testing.T) {
+	t.Parallel()
+	h := &fake{}
+	f := setup(t, h)
+	step := sagastore.OpenStep{Claimed: f.step, Sent: true}
+	resolve := func(output string) sagastore.Resolution {
+		return f.Resolve(t.Context(), step, &sagastore.Response{Body: []byte(output)})
+	}
+	require.Equal(t, saga.RevertBroken, f.Resolve(t.Context(), step, nil).Revert)
+	for _, output := range []string{"", "null", "done", `{"id":1,"pin":"***"}`} {
+		require.Equal(t, saga.RevertBroken, resolve(output).Revert, output)
+	}
+	for _, output := range []string{"{ }", `{"typo":1}`, `{"id":"x"}`} {
+		require.Equal(t, saga.ClassParked, f.undo(t, resolve(output).Undo), output)
+	}
+	require.Empty(t, h.undone)
+	require.Equal(t, saga.ClassSucceeded, f.undo(t, resolve(`{"id":1}`).Undo))
+}
+
+func TestFind_NotFoundRequiresIdleKeyAndWorkingFinder(t *testing.T) {
+	t.Parallel()
+	f := setup(t, &fake{})
+	f.step.LookingUp, f.knownErr = true, saga.ErrNoStep
+	require.True(t, f.Attempt(t.Context(), f.step).Result.InDoubt, "Do is running")
+	f.idle = true
+	require.False(t, f.Attempt(t.Context(), f.step).Result.InDoubt)
+	f.knownErr = nil
+	require.True(t, f.Attempt(t.Context(), f.step).Result.InDoubt, "Find misses a known call")
+}
+
+type wrongFinder struct{ *fake }
+
+func (wrongFinder) Find(string) {}
+
+func TestRun_RejectsInvalidRegistrations(t *testing.T) {
+	t.Parallel()
+	c := NewClient(Config{DataDir: t.TempDir()})
+	require.ErrorContains(t, c.Run(t.Context()), "no handlers")
+	Add(c, "a", &fake{})
+	Add(c, "a", &fake{})
+	Add(c, "b", wrongFinder{})
+	Add(c, "c", struct{ Handler[record, fake] }{})
+	for _, want := range []string{"already registered", "method Find must be", "no exported fields"} {
+		require.ErrorContains(t, c.Run(t.Context()), want)
+	}
+}
+
+func TestHandlerFile_RejectsHTTPKeys(t *testing.T) {
+	t.Parallel()
+	for _, key := range []string{"base_url: x", "revert: none", "classify: []", "lookup: {}", "redact: { headers: [A] }"} {
+		_, err := config.Parse("a.yaml", []byte("destination: a\non: E\nhandler: go\n"+key))
+		require.ErrorContains(t, err, "does not apply to a Go handler", key)
+	}
+}

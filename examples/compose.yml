@@ -1,0 +1,36 @@
+# Adds the ledger handler and its database to docker-compose.yml. See README.md in this directory.
+services:
+  ledger:
+    build: { context: ., target: ledger }
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    environment:
+      EBB_DSN: postgres://pipeline:${PIPELINE_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
+      EBB_BROKERS: kafka:9092
+      EBB_REGISTRY_URL: http://registry:8080/apis/ccompat/v7
+      EBB_OPS: 0.0.0.0:8081
+      DATABASE_URL: postgres://postgres:ledger@ledger-db:5432/postgres?sslmode=disable
+    restart: unless-stopped
+    stop_grace_period: 30s
+    healthcheck:
+      test: ["CMD", "/usr/local/bin/ebb", "health"]
+      start_period: 240s
+      start_interval: 500ms
+    depends_on:
+      migrate: { condition: service_completed_successfully }
+      ledger-db: { condition: service_healthy }
+
+  ledger-db:
+    image: ${POSTGRES_IMAGE}
+    environment:
+      POSTGRES_PASSWORD: ledger # example only; no port is published
+    volumes: ["ledger:/var/lib/postgresql/data"]
+    restart: unless-stopped
+    healthcheck:
+      test: ["CMD", "pg_isready", "-q", "-h", "127.0.0.1", "-U", "postgres"]
+      start_period: 240s
+      start_interval: 500ms
+
+volumes:
+  ledger:

@@ -1,0 +1,10 @@
+# A Go handler that does not deduplicate: only Find prevents a duplicate.
+destination: goHandler
+on: OrderCreated
+handler: go
+find: { settle: 1s }
+timeout: 1s
+concurrency: 64
+retry: { max_attempts: 100, base: 50ms, max: 1s }
+breaker: { after: 20, probe: 100ms, probe_max: 1s }
+patience: 1h
