@@ -89,7 +89,7 @@ func (c *connectorApplyCmd) Run(e *env) error {
 		return err
 	}
 	if c.Stopped && !c.DryRun {
-		ctx, cancel := context.WithTimeout(e.ctx, following)
+		ctx, cancel := context.WithTimeout(e.ctx, connector.TransitionTimeout)
 		defer cancel()
 		if err := connector.TakeOver(ctx, client, c.Name); err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/ebbline/ebb/cmd/internal/demo"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/internal/lifecycle"
@@ -52,13 +53,14 @@ func exitOf(err error) int {
 	switch {
 	case isAny[*usageError](err), isAny[*lifecycle.TakenError](err), isAny[*connector.InvalidError](err), isAny[*reconcile.TooManyError](err),
 		isAny[*auth.SettingError](err), isAny[*service.ConfigError](err), isAny[*destinations.UnknownError](err),
-		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid):
+		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL):
 		return exitUsage
 	case isAny[*unreachableError](err), isAny[*pgconn.ConnectError](err), isAny[*schemas.UnavailableError](err),
 		isAny[*connector.UnreachableError](err), isAny[*auth.RefusedError](err), isAny[*auth.UnreachableError](err),
-		errors.Is(err, dbidentity.ErrNotVerified):
+		errors.Is(err, dbidentity.ErrNotVerified), isAny[*demo.UnreachableError](err):
 		return exitUnreachable
-	case isAny[*unknownError](err), isAny[*connector.UnknownError](err), isAny[*reconcile.NoSlotError](err), bulk.IsMissing(err):
+	case isAny[*unknownError](err), isAny[*connector.UnknownError](err), isAny[*reconcile.NoSlotError](err), bulk.IsMissing(err),
+		isAny[*recovery.NoConnectorError](err):
 		return exitNotFound
 	case bulk.IsRefused(err), isAny[*dbidentity.RefusedError](err), isAny[*dbidentity.BusyError](err), isAny[*streamingError](err),
 		errors.Is(err, recovery.ErrContradicted), errors.Is(err, errOldData), errors.Is(err, errKept):

@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -88,7 +89,7 @@ func (in *infra) setUp(e *env, f infraFlags, partitions int32) error {
 	if _, err := republish.EnsureTopics(ctx, in.run.DSN, in.run.Brokers, topicSpecs(partitions, 1)); err != nil {
 		return err
 	}
-	if err := rewind(ctx, in.run.DSN, in.run.Brokers, f.Sync, e.log); err != nil {
+	if err := recovery.Rewind(ctx, in.run.DSN, in.run.Brokers, f.Sync, e.log); err != nil {
 		return err
 	}
 	client, err := schemas.NewClient(schemas.ClientConfig{URLs: in.run.Registry, Logger: e.log})

@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/cmd/internal/demo"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -115,18 +116,18 @@ func (p *pipeline) lines(args ...string) []map[string]any {
 // order creates an order and returns its id.
 func (p *pipeline) order(customer, amount string) string {
 	p.t.Helper()
-	o, err := orderAPI{base: p.run.HTTP, http: http.DefaultClient}.create(testkit.Within(p.t), rand.Text(),
-		newOrder{CustomerID: customer, TotalAmount: json.Number(amount), Currency: "USD", ShippingType: "domestic"})
+	o, err := demo.Client{URL: p.run.HTTP, HTTP: http.DefaultClient}.Create(testkit.Within(p.t), rand.Text(),
+		demo.NewOrder{CustomerID: customer, TotalAmount: json.Number(amount), Currency: "USD", ShippingType: "domestic"})
 	require.NoError(p.t, err)
 	return strconv.FormatInt(o.ID, 10)
 }
 
 // ended creates an order and waits until its saga has ended, or waits for a person.
-func (p *pipeline) ended(customer, amount string) ended {
+func (p *pipeline) ended(customer, amount string) demo.Result {
 	p.t.Helper()
 	id, err := strconv.ParseInt(p.order(customer, amount), 10, 64)
 	require.NoError(p.t, err)
-	end, err := (&demo{api: orderAPI{base: p.run.HTTP, http: http.DefaultClient}}).await(testkit.Within(p.t), id)
+	end, err := demo.Client{URL: p.run.HTTP, HTTP: http.DefaultClient}.Await(testkit.Within(p.t), id)
 	require.NoError(p.t, err)
 	return end
 }
@@ -329,7 +330,7 @@ func (p *pipeline) waits(t *testing.T) {
 
 // parks creates an order for which billing has no route, which parks the step.
 func (p *pipeline) parks(t *testing.T) {
-	parked := p.ended("c-5", "7").saga
+	parked := p.ended("c-5", "7").Saga
 	require.NotEmpty(t, parked.Attention)
 	id := parked.ID
 	golden(t, "saga-show-parked", p.ok("saga", "show", id))

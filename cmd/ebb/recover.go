@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,14 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -95,33 +90,6 @@ func (c *recoverCmd) Run(e *env) error {
 	return out.Err()
 }
 
-// recover restores the database and the change stream. With --dry-run it only inspects them.
-func (c *recoverCmd) recover(e *env, s *service.Session, cdc *lostConnector, stream republish.Config) (recovered, error) {
-	out := recovered{Stream: new(republish.Loss), Connector: cdc}
-	restoreStream := func(ctx context.Context) error { return cdc.restore(ctx, stream, out.Stream) }
-	r, err := c.open(e, s, restoreStream)
-	if err != nil {
-		return out, err
-	}
-	defer r.Close()
-	if err := r.CheckOwner(e.ctx); isAny[*dbidentity.RefusedError](err) {
-		return out, fmt.Errorf("%w. Nothing was changed. Only to shut the other database out permanently, pass --takeover", err)
-	} else if err != nil {
-		return out, err
-	}
-	if *out.Stream, err = cdc.find(e.ctx, stream); err != nil {
-		return out, err
-	}
-	if c.DryRun {
-		out.Report, err = r.Look(e.ctx)
-		return out, err
-	}
-	if out.Report, err = r.Apply(e.ctx); err == nil && out.Reason == "" && len(out.Stream.Reasons) > 0 {
-		err = restoreStream(e.ctx) // only the stream needs recovery
-	}
-	return out, err
-}
-
 // session is like that of an operator's command, on connections that do not count as those of a role.
 func (c *recoverCmd) session(e *env) (*service.Session, error) {
 	w := c.where
@@ -129,33 +97,17 @@ func (c *recoverCmd) session(e *env) (*service.Session, error) {
 	return e.openSoon(w, 4)
 }
 
-func (c *recoverCmd) open(e *env, s *service.Session, stream func(ctx context.Context) error) (*recovery.Recovery, error) {
+func (c *recoverCmd) recover(e *env, s *service.Session, cdc *recovery.Connector, stream republish.Config) (recovery.Result, error) {
 	orders, err := postgres.New(postgres.Config{Pool: s.Pool, Encoder: s.Codec, Logger: e.log})
 	if err != nil {
-		return nil, err
+		return recovery.Result{}, err
 	}
-	return recovery.Open(e.ctx, recovery.Config{
+	return recovery.Run(e.ctx, recovery.Config{
 		Pool: s.Pool, Store: s.Store, Orders: orders, Codec: s.Codec, Identity: identityConfig(c.where, s.Kafka, e.log), Envelope: c.envelope(),
-		Stream: stream,
-		Resolve: func(ctx context.Context, step sagastore.OpenStep, reply *sagastore.Response) sagastore.Resolution {
-			return proofOf(ctx, s, step, reply)
-		},
+		Stream: stream, Connector: cdc, DryRun: c.DryRun,
 		InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
 		Who: e.by, Reason: c.Reason, Logger: e.log,
 	})
-}
-
-// proofOf renders the undo request by the file of the version that the step is pinned to. If that file cannot be read,
-// the undo has to be done by hand.
-func proofOf(ctx context.Context, s *service.Session, step sagastore.OpenStep, reply *sagastore.Response) sagastore.Resolution {
-	out, err := endpoint.ResolutionOf(ctx, s.Store, step, reply)
-	if err != nil {
-		out = sagastore.Resolution{Reply: reply, Route: step.Route}
-		if step.Dir == saga.Do {
-			out.Revert = saga.RevertBroken
-		}
-	}
-	return out
 }
 
 func printRecovery(w io.Writer, r *recovery.Report) {

@@ -14,8 +14,6 @@ import (
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/service"
 )
@@ -96,16 +94,13 @@ Examples:
   ebb relay --hand-back --connect http://127.0.0.1:8083`
 }
 
-// following bounds the wait for the connector to stop or resume.
-const following = 2 * time.Minute
-
 // takeOver stops the connector and lets the relay begin at the slot's position.
 func (c *relayCmd) takeOver(e *env, at service.Kafka) error {
 	client, err := c.client()
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(e.ctx, following)
+	ctx, cancel := context.WithTimeout(e.ctx, connector.TransitionTimeout)
 	defer cancel()
 	if err := connector.TakeOver(ctx, client, c.Name); err != nil {
 		return err
@@ -114,7 +109,7 @@ func (c *relayCmd) takeOver(e *env, at service.Kafka) error {
 	if err := failpoint.Hit("takeover.stopped"); err != nil {
 		return err
 	}
-	if err := awaitFree(ctx, c.DSN, c.Slot); err != nil {
+	if err := connector.AwaitSlotFree(ctx, c.DSN, c.Slot); err != nil {
 		return err
 	}
 	// The connector has moved the slot, so everything before it is in Kafka. Any other refusal remains.
@@ -130,33 +125,6 @@ func (c *relayCmd) takeOver(e *env, at service.Kafka) error {
 	return failpoint.Hit("takeover.accepted")
 }
 
-// awaitFree waits until the slot has no reader.
-func awaitFree(ctx context.Context, dsn, slot string) error {
-	for {
-		busy, err := streamed(ctx, dsn, slot)
-		if err != nil || !busy {
-			return err
-		}
-		if !sleep.For(ctx, 200*time.Millisecond) {
-			return fmt.Errorf("slot %s is still in use: stop the other connector or relay, then run the same command again", slot)
-		}
-	}
-}
-
-// streamed reports whether the slot has a reader.
-func streamed(ctx context.Context, dsn, slot string) (busy bool, err error) {
-	conn, err := pgsession.Connect(ctx, dsn, "ebb-takeover")
-	if err != nil {
-		return false, err
-	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	err = conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)", slot).Scan(&busy)
-	if err != nil {
-		return false, fmt.Errorf("look at slot %s: %w", slot, err)
-	}
-	return busy, nil
-}
-
 // streamingError means that the relay still streams.
 type streamingError struct{ slot string }
 
@@ -170,14 +138,14 @@ func (c *relayCmd) handBack(e *env) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(e.ctx, following)
+	ctx, cancel := context.WithTimeout(e.ctx, connector.TransitionTimeout)
 	defer cancel()
 	status, err := client.Status(ctx, c.Name)
 	if err != nil {
 		return err
 	}
 	if status.Connector.State == connector.Stopped {
-		busy, err := streamed(ctx, c.DSN, c.Slot)
+		busy, err := connector.SlotActive(ctx, c.DSN, c.Slot)
 		if err != nil {
 			return err
 		}

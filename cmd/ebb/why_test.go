@@ -140,11 +140,11 @@ func TestEveryWaitingOrderSaysWhy(t *testing.T) {
 
 	// Any id leads to the order.
 	done := p.ended("kim", "7")
-	order := strconv.FormatInt(done.order.ID, 10)
+	order := strconv.FormatInt(done.Order.ID, 10)
 	effects := p.lines("simulator", "ledger", "--order", order, "--destination", "billing")
 	is := "order " + order + ` was done at .* by .*billing.*\n  event: OrderCreated, committed at `
 	for id, says := range map[string]string{
-		order: "^" + is, done.saga.ID: "^" + is, done.saga.Steps[0].Key: "^" + is, "kim": "^the newest of customer kim: " + is,
+		order: "^" + is, done.Saga.ID: "^" + is, done.Saga.Steps[0].Key: "^" + is, "kim": "^the newest of customer kim: " + is,
 		effects[0]["resource"].(string): `^matched \$\S+ in a response from billing: ` + is,
 	} {
 		require.Regexp(t, says, p.ok("why", id), id)

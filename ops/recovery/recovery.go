@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/producer/outcome"
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/dbidentity"
@@ -33,10 +34,12 @@ type Config struct {
 	Codec    *schemas.Codec
 	Identity dbidentity.Config
 	Envelope inbox.Envelope
-	// Stream restores the way from the outboxes to Kafka.
-	Stream func(ctx context.Context) error
-	// Resolve returns the undo of a step from the destination's file, if the step's event does not have it.
-	Resolve func(ctx context.Context, step sagastore.OpenStep, reply *sagastore.Response) sagastore.Resolution
+	// Stream describes the change stream from the outboxes to Kafka.
+	Stream republish.Config
+	// Connector is nil if only the relay streams.
+	Connector *Connector
+	// DryRun makes Run report what was lost without changing anything.
+	DryRun bool
 	// InFlight is how long a request that was sent may still take effect.
 	InFlight time.Duration
 	// NothingLost states that the server kept every commit, so that no step is in doubt. Apply refuses it if Kafka shows otherwise.
@@ -94,12 +97,14 @@ type Done struct {
 	WithoutSaga  int `json:"withoutSaga"`
 }
 
-// Recovery compares the database with Kafka and restores it. Create it with Open, and close it after use.
+// Recovery compares the database with Kafka and restores it. See [Run].
 type Recovery struct {
 	cfg      Config
 	identity *dbidentity.Recovery
 	client   *kgo.Client
 	admin    *kadm.Client
+
+	streamLoss republish.Loss
 }
 
 // Open connects to the database and to Kafka.
@@ -115,7 +120,7 @@ func Open(ctx context.Context, cfg Config) (*Recovery, error) {
 		client.Close()
 		return nil, err
 	}
-	return &Recovery{cfg, identity, client, kadm.NewClient(client)}, nil
+	return &Recovery{cfg: cfg, identity: identity, client: client, admin: kadm.NewClient(client)}, nil
 }
 
 // Close releases the lock on the database.
@@ -233,7 +238,7 @@ func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Iden
 		name string
 		run  func(ctx context.Context, out *Report, id *dbidentity.Identity) error
 	}{
-		{"stream", func(ctx context.Context, _ *Report, _ *dbidentity.Identity) error { return r.cfg.Stream(ctx) }},
+		{"stream", func(ctx context.Context, _ *Report, _ *dbidentity.Identity) error { return r.restoreStream(ctx) }},
 		{"ids", r.ids}, {"orders", r.orders}, {"destinations", r.destinations}, {"sagas", r.sagas}, {"decisions", r.decisions},
 		{"results", r.results}, {"groups", r.groups},
 	} {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -177,7 +178,10 @@ func (r *Recovery) proven(ctx context.Context, p sagastore.LostStep) sagastore.L
 	if p.Request != nil { // not stored yet; its route determines the undo
 		step.Sent, step.Content, step.Route = true, p.Request, p.Route
 	}
-	proof := r.cfg.Resolve(ctx, step, p.Reply)
+	proof, err := endpoint.ResolutionOf(ctx, r.cfg.Store, step, p.Reply)
+	if err != nil {
+		return p // an operator has to undo the step
+	}
 	p.Revert, p.Undo = proof.Revert, proof.Undo
 	return p
 }

@@ -1,4 +1,4 @@
-package main
+package recovery
 
 import (
 	"context"
@@ -13,11 +13,11 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// rewind resets stored offsets to the ends of their topics if the embedded broker has fewer records than were read.
+// Rewind resets stored offsets to the ends of their topics if the embedded broker has fewer records than were read.
 // After a power cut it may lack the last ones, which the relay sends again, none of them at a lower offset than before;
 // see kafkaserver.BrokerConfig.Resent. It also counts from 0 again when it starts with a topic whose records have all
 // expired.
-func rewind(ctx context.Context, dsn string, brokers []string, sync bool, log *slog.Logger) error {
+func Rewind(ctx context.Context, dsn string, brokers []string, sync bool, log *slog.Logger) error {
 	client, err := kafkaclient.New(brokers, nil)
 	if err != nil {
 		return err

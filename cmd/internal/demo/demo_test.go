@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"net/http"
@@ -32,11 +32,11 @@ func TestTheDemoAsksAgainWhileRolesAreRestarted(t *testing.T) {
 		}
 	}))
 	defer srv.Close()
-	api := orderAPI{base: srv.URL, http: srv.Client()}
-	o, err := api.get(t.Context(), 7)
+	api := Client{URL: srv.URL, HTTP: srv.Client()}
+	o, err := api.Get(t.Context(), 7)
 	require.NoError(t, err)
 	require.EqualValues(t, 7, o.ID)
-	_, err = api.get(t.Context(), 7)
+	_, err = api.Get(t.Context(), 7)
 	require.ErrorContains(t, err, "no such order")
 	require.EqualValues(t, 4, asked.Load())
 }

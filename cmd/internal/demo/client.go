@@ -1,0 +1,108 @@
+package demo
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/saga/sagastore"
+)
+
+// ErrInvalidURL means that Client.URL cannot be parsed.
+var ErrInvalidURL = errors.New("the address of the order API is not a URL such as http://127.0.0.1:8080")
+
+// UnreachableError means that the order API is not responding or not ready.
+type UnreachableError struct{ error }
+
+func (e *UnreachableError) Unwrap() error { return e.error }
+
+// Client calls the order service for the demo.
+type Client struct {
+	URL    string // such as http://127.0.0.1:8080
+	HTTP   *http.Client
+	Source string // appended to errors: where URL was configured
+}
+
+// NewOrder is the request that creates an order.
+type NewOrder struct {
+	CustomerID   string      `json:"customerId"`
+	TotalAmount  json.Number `json:"totalAmount"`
+	Currency     string      `json:"currency"`
+	ShippingType string      `json:"shippingType"`
+}
+
+// Order is an order as the API returns it.
+type Order struct {
+	ID               int64                `json:"id"`
+	TotalAmount      json.Number          `json:"totalAmount"`
+	Sagas            []sagastore.SagaView `json:"sagas"`
+	SagasUnavailable bool                 `json:"sagasUnavailable"`
+}
+
+// Create creates an order, once per key.
+func (a Client) Create(ctx context.Context, key string, n NewOrder) (Order, error) {
+	return a.until(ctx, func() (Order, error) { return a.call(ctx, http.MethodPost, "/api/orders", key, n) })
+}
+
+// Get returns an order with its sagas.
+func (a Client) Get(ctx context.Context, id int64) (Order, error) {
+	return a.until(ctx, func() (Order, error) {
+		return a.call(ctx, http.MethodGet, "/api/orders/"+strconv.FormatInt(id, 10), "", nil)
+	})
+}
+
+// until repeats a request until the API answers: roles may be starting or restarting.
+func (a Client) until(ctx context.Context, ask func() (Order, error)) (Order, error) {
+	for {
+		o, err := ask()
+		if _, retry := errors.AsType[*UnreachableError](err); !retry || !sleep.For(ctx, 200*time.Millisecond) {
+			return o, err
+		}
+	}
+}
+
+func (a Client) call(ctx context.Context, method, path, key string, in any) (o Order, err error) {
+	body, err := json.Marshal(in)
+	if err != nil {
+		return o, err
+	}
+	req, err := http.NewRequestWithContext(ctx, method, a.URL+path, bytes.NewReader(body))
+	if err != nil {
+		return o, fmt.Errorf("%w%s", ErrInvalidURL, a.Source)
+	}
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Idempotency-Key", key)
+	resp, err := a.HTTP.Do(req)
+	if err != nil {
+		return o, &UnreachableError{fmt.Errorf("%w%s", &auth.UnreachableError{Server: "the order API", Err: err}, a.Source)}
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, 64<<20))
+	if err != nil {
+		return o, &UnreachableError{err}
+	}
+	var problem struct{ Title, Detail string }
+	if resp.StatusCode < 300 {
+		err = json.Unmarshal(text, &o)
+	} else if err = json.Unmarshal(text, &problem); problem.Title+problem.Detail == "" {
+		err = errors.New("a problem has a title")
+	}
+	switch {
+	case err != nil: // while containers restart, one may briefly have the address of another
+		return o, &UnreachableError{fmt.Errorf("what answers at %s is not the order API%s", a.URL, a.Source)}
+	case resp.StatusCode == http.StatusServiceUnavailable, o.SagasUnavailable:
+		return o, &UnreachableError{fmt.Errorf("the order API is not ready: %s", cmp.Or(problem.Detail, problem.Title, "the saga store does not answer"))}
+	case resp.StatusCode >= 300:
+		return o, fmt.Errorf("the order API answered %d: %s", resp.StatusCode, cmp.Or(problem.Detail, problem.Title))
+	}
+	return o, nil
+}

@@ -1,0 +1,179 @@
+// Package demo sends sample orders to the order API and checks their outcomes against the
+// ledger of the simulated destinations.
+package demo
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// Demo creates orders through the API and prints how each ends.
+type Demo struct {
+	Orders      int
+	First       int    // number of the first order
+	KeyPrefix   string // prefix of the idempotency keys; another demo with the same prefix continues with the same orders
+	Concurrency int    // concurrent requests; with one, order ids follow the order of the numbers
+	API         Client
+	Simulator   *simulator.Client // nil without simulated destinations
+	Out         io.Writer
+}
+
+// Run creates the orders and waits for them. It fails if the ledger does not match their outcomes.
+func (d *Demo) Run(ctx context.Context) error {
+	ids := make([]int64, d.Orders)
+	creating, creatingCtx := errgroup.WithContext(ctx)
+	creating.SetLimit(d.Concurrency)
+	for n := range ids {
+		creating.Go(func() error {
+			o, err := d.API.Create(creatingCtx, fmt.Sprintf("%s-%04d", d.KeyPrefix, d.First+n), demoOrder(d.First+n))
+			ids[n] = o.ID
+			return err
+		})
+	}
+	if err := creating.Wait(); err != nil {
+		return err
+	}
+	ends := make([]Result, d.Orders)
+	var completed, compensated, parked int
+	for n, id := range ids {
+		end, err := d.API.Await(ctx, id)
+		if err != nil {
+			return fmt.Errorf("order %d: %w", id, err)
+		}
+		switch ends[n] = end; {
+		case end.Saga.Attention != "":
+			parked++
+		case end.Saga.State == "COMPLETED":
+			completed++
+		default:
+			compensated++
+		}
+		fmt.Fprintln(d.Out, end)
+	}
+	ledger, ok, err := d.ledger(ctx, ends)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(d.Out, "%d sagas: %d completed, %d compensated, %d parked, 0 open; ledger %s\n", d.Orders, completed, compensated, parked, ledger)
+	if !ok {
+		return errors.New("the demo did not end well")
+	}
+	return nil
+}
+
+func demoOrder(n int) NewOrder {
+	o := NewOrder{
+		CustomerID: fmt.Sprintf("customer-%d", n), TotalAmount: json.Number(fmt.Sprintf("%d.%02d", 10*n, n%100)), Currency: "USD", ShippingType: "domestic",
+	}
+	if n%3 == 0 {
+		o.ShippingType = "international"
+	}
+	if n%5 == 0 { // refused, by each destination in turn
+		o.CustomerID += "-refuse-" + []string{"inventory", "fraudCheck", "shipping", "billing"}[(n/5-1)%4]
+	}
+	return o
+}
+
+// Result is an order with its finished or parked saga.
+type Result struct {
+	Order Order
+	Saga  sagastore.SagaView
+}
+
+// Await waits until the order's saga has ended or waits for a person.
+func (a Client) Await(ctx context.Context, id int64) (Result, error) {
+	for {
+		o, err := a.Get(ctx, id)
+		if err != nil {
+			return Result{}, err
+		}
+		for _, v := range o.Sagas {
+			if v.EventType == schemas.EventOrderCreated && (v.State == "COMPLETED" || v.State == "COMPENSATED" || v.Attention != "") {
+				return Result{o, v}, nil
+			}
+		}
+		if !sleep.For(ctx, 20*time.Millisecond) {
+			return Result{}, ctx.Err()
+		}
+	}
+}
+
+// String formats one order: final state, steps in the order of the plan, undo order, time.
+func (e Result) String() string {
+	state := e.Saga.State
+	if e.Saga.Attention != "" {
+		state = "PARKED"
+	}
+	var steps, undone []string
+	all := slices.Clone(e.Saga.Steps)
+	slices.SortStableFunc(all, func(x, y sagastore.StepView) int { return x.UpdatedAt.Compare(y.UpdatedAt) })
+	for _, t := range all {
+		if t.Direction == "undo" && t.State == "SUCCEEDED" {
+			undone = append(undone, t.Destination)
+		}
+	}
+	for _, t := range e.Saga.Steps {
+		if t.Direction == "do" {
+			steps = append(steps, t.Destination+" "+strings.ToLower(t.State))
+		}
+	}
+	if undone == nil {
+		undone = []string{"-"}
+	}
+	took := max(e.Saga.UpdatedAt.Sub(e.Saga.CreatedAt), 0)
+	return fmt.Sprintf("order %-4d %-12s %s | undone: %s | %s", e.Order.ID, state, strings.Join(steps, ", "), strings.Join(undone, ", "), took.Round(time.Millisecond))
+}
+
+// ledger says whether the simulated destinations' ledger is consistent and matches the demo's orders: a completed one has its charge over its
+// amount, its hold and its shipment, and a compensated one has none left.
+func (d *Demo) ledger(ctx context.Context, ends []Result) (summary string, ok bool, err error) {
+	if d.Simulator == nil {
+		return "not simulated", true, nil
+	}
+	effects, err := d.Simulator.Effects(ctx, simulator.Filter{})
+	if err != nil {
+		return "", false, err
+	}
+	live := map[string]simulator.Summary{}
+	for _, s := range simulator.Summarize(effects) {
+		live[s.Aggregate] = s
+	}
+	amounts := map[string]string{}
+	for _, e := range ends {
+		id := strconv.FormatInt(e.Order.ID, 10)
+		amounts[id] = e.Order.TotalAmount.String()
+		if problem := disagrees(e.Saga, live[id]); problem != "" {
+			return "NOT consistent: order " + id + " " + problem, false, nil
+		}
+	}
+	if violations := append(simulator.Check(effects), simulator.CheckAmounts(effects, amounts)...); len(violations) > 0 {
+		return "NOT consistent: " + violations[0].String(), false, nil
+	}
+	return "consistent", true, nil
+}
+
+// disagrees describes how an order's remaining effects differ from its saga's state. Empty: they match.
+func disagrees(v sagastore.SagaView, s simulator.Summary) string {
+	whole := s.Charges.Live == 1 && s.Holds.Live == 1 && s.Shipments.Live == 1
+	switch {
+	case v.State == "COMPLETED" && !whole:
+		return fmt.Sprintf("is completed with %d charges, %d holds and %d shipments", s.Charges.Live, s.Holds.Live, s.Shipments.Live)
+	case v.State == "COMPENSATED" && s.Live():
+		return "is compensated, but effects are left"
+	}
+	return ""
+}

@@ -1,0 +1,40 @@
+package connector
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/sleep"
+)
+
+// TransitionTimeout is how long callers should wait for the connector to stop or resume.
+const TransitionTimeout = 2 * time.Minute
+
+// AwaitSlotFree waits until the slot has no reader.
+func AwaitSlotFree(ctx context.Context, dsn, slot string) error {
+	for {
+		busy, err := SlotActive(ctx, dsn, slot)
+		if err != nil || !busy {
+			return err
+		}
+		if !sleep.For(ctx, 200*time.Millisecond) {
+			return fmt.Errorf("slot %s is still in use: stop the other connector or relay, then run the same command again", slot)
+		}
+	}
+}
+
+// SlotActive reports whether the slot has a reader.
+func SlotActive(ctx context.Context, dsn, slot string) (busy bool, err error) {
+	conn, err := pgsession.Connect(ctx, dsn, "ebb-takeover")
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	err = conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)", slot).Scan(&busy)
+	if err != nil {
+		return false, fmt.Errorf("look at slot %s: %w", slot, err)
+	}
+	return busy, nil
+}

@@ -1,0 +1,82 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/ops/republish"
+)
+
+// Connector is Debezium's connector, whose offsets belong to a slot that may be lost. Nil: there is none.
+type Connector struct {
+	Name  string          `json:"name"`
+	State connector.State `json:"state"`
+	// Forgotten reports whether its offsets are deleted, so that it begins at the slot.
+	Forgotten bool `json:"offsetsDeleted"`
+
+	client *connector.Client
+	lsn    uint64
+}
+
+// NoConnectorError means that Kafka Connect has no connector with the name.
+type NoConnectorError struct{ Name string }
+
+func (e *NoConnectorError) Error() string {
+	return fmt.Sprintf("connector %s does not exist in Kafka Connect; nothing was changed: create it with "+
+		"`ebb connector apply --stopped` and run `ebb recover` again, or pass --connect= if you use the relay", e.Name)
+}
+
+// FindConnector reads the state and position of a connector. It returns a [*NoConnectorError] if
+// the connector does not exist.
+func FindConnector(ctx context.Context, client *connector.Client, name string) (*Connector, error) {
+	status, err := client.Status(ctx, name)
+	if _, ok := errors.AsType[*connector.UnknownError](err); ok {
+		// A running connector would recreate the slot and topics, and publish ahead of the lost events.
+		return nil, &NoConnectorError{name}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w; nothing was changed: run `ebb recover` again when the connector is there, or with --connect= if only the relay streams", err)
+	}
+	lsn, err := client.Position(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return &Connector{Name: name, State: status.Says(), client: client, lsn: lsn}, nil
+}
+
+// find returns what the change stream has lost, taking the connector's offsets into account.
+func (c *Connector) find(ctx context.Context, stream republish.Config) (republish.Loss, error) {
+	if c != nil {
+		stream.ConnectorLSN = c.lsn
+	}
+	return republish.Find(ctx, stream)
+}
+
+// restore publishes again what was lost on the way to Kafka. The connector is stopped before, which releases the slot, and forgets its
+// offsets. Only an operator knows whether it or the relay is to stream then.
+func (c *Connector) restore(ctx context.Context, stream republish.Config, loss *republish.Loss) error {
+	if c == nil {
+		return republish.Run(ctx, stream, loss)
+	}
+	stopping, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
+	defer cancel()
+	if err := connector.TakeOver(stopping, c.client, c.Name); err != nil {
+		return err
+	}
+	c.State = connector.Stopped
+	if err := connector.AwaitSlotFree(stopping, stream.Relay.DSN, stream.Relay.Slot); err != nil {
+		return err
+	}
+	if err := republish.Run(ctx, stream, loss); err != nil {
+		return err
+	}
+	forgetting, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
+	defer cancel()
+	if err := connector.Forget(forgetting, c.client, c.Name); err != nil {
+		return err
+	}
+	c.Forgotten = true
+	return nil
+}
