@@ -130,7 +130,7 @@ func New(cfg Config) (*Consumer, error) {
 	}
 	r := &Consumer{cfg: cfg.withDefaults(), ids: map[string][16]byte{},
 		skipped: skippedRecords{newest: map[TopicPartition]*kgo.Record{}}}
-	if err := kgo.ValidateOpts(r.options()...); err != nil {
+	if err := kgo.ValidateOpts(append(append(r.options(), kgo.SeedBrokers(cfg.Brokers...)), cfg.Options...)...); err != nil {
 		return nil, fmt.Errorf("kafka client of %s: %w", r.cfg.Group, err)
 	}
 	return r, nil
