@@ -76,10 +76,23 @@
 // "idempotent: {same_reply: true}" if a retry always returns the result of the first attempt.
 //
 // Each running Do or Undo holds a database lock on its key, even past its timeout, so no replica
-// starts a second attempt. ErrNotFound counts only after the lock has been free for 30 seconds. Set
+// starts a second attempt or calls Find for it.
+// ErrNotFound counts only after the lock has been free for 30 seconds. Set
 // "find: {settle: 2m}" to the longest time that the external system may take to apply a request and
 // show it to Find. A process that cannot reach PostgreSQL loses its locks, so honor the context: a Do
 // that ignores it throughout such an outage may be duplicated.
+//
+// # The contract of Find
+//
+//   - Return an output only if the Do with this key took full effect. An empty output is an error.
+//   - Return ErrNotFound only if that Do had no effect and never will. Read from a source that shows
+//     every effect within find.settle: Ebb does not detect a lagging replica or search index. A wrong
+//     ErrNotFound duplicates the effect, or leaves it in place when the saga is compensated.
+//   - Accept any key. Ebb trusts an output or a rejection only if Find also returns ErrNotFound for a
+//     key that was never used. It trusts ErrNotFound only if Find also locates a successful call that
+//     has not been undone. If there is none, as on the first order, ErrNotFound is trusted unchecked.
+//   - Honor the context. Each Find has the full timeout. An overdue one occupies a concurrency slot
+//     until it returns, and its result is discarded.
 //
 // # Input and output
 //
@@ -90,17 +103,20 @@
 // Input and output are stored as JSON, up to 64 KiB each, so only exported fields are kept. Numbers
 // keep every digit: use [encoding/json.Number] or a decimal type for money and int64 for IDs, never
 // float64. An input that cannot be decoded parks the step without calling Do. If an output cannot be
-// stored, or an operator resolves a step without one, the step must be undone manually.
+// stored or is a nil pointer, or an operator resolves a step without one, the step must be undone
+// manually.
 //
 // Paths under redact.body apply to both input and output. Their values are encrypted at rest and
-// masked in the console. The handler receives them unmasked.
+// masked in the console. The handler receives them unmasked. Error and panic messages could quote
+// them, so with redact.body Ebb stores and logs only the kind of error. Log details in the handler.
 //
 // # Changing a handler
 //
 // A step is pinned to a version of its destination file, but not to a version of your code. Undo may
 // receive values that an earlier release stored. Add fields freely, but do not rename or remove them:
 // an output with an unknown field parks the Undo. To rename a destination, set renamed_from in its
-// file.
+// file. A handler under either name serves both. A file that merges several destinations needs a
+// handler under the new name.
 //
 // The subpackages of consumers are implementation details and have no compatibility guarantee.
 package consumers

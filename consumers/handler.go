@@ -31,7 +31,7 @@ type Handler[In, Out any] interface {
 	// wrap [Reject], [RetryAfter] or [Unavailable] leaves the step in doubt.
 	Do(ctx context.Context, call Call[In]) (Out, error)
 	// Undo reverses a successful Do. It receives the original input and the unmasked output, and is
-	// never called if the output is unknown.
+	// never called if the output is unknown or a nil pointer.
 	Undo(ctx context.Context, call Call[In], output Out) error
 }
 
@@ -40,12 +40,13 @@ type Handler[In, Out any] interface {
 type Finder[Out any] interface {
 	// Find returns the output of the Do with the given idempotency key. It returns [ErrNotFound] if
 	// that call had no effect, or a [Reject] error if the external system recorded a rejection. It is
-	// retried after any other error or a nil output. Find must not have side effects.
+	// retried after any other error or an empty output (nil or a zero value, except struct{}). Find
+	// must not have side effects. The package documentation has the full contract.
 	Find(ctx context.Context, key string) (Out, error)
 }
 
 // ErrNotFound is returned by Find when the external system has no record of the key.
-var ErrNotFound error = &gocall.Error{Class: saga.ClassNotFound, Err: errors.New("not found")}
+var ErrNotFound error = &gocall.Error{Class: saga.ClassNotFound, Summary: "not found"}
 
 // Reject reports that the call had no effect and will never succeed, as with a declined card. A
 // rejected Do compensates the saga. A rejected Undo parks the step. The result is never nil.
@@ -63,12 +64,16 @@ func RetryAfter(d time.Duration, err error) error {
 // retry.max_attempts. Do not use it for a connection that broke mid-call. The result is never nil.
 func Unavailable(err error) error { return classified(saga.ClassNotSent, 0, err, "unavailable") }
 
-func classified(class saga.Class, wait time.Duration, err error, fallback string) error {
-	if err == nil {
-		err = errors.New(fallback)
-	}
-	return &gocall.Error{Class: class, RetryAfter: max(wait, 0), Err: err}
+func classified(class saga.Class, wait time.Duration, err error, summary string) error {
+	return &gocall.Error{Class: class, RetryAfter: max(wait, 0), Summary: summary, Err: err}
 }
+
+// codecError reports a failure to convert an input or output. err may quote the value.
+func codecError(class saga.Class, operation string, err error) error {
+	return classified(class, 0, fmt.Errorf("%s: %w", operation, err), "failed to "+operation)
+}
+
+var errEmptyOutput = &gocall.Error{Class: saga.ClassUnknown, Summary: "empty output; return consumers.ErrNotFound if there is no record"}
 
 // adapt converts a typed handler to one that takes and returns JSON.
 func adapt[In, Out any](h Handler[In, Out]) gocall.Handler {
@@ -87,20 +92,36 @@ func adapt[In, Out any](h Handler[In, Out]) gocall.Handler {
 		}
 		output, err := decodeOutput[Out](c.Output)
 		if err != nil {
-			return nil, &gocall.Error{Class: saga.ClassParked, Err: fmt.Errorf("decode output: %w", err)}
+			return nil, codecError(saga.ClassParked, "decode output", err)
 		}
 		return nil, h.Undo(ctx, call, output)
 	}
 	if finder, ok := h.(Finder[Out]); ok {
 		adapted.Find = func(ctx context.Context, c gocall.Call) ([]byte, error) {
-			output, err := encodeOutput(finder.Find(ctx, c.Key))
-			if string(output) == "null" { // many clients return nil, nil for a missing record
-				return nil, errors.New("nil output; return consumers.ErrNotFound if there is no record")
+			output, err := finder.Find(ctx, c.Key)
+			if err == nil && isEmpty(reflect.ValueOf(&output)) { // how many clients report a missing record
+				return nil, errEmptyOutput
 			}
-			return output, err
+			data, err := encodeOutput(output, err)
+			if string(data) == "null" {
+				return nil, errEmptyOutput
+			}
+			return data, err
 		}
 	}
 	return adapted
+}
+
+// isEmpty reports whether v holds no data although its type could.
+func isEmpty(v reflect.Value) bool {
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Interface:
+		return v.IsNil() || isEmpty(v.Elem())
+	case reflect.Map, reflect.Slice:
+		return v.Len() == 0
+	default:
+		return v.IsZero() && v.Type().Size() > 0
+	}
 }
 
 func newDecoder(data []byte) *json.Decoder {
@@ -112,7 +133,7 @@ func newDecoder(data []byte) *json.Decoder {
 func decodeCall[In any](c gocall.Call) (Call[In], error) {
 	call := Call[In]{IdempotencyKey: c.Key}
 	if err := newDecoder(c.Input).Decode(&call.Input); err != nil {
-		return call, &gocall.Error{Class: saga.ClassParked, Err: fmt.Errorf("decode input: %w", err)}
+		return call, codecError(saga.ClassParked, "decode input", err)
 	}
 	return call, nil
 }
@@ -124,6 +145,9 @@ func decodeOutput[Out any](data []byte) (output Out, err error) {
 	d.DisallowUnknownFields()
 	if err := d.Decode(&output); err != nil {
 		return output, err
+	}
+	if v := reflect.ValueOf(output); v.Kind() == reflect.Pointer && v.IsNil() {
+		return output, errors.New("nil pointer")
 	}
 	if string(bytes.Join(bytes.Fields(data), nil)) == "{}" {
 		if encoded, _ := json.Marshal(&output); string(encoded) != "{}" {
@@ -144,7 +168,7 @@ func encodeOutput[Out any](output Out, err error) ([]byte, error) {
 		err = fmt.Errorf("%d bytes exceed the limit of %d", len(data), gocall.MaxValue)
 	}
 	if err != nil {
-		return nil, &gocall.Error{Class: saga.ClassSucceeded, Err: fmt.Errorf("encode output: %w", err)}
+		return nil, codecError(saga.ClassSucceeded, "encode output", err)
 	}
 	return data, nil
 }

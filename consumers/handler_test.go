@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -57,6 +58,7 @@ type fixture struct {
 	step     sagastore.Claimed
 	idle     bool
 	knownErr error
+	lockErr  error
 }
 
 func (*fixture) VersionOf(context.Context, string, int) (*sagastore.Version, error) {
@@ -69,11 +71,11 @@ func (f *fixture) KnownDone(context.Context, string, saga.Direction, time.Durati
 	return sagastore.OpenStep{}, false, f.knownErr
 }
 
-func (*fixture) Acquire(string) (func(), error) { return func() {}, nil }
+func (f *fixture) Acquire(string) (func(), error) { return func() {}, f.lockErr }
 
 func (f *fixture) Idle(string, time.Duration, time.Duration) bool { return f.idle }
 
-func setup(t *testing.T, h *fake) *fixture {
+func setup(t *testing.T, h Handler[record, record]) *fixture {
 	spec, err := config.Parse("vault.yaml", []byte(file))
 	require.NoError(t, err)
 	env := map[string]string{"EBB_SEAL_KEY": strings.Repeat("A", 43) + "="}
@@ -93,7 +95,7 @@ func (f *fixture) undo(t *testing.T, content []byte) saga.Class {
 
 func TestDo_ClassifiesAndRedactsErrors(t *testing.T) {
 	t.Parallel()
-	cause := errors.New("bad pin in-secret")
+	cause := errors.New("bad pin in-secret, new pin 4711")
 	for name, c := range map[string]struct {
 		do   func() error
 		want saga.Class
@@ -111,7 +113,7 @@ func TestDo_ClassifiesAndRedactsErrors(t *testing.T) {
 		f := setup(t, &fake{do: func(context.Context) (record, error) { return record{}, c.do() }})
 		got := f.Attempt(t.Context(), f.step)
 		require.Equal(t, c.want, got.Result.Class, name)
-		require.NotContains(t, got.Result.Reason+got.Exchange.Err, "in-secret", name)
+		require.NotRegexp(t, "in-secret|4711", got.Result.Reason+got.Exchange.Err, name)
 	}
 }
 
@@ -165,6 +167,93 @@ func TestFind_NotFoundRequiresIdleKeyAndWorkingFinder(t *testing.T) {
 	require.False(t, f.Attempt(t.Context(), f.step).Result.InDoubt)
 	f.knownErr = nil
 	require.True(t, f.Attempt(t.Context(), f.step).Result.InDoubt, "Find misses a known call")
+}
+
+// findFunc is a handler whose Find calls the function.
+type findFunc[Out any] func(key string) (Out, error)
+
+func (findFunc[Out]) Do(context.Context, Call[record]) (Out, error) { panic("pin 4711") }
+
+func (findFunc[Out]) Undo(context.Context, Call[record], Out) error { return nil }
+
+func (f findFunc[Out]) Find(_ context.Context, key string) (Out, error) { return f(key) }
+
+func TestDo_WithholdsPanicOnlyIfSensitive(t *testing.T) {
+	t.Parallel()
+	caller := gocall.Caller{Handler: adapt(findFunc[record](nil)), Locks: &fixture{}}
+	call := gocall.Call{Input: []byte("{}"), Timeout: time.Hour}
+	require.Equal(t, "panic: pin 4711", caller.Do(t.Context(), call).Reason)
+	call.Sensitive = true
+	got := caller.Do(t.Context(), call)
+	require.NotContains(t, got.Reason, "4711")
+	require.Contains(t, string(got.Stack), "handler_test.go")
+	require.NotRegexp(t, `[({]0x`, string(got.Stack))
+}
+
+func TestUndo_RejectsNilPointer(t *testing.T) {
+	t.Parallel()
+	_, err := adapt(findFunc[*record](nil)).Undo(t.Context(), gocall.Call{Input: []byte("{}"), Output: []byte("null")})
+	require.ErrorContains(t, err, "nil pointer")
+}
+
+func TestFind_RejectsEmptyOutput(t *testing.T) {
+	t.Parallel()
+	find := func(output any) error {
+		_, err := adapt(findFunc[any](func(string) (any, error) { return output, nil })).Find(t.Context(), gocall.Call{})
+		return err
+	}
+	for _, output := range []any{nil, record{}, &record{}, (*record)(nil), "", 0, []record{}} {
+		require.ErrorIs(t, find(output), errEmptyOutput, "%#v", output)
+	}
+	require.NoError(t, find(struct{}{}))
+	require.NoError(t, find(&record{ID: 1}))
+}
+
+func TestFind_ResultRequiresFinishedDoAndMatchingKey(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		own, other, lock error
+		want             saga.Class
+	}{
+		"found":           {other: ErrNotFound, want: saga.ClassSucceeded},
+		"rejected":        {own: Reject(nil), other: ErrNotFound, want: saga.ClassRefused},
+		"finds any key":   {want: saga.ClassUnknown},
+		"rejects any key": {own: Reject(nil), other: Reject(nil), want: saga.ClassUnknown},
+		"check fails":     {other: Unavailable(nil), want: saga.ClassUnknown},
+		"Do is running":   {other: ErrNotFound, lock: gocall.ErrRunning, want: saga.ClassUnknown},
+	} {
+		f := setup(t, findFunc[record](func(key string) (record, error) {
+			if key == "own" {
+				return record{ID: 1}, c.own
+			}
+			return record{ID: 1}, c.other
+		}))
+		f.step.Key, f.step.LookingUp, f.knownErr, f.lockErr = "own", true, saga.ErrNoStep, c.lock
+		require.Equal(t, c.want, f.Attempt(t.Context(), f.step).Result.Class, name)
+	}
+}
+
+func TestFind_LeaseCoversEveryCall(t *testing.T) {
+	t.Parallel()
+	calls := 0
+	f := setup(t, findFunc[record](func(string) (record, error) { calls++; return record{ID: 1}, nil }))
+	f.step.LookingUp, f.idle = true, true
+	f.Attempt(t.Context(), f.step)
+	require.Greater(t, f.Calls().LookupLease, time.Duration(calls)*f.Calls().Timeout)
+}
+
+func TestFind_WaitsForOverdueCall(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		returned := false
+		caller := gocall.Caller{Handler: adapt(findFunc[int](func(string) (int, error) {
+			<-time.After(time.Hour)
+			returned = true
+			return 1, nil
+		}))}
+		require.Equal(t, saga.ClassUnknown, caller.Find(t.Context(), gocall.Call{Timeout: time.Second}).Class)
+		require.True(t, returned)
+	})
 }
 
 type wrongFinder struct{ *fake }

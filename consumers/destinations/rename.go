@@ -186,3 +186,17 @@ func withReverted(next []*sagastore.Version, f folder, registered history) []*sa
 func Serves(latest map[string]*sagastore.Version, only, name string) bool {
 	return only == "" || slices.Contains(sagastore.Lineage(latest, only), name)
 }
+
+// HandlerNames returns the names under which a Go handler may serve a destination, its own first.
+// After a merge, the handler of one part serves neither the other parts nor the merged destination.
+func HandlerNames(latest map[string]*sagastore.Version, dest string) []string {
+	renamed := func(from, to string) bool { return latest[to] != nil && slices.Contains(latest[to].FormerNames, from) }
+	names := []string{dest}
+	for _, name := range sagastore.Lineage(latest, dest) {
+		sibling := func(other string) bool { return other != name && !renamed(other, name) && !renamed(name, other) }
+		if renamed(dest, name) || renamed(name, dest) && !slices.ContainsFunc(latest[dest].FormerNames, sibling) {
+			names = append(names, name)
+		}
+	}
+	return names
+}

@@ -104,6 +104,9 @@ const claimAhead = time.Second
 func (h *HTTP) Calls() worker.Destination {
 	s := h.cfg.Live
 	out := worker.Destination{Name: s.Name, Aggregate: s.Aggregate, Endpoint: h, Timeout: s.Timeout, LeaseMargin: leaseMargin, Limits: s.Limits}
+	if s.Handler {
+		out.LookupLease = maxFinds*s.Timeout + leaseMargin
+	}
 	if s.Limits.RateEvery == 0 && s.Rules.Idempotency != saga.NotIdempotent {
 		out.ClaimAhead = claimAhead
 	}

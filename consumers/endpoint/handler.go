@@ -2,7 +2,9 @@ package endpoint
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"net/http"
 	"strings"
@@ -24,9 +26,6 @@ func (h *HTTP) attemptHandler(ctx context.Context, s *config.Spec, c sagastore.C
 	if r.Skipped {
 		return sagastore.AttemptResult{GivenBack: true}
 	}
-	hide := h.redactor(s)
-	hide.Learn(request)
-	r.Reason = hide.Text(r.Reason)
 	r.Reason = strings.ToValidUTF8(r.Reason[:min(len(r.Reason), maxReason)], "?")
 	r.RetryAfter = min(r.RetryAfter, h.cfg.Live.RetryAfter.Cap)
 	if r.Stack != nil {
@@ -49,11 +48,12 @@ const maxReason = 1000
 
 func (h *HTTP) callHandler(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request) gocall.Result {
 	call := gocall.Call{Key: c.Key, Input: request.Body, Timeout: h.cfg.Live.Timeout, StartBy: c.Deadline, InDoubt: c.InDoubt}
+	call.Sensitive = !s.Redact.IsZero() || !h.cfg.Live.Redact.IsZero()
 	switch {
 	case !s.Handler || h.cfg.Handler == nil:
 		return gocall.Park("the destination was switched between HTTP and a Go handler after this step started")
 	case c.LookingUp:
-		return h.find(ctx, s, c)
+		return h.find(ctx, s, c, call)
 	case c.Dir == saga.Do:
 		return h.cfg.Handler.Do(ctx, call)
 	}
@@ -64,31 +64,57 @@ func (h *HTTP) callHandler(ctx context.Context, s *config.Spec, c sagastore.Clai
 	return h.cfg.Handler.Undo(ctx, call)
 }
 
-// find resolves an in-doubt Do. The conditions for trusting "not found" are checked before Find is
+// maxFinds is the maximum number of sequential Find calls in one lookup.
+const maxFinds = 3
+
+// find resolves an in-doubt Do. The conditions for trusting the result are checked before Find is
 // called: afterward, Do could have finished in between.
-func (h *HTTP) find(ctx context.Context, s *config.Spec, c sagastore.Claimed) gocall.Result {
+func (h *HTTP) find(ctx context.Context, s *config.Spec, c sagastore.Claimed, call gocall.Call) gocall.Result {
 	var doubt string
 	switch {
 	case !h.cfg.Handler.Locks.Idle(c.Key, c.SinceSent, max(s.Rules.Settle, h.cfg.Live.Rules.Settle)):
 		doubt = "Do may still be running or taking effect"
-	case !h.findsKnownCall(ctx, c):
+	case !h.findsKnownCall(ctx, c, call):
 		doubt = "Find also failed for a call that is known to have succeeded"
 	}
-	r := h.cfg.Handler.Find(ctx, c.Key, h.cfg.Live.Timeout)
+	// Find could see the first of several writes, and Undo would then race with the rest.
+	release, err := h.cfg.Handler.Locks.Acquire(c.Key)
+	if err != nil {
+		return inconclusive(err.Error())
+	}
+	release()
+	r := h.cfg.Handler.Find(ctx, call)
+	if r.Class == saga.ClassSucceeded || r.Class == saga.ClassRefused {
+		// A Find that ignores its key reports another order's result. Comparing outputs would not show
+		// that: they may be constant or masked, and the first order has nothing to compare with.
+		unused := c.Saga
+		_, _ = rand.Read(unused[9:]) // keeps the UUID version and variant
+		call.Key = saga.Key(unused, c.Dest, saga.Do, 1)
+		if control := h.cfg.Handler.Find(ctx, call); control.Class != saga.ClassNotFound {
+			got := inconclusive("Find must return ErrNotFound for an unused key, got: " + cmp.Or(control.Reason, "a record"))
+			got.RetryAfter, got.Stack = control.RetryAfter, control.Stack
+			return got
+		}
+	}
 	if doubt != "" && (r.Class == saga.ClassNotFound || r.Class == saga.ClassRefused) {
 		r.InDoubt, r.Reason = true, r.Reason+", but "+doubt
 	}
 	return r
 }
 
+func inconclusive(reason string) gocall.Result {
+	return gocall.Result{Result: saga.Result{Class: saga.ClassUnknown, InDoubt: true, Reason: "lookup: " + reason}}
+}
+
 // findsKnownCall detects a Find that never finds anything, for example because Do does not pass the
 // key on. It reports true if no call has succeeded yet.
-func (h *HTTP) findsKnownCall(ctx context.Context, c sagastore.Claimed) bool {
+func (h *HTTP) findsKnownCall(ctx context.Context, c sagastore.Claimed, call gocall.Call) bool {
 	known, _, err := h.cfg.Store.KnownDone(ctx, c.Dest, saga.Do, c.SinceSent)
 	if err != nil {
 		return errors.Is(err, saga.ErrNoStep)
 	}
-	return h.cfg.Handler.Find(ctx, known.Key, h.cfg.Live.Timeout).Class == saga.ClassSucceeded
+	call.Key = known.Key
+	return h.cfg.Handler.Find(ctx, call).Class == saga.ClassSucceeded
 }
 
 // renderUndo builds the undo request. For a handler, it holds the original input and the output.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"runtime/debug"
 	"time"
 
@@ -35,20 +36,50 @@ type Call struct {
 	StartBy time.Time
 	// InDoubt is true if an earlier attempt may have taken effect.
 	InDoubt bool
+	// Sensitive keeps the handler's error and panic messages out of the result. Masking is not enough:
+	// they may quote an output that Ebb has never seen.
+	Sensitive bool
 }
+
+// describe returns the text to report for an error or a panic value.
+func (c Call) describe(v any) string {
+	if !c.Sensitive {
+		return fmt.Sprint(v)
+	}
+	const withheld = " (message withheld by redact.body)"
+	err, _ := v.(error)
+	switch known, ok := errors.AsType[*Error](err); {
+	case !ok:
+		return fmt.Sprintf("%T", v) + withheld
+	case known.Err == nil:
+		return known.Summary
+	default:
+		return known.Summary + withheld
+	}
+}
+
+// stackArguments matches the argument values in a stack trace, which may be sensitive numbers.
+var stackArguments = regexp.MustCompile(`(?m)\([^()\n]+\)$`)
 
 // Error is an error with a known outcome.
 type Error struct {
 	Class      saga.Class
 	RetryAfter time.Duration
-	Err        error
+	// Summary is a fixed text without input or output values. It is the message if Err is nil.
+	Summary string
+	Err     error
 }
 
-func (e *Error) Error() string { return e.Err.Error() }
+func (e *Error) Error() string {
+	if e.Err == nil {
+		return e.Summary
+	}
+	return e.Err.Error()
+}
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// Result is the outcome of an attempt. Reason and Output are not redacted.
+// Result is the outcome of an attempt. Output is not redacted.
 type Result struct {
 	saga.Result
 	Output []byte
@@ -119,14 +150,19 @@ func (c *Caller) exclusive(ctx context.Context, f Func, call Call) Result {
 	return r
 }
 
-// Find invokes the handler's Find. It has no side effects, so it is abandoned at the timeout.
-func (c *Caller) Find(ctx context.Context, key string, timeout time.Duration) Result {
+// Find invokes the handler's Find. An overdue call occupies its concurrency slot until it returns.
+// Its result is discarded, because another Do may have started in the meantime.
+func (c *Caller) Find(ctx context.Context, call Call) Result {
 	if c.Handler.Find == nil {
 		return Park("the handler does not implement Find")
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	r := c.invoke(ctx, c.Handler.Find, Call{Key: key, Timeout: timeout}, func() {})
+	r := c.invoke(ctx, func(ctx context.Context, call Call) ([]byte, error) {
+		output, err := c.Handler.Find(ctx, call)
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		return output, err
+	}, call, func() {})
 	if r.Reason != "" {
 		r.Reason = "lookup: " + r.Reason
 	}
@@ -141,14 +177,15 @@ func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) 
 		r := outcome(saga.ClassUnknown, "handler called runtime.Goexit")
 		defer func() {
 			if p := recover(); p != nil {
-				r.Reason, r.Fault, r.Stack = fmt.Sprintf("panic: %v", p), true, debug.Stack()
+				r.Reason, r.Fault = "panic: "+call.describe(p), true
+				r.Stack = stackArguments.ReplaceAll(debug.Stack(), []byte("(...)"))
 			}
 			cancel()
 			release()
 			done <- r
 		}()
 		output, err := f(ctx, call)
-		r = classify(ctx, err)
+		r = classify(ctx, call, err)
 		r.Output = output
 	}()
 	select {
@@ -160,7 +197,7 @@ func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) 
 	return outcome(saga.ClassUnknown, "handler did not return in time")
 }
 
-func classify(ctx context.Context, err error) Result {
+func classify(ctx context.Context, call Call, err error) Result {
 	known, classified := errors.AsType[*Error](err)
 	switch {
 	case err == nil:
@@ -168,13 +205,13 @@ func classify(ctx context.Context, err error) Result {
 	case classified && known.Class == saga.ClassSucceeded: // only the output is unusable
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		// An interrupted call cannot know its outcome, however the handler has wrapped the error.
-		return outcome(saga.ClassUnknown, "timed out or canceled: "+err.Error())
+		return outcome(saga.ClassUnknown, "timed out or canceled: "+call.describe(err))
 	case !classified:
-		r := outcome(saga.ClassUnknown, err.Error())
+		r := outcome(saga.ClassUnknown, call.describe(err))
 		r.Fault = true
 		return r
 	}
-	r := outcome(known.Class, err.Error())
+	r := outcome(known.Class, call.describe(err))
 	r.RetryAfter = known.RetryAfter
 	return r
 }

@@ -54,7 +54,7 @@ func (h *host) handlerFor(ctx context.Context, d destinations.Destination) (*goc
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range append([]string{d.File.Name}, sagastore.Lineage(sagastore.Newest(versions), d.File.Name)...) {
+	for _, name := range destinations.HandlerNames(sagastore.Newest(versions), d.File.Name) {
 		handler, ok := h.Handlers[name]
 		switch {
 		case !ok:

@@ -80,9 +80,6 @@ func (r *Redactor) requestBody(in render.Request) ([]byte, bool) {
 	return render.UndoBody(input, output), inputMasked || outputMasked
 }
 
-// Text masks the learned values in free text, such as an error message.
-func (r *Redactor) Text(text string) string { return string(newScrubber(r.values).bytes([]byte(text))) }
-
 // Reply returns a reply as it may be stored.
 func (r *Redactor) Reply(header http.Header, body []byte) (http.Header, []byte) {
 	if r.rule.IsZero() {

@@ -30,6 +30,8 @@ type Destination struct {
 	Timeout time.Duration
 	// LeaseMargin is how much longer than the timeout a claim is held.
 	LeaseMargin time.Duration
+	// LookupLease, if longer than the regular lease, replaces it for lookups.
+	LookupLease time.Duration
 	// ClaimAhead lets steps be claimed beyond Concurrency: as many as the destination has lately processed in this time, at most two batches.
 	// They wait for a slot in this process, and can be claimed in the transactions that make them due. Steps that wait when a process dies
 	// count as sent, so this is for destinations where repeating is safe, and without a rate limit. Zero means none.

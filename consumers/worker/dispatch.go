@@ -67,6 +67,7 @@ func (c *caller) claim(ctx context.Context, slots, look int) (sagastore.ClaimBat
 func (c *caller) claimRequest(slots int) sagastore.ClaimRequest {
 	return sagastore.ClaimRequest{
 		Destination: c.dest.Name, Direction: c.dir, Worker: c.cfg.Worker, Limit: slots, Lease: c.dest.lease(), Prepare: c.dest.Endpoint.Prepare,
+		LookupLease: c.dest.LookupLease,
 	}
 }
 

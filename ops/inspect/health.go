@@ -159,17 +159,18 @@ func missingServices(latest map[string]*sagastore.Version, started map[string]bo
 
 // missingHandlers reports the Go handlers that no live process serves.
 func missingHandlers(latest map[string]*sagastore.Version, instances []heartbeat.Instance) (problems []Cause) {
-	var served []string
+	running := map[string]bool{}
 	for _, in := range instances {
 		if in.Silent || in.ExitError != "" {
 			continue
 		}
 		for _, name := range heartbeat.HandlersOf(in.Service) {
-			served = append(served, sagastore.Lineage(latest, name)...)
+			running[name] = true
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(latest)) {
-		if v := latest[name]; !v.Removed && !slices.Contains(served, name) && destinations.IsHandler(v) {
+		served := slices.ContainsFunc(destinations.HandlerNames(latest, name), func(handler string) bool { return running[handler] })
+		if v := latest[name]; !v.Removed && !served && destinations.IsHandler(v) {
 			problems = append(problems, Cause{Kind: Unattended, What: "no process serves the Go handler " + name, Next: startHandler})
 		}
 	}

@@ -29,6 +29,8 @@ type ClaimRequest struct {
 	MaxCandidates int
 	// Lease is how long a claim is held: the longest a call can take, and a margin.
 	Lease time.Duration
+	// LookupLease, if longer than the regular lease, replaces it for lookups.
+	LookupLease time.Duration
 	// Prepare renders the request of a step's first attempt, from its event and the replies of the saga's settled do steps, by destination. It
 	// must be quick and not wait for other systems: the aggregate is locked.
 	Prepare func(ctx context.Context, c Claimed, replies map[string]Response) Prepared
@@ -334,7 +336,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	if stored != nil && t.Dir == saga.Do && (stored.version != t.SpecVersion && !resending || stored.since < t.Since && t.Seq == 0) {
 		stored = nil // that of a corrected file replaces it, or its effect has been undone
 	}
-	lease := u.env.Now.Add(req.Lease)
+	lease := u.env.Now.Add(req.leaseFor(t))
 	epoch, err := l.agg.Claim(u.env, c.saga, req.Destination, req.Direction, req.Worker, lease)
 	if err != nil {
 		return // another process has claimed it, or it has to wait
@@ -400,4 +402,12 @@ func (r *rows) request(sagaID saga.ID, t *saga.Step, dir saga.Direction, route i
 	w.int32(int32(t.SpecVersion)) //nolint:gosec // versions are counted from 1
 	w.int32(int32(route))         //nolint:gosec // a file has few routes
 	w.bytes(content)
+}
+
+// leaseFor returns the lease of the step's next claim.
+func (r ClaimRequest) leaseFor(t *saga.Step) time.Duration {
+	if t.State == saga.Resolving && t.Rules.HasLookup(t.Dir) {
+		return max(r.Lease, r.LookupLease)
+	}
+	return r.Lease
 }
