@@ -36,15 +36,15 @@ run: build ## Run the whole pipeline in one process, with a demo of 20 orders
 	./bin/ebb up --demo $(DEMO) $(UP_FLAGS)
 
 .PHONY: compose-up
-compose-up: ## Start the real stack by docker compose, and wait until all of it is well
+compose-up: ## Start the Docker Compose stack and wait until it is healthy
 	docker compose up --detach --build --wait
 
 .PHONY: compose-demo
-compose-demo: ## Send 100 orders through it, and check how each ends
+compose-demo: ## Send 100 orders through the stack and verify each outcome
 	docker compose run --rm --no-TTY demo --orders $(ORDERS)
 
 .PHONY: compose-down
-compose-down: ## Stop it; what it keeps stays
+compose-down: ## Stop the stack and keep its data
 	docker compose down
 
 .PHONY: compose-recover
@@ -56,19 +56,19 @@ compose-recover-test: ## Test backup, restore and compose-recover on a separate 
 	cd test/contract && $(GO) test -tags compose $(GO_TEST_FLAGS) -timeout 60m -v -run TestRecover $(COMPOSE_TEST_FLAGS) ./compose
 
 .PHONY: compose-test
-compose-test: ## Start it anew beside, send orders, kill everything in the middle, remove it
+compose-test: ## Test crash recovery under load on a separate, temporary stack
 	test/compose/run
 
 .PHONY: compose-secure-test
-compose-secure-test: ## The same with TLS and passwords everywhere, and look what is refused
+compose-secure-test: ## Run compose-test with TLS and authentication, and verify access controls
 	test/compose/override secure
 
 .PHONY: compose-scale-test
-compose-scale-test: ## The same with three brokers and two Connect workers, one of each killed in the middle
+compose-scale-test: ## Run compose-test with three brokers and two Connect workers, killing one of each
 	test/compose/override scale
 
 .PHONY: failure-matrix
-failure-matrix: ## Break each part of the real stack in the middle of orders, and write down what became of them
+failure-matrix: ## Fail each stack component under load and record order outcomes
 	test/compose/matrix --out docs/operations/failure-matrix.jsonl $(MATRIX_FLAGS)
 
 # Test tiers. `make test` runs every package that is not in E2E_PACKAGES. Within E2E_PACKAGES it runs
@@ -100,24 +100,24 @@ test-e2e: ## Run the end-to-end tests and the exhaustive model check
 
 .PHONY: race
 race: export CGO_ENABLED = 1
-race: ## Run the tests with the race detector, where several goroutines take part; needs a C compiler
+race: ## Test concurrent code with the race detector; requires a C compiler
 	@$(TESTS) -race $$($(GO) list ./... | grep -vE '/(cmd/ebb|saga|test/.*)$$')
 	@$(GO) test -race -vet=off $(GO_TEST_FLAGS) -run TestCommandsOnARunningPipeline ./cmd/ebb
 
 .PHONY: examples
-examples: ## Test the examples, which are a module of their own
+examples: ## Test the examples module
 	cd examples && $(GO) test $(GO_TEST_FLAGS) ./...
 
 .PHONY: chaos
-chaos: ## Send 10,000 orders to APIs that lie, and kill everything meanwhile; CHAOS_FLAGS='-for 5m -seed 42'
+chaos: ## Send 10,000 orders to faulty APIs while killing processes; CHAOS_FLAGS='-for 5m -seed 42'
 	$(GO) test -v -count=1 -timeout 3h ./test/chaos -orders 10000 $(CHAOS_FLAGS)
 
 .PHONY: contract
-contract: ## Hold the relay to real Debezium, and the clients to real Kafka and a real registry, in containers
+contract: ## Run relay and client contract tests against Debezium, Kafka and Schema Registry containers
 	cd test/contract && $(GO) test -tags containers $(GO_TEST_FLAGS) -v $(CONTRACT_FLAGS) ./...
 
 .PHONY: bench-cdc
-bench-cdc: ## Measure latency, throughput and cost of the relay beside real Debezium, in containers
+bench-cdc: ## Compare relay latency, throughput and cost with Debezium, in containers
 	cd test/contract && $(GO) test -tags containers,bench $(GO_TEST_FLAGS) -timeout 60m -run TestBenchmark -v ./...
 
 .PHONY: kubernetes
@@ -125,19 +125,19 @@ kubernetes: ## Check the manifests in deploy/kubernetes; needs no cluster
 	cd deploy/kubernetes/check && $(GO) test $(GO_TEST_FLAGS) ./...
 
 .PHONY: bench
-bench: ## Measure throughput, latency and cost beside a plain worker pool
+bench: ## Compare throughput, latency and cost with a plain worker pool
 	cd test/benchmark && $(GO) run . $(BENCH_FLAGS)
 
 .PHONY: browser
-browser: ## Check the console in a real Chromium, which is installed if there is none
+browser: ## Test the console in Chromium, installing it if missing
 	test/browser/run
 
 .PHONY: alerts
-alerts: ## Cause every alert of deploy/prometheus, and end it as the docs say; check the dashboard's queries
+alerts: ## Trigger each deploy/prometheus alert, resolve it as documented and check dashboard queries
 	test/alerts/run
 
 .PHONY: lint
-lint: ## Check style and the import arrows of the layout, in every module
+lint: ## Check style and import rules in every module
 	for module in $(MODULES); do (cd $$module && $(GO) run $(LINT) run --build-tags browser,compose,containers,bench,prometheus ./...) || exit 1; done
 	@if git grep -nE '[<>]=? *clock_timestamp\(\)' -- '*.go' '*.sql' ':!*_test.go'; then echo 'PostgreSQL uses no index to compare with clock_timestamp(): write statement_timestamp()' >&2; exit 1; fi
 
@@ -153,5 +153,5 @@ vulncheck: ## Scan for known vulnerabilities; SECURITY.md lists the exceptions
 	$(GO) run ./test/vulncheck <bin/govulncheck.json
 
 .PHONY: clean
-clean: ## Remove what was built and what `make run` keeps
+clean: ## Remove build output and `make run` data
 	rm -rf bin .ebb
