@@ -163,7 +163,7 @@ func (s *stack) loss() fault {
 			return len(s.prometheus.query("ebb_reconcile_missing > 0")) > 0, fmt.Sprint("no row is missing: ", err)
 		})
 	}, func(a alert) {
-		require.Contains(s.t, s.follow(a), "something was lost")
+		require.Contains(s.t, s.follow(a), "a recovery is needed")
 		for _, r := range s.roles {
 			r.Stop()
 		}
