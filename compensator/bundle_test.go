@@ -23,8 +23,8 @@ import (
 
 const group = "ebb.compensator"
 
-// bundle is a saga store with the destinations stock and billing (after stock), and a stream. The test itself reads events and makes calls
-// for them.
+// bundle is a fixture with a stream and a saga store whose destinations are stock and then billing.
+// The test ingests events and records calls on their behalf.
 type bundle struct {
 	t      *testing.T
 	pool   *pgxpool.Pool
@@ -52,10 +52,10 @@ func setup(t *testing.T) *bundle {
 	return b
 }
 
-// never is longer than any test: the sweeper finds nothing.
+// never is longer than any test, so the sweeper finds nothing.
 const never = time.Hour
 
-// start runs a compensator until the test ends. failingFor is when its sweeper takes over.
+// start runs a compensator until the test finishes. Its sweeper takes over after failingFor.
 func (b *bundle) start(failingFor time.Duration, change ...func(*compensator.Config)) *running {
 	b.t.Helper()
 	cfg := compensator.Config{
@@ -114,7 +114,7 @@ func key(order int64) sagastore.Key {
 	return sagastore.Key{Type: schemas.AggregateOrder, ID: strconv.FormatInt(order, 10)}
 }
 
-// claim waits for a due step of a destination in the direction, and claims it.
+// claim waits for a due step with the given destination and direction, and claims it.
 func (b *bundle) claim(dest string, dir saga.Direction) sagastore.Claimed {
 	b.t.Helper()
 	var got sagastore.Claimed
@@ -146,13 +146,14 @@ func (b *bundle) end(c sagastore.Claimed, class saga.Class) {
 	require.NoError(b.t, errs[0])
 }
 
-// do makes the next call of a destination in the direction.
+// do claims the next step with the given destination and direction, and records class as its
+// outcome.
 func (b *bundle) do(dest string, dir saga.Direction, class saga.Class) {
 	b.t.Helper()
 	b.end(b.claim(dest, dir), class)
 }
 
-// refused creates an order whose stock is reserved and whose billing was refused.
+// refused creates an order whose stock step succeeded and whose billing step was rejected.
 func (b *bundle) refused(order int64) {
 	b.t.Helper()
 	b.read("stock", order)
@@ -162,7 +163,7 @@ func (b *bundle) refused(order int64) {
 	require.Equal(b.t, "FAILING", b.state(order))
 }
 
-// completed creates an order of which both steps are done.
+// completed creates an order whose steps both succeeded.
 func (b *bundle) completed(order int64) {
 	b.t.Helper()
 	b.read("stock", order)
@@ -172,7 +173,8 @@ func (b *bundle) completed(order int64) {
 	require.Equal(b.t, "COMPLETED", b.state(order))
 }
 
-// relay writes the CompensationRequested rows of the outbox to Kafka, the given number of times each, to both partitions in turn.
+// relay publishes each CompensationRequested outbox row the given number of times, alternating
+// between the two partitions.
 func (b *bundle) relay(times int) {
 	b.t.Helper()
 	rows, err := b.pool.Query(b.t.Context(), "SELECT id::text, aggregateid, payload, version FROM ebb.outbox WHERE type = 'CompensationRequested' ORDER BY id")
@@ -204,7 +206,7 @@ func (b *bundle) saga(order int64) sagastore.SagaView {
 
 func (b *bundle) state(order int64) string { return b.saga(order).State }
 
-// steps lists "stock do SUCCEEDED" and so on.
+// steps returns the order's steps in the form "stock do SUCCEEDED".
 func (b *bundle) steps(order int64) []string {
 	var out []string
 	for _, s := range b.saga(order).Steps {

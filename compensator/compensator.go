@@ -24,26 +24,28 @@ type Decoder interface {
 	DecodeMessage(ctx context.Context, payload []byte) (schemas.Event, error)
 }
 
-// Config of a compensator.
+// Config configures a Compensator.
 type Config struct {
 	// Store is the saga store. Required.
 	Store *sagastore.Store
 	// Process makes the undo calls. Consumers in the same process share it. Required.
 	Process *worker.Process
-	// Lookup resolves the destinations' addresses and credentials. The zero value reads the environment and files.
+	// Lookup resolves the destinations' addresses and credentials. The zero value reads the
+	// environment and files.
 	Lookup config.Lookup
-	// Decoder of record values. Required.
+	// Decoder decodes record values. Required.
 	Decoder Decoder
-	// Brokers and KafkaOptions say how to reach Kafka. Brokers is required.
+	// Brokers and KafkaOptions configure the Kafka client. Brokers is required.
 	Brokers      []string
 	KafkaOptions []kgo.Opt
-	// Group is the consumer group. Empty means "ebb.compensator".
+	// Group is the consumer group. The default is "ebb.compensator".
 	Group string
-	// SweepEvery is the interval of the sweeper. Zero means 1 s.
+	// SweepEvery is the sweep interval. The default is 1s.
 	SweepEvery time.Duration
-	// FailingFor is how long a saga may be FAILING before the sweeper takes it. Zero means 5 s.
+	// FailingFor is how long a saga may stay FAILING before the sweeper picks it up. The default is
+	// 5s.
 	FailingFor time.Duration
-	// Logger for what an operator should know. Nil means none.
+	// Logger receives operational messages. If nil, logging is disabled.
 	Logger *slog.Logger
 }
 
@@ -83,7 +85,7 @@ func (c Config) validate() error {
 	return errors.Join(problems...)
 }
 
-// Compensator undoes the steps of sagas that have failed. Make it with New, then call Run once.
+// Compensator undoes the steps of failed sagas. Create one with New, then call Run once.
 type Compensator struct {
 	cfg          Config
 	reader       *groupconsumer.Consumer
@@ -92,7 +94,7 @@ type Compensator struct {
 	polledAt time.Time
 }
 
-// New checks the configuration; it does not connect.
+// New validates cfg and returns a Compensator. It does not connect.
 func New(cfg Config) (*Compensator, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -111,8 +113,8 @@ func New(cfg Config) (*Compensator, error) {
 	return c, err
 }
 
-// Run works until ctx ends, and then gives calls in flight the grace period. It returns nil after an orderly stop, else the error that
-// ended it.
+// Run compensates sagas until ctx is canceled, then waits up to the grace period for in-flight
+// calls. It returns nil after a graceful shutdown, and otherwise the error that stopped it.
 func (c *Compensator) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -127,7 +129,7 @@ func (c *Compensator) Run(ctx context.Context) error {
 	return nil
 }
 
-// sweep moves the sagas that no message has reached.
+// sweep periodically advances sagas for which no message has arrived.
 func (c *Compensator) sweep(ctx context.Context) {
 	var failing logonce.Failure
 	tick := time.NewTicker(c.cfg.SweepEvery)

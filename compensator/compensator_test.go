@@ -22,7 +22,8 @@ func TestConfigNamesEveryProblem(t *testing.T) {
 	}
 }
 
-// G11: there is one compensation, however often the message arrives, on any partition and at any number of compensators.
+// G11: A saga is compensated once, even if the message is duplicated across partitions and
+// compensators.
 func TestG11RequestThatComesManyTimesCompensatesOnce(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -42,7 +43,7 @@ func TestG11RequestThatComesManyTimesCompensatesOnce(t *testing.T) {
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.outbox WHERE type = 'StepUndone'"))
 }
 
-// G9: a message that never arrives delays the compensation, no more.
+// G9: A lost message only delays compensation.
 func TestG09LostRequestIsFoundByTheSweeper(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -51,13 +52,13 @@ func TestG09LostRequestIsFoundByTheSweeper(t *testing.T) {
 	b.await(1, "COMPENSATING")
 	b.do("stock", saga.Undo, saga.ClassSucceeded)
 	b.await(1, "COMPENSATED")
-	b.relay(1) // then it arrives after all
+	b.relay(1) // the message arrives late
 	b.taken()
 	require.Equal(t, "COMPENSATED", b.state(1))
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.outbox WHERE type = 'SagaCompensated'"))
 }
 
-// The sweeper does not touch sagas that are not late: messages do the work.
+// The sweeper ignores sagas that are not overdue, leaving them to the message handler.
 func TestSweeperLeavesWhatIsNotLate(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -70,7 +71,8 @@ func TestSweeperLeavesWhatIsNotLate(t *testing.T) {
 	require.Equal(t, "FAILING", b.state(1))
 }
 
-// A cancel before any consumer has read the order leaves a tombstone: the order is never carried out.
+// A cancel that arrives before the order is consumed leaves a cancel marker, so the order is never
+// executed.
 func TestG09CancelBeforeTheOrderIsRead(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -85,7 +87,8 @@ func TestG09CancelBeforeTheOrderIsRead(t *testing.T) {
 	require.Equal(t, "cancelled before it was read", b.saga(1).Reason)
 }
 
-// A cancel in the middle: calls in flight are awaited, steps that have not begun never do, and completed ones are undone.
+// Canceling a running saga waits for in-flight calls, abandons unstarted steps and undoes completed
+// ones.
 func TestG07CancelWhileACallIsOut(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -107,7 +110,8 @@ func TestG07CancelWhileACallIsOut(t *testing.T) {
 	require.Equal(t, "cancelled by ada: changed their mind", b.saga(1).Reason)
 }
 
-// G11: a cancel of a completed order compensates it in reverse order; the same cancel again, and one after the end, change nothing.
+// G11: Canceling a completed order undoes its steps in reverse. Duplicate cancels during or after
+// compensation are no-ops.
 func TestG11CancelThatComesTwice(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -133,7 +137,8 @@ func TestG11CancelThatComesTwice(t *testing.T) {
 	require.Equal(t, 2, b.count("SELECT count(*) FROM ebb.outbox WHERE type = 'StepUndone'"))
 }
 
-// Records that cannot be read hold nothing back. The body of a cancel is not needed, and other consumer groups report other events.
+// Malformed records do not block the partition. A cancel does not need its body, and other events
+// are reported by other consumer groups.
 func TestPoisonHoldsNothingBack(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -146,8 +151,8 @@ func TestPoisonHoldsNothingBack(t *testing.T) {
 		{Topic: schemas.TopicCompensation, Key: []byte("1"), Value: []byte{0, 0, 0, 0xff, 0xff, 1}, Headers: h},
 		{Topic: schemas.TopicOrder, Key: []byte("1"), Value: []byte("{"), Headers: stream.Headers(stream.EventID(53), schemas.EventOrderCreated, 1)},
 		{Topic: schemas.TopicOrder, Key: []byte("8"), Value: []byte("{"), Headers: stream.Headers(stream.EventID(54), schemas.EventOrderCancelled, 3)}, // a cancel
-		{Topic: schemas.TopicOrder, Key: cancel.Key, Value: cancel.Value, Headers: cancel.Headers[1:]},                                                 // dead: no id
-		b.kafka.Record(stream.EventID(55), 1, schemas.CompensationRequested{ // of an unknown saga: skipped
+		{Topic: schemas.TopicOrder, Key: cancel.Key, Value: cancel.Value, Headers: cancel.Headers[1:]},                                                 // dead letter: no ID
+		b.kafka.Record(stream.EventID(55), 1, schemas.CompensationRequested{ // unknown saga: skipped
 			SagaID: uuid.MustParse(stream.EventID(4000)), AggregateID: "4000", Destination: "billing", Class: "REFUSED", FailedAt: time.Now().UTC(),
 		}, 4000),
 	}
@@ -162,7 +167,7 @@ func TestPoisonHoldsNothingBack(t *testing.T) {
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.sagas"))
 }
 
-// G10: while the schema registry is unavailable, failed orders are undone and cancels are carried out all the same.
+// G10: Compensation and cancellation continue during a schema registry outage.
 func TestG10RegistryOutageHoldsNoCompensation(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -177,7 +182,7 @@ func TestG10RegistryOutageHoldsNoCompensation(t *testing.T) {
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.dead_letters"))
 }
 
-// G2, G11: a group that was reset reads everything again, which changes nothing.
+// G2, G11: Replaying the topics after a consumer group reset has no effect.
 func TestG11TopicReadAgainCompensatesNothingAgain(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

@@ -1,29 +1,36 @@
-// Package compensator undoes the steps of failed sagas, last in, first out.
+// Package compensator undoes the steps of failed sagas in reverse order.
 //
 // # Model
 //
-// A destination refuses a step, or a customer cancels an order. The transaction that records it makes the saga FAILING: no forward call
-// begins any more. This package does the rest:
+// When a destination rejects a step or a customer cancels an order, the transaction that records it
+// marks the saga FAILING, which prevents new forward calls. This package drives the compensation:
 //
-//	signals.go  outbox.event.compensation  CompensationRequested ─▶ COMPENSATING, unless too many sagas fail at once because of one destination
-//	            outbox.event.order         a cancel event        ─▶ sagas of the order FAILING, with a tombstone for events that are not read yet
-//	undo.go     the undo calls of every destination, each when package saga releases it ─▶ COMPENSATED
-//	sweep       every second: sagas that are FAILING for too long, deadlines passed     ─▶ the same transitions
+//   - signals.go consumes two topics. A CompensationRequested on outbox.event.compensation moves
+//     the saga to COMPENSATING, unless compensation is on hold. A cancel on outbox.event.order
+//     marks the order's sagas FAILING and leaves a cancel marker for events not yet consumed.
+//   - undo.go makes each destination's undo calls as package saga releases them, until the saga is
+//     COMPENSATED.
+//   - A sweeper runs every second and applies the same transitions to sagas that have been FAILING
+//     for too long or have passed a deadline.
 //
-// The request of an undo call is rendered and stored when its step succeeds. saga/compensate.go decides which step is undone next.
-// saga/sagastore/compensation_hold.go decides whether too many sagas fail at once, and holds them until `ebb destination compensate`.
+// An undo request is rendered and stored when its step succeeds. saga/compensate.go decides which
+// step to undo next. saga/sagastore/compensation_hold.go detects when one destination fails too
+// many sagas in a short time, and holds them until an operator runs `ebb destination compensate`.
 //
-// Package consumers/worker makes the calls as it makes forward calls: with leases, retries, lookups, a breaker, and the destination's
-// limits. All registered destinations are served, also removed ones, by their newest file.
+// Package consumers/worker makes undo calls the same way as forward calls, with leases, retries,
+// lookups, a circuit breaker and the destination's limits. Every registered destination, including
+// removed ones, is served using its latest file.
 //
 // # Invariants
 //
-//   - No saga depends on a message: a lost, late or repeated one changes when it is undone, never whether or how often (G9, G11).
-//   - A FAILING saga makes no forward call any more, whether this process runs or not: the fence is part of the transaction that
-//     made it FAILING.
+//   - No saga depends on message delivery. A lost, late or duplicate message affects only when a
+//     saga is compensated, not whether or how often (G9, G11).
+//   - A FAILING saga starts no forward calls even if no compensator is running, because it is
+//     fenced in the transaction that marks it FAILING.
 //
-// # Failure behaviour
+// # Failure behavior
 //
-// Any number of compensators may run: each transition is made once, under its aggregate's lock, and each call is claimed by one of them.
-// While none runs, forward calls go on and failed sagas wait; `ebb status` reports them.
+// Any number of compensators may run concurrently. Each transition is applied once under the
+// aggregate's lock, and each call is claimed by one compensator. If none is running, forward calls
+// continue, and failed sagas wait and are reported by `ebb status`.
 package compensator

@@ -37,7 +37,8 @@ func (c *Compensator) take(ctx context.Context, ids map[string][16]byte, records
 	return err
 }
 
-// passes reports whether the headers show that a record is no signal, so that it is skipped undecoded: other groups handle it.
+// passes reports whether a record can be skipped without decoding because it is not a signal. Other
+// consumer groups handle such records.
 func (c *Compensator) passes(r *kgo.Record) bool {
 	return r.Value == nil || r.Topic == schemas.TopicOrder && !c.cancels(r)
 }
@@ -46,8 +47,8 @@ func (c *Compensator) cancels(r *kgo.Record) bool {
 	return r.Topic == schemas.TopicOrder && sagastore.RoleOf(string(topicread.Header(r, schemas.HeaderEventType))) == saga.Cancelling
 }
 
-// read turns a record into a signal. None depends on a body that can be read: the sweeper finds the saga of a compensation request, and the
-// body of a cancel only has its reason.
+// read converts a record to a signal. An undecodable body is tolerated, because the sweeper covers
+// a missed compensation request and a cancel's body supplies only the reason.
 func (c *Compensator) read(ctx context.Context, r *kgo.Record) sagastore.Signal {
 	out := sagastore.Signal{Position: inbox.PositionOf(r)}
 	if c.passes(r) {

@@ -7,8 +7,8 @@ import (
 	"github.com/ebbline/ebb/consumers/endpoint"
 )
 
-// undo makes the undo calls of a destination, even a removed one, until ctx ends. Package saga decides which step is due: it releases one
-// after the other, the last success first.
+// undo makes the undo calls of a destination, even a removed one, until ctx is canceled. Package
+// saga releases the steps one at a time, in reverse completion order.
 func (c *Compensator) undo(ctx context.Context, d destinations.Destination) error {
 	if d.File.Handler { // the process that serves the handler makes its undo calls
 		<-ctx.Done()
@@ -25,5 +25,6 @@ func (c *Compensator) undo(ctx context.Context, d destinations.Destination) erro
 	return c.cfg.Process.Undo(ctx, ep.Calls())
 }
 
-// Err returns an error while this process does not undo the steps of some destination. It is for readiness.
+// Err is a readiness check. It returns an error while this process cannot undo the steps of some
+// destination.
 func (c *Compensator) Err() error { return c.destinations.Err() }

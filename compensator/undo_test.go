@@ -21,12 +21,12 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// ledger is an external system that carries out every request and records it.
+// ledger is a fake external system that accepts and records every request.
 type ledger struct {
 	mu           sync.Mutex
 	calls        []string
 	flying, most int
-	held         chan struct{} // replies wait until it is closed; nil means that none waits
+	held         chan struct{} // if non-nil, responses block until it is closed
 }
 
 func (l *ledger) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
@@ -44,7 +44,7 @@ func (l *ledger) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	l.flying--
 }
 
-// hold keeps all replies back until the function is called.
+// hold blocks all responses until release is called.
 func (l *ledger) hold() (release func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -53,7 +53,7 @@ func (l *ledger) hold() (release func()) {
 	return func() { close(held) }
 }
 
-// atOnce returns the largest number of calls at the same time since hold.
+// atOnce returns the peak number of concurrent calls since hold was called.
 func (l *ledger) atOnce() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -66,7 +66,7 @@ func (l *ledger) all() []string {
 	return append([]string(nil), l.calls...)
 }
 
-// files registers destinations that the ledger answers for, each after the one before, and returns their files.
+// files registers a chain of dependent destinations served by l, and returns their specs.
 func (b *bundle) files(l *ledger, names ...string) []*config.Spec {
 	b.t.Helper()
 	server := httptest.NewServer(l)
@@ -87,7 +87,7 @@ func (b *bundle) files(l *ledger, names ...string) []*config.Spec {
 	return files
 }
 
-// process returns a process that never polls for work: it acts only on wake-ups.
+// process returns a process that relies on wake-ups instead of polling.
 func (b *bundle) process(name string) *worker.Process {
 	b.t.Helper()
 	p := worker.NewProcess(worker.ProcessConfig{Store: b.store, Worker: name, PollInterval: time.Hour})
@@ -95,7 +95,7 @@ func (b *bundle) process(name string) *worker.Process {
 	return p
 }
 
-// consume runs the destinations' consumers until the test ends.
+// consume runs the destinations' consumers until the test finishes.
 func (b *bundle) consume(p *worker.Process, files []*config.Spec) {
 	b.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -116,7 +116,8 @@ func (b *bundle) consume(p *worker.Process, files []*config.Spec) {
 	b.t.Cleanup(func() { cancel(); all.Wait() })
 }
 
-// G7: what was done last is undone first, by the compensator alone, also where a consumer of the destination runs beside it.
+// G7: Steps are undone in reverse order and only by the compensator, even if it shares a process
+// with the consumers.
 func TestG07WhatWasDoneLastIsUndoneFirst(t *testing.T) {
 	for name, together := range map[string]bool{"in the consumers' process": true, "in a process of its own": false} {
 		t.Run(name, func(t *testing.T) {
@@ -141,7 +142,7 @@ func TestG07WhatWasDoneLastIsUndoneFirst(t *testing.T) {
 	}
 }
 
-// The limits of a destination apply to forward calls and undo calls together, and neither waits for the end of the other.
+// Forward and undo calls share a destination's limits, and neither starves the other.
 func TestForwardAndUndoCallsShareTheConcurrency(t *testing.T) {
 	b := setup(t)
 	var l ledger

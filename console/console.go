@@ -17,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/saga/inbox"
 )
 
-// Orders stores the orders. Its errors are those of package order.
+// Orders is the order store. Its methods return the errors defined in package order.
 type Orders interface {
 	Create(ctx context.Context, n order.New, r order.Request) (order.Result, error)
 	UpdateStatus(ctx context.Context, id int64, to order.Status, r order.Request) (order.Result, error)
@@ -28,20 +28,22 @@ type Orders interface {
 
 // Config configures a Console.
 type Config struct {
-	// StatusConfig says where the sagas are. Required.
+	// StatusConfig provides access to the saga store. Required.
 	inspect.StatusConfig
-	// Orders is required.
+	// Orders is the order store. Required.
 	Orders Orders
-	// CurrencyScale returns the number of fraction digits of an ISO 4217 code, and false for an unknown code. Required.
+	// CurrencyScale returns the number of fraction digits of an ISO 4217 code, and false for an
+	// unknown code. Required.
 	CurrencyScale func(code string) (int, bool)
-	// Learn completes the events of a replay. Required.
+	// Learn loads the missing events for a replay. Required.
 	Learn bulk.Learn
-	// Envelope and Outcome read dead letters again, see bulk.Redriver. Outcome is required.
+	// Envelope and Outcome are used to redrive dead letters; see bulk.Redriver. Outcome is
+	// required.
 	Envelope inbox.Envelope
 	Outcome  func(context.Context, *kgo.Record) error
-	// Simulator is a client of the simulated destinations; nil where there are none.
+	// Simulator is the simulator client, or nil if there is no simulator.
 	Simulator *simulator.Client
-	// Logger logs failures that are not the visitor's fault. Nil: nothing is logged.
+	// Logger logs server-side errors. If nil, nothing is logged.
 	Logger *slog.Logger
 }
 
@@ -69,20 +71,21 @@ func New(cfg Config) (*Console, error) {
 	return c, nil
 }
 
-// ServeHTTP handles one request. The user who sends it is in its context (see package signin).
+// ServeHTTP implements http.Handler. The request context must carry the user (see package signin).
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	protect(w.Header())
 	c.handler.ServeHTTP(w, r)
 }
 
-// protect sets the headers that forbid a browser everything that the pages do not need.
+// protect sets security headers that disable all browser capabilities the pages do not need.
 func protect(h http.Header) {
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; "+
 		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("X-Frame-Options", "DENY")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
-	// Not no-referrer: with it browsers send `Origin: null` with forms, which is also what a foreign page can send.
+	// Avoid no-referrer because it makes browsers submit forms with `Origin: null`, which a
+	// cross-origin page can also send.
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cache-Control", "no-store")
 }

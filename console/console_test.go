@@ -56,7 +56,7 @@ func setup(t *testing.T) bundle {
 	}), store, sim}
 }
 
-// newConsole returns a console that reads nothing from Kafka.
+// newConsole returns a console that does not use Kafka.
 func newConsole(t testing.TB, cfg console.Config) *console.Console {
 	t.Helper()
 	cfg.Learn = func(context.Context, *sagastore.Version, time.Time, time.Time) error { return nil }
@@ -95,7 +95,8 @@ var (
 	reference    = regexp.MustCompile(`(?:src|href|action)="([^"]*)"`)
 )
 
-// safe checks every response: its headers, no inline script or style, nothing from another host.
+// safe checks that a response has the security headers, no inline scripts or styles, and no
+// references to other hosts.
 func (a answer) safe(t *testing.T) {
 	t.Helper()
 	require.Contains(t, a.header.Get("Content-Security-Policy"), "default-src 'none'")

@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 )
 
-// newView is the form of a new order.
+// newView is the view model for the new order form.
 type newView struct {
 	Key        string
 	Customer   field
@@ -23,7 +23,7 @@ type newView struct {
 	Currencies []string
 }
 
-// field is an input with its value and its problem.
+// field holds a form input's value and validation error.
 type field struct {
 	Value   string
 	Problem string
@@ -42,7 +42,7 @@ func formView(key string) newView {
 	}
 }
 
-// create creates an order from the form. Programs use the order API.
+// create creates an order from the form. Programmatic clients use the order API instead.
 func (c *Console) create(w http.ResponseWriter, r *http.Request) error {
 	if err := r.ParseForm(); err != nil {
 		return &inputError{err}
@@ -69,7 +69,7 @@ func (c *Console) create(w http.ResponseWriter, r *http.Request) error {
 		v.Key, v.Problem = newKey(), "This form has created an order already. Send it again to create another one."
 		return c.render(w, r, http.StatusConflict, "new", frame{View: v})
 	case errors.As(err, &down):
-		// The form keeps its key, so that sending it again cannot create a second order.
+		// Keep the key so that resubmitting the form cannot create a duplicate order.
 		v.Problem = unavailable(down)
 		return c.render(w, r, http.StatusServiceUnavailable, "new", frame{View: v})
 	case err != nil:
@@ -79,12 +79,12 @@ func (c *Console) create(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// fields returns the inputs by their names in the form, which are those of the API.
+// fields returns the inputs keyed by form field name. The names match the API's.
 func (v *newView) fields() map[string]*field {
 	return map[string]*field{"customerId": &v.Customer, "totalAmount": &v.Amount, "currency": &v.Currency, "shippingType": &v.Shipping}
 }
 
-// newOrder reads the order from the form and stores each problem with its field.
+// newOrder parses the form into an order and attaches each validation error to its field.
 func (c *Console) newOrder(v *newView) (order.New, bool) {
 	v.Currency.Value = strings.ToUpper(v.Currency.Value)
 	n := order.New{CustomerID: v.Customer.Value, Currency: v.Currency.Value, ShippingType: order.ShippingType(v.Shipping.Value)}
@@ -115,7 +115,8 @@ func (c *Console) newOrder(v *newView) (order.New, bool) {
 	return n, err == nil
 }
 
-// hashOf returns the hash by which a repeated form is distinguished from another order with the same key.
+// hashOf returns the request hash that distinguishes a resubmitted form from a different order with
+// the same key.
 func hashOf(n order.New) [32]byte {
 	var text strings.Builder
 	text.WriteString("order page\n")

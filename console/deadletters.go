@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// lettersView has the dead letters that are neither redriven nor dismissed.
+// lettersView lists the dead letters that have not been redriven or dismissed.
 type lettersView struct {
 	Groups []inspect.DeadLetterGroup `json:"groups"`
 	Newest []inspect.DeadLetter      `json:"newest"`
@@ -36,10 +36,10 @@ func (c *Console) deadLetters(r *http.Request) (v lettersView, err error) {
 	return v, err
 }
 
-// letterView is a dead letter with its whole record.
+// letterView is a dead letter with its full record.
 type letterView struct{ inspect.FullDeadLetter }
 
-// Text returns text as it is, and other bytes as a hexadecimal dump.
+// Text returns b unchanged if it is printable text, and a hex dump otherwise.
 func (letterView) Text(b inspect.Bytes) string {
 	binary := func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) }
 	if utf8.Valid(b) && !bytes.ContainsFunc(b, binary) {
@@ -62,7 +62,7 @@ func (c *Console) deadLetter(r *http.Request) (v letterView, err error) {
 	return v, err
 }
 
-// letters selects dead letters. The names of its fields are those of the command's flags.
+// letters is a dead letter filter. Its field names match the `ebb redrive` flags.
 type letters struct {
 	ID    *int64 `json:"id,omitempty"`
 	Topic string `json:"topic,omitempty"`
@@ -70,7 +70,7 @@ type letters struct {
 	Since string `json:"since,omitempty"`
 }
 
-// redriveView is what would become of dead letters.
+// redriveView previews both redriving and dismissing the selected dead letters.
 type redriveView struct {
 	letters
 	Redrive, Dismiss bulk.LetterPlan
@@ -87,7 +87,7 @@ func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {
 	return v, err
 }
 
-// planLetters previews the action in the last element of the path.
+// planLetters previews the action named by the last path element.
 func (c *Console) planLetters(r *http.Request) (bulk.LetterPlan, error) {
 	return c.previewLetters(r, bulk.Action(path.Base(r.URL.Path)), &letters{})
 }
@@ -104,7 +104,7 @@ func (c *Console) previewLetters(r *http.Request, action bulk.Action, l *letters
 	return c.redriver().Preview(r.Context(), action, bulk.Letters{ID: l.ID, Topic: l.Topic, Cause: l.Cause, Since: since})
 }
 
-// endLetters does with dead letters what the last element of the path says.
+// endLetters redrives or dismisses dead letters, depending on the last path element.
 func (c *Console) endLetters(r *http.Request, in planInput, by sagastore.Action) (done, error) {
 	results, err := c.redriver().Execute(r.Context(), bulk.Action(path.Base(r.URL.Path)), in.Plan, by)
 	return done{Result: results, Page: "/deadletters"}, err

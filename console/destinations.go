@@ -14,22 +14,24 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// destinationView is a destination: what waits for it and why, and how it may be called.
+// destinationView describes a destination's backlog, the causes of that backlog, and its call
+// limits.
 type destinationView struct {
 	Name    string          `json:"name"`
-	Version int             `json:"version"` // of its file
+	Version int             `json:"version"` // destination file version
 	Removed bool            `json:"removed,omitempty"`
-	Causes  []inspect.Cause `json:"causes,omitempty"` // why orders wait
+	Causes  []inspect.Cause `json:"causes,omitempty"` // why orders are waiting
 	Waiting int64           `json:"waiting"`
 	Parked  int64           `json:"parked"`
 	Paused  bool            `json:"paused"`
 	OnHold  bool            `json:"onHold"`
-	// Concurrency is the largest number of calls at the same time, and Rate the largest number per second, such as "10"; empty for no limit.
+	// Concurrency is the maximum number of concurrent calls. Rate is the maximum number of calls
+	// per second, such as "10", or empty if unlimited.
 	Concurrency int    `json:"concurrency,omitempty"`
 	Rate        string `json:"rate,omitempty"`
 }
 
-// Why returns the first cause why orders wait, empty for none.
+// Why returns the first reason that orders are waiting, or "" if there is none.
 func (v destinationView) Why() string {
 	if len(v.Causes) == 0 {
 		return ""
@@ -37,7 +39,7 @@ func (v destinationView) Why() string {
 	return v.Causes[0].Why()
 }
 
-// State names the state in a word.
+// State returns a one-word summary of the destination's state.
 func (v destinationView) State() string {
 	switch {
 	case v.Paused:
@@ -85,7 +87,7 @@ func (c *Console) destinations(r *http.Request) ([]destinationView, error) {
 	return out, nil
 }
 
-// perSecond returns how many calls a second have this time between them.
+// perSecond converts an interval between calls to calls per second.
 func perSecond(every time.Duration) string {
 	if every == 0 {
 		return ""
@@ -96,14 +98,15 @@ func perSecond(every time.Duration) string {
 // fileView is a destination with all versions of its file.
 type fileView struct {
 	destinationView
-	Versions []versionView `json:"versions"` // the newest first
+	Versions []versionView `json:"versions"` // latest first
 
-	// Draft is a file that was compared with the latest calls, and Problem what is wrong with it.
+	// Draft is a file submitted for comparison against recent calls. Problem is its validation
+	// error, if any.
 	Draft, Problem string              `json:"-"`
 	Comparison     *inspect.Comparison `json:"-"`
 }
 
-// Text returns the draft, or else the newest file.
+// Text returns the draft if there is one, and the latest file otherwise.
 func (v fileView) Text() string { return cmp.Or(v.Draft, v.Versions[0].File) }
 
 type versionView struct {
@@ -132,7 +135,8 @@ func (c *Console) destination(r *http.Request) (v fileView, err error) {
 	return v, err
 }
 
-// compare says what another file would have done with the latest calls of a destination. It changes nothing.
+// compare reports how a draft file would have handled the destination's recent calls. It has no
+// side effects.
 func (c *Console) compare(w http.ResponseWriter, r *http.Request) error {
 	var in struct {
 		File string `json:"file"`
@@ -170,7 +174,7 @@ func (c *Console) compare(w http.ResponseWriter, r *http.Request) error {
 
 type destinationInput struct {
 	reasoned
-	For string `json:"for,omitempty"` // how long a pause lasts, such as 2h; empty until it is resumed
+	For string `json:"for,omitempty"` // pause duration, such as 2h; empty means until resumed
 }
 
 // changeDestination pauses or resumes a destination.

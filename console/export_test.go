@@ -2,7 +2,7 @@ package console
 
 import "strings"
 
-// APIRoutes returns the routes of the API, each with the least role that may use it.
+// APIRoutes maps each API route to its minimum role.
 func APIRoutes() map[string]string {
 	out := map[string]string{}
 	for _, r := range table {

@@ -11,7 +11,8 @@ import (
 )
 
 // readQuery decodes the query string like decodeForm. The API also rejects empty values, so that
-// customer=$UNSET does not select all customers. Pages accept them: a form submits unused fields.
+// customer=$UNSET does not select all customers. Pages accept them because forms submit unused
+// fields.
 func readQuery(r *http.Request, in any) error {
 	values, err := url.ParseQuery(r.URL.RawQuery) // URL.Query would drop malformed pairs
 	if err == nil {
@@ -29,7 +30,7 @@ func readQuery(r *http.Request, in any) error {
 }
 
 // decodeForm decodes values into the struct that in points to. It rejects unknown and repeated
-// fields, which the decoder ignores: a misspelled filter would widen a selection.
+// fields, which the decoder ignores, because a misspelled filter would widen a selection.
 func decodeForm(in any, values url.Values) error {
 	kinds := map[string]reflect.Kind{}
 	for _, f := range reflect.VisibleFields(reflect.TypeOf(in).Elem()) {

@@ -24,8 +24,9 @@ import (
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
-// manySagas fills one table each with the orders of 30 days, which are finished but for the oldest 1,000, so that what looks for those without an
-// index of its own has to pass all others. %[1]d is the number of orders; nth(i) is the id of the i-th, a UUIDv7.
+// manySagas maps each table to a statement that fills it with 30 days of orders. Only the oldest
+// 1,000 are unfinished, so a query for them must scan all the others unless it has a dedicated
+// index. %[1]d is the number of orders, and nth(i) is the UUIDv7 of the ith.
 var manySagas = map[string]string{
 	"orders.orders": `INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, status, created_event, saga_revision, created_at, updated_at)
 	SELECT 'customer-' || i %% 100000, 10 + i %% 90, 2, 'EUR', 'domestic', CASE WHEN i <= 1000 THEN 'PENDING' WHEN i %% 50 = 0 THEN 'REJECTED' ELSE 'CONFIRMED' END, bench.nth(i), 1,
@@ -54,7 +55,8 @@ INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types,
 	'{ destination: billing, on: OrderCreated, base_url: "http://billing", idempotent: true, request: { url: /charges }, revert: none }',
 	'order', '{OrderCreated}', '{}')`
 
-// BenchmarkManySagas measures what is looked at on call beside ten million finished sagas, or as many as EBB_BENCH_SAGAS says.
+// BenchmarkManySagas measures on-call queries against ten million finished sagas. Set
+// EBB_BENCH_SAGAS to override the count.
 func BenchmarkManySagas(b *testing.B) {
 	n := 10_000_000
 	if text := os.Getenv("EBB_BENCH_SAGAS"); text != "" {

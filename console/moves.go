@@ -17,22 +17,24 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// offer is a move as the order's page offers it.
+// offer is an action offered on the order page.
 type offer struct {
 	inspect.Move
-	Path  string // where its form is sent
-	First bool   // it is shown with its form, since it most likely helps
+	Path  string // form action URL
+	First bool   // most likely fix, shown with its form expanded
 }
 
-// ByHand reports whether the form asks where the work is on record.
+// ByHand reports whether the form asks for a reference to the manual work.
 func (m offer) ByHand() bool { return m.Action == inspect.ByHand }
 
-// Reply reports whether the form asks for the destination's reply, of which the undo request is made.
+// Reply reports whether the form asks for the destination's response, which is needed to build the
+// undo request.
 func (m offer) Reply() bool {
 	return m.Direction == saga.Do.String() && (m.Action == inspect.ByHand || m.Action == inspect.Happened)
 }
 
-// offers returns what may be done now about an order and its sagas, the most helpful first and a cancel last.
+// offers returns the actions currently available for an order and its sagas, with the most helpful
+// first and cancel last.
 func (c *Console) offers(ctx context.Context, o *order.Order, sagas []sagastore.SagaView) (out []offer, err error) {
 	may := func(t order.Trigger) bool {
 		if o == nil {
@@ -42,7 +44,7 @@ func (c *Console) offers(ctx context.Context, o *order.Order, sagas []sagastore.
 		return changed && err == nil
 	}
 	for i, v := range sagas {
-		if i > 0 && v.Waits == "" { // what the first one has done can be undone, also after its end
+		if i > 0 && v.Waits == "" { // the first saga can be compensated even after it finishes
 			continue
 		}
 		id, err := saga.ParseID(v.ID)
@@ -78,7 +80,7 @@ func (c *Console) offers(ctx context.Context, o *order.Order, sagas []sagastore.
 	return out, nil
 }
 
-// moves returns the moves that are allowed now for a saga.
+// moves returns the actions currently allowed for a saga.
 func (c *Console) moves(r *http.Request) ([]inspect.Move, error) {
 	id, err := saga.ParseID(r.PathValue("saga"))
 	if err != nil {
@@ -87,14 +89,14 @@ func (c *Console) moves(r *http.Request) ([]inspect.Move, error) {
 	return inspect.Moves(r.Context(), c.Pool, c.Store, id)
 }
 
-// moveInput is one of the moves of a saga, with what an operator adds to it.
+// moveInput is a saga action with the details supplied by the operator.
 type moveInput struct {
 	reasoned
 	resolve.Request
 	Saga string `json:"saga"`
 }
 
-// makeMove makes one of the moves of a saga.
+// makeMove applies an operator action to a saga.
 func (c *Console) makeMove(r *http.Request, in moveInput, by sagastore.Action) (d done, err error) {
 	ctx := r.Context()
 	id, err := saga.ParseID(in.Saga)

@@ -30,7 +30,7 @@ revert: { url: "/refund/{response:$.token}", method: POST, body: { source: "{req
 	payRedact = "redact: { headers: [X-Pin], body: [$.card, $.token, $.payer.pin] }\n"
 )
 
-// secrets are the values in which two data sets differ. No destination receives cvv.
+// secrets holds the values that differ between two data sets. No destination receives cvv.
 type secrets struct{ pan, pin, cvv, token, setting string }
 
 // withSecrets returns a console with a completed, a rejected and a compensating order and a dead
@@ -64,11 +64,12 @@ func withSecrets(t *testing.T, s secrets, late bool) (b bundle, sagaID string) {
 	return b, id.String()
 }
 
-// volatile matches what differs between any two runs: random ids, times and the time axis.
+// volatile matches output that varies between runs: random IDs, times and the timeline.
 var volatile = regexp.MustCompile(`(?s)[0-9a-f]{8}-[0-9a-f-]{27}|[A-Z2-7]{26}|\d{4}-\d\d-\d\d|\d\d:\d\d(:\d\d(\.\d+)?)?|` +
 	`[\d.]+\x{a0}(ms|s|min)|<svg.*?</svg>|(?i:seconds?)":[\d.e-]+`)
 
-// observe returns the responses of every reading route to the guesses, by request.
+// observe probes every read-only route with the guesses and returns the responses, keyed by
+// request.
 func (b bundle) observe(sagaID string, guesses []string) map[string]string {
 	seen := map[string]string{}
 	record := func(request string, a answer) {

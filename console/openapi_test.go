@@ -14,10 +14,11 @@ import (
 	"github.com/ebbline/ebb/test/testkit/openapi"
 )
 
-// document is held to every call of these tests.
+// document is the OpenAPI document that every call in these tests is validated against.
 var document = openapi.At("openapi.yaml")
 
-// TestTheDocumentHasEveryRoute compares the document with the table of routes, both ways. The order API has no roles there.
+// TestOpenAPI_MatchesRoutes checks that the document and the route table list the same routes.
+// Order API paths have no x-role in the document.
 func TestTheDocumentHasEveryRoute(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("openapi.yaml")

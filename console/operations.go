@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Admin reports whether the visitor may change many orders at once.
+// Admin reports whether the user may run bulk operations.
 func (f frame) Admin() bool { return f.User.Role >= signin.Admin }
 
 // operations returns the latest operations.
@@ -29,7 +29,7 @@ func (c *Console) operation(r *http.Request) (p bulk.Progress, err error) {
 	return bulk.ProgressOf(r.Context(), c.Pool, c.Store, id)
 }
 
-// number parses the number in a path.
+// number parses a numeric path parameter.
 func number(text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 1 {
@@ -38,7 +38,7 @@ func number(text string) (int64, error) {
 	return n, nil
 }
 
-// selected is a selection as it is typed. The names of its fields are those of the commands' flags.
+// selected is a selection as entered by the user. Its field names match the CLI flags.
 type selected struct {
 	Action      bulk.Action `json:"action"`
 	ID          string      `json:"id,omitempty"`
@@ -47,10 +47,10 @@ type selected struct {
 	Customer    string      `json:"customer,omitempty"`
 	From        string      `json:"from,omitempty"`
 	To          string      `json:"to,omitempty"`
-	Rate        int         `json:"rate,omitempty"` // most per second; 0 for no limit
+	Rate        int         `json:"rate,omitempty"` // maximum per second; 0 means unlimited
 }
 
-// choice is an action with what it does.
+// choice is an action and its description.
 type choice struct {
 	Action bulk.Action
 	Text   string
@@ -64,7 +64,8 @@ var choices = []choice{
 	{bulk.Cancel, "Cancel orders"},
 }
 
-// selection returns the selection, and replaces its times by ones that do not depend on the clock.
+// selection converts in to a bulk.Selection. It also rewrites relative times in the receiver as
+// absolute ones.
 func (in *selected) selection() (s bulk.Selection, err error) {
 	s = bulk.Selection{Action: in.Action, ID: in.ID, Destination: in.Destination, Cause: in.Cause, Customer: in.Customer}
 	if !slices.ContainsFunc(choices, func(c choice) bool { return c.Action == in.Action }) {
@@ -86,7 +87,7 @@ func (in *selected) selection() (s bulk.Selection, err error) {
 	return s, nil
 }
 
-// plan returns what an operation would do.
+// plan previews an operation.
 func (c *Console) plan(r *http.Request) (bulk.Plan, error) {
 	var in selected
 	if err := readQuery(r, &in); err != nil {
@@ -103,7 +104,7 @@ func (c *Console) planOf(r *http.Request, in *selected) (plan bulk.Plan, err err
 	return bulk.Preview(r.Context(), c.Pool, c.Store, s, in.Rate, c.Learn)
 }
 
-// planView is the form of an operation, with its plan once it is filled in.
+// planView is the new operation form and, once the form is filled in, its plan.
 type planView struct {
 	selected
 	Choices      []choice
@@ -113,10 +114,10 @@ type planView struct {
 	Submit       string // path that executes the plan
 }
 
-// mostUndone is how many orders of a plan are shown with what would be undone.
+// mostUndone is the maximum number of orders for which a plan shows undo details.
 const mostUndone = 20
 
-// UndoneFirst returns the first orders of which something would be undone.
+// UndoneFirst returns up to mostUndone orders with steps that would be undone.
 func (v planView) UndoneFirst() []bulk.Undone {
 	return v.Plan.Undone[:min(len(v.Plan.Undone), mostUndone)]
 }
@@ -155,7 +156,7 @@ type planInput struct {
 	Plan string `json:"plan"`
 }
 
-// begin begins an operation. A process of the pipeline carries it out.
+// begin starts an operation, which a pipeline service then executes.
 func (c *Console) begin(r *http.Request, in planInput, by sagastore.Action) (done, error) {
 	id, err := bulk.Start(r.Context(), c.Pool, in.Plan, by)
 	if err != nil {
@@ -164,7 +165,7 @@ func (c *Console) begin(r *http.Request, in planInput, by sagastore.Action) (don
 	return c.begun(r, id)
 }
 
-// begun returns an operation after a move.
+// begun returns the operation's current state as the result of an action.
 func (c *Console) begun(r *http.Request, id int64) (done, error) {
 	o, err := bulk.Get(r.Context(), c.Pool, id)
 	return done{Result: o, Page: fmt.Sprintf("/operations/%d", id)}, err

@@ -11,15 +11,15 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// mostSagas bounds the sagas of an order's page: an order may have any number.
+// mostSagas limits the sagas shown on the order page, because an order can have any number of them.
 const mostSagas = 50
 
-// orderView is an order of the order service, or another aggregate, with its sagas.
+// orderView is an order, or another aggregate, with its sagas.
 type orderView struct {
 	ID      string
-	Order   *order.Order // nil if the order service has none with this id
+	Order   *order.Order // nil if the order service does not know this ID
 	Answer  inspect.Answer
-	Wrong   bool // it waits for a person
+	Wrong   bool // requires operator action
 	Offers  []offer
 	Sagas   []sagaView
 	Actions []inspect.OperatorAction
@@ -59,14 +59,15 @@ func (c *Console) order(r *http.Request) (v orderView, err error) {
 	if v.Offers, err = c.offers(ctx, v.Order, sagas); err != nil {
 		return v, err
 	}
-	if len(v.Offers) > 0 && v.Offers[0].First { // its form has the command
+	if len(v.Offers) > 0 && v.Offers[0].First { // the form already shows the command
 		v.Answer.Next = ""
 	}
 	v.Actions, err = inspect.OperatorActions(ctx, c.Pool, v.ID, sagas)
 	return v, err
 }
 
-// leaveOutAnswered removes from the saga that the answer is about what the answer says.
+// leaveOutAnswered clears the details of the deciding saga that the page's explanation already
+// shows.
 func leaveOutAnswered(sagas []sagastore.SagaView) {
 	if len(sagas) == 0 {
 		return
@@ -80,7 +81,7 @@ func leaveOutAnswered(sagas []sagastore.SagaView) {
 	}
 }
 
-// orderOf returns the order of the order service whose number is in the path.
+// orderOf returns the order identified by the request path.
 func (c *Console) orderOf(r *http.Request) (order.Order, error) {
 	id, err := strconv.ParseInt(r.PathValue("id"), 10, 64)
 	if err != nil || strconv.FormatInt(id, 10) != r.PathValue("id") {
@@ -89,10 +90,10 @@ func (c *Console) orderOf(r *http.Request) (order.Order, error) {
 	return c.Orders.Get(r.Context(), id)
 }
 
-// commands are the changes of an order by its own status, as they are in paths.
+// commands maps path elements to order status transitions.
 var commands = map[string]order.Trigger{"ship": order.Ship, "deliver": order.Deliver, "cancel": order.Cancel}
 
-// cancelView is an order that may be cancelled, with what would be undone.
+// cancelView is a cancelable order with a preview of what would be undone.
 type cancelView struct {
 	Order order.Order
 	Plan  bulk.Plan
@@ -115,7 +116,7 @@ func (c *Console) cancelPreview(r *http.Request) (v cancelView, err error) {
 	return v, err
 }
 
-// changeOrder ships, delivers or cancels an order. Programs use the order API.
+// changeOrder ships, delivers or cancels an order. Programmatic clients use the order API instead.
 func (c *Console) changeOrder(r *http.Request, in reasoned, by sagastore.Action) (d done, err error) {
 	command, known := commands[r.PathValue("action")]
 	if !known {

@@ -27,7 +27,7 @@ import (
 
 const evil = `<script>alert(1)</script>"'>`
 
-// parked creates an order, and parks its step at inventory for the reason.
+// parked creates an order and parks its inventory step with the given reason.
 func (b bundle) parked(reason string) (page string) {
 	b.Helper()
 	source, err := os.ReadFile("../consumers/inventory.yaml")
@@ -65,7 +65,7 @@ func (b bundle) parked(reason string) (page string) {
 	return page
 }
 
-// move reads a form of the page and returns its fields.
+// move returns the fields of the page's form for the given action.
 func move(t *testing.T, text, action string) url.Values {
 	t.Helper()
 	_, rest, found := strings.Cut(text, `name="action" value="`+action+`"`)
@@ -149,7 +149,7 @@ func TestCancel(t *testing.T) {
 	require.Equal(t, 409, b.post(page+"/ship", url.Values{"reason": {"why"}}).status, "not confirmed yet")
 
 	why := url.Values{"reason": {"changed my mind"}}
-	for range 2 { // sent twice
+	for range 2 { // duplicate submission
 		a := b.post(page+"/cancel", why)
 		require.Equal(t, 303, a.status)
 		require.Equal(t, page, a.header.Get("Location"))
@@ -182,7 +182,7 @@ func TestAnyIdLeadsToItsPage(t *testing.T) {
 	require.Contains(t, b.get("/orders?customer=customer-9").text, "no consumer has read its event yet")
 }
 
-// failing is an order service whose calls fail.
+// failing is an order store whose methods all return err.
 type failing struct {
 	err error
 }

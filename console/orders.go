@@ -11,18 +11,19 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 )
 
-// pageSize is the number of orders on one page of the list.
+// pageSize is the number of orders per page.
 const pageSize = 25
 
-// listView is a page of the list of orders, newest first.
+// listView is one page of orders, latest first.
 type listView struct {
 	Filters []filterLink
-	// Customer is the customer whose orders they are, empty for those of all. Answer is about the order that needs help most.
+	// Customer is the customer filter, or empty for all customers. Answer explains that customer's
+	// most urgent order.
 	Customer string
 	Answer   inspect.Answer
 	Orders   []order.Order
-	Older    string // path of the next page, empty on the last
-	Newest   string // path of the first page, empty on it
+	Older    string // next page path; empty on the last page
+	Newest   string // first page path; empty on the first page
 }
 
 type filterLink struct {
@@ -59,7 +60,8 @@ func (c *Console) orders(r *http.Request) (v listView, err error) {
 	return v, nil
 }
 
-// mostUrgent returns the order that a customer most likely asks about: one that needs attention, or else one that is under way, or else the newest.
+// mostUrgent returns the order a customer is most likely asking about. It prefers one that needs
+// attention, then one in progress, then the latest.
 func mostUrgent(orders []order.Order) order.Order {
 	for _, is := range []func(order.Order) bool{
 		func(o order.Order) bool { return o.Attention != "" },
@@ -101,7 +103,7 @@ func filters(f order.Filter) []filterLink {
 	return links
 }
 
-// listPath returns the path of a list.
+// listPath returns the order list path for the given filter and cursor.
 func listPath(f order.Filter, before int64) string {
 	q := url.Values{}
 	if f.Status != "" {

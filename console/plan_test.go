@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// planIn returns the first plan id of a page or a JSON response.
+// planIn returns the first plan ID in a page or JSON response.
 func planIn(t *testing.T, text string) string {
 	t.Helper()
 	found := regexp.MustCompile(`"plan"(?: value=|:)"([^"]+)"`).FindStringSubmatch(text)

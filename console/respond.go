@@ -22,26 +22,26 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// handler is what a route calls.
+// handler handles a request for a route.
 type handler = func(c *Console, w http.ResponseWriter, r *http.Request) error
 
-// frame is what the layout shows around a view.
+// frame holds the data for the layout template that wraps a view.
 type frame struct {
 	User signin.User
-	Live bool // the page shows news by itself
+	Live bool // the page refreshes automatically
 	View any
-	// Simulator says that the simulated destinations run.
+	// Simulator reports whether the simulator is enabled.
 	Simulator bool
-	Path      string // of the page, without /api where a form was sent there
+	Path      string // request path without the /api prefix
 }
 
-// tab is a link to a main page.
+// tab is a top-level navigation link.
 type tab struct {
 	Path, Text string
-	Current    bool // the visitor is there, or on a page below it
+	Current    bool // the user is on this page or a subpage
 }
 
-// Tabs returns the links to the main pages.
+// Tabs returns the top-level navigation links.
 func (f frame) Tabs() []tab {
 	tabs := []tab{{Path: "/", Text: "Status"}, {Path: "/orders", Text: "Orders"}, {Path: "/operations", Text: "Operations"}, {Path: "/destinations", Text: "Destinations"},
 		{Path: "/deadletters", Text: "Dead letters"}}
@@ -54,15 +54,16 @@ func (f frame) Tabs() []tab {
 	return tabs
 }
 
-// Operator reports whether the visitor may make moves.
+// Operator reports whether the user may perform operator actions.
 func (f frame) Operator() bool { return f.User.Role >= signin.Operator }
 
-// page returns the handler of a page that refreshes itself: the view that read returns, shown by the template.
+// page returns a handler that renders the result of read with the named template. The page
+// refreshes automatically.
 func page[T any](template string, read func(c *Console, r *http.Request) (T, error)) handler {
 	return shown(template, true, live(read))
 }
 
-// still is the same for a page that does not refresh itself, because what is typed into its form would be lost.
+// still is like page but does not refresh, because that would discard form input.
 func still[T any](template string, read func(c *Console, r *http.Request) (T, error)) handler {
 	return shown(template, false, read)
 }
@@ -77,7 +78,7 @@ func shown[T any](template string, live bool, read func(c *Console, r *http.Requ
 	}
 }
 
-// query returns the handler that answers with a view as JSON.
+// query returns a handler that responds with the result of read as JSON.
 func query[T any](read func(c *Console, r *http.Request) (T, error)) handler {
 	return func(c *Console, w http.ResponseWriter, r *http.Request) error {
 		view, err := read(c, r)
@@ -88,20 +89,20 @@ func query[T any](read func(c *Console, r *http.Request) (T, error)) handler {
 	}
 }
 
-// done is the result of a move.
+// done is the result of an action.
 type done struct {
-	Result any    // for JSON
-	Page   string // path of the page that shows it, for a form
+	Result any    // response body for JSON requests
+	Page   string // redirect target for form submissions
 }
 
-// reasoned is the part of each move's input that says why.
+// reasoned holds the reason that every action requires.
 type reasoned struct {
 	Reason string `json:"reason"`
 }
 
 func (in reasoned) reason() string { return in.Reason }
 
-// move returns the handler of a change. The fields of its input come from a form or from a JSON object.
+// move returns a handler for an action. It decodes the input from a form or a JSON object.
 func move[In interface{ reason() string }](do func(c *Console, r *http.Request, in In, by sagastore.Action) (done, error)) handler {
 	return func(c *Console, w http.ResponseWriter, r *http.Request) error {
 		var in In
@@ -124,7 +125,7 @@ func move[In interface{ reason() string }](do func(c *Console, r *http.Request, 
 	}
 }
 
-// maxInput is the largest body of a request, in bytes.
+// maxInput is the maximum request body size in bytes.
 const maxInput = 64 << 10
 
 var forms = func() *form.Decoder {
@@ -173,7 +174,8 @@ func write(w http.ResponseWriter, status int, kind string, body []byte) {
 	_, _ = w.Write(body) // the client may have disconnected
 }
 
-// render renders the whole page before it writes the first byte. For a poll it renders only what is inside the layout.
+// render buffers the whole page before writing it. For a poll, it renders the content without the
+// layout.
 func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, name string, f frame) error {
 	f.User, f.Simulator, f.Path = signin.UserOf(r.Context()), c.Simulator != nil, strings.TrimPrefix(r.URL.Path, "/api")
 	part := "layout"
@@ -189,7 +191,7 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, nam
 	return nil
 }
 
-// inputError is what is wrong with a request's form or JSON.
+// inputError indicates invalid form or JSON input.
 type inputError struct{ error }
 
 func (e *inputError) Unwrap() error { return e.error }
@@ -200,14 +202,15 @@ var (
 	errForeign = errors.New("the request came from another site and was refused")
 )
 
-// problem is an error as a client sees it (RFC 9457).
+// problem is an RFC 9457 problem details response.
 type problem struct {
 	Title  string `json:"title"`
 	Status int    `json:"status"`
 	Detail string `json:"detail"`
 }
 
-// fail responds with a page, or with a problem for callers of the API that send or want JSON. Only errors of known types show their text.
+// fail responds with an error page, or with problem details for JSON API clients. Only errors of
+// known types expose their message.
 func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if r.Context().Err() != nil && errors.Is(err, r.Context().Err()) {
 		return // the client has disconnected
@@ -236,7 +239,8 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 	}
 }
 
-// unavailable says whether a change may have been stored.
+// unavailable returns the message for a database outage, including whether the change may have been
+// stored.
 func unavailable(err error) string {
 	var down *order.UnavailableError
 	if errors.As(err, &down) && down.InDoubt {

@@ -7,15 +7,15 @@ import (
 	"github.com/ebbline/ebb/console/signin"
 )
 
-// route is one method of one path.
+// route binds a method and path to a handler.
 type route struct {
 	method string
 	path   string
-	role   signin.Role // the least that may use it
+	role   signin.Role // minimum required role
 	handle func(c *Console, w http.ResponseWriter, r *http.Request) error
 }
 
-// table has all routes.
+// table lists all routes.
 var table = []route{
 	{"GET", "/{$}", signin.Viewer, page("status", (*Console).status)},
 	{"GET", "/find", signin.Viewer, (*Console).find},
@@ -68,7 +68,7 @@ var table = []route{
 	{"GET", "/assets/{name}", signin.NoRole, serveAsset},
 }
 
-// routes returns the handler of the table.
+// routes builds the HTTP handler from table.
 func (c *Console) routes() http.Handler {
 	mux := http.NewServeMux()
 	paths := map[string][]route{}
@@ -88,7 +88,7 @@ func (c *Console) routes() http.Handler {
 	return guard.Handler(mux)
 }
 
-// serve calls the handler for the request's method, if the user's role is enough.
+// serve dispatches on the request method after checking that the user has the required role.
 func (c *Console) serve(methods []route, w http.ResponseWriter, r *http.Request) error {
 	var allowed []string
 	for _, m := range methods {

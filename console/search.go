@@ -20,8 +20,8 @@ type searchView struct {
 // Page returns the path of a match's page.
 func (searchView) Page(m inspect.Match) string { return "/orders/" + url.PathEscape(m.Order) }
 
-// find opens the order or the customer that a value unambiguously names. Otherwise it shows what
-// matched, so that an operator does not act on the wrong order.
+// find redirects to the order or customer that a value unambiguously identifies. Otherwise it lists
+// the matches, so that an operator does not act on the wrong order.
 func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
 	v := searchView{Value: strings.TrimSpace(r.URL.Query().Get("id"))}
 	v.Answer, err = inspect.Why(r.Context(), c.StatusConfig, v.Value)

@@ -36,7 +36,8 @@ func (b bundle) registerFile(source string) *config.Spec {
 	return file
 }
 
-// charge creates an order with the event, sends it to an API that gives the response, and returns its saga.
+// charge creates an order with the given event, delivers it to a fake API that returns status and
+// response, and returns the saga ID.
 func (b bundle) charge(file *config.Spec, event string, status int, response string) (id saga.ID) {
 	b.Helper()
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -10,10 +10,10 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// simulatorView has the settings of the simulated destinations, and the newest entries of their ledger.
+// simulatorView holds the simulator's settings and latest ledger entries.
 type simulatorView struct {
 	simulator.Settings
-	Effects []simulator.Effect `json:"effects"` // the newest first
+	Effects []simulator.Effect `json:"effects"` // latest first
 }
 
 func (c *Console) simulated(r *http.Request) (v simulatorView, err error) {
@@ -30,12 +30,13 @@ func (c *Console) simulated(r *http.Request) (v simulatorView, err error) {
 	return v, nil
 }
 
-// simulatorError means that the simulated destinations do not answer.
+// simulatorError indicates that a request to the simulator failed.
 type simulatorError struct{ error }
 
 func (e *simulatorError) Unwrap() error { return e.error }
 
-// ratesInput has chances as decimals from 0 to 1: that a call fails, by operation, and that an order is refused, by destination.
+// ratesInput holds probabilities as decimals from 0 to 1. Rates are call failure rates by
+// operation, and Refusals are order rejection rates by destination.
 type ratesInput struct {
 	reasoned
 	Rates    map[string]string `json:"rates"`

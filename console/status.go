@@ -8,18 +8,18 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
-// status returns what is wrong now.
+// status returns the pipeline's current status and problems.
 func (c *Console) status(r *http.Request) (inspect.Status, error) {
 	return inspect.ReadStatus(r.Context(), c.StatusConfig)
 }
 
-// remedy is the move that helps where orders wait, as a button.
+// remedy is a button for the action that unblocks waiting orders.
 type remedy struct {
 	Title string
 	Path  string
 }
 
-// remedyOf returns the move that helps against a cause, nil if it is not made in the console.
+// remedyOf returns the remedy for a cause, or nil if the console does not offer one.
 func remedyOf(c inspect.Cause) *remedy {
 	at := "/destinations/" + url.PathEscape(c.Destination)
 	switch {
@@ -36,7 +36,7 @@ func remedyOf(c inspect.Cause) *remedy {
 	return nil
 }
 
-// why returns the answer for any id.
+// why explains the state of the order that matches an arbitrary ID.
 func (c *Console) why(r *http.Request) (inspect.Answer, error) {
 	return inspect.Why(r.Context(), c.StatusConfig, r.PathValue("id"))
 }

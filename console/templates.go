@@ -19,7 +19,8 @@ import (
 //go:embed templates assets openapi.yaml
 var files embed.FS
 
-// asset returns the path of a static file, for templates. A hash of the content lets browsers keep it without limit.
+// asset returns the URL of a static file for use in templates. The URL includes a content hash so
+// that browsers can cache the file indefinitely.
 func asset(name string) (string, error) {
 	content, err := files.ReadFile("assets/" + name)
 	sum := sha256.Sum256(content)
@@ -36,14 +37,15 @@ func serveAsset(_ *Console, w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// serveDocument serves the OpenAPI document of the order API and of this one.
+// serveDocument serves the OpenAPI document for the order and console APIs.
 func serveDocument(_ *Console, w http.ResponseWriter, _ *http.Request) error {
 	text, err := files.ReadFile("openapi.yaml")
 	write(w, http.StatusOK, "application/yaml", text)
 	return err
 }
 
-// loadTemplates parses every page with the layout around it. A page is a file that defines "title" and "content".
+// loadTemplates parses each page together with the layout. A page is a file that defines "title"
+// and "content".
 func loadTemplates() (map[string]*template.Template, error) {
 	funcs := template.FuncMap{
 		"asset": asset, "lower": strings.ToLower, "utc": utc, "clock": clock, "iso": iso, "span": span, "seconds": seconds, "hour": hour, "remedy": remedyOf, "marked": marked, "cut": cut, "age": age, "took": took, "pretty": pretty,
@@ -70,7 +72,8 @@ func hour(t time.Time) string { return t.UTC().Format("15:04") }
 
 func seconds(s float64) string { return span(time.Duration(s * float64(time.Second))) }
 
-// age returns how long ago it was, in steps that are seldom enough for a page that refreshes itself; empty for less than a minute.
+// age formats the time since t, truncated to minutes so that a live page rarely changes. It returns
+// "" for less than a minute.
 func age(now, t time.Time) string {
 	if since := now.Sub(t).Truncate(time.Minute); since > 0 && !t.IsZero() {
 		return span(since)
@@ -78,10 +81,12 @@ func age(now, t time.Time) string {
 	return ""
 }
 
-// cut returns what has happened, and the reason behind the first colon if there is one.
+// cut splits an explanation at the first colon into a summary and an optional reason.
 func cut(why string) []string { return strings.SplitN(why, ": ", 2) }
 
-// marked returns what helps with its commands as code: those between backquotes, or one with what its comment says behind it.
+// marked renders a suggested fix as HTML with its commands in code tags. A command is either
+// enclosed in backquotes or makes up the whole text, in which case any shell comment follows it as
+// prose.
 func marked(next string) template.HTML {
 	if command, comment, found := strings.Cut(next, " # "); found {
 		next = "`" + command + "`, " + comment
@@ -92,10 +97,10 @@ func marked(next string) template.HTML {
 	for i := 1; i < len(parts); i += 2 {
 		parts[i] = "<code>" + parts[i] + "</code>"
 	}
-	return template.HTML(strings.Join(parts, "")) // it is escaped
+	return template.HTML(strings.Join(parts, "")) // escaped above
 }
 
-// span formats a duration for people, with at most one fraction digit.
+// span formats a duration for display with at most one decimal place.
 func span(d time.Duration) string {
 	for _, unit := range []struct {
 		name  string
@@ -118,7 +123,7 @@ func decimal(d, unit time.Duration) string {
 	return strings.TrimSuffix(strconv.FormatFloat(float64(d)/float64(unit), 'f', 1, 64), ".0")
 }
 
-// pretty indents JSON, and returns any other text as it is.
+// pretty indents text if it is JSON and returns it unchanged otherwise.
 func pretty(text string) string {
 	var b bytes.Buffer
 	if json.Indent(&b, []byte(text), "", "  ") != nil {

@@ -8,39 +8,39 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// sagaView is a saga as the template shows it: what was done, and what was undone.
+// sagaView is the view model for a saga, split into do and undo phases.
 type sagaView struct {
 	sagastore.SagaView
 	Phases []phase
 }
 
-// phase holds the steps of a saga in one direction, in the order in which they run, on one time axis.
+// phase holds a saga's steps for one direction, in execution order, on a shared time axis.
 type phase struct {
 	Undo  bool
 	Start time.Time
-	Marks [3]string // at the start, in the middle and at the end of the axis
+	Marks [3]string // axis labels: start, middle and end
 	Lanes []lane
 }
 
-// lane is a step on the time axis.
+// lane is one step's row in the timeline.
 type lane struct {
 	sagastore.StepView
 	Bars    []bar
-	Took    time.Duration // from the first call to the end of the last one, 0 without calls
-	Omitted int           // earlier calls that are not in Attempts
-	Open    bool          // its calls are shown at once, since they explain what went wrong
+	Took    time.Duration // from first call start to last call end; 0 if no calls
+	Omitted int           // number of earlier calls dropped from Attempts
+	Open    bool          // calls start expanded because they explain a failure
 }
 
-// bar is a period on the time axis, in units of which the axis has axisWidth.
+// bar is an interval on the time axis, scaled so that the axis is axisWidth units wide.
 type bar struct {
 	X, Width int64
-	Kind     string // call, fault or wait; person for a wait for a person
+	Kind     string // "call", "fault", "wait", or "person" (awaiting an operator)
 }
 
 const (
 	axisWidth = 1000
-	leastBar  = 8 // so that a short call can be seen
-	// mostCalls bounds the calls of a step on a page: after an outage it may have any number.
+	leastBar  = 8 // minimum width, to keep short calls visible
+	// mostCalls limits the calls shown per step, because an outage can produce any number of them.
 	mostCalls = 20
 )
 
@@ -55,7 +55,9 @@ func viewOf(s sagastore.SagaView) sagaView {
 	return v
 }
 
-// phaseOf draws steps on the time from the first call, or from the saga's creation, to the last change, or to now if that is still to come.
+// phaseOf lays out steps on a time axis. The axis starts at the saga's creation, or at the first
+// call for an undo phase. It extends to the end of the last call, or to the present if any step is
+// unfinished.
 func phaseOf(s sagastore.SagaView, undo bool, steps []sagastore.StepView) phase {
 	p := phase{Undo: undo, Start: s.CreatedAt}
 	var calls []sagastore.AttemptView
@@ -79,7 +81,7 @@ func phaseOf(s sagastore.SagaView, undo bool, steps []sagastore.StepView) phase 
 		}
 	}
 	if open {
-		end = time.Now() // only for the length of the axis
+		end = time.Now() // affects only the axis length
 	}
 	length := axisLength(end.Sub(p.Start))
 	p.Marks = [3]string{"0", span(length / 2), span(length)}
@@ -144,7 +146,7 @@ func earlier(x, y time.Time) time.Time {
 	return x
 }
 
-// axisLength returns the next length that is easy to read, so that an axis that grows with the time seldom changes.
+// axisLength rounds d up to a readable length, so that a growing axis is rarely rescaled.
 func axisLength(d time.Duration) time.Duration {
 	for _, unit := range []time.Duration{time.Millisecond, 10 * time.Millisecond, 100 * time.Millisecond, time.Second, 10 * time.Second, time.Minute, 10 * time.Minute, time.Hour, 12 * time.Hour} {
 		for _, n := range []time.Duration{1, 2, 4} {

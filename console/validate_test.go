@@ -31,7 +31,8 @@ const (
 	orderParameters     = "customerId=c&totalAmount=1&currency=EUR&shippingType=domestic"
 )
 
-// parameters has the query or body parameters of the routes, with valid values; empty ones are optional.
+// parameters maps routes to their query or body parameters with valid values. An empty value marks
+// an optional parameter.
 var parameters = map[string]string{
 	"GET /find":                    "id=1",
 	"GET /orders":                  "customer=&status=&before=&attention=",
@@ -110,7 +111,7 @@ func (p *prober) send(method, pattern, kind, body string, reject bool) {
 	}
 }
 
-// probe puts the value into each parameter of a route in turn.
+// probe substitutes value for each of the route's parameters in turn.
 func (p *prober) probe(route, value string, reject bool) {
 	method, pattern, _ := strings.Cut(route, " ")
 	all, err := url.ParseQuery(parameters[route])

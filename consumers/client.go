@@ -45,8 +45,8 @@ type Config struct {
 	// OpsAddr is the listen address for /healthz, /readyz and /metrics (EBB_OPS). The default is a
 	// free port on 127.0.0.1.
 	OpsAddr string
-	// Grace is how long running calls may continue after shutdown starts (EBB_GRACE). The default is
-	// 10 seconds.
+	// Grace is how long running calls may continue after shutdown starts (EBB_GRACE). The default
+	// is 10 seconds.
 	Grace time.Duration
 	// Logger defaults to [slog.Default].
 	Logger *slog.Logger

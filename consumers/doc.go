@@ -32,8 +32,8 @@
 //		return p.sdk.Refund(ctx, call.IdempotencyKey, c.ID)
 //	}
 //
-// Declare the destination next to the other destination files, in consumers/payments.yaml. A running
-// `ebb up` or `ebb consumer` registers the file, and new orders then wait for the handler.
+// Declare the destination next to the other destination files, in consumers/payments.yaml. A
+// running `ebb up` or `ebb consumer` registers the file, and new orders then wait for the handler.
 //
 //	destination: payments
 //	on: OrderCreated
@@ -50,16 +50,17 @@
 //	err := client.Run(ctx)
 //
 // The zero [Config] reads addresses from the environment or from a local `ebb up` (`make run`). If
-// the program runs outside that directory, set EBB_DATA to the path of .ebb. Your program makes both
-// the Do and Undo calls; Ebb's compensator still starts each compensation. `ebb status` reports a
-// handler that no process serves.
+// the program runs outside that directory, set EBB_DATA to the path of .ebb. Your program makes
+// both the Do and Undo calls; Ebb's compensator still starts each compensation. `ebb status`
+// reports a handler that no process serves.
 //
 // # Errors
 //
 // The returned error tells Ebb whether the call took effect:
 //
 //   - nil: it succeeded, even if it returned after its timeout.
-//   - [Reject]: it failed permanently. Do compensates the saga; Undo parks the step for an operator.
+//   - [Reject]: it failed permanently. Do compensates the saga; Undo parks the step for an
+//     operator.
 //   - [RetryAfter] or [Unavailable]: it had no effect and is retried.
 //   - Any other error, a panic, a timeout or a crash: it is in doubt. So is any error that wraps a
 //     context error or is returned after the context is done.
@@ -68,43 +69,45 @@
 //
 // With "idempotent: true", Ebb retries an in-doubt call with the same key. This is safe only if the
 // external system receives the key and deduplicates by it. With a [Finder], Ebb calls Find and,
-// unless the handler is idempotent, retries Do only after [ErrNotFound]. With neither, the step parks
-// until an operator runs `ebb saga resolve`. Find does not apply to Undo: an in-doubt Undo is retried
-// if the handler is idempotent, and parks otherwise.
+// unless the handler is idempotent, retries Do only after [ErrNotFound]. With neither, the step
+// parks until an operator runs `ebb saga resolve`. Find does not apply to Undo: an in-doubt Undo is
+// retried if the handler is idempotent, and parks otherwise.
 //
 // A rejected retry does not prove that the in-doubt attempt failed, so Ebb calls Find or parks. Set
 // "idempotent: {same_reply: true}" if a retry always returns the result of the first attempt.
 //
 // Each running Do or Undo holds a database lock on its key, even past its timeout, so no replica
-// starts a second attempt or calls Find for it.
-// ErrNotFound counts only after the lock has been free for 30 seconds. Set
-// "find: {settle: 2m}" to the longest time that the external system may take to apply a request and
-// show it to Find. A process that cannot reach PostgreSQL loses its locks, so honor the context: a Do
-// that ignores it throughout such an outage may be duplicated.
+// starts a second attempt or calls Find for it. ErrNotFound counts only after the lock has been
+// free for 30 seconds. Set "find: {settle: 2m}" to the longest time that the external system may
+// take to apply a request and show it to Find. A process that cannot reach PostgreSQL loses its
+// locks, so honor the context: a Do that ignores it throughout such an outage may be duplicated.
 //
 // # The contract of Find
 //
 //   - Return an output only if the Do with this key took full effect. An empty output is an error.
-//   - Return ErrNotFound only if that Do had no effect and never will. Read from a source that shows
-//     every effect within find.settle: Ebb does not detect a lagging replica or search index. A wrong
-//     ErrNotFound duplicates the effect, or leaves it in place when the saga is compensated.
-//   - Accept any key. Ebb trusts an output or a rejection only if Find also returns ErrNotFound for a
-//     key that was never used. It trusts ErrNotFound only if Find also locates a successful call that
-//     has not been undone. If there is none, as on the first order, ErrNotFound is trusted unchecked.
+//   - Return ErrNotFound only if that Do had no effect and never will. Read from a source that
+//     shows every effect within find.settle: Ebb does not detect a lagging replica or search index.
+//     A wrong ErrNotFound duplicates the effect, or leaves it in place when the saga is
+//     compensated.
+//   - Accept any key. Ebb trusts an output or a rejection only if Find also returns ErrNotFound for
+//     a key that was never used. It trusts ErrNotFound only if Find also locates a successful call
+//     that has not been undone. If there is none, as on the first order, ErrNotFound is trusted
+//     unchecked.
 //   - Honor the context. Each Find has the full timeout. An overdue one occupies a concurrency slot
 //     until it returns, and its result is discarded.
 //
 // # Input and output
 //
-// The input is the whole event, unless the file selects values from the event and from earlier steps:
+// The input is the whole event, unless the file selects values from the event and from earlier
+// steps:
 //
 //	input: {amount: "{event:$.totalAmount}", risk: "{from:fraudCheck:$.riskScore}"}
 //
 // Input and output are stored as JSON, up to 64 KiB each, so only exported fields are kept. Numbers
 // keep every digit: use [encoding/json.Number] or a decimal type for money and int64 for IDs, never
-// float64. An input that cannot be decoded parks the step without calling Do. If an output cannot be
-// stored or is a nil pointer, or an operator resolves a step without one, the step must be undone
-// manually.
+// float64. An input that cannot be decoded parks the step without calling Do. If an output cannot
+// be stored or is a nil pointer, or an operator resolves a step without one, the step must be
+// undone manually.
 //
 // Paths under redact.body apply to both input and output. Their values are encrypted at rest and
 // masked in the console. The handler receives them unmasked. Error and panic messages could quote
@@ -112,11 +115,11 @@
 //
 // # Changing a handler
 //
-// A step is pinned to a version of its destination file, but not to a version of your code. Undo may
-// receive values that an earlier release stored. Add fields freely, but do not rename or remove them:
-// an output with an unknown field parks the Undo. To rename a destination, set renamed_from in its
-// file. A handler under either name serves both. A file that merges several destinations needs a
-// handler under the new name.
+// A step is pinned to a version of its destination file, but not to a version of your code. Undo
+// may receive values that an earlier release stored. Add fields freely, but do not rename or remove
+// them: an output with an unknown field parks the Undo. To rename a destination, set renamed_from
+// in its file. A handler under either name serves both. A file that merges several destinations
+// needs a handler under the new name.
 //
 // The subpackages of consumers are implementation details and have no compatibility guarantee.
 package consumers

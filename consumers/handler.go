@@ -27,8 +27,8 @@ type Call[T any] struct {
 // Handler performs and undoes one step of a saga. Its methods must be safe for concurrent use, and
 // must not leave work running after they return.
 type Handler[In, Out any] interface {
-	// Do performs the step. Ebb stores the output for Undo and for later steps. An error that does not
-	// wrap [Reject], [RetryAfter] or [Unavailable] leaves the step in doubt.
+	// Do performs the step. Ebb stores the output for Undo and for later steps. An error that does
+	// not wrap [Reject], [RetryAfter] or [Unavailable] leaves the step in doubt.
 	Do(ctx context.Context, call Call[In]) (Out, error)
 	// Undo reverses a successful Do. It receives the original input and the unmasked output, and is
 	// never called if the output is unknown or a nil pointer.
@@ -39,9 +39,9 @@ type Handler[In, Out any] interface {
 // must declare it with "find: true".
 type Finder[Out any] interface {
 	// Find returns the output of the Do with the given idempotency key. It returns [ErrNotFound] if
-	// that call had no effect, or a [Reject] error if the external system recorded a rejection. It is
-	// retried after any other error or an empty output (nil or a zero value, except struct{}). Find
-	// must not have side effects. The package documentation has the full contract.
+	// that call had no effect, or a [Reject] error if the external system recorded a rejection. It
+	// is retried after any other error or an empty output (nil or a zero value, except struct{}).
+	// Find must not have side effects. The package documentation has the full contract.
 	Find(ctx context.Context, key string) (Out, error)
 }
 
@@ -53,8 +53,8 @@ var ErrNotFound error = &gocall.Error{Class: saga.ClassNotFound, Summary: "not f
 func Reject(err error) error { return classified(saga.ClassRefused, 0, err, "rejected") }
 
 // RetryAfter reports that the call had no effect and should be retried after at least d, as with a
-// rate limit. d is capped by retry.retry_after.cap, 10 minutes by default. The attempt does not count
-// toward retry.max_attempts. The result is never nil.
+// rate limit. d is capped by retry.retry_after.cap, 10 minutes by default. The attempt does not
+// count toward retry.max_attempts. The result is never nil.
 func RetryAfter(d time.Duration, err error) error {
 	return classified(saga.ClassRetry, d, err, "retry requested")
 }

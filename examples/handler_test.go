@@ -135,7 +135,7 @@ func TestHandler_EndToEnd(t *testing.T) {
 	create("foreign", "GBP")
 	expect("ada", "CONFIRMED", charged)
 	expect("declined", "REJECTED", "")
-	expect("foreign", "REJECTED", "") // by the ledger
+	expect("foreign", "REJECTED", "") // rejected by the ledger
 	expect("panics", "CONFIRMED", charged)
 	expect("nonrefundable", "CONFIRMED", charged)
 	require.NotContains(t, p.ebb("status"), "no process serves")
@@ -156,7 +156,8 @@ func TestHandler_EndToEnd(t *testing.T) {
 	cancel("killed")
 	expect("killed", "CANCELLED", refunded)
 
-	// "lost" starts later and is retried after "not found", so "overdue" would have been retried too.
+	// "lost" starts later and is retried after "not found", so "overdue" would have been retried
+	// too.
 	p.query("SELECT pg_advisory_lock(1)::text")
 	create("overdue", "USD")
 	const step = " FROM ebb.steps t JOIN ebb.sagas s ON s.id = saga_id WHERE aggregate_id = $1 AND destination = 'payments'"
@@ -203,7 +204,7 @@ func startPipeline(t *testing.T) *pipeline {
 	return p
 }
 
-// serve starts a handler program, which is killed when the test ends.
+// serve starts a handler program, which is killed when the test finishes.
 func (p *pipeline) serve(program string) *exec.Cmd {
 	cmd := exec.CommandContext(p.t.Context(), program)
 	cmd.Env, cmd.Stderr = p.cmd.Env, p.t.Output()
@@ -212,7 +213,7 @@ func (p *pipeline) serve(program string) *exec.Cmd {
 	return cmd
 }
 
-// ebb returns the output of a command, whatever its exit status.
+// ebb returns the output of a command, regardless of its exit status.
 func (p *pipeline) ebb(args ...string) string {
 	cmd := exec.CommandContext(p.t.Context(), filepath.Join(p.bin, "ebb"), args...)
 	cmd.Env = p.cmd.Env

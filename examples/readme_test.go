@@ -17,11 +17,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// limit ends a test that hangs.
+// limit is the timeout for a hung test.
 const limit = 4 * time.Minute
 
-// The README's commands do what it says, one after the other as they stand there. Only the first line, which builds, differs.
-// Before the last line, which ends all programs, the test looks at what they have done.
+// TestReadme_Commands runs the README's commands verbatim and in order, except for the build
+// command on the first line. It checks the results before the last line, which stops all programs.
 func TestTheCommandsOfTheReadme(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("README.md")
@@ -55,7 +55,7 @@ func TestTheCommandsOfTheReadme(t *testing.T) {
 	s.finish()
 }
 
-// script is a running one.
+// script is a running shell script.
 type script struct {
 	t      *testing.T
 	bin    string // directory of the built programs
@@ -65,7 +65,7 @@ type script struct {
 	stderr *strings.Builder
 }
 
-// start runs commands in the folder, with the programs of this module and ebb in the path.
+// start runs commands in dir, with ebb and this module's programs on the PATH.
 func start(t *testing.T, dir, commands string) *script {
 	t.Helper()
 	bin := filepath.Join(folder(t), "bin")
@@ -78,7 +78,7 @@ func start(t *testing.T, dir, commands string) *script {
 	s := &script{t: t, bin: bin, cmd: exec.Command("bash", "-e", "-c", commands), stderr: &strings.Builder{}}
 	s.cmd.Dir, s.cmd.Stderr = dir, s.stderr
 	s.cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "EBB_DSN=", "EBB_BROKERS=", "EBB_REGISTRY_URL=", "EBB_DATA="+filepath.Join(dir, ".ebb"))
-	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that nothing outlives a test that fails
+	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that no process outlives a failed test
 	var err error
 	s.in, err = s.cmd.StdinPipe()
 	require.NoError(t, err)
@@ -98,7 +98,7 @@ func start(t *testing.T, dir, commands string) *script {
 	return s
 }
 
-// until reads the output up to a line.
+// until reads and returns the output up to and including the given line.
 func (s *script) until(line string) string {
 	s.t.Helper()
 	var output strings.Builder
@@ -112,7 +112,7 @@ func (s *script) until(line string) string {
 	}
 }
 
-// finish lets the commands end.
+// finish resumes the script and waits for it to exit.
 func (s *script) finish() {
 	s.t.Helper()
 	_, err := fmt.Fprintln(s.in)
@@ -130,7 +130,8 @@ func build(t *testing.T, dir, out, what string) {
 	require.NoError(t, err, string(text))
 }
 
-// folder is one that the account that runs the embedded PostgreSQL can get to, which t.TempDir is not.
+// folder returns a temporary directory that, unlike t.TempDir, is accessible to the user that runs
+// the embedded PostgreSQL.
 func folder(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "ebb-example-")

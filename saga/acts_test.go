@@ -6,7 +6,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// apply makes the move happen, outside and in the store, and checks what must hold of it.
+// apply applies the move to the environment and the store, and checks its invariants.
 func (w *world) apply(m move) {
 	e := m.e
 	switch m.kind {
@@ -60,7 +60,7 @@ func (w *world) apply(m move) {
 		w.onHold = false
 		return
 	case movePause:
-		w.paused = true // and the sweeper comes, some time
+		w.paused = true // the sweeper runs eventually
 	case moveResume:
 		w.paused = false
 		return
@@ -92,7 +92,8 @@ func (w *world) apply(m move) {
 	w.transit(m, callNone)
 }
 
-// newKey lets the API see the step's next request for the first time. What is under way under the old key is refused as before.
+// newKey makes the API treat the step's next request as new. Requests in flight under the old key
+// are still rejected.
 func (w *world) newKey(e, d int) {
 	w.effect[e][d], w.net[e][d][do] = unseen, 0
 	for i, c := range w.calls[e][d][do] {
@@ -102,7 +103,8 @@ func (w *world) newKey(e, d int) {
 	}
 }
 
-// sendAgain lets an operator send a success again; if i is 1, its destination has lost it.
+// sendAgain simulates an operator resending a successful step. If m.i is 1, the destination has
+// lost the effect.
 func (w *world) sendAgain(m move) {
 	e, d, dir := int(m.e), int(m.d), int(m.dir)
 	if !w.transit(m, callNone) {
@@ -119,7 +121,7 @@ func (w *world) sendAgain(m move) {
 	}
 }
 
-// excuseAll lets the undo requests that are out land although the effect of the part is there again.
+// excuseAll allows in-flight undo requests to arrive even though the effect of p is back.
 func (w *world) excuseAll(p undoUnit) {
 	for e := range w.b.plans {
 		for _, d := range w.b.plans[e] {
@@ -130,7 +132,8 @@ func (w *world) excuseAll(p undoUnit) {
 	}
 }
 
-// dropWorkers ends the calls of a step whose results no longer count. What they had not sent may be under way.
+// dropWorkers discards a step's calls once their results are obsolete. Undelivered requests may
+// still be in flight.
 func (w *world) dropWorkers(e, d, dir int) {
 	for _, c := range w.calls[e][d][dir] {
 		if c.phase() == callOut && !c.asks() {
@@ -140,8 +143,8 @@ func (w *world) dropWorkers(e, d, dir int) {
 	w.calls[e][d][dir] = [2]call{}
 }
 
-// redone lets the API see the requests of a step that was undone, and their undo, for the first time: they come under other keys. Under the
-// old ones nothing happens any more.
+// redone resets the API's state for an undone step, because its next request and undo use new keys.
+// The old keys have no further effect.
 func (w *world) redone(m move) {
 	e, d := m.e, m.d
 	if w.undid[e][d] == 0 && w.revert(int(e), int(d)) != saga.RevertNone && m.kind != moveByHand {
@@ -151,7 +154,7 @@ func (w *world) redone(m move) {
 	w.net[e][d], w.calls[e][d], w.waived[e][d] = [2]uint8{}, [2][2]call{}, [2]bool{}
 }
 
-// operate lets an operator settle a step.
+// operate simulates an operator resolving a step.
 func (w *world) operate(m move) {
 	e, d := int(m.e), int(m.d)
 	made := w.transit(m, callNone)
@@ -176,7 +179,7 @@ func (w *world) operate(m move) {
 
 func (w *world) claim(m move) {
 	e, d, dir := int(m.e), int(m.d), int(m.dir)
-	// What is checked is the situation before the claim.
+	// Check the state before the claim.
 	why, excuse := w.claimAllowed(e, d, dir)
 	if !w.transit(m, callNone) {
 		return
@@ -199,7 +202,7 @@ func (w *world) claim(m move) {
 	}
 }
 
-// endCall ends or continues the call in the move's slot.
+// endCall finishes or advances the call in the move's slot.
 func (w *world) endCall(m move) {
 	slot, net := &w.calls[m.e][m.d][m.dir][m.i], &w.net[m.e][m.d][m.dir]
 	was := *slot
@@ -223,7 +226,7 @@ func (w *world) endCall(m move) {
 		return
 	case moveRecord:
 		if was.asks() && was.phase() == callNo && w.b.unproven {
-			w.reversed[m.e] = true // the file declares what its lookup takes for a refusal
+			w.reversed[m.e] = true // lookup rejections are always declared
 		}
 	case moveAccepted, moveTimeout, moveReleaseSent:
 		w.faults++
@@ -241,7 +244,7 @@ func (w *world) endCall(m move) {
 	w.proven = w.proven || m.dir == do && m.kind == moveRecord && was.phase() == callYes
 }
 
-// land lets the API process a request of the move's step.
+// land delivers a request for the move's step to the API.
 func (w *world) land(m move, yes bool) {
 	e, d := int(m.e), int(m.d)
 	switch {
@@ -254,7 +257,7 @@ func (w *world) land(m move, yes bool) {
 			w.effect[e][d] = denied
 		}
 	case w.effect[e][d] == effected && w.remembers(d):
-		// the answer is remembered
+		// The API replays its stored response.
 	default:
 		w.landDo(e, d)
 	}

@@ -4,9 +4,11 @@ import (
 	"slices"
 )
 
-// Adopt pins a do step that certainly did not happen to another version of its destination, and reports whether it did. It does not where
-// steps of the saga would then wait for each other in a cycle, since each may be pinned to a version of its own time. The step is then as if
-// it had been planned with the new version; Claim checks again whether it may be sent.
+// Adopt pins a do step that is known not to have taken effect to another version of its
+// destination, and reports whether it did so. It rejects a version that would create a dependency
+// cycle, which is possible because steps may be pinned to versions from different times. Afterward
+// the step behaves as if it had been planned with the new version, and Claim rechecks whether it
+// may be sent.
 func (a *Aggregate) Adopt(id ID, dest string, version int, rules *Rules) bool {
 	s, t := a.lookup(id, dest, Do)
 	if t == nil || s.leadsTo(rules.After, dest, len(s.Steps)) || s.replacesDependency(t.Rules.After, rules.After) {
@@ -24,7 +26,8 @@ func (s *Saga) replacesDependency(old, next []string) bool {
 	return slices.ContainsFunc(old, dropped) && slices.ContainsFunc(next, unplanned)
 }
 
-// leadsTo reports whether one of the destinations in from comes after dest, directly or over at most depth others.
+// leadsTo reports whether any destination in from is dest, or depends on it through at most depth
+// edges.
 func (s *Saga) leadsTo(from []string, dest string, depth int) bool {
 	return slices.ContainsFunc(from, func(name string) bool {
 		if name == dest {

@@ -2,8 +2,9 @@ package saga
 
 import "strings"
 
-// advance makes every transition that happens without an outside cause; all other transitions end with it. It repeats until nothing
-// changes: an undo that is skipped at once may release another, and a settled step may let the next event go on.
+// advance applies all automatic transitions. Every other transition calls it last. It loops until
+// nothing changes, because a skipped undo may release another undo and a terminal step may unblock
+// the next event.
 func (a *Aggregate) advance(env Env) {
 	if a.skip == skipAdvance {
 		return
@@ -13,8 +14,9 @@ func (a *Aggregate) advance(env Env) {
 	a.setAttention(env)
 }
 
-// parkPaused parks steps in doubt whose patience has ended at a paused destination (G9): no lookup is made there, and an outage would end
-// the same way. Patience with due steps begins here at the latest, since a pause keeps them from being claimed.
+// parkPaused parks in-doubt steps that have exceeded Rules.Patience at a paused destination (G9).
+// No lookups run during a pause, and an outage would have the same result. It also starts the
+// timeout of due steps if necessary, because a pause prevents the claim that normally starts it.
 func (a *Aggregate) parkPaused(env Env) bool {
 	if a.skip == skipGiveUp {
 		return false
@@ -37,7 +39,7 @@ func (a *Aggregate) parkPaused(env Env) bool {
 	return moved
 }
 
-// compensate makes undo steps, releases those whose turn it is, and ends sagas that are fully undone.
+// compensate creates undo steps, releases the unblocked ones, and finishes fully compensated sagas.
 func (a *Aggregate) compensate(env Env) bool {
 	moved := false
 	for _, s := range a.Sagas {
@@ -69,10 +71,10 @@ func (a *Aggregate) compensate(env Env) bool {
 	return moved
 }
 
-// NoUndoRequest is the reason of an undo step that has nothing to send.
+// NoUndoRequest is the Reason of an undo step that has no request to send.
 const NoUndoRequest = "the undo request could not be rendered when the step succeeded"
 
-// makeUndos makes an undo step for every success that has none.
+// makeUndos creates an undo step for every successful step that lacks one.
 func (a *Aggregate) makeUndos(s *Saga) bool {
 	moved := false
 	for _, t := range s.Steps {
@@ -94,7 +96,8 @@ func (a *Aggregate) makeUndos(s *Saga) bool {
 	return moved
 }
 
-// makeUndo returns a step that undoes the latest success of the do step. If an earlier success has been undone, that step begins again.
+// makeUndo returns a step that undoes the do step's latest success. If an earlier success was
+// undone, it resets and reuses that undo step.
 func (s *Saga) makeUndo(t *Step) *Step {
 	u := s.Step(t.Dest, Undo)
 	if u == nil {
@@ -120,7 +123,7 @@ func (s *Saga) fullyUndone() bool {
 	return true
 }
 
-// complete ends running sagas whose do steps are all done.
+// complete marks running sagas COMPLETED once all their do steps are done.
 func (a *Aggregate) complete() bool {
 	moved := false
 	for _, s := range a.Sagas {
@@ -145,7 +148,7 @@ func (a *Aggregate) done(s *Saga) bool {
 	return true
 }
 
-// makeReady makes do steps READY whose turn has come.
+// makeReady marks unblocked do steps READY.
 func (a *Aggregate) makeReady(env Env) bool {
 	moved := false
 	for _, s := range a.Sagas {
@@ -159,7 +162,7 @@ func (a *Aggregate) makeReady(env Env) bool {
 	return moved
 }
 
-// setAttention sets or clears each saga's flag and publishes the change.
+// setAttention updates each saga's Attention and emits an event when it is set or cleared.
 func (a *Aggregate) setAttention(env Env) {
 	for _, s := range a.Sagas {
 		want := s.wantsAttention(env)
@@ -174,7 +177,7 @@ func (a *Aggregate) setAttention(env Env) {
 	}
 }
 
-// howToResolve names the command that settles a parked step that may have happened.
+// howToResolve returns instructions for resolving a parked step that is in doubt.
 func (t *Step) howToResolve(id ID) string {
 	if !t.InDoubt {
 		return ""
@@ -187,7 +190,7 @@ func (t *Step) howToResolve(id ID) string {
 		" --reason TEXT` with --not-happened, or with --happened" + reply
 }
 
-// wantsAttention returns the reasons for an operator to look at the saga, in the plan's order.
+// wantsAttention returns the reasons the saga requires operator action, in plan order.
 func (s *Saga) wantsAttention(env Env) string {
 	var why []string
 	if s.PendingDecision != "" {

@@ -2,17 +2,19 @@ package saga
 
 import "errors"
 
-// Errors of Again and Redo.
+// Errors returned by Again and Redo.
 var (
-	// ErrNotDone is returned for a step that has not succeeded, or is being undone, and by Redo where the saga is not completed.
+	// ErrNotDone is returned for a step that has not succeeded or is being undone. Redo also
+	// returns it if the saga is not completed.
 	ErrNotDone = errors.New("step has not succeeded, or its order is not finished")
-	// ErrUsed is returned by Redo for a step on which others depend: they came after it, or belong to a later event.
+	// ErrUsed is returned by Redo if a later step or a step of a later event depends on the step.
 	ErrUsed = errors.New("other steps depend on it")
 )
 
-// Again marks a success as in doubt, for a destination that may have lost it: the step is looked up, or sent again under the same key. Its next
-// reply brings the new undo, and it keeps its position in the order of completion. A refusal parks it. An undo step is sent again once its saga
-// is compensated.
+// Again marks a successful step as in doubt because its destination may have lost the effect. The
+// step is then looked up, or resent with the same key. It keeps its position in the completion
+// order, and its undo request is rendered from the new response. A rejection parks it. An undo step
+// can be resent only after its saga is compensated.
 func (a *Aggregate) Again(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.lookup(id, dest, dir)
 	switch {
@@ -35,8 +37,9 @@ func (a *Aggregate) Again(env Env, id ID, dest string, dir Direction) error {
 	return nil
 }
 
-// Redo undoes a step of a completed saga and, once that is proven, does it again as planned: with the request of another version of its
-// destination's file, under another key. A refusal parks it. Nothing that depends on the step may have happened.
+// Redo undoes a step of a completed saga and, once the undo is confirmed, reruns the step with a
+// new key and the destination version given by p. A rejection parks the step. No dependent step may
+// have taken effect.
 func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	s, t := a.lookup(id, p.Dest, Do)
 	switch {
@@ -49,7 +52,7 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	case a.isUsed(undoUnit{saga: s, do: t}):
 		return ErrUsed
 	}
-	done := *t // it is undone by the version that did it
+	done := *t // the undo uses the original version
 	if !a.Adopt(id, p.Dest, p.SpecVersion, p.Rules) {
 		return ErrUsed
 	}
@@ -60,7 +63,7 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	return nil
 }
 
-// isUsed reports whether a step that was done, or may still be, depends on the unit.
+// isUsed reports whether a successful or unfinished step depends on q.
 func (a *Aggregate) isUsed(q undoUnit) bool {
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
@@ -72,7 +75,8 @@ func (a *Aggregate) isUsed(q undoUnit) bool {
 	return false
 }
 
-// redo continues what Redo has begun: only there does a saga have undo steps that is not being compensated.
+// redo continues an operation started by Redo. This is the only case in which a saga has undo steps
+// without being compensated.
 func (a *Aggregate) redo(env Env, s *Saga) bool {
 	moved := false
 	for _, u := range s.Steps {
@@ -96,7 +100,7 @@ func (a *Aggregate) redo(env Env, s *Saga) bool {
 	return moved
 }
 
-// beginAgain lets a step that has succeeded begin again. Results of earlier attempts say nothing about it.
+// beginAgain restarts a successful step and fences off the results of earlier attempts.
 func (t *Step) beginAgain(env Env) {
 	t.restart(env)
 	t.Epoch++

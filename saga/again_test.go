@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// done returns an aggregate with one completed saga, whose step at A is done.
+// done returns an aggregate with one completed saga whose step at A has succeeded.
 func done(t *testing.T, r saga.Rules) (*saga.Aggregate, *saga.Saga, saga.Env) {
 	t.Helper()
 	r.MaxAttempts = 3
@@ -28,7 +28,7 @@ func claimAndRecord(t *testing.T, a *saga.Aggregate, env saga.Env, dir saga.Dire
 	require.NoError(t, a.Record(env, eventID(0), "A", dir, epoch, saga.Result{Class: c, Revert: saga.RevertPinned, Reason: "no"}))
 }
 
-// A reply from before a destination lost its data proves nothing about the time after.
+// A response sent before the destination lost its data does not prove that the effect still exists.
 func TestAgainIgnoresEarlierReplies(t *testing.T) {
 	t.Parallel()
 	a, s, env := done(t, saga.Rules{Idempotency: saga.SameReply})
@@ -54,7 +54,7 @@ func TestAgainNeedsAnAnswer(t *testing.T) {
 	}
 }
 
-// A refusal of what is done anew parks, and a cancel undoes what stands: the second success, not the first.
+// A rejected redo parks the step. A later cancel undoes the second success, not the first.
 func TestRedoIsUndoneByItsOwnUndo(t *testing.T) {
 	t.Parallel()
 	a, s, env := done(t, saga.Rules{Idempotency: saga.SameReply})

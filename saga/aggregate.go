@@ -6,157 +6,176 @@ import (
 	"time"
 )
 
-// Aggregate is the state of one aggregate, loaded under its lock. Transitions change it in place; the emissions that they cause are
-// collected until TakeEmissions.
+// Aggregate is the state of one aggregate, loaded under its lock. Transitions modify it in place
+// and buffer their emissions until TakeEmissions is called.
 type Aggregate struct {
 	Type string
 	Key  string
-	// Sagas are in ascending order of Version, then of ID. For an aggregate with a long history, the sagas that the transition neither depends
-	// on nor changes may be left out: those that have ended, need no attention, are not reopened and are no compensated create. Never left
-	// out are the saga that the transition is about; for Ingest, sagas of a version that is not below the event's (a later one that was sent
-	// supersedes it); for Record, completed sagas later than an open create (its refusal compensates them); and for Cancel and operators' actions,
-	// all.
+	// Sagas is sorted by Version, then ID. To avoid loading a long history, the caller may omit
+	// sagas that the transition neither reads nor changes: those that are finished, need no
+	// attention, are not reopened and are not a compensated create. It must always include:
+	//
+	//   - the saga that the transition applies to
+	//   - for Ingest, sagas at or above the event's version, because a later event that was already
+	//     sent supersedes it
+	//   - for Record, completed sagas after an open create, because its rejection compensates them
+	//   - for Cancel and operator actions, all sagas
 	Sagas []*Saga
-	// SeqBase is above every Seq that was ever assigned, from a database sequence that is read under the lock; zero where all sagas are
-	// loaded.
+	// SeqBase is greater than every Seq assigned so far. It is read from a database sequence under
+	// the lock, and is zero if all sagas are loaded.
 	SeqBase int64
-	// Tombstone is the version of the latest cancel: events below it are cancelled. Zero for none.
+	// Tombstone is the version of the latest cancel, or zero. Events with a lower version are
+	// canceled.
 	Tombstone int64
 
 	emissions []Emission
 	skip      mutation
 }
 
-// Saga is the processing of one event of the aggregate by its plan.
+// Saga tracks the execution of the plan for one event of an aggregate.
 type Saga struct {
 	ID        ID
 	EventType string
 	Role      Role
 	Version   int64
 	State     State
-	// Revision counts the saga's published events; consumers ignore lower ones.
+	// Revision counts the saga's published events, so that consumers can ignore stale ones.
 	Revision int64
-	// Attention is the reason why an operator has to act, empty for none.
+	// Attention is the reason the saga requires operator action, if any.
 	Attention string
-	// Reason says why the saga is or was compensated.
+	// Reason is the reason for compensation.
 	Reason string
 	// CancelVersion is the version of the cancel that compensated the saga, zero if none did.
 	CancelVersion int64
-	// FailingSince is when the saga became FAILING, zero before.
+	// FailingSince is when the saga became FAILING, or zero if it has not.
 	FailingSince Instant
-	// Cause is the destination whose refusal compensates the saga; empty for none, a cancel and an operator's decision.
+	// Cause is the destination whose rejection triggered compensation. It is empty otherwise,
+	// including for a cancel or an operator action.
 	Cause string
-	// OnHold says that the saga stays FAILING: too many sagas fail because of Cause.
+	// OnHold keeps the saga FAILING because Cause is failing too many sagas.
 	OnHold bool
-	// PendingDecision says why the saga should be compensated although it is past its pivot, for an operator to decide; empty for none.
+	// PendingDecision is the reason compensation was requested after the pivot, if any. An operator
+	// must decide whether to proceed.
 	PendingDecision string
-	// PendingCancelVersion is the version of the latest cancel that was held back, even after it has been decided; zero for none.
+	// PendingCancelVersion is the version of the latest cancel deferred to an operator, or zero. It
+	// remains set after the decision.
 	PendingCancelVersion int64
-	// LostFrom and LostUntil bound a period for which the saga store has lost its data: an undo that is made now may have been made then. Zero
-	// for none.
+	// LostFrom and LostUntil bound a period for which the saga store lost data, or are zero. An
+	// undo created now may already have been sent in that period.
 	LostFrom, LostUntil Instant
-	// Steps are the do steps in the plan's order, then the undo steps in the order in which they were created.
+	// Steps holds the do steps in plan order, followed by the undo steps in creation order.
 	Steps []*Step
 }
 
-// Step is one direction of one destination's part in a saga.
+// Step is a saga's do or undo operation at one destination.
 type Step struct {
 	Dest  string
 	Dir   Direction
 	State StepState
-	// InDoubt is set once an attempt may have had its effect without an answer that proves it (G3).
+	// InDoubt is set once an attempt may have taken effect without a definitive response (G3).
 	InDoubt bool
-	// Attempt counts charged attempts: those without an answer that are not due to an outage. Epoch counts all claims and fences their results.
+	// Attempt counts attempts without a definitive response, excluding those due to an outage.
+	// Epoch counts all claims and fences their results.
 	Attempt int
 	Epoch   int64
-	// Since is the first epoch that counts since the step was last begun again, by Again or Redo: even a success is no proof under an earlier one.
+	// Since is the first valid epoch after the latest restart by Again or Redo. Results from
+	// earlier epochs are ignored, even successes.
 	Since  int64
 	Worker string
-	// Lease is when the current claim runs out.
+	// Lease is when the current claim expires.
 	Lease Instant
-	// LookingUp marks a claim for a lookup at the destination instead of the step's request.
+	// LookingUp indicates that the claim is for a lookup rather than the step's request.
 	LookingUp bool
-	// SentUntil is when the lease of the last attempt that may have sent the request ran out, or will.
+	// SentUntil is the lease expiry of the last attempt that may have sent the request.
 	SentUntil Instant
 	// Due is when the step may next be claimed.
 	Due Instant
 	// FirstAttempt is the time from which Rules.Patience is counted.
 	FirstAttempt Instant
-	// FirstSent is the earliest moment at which a byte may have left under the step's key; nothing resets it.
+	// FirstSent is the earliest time any part of a request may have been sent with the step's
+	// current key. It is never reset for that key.
 	FirstSent Instant
-	// ExpectBy is when an EXPECTED step gets attention.
+	// ExpectBy is the deadline after which an EXPECTED step requires attention.
 	ExpectBy Instant
-	// Seq is the position of a success in the aggregate's completion order (G7), zero before it; a step keeps it when it is sent again. For an
-	// undo step it is that of the success that it undoes.
+	// Seq is the step's position in the aggregate's completion order (G7), or zero until it
+	// succeeds. Resending does not change it. An undo step has the Seq of the success it undoes.
 	Seq int64
-	// SpecVersion is the destination's version that the step is pinned to.
+	// SpecVersion is the destination version that the step is pinned to.
 	SpecVersion int
-	// Superseded marks a parked step whose event came after a later one had been claimed: it holds nothing back.
+	// Superseded marks a parked step whose event arrived after a later event was claimed. It does
+	// not block later events.
 	Superseded bool
-	// ParkRefusal marks a step that is sent because an operator wants it: a refusal parks it and does not compensate its saga.
+	// ParkRefusal marks a step sent at an operator's request. A rejection parks it instead of
+	// compensating the saga.
 	ParkRefusal bool
-	// Held marks a parked step that was refused by a request of a file that has never succeeded. It is to be retried once the file's version
-	// has succeeded for another saga, or there is a newer one.
+	// Held marks a step parked by a rejection under a destination version that has never succeeded.
+	// It should be retried once that version succeeds for another saga or a newer version exists.
 	Held bool
-	// Outage marks a step whose last attempt was not charged: its destination is down, misconfigured or asks to come back later.
+	// Outage indicates that the last attempt was not counted because the destination is down,
+	// misconfigured or throttling.
 	Outage bool
-	// UndoByKey marks a do step that was given up although it may have happened, to be undone by its key.
+	// UndoByKey marks a do step that was abandoned while in doubt and must be undone by key.
 	UndoByKey bool
-	// Revert says how a succeeded do step is undone.
+	// Revert specifies how to undo a successful do step.
 	Revert Revert
-	// Outcome says for people how the step settled; Reason says why it is parked, refused or retried.
+	// Outcome is a human-readable description of how the step finished. Reason explains why it was
+	// parked, rejected or retried.
 	Outcome string
 	Reason  string
 	// Code classifies Reason. CodeArg is its argument, if the code has one.
 	Code    ReasonCode
 	CodeArg string
-	// Rules are those of the destination's version that the step is pinned to.
+	// Rules holds the rules of the pinned destination version.
 	Rules *Rules
 }
 
-// Idempotency says what a destination does with a call that is repeated under the same key.
+// Idempotency describes how a destination handles a request resent with the same key.
 type Idempotency uint8
 
-// The kinds of idempotency.
+// Idempotency levels.
 const (
-	NotIdempotent Idempotency = iota // it may do the work again
-	Idempotent                       // it does the work once; that it refuses the repeat says nothing about the first call
-	SameReply                        // it repeats its reply to the first call, a refusal too
+	NotIdempotent Idempotency = iota // may apply the request twice
+	Idempotent                       // applies it once; a rejected resend proves nothing
+	SameReply                        // replays the first response, even a rejection
 )
 
-// Rules are the parts of a destination's specification that decide transitions.
+// Rules holds the parts of a destination spec that affect transitions.
 type Rules struct {
-	// After names the destinations whose steps come first, where they are in the plan.
+	// After lists the destinations whose steps must run first, if they are in the plan.
 	After       []string
 	Idempotency Idempotency
-	// Lookup says that the destination can report whether a do step happened; a result of "not found" counts once Settle has passed since the
-	// last attempt's lease.
+	// Lookup indicates that the destination can report whether a do step took effect. A "not found"
+	// result is definitive once Settle has elapsed since the last attempt's lease expired.
 	Lookup bool
 	Settle time.Duration
-	// UndoLookup and UndoSettle are the same for an undo step.
+	// UndoLookup and UndoSettle are the equivalents of Lookup and Settle for undo steps.
 	UndoLookup bool          `json:",omitempty"`
 	UndoSettle time.Duration `json:",omitempty"`
-	// Tombstones says that the undo request renders without a reply, and that the destination, once it has processed it, does not do the work
-	// any more: a step in doubt can be undone by its key.
+	// Tombstones indicates that an in-doubt step can be undone by key: the undo request can be
+	// rendered without a response, and the destination will not apply the original request after
+	// processing the undo.
 	Tombstones bool `json:",omitempty"`
-	// Pivot says that once the step has succeeded its saga is only ever driven forward.
+	// Pivot indicates that the saga only moves forward once this step has succeeded.
 	Pivot bool `json:",omitempty"`
-	// Window is how long the destination remembers a key, counted from the first send; zero means forever.
+	// Window is how long the destination retains a key after the first send. Zero means forever.
 	Window time.Duration
-	// IgnoreRefusals says that a refusal does not compensate the saga.
+	// IgnoreRefusals prevents a rejection from triggering compensation.
 	IgnoreRefusals bool `json:",omitempty"`
-	// MaxAttempts bounds the attempts without an answer, at least 1, while other sagas pass. An undo gets twice as many.
+	// MaxAttempts limits the attempts that get no definitive response while other sagas succeed. It
+	// is at least 1, and is doubled for undo steps.
 	MaxAttempts int
 	// BackoffBase doubles with every attempt up to BackoffMax.
 	BackoffBase time.Duration
 	BackoffMax  time.Duration
-	// Hold says when too many sagas fail because of the destination. The store applies it: sagas only see whether they are on hold.
+	// Hold sets the failure threshold at which compensation is put on hold. The store enforces it;
+	// sagas see only whether a hold is active.
 	Hold HoldPolicy `json:",omitzero"`
-	// Patience is the longest wait for a destination that is down or asks to come back later, from the first attempt; zero means no limit.
+	// Patience limits how long a step is retried while the destination is down or throttling,
+	// measured from the first attempt. Zero means no limit.
 	Patience time.Duration
 }
 
-// Attempts returns how many attempts without an answer a step of the direction gets.
+// Attempts returns the maximum number of attempts without a definitive response for dir.
 func (r *Rules) Attempts(dir Direction) int {
 	if dir == Undo {
 		return 2 * r.MaxAttempts
@@ -164,15 +183,15 @@ func (r *Rules) Attempts(dir Direction) int {
 	return r.MaxAttempts
 }
 
-// repeatable reports whether sending a request again does no more than the first did.
+// repeatable reports whether a request can be resent without duplicating its effect.
 func (r *Rules) repeatable(dir Direction) bool {
 	return r.Idempotency != NotIdempotent || dir == Undo && r.Tombstones
 }
 
-// resolvable reports whether Ebb can find out if a step of the direction happened.
+// resolvable reports whether Ebb can determine the outcome of an in-doubt step in direction dir.
 func (r *Rules) resolvable(dir Direction) bool { return r.repeatable(dir) || r.HasLookup(dir) }
 
-// HasLookup reports whether a lookup can find that out.
+// HasLookup reports whether the destination has a lookup for dir.
 func (r *Rules) HasLookup(dir Direction) bool {
 	if dir == Undo {
 		return r.UndoLookup
@@ -180,7 +199,7 @@ func (r *Rules) HasLookup(dir Direction) bool {
 	return r.Lookup
 }
 
-// SettlesAfter returns how long after an attempt's lease its request may still take effect.
+// SettlesAfter returns how long a request may still take effect after its lease expires.
 func (r *Rules) SettlesAfter(dir Direction) time.Duration {
 	if dir == Undo {
 		return r.UndoSettle
@@ -188,22 +207,25 @@ func (r *Rules) SettlesAfter(dir Direction) time.Duration {
 	return r.Settle
 }
 
-// Env is the outside state that transitions read.
+// Env is the external state that transitions read.
 type Env struct {
-	// Now is the database's time.
+	// Now is the current database time.
 	Now Instant
-	// Jitter returns a random part of at most the given duration; nil means none.
+	// Jitter returns a random duration up to atMost. If nil, no jitter is applied.
 	Jitter func(atMost time.Duration) time.Duration
-	// OnHold reports whether too many sagas fail because of the destination; nil means that none is on hold.
+	// OnHold reports whether compensation caused by dest is on hold because too many sagas are
+	// failing. If nil, nothing is on hold.
 	OnHold func(dest string) bool
-	// Proven reports whether a version of a destination's file has succeeded for any saga; nil means that all have.
+	// Proven reports whether a destination version has succeeded for any saga. If nil, all versions
+	// are considered proven.
 	Proven func(dest string, version int) bool
-	// Paused reports whether claims for the destination are paused; nil means that none is paused.
+	// Paused reports whether claims for dest are paused. If nil, nothing is paused.
 	Paused func(dest string) bool
 }
 
-// HoldPolicy says when compensations are held: once more than Count sagas have failed within Window because of a destination, and they are
-// more than Percent of its results in that time. Zero values mean 50, a minute and 50 percent.
+// HoldPolicy puts compensation on hold when a destination fails more than Count sagas within Window
+// and those failures exceed Percent of its results in that period. Zero values default to 50, one
+// minute and 50 percent.
 type HoldPolicy struct {
 	Count   int           `json:",omitzero"`
 	Window  time.Duration `json:",omitzero"`
@@ -221,7 +243,7 @@ func (e Env) proven(t *Step) bool { return e.Proven == nil || e.Proven(t.Dest, t
 
 func (e Env) paused(dest string) bool { return e.Paused != nil && e.Paused(dest) }
 
-// Clone returns a copy on which a transition can be tried.
+// Clone returns a copy that is suitable for a dry run of a transition.
 func (a *Aggregate) Clone() *Aggregate {
 	c := *a
 	c.emissions, c.Sagas = nil, make([]*Saga, len(a.Sagas))
@@ -232,7 +254,7 @@ func (a *Aggregate) Clone() *Aggregate {
 	return &c
 }
 
-// Find returns the saga with the id, or nil.
+// Find returns the saga with the given ID, or nil.
 func (a *Aggregate) Find(id ID) *Saga {
 	for _, s := range a.Sagas {
 		if s.ID == id {
@@ -242,7 +264,7 @@ func (a *Aggregate) Find(id ID) *Saga {
 	return nil
 }
 
-// Step returns the saga's step of the destination and direction, or nil.
+// Step returns the step with the given destination and direction, or nil.
 func (s *Saga) Step(dest string, dir Direction) *Step {
 	for _, t := range s.Steps {
 		if t.Dir == dir && t.Dest == dest {
@@ -273,7 +295,8 @@ func compareSagas(x, y *Saga) int {
 // Sort sorts Sagas into the order that transitions rely on.
 func (a *Aggregate) Sort() { slices.SortFunc(a.Sagas, compareSagas) }
 
-// Reopened reports whether the saga is completed and has a step that is not settled: one of Join, Again or Redo.
+// Reopened reports whether the saga is completed but has an unfinished step from Join, Again or
+// Redo.
 func (s *Saga) Reopened() bool {
 	return s.State == Completed && slices.ContainsFunc(s.Steps, func(t *Step) bool { return !t.State.Settled() })
 }
@@ -286,7 +309,8 @@ func (s *Saga) undoOf(t *Step) *Step {
 	return nil
 }
 
-// nextSeq returns the position of the next success: one above all others. The aggregate's lock makes it unique.
+// nextSeq returns the next position in the completion order. The aggregate lock guarantees
+// uniqueness.
 func (a *Aggregate) nextSeq() int64 {
 	top := a.SeqBase
 	for _, s := range a.Sagas {

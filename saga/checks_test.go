@@ -4,8 +4,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// dependsOn reports whether p was, or may have been, done because q was done before: it comes after q in its plan, or is a later
-// event at q's destination or one after it. What is known to have been done before q was not done because of it.
+// dependsOn reports whether p may depend on q: p follows q in its plan, or belongs to a later event
+// at or downstream of q's destination. A step known to have completed before q does not depend on
+// it.
 func (w *world) dependsOn(p, q undoUnit) bool {
 	pt, qt := w.step(p.e, p.d, do), w.step(q.e, q.d, do)
 	if p == q || p.e < q.e || pt == nil || qt == nil || pt.Seq > 0 && qt.Seq > 0 && pt.Seq < qt.Seq {
@@ -28,7 +29,7 @@ func (w *world) comesAfter(e, d, on int) bool {
 	return false
 }
 
-// eachPart calls f for every part of every saga that is being compensated.
+// eachPart calls f for every undo unit of every saga that is being compensated.
 func (w *world) eachPart(f func(p undoUnit, t, u *saga.Step)) {
 	for _, s := range w.agg.Sagas {
 		if !s.State.BeingCompensated() {
@@ -49,7 +50,7 @@ func pending(t, u *saga.Step) bool {
 	return (t.State == saga.Succeeded || t.UndoByKey) && (u == nil || !u.State.Settled())
 }
 
-// held reports whether the part cannot go on now: by itself, or because one that depended on it cannot (G7).
+// held reports whether p is blocked, either directly or by a blocked dependent (G7).
 func (w *world) held(p undoUnit, t, u *saga.Step) bool {
 	s := w.saga(p.e)
 	if open(t) || s.OnHold && s.State == saga.Failing || u != nil && !u.State.Settled() && (u.State == saga.Parked || u.State == saga.Resolving || u.Outage) {
@@ -64,7 +65,8 @@ func (w *world) held(p undoUnit, t, u *saga.Step) bool {
 	return found
 }
 
-// claimAllowed returns what forbids the claim, if anything does, and for an undo which parts of the scope it may pass by.
+// claimAllowed returns the rule that the claim would violate, if any. For an undo, it also returns
+// the units that the undo may overtake.
 func (w *world) claimAllowed(e, d, dir int) (why string, excuse uint16) {
 	me := undoUnit{e, d}
 	s, t := w.saga(e), w.step(e, d, dir)
@@ -75,7 +77,7 @@ func (w *world) claimAllowed(e, d, dir int) (why string, excuse uint16) {
 		return "", 0
 	}
 	if t.State == saga.Resolving {
-		return "", 0 // it is asked for
+		return "", 0 // a lookup
 	}
 	own := w.step(e, d, do)
 	w.eachPart(func(p undoUnit, pt, pu *saga.Step) {
@@ -88,7 +90,7 @@ func (w *world) claimAllowed(e, d, dir int) (why string, excuse uint16) {
 		depends := w.dependsOn(p, me)
 		switch {
 		case w.waived[p.e][p.d][do] && pt.State == saga.Skipped:
-			excuse |= p.bit() // a later result may still say that it has happened
+			excuse |= p.bit() // a late result may still report success
 		case !open(pt) && !pending(pt, pu):
 		case depends:
 			why = "G7: " + me.String() + " undo is claimed before " + p.String() + ", which depended on it"
@@ -101,7 +103,7 @@ func (w *world) claimAllowed(e, d, dir int) (why string, excuse uint16) {
 			why = "G7: " + me.String() + " undo is claimed before " + p.String() + ", which was done later and can go on"
 		}
 	})
-	// What is not compensated now may be compensated before the request lands.
+	// Other sagas may start compensating before the request arrives.
 	for x := range w.b.plans {
 		if other := w.saga(x); other == nil || !other.State.BeingCompensated() {
 			for _, d := range w.b.plans[x] {
@@ -112,7 +114,7 @@ func (w *world) claimAllowed(e, d, dir int) (why string, excuse uint16) {
 	return why, excuse
 }
 
-// doAllowed is the order of the aggregate's events at one destination (G8).
+// doAllowed checks the order of the aggregate's events at one destination (G8).
 func (w *world) doAllowed(s *saga.Saga, me undoUnit) string {
 	for _, x := range w.agg.Sagas {
 		if x.Version >= s.Version {
@@ -135,12 +137,12 @@ func (w *world) doAllowed(s *saga.Saga, me undoUnit) string {
 	return ""
 }
 
-// holds reports whether the do step, if there is one, holds later events back at its destination.
+// holds reports whether do step t, which may be nil, blocks later events at its destination.
 func (w *world) holds(t *saga.Step) bool {
 	return t != nil && !t.State.Settled() && !t.Superseded
 }
 
-// landDo is the API doing the work.
+// landDo simulates the API applying a do request.
 func (w *world) landDo(e, d int) {
 	w.effect[e][d] = effected
 	w.did[e][d] = min(w.did[e][d]+1, 3)
@@ -155,7 +157,8 @@ func (w *world) landDo(e, d int) {
 			w.breaks("G8: %s was done after %s", undoUnit{e, d}, undoUnit{x, d})
 		}
 	}
-	// A request may have to be repeated to be found out, and do the work only to be undone: what was undone before may be lost track of.
+	// After data loss, earlier undos may be unrecorded, so a request resent to determine its
+	// outcome may take effect only to be undone.
 	again := w.loss == lossHappened && w.saga(e) != nil && w.saga(e).State.BeingCompensated()
 	for x := range maxDests {
 		if me, p := (undoUnit{e, d}), (undoUnit{e, x}); w.undid[e][x] > 0 && w.dependsOn(me, p) && !again {
@@ -164,7 +167,7 @@ func (w *world) landDo(e, d int) {
 	}
 }
 
-// landUndo is the API undoing the work.
+// landUndo simulates the API applying an undo request.
 func (w *world) landUndo(e, d int) {
 	me := undoUnit{e, d}
 	if w.undid[e][d] > 0 {
@@ -196,7 +199,7 @@ func (w *world) landUndo(e, d int) {
 	w.excuse[e][d] = 0
 }
 
-// letBe reports whether an operator has decided that the part's effect, if there is one, stays.
+// letBe reports whether an operator chose to leave the step's effect, if any, in place.
 func (w *world) letBe(e, d int) bool {
 	for dir := range directions {
 		if t := w.step(e, d, dir); t != nil && t.State == saga.Skipped && w.waived[e][d][dir] {
@@ -206,11 +209,11 @@ func (w *world) letBe(e, d int) bool {
 	return false
 }
 
-// broken checks what must hold in every world.
+// broken checks the invariants that apply to every state.
 func (w *world) broken() string {
 	for _, s := range w.agg.Sagas {
 		e := eventIndex(s)
-		if s.LostUntil == 0 || s.State != saga.Completed { // else an undo may have been lost that will be made again
+		if s.LostUntil == 0 || s.State != saga.Completed { // otherwise a lost undo may yet be resent
 			w.checkEnd(s, e)
 		}
 		if !w.b.outcomes {
@@ -223,7 +226,7 @@ func (w *world) broken() string {
 	return w.bad
 }
 
-// checkJournal checks what must hold of the store, whatever is outside.
+// checkJournal checks the store invariants that are independent of the environment.
 func (w *world) checkJournal() {
 	for _, s := range w.agg.Sagas {
 		e := eventIndex(s)
@@ -241,7 +244,8 @@ func (w *world) checkJournal() {
 	}
 }
 
-// checkReleased: an undo that may be claimed is READY, so that what is stuck holds back no more than what it depended on (G7).
+// checkReleased checks that every claimable undo is READY, so that a stuck step blocks only its
+// dependencies (G7).
 func (w *world) checkReleased(s *saga.Saga, e int) {
 	if s.State != saga.Compensating {
 		return
@@ -256,7 +260,8 @@ func (w *world) checkReleased(s *saga.Saga, e int) {
 	}
 }
 
-// checkCertain: what is not known to have happened, nor marked as maybe, did not happen and cannot any more (G3).
+// checkCertain checks that a step that is neither successful nor in doubt has not taken effect and
+// no longer can (G3).
 func (w *world) checkCertain(s *saga.Saga, e int) {
 	for _, t := range s.Steps {
 		d, dir := destIndex(t.Dest), int(t.Dir-saga.Do)
@@ -274,8 +279,9 @@ func (w *world) checkCertain(s *saga.Saga, e int) {
 	}
 }
 
-// checkScope: no cancelled saga stands, and none whose create was compensated, where standing is what the caller says. None is compensated
-// without one of these reasons, or a refusal of its own.
+// checkScope checks that stands is false for every saga that was canceled or whose create was
+// compensated. It also checks that a saga is compensated only for one of those reasons or its own
+// rejection.
 func (w *world) checkScope(stands func(*saga.Saga) bool) {
 	compensatedCreate := false
 	for _, s := range w.agg.Sagas {
@@ -300,7 +306,7 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 
 func (w *world) cancels(s *saga.Saga) bool { return w.cancelled && s.Version < w.b.cancel }
 
-// refused reports whether a step was refused in a way that compensates the saga.
+// refused reports whether s has a rejection that triggers compensation.
 func (w *world) refused(s *saga.Saga) bool {
 	for _, t := range s.Steps {
 		if t.Dir == saga.Do && t.State == saga.Refused && !t.Rules.IgnoreRefusals && !w.b.late[destIndex(t.Dest)] {
@@ -310,7 +316,7 @@ func (w *world) refused(s *saga.Saga) bool {
 	return false
 }
 
-// checkEnd: an ended saga has the effects of its end.
+// checkEnd checks that the effects of a finished saga match its final state.
 func (w *world) checkEnd(s *saga.Saga, e int) {
 	for _, d := range w.b.plans[e] {
 		t := stepOf(s, d, do)
@@ -327,14 +333,15 @@ func (w *world) checkEnd(s *saga.Saga, e int) {
 	}
 }
 
-// isRedone reports whether the step is being undone, to be done again, or an operator has ended that.
+// isRedone reports whether the undo of a Redo is in progress or was skipped by an operator.
 func (w *world) isRedone(s *saga.Saga, d int) bool {
 	u := undoOf(s, d)
 	return u != nil && !u.State.Settled() || w.waived[eventIndex(s)][d][undo]
 }
 
-// alive reports whether an open saga has something due, calling or expected, or attention, or waits for another that has: a running
-// one for an earlier one, one that is compensated for any that is compensated with it (G9).
+// alive reports whether an open saga can make progress (G9): it requires attention, has a step that
+// is due, calling or expected, or waits for a saga that is alive. A running saga may wait for an
+// earlier saga, and a compensating saga for any other that is being compensated.
 func (w *world) alive(s *saga.Saga, seen uint8) bool {
 	if s.Attention != "" || s.State == saga.Failing {
 		return true
@@ -359,7 +366,7 @@ func (w *world) alive(s *saga.Saga, seen uint8) bool {
 	return false
 }
 
-// blocks reports whether the earlier saga x holds a step of s back.
+// blocks reports whether the earlier saga x blocks a step of s.
 func (w *world) blocks(x, s *saga.Saga) bool {
 	if x.State.BeingCompensated() {
 		return true
@@ -373,7 +380,7 @@ func (w *world) blocks(x, s *saga.Saga) bool {
 	return false
 }
 
-// stuck checks what must hold once nothing can happen any more but what people may do.
+// stuck checks the invariants of a state in which only operator actions remain.
 func (w *world) stuck() string {
 	w.checkScope(func(s *saga.Saga) bool { return s.State == saga.Completed })
 	for _, s := range w.agg.Sagas {
@@ -386,14 +393,14 @@ func (w *world) stuck() string {
 				w.breaks("G9: nothing is left to happen, and %s %s is %s without attention", undoUnit{eventIndex(s), destIndex(t.Dest)}, t.Dir, t.State)
 			}
 		}
-		if s.State == saga.Compensating && !w.paused { // in a pause it waits for what will go on
+		if s.State == saga.Compensating && !w.paused { // a pause blocks only temporarily
 			w.checkHeld(s)
 		}
 	}
 	return w.bad
 }
 
-// excused reports whether the saga has attention, or waits for one that has.
+// excused reports whether the saga requires attention or waits for one that does.
 func (w *world) excused(s *saga.Saga, seen uint8) bool {
 	if s.Attention != "" || w.paused && resting(s) {
 		return true
@@ -408,7 +415,8 @@ func (w *world) excused(s *saga.Saga, seen uint8) bool {
 	return false
 }
 
-// resting reports whether something of the saga waits for the end of a pause, and nothing of it has been left open.
+// resting reports whether the saga has a step waiting out a pause, and no in-doubt step that should
+// have timed out.
 func resting(s *saga.Saga) bool {
 	found := false
 	for _, t := range s.Steps {
@@ -421,7 +429,8 @@ func resting(s *saga.Saga) bool {
 	return found
 }
 
-// checkHeld: an undo that waits for good waits for something that depended on it, not for something that is merely stuck (G7).
+// checkHeld checks that a permanently blocked undo is waiting for a dependent, not for an unrelated
+// stuck step (G7).
 func (w *world) checkHeld(s *saga.Saga) {
 	e := eventIndex(s)
 	for _, u := range s.Steps {

@@ -2,18 +2,20 @@ package saga
 
 import "errors"
 
-// Errors of transitions that name a step.
+// Errors returned by step transitions.
 var (
-	// ErrNoStep is returned where the saga or the step does not exist.
+	// ErrNoStep is returned if the saga or step does not exist.
 	ErrNoStep = errors.New("no such step")
-	// ErrNotClaimable is returned by Claim where the step must not be sent now. The step may have been moved.
+	// ErrNotClaimable is returned by Claim if the step must not be sent now. Claim may still have
+	// changed its state.
 	ErrNotClaimable = errors.New("step is not claimable")
-	// ErrFenced is returned for a result other than a success whose epoch is not the step's (G5).
+	// ErrFenced is returned for an unsuccessful result with a stale epoch (G5).
 	ErrFenced = errors.New("the step has moved on")
 )
 
-// Claim makes the step CALLING for the worker until lease, and returns its new epoch. It checks every condition again under the lock: the
-// candidate was chosen without it, and an older event may have arrived since (G8).
+// Claim marks the step CALLING, assigns it to worker until lease, and returns its new epoch. It
+// rechecks every precondition because the candidate was selected without the lock, and an older
+// event may have arrived since (G8).
 func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker string, lease Instant) (int64, error) {
 	s, t := a.lookup(id, dest, dir)
 	if t == nil {
@@ -53,7 +55,7 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 	return t.Epoch, nil
 }
 
-// mayClaim reports whether the states of step and saga allow a claim.
+// mayClaim reports whether the step and saga states allow a claim.
 func (a *Aggregate) mayClaim(s *Saga, t *Step) bool {
 	switch {
 	case t.State == Resolving && t.Dir == Undo:
@@ -69,7 +71,7 @@ func (a *Aggregate) mayClaim(s *Saga, t *Step) bool {
 	}
 }
 
-// inTurn reports whether the steps that have to come first allow the step.
+// inTurn reports whether the step's ordering constraints are satisfied.
 func (a *Aggregate) inTurn(s *Saga, t *Step) bool {
 	if t.Dir == Undo {
 		return s.isForward() || a.undoInTurn(a.undoUnits(), t)
@@ -77,7 +79,8 @@ func (a *Aggregate) inTurn(s *Saga, t *Step) bool {
 	return a.doInTurn(s, t)
 }
 
-// doInTurn reports whether the destinations that the step comes after are done, and it does not wait for earlier events of its aggregate.
+// doInTurn reports whether the step's dependencies are done and no earlier event of its aggregate
+// blocks it.
 func (a *Aggregate) doInTurn(s *Saga, t *Step) bool {
 	for _, dep := range t.Rules.After {
 		if d := s.Step(dep, Do); d != nil && !d.letsNextStart() {
@@ -93,7 +96,8 @@ func (a *Aggregate) Queues(id ID, dest string) bool {
 	return t != nil && t.State == Waiting && a.queues(s, t)
 }
 
-// queues reports whether an earlier saga of the aggregate is being compensated, or is open at the destination (G8).
+// queues reports whether an earlier saga of the aggregate is being compensated, or is open at the
+// destination (G8).
 func (a *Aggregate) queues(s *Saga, t *Step) bool {
 	for _, e := range a.Sagas {
 		if !before(e, s) {
@@ -112,12 +116,13 @@ func (a *Aggregate) queues(s *Saga, t *Step) bool {
 	return false
 }
 
-// keyExpired reports whether a repeat could do the work twice because the destination no longer remembers the key.
+// keyExpired reports whether a resend could duplicate the effect because the key has expired at the
+// destination.
 func (t *Step) keyExpired(env Env) bool {
 	return t.InDoubt && t.keyForgotten(env)
 }
 
-// keyForgotten reports whether the destination no longer remembers the key.
+// keyForgotten reports whether the destination's idempotency window has elapsed.
 func (t *Step) keyForgotten(env Env) bool {
 	return t.Rules.Window > 0 && env.Now >= t.FirstSent.Add(t.Rules.Window)
 }

@@ -2,8 +2,8 @@ package saga
 
 import "slices"
 
-// Cancel cancels every event of the aggregate below version: it sets a tombstone for those that have not been read, and compensates the sagas
-// that run or are completed. Repeating it changes nothing.
+// Cancel cancels every event of the aggregate below version. It compensates running and completed
+// sagas, and sets Tombstone to cover events that have not been consumed yet. It is idempotent.
 func (a *Aggregate) Cancel(env Env, version int64, reason string) {
 	a.Tombstone = max(a.Tombstone, version)
 	for _, s := range a.Sagas {
@@ -12,7 +12,7 @@ func (a *Aggregate) Cancel(env Env, version int64, reason string) {
 	a.advance(env)
 }
 
-// cancelOne compensates a saga below the version, or holds it if it is past its pivot.
+// cancelOne compensates s if it is below version, or defers to an operator if it is past its pivot.
 func (a *Aggregate) cancelOne(env Env, s *Saga, version int64, reason string) {
 	switch {
 	case s.Version >= version || !s.isForward():
@@ -24,8 +24,8 @@ func (a *Aggregate) cancelOne(env Env, s *Saga, version int64, reason string) {
 	}
 }
 
-// Begin makes a FAILING saga COMPENSATING, unless it is on hold because of its cause. In any other state it changes nothing, so a message
-// may arrive twice or late.
+// Begin moves a FAILING saga to COMPENSATING unless its Cause is on hold. It is a no-op in any
+// other state, so duplicate and late messages are harmless.
 func (a *Aggregate) Begin(env Env, id ID) {
 	if s := a.Find(id); s != nil && s.State == Failing {
 		if s.OnHold = env.isOnHold(s.Cause) && a.skip != skipHold; !s.OnHold {
@@ -35,8 +35,8 @@ func (a *Aggregate) Begin(env Env, id ID) {
 	a.advance(env)
 }
 
-// failFrom compensates the sagas that a refusal at step t of saga s reaches: a change compensates its own saga, a create also all later ones of the
-// aggregate.
+// failFrom requests compensation of s after step t is rejected. If s is a create, this extends to
+// all later sagas of the aggregate.
 func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Class, reason string) {
 	cause := *t
 	a.startFailing(env, s, cause, c, reason)
@@ -56,10 +56,10 @@ func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Class, reason string) 
 
 const createRefused = "the create event of its aggregate was refused"
 
-// isOnHold reports whether the saga is not compensated until an operator releases the hold.
+// isOnHold reports whether compensation is waiting for an operator to release a hold.
 func (s *Saga) isOnHold() bool { return s.OnHold && s.State == Failing }
 
-// isForward reports whether the saga runs or is completed.
+// isForward reports whether the saga is running or completed.
 func (s *Saga) isForward() bool { return s.State == Running || s.State == Completed }
 
 func (a *Aggregate) startFailing(env Env, s *Saga, cause Step, c Class, reason string) {
@@ -68,8 +68,8 @@ func (a *Aggregate) startFailing(env Env, s *Saga, cause Step, c Class, reason s
 	a.emitStep(CompensationRequested, s, &cause, c)
 }
 
-// fence stops the forward calls of a saga: steps that certainly did not happen are abandoned, steps in doubt are resolved, and attempts in
-// flight are awaited.
+// fence stops a saga's forward calls. Steps known not to have taken effect are abandoned, in-doubt
+// steps are resolved, and in-flight attempts are left to finish.
 func (a *Aggregate) fence(env Env, s *Saga) {
 	for _, t := range s.Steps {
 		if t.Dir != Do {
@@ -90,7 +90,7 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 	}
 }
 
-// undoUnit is one destination's part in a saga that is being compensated: its do step and, once made, its undo step.
+// undoUnit pairs a do step of a compensating saga with its undo step, which is nil until created.
 type undoUnit struct {
 	saga     *Saga
 	do, undo *Step
@@ -112,22 +112,23 @@ func (a *Aggregate) undoUnits() []undoUnit {
 	return out
 }
 
-// pending reports whether something of the unit is still to be undone.
+// pending reports whether the unit still needs to be undone.
 func (p undoUnit) pending() bool {
 	return p.do.needsUndo() && (p.undo == nil || !p.undo.State.Settled())
 }
 
-// open reports whether it is unknown whether the unit's do step happened.
+// open reports whether the outcome of the unit's do step is unknown.
 func (p undoUnit) open() bool { return p.do.State == Resolving || p.do.State == Parked }
 
-// stuck reports whether the unit cannot go on by itself now.
+// stuck reports whether the unit is currently unable to make progress.
 func (p undoUnit) stuck() bool {
 	return p.open() || p.saga.isOnHold() || p.undo != nil && !p.undo.State.Settled() && (p.undo.State == Parked || p.undo.State == Resolving || p.undo.Outage)
 }
 
-// dependsOn reports whether p was done because q was done before: it comes after q in its plan, or is a later event at q's destination or
-// at one after it. A step that is known to have been done before q does not depend on q, whatever the plan says: two events may reach their
-// own destinations in either order, and a destination may join late.
+// dependsOn reports whether p depends on q: p follows q in its plan, or belongs to a later event at
+// or downstream of q's destination. Regardless of the plan, a step known to have completed before q
+// does not depend on it. That can happen because two events may reach different destinations in
+// either order, and a destination may join late.
 func (p undoUnit) dependsOn(q undoUnit) bool {
 	if p.do.Seq != 0 && q.do.Seq != 0 && p.do.Seq < q.do.Seq {
 		return false
@@ -138,7 +139,7 @@ func (p undoUnit) dependsOn(q undoUnit) bool {
 	return before(q.saga, p.saga) && (p.do.Dest == q.do.Dest || p.saga.comesAfter(p.do, q.do.Dest))
 }
 
-// comesAfter reports whether the step comes after dest in the plan, directly or through others.
+// comesAfter reports whether t depends on dest in the plan, directly or transitively.
 func (s *Saga) comesAfter(t *Step, dest string) bool {
 	if slices.Contains(t.Rules.After, dest) {
 		return true
@@ -151,8 +152,8 @@ func (s *Saga) comesAfter(t *Step, dest string) bool {
 	return false
 }
 
-// undoInTurn reports whether the undo step's turn has come (G7): every unit in all that was done after it is undone, except those that
-// cannot go on now and did not depend on it.
+// undoInTurn reports whether undo step t may run (G7). Every unit that completed later must be
+// undone first, unless it is blocked and does not depend on t's unit.
 func (a *Aggregate) undoInTurn(all []undoUnit, t *Step) bool {
 	i := slices.IndexFunc(all, func(p undoUnit) bool { return p.undo == t })
 	if i < 0 {
@@ -182,7 +183,7 @@ func (a *Aggregate) undoInTurn(all []undoUnit, t *Step) bool {
 	return true
 }
 
-// isBlocked reports whether the unit is stuck, or waits for one that is, directly or through others.
+// isBlocked reports whether p is stuck or transitively waits for a stuck unit.
 func isBlocked(all []undoUnit, p undoUnit) bool {
 	if p.stuck() {
 		return true

@@ -1,9 +1,10 @@
 package saga
 
-// Kind names an event that a transition publishes through the outbox, in the transaction that stores the transition (G1).
+// Kind names an event that a transition publishes through the outbox, in the transaction that
+// stores the transition (G1).
 type Kind uint8
 
-// The kinds of emissions; their names are those of the event types.
+// Emission kinds, named after their event types.
 const (
 	SagaCompleted Kind = iota + 1
 	SagaCompensated
@@ -20,8 +21,9 @@ var kindNames = [...]string{"", "SagaCompleted", "SagaCompensated", "SagaParked"
 
 func (k Kind) String() string { return name(kindNames[:], int(k)) }
 
-// Emission is one event to be published. Saga is a copy of the saga at that moment, with copies of its steps where the event is about the
-// saga; Step is a copy of the step where the event is about a step or was caused by one.
+// Emission is an event to be published. Saga is a snapshot of the saga, and includes its steps for
+// saga-level events. Step is a snapshot of the step that the event describes or was caused by, if
+// any.
 type Emission struct {
 	Kind  Kind
 	Saga  Saga
@@ -32,7 +34,7 @@ type Emission struct {
 // Redo reports whether the emission is the result of an undo that [Aggregate.Redo] requested.
 func (e Emission) Redo() bool { return e.Kind == StepUndone && e.Saga.isForward() }
 
-// TakeEmissions returns what the transitions since the last call published, in order.
+// TakeEmissions returns the buffered emissions in order and clears the buffer.
 func (a *Aggregate) TakeEmissions() []Emission {
 	out := a.emissions
 	a.emissions = nil
@@ -51,7 +53,8 @@ func (a *Aggregate) emitStep(k Kind, s *Saga, t *Step, c Class) {
 	a.emissions = append(a.emissions, Emission{Kind: k, Saga: head, Step: *t, Class: c})
 }
 
-// snapshot copies the saga with its steps, so that later transitions do not change what was published.
+// snapshot copies the saga with its steps, so that later transitions do not change what was
+// published.
 func (s *Saga) snapshot() Saga {
 	c := *s
 	c.Steps = make([]*Step, len(s.Steps))

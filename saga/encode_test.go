@@ -6,7 +6,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// encode appends the canonical form of a world in a search: its store's number, and what is outside.
+// encode appends the world's canonical encoding, which consists of its store ID and the environment
+// state.
 func (w *world) encode(out []byte) []byte {
 	out = binary.LittleEndian.AppendUint32(out, w.at.id)
 	out = append(out,
@@ -28,7 +29,7 @@ func (w *world) encode(out []byte) []byte {
 	return out
 }
 
-// reads has a bit for each destination whose group has read the event.
+// reads returns a bitmask of the destinations that have consumed event e.
 func (w *world) reads(e int) byte {
 	var out byte
 	for d, read := range w.read[e] {
@@ -53,7 +54,7 @@ func bit(set bool, bit int) byte {
 	return 0
 }
 
-// decode makes w the world of the encoded form.
+// decode sets w from its encoding.
 func (w *world) decode(in []byte) {
 	w.outside = outside{now: early}
 	w.enter(w.met.all[binary.LittleEndian.Uint32(in)])
@@ -94,7 +95,7 @@ func (w *world) decodePart(in []byte, e, d int) {
 	w.excuse[e][d] = binary.LittleEndian.Uint16(in[4:])
 }
 
-// Flags of the bytes that encode a step; the lowest four bits are its state.
+// Flags in the step encoding. The low four bits of the first byte hold the state.
 const (
 	flagMaybe      = 1 << 4
 	flagSuperseded = 1 << 5
@@ -107,11 +108,12 @@ const (
 	flagRedo      = 1 << 4
 )
 
-// voided stands for ABANDONED to be undone by its key.
+// voided encodes ABANDONED with UndoByKey set.
 const voided = 11
 
-// encodeStore appends the canonical form of the aggregate. Epochs are reduced to whether there was one, completion numbers to their ranks;
-// texts, attempts and times do not decide anything within the bounds of exhaustive runs.
+// encodeStore appends the aggregate's canonical encoding. Epochs are reduced to a claimed bit and
+// sequence numbers to ranks. Strings, attempts and times are omitted because they affect no
+// transition within the bounds of an exhaustive run.
 func (w *world) encodeStore(out []byte) []byte {
 	out = append(out, bit(w.agg.Tombstone != 0, 0))
 	for e := range w.b.plans {
@@ -155,11 +157,11 @@ func (w *world) encodeStep(out []byte, t *saga.Step) []byte {
 	return append(out, bits, flags, w.rank(t.Seq))
 }
 
-// generation is the distance between canonical values of Step.Since. Rounding up to a multiple of it
-// keeps the values of a backup and of a later store comparable.
+// generation is the distance between canonical values of Step.Since. Rounding up to a multiple of
+// it keeps the values of a backup and of a later store comparable.
 const generation = 8
 
-// rank is the place of a completion number among those there are, from 1; 0 stands for none.
+// rank returns the 1-based rank of seq in the completion order, or 0 if seq is 0.
 func (w *world) rank(seq int64) byte {
 	if seq == 0 {
 		return 0
@@ -175,7 +177,7 @@ func (w *world) rank(seq int64) byte {
 	return n
 }
 
-// decodeJournal makes the sagas of the encoded form.
+// decodeJournal decodes the output of encodeStore.
 func (w *world) decodeJournal(in string) (sagas []*saga.Saga, tombstone int64) {
 	if in[0] != 0 {
 		tombstone = w.b.cancel

@@ -9,7 +9,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// A step that crashes its worker each time must not be sent forever: patience ends it, too.
+// Rules.Patience also applies to expired leases, so that a step that always crashes its worker is
+// not resent forever.
 func TestG09ExpiryHasPatienceToo(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
@@ -36,7 +37,8 @@ func TestG09ExpiryHasPatienceToo(t *testing.T) {
 	}
 }
 
-// A step in doubt that is retried while its destination is paused needs an operator again once its new patience has ended.
+// An in-doubt step that is retried while its destination is paused parks again when the new timeout
+// expires.
 func TestG09RetryInAPauseHasPatience(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {

@@ -1,9 +1,9 @@
 package saga
 
-// Mutation names a rule that tests leave out, to prove that the model notices.
+// Mutation identifies a rule that tests disable to verify that the model detects its absence.
 type Mutation = mutation
 
-// The rules that can be left out.
+// Rules that can be disabled.
 const (
 	SkipNothing   = skipNothing
 	SkipFence     = skipFence
@@ -26,11 +26,11 @@ const (
 	SkipLoss      = skipLoss
 )
 
-// Skip leaves a rule out of the aggregate's transitions.
+// Skip disables a rule in the aggregate's transitions.
 func (a *Aggregate) Skip(m Mutation) { a.skip = m }
 
-// Emissions shows what is collected, without taking it.
+// Emissions returns the buffered emissions without clearing them.
 func (a *Aggregate) Emissions() []Emission { return a.emissions }
 
-// ForgetEmissions drops what is collected and keeps its memory.
+// ForgetEmissions clears the emission buffer but keeps its capacity.
 func (a *Aggregate) ForgetEmissions() { a.emissions = a.emissions[:0] }

@@ -20,11 +20,12 @@ type Planned struct {
 	Rules       *Rules
 }
 
-// Ingest records that the consumer group of destination dest has read the event. The first group to read it creates the saga, with an
-// EXPECTED step for every destination of the plan: this decides once and for all which destinations get the event, and only Join adds another. A
-// step whose group has not read the event by expectBy gets attention. Reading an event again changes nothing (G11).
+// Ingest records that the consumer group of dest has read the event. The first group to read it
+// creates the saga, with an EXPECTED step for every planned destination. That fixes the set of
+// destinations, which only Join can extend. A step requires attention if its group has not read the
+// event by expectBy. Ingest is idempotent (G11).
 //
-// A saga below a tombstone, or later than a create that was refused, starts as COMPENSATED: no call is ever made for it.
+// A saga below Tombstone, or after a rejected create, starts as COMPENSATED and makes no calls.
 func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expectBy Instant) {
 	s := a.Find(ev.ID)
 	if s == nil {
@@ -40,7 +41,7 @@ func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expec
 	a.advance(env)
 }
 
-// open creates the saga of an event that no group had read.
+// open creates the saga for a new event.
 func (a *Aggregate) open(env Env, ev Event, plan []Planned, expectBy Instant) *Saga {
 	s := &Saga{ID: ev.ID, EventType: ev.Type, Role: ev.Role, Version: ev.Version, State: Running}
 	for _, p := range plan {
@@ -59,7 +60,7 @@ func (a *Aggregate) open(env Env, ev Event, plan []Planned, expectBy Instant) *S
 	return s
 }
 
-// cancelledBeforeRead returns why an event that is read now must not be carried out, or "".
+// cancelledBeforeRead returns the reason a newly consumed event must not be executed, or "".
 func (a *Aggregate) cancelledBeforeRead(s *Saga) string {
 	if s.Version < a.Tombstone && a.skip != skipTombstone {
 		return "cancelled before it was read"
@@ -73,11 +74,12 @@ func (a *Aggregate) cancelledBeforeRead(s *Saga) string {
 	return ""
 }
 
-// ErrInPlan is returned by Join for a destination that gets the event already.
+// ErrInPlan is returned by Join if the destination is already in the saga's plan.
 var ErrInPlan = errors.New("the destination gets the event already")
 
-// Join adds a destination to a saga that runs or is completed, and whose plan does not have it. Whatever the destination answers, the saga is not
-// compensated because of it. Errors: ErrNoStep, ErrInPlan, ErrAlreadyCompensated, and ErrSuperseded where the destination has got a later event.
+// Join adds a destination to the plan of a running or completed saga. No response from that
+// destination triggers compensation. Join may return ErrNoStep, ErrInPlan, ErrAlreadyCompensated
+// or, if the destination has already been sent a later event, ErrSuperseded.
 func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 	s := a.Find(id)
 	switch {
@@ -97,7 +99,7 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 	return nil
 }
 
-// JoinNew begins the saga of an event that no destination has got, for one destination, like Join.
+// JoinNew is like Join, but creates the saga for an event that no destination has received.
 func (a *Aggregate) JoinNew(env Env, ev Event, p Planned) error {
 	s := &Saga{ID: ev.ID, EventType: ev.Type, Role: ev.Role, Version: ev.Version, State: Running}
 	if a.cancelledBeforeRead(s) != "" {
@@ -111,8 +113,9 @@ func (a *Aggregate) JoinNew(env Env, ev Event, p Planned) error {
 	return err
 }
 
-// claimedAfter returns a later saga whose step at the destination was ever claimed or proven done, or nil. A step that has been done before
-// comes first whatever happens.
+// claimedAfter returns a later saga whose step at t's destination has been claimed or has
+// succeeded, or nil. It always returns nil if t has succeeded before, because t then keeps its
+// position.
 func (a *Aggregate) claimedAfter(s *Saga, t *Step) *Saga {
 	if t.Seq != 0 {
 		return nil

@@ -2,14 +2,14 @@ package saga_test
 
 import "github.com/ebbline/ebb/saga"
 
-// Stages of a loss.
+// Stages of data loss.
 const (
 	noLoss       = iota
-	lossPossible // there is a backup
+	lossPossible // a backup exists
 	lossHappened
 )
 
-// What is known of the lost time when the store is set back: the topics may have all, a part, or nothing.
+// How much of the lost period the topics contain at restore time: none, some or all of it.
 const (
 	knowsNothing = iota
 	knowsDone
@@ -24,7 +24,8 @@ func (w *world) lossMoves(out []move) []move {
 	case w.resends > 0 && generations(w.met.all[w.kept]) != generations(w.at):
 		// Again publishes a checkpoint, which is equivalent to a later backup.
 	case w.b.redos+w.b.resends > 0:
-		// The store does not remember the operator's wish: an undo that left no trace is a limit.
+		// Known limitation: the restored store has no record of the operator's request, so it
+		// cannot detect an unrecorded undo.
 		if !w.undoing() {
 			out = append(out, move{kind: moveRestore, i: knowsAll})
 		}
@@ -33,7 +34,8 @@ func (w *world) lossMoves(out []move) []move {
 		if !w.pivots() {
 			out = append(out, move{kind: moveRestore, i: knowsDone})
 		}
-		// A refusal that left no trace may become a success where refusals are not remembered: a limit.
+		// Known limitation: an unrecorded rejection may turn into a success if the destination does
+		// not replay rejections.
 		if w.rules[0].Idempotency != saga.Idempotent {
 			out = append(out, move{kind: moveRestore, i: knowsNothing})
 		}
@@ -41,7 +43,7 @@ func (w *world) lossMoves(out []move) []move {
 	return out
 }
 
-// generations returns a number that grows whenever a step of the store begins again.
+// generations returns a number that increases whenever a step in the store is restarted.
 func generations(j *store) (sum int64) {
 	for _, s := range j.sagas {
 		for _, t := range s.Steps {
@@ -51,7 +53,7 @@ func generations(j *store) (sum int64) {
 	return sum
 }
 
-// undoing reports whether an undo is under way, or has happened without being recorded.
+// undoing reports whether an undo is in flight or has taken effect without being recorded.
 func (w *world) undoing() bool {
 	for e := range w.b.plans {
 		for _, d := range w.b.plans[e] {
@@ -64,8 +66,9 @@ func (w *world) undoing() bool {
 	return false
 }
 
-// pivots reports whether the order matters in which a pivot and a compensation came: the topics have a part of the WAL from its beginning on,
-// not any part.
+// pivots reports whether any step is a pivot. If so, the order of pivot and compensation matters,
+// and the model must reflect that the topics hold a prefix of the WAL rather than an arbitrary
+// subset.
 func (w *world) pivots() bool {
 	for d := range w.b.rules {
 		if w.rules[d].Pivot {
@@ -78,8 +81,8 @@ func (w *world) pivots() bool {
 // backUp copies the store.
 func (w *world) backUp() { w.kept, w.loss = w.at.id, lossPossible }
 
-// restore sets the store back, ends all workers, and recovers: what was read before is read again by all groups, and the store learns
-// what is known.
+// restore rolls the store back to the backup, stops all workers and runs recovery. All groups
+// reread the events consumed so far, and the published history is applied to the store.
 func (w *world) restore(knows uint8) {
 	past := w.known(knows)
 	w.copyOf(w.met.all[w.kept])
@@ -102,21 +105,22 @@ func (w *world) restore(knows uint8) {
 		}
 	}
 	w.agg.Restore(w.env(), past)
-	w.agg.ForgetEmissions() // another history
+	w.agg.ForgetEmissions() // the history has diverged
 	w.meet()
 }
 
-// endWorkers ends all that hold a call of the part. What they had not sent may be under way.
+// endWorkers stops all workers with a call for event e at destination d. Undelivered requests may
+// still be in flight.
 func (w *world) endWorkers(e, d int) {
 	for dir := range directions {
 		w.dropWorkers(e, d, dir)
 	}
 	if w.net[e][d][undo] > 0 {
-		w.excuse[e][d] = 0xFFFF // in its turn by the order that is lost
+		w.excuse[e][d] = 0xFFFF // was in order in the lost history
 	}
 }
 
-// known is what the topics tell of the lost time.
+// known returns the history that the topics hold for the lost period.
 func (w *world) known(knows uint8) saga.PublishedHistory {
 	out := saga.PublishedHistory{From: early, Until: early}
 	if w.cancelled {

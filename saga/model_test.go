@@ -11,17 +11,21 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// The exhaustive runs drive this package's transitions through every history within their bounds: every interleaving of readers,
-// workers, the compensator, the network and the API, with a cancel at any moment or never. What is checked in every state and at
-// every rest is in checks_test.go. They are left out under the race detector: there is one goroutine, and it would take minutes.
+// These tests run the package's transitions through every history within their bounds: every
+// interleaving of consumers, workers, the compensator, the network and the API, with an optional
+// cancel at any point. The invariants for all states and for quiescent states are in
+// checks_test.go. The tests are excluded from race builds because each search uses one goroutine
+// and would take minutes.
 
-// stateLimit stops a run that has grown by mistake; no run comes near it.
+// stateLimit guards against accidental state explosion. No run comes close to it.
 const stateLimit = 5_000_000
 
-// shortLimit is how many states a run looks at under -short: breadth first, so all short histories.
+// shortLimit caps the states explored with -short. The search is breadth-first, so it still covers
+// all short histories.
 const shortLimit = 20_000
 
-// orders is e1 (create: A, and B after A) and e2 (change: A), with a cancel of both at any moment or never.
+// orders returns bounds with e1 (create: A, then B), e2 (change: A) and an optional cancel of both
+// at any point.
 func orders(changes ...func(*bounds)) bounds {
 	b := bounds{
 		plans:  [][]int{{0, 1}, {0}},
@@ -35,7 +39,8 @@ func orders(changes ...func(*bounds)) bounds {
 	return b
 }
 
-// plans sets what events go where; events after the first are changes. It comes before what changes rules.
+// plans sets each event's destinations. The first event is a create and the rest are changes. It
+// must precede options that modify rules.
 func plans(rules []saga.Rules, plans ...[]int) func(*bounds) {
 	return func(b *bounds) {
 		b.rules, b.plans, b.roles = slices.Clone(rules), plans, []saga.Role{saga.Create}
@@ -52,20 +57,20 @@ func cancelAt(v int64) func(*bounds)     { return func(b *bounds) { b.cancel = v
 func outcomes(b *bounds)                 { b.outcomes = true }
 func parks(n, retries int) func(*bounds) { return func(b *bounds) { b.parks, b.retries = n, retries } }
 
-// lookup lets every destination be asked.
+// lookup enables lookups at every destination.
 func lookup(b *bounds) { b.each(func(r *saga.Rules) { r.Lookup = true }) }
 
-// undoLookup lets every destination be asked about undos.
+// undoLookup enables undo lookups at every destination.
 func undoLookup(b *bounds) { b.each(func(r *saga.Rules) { r.UndoLookup = true }) }
 
-// tombstones lets what may have happened be undone by its key.
+// tombstones allows in-doubt steps to be undone by key.
 func tombstones(b *bounds) { b.each(func(r *saga.Rules) { r.Tombstones = true }) }
 
 func pivot(dest int) func(*bounds) { return func(b *bounds) { b.rules[dest].Pivot = true } }
 
 func hold(b *bounds) { b.holds = 1 }
 
-// independent is one event for two destinations side by side.
+// independent plans one event with two independent destinations.
 func independent(b *bounds) { plans([]saga.Rules{after(), after()}, []int{0, 1})(b) }
 
 func looks(n int) func(*bounds) { return func(b *bounds) { b.looks = n } }
@@ -80,7 +85,7 @@ func ignoreRefusals(dest int) func(*bounds) {
 
 func unproven(b *bounds) { b.unproven = true }
 
-// oneAttempt uses retries up at once.
+// oneAttempt sets MaxAttempts to 1.
 func oneAttempt(b *bounds) {
 	b.each(func(r *saga.Rules) { r.MaxAttempts = 1 })
 }
@@ -91,7 +96,7 @@ func (b *bounds) each(f func(*saga.Rules)) {
 	}
 }
 
-// check explores the run and requires that it ends without a violation.
+// check explores b and fails the test on any violation.
 func check(t *testing.T, b bounds) {
 	t.Helper()
 	limit := stateLimit
@@ -154,7 +159,7 @@ func TestG07UndoRunsInReverse(t *testing.T) {
 	})
 }
 
-// A destination that can be asked is asked, and nothing parks for want of an answer.
+// If a destination has a lookup, it is used, and no step parks because of a missing response.
 func TestG03LookupsFindOut(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
@@ -167,7 +172,8 @@ func TestG03LookupsFindOut(t *testing.T) {
 	})
 }
 
-// A step that an operator has verified, done by hand or waived is settled as by an answer, and no late result breaks that.
+// Verifying, manually completing or skipping a step resolves it just as a response would, even if a
+// late result arrives.
 func TestG09OperatorsSettleWhatIsStuck(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
@@ -182,13 +188,13 @@ func TestG09OperatorsSettleWhatIsStuck(t *testing.T) {
 	})
 }
 
-// At a destination that does the work for every request, a step that may have happened parks, and nothing is done twice.
+// At a non-idempotent destination, an in-doubt step parks, so no effect is duplicated.
 func TestG03NotIdempotentIsNeverDoubled(t *testing.T) {
 	t.Parallel()
 	check(t, orders(faults(2), parks(1, 2), promises(saga.NotIdempotent)))
 }
 
-// The same holds once a destination has forgotten its keys.
+// An in-doubt step also parks once its idempotency key has expired.
 func TestG03ForgottenKeysAreNotSentAgain(t *testing.T) {
 	t.Parallel()
 	check(t, orders(faults(2), parks(0, 1), func(b *bounds) { b.forgetful = true }))
@@ -213,7 +219,8 @@ func TestG09LateSteps(t *testing.T) {
 	})
 }
 
-// A refusal that may be the fault of a file counts once the file has succeeded; until then nothing is compensated because of it (F63).
+// A rejection that may be due to a bad destination file triggers compensation only after that file
+// has succeeded.
 func TestRefusalsOfAFileThatNeverSucceededAreHeld(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
@@ -226,7 +233,7 @@ func TestRefusalsOfAFileThatNeverSucceededAreHeld(t *testing.T) {
 	})
 }
 
-// A saga past its pivot is only ever driven forward, but for an operator.
+// Only an operator can compensate a saga past its pivot.
 func TestG09PivotsAreNotCompensated(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
@@ -238,7 +245,8 @@ func TestG09PivotsAreNotCompensated(t *testing.T) {
 	})
 }
 
-// On hold no refusal compensates anything; once the hold is released, everything is compensated.
+// Rejections start no compensation during a hold. Releasing the hold compensates all affected
+// sagas.
 func TestG10NothingIsCompensatedOnHold(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
@@ -248,7 +256,7 @@ func TestG10NothingIsCompensatedOnHold(t *testing.T) {
 	})
 }
 
-// An undo that may have happened is asked for.
+// An in-doubt undo is looked up.
 func TestG03LookupsOfUndosFindOut(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
@@ -264,7 +272,8 @@ func impatient(b *bounds) { b.impatient = true }
 
 func pausable(b *bounds) { b.pausable = true }
 
-// What may have happened asks for an operator once patience has ended, also at a destination that is paused.
+// An in-doubt step requires operator action after Rules.Patience, even if its destination is
+// paused.
 func TestG09PausesLeaveNothingOpen(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
@@ -275,7 +284,7 @@ func TestG09PausesLeaveNothingOpen(t *testing.T) {
 	})
 }
 
-// What may have happened is undone by its key where that keeps it from happening later.
+// An in-doubt step is undone by key if that prevents it from taking effect later.
 func TestG09UndoneByKey(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
@@ -290,7 +299,8 @@ func TestG09UndoneByKey(t *testing.T) {
 
 func loss(b *bounds) { b.losses = 1 }
 
-// A store that is set back, and restored from the topics, doubles nothing and loses nothing (G3, G9, G12).
+// Rolling the store back and recovering it from the topics neither duplicates nor loses an effect
+// (G3, G9, G12).
 func TestG12LostHistory(t *testing.T) {
 	t.Parallel()
 	ab := func(b *bounds) { plans([]saga.Rules{after(), after("A")}, []int{0, 1})(b) }
@@ -313,7 +323,8 @@ func TestG12LostHistory(t *testing.T) {
 func resends(n int) func(*bounds) { return func(b *bounds) { b.resends = n } }
 func redos(n int) func(*bounds)   { return func(b *bounds) { b.redos = n } }
 
-// A success that is sent again has one effect, whether its destination has lost it or not.
+// Resending a successful step leaves exactly one effect, whether or not the destination lost the
+// first.
 func TestAgainHasOneEffect(t *testing.T) {
 	t.Parallel()
 	ab := func(b *bounds) { plans([]saga.Rules{after(), after("A")}, []int{0, 1})(b) }
@@ -330,7 +341,7 @@ func TestAgainHasOneEffect(t *testing.T) {
 	})
 }
 
-// A step is done again once it is undone, and has one effect in the end.
+// Redo reruns a step only after undoing it, and leaves exactly one effect.
 func TestRedoHasOneEffect(t *testing.T) {
 	t.Parallel()
 	one := func(b *bounds) { plans([]saga.Rules{after()}, []int{0})(b) }
@@ -349,8 +360,8 @@ func TestRedoHasOneEffect(t *testing.T) {
 	})
 }
 
-// Each rule is needed: without it, a world shows a wrong end or a wrong order of effects, judged from outside alone. With all rules, the tests
-// above find no violation in these worlds.
+// Every rule is necessary: disabling it causes an externally visible wrong outcome or wrong order
+// of effects. With all rules enabled, the tests above find no violation in these worlds.
 func TestMutationsAreCaught(t *testing.T) {
 	if testing.Short() {
 		t.Skip("requires the exhaustive model check")

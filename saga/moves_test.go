@@ -6,59 +6,59 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// kind is what happens in a move.
+// kind is the type of a move.
 type kind uint8
 
 const (
 	moveRead kind = iota + 1
 	moveCancel
-	moveBegin         // the compensator takes a FAILING saga: by its message, or by its sweeper
-	moveBeginCopy     // by a message that is delivered once more later
-	moveLoseMessage   // the message is lost or late: only the sweeper is left
+	moveBegin         // a message or the sweeper starts compensation
+	moveBeginCopy     // same, but the message is redelivered later
+	moveLoseMessage   // the message is lost or late, leaving the sweeper
 	moveClaim         //
 	movePark          // the request cannot be rendered
 	moveSkip          // nothing to send
-	moveYes           // the API processes the request of a call
+	moveYes           // the API processes the request
 	moveNo            //
-	moveRecord        // the worker records the reply
-	moveLoseReply     // the worker records that it got none
-	moveCrash         // the worker dies with the reply
-	moveTimeout       // the worker gives up, the request is still under way
-	moveCrashSent     // the worker dies, the request is under way
-	moveCrashUnsent   // the worker dies before it sends
+	moveRecord        // the worker records the response
+	moveLoseReply     // the worker records a missing response
+	moveCrash         // the worker crashes before recording the response
+	moveTimeout       // the worker times out with the request in flight
+	moveCrashSent     // the worker crashes with the request in flight
+	moveCrashUnsent   // the worker crashes before sending
 	moveReleaseUnsent // shutdown
 	moveReleaseSent   //
-	moveThrottle      // the API does not process the request and says so
+	moveThrottle      // the API throttles the request
 	moveNotSent       // no connection
 	moveMisconfigured //
-	moveExpire        // the lease runs out: of a worker that is gone, or frozen
-	moveAccepted      // the API accepts the request, and will do it, or not
-	moveUnsure        // a lookup does not tell
+	moveExpire        // the lease of a dead or frozen worker expires
+	moveAccepted      // the API accepts the request, outcome pending
+	moveUnsure        // a lookup is inconclusive
 	moveNotFound      // a lookup finds nothing
-	moveUnproven      // a lookup finds nothing, whatever there is
+	moveUnproven      // a lookup finds nothing, possibly incorrectly
 	moveLandYes       // a delayed request is processed
 	moveLandNo        //
 	moveDrop          // a delayed request is lost
-	moveTakeUp        // a held step is retried: its file has succeeded
+	moveTakeUp        // a held step is retried after its file succeeds
 	moveRetry         // an operator retries a parked step
-	moveHappened      // an operator sees at the destination that a step happened
+	moveHappened      // an operator confirms that a step took effect
 	moveNot           // or that it did not
-	moveByHand        // an operator does it
-	moveWaive         // or lets it be
+	moveByHand        // an operator performs the step manually
+	moveWaive         // or skips it
 	moveReverse       // an operator compensates a saga
-	moveKeep          // an operator decides that a saga past its pivot stays
+	moveKeep          // an operator keeps a saga that is past its pivot
 	moveHold          // too many sagas fail
 	moveOverdue       // the deadline of EXPECTED steps passes
 	moveWait          // time passes
-	moveReleaseHold   // an operator lets the failed sagas be compensated
+	moveReleaseHold   // an operator releases the compensation hold
 	movePause         // an operator pauses all destinations
 	moveResume        // and resumes them
-	moveBackup        // the store is copied
-	moveRestore       // the store is set back to the copy, and recovered
-	moveProve         // the files succeed for an event that the world leaves out
-	moveCorrect       // a held step is retried with the request of a corrected file, under another key
-	moveAgain         // an operator sends a success again, which its destination may have lost
-	moveRedo          // an operator has a success undone and done again, under another key
+	moveBackup        // the store is backed up
+	moveRestore       // the store is restored from backup and recovered
+	moveProve         // the files succeed for an event outside the model
+	moveCorrect       // a held step is retried with a fixed file and a new key
+	moveAgain         // an operator resends a possibly lost success
+	moveRedo          // an operator undoes a step and reruns it with a new key
 )
 
 var moveNames = [...]string{
@@ -73,7 +73,8 @@ var moveNames = [...]string{
 	"sent again", "redone",
 }
 
-// move is one change from outside, to a step's slot where it concerns one. A flag says that the destination is healthy.
+// move is one external input. The indexes select a step's call slot, if applicable, and healthy
+// indicates that the destination is healthy.
 type move struct {
 	kind         kind
 	e, d, dir, i uint8
@@ -110,22 +111,24 @@ func unpack(n uint32) move {
 	return move{kind: kind(n), e: uint8(n >> 8 & 15), d: uint8(n >> 12 & 15), dir: uint8(n >> 16 & 1), i: uint8(n>>17&1 | n>>19&1<<1), healthy: n>>18&1 != 0}
 }
 
-// optional reports whether the world may rest without the move: people need not act.
+// optional reports whether the move may never happen, such as an operator action. Optional moves do
+// not prevent quiescence.
 func (m move) optional() bool {
 	return m.kind == moveCancel || m.kind >= moveRetry && m.kind <= moveHold || m.kind >= moveReleaseHold
 }
 
-// lookedAt reports whether an operator answers for the step.
+// lookedAt reports whether the move is an operator resolving step t.
 func (m move) lookedAt(e int, t *saga.Step) bool {
 	return m.kind >= moveHappened && m.kind <= moveWaive && int(m.e) == e && int(m.d) == destIndex(t.Dest) && directions[m.dir] == t.Dir
 }
 
-// decidesNothing reports whether the move ends a call by a fault of the destination or the set-up, or because it is too early (G10).
+// decidesNothing reports whether the move fails a call because of an outage, misconfiguration or
+// throttling (G10).
 func (m move) decidesNothing() bool {
 	return m.kind == moveNotSent || m.kind == moveMisconfigured || m.kind == moveThrottle
 }
 
-// moves lists what can happen now.
+// moves appends the currently enabled moves to out.
 func (w *world) moves(out []move) []move {
 	b := w.b
 	waitingFor := false
@@ -183,7 +186,7 @@ func (w *world) moves(out []move) []move {
 	return w.lossMoves(out)
 }
 
-// underWay reports whether a request is on its way to the API, or may be sent by a worker.
+// underWay reports whether a request is in flight or may still be sent by a worker.
 func (w *world) underWay() bool {
 	for e := range w.b.plans {
 		for d := range w.b.rules {
@@ -198,12 +201,13 @@ func (w *world) underWay() bool {
 	return false
 }
 
-// remembers reports whether the destination answers a repeated request as it did the first time.
+// remembers reports whether the destination deduplicates a resent request.
 func (w *world) remembers(d int) bool {
 	return w.rules[d].Idempotency != saga.NotIdempotent && !(w.b.forgetful && w.overdue)
 }
 
-// inOrder reports whether the group has read every earlier event of its plan: they are in one partition.
+// inOrder reports whether d has consumed all its events before e, as it must if they share a
+// partition.
 func (w *world) inOrder(e, d int) bool {
 	for x := range e {
 		if w.b.planned(x, d) && !w.read[x][d] {
@@ -216,7 +220,7 @@ func (w *world) inOrder(e, d int) bool {
 func (w *world) compensatorMoves(out []move, s *saga.Saga, e int) []move {
 	m := func(k kind) move { return move{kind: k, e: uint8(e)} }
 	if s.OnHold && w.onHold && w.msg[e] != messageCopy && w.msg[e] != messageSent {
-		return out // the sweeper knows that it waits
+		return out // the sweeper skips sagas on hold
 	}
 	if !w.b.messages {
 		if s.State == saga.Failing {
@@ -272,7 +276,7 @@ func (w *world) stepMoves(out []move, t *saga.Step, m move) []move {
 	for i := range c {
 		m.i = uint8(i)
 		if i == 1 && c[0] == c[1] {
-			break // the same again
+			break // symmetric with slot 0
 		}
 		switch c[i].phase() {
 		case callOut:
@@ -320,7 +324,8 @@ func (w *world) stepMoves(out []move, t *saga.Step, m move) []move {
 	return out
 }
 
-// againMoves sends a success again, which its destination still has or has lost, or redoes it.
+// againMoves appends the moves that redo a successful step or resend it, with or without data loss
+// at the destination.
 func (w *world) againMoves(out []move, t *saga.Step, m move) []move {
 	if t.State != saga.Succeeded {
 		return out
@@ -346,8 +351,9 @@ func (w *world) pauseMove() kind {
 	return movePause
 }
 
-// lookupMoves are the ends of a lookup: what the API knows of the step, or no answer. That it finds nothing, or a refusal that is not
-// for good, counts once nothing is under way any more, which is what settle is for.
+// lookupMoves appends the possible results of a lookup: the step's state at the API, or no
+// response. To model Rules.Settle, "not found" and non-final rejections are definitive only when
+// nothing is in flight.
 func (w *world) lookupMoves(out []move, m move) []move {
 	add := func(k kind) {
 		m.kind = k
@@ -378,7 +384,8 @@ func (w *world) lookupMoves(out []move, m move) []move {
 	return out
 }
 
-// mayLand reports whether a request of the step is under way, or may still be sent by a worker that was given up.
+// mayLand reports whether a request for the step is in flight or may still be sent by a stale
+// worker.
 func (w *world) mayLand(m move) bool {
 	if w.net[m.e][m.d][m.dir] > 0 {
 		return true
@@ -391,7 +398,8 @@ func (w *world) mayLand(m move) bool {
 	return false
 }
 
-// operatorMoves are what an operator may say of a step that does not go on by itself. They look when nothing is under way any more.
+// operatorMoves appends the ways an operator can resolve a stalled step. Operators act only when
+// nothing is in flight.
 func (w *world) operatorMoves(out []move, t *saga.Step, m move) []move {
 	add := func(k kind) {
 		m.kind = k
@@ -425,7 +433,7 @@ func (w *world) operatorMoves(out []move, t *saga.Step, m move) []move {
 	return out
 }
 
-// unluckyMoves are the other ends of a call that is out.
+// unluckyMoves appends the ways an in-flight call can fail.
 func (w *world) unluckyMoves(out []move, m move, current bool) []move {
 	add := func(k kind) {
 		m.kind = k
@@ -465,7 +473,7 @@ func (w *world) unluckyMoves(out []move, m move, current bool) []move {
 	return out
 }
 
-// answers returns what the API can reply to a request of the step.
+// answers reports whether the API can accept, and whether it can reject, a request for the step.
 func (w *world) answers(m move) (yes, no bool) {
 	no = w.b.answers == yesOrNo
 	sameReply := w.rules[m.d].Idempotency == saga.SameReply

@@ -2,30 +2,34 @@ package saga
 
 import "errors"
 
-// Errors of operators' actions.
+// Errors returned by operator actions.
 var (
 	// ErrNotParked is returned by Retry for a step that is not parked.
 	ErrNotParked = errors.New("step is not parked")
-	// ErrUnresolved is returned by Retry and Again for a step that may have happened at a destination that does not promise one effect per key: sending
-	// it again could do the work twice.
+	// ErrUnresolved is returned by Retry and Again if a resend could duplicate the effect, because
+	// the step may have taken effect and its destination does not guarantee idempotency.
 	ErrUnresolved = errors.New("step may have happened and its destination is not idempotent")
-	// ErrSuperseded is returned by Retry and Join for a step whose event came after a later one had been sent.
+	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
+	// destination.
 	ErrSuperseded = errors.New("step is superseded by a later event")
 	// ErrNoUndo is returned by Retry for an undo step that has no request to send.
 	ErrNoUndo = errors.New("undo step has no request to send")
-	// ErrInProgress is returned by ResolveHappened, ResolveByHand, ResolveNotHappened and Waive for a step that is settled or needs no
-	// operator: its group has not read the event yet, it waits for other steps, or an attempt is in flight.
+	// ErrInProgress is returned by ResolveHappened, ResolveByHand, ResolveNotHappened and Waive for
+	// a step that is terminal or needs no operator action because it is waiting for its event,
+	// other steps or an in-flight attempt.
 	ErrInProgress = errors.New("step is settled or goes on by itself")
-	// ErrOutOfOrder is returned by ResolveByHand for a step whose turn has not come: the steps before it, or for an undo the steps that
-	// depended on it, must be settled first.
+	// ErrOutOfOrder is returned by ResolveByHand if the step's dependencies, or for an undo its
+	// dependents, have not finished.
 	ErrOutOfOrder = errors.New("what comes before it is not settled")
-	// ErrNotInDoubt is returned by ResolveNotHappened for a step that is known not to have happened.
+	// ErrNotInDoubt is returned by ResolveNotHappened for a step that is known not to have taken
+	// effect.
 	ErrNotInDoubt = errors.New("step is known not to have happened")
-	// ErrAlreadyCompensated is returned by Compensate and Join for a saga that is compensated already, or is being compensated.
+	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
+	// has finished.
 	ErrAlreadyCompensated = errors.New("saga is compensated, or is being compensated")
 )
 
-// Retry restarts a parked step with fresh attempts and patience.
+// Retry restarts a parked step, resetting its attempt count and retry timeout.
 func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.lookup(id, dest, dir)
 	switch {
@@ -48,7 +52,8 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 	return nil
 }
 
-// RetryAndPark is Retry as operators ask for it: if the step is refused, it is parked again, and its saga is not compensated.
+// RetryAndPark is like Retry, but a rejection parks the step again instead of compensating the
+// saga. It is used for retries requested by an operator.
 func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) error {
 	err := a.Retry(env, id, dest, dir)
 	if _, t := a.lookup(id, dest, dir); err == nil {
@@ -57,15 +62,15 @@ func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) err
 	return err
 }
 
-// restart makes the step WAITING again, with fresh attempts and patience.
+// restart returns the step to WAITING and resets its attempt count and retry timeout.
 func (t *Step) restart(env Env) {
 	t.State = Waiting
 	t.Attempt, t.FirstAttempt, t.Outage, t.Held, t.Due = 0, 0, false, false, env.Now
 	t.setReason("")
 }
 
-// ResolveHappened settles a step as done: an operator has verified at the destination that it happened. revert says how a do step is undone
-// from now on.
+// ResolveHappened marks a step as succeeded after an operator has verified its effect at the
+// destination. For a do step, revert specifies how to undo it.
 func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, revert Revert) error {
 	_, t := a.lookup(id, dest, dir)
 	if t == nil {
@@ -74,8 +79,9 @@ func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, 
 	return a.resolveHappened(env, id, t, revert, "an operator saw that it happened")
 }
 
-// ResolveByHand settles a step that an operator has done by hand, outside of Ebb; reference says where. The step's turn must have come:
-// work done or undone earlier could conflict with calls in flight.
+// ResolveByHand marks a step as succeeded after an operator has performed it manually, outside Ebb.
+// The reference identifies that work. The step must be next in order, because doing or undoing it
+// early could conflict with calls in flight.
 func (a *Aggregate) ResolveByHand(env Env, id ID, dest string, dir Direction, revert Revert, reference string) error {
 	s, t := a.lookup(id, dest, dir)
 	switch {
@@ -97,9 +103,10 @@ func (a *Aggregate) resolveHappened(env Env, id ID, t *Step, revert Revert, outc
 	return nil
 }
 
-// ResolveNotHappened records that a step in doubt did not happen and no longer can: an operator has verified it at the destination. The
-// step goes on with fresh attempts, or is given up where its saga is compensated. Ebb does not check that no attempt takes effect after all; if
-// one reports a success, it counts or is undone like any other (G5).
+// ResolveNotHappened records that an operator has verified at the destination that an in-doubt step
+// did not and can no longer take effect. The step restarts with a fresh attempt count, or is
+// abandoned if it is a do step of a compensating saga. Ebb does not check the operator's finding.
+// If an attempt later reports success, that success is recorded or undone like any other (G5).
 func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.lookup(id, dest, dir)
 	switch {
@@ -126,7 +133,8 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	return nil
 }
 
-// Waive settles a step as not needed: what it should do, or undo, is left as it is. A success that becomes known later still counts.
+// Waive skips a do or undo step, leaving the destination unchanged. A late success is still
+// recorded.
 func (a *Aggregate) Waive(env Env, id ID, dest string, dir Direction, reason string) error {
 	s, t := a.lookup(id, dest, dir)
 	switch {
@@ -138,19 +146,20 @@ func (a *Aggregate) Waive(env Env, id ID, dest string, dir Direction, reason str
 	t.settle(Skipped, "waived")
 	t.setReason(reason)
 	if dir == Undo && s.isForward() {
-		t.Seq = 0 // the step is not done again, and a later cancel undoes it
+		t.Seq = 0 // abort the redo; a later cancel still undoes the step
 	}
 	a.advance(env)
 	return nil
 }
 
-// isIdle reports whether no attempt of the step is in flight, and it is due or cannot go on.
+// isIdle reports whether the step is parked or awaiting a claim, with no attempt in flight.
 func (t *Step) isIdle() bool {
 	return t.State == Parked || t.State == Resolving || t.State == Ready
 }
 
-// Compensate undoes a saga, even past its pivot: as the cancel that was held back does, or else as its own refusal would, together with
-// later sagas if it is a create.
+// Compensate requests compensation of a saga, even past its pivot. It applies the saga's pending
+// cancel if there is one. Otherwise it acts like a rejection, which for a create also compensates
+// later sagas.
 func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	s := a.Find(id)
 	switch {
@@ -169,5 +178,6 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	return nil
 }
 
-// Advance makes the transitions that depend only on time: deadlines, and the compensator's check for sagas whose message is late.
+// Advance applies time-driven transitions: deadlines, and the compensator's check for sagas whose
+// message is late.
 func (a *Aggregate) Advance(env Env) { a.advance(env) }

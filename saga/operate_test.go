@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// parked is an aggregate with one parked step of destination A.
+// parked returns an aggregate with one parked step at destination A.
 func parked(state saga.State, dir saga.Direction, change func(*saga.Step)) (*saga.Aggregate, *saga.Step) {
 	a, step := attempt(state, dir, &saga.Rules{Idempotency: saga.SameReply, MaxAttempts: 3}, false, 3)
 	step.State, step.Reason, step.Outage = saga.Parked, "why", true
@@ -75,7 +75,7 @@ func TestRetry(t *testing.T) {
 			}
 			require.NoError(t, err)
 			require.Zero(t, step.Attempt, "fresh attempts")
-			if step.InDoubt { // patience runs from now on
+			if step.InDoubt { // the timeout starts immediately
 				require.Equal(t, overdue, step.FirstAttempt, "fresh patience")
 			} else {
 				require.Zero(t, step.FirstAttempt, "fresh patience")
@@ -112,7 +112,7 @@ func kinds(ems []saga.Emission) []saga.Kind {
 	return out
 }
 
-// A second cancel, of the same or of a lower version, changes nothing and publishes nothing.
+// A second cancel with the same or a lower version is a no-op.
 func TestG11CancelTwice(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0}, {0}}, roles: []saga.Role{saga.Create, saga.Change}, rules: []saga.Rules{after()}}
@@ -161,7 +161,8 @@ func TestG11CancelBeforeTheEventIsRead(t *testing.T) {
 	require.ErrorIs(t, err, saga.ErrNotClaimable)
 }
 
-// A result under another epoch changes nothing, unless it is a success: that is proof, and is undone where the saga was compensated.
+// A result with the wrong epoch is ignored unless it is a success, which is recorded and then
+// undone if the saga was compensated.
 func TestG05FencedResultsAndLateSuccess(t *testing.T) {
 	t.Parallel()
 	for _, class := range []saga.Class{saga.ClassSkipped, saga.ClassRefused, saga.ClassRetry, saga.ClassNotSent, saga.ClassUnknown,
@@ -220,7 +221,7 @@ func TestClaimNeedsItsTime(t *testing.T) {
 	require.ErrorIs(t, err, saga.ErrNoStep)
 }
 
-// A saga's events carry rising revisions and a copy that later transitions do not change.
+// Saga events carry increasing revisions and a snapshot that later transitions do not modify.
 func TestEmissionsAreCopies(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0}}, roles: []saga.Role{saga.Create}, rules: []saga.Rules{after()}}
@@ -250,7 +251,7 @@ func TestEmissionsAreCopies(t *testing.T) {
 	require.Equal(t, int64(2), undone[2].Saga.Revision)
 }
 
-// look is an operator's answer for a step.
+// look is an operator action that resolves a step.
 type look func(a *saga.Aggregate, dir saga.Direction) error
 
 func proves(a *saga.Aggregate, dir saga.Direction) error {
@@ -324,7 +325,7 @@ func TestOperatorsLook(t *testing.T) {
 	}
 }
 
-// What is undone by hand comes after what depended on it.
+// A step can be undone manually only after its dependents.
 func TestG07DoneByHandInItsTurn(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0, 1}}, roles: []saga.Role{saga.Create}, rules: []saga.Rules{after(), after("A")}}
@@ -345,7 +346,7 @@ func TestG07DoneByHandInItsTurn(t *testing.T) {
 	require.Equal(t, saga.Compensated, w.saga(0).State)
 }
 
-// The saga alone must show which destination it was.
+// The saga's own reason must identify the rejecting destination.
 func TestTheReasonOfASagaNamesWhoRefused(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0}}, roles: []saga.Role{saga.Create}, rules: []saga.Rules{after()}}
@@ -359,7 +360,7 @@ func TestTheReasonOfASagaNamesWhoRefused(t *testing.T) {
 	require.Equal(t, "status 422", w.step(0, 0, do).Reason)
 }
 
-// An operator's compensation reaches as far as a refusal.
+// Manual compensation affects the same sagas as a rejection.
 func TestCompensate(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0}, {0}}, roles: []saga.Role{saga.Create, saga.Change}, rules: []saga.Rules{after()}}

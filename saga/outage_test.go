@@ -8,7 +8,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// G10: while the destination's breaker is open, attempts are probes: they use up nothing, whatever others were answered before.
+// G10: While the circuit breaker is open, attempts are probes and are not counted, regardless of
+// earlier responses to other sagas.
 func TestG10ProbesOfAnOutageAreNotCharged(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
@@ -40,8 +41,9 @@ func TestG10ProbesOfAnOutageAreNotCharged(t *testing.T) {
 	}
 }
 
-// G3: a redirect is a faulty configuration, and many servers answer so after they have carried out a request: if the order is cancelled
-// meanwhile, the step is not given up as if nothing had happened.
+// G3: A redirect indicates misconfiguration, but many servers redirect after processing the
+// request. If the order is canceled in the meantime, the step must stay in doubt rather than be
+// abandoned.
 func TestG03ASetUpThatIsAtFaultMayHaveWorked(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -5,21 +5,23 @@ import "errors"
 // ErrNoPendingDecision is returned by Keep for a saga without a pending decision.
 var ErrNoPendingDecision = errors.New("saga is not held back from being compensated")
 
-// pastPivot reports whether a pivot step of the saga has succeeded, so that only an operator can compensate it. A pivot that succeeds while its
-// saga is being compensated is undone like any other step.
+// pastPivot reports whether a pivot step of the saga has succeeded, so that only an operator can
+// compensate it. A pivot that succeeds while its saga is being compensated is undone like any other
+// step.
 func (a *Aggregate) pastPivot(s *Saga) bool {
 	if !s.isForward() || a.skip == skipPivot {
 		return false
 	}
 	for _, t := range s.Steps {
-		if t.Dir == Do && t.Seq != 0 && t.Rules.Pivot { // done, or being sent again
+		if t.Dir == Do && t.Seq != 0 && t.Rules.Pivot { // succeeded, or being resent
 			return true
 		}
 	}
 	return false
 }
 
-// askOperator requests an operator's decision instead of compensating the saga. A cancel that was decided does not request it again.
+// askOperator defers compensation to an operator's decision. It ignores a cancel that has already
+// been deferred.
 func (s *Saga) askOperator(cancel int64, reason string) {
 	if cancel != 0 && cancel <= s.PendingCancelVersion {
 		return
@@ -27,8 +29,8 @@ func (s *Saga) askOperator(cancel int64, reason string) {
 	s.PendingDecision, s.PendingCancelVersion = reason, max(s.PendingCancelVersion, cancel)
 }
 
-// Keep decides that a saga past its pivot is not compensated. It answers a cancel with SagaKept, and with another SagaCompleted if the saga is
-// completed.
+// Keep records the decision not to compensate a saga that is past its pivot. If a cancel was
+// pending, it emits SagaKept, followed by another SagaCompleted if the saga is completed.
 func (a *Aggregate) Keep(env Env, id ID) error {
 	s := a.Find(id)
 	switch {

@@ -12,10 +12,10 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// historiesPerWorld makes each drawn world worth its drawing.
+// historiesPerWorld amortizes the cost of generating a world.
 const historiesPerWorld = 10
 
-// drawWorld draws a plan: destinations in a random order graph, events with random parts in it, and rules of every kind.
+// drawWorld generates bounds with a random dependency graph, random event plans and random rules.
 func drawWorld(t *rapid.T) bounds {
 	coin := func(label string) bool { return rapid.Bool().Draw(t, label) }
 	b := bounds{}
@@ -74,7 +74,7 @@ func drawWorld(t *rapid.T) bounds {
 	return b
 }
 
-// unlucky lets a history have its share of trouble.
+// unlucky adds random budgets for failures and operator actions.
 func unlucky(t *rapid.T, b *bounds) {
 	n := func(label string, most int) int { return rapid.IntRange(0, most).Draw(t, label) }
 	b.faults, b.parks, b.retries = n("faults", 6), n("parks", 2), n("retries", 3)
@@ -83,7 +83,7 @@ func unlucky(t *rapid.T, b *bounds) {
 	b.pausable = rapid.IntRange(0, 3).Draw(t, "pausable") == 0
 }
 
-// longHistory is one random history of a world, checked after every move, and then brought to rest.
+// longHistory is a random history that is checked after every move and then run to quiescence.
 type longHistory struct {
 	*world
 	t     *rapid.T
@@ -104,8 +104,8 @@ func (h *longHistory) check(why string) {
 	}
 }
 
-// live makes random moves. A cancel comes late enough for something to have happened, and time passes now and then, or when
-// nothing else can happen.
+// live applies random moves. It delays the cancel so that there is something to undo, and advances
+// time only occasionally or when no other move is enabled.
 func (h *longHistory) live(steps int) {
 	cancelAfter := rapid.IntRange(0, steps).Draw(h.t, "cancelAfter")
 	for i := range steps {
@@ -124,7 +124,7 @@ func (h *longHistory) live(steps int) {
 	}
 }
 
-// repeat makes what may be repeated happen again: it changes nothing (G11).
+// repeat replays the idempotent transitions and checks that nothing changes (G11).
 func (h *longHistory) repeat() {
 	before := h.encodeStore(nil)
 	h.repeats()
@@ -134,7 +134,7 @@ func (h *longHistory) repeat() {
 	h.check(h.bad)
 }
 
-// rest ends the trouble and lets everything happen that still will, in any order, until only people can move anything.
+// rest disables failures and applies moves in random order until only optional ones remain.
 func (h *longHistory) rest() {
 	b := *h.b
 	b.faults, b.parks, b.retries, b.throttles, b.outages, b.waits = 0, 0, 0, 0, 0, 0
@@ -142,7 +142,7 @@ func (h *longHistory) rest() {
 	for idle := 0; idle < 3; {
 		h.moved = slices.DeleteFunc(h.moves(h.moved[:0]), move.optional)
 		if len(h.moved) == 0 {
-			// Backoffs and waits end, deadlines pass.
+			// Let backoffs and deadlines expire.
 			idle++
 			h.happen(move{kind: moveWait})
 			continue
@@ -156,7 +156,7 @@ func (h *longHistory) rest() {
 	h.check(h.stuck())
 }
 
-// end brings the history to rest, and cancels what stands then.
+// end runs the history to quiescence, then applies any outstanding cancel and does so again.
 func (h *longHistory) end() {
 	h.rest()
 	if h.b.cancel != 0 && !h.cancelled {
@@ -184,7 +184,7 @@ func TestG09LongHistories(t *testing.T) {
 	})
 }
 
-// Without trouble, each saga's steps are undone in exactly the reverse of their order of completion.
+// Without failures, each saga's steps are undone in exact reverse completion order.
 func TestG07UndoIsTheReverseOfCompletion(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

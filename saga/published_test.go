@@ -4,7 +4,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// before notes what the store says before a move.
+// before records the state of the store before a move.
 func (w *world) before() {
 	for e := range w.b.plans {
 		s := w.saga(e)
@@ -24,8 +24,8 @@ func (w *world) before() {
 
 func maybeBit(t *saga.Step) uint8 { return 1 << (destIndex(t.Dest)*2 + int(t.Dir-saga.Do)) }
 
-// checkMove compares what a move changed in the store with what it may change, and with what it published. It returns a bit
-// for each event whose compensation was requested.
+// checkMove checks that a move's changes are allowed and match what it published. It returns a
+// bitmask of the events whose compensation was requested.
 func (w *world) checkMove(m move) (requested uint8) {
 	sent := w.published()
 	for e := range sent {
@@ -41,7 +41,7 @@ func (w *world) checkMove(m move) (requested uint8) {
 			continue
 		}
 		if m.kind == moveKeep && int(m.e) == e && s.State == saga.Completed && w.was[e].held && s.PendingCancelVersion != 0 {
-			sent[e][saga.SagaKept]++ // published once more
+			sent[e][saga.SagaKept]++ // SagaCompleted is republished
 			sent[e][saga.SagaCompleted]--
 		}
 		w.checkPublished(s, e, &sent[e])
@@ -61,7 +61,8 @@ func (w *world) checkMove(m move) (requested uint8) {
 	return requested
 }
 
-// checkForward: only an operator compensates a saga past its pivot, and none begins to be compensated on hold but by a cancel.
+// checkForward checks that only an operator compensates a saga past its pivot, and that no
+// rejection starts compensation during a hold.
 func (w *world) checkForward(m move) {
 	for e := range w.b.plans {
 		s := w.saga(e)
@@ -80,7 +81,7 @@ func (w *world) checkForward(m move) {
 
 type publishedKinds [saga.SagaKept + 1]int
 
-// published counts what the move published.
+// published counts the events that the move published.
 func (w *world) published() [maxEvents]publishedKinds {
 	var sent [maxEvents]publishedKinds
 	for i := range w.agg.Emissions() {
@@ -91,7 +92,7 @@ func (w *world) published() [maxEvents]publishedKinds {
 	return sent
 }
 
-// checkPublished: every change that readers follow is published, once (G1).
+// checkPublished checks that every change visible to consumers is published exactly once (G1).
 func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	was := &w.was[e]
 	turned := func(to saga.State) int {
@@ -102,7 +103,7 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	}
 	completed := turned(saga.Completed)
 	if was.state == saga.Completed && s.State == saga.Completed && !s.Reopened() && sent[saga.StepSucceeded] > 0 {
-		completed++ // once more
+		completed++ // republished
 	}
 	if sent[saga.SagaCompleted] != completed || sent[saga.SagaCompensated] < turned(saga.Compensated) ||
 		sent[saga.CompensationRequested] != turned(saga.Failing) {
@@ -121,7 +122,7 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	}
 }
 
-// repeats makes everything happen again that may be repeated, which must change nothing (G11).
+// repeats replays every idempotent transition, which must have no effect (G11).
 func (w *world) repeats() {
 	for _, s := range w.agg.Sagas {
 		for _, t := range s.Steps {

@@ -1,10 +1,11 @@
 package saga
 
-// ReasonCode classifies a step's Reason. Logic depends on the code, never on the text, which is
-// for operators and may change. Reasons that nothing depends on have the empty code.
+// ReasonCode classifies a step's Reason. Logic depends on the code, never on the text, which is for
+// operators and may change. Reasons that nothing depends on have the empty code.
 //
-// The values are stored in the database and in journal checkpoints. Step events have no code
-// field: the only code of a settled step is ReasonUndoneByRedo, which [PublishedStep.Redo] carries.
+// The values are stored in the database and in journal checkpoints. Step events have no code field
+// because the only code of a terminal step is ReasonUndoneByRedo, which [PublishedStep.Redo]
+// carries.
 type ReasonCode string
 
 const (
@@ -14,7 +15,7 @@ const (
 	ReasonUnreadableEvent ReasonCode = "unreadable_event"
 	// ReasonUnauthorized means that the destination responded with status 401 or 403.
 	ReasonUnauthorized ReasonCode = "unauthorized"
-	// ReasonHTTPStatus means that any other complete HTTP response was not a success.
+	// ReasonHTTPStatus covers all other complete but unsuccessful HTTP responses.
 	ReasonHTTPStatus ReasonCode = "http_status"
 	// ReasonInvalidEnv means that an environment variable is unset or invalid. CodeArg is its name.
 	ReasonInvalidEnv ReasonCode = "invalid_env"

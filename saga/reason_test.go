@@ -8,8 +8,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// A code stays only as long as the reason it classifies. In particular, a settled step must not keep
-// the code of a result, because a recovery could not restore it from the step's event.
+// A code is cleared with the reason it classifies. In particular, a terminal step must not keep a
+// result's code, because recovery could not restore it from the step's event.
 func TestRecord_CodeFollowsReason(t *testing.T) {
 	t.Parallel()
 	for class, kept := range map[saga.Class]bool{

@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// Class is the meaning of an attempt's result.
+// Class is the outcome of an attempt.
 type Class uint8
 
-// The classes.
+// Attempt outcomes.
 const (
 	ClassSucceeded     Class = iota + 1
-	ClassSkipped             // nothing to send: a condition is false
-	ClassRefused             // a definite no
-	ClassRetry               // certainly not processed: the destination asks to come back later
-	ClassNotSent             // certainly no byte left: the destination's outage
-	ClassUnknown             // may have happened
-	ClassMisconfigured       // not processed, unless Result.InDoubt says so: our or the destination's configuration is at fault
-	ClassParked              // the request cannot be rendered: no call was made
-	ClassPending             // accepted, and not done yet
+	ClassSkipped             // not sent because a condition is false
+	ClassRefused             // definitively rejected
+	ClassRetry               // not processed; the destination requested a retry
+	ClassNotSent             // nothing was sent because of an outage
+	ClassUnknown             // may have taken effect
+	ClassMisconfigured       // bad config on either side; no effect unless Result.InDoubt
+	ClassParked              // not sent because rendering failed
+	ClassPending             // accepted but not yet finished
 	ClassNotFound            // a lookup found nothing
 )
 
@@ -35,25 +35,28 @@ type Result struct {
 	// Code classifies Reason. CodeArg is its argument, if the code has one.
 	Code    ReasonCode
 	CodeArg string
-	// RetryAfter is the wait that the destination asked for, zero for none; it is not checked here.
+	// RetryAfter is the delay requested by the destination, or zero. It is not validated here.
 	RetryAfter time.Duration
-	// Revert says how a successful do step is undone (G6).
+	// Revert specifies how to undo a successful do step (G6).
 	Revert Revert
-	// Healthy says that the destination answered another saga's call normally since this step's first fault: then a fault is the step's own,
-	// else it is the destination's.
+	// Healthy indicates that the destination has responded normally to another saga since this step
+	// first failed. If so, the failure is attributed to the step rather than the destination.
 	Healthy bool
-	// Outage says that the destination is known to be down, by its breaker: the attempt was a probe and is not charged.
+	// Outage indicates that the destination's circuit breaker is open, so the attempt was a probe
+	// and is not counted.
 	Outage bool
-	// InDoubt says that a misconfigured request may have been carried out all the same: it counts as an outage whose effect is unknown. For a
-	// lookup that finds nothing, or a refusal, it says that this is no proof yet.
+	// InDoubt indicates that a misconfigured request may still have taken effect, and is treated as
+	// an outage with an unknown outcome. For a lookup, it indicates that a "not found" or a
+	// rejection is not yet definitive.
 	InDoubt bool
-	// Undeclared says that a refusal may be the fault of the destination's file, which does not declare it: it counts once the file's version
-	// has succeeded, see Step.Held.
+	// Undeclared marks a rejection that the destination file does not declare and may have caused.
+	// It counts only after that version of the file has succeeded. See Step.Held.
 	Undeclared bool
 }
 
-// Record stores the result of the attempt with the epoch. A result with another epoch returns ErrFenced and changes nothing, except that a
-// success is proof under any epoch (G5).
+// Record applies the result of the attempt with the given epoch. If the epoch is stale, it changes
+// nothing and returns ErrFenced, except that a success is accepted from any epoch at or after
+// Step.Since (G5).
 func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int64, r Result) error {
 	s, t := a.lookup(id, dest, dir)
 	if t == nil {
@@ -78,7 +81,8 @@ func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int
 	return nil
 }
 
-// succeed settles a step by proof. A step that was settled otherwise counts as done all the same: in an compensated saga it is undone.
+// succeed marks a step SUCCEEDED, overriding any other terminal state. If the saga is already
+// compensated, the step is then undone.
 func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 	if t.State == Succeeded {
 		return
@@ -100,11 +104,11 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 	case s.State == Compensated:
 		s.State = Compensating
 	case s.State == Completed && !s.Reopened():
-		a.emitSaga(SagaCompleted, s) // once more, with this step
+		a.emitSaga(SagaCompleted, s) // republish to include this step
 	}
 }
 
-// settle moves the step to an end state.
+// settle moves the step to a terminal state.
 func (t *Step) settle(st StepState, outcome string) {
 	t.State, t.Outcome = st, outcome
 	t.setReason("")
@@ -112,7 +116,8 @@ func (t *Step) settle(st StepState, outcome string) {
 	t.Worker, t.Lease, t.Due, t.ExpectBy, t.LookingUp = "", 0, 0, 0, false
 }
 
-// endCall handles every result of a call but success. An undo is ended by proof or by an operator only: it is tried again or parked.
+// endCall handles an unsuccessful call. A failed undo is always retried or parked, because only a
+// confirmed success or an operator can finish it.
 func (a *Aggregate) endCall(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
@@ -146,7 +151,7 @@ func (a *Aggregate) endCall(env Env, s *Saga, t *Step, r Result) {
 // release removes the claim from the step.
 func (t *Step) release() { t.Worker, t.Lease, t.Outage, t.LookingUp = "", 0, false, false }
 
-// pending schedules polls of a step that its destination has accepted but not done yet.
+// pending schedules polling for a step that the destination has accepted but not yet finished.
 func (a *Aggregate) pending(env Env, t *Step, r Result) {
 	switch {
 	case t.outOfPatience(env):
@@ -158,14 +163,14 @@ func (a *Aggregate) pending(env Env, t *Step, r Result) {
 	}
 }
 
-// resolve schedules finding out whether the step happened.
+// resolve schedules an attempt to determine whether the step took effect.
 func (t *Step) resolve(env Env, r Result) {
 	t.State = Resolving
 	t.Due = t.nextAttemptAt(env, r.RetryAfter)
 }
 
-// endLookup handles every result of a lookup but success. Only a definite answer clears InDoubt: that the destination refused the step for
-// good or, once no attempt can take effect any more, that it refused the step or does not know it.
+// endLookup handles a lookup that did not report success. Only a definitive result clears InDoubt:
+// a permanent rejection, or a rejection or "not found" once no attempt can still take effect.
 func (a *Aggregate) endLookup(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
@@ -180,7 +185,7 @@ func (a *Aggregate) endLookup(env Env, s *Saga, t *Step, r Result) {
 	case t.outOfPatience(env):
 		t.park("may have happened, and its lookup does not tell: " + r.Reason)
 	case r.Class == ClassNotFound && r.InDoubt && t.Rules.repeatable(t.Dir) && (t.Dir == Undo || !s.State.BeingCompensated()):
-		t.State, t.Due = Ready, t.nextAttemptAt(env, r.RetryAfter) // a repeat finds out more, and does no harm
+		t.State, t.Due = Ready, t.nextAttemptAt(env, r.RetryAfter) // a resend is safe and more conclusive
 	default:
 		t.resolve(env, r)
 		if r.Class == ClassNotFound || r.Class == ClassRefused {
@@ -189,10 +194,10 @@ func (a *Aggregate) endLookup(env Env, s *Saga, t *Step, r Result) {
 	}
 }
 
-// settledRemotelyAt returns when no attempt of the step can take effect any more.
+// settledRemotelyAt returns the time after which no attempt of the step can take effect.
 func (t *Step) settledRemotelyAt() Instant { return t.SentUntil.Add(t.Rules.SettlesAfter(t.Dir)) }
 
-// refuseFor handles a refusal that a lookup has reported as a definite no.
+// refuseFor handles a definitive rejection reported by a lookup.
 func (a *Aggregate) refuseFor(env Env, s *Saga, t *Step, r Result) {
 	if t.Dir == Undo {
 		t.InDoubt = false
@@ -202,7 +207,7 @@ func (a *Aggregate) refuseFor(env Env, s *Saga, t *Step, r Result) {
 	a.refuse(env, s, t, r.Class, r.Reason)
 }
 
-// endNotFound continues a step that certainly did not happen, or gives it up.
+// endNotFound retries or gives up on a step that is known not to have taken effect.
 func (a *Aggregate) endNotFound(env Env, s *Saga, t *Step) {
 	t.InDoubt = false
 	switch {
@@ -222,7 +227,8 @@ func (a *Aggregate) endNotFound(env Env, s *Saga, t *Step) {
 	}
 }
 
-// parkOrAbandon parks a step; in a saga that is being compensated, it abandons a do step that certainly did not happen.
+// parkOrAbandon parks a step. During compensation, it instead abandons a do step that is not in
+// doubt.
 func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 	if t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt {
 		t.settle(Abandoned, r.Reason)
@@ -232,7 +238,7 @@ func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 	t.setReasonFrom(r)
 }
 
-// refused handles the refusal of a do attempt.
+// refused handles a rejected do attempt.
 func (a *Aggregate) refused(env Env, s *Saga, t *Step, r Result) {
 	switch {
 	case a.refusesRepeat(env, t, r):
@@ -243,21 +249,22 @@ func (a *Aggregate) refused(env Env, s *Saga, t *Step, r Result) {
 	}
 }
 
-// fileMayBeWrong reports whether nothing has succeeded yet with the step's version of its file: then the file may be the reason that a call
-// fails, and no order is undone for it.
+// fileMayBeWrong reports whether the step's version of the destination file has never succeeded. If
+// so, the file may be causing the failure, which must not trigger compensation.
 func (a *Aggregate) fileMayBeWrong(env Env, s *Saga, t *Step) bool {
 	return s.isForward() && !env.proven(t) && a.skip != skipProof
 }
 
-// hold parks a step until its file has succeeded for another order, or has been corrected.
+// hold parks a step until its destination file succeeds for another saga or is corrected.
 func (t *Step) hold(reason, advice string) {
 	t.InDoubt, t.Held = false, true
 	t.park(fmt.Sprintf("%s; version %d of its file has never succeeded and may be wrong. Correct it, and the request is sent again%s",
 		reason, t.SpecVersion, advice))
 }
 
-// refusesRepeat handles a refusal that says nothing about an earlier attempt, which may have happened: many destinations refuse a repeat
-// because they have done the work. It reports whether this is one.
+// refusesRepeat handles a rejection that leaves an earlier attempt in doubt, and reports whether r
+// is such a rejection. Many destinations reject a resend precisely because the first request
+// succeeded.
 func (a *Aggregate) refusesRepeat(env Env, t *Step, r Result) bool {
 	switch {
 	case !t.InDoubt || t.Rules.Idempotency == SameReply || a.skip == skipConfirm:
@@ -270,7 +277,7 @@ func (a *Aggregate) refusesRepeat(env Env, t *Step, r Result) bool {
 	return true
 }
 
-// refuse settles a do step as REFUSED and applies the rule for what that means for the saga.
+// refuse handles the definitive rejection of a do step and its consequences for the saga.
 func (a *Aggregate) refuse(env Env, s *Saga, t *Step, c Class, reason string) {
 	parks := t.ParkRefusal && !t.Rules.IgnoreRefusals
 	pivoted := !t.Rules.IgnoreRefusals && a.pastPivot(s)
@@ -290,11 +297,11 @@ func (a *Aggregate) refuse(env Env, s *Saga, t *Step, c Class, reason string) {
 	}
 }
 
-// reasonForSaga returns a reason of the step with its destination, for use as the saga's reason.
+// reasonForSaga prefixes reason with the step's destination, for use as the saga's reason.
 func (t *Step) reasonForSaga(reason string) string { return t.Dest + ": " + reason }
 
-// notDone handles a result that decides nothing (G10): the destination was not reached, is misconfigured, or has asked to come back later.
-// It is not charged and never a refusal: patience alone bounds the wait.
+// notDone handles a destination that is unreachable, misconfigured or throttling (G10). The attempt
+// is neither counted nor treated as a rejection, so only Rules.Patience limits the retries.
 func (a *Aggregate) notDone(env Env, s *Saga, t *Step, r Result) {
 	switch {
 	case r.Class == ClassMisconfigured && r.Healthy:
@@ -311,7 +318,8 @@ func (a *Aggregate) notDone(env Env, s *Saga, t *Step, r Result) {
 	}
 }
 
-// unanswered handles an attempt that may have happened. It is charged, unless the destination is down.
+// unanswered handles an attempt with an unknown outcome. The attempt is counted unless the
+// destination is down.
 func (a *Aggregate) unanswered(env Env, s *Saga, t *Step, r Result) {
 	used := t.Attempt >= t.Rules.Attempts(t.Dir) && !(t.Dir == Do && s.State.BeingCompensated())
 	switch {
@@ -334,7 +342,8 @@ func (a *Aggregate) unanswered(env Env, s *Saga, t *Step, r Result) {
 	}
 }
 
-// scheduleRetry makes a step claimable again after the wait: RESOLVING for a do step of a saga that is compensated, else READY.
+// scheduleRetry makes a step claimable after a backoff of at least wait. A do step of a
+// compensating saga becomes RESOLVING, and any other step READY.
 func (a *Aggregate) scheduleRetry(env Env, s *Saga, t *Step, wait time.Duration) {
 	t.State = Ready
 	if t.Dir == Do && s.State.BeingCompensated() {
@@ -343,13 +352,14 @@ func (a *Aggregate) scheduleRetry(env Env, s *Saga, t *Step, wait time.Duration)
 	t.Due = t.nextAttemptAt(env, wait)
 }
 
-// outOfPatience reports whether the patience with the destination has ended.
+// outOfPatience reports whether Rules.Patience has elapsed since the first attempt.
 func (t *Step) outOfPatience(env Env) bool {
 	return t.Rules.Patience > 0 && t.FirstAttempt != 0 && env.Now > t.FirstAttempt.Add(t.Rules.Patience)
 }
 
-// nextAttemptAt returns when the step is due again. The wait doubles with every attempt, charged or not, and is never shorter than the
-// destination asked for. It is no longer than the attempts have taken so far, so that it starts afresh after an operator's retry.
+// nextAttemptAt returns when the step is next due. The backoff doubles with every attempt, counted
+// or not, and is at least the wait that the destination requested. Its growth is capped by the time
+// since the first attempt, so that an operator's retry resets it.
 func (t *Step) nextAttemptAt(env Env, wait time.Duration) Instant {
 	d := t.Rules.BackoffBase
 	for i := int64(1); i < t.Epoch && d < t.Rules.BackoffMax; i++ {
@@ -367,7 +377,8 @@ func (t *Step) nextAttemptAt(env Env, wait time.Duration) Instant {
 	return env.Now.Add(max(d, wait))
 }
 
-// Release gives back the claim of the epoch at shutdown, without charge (G10). A request that was sent may have happened.
+// Release releases the claim with the given epoch at shutdown, without counting the attempt (G10).
+// If the request was sent, the step is in doubt.
 func (a *Aggregate) Release(env Env, id ID, dest string, dir Direction, epoch int64, sent bool) error {
 	s, t := a.lookup(id, dest, dir)
 	if t == nil {
@@ -384,7 +395,8 @@ func (a *Aggregate) Release(env Env, id ID, dest string, dir Direction, epoch in
 	return nil
 }
 
-// Expire ends the claim of a worker whose lease has run out. The attempt counts as sent and is charged.
+// Expire revokes a claim whose lease has expired. The attempt is counted and assumed to have been
+// sent.
 func (a *Aggregate) Expire(env Env, id ID, dest string, dir Direction) error {
 	s, t := a.lookup(id, dest, dir)
 	if t == nil {
@@ -402,7 +414,7 @@ func (a *Aggregate) Expire(env Env, id ID, dest string, dir Direction) error {
 	return nil
 }
 
-// returnClaim sets the state of a step whose attempt ended without any answer.
+// returnClaim updates a step whose attempt finished without a result.
 func (a *Aggregate) returnClaim(env Env, s *Saga, t *Step, sent bool, reason string) {
 	asked := t.LookingUp
 	t.release()

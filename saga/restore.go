@@ -2,25 +2,27 @@ package saga
 
 import "slices"
 
-// PublishedHistory is what was published of an aggregate whose saga store has lost a part of its history.
+// PublishedHistory holds the published events of an aggregate whose saga store has lost data.
 type PublishedHistory struct {
-	// From is when the lost period began. After Until no request that was sent in it can take effect any more.
+	// From is the start of the lost period. Until is the time after which no request sent in that
+	// period can take effect.
 	From, Until Instant
 	Steps       []PublishedStep
 	Sagas       []PublishedSaga
 	Cancels     []PublishedCancel
 }
 
-// PublishedStep is a step that was settled: StepSucceeded, StepFailed or StepUndone.
+// PublishedStep is a published step result: StepSucceeded, StepFailed or StepUndone.
 type PublishedStep struct {
 	Saga ID
 	Dest string
 	Kind Kind
-	// Seq and Revert are those of a success.
+	// Seq and Revert apply to successful steps.
 	Seq    int64
 	Revert Revert
 	Reason string
-	// Since is the step's Since at the time. It tells results before and after Again or Redo apart.
+	// Since is the step's Since at publication. It distinguishes results before and after Again or
+	// Redo.
 	Since int64
 	// Redo marks an undo that Redo requested.
 	Redo bool
@@ -44,7 +46,7 @@ type RestoredStep struct {
 	Resent bool
 }
 
-// PublishedSaga is an event about a saga.
+// PublishedSaga is a published saga-level event.
 type PublishedSaga struct {
 	ID       ID
 	Kind     Kind
@@ -57,18 +59,19 @@ type PublishedSaga struct {
 	Succeeded []string
 }
 
-// PublishedCancel is a cancel of the events below its version.
+// PublishedCancel is a published cancellation of all events below Version.
 type PublishedCancel struct {
 	Version int64
 	Reason  string
 }
 
-// Restore repairs an aggregate whose saga store has lost a part of its history. Published results count as they did then. Any other step
-// that is not settled may have been sent: it is WAITING first, and is then looked up or parked (G3). So is every undo that is made from
-// now on: it may have been made before. Restoring the same history again changes nothing.
+// Restore repairs an aggregate whose saga store has lost data. It reapplies the published results.
+// Any remaining unfinished step may have been sent, so it is marked in doubt and stays WAITING
+// until it can be safely resent, looked up or parked (G3). The same applies to undo steps created
+// later, because they too may have been sent in the lost period. Restore is idempotent.
 //
-// The aggregate must already contain the operator actions of the lost period: the store restores
-// them from checkpoints first. Restore returns the results that changed a step.
+// The aggregate must already contain the operator actions of the lost period, which the store
+// restores from checkpoints. Restore returns the results that changed a step.
 func (a *Aggregate) Restore(env Env, past PublishedHistory) []RestoredStep {
 	current := a.currentResults(past.Steps)
 	restored := a.applyResults(env, past.Steps, current, a.restoreStep)
@@ -80,7 +83,7 @@ func (a *Aggregate) Restore(env Env, past PublishedHistory) []RestoredStep {
 			a.restoreEnd(p, Abandoned, "its saga was compensated before its history was lost")
 		}
 	}
-	// Sagas to be compensated are fenced below: the steps in doubt have to be known by then.
+	// Mark in-doubt steps first, because fencing the compensated sagas below depends on it.
 	if a.skip != skipDoubt {
 		for _, s := range a.Sagas {
 			s.markInDoubt(env, past)
@@ -116,7 +119,8 @@ func (a *Aggregate) currentResults(results []PublishedStep) []int {
 	return out
 }
 
-// applyResults calls apply for the results at the indexes. apply returns the step it changed, or nil.
+// applyResults calls apply for the results at the indexes. apply returns the step it changed, or
+// nil.
 func (a *Aggregate) applyResults(env Env, results []PublishedStep, indexes []int, apply func(Env, PublishedStep) *Step) []RestoredStep {
 	var out []RestoredStep
 	for _, i := range indexes {
@@ -131,7 +135,7 @@ func (a *Aggregate) applyResults(env Env, results []PublishedStep, indexes []int
 	return out
 }
 
-// restoreStep settles a do step by its published result. One that Redo had undone begins again.
+// restoreStep applies a published result to a do step. A step undone by Redo is restarted.
 func (a *Aggregate) restoreStep(env Env, p PublishedStep) *Step {
 	s, t := a.lookup(p.Saga, p.Dest, Do)
 	switch {
@@ -178,9 +182,10 @@ func (a *Aggregate) restoreSuccess(s *Saga, t *Step, p PublishedStep) {
 	}
 }
 
-// restoreEnd settles the unfinished steps of a saga that had ended: every step of its plan was settled then, and every success was published
-// before (G9). Resolving them now could mean doing the work only to undo it. A step that an operator has added stays in doubt.
-// So does one whose success is missing from the history: skipping it would leave it without an undo.
+// restoreEnd closes the open steps of a saga that is known to have finished. All its planned steps
+// were terminal by then, and every success had been published (G9), so resolving them now could
+// perform work only to undo it. A step added by an operator stays in doubt. So does a step whose
+// success is missing from the history, because skipping it would leave it without an undo.
 func (a *Aggregate) restoreEnd(p PublishedSaga, as StepState, outcome string) {
 	s := a.Find(p.ID)
 	if s == nil || as == Skipped && !s.isForward() {
@@ -193,8 +198,9 @@ func (a *Aggregate) restoreEnd(p PublishedSaga, as StepState, outcome string) {
 	}
 }
 
-// restoreRefusal compensates the sagas that a refusal reached. Where refusals park a step, one settles it only if the saga is already being
-// compensated; and no pivot can have succeeded before it.
+// restoreRefusal compensates the sagas affected by a published rejection. It need not check for
+// ParkRefusal or a pivot, because in those cases a rejection is terminal only if the saga is
+// already being compensated.
 func (a *Aggregate) restoreRefusal(env Env, p PublishedStep) {
 	s, t := a.lookup(p.Saga, p.Dest, Do)
 	if t != nil && t.State == Refused && s.isForward() && !t.Rules.IgnoreRefusals {
@@ -202,7 +208,8 @@ func (a *Aggregate) restoreRefusal(env Env, p PublishedStep) {
 	}
 }
 
-// restoreSaga restores the published state of a saga. Its revision continues from there: consumers ignore lower ones.
+// restoreSaga restores the published state of a saga. It also restores the revision, because
+// consumers ignore lower ones.
 func (a *Aggregate) restoreSaga(env Env, p PublishedSaga) {
 	s := a.Find(p.ID)
 	if s == nil {
@@ -230,7 +237,8 @@ func (a *Aggregate) compensateAgain(env Env, s *Saga, cause, reason string) {
 	}
 }
 
-// restoreUndo settles an undo step that was undone. A step that was undone without a known success was undone by its key.
+// restoreUndo applies a published undo. If the do step has no known success, it must have been
+// undone by key.
 func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 	s, t := a.lookup(p.Saga, p.Dest, Do)
 	if t == nil || p.Kind != StepUndone || p.Redo {
@@ -253,7 +261,7 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 	return u
 }
 
-// markInDoubt marks the steps that may have happened in the lost period.
+// markInDoubt marks the steps that may have been sent in the lost period.
 func (s *Saga) markInDoubt(env Env, past PublishedHistory) {
 	s.LostFrom, s.LostUntil = past.From, max(s.LostUntil, past.Until)
 	for _, t := range s.Steps {
@@ -285,10 +293,11 @@ func (t *Step) markInDoubt(from, until Instant) {
 	}
 }
 
-// reasonHistoryLost is why a step parks that may have happened in the lost period.
+// reasonHistoryLost is the reason for parking a step that may have been sent in the lost period.
 const reasonHistoryLost = "may have happened before its history was lost, and the destination cannot be asked"
 
-// resume continues a step whose turn has come, or finds out first whether it happened if it is in doubt.
+// resume makes an unblocked step READY. An in-doubt step that is unsafe to resend is looked up or
+// parked instead.
 func (t *Step) resume(env Env) {
 	t.Due = max(t.Due, env.Now)
 	switch {

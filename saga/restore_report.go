@@ -6,7 +6,7 @@ func (a *Aggregate) Reflects(p PublishedStep) bool {
 	return t != nil && (t.Since > p.Since || t.State == Succeeded || p.Kind == StepFailed && t.State.Settled())
 }
 
-// ManualStep is a step that requires operator action, now or when its turn comes.
+// ManualStep is a step that requires operator action, now or once it is unblocked.
 type ManualStep struct {
 	Saga ID
 	Dest string

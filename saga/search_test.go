@@ -18,10 +18,10 @@ type search struct {
 	seed  maphash.Seed
 }
 
-// seen is an entry of the table: a world's number, from 1, under the hash of its key.
+// seen is a hash table entry that holds a key's hash and the world's 1-based index.
 type seen struct{ hash, world uint32 }
 
-// outcome of a search.
+// outcome is the result of a search.
 type outcome struct {
 	states, moves int
 	why           string
@@ -36,7 +36,7 @@ func (o outcome) String() string {
 	return fmt.Sprintf("%s, after %d steps (%d states seen):\n  %s", o.why, len(o.trace)-1, o.states, strings.Join(o.trace, "\n  "))
 }
 
-// explore runs the search to its end, to the first violation, or to the limit of states.
+// explore searches until it has visited every state, found a violation or exceeded limit states.
 func explore(b *bounds, limit int) outcome {
 	s := &search{b: b, table: make([]seen, 1<<16), seed: maphash.MakeSeed()}
 	w := newWorld(b)
@@ -90,7 +90,7 @@ func explore(b *bounds, limit int) outcome {
 
 func (s *search) key(i int) []byte { return s.keys[i*s.width : (i+1)*s.width] }
 
-// add remembers a world that has not been seen.
+// add records a world unless it has already been visited.
 func (s *search) add(key []byte, from, by uint32) {
 	hash := uint32(maphash.Bytes(s.seed, key))
 	h := s.free(hash, key)
@@ -109,7 +109,7 @@ func (s *search) add(key []byte, from, by uint32) {
 	}
 }
 
-// free is where the world of the key is in the table, or may be put.
+// free returns the table slot that holds key, or the empty slot in which to insert it.
 func (s *search) free(hash uint32, key []byte) uint32 {
 	mask := uint32(len(s.table) - 1)
 	h := hash & mask

@@ -2,36 +2,37 @@ package saga_test
 
 import "github.com/ebbline/ebb/saga"
 
-// store is a state of the aggregate that a search has met. There are few: what multiplies the worlds is everything outside. So a search
-// makes, and checks, each transition of each store once.
+// store is an aggregate state visited by a search. There are few of them, because most of the state
+// space comes from the environment, so each store's transitions are computed and checked only once.
 type store struct {
 	id        uint32
-	sagas     []*saga.Saga // not to be changed
+	sagas     []*saga.Saga // read-only
 	tombstone int64
-	examined  [16]bool // by circumstances
+	examined  [16]bool // indexed by circumstances
 }
 
-// transition is what a move does to a store.
+// transition is the effect of a move on a store.
 type transition struct {
-	to        uint32 // the other store's id
-	requested uint8  // has a bit for each event whose compensation was requested
-	made      bool   // or refused, as it may be
+	to        uint32 // ID of the resulting store
+	requested uint8  // bitmask of events with compensation requested
+	made      bool   // false if legitimately rejected
 }
 
-// stores are those that a search has met.
+// stores holds the stores visited by a search.
 type stores struct {
 	all    []*store
 	byForm map[string]*store     // see encodeStore
-	form   []byte                // to be looked up
-	next   map[uint64]transition // by the store's id and all else that decides, see transit
+	form   []byte                // scratch buffer for lookups
+	next   map[uint64]transition // by store ID and inputs; see transit
 }
 
-// enter makes the store that of the world.
+// enter makes j the world's current store.
 func (w *world) enter(j *store) {
 	w.at, w.agg.Sagas, w.agg.Tombstone = j, j.sagas, j.tombstone
 }
 
-// copyOf gives the world's aggregate the store's state, to be changed; it holds until the next copy.
+// copyOf loads a mutable copy of j into the world's aggregate. The copy is valid until the next
+// call.
 func (w *world) copyOf(j *store) {
 	w.agg.Sagas, w.agg.Tombstone = w.order[:0], j.tombstone
 	for i, from := range j.sagas {
@@ -46,7 +47,7 @@ func (w *world) copyOf(j *store) {
 	}
 }
 
-// meet enters the store that the aggregate has become.
+// meet interns the aggregate's state and makes it the current store.
 func (w *world) meet() {
 	w.met.form = w.encodeStore(w.met.form[:0])
 	j := w.met.byForm[string(w.met.form)]
@@ -59,8 +60,8 @@ func (w *world) meet() {
 	w.enter(j)
 }
 
-// transit lets the store make the transition of a move, which may end a call, and checks what it changed and published. It reports whether
-// the store has not refused it.
+// transit applies a move, which may finish a call, to the store and checks its changes and
+// emissions. It reports whether the store accepted the move.
 func (w *world) transit(m move, ended call) (made bool) {
 	if w.b.redos > 0 {
 		e, d := int(m.e), int(m.d)
@@ -75,7 +76,7 @@ func (w *world) transit(m move, ended call) (made bool) {
 	if w.met == nil { // a random history
 		return w.request(w.make(m, ended))
 	}
-	// All that transition takes from outside of the store. Which of two calls it is does not matter.
+	// The key covers every input of the transition. The call slot is irrelevant.
 	m.i = 0
 	key := uint64(w.at.id)<<32 | uint64(m.pack()|uint32(ended)<<20|w.circumstances()<<24)
 	n, known := w.met.next[key]
@@ -97,12 +98,12 @@ func (w *world) make(m move, ended call) transition {
 	return transition{made: made, requested: w.checkMove(m)}
 }
 
-// circumstances are what decides about env.
+// circumstances returns a bitmask of the state that determines env.
 func (w *world) circumstances() uint32 {
 	return uint32(bit(w.overdue, 0) | bit(w.onHold, 1) | bit(w.paused, 2) | bit(w.proven, 3))
 }
 
-// request sends the compensator the messages of a transition.
+// request sends a transition's messages to the compensator.
 func (w *world) request(n transition) (made bool) {
 	for e := range w.b.plans {
 		if w.b.messages && n.requested>>e&1 != 0 {
@@ -112,7 +113,8 @@ func (w *world) request(n transition) (made bool) {
 	return n.made
 }
 
-// examine checks the store by itself: what must hold of it, and that nothing changes it which may happen again (G11).
+// examine checks the store's own invariants, including that replayed transitions leave it unchanged
+// (G11).
 func (w *world) examine() {
 	at, done := w.at, &w.at.examined[w.circumstances()]
 	if *done {

@@ -7,7 +7,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// transition calls the aggregate as the move does, which may end a call that a worker held. It reports whether the aggregate has not refused it.
+// transition calls the Aggregate method for a move, which may finish a worker's call. It reports
+// whether the aggregate accepted the move.
 func (w *world) transition(m move, ended call) bool {
 	a, env, id, dest, dir := &w.agg, w.env(), eventID(int(m.e)), destNames[m.d], directions[m.dir]
 	switch m.kind {
@@ -53,7 +54,7 @@ func (w *world) transition(m move, ended call) bool {
 	return true
 }
 
-// made reports whether a transition was made, and checks that it was refused for no other reason than it may be.
+// made reports whether err is nil, and records a violation for any error not listed in may.
 func (w *world) made(err error, may ...error) bool {
 	if err != nil && !slices.ContainsFunc(may, func(e error) bool { return errors.Is(err, e) }) {
 		w.breaks("a transition failed: %v", err)
@@ -71,7 +72,7 @@ func (w *world) ingest(e, d int) {
 	w.agg.Ingest(w.env(), ev, w.plan[e][d], destNames[d], deadline)
 }
 
-// epoch is the number under which the call was claimed: the step's, or an older one.
+// epoch returns the epoch at which c was claimed, which is either current or stale.
 func (w *world) epoch(m move, c call) int64 {
 	n := w.step(int(m.e), int(m.d), int(m.dir)).Epoch
 	if !c.current() {
@@ -80,7 +81,7 @@ func (w *world) epoch(m move, c call) int64 {
 	return n
 }
 
-// result is what a worker makes of the end of its call.
+// result returns the Result that a worker would report for the finished call.
 func (w *world) result(m move, ended call) saga.Result {
 	switch m.kind {
 	case moveRecord:
@@ -117,7 +118,7 @@ func (w *world) result(m move, ended call) saga.Result {
 	}
 }
 
-// record records the end of a call, and checks who may do so (G5).
+// record records the result of a call and checks fencing (G5).
 func (w *world) record(m move, ended call) error {
 	t := w.step(int(m.e), int(m.d), int(m.dir))
 	r, before, was := w.result(m, ended), *t, w.saga(int(m.e)).State

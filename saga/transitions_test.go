@@ -16,14 +16,14 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files")
 
-// ending is a way for an attempt to end.
+// ending describes one way an attempt can finish.
 type ending struct {
 	name    string
 	class   saga.Class
-	used    bool // the last attempt that is allowed
-	healthy bool // other sagas pass
-	waited  bool // patience is used up
-	// unproven: the refusal is not declared in the file, which has never succeeded
+	used    bool // the last allowed attempt
+	healthy bool // other sagas succeed
+	waited  bool // Rules.Patience has elapsed
+	// unproven marks an undeclared rejection under a file that has never succeeded.
 	unproven bool
 }
 
@@ -51,14 +51,15 @@ var endings = []ending{
 	{name: "lease out"},
 }
 
-// attempt is an attempt that is out, in an aggregate whose other destination Z keeps the saga from ending.
+// attempt returns an aggregate with an attempt in flight. A second destination, Z, keeps the saga
+// from finishing.
 func attempt(state saga.State, dir saga.Direction, r *saga.Rules, maybe bool, attempts int) (*saga.Aggregate, *saga.Step) {
 	s := &saga.Saga{ID: eventID(0), Role: saga.Create, Version: 10, State: state}
 	other := &saga.Step{Dest: "Z", Dir: saga.Do, State: saga.Expected, Rules: &saga.Rules{}}
 	if state == saga.Completed {
 		other.State, other.Seq, other.Revert = saga.Succeeded, 1, saga.RevertNone
 	} else if state.BeingCompensated() {
-		// Unresolved for good: nothing else ends.
+		// Z is never resolved, so the saga cannot finish.
 		other.State, other.InDoubt, other.Reason = saga.Parked, true, "kept"
 	}
 	t := &saga.Step{Dest: "A", Dir: dir, State: saga.Calling, InDoubt: maybe, Attempt: attempts, Epoch: 5, Rules: r, FirstAttempt: early}
@@ -71,7 +72,8 @@ func attempt(state saga.State, dir saga.Direction, r *saga.Rules, maybe bool, at
 	return &saga.Aggregate{Sagas: []*saga.Saga{s}}, t
 }
 
-// endAttempt ends it, and says what became of the step and, if it changed, of its saga.
+// endAttempt finishes an attempt and describes the resulting step state and any change in saga
+// state.
 func endAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Rules, maybe bool, end ending) string {
 	t.Helper()
 	r.MaxAttempts, r.Patience = 4, 1_000_000_000
@@ -113,8 +115,9 @@ func endAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Rules
 	return out
 }
 
-// TestTransitions compares what every end of an attempt leads to with the golden tables. `free` means that the attempt was not
-// charged, `outage` that it decided nothing, `held` that the file may be wrong, an arrow that the saga moved.
+// TestTransitions compares the effect of every attempt outcome with the golden tables. There,
+// `free` means that the attempt was not counted, `outage` that it was inconclusive, `held` that the
+// file may be wrong, and an arrow that the saga changed state.
 func TestTransitions(t *testing.T) {
 	t.Parallel()
 	columns := []struct {
@@ -145,7 +148,7 @@ func TestTransitions(t *testing.T) {
 			fmt.Fprintln(table)
 			for _, maybe := range []bool{false, true} {
 				if maybe && r.Idempotency == saga.NotIdempotent {
-					continue // such a step is never called again
+					continue // such a step is never resent
 				}
 				for _, end := range endings {
 					what := end.name

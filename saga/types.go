@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// ID identifies a saga; it is the id of the event that the saga handles.
+// ID identifies a saga. It equals the ID of the saga's event.
 type ID [16]byte
 
-// String returns the canonical 36 character form of the id.
+// String returns the ID in canonical 36-character form.
 func (id ID) String() string {
 	var b [36]byte
 	hex.Encode(b[0:8], id[0:4])
@@ -23,10 +23,10 @@ func (id ID) String() string {
 	return string(b[:])
 }
 
-// IsZero reports whether the id is unset.
+// IsZero reports whether the ID is unset.
 func (id ID) IsZero() bool { return id == ID{} }
 
-// ErrID is returned by ParseID for anything but 36 character UUID text.
+// ErrID is returned by ParseID if the input is not a 36-character UUID.
 var ErrID = errors.New("not a UUID of 36 characters")
 
 // ParseID parses the canonical text form.
@@ -42,9 +42,10 @@ func ParseID(s string) (ID, error) {
 	return id, nil
 }
 
-// Key returns the Idempotency-Key of every attempt that sends the n-th request of a step (G4); the first is 1. It is a UUID that differs from the
-// saga's id in its last part: many destinations take nothing else, ignore case, or compare only 36 characters. The same call with the key as
-// the id returns the id.
+// Key returns the Idempotency-Key shared by all attempts of a step's nth request, counting from 1
+// (G4). The key is the saga ID with a different last group. It is a UUID because many destinations
+// accept nothing else, ignore case, or compare only 36 characters. Key is its own inverse: passing
+// the key as id returns the saga ID.
 func Key(id ID, dest string, dir Direction, n int) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", dest, dir, max(n, 1)))
 	for i := range id[10:] {
@@ -53,10 +54,10 @@ func Key(id ID, dest string, dir Direction, n int) string {
 	return id.String()
 }
 
-// Instant is a point in time of the database's clock, in microseconds since 1970 UTC. Zero means none.
+// Instant is a time on the database clock, in microseconds since the Unix epoch. Zero means unset.
 type Instant int64
 
-// At returns t as an Instant; the zero time gives none.
+// At converts t to an Instant. The zero time maps to zero.
 func At(t time.Time) Instant {
 	if t.IsZero() {
 		return 0
@@ -64,7 +65,7 @@ func At(t time.Time) Instant {
 	return Instant(t.UnixMicro())
 }
 
-// Time returns the instant in UTC, and the zero time for none.
+// Time returns the instant in UTC, or the zero time if it is unset.
 func (i Instant) Time() time.Time {
 	if i == 0 {
 		return time.Time{}
@@ -72,7 +73,7 @@ func (i Instant) Time() time.Time {
 	return time.UnixMicro(int64(i)).UTC()
 }
 
-// Sub returns the time from u to i.
+// Sub returns the duration i-u.
 func (i Instant) Sub(u Instant) time.Duration { return time.Duration(i-u) * time.Microsecond }
 
 // Add returns the instant plus d.
@@ -81,7 +82,7 @@ func (i Instant) Add(d time.Duration) Instant { return i + Instant(d.Microsecond
 // State is the state of a saga.
 type State uint8
 
-// The states of a saga, see the package documentation. The zero value is no state.
+// Saga states, described in the package documentation. The zero value is invalid.
 const (
 	Running State = iota + 1
 	Failing
@@ -100,7 +101,7 @@ func ParseState(s string) (State, error) {
 	return State(n), err
 }
 
-// Open reports whether the saga has not ended.
+// Open reports whether the saga is unfinished.
 func (s State) Open() bool { return s != Completed && s != Compensated }
 
 // BeingCompensated reports whether the saga is being compensated.
@@ -109,7 +110,7 @@ func (s State) BeingCompensated() bool { return s == Failing || s == Compensatin
 // StepState is the state of a step.
 type StepState uint8
 
-// The states of a step, see the package documentation. The zero value is no state.
+// Step states, described in the package documentation. The zero value is invalid.
 const (
 	Expected StepState = iota + 1
 	Waiting
@@ -133,13 +134,13 @@ func ParseStepState(s string) (StepState, error) {
 	return StepState(n), err
 }
 
-// Settled reports whether the step is in an end state.
+// Settled reports whether the state is terminal.
 func (s StepState) Settled() bool { return s >= Succeeded }
 
-// Direction says whether a step does work or undoes it.
+// Direction indicates whether a step performs work or undoes it.
 type Direction uint8
 
-// The two directions of a step.
+// Step directions.
 const (
 	Do Direction = iota + 1
 	Undo
@@ -155,10 +156,11 @@ func ParseDirection(s string) (Direction, error) {
 	return Direction(n), err
 }
 
-// Role is what an event type means for its aggregate; it decides how many sagas a compensation reaches.
+// Role is the kind of an event: create, change or cancel. It determines which of the aggregate's
+// sagas a compensation affects.
 type Role uint8
 
-// The roles of event types.
+// Event kinds.
 const (
 	Create Role = iota + 1
 	Change
@@ -172,14 +174,15 @@ func (r Role) String() string { return name(roleNames[:], int(r)) }
 // ParseRole parses `create`, `change` or `cancel`.
 func ParseRole(s string) (Role, error) { n, err := parse(roleNames[:], s, "role"); return Role(n), err }
 
-// Revert says how a succeeded do step is undone; it is pinned with the success (G6).
+// Revert specifies how to undo a successful do step. It is pinned when the success is recorded
+// (G6).
 type Revert uint8
 
-// The ways of undoing.
+// Undo modes.
 const (
-	RevertNone   Revert = iota + 1 // `revert: none`: there is nothing to undo
+	RevertNone   Revert = iota + 1 // nothing to undo (`revert: none`)
 	RevertPinned                   // the rendered undo request is stored
-	RevertBroken                   // the undo request could not be rendered: parks when the saga is compensated
+	RevertBroken                   // rendering failed; the undo parks on compensation
 )
 
 var revertNames = [...]string{"", "none", "pinned", "broken"}

@@ -58,7 +58,8 @@ func FuzzParseID(f *testing.F) {
 	})
 }
 
-// names are a type's values by their texts; each text reads back as its value, and nothing else reads.
+// names checks that each value in want round-trips through its name and that other strings are
+// rejected.
 func names[T interface {
 	comparable
 	String() string
@@ -77,8 +78,8 @@ func names[T interface {
 	}
 }
 
-// TestARefundHasAnotherKeyThanItsCharge: a destination that compares 36 characters of a key would answer a refund with the reply to the charge, and
-// refund nothing.
+// Keys must differ within 36 characters. Otherwise a destination that truncates them would replay
+// the charge's response to the refund and refund nothing.
 func TestARefundHasAnotherKeyThanItsCharge(t *testing.T) {
 	t.Parallel()
 	id, seen := eventID(1), map[string]bool{}
@@ -160,9 +161,9 @@ func TestInstant(t *testing.T) {
 	require.Equal(t, at.Add(time.Hour).Truncate(time.Microsecond).UTC(), i.Add(time.Hour).Time())
 }
 
-// The wait before the next attempt doubles from the base to the most, with up to a quarter of jitter, and is never shorter than
-// what the destination asked for.
-// Waits double with every attempt, whether it is charged or not: a lone order does not hammer a destination that answers 401 or 429 (F53).
+// The backoff doubles from BackoffBase to BackoffMax and is never shorter than the destination
+// requested. It also grows for uncounted attempts, so that a single order does not hammer a
+// destination that responds with 401 or 429.
 func TestWaitsGrowWithEveryAttempt(t *testing.T) {
 	t.Parallel()
 	rules := saga.Rules{Idempotency: saga.Idempotent, MaxAttempts: 4, BackoffBase: 2 * time.Second, BackoffMax: 10 * time.Second}

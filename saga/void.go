@@ -1,8 +1,8 @@
 package saga
 
-// undoStuckByKey gives up the steps of an compensated saga that are in doubt and cannot be resolved, where they can be undone by their key:
-// their destination does not do the work any more after that. Such a step gets the latest possible position in the order of completion:
-// after everything known so far.
+// undoStuckByKey abandons a compensating saga's unresolvable in-doubt steps if they can be undone
+// by key, which prevents the destination from applying them later. Each such step is placed last in
+// the completion order.
 func (a *Aggregate) undoStuckByKey(s *Saga) bool {
 	if !s.State.BeingCompensated() {
 		return false

@@ -8,7 +8,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// The most events and destinations that a world can have.
+// Maximum numbers of events and destinations in a world.
 const (
 	maxEvents = 4
 	maxDests  = 4
@@ -22,68 +22,74 @@ const (
 
 var directions = [2]saga.Direction{saga.Do, saga.Undo}
 
-// Moments of the model's clock: a deadline lies between them.
+// Times on the model's clock, before and after a deadline.
 const (
 	early    saga.Instant = 1_000_000
 	deadline saga.Instant = 1_500_000
 	overdue  saga.Instant = 2_000_000
 )
 
-// noLimit is more attempts than any history has.
+// noLimit is an attempt limit that no history reaches.
 const noLimit = 1 << 20
 
-// bounds says what world is explored and how much may go wrong in one history.
+// bounds defines the world to explore and the failure budgets of each history.
 type bounds struct {
-	// plans lists, per event in the order of versions, the destinations of its plan; roles what the events mean.
+	// plans lists each event's destinations, in version order. roles lists each event's kind.
 	plans [][]int
 	roles []saga.Role
-	// rules of the destinations A, B, C, D.
+	// rules holds the rules of destinations A, B, C and D.
 	rules []saga.Rules
-	// revert is what undoing takes, per event and destination; the zero value means a pinned undo.
+	// revert is the undo mode per event and destination. Zero means RevertPinned.
 	revert [maxEvents][maxDests]saga.Revert
 	// skip marks steps that have nothing to send.
 	skip [maxEvents][maxDests]bool
-	// late marks destinations that an operator adds to sagas: no plan has them.
+	// late marks destinations that are in no plan and are added to sagas by an operator.
 	late [maxDests]bool
-	// never marks destinations whose group reads nothing, ever.
+	// never marks destinations that never consume an event.
 	never [maxDests]bool
-	// grown partitions: a group may read events out of order.
+	// grown simulates added partitions, so that events may be consumed out of order.
 	grown bool
-	// cancel is the version of a cancel that may come at any moment, zero for none; event e has version 10*(e+1).
+	// cancel is the version of a cancel that may arrive at any time, or zero. Event e has version
+	// 10*(e+1).
 	cancel int64
-	// messages makes CompensationRequested a message that is delivered, doubled or lost; else FAILING sagas begin at any moment.
+	// messages models CompensationRequested as a message that may be delivered, duplicated or lost.
+	// Otherwise FAILING sagas start compensating at any time.
 	messages bool
-	// answers is what the API may say to a do call.
+	// answers restricts the API's responses to do calls.
 	answers answers
-	// faults, parks and retries bound crashes, losses, delays, shutdowns and freezes; steps that park; operator retries.
+	// faults limits crashes, losses, delays, shutdowns and freezes. parks limits parked steps, and
+	// retries limits operator retries.
 	faults, parks, retries int
-	// looks bounds what operators find out at the destination, do by hand, or waive; reversals the sagas that they compensate. What they say
-	// is true.
+	// looks limits the steps that operators verify, perform manually or skip. reversals limits the
+	// sagas that they compensate. Operators are assumed to report accurately.
 	looks, reversals int
-	// throttles bounds RETRY answers; outages NOT_SENT and MISCONFIGURED ends; waits steps of the clock.
+	// throttles limits RETRY results, outages limits NOT_SENT and MISCONFIGURED results, and waits
+	// limits clock advances.
 	throttles, outages, waits int
-	// impatient lets every destination's patience run out at any moment.
+	// impatient lets Rules.Patience expire for all destinations at any time.
 	impatient bool
-	// pausable lets an operator pause all destinations, for good too.
+	// pausable lets an operator pause all destinations, possibly forever.
 	pausable bool
-	// holds bounds how often too many sagas fail because of every destination: at most once.
+	// holds limits how often compensation is put on hold for all destinations. It is at most 1.
 	holds int
-	// forgetful lets every destination's memory of its keys end at any moment: then it does the work for every request.
+	// forgetful lets all idempotency keys expire at any time, after which every request takes
+	// effect.
 	forgetful bool
-	// unproven files declare no refusal and have never succeeded.
+	// unproven models destination files that declare no rejections and have never succeeded.
 	unproven bool
-	// resends bounds the successes that an operator sends again, since their destination may have lost them; redos those that are undone and done
-	// again with another request.
+	// resends limits the successful steps that an operator resends after possible data loss at the
+	// destination. redos limits those that are undone and rerun with a new request.
 	resends, redos int
-	// losses bounds how often the store is set back to what a backup has kept: at most once.
+	// losses limits how often the store is restored from a backup. It is at most 1.
 	losses int
-	// outcomes checks only what can be seen from outside: what the API did, in which order, and how the sagas ended.
+	// outcomes restricts checks to externally visible behavior: the API's effects, their order and
+	// the final saga states.
 	outcomes bool
-	// mutation is the rule that is left out.
+	// mutation is the rule to disable.
 	mutation saga.Mutation
 }
 
-// answers restricts the API.
+// answers is the set of responses that the API may return.
 type answers uint8
 
 const (
@@ -112,10 +118,10 @@ func eventIndex(s *saga.Saga) int { return int(s.ID[15]) - 1 }
 
 func version(e int) int64 { return int64(10 * (e + 1)) }
 
-// call is what one worker holds for a step: a phase, and whether its epoch is the step's.
+// call is a worker's state for a step: its phase and whether its epoch is current.
 type call uint8
 
-// The phases of a call. In callOut the request may or may not have left.
+// Call phases. In callOut, the request may or may not have been sent.
 const (
 	callNone call = iota
 	callOut
@@ -123,53 +129,55 @@ const (
 	callNo
 	callPhase call = 3
 	callStale call = 4
-	callAsks  call = 8 // it is a lookup
+	callAsks  call = 8 // the call is a lookup
 )
 
 func (c call) phase() call   { return c & callPhase }
 func (c call) current() bool { return c != callNone && c&callStale == 0 }
 func (c call) asks() bool    { return c&callAsks != 0 }
 
-// outside is everything that is not the store: workers, network, API, readers, and what may still go wrong.
+// outside is the store's environment: workers, network, API, consumers and failure budgets.
 type outside struct {
 	calls  [maxEvents][maxDests][2][2]call
 	net    [maxEvents][maxDests][2]uint8 // delayed requests
 	read   [maxEvents][maxDests]bool     // the group has read the event
 	msg    [maxEvents]uint8
 	effect [maxEvents][maxDests]uint8 // at the API
-	did    [maxEvents][maxDests]uint8 // times
-	undid  [maxEvents][maxDests]uint8 // times
-	// excuse remembers, per undo that has not landed, the parts that could not go on or were not compensated when it was claimed
-	// (bit e*maxDests+d).
+	did    [maxEvents][maxDests]uint8 // times done
+	undid  [maxEvents][maxDests]uint8 // times undone
+	// excuse records, for each undo still in flight, the units that were blocked or not being
+	// compensated when it was claimed (bit e*maxDests+d).
 	excuse [maxEvents][maxDests]uint16
-	// waived are steps that an operator settled as needless, reversed sagas that one compensated, or a refusal that a lookup has found.
+	// waived marks steps skipped by an operator. reversed marks sagas compensated by an operator or
+	// by a rejection found in a lookup.
 	waived   [maxEvents][maxDests][2]bool
 	reversed [maxEvents]bool
 
-	// kept is the number of the state that a backup has; loss says whether there is one, or that the store was set back to it.
+	// kept is the ID of the backed-up store. loss records whether a backup exists or has been
+	// restored.
 	kept uint32
 	loss uint8
 
 	cancelled, overdue, onHold, paused bool
-	proven                             bool // a call has succeeded, here or for an event that the world leaves out
+	proven                             bool // a call has succeeded, possibly outside the model
 	now                                saga.Instant
-	// used up of the bounds
+	// Budgets consumed so far.
 	faults, parks, retries, throttles, outages, waits, looks, reversals, putOnHold, resends, redos uint8
 }
 
-// What the API remembers of a do key.
+// States of a do key at the API.
 const (
 	unseen = iota
 	effected
 	denied
-	buried // undone by its key, and not done any more
+	buried // undone by key; can no longer take effect
 )
 
-// A message CompensationRequested.
+// States of a CompensationRequested message.
 const (
 	noMessage = iota
 	messageSent
-	messageCopy // delivered, and will be again
+	messageCopy // delivered, and will be redelivered
 	messageLost
 )
 
@@ -178,25 +186,26 @@ type undoUnit struct{ e, d int }
 func (p undoUnit) bit() uint16    { return 1 << (p.e*maxDests + p.d) }
 func (p undoUnit) String() string { return fmt.Sprintf("e%d %s", p.e+1, destName(p.d)) }
 
-// world is the store's aggregate and everything around it.
+// world is the stored aggregate and its environment.
 type world struct {
 	outside
 	b   *bounds
 	agg saga.Aggregate
-	// bad is the first broken invariant.
+	// bad is the first invariant violation.
 	bad string
 
 	rules [maxDests]saga.Rules
-	plan  [maxEvents][maxDests][]saga.Planned // as the group of a destination sees it
-	// at is the store that agg is, among those that a search has met; both are nil in a random history.
+	plan  [maxEvents][maxDests][]saga.Planned // as seen by each consumer
+	// at is the store that agg represents, and met holds all stores visited by the search. Both are
+	// nil in a random history.
 	at  *store
 	met *stores
-	// the memory of copies, see copyOf
+	// Backing arrays for copyOf.
 	sagas [maxEvents]saga.Saga
 	steps [maxEvents][2 * maxDests]saga.Step
 	lists [maxEvents][2 * maxDests]*saga.Step
 	order [maxEvents]*saga.Saga
-	// before the move
+	// was holds each saga's state before the current move.
 	was [maxEvents]struct {
 		state     saga.State
 		attention bool
@@ -205,7 +214,7 @@ type world struct {
 		past      bool
 		held      bool
 	}
-	// undone lists what the API undid, in order, if it is kept.
+	// undone lists the API's undos in order, if keepUndone is set.
 	undone     []undoUnit
 	keepUndone bool
 }
@@ -289,7 +298,7 @@ func stepOf(s *saga.Saga, d, dir int) *saga.Step {
 	return nil
 }
 
-// breaks notes the first broken invariant.
+// breaks records an invariant violation, keeping only the first.
 func (w *world) breaks(format string, args ...any) {
 	if w.bad == "" {
 		w.bad = fmt.Sprintf(format, args...)
@@ -331,7 +340,7 @@ func (w *world) String() string {
 	return b.String()
 }
 
-// after is shorthand for rules of an idempotent destination.
+// after returns the rules of an idempotent destination that depends on dests.
 func after(dests ...string) saga.Rules {
 	return saga.Rules{After: dests, Idempotency: saga.SameReply}
 }

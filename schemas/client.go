@@ -19,38 +19,39 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// maxReply bounds a reply of the registry.
+// maxReply is the maximum size of a registry response, in bytes.
 const maxReply = 4 << 20
 
 // ClientConfig configures a registry client.
 type ClientConfig struct {
-	// URLs of the registry, tried in order. At least one, http or https.
-	// Credentials do not belong in it.
+	// URLs lists the registry's HTTP or HTTPS URLs, which are tried in order. At least one is
+	// required. They must not contain credentials.
 	URLs []string
 
-	// Username and Password authenticate by HTTP basic auth. Zero: none. Password is called for
-	// every request, so that it can be rotated.
+	// Username and Password optionally enable HTTP basic authentication. Password is called for
+	// every request so that it can be rotated.
 	Username string
 	Password func() (string, error)
 
-	// TLS for https URLs. Nil: the system's defaults.
+	// TLS configures HTTPS connections. If nil, the system defaults are used.
 	TLS *tls.Config
 
-	// DialTLS, if set, opens https connections that use no proxy, in place of TLS.
+	// DialTLS, if set, is used instead of TLS for non-proxied HTTPS connections.
 	DialTLS func(ctx context.Context, network, address string) (net.Conn, error)
 
-	// Timeout of one request. Zero: 30 seconds.
+	// Timeout limits each request. The default is 30s.
 	Timeout time.Duration
 
-	// UnknownFor is how long an id that the registry does not know is not requested again, so that hostile ids cannot flood it. Zero: 1
-	// second. Negative: request it every time.
+	// UnknownFor is how long a failed lookup of an unknown schema ID is cached, so that malicious
+	// IDs cannot flood the registry. The default is 1s. A negative value disables this cache.
 	UnknownFor time.Duration
 
-	// KnownFile is a file that caches the registry's responses, so that a start without the registry can use them. It holds schemas and
-	// no secrets. Empty: none. A registry that is replaced by another one under the same URL needs the file to be removed.
+	// KnownFile is an optional file that caches registry responses, so that the client can start
+	// while the registry is down. It contains schemas but no secrets. Delete it if the registry is
+	// replaced by another at the same URL.
 	KnownFile string
 
-	// Logger. Nil: nothing is logged.
+	// Logger receives log output. If nil, logging is disabled.
 	Logger *slog.Logger
 }
 
@@ -90,8 +91,8 @@ func (c ClientConfig) validate() error {
 	return errors.Join(errs...)
 }
 
-// Client finds and registers schemas. It caches responses until [Client.Refresh] finds that ids have changed. It is safe for
-// concurrent use.
+// Client looks up and registers schemas. It caches responses until [Client.Refresh] detects that
+// IDs have changed. It is safe for concurrent use.
 type Client struct {
 	sr      *sr.Client
 	http    *http.Client
@@ -103,7 +104,7 @@ type Client struct {
 	flight  singleflight.Group
 	writers sync.Map // int -> *writer
 	ids     sync.Map // *message -> int
-	// generation counts how often Refresh has changed the meaning of ids.
+	// generation is incremented whenever Refresh remaps IDs.
 	generation atomic.Int64
 }
 
@@ -146,8 +147,9 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 // Close releases idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Warm loads the ids of all our event types, so that neither encoding them nor decoding this program's own records needs the registry
-// afterwards. The error joins a [NotRegisteredError] per missing type, or is an [UnavailableError].
+// Warm loads the schema IDs of all Ebb event types, so that they can then be encoded and decoded
+// without the registry. On failure it returns an [UnavailableError], or a joined error with one
+// [NotRegisteredError] per missing type.
 func (c *Client) Warm(ctx context.Context) error {
 	var errs []error
 	for _, m := range contract().messages {
@@ -164,12 +166,12 @@ func (c *Client) Warm(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// awaitEvery is the pause between two attempts of [Client.Await].
+// awaitEvery is the retry interval of [Client.Await].
 const awaitEvery = 500 * time.Millisecond
 
-// Await calls [Client.Warm] and retries while the registry is unavailable. It calls failed, which may be nil, with the error of every
-// attempt. If the registry lacks a schema, Await returns the error of Warm at once, since waiting would not help. If ctx ends, it
-// returns the error of ctx.
+// Await calls [Client.Warm], retrying while the registry is unavailable. If failed is non-nil, it
+// is called with each attempt's error. If a schema is missing, Await returns the error immediately,
+// because waiting would not help. If ctx is canceled, it returns ctx.Err().
 func (c *Client) Await(ctx context.Context, failed func(error)) error {
 	for {
 		err := c.Warm(ctx)
@@ -190,13 +192,13 @@ func (c *Client) Await(ctx context.Context, failed func(error)) error {
 	}
 }
 
-// idOf returns the schema id of one of our types.
+// idOf returns the schema ID of an Ebb event type.
 func (c *Client) idOf(ctx context.Context, m *message) (int, error) {
 	if id, ok := c.ids.Load(m); ok {
 		return id.(int), nil
 	}
 	v, err := c.once(ctx, "subject "+m.Subject, func(ctx context.Context) (any, error) {
-		// Another goroutine's request may have ended since the check above.
+		// A concurrent request may have finished since the check above.
 		if id, ok := c.ids.Load(m); ok {
 			return id, nil
 		}
@@ -217,7 +219,7 @@ func (c *Client) idOf(ctx context.Context, m *message) (int, error) {
 	return v.(int), nil
 }
 
-// knownID returns the id that an earlier run received, or the reason why there is none.
+// knownID returns the ID cached by an earlier run, or the error away if there is none.
 func (c *Client) knownID(ctx context.Context, m *message, away error) (any, error) {
 	id, ok := c.known.id(m)
 	if !ok {
@@ -228,7 +230,7 @@ func (c *Client) knownID(ctx context.Context, m *message, away error) (any, erro
 	return id, nil
 }
 
-// learn caches the id of one of our types, in both directions.
+// learn caches the mapping between an event type and its ID, in both directions.
 func (c *Client) learn(m *message, id int) {
 	if w, err := newWriter(id, m.schema); err == nil {
 		c.writers.Store(id, w)
@@ -236,9 +238,8 @@ func (c *Client) learn(m *message, id int) {
 	c.ids.Store(m, id)
 }
 
-// once runs one request per key at a time and shares its answer. The request
-// outlives a caller that gives up, since others may wait for it too; it ends
-// with the request timeout.
+// once coalesces concurrent requests with the same key. Because other callers may be waiting, the
+// request ignores cancellation of ctx and is bounded by its own timeout.
 func (c *Client) once(ctx context.Context, key string, ask func(context.Context) (any, error)) (any, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -256,8 +257,8 @@ func (c *Client) once(ctx context.Context, key string, ask func(context.Context)
 	}
 }
 
-// Codes of the registry's 404 replies. A 404 without one of them comes from
-// something else that answers at this URL.
+// Error codes in the registry's 404 responses. A 404 without one comes from some other server at
+// the same URL.
 const (
 	codeSubject = 40401
 	codeVersion = 40402
@@ -277,7 +278,8 @@ func notFound(err error, codes ...int) bool {
 	return false
 }
 
-// unavailable returns the error for a failed request, with its status but without the body, which may be anything.
+// unavailable returns the error for a failed request. It includes the status but omits the body,
+// which could contain anything.
 func unavailable(op string, err error) error {
 	if reply, ok := errors.AsType[*sr.ResponseError](err); ok {
 		return &UnavailableError{Op: op, Status: reply.StatusCode, Err: fmt.Errorf("error code %d", reply.ErrorCode)}

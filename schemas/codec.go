@@ -12,10 +12,10 @@ import (
 	twmb "github.com/twmb/avro"
 )
 
-// Limits of a Codec.
+// Codec size limits, in bytes.
 const (
-	MaxPayload = 1 << 20 // largest payload to encode or decode, bytes
-	MaxJSON    = 8 << 20 // largest JSON made from one payload, bytes
+	MaxPayload = 1 << 20 // largest payload to encode or decode
+	MaxJSON    = 8 << 20 // largest JSON output for one payload
 )
 
 // Codec encodes event values as Kafka payloads and decodes them. It is safe for concurrent use.
@@ -26,31 +26,34 @@ type Codec struct {
 	recent   [1 << 10]atomic.Pointer[recentPayload] // by hash
 }
 
-// recentPayload is a payload that was decoded: the consumers of all destinations of a process decode the same ones.
+// recentPayload caches a decoded payload, because every destination's consumer in a process decodes
+// the same records.
 type recentPayload struct {
 	payload    []byte
 	decoded    Decoded
-	generation int64 // of the client
+	generation int64 // Client.generation when decoded
 }
 
-// maxRecent is the largest payload that is cached, and the largest JSON made of one, in bytes.
+// maxRecent is the maximum size in bytes of a cached payload and of its JSON.
 const maxRecent = 4 << 10
 
 // NewCodec returns a codec that finds schemas through client.
 func NewCodec(client *Client) *Codec { return &Codec{client: client, seed: maphash.MakeSeed()} }
 
-// Decoded is a payload as JSON.
+// Decoded is a payload converted to JSON.
 type Decoded struct {
-	SchemaID int    // id of the writer's schema, 0 for a plain JSON payload
+	SchemaID int    // writer schema ID, or 0 for plain JSON
 	Name     string // full name of the writer's record, "" for plain JSON
-	JSON     []byte // one JSON object; plain JSON as it is in the payload
+	JSON     []byte // one JSON object; plain JSON is passed through unchanged
 }
 
-// Decode decodes a payload into one JSON object, with the writer's schema. The package comment describes the format of values;
-// fields keep the order of the schema, map keys are sorted. If a converter of Kafka Connect has wrapped the payload in a JSON or Avro string,
-// in bytes, or in an object with its schema, Decode takes it out. Errors are [UnavailableError], [UnknownSchemaError] and [DecodeError].
+// Decode converts a payload to a JSON object using the writer's schema. Fields are in schema order
+// and map keys are sorted. See the package documentation for value formats. Decode unwraps payloads
+// that a Kafka Connect converter has wrapped in a JSON or Avro string, bytes, or a schema envelope.
+// It may return an [UnavailableError], [UnknownSchemaError] or [DecodeError].
 //
-// A null payload is not an event; callers must skip it. The result is shared: callers must not change its bytes.
+// Callers must skip null payloads, which are not events. The result is shared and must not be
+// modified.
 func (c *Codec) Decode(ctx context.Context, payload []byte) (Decoded, error) {
 	if len(payload) > maxRecent {
 		return c.decode(ctx, payload, 0)
@@ -60,7 +63,7 @@ func (c *Codec) Decode(ctx context.Context, payload []byte) (Decoded, error) {
 	if r := at.Load(); r != nil && r.generation == generation && bytes.Equal(r.payload, payload) {
 		return r.decoded, nil
 	}
-	payload = bytes.Clone(payload) // a record's value shares the memory of all records that were fetched with it
+	payload = bytes.Clone(payload) // avoid retaining the whole fetch buffer
 	out, err := c.decode(ctx, payload, 0)
 	if err == nil && len(out.JSON) <= maxRecent {
 		at.Store(&recentPayload{payload, out, generation})
@@ -100,9 +103,9 @@ func (c *Codec) decode(ctx context.Context, payload []byte, wraps int) (Decoded,
 	return Decoded{SchemaID: w.id, Name: w.root.name, JSON: out}, nil
 }
 
-// DecodeMessage decodes an Avro payload into the event type that its schema
-// names and returns a pointer to it, for example *SagaEvent. A record type that
-// is not ours is a [DecodeError] with [ReasonIncompatible].
+// DecodeMessage decodes an Avro payload into the event type named by its schema and returns a
+// pointer such as *SagaEvent. For a record type that Ebb does not define, it returns a
+// [DecodeError] with [ReasonIncompatible].
 func (c *Codec) DecodeMessage(ctx context.Context, payload []byte) (Event, error) {
 	w, body, err := c.writerOf(ctx, payload)
 	if err != nil {
@@ -123,7 +126,7 @@ func (c *Codec) DecodeMessage(ctx context.Context, payload []byte) (Event, error
 	return e, nil
 }
 
-// resolve returns the schema that reads the writer's bytes as our type.
+// resolve resolves the writer's schema against the schema of m.
 func (c *Codec) resolve(w *writer, m *message) (*twmb.Schema, error) {
 	if schema, ok := c.resolved.Load(w); ok {
 		return schema.(*twmb.Schema), nil
@@ -139,8 +142,8 @@ func (c *Codec) resolve(w *writer, m *message) (*twmb.Schema, error) {
 	return schema, nil
 }
 
-// sameMeaning refuses a writer whose values would be misread, for example milliseconds as microseconds: schema resolution does
-// not check that.
+// sameMeaning rejects a writer schema whose values would be misinterpreted, such as milliseconds as
+// microseconds. Avro schema resolution does not check this.
 func sameMeaning(m *message, w *writer) error {
 	reader, err := compile(m.schema.Root())
 	if err != nil {
@@ -149,7 +152,7 @@ func sameMeaning(m *message, w *writer) error {
 	return (&meaning{seen: map[[2]*node]bool{}}).same(reader, w.root, reader.name)
 }
 
-// writerOf splits an Avro payload and finds its schema.
+// writerOf returns the writer schema and body of an Avro payload.
 func (c *Codec) writerOf(ctx context.Context, payload []byte) (*writer, []byte, error) {
 	if err := checkSize(payload); err != nil {
 		return nil, nil, err
@@ -181,7 +184,8 @@ func checkSize(payload []byte) error {
 	return nil
 }
 
-// decodeBody decodes all of body. The decoder's messages quote values, so only their kind and position are kept.
+// decodeBody decodes all of body. Decoder errors may quote payload values, so only their kind and
+// position are kept.
 func decodeBody(id int, schema *twmb.Schema, body []byte, into any, opts ...twmb.Opt) error {
 	rest, err := schema.Decode(body, into, opts...)
 	if err == nil {

@@ -37,7 +37,7 @@ func orderCreated(t *testing.T) schemas.OrderCreated {
 	}
 }
 
-// samples has one value per event type and the JSON it decodes to.
+// samples returns one value per event type, with its expected JSON.
 func samples(t *testing.T) map[string]struct {
 	value schemas.Event
 	json  string
@@ -174,7 +174,7 @@ func TestEncodeRefuses(t *testing.T) {
 	}
 }
 
-// exactSchema carries one value of each kind that a careless path would change.
+// exactSchema has a field of each type that is prone to precision loss.
 const exactSchema = `{"type":"record","name":"Exact","namespace":"t","fields":[
  {"name":"id","type":"long"},
  {"name":"amount","type":{"type":"bytes","logicalType":"decimal","precision":19,"scale":4}},
@@ -241,7 +241,7 @@ func scaleOf(text string) int {
 	return len(frac)
 }
 
-// kindsSchema has every Avro kind and every logical type that has a meaning.
+// kindsSchema covers every Avro type and every supported logical type.
 const kindsSchema = `{"type":"record","name":"Kinds","namespace":"t","fields":[
  {"name":"n","type":"null"},{"name":"b","type":"boolean"},{"name":"i","type":"int"},
  {"name":"f","type":"float"},{"name":"d","type":"double"},{"name":"big","type":"double"},
@@ -302,7 +302,7 @@ func message(t *testing.T, name string) schemas.Message {
 	return all[i]
 }
 
-// wire puts the Confluent header before an Avro body.
+// wire prepends the Confluent header to an Avro body.
 func wire(id int, body []byte) []byte {
 	return append([]byte{0, byte(id >> 24), byte(id >> 16), byte(id >> 8), byte(id)}, body...)
 }

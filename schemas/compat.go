@@ -8,16 +8,15 @@ import (
 	twmb "github.com/twmb/avro"
 )
 
-// Source is the text of an Avro schema and of the schemas it refers to, in an
-// order in which each comes after those it needs.
+// Source holds the text of an Avro schema and of its references, in dependency order.
 type Source struct {
 	Text       string
 	References []string
 }
 
-// Compatible returns nil if data written with either schema (JSON text) can be
-// read with the other, else the reason. Against every earlier version that is
-// the registry's FULL_TRANSITIVE.
+// Compatible returns an error unless each schema, given as JSON text, can read data written with
+// the other. Applied to every earlier version, this corresponds to the registry's FULL_TRANSITIVE
+// level.
 func Compatible(oldSchema, newSchema string) error {
 	o, n := Source{Text: oldSchema}, Source{Text: newSchema}
 	if err := CanRead(n, o); err != nil {
@@ -29,8 +28,8 @@ func Compatible(oldSchema, newSchema string) error {
 	return nil
 }
 
-// CanRead returns nil if data written with writer can be read with reader,
-// else the path and the reason.
+// CanRead returns nil if reader can read data written with writer. Otherwise the error gives the
+// field path and the reason.
 func CanRead(reader, writer Source) error {
 	r, err := parse(reader)
 	if err != nil {
@@ -60,10 +59,10 @@ func compilePair(reader, writer *twmb.Schema) (r, w *node, err error) {
 	return r, w, nil
 }
 
-// meaning compares what values mean. Schema resolution ignores most of it, so that microseconds could become milliseconds, an amount
-// plain bytes, or text base64.
+// meaning compares the semantics of two schemas. Avro schema resolution mostly ignores them, so it
+// would let microseconds become milliseconds, an amount raw bytes, or text base64.
 type meaning struct {
-	seen map[[2]*node]bool // pairs compared, since types may be recursive
+	seen map[[2]*node]bool // visited pairs, for recursive types
 }
 
 func (m *meaning) same(reader, writer *node, path string) error {
@@ -89,7 +88,7 @@ func (m *meaning) same(reader, writer *node, path string) error {
 	return m.same(reader.items, writer.items, path+"[]")
 }
 
-// sameHere compares two types without what they contain.
+// sameHere compares two types, ignoring their children.
 func (m *meaning) sameHere(reader, writer *node, path string) error {
 	if reader.kind == "union" || writer.kind == "union" {
 		return sameOrder(reader, writer, path)
@@ -106,8 +105,9 @@ func (m *meaning) sameHere(reader, writer *node, path string) error {
 	return nil
 }
 
-// sameOrder refuses reordered branches: a value of neither branch's own type goes to the first that can hold it, and the default of
-// a field is a value of the first.
+// sameOrder rejects reordered union branches. Order matters because a value that matches no branch
+// exactly resolves to the first that can hold it, and a field's default has the type of the first
+// branch.
 func sameOrder(reader, writer *node, path string) error {
 	if reader.kind != writer.kind {
 		return nil
@@ -147,7 +147,8 @@ func (n *node) alternatives() map[string]*node {
 	return map[string]*node{name: n}
 }
 
-// unit returns what determines the meaning of a value's number or bytes. A uuid is text with or without its logical type.
+// unit returns the logical or Connect type that determines how a value is interpreted. It ignores
+// uuid, which is text either way.
 func unit(n *node) string {
 	switch {
 	case n.connect != "" && n.logical == "":
@@ -158,8 +159,8 @@ func unit(n *node) string {
 	return n.logical
 }
 
-// Validate returns nil if the schema can be used, else the reason. It also
-// refuses the default "null" of a nullable field: text, where null was meant.
+// Validate returns an error if the schema is invalid. It also rejects the string "null" as the
+// default of a nullable field, where null was intended.
 func Validate(s Source) error {
 	parsed, err := parse(s)
 	if err != nil {
@@ -181,7 +182,8 @@ func parse(s Source) (*twmb.Schema, error) {
 	return cache.Parse(s.Text)
 }
 
-// lint walks the definitions of a schema. It does not follow references to named types, so the recursion ends.
+// lint checks the definitions in a schema. It does not follow references to named types, so it
+// terminates on recursive schemas.
 func lint(s *twmb.SchemaNode, path string) error {
 	if s == nil {
 		return nil

@@ -32,8 +32,8 @@ func TestContract(t *testing.T) {
 	}
 }
 
-// checkNullable: every field that may be null defaults to null, so that it can
-// be dropped and added again.
+// checkNullable checks that every nullable field defaults to null, so that it can be removed and
+// re-added.
 func checkNullable(t *testing.T, s *twmb.SchemaNode) {
 	t.Helper()
 	for _, f := range s.Fields {
@@ -50,7 +50,7 @@ func checkNullable(t *testing.T, s *twmb.SchemaNode) {
 	}
 }
 
-// TestTypesAreThoseOfTheSchemas fails when an .avsc file was changed without its Go type.
+// TestContract_GoTypesMatchSchemas fails if an .avsc file changes without its Go type.
 func TestTypesAreThoseOfTheSchemas(t *testing.T) {
 	t.Parallel()
 	for name, s := range samples(t) {

@@ -9,13 +9,12 @@ import (
 	"golang.org/x/text/currency"
 )
 
-// maxDecimalText bounds the digits of a decimal whose scale is in the value.
+// maxDecimalText limits the size of a variable-scale decimal.
 const maxDecimalText = 256
 
-// minorUnits lists the currencies of ISO 4217 whose number of fraction digits
-// is not two. The tables of golang.org/x/text follow CLDR, which drops the
-// digits that are not in daily use (RSD, IQD and others), so that exact
-// amounts would be refused; from there we take only which codes exist.
+// minorUnits lists the ISO 4217 currencies that do not have two fraction digits. golang.org/x/text
+// is used only to validate codes, because it follows CLDR, which omits digits that are not in
+// everyday use (RSD, IQD and others) and would cause exact amounts to be rejected.
 var minorUnits = map[string]int{
 	"BIF": 0, "CLP": 0, "DJF": 0, "GNF": 0, "ISK": 0, "JPY": 0, "KMF": 0, "KRW": 0, "PYG": 0,
 	"RWF": 0, "UGX": 0, "UYI": 0, "VND": 0, "VUV": 0, "XAF": 0, "XOF": 0, "XPF": 0,
@@ -23,7 +22,7 @@ var minorUnits = map[string]int{
 	"CLF": 4, "UYW": 4,
 }
 
-// noMinorUnit lists codes of ISO 4217 that have no minor unit.
+// noMinorUnit lists the ISO 4217 codes that have no minor unit.
 var noMinorUnit = map[string]bool{
 	"XAG": true, "XAU": true, "XBA": true, "XBB": true, "XBC": true, "XBD": true, "XDR": true,
 	"XPD": true, "XPT": true, "XSU": true, "XTS": true, "XUA": true, "XXX": true,
@@ -80,7 +79,7 @@ func fitsScale(r *big.Rat, scale int) bool {
 	return new(big.Int).Rem(pow10(scale), r.Denom()).Sign() == 0
 }
 
-// powers returns the powers of ten that amounts need. They are read-only.
+// powers returns precomputed powers of ten, which must not be modified.
 var powers = sync.OnceValue(func() []*big.Int {
 	p := make([]*big.Int, 64)
 	for i := range p {

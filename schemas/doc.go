@@ -1,64 +1,56 @@
-// Package schemas defines the events between the parts of Ebb: their Avro
-// schemas, their Go types, the names of topics, headers and
-// subjects, and how values are encoded to and decoded from Kafka records. No
-// other package uses Avro.
+// Package schemas defines the events exchanged by Ebb's services: their Avro schemas and Go types,
+// the names of topics, headers and subjects, and their encoding in Kafka records. No other package
+// uses Avro.
 //
 // Events are encoded with hamba/avro and decoded with twmb/avro. The hamba decoders are unsafe on
 // untrusted input and must not be used; see SECURITY.md.
 //
 // # Model
 //
-//	value ──Codec.Encode──▶ 0x00 | schema id (4 bytes, big endian) | Avro body
+//	value ──Codec.Encode──▶ 0x00 | schema ID (4 bytes, big endian) | Avro body
 //	                                     │
-//	                    Client: id ⇄ schema, cached, from the registry
+//	                    Client: ID ⇄ schema, cached, from the registry
 //	                                     ▼
-//	JSON  ◀──Codec.Decode──  the writer's schema decodes the body
-//	type  ◀──DecodeMessage─  the same, resolved against our schema
+//	JSON  ◀──Codec.Decode──  body decoded with the writer's schema
+//	type  ◀──DecodeMessage─  the same, resolved against Ebb's schema
 //
-// A payload whose first character is '{' is plain JSON: it is validated and
-// passed on byte for byte. A topic of a foreign outbox can be set to JSON or
-// Avro only ([Format]).
+// A payload that starts with '{' is plain JSON, which is validated and passed through unchanged.
 //
-// Each event type has its own subject, named by topic and record (see
-// [Subject]), because one topic carries several event types. Schemas may only
-// change so that every version can read every other ([Compatible]) and nothing
-// is lost or read as something else; the tests compare each schema with its
-// released versions, which are kept in released/.
+// Because a topic carries several event types, each type has its own subject, named after the topic
+// and record (see [Subject]). A schema may change only if every version can read every other
+// ([Compatible]) without losing or misinterpreting data. Tests compare each schema with its
+// released versions in released/.
 //
-// # Exactness
+// # Precision
 //
-// No number passes through a float that was not one in the schema. A long
-// becomes its digits, a decimal a JSON number with exactly the fraction digits
-// of its schema, or of the currency if the event names one: 12.30 in USD, 1230
-// in JPY, 1.230 in KWD. An amount with more digits than its currency has is
-// refused, never rounded. A decimal that is not an amount opts out with the
-// property "ebb.money": false in its schema. Timestamps become RFC 3339 text
-// in UTC with six fraction digits, bytes become base64, uuids lower-case text.
+// A number never passes through a float unless the schema declares it as one. A long keeps all its
+// digits. A decimal becomes a JSON number with exactly the scale of its schema, or of the currency
+// if the event has one: 12.30 in USD, 1230 in JPY, 1.230 in KWD. An amount with more fraction
+// digits than its currency allows is rejected, never rounded. A non-monetary decimal opts out with
+// the schema property "ebb.money": false. Timestamps become RFC 3339 strings in UTC with six
+// fraction digits, bytes become base64, and UUIDs become lowercase strings.
 //
-// # Failure
+// # Errors
 //
-// The error types are disjoint, because each needs another reaction of the
-// consumer:
+// The error types are disjoint because consumers must handle each differently:
 //
-//   - [UnavailableError]: the registry gave no valid response. Pause and try
-//     again; the record is not at fault.
-//   - [UnknownSchemaError]: the registry does not know the id. Try a few times
-//     (a registry may lag), then make the record a dead letter.
-//   - [DecodeError]: the bytes are invalid. It says what is wrong and where,
-//     and never quotes the payload.
-//   - [NotRegisteredError], [IncompatibleError]: a schema is missing or
-//     refused.
+//   - [UnavailableError]: the registry returned no valid response. The record is not the cause, so
+//     back off and retry.
+//   - [UnknownSchemaError]: the ID is not in the registry. Retry a few times in case the registry
+//     is lagging, then dead-letter the record.
+//   - [DecodeError]: the payload is invalid. The error gives the cause and location but never
+//     quotes the payload.
+//   - [NotRegisteredError], [IncompatibleError]: a schema is missing or was rejected.
 //
-// A client that keeps a file ([ClientConfig.KnownFile]) can start without the
-// registry, with the schemas that an earlier run received.
+// If the context is canceled, its error is returned instead.
 //
-// A cancelled context is returned as such and is none of these.
+// A client with [ClientConfig.KnownFile] set can start without the registry, using schemas cached
+// by an earlier run.
 //
 // # Limits
 //
-// Payloads are limited to [MaxPayload], the JSON made from one to [MaxJSON],
-// replies of the registry to 4 MiB. Hostile block counts and nesting are
-// refused by the decoder before it allocates. Plain JSON is nested at most
-// [MaxDepth] deep and has no number that would be too long to write out; a
-// duplicate member is refused, since parsers differ in which one they use.
+// Payloads are limited to [MaxPayload], their JSON form to [MaxJSON], and registry responses to 4
+// MiB. The decoder rejects malicious block counts and nesting before allocating. Plain JSON may be
+// nested at most [MaxDepth] levels deep and may not contain numbers too large to expand. Duplicate
+// keys are rejected because parsers disagree on which one wins.
 package schemas

@@ -13,18 +13,17 @@ import (
 	hamba "github.com/hamba/avro/v2"
 )
 
-// headerLen is the Confluent wire header: a zero byte and the schema id.
+// headerLen is the length of the Confluent wire header, a zero byte followed by the schema ID.
 const headerLen = 5
 
 // encoder omits the optional byte size of array blocks, which not all Avro readers support.
 var encoder = hamba.Config{DisableBlockSizeHeader: true}.Freeze()
 
-// Encode writes an event in Confluent wire format. The schema id comes from the
-// registry the first time a type is encoded and from memory afterwards; call
-// [Client.Warm] at start so that no encoding inside a transaction has to wait
-// for the registry.
+// Encode encodes an event in the Confluent wire format. The schema ID is fetched from the registry
+// on first use and then cached. Call [Client.Warm] at startup so that encoding inside a transaction
+// never waits for the registry.
 //
-// A value that its schema cannot hold exactly is an [EncodeError].
+// Encode returns an [EncodeError] if the schema cannot represent the value exactly.
 func (c *Codec) Encode(ctx context.Context, e Event) ([]byte, error) {
 	m := contract().byType[e.EventType()]
 	if m == nil {

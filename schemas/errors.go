@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// UnavailableError means that the schema registry gave no valid response: it
-// is down, too slow, refuses our credentials, or another service answers. The
-// record is not at fault: pause, and try again.
+// UnavailableError reports that the schema registry returned no valid response: it is down, timed
+// out or rejected the credentials, or another service responded. The record is not the cause, so
+// callers should back off and retry.
 type UnavailableError struct {
 	Op     string // what was requested, for example "schema id 7"
-	Status int    // HTTP status, 0 if there was no reply
-	Err    error  // cause; carries neither credentials nor reply bodies
+	Status int    // HTTP status, or 0 if there was no response
+	Err    error  // cause; never includes credentials or response bodies
 }
 
 func (e *UnavailableError) Error() string {
@@ -42,9 +42,8 @@ func (e *UnavailableError) Error() string {
 
 func (e *UnavailableError) Unwrap() error { return e.Err }
 
-// UnknownSchemaError means that the registry has no schema with this id. A
-// registry that lags may learn it, so try a few times; after that the record
-// cannot be read.
+// UnknownSchemaError reports that a schema ID is not in the registry. The registry may be lagging,
+// so callers should retry a few times before treating the record as unreadable.
 type UnknownSchemaError struct {
 	ID int
 }
@@ -56,7 +55,7 @@ func (e *UnknownSchemaError) Error() string {
 // Reason classifies a DecodeError. Values are constant and safe to group by.
 type Reason string
 
-// Reasons of a DecodeError.
+// DecodeError reasons.
 const (
 	ReasonEmpty        Reason = "empty payload"
 	ReasonTooLarge     Reason = "too large"
@@ -72,14 +71,13 @@ const (
 	ReasonPrecision    Reason = "digits would be lost"
 )
 
-// DecodeError means that a payload can never be decoded. It holds no bytes of
-// the payload.
+// DecodeError reports that a payload is permanently undecodable. It never includes payload data.
 type DecodeError struct {
 	Reason   Reason
 	SchemaID int    // 0 if unknown or plain JSON
 	Path     string // field path, "" if it does not apply
 	Offset   int    // byte offset in the payload, -1 if it does not apply
-	Detail   string // more, without any value of the payload
+	Detail   string // additional context, without payload values
 }
 
 func (e *DecodeError) Error() string {
@@ -101,8 +99,8 @@ func (e *DecodeError) Error() string {
 	return b.String()
 }
 
-// NotRegisteredError means that the schema of one of our types is not in the
-// registry, so that nothing can be encoded yet.
+// NotRegisteredError reports that an Ebb event type cannot be encoded yet because its schema is not
+// in the registry.
 type NotRegisteredError struct {
 	Subject string
 }
@@ -115,7 +113,7 @@ func (e *NotRegisteredError) Error() string {
 // version.
 type IncompatibleError struct {
 	Subject string
-	Version int // the version it conflicts with, 0 if the registry did not say
+	Version int // conflicting version, or 0 if unknown
 	Detail  string
 }
 
@@ -129,8 +127,8 @@ func (e *IncompatibleError) Error() string {
 
 // EncodeError means that a value cannot be encoded with its schema.
 type EncodeError struct {
-	Type   string // event type, or the Go type if it is not one of ours
-	Detail string // begins with the path of the field, if one is to blame
+	Type   string // event type, or the Go type for an unknown event
+	Detail string // starts with the offending field's path, if any
 }
 
 func (e *EncodeError) Error() string {

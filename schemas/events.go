@@ -7,13 +7,14 @@ import (
 	"github.com/google/uuid"
 )
 
-// Event is an event of Ebb. Its fields are those of its schema; a nil slice and a text with omitzero that is empty are null.
+// Event is an Ebb event whose fields mirror its schema. Nil slices and empty strings tagged
+// omitzero are encoded as null.
 type Event interface {
 	// EventType returns the value of [HeaderEventType].
 	EventType() string
 }
 
-// OrderCreated says that an order was accepted and stored.
+// OrderCreated is published when an order is accepted and stored.
 type OrderCreated struct {
 	OrderID      int64     `avro:"orderId"`
 	CustomerID   string    `avro:"customerId"`
@@ -26,7 +27,7 @@ type OrderCreated struct {
 // EventType implements [Event].
 func (OrderCreated) EventType() string { return EventOrderCreated }
 
-// OrderStatusUpdated says that the status of an order has changed.
+// OrderStatusUpdated is published when an order's status changes.
 type OrderStatusUpdated struct {
 	OrderID   int64     `avro:"orderId"`
 	OldStatus string    `avro:"oldStatus"`
@@ -37,16 +38,16 @@ type OrderStatusUpdated struct {
 // EventType implements [Event].
 func (OrderStatusUpdated) EventType() string { return EventOrderStatusUpdated }
 
-// OrderCancelled says that a customer or an operator has cancelled an order.
+// OrderCancelled is published when a customer or an operator cancels an order.
 type OrderCancelled struct {
 	OrderID int64     `avro:"orderId"`
-	Version int64     `avro:"version"` // of the order; everything below it is undone
+	Version int64     `avro:"version"` // order version; earlier events are compensated
 	Reason  string    `avro:"reason,omitzero"`
-	By      string    `avro:"by,omitzero"` // who cancelled it, if known
+	By      string    `avro:"by,omitzero"` // who canceled it, if known
 	At      time.Time `avro:"at"`
 }
 
-// Why says who cancelled the order and why, as far as the event says so.
+// Why describes the cancellation, including the actor and reason if known.
 func (e OrderCancelled) Why() string {
 	text := "cancelled"
 	if e.By != "" {
@@ -61,12 +62,13 @@ func (e OrderCancelled) Why() string {
 // EventType implements [Event].
 func (OrderCancelled) EventType() string { return EventOrderCancelled }
 
-// CompensationRequested says that a destination has refused a call, so that the saga has to be undone.
+// CompensationRequested is published when a saga must be compensated, for example because a
+// destination rejected a call.
 type CompensationRequested struct {
 	SagaID      uuid.UUID `avro:"sagaId"`
 	AggregateID string    `avro:"aggregateId"`
 	Destination string    `avro:"destination"`
-	Class       string    `avro:"class"` // how the call ended, for example REFUSED
+	Class       string    `avro:"class"` // call outcome, for example REFUSED
 	Reason      string    `avro:"reason"`
 	FailedAt    time.Time `avro:"failedAt"`
 }
@@ -74,14 +76,14 @@ type CompensationRequested struct {
 // EventType implements [Event].
 func (CompensationRequested) EventType() string { return EventCompensationRequested }
 
-// SagaEvent says that a saga has reached a state. Its five types have the same fields.
+// SagaEvent reports a change in a saga's state. It is shared by five event types.
 type SagaEvent struct {
 	Type         string             `avro:"-"` // EventSagaCompleted and so on
 	SagaID       uuid.UUID          `avro:"sagaId"`
 	AggregateID  string             `avro:"aggregateId"`
-	BegunBy      string             `avro:"eventType"` // type of the event that began the saga
-	EventRole    string             `avro:"eventRole"` // of that type: create, change or cancel
-	Revision     int64              `avro:"revision"`  // grows with every event of the saga
+	BegunBy      string             `avro:"eventType"` // type of the event that started the saga
+	EventRole    string             `avro:"eventRole"` // its kind: create, change or cancel
+	Revision     int64              `avro:"revision"`  // increases with each saga event
 	Reason       string             `avro:"reason,omitzero"`
 	Destinations []DestinationState `avro:"destinations"`
 }
@@ -96,20 +98,20 @@ type DestinationState struct {
 	Reason string `avro:"reason,omitzero"`
 }
 
-// StepEvent says how a step has ended. Its three types have the same fields.
+// StepEvent reports the outcome of a step. It is shared by three event types.
 type StepEvent struct {
 	Type           string    `avro:"-"` // EventStepSucceeded and so on
 	SagaID         uuid.UUID `avro:"sagaId"`
 	AggregateID    string    `avro:"aggregateId"`
 	Destination    string    `avro:"destination"`
 	Direction      string    `avro:"direction"` // do or undo
-	Seq            int64     `avro:"seq"`       // position in the order of successes, 0 for none
+	Seq            int64     `avro:"seq"`       // position in the completion order, or 0
 	Attempt        int32     `avro:"attempt"`
-	SpecHash       string    `avro:"specHash"` // of the destination's version
+	SpecHash       string    `avro:"specHash"` // identifies the destination version
 	Request        []byte    `avro:"request"`
 	Response       []byte    `avro:"response"`
 	ResponseStatus int32     `avro:"responseStatus"` // HTTP status, 0 for no response
-	UndoRequest    []byte    `avro:"undoRequest"`    // always complete
+	UndoRequest    []byte    `avro:"undoRequest"`    // never truncated
 	Reason         string    `avro:"reason,omitzero"`
 	Generation     int64     `avro:"generation"` // increases when an operator resends or redoes the step
 	Route          int32     `avro:"route"`      // index of the route in the destination file

@@ -8,10 +8,11 @@ import (
 	twmb "github.com/twmb/avro"
 )
 
-// Evolves returns nil if newSchema may be released after oldSchema, else the path and the reason. It is stricter than [Compatible]: it
-// also refuses changes that Avro allows although a value would be lost or misread. A field is never dropped or renamed, since a reader
-// of the other version would take its default for the value, and a default never changes, since the same bytes would then be read as
-// two values.
+// Evolves returns nil if newSchema may be released after oldSchema. Otherwise the error gives the
+// field path and the reason. Unlike [Compatible], it also rejects changes that Avro allows but that
+// lose or misinterpret a value. Fields cannot be removed or renamed, because a reader of the other
+// version would silently use the default. Defaults cannot change, because the same bytes would then
+// decode to different values.
 func Evolves(oldSchema, newSchema string) error {
 	if err := Compatible(oldSchema, newSchema); err != nil {
 		return err
@@ -31,9 +32,9 @@ func Evolves(oldSchema, newSchema string) error {
 	return (&evolution{seen: map[[2]*node]bool{}}).from(from, to, to.name)
 }
 
-// evolution compares two versions of a type that are compatible.
+// evolution compares two compatible versions of a type.
 type evolution struct {
-	seen map[[2]*node]bool // pairs compared, since types may be recursive
+	seen map[[2]*node]bool // visited pairs, for recursive types
 }
 
 func (e *evolution) from(o, n *node, path string) error {
@@ -57,7 +58,7 @@ func (e *evolution) from(o, n *node, path string) error {
 	return e.from(o.items, n.items, path+"[]")
 }
 
-// here compares names and symbols; what they contain comes later.
+// here compares the names and symbols of two types, ignoring their children.
 func (e *evolution) here(o, n *node, path string) error {
 	if o.kind != n.kind {
 		return nil
@@ -93,8 +94,9 @@ func (e *evolution) field(f fieldOf, n *node, path string) error {
 	return e.from(f.node, g.node, path)
 }
 
-// CheckReleases returns nil if schema, the current one of a subject, is the newest of its releases (oldest first) and may follow all of
-// them. The error is an [IncompatibleError] or an [UnreleasedError].
+// CheckReleases checks that a subject's current schema matches its latest release and is a valid
+// evolution of all releases, which are ordered oldest first. It returns an [IncompatibleError] or
+// an [UnreleasedError] otherwise.
 func CheckReleases(subject string, releases []Release, schema string) error {
 	if err := checkEvolution(subject, releases, schema); err != nil {
 		return err
@@ -117,8 +119,8 @@ func checkEvolution(subject string, releases []Release, schema string) error {
 	return nil
 }
 
-// sameText compares schema texts but for white space between tokens; what is in a doc counts, since registries take it for another
-// schema.
+// sameText reports whether two schemas are equal, ignoring whitespace between tokens. Doc strings
+// are significant because registries treat a changed doc as a new schema.
 func sameText(a, b string) bool {
 	x, errX := compact(a)
 	y, errY := compact(b)

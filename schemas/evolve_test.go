@@ -30,16 +30,16 @@ func typed(avro string) string { return record(`{"name":"a","type":` + avro + `}
 
 func long(logical string) string { return typed(`{"type":"long","logicalType":"` + logical + `"}`) }
 
-// pair is a change of a schema.
+// pair describes a schema change.
 type pair struct {
 	name     string
 	old, new string
-	reason   string // part of the error; empty: it may be released
-	avro     bool   // Avro's resolution rules pass it in both directions
-	why      string // for people
+	reason   string // expected error substring; empty if allowed
+	avro     bool   // Avro resolution allows it in both directions
+	why      string // explanation for the docs
 }
 
-// evolutions is the table of docs/reference/schemas.md.
+// evolutions is the source of the table in docs/reference/schemas.md.
 var evolutions = []pair{
 	{"doc changed", record(fieldA), record(`{"name":"a","type":"string","doc":"x"}`), "", true, "still a new version: registries store it as another schema"},
 	{"field with default added", record(fieldA), record(fieldA + "," + optional), "", true, "old readers skip it, new ones use the default"},
@@ -85,7 +85,7 @@ var evolutions = []pair{
 	{"default null as text", record(fieldA), record(fieldA + `,{"name":"b","type":["string","null"],"default":"null"}`), `the text "null"`, true, "text, where null was meant"},
 }
 
-// Field case F46: what may not be released is refused, also where the resolution rules let it pass.
+// Unsafe changes are rejected even if Avro's resolution rules allow them.
 func TestEvolutions(t *testing.T) {
 	t.Parallel()
 	for _, p := range evolutions {
@@ -113,7 +113,8 @@ func avroLets(before, after string) bool {
 	return twmb.CheckCompatibility(o, n) == nil && twmb.CheckCompatibility(n, o) == nil
 }
 
-// readsBack: what a check lets pass, the decoder reads; a checker alone could be wrong.
+// readsBack cross-checks the compatibility checker by decoding random writer values with the reader
+// schema.
 func readsBack(t *testing.T, writer, reader string) {
 	t.Helper()
 	w := twmb.MustParse(writer)
@@ -137,7 +138,7 @@ const (
 	tableEnds     = "<!-- end of the table -->\n"
 )
 
-// TestReferenceTable compares the table of the reference with the pairs above.
+// TestReferenceTable checks that the table in the reference docs matches evolutions.
 func TestReferenceTable(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(referenceFile)
@@ -184,7 +185,7 @@ func TestReleased(t *testing.T) {
 	require.Empty(t, schemas.Releases("nope"))
 }
 
-// A schema that was changed and not released fails the check, which names the command.
+// An unreleased schema change fails the check with an error that names the command to run.
 func TestChangedSchemaHasToBeReleased(t *testing.T) {
 	t.Parallel()
 	m := message(t, "OrderCreated")
@@ -198,7 +199,8 @@ func TestChangedSchemaHasToBeReleased(t *testing.T) {
 	require.Error(t, schemas.CheckReleases(m.Subject, nil, m.Schema))
 }
 
-// Every release is checked, not only the newest: a removed name may not return with another meaning.
+// Every release is checked, not only the latest, so that a removed name cannot be reused with a
+// different meaning.
 func TestEveryReleaseIsCompared(t *testing.T) {
 	t.Parallel()
 	all := []schemas.Release{{Version: 1, Schema: record(fieldA + "," + optional)}, {Version: 2, Schema: record(fieldA)}}
@@ -245,8 +247,8 @@ func TestWriteReleases(t *testing.T) {
 	require.Error(t, err)
 }
 
-// A writer whose schema says something else is refused with its id and never misread: 12.34 stays 12.34, and a
-// millisecond does not become a microsecond.
+// A writer schema with different semantics is rejected with its ID rather than misread, so 12.34
+// stays 12.34 and milliseconds never become microseconds.
 func TestForeignVersionsAreNotMisread(t *testing.T) {
 	t.Parallel()
 	m := message(t, "OrderCreated")
@@ -284,7 +286,7 @@ func TestForeignVersionsAreNotMisread(t *testing.T) {
 			require.Equal(t, id, decode.SchemaID)
 			require.ErrorContains(t, err, c.reason)
 
-			got, err := codec.Decode(t.Context(), wire(id, body)) // as the writer meant it
+			got, err := codec.Decode(t.Context(), wire(id, body)) // uses the writer's schema
 			require.NoError(t, err)
 			if c.name == "scale" {
 				require.Contains(t, string(got.JSON), `"totalAmount":12.34,`)
@@ -293,7 +295,7 @@ func TestForeignVersionsAreNotMisread(t *testing.T) {
 	}
 }
 
-// A symbol that a reader does not know is written as the writer meant it: values are read with the writer's schema.
+// Decode uses the writer's schema, so it preserves enum symbols that a reader does not know.
 func TestUnknownSymbolIsWrittenAsItIs(t *testing.T) {
 	t.Parallel()
 	codec, registry := newCodec(t)

@@ -13,7 +13,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// FuzzDecode: for any input, Decode returns one JSON object or one of the documented errors, and never panics.
+// FuzzDecode checks that Decode always returns one JSON object or a documented error, and never
+// panics.
 func FuzzDecode(f *testing.F) {
 	registry := srfake.NewRegistry()
 	srv := httptest.NewServer(registry.Handler())
@@ -74,7 +75,7 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// ambiguous detects JSON that parsers read differently, by other means than the code under test.
+// ambiguous detects JSON that parsers disagree on. It is independent of the code under test.
 func ambiguous(text []byte) string {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
@@ -109,7 +110,7 @@ func ambiguous(text []byte) string {
 		if n, is := token.(json.Number); is && len(n) > schemas.MaxNumber {
 			return "a number is too long"
 		}
-		if len(stack) > 0 { // a value has ended
+		if len(stack) > 0 { // end of a value
 			stack[len(stack)-1].key = stack[len(stack)-1].keys != nil
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	twmb "github.com/twmb/avro"
 )
 
-// jsonWriter writes one decoded value as JSON. The values are those of the
-// decoder's generic form; the schema says what they mean.
+// jsonWriter converts a value in the decoder's generic representation to JSON, according to its
+// schema.
 type jsonWriter struct {
 	out []byte
 }
@@ -33,8 +33,8 @@ func appendRecordJSON(out []byte, n *node, v any) ([]byte, *DecodeError) {
 	return w.out, nil
 }
 
-// value writes v. scale is the number of fraction digits of the currency that
-// the nearest enclosing record names, or noScale.
+// value writes v. scale is the number of fraction digits of the nearest enclosing record's
+// currency, or noScale.
 func (w *jsonWriter) value(n *node, v any, scale int) *DecodeError {
 	if len(w.out) > MaxJSON {
 		return &DecodeError{Reason: ReasonTooLarge, Offset: -1, Detail: "the JSON form may have 8388608 bytes"}
@@ -96,7 +96,7 @@ func (w *jsonWriter) record(n *node, v map[string]any, scale int) *DecodeError {
 	return nil
 }
 
-// under puts a field name before the path.
+// under prepends a field name to the error's path.
 func (e *DecodeError) under(name string) *DecodeError {
 	if e.Path == "" {
 		e.Path = name
@@ -146,7 +146,7 @@ func (w *jsonWriter) mapOf(n *node, m map[string]any, scale int) *DecodeError {
 		}
 		w.out = append(appendString(w.out, k), ':')
 		if err := w.value(n.items, m[k], scale); err != nil {
-			return err.under("{}") // keys are payload, so they are not named
+			return err.under("{}") // omit the key, which is payload data
 		}
 	}
 	w.out = append(w.out, '}')
@@ -275,7 +275,7 @@ func (w *jsonWriter) binary(n *node, v any, scale int) *DecodeError {
 		return nil
 	case *big.Rat:
 		return w.decimal(n, v, scale)
-	case [16]byte: // a uuid
+	case [16]byte: // a UUID
 		w.out = fmt.Appendf(w.out, `"%x-%x-%x-%x-%x"`, v[0:4], v[4:6], v[6:8], v[8:10], v[10:16])
 		return nil
 	case twmb.Duration:
@@ -311,8 +311,7 @@ func (w *jsonWriter) number(r *big.Rat, scale int) *DecodeError {
 	return nil
 }
 
-// variableScale writes Debezium's record of a scale and an unscaled value as
-// the number it means.
+// variableScale writes a Debezium VariableScaleDecimal as a JSON number.
 func (w *jsonWriter) variableScale(v map[string]any, scale int) *DecodeError {
 	exp, okScale := v["scale"].(int32)
 	unscaled, okValue := v["value"].([]byte)
@@ -336,8 +335,8 @@ func fewestDigits(r *big.Rat) int {
 	return n
 }
 
-// appendString appends s as a JSON string. It does not escape HTML: the JSON
-// is for APIs, not for pages.
+// appendString appends s as a JSON string. It does not escape HTML, because the output is sent to
+// APIs rather than embedded in pages.
 func appendString(out []byte, s string) []byte {
 	if plain(s) {
 		return append(append(append(out, '"'), s...), '"')
@@ -345,7 +344,7 @@ func appendString(out []byte, s string) []byte {
 	var b strings.Builder
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
-	_ = enc.Encode(s) // text cannot fail
+	_ = enc.Encode(s) // encoding a string cannot fail
 	return append(out, strings.TrimSuffix(b.String(), "\n")...)
 }
 

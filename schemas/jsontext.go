@@ -10,15 +10,15 @@ import (
 	"unicode/utf8"
 )
 
-// Limits of a plain JSON payload, beside its size.
+// Limits on plain JSON payloads, in addition to MaxPayload.
 const (
-	MaxDepth    = 100 // nesting of objects and arrays
-	MaxNumber   = 256 // characters of a number
-	MaxExponent = 400 // of a number, either sign: what a double can have, and not what fills the memory once it is written out
+	MaxDepth    = 100 // nesting depth of objects and arrays
+	MaxNumber   = 256 // characters in a number
+	MaxExponent = 400 // absolute value; covers float64 but bounds memory when expanded
 )
 
-// checkJSONObject accepts exactly one JSON object in UTF-8 that every parser reads alike: without duplicate members or
-// half surrogate pairs, and within the limits.
+// checkJSONObject checks that payload is a single UTF-8 JSON object within the limits. It rejects
+// duplicate keys and unpaired surrogates, which parsers handle inconsistently.
 func checkJSONObject(payload []byte) *DecodeError {
 	trimmed := bytes.TrimLeft(payload, " \t\r\n")
 	start := len(payload) - len(trimmed)
@@ -45,7 +45,7 @@ func syntaxError(payload []byte) *DecodeError {
 	var syntax *json.SyntaxError
 	if err := json.Unmarshal(payload, new(json.RawMessage)); errors.As(err, &syntax) {
 		d.Offset = int(syntax.Offset)
-		// The message itself quotes a character of the payload.
+		// Omit the error message, because it quotes a character of the payload.
 		if int(syntax.Offset) >= len(payload) {
 			d.Reason = ReasonTruncated
 		}
@@ -53,17 +53,17 @@ func syntaxError(payload []byte) *DecodeError {
 	return d
 }
 
-// jsonWalk goes once over JSON that is known to be valid.
+// jsonWalk is a single-pass scanner for JSON that is known to be valid.
 type jsonWalk struct {
 	text  []byte
 	at    int
 	stack []jsonLevel
 }
 
-// jsonLevel is an object or an array that is not closed yet.
+// jsonLevel is an open object or array.
 type jsonLevel struct {
-	keys map[string]struct{} // of an object so far; nil for an array
-	key  bool                // the next text is a key
+	keys map[string]struct{} // keys seen so far; nil for an array
+	key  bool                // the next string is a key
 }
 
 func (w *jsonWalk) walk() *DecodeError {
@@ -129,7 +129,7 @@ func (w *jsonWalk) string() *DecodeError {
 	level.key = false
 	key := string(raw[1 : len(raw)-1])
 	if escaped {
-		_ = json.Unmarshal(raw, &key) // it is valid
+		_ = json.Unmarshal(raw, &key) // already validated
 	}
 	if _, twice := level.keys[key]; twice {
 		return &DecodeError{Reason: ReasonDuplicate, Offset: begin}
@@ -138,7 +138,7 @@ func (w *jsonWalk) string() *DecodeError {
 	return nil
 }
 
-// loneSurrogate looks for \ud800 to \udfff that is not a pair of a high and a low one.
+// loneSurrogate reports whether raw contains an unpaired surrogate escape (\ud800 to \udfff).
 func loneSurrogate(raw []byte) bool {
 	for i := 0; i+1 < len(raw); i++ {
 		if raw[i] != '\\' {
@@ -162,7 +162,7 @@ func loneSurrogate(raw []byte) bool {
 	return false
 }
 
-// escapedUnit returns the \uXXXX at a position, 0 if there is none.
+// escapedUnit returns the value of the \uXXXX escape at the given offset, or 0 if there is none.
 func escapedUnit(raw []byte, at int) uint64 {
 	if at+6 > len(raw) || raw[at] != '\\' || raw[at+1] != 'u' {
 		return 0

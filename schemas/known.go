@@ -16,9 +16,9 @@ import (
 	"sync"
 )
 
-// known is a file with responses of the registry, for a start without it. The meaning of an id never changes within a
-// registry, so the responses stay valid. They are meaningless for another registry, so the file holds the registry's
-// URL.
+// known is an on-disk cache of registry responses that allows startup without the registry. Entries
+// do not expire, because IDs are immutable within a registry. They are meaningless in any other
+// registry, so the file records the registry's URL.
 type known struct {
 	path string
 	log  *slog.Logger
@@ -33,10 +33,10 @@ type knownData struct {
 	Schemas  map[int]*knownSchema `json:"schemas"`
 }
 
-// knownID is the id of a schema of ours under its subject.
+// knownID is the ID of an Ebb schema under its subject.
 type knownID struct {
 	ID   int    `json:"id"`
-	Hash string `json:"sha256"` // of the schema's text: another release has another schema
+	Hash string `json:"sha256"` // hash of the schema text, which may differ between releases
 }
 
 type knownSchema struct {
@@ -44,7 +44,8 @@ type knownSchema struct {
 	References []string `json:"references,omitempty"`
 }
 
-// openKnown reads the file. One that is missing, broken or of another registry counts as empty, and is replaced by the first answer.
+// openKnown loads the cache file. A file that is missing, corrupt or for another registry is
+// treated as empty and replaced after the first response.
 func openKnown(ctx context.Context, path string, urls []string, log *slog.Logger) *known {
 	registry := strings.Join(slices.Sorted(slices.Values(urls)), ",")
 	k := &known{path: path, log: log, data: knownData{registry, map[string]knownID{}, map[int]*knownSchema{}}}
@@ -99,7 +100,8 @@ func (k *known) learnSource(ctx context.Context, id int, s Source) {
 	})
 }
 
-// change writes the file if something is new. If it cannot be written, only the next start without a registry fails.
+// change calls add and saves the file if it reports a change. Write errors are only logged, because
+// they affect only a later startup without the registry.
 func (k *known) change(ctx context.Context, add func(*knownData) bool) {
 	if k.path == "" {
 		return

@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// keeping returns a client with a file of known schemas.
+// keeping returns a client that caches schemas in the file at path.
 func keeping(t *testing.T, url, path string) *schemas.Client {
 	t.Helper()
 	c, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{url}, KnownFile: path, UnknownFor: -1})
@@ -20,7 +20,7 @@ func keeping(t *testing.T, url, path string) *schemas.Client {
 	return c
 }
 
-// Field case F47: a start without the registry uses the responses that an earlier run received.
+// A client that starts without the registry uses the responses cached by an earlier run.
 func TestKnownSchemasSurviveRestarts(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
@@ -85,7 +85,7 @@ func TestKnownSchemasSurviveRestarts(t *testing.T) {
 	})
 }
 
-// replaceHashes turns the file into that of an older release, which had other schemas.
+// replaceHashes alters the hashes to simulate a file from an older release with different schemas.
 func replaceHashes(text []byte) []byte {
 	out := append([]byte(nil), text...)
 	for i := 0; i+10 < len(out); i++ {

@@ -19,13 +19,13 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// testRegistry is a registry over HTTP that can be set to fail: a fake, or an external one.
+// testRegistry serves a fake or external registry over HTTP, with failure injection.
 type testRegistry struct {
 	own     *srfake.Registry
-	outside http.Handler // takes the requests in its place; nil: there is none
+	outside http.Handler // proxy to the external registry, or nil
 	url     string
 	asked   atomic.Int64                     // requests so far
-	fail    atomic.Pointer[http.HandlerFunc] // answers in the registry's place
+	fail    atomic.Pointer[http.HandlerFunc] // overrides all responses if set
 }
 
 func newRegistry(t *testing.T) *testRegistry {
@@ -51,7 +51,7 @@ func newRegistry(t *testing.T) *testRegistry {
 	return r
 }
 
-// forward forwards a request to an external registry.
+// forward proxies requests to the external registry at address.
 func (r *testRegistry) forward(t *testing.T, address string) {
 	t.Helper()
 	target, err := url.Parse(address)
@@ -61,7 +61,8 @@ func (r *testRegistry) forward(t *testing.T, address string) {
 	r.outside = &httputil.ReverseProxy{Transport: transport, Rewrite: func(p *httputil.ProxyRequest) { p.SetURL(target) }}
 }
 
-// fake skips a test that chooses ids.
+// fake returns the fake registry. It skips the test if the registry is external, because IDs cannot
+// be chosen there.
 func (r *testRegistry) fake(t *testing.T) *srfake.Registry {
 	t.Helper()
 	if r.outside != nil {
@@ -70,7 +71,7 @@ func (r *testRegistry) fake(t *testing.T) *srfake.Registry {
 	return r.own
 }
 
-// api returns a client without checks.
+// api returns a raw registry client that bypasses Ebb's checks.
 func (r *testRegistry) api(t *testing.T) *sr.Client {
 	t.Helper()
 	transport := &http.Transport{}
@@ -80,7 +81,7 @@ func (r *testRegistry) api(t *testing.T) *sr.Client {
 	return c
 }
 
-// register registers any schema and returns its id.
+// register registers an arbitrary schema and returns its ID.
 func (r *testRegistry) register(t *testing.T, subject string, schema sr.Schema) int {
 	t.Helper()
 	registered, err := r.api(t).CreateSchema(t.Context(), subject, schema)
@@ -104,7 +105,7 @@ func newClient(t *testing.T, url string) *schemas.Client {
 	return c
 }
 
-// newCodec returns a codec whose registry has all our types.
+// newCodec returns a codec with all Ebb event types registered.
 func newCodec(t *testing.T) (*schemas.Codec, *testRegistry) {
 	t.Helper()
 	r := newRegistry(t)

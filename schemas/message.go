@@ -13,7 +13,7 @@ import (
 //go:embed avsc/*.avsc
 var avscFiles embed.FS
 
-// Message describes one of our event types.
+// Message describes an Ebb event type.
 type Message struct {
 	EventType     string // value of the eventType header, for example "OrderCreated"
 	FullName      string // Avro full name, for example "ebb.OrderCreated"
@@ -23,7 +23,7 @@ type Message struct {
 	Schema        string // Avro schema, JSON text
 }
 
-// Messages lists our event types, ordered by topic.
+// Messages returns all Ebb event types, grouped by topic.
 func Messages() []Message {
 	all := contract().messages
 	out := make([]Message, len(all))
@@ -33,10 +33,10 @@ func Messages() []Message {
 	return out
 }
 
-// Fields names the fields of the events of this type.
+// Fields returns the event type's field names.
 func (m Message) Fields() []string {
 	var record struct{ Fields []struct{ Name string } }
-	if err := json.Unmarshal([]byte(m.Schema), &record); err != nil { // it is embedded, and was parsed as a schema
+	if err := json.Unmarshal([]byte(m.Schema), &record); err != nil { // the embedded schema has already been parsed
 		panic("schemas: " + m.FullName + ": " + err.Error())
 	}
 	out := make([]string, len(record.Fields))
@@ -46,10 +46,10 @@ func (m Message) Fields() []string {
 	return out
 }
 
-// MessageOf describes the type of an event.
+// MessageOf returns the Message for an event's type.
 func MessageOf(e Event) Message { return contract().byType[e.EventType()].Message }
 
-// message is a Message with what is needed to encode and decode it.
+// message extends Message with its Go type and parsed schemas.
 type message struct {
 	Message
 	goType       reflect.Type
@@ -63,8 +63,8 @@ type contractTable struct {
 	byName   map[string]*message // by full name
 }
 
-// contract parses the embedded schemas once. It panics if they are broken,
-// which no input can cause: the files are part of the program.
+// contract parses the embedded schemas once. It panics if they are invalid, which can only be a
+// programming error.
 var contract = sync.OnceValue(func() *contractTable {
 	t := &contractTable{byType: map[string]*message{}, byName: map[string]*message{}}
 	add := func(aggregate string, events ...Event) {

@@ -1,6 +1,6 @@
 package schemas
 
-// Topics, as the outbox router names them: the prefix and the aggregate type.
+// Topic names. The outbox router forms them from the prefix and the aggregate type.
 const (
 	TopicPrefix = "outbox.event."
 
@@ -12,7 +12,7 @@ const (
 	TopicJournal = TopicPrefix + AggregateJournal
 )
 
-// Aggregate types: the outbox column that picks the topic.
+// Aggregate types. This outbox column determines the topic.
 const (
 	AggregateOrder        = "order"
 	AggregateCompensation = "compensation"
@@ -21,10 +21,10 @@ const (
 	AggregateJournal      = "ebb-journal"
 )
 
-// Record headers. Values are text in UTF-8.
+// Record header names. Values are UTF-8 text.
 const (
-	HeaderID               = "id"               // event id, a UUID
-	HeaderEventType        = "eventType"        // one of the Event constants, for our own topics
+	HeaderID               = "id"               // event ID, a UUID
+	HeaderEventType        = "eventType"        // one of the Event constants on Ebb's topics
 	HeaderAggregateVersion = "aggregateVersion" // decimal digits
 	HeaderSchemaVersion    = "schemaVersion"    // decimal digits
 	HeaderTraceParent      = "traceparent"      // W3C trace context
@@ -46,17 +46,17 @@ const (
 	EventStepUndone            = "StepUndone"
 )
 
-// Version is the value of [HeaderSchemaVersion] in Ebb's own events. It grows with each release that changes a schema.
+// Version is the value of [HeaderSchemaVersion] in Ebb's own events. It is incremented by each
+// release that changes a schema.
 const Version = 1
 
-// Namespace is the Avro namespace of our records.
+// Namespace is the Avro namespace of Ebb's records.
 const Namespace = "ebb"
 
-// Subject names the registry subject of a record type in a topic. It follows
-// the topic-and-record strategy, so that the types of one topic evolve on
-// their own and one type may differ between topics. fullName includes the
-// Avro namespace: Subject("outbox.event.order", "ebb.OrderCreated") is
-// "outbox.event.order-ebb.OrderCreated".
+// Subject returns the registry subject for a record type in a topic. It follows
+// TopicRecordNameStrategy, so the types in a topic evolve independently and a type may differ
+// between topics. fullName includes the Avro namespace. For example, Subject("outbox.event.order",
+// "ebb.OrderCreated") returns "outbox.event.order-ebb.OrderCreated".
 func Subject(topic, fullName string) string { return topic + "-" + fullName }
 
 // Topics returns the topics to which Ebb publishes events.

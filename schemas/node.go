@@ -8,24 +8,24 @@ import (
 	twmb "github.com/twmb/avro"
 )
 
-// node is a schema prepared for writing values as JSON: names are resolved, so that a recursive type is a cycle of
-// pointers.
+// node is a schema compiled for JSON conversion. Named references are resolved, so a recursive type
+// forms a pointer cycle.
 type node struct {
 	kind    string // Avro type; "record" for errors too
 	logical string
 	name    string // full name of a named type
-	connect string // type name of Kafka Connect or Debezium, from "connect.name"
-	scale   int    // of a decimal
-	prec    int    // of a decimal
-	money   bool   // decimals here follow the currency of their record
+	connect string // Kafka Connect or Debezium type, from "connect.name"
+	scale   int    // decimal scale
+	prec    int    // decimal precision
+	money   bool   // decimals use the scale of the record's currency
 
 	fields   []fieldOf
-	currency int // index of the field that names the currency, -1 if none
+	currency int // index of the currency field, or -1
 	items    *node
-	branches map[string]*node // of a union, by the name the decoder tags them with
-	order    []string         // of a union: the names of its branches as written
+	branches map[string]*node // union branches by decoder tag
+	order    []string         // union branch names in schema order
 
-	symbols  []string // of an enum
+	symbols  []string // enum symbols
 	fallback string   // default symbol of an enum, "" if none
 }
 
@@ -47,8 +47,8 @@ type compiler struct {
 	named map[string]*node
 }
 
-// compile turns one schema node into a node; namespace is that of the enclosing
-// named type, where plain names are looked up first.
+// compile converts one schema node. Unqualified names are looked up first in namespace, which is
+// the namespace of the enclosing named type.
 func (c *compiler) compile(s *twmb.SchemaNode, namespace string) (*node, error) {
 	n := &node{kind: s.Type, logical: s.LogicalType, scale: s.Scale, prec: s.Precision, money: true, currency: -1}
 	n.connect, _ = s.Props["connect.name"].(string)
@@ -132,7 +132,7 @@ func (c *compiler) union(n *node, s *twmb.SchemaNode, namespace string) error {
 	return nil
 }
 
-// carriesText reports whether values of n are text, or text or null.
+// carriesText reports whether n is a text type, possibly nullable.
 func carriesText(n *node) bool {
 	if n.kind == "union" {
 		return n.branches["string"] != nil || len(n.branches) == 1

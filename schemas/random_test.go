@@ -9,7 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawValue draws a value of a schema in the decoder's generic form, with unions tagged.
+// drawValue generates a random value for a schema in the decoder's generic representation, with
+// tagged unions.
 func drawValue(t *rapid.T, s *twmb.SchemaNode, label string) any {
 	switch {
 	case s.LogicalType == "decimal":

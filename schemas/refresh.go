@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
-// Refresh compares the cached ids of our event types with the registry, and adopts the registry's if
-// it was rebuilt with different ones. On an error, a [NotRegisteredError] or an [UnavailableError],
-// the cached ids stay in use.
+// Refresh compares the cached IDs of Ebb's event types with the registry and updates them if the
+// registry was rebuilt with different IDs. If it fails with a [NotRegisteredError] or an
+// [UnavailableError], the cached IDs remain in use.
 func (c *Client) Refresh(ctx context.Context) error {
 	ids, changed := map[*message]int{}, false
 	for _, m := range contract().messages {
@@ -24,7 +24,8 @@ func (c *Client) Refresh(ctx context.Context) error {
 		return nil
 	}
 	c.log.WarnContext(ctx, "schemas: the registry has assigned new ids; reloading schemas")
-	// Our old ids stay readable, for records in flight, unless another of our types has taken them.
+	// Keep Ebb's old IDs readable for in-flight records, unless they were reassigned to another Ebb
+	// type.
 	c.writers.Range(func(id, w any) bool {
 		if contract().byName[w.(*writer).root.name] == nil {
 			c.writers.Delete(id)
@@ -40,7 +41,7 @@ func (c *Client) Refresh(ctx context.Context) error {
 	return nil
 }
 
-// lookUp asks the registry for the id of one of our types.
+// lookUp fetches the schema ID of an Ebb event type from the registry.
 func (c *Client) lookUp(ctx context.Context, m *message) (int, error) {
 	found, err := c.sr.LookupSchema(ctx, m.Subject, sr.Schema{Schema: m.Schema})
 	if notFound(err, codeSubject, codeVersion, codeSchema) {

@@ -11,7 +11,7 @@ import (
 func TestRefresh_AdoptsIDsOfRebuiltRegistry(t *testing.T) {
 	t.Parallel()
 	registry, rebuilt := newRegistry(t), newRegistry(t)
-	rebuilt.seed(t, 1, `"string"`) // shifts every id by one
+	rebuilt.seed(t, 1, `"string"`) // shifts every ID by one
 	client := newClient(t, registry.url)
 	_, err := client.Register(t.Context())
 	require.NoError(t, err)

@@ -12,17 +12,16 @@ import (
 // Registration is the result of Register for one event type.
 type Registration struct {
 	Subject string `json:"subject"`
-	ID      int    `json:"id"`      // schema id
+	ID      int    `json:"id"`      // schema ID
 	Version int    `json:"version"` // version within the subject
-	New     bool   `json:"new"`     // the version was added now
+	New     bool   `json:"new"`     // this call added the version
 }
 
-// Register puts the schemas of all our event types into the registry and sets
-// their subjects to FULL_TRANSITIVE. It can be repeated: a schema that is
-// there keeps its id. Before anything is changed, each schema is checked here
-// against every version that the registry has, whatever the registry's own
-// setting says; an [IncompatibleError] per conflict is joined and nothing is
-// registered.
+// Register registers the schemas of all Ebb event types and sets their subjects to FULL_TRANSITIVE.
+// It is idempotent, and existing schemas keep their IDs. It first checks each schema locally
+// against every registered version, regardless of the registry's compatibility setting. If any
+// conflict, it registers nothing and returns a joined error with one [IncompatibleError] per
+// conflict.
 func (c *Client) Register(ctx context.Context) ([]Registration, error) {
 	known, err := c.compare(ctx)
 	if err != nil {
@@ -40,14 +39,15 @@ func (c *Client) Register(ctx context.Context) ([]Registration, error) {
 	return done, nil
 }
 
-// Check compares the schemas of all our event types with every version that the registry has, and changes nothing. It joins an
-// [IncompatibleError] per conflict; a subject that the registry lacks is not a conflict.
+// Check compares the schemas of all Ebb event types with every registered version, without
+// modifying the registry. It returns a joined error with one [IncompatibleError] per conflict. A
+// missing subject is not a conflict.
 func (c *Client) Check(ctx context.Context) error {
 	_, err := c.compare(ctx)
 	return err
 }
 
-// compare returns the registry's versions of every message.
+// compare returns the registered versions of every event type, and any conflicts with them.
 func (c *Client) compare(ctx context.Context) ([][]sr.SubjectSchema, error) {
 	messages := contract().messages
 	known := make([][]sr.SubjectSchema, len(messages))

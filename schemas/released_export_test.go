@@ -13,7 +13,8 @@ import (
 	"sync"
 )
 
-// The released schemas, one folder per subject: released/SUBJECT/vN.avsc. Files are added and never changed or removed.
+// releasedFiles holds the released schemas as released/SUBJECT/vN.avsc. Existing files are never
+// changed or removed.
 //
 //go:embed released/*/*.avsc
 var releasedFiles embed.FS
@@ -24,10 +25,11 @@ type Release struct {
 	Schema  string // Avro schema, JSON text
 }
 
-// Releases lists the released versions of a subject, oldest first; none if the subject is not one of ours.
+// Releases returns the released versions of a subject, oldest first, or nil for an unknown subject.
 func Releases(subject string) []Release { return releases()[subject] }
 
-// releases reads the embedded files once. It panics if they are broken, which no input can cause: they are part of the program.
+// releases reads the embedded files once. It panics if they are invalid, which can only be a
+// programming error.
 var releases = sync.OnceValue(func() map[string][]Release {
 	all, err := readReleases(releasedFiles, "released")
 	if err != nil {
@@ -36,8 +38,9 @@ var releases = sync.OnceValue(func() map[string][]Release {
 	return all
 })
 
-// CheckReleased checks the schemas of all our event types against all their released versions, in both directions (FULL_TRANSITIVE
-// and more, see [Evolves]). Problems are joined; each is an [IncompatibleError] or an [UnreleasedError].
+// CheckReleased checks the schema of every Ebb event type against all its released versions, in
+// both directions. The rules are stricter than FULL_TRANSITIVE (see [Evolves]). It returns a joined
+// error with an [IncompatibleError] or [UnreleasedError] for each failing schema.
 func CheckReleased() error {
 	var errs []error
 	known := map[string]bool{}
@@ -53,9 +56,9 @@ func CheckReleased() error {
 	return errors.Join(errs...)
 }
 
-// WriteReleases adds a version to the folder for every event type whose schema is not its newest release, and returns
-// the paths of the new files. Nothing is written if one of them may not follow its releases: the error joins an
-// [IncompatibleError] for each.
+// WriteReleases writes a new version to dir for every schema that differs from its latest release,
+// and returns the new paths. If any schema is incompatible with its releases, it writes nothing and
+// returns a joined error with one [IncompatibleError] per conflict.
 func WriteReleases(dir string) ([]string, error) {
 	all, err := readReleases(os.DirFS(dir), ".")
 	if err != nil {
@@ -93,7 +96,7 @@ func writeAll(files map[string]string) ([]string, error) {
 	return written, nil
 }
 
-// readReleases reads SUBJECT/vN.avsc; the versions of a subject are numbered without a gap.
+// readReleases reads the SUBJECT/vN.avsc files. Each subject's versions must be consecutive.
 func readReleases(files fs.FS, root string) (map[string][]Release, error) {
 	out := map[string][]Release{}
 	subjects, err := fs.ReadDir(files, root)
@@ -117,10 +120,10 @@ func readReleases(files fs.FS, root string) (map[string][]Release, error) {
 	return out, nil
 }
 
-// UnreleasedError means that a schema of this program is not the newest release of its subject.
+// UnreleasedError reports that a schema differs from the latest release of its subject.
 type UnreleasedError struct {
 	Subject string
-	Version int // the version it would be
+	Version int // the next version number
 }
 
 func (e *UnreleasedError) Error() string {

@@ -13,8 +13,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// TestRandomValuesAreKept: random bytes of every schema become an event and are encoded to the same event again, and their JSON has every
-// digit.
+// TestCodec_RoundTripsRandomValues checks that random values of every schema survive a round trip
+// and lose no digits in JSON.
 func TestRandomValuesAreKept(t *testing.T) {
 	t.Parallel()
 	codec, _ := newCodec(t)
@@ -74,8 +74,8 @@ func sameDigits(t *rapid.T, v any, text, field string) {
 	}
 }
 
-// TestHostileBytes: on any bytes after a header, the codec gives a value or a DecodeError, for every event type, and what it gives is
-// encoded to bytes that mean the same.
+// TestDecode_CorruptPayloads checks that decoding a corrupted body of any event type returns either
+// a value or a DecodeError.
 func TestHostileBytes(t *testing.T) {
 	t.Parallel()
 	codec, _ := newCodec(t)

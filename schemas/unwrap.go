@@ -8,16 +8,17 @@ import (
 	"unicode/utf8"
 )
 
-// maxWraps is how many converters may have wrapped a payload, one around the other.
+// maxWraps is the maximum number of nested converter wrappers around a payload.
 const maxWraps = 5
 
-// decodeJSON decodes a payload that is not Avro. Connect's JsonConverter writes a text column as a JSON string, bytes as one of Base64, and
-// with schemas enabled puts either into an object with its schema.
+// decodeJSON decodes a non-Avro payload. Kafka Connect's JsonConverter writes a text column as a
+// JSON string and bytes as a base64 string. With schemas enabled, it wraps either in a schema
+// envelope.
 func (c *Codec) decodeJSON(ctx context.Context, payload []byte, wraps int) (Decoded, error) {
 	trimmed := bytes.TrimLeft(payload, " \t\r\n")
 	if len(trimmed) > 0 && trimmed[0] == '"' && utf8.Valid(payload) && json.Valid(payload) && !loneSurrogate(trimmed) {
 		var text string
-		_ = json.Unmarshal(payload, &text) // it is valid
+		_ = json.Unmarshal(payload, &text) // already validated
 		return c.unwrap(ctx, text, wraps)
 	}
 	if err := checkJSONObject(payload); err != nil {
@@ -37,7 +38,8 @@ func (c *Codec) unwrap(ctx context.Context, text string, wraps int) (Decoded, er
 	return c.decode(ctx, []byte(text), wraps+1)
 }
 
-// connectPayload returns the payload in an object of JsonConverter, {"schema":…,"payload":…}, and nil for any other object.
+// connectPayload returns the payload of a JsonConverter envelope, {"schema":…,"payload":…}, or nil
+// for any other object.
 func connectPayload(object []byte) []byte {
 	if !bytes.Contains(object, []byte(`"payload"`)) {
 		return nil
@@ -53,7 +55,7 @@ func connectPayload(object []byte) []byte {
 	return members["payload"]
 }
 
-// unwrapAvro decodes a payload that a converter wrote as an Avro string or as Avro bytes, optional or not.
+// unwrapAvro decodes a payload that a converter wrote as a possibly nullable Avro string or bytes.
 func (c *Codec) unwrapAvro(ctx context.Context, id int, v any, wraps int) (Decoded, error) {
 	if branch, union := v.(map[string]any); union {
 		for _, v = range branch {

@@ -38,7 +38,7 @@ func TestStrictJSON(t *testing.T) {
 	}
 }
 
-// A duplicate member is found at any depth and with any escapes, and nothing else is refused.
+// Duplicate keys are detected regardless of depth and escaping, with no false positives.
 func TestMemberTwiceIsFound(t *testing.T) {
 	t.Parallel()
 	codec, _ := newCodec(t)
@@ -70,7 +70,7 @@ func TestMemberTwiceIsFound(t *testing.T) {
 	})
 }
 
-// F55: the payload is found whatever converter wrapped it.
+// Decode unwraps the output of every supported converter.
 func TestPayloadIsFoundWhateverWrappedIt(t *testing.T) {
 	t.Parallel()
 	codec, registry := newCodec(t)

@@ -11,13 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
-// Bounds of a schema with references.
+// Limits on schema references.
 const (
 	maxReferences     = 64
 	maxReferenceDepth = 16
 )
 
-// writer is a schema that records were written with, by registry id.
+// writer is a writer schema and its registry ID.
 type writer struct {
 	id     int
 	schema *twmb.Schema
@@ -32,7 +32,8 @@ func newWriter(id int, schema *twmb.Schema) (*writer, error) {
 	return &writer{id: id, schema: schema, root: root}, nil
 }
 
-// writerByID finds the schema of an id. A schema that can be fetched but not used is a DecodeError of the records.
+// writerByID returns the schema with the given ID. It returns a DecodeError if the schema exists
+// but is unusable.
 func (c *Client) writerByID(ctx context.Context, id int) (*writer, error) {
 	if w, ok := c.writers.Load(id); ok {
 		return w.(*writer), nil
@@ -42,7 +43,7 @@ func (c *Client) writerByID(ctx context.Context, id int) (*writer, error) {
 	}
 	op := "schema id " + strconv.Itoa(id)
 	v, err := c.once(ctx, op, func(ctx context.Context) (any, error) {
-		// Another goroutine's request may have ended since the check above.
+		// A concurrent request may have finished since the check above.
 		if w, ok := c.writers.Load(id); ok {
 			return w, nil
 		}
@@ -60,7 +61,7 @@ func (c *Client) writerByID(ctx context.Context, id int) (*writer, error) {
 	return v.(*writer), nil
 }
 
-// fetch queries the registry, and falls back to the responses of an earlier run.
+// fetch queries the registry, falling back to the on-disk cache if it is unavailable.
 func (c *Client) fetch(ctx context.Context, id int, op string) (*writer, error) {
 	source, err := c.sourceOf(ctx, id, op)
 	if away, ok := errors.AsType[*UnavailableError](err); ok {
@@ -79,7 +80,7 @@ func (c *Client) fetch(ctx context.Context, id int, op string) (*writer, error) 
 	return w, err
 }
 
-// sourceOf fetches a schema and those that it refers to.
+// sourceOf fetches a schema and its references.
 func (c *Client) sourceOf(ctx context.Context, id int, op string) (Source, error) {
 	fetched, err := c.sr.SchemaByID(ctx, id)
 	if notFound(err, codeSchema) {
@@ -119,10 +120,10 @@ func unusable(id int, detail string) error {
 	return &DecodeError{Reason: ReasonSchema, SchemaID: id, Offset: -1, Detail: detail}
 }
 
-// references appends the texts of refs to source, those they need first.
+// references appends the schemas in refs to source, in dependency order.
 func (c *Client) references(ctx context.Context, refs []sr.SchemaReference, source *Source, seen map[string]bool, depth int) error {
 	if depth > maxReferenceDepth {
-		return nil // the parse will name what is missing
+		return nil // parsing will report the missing reference
 	}
 	for _, ref := range refs {
 		op := "subject " + ref.Subject + " version " + strconv.Itoa(ref.Version)
@@ -142,10 +143,10 @@ func (c *Client) references(ctx context.Context, refs []sr.SchemaReference, sour
 	return nil
 }
 
-// maxUnknown bounds the memory that ids from hostile records can take.
+// maxUnknown caps the unknownIDs cache, so that malicious records cannot exhaust memory.
 const maxUnknown = 1024
 
-// unknownIDs caches for a short time which ids the registry does not know.
+// unknownIDs is a short-lived cache of IDs that are not in the registry.
 type unknownIDs struct {
 	ttl time.Duration
 	mu  sync.Mutex

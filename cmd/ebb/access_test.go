@@ -12,8 +12,8 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// TestKafkaThatRefusesIsNotWaitedFor: commands and roles end with an error that names the fix. It is one test, because
-// environment variables are global.
+// TestKafkaAuth_FailsFast checks that commands and services exit with an error that names the fix.
+// The cases share one test because environment variables are global.
 func TestKafkaThatRefusesIsNotWaitedFor(t *testing.T) {
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser(auth.ScramSHA512, "setup", "let me in"))
 	require.NoError(t, err)

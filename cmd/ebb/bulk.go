@@ -18,7 +18,7 @@ import (
 	"github.com/ebbline/ebb/saga/service"
 )
 
-// bulkFlags are the flags of commands that begin a bulk operation.
+// bulkFlags holds the flags shared by commands that start a bulk operation.
 type bulkFlags struct {
 	Customer string `help:"Only orders of this customer." placeholder:"ID" nonempty:""`
 	where
@@ -26,7 +26,7 @@ type bulkFlags struct {
 	Rate int `help:"At most so many per second; 0: as many as are answered." placeholder:"N"`
 }
 
-// approveSelection is approve for the plan of a selection. learn is needed for a replay.
+// approveSelection calls approve with the plan for s. A replay requires learn.
 func (f changeFlags) approveSelection(e *env, r *reader, s bulk.Selection, rate int, learn bulk.Learn) (string, error) {
 	return f.approve(e, r.pool, s.Action, s.Target(), func() (preview, error) {
 		plan, err := bulk.Preview(e.ctx, r.pool, r.store, s, rate, learn)
@@ -85,13 +85,13 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 	}
 }
 
-// period selects by time.
+// period holds the flags that filter by time range.
 type period struct {
 	From string `help:"Only what was created since then: 09:00 (today, UTC), 2h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
 	To   string `help:"Only what was created before then." placeholder:"TIME" nonempty:""`
 }
 
-// in sets the times of a selection.
+// in parses the time range into s.
 func (p period) in(s *bulk.Selection) (err error) {
 	now := time.Now()
 	if s.From, err = bulk.ParseTime(p.From, now); err != nil {
@@ -185,7 +185,7 @@ func (c *replayCmd) Run(e *env) error {
 	})
 }
 
-// learner returns a function that reads from the topic the events for which there was no destination.
+// learner returns a function that reads the topic for events that had no destination.
 func learner(s *service.Session, envelope inbox.Envelope, log *slog.Logger) bulk.Learn {
 	return func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
 		client, err := kafkaclient.New(s.Kafka.Brokers, s.Kafka.Options, kgo.ClientID("ebb-replay"), kgo.KeepControlRecords())

@@ -32,15 +32,16 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// causes plants why orders wait, by the saga store's own methods. Each cause has destinations, an order and an event type of its own.
+// causes is a fixture that blocks orders in various ways through the saga store's API. Each cause
+// has its own destinations, order and event type.
 type causes struct {
 	*testing.T
 	dsn   string
 	pool  *pgxpool.Pool
 	store *sagastore.Store
 	kafka *stream.Stream
-	dir   string        // with files for commands
-	n     *atomic.Int64 // records that were read
+	dir   string        // input files for commands
+	n     *atomic.Int64 // number of records consumed
 }
 
 var tester = sagastore.Action{Who: "kim", Reason: "it double-books"}
@@ -63,7 +64,7 @@ func (c *causes) exec(sql string, args ...any) {
 	require.NoError(c, err)
 }
 
-// apply registers a destination that gets only events of a type.
+// apply registers a destination that subscribes to a single event type.
 func (c *causes) apply(name, eventType, limits string, rules saga.Rules) {
 	c.Helper()
 	source := fmt.Sprintf("destination: %s\non: %s\nbase_url: http://partner.example\nidempotent: true\nrequest: { url: /calls }\nrevert: none\n%s", name, eventType, limits)
@@ -77,11 +78,11 @@ func (c *causes) apply(name, eventType, limits string, rules saga.Rules) {
 	c.exec("INSERT INTO ebb.workers (id, role, host, pid, seen_at) SELECT d || ' ' || $1, d || ' ' || $1, '', 1, now() + interval '1 h' FROM unnest('{do,undo}'::text[]) d", name)
 }
 
-// read lets a destination read the order's event of a version, and returns the saga's id.
+// read ingests the order's event with the given version for a destination and returns the saga ID.
 func (c *causes) read(name, eventType, order string, version int64) saga.ID {
 	c.Helper()
 	id := saga.ID{6: 0x70, 8: 0x80}
-	binary.BigEndian.PutUint32(id[8:], 0x80000000|uint32(len(order))) // an order's events have ids of their own
+	binary.BigEndian.PutUint32(id[8:], 0x80000000|uint32(len(order))) // keep event IDs unique across orders
 	copy(id[9:15], fmt.Sprintf("%06s", order))
 	id[15] = byte(version)
 	_, err := c.store.Ingest(c.Context(), sagastore.Poll{
@@ -94,7 +95,7 @@ func (c *causes) read(name, eventType, order string, version int64) saga.ID {
 	return id
 }
 
-// claim claims a destination's due calls, or ends them at once if p has a class.
+// claim claims a destination's due calls, or finishes them immediately if p.Class is set.
 func (c *causes) claim(name string, dir saga.Direction, p sagastore.Prepared) []sagastore.Claimed {
 	c.Helper()
 	got, err := c.store.Claim(c.Context(), sagastore.ClaimRequest{Destination: name, Direction: dir, Worker: "w", Limit: 1, Lease: time.Minute,
@@ -103,7 +104,7 @@ func (c *causes) claim(name string, dir saga.Direction, p sagastore.Prepared) []
 	return got.Claimed
 }
 
-// call makes the next call and ends it with the result.
+// call claims the next call and records r as its result.
 func (c *causes) call(name string, dir saga.Direction, r saga.Result) {
 	c.Helper()
 	claimed := c.claim(name, dir, sagastore.Prepared{Content: []byte("{}")})
@@ -114,7 +115,7 @@ func (c *causes) call(name string, dir saga.Direction, r saga.Result) {
 	require.NoError(c, err)
 }
 
-// cancel cancels an order's events below a version, and begins the compensation of all that can be compensated.
+// cancel cancels the order's events before version and starts compensating all eligible sagas.
 func (c *causes) cancel(order string, version int64) {
 	c.Helper()
 	require.NoError(c, c.store.Compensate(c.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{
@@ -130,7 +131,8 @@ func (c *causes) sweep() {
 	require.NoError(c, err)
 }
 
-// asks runs `ebb why` and compares the sentence and the command below it. A command that works in this state is run.
+// asks runs `ebb why` and checks the explanation and the suggested command. It also runs the
+// suggestion if that is possible in the current state.
 func (c *causes) asks(id, says, next string, flags ...string) {
 	c.Helper()
 	status, out, stderr := ebb(c.T, append([]string{"why", id, "--dsn", c.dsn, "--slot", "none"}, flags...)...)
@@ -168,7 +170,8 @@ func failed(class saga.Class, kind httpcall.Kind) saga.Result {
 
 const at = ` \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
 
-// Why an order waits for a destination, for others, or for a person, or how it has ended.
+// Covers orders that are blocked on a destination, on other work or on an operator, as well as
+// finished orders.
 func TestWhyOfPlantedCauses(t *testing.T) {
 	t.Parallel()
 	c := newCauses(t)
@@ -177,11 +180,11 @@ func TestWhyOfPlantedCauses(t *testing.T) {
 	refused := saga.Result{Class: saga.ClassRefused, Reason: "status 422"}
 	for _, cause := range []struct {
 		name   string
-		limits string // of its file
+		limits string // appended to the destination file
 		rules  saga.Rules
 		plant  func(c *causes, name string)
-		says   string // after the order; %s is the name
-		next   string // %s is the saga
+		says   string // follows the order ID; %s is the name
+		next   string // %s is the saga ID
 	}{
 		{name: "pause", plant: func(c *causes, name string) { require.NoError(c, c.store.Pause(c.Context(), name, 0, tester)) },
 			says: "waits: %s was paused at" + at + " by kim: it double-books; 1 order waits$", next: "ebb destination resume pause --reason TEXT"},
@@ -288,7 +291,8 @@ func TestWhyOfPlantedCauses(t *testing.T) {
 		})
 	}
 
-	// Behind others: an earlier event of the order, a destination that comes first, a destination that does not read.
+	// Blocked by an earlier event of the same order, a prerequisite destination, or a destination
+	// that is not consuming.
 	c.apply("first", "Chained", "", saga.Rules{})
 	c.apply("second", "Chained", "", saga.Rules{After: []string{"first"}})
 	c.read("second", "Chained", "chain", 1)
@@ -299,7 +303,7 @@ func TestWhyOfPlantedCauses(t *testing.T) {
 	behind := c.read("first", "Chained", "chain", 2)
 	c.asks(behind.String(), "waits: .*saga "+first.String()+" .version 1. goes first and is PARKED here", "ebb why "+first.String())
 
-	// Other ids.
+	// Look up orders by other kinds of ID.
 	c.asks(saga.Key(c.id("done"), "done", saga.Do, 1), "^order done was done at", "")
 	c.asks("GIVEN-done", `^matched \$.id in a response from done: order done was`, "")
 	c.asks("REF-done", `^matched \$.shopRef in an event: order done was`, "")
@@ -322,14 +326,14 @@ func TestWhyOfPlantedCauses(t *testing.T) {
 	require.Contains(t, stderr, "skips redacted fields and the events that may contain them")
 }
 
-// id returns the id of the order's first saga.
+// id returns the ID of the order's first saga.
 func (c *causes) id(order string) (id saga.ID) {
 	c.Helper()
 	require.NoError(c, c.pool.QueryRow(c.Context(), "SELECT id FROM ebb.sagas WHERE aggregate_id = $1 ORDER BY aggregate_version LIMIT 1", order).Scan((*[16]byte)(&id)))
 	return id
 }
 
-// operation parks the order's step, and begins an operation that retries it.
+// operation parks the order's step and starts a bulk operation to retry it.
 func (c *causes) operation(name string) {
 	c.Helper()
 	c.claim(name, saga.Do, sagastore.Prepared{Class: saga.ClassParked, Reason: "the event has no address"})
@@ -346,7 +350,7 @@ func (c *causes) change(name string, change func(context.Context, *pgxpool.Pool,
 	require.NoError(c, change(c.Context(), c.pool, id, tester))
 }
 
-// Why an order has no saga yet, or no longer.
+// Covers orders whose saga does not exist yet or has been deleted.
 func TestWhyOfOrdersThatWereNotRead(t *testing.T) {
 	t.Parallel()
 	c := newCauses(t)
@@ -391,12 +395,12 @@ func TestWhyOfOrdersThatWereNotRead(t *testing.T) {
 	c.asks("4", "is DELIVERED, and what was done for it has been deleted: it is older than the retention$", "")
 }
 
-// stream reads the slot until the test ends, as the relay does.
+// stream attaches to the slot like the relay and holds it until the test finishes.
 func (c *causes) stream(slot string) {
 	c.Helper()
 	cfg, err := pgconn.ParseConfig(c.dsn)
 	require.NoError(c, err)
-	cfg.RuntimeParams["replication"], cfg.RuntimeParams["wal_sender_timeout"] = "database", "0" // it confirms nothing
+	cfg.RuntimeParams["replication"], cfg.RuntimeParams["wal_sender_timeout"] = "database", "0" // this client never acknowledges
 	conn, err := pgconn.ConnectConfig(c.Context(), cfg)
 	require.NoError(c, err)
 	c.Cleanup(func() { require.NoError(c, conn.Close(context.Background())) })

@@ -18,8 +18,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestTheBinaryInAnotherFolderAndTimeZone runs the binary as a child: commands in a subfolder find a running Ebb, and
-// times are UTC.
+// TestBinary_SubdirectoryAndTimeZone runs the binary as a child process to check that commands find
+// a running Ebb from a subdirectory and that times are in UTC.
 func TestTheBinaryInAnotherFolderAndTimeZone(t *testing.T) {
 	t.Parallel()
 	if _, err := time.LoadLocation("Asia/Tokyo"); err != nil {
@@ -52,7 +52,7 @@ func TestTheBinaryInAnotherFolderAndTimeZone(t *testing.T) {
 	require.Equal(t, "no violations\n", string(out))
 
 	require.NoError(t, sim.Process.Signal(syscall.SIGTERM))
-	for lines.Scan() { // until the end of its output
+	for lines.Scan() { // drain the output
 	}
 	require.NoError(t, sim.Wait(), "an orderly end")
 

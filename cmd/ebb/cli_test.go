@@ -32,7 +32,7 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-// TestNobodyAnswers: an unreachable address, set in every way.
+// TestCLI_UnreachableAddress covers unreachable addresses from a flag and from the run file.
 func TestNobodyAnswers(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
@@ -77,7 +77,7 @@ func TestNoAddressSaysBothWays(t *testing.T) {
 	}
 }
 
-// TestARunningEbbIsFoundFromFoldersBelow changes the working directory, so it runs alone.
+// TestRunFile_FoundFromSubdirectory changes the working directory, so it cannot run in parallel.
 func TestARunningEbbIsFoundFromFoldersBelow(t *testing.T) {
 	root := t.TempDir()
 	below := filepath.Join(root, "a", "b")

@@ -39,7 +39,7 @@ func (c *compensatorCmd) Run(e *env) error {
 	})
 }
 
-// addCompensator adds the compensator.
+// addCompensator adds the compensator and its background tasks to g.
 func addCompensator(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, from config.Lookup, log *slog.Logger) error {
 	c, err := compensator.New(compensator.Config{
 		Store: s.Store, Process: p, Lookup: from, Decoder: s.Codec, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: log,

@@ -49,7 +49,7 @@ func (c *configCheckCmd) Run(e *env) error {
 	})
 }
 
-// checkedFile is a valid destination file.
+// checkedFile describes a destination file that passed validation.
 type checkedFile struct {
 	File        string           `json:"file"`
 	Destination string           `json:"destination"`
@@ -58,8 +58,8 @@ type checkedFile struct {
 	Warnings    []config.Problem `json:"warnings,omitempty"`
 }
 
-// problems returns the problems of destination files as a usage error. With --json each problem is printed as its own
-// document.
+// problems converts destination file validation errors to a usage error. With --json, it prints
+// each problem as a separate document.
 func (e *env) problems(err error) error {
 	var found *config.Problems
 	if !e.json || !errors.As(err, &found) {
@@ -73,7 +73,8 @@ func (e *env) problems(err error) error {
 	return &usageError{fmt.Errorf("%d problems in the destination files", len(found.List))}
 }
 
-// loadForCheck reads a folder and also checks what depends on this environment.
+// loadForCheck loads the destination files in dir and also runs the checks that depend on the
+// environment.
 func loadForCheck(dir string) ([]*config.Spec, error) {
 	set, err := config.LoadDir(dir)
 	if err != nil {
@@ -116,7 +117,7 @@ func (c *configApplyCmd) Run(e *env) error {
 	}
 	defer s.Close()
 	var registered []*sagastore.Version
-	if !c.Prune { // else the folder is the whole set
+	if !c.Prune { // with --prune, the directory is the complete set
 		if registered, err = s.Store.Versions(e.ctx); err != nil {
 			return err
 		}

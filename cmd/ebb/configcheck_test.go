@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// caseFolder returns a folder with only the case in it: the case itself, or a new folder with its file.
+// caseFolder returns a directory that contains only the test case at path. A single-file case is
+// copied to a temporary directory.
 func caseFolder(t *testing.T, path string) string {
 	t.Helper()
 	if filepath.Ext(path) != ".yaml" {
@@ -22,8 +23,8 @@ func caseFolder(t *testing.T, path string) string {
 	return dir
 }
 
-// TestConfigCheckEndsBadlyOnBrokenFilesOnly runs the cases of package config: position, message and suggestion are
-// printed, and the exit code is an error.
+// TestConfigCheck_GoldenFiles runs the test cases of package config. An invalid file must produce a
+// position, a message, a suggestion and a nonzero exit code.
 func TestConfigCheckEndsBadlyOnBrokenFilesOnly(t *testing.T) {
 	t.Setenv("EBB_SEAL_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 	const cases = "../../consumers/config/testdata/"
@@ -60,7 +61,7 @@ func TestConfigCheckWantsAKeyForWhatIsRedacted(t *testing.T) {
 	require.NotContains(t, stderr, "canary")
 }
 
-// TestConfigCheckWarnsOfEventsThatNeverCome: without events a destination never has anything to do.
+// A destination that subscribes to an event type that is never published would never be called.
 func TestConfigCheckWarnsOfEventsThatNeverCome(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

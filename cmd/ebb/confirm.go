@@ -30,7 +30,7 @@ func (f confirmFlags) check() error {
 	return nil
 }
 
-// changeFlags are confirmFlags for commands whose plans are saved.
+// changeFlags extends confirmFlags for commands that save their plans.
 type changeFlags struct {
 	confirmFlags
 	Plan string `help:"Execute the plan that --dry-run printed within the last hour. Replaces the filters." placeholder:"ID" nonempty:""`
@@ -44,7 +44,7 @@ func (f changeFlags) check(filtered bool) error {
 	return f.confirmFlags.check()
 }
 
-// preview is a plan of any kind.
+// preview wraps any kind of plan for display.
 type preview struct {
 	bulk.Header
 	document any // for --json
@@ -52,7 +52,7 @@ type preview struct {
 }
 
 // approve shows the plan, which is either new or named by --plan, and asks for confirmation. It
-// returns the id of the plan to execute, or "" after a dry run or if there is nothing to do.
+// returns the ID of the plan to execute, or "" after a dry run or if there is nothing to do.
 func (f changeFlags) approve(e *env, pool *pgxpool.Pool, action bulk.Action, target string, plan func() (preview, error)) (string, error) {
 	if f.Plan != "" {
 		plan = func() (preview, error) {
@@ -90,7 +90,7 @@ func (f confirmFlags) ask(e *env, p preview) error {
 	return e.confirm(p.Summary)
 }
 
-// show prints a plan that is not executed.
+// show prints a plan without executing it.
 func (p preview) show(e *env) error {
 	return one(e, p.document, func(w io.Writer, _ any) {
 		p.print(w)

@@ -40,7 +40,7 @@ func TestBulkCommands_WithoutTerminal(t *testing.T) {
 		require.Equal(t, want, status, "%v: %s%s", args, stdout, stderr)
 		return stdout + stderr
 	}
-	for range 2 { // had the first round changed anything, the second would have nothing to do
+	for range 2 { // the second pass verifies that the first changed nothing
 		for _, args := range [][]string{{"retry", "1"}, {"destination", "compensate", "crm"}, {"redrive", "--dismiss"}} {
 			require.Regexp(t, "nothing was changed.*--yes", exits(exitUsage, append(args, "--reason", "test")...))
 		}
@@ -65,7 +65,7 @@ func TestBulkCommands_WithoutTerminal(t *testing.T) {
 	}
 }
 
-// typist is a terminal whose input is the result of the function.
+// typist is a fake terminal that calls the function for its input.
 type typist func() string
 
 func (f typist) Read(p []byte) (int, error) { return copy(p, f()), io.EOF }

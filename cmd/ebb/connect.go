@@ -11,7 +11,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// where holds the addresses that roles share. Missing ones are those of a running `ebb up`.
+// where holds the connection flags shared by all services. Unset addresses default to those of a
+// running `ebb up`.
 type where struct {
 	DSN      string   `help:"PostgreSQL connection string." env:"EBB_DSN" placeholder:"DSN"`
 	Brokers  []string `help:"Kafka addresses." env:"EBB_BROKERS" placeholder:"HOST:PORT"`
@@ -21,10 +22,11 @@ type where struct {
 
 	found      runfile.File
 	schemaFile string
-	// embedded reports which parts come from the run file: they need no authentication.
+	// embedded records which addresses came from the run file. Those servers require no
+	// authentication.
 	embedded struct{ postgres, kafka, registry bool }
-	app      string // application_name of connections, if not a role's
-	lenient  bool   // start even while Kafka does not answer
+	app      string // application_name, if not the service's
+	lenient  bool   // start even if Kafka is unreachable
 }
 
 // fill sets missing addresses from the run file.
@@ -57,7 +59,8 @@ func (w *where) fill(needBrokers, needRegistry bool) error {
 	return nil
 }
 
-// partitions returns how many partitions a new topic gets: ebb up has one process for all, which needs no more than one.
+// partitions returns the partition count for new topics. `ebb up` runs everything in a single
+// process, so it needs only one.
 func (w *where) partitions() int32 {
 	if w.embedded.kafka {
 		return 1
@@ -70,10 +73,11 @@ type slotFlag struct {
 	Slot string `help:"Name of the replication slot; by default that of the ebb up that runs, or ${slot}." placeholder:"NAME"`
 }
 
-// slot returns the name, after the addresses were filled.
+// slot returns the slot name. It must be called after w.fill.
 func (f slotFlag) slot(w where) string { return cmp.Or(f.Slot, w.found.Slot, cdc.DefaultSlot) }
 
-// open connects and waits for the registry. It loads the schemas, so that no transaction has to wait for them.
+// open connects and waits for the registry. It preloads the schemas so that transactions never
+// block on fetching them.
 func (e *env) open(ctx context.Context, w where, conns int32) (*service.Session, error) {
 	s, err := service.Open(ctx, w.connection(e.log), conns)
 	if err != nil {

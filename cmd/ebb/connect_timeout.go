@@ -21,17 +21,19 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// A role waits for unreachable servers. A short command soon fails with an error that says where their address is from.
+// Services wait for unreachable servers. One-shot commands fail fast instead, with an error that
+// names the source of the address.
 
-// patience bounds how long a short command waits for the database or the registry. The registry gets a request for each event
-// type in that time, which takes long on a busy machine. A refused connection fails sooner.
+// patience is how long a one-shot command waits for the database or the registry. It must cover one
+// registry request per event type, which can be slow on a busy machine. A refused connection fails
+// sooner.
 const patience = 30 * time.Second
 
-// reader holds what commands need that publish no events.
+// reader holds the connections for commands that do not publish events.
 type reader struct {
 	pool  *pgxpool.Pool
 	store *sagastore.Store
-	kafka *kgo.Client // nil unless Kafka is asked as well
+	kafka *kgo.Client // nil unless the command also queries Kafka
 }
 
 // read opens the saga store for a command that publishes no events and so needs no registry.
@@ -84,14 +86,15 @@ func (e *env) connect(w where, conns int32) (*pgxpool.Pool, error) {
 	return nil, &unreachableError{fmt.Errorf("%w%s", auth.ExplainPostgres(err), w.from(w.embedded.postgres, "EBB_DSN", w.DSN))}
 }
 
-// noEncoder is the encoder of commands that publish no events.
+// noEncoder is a stub encoder for commands that do not publish events.
 type noEncoder struct{}
 
 func (noEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
 	return nil, errors.New("this command publishes nothing")
 }
 
-// operate opens the saga store for an operator's command that publishes events and so needs the registry.
+// operate opens the saga store for an operator's command that publishes events and so needs the
+// registry.
 func (e *env) operate(w where) (*service.Session, error) {
 	if err := w.fill(false, true); err != nil {
 		return nil, err
@@ -99,7 +102,8 @@ func (e *env) operate(w where) (*service.Session, error) {
 	return e.openSoon(w, 3)
 }
 
-// openSoon is open for a short command: it does not wait for the database or the registry.
+// openSoon is like open, but fails fast if the database or the registry is unavailable. It is for
+// one-shot commands.
 func (e *env) openSoon(w where, conns int32) (*service.Session, error) {
 	pool, err := e.connect(w, 1)
 	if err != nil {
@@ -119,12 +123,12 @@ func (e *env) openSoon(w where, conns int32) (*service.Session, error) {
 	return s, nil
 }
 
-// registryAway explains an error of the schema registry if it is unreachable.
+// registryAway wraps err with a hint if it indicates that the schema registry is unavailable.
 func (w *where) registryAway(err error) error {
 	from := w.from(w.embedded.registry, "EBB_REGISTRY_URL", strings.Join(w.Registry, ","))
 	away, ok := errors.AsType[*schemas.UnavailableError](err)
 	switch {
-	case ok && away.Status != 0: // the registry has answered
+	case ok && away.Status != 0: // the registry responded
 		return &unreachableError{fmt.Errorf("%w%s", err, from)}
 	case ok, errors.Is(err, context.DeadlineExceeded):
 		return &unreachableError{fmt.Errorf("%w%s", &auth.UnreachableError{Server: "the schema registry", Err: err}, from)}
@@ -132,7 +136,7 @@ func (w *where) registryAway(err error) error {
 	return err
 }
 
-// kafkaAway explains an error of a command that uses Kafka if Kafka is unreachable.
+// kafkaAway wraps err with a hint if it indicates that Kafka is unreachable.
 func (w *where) kafkaAway(err error) error {
 	away := isAny[*net.OpError](err) || errors.Is(err, context.DeadlineExceeded)
 	if !away || isAny[*pgconn.ConnectError](err) || isAny[*schemas.UnavailableError](err) || isAny[*connector.UnreachableError](err) {
@@ -142,7 +146,8 @@ func (w *where) kafkaAway(err error) error {
 		w.from(w.embedded.kafka, "EBB_BROKERS", strings.Join(w.Brokers, ",")))}
 }
 
-// from says where an address is from, and so where to change it.
+// from returns a hint that names the source of an address, so that the user knows where to change
+// it.
 func (w *where) from(embedded bool, variable, value string) string {
 	if embedded {
 		return w.found.Hint()
@@ -150,12 +155,13 @@ func (w *where) from(embedded bool, variable, value string) string {
 	return addressFrom(variable, value)
 }
 
-// addressFrom says whether an address is from the environment or the command line, and what to do if it is unreachable.
+// addressFrom returns the hint for an unreachable address that was set in the environment or on the
+// command line.
 func addressFrom(variable, value string) string {
 	return fmt.Sprintf("; the address is from %s: check it, or start what should answer there", given("the command line", variable, value))
 }
 
-// given returns the environment variable that a value is from, or else the flag.
+// given returns variable if value came from that environment variable, and flag otherwise.
 func given(flag, variable, value string) string {
 	if os.Getenv(variable) == value {
 		return variable

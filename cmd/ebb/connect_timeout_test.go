@@ -12,10 +12,11 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// noServer is an address without a server. A port that was just free could already belong to another test.
+// noServer is an address that nothing listens on. It is fixed because another test could take a
+// recently freed port.
 const noServer = "127.0.0.1:1"
 
-// A short command does not wait for an unreachable server.
+// One-shot commands must not wait for an unreachable server.
 func TestShortCommandsEndSoonWhereAServerIsAway(t *testing.T) {
 	data, dsn := t.TempDir(), testkit.DB(t)
 	for name, c := range map[string]struct {
@@ -66,7 +67,7 @@ func TestAnInterruptIsNotTheServersFault(t *testing.T) {
 	require.Equal(t, "ebb: interrupted\n", errs.String())
 }
 
-// TestAWrongConnectionStringIsNotShown: there may be a password in it.
+// An invalid DSN must not be printed because it may contain a password.
 func TestAWrongConnectionStringIsNotShown(t *testing.T) {
 	t.Setenv("EBB_DSN", "secret:5432")
 	status, _, stderr := ebb(t, "saga", "list")

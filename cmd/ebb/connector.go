@@ -69,7 +69,7 @@ Examples:
 // appliedConnector is the result of apply.
 type appliedConnector struct {
 	Name    string             `json:"name"`
-	Action  string             `json:"action"` // created, changed, unchanged; with --dry-run what it would be
+	Action  string             `json:"action"` // created, changed or unchanged, also with --dry-run
 	DryRun  bool               `json:"dryRun,omitempty"`
 	Changes []connector.Change `json:"changes"`
 	State   connector.State    `json:"state,omitempty"`
@@ -111,7 +111,7 @@ func (c *connectorApplyCmd) apply(ctx context.Context, client *connector.Client,
 		return done, err
 	}
 	changes := connector.Diff(have, config)
-	if len(changes) == 0 { // nor is it checked, which fails while the worker has the address of a database that has moved
+	if len(changes) == 0 { // skip validation, which fails while the worker has a stale database address
 		return done, nil
 	}
 	if err := client.Validate(ctx, c.Name, config); err != nil {
@@ -131,15 +131,15 @@ func (c *connectorApplyCmd) apply(ctx context.Context, client *connector.Client,
 	return done, err
 }
 
-// awaitRunning waits until the connector and its tasks run. A failed task ends the wait; a paused one counts as
-// running.
+// awaitRunning waits until the connector and its tasks are running. It returns an error as soon as
+// a task fails. A paused task counts as running.
 func awaitRunning(ctx context.Context, client *connector.Client, name string, patience time.Duration) (connector.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for {
 		status, err := client.Status(ctx, name)
 		switch {
-		case isAny[*connector.UnknownError](err): // just after its creation the connector may still be unknown
+		case isAny[*connector.UnknownError](err): // a newly created connector may not be visible yet
 		case err != nil:
 			return status, err
 		case status.Runs(), status.Halted():
@@ -177,7 +177,7 @@ func printApplied(w io.Writer, a appliedConnector) {
 	}
 }
 
-// connectorChange is a change that was made to a connector.
+// connectorChange describes an action taken on a connector.
 type connectorChange struct {
 	Name   string `json:"name"`
 	Action string `json:"action"`

@@ -50,11 +50,11 @@ func (c *consoleCmd) Run(e *env) error {
 
 type consoleSettings struct {
 	slot      string
-	simulator string // address of the simulated destinations, empty for none
+	simulator string // simulator URL; empty if there is none
 	envelope  inbox.Envelope
 }
 
-// addConsole adds the console to the mux, for all paths that have no other handler.
+// addConsole registers the console as the catch-all handler on mux.
 func addConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, set consoleSettings, log *slog.Logger) error {
 	client, err := s.Kafka.Client()
 	if err != nil {

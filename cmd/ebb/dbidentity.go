@@ -13,14 +13,16 @@ func identityConfig(w where, at service.Kafka, log *slog.Logger) dbidentity.Conf
 	return w.connection(log).Identity(at)
 }
 
-// relayGuard only reads: the relay's database role may not write.
+// relayGuard returns a read-only identity checker, because the relay's database role has no write
+// access.
 func relayGuard(w where, at service.Kafka, log *slog.Logger) (*dbidentity.Checker, error) {
 	cfg := identityConfig(w, at, log)
 	cfg.ReadOnly = true
 	return dbidentity.New(cfg)
 }
 
-// guarded responds to changes with 503 until the database is accepted and the schemas are known.
+// guarded rejects writes with 503 until the database identity is verified and the schemas are
+// loaded.
 func guarded(s *service.Session, next http.Handler) http.Handler {
 	admitted := func(context.Context) error { return s.Guard.Verified() }
 	return changesOnceOpen(requireSchemas(next, s.Schemas.Check), admitted, problem{"database-not-admitted", "The database is being compared with Kafka",

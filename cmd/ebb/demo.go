@@ -44,11 +44,11 @@ func (c *demoCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	// A role that was killed may never respond, so retry soon.
+	// A killed service may never respond, so use a short timeout and retry.
 	api := demo.Client{URL: strings.TrimRight(base, "/"), HTTP: &http.Client{Timeout: 10 * time.Second}, Source: from}
 	soon, stop := context.WithTimeout(e.ctx, patience)
 	defer stop()
-	if _, err := api.Get(soon, 1); isAny[*demo.UnreachableError](err) { // there may be no such order
+	if _, err := api.Get(soon, 1); isAny[*demo.UnreachableError](err) { // the order need not exist
 		return err
 	}
 	ctx, cancel := context.WithTimeoutCause(e.ctx, c.Timeout, fmt.Errorf("not every order has ended within %s; see `ebb saga list --state RUNNING`", c.Timeout))
@@ -61,7 +61,7 @@ func (c *demoCmd) Run(e *env) error {
 	return err
 }
 
-// addDemo adds the demo to the group. With --exit the process ends with it.
+// addDemo adds the demo to g. With --exit, the process exits when the demo finishes.
 func (c *upCmd) addDemo(e *env, g *lifecycle.Group, in *infra) {
 	if c.Demo == 0 {
 		return

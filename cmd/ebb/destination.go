@@ -34,7 +34,7 @@ Examples:
   ebb destination compensate billing --reason "the refusals are right: cards of a bank that has closed"`
 }
 
-// destinationChange is the output of the command.
+// destinationChange is the output of `ebb destination`.
 type destinationChange struct {
 	Destination string `json:"destination"`
 	Action      string `json:"action"`
@@ -94,7 +94,8 @@ func (c *destinationCmd) releaseHold(e *env, r *reader) error {
 	})
 }
 
-// explain returns an error that distinguishes an unknown name from a state that forbids the command.
+// explain returns an error that distinguishes an unknown destination from one whose state does not
+// allow the command.
 func (c *destinationCmd) explain(e *env, r *reader, err error) error {
 	versions, listErr := r.store.Versions(e.ctx)
 	names := slices.Collect(maps.Keys(sagastore.Newest(versions)))

@@ -73,7 +73,7 @@ func printLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 	printRedrive(w, len(groups))
 }
 
-// printRedrive prints the command that ends dead letters, if there are any.
+// printRedrive suggests the commands to redrive or dismiss dead letters if n is positive.
 func printRedrive(w io.Writer, n int) {
 	if n > 0 {
 		fmt.Fprintln(w, "once the cause is corrected: ebb redrive --dry-run; if they need nothing: ebb redrive --dismiss --dry-run")
@@ -115,7 +115,7 @@ func size(n int) string {
 	return strconv.Itoa(n)
 }
 
-// shown returns text unchanged and other bytes as base64.
+// shown formats b for display, using base64 unless it is printable text.
 func shown(b []byte) string {
 	switch {
 	case b == nil:

@@ -108,7 +108,7 @@ func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 	cfg.Registry.URLs, cfg.Registry.Timeout, cfg.Registry.Logger = c.Registry, 5*time.Second, e.log
 	for _, t := range topicSpecs(1, 0) {
 		ms, err := strconv.ParseInt(t.Configs["retention.ms"], 10, 64)
-		if err != nil { // it is a constant
+		if err != nil { // the value is a constant
 			panic("ebb: retention of " + t.Name + ": " + err.Error())
 		}
 		cfg.Topics[t.Name] = time.Duration(ms) * time.Millisecond
@@ -116,7 +116,8 @@ func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 	return cfg, nil
 }
 
-// applied finds files that are not in use: with an error, not registered yet, or changed since.
+// applied reports destination files that are not in effect because they are invalid, unregistered,
+// or modified since registration.
 func (c *doctorCmd) applied(ctx context.Context, e *env) ([]doctor.Finding, error) {
 	files, err := config.ReadDir(c.Destinations)
 	if errors.Is(err, os.ErrNotExist) || c.DSN == "" {
@@ -141,7 +142,7 @@ func (c *doctorCmd) applied(ctx context.Context, e *env) ([]doctor.Finding, erro
 	}
 	for _, f := range files {
 		s, broken := config.Parse(f.Path, f.Data)
-		name := strings.TrimSuffix(filepath.Base(f.Path), ".yaml") // as most files are named
+		name := strings.TrimSuffix(filepath.Base(f.Path), ".yaml") // conventional name, in case parsing fails
 		if broken == nil {
 			name = s.Name
 		}
@@ -166,8 +167,8 @@ func (c *doctorCmd) applied(ctx context.Context, e *env) ([]doctor.Finding, erro
 	return out, nil
 }
 
-// status returns the problems of `ebb status` as findings. Waiting orders and services that have not
-// been started are warnings, because the doctor also runs before the first deployment.
+// status returns the problems of `ebb status` as findings. Waiting orders and services that have
+// not been started are warnings, because the doctor also runs before the first deployment.
 func (c *doctorCmd) status(ctx context.Context, e *env) (findings []doctor.Finding, err error) {
 	if c.DSN == "" {
 		return nil, doctor.Skipped("a database is required")
@@ -186,7 +187,8 @@ func (c *doctorCmd) status(ctx context.Context, e *env) (findings []doctor.Findi
 	return findings, err
 }
 
-// levelOf returns the level of a status problem. Without brokers, Kafka is not expected to be checked.
+// levelOf returns the level of a status problem. Without brokers, Kafka is not expected to be
+// checked.
 func (c *doctorCmd) levelOf(kind inspect.Kind) doctor.Level {
 	if kind == inspect.Service || kind == inspect.Stalled || kind == inspect.Recovery || kind == inspect.Unchecked && len(c.Brokers) > 0 {
 		return doctor.Error

@@ -14,8 +14,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestDoctorOfARunningPipeline: a pipeline of `ebb up` has no error, and a problem gives exit code 1 and says how to
-// fix it.
+// TestDoctor_RunningPipeline checks that a healthy `ebb up` has no errors, and that a problem
+// produces exit code 1 and a suggested fix.
 func TestDoctorOfARunningPipeline(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
@@ -39,7 +39,7 @@ func TestDoctorOfARunningPipeline(t *testing.T) {
 	stdout, _ = p.exits(exitFailed, "doctor", "--slot", p.slot, "--destinations", other)
 	require.Contains(t, stdout, "crm.yaml has an error, and no order goes there")
 
-	// A changed file that is not in use: nothing has read this folder.
+	// No service watches this directory, so the modified file is never applied.
 	require.NoError(t, os.CopyFS(other, os.DirFS("testdata/destinations")))
 	text, err := os.ReadFile(filepath.Join(other, "billing.yaml"))
 	require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestDoctorOfARunningPipeline(t *testing.T) {
 	require.Contains(t, string(metrics), `ebb_ready{check="slot"} 1`)
 }
 
-// A role reports at its start the same problem as `ebb doctor`.
+// At startup, a service reports the same problem as `ebb doctor`.
 func TestARoleRefusesADatabaseThatIsNotMigrated(t *testing.T) {
 	t.Parallel()
 	s := testkit.DB(t)

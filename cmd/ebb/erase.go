@@ -33,15 +33,15 @@ Examples:
   ebb erase --customer c-1 --reason "request 2026-114"`
 }
 
-// erasure is what was or would be erased.
+// erasure is the result of `ebb erase` or its dry run.
 type erasure struct {
 	Orders []retention.Erased `json:"orders"`
-	// Expires is when the last record about the orders is gone from Kafka, nil for never.
+	// Expires is when the last Kafka record for these orders expires, or nil if it never does.
 	Expires *time.Time `json:"expires"`
 	dry     bool
 }
 
-// errKept says that some orders keep their customer.
+// errKept indicates that some orders still contain the customer's data.
 var errKept = errors.New("some orders could not be erased yet; run it again once they have ended")
 
 func (c *eraseCmd) Run(e *env) error {
@@ -101,7 +101,9 @@ func (c *eraseCmd) approve(e *env, pool *pgxpool.Pool, orders []retention.Erased
 	return c.ask(e, erasurePreview(orders, mentions))
 }
 
-// longestRetention returns how long a topic of the pipeline has a record at most, 0 forever. Kafka deletes whole segments, by their youngest record.
+// longestRetention returns the maximum time a record can remain in any of the pipeline's topics, or
+// 0 if unlimited. It includes segment.ms because Kafka deletes whole segments based on their latest
+// record.
 func (c *eraseCmd) longestRetention(e *env) (longest time.Duration, err error) {
 	at, err := e.checkKafka(c.where)
 	if err != nil {

@@ -23,27 +23,27 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Exit codes, as in docs/reference/cli.md.
+// Exit codes, documented in docs/reference/cli.md.
 const (
 	exitOK          = 0
 	exitFailed      = 1 // the command failed
 	exitUsage       = 2 // the command line or a file is invalid; nothing was changed
 	exitUnreachable = 3 // a server is unreachable or refuses the connection
 	exitNotFound    = 4 // the named object does not exist
-	exitRefused     = 5 // the object's state forbids the command
+	exitRefused     = 5 // not allowed in the object's current state
 )
 
-// usageError is an error in the command line or a file.
+// usageError indicates an invalid command line or file.
 type usageError struct{ error }
 
 func (e *usageError) Unwrap() error { return e.error }
 
-// unreachableError means that no server answers at an address.
+// unreachableError indicates that a server could not be reached.
 type unreachableError struct{ error }
 
 func (e *unreachableError) Unwrap() error { return e.error }
 
-// unknownError means that the named object does not exist.
+// unknownError indicates that the named object does not exist.
 type unknownError struct{ error }
 
 func (e *unknownError) Unwrap() error { return e.error }
@@ -74,7 +74,7 @@ func isAny[E error](err error) bool {
 	return errors.As(err, &e)
 }
 
-// explained adds how to fix a server's refusal, unless the error says so already.
+// explained adds a suggested fix to a PostgreSQL or Kafka rejection, unless err already has one.
 func explained(err error) error {
 	switch {
 	case isAny[*auth.RefusedError](err), isAny[*auth.UnreachableError](err):
@@ -89,7 +89,7 @@ func explained(err error) error {
 // fail prints the error and returns the exit code.
 func (e *env) fail(err error) int {
 	err = explained(err)
-	if errors.Is(err, context.Canceled) && err.Error() == context.Canceled.Error() { // the error says no more than that
+	if errors.Is(err, context.Canceled) && err.Error() == context.Canceled.Error() { // no other detail to preserve
 		err = errors.New("interrupted")
 	}
 	status := exitOf(err)
@@ -101,7 +101,7 @@ func (e *env) fail(err error) int {
 		Error string `json:"error"`
 		Exit  int    `json:"exit"`
 	}{err.Error(), status})
-	if encodeErr != nil { // two plain fields always encode
+	if encodeErr != nil { // a string and an int always encode
 		panic("ebb: " + encodeErr.Error())
 	}
 	fmt.Fprintln(e.stderr, string(text))

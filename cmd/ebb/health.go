@@ -58,7 +58,7 @@ func (c *healthCmd) Run(e *env) error {
 	return err
 }
 
-// readyURL returns the local readiness URL of a role that listens at addr.
+// readyURL returns the local readiness URL of a service listening on addr.
 func readyURL(addr string) (string, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil || port == "0" || port == "" {

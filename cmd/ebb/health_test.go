@@ -28,7 +28,7 @@ func TestHealth(t *testing.T) {
 	}
 	ops.Check("kafka", func(context.Context) error { return errors.New("connection refused") })
 	var stdout, stderr string
-	testkit.Eventually(t, func() (bool, string) { // results are reused for a second
+	testkit.Eventually(t, func() (bool, string) { // results are cached for one second
 		var status int
 		status, stdout, stderr = ebb(t, "health", "--ops", ":"+port)
 		return status == exitFailed, stdout

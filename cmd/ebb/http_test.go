@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A page in the browser of someone who runs Ebb reaches 127.0.0.1 too, under its own name (DNS rebinding) or from its own
-// origin. It neither reads nor writes, at any of the servers.
+// A web page open in the operator's browser can reach 127.0.0.1, either under its own host name
+// (DNS rebinding) or with a cross-origin request. No server may let it read or write.
 func TestAPageOfAnotherSiteReachesNothing(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")

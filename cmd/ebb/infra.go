@@ -21,7 +21,7 @@ import (
 // database is the name of the embedded database.
 const database = "ebb"
 
-// infraFlags choose the embedded parts.
+// infraFlags configures the embedded servers.
 type infraFlags struct {
 	Data     string `help:"Folder of everything that is kept." default:".ebb" env:"EBB_DATA" type:"path"`
 	Postgres string `help:"Use this PostgreSQL (14 or newer, wal_level logical) instead of starting one." placeholder:"DSN" env:"EBB_POSTGRES"`
@@ -30,7 +30,7 @@ type infraFlags struct {
 	Slot     string `help:"Name of the replication slot; one for each Ebb on a PostgreSQL server." default:"ebb_outbox"`
 }
 
-// infra holds the running embedded parts.
+// infra holds the running embedded servers.
 type infra struct {
 	server   *pgserver.Server
 	broker   *kafkaserver.Broker
@@ -38,8 +38,8 @@ type infra struct {
 	run      runfile.File
 }
 
-// startInfra starts database, broker and registry in a locked data folder, and migrates them. If it fails, it stops
-// what it has started.
+// startInfra starts and migrates the database, broker and registry. The data directory must be
+// locked. On failure, it stops any servers that it started.
 func startInfra(e *env, f infraFlags, partitions int32) (*infra, error) {
 	in := new(infra)
 	err := in.start(e, f)
@@ -64,7 +64,7 @@ func (in *infra) start(e *env, f infraFlags) (err error) {
 	}
 	if in.broker, err = kafkaserver.StartBroker(kafkaserver.BrokerConfig{
 		DataDir: filepath.Join(f.Data, "kafka"), Sync: f.Sync, Logger: e.log,
-		Resent: func(topic string) bool { return strings.HasPrefix(topic, schemas.TopicPrefix) }, // by the relay
+		Resent: func(topic string) bool { return strings.HasPrefix(topic, schemas.TopicPrefix) }, // the relay resends these
 	}); err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (in *infra) start(e *env, f infraFlags) (err error) {
 	return nil
 }
 
-// setUp creates what the servers lack: tables, slot, topics and schemas.
+// setUp creates the tables, slot, topics and schemas if they do not exist.
 func (in *infra) setUp(e *env, f infraFlags, partitions int32) error {
 	ctx := e.ctx
 	if _, err := migrate(ctx, in.run.DSN, f.Slot); errors.Is(err, errOldData) && in.server != nil {
@@ -133,7 +133,7 @@ func (in *infra) startPostgres(e *env, f infraFlags) (string, error) {
 	return server.DSN(database), nil
 }
 
-// watch ends the group if the embedded server ends.
+// watch stops g if the embedded PostgreSQL server exits.
 func (in *infra) watch(g *lifecycle.Group) {
 	if in.server == nil {
 		return
@@ -148,7 +148,7 @@ func (in *infra) watch(g *lifecycle.Group) {
 	})
 }
 
-// stop stops the parts in reverse order.
+// stop stops the servers in reverse start order.
 func (in *infra) stop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*grace)
 	defer cancel()
@@ -165,7 +165,7 @@ func (in *infra) stop(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// runInfra runs the embedded parts alone.
+// runInfra runs only the embedded servers.
 func (c *upCmd) runInfra(e *env) error {
 	in, err := startInfra(e, c.infraFlags, c.Partitions)
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"github.com/ebbline/ebb/internal/runfile"
 )
 
-// lockDir creates the data folder and locks it until the file is closed or this process ends.
+// lockDir creates and locks the data directory. The lock is held until the returned file is closed
+// or the process exits.
 func lockDir(dir string) (*os.File, error) {
 	path := filepath.Join(dir, "lock")
 	if info, err := os.Stat(path); err == nil && !runfile.Owned(info) {
@@ -29,7 +30,8 @@ func lockDir(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// address returns the address of the process that uses the folder, or "" if it does not listen yet.
+// address describes the address and PID of the process using dir. It returns "" if the process is
+// not listening yet.
 func address(dir string) string {
 	r, err := runfile.Read(runfile.Path(dir))
 	if err != nil || r.HTTP == "" || r.Exited() {
@@ -38,8 +40,8 @@ func address(dir string) string {
 	return fmt.Sprintf(" at %s (process %d)", r.HTTP, r.PID)
 }
 
-// empty removes only ebb's own files from the folder, which may have been given by mistake. The database's files may be
-// elsewhere; package pgserver removes them.
+// empty removes only Ebb's own files from dir, in case the wrong directory was specified. Package
+// pgserver removes the database files, which may be stored elsewhere.
 func empty(dir string) error {
 	for _, name := range []string{"run.json", "run.json.tmp", "kafka", "registry.jsonl", "simulator.ledger"} {
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {

@@ -6,7 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A simulator that does not know a call answers 404, which would refuse an order, or count as undone.
+// The simulator responds to unknown calls with 404, which would reject an order or count as a
+// successful undo.
 func TestOnlyShippedDestinationsFallBackToTheSimulator(t *testing.T) {
 	t.Parallel()
 	env := lookup("http://sim").Env

@@ -1,4 +1,4 @@
-// Command ebb is every role of Ebb, and `ebb up`, which runs them all in one process.
+// Command ebb runs Ebb's services, either individually or all in one process with `ebb up`.
 package main
 
 import (
@@ -62,15 +62,15 @@ type cli struct {
 	Health      healthCmd      `cmd:"" group:"Operation" help:"Ask a role whether it is ready; for health checks of containers."`
 }
 
-// env holds what commands need besides their flags.
+// env holds the dependencies shared by all commands.
 type env struct {
 	ctx    context.Context //nolint:containedctx // it ends with the command
 	log    *slog.Logger
-	logTo  func(io.Writer) *slog.Logger // returns a logger as the flags say
+	logTo  func(io.Writer) *slog.Logger // creates a logger configured by the flags
 	stdout io.Writer
 	stderr io.Writer
 	json   bool   // print JSON
-	by     string // who runs the command
+	by     string // name of the operator
 
 	terminal io.Reader // standard input; nil unless it is a terminal
 
@@ -79,9 +79,10 @@ type env struct {
 
 func main() {
 	pgserver.MaybeSupervise()
-	time.Local = time.UTC // logs, responses and pages do not depend on the machine's time zone
+	time.Local = time.UTC // keep logs, responses and pages independent of the host time zone
 	if os.Getenv("GOGC") == "" {
-		// Most allocations are short-lived and the live heap is small, so the default of 100 would collect too often.
+		// Most allocations are short-lived and the live heap is small, so the default of 100 would
+		// collect too often.
 		debug.SetGCPercent(400)
 	}
 	ctx, cancel := lifecycle.Signals(context.Background())
@@ -118,7 +119,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return exitOK
 }
 
-// expected translates arguments that other programs accept: none, and help.
+// expected rewrites an empty command line and the conventional "help" subcommand to --help.
 func expected(args []string) []string {
 	switch {
 	case len(args) == 0:
@@ -143,7 +144,7 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.K
 	)
 }
 
-// nearest returns the command whose help is closest to a parse error.
+// nearest returns the command whose help is most relevant to a parse error.
 func nearest(err error) string {
 	var bad *kong.ParseError
 	if !errors.As(err, &bad) || bad.Context == nil || bad.Context.Selected() == nil {
@@ -163,7 +164,7 @@ func (c *cli) logTo(w io.Writer) *slog.Logger {
 // release is set by the linker in release builds.
 var release = ""
 
-// version returns the release, or the version of the module.
+// version returns the release version, falling back to the module version.
 func version() string {
 	info, ok := debug.ReadBuildInfo()
 	if release == "" && ok {

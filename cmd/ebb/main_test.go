@@ -14,7 +14,7 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// ebb runs a command line in this process, for a minute at most.
+// ebb runs a command in-process with a one-minute timeout.
 func ebb(t *testing.T, args ...string) (status int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer

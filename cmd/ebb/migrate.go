@@ -37,7 +37,7 @@ Examples:
   ebb migrate --brokers kafka:9092 --partitions 24`
 }
 
-// migrated is the output of `ebb migrate`: the parts that were set up.
+// migrated is the output of `ebb migrate`. It lists the components that were set up.
 type migrated struct {
 	Database *cdc.Result            `json:"database,omitempty"`
 	Topics   []migratedTopic        `json:"topics,omitempty"`
@@ -48,7 +48,7 @@ type migratedTopic struct {
 	Name       string `json:"name"`
 	Created    bool   `json:"created"`
 	Partitions int32  `json:"partitions"`
-	// Differences from the specification, which are not changed.
+	// Differences lists deviations from the topic spec. They are reported but not corrected.
 	Differences []string `json:"differences,omitempty"`
 }
 
@@ -100,7 +100,7 @@ func (c *migrateCmd) topics(e *env) ([]migratedTopic, error) {
 	out := make([]migratedTopic, len(results))
 	for i, r := range results {
 		if c.Partitions == 0 {
-			r.Wanted = r.Partitions // only a number that was asked for can differ
+			r.Wanted = r.Partitions // report a mismatch only for an explicit count
 		}
 		out[i] = migratedTopic{r.Name, r.Created, r.Partitions, r.Differences()}
 	}
@@ -139,10 +139,11 @@ func printMigrated(w io.Writer, m migrated) {
 	}
 }
 
-// errOldData means that the database is of release 0.1.
+// errOldData indicates that the database was created by release 0.1.
 var errOldData = errors.New("data of release 0.1 cannot be upgraded")
 
-// migrate migrates both schemas and sets up change data capture, for additional outboxes too.
+// migrate migrates both database schemas and sets up change data capture for the default outboxes
+// and any additional ones.
 func migrate(ctx context.Context, dsn, slot string, outboxes ...string) (cdc.Result, error) {
 	conn, err := pgsession.Connect(ctx, dsn, "ebb-migrate")
 	if err != nil {
@@ -170,8 +171,8 @@ func migrate(ctx context.Context, dsn, slot string, outboxes ...string) (cdc.Res
 	return done, err
 }
 
-// topicSpecs returns the topics of the pipeline. Events are kept for a week, records from which a saga store can be
-// rebuilt for a month.
+// topicSpecs returns the pipeline's topics. Events are retained for a week, and the records needed
+// to rebuild the saga store for a month.
 func topicSpecs(partitions int32, replication int16, aggregates ...string) []topics.Spec {
 	const week, month = "604800000", "2592000000"
 	kept := func(name, ms string) topics.Spec {

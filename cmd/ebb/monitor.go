@@ -98,7 +98,8 @@ func (c *monitorCmd) Run(e *env) error {
 	return e.runService("monitor", c.DSN, &g, ops)
 }
 
-// addMonitor adds the monitors of the replication slot and of the destinations' backlog, with their metrics.
+// addMonitor adds the replication slot and destination backlog monitors and registers their
+// metrics.
 func addMonitor(g *lifecycle.Group, ops *lifecycle.Ops, store *sagastore.Store, pool *pgxpool.Pool, at service.Kafka, slot string, log *slog.Logger) {
 	w := monitor.New(monitor.Config{Pool: pool, Slot: slot, Registerer: ops.Registry, Logger: log})
 	ops.Registry.MustRegister(destinations.Backlog{Store: store, Brokers: at.Brokers, KafkaOptions: at.Options})

@@ -15,8 +15,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// F55, F59: the outbox of a service that does not know Ebb, published while `ebb up` runs. Its ids are numbers, its event types have dots, and its
-// payloads are documents.
+// Publishes the outbox of a service that was not built for Ebb while `ebb up` is running. The
+// outbox has numeric IDs, dotted event types and JSON payloads.
 func TestOutboxOfAnotherServiceReachesItsDestination(t *testing.T) {
 	t.Parallel()
 	calls := make(chan string, 10)

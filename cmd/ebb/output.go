@@ -10,14 +10,14 @@ import (
 	"unicode"
 )
 
-// line prints one JSON document as one line.
+// line prints v as a single line of JSON.
 func (e *env) line(v any) error {
 	enc := json.NewEncoder(e.stdout)
 	enc.SetEscapeHTML(false)
 	return enc.Encode(v)
 }
 
-// list prints one line of JSON per item, or the items for people.
+// list prints items as JSON lines with --json, and in human-readable form otherwise.
 func list[T any](e *env, items []T, human func(w io.Writer, items []T)) error {
 	if !e.json {
 		human(e.stdout, items)
@@ -31,7 +31,7 @@ func list[T any](e *env, items []T, human func(w io.Writer, items []T)) error {
 	return nil
 }
 
-// one prints one JSON document, or the item for people.
+// one prints item as a JSON document with --json, and in human-readable form otherwise.
 func one[T any](e *env, item T, human func(w io.Writer, item T)) error {
 	if e.json {
 		return e.line(item)
@@ -40,7 +40,7 @@ func one[T any](e *env, item T, human func(w io.Writer, item T)) error {
 	return nil
 }
 
-// table prints rows in columns below a header. Without rows it prints that there is no such item.
+// table prints a header and rows in aligned columns. If there are no rows, it prints "no <what>".
 func table(w io.Writer, what string, header []string, rows [][]string) {
 	if len(rows) == 0 {
 		fmt.Fprintf(w, "no %s\n", what)
@@ -55,13 +55,13 @@ func table(w io.Writer, what string, header []string, rows [][]string) {
 		}
 		fmt.Fprintln(t, strings.Join(cells, "\t"))
 	}
-	_ = t.Flush() // into memory
+	_ = t.Flush() // writing to memory cannot fail
 	for line := range strings.Lines(out.String()) {
 		fmt.Fprintln(w, strings.TrimRight(line, " \n"))
 	}
 }
 
-// plain escapes control characters, since texts come from clients and destinations.
+// plain escapes control characters, because s may come from a client or a destination.
 func plain(s string) string {
 	if !strings.ContainsFunc(s, hidden) {
 		return s
@@ -79,7 +79,7 @@ func plain(s string) string {
 
 func hidden(r rune) bool { return !unicode.IsPrint(r) }
 
-// stamp formats a time for people. JSON has more digits.
+// stamp formats t for display. JSON output has higher precision.
 func stamp(t time.Time) string {
 	if t.IsZero() {
 		return "-"
@@ -87,10 +87,10 @@ func stamp(t time.Time) string {
 	return t.UTC().Format("2006-01-02 15:04:05Z")
 }
 
-// trimRight removes the padding at the end of a line.
+// trimRight removes trailing spaces.
 func trimRight(s string) string { return strings.TrimRight(s, " ") }
 
-// dash returns "-" for an empty cell of a table.
+// dash returns s, or "-" as the placeholder for an empty table cell.
 func dash(s string) string {
 	if s == "" {
 		return "-"

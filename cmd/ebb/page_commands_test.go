@@ -9,11 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// shownCommand is a command in a block or a table of a page, without its comment.
+// shownCommand matches a command in a Markdown code block or table, excluding any trailing comment.
 var shownCommand = regexp.MustCompile("(?m)(?:^ *|`)ebb ([^`#\n]+)")
 
-// runsItsPage runs every command of the page for when something went wrong. `ebb recover` finds nothing, or refuses while Ebb runs;
-// TestEveryLossHasACommand runs it after each loss.
+// runsItsPage runs every command in the troubleshooting guide. Here `ebb recover` either finds
+// nothing or is rejected because Ebb is running; TestRecover_SuggestedCommandFixesEachLoss runs it
+// after each kind of loss.
 func (p *pipeline) runsItsPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/operations/when-something-went-wrong.md")
 	require.NoError(t, err)
@@ -23,7 +24,7 @@ func (p *pipeline) runsItsPage(t *testing.T) {
 		args := arguments(c[1])
 		switch {
 		case args[0] == "connector":
-			continue // there is none
+			continue // `ebb up` has no connector
 		case args[0] == "doctor", args[0] == "status", args[0] == "reconcile", args[0] == "recover":
 			status, _, stderr := ebb(t, append(args, "--data", p.data, "--slot", p.slot)...)
 			require.Contains(t, []int{exitOK, exitFailed, exitRefused}, status, "%s: %s", c[1], stderr)
@@ -33,7 +34,7 @@ func (p *pipeline) runsItsPage(t *testing.T) {
 	}
 }
 
-// arguments splits a command as a shell does, as far as the page needs it.
+// arguments splits a command into words, supporting only the shell quoting that the guide uses.
 func arguments(command string) (args []string) {
 	for i, part := range strings.Split(strings.TrimSpace(command), `"`) {
 		if i%2 == 1 {

@@ -30,7 +30,7 @@ import (
 
 var update = flag.Bool("update", false, "write golden files")
 
-// pipeline is a running `ebb up`, and commands that find it by its data folder.
+// pipeline is a running `ebb up`. Its methods run commands that locate it by its data directory.
 type pipeline struct {
 	t    *testing.T
 	data string
@@ -41,7 +41,7 @@ type pipeline struct {
 func startPipeline(t *testing.T, destinations string, flags ...string) *pipeline {
 	t.Helper()
 	p := &pipeline{t: t, data: t.TempDir(), slot: testkit.Name(t, "slot")}
-	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate) // before the cleanup below, so that it is dropped after it
+	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate) // created first so that it outlives the cleanup below
 	ctx, stop := context.WithCancel(context.Background())
 	var out, errs bytes.Buffer
 	ended := make(chan int, 1)
@@ -86,7 +86,7 @@ func (p *pipeline) ok(args ...string) string {
 	return out
 }
 
-// exits runs a command that must end with the exit code.
+// exits runs a command and requires the given exit code.
 func (p *pipeline) exits(status int, args ...string) (stdout, stderr string) {
 	p.t.Helper()
 	got, stdout, stderr := ebb(p.t, append(args, "--data", p.data)...)
@@ -113,7 +113,7 @@ func (p *pipeline) lines(args ...string) []map[string]any {
 	return documents(p.t, p.ok(append(args, "--json")...))
 }
 
-// order creates an order and returns its id.
+// order creates an order and returns its ID.
 func (p *pipeline) order(customer, amount string) string {
 	p.t.Helper()
 	o, err := demo.Client{URL: p.run.HTTP, HTTP: http.DefaultClient}.Create(testkit.Within(p.t), rand.Text(),
@@ -122,7 +122,7 @@ func (p *pipeline) order(customer, amount string) string {
 	return strconv.FormatInt(o.ID, 10)
 }
 
-// ended creates an order and waits until its saga has ended, or waits for a person.
+// ended creates an order and waits until its saga finishes or requires operator action.
 func (p *pipeline) ended(customer, amount string) demo.Result {
 	p.t.Helper()
 	id, err := strconv.ParseInt(p.order(customer, amount), 10, 64)
@@ -144,7 +144,7 @@ func documents(t *testing.T, text string) (out []map[string]any) {
 	return out
 }
 
-// changing holds patterns of what differs between runs, with their replacements. The order matters.
+// changing lists patterns that vary between runs and their replacements. Order matters.
 var changing = []struct {
 	pattern *regexp.Regexp
 	by      string
@@ -158,7 +158,7 @@ var changing = []struct {
 	{regexp.MustCompile(` {2,}`), "  "},
 }
 
-// golden compares what a command printed with testdata/golden/NAME, up to what differs from run to run.
+// golden compares command output with testdata/golden/NAME, ignoring values that vary between runs.
 func golden(t *testing.T, name, got string) {
 	t.Helper()
 	for _, c := range changing {
@@ -173,7 +173,8 @@ func golden(t *testing.T, name, got string) {
 	require.Equal(t, string(want), got, "go test ./cmd/ebb -update writes %s", path)
 }
 
-// shape returns the names and types in JSON documents, one member per line: what scripts depend on.
+// shape returns the field names and types of JSON documents, one per line. This is the structure
+// that scripts depend on.
 func shape(docs ...map[string]any) string {
 	members := map[string]string{}
 	for _, d := range docs {
@@ -306,7 +307,7 @@ $`, p.ok("cancel", "1", "--dry-run"))
 	})
 }
 
-// waits delays the inventory's reply, so that billing has to wait for it.
+// waits delays inventory's response so that billing has to wait for it.
 func (p *pipeline) waits(t *testing.T) {
 	p.ok("simulator", "rates", "--latency", "inventory=1h")
 	order := p.order("c-4", "7")
@@ -341,7 +342,7 @@ func (p *pipeline) parks(t *testing.T) {
 	testkit.Eventually(t, func() (bool, string) {
 		text := p.ok("operations", "show", operation)
 		return strings.Contains(text, "FINISHED") && strings.Contains(text, "1 failed"), text
-	}) // the file is still the same
+	}) // the destination file is unchanged
 
 	p.ok("destination", "pause", "billing", "--reason", "a test")
 	waits := p.lines("retry", id, "--yes", "--reason", "asked them again")[0]["id"].(json.Number).String()
@@ -413,6 +414,6 @@ func (p *pipeline) simulator(t *testing.T) {
 	now := p.lines("simulator", "rates", "billing.charge=0.3", "--refuse", "billing=0.1", "--latency", "billing=2ms")[0]
 	require.Equal(t, "0.3", now["rates"].(map[string]any)["billing.charge"])
 	shown := p.ok("simulator", "rates")
-	p.ok("simulator", "rates", "--quiet", "--latency", "billing=0s") // for the tests that follow
+	p.ok("simulator", "rates", "--quiet", "--latency", "billing=0s") // reset for later subtests
 	golden(t, "simulator-rates", shown)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 )
 
-// listenPprof opens the address of the profiles. It must be a loopback address, since a profile shows memory and
-// arguments.
+// listenPprof opens the pprof listener. addr must be a loopback address because profiles expose
+// memory and command-line arguments.
 func listenPprof(ctx context.Context, addr string) (net.Listener, error) {
 	if _, _, err := net.SplitHostPort(addr); err != nil {
 		return nil, &usageError{fmt.Errorf("--pprof %s: give HOST:PORT, such as 127.0.0.1:6060: %w", addr, err)}
@@ -22,7 +22,8 @@ func listenPprof(ctx context.Context, addr string) (net.Listener, error) {
 	return lifecycle.Listen(ctx, addr, "--pprof")
 }
 
-// profiles returns the handlers of net/http/pprof on their own mux: the API must not serve them.
+// profiles returns the net/http/pprof handlers on a separate mux so that the API does not serve
+// them.
 func profiles() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)

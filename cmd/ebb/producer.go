@@ -59,20 +59,20 @@ func (o orderSagas) OrderSagas(ctx context.Context, orderID string) (any, error)
 	return o.store.SagasOf(ctx, sagastore.Key{Type: schemas.AggregateOrder, ID: orderID})
 }
 
-// measureOrders returns a function that reports the outcomes of orders as a metric.
+// measureOrders returns a function that records order outcomes in a histogram.
 func measureOrders(r prometheus.Registerer) func(status order.Status, took time.Duration) {
 	ended := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ebb_order_seconds",
 		Help: "Time from an order to its outcome: confirmed, rejected or cancelled.", Buckets: prometheus.ExponentialBuckets(0.01, 2, 20)}, []string{"outcome"})
 	r.MustRegister(ended)
 	for _, outcome := range []string{"confirmed", "rejected", "cancelled"} {
-		ended.WithLabelValues(outcome) // a rate needs a value from before the first order
+		ended.WithLabelValues(outcome) // rate() needs a sample before the first order
 	}
 	return func(status order.Status, took time.Duration) {
 		ended.WithLabelValues(strings.ToLower(string(status))).Observe(took.Seconds())
 	}
 }
 
-// addOrders adds the API of the orders to the mux, and returns their store.
+// addOrders registers the order API on mux and returns the order store.
 func addOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *slog.Logger) (*postgres.Store, error) {
 	orders, err := postgres.New(postgres.Config{
 		Pool: s.Pool, Encoder: s.Codec, Forgotten: sagastore.Forgotten, Ended: measureOrders(ops.Registry), Logger: log,
@@ -93,7 +93,8 @@ func addOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *
 	return orders, nil
 }
 
-// addProducer adds the order service: its API to the mux, and the consumer of outcomes to the group.
+// addProducer sets up the order service. It registers the API on mux and adds the outcome consumer
+// to g.
 func addProducer(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *slog.Logger) (*postgres.Store, error) {
 	orders, err := addOrders(ops, mux, s, log)
 	if err != nil {
@@ -134,8 +135,8 @@ func canceller(orders *postgres.Store) func(ctx context.Context, id string, by s
 	}
 }
 
-// ordersTaken returns an error until a destination for new orders is registered. A destination gets only orders created
-// after its registration.
+// ordersTaken returns an error until a destination subscribes to new orders, because a destination
+// receives only orders created after it is registered.
 func ordersTaken(ctx context.Context, store *sagastore.Store) error {
 	versions, err := store.Versions(ctx)
 	if err != nil {

@@ -73,7 +73,7 @@ func (c *reconcileCmd) Run(e *env) error {
 	return nil
 }
 
-// lost counts the rows that are certainly missing.
+// lost counts the missing rows that Kafka retention cannot explain.
 func lost(report *reconcile.Report) (n int) {
 	for _, m := range report.Missing {
 		if !m.Deleted {
@@ -83,7 +83,7 @@ func lost(report *reconcile.Report) (n int) {
 	return n
 }
 
-// shownRows bounds the rows that are printed; --json has all.
+// shownRows is the maximum number of rows to print. It does not apply to --json.
 const shownRows = 50
 
 func printCompared(w io.Writer, c *reconcile.Report) {
@@ -107,14 +107,14 @@ func printCompared(w io.Writer, c *reconcile.Report) {
 	fmt.Fprintf(w, "%d missing, %d of them lost for certain\n", len(c.Missing), lost(c))
 }
 
-// watch compares periodically.
+// watch runs the comparison periodically.
 func (c *reconcileCmd) watch(e *env, compare func(context.Context) (*reconcile.Report, error), ping func(context.Context) error) error {
 	var g lifecycle.Group
 	ops := lifecycle.NewOps()
 	ops.Check("postgres", ping)
 	missing := prometheus.NewGauge(prometheus.GaugeOpts{Name: "ebb_reconcile_missing", Help: "Committed rows of the window that are not in Kafka."})
 	ops.Registry.MustRegister(missing)
-	var failure atomic.Pointer[error] // of the last comparison
+	var failure atomic.Pointer[error] // error from the latest comparison
 	failure.Store(new(error))
 	ops.Check("comparison", func(context.Context) error { return *failure.Load() })
 	if err := c.serve(e, &g, ops); err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestReconcileOfARunningPipeline: rows that the relay has published are found; a row that no slot has delivered is
-// missing.
+// TestReconcile_RunningPipeline checks that rows published by the relay are found, and that a row
+// the slot never delivered is reported as missing.
 func TestReconcileOfARunningPipeline(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
@@ -20,7 +20,7 @@ func TestReconcileOfARunningPipeline(t *testing.T) {
 	require.NotEqual(t, "0", report["rows"])
 	require.Empty(t, report["missing"])
 
-	// The relay reads every published row, so this one is in a table that is not published.
+	// Hide the row from the relay by inserting it while its table is out of the publication.
 	pool := testkit.Pool(t, p.run.DSN)
 	for _, sql := range []string{
 		"ALTER PUBLICATION ebb_outbox_pub DROP TABLE ebb.outbox",

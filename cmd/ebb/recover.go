@@ -90,7 +90,8 @@ func (c *recoverCmd) Run(e *env) error {
 	return out.Err()
 }
 
-// session is like that of an operator's command, on connections that do not count as those of a role.
+// session opens an operator session with its own application name, so that its connections are not
+// mistaken for a running service.
 func (c *recoverCmd) session(e *env) (*service.Session, error) {
 	w := c.where
 	w.app = "ebb-recover"
@@ -149,8 +150,8 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	}
 }
 
-// printManualSteps lists the steps that require operator action. Undos that depend on a future cancel
-// are only counted, since there can be one for every restored order.
+// printManualSteps lists the steps that require operator action. Undos that depend on a future
+// cancel are only counted, since there can be one for every restored order.
 func printManualSteps(w io.Writer, steps []recovery.ManualStep) {
 	ifCanceled := map[string]int{}
 	for _, t := range steps {

@@ -24,7 +24,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// restored is a database that was restored, with Kafka, a registry, and a connector that streams.
+// restored is a fixture with a restored database, Kafka, a registry and a running connector.
 type restored struct {
 	t       *testing.T
 	connect *connecttest.Server
@@ -54,16 +54,16 @@ func startRestored(t *testing.T) *restored {
 	return r
 }
 
-// recover runs the command for the connector.
+// recover runs `ebb recover` with --connect.
 func (r *restored) recover(args ...string) (status int, stdout, stderr string) {
 	r.t.Helper()
 	return ebb(r.t, append(append([]string{"recover", "--connect", r.connect.URL}, r.args...), args...)...)
 }
 
-// killed runs it in a process that kills itself.
+// killed runs `ebb recover` in a child process that kills itself at the given failpoint.
 func (r *restored) killed(place string) {
 	r.t.Helper()
-	binary := harness.Build(r.t) // it may take longer than the command
+	binary := harness.Build(r.t) // build before the command's timeout starts
 	cmd := exec.CommandContext(testkit.Within(r.t), binary, append([]string{"recover", "--connect", r.connect.URL, "--reason", "restored"}, r.args...)...)
 	cmd.Env = append(os.Environ(), "EBB_FAILPOINTS="+place+"=kill")
 	out, err := cmd.CombinedOutput()
@@ -77,8 +77,9 @@ func (r *restored) state() connector.State {
 	return r.connect.Statuses[connector.DefaultName].Connector.State
 }
 
-// TestRecoverStopsTheConnector: it is stopped before the slot is changed, and its offsets are deleted before any role
-// starts, wherever the recovery is killed. It stays stopped until an operator resumes it.
+// TestRecover_StopsConnector checks that, wherever the recovery is killed, the connector is stopped
+// before the slot changes and its offsets are deleted before any service starts. It stays stopped
+// until an operator resumes it.
 func TestRecoverStopsTheConnector(t *testing.T) {
 	t.Parallel()
 	r := startRestored(t)
@@ -112,7 +113,7 @@ func TestRecoverStopsTheConnector(t *testing.T) {
 	require.Equal(t, connector.Running, r.state(), "a database that is well leaves the connector alone")
 }
 
-// TestRecoverNeedsTheConnector: a problem of the connector is reported before anything is changed.
+// Connector problems must be reported before anything is changed.
 func TestRecoverNeedsTheConnector(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
@@ -130,7 +131,8 @@ func TestRecoverNeedsTheConnector(t *testing.T) {
 	}
 }
 
-// TestRecoverWithoutTheConnector: the environment names Kafka Connect for every command, and the relay may stream without it.
+// EBB_CONNECT_URL applies to every command, even when the relay is streaming instead of Kafka
+// Connect, so --connect= must override it.
 func TestRecoverWithoutTheConnector(t *testing.T) {
 	t.Setenv("EBB_CONNECT_URL", "http://127.0.0.1:1")
 	r := startRestored(t)
@@ -140,7 +142,8 @@ func TestRecoverWithoutTheConnector(t *testing.T) {
 	require.Equal(t, connector.Running, r.state())
 }
 
-// With consumers and the compensator down, no committed offset shows that the database was restored.
+// With consumers and the compensator down, no committed offset shows that the database was
+// restored.
 func TestRecover_RestoresAnOrderThatNoServiceHasRead(t *testing.T) {
 	t.Parallel()
 	r := startRestored(t)

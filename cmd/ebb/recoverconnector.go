@@ -35,7 +35,7 @@ func printRecovered(w io.Writer, r recovery.Result) {
 	lost := r.Reason != "" || len(r.Stream.Reasons) > 0
 	switch c := r.Connector; {
 	case c == nil, !lost && c.State != connector.Stopped:
-	case !lost: // an earlier recovery may have been killed at its end, or the relay streams
+	case !lost: // a prior recovery was killed just before exiting, or the relay is streaming
 		fmt.Fprintf(w, "connector %s is stopped: `ebb relay --hand-back` lets it go on from the slot, if the relay is not to stream\n", c.Name)
 	case c.Forgotten:
 		fmt.Fprintf(w, "connector %s is stopped and has forgotten its offsets: `ebb connector restart` lets it go on from the slot, unless the relay streams\n", c.Name)

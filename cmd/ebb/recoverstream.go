@@ -9,7 +9,8 @@ import (
 	"github.com/ebbline/ebb/saga/service"
 )
 
-// infrastructure finds the addresses. The servers of an `ebb up` that has ended are started until stop is called.
+// infrastructure resolves the server addresses. If they belong to an `ebb up` that has exited, it
+// runs the embedded servers until stop is called.
 func (c *recoverCmd) infrastructure(e *env) (stop func(), err error) {
 	if err := c.fill(true, true); err != nil {
 		return nil, err
@@ -42,7 +43,7 @@ func (c *recoverCmd) infrastructure(e *env) (stop func(), err error) {
 	}, nil
 }
 
-// stream returns the configuration of the way from the outboxes to Kafka.
+// stream returns the configuration for republishing outbox events to Kafka.
 func (c *recoverCmd) stream(e *env, s *service.Session, since time.Time) republish.Config {
 	return republish.Config{
 		Pool: s.Pool, Topics: topicSpecs(c.partitions(), 0), Since: since,

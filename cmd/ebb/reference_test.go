@@ -20,7 +20,8 @@ func model(t *testing.T) *kong.Application {
 	return parser.Model
 }
 
-// TestReferenceIsThatOfTheBinary checks that docs/reference/cli.md has every command and flag, and no others.
+// TestReference_MatchesBinary checks that docs/reference/cli.md lists exactly the binary's commands
+// and flags.
 func TestReferenceIsThatOfTheBinary(t *testing.T) {
 	t.Parallel()
 	const begin, end = "<!-- commands -->\n", "<!-- end of commands -->\n"
@@ -47,7 +48,8 @@ func TestReferenceHasEveryExitCode(t *testing.T) {
 	}
 }
 
-// TestCommandsHaveHelp: every command and every flag has a description, and commands for people have an example.
+// TestCommands_HaveHelp checks that every command and flag has a description, and that operator
+// commands have an example.
 func TestCommandsHaveHelp(t *testing.T) {
 	t.Parallel()
 	for _, n := range model(t).Leaves(true) {
@@ -65,7 +67,7 @@ func TestCommandsHaveHelp(t *testing.T) {
 	}
 }
 
-// commandsText returns every command with its arguments and flags.
+// commandsText renders every command, with its arguments and flags, as Markdown.
 func commandsText(app *kong.Application) string {
 	var b strings.Builder
 	b.WriteString("\nFlags of every command:\n\n")

@@ -8,10 +8,11 @@ import (
 	"github.com/ebbline/ebb/saga/inbox"
 )
 
-// problem is why changes are answered with 503.
+// problem describes why a write is rejected with 503.
 type problem struct{ kind, title, detail string }
 
-// changesOnceOpen responds to changes with the problem until check returns none. Reads are served.
+// changesOnceOpen rejects writes with the given problem until check returns nil. Reads are always
+// served.
 func changesOnceOpen(next http.Handler, check func(context.Context) error, why problem) http.Handler {
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet || r.Method == http.MethodHead || check(r.Context()) == nil {
@@ -28,18 +29,18 @@ func changesOnceOpen(next http.Handler, check func(context.Context) error, why p
 	})
 }
 
-// publishing holds the flags of roles that write events.
+// publishing holds the flags for services that publish events.
 type publishing struct {
 	SchemaFile string `help:"Keep what the schema registry has answered in this file, to start on it while the registry is unavailable." env:"EBB_SCHEMA_FILE" placeholder:"FILE" type:"path"`
 }
 
-// on returns the addresses with the file of known schemas.
+// on returns w with the schema cache file set.
 func (p publishing) on(w where) where {
 	w.schemaFile = p.SchemaFile
 	return w
 }
 
-// recordFlags describe the records of an outbox that is not Ebb's.
+// recordFlags describes the record format of an external outbox.
 type recordFlags struct {
 	HeaderID      string `help:"Header of the event's id." default:"id" env:"EBB_HEADER_ID" placeholder:"NAME"`
 	HeaderType    string `help:"Header of the event's type." default:"eventType" env:"EBB_HEADER_TYPE" placeholder:"NAME"`

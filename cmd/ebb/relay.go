@@ -60,7 +60,7 @@ func (c *relayCmd) Run(e *env) error {
 	return e.runService("relay", c.DSN, &g, ops)
 }
 
-// addRelay adds the relay with its metrics and its readiness.
+// addRelay adds the relay to g and registers its metrics and readiness check.
 func addRelay(g *lifecycle.Group, ops *lifecycle.Ops, dsn, slot string, at service.Kafka, guard *dbidentity.Checker, log *slog.Logger) error {
 	latency := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "ebb_commit_to_kafka_seconds",
 		Help: "From the commit of an event to its record in Kafka.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 15)})
@@ -77,7 +77,7 @@ func addRelay(g *lifecycle.Group, ops *lifecycle.Ops, dsn, slot string, at servi
 	return nil
 }
 
-// takeover holds the flags with which the relay replaces a connector.
+// takeover holds the flags for switching between the connector and the relay.
 type takeover struct {
 	Takeover bool `help:"Stop Debezium's connector and stream from its slot, with the same ids; --hand-back undoes it." xor:"takeover"`
 	HandBack bool `help:"Let the connector go on from the slot, once the relay has ended; then end." xor:"takeover"`
@@ -94,7 +94,7 @@ Examples:
   ebb relay --hand-back --connect http://127.0.0.1:8083`
 }
 
-// takeOver stops the connector and lets the relay begin at the slot's position.
+// takeOver stops the connector and prepares the relay to start at the slot's position.
 func (c *relayCmd) takeOver(e *env, at service.Kafka) error {
 	client, err := c.client()
 	if err != nil {
@@ -112,7 +112,8 @@ func (c *relayCmd) takeOver(e *env, at service.Kafka) error {
 	if err := connector.AwaitSlotFree(ctx, c.DSN, c.Slot); err != nil {
 		return err
 	}
-	// The connector has moved the slot, so everything before it is in Kafka. Any other refusal remains.
+	// The connector advanced the slot, so everything before that position is already in Kafka. Any
+	// other preflight rejection is still an error.
 	cfg := relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: at.Brokers, KafkaOptions: at.Options}
 	err = relay.Preflight(ctx, cfg)
 	var refused *relay.RefusedError
@@ -125,7 +126,7 @@ func (c *relayCmd) takeOver(e *env, at service.Kafka) error {
 	return failpoint.Hit("takeover.accepted")
 }
 
-// streamingError means that the relay still streams.
+// streamingError indicates that the relay is still streaming.
 type streamingError struct{ slot string }
 
 func (e *streamingError) Error() string {

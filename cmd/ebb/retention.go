@@ -17,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// keeping holds the retention.
+// keeping holds the retention period flag.
 type keeping struct {
 	Keep time.Duration `help:"How long finished orders are kept here, with their events, requests, replies and outbox rows. Later they cannot be undone or replayed any more." default:"2160h"`
 }
@@ -26,7 +26,8 @@ func (k keeping) config(pool *pgxpool.Pool, slot string, log *slog.Logger, outbo
 	return retention.Config{Pool: pool, Slot: slot, Outboxes: append(cdc.DefaultTables(), outboxes...), Keep: k.Keep, Logger: log}
 }
 
-// addRetention creates the partitions of the coming days and deletes what is old, every hour.
+// addRetention adds an hourly task that creates partitions for the upcoming days and deletes
+// expired data.
 func addRetention(g *lifecycle.Group, store *sagastore.Store, cfg retention.Config, log *slog.Logger) error {
 	old, err := retention.New(cfg)
 	if err != nil {
@@ -52,7 +53,7 @@ type retentionCmd struct {
 	outboxFlags
 }
 
-// outboxFlags hold the outboxes and the slot that streams them.
+// outboxFlags names the outboxes and the slot that streams them.
 type outboxFlags struct {
 	slotFlag
 	Outbox []string `help:"Look after this outbox too." placeholder:"SCHEMA.TABLE"`

@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A slot that `ebb migrate` creates does not have the rows that exist already.
+// A slot created by `ebb migrate` does not stream preexisting rows.
 func TestRetentionKeepsRowsThatTheSlotHasNotSeen(t *testing.T) {
 	t.Parallel()
 	dsn, slot := testkit.DB(t), testkit.Name(t, "slot")

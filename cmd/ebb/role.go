@@ -12,10 +12,10 @@ import (
 	"github.com/ebbline/ebb/saga/service"
 )
 
-// grace bounds the work after a stop, except requests and calls in flight, which have their own setting.
+// grace is the timeout for shutdown work. In-flight requests and calls have a separate setting.
 const grace = 10 * time.Second
 
-// served holds the settings of the HTTP servers of a role.
+// served holds the flags for a service's HTTP servers.
 type served struct {
 	Ops string `help:"Address of health, readiness and metrics, for operators." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
 	hostsFlag
@@ -27,13 +27,14 @@ type hostsFlag struct {
 	Hosts []string `help:"Names by which clients know this server, such as orders.example.com. IP addresses, names without a dot, and the domains internal and svc need none." env:"EBB_HOSTS" placeholder:"NAME"`
 }
 
-// serve adds the role's HTTP server for operators to the group.
+// serve adds the service's health and metrics server to g.
 func (v served) serve(e *env, g *lifecycle.Group, ops *lifecycle.Ops) error {
 	return v.listen(e, g, "ops", v.Ops, ops.Handler())
 }
 
-// frugal collects garbage twice as often as by default, unless GOGC is set: there are many processes of one role each,
-// with a small live heap, and half of their memory was garbage.
+// frugal lowers the GC target to half of Go's default, unless GOGC is set. A deployment runs many
+// single-service processes with small live heaps, and at the default half of their memory was
+// garbage.
 func frugal() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(50)
@@ -53,7 +54,7 @@ func onceTrue(check func(ctx context.Context) error) func(ctx context.Context) e
 	}
 }
 
-// every calls f at once and then at every interval until ctx ends.
+// every calls f immediately and then at interval d until ctx is canceled.
 func every(ctx context.Context, d time.Duration, f func()) {
 	tick := time.NewTicker(d)
 	defer tick.Stop()

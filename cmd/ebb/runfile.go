@@ -8,12 +8,13 @@ import (
 	"github.com/ebbline/ebb/internal/runfile"
 )
 
-// dataFolder is the data folder of a running Ebb.
+// dataFolder holds the flag that locates the data directory of a running Ebb.
 type dataFolder struct {
 	Data string `help:"Folder of a running ebb up to take missing addresses from; by default also the .ebb of the folders above." default:".ebb" env:"EBB_DATA" type:"path"`
 }
 
-// missing returns the error for a missing address, with both ways to set it.
+// missing returns the usage error for an unset address, naming both the flag and the environment
+// variable.
 func (p dataFolder) missing(flag, variable string) error {
 	above := ""
 	if here, err := os.Getwd(); err == nil && p.Data == filepath.Join(here, ".ebb") {
@@ -23,7 +24,8 @@ func (p dataFolder) missing(flag, variable string) error {
 		runfile.Path(p.Data), above, variable, variable, flag)}
 }
 
-// resolve returns the URL of a server: the given one, or that in the run file. from says where it is from, for errors.
+// resolve returns url if it is set, and the server's URL from the run file otherwise. from
+// describes the source of the URL for error messages.
 func (p dataFolder) resolve(server, url, variable string, in func(runfile.File) string) (base, from string, err error) {
 	if url != "" {
 		return url, addressFrom(variable, url), nil

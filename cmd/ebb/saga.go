@@ -75,7 +75,7 @@ func (c *sagaListCmd) Run(e *env) error {
 	})
 }
 
-// progress returns how many steps are settled.
+// progress formats the number of finished steps out of the total.
 func progress(steps []sagastore.StepView) string {
 	settled := 0
 	for _, t := range steps {
@@ -117,7 +117,7 @@ func (c *sagaShowCmd) Run(e *env) error {
 	return list(e, sagas, printSagas)
 }
 
-// explain adds to sagas what they wait for, and the attempts of their steps.
+// explain annotates sagas with their wait reasons and step attempts.
 func (r *reader) explain(ctx context.Context, sagas []sagastore.SagaView, brief bool) error {
 	if err := inspect.Explain(ctx, r.pool, r.store, sagas); err != nil {
 		return err

@@ -13,14 +13,15 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// sagaMove holds the arguments of a command for a whole saga.
+// sagaMove holds the arguments of commands that act on a whole saga.
 type sagaMove struct {
 	where
 	ID     string `arg:"" help:"Id of the saga, or of its order if that names one saga only."`
 	Reason string `help:"Why; it is kept with the move." required:"" placeholder:"TEXT"`
 }
 
-// act runs a command on the saga with the id, or on the order's only saga that it applies to.
+// act applies r to the saga identified by c.ID. If c.ID is an order ID, exactly one of the order's
+// sagas must match.
 func (c *sagaMove) act(e *env, has func(sagastore.SagaView) bool, r resolve.Request) (saga.ID, error) {
 	if err := r.Validate(); err != nil {
 		return saga.ID{}, err
@@ -40,7 +41,7 @@ func (c *sagaMove) act(e *env, has func(sagastore.SagaView) bool, r resolve.Requ
 	return id, nil
 }
 
-// make runs the command and prints the result. says is what happens to the saga.
+// make applies the action and prints the result. says describes the effect on the saga.
 func (c *sagaMove) make(e *env, action inspect.Action, says string) error {
 	id, err := c.act(e, func(sagastore.SagaView) bool { return true }, resolve.Request{Action: action})
 	if err != nil {
@@ -51,19 +52,19 @@ func (c *sagaMove) make(e *env, action inspect.Action, says string) error {
 	})
 }
 
-// stepMove holds the arguments of a command for a step.
+// stepMove holds the arguments of commands that act on a single step.
 type stepMove struct {
 	sagaMove
 	Destination string `arg:"" help:"Destination of the step."`
 	Direction   string `arg:"" help:"do or undo." enum:"do,undo" default:"do" optional:""`
 }
 
-// in reports whether the saga has the step.
+// in reports whether s contains the selected step.
 func (c *stepMove) in(s sagastore.SagaView) bool {
 	return slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Destination == c.Destination && t.Direction == c.Direction })
 }
 
-// move is the output of an operator's command.
+// move is the output of an operator action.
 type move struct {
 	Saga        string `json:"saga"`
 	Destination string `json:"destination,omitempty"`
@@ -71,7 +72,7 @@ type move struct {
 	Action      string `json:"action"`
 }
 
-// replyFlags hold a reply of the destination that was received outside of Ebb.
+// replyFlags supplies a destination response that was obtained outside of Ebb.
 type replyFlags struct {
 	Reply  string `help:"File with the body of the destination's answer, - for standard input: the undo request and later steps are made of it." placeholder:"FILE" type:"existingfile"`
 	Status int    `help:"Status of that answer; 200 by default." placeholder:"CODE"`
@@ -79,7 +80,7 @@ type replyFlags struct {
 	WithoutReply bool `help:"There is no such answer: if the saga is undone, the undo has to be done by hand."`
 }
 
-// maxReply is the size limit of a destination's reply.
+// maxReply is the maximum size of a destination response in bytes.
 const maxReply = 1 << 20
 
 func (f replyFlags) read() ([]byte, error) {

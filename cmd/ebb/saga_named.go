@@ -12,8 +12,8 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// sagaMeant returns the one saga that a command applies to. It returns an error if there are several, since the command
-// cannot be reverted.
+// sagaMeant returns the saga that a command targets. It returns an error if several match, because
+// the command is irreversible.
 func sagaMeant(ctx context.Context, store *sagastore.Store, name string, has func(sagastore.SagaView) bool) (saga.ID, error) {
 	views, err := inspect.Sagas(ctx, store, name)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// Commands accept an order's id only if the order has one matching saga.
+// Commands accept an order ID only if the order has exactly one matching saga.
 func TestSagaMovesTakeAnOrdersID(t *testing.T) {
 	t.Parallel()
 	dsn, kafka := testkit.DB(t, sagastore.Migrate), stream.New(t, 1)

@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// printSagas prints sagas with their steps, attempts and waits.
+// printSagas prints sagas with their steps, attempts and wait reasons.
 func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 	for i, s := range sagas {
 		if i > 0 {
@@ -21,7 +21,7 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 		}
 		fmt.Fprintf(w, "saga %s  %s of order %s, version %d  %s\n", s.ID, s.EventType, plain(s.AggregateID), s.Version, s.State)
 		fmt.Fprintf(w, "  begun %s, moved %s\n", stamp(s.CreatedAt), stamp(s.UpdatedAt))
-		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.State == saga.Parked.String() }) { // else the step says it
+		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.State == saga.Parked.String() }) { // a parked step prints this itself
 			printLine(w, "  ", "attention", s.Attention)
 		}
 		printLine(w, "  ", "reason", s.Reason)
@@ -44,7 +44,7 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 	}
 }
 
-// printLine prints a labelled text, if there is one.
+// printLine prints a labeled line unless text is empty.
 func printLine(w io.Writer, indent, label, text string) {
 	if text != "" {
 		fmt.Fprintf(w, "%s%s: %s\n", indent, label, plain(text))
@@ -62,7 +62,8 @@ func printRequest(w io.Writer, r *sagastore.RequestView) {
 	}
 }
 
-// printStepLine prints a step of a saga and its position in the order of completion, which undo reverses.
+// printStepLine prints a step and its position in completion order. Steps are undone in the reverse
+// of that order.
 func printStepLine(w io.Writer, all []sagastore.StepView, t sagastore.StepView) {
 	line := fmt.Sprintf("  %-14s %-4s %-10s", t.Destination, t.Direction, t.State)
 	if t.Seq > 0 {
@@ -77,7 +78,7 @@ func printStepLine(w io.Writer, all []sagastore.StepView, t sagastore.StepView) 
 	fmt.Fprintln(w, trimRight(line))
 }
 
-// completedBy returns the position of the step in the order of completion, among steps of the same direction.
+// completedBy returns t's position in completion order among steps with the same direction.
 func completedBy(all []sagastore.StepView, t sagastore.StepView) (n int) {
 	for _, other := range all {
 		if other.Direction == t.Direction && other.Seq > 0 && other.Seq <= t.Seq {
@@ -102,7 +103,7 @@ func ordinal(n int) string {
 	return strconv.Itoa(n) + end
 }
 
-// shownAttempts bounds the printed attempts of a step: after an outage a step has very many.
+// shownAttempts limits the attempts printed per step, because an outage can produce a large number.
 const shownAttempts = 20
 
 func printAttempts(w io.Writer, begun time.Time, attempts []sagastore.AttemptView) {
@@ -115,7 +116,8 @@ func printAttempts(w io.Writer, begun time.Time, attempts []sagastore.AttemptVie
 	}
 }
 
-// printAttempt prints an attempt with the time since the saga began. The JSON has the absolute time.
+// printAttempt prints an attempt with its offset from the start of the saga. JSON output uses the
+// absolute time.
 func printAttempt(w io.Writer, begun time.Time, a sagastore.AttemptView) {
 	status := "no reply"
 	if a.Status > 0 {
@@ -140,7 +142,7 @@ func printAttempt(w io.Writer, begun time.Time, a sagastore.AttemptView) {
 
 func round(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
 
-// fine formats a duration to a tenth of a millisecond.
+// fine formats d rounded to 0.1 ms.
 func fine(d time.Duration) string { return d.Round(100 * time.Microsecond).String() }
 
 func micros(n int64) time.Duration { return time.Duration(n) * time.Microsecond }

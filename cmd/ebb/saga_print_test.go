@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// The reason for a refusal is in the destination's reply, not in its status.
+// The reason for a rejection is in the response body, not the status code.
 func TestASagaShowsWhatWasAnswered(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", 1000)

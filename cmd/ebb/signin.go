@@ -13,13 +13,14 @@ import (
 	"github.com/ebbline/ebb/saga/service"
 )
 
-// access holds the flags that say who may use the order API and the console.
+// access holds the access control flags for the order API and the console.
 type access struct {
 	Users       string `help:"File of who may use the order API and the console, and how they sign in." env:"EBB_USERS" placeholder:"FILE" type:"path"`
 	AllowAnyone bool   `help:"Without --users: serve other addresses than loopback, too. Anyone who reaches them may do everything." env:"EBB_ALLOW_ANYONE"`
 }
 
-// gate returns what signs users in at the address. Without users it has to be a loopback address, unless the flag allows others.
+// gate returns the authentication gate for addr. Without --users, addr must be a loopback address
+// unless --allow-anyone is set.
 func (a access) gate(e *env, addr string) (*signin.Gate, error) {
 	if a.Users == "" && !a.AllowAnyone && addr != "" && !loopback(addr) {
 		return nil, &usageError{fmt.Errorf("--http %s: there are no users, and anyone who reaches this address could do everything; "+
@@ -37,7 +38,8 @@ func (a access) gate(e *env, addr string) (*signin.Gate, error) {
 	return g, nil
 }
 
-// public returns the handler of an address for clients: the health of the process for everybody, and h for users.
+// public returns the client-facing handler. It serves health checks without authentication, and h
+// to authenticated users.
 func public(s *service.Session, g *signin.Gate, ops *lifecycle.Ops, h http.Handler) http.Handler {
 	g.Revocations = signin.PostgresRevocations{Pool: s.Pool}
 	mux := http.NewServeMux()
@@ -46,7 +48,8 @@ func public(s *service.Session, g *signin.Gate, ops *lifecycle.Ops, h http.Handl
 	return mux
 }
 
-// orderUser returns who sends a request to the order API, or why they may not.
+// orderUser returns the name of the user making an order API request, or an error if the user is
+// not authorized.
 func orderUser(r *http.Request) (string, error) {
 	least := signin.Operator
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
@@ -59,20 +62,20 @@ func orderUser(r *http.Request) (string, error) {
 	return u.Name, signin.Require(r.Context(), least)
 }
 
-// loopback reports whether only this machine reaches the address.
+// loopback reports whether addr is a loopback address.
 func loopback(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	ip := net.ParseIP(host)
 	return err == nil && (host == "localhost" || ip != nil && ip.IsLoopback())
 }
 
-// action returns what is kept with a change that a command makes.
+// action returns the audit information for a change made by this command.
 func (e *env) action(reason string) sagastore.Action {
 	return sagastore.Action{Who: e.by, Reason: reason}
 }
 
-// account returns who runs the command, as far as the system knows. In a container that is an account that anybody may use, so that the
-// machine belongs to the name.
+// account returns the OS user running the command. It includes the host name because accounts in
+// containers are shared.
 func account() string {
 	name := os.Getenv("SUDO_USER")
 	if u, err := user.Current(); err == nil && name == "" {

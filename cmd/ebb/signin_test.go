@@ -27,7 +27,8 @@ func TestWithoutUsersOnlyLoopback(t *testing.T) {
 	require.Contains(t, stderr, "--users: stat /nowhere")
 }
 
-// TestUsersOfARunningEbb: who does not sign in learns nothing, a viewer changes nothing, and a change has the name of who made it.
+// TestAuth_EnforcesRoles checks that unauthenticated clients cannot read, viewers cannot write, and
+// changes are attributed to the user who made them.
 func TestUsersOfARunningEbb(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "users.yaml")
@@ -63,7 +64,7 @@ func TestUsersOfARunningEbb(t *testing.T) {
 	} {
 		require.Equal(t, c.status, send(c.token, c.method, c.path, c.body), "%q %s %s", c.token, c.method, c.path)
 	}
-	testkit.Eventually(t, func() (bool, string) { // a cancel before that has another reason
+	testkit.Eventually(t, func() (bool, string) { // an earlier cancel would record a different reason
 		status, _, stderr := ebb(t, "saga", "show", "1", "--data", p.data)
 		return status == exitOK, stderr
 	})

@@ -65,13 +65,14 @@ func openSimulator(e *env, ledger string, quiet, sync bool) (*simulator.Simulato
 	return simulator.Open(cfg)
 }
 
-// simulatorAddress is the address of the simulated destinations.
+// simulatorAddress holds the flags that locate the simulator.
 type simulatorAddress struct {
 	dataFolder
 	URL string `help:"Simulated destinations, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL" name:"url"`
 }
 
-// simulator returns a client of the given simulated destinations, or of those in the run file.
+// simulator returns a client for the simulator at the given address, defaulting to the one in the
+// run file.
 func (e *env) simulator(at simulatorAddress) (*simulator.Client, error) {
 	base, from, err := at.resolve("the simulator", at.URL, "EBB_SIMULATOR_URL", func(r runfile.File) string { return r.Simulator })
 	if err != nil {
@@ -176,7 +177,7 @@ func (c *simulatorRatesCmd) Run(e *env) error {
 	return one(e, now, printSettings)
 }
 
-// change parses the flags and reports all problems at once.
+// change parses the flags into settings, reporting all errors together.
 func (c *simulatorRatesCmd) change() (simulator.Settings, error) {
 	var problems []error
 	rate := func(text string) simulator.Rate {

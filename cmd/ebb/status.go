@@ -14,13 +14,13 @@ import (
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
-// statusFlags say where to look for what is wrong.
+// statusFlags holds the flags that locate the pipeline to inspect.
 type statusFlags struct {
 	where
 	slotFlag
 }
 
-// open opens the saga store and returns how to read the pipeline.
+// open opens the saga store and returns the configuration for reading the pipeline's status.
 func (c *statusFlags) open(e *env) (*reader, inspect.StatusConfig, error) {
 	if err := c.fill(false, false); err != nil {
 		return nil, inspect.StatusConfig{}, err

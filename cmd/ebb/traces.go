@@ -16,7 +16,7 @@ import (
 // traced reports whether traces are exported.
 func traced() bool { return tracecontext.Collector(os.Getenv) != "" }
 
-// addTraces exports the traces of finished sagas, if a collector is named.
+// addTraces adds a trace exporter for finished sagas if a collector is configured.
 func addTraces(e *env, g *lifecycle.Group, w where, pool *pgxpool.Pool, at service.Kafka) error {
 	collector, err := traces.NewCollector(os.Getenv)
 	if err != nil {

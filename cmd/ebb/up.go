@@ -85,7 +85,7 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 		e.log = e.logTo(log)
 		fmt.Fprintf(e.stdout, "starting; the log is in %s\n", log.Name())
 	}
-	// Open the addresses before the database is started, which takes long.
+	// Open the listeners first, because starting the database is slow.
 	at, err := c.listen(e.ctx)
 	defer at.close()
 	if err != nil {
@@ -107,7 +107,8 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	return interrupted(e.ctx, c.serve(e, in, set, at, gate))
 }
 
-// interrupted returns nil for an end by a signal, even during the start.
+// interrupted returns nil if err was caused by a shutdown signal, including during startup, and err
+// otherwise.
 func interrupted(ctx context.Context, err error) error {
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		return nil
@@ -124,7 +125,7 @@ func (c *upCmd) openLog() (*os.File, error) {
 	return os.OpenFile(filepath.Join(c.Data, "ebb.log"), flags, 0o600)
 }
 
-// listeners holds the open addresses; simulator and pprof may be nil.
+// listeners holds the open listeners. simulator and pprof may be nil.
 type listeners struct{ api, ops, simulator, pprof net.Listener }
 
 func (c *upCmd) listen(ctx context.Context) (l listeners, err error) {
@@ -145,7 +146,8 @@ func (c *upCmd) listen(ctx context.Context) (l listeners, err error) {
 	return l, err
 }
 
-// listen opens the address in the flag. Without one it opens the default address, or a free port if that is in use.
+// listen listens on the given address. If none is given, it uses the default, falling back to a
+// free port if that is in use.
 func listen(ctx context.Context, given, usual, flag string) (net.Listener, error) {
 	if given != "" {
 		return lifecycle.Listen(ctx, given, flag)
@@ -164,7 +166,8 @@ func (l listeners) close() {
 	}
 }
 
-// serve runs all roles on the started infrastructure until a signal, the end of the demo, or the failure of a part.
+// serve runs all services on the running infrastructure until a signal arrives, the demo finishes,
+// or a component fails.
 func (c *upCmd) serve(e *env, in *infra, set []*config.Spec, at listeners, gate *signin.Gate) error {
 	here := where{DSN: in.run.DSN, Brokers: in.run.Brokers, Registry: in.run.Registry}
 	here.embedded.kafka, here.embedded.registry = true, true
@@ -191,7 +194,7 @@ func (c *upCmd) serve(e *env, in *infra, set []*config.Spec, at listeners, gate 
 		}
 		defer sm.Close()
 		ops.Check("simulator", func(context.Context) error { return sm.Err() })
-		// The simulated destinations outlive the roles that call them, so that calls in flight get a response.
+		// The simulator outlives the services that call it, so that in-flight calls get a response.
 		stopSimulator := background(e, "simulator", func(ctx context.Context) error {
 			return lifecycle.Serve(ctx, at.simulator, sm.Handler(), time.Second, c.Hosts...)
 		})
@@ -233,7 +236,7 @@ func applyAll(e *env, s *service.Session, set []*config.Spec) error {
 		return err
 	}
 	if destinations.Ambiguous(set, registered) {
-		return nil // the consumers hold the file and report it, as under `ebb consumer`
+		return nil // consumers hold back and report the file, as with `ebb consumer`
 	}
 	changes, err := destinations.Apply(e.ctx, s.Store, set, sagastore.Replace)
 	if err != nil {
@@ -247,7 +250,8 @@ func applyAll(e *env, s *service.Session, set []*config.Spec) error {
 	return nil
 }
 
-// background runs a function outside the group. The returned function stops it and waits.
+// background calls run in a goroutine outside the group. The returned function cancels it and waits
+// for it to exit.
 func background(e *env, name string, run func(ctx context.Context) error) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(e.ctx))
 	done := make(chan struct{})
@@ -291,9 +295,9 @@ func (c *upCmd) addRoles(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.Serve
 	return nil
 }
 
-// lookup resolves references as usual, and the addresses of the shipped destinations to the simulated ones unless the
-// environment sets them. It does so for no other destination: the simulator answers unknown calls with 404, which would
-// refuse an order or count as undone.
+// lookup is like config.OSLookup, but the URLs of the bundled destinations default to the
+// simulator. Other destinations get no default because the simulator responds to unknown calls with
+// 404, which would reject an order or count as a successful undo.
 func lookup(simulated string) config.Lookup {
 	ours := map[string]bool{}
 	for _, name := range simulator.Destinations() {
@@ -310,8 +314,8 @@ func lookup(simulated string) config.Lookup {
 	return out
 }
 
-// loadDestinations reads the folder, or the embedded files if the default folder does not exist, so that the binary
-// runs anywhere.
+// loadDestinations loads the destination files in dir. If the default directory does not exist, it
+// uses the embedded files so that the binary runs anywhere.
 func loadDestinations(dir string) ([]*config.Spec, error) {
 	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && strings.HasSuffix(filepath.ToSlash(dir), "consumers") {
 		return shippedDestinations()
@@ -319,7 +323,8 @@ func loadDestinations(dir string) ([]*config.Spec, error) {
 	return config.LoadDir(dir)
 }
 
-// sayWhatIsOpen prints at the end which sagas continue at the next start.
+// sayWhatIsOpen prints, at shutdown, the number of unfinished sagas that will resume on the next
+// start.
 func (c *upCmd) sayWhatIsOpen(e *env, s *service.Session) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(e.ctx), grace)
 	defer cancel()

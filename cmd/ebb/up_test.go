@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// taken returns an address that is in use until the test ends.
+// taken returns an address that is in use for the duration of the test.
 func taken(t *testing.T) string {
 	t.Helper()
 	ln, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -89,7 +89,7 @@ func TestFolderOfAnotherUserIsLeftAlone(t *testing.T) {
 	require.Equal(t, "ebb: "+dir+" was made by another user: remove it, or choose another folder with --data\n", stderr)
 }
 
-// Every start of the demo creates new orders, and the terminal shows only those.
+// Each demo run creates new orders and prints only those.
 func TestEveryDemoSendsNewOrders(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

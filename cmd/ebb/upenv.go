@@ -8,8 +8,8 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// rejectUnusedSettings returns a usage error if environ has a setting of another command that
-// `ebb up` does not apply. Other variables are left alone: destination files may refer to them.
+// rejectUnusedSettings returns a usage error if environ sets a variable that other commands use but
+// `ebb up` would ignore. Unknown variables are allowed because destination files may refer to them.
 func rejectUnusedSettings(command *kong.Context, environ []string) error {
 	var known, applied, unused []string
 	for _, node := range command.Model.Leaves(false) {

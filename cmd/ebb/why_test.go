@@ -32,8 +32,9 @@ compensation_hold: { count: 1, percent: 1 }
 `
 )
 
-// In an outage 411 orders waited "for a free place at the consumer". Each cause is planted here from outside; the same sentence is on the saga, in
-// the list and in the doctor, and the command that it names helps.
+// During one outage, 411 orders were reported as waiting "for a free place at the consumer". This
+// test triggers each cause externally, then checks that `ebb saga show`, `ebb saga list`, `ebb why`
+// and `ebb status` give the same explanation and that the suggested command resolves it.
 func TestEveryWaitingOrderSaysWhy(t *testing.T) {
 	t.Parallel()
 	files := t.TempDir()
@@ -52,12 +53,12 @@ func TestEveryWaitingOrderSaysWhy(t *testing.T) {
 		}
 		return ids
 	}
-	// show prints a saga, or the error while its event has not been read.
+	// show returns the output of `ebb saga show`, which is an error until the event is consumed.
 	show := func(id string) string {
 		_, text, stderr := ebb(t, "saga", "show", id, "--data", p.data)
 		return text + stderr
 	}
-	// says waits until the saga shows a sentence that matches, and returns the command below it.
+	// says waits until the saga shows a matching explanation and returns the suggested command.
 	says := func(id, sentence string) string {
 		t.Helper()
 		var next string
@@ -138,7 +139,7 @@ func TestEveryWaitingOrderSaysWhy(t *testing.T) {
 	save("crm", partnerFile)
 	status("a destination file has an error", false)
 
-	// Any id leads to the order.
+	// Any related ID resolves to the order.
 	done := p.ended("kim", "7")
 	order := strconv.FormatInt(done.Order.ID, 10)
 	effects := p.lines("simulator", "ledger", "--order", order, "--destination", "billing")

@@ -14,7 +14,7 @@ var errUnauthenticated = errors.New("not signed in")
 // authenticate returns the user who sent a request, and logs every credential that it rejects. An
 // error other than errUnauthenticated means that the credentials could not be checked.
 func (g *Gate) authenticate(r *http.Request, u *users) (User, error) {
-	// The proxy comes first, because it may forward the password that it asked for.
+	// Check the proxy first, because it may forward the password from its own sign-in.
 	if u.Proxy != nil && len(r.Header.Values(u.Proxy.Header)) > 0 {
 		if name := u.Proxy.user(r); name != "" {
 			return g.identified(r, "proxy", u.named(name, nil)), nil
@@ -64,7 +64,7 @@ func (g *Gate) sessionUser(r *http.Request, u *users) (User, error) {
 	return g.identified(r, "session", user), nil
 }
 
-// identified returns a user whose identity is proven, and logs one who has no role.
+// identified returns the authenticated user, logging a failure if the user has no role.
 func (g *Gate) identified(r *http.Request, method string, user User) User {
 	if user.Role == NoRole {
 		g.logFailure(r, method, user.Name, "user has no role")

@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
-// newSession signs in and returns the session cookie, which the browser then forgets.
+// newSession signs in, removes the session cookie from the browser, and returns it.
 func (s *stack) newSession(t *testing.T) string {
 	t.Helper()
 	_, _, at := s.open(t, s.url)

@@ -13,27 +13,31 @@ import (
 
 // Config configures a Gate.
 type Config struct {
-	// UsersFile is described in docs/operations/sign-in.md. Empty: there are no users, and everybody may do everything.
+	// UsersFile is the path of the users file, described in docs/operations/sign-in.md. If empty,
+	// authentication is disabled and every request has full access.
 	UsersFile string
-	// Anyone is the name of everybody where there are no users.
+	// Anyone is the user name assigned to all requests when there is no users file.
 	Anyone string
-	// Revocations is required for OpenID Connect. It may be set after NewGate, before the first request.
+	// Revocations is required for OpenID Connect. It may be set after NewGate, before the first
+	// request.
 	Revocations Revocations
 	// Logger is required.
 	Logger *slog.Logger
 }
 
-// Gate lets requests of users through to the order API and the console, with the user in the context. Create it with NewGate.
+// Gate authenticates requests to the order API and the console, and adds the user to the request
+// context. Create it with NewGate.
 type Gate struct {
 	Config
 
 	mu      sync.Mutex
 	users   *users
-	read    os.FileInfo // of the file when it was read last
+	read    os.FileInfo // file info at the last load
 	failure string      // why the latest reload failed, if it did
 }
 
-// NewGate reads the users file. An error names the field and says what to write.
+// NewGate loads the users file and returns a Gate. Validation errors name the field and the
+// expected value.
 func NewGate(cfg Config) (*Gate, error) {
 	g := &Gate{Config: cfg}
 	if g.UsersFile == "" {
@@ -47,7 +51,8 @@ func NewGate(cfg Config) (*Gate, error) {
 	return g, err
 }
 
-// current returns the users, read again if the file has changed. A file with an error changes nothing.
+// current returns the users, reloading the file if it has changed. If the reload fails, the
+// previous users remain in effect.
 func (g *Gate) current() *users {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -82,7 +87,8 @@ func (g *Gate) Stale() bool {
 	return g.failure != ""
 }
 
-// Handler returns the handler that signs users in. It answers 401 itself; what a role may do is for next to decide.
+// Handler wraps next with authentication and responds with 401 to unauthenticated requests.
+// Authorization is left to next.
 func (g *Gate) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if g.UsersFile == "" {
@@ -109,10 +115,11 @@ func (g *Gate) Handler(next http.Handler) http.Handler {
 // because the browser would hold back the 401 to show a password dialog.
 const PollHeader = "Ebb-Poll"
 
-// ask asks for a sign-in. A browser that opens a page goes on to the identity provider, if there is one.
+// ask responds with an authentication challenge. Browser page loads are sent to the identity
+// provider, if one is configured.
 func (u *users) ask(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
 	if u.OpenID == nil && u.Proxy == nil && r.Header.Get(PollHeader) == "" {
-		w.Header().Set("WWW-Authenticate", `Basic realm="Ebb", charset="UTF-8"`) // browsers ask for a name and a password
+		w.Header().Set("WWW-Authenticate", `Basic realm="Ebb", charset="UTF-8"`) // triggers the browser's password prompt
 	} else {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="Ebb"`)
 	}
@@ -126,7 +133,8 @@ func (u *users) ask(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
 		answer(w, r, http.StatusServiceUnavailable, "The identity provider does not answer. Try again.", "/")
 		return
 	}
-	// No redirect: the console's form-action forbids one to another site after its search form.
+	// Use Refresh because the console's form-action policy blocks a cross-site redirect after the
+	// search form is submitted.
 	w.Header().Set("Refresh", "0; url="+provider)
 	answer(w, r, http.StatusUnauthorized, "You are not signed in.", provider)
 }
@@ -141,7 +149,8 @@ var page = template.Must(template.New("page").Parse(`<!doctype html>
 </html>
 `))
 
-// answer writes a sentence: as a problem (RFC 9457) for callers of an API, and otherwise as a page with a link to sign in.
+// answer writes text as RFC 9457 problem details for API clients, and otherwise as a page with a
+// sign-in link.
 func answer(w http.ResponseWriter, r *http.Request, status int, text, link string) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")

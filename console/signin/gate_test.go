@@ -46,7 +46,8 @@ func (r *revocations) IsRevoked(_ context.Context, id string) (bool, error) {
 
 func hash(token string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(token))) }
 
-// protected is a service behind a Gate. It answers with the user, and with 403 to a change by a viewer.
+// protected returns a handler behind a Gate. It echoes the user, and responds with 403 if a viewer
+// attempts a write.
 func protected(t *testing.T, path string) http.Handler {
 	t.Helper()
 	return protectedBy(t, config(path))
@@ -70,7 +71,7 @@ func protectedBy(t *testing.T, cfg signin.Config) http.Handler {
 	}))
 }
 
-// send sends a request from 192.0.2.1 with the headers, given as names and values.
+// send sends a request from 192.0.2.1. headers holds alternating names and values.
 func send(h http.Handler, method, path string, headers ...string) (int, string, http.Header) {
 	r := httptest.NewRequest(method, path, nil)
 	for i := 0; i < len(headers); i += 2 {
@@ -125,7 +126,7 @@ func TestTokens(t *testing.T) {
 	require.Equal(t, "application/problem+json", header.Get("Content-Type"))
 	require.Contains(t, text, `"status":401`)
 
-	// A changed file counts at once, and one with an error changes nothing.
+	// Changes to the file take effect immediately, and an invalid file is ignored.
 	require.NoError(t, os.WriteFile(path, []byte("users: [{ name: bob, role: boss }]"), 0o600))
 	_, text, _ = send(h, "GET", "/", "Authorization", "Bearer a-token")
 	require.Equal(t, "ada operator", text)
@@ -159,7 +160,7 @@ proxy: { header: X-Forwarded-User, from: [%s] }`
 	}
 }
 
-// TestMistakesInTheFile: an error names the field and what to write.
+// Validation errors must name the field and the expected value.
 func TestMistakesInTheFile(t *testing.T) {
 	t.Parallel()
 	const user = "users: [{ name: ada, role: admin }]\n"
@@ -183,7 +184,8 @@ func TestMistakesInTheFile(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-// TestTheExampleOfTheHandbook: the file in docs/operations/sign-in.md is right, but for its secret's place.
+// TestNewGate_AcceptsDocumentedExamples checks that the examples in docs/operations/sign-in.md are
+// valid once the secret path and token hash are filled in.
 func TestTheExampleOfTheHandbook(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../docs/operations/sign-in.md")

@@ -22,34 +22,38 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// Lifetimes of cookies. When a session ends, the browser goes to the identity provider, which asks for nothing while it knows the user.
+// Cookie lifetimes. When a session expires, the browser is sent to the identity provider, which
+// does not prompt if the user is still signed in there.
 const (
 	sessionTime = time.Hour
 	signInTime  = 10 * time.Minute
 )
 
-// Names of cookies. That of a sign-in ends with its state, so that several pages can sign in at the same time.
+// Cookie names. The sign-in cookie is suffixed with the state parameter so that several pages can
+// sign in concurrently.
 const (
 	sessionCookie = "ebb-session"
 	signInCookie  = "ebb-signin-"
 )
 
-// openID signs users in at an identity provider, by OpenID Connect. Sessions are signed cookies: only revocations are stored.
+// openID authenticates users with OpenID Connect. Sessions are signed cookies, so only revocations
+// are stored.
 type openID struct {
 	Issuer     string `yaml:"issuer"`
 	Client     string `yaml:"client"`
 	SecretFile string `yaml:"secret_file"`
 	URL        string `yaml:"url"`
-	// Claim is the one with the user's name. Empty: email.
+	// Claim is the claim that holds the user name. It defaults to "email".
 	Claim string `yaml:"claim"`
-	// Scopes are what to ask for besides openid. Empty: email and profile.
+	// Scopes lists the scopes to request in addition to "openid". It defaults to "email" and
+	// "profile".
 	Scopes []string `yaml:"scopes"`
 
 	secret string
 	key    []byte // signs the cookies
 
 	mu       sync.Mutex
-	provider *oidc.Provider // nil until it has answered
+	provider *oidc.Provider // nil until discovery succeeds
 }
 
 func (o *openID) parse() error {
@@ -76,33 +80,35 @@ func (o *openID) parse() error {
 	return err
 }
 
-// flow is what the browser keeps during a sign-in.
+// flow is the content of the sign-in cookie.
 type flow struct {
 	Nonce    string `json:"nonce"`
-	Verifier string `json:"verifier"` // of PKCE
-	To       string `json:"to"`       // page that was asked for
+	Verifier string `json:"verifier"` // PKCE code verifier
+	To       string `json:"to"`       // originally requested page
 }
 
-// session is what the browser keeps after a sign-in. The subject is the user's name.
+// session is the content of the session cookie. Its subject is the user name.
 type session struct {
 	jwt.Claims
-	Groups []string `json:"groups,omitempty"` // those that the users file names
+	Groups []string `json:"groups,omitempty"` // only groups listed in the users file
 }
 
-// begin stores in the browser what finish needs, and returns the address of the identity provider's page.
+// begin sets the sign-in cookie that finish requires and returns the identity provider's
+// authorization URL.
 func (o *openID) begin(w http.ResponseWriter, r *http.Request) (string, error) {
 	_, config, err := o.discover()
 	if err != nil {
 		return "", err
 	}
-	// One slash: browsers take //host for another site.
+	// Keep a single leading slash, because browsers treat //host as another site.
 	f := flow{Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), To: "/" + strings.TrimLeft(r.URL.RequestURI(), `/\`)}
 	state := rand.Text()
 	err = o.keep(w, signInCookie+state, signInTime, f)
 	return config.AuthCodeURL(state, oidc.Nonce(f.Nonce), oauth2.S256ChallengeOption(f.Verifier)), err
 }
 
-// finish handles the return from the identity provider. It begins the session and goes to the page that was asked for.
+// finish handles the identity provider's callback. It starts the session and redirects to the
+// originally requested page.
 func (o *openID) finish(w http.ResponseWriter, r *http.Request, u *users) error {
 	q := r.URL.Query()
 	cookie := signInCookie + q.Get("state")
@@ -110,7 +116,7 @@ func (o *openID) finish(w http.ResponseWriter, r *http.Request, u *users) error 
 	if !o.open(r, cookie, &f) {
 		return errors.New("it was not begun in this browser, or too long ago")
 	}
-	o.setCookie(w, cookie, "", -1) // a state counts once
+	o.setCookie(w, cookie, "", -1) // state is single-use
 	if problem := q.Get("error"); problem != "" {
 		return fmt.Errorf("the identity provider says %.200q", cmp.Or(q.Get("error_description"), problem))
 	}
@@ -146,7 +152,8 @@ func (o *openID) finish(w http.ResponseWriter, r *http.Request, u *users) error 
 	return nil
 }
 
-// sessionOf reads who has signed in. An address that the provider has not verified could be anybody's.
+// sessionOf builds a session from an ID token. It rejects an unverified email address, which could
+// belong to anyone.
 func (o *openID) sessionOf(id *oidc.IDToken, u *users) (s session, err error) {
 	var claims map[string]any
 	if err := id.Claims(&claims); err != nil {
@@ -161,7 +168,7 @@ func (o *openID) sessionOf(id *oidc.IDToken, u *users) (s session, err error) {
 		return s, errors.New("the identity provider has not verified the e-mail address")
 	}
 	groups, _ := claims["groups"].([]any)
-	for _, e := range u.Users { // a cookie has no room for all groups
+	for _, e := range u.Users { // the full group list may not fit in a cookie
 		if e.Group != "" && slices.Contains(groups, any(e.Group)) {
 			s.Groups = append(s.Groups, e.Group)
 		}
@@ -175,10 +182,10 @@ func (o *openID) session(r *http.Request) (s session, ok bool) {
 	return s, ok && s.ID != ""
 }
 
-// client calls the identity provider.
+// client is the HTTP client for the identity provider.
 var client = &http.Client{Timeout: 10 * time.Second}
 
-// discover asks the identity provider for its addresses, until it has answered once.
+// discover fetches the identity provider's endpoints and caches the first successful result.
 func (o *openID) discover() (*oidc.Provider, *oauth2.Config, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -22,10 +22,11 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// identityProvider signs everybody in as ada. Its fields may be changed between requests.
+// identityProvider is a fake that authenticates everyone as ada. Its fields may be changed between
+// requests.
 type identityProvider struct {
-	claims    map[string]any // instead of the right ones
-	challenge string         // of PKCE, from the last request
+	claims    map[string]any // overrides the valid claims
+	challenge string         // PKCE challenge from the latest request
 	nonce     string
 }
 
@@ -35,7 +36,7 @@ type stack struct {
 	url      string
 	provider string
 	browser  *http.Client
-	still    bool // do not go to the identity provider
+	still    bool // do not follow Refresh to the identity provider
 }
 
 func start(t *testing.T) *stack {
@@ -85,7 +86,7 @@ openid: { issuer: "%s", client: ebb, secret_file: %s, url: "http://%s" }`, provi
 	return &stack{p, ebb.URL, provider.URL, &http.Client{Jar: jar}, false}
 }
 
-// open opens a page as a browser does. It returns the last answer and its address.
+// open loads a page like a browser and returns the final response and its URL.
 func (s *stack) open(t *testing.T, address string) (status int, text string, last *url.URL) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address, nil)
@@ -105,7 +106,7 @@ func (s *stack) open(t *testing.T, address string) (status int, text string, las
 func TestOpenIDConnect(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	var back string // the identity provider's answer, which arrives at /signin
+	var back string // callback URL from the identity provider
 	s.browser.CheckRedirect = func(r *http.Request, _ []*http.Request) error {
 		if r.URL.Path == "/signin" {
 			back = r.URL.String()
@@ -134,7 +135,7 @@ func TestOpenIDConnect(t *testing.T) {
 	require.Equal(t, http.StatusUnauthorized, r.StatusCode, "signed out")
 }
 
-// TestAnswersThatProveNothing: the identity provider's token has to be for Ebb, for this sign-in, and valid now.
+// The ID token must be issued for Ebb, belong to this sign-in, and be unexpired.
 func TestAnswersThatProveNothing(t *testing.T) {
 	t.Parallel()
 	for want, claims := range map[string]map[string]any{
@@ -159,7 +160,7 @@ func TestAnswersThatProveNothing(t *testing.T) {
 	}
 }
 
-// TestASignInLeadsToNoOtherSite: browsers take //host in a redirect for another site.
+// Browsers treat a redirect to //host as a redirect to another site.
 func TestASignInLeadsToNoOtherSite(t *testing.T) {
 	t.Parallel()
 	s := start(t)
@@ -167,7 +168,8 @@ func TestASignInLeadsToNoOtherSite(t *testing.T) {
 	require.Equal(t, s.url+"/evil.example/x", last.String())
 }
 
-// TestCookies: no script, no other site and no unencrypted connection gets them.
+// TestCookies checks that cookies are not exposed to scripts, other sites or unencrypted
+// connections.
 func TestCookies(t *testing.T) {
 	t.Parallel()
 	s := start(t)

@@ -19,8 +19,8 @@ const revocationTimeout = 5 * time.Second
 // PostgresRevocations stores revocations in ebb.revoked_sessions.
 type PostgresRevocations struct{ Pool *pgxpool.Pool }
 
-// Revoke records a revocation and purges old ones. They are kept far longer than a session lasts, so
-// that clock skew cannot revive one.
+// Revoke records a revocation and purges old ones. They are kept far longer than a session lasts,
+// so that clock skew cannot revive one.
 func (p PostgresRevocations) Revoke(ctx context.Context, session string) error {
 	ctx, cancel := context.WithTimeout(ctx, revocationTimeout)
 	defer cancel()

@@ -1,7 +1,7 @@
-// Package signin says who uses the console and the order API, and what they may do.
+// Package signin provides authentication and authorization for the console and the order API.
 //
-// A Gate reads the users file and finds the user of each request: by the header of a trusted proxy, a token, or the session after a sign-in
-// by OpenID Connect. The handlers behind it ask Require for the role.
+// A Gate loads the users file and authenticates each request by a trusted proxy header, a token, or
+// an OpenID Connect session. Handlers behind it call Require to check the user's role.
 package signin
 
 import (
@@ -9,15 +9,15 @@ import (
 	"fmt"
 )
 
-// Role is what a user may do. Each role may do what the ones before it may.
+// Role is a permission level. Each role includes the permissions of all lower roles.
 type Role int
 
-// The roles.
+// Roles, in order of increasing privilege.
 const (
-	NoRole   Role = iota // not signed in, or without a role
-	Viewer               // reads
-	Operator             // also moves orders: retry, resolve, cancel, pause
-	Admin                // also changes many orders at once, and the simulator
+	NoRole   Role = iota // unauthenticated, or no role assigned
+	Viewer               // read-only access
+	Operator             // can also retry, resolve, cancel and pause
+	Admin                // can also run bulk operations and configure the simulator
 )
 
 func (r Role) String() string { return [...]string{"", "viewer", "operator", "admin"}[r] }
@@ -32,22 +32,22 @@ func roleOf(name string) Role {
 	return NoRole
 }
 
-// User is who has sent a request.
+// User identifies the sender of a request.
 type User struct {
-	Name string // as it is stored with each move
+	Name string // recorded with each action
 	Role Role
-	// Anyone reports that there is no users file: everybody who reaches the address is this user.
+	// Anyone reports whether there is no users file, in which case all clients share this user.
 	Anyone bool
-	// Session reports that the user has signed in by OpenID Connect, and can sign out.
+	// Session reports whether the user signed in with OpenID Connect and can therefore sign out.
 	Session bool
 }
 
 type key struct{}
 
-// WithUser returns a context with the user who has sent the request.
+// WithUser returns a copy of ctx that carries u.
 func WithUser(ctx context.Context, u User) context.Context { return context.WithValue(ctx, key{}, u) }
 
-// UserOf returns the user of a request, or the zero User if there is none.
+// UserOf returns the user in ctx, or the zero User if there is none.
 func UserOf(ctx context.Context) User {
 	u, _ := ctx.Value(key{}).(User)
 	return u
@@ -56,7 +56,7 @@ func UserOf(ctx context.Context) User {
 // ForbiddenError means that the user's role does not allow a request.
 type ForbiddenError struct {
 	User  User
-	Least Role // the least role that may
+	Least Role // minimum required role
 }
 
 func (e *ForbiddenError) Error() string {
@@ -66,7 +66,7 @@ func (e *ForbiddenError) Error() string {
 	return fmt.Sprintf("this needs the role %s, and %s is a %s", e.Least, e.User.Name, e.User.Role)
 }
 
-// Require returns a *ForbiddenError if the user of a request has a lesser role.
+// Require returns a *ForbiddenError unless the user in ctx has at least the given role.
 func Require(ctx context.Context, least Role) error {
 	if u := UserOf(ctx); u.Role < least {
 		return &ForbiddenError{u, least}

@@ -21,7 +21,7 @@ type users struct {
 	OpenID *openID `yaml:"openid"`
 }
 
-// entry gives a role to one user, or to a group of the identity provider.
+// entry assigns a role to a user or an identity provider group.
 type entry struct {
 	Name        string `yaml:"name"`
 	Group       string `yaml:"group"`
@@ -29,10 +29,10 @@ type entry struct {
 	TokenSHA256 string `yaml:"token_sha256"`
 
 	role  Role
-	token []byte // its hash, or nil
+	token []byte // token hash, or nil
 }
 
-// proxy is a reverse proxy that signs users in.
+// proxy configures an authenticating reverse proxy.
 type proxy struct {
 	Header string   `yaml:"header"`
 	From   []string `yaml:"from"`
@@ -40,7 +40,8 @@ type proxy struct {
 	from []netip.Prefix
 }
 
-// readUsers reads a users file and the secrets that it names. An error names the field and says what to write.
+// readUsers loads a users file and the secrets it references. Validation errors name the field and
+// the expected value.
 func readUsers(path string, allowNone bool) (*users, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -67,7 +68,7 @@ func readUsers(path string, allowNone bool) (*users, error) {
 	return u, nil
 }
 
-// check returns an error unless the setting is right.
+// check returns a formatted error if the condition is false.
 func check(right bool, format string, args ...any) error {
 	if right {
 		return nil
@@ -109,7 +110,8 @@ func (p *proxy) parse() error {
 	return errors.Join(problems...)
 }
 
-// user returns the name in the proxy's header. From another address, or if there are several, the header counts for nothing.
+// user returns the user name from the proxy header, or "" if the header is repeated or comes from
+// an untrusted address.
 func (p *proxy) user(r *http.Request) string {
 	if p == nil {
 		return ""
@@ -122,7 +124,7 @@ func (p *proxy) user(r *http.Request) string {
 	return names[0]
 }
 
-// byToken compares all hashes, so that the time says nothing about them.
+// byToken looks up a user by token. It always compares every hash to avoid a timing side channel.
 func (u *users) byToken(token string) (found User, ok bool) {
 	sum := sha256.Sum256([]byte(token))
 	for _, e := range u.Users {
@@ -133,7 +135,7 @@ func (u *users) byToken(token string) (found User, ok bool) {
 	return found, ok
 }
 
-// named returns the user with the highest role that the file gives to the name or to one of the groups.
+// named returns a User with the highest role assigned to name or any of groups.
 func (u *users) named(name string, groups []string) User {
 	user := User{Name: name}
 	for _, e := range u.Users {
@@ -144,7 +146,8 @@ func (u *users) named(name string, groups []string) User {
 	return user
 }
 
-// lowerASCII folds A to Z only. Unicode folding would equate distinct accounts, such as ſam and sam.
+// lowerASCII folds A to Z only. Unicode folding would equate distinct accounts, such as ſam and
+// sam.
 func lowerASCII(name string) string {
 	out := []byte(name)
 	for i, c := range out {

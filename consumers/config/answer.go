@@ -8,39 +8,40 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// meanings are the words under classify.
+// meanings maps the values of "as" in a classify rule to outcomes.
 var meanings = map[string]saga.Class{
-	"succeeded":     saga.ClassSucceeded,     // the work is done
-	"refused":       saga.ClassRefused,       // a definite no; the work is not done
-	"retry":         saga.ClassRetry,         // not processed; try again later
-	"unknown":       saga.ClassUnknown,       // may have been done
+	"succeeded":     saga.ClassSucceeded,     // took effect
+	"refused":       saga.ClassRefused,       // rejected; had no effect
+	"retry":         saga.ClassRetry,         // not processed; retry later
+	"unknown":       saga.ClassUnknown,       // may have taken effect
 	"pending":       saga.ClassPending,       // accepted; a lookup finds the result
-	"misconfigured": saga.ClassMisconfigured, // our configuration is at fault
+	"misconfigured": saga.ClassMisconfigured, // invalid destination config
 }
 
-// Answer says how the replies to a call are read. The zero value judges them by their status alone.
+// Answer configures how the responses to a call are classified. The zero value classifies by status
+// code alone.
 type Answer struct {
-	// Classify has the rules; the first that matches decides.
+	// Classify lists the rules in order. The first match wins.
 	Classify []Rule
-	// FailureWhen makes a 2xx reply a refusal.
+	// FailureWhen classifies a matching 2xx response as a rejection.
 	FailureWhen *Condition
-	// SuccessWhen must hold for a 2xx reply to be a success.
+	// SuccessWhen must hold for a 2xx response to count as a success.
 	SuccessWhen *Condition
-	// PendingWhen marks a 2xx reply that accepts the work but has not done it yet.
+	// PendingWhen classifies a matching 2xx response as accepted but not yet complete.
 	PendingWhen *Condition
 }
 
-// Rule gives replies a meaning.
+// Rule assigns an outcome to matching responses.
 type Rule struct {
-	// Statuses are the statuses to which the rule applies; empty means all.
+	// Statuses lists the status codes that the rule matches. An empty list matches all.
 	Statuses []StatusRange
-	// When is a condition over the reply; nil always holds.
+	// When is a condition on the response. A nil condition always matches.
 	When *Condition
 	As   saga.Class
 	Pos  Pos
 }
 
-// StatusRange is a range of statuses, both ends included.
+// StatusRange is an inclusive range of HTTP status codes.
 type StatusRange struct{ From, To int }
 
 // Has reports whether the rule applies to a status.
@@ -55,7 +56,8 @@ func (r Rule) Has(status int) bool {
 
 var answerKeys = []string{"success_when", "failure_when", "pending_when", "classify"}
 
-// answer reads how replies are read. Keys that are missing in m come from base. Only a lookup can find the result of pending work.
+// answer parses the response classification keys of m, using base for any that are missing. A
+// pending outcome requires a lookup.
 func (p *fileParser) answer(m *node, base Answer, hasLookup bool, what string) Answer {
 	position := func(key string) string {
 		if what == "" {
@@ -84,14 +86,14 @@ func (p *fileParser) answer(m *node, base Answer, hasLookup bool, what string) A
 	return base
 }
 
-// needsLookup refuses rules that could leave a step pending forever: only a lookup can find the result of pending work.
+// needsLookup rejects a pending rule without a lookup, because the step would stay pending forever.
 func (p *fileParser) needsLookup(pos Pos, what string, hasLookup bool) {
 	if !hasLookup {
 		p.add(pos, what+" needs a lookup to find out how the work ends", "write lookup with a url beside it")
 	}
 }
 
-// paths reads one JSONPath or a list of them.
+// paths parses a JSONPath or a list of them.
 func (p *fileParser) paths(n *node, what string) []Path {
 	items := []*node{n}
 	if n.kind == kindList {
@@ -116,7 +118,7 @@ func (p *fileParser) paths(n *node, what string) []Path {
 	return out
 }
 
-// path reads exactly one JSONPath.
+// path parses exactly one JSONPath.
 func (p *fileParser) path(n *node, what string) Path {
 	if n == nil {
 		return Path{}
@@ -223,7 +225,7 @@ func parseStatuses(n *node) (StatusRange, bool) {
 	return StatusRange{from, to}, err == nil && err2 == nil && from >= lowest && from <= to && to <= highest
 }
 
-// unreachableRules reports rules that can never apply because of an earlier one.
+// unreachableRules reports rules that are shadowed by an earlier rule.
 func (p *fileParser) unreachableRules(rules []Rule, what string) {
 	for i := 1; i < len(rules); i++ {
 		for j := range i {

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// TestAnswers: a route's key replaces that of the file, and an undo has its own.
+// Route-level keys override file-level keys, and an undo inherits neither.
 func TestAnswers(t *testing.T) {
 	t.Parallel()
 	s, err := config.Parse("t.yaml", []byte(`destination: billing

@@ -11,10 +11,10 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 )
 
-// AuthKind is a method of authentication.
+// AuthKind is an authentication method.
 type AuthKind string
 
-// The kinds.
+// Authentication methods.
 const (
 	AuthNone   AuthKind = ""
 	AuthBearer AuthKind = "bearer"
@@ -23,58 +23,59 @@ const (
 	AuthOAuth2 AuthKind = "oauth2"
 )
 
-// Auth says how Ebb authenticates to a destination.
+// Auth configures how Ebb authenticates to a destination.
 type Auth struct {
 	Kind AuthKind
-	// Header is the field's name for AuthHeader.
+	// Header is the header name for AuthHeader.
 	Header string
-	// User is for AuthBasic, and the client's id for AuthOAuth2.
+	// User is the username for AuthBasic or the client ID for AuthOAuth2.
 	User Secret
 	// Value is the token, password, header value or client secret.
 	Value Secret
-	// OAuth2 has the other parameters of AuthOAuth2.
+	// OAuth2 holds the remaining parameters for AuthOAuth2.
 	OAuth2 OAuth2
-	// TLS is the client certificate, with any Kind; nil for none.
+	// TLS is an optional client certificate. It can be combined with any Kind.
 	TLS *ClientTLS
 }
 
-// OAuth2 says how to get an access token by client credentials (RFC 6749, 4.4).
+// OAuth2 configures the client credentials grant (RFC 6749, section 4.4).
 type OAuth2 struct {
 	TokenURL Secret
 	Scopes   []string
-	Audience string // "" sends none
-	// InBody sends id and secret in the form instead of a basic Authorization.
+	Audience string // omitted if empty
+	// InBody sends the client ID and secret in the form body instead of using basic authentication.
 	InBody bool
 }
 
-// ClientTLS is a client certificate with its key, and optionally the authorities that may have issued the destination's certificate.
+// ClientTLS holds a client certificate, its key, and optional CA certificates for verifying the
+// destination.
 type ClientTLS struct{ Cert, Key, CA Secret }
 
-// Connection has the values of a Spec's references. It prints as "[redacted]".
+// Connection holds the resolved values of a Spec's references. It prints as "[redacted]".
 type Connection struct {
 	BaseURL *url.URL
-	// Header and Value are the header field that authenticates a call; "" for none, and for OAuth2.
+	// Header and Value form the authentication header. They are empty for AuthNone and AuthOAuth2.
 	Header, Value string
-	// OAuth2 gets an access token; nil for none.
+	// OAuth2 fetches access tokens. It is nil unless the destination uses OAuth2.
 	OAuth2 *clientcredentials.Config
-	// TLS is the client certificate; the zero value for none.
+	// TLS is the client certificate, or the zero value if there is none.
 	TLS Certificates
-	// Secrets are all credentials, so that they can be removed from a reply before it is stored.
+	// Secrets lists the credentials to remove from a response before it is stored.
 	Secrets []string
 }
 
-// Certificates are a resolved ClientTLS: PEM, CA empty for the system's roots.
+// Certificates holds the PEM data of a resolved ClientTLS. An empty CA selects the system roots.
 type Certificates struct{ Cert, Key, CA string }
 
 const redacted = "[redacted]"
 
-// Format hides the values for every verb.
+// Format redacts the connection for every verb.
 func (Connection) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, redacted) }
 
-// MarshalText keeps the values out of JSON and of logs.
+// MarshalText redacts the connection in JSON and logs.
 func (Connection) MarshalText() ([]byte, error) { return []byte(redacted), nil }
 
-// Resolve reads all references now. The error is a *ResolveError.
+// Resolve reads the current value of every reference. Errors are of type *ResolveError.
 func (s *Spec) Resolve(from Lookup) (*Connection, error) {
 	if s.Handler {
 		return &Connection{}, nil
@@ -192,7 +193,7 @@ func (p *fileParser) oauth2(n *node) Auth {
 	return a
 }
 
-// validScope is a scope token of RFC 6749, or several with blanks between.
+// validScope reports whether text is a space-separated list of RFC 6749 scope tokens.
 func validScope(text string) bool {
 	for _, c := range []byte(text) {
 		if c < 0x20 || c > 0x7e || c == '"' || c == '\\' {
@@ -208,7 +209,7 @@ func (p *fileParser) clientTLS(n *node) *ClientTLS {
 	return &ClientTLS{Cert: p.pem(m.get("cert"), "auth.mtls.cert"), Key: p.pem(m.get("key"), "auth.mtls.key"), CA: p.pem(m.get("ca"), "auth.mtls.ca")}
 }
 
-// pem reads the location of a PEM file: its path, or a reference.
+// pem parses the location of PEM data, given as a file path or a reference.
 func (p *fileParser) pem(n *node, what string) Secret {
 	s := p.secret(n, what)
 	switch {
@@ -221,7 +222,8 @@ func (p *fileParser) pem(n *node, what string) Secret {
 	return s
 }
 
-// credential reads a secret that must be a reference. Messages do not repeat the text: it may be the credential itself.
+// credential parses a secret that must be a reference. Error messages omit the text because it may
+// be the credential itself.
 func (p *fileParser) credential(n *node, what string) Secret {
 	s := p.secret(n, what)
 	if n != nil && n.kind == kindString && n.text != "" && !s.hasReference() {
@@ -270,7 +272,7 @@ func (p *fileParser) baseURL(root *node) Secret {
 	return p.address(n, "base_url", "https://api.example.com/v1")
 }
 
-// address reads an address. One without references is checked at once.
+// address parses a URL, and validates it immediately if it has no references.
 func (p *fileParser) address(n *node, what, example string) Secret {
 	s := p.secret(n, what)
 	if s.text != "" && !s.hasReference() {

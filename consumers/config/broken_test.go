@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 )
 
-// loadCase reads a case: one file alone, or a folder as a set.
+// loadCase parses a test case, which is either a single file or a directory loaded as a set.
 func loadCase(t *testing.T, path string) error {
 	t.Helper()
 	info, err := os.Stat(path)
@@ -26,8 +26,9 @@ func loadCase(t *testing.T, path string) error {
 	return err
 }
 
-// TestBrokenAndMended goes through the rules one by one: each broken file has exactly one problem, at its place and with what to do
-// about it, and the same file mended has none. UPDATE_GOLDEN=1 writes down what is found, to be read before it is kept.
+// Each validation rule has a broken file, which must yield exactly one problem with a position and
+// a suggestion, and a corrected file, which must yield none. Set UPDATE_GOLDEN=1 to regenerate the
+// golden files, and review them before committing.
 func TestBrokenAndMended(t *testing.T) {
 	t.Parallel()
 	entries, err := os.ReadDir("testdata/broken")
@@ -63,7 +64,7 @@ func TestBrokenAndMended(t *testing.T) {
 	require.Len(t, mended, rules)
 }
 
-// TestRedactNeedsAKey: requests are stored, so what is redacted in them is sealed.
+// Requests are stored, so their redacted fields must be encrypted.
 func TestRedactNeedsAKey(t *testing.T) {
 	t.Parallel()
 	s, err := config.Parse("stock.yaml", []byte(valid+"redact: { headers: [X-Card], body: [ $.card ] }\n"))

@@ -12,7 +12,8 @@ import (
 // Op is a condition's operator.
 type Op string
 
-// The operators. The truth table in package render defines their results for absent, null and other kinds of values.
+// The operators. The truth table in package render defines their results for absent, null and other
+// kinds of values.
 const (
 	Eq       Op = "eq"
 	Ne       Op = "ne"
@@ -46,13 +47,15 @@ type Literal struct {
 	Number *big.Rat
 }
 
-// Condition is a test over the event or an earlier reply. Exactly one of All, Any, Not and Op is set.
+// Condition is a test over the event or an earlier reply. Exactly one of All, Any, Not and Op is
+// set.
 type Condition struct {
 	All []Condition
 	Any []Condition
 	Not *Condition
 
-	// From names the destination whose reply is read; "" means the event, or the call's own reply if Reply is set.
+	// From names the destination whose reply is read; "" means the event, or the call's own reply
+	// if Reply is set.
 	From  string
 	Reply bool
 	Path  Path
@@ -60,7 +63,8 @@ type Condition struct {
 	Value Literal
 }
 
-// String describes a condition for messages. It has the text of the file, never a value of an event.
+// String describes a condition for messages. It has the text of the file, never a value of an
+// event.
 func (c Condition) String() string {
 	switch {
 	case c.All != nil:
@@ -105,7 +109,8 @@ func (c *Condition) Paths() []Path {
 	return out
 }
 
-// condition reads a condition over the event or earlier replies, or over the reply to the call itself.
+// condition reads a condition over the event or earlier replies, or over the reply to the call
+// itself.
 func (p *fileParser) condition(n *node, what string, reply bool) *Condition {
 	if from := n.get("from"); from != nil && reply {
 		p.add(keyPos(n, "from"), what+" reads the reply to this call", "remove from")
@@ -236,7 +241,8 @@ func (p *fileParser) literal(c *Condition, m *node, what string) {
 
 func (o Op) ordered() bool { return o == Gt || o == Gte || o == Lt || o == Lte }
 
-// unreachable reports routes that are never chosen because an earlier one always matches, or has the same condition.
+// unreachable reports routes that are never chosen because an earlier one always matches, or has
+// the same condition.
 func (p *fileParser) unreachable() {
 	if p.unclear {
 		return
@@ -278,13 +284,15 @@ func (o Op) Holds(order int) bool {
 	return false
 }
 
-// Numbers longer than this, and exponents of more than three digits, are not compared: they cost much, and mean nothing.
+// Numbers longer than this, and exponents of more than three digits, are not compared: they cost
+// much, and mean nothing.
 const (
 	maxNumber   = 1000
 	maxExponent = len("e-999")
 )
 
-// ParseNumber returns the exact value of a number in JSON's grammar. It reports false for any other text.
+// ParseNumber returns the exact value of a number in JSON's grammar. It reports false for any other
+// text.
 func ParseNumber(text string) (*big.Rat, bool) {
 	if i := strings.IndexAny(text, "eE"); !IsNumber(text) || len(text) > maxNumber || i >= 0 && len(text)-i > maxExponent {
 		return nil, false

@@ -8,7 +8,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 )
 
-// Events of an outbox of one's own are possible, so that what is not known is no error.
+// Unknown events are only warnings, because they may come from a user's own outbox.
 func TestEventWarnings(t *testing.T) {
 	t.Parallel()
 	known := map[string][]string{"OrderCreated": {"orderId", "customerId"}, "OrderCancelled": {"orderId", "reason"}}

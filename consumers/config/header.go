@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// standardHeaders are set by Ebb or by the HTTP connection itself.
+// standardHeaders are set by Ebb or by the HTTP transport.
 var standardHeaders = []string{
 	"idempotency-key", "x-event-id", "x-event-type", "x-aggregate-id", "x-destination",
 	"x-created-at", "traceparent", "x-revert-aggregate-id", "x-revert-event-type",
@@ -34,7 +34,7 @@ func validHeaderName(name string) bool {
 	return name != ""
 }
 
-// headers reads a mapping of header fields and adds it to the common ones.
+// headers parses a header mapping and merges it over common.
 func (p *fileParser) headers(n *node, common []Header, in scope) []Header {
 	out := slices.Clone(common)
 	if n == nil {
@@ -67,7 +67,7 @@ func (p *fileParser) headers(n *node, common []Header, in scope) []Header {
 	return out
 }
 
-// contentType reads the media type of the body, which is JSON in any case.
+// contentType parses the body's media type, which must be a JSON type.
 func (p *fileParser) contentType(n *node, headers []Header, what string) string {
 	if n == nil {
 		return ""

@@ -22,8 +22,8 @@ const (
 	maxProblems   = 100
 )
 
-// blankLines matches more than 32 consecutive blank lines. The YAML lexer copies a block scalar once
-// for each blank line at its end.
+// blankLines matches more than 32 consecutive blank lines. The YAML lexer copies a block scalar
+// once for each blank line at its end.
 var blankLines = regexp.MustCompile(`(\n[ \t\r]*){34}|([\r\n][ \t]*){68}`)
 
 // withinLimits checks the tokens before they are parsed. The YAML parser stores the full path with

@@ -6,32 +6,34 @@ import (
 	"time"
 )
 
-// LookupCall is a call that finds out whether another call that may have happened did. It only reads.
+// LookupCall is a read-only call that determines whether an in-doubt call took effect.
 type LookupCall struct {
-	// Call is the lookup's own call; its placeholders may read the request that was sent.
+	// Call is the lookup request. Its placeholders may refer to the original request.
 	Call Call
-	// Settle is how long after an attempt's lease the request may still take effect: until then, "not found" proves nothing.
+	// Settle is how long a request may still take effect after its attempt's lease ends. Until
+	// then, "not found" is inconclusive.
 	Settle time.Duration
-	// The conditions apply to a 2xx reply, in this order. If none matches, the step stays in doubt; without FoundWhen it was found. 404 and
-	// 410 mean not found.
+	// The conditions are evaluated against a 2xx response in this order. If none matches, the step
+	// stays in doubt, except that a nil FoundWhen always matches. 404 and 410 mean not found.
 	RefusedWhen  *Condition
 	NotFoundWhen *Condition
 	PendingWhen  *Condition
 	FoundWhen    *Condition
-	// Map makes the reply of the forward call from that of the lookup; nil where they are the same.
+	// Map converts the lookup response into the forward call's response. If nil, the response is
+	// used as is.
 	Map *Value
 }
 
 var lookupSources = []string{"event", "request"}
 
-// lookup reads the lookup of a call.
+// lookup parses a call's lookup.
 func (p *fileParser) lookup(n *node, what string, common []Header) *LookupCall {
 	if n == nil {
 		return nil
 	}
 	keys := []string{"method", "url", "query", "headers", "settle", "found_when", "refused_when", "not_found_when", "pending_when"}
 	if what == "lookup" {
-		keys = append(keys, "map") // the reply to an undo is not used
+		keys = append(keys, "map") // undo responses are unused
 	}
 	m := p.fields(n, what, keys...)
 	if n.kind != kindMap {
@@ -60,7 +62,7 @@ func (p *fileParser) lookup(n *node, what string, common []Header) *LookupCall {
 	return out
 }
 
-// conditionAt reads a condition over the lookup's reply; nil where there is none.
+// conditionAt parses a condition on the lookup response. It returns nil if key is absent.
 func (p *fileParser) conditionAt(m *node, what, key string) *Condition {
 	if n := m.get(key); n != nil {
 		return p.condition(n, what+"."+key, true)
@@ -68,7 +70,7 @@ func (p *fileParser) conditionAt(m *node, what, key string) *Condition {
 	return nil
 }
 
-// replyMap reads how the forward call's reply is made from the lookup's; nil where it is used as it is.
+// replyMap parses the template for LookupCall.Map. It returns nil if there is none.
 func (p *fileParser) replyMap(n *node, what string) *Value {
 	if n == nil {
 		return nil

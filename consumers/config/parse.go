@@ -9,8 +9,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Parse parses one destination file. name is used in messages. The error is a *Problems that lists all problems; CheckSet finds those that
-// need other files.
+// Parse parses one destination file, using name in messages. The error is a *Problems that lists
+// every problem in the file. Use CheckSet to find problems that span files.
 func Parse(name string, data []byte) (*Spec, error) {
 	s, problems := parse(name, data)
 	if err := asError(problems); err != nil {
@@ -19,7 +19,8 @@ func Parse(name string, data []byte) (*Spec, error) {
 	return s, nil
 }
 
-// parse returns as much of the Spec as could be read together with the problems, so that a whole folder can be checked at once.
+// parse returns a possibly incomplete Spec along with its problems, so that a whole directory can
+// be checked in one pass.
 func parse(name string, data []byte) (*Spec, []Problem) {
 	p := &fileParser{
 		reader: &reader{file: name},
@@ -35,10 +36,10 @@ func parse(name string, data []byte) (*Spec, []Problem) {
 type fileParser struct {
 	*reader
 	spec *Spec
-	used map[*Ref]bool // extracts that some template names
-	// readsReply are the placeholders for a reply so far in the current call.
+	used map[*Ref]bool // extracts referenced by a template
+	// readsReply collects the response placeholders of the call being parsed.
 	readsReply []*Ref
-	// unclear is set when a condition could not be read, so that reachability of the routes is unknown.
+	// unclear is set if a condition failed to parse, which makes route reachability unknown.
 	unclear bool
 }
 
@@ -51,7 +52,7 @@ var topKeys = []string{
 	"handler", "input", "find",
 }
 
-// callKeys are the keys of a call, wherever it is written.
+// callKeys are the keys shared by request, route and revert mappings.
 var callKeys = []string{"method", "url", "query", "headers", "content_type", "body"}
 
 func (p *fileParser) document(root *node) {
@@ -95,7 +96,7 @@ func (p *fileParser) identity(root *node) {
 	}
 }
 
-// name reads a key whose value is one name.
+// name parses a key whose value is a single name.
 func (p *fileParser) name(root *node, key string, rule nameRule, fallback string) string {
 	found := p.names(root.get(key), key, rule)
 	if len(found) == 0 {
@@ -107,7 +108,8 @@ func (p *fileParser) name(root *node, key string, rule nameRule, fallback string
 	return found[0].name
 }
 
-// rules reads the keys that decide when and how often a step runs, and whether its saga is undone.
+// rules parses the keys that control a step's scheduling and retries, and whether its saga is
+// compensated.
 func (p *fileParser) rules(root *node) {
 	r := &p.spec.Rules
 	p.spec.Timeout = p.duration(root.get("timeout"), "timeout", 30*time.Second, 10*time.Millisecond, 10*time.Minute)
@@ -136,7 +138,7 @@ func (p *fileParser) limits(root *node) {
 	l.ProbeMax = p.atLeast(m, "breaker.probe_max", 30*time.Second, 10*time.Millisecond, "breaker.probe", l.ProbeEvery)
 }
 
-// atLeast reads a duration of at most a day that must not be below another one.
+// atLeast parses a duration of up to 24 hours that must be at least floor.
 func (p *fileParser) atLeast(m *node, what string, fallback, low time.Duration, lower string, floor time.Duration) time.Duration {
 	n := m.get(lastWord(what))
 	d := p.duration(n, what, max(fallback, floor), low, 24*time.Hour)
@@ -219,7 +221,8 @@ func (p *fileParser) warn(pos Pos, message, suggestion string) {
 	p.spec.Warnings = append(p.spec.Warnings, Problem{p.spec.File, pos.Line, pos.Column, message, suggestion})
 }
 
-// after collects the destinations that settle first. It runs last, when all conditions and placeholders are known.
+// after collects the upstream destinations. It must run after all conditions and placeholders have
+// been parsed.
 func (p *fileParser) after(root *node) {
 	p.spec.after = p.names(root.get("after"), "after", nameLike("inventory"))
 	for _, list := range [][]named{p.spec.after, p.spec.from} {
@@ -234,7 +237,8 @@ func (p *fileParser) after(root *node) {
 	}
 }
 
-// routes reads both forms of a file: routes, or request.url with an optional when and one revert at the top.
+// routes parses either form of a file: a routes list, or request.url with a top-level revert and
+// optional when.
 func (p *fileParser) routes(root *node) {
 	common := p.headers(root.get("headers"), nil, scope{what: "headers", sources: commonSources})
 	if p.spec.Lookup = p.lookup(root.get("lookup"), "lookup", common); p.spec.Lookup != nil {
@@ -300,7 +304,7 @@ func (p *fileParser) route(n *node, i int, request *node, common, shared []Heade
 	return route
 }
 
-// call reads a forward call. Keys that are missing in m come from base.
+// call parses a forward call. Keys missing from m are inherited from base.
 func (p *fileParser) call(m, base *node, pos Pos, what string, common []Header) Call {
 	inherit := func(key string) (*node, string) {
 		if n := m.get(key); n != nil || base == nil {

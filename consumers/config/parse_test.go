@@ -17,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// valid is a file that every case of the problem table changes in one place.
+// valid is the baseline file. Each case of TestParseProblems makes one change to it.
 const valid = `destination: stock
 on: OrderCreated
 base_url: "${env:STOCK_URL}"
@@ -114,7 +114,7 @@ func TestParseProblems(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		old, new string
-		want     string // one problem as text
+		want     string // formatted problem
 	}{
 		"unknown key":                  {"idempotent: true", "idempotant: true", `stock.yaml:4:1: unknown key "idempotant" (did you mean "idempotent"?)`},
 		"password as a key":            {"idempotent: true", "auth: { hunter2 }", `stock.yaml:4:9: unknown key in auth (allowed: mtls, bearer, basic, header, oauth2)`},
@@ -231,8 +231,8 @@ func TestParseRouteProblems(t *testing.T) {
 	require.ErrorContains(t, err, "d.yaml:8:1: revert at the top does not go with routes")
 }
 
-// TestGoldenProblems pins the full report for whole files, so that positions
-// and wording change only on purpose.
+// TestGoldenProblems pins the full report for each file to catch accidental changes in positions
+// and wording.
 func TestGoldenProblems(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/problems/*.yaml")
@@ -263,7 +263,7 @@ func TestWarnings(t *testing.T) {
 	require.Contains(t, s.Warnings[0].Message, "after a lost reply, the order waits for a person")
 	require.Contains(t, s.Warnings[1].Message, "revert.extract.other is not used")
 
-	for keys, warning := range map[string]string{ // in the place of "idempotent: true"
+	for keys, warning := range map[string]string{ // replaces "idempotent: true"
 		"idempotent: { window: 1h }":                                     "longer than the idempotency window",
 		"idempotent: false":                                              "after a lost reply, the order waits for a person",
 		"lookup: { url: /a, settle: 0s }":                                "a request that is still under way counts as never made",

@@ -16,7 +16,8 @@ type Path struct {
 	simple bool
 }
 
-// Step is one step of a simple path: a member name, or an array index that counts from the end when negative.
+// Step is one segment of a simple path: a member name or an array index. A negative index counts
+// from the end.
 type Step struct {
 	Name    string
 	Index   int
@@ -26,16 +27,17 @@ type Step struct {
 // String returns the path as it is written in the file.
 func (p Path) String() string { return p.text }
 
-// IsZero reports whether there is no path.
+// IsZero reports whether the path is unset.
 func (p Path) IsZero() bool { return p.query == nil }
 
 // Query returns the compiled path.
 func (p Path) Query() *jsonpath.Path { return p.query }
 
-// Simple returns the steps of a path that only names members and indexes and so selects at most one value. It reports false for all others.
+// Simple returns the steps of a path that consists only of member names and indexes, and so selects
+// at most one value. It returns false for any other path.
 func (p Path) Simple() ([]Step, bool) { return p.steps, p.simple }
 
-// parsePath returns the path, or a message and a suggestion.
+// parsePath parses a JSONPath. On failure it returns a message and a suggestion.
 func parsePath(text string) (p Path, message, suggestion string) {
 	if !strings.HasPrefix(text, "$") {
 		return Path{}, "JSONPath must start with $", "write $." + clip(strings.TrimPrefix(text, "."))
@@ -77,8 +79,8 @@ func parsePath(text string) (p Path, message, suggestion string) {
 	return p, "", ""
 }
 
-// comparesNumbers reports whether a path in canonical form has a comparison where neither side is a string, true, false or null: its
-// operands may be numbers.
+// comparesNumbers reports whether a canonical path may compare numbers, that is, whether it has a
+// comparison in which neither operand is a string literal, true, false or null.
 func comparesNumbers(canonical string) bool {
 	for i := 0; i < len(canonical); i++ {
 		switch c := canonical[i]; {

@@ -7,19 +7,19 @@ import (
 	"strings"
 )
 
-// Pos is a position in a destination file; both numbers count from 1.
+// Pos is a 1-based position in a destination file.
 type Pos struct {
 	Line   int
 	Column int
 }
 
-// Problem is one fault in a destination file.
+// Problem is an error or warning in a destination file.
 type Problem struct {
 	File    string `json:"file"`
 	Line    int    `json:"line"`
 	Column  int    `json:"column"`
 	Message string `json:"message"`
-	// Suggestion says what to write instead. Empty if there is none.
+	// Suggestion is an optional suggested fix.
 	Suggestion string `json:"suggestion,omitempty"`
 }
 
@@ -32,7 +32,8 @@ func (p Problem) String() string {
 	return text
 }
 
-// Problems is the error of Parse, LoadDir and CheckSet: everything that is wrong, in the order of file, line and column.
+// Problems is the error returned by Parse, LoadDir and CheckSet. It lists every problem, sorted by
+// file, line and column.
 type Problems struct {
 	List []Problem
 }
@@ -46,7 +47,7 @@ func (p *Problems) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// asError returns nil for an empty list, so that a typed nil never leaves the package as a non-nil error.
+// asError wraps list in a *Problems. It returns an untyped nil for an empty list.
 func asError(list []Problem) error {
 	if len(list) == 0 {
 		return nil
@@ -55,12 +56,12 @@ func asError(list []Problem) error {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line),
 			cmp.Compare(a.Column, b.Column), cmp.Compare(a.Message, b.Message))
 	})
-	// An anchor that is used twice reports its problems twice.
+	// Deduplicate, because every use of a YAML anchor reports the same problems.
 	return &Problems{List: slices.Compact(list)}
 }
 
-// Nearest returns the known word that the unknown one was probably meant to be:
-// at most a third of its characters differ. It returns "" when none is near.
+// Nearest returns the known word closest to word, or "" if none is within an edit distance of a
+// third of its length.
 func Nearest(word string, known []string) string {
 	best, bestDistance := "", 1+max(1, len(word)/3)
 	for _, candidate := range known {
@@ -85,7 +86,7 @@ func didYouMean(word string, known []string) string {
 	return "allowed: " + strings.Join(known, ", ")
 }
 
-// distance is the edit distance with adjacent swaps counted as one edit.
+// distance returns the edit distance, counting an adjacent transposition as one edit.
 func distance(a, b string) int {
 	if len(a) > 64 || len(b) > 64 {
 		return 64
@@ -113,7 +114,7 @@ func distance(a, b string) int {
 	return last[len(b)]
 }
 
-// clip shortens a text from the file for a message.
+// clip truncates text for use in a message.
 func clip(text string) string {
 	const limit = 60
 	if len(text) <= limit {

@@ -12,21 +12,23 @@ import (
 	"unicode/utf8"
 )
 
-// reader converts nodes to typed values and collects problems, so that one run reports everything.
+// reader converts nodes to typed values. It accumulates problems so that a single pass reports them
+// all.
 type reader struct {
 	file     string
 	problems []Problem
 	catalog  *catalog
 	anchors  map[string]*node
-	aliased  int // nodes that aliases stand for
+	aliased  int // total size of expanded aliases
 }
 
 func (r *reader) add(pos Pos, message, suggestion string) {
 	r.problems = append(r.problems, Problem{r.file, pos.Line, pos.Column, message, suggestion})
 }
 
-// fields checks that n is a mapping with known keys only and returns it. A nil or ill-typed n gives an empty mapping, so that callers need
-// no branch. what names the position in messages; "" is the top of the file.
+// fields checks that n is a mapping with only known keys and returns it. If n is nil or has the
+// wrong type, it returns an empty mapping so that callers need not check. what is the key path used
+// in messages, or "" for the top level.
 func (r *reader) fields(n *node, what string, known ...string) *node {
 	r.catalog.mapping(what, known)
 	if n == nil {
@@ -51,7 +53,7 @@ func (r *reader) unknownKey(p pair, what string, known []string) {
 	}
 	name := fmt.Sprintf(" %q", clip(p.key))
 	if strings.HasPrefix(what, "auth") && Nearest(p.key, known) == "" {
-		name = "" // it may be a credential in the wrong line
+		name = "" // may be a misplaced credential
 	}
 	r.add(p.pos, "unknown key"+name+in, didYouMean(p.key, known))
 }
@@ -75,7 +77,7 @@ func (r *reader) text(n *node, what string) (string, bool) {
 	return n.text, true
 }
 
-// choice reads one word from a fixed list; the first is the default.
+// choice parses one of the allowed values. The first is the default.
 func choice[T ~string](r *reader, n *node, what string, allowed ...T) T {
 	words := make([]string, len(allowed))
 	for i, a := range allowed {
@@ -96,7 +98,7 @@ func choice[T ~string](r *reader, n *node, what string, allowed ...T) T {
 	return allowed[0]
 }
 
-// boolean reads true or false; absent means false.
+// boolean parses a boolean that defaults to false.
 func (r *reader) boolean(n *node, what string) bool {
 	r.catalog.value(what, "`true` or `false`, `false`")
 	switch {
@@ -109,7 +111,7 @@ func (r *reader) boolean(n *node, what string) bool {
 	return n.text == "true"
 }
 
-// integer reads a whole number from 1 to most.
+// integer parses an integer in the range [1, most].
 func (r *reader) integer(n *node, what string, fallback, most int) int {
 	r.catalog.value(what, fmt.Sprintf("number, %d, 1 to %d", fallback, most))
 	if n == nil {
@@ -148,7 +150,7 @@ func (r *reader) duration(n *node, what string, fallback, low, high time.Duratio
 	return value
 }
 
-// interval reads a rate per second and returns the time between two calls.
+// interval parses a per-second rate and returns the interval between calls.
 func (r *reader) interval(n *node, what string) time.Duration {
 	if n == nil {
 		return 0
@@ -167,7 +169,7 @@ func (r *reader) interval(n *node, what string) time.Duration {
 	return time.Duration(whole.Int64())
 }
 
-// names reads one name or a list of different names.
+// names parses a name or a list of distinct names.
 func (r *reader) names(n *node, what string, rule nameRule) []named {
 	if n == nil {
 		return nil
@@ -212,18 +214,19 @@ func lastWord(what string) string {
 	return what[strings.LastIndexAny(what, ". ")+1:]
 }
 
-// nameRule says which names a key may have.
+// nameRule validates the names given for a key.
 type nameRule struct {
 	valid func(string) bool
 	hint  string
 }
 
-// nameLike returns the rule of plain names.
+// nameLike returns the rule for plain identifiers, with example in its hint.
 func nameLike(example string) nameRule {
 	return nameRule{validName, "letters, digits, - and _, starting with a letter, for example " + example}
 }
 
-// eventTypes and aggregates are named by the service that writes the events: any name that a record can have is one.
+// Event types and aggregates are named by the producing service, so any name that is valid in a
+// record is accepted.
 var (
 	eventTypes = nameRule{validEventType, "1 to 200 bytes of text without line breaks, as in the records, for example OrderCreated or order.created"}
 	aggregates = nameRule{regexp.MustCompile(`^[A-Za-z0-9._-]{1,200}$`).MatchString, "the text in the outbox's column aggregatetype: letters, digits, . _ and -"}
@@ -250,11 +253,12 @@ func validName(text string) bool {
 	return true
 }
 
-// catalog collects what a parser knows: the keys of each mapping, and the type, default and range of single values. A test compares the
-// reference of the format with it, so that both are complete. A nil catalog collects nothing.
+// catalog records the keys of each mapping, and the type, default and range of each scalar, as the
+// parser visits them. A test checks the reference documentation against it. A nil catalog records
+// nothing.
 type catalog struct {
-	keys   map[string][]string // by mapping, as it is named in messages
-	values map[string]string   // by position in the file
+	keys   map[string][]string // by the mapping's key path
+	values map[string]string   // by key path
 }
 
 func (c *catalog) mapping(what string, known []string) {
@@ -275,7 +279,7 @@ func (c *catalog) duration(what string, fallback, low, high time.Duration) {
 	}
 }
 
-// brief writes a duration as people do: 5m and not 5m0s.
+// brief formats a duration without trailing zero units: 5m instead of 5m0s.
 func brief(d time.Duration) string {
 	text := d.String()
 	if days := d / (24 * time.Hour); days > 1 && d%(24*time.Hour) == 0 {

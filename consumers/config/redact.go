@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// Redact lists the fields that are stored sealed and shown masked.
+// Redact lists the fields that are encrypted at rest and masked for display.
 type Redact struct {
-	// Headers are names of header fields of requests and replies.
+	// Headers lists request and response header names.
 	Headers []string
-	// Body selects values in the bodies of requests and replies.
+	// Body selects values in request and response bodies.
 	Body []Path
 }
 
 // IsZero reports whether no field is listed.
 func (r Redact) IsZero() bool { return len(r.Headers) == 0 && len(r.Body) == 0 }
 
-// HasHeader reports whether a header field is listed; case does not matter.
+// HasHeader reports whether the header is listed, ignoring case.
 func (r Redact) HasHeader(name string) bool {
 	for _, h := range r.Headers {
 		if strings.EqualFold(h, name) {
@@ -27,7 +27,7 @@ func (r Redact) HasHeader(name string) bool {
 	return false
 }
 
-// read is a value that a file reads from an earlier reply.
+// read is a reference to a value in an upstream destination's response.
 type read struct {
 	named
 	path Path
@@ -62,7 +62,8 @@ func (p *fileParser) redact(root *node) {
 	}
 }
 
-// overlaps reports whether one simple path selects something within the other's selection. It is false when that cannot be decided.
+// overlaps reports whether one path is a prefix of the other. It returns false unless both are
+// simple.
 func overlaps(a, b Path) bool {
 	one, ok := a.Simple()
 	two, ok2 := b.Simple()
@@ -70,7 +71,8 @@ func overlaps(a, b Path) bool {
 	return ok && ok2 && slices.Equal(one[:n], two[:n])
 }
 
-// CheckSealed reports files that redact something although there is no key to seal it with. The error is a *Problems.
+// CheckSealed rejects every file that uses redact. Call it when no encryption key is configured.
+// The error is a *Problems.
 func CheckSealed(specs []*Spec) error {
 	var problems []Problem
 	for _, s := range specs {

@@ -20,7 +20,7 @@ const (
 	endOfKeys   = "<!-- end of keys -->\n"
 )
 
-// allOfIt has every mapping of the format, so that the parser meets each of its keys.
+// allOfIt covers every mapping in the format, so that the parser visits every key.
 var allOfIt = []string{`destination: a
 on: E
 base_url: http://h
@@ -51,7 +51,8 @@ handler: go
 find: { settle: 1s }
 `}
 
-// known gives every key of the format with what the parser says of its value, "" where that is more than one value.
+// known maps every key in the format to the parser's description of its value, or to "" for a
+// composite value.
 func known() map[string]string {
 	out := map[string]string{}
 	for _, text := range allOfIt {
@@ -66,13 +67,14 @@ func known() map[string]string {
 			}
 		}
 	}
-	// Where both are allowed, the mapping is one of several forms.
+	// For a key that also accepts a scalar, the mapping is only one of its forms.
 	return out
 }
 
 var index = regexp.MustCompile(`\[\d+\]`)
 
-// general names a key apart from where it is written: conditions are the same everywhere.
+// general returns a position-independent name for a key, because conditions have the same keys
+// everywhere.
 func general(what, key, place string) string {
 	if strings.HasSuffix(what, "_when") || strings.HasSuffix(what, "when") && what != "" {
 		return "condition." + key
@@ -80,7 +82,7 @@ func general(what, key, place string) string {
 	return index.ReplaceAllString(place, "[]")
 }
 
-// row is a line of the table.
+// row is a row of the reference table.
 type row struct{ value, meaning string }
 
 func TestReferenceHasEveryKey(t *testing.T) {
@@ -126,7 +128,7 @@ func tableOf(keys map[string]string, rows map[string]row) string {
 	return b.String()
 }
 
-// byTree puts the keys of the top first in the parser's order, and then those of each mapping.
+// byTree sorts keys by parent mapping and then by name, with top-level keys first.
 func byTree(a, b string) int {
 	rank := func(key string) string {
 		mapping := ""

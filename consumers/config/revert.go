@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// revert reads how a call is undone. The key is required: a forgotten undo would be an expensive default.
+// revert parses a call's undo. The key is required because accidentally omitting an undo would be
+// costly.
 func (p *fileParser) revert(n *node, pos Pos, what string, common []Header) *Call {
 	const how = "write revert: none, or revert with method and url"
 	if n == nil {
@@ -59,7 +60,7 @@ func (p *fileParser) extract(n *node, what string) map[string]*Ref {
 		return nil
 	}
 	for _, entry := range n.pairs {
-		out[entry.key] = nil // defined, but faulty
+		out[entry.key] = nil // defined but invalid
 		switch {
 		case !validName(entry.key):
 			p.add(entry.pos, fmt.Sprintf("%s: %q is not a name", what, clip(entry.key)), "letters, digits, - and _, starting with a letter")
@@ -84,7 +85,8 @@ func (p *fileParser) extract(n *node, what string) map[string]*Ref {
 	return out
 }
 
-// reverts checks the conditions that all undo calls of the destination must meet, since a step's rules do not depend on its route.
+// reverts checks that all routes agree on lookup and tombstones, because a step's rules do not
+// depend on its route.
 func (p *fileParser) reverts() {
 	r := &p.spec.Rules
 	var with *Route
@@ -113,7 +115,8 @@ func (p *fileParser) reverts() {
 	}
 }
 
-// needsNoReply refuses an undo by key that reads the reply: when it is needed, there is no reply.
+// needsNoReply rejects an undo by key that reads the response, because it runs when no response is
+// available.
 func (p *fileParser) needsNoReply(pos Pos, c Call, what string) {
 	if len(c.ReadsReply) > 0 {
 		p.add(pos, fmt.Sprintf("%s.tombstones: the undo reads {%s} of the reply, and is needed where there is none", what, c.ReadsReply[0].Name),

@@ -11,7 +11,8 @@ import (
 	"github.com/ebbline/ebb/internal/hostname"
 )
 
-// Secret is text with references, ${env:NAME} or ${file:PATH}, that are resolved at each use. It prints as it is written in the file.
+// Secret is a string whose ${env:NAME} and ${file:PATH} references are resolved on each use. It
+// prints unresolved.
 type Secret struct {
 	text  string
 	parts []secretPart
@@ -38,8 +39,8 @@ func (s Secret) hasReference() bool {
 	return false
 }
 
-// parseSecret returns a message when a reference is malformed. The message
-// repeats nothing of the text: it may be a credential in the wrong key.
+// parseSecret parses text and returns a message if a reference is malformed. The message never
+// quotes text, which may be a misplaced credential.
 func parseSecret(text string) (s Secret, message string) {
 	s.text = text
 	for rest := text; rest != ""; {
@@ -74,17 +75,17 @@ type Lookup struct {
 	File func(path string) ([]byte, error)
 }
 
-// OSLookup resolves from the process's environment and file system.
+// OSLookup returns a Lookup backed by the process environment and the file system.
 func OSLookup() Lookup {
 	return Lookup{Env: os.LookupEnv, File: os.ReadFile}
 }
 
-// ResolveError says which reference of which field has no usable value.
+// ResolveError reports a reference whose value is missing or invalid.
 type ResolveError struct {
 	Destination string
 	Field       string // for example "base_url"
 	Reference   string // as written, for example ${env:BILLING_URL}
-	Reason      string // never holds the value
+	Reason      string // never contains the value
 }
 
 func (e *ResolveError) Error() string {
@@ -102,7 +103,7 @@ func (e *ResolveError) EnvVar() string {
 	return ""
 }
 
-// resolver resolves the references of a destination; err is the first failure.
+// resolver resolves a destination's references and keeps the first error.
 type resolver struct {
 	Lookup
 	destination string
@@ -115,13 +116,13 @@ func (r *resolver) fail(field, reference, reason string) {
 	}
 }
 
-// text resolves a text of one line.
+// text resolves a single-line value.
 func (r *resolver) text(s Secret, field string) string {
 	out := ""
 	for _, p := range s.parts {
 		value, reason := r.read(p)
 		if p.source == "file" {
-			// Secret files usually end in a line break that is not part of it.
+			// Secret files usually have a trailing newline that is not part of the secret.
 			value = strings.TrimSuffix(strings.TrimSuffix(value, "\n"), "\r")
 		}
 		if p.source != "" && strings.ContainsFunc(value, unicode.IsControl) {
@@ -133,7 +134,7 @@ func (r *resolver) text(s Secret, field string) string {
 	return out
 }
 
-// pem resolves a file in PEM, which has many lines.
+// pem resolves multi-line PEM data.
 func (r *resolver) pem(s Secret, field string) string {
 	out := ""
 	for _, p := range s.parts {
@@ -144,7 +145,7 @@ func (r *resolver) pem(s Secret, field string) string {
 	return out
 }
 
-// address resolves a URL; secret says that credentials are sent to it.
+// address resolves a URL. secret indicates that credentials will be sent to it.
 func (r *resolver) address(s Secret, field string, secret bool) *url.URL {
 	text := r.text(s, field)
 	u, reason := checkBaseURL(text)
@@ -157,7 +158,7 @@ func (r *resolver) address(s Secret, field string, secret bool) *url.URL {
 
 func (p secretPart) String() string { return "${" + p.source + ":" + p.name + "}" }
 
-// read returns the value of a part, unchanged, or why there is none.
+// read returns the raw value of a part, or the reason it is unavailable.
 func (r *resolver) read(p secretPart) (value, reason string) {
 	switch {
 	case p.source == "":
@@ -183,7 +184,8 @@ func (r *resolver) read(p secretPart) (value, reason string) {
 	return value, ""
 }
 
-// checkBaseURL returns the parsed address, or the reason, without the value, why it cannot be called.
+// checkBaseURL returns the parsed URL, or the reason it is invalid. The reason never contains the
+// URL.
 func checkBaseURL(text string) (*url.URL, string) {
 	u, err := url.Parse(text)
 	switch {
@@ -203,10 +205,10 @@ func checkBaseURL(text string) (*url.URL, string) {
 	return u, ""
 }
 
-// checkTLS returns the reason why no credentials may be sent to an address, "" if they may. Only localhost and private networks are reached
-// without TLS: by address, or by a name that no public host has.
+// checkTLS returns the reason credentials must not be sent to u, or "" if they may be. Plain HTTP
+// is allowed only for loopback and private addresses, and for non-public hostnames.
 func checkTLS(u *url.URL) string {
-	ip, _ := netip.ParseAddr(u.Hostname()) // the zero value, for a name, is neither
+	ip, _ := netip.ParseAddr(u.Hostname()) // zero for a hostname
 	if u.Scheme == "https" || ip.IsLoopback() || ip.IsPrivate() || hostname.Private(u.Hostname()) {
 		return ""
 	}

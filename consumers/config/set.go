@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// CheckSet checks all destinations together. It finds a name used twice, an unknown name under after or from, a from that never runs for
-// the same events, and a cycle. The error is a *Problems.
+// CheckSet validates destinations against each other. It reports duplicate names, unknown names in
+// "after" or "from", "from" references to a destination with no event type in common, and cycles.
+// The error is a *Problems.
 func CheckSet(specs []*Spec) error {
 	return asError(checkSet(specs))
 }
@@ -79,7 +80,7 @@ func (c *setChecker) redacted(s *Spec, r read) {
 	}
 }
 
-// ReadFrom lists the values that the file reads from the replies of an earlier destination.
+// ReadFrom returns the values that s reads from the responses of an upstream destination.
 func (s *Spec) ReadFrom(destination string) []*Ref {
 	var out []*Ref
 	for _, r := range s.reads {
@@ -147,14 +148,14 @@ func (c *setChecker) cycle(names []string) {
 	c.add(s, pos, "destinations wait for each other: "+strings.Join(append(ring, ring[0]), " after "), "remove one of these edges")
 }
 
-// File is a destination file as it was read.
+// File is an unparsed destination file.
 type File struct {
 	Path string
 	Data []byte
 }
 
-// ReadDir reads all *.yaml and *.yml files of a folder, in the order of their
-// names. It skips names that begin with a dot, which editors use.
+// ReadDir reads the *.yaml and *.yml files in dir, sorted by name. It skips dotfiles, which editors
+// often create.
 func ReadDir(dir string) ([]File, error) {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%s is a file: give its folder, %s, since destination files are checked together", dir, filepath.Dir(dir))
@@ -182,8 +183,9 @@ func ReadDir(dir string) ([]File, error) {
 	return files, nil
 }
 
-// LoadDir reads a folder as ReadDir does, and checks the files one by one and as a set, together with those others that have no file in it.
-// All problems of all files come back in one *Problems; other errors are from the file system.
+// LoadDir reads dir like ReadDir and validates the files individually and as a set. The set
+// includes any of others that have no file in dir. All validation problems are returned in one
+// *Problems; any other error comes from the file system.
 func LoadDir(dir string, others ...*Spec) ([]*Spec, error) {
 	files, err := ReadDir(dir)
 	if err != nil {
@@ -197,7 +199,7 @@ func LoadDir(dir string, others ...*Spec) ([]*Spec, error) {
 		specs, problems = append(specs, s), append(problems, found...)
 		named = named && s.Name != ""
 	}
-	// A file whose name could not be read would make every reference to it look unknown.
+	// If a destination name failed to parse, every reference to it would be reported as unknown.
 	if named {
 		all := slices.Clone(specs)
 		for _, o := range others {
@@ -213,8 +215,9 @@ func LoadDir(dir string, others ...*Spec) ([]*Spec, error) {
 	return specs, nil
 }
 
-// EventWarnings compares the file with the known events of orders, given with the names of their fields. It warns of types that are not
-// among them, and of fields that none of the destination's events has. These are no errors, since events may come from another outbox.
+// EventWarnings checks s against known, which maps order event types to their field names. It warns
+// about unknown event types and about fields that none of the destination's events contain. These
+// are not errors because events may come from another outbox.
 func (s *Spec) EventWarnings(known map[string][]string) []Problem {
 	if s.Aggregate != defaultAggregate {
 		return nil
@@ -238,7 +241,7 @@ func (s *Spec) EventWarnings(known map[string][]string) []Problem {
 		}
 		warn(eventType.pos, fmt.Sprintf("Ebb publishes no event %q to destinations", eventType.name), suggestion)
 	}
-	if foreign { // its fields are not known
+	if foreign { // fields are unknown
 		return out
 	}
 	slices.Sort(fields)

@@ -91,10 +91,10 @@ func TestLoadDirWithoutFiles(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-// TestShippedFiles checks the files that come with Ebb.
+// TestShippedFiles validates the bundled destination files.
 func TestShippedFiles(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir() // their own folder may have a user's files too
+	dir := t.TempDir() // the source directory may also contain user files
 	require.NoError(t, os.CopyFS(dir, consumers.Files))
 	specs, err := config.LoadDir(dir)
 	require.NoError(t, err)

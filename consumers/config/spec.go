@@ -8,9 +8,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Spec is one destination file, checked. It must not be changed.
+// Spec is a validated destination file. It must not be modified.
 type Spec struct {
-	// Name is the destination, for example "billing".
+	// Name is the destination name, such as "billing".
 	Name string
 	// RenamedFrom lists earlier names of the destination. Registering the file removes them.
 	RenamedFrom []string
@@ -18,133 +18,140 @@ type Spec struct {
 	DistinctFrom []string
 	// File is the file's name as given to Parse.
 	File string
-	// Source is the file's content. It has references, never credentials.
+	// Source is the file's content. It contains references to credentials, never their values.
 	Source []byte
-	// Hash identifies the content: SHA-256 in hex.
+	// Hash is the hex-encoded SHA-256 of Source.
 	Hash string
-	// Aggregate is the type of the aggregates whose events the destination gets, and EventTypes are the types of these events, in the file's
-	// order.
+	// Aggregate and EventTypes select the events that the destination receives. EventTypes is in
+	// file order.
 	Aggregate  string
 	EventTypes []string
 	// Handler is true if a Go handler makes the calls. The spec then has no address and one route,
 	// whose body is the handler's input.
 	Handler bool
-	// BaseURL is scheme, host and an optional path prefix, with references.
+	// BaseURL holds the scheme, host and optional path prefix. It may contain references.
 	BaseURL Secret
-	// Auth adds credentials at send. Zero means none.
+	// Auth supplies credentials at send time. The zero value sends none.
 	Auth Auth
 	// Routes has at least one element.
 	Routes []Route
-	// Single is true for a file with request.url instead of routes: a false condition then skips the step, and Otherwise does not apply.
+	// Single is true if the file uses request.url instead of routes. In that case a false condition
+	// skips the step, and Otherwise does not apply.
 	Single bool
-	// Otherwise is what a step without a matching route becomes: ClassParked, ClassSkipped or ClassRefused.
+	// Otherwise is the outcome when no route matches: ClassParked, ClassSkipped or ClassRefused.
 	Otherwise saga.Class
-	// Lookup finds out whether a forward call happened; nil where the destination has no lookup.
+	// Lookup, if non-nil, determines whether a forward call took effect.
 	Lookup *LookupCall
-	// Redact lists the fields that are stored sealed and shown masked.
+	// Redact lists the fields that are encrypted at rest and masked for display.
 	Redact Redact
-	// Rules decide the transitions of steps. After has the destinations under after, then those that conditions and placeholders read from.
+	// Rules govern step transitions. Rules.After lists the destinations under "after", followed by
+	// those referenced in conditions and placeholders.
 	Rules saga.Rules
-	// Timeout covers one call from its start to the last byte of the reply.
+	// Timeout limits each call, including reading the entire response.
 	Timeout time.Duration
 	Limits  Limits
-	// RetryAfter says how to read the time after which the destination wants to be called again.
+	// RetryAfter configures how the retry delay is read from a response.
 	RetryAfter RetryAfter
-	// Warnings are the choices that work but should be checked.
+	// Warnings lists settings that are valid but should be reviewed.
 	Warnings []Problem
 
-	on        []named // as written under on
-	after     []named // as written under after
-	from      []named // as written in conditions and placeholders
-	reads     []read  // the values that are read from earlier replies
+	on        []named // entries of "on"
+	after     []named // entries of "after"
+	from      []named // referenced in conditions and placeholders
+	reads     []read  // values read from upstream responses
 	redactPos Pos
-	// eventReads are the values that are read from the event.
+	// eventReads lists the values read from the event.
 	eventReads []eventRead
 }
 
 // Limits apply to all calls to a destination, in all processes and both directions.
 type Limits struct {
-	// Concurrency is the maximum number of calls in flight. Each process has a part of it, which changes a few seconds after others start or
-	// stop.
+	// Concurrency is the maximum number of calls in flight. It is divided among processes and
+	// rebalanced a few seconds after one starts or stops.
 	Concurrency int
-	// RateEvery is the time between calls, 0 for no limit, and RateBurst is how many may start at once.
+	// RateEvery is the interval between calls, or 0 for no limit. RateBurst is the burst size.
 	RateEvery time.Duration
 	RateBurst int
-	// BreakerAfter is how many consecutive results that are the destination's fault, over as many steps, open the breaker of a process.
+	// BreakerAfter is the number of consecutive destination failures, on distinct steps, that open
+	// a process's circuit breaker.
 	BreakerAfter int
-	// ProbeEvery is the first wait for a probe; it doubles up to ProbeMax.
+	// ProbeEvery is the initial delay before a probe. It doubles up to ProbeMax.
 	ProbeEvery time.Duration
 	ProbeMax   time.Duration
 }
 
-// Route is one way to call the destination.
+// Route is a conditional call to the destination and its undo.
 type Route struct {
 	// When is nil for a route that always matches.
 	When *Condition
 	Call Call
 	// Revert is nil for revert: none.
 	Revert *Call
-	// Pos is where the route begins in the file.
+	// Pos is the route's position in the file.
 	Pos Pos
 }
 
-// Call is a request as templates.
+// Call is a request template.
 type Call struct {
 	Method string
 	URL    URL
-	// Headers are the file's own, in its order, with the destination's common
-	// headers first. Credentials and standard headers are not among them.
+	// Headers lists the configured headers in file order, common headers first. It excludes
+	// credentials and standard headers.
 	Headers []Header
-	// Body is nil when nothing is sent.
+	// Body is nil if the request has no body.
 	Body *Value
-	// ContentType of the body; "" means that of JSON.
+	// ContentType is the body's media type. It defaults to JSON.
 	ContentType string
-	// Answer says how the replies are read.
+	// Answer configures how responses are classified.
 	Answer Answer
-	// Lookup finds out whether an undo happened; nil where the destination has no lookup, and for a forward call: that is Spec.Lookup.
+	// Lookup, if non-nil, determines whether an undo took effect. Forward calls use Spec.Lookup
+	// instead.
 	Lookup *LookupCall
-	// ReadsReply are the placeholders of an undo that read the reply to the call that it undoes.
+	// ReadsReply lists the placeholders of an undo that refer to the forward call's response.
 	ReadsReply []*Ref
-	// Tombstones says of an undo that it renders without a reply, and that the destination does not do the work any more after it.
+	// Tombstones indicates that the undo can be rendered without a response, and that the
+	// destination will not apply the forward call once it has received the undo.
 	Tombstones bool
 }
 
-// Header is one header field.
+// Header is an HTTP header with a templated value.
 type Header struct {
 	Name  string
 	Value Template
 }
 
-// RetryAfter says how a reply names the time to come back.
+// RetryAfter configures how the retry delay is read from a response.
 type RetryAfter struct {
-	// Header that carries the time to come back.
+	// Header is the name of the header that carries the delay.
 	Header string
-	// Body selects the value in the JSON of the reply that has it, used if the header is absent. The zero Path means none.
+	// Body optionally selects the delay in the JSON response body. It is used if the header is
+	// absent.
 	Body Path
-	// Format of both.
+	// Format applies to both Header and Body.
 	Format WaitFormat
-	// Fallback is the wait when neither can be read; 0 leaves it to the backoff.
+	// Fallback is the delay if neither can be parsed. Zero selects the regular backoff.
 	Fallback time.Duration
-	// Cap is the longest wait that is honoured.
+	// Cap is the maximum delay.
 	Cap time.Duration
 }
 
-// WaitFormat is a way to write down when to come back.
+// WaitFormat is the format of a retry delay or retry time.
 type WaitFormat string
 
-// The formats.
+// Supported formats.
 const (
-	// WaitAuto takes seconds, HTTP dates and ISO 8601 for what they are. The default. It never takes a number for a Unix time.
+	// WaitAuto, the default, detects seconds, HTTP dates and ISO 8601. It never interprets a number
+	// as Unix time.
 	WaitAuto         WaitFormat = "auto"
 	WaitSeconds      WaitFormat = "seconds"
 	WaitMilliseconds WaitFormat = "milliseconds"
-	WaitUnix         WaitFormat = "unix"    // seconds since 1970
-	WaitUnixMillis   WaitFormat = "unix_ms" // milliseconds since 1970
+	WaitUnix         WaitFormat = "unix"    // Unix time in seconds
+	WaitUnixMillis   WaitFormat = "unix_ms" // Unix time in milliseconds
 	WaitHTTPDate     WaitFormat = "http_date"
 	WaitISO8601      WaitFormat = "iso8601"
 )
 
-// Revert returns the call that undoes a route's call; nil where there is none.
+// Revert returns the undo call of a route, or nil if there is none.
 func (s *Spec) Revert(route int) *Call {
 	if route < 0 || route >= len(s.Routes) {
 		return nil

@@ -43,7 +43,8 @@ const (
 	Basename Form = "basename" // /charges/ch-1 becomes ch-1
 )
 
-// cutForms cuts the forms off the text of a placeholder. A JSONPath has no single bar outside of its quotes.
+// cutForms cuts the forms off the text of a placeholder. A JSONPath has no single bar outside of
+// its quotes.
 func (p *fileParser) cutForms(text string, pos Pos, in scope) (string, []Form) {
 	var forms []Form
 	for {

@@ -27,7 +27,7 @@ func (k kind) String() string {
 	return [...]string{"nothing", "true/false", "a number", "text", "a list", "a mapping"}[k]
 }
 
-// node is one value of the file, with aliases resolved. Numbers stay text, digit for digit.
+// node is a YAML value with aliases resolved. Numbers are kept as text to preserve every digit.
 type node struct {
 	kind  kind
 	text  string
@@ -51,7 +51,8 @@ func (n *node) get(key string) *node {
 	return nil
 }
 
-// tree parses data. It returns nil, and reports why, when the text is not one YAML document with a mapping at the top.
+// tree parses data. Unless data is a single YAML document with a top-level mapping, it reports a
+// problem and returns nil.
 func (r *reader) tree(data []byte) *node {
 	if len(data) > maxFileBytes {
 		r.add(Pos{1, 1}, fmt.Sprintf("file has %d bytes, more than the limit of %d", len(data), maxFileBytes), "write one destination per file")
@@ -85,8 +86,8 @@ func (r *reader) tree(data []byte) *node {
 	return root
 }
 
-// parseYAML returns nil after reporting a problem. That includes a panic of the YAML library: one
-// bad file must not end the process.
+// parseYAML parses data, or reports a problem and returns nil. It recovers from panics in the YAML
+// library so that a bad file cannot crash the process.
 func (r *reader) parseYAML(data []byte) *ast.File {
 	defer func() {
 		if recover() != nil {
@@ -126,7 +127,7 @@ func position(tk *token.Token) Pos {
 	return Pos{Line: max(1, tk.Position.Line), Column: max(1, tk.Position.Column)}
 }
 
-// node converts a node of the YAML library's syntax tree; nil for one that is reported.
+// node converts a YAML AST node, or reports a problem and returns nil.
 func (r *reader) node(n ast.Node) *node {
 	if n == nil || n.GetToken() == nil {
 		return &node{pos: Pos{1, 1}}
@@ -149,7 +150,7 @@ func (r *reader) node(n ast.Node) *node {
 		return &node{kind: kindString, text: v.Value.Value, pos: pos}
 	case *ast.AnchorNode:
 		val := r.node(v.Value)
-		r.anchors[v.Name.String()] = val // only now, so that a value never contains itself
+		r.anchors[v.Name.String()] = val // set after conversion to prevent cycles
 		return val
 	case *ast.AliasNode:
 		return r.alias(v.Value.String(), pos)
@@ -220,8 +221,8 @@ func keyText(key ast.MapKeyNode) (string, bool) {
 	return "", false
 }
 
-// scalar decides the kind of a value from its text and quotes, by YAML's core
-// schema. The library's own number values are not used: they are rounded.
+// scalar infers a value's kind from its text and quoting, following the YAML core schema. It
+// ignores the library's parsed numbers because they are rounded.
 func (r *reader) scalar(n ast.Node, pos Pos) *node {
 	tk := n.GetToken()
 	text := tk.Value

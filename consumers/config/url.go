@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// URL is a call's target below the base address: a path that starts with a slash and an optional query. Each placeholder becomes one
-// encoded path segment, part of one, or one query value.
+// URL is a request target relative to the base URL: a path with a leading slash and an optional
+// query. Each placeholder expands to an escaped path segment, part of a segment, or a query value.
 type URL struct {
 	Path     Template
 	Query    Template
@@ -31,8 +31,8 @@ func (p *fileParser) url(n *node, in scope) URL {
 	return u
 }
 
-// query reads query parameters one by one and appends them to the URL's own.
-// Unlike there, a name or literal text needs no percent-encoding.
+// query parses a mapping of query parameters and appends them to u. Unlike in "url", names and
+// literals are percent-encoded automatically.
 func (p *fileParser) query(n *node, u *URL, in scope) {
 	if n == nil {
 		return
@@ -65,11 +65,12 @@ func (p *fileParser) query(n *node, u *URL, in scope) {
 	}
 }
 
-// EscapeURL percent-encodes everything but RFC 3986's unreserved characters. Unlike url.QueryEscape it has no plus for a blank, which some
-// servers take for a plus.
+// EscapeURL percent-encodes everything except the unreserved characters of RFC 3986. Unlike
+// url.QueryEscape, it encodes a space as %20, because some servers treat "+" literally.
 func EscapeURL(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
 
-// splitURL cuts a template at its first literal question mark and says what is wrong with it.
+// splitURL splits a template at its first literal question mark. bad describes any validation
+// failure.
 func splitURL(t Template) (u URL, bad string) {
 	for _, part := range t.Parts {
 		target := &u.Path
@@ -103,7 +104,7 @@ func splitURL(t Template) (u URL, bad string) {
 	return u, checkSegments(u)
 }
 
-// checkSegments checks the URL with "x" for each placeholder.
+// checkSegments validates u with "x" substituted for each placeholder.
 func checkSegments(u URL) string {
 	path, query := sample(u.Path), sample(u.Query)
 	decoded, err := url.PathUnescape(path)
@@ -136,7 +137,7 @@ func inQueryValue(query Template) bool {
 	return strings.Contains(text[strings.LastIndexByte(text, '&')+1:], "=")
 }
 
-// notInURL reports characters outside RFC 3986's path and query.
+// notInURL reports whether c is invalid in an RFC 3986 path or query.
 func notInURL(c rune) bool {
 	switch {
 	case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9':

@@ -15,10 +15,11 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Backlog reports what waits, for each registered destination and in total, at every scrape. It needs no running consumer.
+// Backlog is a Prometheus collector that reports pending work, per destination and in total, on
+// every scrape. It does not require a running consumer.
 type Backlog struct {
 	Store *sagastore.Store
-	// Brokers and KafkaOptions say how to reach Kafka.
+	// Brokers and KafkaOptions configure the Kafka client.
 	Brokers      []string
 	KafkaOptions []kgo.Opt
 }
@@ -42,8 +43,9 @@ func (b Backlog) Describe(ch chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect implements prometheus.Collector. ebb_sagas comes last: if it is there, so is all that the database knows. Without Kafka only
-// ebb_unread_records is missing.
+// Collect implements prometheus.Collector. ebb_sagas is the last database metric emitted, so its
+// presence implies that the others were collected. If Kafka is unavailable, only ebb_unread_records
+// is missing.
 func (b Backlog) Collect(ch chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -88,7 +90,8 @@ func oneIf(b bool) float64 {
 	return 0
 }
 
-// collectUnread counts the records that are older than ten seconds: newer ones may be on their way, however many there are.
+// collectUnread counts unconsumed records older than ten seconds. Newer records are ignored because
+// any number of them may be in transit.
 func (b Backlog) collectUnread(ctx context.Context, all history, gauge func(desc *prometheus.Desc, v float64, labels ...string)) {
 	client, err := kafkaclient.New(b.Brokers, b.KafkaOptions)
 	if err != nil {
@@ -107,7 +110,7 @@ func (b Backlog) collectUnread(ctx context.Context, all history, gauge func(desc
 	}
 }
 
-// topics returns the topics that destinations read.
+// topics returns the topics that destinations consume.
 func (h history) topics() []string {
 	topics := map[string]bool{}
 	for _, versions := range h {
@@ -120,8 +123,8 @@ func topicOf(versions []*sagastore.Version) string {
 	return schemas.TopicPrefix + versions[len(versions)-1].Aggregate
 }
 
-// unread counts the records from a destination's offsets to the given ends of its topic. A partition that it has not read begins when the destination
-// was added.
+// unread counts the records between a destination's stored offsets and the given end offsets. A
+// partition with no stored offset is counted from the time the destination was added.
 func (b Backlog) unread(ctx context.Context, admin *kadm.Client, versions []*sagastore.Version, ends kadm.ListedOffsets) (n int64, err error) {
 	topic := topicOf(versions)
 	read, err := b.Store.Offsets(ctx, "ebb."+versions[0].Name)

@@ -10,7 +10,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// The alert EbbRoleDown relies on it: a figure that cannot be read would otherwise end its alert.
+// The EbbRoleDown alert depends on this. Otherwise, failing to collect a metric would silently
+// resolve that metric's alert.
 func TestWithoutAnyFigureOfTheDatabaseTheSagasAreMissingToo(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t, sagastore.Migrate)

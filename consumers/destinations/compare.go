@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// history has every registered version, by destination and in ascending order.
+// history maps each destination to its registered versions in ascending order.
 type history map[string][]*sagastore.Version
 
 func historyOf(versions []*sagastore.Version) history {
@@ -23,16 +23,18 @@ func historyOf(versions []*sagastore.Version) history {
 	return out
 }
 
-// folder is the readable part of a folder's files.
+// folder holds the successfully parsed files of a directory.
 type folder struct {
 	files map[string]*config.Spec // by destination
-	// names are the names of all destinations in it.
+	// names lists the destinations defined in the directory.
 	names []string
-	// broken says that some file has an error: it may be the file of a destination that seems to have none.
+	// broken is set if any file is invalid. That file may belong to a destination that appears to
+	// have none.
 	broken bool
 }
 
-// parse parses files and returns their problems. sealable says that there is a key for the fields that they redact.
+// parse parses files and returns their problems. sealable indicates that an encryption key is
+// available for redacted fields.
 func parse(files []config.File, sealable bool) (folder, []config.Problem) {
 	f := folder{files: map[string]*config.Spec{}}
 	var all []*config.Spec
@@ -70,13 +72,14 @@ func problemsOf(err error) []config.Problem {
 
 // fileState is the last known state of a destination's file in this process.
 type fileState struct {
-	// version is the registered version of the file, or of its removal. Other processes registered the newer ones.
+	// version is the version that registered the file or its removal. Any later versions came from
+	// other processes.
 	version int
 	present bool
 }
 
-// compare returns the versions that a folder adds to the registered ones, and the new state of its files. seen is nil for a process that
-// has just started; alone says that no other process registers files.
+// compare returns the versions to register for f and the new state of its files. seen is nil at
+// startup. alone indicates that no other process is registering files.
 func compare(f folder, registered history, seen map[string]fileState, alone bool) ([]*sagastore.Version, map[string]fileState) {
 	var next []*sagastore.Version
 	now := map[string]fileState{}
@@ -84,7 +87,7 @@ func compare(f folder, registered history, seen map[string]fileState, alone bool
 		now[name] = fileState{version: len(versions)}
 	}
 	maps.Copy(now, seen)
-	// state records the version of the file, and adds one if version is 0.
+	// state records the file's version, proposing a new one if version is 0.
 	state := func(version int, d sagastore.Destination, present bool) {
 		if version == 0 {
 			version = len(registered[d.Name]) + 1
@@ -97,7 +100,7 @@ func compare(f folder, registered history, seen map[string]fileState, alone bool
 		same := func(v *sagastore.Version) bool { return v.Same(d) }
 		switch {
 		case was.present && firstFrom(was.version, versions[:min(was.version, len(versions))], same) > 0:
-			// It has not changed.
+			// Unchanged.
 		case alone:
 			state(firstFrom(len(versions), versions, same), d, true)
 		case seen != nil: // another process may have registered the change already
@@ -121,7 +124,8 @@ func compare(f folder, registered history, seen map[string]fileState, alone bool
 	return next, now
 }
 
-// firstFrom returns the number of the first version, starting at the given one, for which wanted returns true, 0 for none.
+// firstFrom returns the first version number at or after version that satisfies wanted, or 0 if
+// there is none.
 func firstFrom(version int, versions []*sagastore.Version, wanted func(*sagastore.Version) bool) int {
 	for _, v := range versions {
 		if v.Version >= version && wanted(v) {
@@ -131,7 +135,7 @@ func firstFrom(version int, versions []*sagastore.Version, wanted func(*sagastor
 	return 0
 }
 
-// last returns the number of the last version for which wanted returns true, 0 for none.
+// last returns the latest version number that satisfies wanted, or 0 if there is none.
 func last(versions []*sagastore.Version, wanted func(*sagastore.Version) bool) int {
 	for _, v := range slices.Backward(versions) {
 		if wanted(v) {
@@ -141,8 +145,8 @@ func last(versions []*sagastore.Version, wanted func(*sagastore.Version) bool) i
 	return 0
 }
 
-// fitting leaves out versions with which the destinations would not fit together, such as the end of one that others come after, and
-// returns the reasons.
+// fitting drops versions that would make the set of destinations inconsistent, such as the removal
+// of one that others depend on, and returns the reasons.
 func fitting(next []*sagastore.Version, f folder, registered history) ([]*sagastore.Version, []config.Problem) {
 	var problems []config.Problem
 	before, latest, files := registered.inForce(), registered.latest(), slices.Collect(maps.Values(f.files))
@@ -164,7 +168,7 @@ func fitting(next []*sagastore.Version, f folder, registered history) ([]*sagast
 			return file != nil && slices.ContainsFunc(found, func(p config.Problem) bool { return p.File == file.File })
 		}
 		removed := func(n *sagastore.Version) bool { return n.Removed }
-		// If the named files did not change, the end of a destination is the most likely cause.
+		// If the files with problems are unchanged, a removal is the most likely cause.
 		switch {
 		case slices.ContainsFunc(next, func(n *sagastore.Version) bool { return named(n) && !registered.active(n.Name) }):
 			// A rejected new file may be the replacement of a removed one.
@@ -180,7 +184,7 @@ func fitting(next []*sagastore.Version, f folder, registered history) ([]*sagast
 	return next, problems
 }
 
-// together returns the files of all destinations in force once next is registered.
+// together returns the specs that will be active once next is registered.
 func together(next []*sagastore.Version, f folder, registered history) []*config.Spec {
 	set := slices.DeleteFunc(registered.inForce(), func(s *config.Spec) bool {
 		return slices.ContainsFunc(next, func(n *sagastore.Version) bool { return n.Name == s.Name })
@@ -194,7 +198,8 @@ func together(next []*sagastore.Version, f folder, registered history) []*config
 	return set
 }
 
-// inForce returns the newest file of every destination that has not ended, if this release can read it.
+// inForce returns the latest spec of every active destination, skipping any that this release
+// cannot parse.
 func (h history) inForce() []*config.Spec {
 	var set []*config.Spec
 	for _, versions := range h {
@@ -206,15 +211,17 @@ func (h history) inForce() []*config.Spec {
 	return set
 }
 
-// InForce returns the newest file of every destination that has not ended, if this release can read it.
+// InForce returns the latest spec of every active destination, skipping any that this release
+// cannot parse.
 func InForce(registered []*sagastore.Version) []*config.Spec { return historyOf(registered).inForce() }
 
-// Load reads a folder of files that are to be registered beside the destinations without a file in it.
+// Load reads the files in dir and validates them together with the active destinations that have no
+// file there.
 func Load(dir string, registered []*sagastore.Version) ([]*config.Spec, error) {
 	return config.LoadDir(dir, InForce(registered)...)
 }
 
-// readVersion returns the file of a version. Problems name the destination.
+// readVersion parses a registered version. Problems are labeled with the destination name.
 func readVersion(v *sagastore.Version) (*config.Spec, error) {
 	return config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
 }

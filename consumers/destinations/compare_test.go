@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// file is a destination file whose content differs by n.
+// file returns a destination file whose content varies with n.
 func file(t testing.TB, name string, n int, after ...string) config.File {
 	t.Helper()
 	text := fmt.Sprintf("destination: %s\non: OrderCreated\nbase_url: http://v%d\nidempotent: true\nrequest: { method: POST, url: /%[1]s }\nrevert: none\n", name, n)
@@ -21,7 +21,7 @@ func file(t testing.TB, name string, n int, after ...string) config.File {
 	return config.File{Path: name + ".yaml", Data: []byte(text)}
 }
 
-// registry is a fake of the registered versions.
+// registry is an in-memory store of registered versions.
 type registry struct {
 	t        testing.TB
 	versions []*sagastore.Version
@@ -35,7 +35,7 @@ func (r *registry) put(next []*sagastore.Version) {
 	r.versions = append(r.versions, next...)
 }
 
-// contents returns the numbers of the files that were registered for a destination, -1 for an end.
+// contents returns the n of each file registered for a destination, or -1 for a removal.
 func (r *registry) contents(name string) []int {
 	var out []int
 	for _, v := range historyOf(r.versions)[name] {
@@ -52,13 +52,13 @@ func (r *registry) contents(name string) []int {
 	return out
 }
 
-// replica is a process with a folder of its own.
+// replica simulates a process with its own directory.
 type replica struct {
 	*registry
 	seen map[string]fileState
 }
 
-// look compares the folder with the registered versions, as a process does repeatedly.
+// look runs one poll, comparing files with the registered versions.
 func (r *replica) look(alone bool, files ...config.File) {
 	r.t.Helper()
 	f, problems := parse(files, true)
@@ -68,7 +68,8 @@ func (r *replica) look(alone bool, files ...config.File) {
 	r.seen = seen
 }
 
-// Two replicas with different files must not replace each other's version forever, or orders would go by one or the other.
+// Replicas with different files must not keep overwriting each other's version, or orders would
+// alternate between the two.
 func TestReplicasWithOldAndNewFilesKeepTheNew(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
@@ -80,17 +81,17 @@ func TestReplicasWithOldAndNewFilesKeepTheNew(t *testing.T) {
 	for range 3 {
 		alone.look(false, before)
 		beside.look(false, after)
-		(&replica{registry: reg}).look(false, before) // an old one that restarts
+		(&replica{registry: reg}).look(false, before) // an old replica restarts
 	}
 	require.Equal(t, []int{0, 1}, reg.contents("billing"))
 
-	// A change counts, even back to an earlier file.
+	// An edit is registered even if it restores earlier content.
 	beside.look(false, before)
 	alone.look(false, before)
 	require.Equal(t, []int{0, 1, 0}, reg.contents("billing"))
 }
 
-// An operator who restores an old file while nothing runs, and starts the process again, expects that file to count.
+// An old file that an operator restores while no process is running must take effect on restart.
 func TestAProcessThatStartsAloneTakesItsFolderAsItIs(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
@@ -100,7 +101,7 @@ func TestAProcessThatStartsAloneTakesItsFolderAsItIs(t *testing.T) {
 	require.Equal(t, []int{0, 1, 0}, reg.contents("billing"))
 }
 
-// F62: a start with a folder that lacks a file must not end a running destination.
+// A file that is missing at startup must not remove an active destination.
 func TestOnlyAFileThatGoesAwayEndsItsDestination(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
@@ -114,13 +115,14 @@ func TestOnlyAFileThatGoesAwayEndsItsDestination(t *testing.T) {
 	first.look(false, billing)
 	require.Equal(t, []int{0, -1}, reg.contents("loyalty"))
 
-	// When the file is restored, the destination goes on, and a replica that has seen neither change yet does not end it again.
+	// Restoring the file reactivates the destination. A replica that missed both changes does not
+	// remove it again.
 	first.look(false, billing, loyalty)
 	second.look(false, billing)
 	require.Equal(t, []int{0, -1, 0}, reg.contents("loyalty"))
 }
 
-// While one file cannot be read, its destination is unknown.
+// A file that fails to parse could belong to any destination.
 func TestAFileWithAnErrorEndsNothing(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
@@ -135,13 +137,14 @@ func TestAFileWithAnErrorEndsNothing(t *testing.T) {
 	require.Equal(t, []int{0, 1}, reg.contents("loyalty"))
 }
 
-// Replicas see the changes of one folder at different times, as with a mounted ConfigMap: each change is registered once, in order.
+// Replicas may observe changes at different times, as with a mounted ConfigMap. Each change must be
+// registered once, in order.
 func TestReplicasThatSeeChangesLateRegisterEachOnce(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(50) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		reg := &registry{t: t}
-		changes := []int{0} // as saved, -1 for a removed file
+		changes := []int{0} // in save order; -1 is a removal
 		for len(changes) < 12 {
 			if n := rnd.IntN(4) - 1; n != changes[len(changes)-1] {
 				changes = append(changes, n)
@@ -169,7 +172,7 @@ func TestReplicasThatSeeChangesLateRegisterEachOnce(t *testing.T) {
 	}
 }
 
-// A file that does not fit the others is left out, and the rest is registered.
+// A file that conflicts with the others is skipped, and the rest are registered.
 func TestFilesThatDoNotFitAreLeftOut(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}

@@ -1,19 +1,25 @@
-// Package destinations keeps a process up to date with the external systems that the pipeline calls.
+// Package destinations registers destination files and keeps each process in sync with them.
 //
-//	folder of files ── Register ──▶ versions in PostgreSQL ── Run ──▶ one function per destination
+//	directory ── Folder ──▶ versions in PostgreSQL ── Run ──▶ one function per destination
 //
-// PostgreSQL has the registered versions of all destinations, and every process runs the newest of each, whatever its own folder holds.
-// Register takes a new, changed or removed file of a folder in; Run starts, restarts and ends the work of a process for a destination. A
-// process that only needs the destinations of others, such as the compensator, calls Run alone and needs no folder.
+// PostgreSQL stores the registered versions of all destinations. Every process runs the latest
+// version of each, regardless of its local files. A Folder registers files as they are added,
+// changed or removed. Run starts, restarts and stops the process's work for each destination. A
+// process that does not register destinations, such as the compensator, only calls Run and needs no
+// directory.
 //
-// # Replicas with old and new files
+// # Rolling deploys
 //
-// During a rolling deploy some replicas have old files and some new ones. Each registers only files that are new to the pipeline, or
-// changes that it has seen in its own folder:
+// During a rolling deploy, some replicas have old files and others have new ones. A replica
+// registers only files that are new to the pipeline, and changes that it observes in its own
+// directory:
 //
-//   - A process that starts beside others leaves out a file that was registered before and replaced since: it may be the replica with the old files.
-//   - A process that starts alone registers every file that differs from the newest version.
-//   - A file that changes, appears or goes away while the process runs is registered, unless another replica has done so already.
+//   - A process that starts while others are running skips files that were registered and later
+//     superseded, because it may be an outdated replica.
+//   - A process that starts alone registers every file that differs from the latest version.
+//   - Adding, changing or removing a file while the process runs registers the change, unless
+//     another replica already has.
 //
-// A file that is missing at the start does not end its destination, nor does a folder that is empty or cannot be read.
+// A destination is not removed if its file is missing at startup, or if the directory is empty or
+// unreadable.
 package destinations

@@ -17,28 +17,32 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// settle is how long a folder must not change before it is used: a file may still be being written.
+// settle is how long a directory must be unchanged before it is used, to avoid registering
+// partially written files.
 const settle = 200 * time.Millisecond
 
-// Processes that register files send heartbeats under this role, so that each can find out whether it is alone.
+// Processes that register files send heartbeats under this name, so that each can tell whether it
+// is the only one.
 const (
 	role              = "destination files"
 	heartbeatInterval = 3 * time.Second
 	heartbeatTimeout  = 10 * time.Second
 )
 
-// Folder registers the destination files of a folder, and their changes. Make it with NewFolder, then call Run once.
+// Folder watches a directory and registers its destination files. Create one with NewFolder, then
+// call Run once.
 type Folder struct {
 	cfg FolderConfig
-	// heartbeat is the time of this process's last heartbeat, and alone its result.
+	// heartbeat is the time of the last heartbeat. alone is set if it found no other process.
 	heartbeat time.Time
 	alone     bool
-	// read are the files as they were last read. taken are those that were last compared, with the number of versions at that time.
+	// read holds the files from the last read. taken holds those from the last comparison, and
+	// versions is the number of versions registered at that time.
 	read, taken []config.File
 	versions    int
 	seen        map[string]fileState
 	problems    []string
-	// rejected has the files that could not be registered, by destination.
+	// rejected holds the files that could not be registered, by destination.
 	rejected map[string]*sagastore.Version
 	// loaded is set once the files found at startup have been processed.
 	loaded atomic.Bool
@@ -46,24 +50,26 @@ type Folder struct {
 	reads, registers logonce.Failure
 }
 
-// FolderConfig of a Folder.
+// FolderConfig configures a Folder.
 type FolderConfig struct {
-	// Dir has the files. Required.
+	// Dir is the directory of destination files. Required.
 	Dir string
-	// Only names the one destination that the process runs, which must exist. All files are
-	// registered regardless: orders would skip a destination whose own consumer starts later.
+	// Only, if set, names the single destination that the process runs, which must exist. All files
+	// are still registered, because orders would otherwise skip a destination whose consumer starts
+	// later.
 	Only string
-	// Store has the registered versions. Required.
+	// Store holds the registered versions. Required.
 	Store *sagastore.Store
-	// Sealable says that there is a key to seal the fields that files redact; without one, a file that redacts something is not registered.
+	// Sealable indicates that an encryption key is configured. Without one, files that use redact
+	// are rejected.
 	Sealable bool
-	// Worker identifies this process among all that register files. Required.
+	// Worker uniquely identifies this process. Required.
 	Worker string
-	// Logger gets the changes, and the problems of files. Nil means none.
+	// Logger logs changes and file problems. Nil disables logging.
 	Logger *slog.Logger
 }
 
-// NewFolder makes a Folder.
+// NewFolder returns a Folder for cfg.Dir.
 func NewFolder(cfg FolderConfig) *Folder {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -79,7 +85,8 @@ func (f *Folder) Err() error {
 	return nil
 }
 
-// UnknownError says that the one destination to be run has no file and is not registered.
+// UnknownError reports that the destination named by FolderConfig.Only has no file and is not
+// registered.
 type UnknownError struct{ Name, Dir, Suggestion string }
 
 func (e *UnknownError) Error() string {
@@ -90,7 +97,7 @@ func (e *UnknownError) Error() string {
 	return text
 }
 
-// Run registers until ctx ends, and returns nil then. The error is an *UnknownError.
+// Run registers changes until ctx is canceled, then returns nil. Any error is an *UnknownError.
 func (f *Folder) Run(ctx context.Context) error {
 	defer f.leave(ctx)
 	for {
@@ -101,7 +108,8 @@ func (f *Folder) Run(ctx context.Context) error {
 	}
 }
 
-// look reads the folder, and registers its changes once it has settled. It returns the time until the next call.
+// look reads the directory and registers changes once it is stable. It returns the delay until the
+// next poll.
 func (f *Folder) look(ctx context.Context) (time.Duration, error) {
 	files, err := config.ReadDir(f.cfg.Dir)
 	f.reads.Observe(ctx, f.cfg.Logger, err, "destination files cannot be read, and the registered versions stay in force", "folder", f.cfg.Dir)
@@ -119,7 +127,7 @@ func (f *Folder) look(ctx context.Context) (time.Duration, error) {
 	if unknown, ok := errors.AsType[*UnknownError](err); ok {
 		return 0, unknown
 	}
-	if errors.Is(err, sagastore.ErrOutdated) { // the next call sees what the other process has registered
+	if errors.Is(err, sagastore.ErrOutdated) { // lost a race; the next poll sees the new versions
 		return settle, nil
 	}
 	f.registers.Observe(ctx, f.cfg.Logger, err, "destination files cannot be registered")
@@ -128,7 +136,7 @@ func (f *Folder) look(ctx context.Context) (time.Duration, error) {
 
 func sameFile(a, b config.File) bool { return a.Path == b.Path && string(a.Data) == string(b.Data) }
 
-// count sends a heartbeat, and finds out whether other processes register files.
+// count sends a heartbeat and checks whether other processes are registering files.
 func (f *Folder) count(ctx context.Context) error {
 	if time.Since(f.heartbeat) < heartbeatInterval {
 		return nil
@@ -140,7 +148,7 @@ func (f *Folder) count(ctx context.Context) error {
 	return err
 }
 
-// leave removes this process from those that register files.
+// leave deregisters this process.
 func (f *Folder) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
@@ -149,7 +157,7 @@ func (f *Folder) leave(ctx context.Context) {
 	}
 }
 
-// take registers new and changed files. Problems of a file are logged; an error is temporary.
+// take registers new and changed files. It logs file problems; a returned error is transient.
 func (f *Folder) take(ctx context.Context, files []config.File) error {
 	list, err := f.cfg.Store.Versions(ctx)
 	if err != nil || len(list) == f.versions && slices.EqualFunc(files, f.taken, sameFile) {
@@ -179,7 +187,7 @@ func (f *Folder) take(ctx context.Context, files []config.File) error {
 	}
 	for _, c := range changes {
 		f.cfg.Logger.InfoContext(ctx, "destination", "name", c.Name, "change", string(c.Action), "version", c.Version)
-		delete(registered, c.Name) // reportOld is about what stays as it was
+		delete(registered, c.Name) // reportOld covers only unchanged destinations
 		if file := found.files[c.Name]; file != nil {
 			for _, w := range Warnings(file) {
 				f.cfg.Logger.WarnContext(ctx, "destination file", "problem", w.String())
@@ -215,7 +223,7 @@ func (f *Folder) superseded(v *sagastore.Version) bool {
 	return old != nil && old.Hash == v.Hash && old.Version < v.Version
 }
 
-// known refuses a name that is neither in the folder nor registered: it is most likely mistyped.
+// known rejects cfg.Only as a likely typo if it is neither in the directory nor registered.
 func (f *Folder) known(found folder, registered history) error {
 	only := f.cfg.Only
 	if only == "" || found.broken || found.files[only] != nil || registered[only] != nil {
@@ -224,7 +232,7 @@ func (f *Folder) known(found folder, registered history) error {
 	return &UnknownError{only, f.cfg.Dir, config.Nearest(only, found.names)}
 }
 
-// report logs the problems that were not there before.
+// report logs new problems.
 func (f *Folder) report(ctx context.Context, problems []config.Problem) {
 	var texts []string
 	for _, p := range problems {
@@ -236,7 +244,8 @@ func (f *Folder) report(ctx context.Context, problems []config.Problem) {
 	f.problems = texts
 }
 
-// reportOld logs where the folder, at the start or after a change, differs from the versions in force.
+// reportOld logs differences between the directory and the active versions, at startup and after a
+// change.
 func (f *Folder) reportOld(ctx context.Context, registered history, seen map[string]fileState) {
 	for name, versions := range registered {
 		newest, file := versions[len(versions)-1], seen[name]

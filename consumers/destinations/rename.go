@@ -127,7 +127,7 @@ func formerNames(file *config.Spec, before, after []*config.Spec, latest map[str
 	})
 }
 
-// latest returns the newest version of each destination.
+// latest returns the latest version of each destination.
 func (h history) latest() map[string]*sagastore.Version {
 	return sagastore.Newest(slices.Concat(slices.Collect(maps.Values(h))...))
 }
@@ -164,8 +164,9 @@ func withRemovals(next []*sagastore.Version, f folder, registered history) []*sa
 	return out
 }
 
-// withReverted returns next and the files that take back the name of a destination that it removes.
-// Such a file equals an old version, so compare can mistake it for that of an outdated replica.
+// withReverted extends next with the files that restore a former name of a destination being
+// removed. Such a file matches an old version, so compare may mistake it for an outdated replica's
+// file.
 func withReverted(next []*sagastore.Version, f folder, registered history) []*sagastore.Version {
 	for _, n := range next {
 		if !n.Removed {
@@ -181,8 +182,8 @@ func withReverted(next []*sagastore.Version, f folder, registered history) []*sa
 	return next
 }
 
-// Serves reports whether a consumer that is limited to the destination only, or to none if only is
-// empty, runs the named one.
+// Serves reports whether a consumer restricted to the destination only runs the destination name.
+// An empty only means no restriction.
 func Serves(latest map[string]*sagastore.Version, only, name string) bool {
 	return only == "" || slices.Contains(sagastore.Lineage(latest, only), name)
 }

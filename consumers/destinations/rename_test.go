@@ -23,7 +23,8 @@ func TestFolder_RenameKeepsOneDestinationActive(t *testing.T) {
 	moved := yaml("payments", "http://psp", "/intents", "")
 	mail := file(t, "mail", 0)
 	type files = []config.File
-	// A step shows files to a process, which starts on first use. Process "first" has registered pay.
+	// Each step passes files to a process, which starts on first use. Process "first" has already
+	// registered pay.
 	type step struct {
 		process string
 		files   files

@@ -15,26 +15,27 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// interval is how often the registered versions, and the folder, are read.
+// interval is the polling interval for the registered versions and the directory.
 const interval = time.Second
 
-// restartAfter is the wait before a destination's function is called again after it has failed.
+// restartAfter is the delay before a failed destination is restarted.
 const restartAfter = 5 * time.Second
 
-// Versions returns every registered version, by name and ascending version.
+// Versions lists every registered version, ordered by name and ascending version.
 type Versions interface {
 	Versions(ctx context.Context) ([]*sagastore.Version, error)
 }
 
-// Destination is the newest registered version of a destination.
+// Destination is the latest registered version of a destination.
 type Destination struct {
 	File    *config.Spec
 	Version int
-	// Removed says that the destination gets no new orders. Steps that have begun are still finished or undone.
+	// Removed indicates that the destination receives no new orders. Steps that have already
+	// started are still finished or undone.
 	Removed bool
 }
 
-// Runner runs one function per destination. Make it with New, then call Run once.
+// Runner runs one function per destination. Create one with New, then call Run once.
 type Runner struct {
 	cfg     Config
 	mu      sync.Mutex
@@ -43,33 +44,36 @@ type Runner struct {
 	reads   logonce.Failure
 }
 
-// Config of a Runner.
+// Config configures a Runner.
 type Config struct {
-	// Versions are the registered ones. Required.
+	// Versions supplies the registered versions. Required.
 	Versions Versions
-	// Only names the one destination to run, under all names that it has had. Empty means all.
+	// Only restricts the Runner to one destination, including its other names across renames. Empty
+	// means all.
 	Only string
-	// Run does the work of this process for a destination until its context ends: at shutdown, or with the cause [worker.ErrReplaced] when
-	// there is a newer version. It is called for the newer version at once, while the earlier call may still have calls in flight. If it
-	// returns for another reason, it is called again after a while. Required.
+	// Run serves a destination until ctx is canceled, either at shutdown or with cause
+	// [worker.ErrReplaced] when a newer version is registered. It is invoked for the new version
+	// immediately, while the previous invocation may still have calls in flight. If it returns for
+	// any other reason, it is restarted after a delay. Required.
 	Run func(ctx context.Context, d Destination) error
-	// Logger for what an operator should know. Nil means none.
+	// Logger receives operational messages. Nil disables logging.
 	Logger *slog.Logger
 }
 
-// running is a destination's running function; Runner.mu guards it.
+// running tracks a destination's goroutine. It is guarded by Runner.mu.
 type running struct {
 	version *sagastore.Version
 	stop    context.CancelCauseFunc
-	err     error // why it does not run now
+	err     error // set while it is not running
 }
 
-// runs also compares the content, because a restored database reuses version numbers.
+// runs reports whether d is running v. It also compares hashes, because a restored database reuses
+// version numbers.
 func (d *running) runs(v *sagastore.Version) bool {
 	return d.version.Version == v.Version && d.version.Hash == v.Hash
 }
 
-// New makes a Runner.
+// New returns a Runner.
 func New(cfg Config) *Runner {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -77,7 +81,7 @@ func New(cfg Config) *Runner {
 	return &Runner{cfg: cfg, running: map[string]*running{}}
 }
 
-// Run runs all destinations until ctx ends and all of them have ended. It returns nil.
+// Run runs all destinations until ctx is canceled, waits for them to exit, and returns nil.
 func (r *Runner) Run(ctx context.Context) error {
 	for {
 		versions, err := r.cfg.Versions.Versions(ctx)
@@ -93,7 +97,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	return nil
 }
 
-// update starts new destinations, and replaces changed ones.
+// update starts new destinations and replaces changed ones.
 func (r *Runner) update(ctx context.Context, versions map[string]*sagastore.Version) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,11 +125,11 @@ func (r *Runner) update(ctx context.Context, versions map[string]*sagastore.Vers
 	}
 }
 
-// keepRunning runs a version until ctx ends.
+// keepRunning runs a version until ctx is canceled, restarting it on failure.
 func (r *Runner) keepRunning(ctx context.Context, d *running, v *sagastore.Version) {
 	file, err := readVersion(v)
 	if err != nil {
-		// A newer release has registered it, and its replicas do the work.
+		// A newer release registered this version, so leave it to that release's replicas.
 		err = fmt.Errorf("%s version %d cannot be read by this release, and is left to others: %w", v.Name, v.Version, err)
 		r.cfg.Logger.ErrorContext(ctx, "destination does not run here", "destination", v.Name, "error", err)
 		r.setError(d, err)
@@ -154,7 +158,7 @@ func (r *Runner) setError(d *running, err error) {
 	d.err = err
 }
 
-// Err returns an error while there is no destination, or one that should run here does not.
+// Err returns an error if no destination is registered or one that should be running is not.
 func (r *Runner) Err() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

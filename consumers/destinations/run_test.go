@@ -18,7 +18,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// process registers a folder and runs all destinations.
+// process watches a directory and runs all destinations.
 type process struct {
 	t     *testing.T
 	dir   string
@@ -27,8 +27,8 @@ type process struct {
 	store *sagastore.Store
 
 	mu  sync.Mutex
-	now map[string]string // what runs, as the version and whether it has ended
-	err error             // what the function of a destination returns
+	now map[string]string // base URL, version and removed flag
+	err error             // returned by run
 }
 
 type noEncoder struct{}
@@ -84,7 +84,7 @@ func (p *process) save(name string, n int) {
 	require.NoError(p.t, os.WriteFile(filepath.Join(p.dir, f.Path), f.Data, 0o600))
 }
 
-// eventually waits until the running destinations are as wanted.
+// eventually waits until the named destination is in the wanted state.
 func (p *process) eventually(name, want string) {
 	p.t.Helper()
 	testkit.Eventually(p.t, func() (bool, string) {
@@ -99,7 +99,7 @@ func (p *process) logged(text string) {
 	testkit.Eventually(p.t, func() (bool, string) { return strings.Contains(p.logs.String(), text), p.logs.String() })
 }
 
-// A new external system is a saved file: nothing is restarted, and the other destinations go on.
+// Saving a file adds a destination without a restart and without affecting the others.
 func TestAFileIsTakenWhileTheProcessRuns(t *testing.T) {
 	t.Parallel()
 	p := start(t, "billing")
@@ -111,7 +111,7 @@ func TestAFileIsTakenWhileTheProcessRuns(t *testing.T) {
 	p.save("crm", 1)
 	p.eventually("crm", "http://v1 2 false")
 
-	// An error leaves the last good version in use, and other files are still registered.
+	// An invalid file leaves its last valid version active, and other files are still registered.
 	require.NoError(t, os.WriteFile(filepath.Join(p.dir, "crm.yaml"), []byte("destination: crm\nonn: OrderCreated\n"), 0o600))
 	p.logged("crm.yaml:2:1")
 	p.save("loyalty", 0)
@@ -120,7 +120,7 @@ func TestAFileIsTakenWhileTheProcessRuns(t *testing.T) {
 	p.save("crm", 0)
 	p.eventually("crm", "http://v0 3 false")
 
-	// Steps that have begun are finished, so it runs on.
+	// A removed destination keeps running to finish the steps that have started.
 	require.NoError(t, os.Remove(filepath.Join(p.dir, "crm.yaml")))
 	p.eventually("crm", "http://v0 4 true")
 	p.eventually("billing", "http://v0 1 false")
@@ -129,7 +129,7 @@ func TestAFileIsTakenWhileTheProcessRuns(t *testing.T) {
 	require.NotContains(t, p.logs.String(), "has no file here", "its file ended it")
 }
 
-// A mount that fails, or an editor that rewrites a folder, must not end all destinations.
+// A failed mount or an editor rewriting the directory must not remove every destination.
 func TestAnEmptyFolderRemovesNothing(t *testing.T) {
 	t.Parallel()
 	p := start(t, "billing", "crm")
@@ -142,7 +142,7 @@ func TestAnEmptyFolderRemovesNothing(t *testing.T) {
 	p.eventually("crm", "http://v0 2 true")
 }
 
-// One destination that cannot run must not stop the others.
+// A failing destination must not stop the others.
 func TestADestinationThatFailsStartsAgain(t *testing.T) {
 	t.Parallel()
 	p := start(t)

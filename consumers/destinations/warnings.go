@@ -7,7 +7,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Warnings returns the warnings of a valid file, and those about the events that it names.
+// Warnings returns the parser's warnings for s, plus warnings about unknown event types and fields.
 func Warnings(s *config.Spec) []config.Problem {
 	events := map[string][]string{}
 	for _, m := range schemas.Messages() {

@@ -18,8 +18,9 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// BenchmarkStep is a step's first attempt, from rendering its request to what is stored of its end: for the destinations of an order, and
-// for one that redacts, asks the reply and wants a credential. All allocations are the caller's; the server beside it has none.
+// BenchmarkStep measures a step's first attempt, from rendering the request to building the result
+// to store. It covers an order's destinations and one that uses redaction, response conditions and
+// authentication. The server does not allocate, so all allocations are the client's.
 func BenchmarkStep(b *testing.B) {
 	for _, c := range []struct{ name, reply string }{
 		{"inventory", `{"reservationId":"RES-1","status":"reserved","warehouse":"central","quantity":1}`},
@@ -77,7 +78,7 @@ func benchmarkStep(b *testing.B, text []byte, address string) {
 	}
 }
 
-// answering gives the address of a server that answers every request alike.
+// answering starts a server that returns a fixed response, and returns its URL.
 func answering(b *testing.B, body string) string {
 	b.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -104,7 +105,7 @@ func answering(b *testing.B, body string) string {
 	return "http://" + listener.Addr().String()
 }
 
-// skipRequest reads one request to its end.
+// skipRequest reads and discards one request.
 func skipRequest(r *bufio.Reader) error {
 	length := 0
 	for {

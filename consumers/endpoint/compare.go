@@ -13,8 +13,9 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Difference says what another file would have done otherwise with a step, such as "another body"; empty for nothing. replies has the latest reply
-// of each destination. Both files read the same stored replies, so that masked fields make no difference.
+// Difference describes how the spec now would handle a step differently from the spec was, such as
+// "another body", or returns "" if they agree. replies holds each destination's latest response.
+// Both specs read the same stored responses, so masked fields do not show up as differences.
 func Difference(was, now *config.Spec, c sagastore.Claimed, replies map[string]sagastore.Response) string {
 	in := inputWith(c, replies)
 	return difference(was, now, render.Do(was, in), render.Do(now, in), replies)

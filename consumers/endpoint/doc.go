@@ -1,22 +1,28 @@
-// Package endpoint makes a destination file an endpoint of package worker. It renders a request by the version that the step is pinned to,
-// and sends it with the address, credentials and limits of the newest version.
+// Package endpoint implements worker.Endpoint for a destination file. It renders a request from the
+// version that the step is pinned to, and sends it with the address, credentials and limits of the
+// latest version.
 //
-// # What is pinned and what is live
+// # Pinned and live settings
 //
-//	pinned to the step     request, routes, conditions, revert, how replies are read    (the version's file, stored in ebb.destinations)
-//	live at every attempt  base address, credentials, timeout, Retry-After limits, networks that may be called, lookup
-//	both                   what is redacted: a field that is secret now was secret then
+//	pinned to the step   request, routes, conditions, undo, response classification
+//	                     (from the version stored in ebb.destinations)
+//	live on each attempt base URL, credentials, timeout, Retry-After limits, allowed networks,
+//	                     lookup
+//	both                 redaction, so that newly redacted fields also cover older steps
 //
-// The version's file is read before the call is made: when the reply arrives, it must be known how to read it and how to undo the step.
+// The pinned version is loaded before the call, because it is needed to classify the response and
+// render the undo.
 //
-// A rendered request is stored as JSON; the same bytes of its body are read back for every attempt (G4) and for the undo (G6).
-// Only the attempt that follows the rendering gets the request from memory, and only if it is the same there. If a file redacts something
-// in it, the stored fields are a masked view, and the request itself is stored sealed beside it, bound to its step (G13). Replies are
-// masked after the undo was rendered from them, and before they are stored or shown.
+// A rendered request is stored as JSON, and the same body bytes are read back for every attempt
+// (G4) and for the undo (G6). Only the attempt that immediately follows rendering uses the
+// in-memory request, and only if it is identical to the stored one. If the request has redacted
+// fields, a masked view is stored along with an encrypted copy that is bound to its step (G13).
+// Responses are masked after the undo is rendered and before they are stored or displayed.
 //
-// # Failure behaviour
+// # Errors
 //
-// If a file cannot be read from the saga store, the claim is given back; one that this release cannot parse parks the step. A sealed
-// request whose key is missing is MISCONFIGURED: nothing is sent and no attempt is charged until the key is there. An undo that cannot be
-// rendered is pinned as broken, with the reason in the exchange.
+// If the version cannot be loaded from the saga store, the claim is released. If this release
+// cannot parse it, the step is parked. An encrypted request whose key is missing is MISCONFIGURED,
+// so nothing is sent and no attempt is counted until the key is available. An undo that cannot be
+// rendered is pinned as broken, and the reason is recorded in the exchange.
 package endpoint

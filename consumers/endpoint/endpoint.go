@@ -24,28 +24,29 @@ import (
 // Store is the part of the saga store that an endpoint reads.
 type Store interface {
 	VersionOf(ctx context.Context, name string, version int) (*sagastore.Version, error)
-	// Versions returns all, by name and ascending version.
+	// Versions returns every version, ordered by name and ascending version.
 	Versions(ctx context.Context) ([]*sagastore.Version, error)
-	// KnownDone returns a call that is known to be done, if possible one that was made in the period up to now.
+	// KnownDone returns a call that is known to have succeeded, preferring one made within the last
+	// period.
 	KnownDone(ctx context.Context, dest string, dir saga.Direction, period time.Duration) (step sagastore.OpenStep, later bool, err error)
 }
 
-// Config of an HTTP endpoint.
+// Config configures an HTTP endpoint.
 type Config struct {
-	// Live is the newest destination file: its address, credentials and limits are used for every call. Required.
+	// Live is the latest spec. Its address, credentials and limits apply to every call. Required.
 	Live *config.Spec
-	// Store has the files that steps are pinned to. Required.
+	// Store supplies the versions that steps are pinned to. Required.
 	Store Store
-	// Lookup resolves references to credentials and addresses, and settings such as EBB_ALLOW_PRIVATE. The zero value reads the environment
-	// and files.
+	// Lookup resolves credential and address references, and settings such as EBB_ALLOW_PRIVATE.
+	// The zero value uses the environment and the file system.
 	Lookup config.Lookup
 	// Handler makes the calls if Live declares "handler: go".
 	Handler *gocall.Caller
-	// Logger gets a debug record per attempt. Nil means none.
+	// Logger receives a debug record for each attempt. Nil disables logging.
 	Logger *slog.Logger
 }
 
-// leaseMargin is how much longer than a call a claim is held.
+// leaseMargin is the amount by which a lease exceeds the call timeout.
 const leaseMargin = 3 * time.Second
 
 // HTTP is the endpoint of one destination file.
@@ -53,18 +54,19 @@ type HTTP struct {
 	cfg    Config
 	sender *httpcall.Sender
 	ring   seal.Ring
-	traced bool // the steps have spans
+	traced bool // tracing is enabled
 
 	mu    sync.Mutex
 	specs map[int]*config.Spec
 
-	// readBy is what other destinations read from replies, as of readersAt. The lock is held while it is loaded.
+	// readBy caches the response values that other destinations read, as of readersAt. readersLock
+	// is held while it is refreshed.
 	readersLock sync.Mutex
 	readBy      []*config.Ref
 	readersAt   time.Time
 }
 
-// New returns an endpoint; Close closes its idle connections.
+// New returns an endpoint. Call Close to release its idle connections.
 func New(cfg Config) (*HTTP, error) {
 	if cfg.Lookup.Env == nil && cfg.Lookup.File == nil {
 		cfg.Lookup = config.OSLookup()
@@ -84,7 +86,7 @@ func New(cfg Config) (*HTTP, error) {
 	return &HTTP{cfg: cfg, sender: httpcall.NewSender(c), ring: ring, traced: traced, specs: map[int]*config.Spec{}}, nil
 }
 
-// setting reads an optional setting from the environment; "" when it is not set.
+// setting returns an optional environment variable, or "" if it is unset.
 func setting(from config.Lookup, name string) string {
 	if from.Env == nil {
 		return ""
@@ -96,11 +98,11 @@ func setting(from config.Lookup, name string) string {
 // Close closes idle connections.
 func (h *HTTP) Close() { h.sender.Close() }
 
-// claimAhead is longer than a step waits for a slot while a thousand orders are open, and shorter than leaseMargin, half
-// of which is for getting a slot.
+// claimAhead exceeds the time a step waits for a slot with a thousand open orders. It is less than
+// leaseMargin, half of which is reserved for acquiring a slot.
 const claimAhead = time.Second
 
-// Calls returns how the destination is called by its newest file.
+// Calls returns the worker configuration for the latest spec.
 func (h *HTTP) Calls() worker.Destination {
 	s := h.cfg.Live
 	out := worker.Destination{Name: s.Name, Aggregate: s.Aggregate, Endpoint: h, Timeout: s.Timeout, LeaseMargin: leaseMargin, Limits: s.Limits}
@@ -113,7 +115,8 @@ func (h *HTTP) Calls() worker.Destination {
 	return out
 }
 
-// version returns the file of a version; it is parsed once. The error has a *config.Problems if this release cannot read the file.
+// version returns the spec of version n, caching the result. The error wraps a *config.Problems if
+// this release cannot parse it.
 func (h *HTTP) version(ctx context.Context, n int) (*config.Spec, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -162,7 +165,8 @@ func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, replies map[str
 	return out
 }
 
-// redactor hides the fields that the step's own file or the newest one redacts: a field that is secret now was secret then.
+// redactor returns a Redactor for both the pinned and the latest spec, so that newly redacted
+// fields also cover older steps.
 func (h *HTTP) redactor(s *config.Spec) *httpcall.Redactor {
 	return httpcall.NewRedactor(s.Redact, h.cfg.Live.Redact)
 }
@@ -174,8 +178,8 @@ func input(c sagastore.Claimed) render.Input {
 	}
 }
 
-// createdAt returns the time in a UUIDv7, which comes from the clock of the event's database; for other ids it returns when the event was
-// read.
+// createdAt returns the timestamp of a UUIDv7, which comes from the source database's clock. For
+// other IDs it returns at, the time the event was consumed.
 func createdAt(id saga.ID, at time.Time) time.Time {
 	if id[6]>>4 != 7 {
 		return at
@@ -187,8 +191,8 @@ func createdAt(id saga.ID, at time.Time) time.Time {
 	return time.UnixMilli(ms).UTC()
 }
 
-// traceparent returns the trace context that a step's calls carry: every attempt the same one (G4). The destination's spans become children of
-// the step's, or of the client's where steps have none.
+// traceparent returns the trace context for a step's calls, which is the same on every attempt
+// (G4). The parent is the step's span, or the client's if tracing is disabled.
 func (h *HTTP) traceparent(c sagastore.Claimed) string {
 	if h.traced {
 		return tracecontext.Of(c.TraceParent, c.Saga).With(tracecontext.SpanID(c.Key)).String()
@@ -201,7 +205,8 @@ func (h *HTTP) traceparent(c sagastore.Claimed) string {
 
 // Attempt makes one call.
 func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.AttemptResult {
-	// Before the call: when the reply arrives, it must be known how to read it and how to undo the step.
+	// Load the spec before the call, because it is needed to classify the response and render the
+	// undo.
 	s, err := h.version(ctx, c.SpecVersion)
 	if err != nil {
 		return withoutSpec(err)
@@ -218,14 +223,15 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 	}
 	x := h.sender.Send(ctx, httpcall.Attempt{
 		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Direction: c.Dir, Deadline: c.Deadline, InDoubt: c.InDoubt, Answer: answerOf(s, c),
-		// A destination that repeats its replies says 409 only while it processes the first call.
+		// A destination that replays responses returns 409 only while the first call is in
+		// progress.
 		LastAttempt: c.Attempt >= s.Rules.MaxAttempts && s.Rules.Idempotency != saga.SameReply,
-		Early:       c.Epoch < int64(s.Rules.Attempts(c.Dir)) && !s.Rules.Tombstones, // there, an undo may come before what it undoes
+		Early:       c.Epoch < int64(s.Rules.Attempts(c.Dir)) && !s.Rules.Tombstones, // with tombstones, the undo may arrive first
 	})
 	return h.result(ctx, s, c, request, x)
 }
 
-// withoutSpec is the result of an attempt that was not made because its file could not be read.
+// withoutSpec returns the result of an attempt that was skipped because its spec failed to load.
 func withoutSpec(err error) sagastore.AttemptResult {
 	if _, unreadable := errors.AsType[*config.Problems](err); unreadable {
 		return sagastore.AttemptResult{Result: saga.Result{Class: saga.ClassParked, Reason: err.Error()}}
@@ -233,8 +239,8 @@ func withoutSpec(err error) sagastore.AttemptResult {
 	return sagastore.AttemptResult{GivenBack: true}
 }
 
-// withoutRequest is the result of an attempt whose stored request could not be read. A missing key is a fault of the configuration, and is
-// corrected there.
+// withoutRequest returns the result of an attempt whose stored request could not be decoded. A
+// missing encryption key is treated as a configuration error.
 func withoutRequest(err error) sagastore.AttemptResult {
 	if _, missing := errors.AsType[*seal.KeyError](err); missing {
 		return sagastore.AttemptResult{Result: saga.Result{Class: saga.ClassMisconfigured, Reason: "the stored request: " + err.Error()}, Fault: true}
@@ -242,7 +248,7 @@ func withoutRequest(err error) sagastore.AttemptResult {
 	return sagastore.AttemptResult{Result: saga.Result{Class: saga.ClassParked, Reason: "the stored request cannot be read: " + err.Error()}}
 }
 
-// answerOf returns how the step's file reads the reply to this call.
+// answerOf returns the response classification rules for c.
 func answerOf(s *config.Spec, c sagastore.Claimed) config.Answer {
 	revert := s.Revert(c.Route)
 	switch {
@@ -254,7 +260,7 @@ func answerOf(s *config.Spec, c sagastore.Claimed) config.Answer {
 	return config.Answer{}
 }
 
-// result returns what is stored of a call, with the request that undoes a success.
+// result converts an exchange into the result to store, including the undo request on success.
 func (h *HTTP) result(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange) sagastore.AttemptResult {
 	hide := h.redactor(s)
 	hide.Learn(request)
@@ -267,7 +273,7 @@ func (h *HTTP) result(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 		}
 	}
 	if x.Class == saga.ClassUnknown && x.Err == nil && x.Status < 300 && c.Attempt >= s.Rules.MaxAttempts {
-		x.Class = saga.ClassPending // a reply that says nothing each time: only a lookup or a person can find out
+		x.Class = saga.ClassPending // still inconclusive; needs a lookup or an operator
 	}
 	out := sagastore.AttemptResult{
 		SpecHash: s.Hash, Result: x.Result, GivenBack: heldBack(x),
@@ -283,12 +289,13 @@ func (h *HTTP) result(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 	return out
 }
 
-// notes joins the remarks on an incomplete success.
+// notes joins the non-empty notes about an incomplete success.
 func notes(list ...string) string {
 	return strings.Join(slices.DeleteFunc(list, func(s string) bool { return s == "" }), "; ")
 }
 
-// unreadable returns what the undo, or a later step, reads from the reply although it cannot be read; "" where nothing is missing.
+// unreadable describes a value that the undo or a later step needs but that cannot be read from the
+// response. It returns "" if there is none.
 func (h *HTTP) unreadable(ctx context.Context, s *config.Spec, route int, reply render.Reply) string {
 	if revert := s.Revert(route); revert != nil {
 		if what := reply.Unreadable(revert.ReadsReply); what != "" {
@@ -301,7 +308,8 @@ func (h *HTTP) unreadable(ctx context.Context, s *config.Spec, route int, reply 
 	return reply.Unreadable(h.readers(ctx))
 }
 
-// readers lists what other destinations read from the replies of this one, by their newest files.
+// readers returns the values that other destinations, at their latest versions, read from this
+// destination's responses.
 func (h *HTTP) readers(ctx context.Context) []*config.Ref {
 	h.readersLock.Lock()
 	defer h.readersLock.Unlock()
@@ -323,8 +331,9 @@ func (h *HTTP) readers(ctx context.Context) []*config.Ref {
 	return h.readBy
 }
 
-// undo renders the undo request from the reply, at the moment of success (G6). If that fails, why is the reason; it is stored with the
-// exchange, because the step has succeeded and only a compensation needs the request.
+// undo renders the undo request from the response as soon as the call succeeds (G6). If rendering
+// fails, why holds the reason. It is only recorded in the exchange, because the step has succeeded
+// and the request is not needed unless the saga is compensated.
 func (h *HTTP) undo(
 	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, reply render.Reply, hide *httpcall.Redactor,
 ) (revert saga.Revert, content []byte, why string) {
@@ -358,18 +367,19 @@ func exchange(x httpcall.Exchange) sagastore.Exchange {
 	return out
 }
 
-// heldBack reports whether this process was too late to make the attempt.
+// heldBack reports whether the deadline passed before the request was sent.
 func heldBack(x httpcall.Exchange) bool {
 	e, failed := errors.AsType[*httpcall.Error](x.Err)
 	return failed && !x.Sent && e.Kind == httpcall.KindDeadline
 }
 
-// Destination returns a destination file in the form in which `ebb config apply` registers it.
+// Destination converts a spec to the form that `ebb config apply` registers.
 func Destination(s *config.Spec) sagastore.Destination {
 	return sagastore.Destination{Name: s.Name, Hash: s.Hash, Source: s.Source, Aggregate: s.Aggregate, EventTypes: s.EventTypes, Rules: s.Rules}
 }
 
-// ResolutionOf resolves a step by the destination file that it is pinned to, without its live endpoint. See HTTP.Resolve.
+// ResolutionOf is like HTTP.Resolve, but uses only the step's pinned version and needs no live
+// endpoint.
 func ResolutionOf(ctx context.Context, store Store, step sagastore.OpenStep, reply *sagastore.Response) (sagastore.Resolution, error) {
 	v, err := store.VersionOf(ctx, step.Dest, step.SpecVersion)
 	if err != nil {
@@ -387,8 +397,8 @@ func ResolutionOf(ctx context.Context, store Store, step sagastore.OpenStep, rep
 	return h.Resolve(ctx, step, reply), nil
 }
 
-// Resolve renders the undo request of a step from the reply that an operator gives, nil for none: then only a request that needs no reply
-// can be rendered.
+// Resolve renders a step's undo request from an operator-supplied response. If reply is nil,
+// rendering succeeds only if the undo does not read the response.
 func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, reply *sagastore.Response) sagastore.Resolution {
 	out := sagastore.Resolution{Reply: reply, Revert: saga.RevertBroken, Route: step.Route}
 	if step.Dir == saga.Undo {

@@ -25,7 +25,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// vault is a destination that gets card data, which must stay secret; its replies say in the body what the status does not.
+// vault is a destination that receives secret card data and reports outcomes in the response body.
 const vault = `destination: vault
 on: OrderCreated
 base_url: "${env:VAULT_URL}"
@@ -52,7 +52,7 @@ var (
 	keyB = base64.StdEncoding.EncodeToString([]byte("fedcba9876543210fedcba9876543210"))
 )
 
-// bundle is an endpoint of the vault and a server in its place.
+// bundle is a test fixture with a fake vault server.
 type bundle struct {
 	t   *testing.T
 	env map[string]string
@@ -64,7 +64,7 @@ type bundle struct {
 
 type versions struct {
 	text string
-	// reader is a file that reads from replies.
+	// reader is the file of a destination that reads vault's responses.
 	reader string
 	err    error
 }
@@ -159,8 +159,8 @@ func attempt(dir saga.Direction, content []byte) sagastore.Claimed {
 	}
 }
 
-// TestRedactedStepIsSealedAndSentAsItIs is G13 along a whole step: what is kept has no card in it, what is sent has, and the undo
-// works from what was kept.
+// Checks G13 across a whole step. The card number is sent but never stored in plaintext, and the
+// undo works from the stored data.
 func TestRedactedStepIsSealedAndSentAsItIs(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -197,7 +197,7 @@ func TestRedactedStepIsSealedAndSentAsItIs(t *testing.T) {
 	require.Len(t, b.seen, 2)
 }
 
-// TestG04FirstAndLaterAttemptsSendTheSame: the first attempt has its request from memory, the others have it from what is stored.
+// The first attempt uses the in-memory request, and retries use the stored one.
 func TestG04FirstAndLaterAttemptsSendTheSame(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -217,7 +217,8 @@ func TestG04FirstAndLaterAttemptsSendTheSame(t *testing.T) {
 	}
 }
 
-// TestUndoByKeyIsSealedToo is G13 for an undo that is made before the call: what the request hides is hidden in it, under any name.
+// Checks G13 for an undo that is rendered before the call. Redacted request values stay hidden in
+// the undo, even under another name.
 func TestUndoByKeyIsSealedToo(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -263,7 +264,7 @@ func TestKeysOfTheRing(t *testing.T) {
 	require.ErrorContains(t, err, "EBB_ALLOW_PRIVATE")
 }
 
-// TestRepliesAreReadByTheFile: success_when and classify of the version that the step is pinned to.
+// Responses are classified by success_when and classify in the step's pinned version.
 func TestRepliesAreReadByTheFile(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -296,7 +297,7 @@ func TestRepliesAreReadByTheFile(t *testing.T) {
 	}
 }
 
-// TestNothingIsSentWithoutTheFile: the file that says how to read a reply must be known before the call.
+// The spec that classifies the response must be loaded before the call.
 func TestNothingIsSentWithoutTheFile(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

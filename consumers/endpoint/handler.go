@@ -85,8 +85,9 @@ func (h *HTTP) find(ctx context.Context, s *config.Spec, c sagastore.Claimed, ca
 	release()
 	r := h.cfg.Handler.Find(ctx, call)
 	if r.Class == saga.ClassSucceeded || r.Class == saga.ClassRefused {
-		// A Find that ignores its key reports another order's result. Comparing outputs would not show
-		// that: they may be constant or masked, and the first order has nothing to compare with.
+		// A Find that ignores its key reports another order's result. Comparing outputs would not
+		// show that: they may be constant or masked, and the first order has nothing to compare
+		// with.
 		unused := c.Saga
 		_, _ = rand.Read(unused[9:]) // keeps the UUID version and variant
 		call.Key = saga.Key(unused, c.Dest, saga.Do, 1)

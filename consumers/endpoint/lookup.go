@@ -16,11 +16,11 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// lookup asks the destination for the result of a request that may have been processed. It is a call like any other, with its own key, so
-// that it does not touch what the destination remembers of the request.
+// lookup queries the destination for the result of an in-doubt request. It uses its own idempotency
+// key so that it does not affect the destination's record of the original request.
 func (h *HTTP) lookup(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request) sagastore.AttemptResult {
 	x, result := h.ask(ctx, s, c, c, request)
-	early := c.SinceSent < s.Rules.SettlesAfter(c.Dir) // what the destination has read may have changed before its reply came
+	early := c.SinceSent < s.Rules.SettlesAfter(c.Dir) // the response may be stale when it arrives
 	switch {
 	case result.Class == saga.ClassRefused:
 		result.InDoubt = early
@@ -29,7 +29,7 @@ func (h *HTTP) lookup(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 		result.InDoubt = true
 		result.Reason += "; this counts once the lookup finds a call that is known to be done, made later or long ago"
 	default:
-		x, result = h.ask(ctx, s, c, c, request) // the index may have caught up between the two questions
+		x, result = h.ask(ctx, s, c, c, request) // the index may have caught up since the first query
 	}
 	end := sagastore.AttemptResult{
 		Result: result, GivenBack: heldBack(x), SpecHash: s.Hash,
@@ -52,8 +52,8 @@ func (h *HTTP) lookup(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 	return end
 }
 
-// ask looks up the request of c as part of an attempt, within its deadline and its trace. The class is ClassParked where the lookup cannot be
-// rendered.
+// ask looks up the request of c, using the deadline and trace of attempt. The outcome is
+// ClassParked if the lookup cannot be rendered.
 func (h *HTTP) ask(ctx context.Context, s *config.Spec, attempt, c sagastore.Claimed, request render.Request) (httpcall.Exchange, saga.Result) {
 	file, how := h.withLookup(s), h.withLookup(s).Lookup
 	if c.Dir == saga.Undo {
@@ -76,7 +76,8 @@ func (h *HTTP) ask(ctx context.Context, s *config.Spec, attempt, c sagastore.Cla
 	return x, lookupResult(how, x)
 }
 
-// withLookup returns the file whose lookup is used: the newest one, so that a correction reaches the steps that wait, unless it has none.
+// withLookup returns the latest spec if it has a lookup, and s otherwise, so that a corrected
+// lookup applies to waiting steps.
 func (h *HTTP) withLookup(s *config.Spec) *config.Spec {
 	if h.cfg.Live.Lookup != nil {
 		return h.cfg.Live
@@ -84,11 +85,13 @@ func (h *HTTP) withLookup(s *config.Spec) *config.Spec {
 	return s
 }
 
-// unprovenFactor is how many times settle must have passed if no later call shows that the destination's index has caught up.
+// unprovenFactor is the multiple of the settle delay that must elapse if no later call proves that
+// the destination's index has caught up.
 const unprovenFactor = 10
 
-// believes reports whether "not found" counts: the lookup finds a call that is known to be done. Otherwise its URL may be wrong, or a gateway
-// may lack the route. If that call was made later than the one of c, the index from which the destination answers does not lag either.
+// believes reports whether "not found" can be trusted. The lookup must find a call that is known to
+// have succeeded, which rules out a wrong URL or a missing gateway route. If that call was made
+// after c, it also rules out a lagging index.
 func (h *HTTP) believes(ctx context.Context, s *config.Spec, c sagastore.Claimed) bool {
 	known, later, err := h.cfg.Store.KnownDone(ctx, c.Dest, c.Dir, c.SinceSent)
 	if err != nil || !later && c.SinceSent < unprovenFactor*s.Rules.SettlesAfter(c.Dir) {
@@ -98,7 +101,7 @@ func (h *HTTP) believes(ctx context.Context, s *config.Spec, c sagastore.Claimed
 	return isFound
 }
 
-// findKnown looks up a call that is known to be done, within the time that c has.
+// findKnown looks up a call that is known to have succeeded, within c's deadline.
 func (h *HTTP) findKnown(ctx context.Context, s *config.Spec, c sagastore.Claimed, known sagastore.OpenStep) (request render.Request, x httpcall.Exchange, isFound bool) {
 	request, err := h.decodeRequest(known.Claimed)
 	if err != nil {
@@ -108,9 +111,10 @@ func (h *HTTP) findKnown(ctx context.Context, s *config.Spec, c sagastore.Claime
 	return request, x, result.Class == saga.ClassSucceeded
 }
 
-// mistaken returns why the record that a lookup has found may not be that of the call, "" where nothing says so. Some APIs answer a search that
-// they do not understand with every record, or with none. So the record must have the id that the undo reads, and for a call whose id is known,
-// the lookup must find that id and not the same one.
+// mistaken returns a reason to suspect that the lookup found the wrong record, or "". Some APIs
+// respond to an unrecognized query with all records or none. The record must therefore contain the
+// ID that the undo reads, and looking up another call with a known ID must return that ID rather
+// than this record's.
 func (h *HTTP) mistaken(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, found render.Reply) string {
 	revert := s.Revert(request.Route)
 	if revert == nil || len(revert.ReadsReply) == 0 {
@@ -129,10 +133,10 @@ func (h *HTTP) mistaken(ctx context.Context, s *config.Spec, c sagastore.Claimed
 	if want == "" || want == render.Mask {
 		return ""
 	}
-	c.Deadline = time.Time{} // a slow API has used it up, and this lookup does no harm after the lease
+	c.Deadline = time.Time{} // may have passed; this lookup is safe after the lease
 	request, x, isFound := h.findKnown(ctx, s, c, known)
 	switch {
-	case x.Class != 0 && unanswered(x) != "": // a lookup that cannot be rendered has no class
+	case x.Class != 0 && unanswered(x) != "": // Class is 0 if rendering failed
 		return "for another call, it gives no answer, so what it finds cannot be checked: " + unanswered(x)
 	case !isFound:
 		return ""
@@ -144,7 +148,8 @@ func (h *HTTP) mistaken(ctx context.Context, s *config.Spec, c sagastore.Claimed
 	return ""
 }
 
-// mapped returns the reply that the call itself would have had, made from the lookup's, or that as it is and why.
+// mapped converts a lookup response into the original call's response. If that fails, it returns
+// the lookup response unchanged, with the reason in note.
 func (h *HTTP) mapped(s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange) (reply []byte, note string) {
 	file := h.withLookup(s)
 	if file.Lookup.Map == nil {
@@ -156,8 +161,9 @@ func (h *HTTP) mapped(s *config.Spec, c sagastore.Claimed, request render.Reques
 	return reply, ""
 }
 
-// replyFound returns the reply that the call itself would have had, and sets how the step is undone. The step happened: a part that cannot be
-// made is missing where it is needed, and note says why.
+// replyFound reconstructs the original call's response and sets the undo in end. The call took
+// effect, so a rendering failure is only recorded in note, and surfaces when the missing part is
+// needed.
 func (h *HTTP) replyFound(
 	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange, hide *httpcall.Redactor, end *sagastore.AttemptResult,
 ) (reply []byte, note string) {
@@ -169,7 +175,7 @@ func (h *HTTP) replyFound(
 
 func isGone(status int) bool { return status == http.StatusNotFound || status == http.StatusGone }
 
-// unanswered returns why a lookup has no readable answer of the API itself, "" if it has one.
+// unanswered returns the reason x is not a readable response from the API itself, or "" if it is.
 func unanswered(x httpcall.Exchange) string {
 	ok, status := x.Status >= 200 && x.Status <= 299, fmt.Sprintf("status %d", x.Status)
 	switch {
@@ -183,7 +189,7 @@ func unanswered(x httpcall.Exchange) string {
 	return ""
 }
 
-// lookupResult returns the meaning of a lookup's reply. An unclear reply leaves the step in doubt.
+// lookupResult classifies a lookup response. An ambiguous response leaves the step in doubt.
 func lookupResult(l *config.LookupCall, x httpcall.Exchange) saga.Result {
 	gone := isGone(x.Status)
 	holds := func(c *config.Condition) bool { return c != nil && x.Reply.Decides(c) && x.Reply.Matches(c) }

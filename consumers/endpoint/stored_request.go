@@ -15,15 +15,16 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// stored is a request in its stored form. If the file redacts something in it, the fields are a masked view for people, and the request
-// that is sent is sealed beside it.
+// stored is the persisted form of a request. If anything is redacted, Request is a masked view for
+// display and Sealed holds the encrypted original.
 type stored struct {
 	render.Request
 	Sealed string `json:",omitempty"`
 }
 
-// renderedRequest returns the request for the attempt that follows at once, as decodeRequest would return it; nil where it would differ:
-// JSON cannot hold bytes that are not UTF-8, and every attempt must send the same ones (G4).
+// renderedRequest returns r for use by the first attempt, or nil if it would differ from what
+// decodeRequest returns. JSON cannot represent invalid UTF-8, and every attempt must send the same
+// bytes (G4).
 func renderedRequest(r render.Request) any {
 	for _, h := range r.Header {
 		if !utf8.ValidString(h.Name) || !utf8.ValidString(h.Value) {
@@ -36,7 +37,8 @@ func renderedRequest(r render.Request) any {
 	return &r
 }
 
-// request returns the request that the step sends: from memory where this process has just rendered it, else as it is stored.
+// request returns the step's request, from memory if this process just rendered it and from storage
+// otherwise.
 func (h *HTTP) request(c sagastore.Claimed) (render.Request, error) {
 	if r, ok := c.Rendered.(*render.Request); ok {
 		return *r, nil
@@ -44,7 +46,7 @@ func (h *HTTP) request(c sagastore.Claimed) (render.Request, error) {
 	return h.decodeRequest(c)
 }
 
-// encodeRequest returns the bytes that are stored. Sealed ones are bound to the key of the step.
+// encodeRequest encodes r for storage. Any ciphertext is bound to the step's key.
 func (h *HTTP) encodeRequest(r render.Request, hide *httpcall.Redactor, c sagastore.Claimed, dir saga.Direction) ([]byte, error) {
 	out := stored{Request: r}
 	if view, hidden := hide.Request(r); hidden {
@@ -57,7 +59,7 @@ func (h *HTTP) encodeRequest(r render.Request, hide *httpcall.Redactor, c sagast
 	return appendStored(make([]byte, 0, size(out)), out), nil
 }
 
-// size estimates the length of the JSON of a stored request.
+// size estimates the encoded length of s.
 func size(s stored) int {
 	n := 128 + len(s.Base) + len(s.URL) + len(s.Body) + len(s.Sealed)
 	for _, h := range s.Header {
@@ -66,7 +68,7 @@ func size(s stored) int {
 	return n
 }
 
-// decodeRequest returns the request as it is sent.
+// decodeRequest decodes the stored request, decrypting it if necessary.
 func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
 	var in stored
 	if err := json.Unmarshal(c.Content, &in); err != nil || in.Sealed == "" {
@@ -81,7 +83,7 @@ func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
 	return r, err
 }
 
-// ringFor reads the key ring and checks that it has a key if the destination's newest file needs one.
+// ringFor loads the keyring. It fails if the latest spec uses redact and there is no key.
 func ringFor(cfg Config) (seal.Ring, error) {
 	ring, err := seal.Load(func(name string) (string, bool) { return setting(cfg.Lookup, name), true }, cfg.Lookup.File)
 	if err == nil && ring.IsZero() && !cfg.Live.Redact.IsZero() {
@@ -90,7 +92,8 @@ func ringFor(cfg Config) (seal.Ring, error) {
 	return ring, err
 }
 
-// The stored JSON of every call is written here: encoding/json takes twice as long.
+// These encoders are handwritten because they run on every call and encoding/json takes twice as
+// long.
 
 // appendStored appends the JSON of a stored request.
 func appendStored(out []byte, s stored) []byte {
@@ -99,7 +102,7 @@ func appendStored(out []byte, s stored) []byte {
 	out = render.AppendText(append(out, `,"URL":`...), s.URL)
 	out = appendFields(append(out, `,"Header":`...), s.Header)
 	if s.Body != nil {
-		out = append(append(out, `,"Body":`...), s.Body...) // as it is: every attempt sends the same bytes (G4)
+		out = append(append(out, `,"Body":`...), s.Body...) // verbatim, so retries send the same bytes (G4)
 	}
 	out = strconv.AppendInt(append(out, `,"Route":`...), int64(s.Route), 10)
 	if s.Sealed != "" {
@@ -118,9 +121,9 @@ func appendFields(out []byte, fields []render.Header) []byte {
 	})
 }
 
-// appendHeader appends a reply's header fields, sorted by name.
+// appendHeader appends response headers as JSON, sorted by name.
 func appendHeader(out []byte, h http.Header) []byte {
-	names := make([]string, 0, 16) // most replies have fewer
+	names := make([]string, 0, 16) // enough for most responses
 	for name := range h {
 		names = append(names, name)
 	}
@@ -146,8 +149,9 @@ func appendList[T any](out []byte, items []T, one func([]byte, T) []byte) []byte
 	return append(out, ']')
 }
 
-// MaskedRequest returns a step's stored request as it may be shown, nil if there is none, and masks the replies in place. Both were masked
-// by the files of their time; hide adds what newer files redact.
+// MaskedRequest returns a step's stored request masked for display, or nil if there is none, and
+// masks replies in place. Both were already masked when they were stored; hide adds the fields that
+// newer versions redact.
 func MaskedRequest(content []byte, replies [][]byte, hide *httpcall.Redactor) (*render.Request, error) {
 	var out *render.Request
 	if content != nil {
@@ -155,7 +159,7 @@ func MaskedRequest(content []byte, replies [][]byte, hide *httpcall.Redactor) (*
 		if err := json.Unmarshal(content, &in); err != nil {
 			return nil, fmt.Errorf("the stored request cannot be read: %w", err)
 		}
-		view, _ := hide.Request(in.Request) // which also learns what to hide in the replies
+		view, _ := hide.Request(in.Request) // also learns the values to mask in responses
 		out = &view
 	}
 	for i, body := range replies {

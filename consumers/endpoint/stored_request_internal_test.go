@@ -18,7 +18,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// FuzzStored is G4 for what travels in memory: an attempt gets the same request from there as from what is stored.
+// FuzzStored checks that the in-memory and stored requests are identical (G4).
 func FuzzStored(f *testing.F) {
 	for _, seed := range []string{"", "/a?b=1&c=<2>", "é\u2028\\\"", "\xff", "\x00", "\ufffd"} {
 		f.Add("POST", "${env:URL}", seed, "X-A", "value", []byte(`{"a":1}`), 1, true)
@@ -30,7 +30,7 @@ func FuzzStored(f *testing.F) {
 	h := &HTTP{ring: ring}
 	f.Fuzz(func(t *testing.T, method, base, url, name, value string, body []byte, route int, fields bool) {
 		if body != nil && !json.Valid(body) {
-			return // the renderer makes JSON only
+			return // the renderer only produces JSON
 		}
 		r := render.Request{Method: method, Base: base, URL: url, Body: bytes.TrimSpace(body), Route: route}
 		if fields {
@@ -50,7 +50,8 @@ func FuzzStored(f *testing.F) {
 	})
 }
 
-// FuzzJSON: what is written without encoding/json is read by it, so that a field that is new in a request is not forgotten.
+// FuzzJSON checks that encoding/json decodes the output of the handwritten encoders, to catch
+// request fields that they omit.
 func FuzzJSON(f *testing.F) {
 	for _, seed := range []string{"", "a b~", "\"", "\\", "\x7f", "\x1f", "<", ">", "&", "é", "\u2028"} {
 		f.Add(seed, "b", []byte(strconv.Quote(seed)))

@@ -1,5 +1,5 @@
-// Package gocall invokes Go handlers and classifies their results, as package httpcall does for HTTP.
-// Applications use package consumers instead.
+// Package gocall invokes Go handlers and classifies their results, as package httpcall does for
+// HTTP. Applications use package consumers instead.
 package gocall
 
 import (
@@ -36,8 +36,8 @@ type Call struct {
 	StartBy time.Time
 	// InDoubt is true if an earlier attempt may have taken effect.
 	InDoubt bool
-	// Sensitive keeps the handler's error and panic messages out of the result. Masking is not enough:
-	// they may quote an output that Ebb has never seen.
+	// Sensitive keeps the handler's error and panic messages out of the result. Masking is not
+	// enough: they may quote an output that Ebb has never seen.
 	Sensitive bool
 }
 

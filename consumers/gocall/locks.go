@@ -32,8 +32,8 @@ const (
 )
 
 // Locks holds a PostgreSQL advisory lock for each running call, all on one connection. A goroutine
-// cannot be killed, so an expired lease does not prove that a call has stopped. A session lock lasts
-// while its process is slow or frozen, and is released when the process dies.
+// cannot be killed, so an expired lease does not prove that a call has stopped. A session lock
+// lasts while its process is slow or frozen, and is released when the process dies.
 type Locks struct {
 	dsn string
 

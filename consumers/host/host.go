@@ -28,8 +28,8 @@ type Config struct {
 	Dir string
 	// Only restricts the process to one destination. Empty means all.
 	Only string
-	// Handlers are the Go handlers to serve, by destination. A process serves either handlers or, if
-	// there are none, HTTP destinations.
+	// Handlers are the Go handlers to serve, by destination. A process serves either handlers or,
+	// if there are none, HTTP destinations.
 	Handlers map[string]gocall.Handler
 	// Batch is the maximum batch size per transaction. Zero selects the default.
 	Batch int
@@ -121,7 +121,8 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	return g.Run(ctx)
 }
 
-// NewProcess returns what the destinations of this process share. It ends with the session.
+// NewProcess returns the worker.Process shared by all destinations in this process. It stops when
+// the session is closed.
 func NewProcess(g *lifecycle.Group, s *service.Session, cfg worker.ProcessConfig) *worker.Process {
 	cfg.Store = s.Store
 	p := worker.NewProcess(cfg)
@@ -133,13 +134,14 @@ func NewProcess(g *lifecycle.Group, s *service.Session, cfg worker.ProcessConfig
 	return p
 }
 
-// ProcessName returns the name of this process in claims.
+// ProcessName returns the name that identifies this process in claims.
 func ProcessName() string {
 	host, _ := os.Hostname()
 	return fmt.Sprintf("%s/%d", host, os.Getpid())
 }
 
-// sealable returns an error if a destination redacts fields and this process has no key: each consumer stores events for all destinations.
+// sealable returns an error if any destination redacts fields and this process has no encryption
+// key, because each consumer stores events for all destinations.
 func sealable(ctx context.Context, s *service.Session) error {
 	if !s.Ring.IsZero() {
 		return nil
@@ -151,8 +153,8 @@ func sealable(ctx context.Context, s *service.Session) error {
 	return config.CheckSealed(destinations.InForce(versions))
 }
 
-// Callable returns a check that fails while a destination cannot be called, because a reference in its file cannot be resolved. Orders wait
-// for it meanwhile.
+// Callable returns a check that fails while a destination's file has an unresolved reference. Until
+// it resolves, the destination cannot be called and its orders wait.
 func Callable(store *sagastore.Store, from config.Lookup, only string) func(ctx context.Context) error {
 	return func(ctx context.Context) error {
 		versions, err := store.Versions(ctx)
@@ -165,8 +167,8 @@ func Callable(store *sagastore.Store, from config.Lookup, only string) func(ctx 
 	}
 }
 
-// printUnresolved logs at the start, before any order waits, that a destination cannot be called because a reference in
-// its file cannot be resolved. References are resolved again for each call.
+// printUnresolved warns about an unresolved reference in a destination file at startup, before it
+// blocks any orders. References are still resolved on every call.
 func printUnresolved(log *slog.Logger, file *config.Spec, from config.Lookup) {
 	var missing *config.ResolveError
 	if _, err := file.Resolve(from); !errors.As(err, &missing) {

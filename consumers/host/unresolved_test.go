@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// After a restart a missing variable is reported at once, before orders wait.
+// After a restart, a missing variable is reported immediately, before it blocks any orders.
 func TestAMissingVariableIsSaidOnceAtTheStart(t *testing.T) {
 	t.Parallel()
 	file, err := config.Parse("files/loyalty.yaml", []byte("destination: loyalty\non: OrderCreated\nbase_url: ${env:LOYALTY_URL}\nidempotent: true\nrequest: { url: /a }\nrevert: none\n"))

@@ -30,7 +30,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// resolver gives the live values of a file with the auth, from an environment that can change.
+// resolver returns a function that resolves a spec with the given auth against a mutable
+// environment.
 func resolver(t *testing.T, auth string, env *sync.Map) func() (*config.Connection, error) {
 	t.Helper()
 	s, err := config.Parse("t.yaml", []byte("destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\nauth: "+auth+"\nrequest: { url: /a }\nrevert: none\n"))
@@ -46,13 +47,13 @@ func resolver(t *testing.T, auth string, env *sync.Map) func() (*config.Connecti
 
 const oauth2 = `{ oauth2: { token_url: "${env:TOKEN_URL}", client_id: "ebb:1", client_secret: "${env:SECRET}", scope: [ orders, refunds ], audience: billing%s } }`
 
-// tokenWorld is a token endpoint and a destination that accepts its newest token.
+// tokenWorld is a token endpoint and a destination that accepts only its latest token.
 type tokenWorld struct {
 	env    sync.Map
 	asked  atomic.Int32
 	called atomic.Int32
-	form   atomic.Value // the last one
-	reply  atomic.Value // func(w, n): instead of a token
+	form   atomic.Value // last token request
+	reply  atomic.Value // func(w) that overrides the token response
 	newest atomic.Value
 }
 
@@ -169,7 +170,7 @@ func TestOAuth2Failures(t *testing.T) {
 	require.ErrorContains(t, x.Err, "auth.oauth2.client_secret ${env:SECRET} is not set")
 }
 
-// authority issues certificates.
+// authority is a test certificate authority.
 type authority struct {
 	key  *ecdsa.PrivateKey
 	cert *x509.Certificate

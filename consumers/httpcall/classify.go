@@ -9,12 +9,12 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// unknown says that the work may have been done.
+// unknown returns an in-doubt result.
 func unknown(why string) saga.Result {
 	return saga.Result{Class: saga.ClassUnknown, InDoubt: true, Reason: why}
 }
 
-// Classify returns the meaning of what happened in an attempt. It is a pure function.
+// Classify returns the outcome of an attempt. It is a pure function.
 func Classify(a Attempt, x Exchange) saga.Result {
 	r := classify(a, x)
 	switch {
@@ -40,7 +40,7 @@ func reasonCode(status int) saga.ReasonCode {
 	return saga.ReasonHTTPStatus
 }
 
-// classify is Classify with a reason that says only what status and error do not.
+// classify implements Classify. Its reason omits the status and error, which Classify adds.
 func classify(a Attempt, x Exchange) saga.Result {
 	failure, _ := errors.AsType[*Error](x.Err)
 	switch {
@@ -49,7 +49,8 @@ func classify(a Attempt, x Exchange) saga.Result {
 	case !x.Sent:
 		return saga.Result{Class: saga.ClassNotSent}
 	case x.Status == 0 || !x.Complete:
-		// Cut, timed out or unreadable: the work may have been done before.
+		// The response was truncated, timed out or was unreadable, so the call may have taken
+		// effect.
 		return unknown("")
 	}
 	for _, rule := range a.Answer.Classify {
@@ -66,8 +67,8 @@ func classify(a Attempt, x Exchange) saga.Result {
 
 const page = "the reply is a web page"
 
-// byBody returns the meaning of a reply with status 2xx. One that lacks what the file's conditions read is no success, and no refusal: the
-// work may have been done.
+// byBody classifies a 2xx response. If it lacks the fields that the conditions read, it is neither
+// a success nor a rejection, because the call may have taken effect.
 func byBody(answer config.Answer, x Exchange) saga.Result {
 	success, failure, pending := answer.SuccessWhen, answer.FailureWhen, answer.PendingWhen
 	if x.Reply.IsPage() {
@@ -102,32 +103,34 @@ func byBody(answer config.Answer, x Exchange) saga.Result {
 	return saga.Result{Class: saga.ClassSucceeded}
 }
 
-// byStatus returns the meaning of a complete reply without success that no rule of the file covers.
+// byStatus classifies a complete non-2xx response that matches no classify rule.
 func byStatus(a Attempt, x Exchange) saga.Result {
 	isPage := x.Reply.IsPage()
 	switch status := x.Status; status {
 	case http.StatusConflict:
 		if a.InDoubt && !a.LastAttempt {
-			return unknown("") // our own earlier request may be the one in progress
+			return unknown("") // may conflict with our own earlier request
 		}
 	case http.StatusNotFound, http.StatusGone:
 		if a.Early && status == http.StatusNotFound && x.Reply.IsWhole() {
 			return saga.Result{Class: saga.ClassRetry, Reason: "not found, or not yet"}
 		}
-		// A missing resource needs no undo, if the API says so: a gateway without the route answers 404 too.
+		// A missing resource needs no undo, but the response must come from the API, because a
+		// gateway without the route also returns 404.
 		if a.Direction == saga.Undo && a.Request.Method == http.MethodDelete && !isPage && (status == http.StatusGone || x.Reply.IsWhole()) {
 			return saga.Result{Class: saga.ClassSucceeded}
 		}
 	case http.StatusFound, http.StatusSeeOther:
-		// Our configuration is at fault, but many servers answer so after they have carried out a request. The other redirects say that it is to
-		// be sent elsewhere.
+		// This is a configuration error, but many servers send 302 or 303 after processing a
+		// request. Other redirects ask the client to resend it elsewhere.
 		return saga.Result{Class: saga.ClassMisconfigured, InDoubt: a.Request.Method != http.MethodGet}
 	case 423, 425, 429: // locked, too early, too many requests: explicitly not processed
 		return saga.Result{Class: saga.ClassRetry}
-	case 408, 499: // the server, or a proxy before it, gave up waiting
+	case 408, 499: // the server or a proxy stopped waiting
 		return unknown("")
 	case http.StatusServiceUnavailable:
-		// An API that names a time to come back has not processed the request. A proxy that does so may have given up waiting for the API.
+		// An API that sends a retry delay has not processed the request. A proxy that sends one may
+		// have timed out waiting for the API.
 		if x.AsksToWait && !isPage {
 			return saga.Result{Class: saga.ClassRetry}
 		}
@@ -136,17 +139,18 @@ func byStatus(a Attempt, x Exchange) saga.Result {
 	}
 	switch status := x.Status; {
 	case status < 300 || status > 499:
-		// Other 5xx, and statuses outside the standard: no statement about the work.
+		// Other 5xx and nonstandard statuses do not indicate whether the call took effect.
 		return unknown("")
 	case isPage:
 		return saga.Result{Class: saga.ClassMisconfigured, Reason: page}
 	}
 	switch x.Status {
-	case 402, 409: // about the customer's payment, or the state of things: the request was understood
+	case 402, 409: // understood, but declined or in conflict
 		return saga.Result{Class: saga.ClassRefused}
 	case 400, 404, 410, 422:
 		return saga.Result{Class: saga.ClassRefused, Undeclared: true}
 	}
-	// Redirects, authentication, and all other statuses for a faulty request. Not the customer's fault (G10).
+	// Redirects, authentication failures and other client errors are not the customer's fault
+	// (G10).
 	return saga.Result{Class: saga.ClassMisconfigured}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// statuses is the table of the reference, every row of it, for a forward POST.
+// statuses mirrors the full status table in the reference documentation, for a forward POST.
 var statuses = map[saga.Class][]int{
 	saga.ClassSucceeded:     {200, 201, 204, 206, 299},
 	saga.ClassPending:       {202},
@@ -47,7 +47,7 @@ func attemptBy(direction saga.Direction, method string) httpcall.Attempt {
 	return httpcall.Attempt{Direction: direction, Request: render.Request{Method: method}}
 }
 
-// replied is the exchange of a complete reply.
+// replied returns an Exchange with a complete response.
 func replied(status int, body string) httpcall.Exchange {
 	return httpcall.Exchange{Sent: true, Status: status, Complete: true, Reply: render.NewReply(nil, []byte(body))}
 }
@@ -127,8 +127,8 @@ func TestClassifyCircumstances(t *testing.T) {
 	}
 }
 
-// TestClassifyTotal checks that every status has a class and that only an open
-// outcome is in doubt.
+// TestClassify_CoversAllStatuses checks that every status has an outcome and that only unresolved
+// outcomes are in doubt.
 func TestClassifyTotal(t *testing.T) {
 	t.Parallel()
 	for status := range 1000 {

@@ -11,20 +11,20 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// sendGuard guards the socket for one attempt on one connection: it checks the deadline before the first byte, counts every byte, and lets none
-// through once sealed.
+// sendGuard gates one attempt's writes to a connection. It checks the deadline before the first
+// byte, counts the bytes written, and rejects writes after seal.
 type sendGuard struct {
 	deadline time.Time
-	reused   atomic.Bool // the connection has served others before
+	reused   atomic.Bool // the connection served an earlier request
 
-	mu      sync.Mutex // held while bytes are handed to the socket
+	mu      sync.Mutex // held during socket writes
 	refusal error
 	written int64
 }
 
 var errSealed = errors.New("attempt is over")
 
-// write passes p on if the deadline allows it.
+// write writes p to conn unless the guard is sealed or the deadline passed before the first byte.
 func (g *sendGuard) write(conn net.Conn, p []byte) (int, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -39,15 +39,17 @@ func (g *sendGuard) write(conn net.Conn, p []byte) (int, error) {
 	return n, err
 }
 
-// assumeSent is for a connection whose bytes cannot be counted: it is safe to assume that they were sent.
+// assumeSent conservatively marks the request as sent, for connections whose writes cannot be
+// counted.
 func (g *sendGuard) assumeSent() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.written++
 }
 
-// seal ends the attempt and reports whether any byte was sent, which is final. refusal is why nothing could be sent; net/http may have
-// noticed the end of the connection first and report that instead.
+// seal blocks further writes and reports whether any byte was sent. refusal is the error with which
+// the guard rejected a write, if any. net/http may notice the closed connection first and report
+// that instead.
 func (g *sendGuard) seal() (sent bool, refusal error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -56,13 +58,13 @@ func (g *sendGuard) seal() (sent bool, refusal error) {
 	return g.written > 0, refusal
 }
 
-// countingConn is a connection with the guard of the request that is being written.
+// countingConn is a connection that writes through the current request's sendGuard.
 type countingConn struct {
 	net.Conn
 	guard atomic.Pointer[sendGuard]
 }
 
-// Write passes bytes on if the attempt's guard lets it. Without an attempt (TLS handshake and alerts) it is a plain write.
+// Write writes p through the guard, or directly if there is none, as for TLS handshakes and alerts.
 func (c *countingConn) Write(p []byte) (int, error) {
 	g := c.guard.Load()
 	if g == nil {
@@ -71,7 +73,7 @@ func (c *countingConn) Write(p []byte) (int, error) {
 	return g.write(c.Conn, p)
 }
 
-// counting returns the countingConn below a TLS connection.
+// counting returns the countingConn underlying conn, or nil.
 func counting(conn net.Conn) *countingConn {
 	for conn != nil {
 		switch c := conn.(type) {
@@ -86,7 +88,7 @@ func counting(conn net.Conn) *countingConn {
 	return nil
 }
 
-// countedDial returns a dial function for countingConns.
+// countedDial wraps dial so that it returns a countingConn.
 func countedDial(dial func(context.Context, string, string) (net.Conn, error)) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)

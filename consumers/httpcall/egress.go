@@ -11,18 +11,20 @@ import (
 	"time"
 )
 
-// EnvAllowPrivate is the environment variable that allows destinations in loopback and private networks although base_url has a host name:
-// "1" for all of them, or a list of networks such as "10.0.0.0/8,127.0.0.0/8".
+// EnvAllowPrivate names the environment variable that allows a hostname in base_url to resolve to a
+// loopback or private address. Its value is "1" for all such networks, or a list such as
+// "10.0.0.0/8,127.0.0.0/8".
 const EnvAllowPrivate = "EBB_ALLOW_PRIVATE"
 
-// internalRanges are internal networks. They are reached only if base_url is written as such an address, or if the setting allows it.
+// internalRanges are allowed only if base_url contains the literal address or EnvAllowPrivate
+// permits it.
 var internalRanges = prefixes(
 	"127.0.0.0/8", "::1/128", // loopback
 	"10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7", // private
-	"100.64.0.0/10", // shared by carriers and overlay networks
+	"100.64.0.0/10", // carrier-grade NAT and overlay networks
 )
 
-// forbidden are addresses that no destination can have. No setting allows them.
+// forbidden lists the address ranges that are always blocked, regardless of configuration.
 var forbidden = []struct {
 	what   string
 	ranges []netip.Prefix
@@ -34,7 +36,8 @@ var forbidden = []struct {
 	{"a reserved address", prefixes("240.0.0.0/4")},
 }
 
-// embedding are networks whose addresses carry an IPv4 address, with the byte at which it begins: a translator would connect to that.
+// embedding lists the IPv6 prefixes that embed an IPv4 address, with its byte offset. A translator
+// would connect to the embedded address.
 var embedding = []struct {
 	prefix netip.Prefix
 	at     int
@@ -52,7 +55,7 @@ func prefixes(list ...string) []netip.Prefix {
 	return out
 }
 
-// ParseAllowPrivate reads the value of EnvAllowPrivate. The error repeats nothing but the entry that is not a network.
+// ParseAllowPrivate parses the value of EnvAllowPrivate. The error quotes only the invalid entry.
 func ParseAllowPrivate(value string) ([]netip.Prefix, error) {
 	switch strings.ToLower(strings.TrimSpace(value)) {
 	case "", "0", "false":
@@ -71,7 +74,8 @@ func ParseAllowPrivate(value string) ([]netip.Prefix, error) {
 	return out, nil
 }
 
-// refusedAddress is the error for an address that the policy refuses. Its text has the address, which is no secret.
+// refusedAddress is the error for an address that the egress policy rejects. Its message includes
+// the address, which is not secret.
 type refusedAddress struct {
 	addr netip.Addr
 	what string
@@ -86,15 +90,15 @@ func (e *refusedAddress) Error() string {
 	return text
 }
 
-// egressPolicy decides which addresses may be connected to. It checks the address to which the socket is about to connect, after name
-// resolution: a name that resolves to something else the second time gains nothing.
+// egressPolicy restricts outbound connections. It checks the resolved address just before
+// connecting, which defeats DNS rebinding.
 type egressPolicy struct{ allow []netip.Prefix }
 
-// inClear marks the context of a request that carries credentials without TLS.
+// inClear is the context key that marks a request as carrying credentials without TLS.
 type inClear struct{}
 
-// check returns a *refusedAddress for an address that is not allowed. host is the host of base_url; clear means that credentials would be
-// sent without TLS.
+// check returns a *refusedAddress for an address that is not allowed. host is the host of base_url;
+// clear means that credentials would be sent without TLS.
 func (g egressPolicy) check(host, address string, clear bool) error {
 	ap, err := netip.ParseAddrPort(address)
 	if err != nil {
@@ -117,7 +121,8 @@ func (g egressPolicy) check(host, address string, clear bool) error {
 	return nil
 }
 
-// written reports whether base_url has an internal address as such, so that the author of the file meant it.
+// written reports whether host names addr explicitly, as an IP literal or localhost, which shows
+// that the internal address is intended.
 func written(host string, addr netip.Addr) bool {
 	if strings.EqualFold(strings.TrimSuffix(host, "."), "localhost") {
 		return addr.IsLoopback()
@@ -147,7 +152,7 @@ func in(ranges []netip.Prefix, addr netip.Addr) bool {
 	return false
 }
 
-// dial connects to the address behind host:port, if the policy allows it.
+// dial returns a dial function that enforces the policy.
 func (g egressPolicy) dial(timeout time.Duration, resolver *net.Resolver) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		host, _, err := net.SplitHostPort(address)

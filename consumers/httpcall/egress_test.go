@@ -15,8 +15,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// names is a DNS server that answers each question for an A record with the
-// next address of its list, the last one forever, and has no other record.
+// names returns a resolver backed by a fake DNS server that serves only A records. Each query
+// returns the next of addrs, and the last one repeats.
 func names(t *testing.T, addrs ...string) *net.Resolver {
 	t.Helper()
 	var lc net.ListenConfig
@@ -34,7 +34,7 @@ func names(t *testing.T, addrs ...string) *net.Resolver {
 			const typeA, end = 1, 12
 			name := end + strings.IndexByte(string(question[end:n]), 0) + 1
 			answer := append([]byte(nil), question[:name+4]...)
-			answer[2], answer[3] = 0x81, 0x80 // a reply, recursion available
+			answer[2], answer[3] = 0x81, 0x80 // response, recursion available
 			copy(answer[6:12], make([]byte, 6))
 			if binary.BigEndian.Uint16(question[name:]) == typeA && len(addrs) > 0 {
 				answer[7] = 1
@@ -54,8 +54,7 @@ func names(t *testing.T, addrs ...string) *net.Resolver {
 	}}
 }
 
-// TestGuardLooksAtTheConnectedAddress is field case F37: the name is asked again for each connection, and what counts is where the
-// connection goes.
+// The hostname is resolved for each connection, and the policy applies to the resolved address.
 func TestGuardLooksAtTheConnectedAddress(t *testing.T) {
 	t.Parallel()
 	w := serveWire(t, func(_ int, conn net.Conn) bool {
@@ -82,7 +81,8 @@ func TestGuardLooksAtTheConnectedAddress(t *testing.T) {
 	require.Len(t, w.seen(), 1)
 }
 
-// Credentials go over TLS, or to a private network. A short name may lead elsewhere, by the search domains of the resolver.
+// Credentials require TLS or a private network. Even a short hostname may resolve to a public
+// address through DNS search domains.
 func TestCredentialsAreNotSentInClear(t *testing.T) {
 	t.Parallel()
 	all, err := httpcall.ParseAllowPrivate("true")

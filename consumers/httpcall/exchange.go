@@ -16,13 +16,16 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// errAttemptTimeout is the cause of a context that ran out of the attempt's own time, as opposed to the caller's.
+// errAttemptTimeout is the context cause that distinguishes the attempt's timeout from the
+// caller's.
 var errAttemptTimeout = errors.New("attempt timed out")
 
-// maxFreshConns bounds how often a connection that died while idle is replaced before anything was sent.
+// maxFreshConns limits the connections tried when idle ones turn out to be dead before anything is
+// sent.
 const maxFreshConns = 3
 
-// exchange fills x, and returns why there is no complete reply.
+// exchange performs the request and fills in x. It returns an error if there is no complete
+// response.
 func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 	live, err := s.cfg.Resolve()
 	if err != nil {
@@ -53,14 +56,16 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 	reply, sent, err := roundTrip(ctx, transport, request, a)
 	if x.Sent = sent; err != nil {
 		failure := diagnose(ctx, host, err)
-		// A handshake that the other side ends was not followed by reading a request, although TLS 1.3 lets us write one before we know.
+		// A server that aborts the handshake does not read the request, although with TLS 1.3 it
+		// may already have been written.
 		x.Sent = sent && failure.Kind != KindRejected
 		return failure
 	}
 	if failure = s.receive(ctx, reply, newScrubber(live.Secrets), a, x); failure != nil {
 		failure.Host = host
 	}
-	// A token also keeps getting 403 after its client has been granted the missing scope.
+	// Drop the token on 403 too, because an existing token does not gain scopes that are granted
+	// later.
 	forbidden := x.Status == http.StatusForbidden && Classify(a, *x).Class == saga.ClassMisconfigured
 	if token != "" && (x.Status == http.StatusUnauthorized || forbidden) {
 		s.tokens.drop(token)
@@ -68,8 +73,8 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 	return failure
 }
 
-// roundTrip sends the request on one connection and reports whether any byte of it has left. A connection that was dead already, before a
-// byte left, is replaced.
+// roundTrip sends the request and reports whether any byte was written. If a reused connection
+// fails before the first byte, it retries on another.
 func roundTrip(ctx context.Context, transport *http.Transport, request *http.Request, a Attempt) (*http.Response, bool, error) {
 	for try := 1; ; try++ {
 		g := &sendGuard{deadline: a.Deadline}
@@ -95,8 +100,8 @@ func roundTrip(ctx context.Context, transport *http.Transport, request *http.Req
 	}
 }
 
-// build makes the request without its body. It compares the resolved target
-// with the base address once more: nothing in a path may change the host.
+// build creates the request without its body. It rechecks the final URL against the base URL so
+// that a path can never change the host.
 func build(a Attempt, live *config.Connection) (*http.Request, *Error) {
 	base := live.BaseURL
 	switch {
@@ -117,7 +122,7 @@ func build(a Attempt, live *config.Connection) (*http.Request, *Error) {
 	}, nil
 }
 
-// headerOf returns the header fields of the attempt; their values share one array.
+// headerOf returns the attempt's headers. Their values share one backing array.
 func headerOf(a Attempt, live *config.Connection) http.Header {
 	most := len(a.Request.Header) + 4
 	header, values := make(http.Header, most), make([]string, 0, most)
@@ -139,13 +144,14 @@ func headerOf(a Attempt, live *config.Connection) http.Header {
 	return header
 }
 
-// monotonic reports whether t carries a monotonic reading. Round(0) strips it, and == sees the difference that Equal does not.
+// monotonic reports whether t has a monotonic clock reading. Round(0) strips the reading, which ==
+// detects.
 func monotonic(t time.Time) bool {
-	return t != t.Round(0) // Equal would compare the instants only
+	return t != t.Round(0) // Equal compares only the instants
 }
 
-// keyHeader is Idempotency-Key in a form that net/http does not know: in the
-// canonical form it would make the transport repeat requests by itself.
+// keyHeader is deliberately non-canonical, because net/http automatically retries requests that
+// have the canonical Idempotency-Key header.
 const keyHeader = "idempotency-key"
 
 func wireName(name string) string {
@@ -166,22 +172,24 @@ func printable(text string) bool {
 	return true
 }
 
-// fresh returns a copy of the request with a body of its own, which the transport cannot rewind. The header is shared, and not changed.
+// fresh returns a copy of request with a new body that the transport cannot rewind. The header is
+// shared and not modified.
 func fresh(ctx context.Context, request *http.Request, body []byte) *http.Request {
 	r := request.WithContext(ctx)
 	switch {
 	case len(body) > 0:
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		r.ContentLength = int64(len(body))
-		r.Close = r.Method == http.MethodDelete // some servers do not read this body, and take it for the beginning of the next request
+		r.Close = r.Method == http.MethodDelete // some servers parse a DELETE body as the next request
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
-		// With no body at all, the transport would count these as repeatable. It finds this one empty and sends neither length nor chunks.
+		// The transport would retry these methods if Body were nil. It detects that this body is
+		// empty and sends neither Content-Length nor chunks.
 		r.Body = io.NopCloser(strings.NewReader(""))
 	}
 	return r
 }
 
-// receive reads the reply to its end.
+// receive reads the entire response.
 func (s *Sender) receive(ctx context.Context, reply *http.Response, clean scrubber, a Attempt, x *Exchange) *Error {
 	defer func() { _ = reply.Body.Close() }()
 	x.Status = reply.StatusCode
@@ -201,11 +209,12 @@ func (s *Sender) receive(ctx context.Context, reply *http.Response, clean scrubb
 	}
 	tooLarge := len(body) > MaxBody
 	if tooLarge {
-		// A status other than success says all that matters without its body. Of a success, what has been read may do.
+		// An error status can be classified without its body. For a success, the truncated body may
+		// be enough.
 		x.Body = x.Body[:min(len(x.Body), MaxBody)]
 	}
 	x.Complete, x.Reply = true, render.NewReply(x.Header, x.Body)
-	if x.Status < 200 || x.Status > 299 || len(a.Answer.Classify) > 0 { // any other is done, or judged by its body: it does not ask to wait
+	if x.Status < 200 || x.Status > 299 || len(a.Answer.Classify) > 0 { // other responses cannot request a retry
 		hint := readRetryHint(reply.Header, x.Reply, s.cfg.RetryAfter, time.Now())
 		x.AsksToWait, x.RetryAfter = hint.asked, hint.bounded(s.cfg.RetryAfter)
 	}

@@ -16,7 +16,7 @@ func TestGuard(t *testing.T) {
 	for _, c := range []struct {
 		host, addr string
 		allow      []netip.Prefix
-		want       string // "" lets it through
+		want       string // "" if allowed
 	}{
 		// public
 		{"api.example.com", "93.184.215.14", nil, ""},
@@ -37,7 +37,7 @@ func TestGuard(t *testing.T) {
 		{"api.example.com", "::7f00:1", nil, "loopback or private"},
 		{"2130706433", "127.0.0.1", nil, "loopback or private"},
 		{"0x7f.1", "127.0.0.1", nil, "loopback or private"},
-		// internal, written as such
+		// internal, by literal address
 		{"127.0.0.1", "127.0.0.1", nil, ""},
 		{"127.0.0.1", "127.0.0.2", nil, "loopback or private"},
 		{"localhost", "127.0.0.1", nil, ""},
@@ -46,14 +46,14 @@ func TestGuard(t *testing.T) {
 		{"::1", "::1", nil, ""},
 		{"::ffff:127.0.0.1", "127.0.0.1", nil, ""},
 		{"10.1.2.3", "10.1.2.3", nil, ""},
-		// internal, allowed by the setting
+		// internal, allowed by EBB_ALLOW_PRIVATE
 		{"billing", "10.1.2.3", all, ""},
 		{"billing", "127.0.0.1", all, ""},
 		{"billing", "100.64.0.1", all, ""},
 		{"billing", "10.1.2.3", some, ""},
 		{"billing", "fd12::1", some, ""},
 		{"billing", "10.2.2.3", some, "loopback or private"},
-		// never
+		// always blocked
 		{"169.254.169.254", "169.254.169.254", all, "metadata"},
 		{"::ffff:169.254.169.254", "::ffff:169.254.169.254", all, "metadata"},
 		{"x", "fd00:ec2::254", all, "metadata"},

@@ -12,15 +12,16 @@ import (
 	"github.com/ebbline/ebb/consumers/render"
 )
 
-// Redactor hides the fields that a file redacts in the stored or shown data of one step. It learns the hidden values as it goes, and hides
-// them wherever else they occur: in a URL, under another name, in the undo request. Values shorter than 6 bytes are hidden in their own
-// field only; they would match by chance. The zero value hides nothing.
+// Redactor masks redacted fields in one step's data before it is stored or displayed. It remembers
+// their values and also masks them elsewhere, such as in a URL, another field or the undo request.
+// Values shorter than 6 bytes are masked only in their own field, to avoid false matches. The zero
+// value masks nothing.
 type Redactor struct {
 	rule   config.Redact
 	values []string
 }
 
-// NewRedactor returns a Redactor for the fields that any of the rules names.
+// NewRedactor returns a Redactor for the union of the rules.
 func NewRedactor(rules ...config.Redact) *Redactor {
 	r := &Redactor{}
 	for _, rule := range rules {
@@ -30,7 +31,8 @@ func NewRedactor(rules ...config.Redact) *Redactor {
 	return r
 }
 
-// Request returns a request as it may be shown, and whether anything in it is hidden. The request that is sent does not change.
+// Request returns a masked view of in and reports whether anything was masked. It does not modify
+// in.
 func (r *Redactor) Request(in render.Request) (view render.Request, hidden bool) {
 	if r.rule.IsZero() {
 		return in, false
@@ -53,7 +55,7 @@ func (r *Redactor) Request(in render.Request) (view render.Request, hidden bool)
 	return view, hidden
 }
 
-// Learn adds the hidden values of a request.
+// Learn records the values of a request's redacted fields.
 func (r *Redactor) Learn(in render.Request) {
 	if r.rule.IsZero() {
 		return
@@ -80,7 +82,7 @@ func (r *Redactor) requestBody(in render.Request) ([]byte, bool) {
 	return render.UndoBody(input, output), inputMasked || outputMasked
 }
 
-// Reply returns a reply as it may be stored.
+// Reply returns a response's header and body masked for storage.
 func (r *Redactor) Reply(header http.Header, body []byte) (http.Header, []byte) {
 	if r.rule.IsZero() {
 		return header, body
@@ -108,7 +110,7 @@ func (r *Redactor) learn(values ...string) {
 	}
 }
 
-// body returns a body without the redacted fields and the known hidden values.
+// body masks redacted fields and learned values, and reports whether anything changed.
 func (r *Redactor) body(body []byte) ([]byte, bool) {
 	if len(r.rule.Body) == 0 && !render.IsJSON(body) {
 		clean := newScrubber(r.values).bytes(slices.Clone(body))
@@ -118,11 +120,11 @@ func (r *Redactor) body(body []byte) ([]byte, bool) {
 	return masked, string(masked) != string(body)
 }
 
-// sensitiveWords mark header fields whose values are credentials.
+// sensitiveWords are substrings of header names that indicate a credential.
 var sensitiveWords = []string{"authorization", "cookie", "token", "secret", "password", "api-key", "apikey", "signature", "session"}
 
-// Mask returns a copy of h in which the values of fields that carry
-// credentials are replaced. Names stay, so that a reader sees what was there.
+// Mask returns a copy of h with the values of credential headers masked. The names are kept to show
+// which headers were present.
 func Mask(h http.Header) http.Header {
 	out := h.Clone()
 	for name, values := range out {
@@ -146,11 +148,11 @@ func sensitive(name string) bool {
 	return false
 }
 
-// minSecret is the minimum length of a credential that is searched for in
-// replies. Anything shorter would match by chance and damage honest replies.
+// minSecret is the minimum length of a credential that is scrubbed from responses. Shorter values
+// would match by chance and corrupt unrelated data.
 const minSecret = 6
 
-// scrubber removes credentials from what a destination sends back.
+// scrubber removes credentials from responses.
 type scrubber struct{ forms []string }
 
 func newScrubber(secrets []string) scrubber {
@@ -161,7 +163,7 @@ func newScrubber(secrets []string) scrubber {
 		}
 		s.forms = append(s.forms, secret)
 		if url.QueryEscape(secret) == secret {
-			continue // it has no other form: the others escape less
+			continue // the other encodings escape even less
 		}
 		quoted, err := json.Marshal(secret)
 		for _, form := range []string{url.QueryEscape(secret), url.PathEscape(secret), config.EscapeURL(secret), strings.Trim(string(quoted), `"`)} {

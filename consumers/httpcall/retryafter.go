@@ -11,19 +11,19 @@ import (
 	"github.com/ebbline/ebb/consumers/render"
 )
 
-// retryHint is what a reply says about when to come back.
+// retryHint is the retry delay requested by a response.
 type retryHint struct {
-	// asked is true when it names a time at all, readable or not.
+	// asked is true if a delay is present, even an invalid one.
 	asked bool
-	// wait is the longest of the readable ones; 0 when there is none.
+	// wait is the longest valid delay, or 0 if there is none.
 	wait time.Duration
 }
 
-// readRetryHint reads the header, and the body if the header is absent. now is
-// this process's time, for replies without a time of their own.
+// readRetryHint reads the delay from the header or, if the header is absent, from the body. now is
+// used if the response has no valid Date header.
 func readRetryHint(h http.Header, body render.Reply, rule config.RetryAfter, now time.Time) retryHint {
 	if date, err := http.ParseTime(h.Get("Date")); err == nil {
-		now = date // by the clock of the replying server
+		now = date // use the server's clock
 	}
 	var w retryHint
 	for _, value := range h.Values(rule.Header) {
@@ -44,7 +44,7 @@ func (w *retryHint) add(value string, format config.WaitFormat, now time.Time) {
 	}
 }
 
-// bounded applies the rule's fallback and cap. 0 leaves it to the backoff.
+// bounded applies the rule's fallback and cap. A zero result selects the regular backoff.
 func (w retryHint) bounded(rule config.RetryAfter) time.Duration {
 	wait := w.wait
 	if wait <= 0 {
@@ -56,7 +56,8 @@ func (w retryHint) bounded(rule config.RetryAfter) time.Duration {
 	return wait
 }
 
-// readWait returns the time from now until value, 0 for anything that is not in the format or not after now.
+// readWait parses value as a delay from now. It returns 0 if value is malformed or not in the
+// future.
 func readWait(value string, format config.WaitFormat, now time.Time) time.Duration {
 	switch format {
 	case config.WaitSeconds:
@@ -72,14 +73,14 @@ func readWait(value string, format config.WaitFormat, now time.Time) time.Durati
 	case config.WaitISO8601:
 		return until(value, isoTimes, now)
 	}
-	// A number is seconds, as HTTP has it; the others cannot be mistaken for one another.
+	// A bare number means seconds, as in HTTP. The other formats are unambiguous.
 	return max(units(value, time.Second), until(value, httpDates, now), until(value, isoTimes, now))
 }
 
 const maxDuration = time.Duration(math.MaxInt64)
 
-// units reads a number of units, such as 2, 2.0 or 2s, and rounds it up to a whole one. It returns 0 for anything else, and the longest
-// duration for a number that is too long for one.
+// units parses a count such as 2, 2.0 or 2s, rounding up to a whole unit. It returns 0 for invalid
+// input and maxDuration on overflow.
 func units(text string, unit time.Duration) time.Duration {
 	if unit == time.Second {
 		text = strings.TrimSuffix(text, "s")
@@ -98,7 +99,7 @@ func units(text string, unit time.Duration) time.Duration {
 	return time.Duration(n) * unit
 }
 
-// sinceEpoch reads a whole number of units since 1970.
+// sinceEpoch returns the delay until a Unix timestamp in the given unit.
 func sinceEpoch(text string, unit time.Duration, now time.Time) time.Duration {
 	at := units(text, unit)
 	if at == maxDuration {
@@ -107,13 +108,14 @@ func sinceEpoch(text string, unit time.Duration, now time.Time) time.Duration {
 	return max(0, time.Unix(0, 0).Add(at).Sub(now))
 }
 
-// Layouts of times: the three forms of an HTTP date, and ISO 8601 with a zone; a time without one could be any.
+// Accepted layouts are the three HTTP date formats and ISO 8601 with a time zone. A time without a
+// zone is ambiguous.
 var (
 	httpDates = []string{http.TimeFormat, time.RFC850, time.ANSIC}
 	isoTimes  = []string{time.RFC3339Nano, "2006-01-02T15:04:05.999999999Z0700", "20060102T150405.999999999Z07:00", "20060102T150405.999999999Z0700"}
 )
 
-// until returns the time until a date in one of the layouts, 0 for anything else.
+// until returns the delay until the time in text, or 0 if it matches none of the layouts.
 func until(text string, layouts []string, now time.Time) time.Duration {
 	for _, layout := range layouts {
 		if at, err := time.Parse(layout, text); err == nil {

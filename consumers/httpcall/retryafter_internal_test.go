@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/consumers/render"
 )
 
-// TestReadWish is field case F41: every form, relative to the reply's own clock.
+// TestReadRetryHint covers every format. Absolute times are relative to the server's clock.
 func TestReadWish(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 11, 30, 20, 0, 0, 0, time.UTC)

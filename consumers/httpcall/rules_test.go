@@ -17,7 +17,7 @@ func answer(t *testing.T, keys string) config.Answer {
 	return s.Routes[0].Call.Answer
 }
 
-// TestRules is field case F42: the file decides before the status does.
+// TestRules checks that configured rules override the status code defaults.
 func TestRules(t *testing.T) {
 	t.Parallel()
 	rules := answer(t, `

@@ -16,39 +16,41 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// MaxBody is the largest reply that is kept, in bytes after decompression.
+// MaxBody is the maximum size of a retained response body, in bytes after decompression.
 const MaxBody = 1 << 20
 
 const (
 	maxHeader      = 64 << 10
-	idleTimeout    = 20 * time.Second // below what servers usually allow, so that an idle connection is rarely a dead one
+	idleTimeout    = 20 * time.Second // below typical server timeouts, to avoid stale connections
 	connectTimeout = 10 * time.Second
-	// A busy connection never times out, so it would never follow a DNS change. Connections are
-	// replaced at maxConnAge, or at minConnAge once the server looks like the wrong one.
+	// A busy connection never reaches the idle timeout, so it would never follow a DNS change.
+	// Connections are replaced after maxConnAge, or after minConnAge if the server appears to be
+	// retired.
 	maxConnAge = time.Minute
 	minConnAge = time.Second
 )
 
-// Config describes a Sender; FromSpec fills it.
+// Config configures a Sender. Use FromSpec to derive one from a destination file.
 type Config struct {
-	// Destination is the name for errors and logs.
+	// Destination is the name used in errors and logs.
 	Destination string
-	// Resolve returns the address and credentials. It is called for each attempt, so that a rotated credential takes effect at once.
+	// Resolve returns the address and credentials. It is called for each attempt so that rotated
+	// credentials take effect immediately.
 	Resolve func() (*config.Connection, error)
-	// Timeout covers one attempt from the call of Send to the last byte of the reply.
+	// Timeout limits each call to Send, including reading the entire response.
 	Timeout time.Duration
 	// Concurrency is the number of idle connections to keep.
 	Concurrency int
-	// RetryAfter says how the destination's wish to wait is read.
+	// RetryAfter configures how the retry delay is read from a response.
 	RetryAfter config.RetryAfter
-	// TLS is used for https addresses; nil means the system's roots.
+	// TLS configures HTTPS connections. If nil, the system roots are used.
 	TLS *tls.Config
-	// AllowPrivate are loopback and private networks that may be connected to
-	// although base_url has a host name; see ParseAllowPrivate. nil means none.
+	// AllowPrivate lists the loopback and private networks that a hostname in base_url may resolve
+	// to. Nil allows none. See ParseAllowPrivate.
 	AllowPrivate []netip.Prefix
-	// Resolver finds the addresses of host names; nil means the system's.
+	// Resolver resolves hostnames. If nil, the default resolver is used.
 	Resolver *net.Resolver
-	// Logger gets one debug record per attempt.
+	// Logger receives one debug record per attempt.
 	Logger *slog.Logger
 }
 
@@ -60,27 +62,28 @@ func FromSpec(s *config.Spec, lookup config.Lookup, logger *slog.Logger) Config 
 	}
 }
 
-// Sender calls one destination and reuses its connections. It is safe for concurrent use. Close closes its idle connections.
+// Sender calls one destination and reuses its connections. It is safe for concurrent use. Close
+// closes its idle connections.
 type Sender struct {
 	cfg    Config
 	tokens *tokens
 
 	mu           sync.Mutex
 	certificates config.Certificates
-	transport    *http.Transport // for these certificates
-	created      time.Time       // of transport
-	suspect      bool            // transport has received a response that a retired server would send
+	transport    *http.Transport // built for certificates
+	created      time.Time       // when transport was created
+	suspect      bool            // a response suggested a retired server
 }
 
 // NewSender returns a Sender.
 func NewSender(cfg Config) *Sender {
-	// The token endpoint is another host: it is not shown our certificate.
+	// The token endpoint is a different host, so it does not get the client certificate.
 	forTokens := cfg.transport(cfg.TLS)
 	forTokens.DisableKeepAlives = true
 	return &Sender{cfg: cfg, transport: cfg.transport(cfg.TLS), created: time.Now(), tokens: newTokens(forTokens, min(connectTimeout, cfg.Timeout))}
 }
 
-// Close closes idle connections. Calls in flight go on.
+// Close closes idle connections without interrupting calls in flight.
 func (s *Sender) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,50 +95,53 @@ type Attempt struct {
 	Request render.Request
 	// Key is the Idempotency-Key, from [saga.Key]. Required.
 	Key string
-	// Traceparent is the W3C trace context of the step; empty for none.
+	// Traceparent is the step's W3C trace context, if any.
 	Traceparent string
 	Direction   saga.Direction
-	// Deadline is the moment from which no first byte may leave. It must have a monotonic reading, so take it from time.Now before the
-	// claim. With a lease of timeout and margin, a Deadline of claim plus margin keeps the whole exchange within the lease. Zero means
-	// none.
+	// Deadline is the time before which the first byte must be sent, or zero for no deadline. It
+	// must have a monotonic reading, so derive it from a time.Now taken before the claim. If the
+	// lease is the timeout plus a margin, a Deadline of the claim time plus that margin keeps the
+	// whole exchange within the lease.
 	Deadline time.Time
-	// InDoubt is true when an earlier attempt may have done the work.
+	// InDoubt is true if an earlier attempt may have taken effect.
 	InDoubt bool
-	// LastAttempt is true when a conflict no longer means that an earlier attempt is in progress.
+	// LastAttempt is true if a 409 should no longer be attributed to an earlier attempt that is
+	// still in progress.
 	LastAttempt bool
-	// Early is true for all attempts but the last: an API may answer from a copy that does not have yet what an earlier call has made, and a
-	// gateway may lack the route during a deployment.
+	// Early is true for every attempt except the last. It makes a 404 retryable, because an API may
+	// read from a lagging replica, and a gateway may lack the route during a deployment.
 	Early bool
-	// Answer is how the destination's file reads the reply.
+	// Answer configures how the response is classified.
 	Answer config.Answer
 }
 
-// Exchange is what happened in an attempt. It holds no credential.
+// Exchange is the record of an attempt. It contains no credentials.
 type Exchange struct {
-	// Result is the meaning of the attempt. Revert, Healthy and Outage are not set.
+	// Result is the outcome of the attempt. Revert, Healthy and Outage are not set.
 	saga.Result
 	// Sent is true when any byte of the request reached the socket.
 	Sent bool
-	// Status is 0 when there is no reply.
+	// Status is the HTTP status code, or 0 if there was no response.
 	Status int
-	// Header is the reply's, with sensitive values masked.
+	// Header is the response header, with sensitive values masked.
 	Header http.Header
-	// Body is the reply's, decompressed, at most MaxBody bytes.
+	// Body is the decompressed response body, truncated to MaxBody bytes.
 	Body []byte
-	// Complete is true when the reply was read to its end, or to MaxBody.
+	// Complete is true if the response was read to EOF or to MaxBody.
 	Complete bool
-	// Reply is Header and Body for placeholders and conditions; the zero value where the reply is not complete.
+	// Reply exposes Header and Body to placeholders and conditions. It is zero if the response is
+	// incomplete.
 	Reply render.Reply
-	// AsksToWait is true when the reply names a time to come back, readable or not.
+	// AsksToWait is true if the response specifies a retry delay, even an invalid one.
 	AsksToWait bool
-	// Err is nil when there is a complete reply. It is an *Error.
+	// Err is nil if the entire response was read, and an *Error otherwise.
 	Err error
-	// Started and Ended are this process's times.
+	// Started and Ended are measured by the local clock.
 	Started time.Time
 	Ended   time.Time
 }
 
-// Send makes one attempt and waits for its end. It does not return before the transport has finished with the request.
+// Send makes one attempt. It blocks until the transport has finished with the request.
 func (s *Sender) Send(ctx context.Context, a Attempt) Exchange {
 	x := Exchange{Started: time.Now()}
 	if failure := s.exchange(ctx, a, &x); failure != nil {
@@ -168,7 +174,7 @@ func (c Config) transport(config *tls.Config) *http.Transport {
 	protocols.SetHTTP1(true)
 	dialTimeout := min(connectTimeout, c.Timeout)
 	return &http.Transport{
-		Proxy:                  nil, // never from the environment
+		Proxy:                  nil, // ignore proxy environment variables
 		DialContext:            countedDial(egressPolicy{c.AllowPrivate}.dial(dialTimeout, c.Resolver)),
 		TLSClientConfig:        config,
 		TLSHandshakeTimeout:    dialTimeout,
@@ -180,8 +186,8 @@ func (c Config) transport(config *tls.Config) *http.Transport {
 	}
 }
 
-// transportFor returns the transport for a client certificate. A certificate that has changed gets a new one; calls in flight end on the old
-// one.
+// transportFor returns the transport for a client certificate, creating a new one if the
+// certificate has changed. Calls in flight finish on the old transport.
 func (s *Sender) transportFor(c config.Certificates) (*http.Transport, *Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -201,7 +207,7 @@ func (s *Sender) transportFor(c config.Certificates) (*http.Transport, *Error) {
 	return s.transport, nil
 }
 
-// clientTLS returns the configuration with a client certificate, or what is wrong with that.
+// clientTLS returns a TLS configuration for c, or the reason c is invalid.
 func clientTLS(c config.Certificates) (*tls.Config, string) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	pair, err := tls.X509KeyPair([]byte(c.Cert), []byte(c.Key))

@@ -52,7 +52,7 @@ func TestReplies(t *testing.T) {
 	cases := map[string]struct {
 		reply string
 		class saga.Class
-		kind  httpcall.Kind // "" for a complete reply
+		kind  httpcall.Kind // "" for a complete response
 		size  int
 	}{
 		"success":             {okReply, saga.ClassSucceeded, "", 2},
@@ -97,7 +97,7 @@ func TestReplies(t *testing.T) {
 	}
 }
 
-// TestTimeouts lets a server hang at each stage.
+// TestTimeouts stalls the server at each stage of the response.
 func TestTimeouts(t *testing.T) {
 	t.Parallel()
 	for name, sent := range map[string]string{
@@ -123,7 +123,8 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-// sendInVain sends to a server that does not answer. The timeout is as long as this machine needs to get the request out before.
+// sendInVain sends to an unresponsive server, doubling the timeout until the request is written
+// before it expires.
 func sendInVain(t *testing.T, cfg httpcall.Config, a httpcall.Attempt) httpcall.Exchange {
 	t.Helper()
 	for cfg.Timeout = 50 * time.Millisecond; ; cfg.Timeout *= 2 {
@@ -151,8 +152,8 @@ func TestCanceledWhileWaiting(t *testing.T) {
 	require.ErrorIs(t, x.Err, context.Canceled)
 }
 
-// TestHandshakeHang: a server that accepts and never speaks TLS has seen no
-// byte of the request.
+// A server that accepts the connection but never completes the TLS handshake has received none of
+// the request.
 func TestHandshakeHang(t *testing.T) {
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -208,7 +209,7 @@ func TestTLS(t *testing.T) {
 	require.Equal(t, httpcall.KindTLS, kindOf(t, x.Err), x.Err)
 }
 
-// TestRetryAfter is field case F41, for whole seconds.
+// TestRetryAfter covers delays given in seconds.
 func TestRetryAfter(t *testing.T) {
 	t.Parallel()
 	rule := config.RetryAfter{Header: "Retry-After", Fallback: 30 * time.Second, Cap: 10 * time.Minute}
@@ -253,8 +254,7 @@ func TestRetryAfter(t *testing.T) {
 	}
 }
 
-// TestNoSecretLeaves is field case F45: a canary in the credential, in the
-// query and in what the destination echoes.
+// TestSend_DoesNotLeakSecrets plants a canary in the credential, the query and the echoed response.
 func TestNoSecretLeaves(t *testing.T) {
 	t.Parallel()
 	server := serve(t, func(w http.ResponseWriter, r *http.Request) {
@@ -312,7 +312,7 @@ func TestFromSpec(t *testing.T) {
 	require.Equal(t, "ebb 8", string(x.Body), x.Err)
 }
 
-// TestConcurrent hammers one sender; the race detector does the rest.
+// TestConcurrent exercises a shared Sender for the race detector.
 func TestConcurrent(t *testing.T) {
 	t.Parallel()
 	server := serve(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) })

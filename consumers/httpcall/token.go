@@ -15,14 +15,15 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// tokens gets access tokens by client credentials (RFC 6749, 4.4), and keeps one until shortly before it expires.
+// tokens fetches access tokens with the client credentials grant (RFC 6749, section 4.4) and caches
+// one until shortly before it expires.
 type tokens struct {
 	client  *http.Client
 	timeout time.Duration
 	flight  singleflight.Group
 
 	mu    sync.Mutex
-	of    string // the credentials of the token
+	of    string // credentials that token was issued for
 	token *oauth2.Token
 }
 
@@ -33,15 +34,15 @@ func newTokens(transport *http.Transport, timeout time.Duration) *tokens {
 	}}
 }
 
-// get returns a token for the credentials. Attempts that need one at the same time share one request.
+// get returns a token for the credentials. Concurrent callers share one request.
 func (t *tokens) get(ctx context.Context, c *clientcredentials.Config) (string, *Error) {
 	of := fmt.Sprintf("%q", []any{c.TokenURL, c.ClientID, c.ClientSecret, c.Scopes, c.EndpointParams})
 	if token := t.known(of); token != "" {
 		return token, nil
 	}
-	// The request goes on when this caller gives up: others may wait for it, too.
+	// The request outlives this caller's context because other callers may be waiting for it.
 	fetched := t.flight.DoChan(of, func() (any, error) {
-		if token := t.known(of); token != "" { // of a request that has just ended: another one may make it invalid
+		if token := t.known(of); token != "" { // just fetched; refetching may invalidate it
 			return token, nil
 		}
 		ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), t.timeout, errAttemptTimeout)
@@ -58,7 +59,7 @@ func (t *tokens) get(ctx context.Context, c *clientcredentials.Config) (string, 
 	select {
 	case got := <-fetched:
 		if failure, failed := errors.AsType[*Error](got.Err); failed {
-			own := *failure // a copy: the callers share it, and each sets its own fields
+			own := *failure // copy, because each caller modifies it
 			return "", &own
 		}
 		return got.Val.(string), nil //nolint:forcetypeassert // see above
@@ -69,7 +70,7 @@ func (t *tokens) get(ctx context.Context, c *clientcredentials.Config) (string, 
 	}
 }
 
-// known returns the token for the credentials, empty if there is none that is valid.
+// known returns the cached token for the credentials, or "" if there is no valid one.
 func (t *tokens) known(of string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -79,7 +80,7 @@ func (t *tokens) known(of string) string {
 	return t.token.AccessToken
 }
 
-// drop forgets a token that the destination did not accept.
+// drop evicts a token that the destination rejected.
 func (t *tokens) drop(value string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -88,7 +89,8 @@ func (t *tokens) drop(value string) {
 	}
 }
 
-// fetch requests a token. An endpoint that is down is an outage; one that refuses us is a fault of the configuration.
+// fetch requests a token. An unavailable endpoint is reported as an outage, and a rejection as a
+// configuration error.
 func (t *tokens) fetch(ctx context.Context, c *clientcredentials.Config) (*oauth2.Token, *Error) {
 	if strings.HasPrefix(c.TokenURL, "http://") {
 		ctx = context.WithValue(ctx, inClear{}, true)
@@ -126,7 +128,8 @@ func host(c *clientcredentials.Config) string {
 	return u.Host
 }
 
-// errorCode returns the error code of RFC 6749 if the reply has one of those; errors repeat nothing else of a reply.
+// errorCode returns the response's error code if RFC 6749 defines it. No other response text is
+// included in errors.
 func errorCode(e *oauth2.RetrieveError) string {
 	switch e.ErrorCode {
 	case "invalid_request", "invalid_client", "invalid_grant", "unauthorized_client", "unsupported_grant_type", "invalid_scope":

@@ -12,12 +12,12 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// TestUndoIsCalledByTheSameRules: the timeout and the reading of Retry-After are the destination's, whatever the direction; only a resource
-// that is already gone is a success for an undo.
+// The timeout and Retry-After handling are the same in both directions. The only difference is that
+// an undo succeeds if the resource is already gone.
 func TestUndoIsCalledByTheSameRules(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		method, reply string // no reply hangs
+		method, reply string // the server hangs if reply is empty
 		do, undo      saga.Class
 		wait          time.Duration
 	}{

@@ -22,8 +22,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// wire is a server on a bare socket: a script answers each request, and every
-// request that arrives is kept as it came.
+// wire is a raw TCP server that sends scripted responses and records every request verbatim.
 type wire struct {
 	listener net.Listener
 	answer   func(n int, conn net.Conn) (keep bool)
@@ -83,7 +82,7 @@ func (w *wire) seen() []string {
 
 func (w *wire) url() string { return "http://" + w.listener.Addr().String() }
 
-// live resolves a file with the given address and auth.
+// live returns a function that resolves a spec with the given base URL and auth.
 func live(t *testing.T, base, auth string) func() (*config.Connection, error) {
 	t.Helper()
 	text := "destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\n" + auth + "\nrequest: { url: /a }\nrevert: none\n"
@@ -134,8 +133,7 @@ var wireMethods = []struct{ method, body string }{
 	{"PATCH", `{"a":1}`}, {"PATCH", ""}, {"DELETE", ""}, {"DELETE", `{"a":1}`},
 }
 
-// TestG04OneRequestOnTheWire is invariant G4: a reused connection dies after the
-// server has read the request, and nothing is sent again.
+// G4: a request is not resent when a reused connection fails after the server has read it.
 func TestG04OneRequestOnTheWire(t *testing.T) {
 	t.Parallel()
 	for _, m := range wireMethods {
@@ -143,7 +141,7 @@ func TestG04OneRequestOnTheWire(t *testing.T) {
 			t.Parallel()
 			w := serveWire(t, func(n int, conn net.Conn) bool {
 				if n > 1 {
-					return false // read, then closed without a word
+					return false // close without responding
 				}
 				reply(conn, "HTTP/1.1 204 No Content\r\n\r\n")
 				return true
@@ -163,9 +161,8 @@ func TestG04OneRequestOnTheWire(t *testing.T) {
 	}
 }
 
-// TestTransportWouldRepeat shows that the server above makes net/http repeat
-// a request that is put in the usual way. Without this the test before would
-// prove nothing.
+// This is the control for TestG04_SendsOneRequestPerAttempt. It shows that such a server makes
+// net/http resend an ordinary request.
 func TestTransportWouldRepeat(t *testing.T) {
 	t.Parallel()
 	for _, method := range []string{"GET", "POST"} {
@@ -230,7 +227,8 @@ func TestRequestBytes(t *testing.T) {
 	}
 }
 
-// TestStaleConnectionIsReplaced lets the server close each connection behind its first reply: attempts go on, each with one request at most.
+// The server closes each connection after one response. Attempts must still succeed, each sending
+// at most one request.
 func TestStaleConnectionIsReplaced(t *testing.T) {
 	t.Parallel()
 	w := serveWire(t, func(_ int, conn net.Conn) bool { reply(conn, okReply); return false })
@@ -251,8 +249,8 @@ func TestStaleConnectionIsReplaced(t *testing.T) {
 	require.LessOrEqual(t, len(w.seen()), attempts)
 }
 
-// TestReuse waits for one connection to carry several requests. Not every one does: net/http drops a connection if its writer has not
-// reported back 50 ms after the reply.
+// TestReuse waits until one connection has carried many requests. Not every connection does,
+// because net/http discards one whose write has not completed within 50 ms of the response.
 func TestReuse(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
@@ -330,7 +328,7 @@ func TestNothingSent(t *testing.T) {
 	require.Empty(t, w.seen(), "no request has arrived")
 }
 
-// TestDeadlineOnReusedConnection: the deadline also guards a connection that is already open.
+// The deadline also applies to a connection that is already open.
 func TestDeadlineOnReusedConnection(t *testing.T) {
 	t.Parallel()
 	w := serveWire(t, func(_ int, conn net.Conn) bool { reply(conn, okReply); return true })

@@ -93,7 +93,8 @@ func number(n *node) (*big.Rat, bool) {
 	return config.ParseNumber(text)
 }
 
-// explain says why a condition did not match: the condition, and the kind of the value found, never the value.
+// explain says why a condition did not match: the condition, and the kind of the value found, never
+// the value.
 func (s *sources) explain(c *config.Condition) string {
 	switch {
 	case c == nil:

@@ -63,7 +63,8 @@ func (d *document) node() *node {
 	return d.root
 }
 
-// parseDocument parses one JSON document. It returns nil for anything else, including bytes that are not UTF-8.
+// parseDocument parses one JSON document. It returns nil for anything else, including bytes that
+// are not UTF-8.
 func parseDocument(data []byte) *node {
 	if !utf8.Valid(data) {
 		return nil
@@ -74,8 +75,8 @@ func parseDocument(data []byte) *node {
 	return nil
 }
 
-// parseReply parses a reply as far as it can be read: one that is cut off, or has values that are not JSON, still has its other fields. It
-// returns nil where there are none.
+// parseReply parses a reply as far as it can be read: one that is cut off, or has values that are
+// not JSON, still has its other fields. It returns nil where there are none.
 func parseReply(data []byte) *node {
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	n := parse(scanner{data: data, checkUTF8: !utf8.Valid(data)})
@@ -170,7 +171,8 @@ func (s *scanner) open() {
 	s.bad = s.bad || s.depth > maxDepth
 }
 
-// more reads the separator between two elements, or the end, and reports whether an element follows.
+// more reads the separator between two elements, or the end, and reports whether an element
+// follows.
 func (s *scanner) more(first bool, end byte) bool {
 	switch c := s.peek(); {
 	case s.bad:
@@ -276,7 +278,8 @@ func unquote(raw []byte) string {
 	return text
 }
 
-// text returns the value of a text node, and false when it has half a UTF-16 surrogate pair: such a text has no form outside JSON.
+// text returns the value of a text node, and false when it has half a UTF-16 surrogate pair: such a
+// text has no form outside JSON.
 func (n *node) text() (string, bool) {
 	text := unquote(n.raw)
 	broken := strings.ContainsRune(text, utf8.RuneError) && bytes.Contains(bytes.ToLower(n.raw), []byte(`\ud`))

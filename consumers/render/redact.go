@@ -11,9 +11,10 @@ import (
 // Mask replaces a redacted value.
 const Mask = "***"
 
-// Redact returns a copy of a JSON body in which the mask replaces the values that the paths select and every other value that contains one
-// of the texts. It also returns the values that the paths selected, as texts. Everything else keeps its bytes. A body that is not JSON is
-// replaced by the mask, unless it is empty.
+// Redact returns a copy of a JSON body in which the mask replaces the values that the paths select
+// and every other value that contains one of the texts. It also returns the values that the paths
+// selected, as texts. Everything else keeps its bytes. A body that is not JSON is replaced by the
+// mask, unless it is empty.
 func Redact(body []byte, paths []config.Path, texts []string) (masked []byte, found []string) {
 	if len(body) == 0 {
 		return body, nil

@@ -56,7 +56,8 @@ type Input struct {
 // Rendered is a rendered request, or why there is none.
 type Rendered struct {
 	Request Request
-	// Class says why there is no request: ClassSkipped, ClassRefused or ClassParked. Zero if there is one.
+	// Class says why there is no request: ClassSkipped, ClassRefused or ClassParked. Zero if there
+	// is one.
 	Class saga.Class
 	// Reason goes with Class. It holds no values.
 	Reason string
@@ -89,8 +90,8 @@ func (s *sources) noRoute(file *config.Spec) Rendered {
 	return Rendered{Class: file.Otherwise, Reason: "no route matches: " + strings.Join(reasons, "; ")}
 }
 
-// Undo renders the call that undoes a successful one, from the request that was sent, the reply to it, and the event. The class is
-// ClassSkipped where there is nothing to undo.
+// Undo renders the call that undoes a successful one, from the request that was sent, the reply to
+// it, and the event. The class is ClassSkipped where there is nothing to undo.
 func Undo(s *config.Spec, in Input, do Request, reply Reply) Rendered {
 	revert := s.Revert(do.Route)
 	if revert == nil {
@@ -134,7 +135,8 @@ func (s *sources) request(file *config.Spec, call *config.Call, route int) Rende
 	return Rendered{Request: r}
 }
 
-// Lookup renders the call that finds out whether a request that was sent has been processed; undo says that it is an undo request.
+// Lookup renders the call that finds out whether a request that was sent has been processed; undo
+// says that it is an undo request.
 func Lookup(s *config.Spec, how *config.LookupCall, in Input, sent Request, undo bool) Rendered {
 	src := newSources(s.Name, in)
 	src.undo = undo
@@ -146,7 +148,8 @@ func Lookup(s *config.Spec, how *config.LookupCall, in Input, sent Request, undo
 	return out
 }
 
-// LookupReply returns the reply that the forward call would have had, made from that of a lookup, or why it cannot be made.
+// LookupReply returns the reply that the forward call would have had, made from that of a lookup,
+// or why it cannot be made.
 func LookupReply(s *config.Spec, in Input, do Request, reply Reply) (body []byte, bad string) {
 	src := newSources(s.Name, in)
 	src.exchanged(do, reply)

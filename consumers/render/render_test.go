@@ -38,7 +38,6 @@ func header(r render.Request, name string) string {
 	return ""
 }
 
-// TestNumbersKeepTheirDigits is field case F34.
 func TestNumbersKeepTheirDigits(t *testing.T) {
 	t.Parallel()
 	s := parse(t, `
@@ -68,7 +67,6 @@ revert:
 	require.Equal(t, `{"charge":634866135153775564,"amount":12345678.90,"currency":"USD"}`, string(undo.Request.Body))
 }
 
-// TestURLPlaceholders is field case F35.
 func TestURLPlaceholders(t *testing.T) {
 	t.Parallel()
 	s := parse(t, `
@@ -122,7 +120,6 @@ func TestURLPartsOfASegment(t *testing.T) {
 	require.Equal(t, saga.ClassParked, r.Class)
 }
 
-// TestInjection is field case F36.
 func TestInjection(t *testing.T) {
 	t.Parallel()
 	s := parse(t, `
@@ -226,7 +223,6 @@ revert: { method: POST, url: /undo }
 	require.Equal(t, "header X-Aggregate-Id: value has a control character", render.Do(s, in).Reason)
 }
 
-// TestRouting is field case F38.
 func TestRouting(t *testing.T) {
 	t.Parallel()
 	routes := `

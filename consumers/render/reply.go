@@ -10,8 +10,9 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 )
 
-// Reply is a reply to a call, for conditions and placeholders. It is parsed at its first use, and as far as it can be read: one that is cut
-// off still has its first fields. The zero value has no body.
+// Reply is a reply to a call, for conditions and placeholders. It is parsed at its first use, and
+// as far as it can be read: one that is cut off still has its first fields. The zero value has no
+// body.
 type Reply struct {
 	header http.Header
 	src    *sources
@@ -46,7 +47,8 @@ func (r Reply) IsWhole() bool {
 	return root != nil && !root.broken && (root.kind == kindObject || root.kind == kindArray)
 }
 
-// IsPage reports whether the body is a web page: such a reply is from a proxy or a login, not from an API.
+// IsPage reports whether the body is a web page: such a reply is from a proxy or a login, not from
+// an API.
 func (r Reply) IsPage() bool {
 	if r.src == nil {
 		return false
@@ -64,7 +66,8 @@ func (r Reply) Matches(c *config.Condition) bool {
 	return r.src.matches(c)
 }
 
-// Decides reports whether the result of a condition can be relied on: the reply is whole, or has every value that the condition reads.
+// Decides reports whether the result of a condition can be relied on: the reply is whole, or has
+// every value that the condition reads.
 func (r Reply) Decides(c *config.Condition) bool {
 	return r.IsWhole() || !slices.ContainsFunc(c.Paths(), func(p config.Path) bool { return !r.has(p) })
 }
@@ -74,7 +77,8 @@ func (r Reply) Mentions(c *config.Condition) bool { return slices.ContainsFunc(c
 
 func (r Reply) has(p config.Path) bool { return r.root().find(p).count > 0 }
 
-// Unreadable returns the first of the placeholders whose value cannot be read, "" where there is none. A whole reply may lack a field.
+// Unreadable returns the first of the placeholders whose value cannot be read, "" where there is
+// none. A whole reply may lack a field.
 func (r Reply) Unreadable(refs []*config.Ref) string {
 	for _, ref := range refs {
 		if ref.Header != "" && r.header.Get(ref.Header) == "" || ref.Header == "" && !r.IsWhole() && !r.has(ref.Path) {
@@ -90,8 +94,9 @@ var (
 	unfinished = []string{"pending", "processing", "inprogress", "queued", "submitted", "accepted", "onhold", "authorized", "requiresaction", "requirescapture"}
 )
 
-// Denial returns the field of the reply that says that the request has failed, wholly or in part, "" where there is none. Some APIs answer so
-// with status 200. Of a reply that is not JSON, it returns the word that says it.
+// Denial returns the field of the reply that says that the request has failed, wholly or in part,
+// "" where there is none. Some APIs answer so with status 200. Of a reply that is not JSON, it
+// returns the word that says it.
 func (r Reply) Denial() string {
 	if r.root() == nil {
 		return r.failedWord()
@@ -108,13 +113,15 @@ func (r Reply) Denial() string {
 	})
 }
 
-// Unfinished returns the field of the reply that says that the work is accepted and not done, "" where there is none.
+// Unfinished returns the field of the reply that says that the work is accepted and not done, ""
+// where there is none.
 func (r Reply) Unfinished() string {
 	return r.field(func(name string, value *node) bool { return value.says(name, unfinished) })
 }
 
-// field returns the first field at the top of the reply that fits, by its name in lower case without underscores. An object whose only member
-// is an object is an envelope: the fields are in there.
+// field returns the first field at the top of the reply that fits, by its name in lower case
+// without underscores. An object whose only member is an object is an envelope: the fields are in
+// there.
 func (r Reply) field(fits func(name string, value *node) bool) string {
 	for n := r.root(); n != nil; n = &n.members[0].value {
 		for i := range n.members {
@@ -154,13 +161,15 @@ func (r Reply) failedWord() string {
 	return ""
 }
 
-// IsBlank reports whether there is nothing in the reply, or only an empty list, as a search answers that finds nothing.
+// IsBlank reports whether there is nothing in the reply, or only an empty list, as a search answers
+// that finds nothing.
 func (r Reply) IsBlank() bool {
 	root := r.root()
 	return root.isEmpty() || !slices.ContainsFunc(root.members, func(m member) bool { return !m.value.isEmpty() }) && len(root.items) == 0
 }
 
-// isEmpty reports whether a value says nothing: null, false, 0, also as text, blank text, or an object or array without content.
+// isEmpty reports whether a value says nothing: null, false, 0, also as text, blank text, or an
+// object or array without content.
 func (n *node) isEmpty() bool {
 	if n == nil {
 		return true

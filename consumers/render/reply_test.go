@@ -113,7 +113,8 @@ revert: { method: POST, url: /undo, query: { id: "{response:$.id}" } }
 	require.Equal(t, saga.ClassParked, out.Class, "a query value that is not there is not sent as nothing")
 }
 
-// TestReplyIsReadAsFarAsItGoes: an id counts whatever else the reply holds (F51). Values that are cut off or not JSON are absent.
+// TestReplyIsReadAsFarAsItGoes: an id counts whatever else the reply holds. Values that are cut off
+// or not JSON are absent.
 func TestReplyIsReadAsFarAsItGoes(t *testing.T) {
 	t.Parallel()
 	path := redaction(t, "$.charge.id")[0]

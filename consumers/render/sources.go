@@ -70,7 +70,8 @@ func (s *sources) lookup(ref *config.Ref) (*node, string) {
 	return found.one, ""
 }
 
-// value returns a placeholder's value as JSON: as it is in its source, or in the forms that the file asks for.
+// value returns a placeholder's value as JSON: as it is in its source, or in the forms that the
+// file asks for.
 func (s *sources) value(ref *config.Ref) (json []byte, bad string) {
 	if len(ref.As) == 0 && ref.Header == "" && ref.Source != config.SourceMeta {
 		n, bad := s.lookup(ref)

@@ -64,8 +64,8 @@ func urlProblem(name, value string) string {
 // encodedSeparators decodes what separates and makes segments.
 var encodedSeparators = strings.NewReplacer("%2e", ".", "%2E", ".", "%2f", "/", "%2F", "/", "%5c", "/", "%5C", "/", `\`, "/")
 
-// hasDotSegment reports whether a value has a "." or ".." segment, also under several layers of percent-encoding: a server may decode once more
-// than it should.
+// hasDotSegment reports whether a value has a "." or ".." segment, also under several layers of
+// percent-encoding: a server may decode once more than it should.
 func hasDotSegment(value string) bool {
 	for strings.Contains(value, "%25") {
 		value = strings.ReplaceAll(value, "%25", "%")

@@ -12,7 +12,8 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// claimedAhead gives ten orders to a consumer with two slots whose destination was quick and does not answer now.
+// claimedAhead sends ten orders to a consumer with two slots, whose previously fast destination now
+// hangs.
 func claimedAhead(t *testing.T, change func(*settings)) (*bundle, *running) {
 	t.Helper()
 	b := setup(t)
@@ -57,7 +58,7 @@ func TestClaimsAheadWaitForTheirPlace(t *testing.T) {
 	require.Equal(t, 11, b.count("SELECT count(*) FROM ebb.steps WHERE epoch = 1"), "each was claimed once")
 }
 
-// G10: steps that wait for a slot at shutdown were not sent and are not charged.
+// G10: steps that are waiting for a slot at shutdown are not sent, and the attempt is not counted.
 func TestG10ClaimsAheadAreGivenBackAtTheStop(t *testing.T) {
 	t.Parallel()
 	b, run := claimedAhead(t, func(c *settings) { c.LeaseMargin, c.Grace = time.Hour, time.Minute })
@@ -72,7 +73,7 @@ func TestG10ClaimsAheadAreGivenBackAtTheStop(t *testing.T) {
 	require.Equal(t, 3, b.world.count())
 }
 
-// A claim that gets no slot in time goes back to the queue, for a process with a free one.
+// A claim that gets no slot in time is released so that another process can take it.
 func TestClaimsAheadThatFindNoPlaceAreGivenBack(t *testing.T) {
 	t.Parallel()
 	b, run := claimedAhead(t, func(c *settings) { c.LeaseMargin = 300 * time.Millisecond })

@@ -30,7 +30,7 @@ func (noEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
 	return nil, errors.New("nothing is published here")
 }
 
-// An unavailable database is queried for work at a steady pace, not as fast as it can refuse.
+// The dispatcher must poll an unavailable database at a fixed interval instead of spinning.
 func TestClaimsRestWhileTheDatabaseIsAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked atomic.Int64
@@ -52,7 +52,7 @@ func TestClaimsRestWhileTheDatabaseIsAway(t *testing.T) {
 			Limits: config.Limits{Concurrency: 16, BreakerAfter: 3, ProbeEvery: time.Second, ProbeMax: time.Second},
 		}, saga.Do)
 		const away = time.Minute
-		ctx, cancel := context.WithTimeout(t.Context(), away) // of the bubble's clock
+		ctx, cancel := context.WithTimeout(t.Context(), away) // synctest's fake clock
 		defer cancel()
 		before := asked.Load()
 		calls.dispatch(ctx)

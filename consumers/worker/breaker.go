@@ -11,17 +11,17 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// BreakerState is the state of a destination's breaker.
+// BreakerState is the state of a destination's circuit breaker.
 type BreakerState uint8
 
-// The states.
+// Circuit breaker states.
 const (
 	BreakerClosed BreakerState = iota
 	BreakerRamping
 	BreakerOpen
 )
 
-// breaker holds claims back while a destination is down (G10).
+// breaker is a circuit breaker that throttles claims while a destination is down (G10).
 type breaker struct {
 	after    int
 	every    time.Duration
@@ -30,17 +30,18 @@ type breaker struct {
 
 	mu     sync.Mutex
 	at     BreakerState
-	faults []saga.ID // the different sagas of consecutive faults, unless open
-	slots  int       // while ramping
+	faults []saga.ID // distinct sagas in the failure streak; nil while open
+	slots  int       // concurrency limit while ramping
 	wait   time.Duration
-	next   time.Time // of the next probe
+	next   time.Time // time of the next probe
 }
 
 func newBreaker(after int, every, most time.Duration, capacity int) *breaker {
 	return &breaker{after: after, every: every, most: most, capacity: capacity}
 }
 
-// allow returns how many claims may be made while the given number of calls is in flight, and how long to wait if there are none.
+// allow returns the number of claims permitted with inFlight calls running, and how long to wait if
+// that is zero.
 func (b *breaker) allow(now time.Time, inFlight int) (int, time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -67,14 +68,14 @@ func (b *breaker) closed() bool {
 	return b.at == BreakerClosed
 }
 
-// healthSignal is what the result of an attempt says about its destination.
+// healthSignal is what an attempt's result indicates about the destination's health.
 type healthSignal uint8
 
-// The signals.
+// Health signals.
 const (
-	signAnswer  healthSignal = iota // a normal answer: success, refusal or not now
-	signFault                       // a fault of the destination, not of the request
-	signSilence                     // no answer: a single call may be lost, but it does not prove a recovery
+	signAnswer  healthSignal = iota // normal response: success, rejection or retry later
+	signFault                       // destination failure, unrelated to the request
+	signSilence                     // no response; proves neither outage nor recovery
 )
 
 func healthSignalOf(e *sagastore.AttemptResult) healthSignal {
@@ -88,7 +89,7 @@ func healthSignalOf(e *sagastore.AttemptResult) healthSignal {
 	}
 }
 
-// result records the result of an attempt, and returns the state after it.
+// result records an attempt's health signal and returns the new state.
 func (b *breaker) result(now time.Time, id saga.ID, s healthSignal) BreakerState {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -101,8 +102,9 @@ func (b *breaker) result(now time.Time, id saga.ID, s healthSignal) BreakerState
 	return b.at
 }
 
-// fault records a fault. Enough consecutive ones open the breaker; before that each halves the slots of a ramping one. A destination that
-// fails one call in three is not down, and would get hardly any calls if each fault opened the breaker again.
+// fault records a failure. Enough consecutive failures open the breaker. Until then, each one
+// halves the slots of a ramping breaker. Reopening on every failure would starve a destination that
+// fails one call in three but is not down.
 func (b *breaker) fault(now time.Time, id saga.ID) {
 	if b.at == BreakerOpen {
 		b.open(now, min(2*b.wait, b.most))
@@ -135,10 +137,10 @@ func (b *breaker) answer() {
 	}
 }
 
-// health distinguishes a step's own faults from those of its destination.
+// health distinguishes step-specific failures from destination-wide ones.
 type health struct {
 	mu     sync.Mutex
-	latest [2]answer // normal answers to two different sagas, the newer first
+	latest [2]answer // normal responses for two distinct sagas, latest first
 	faults map[stepID]time.Time
 }
 
@@ -152,7 +154,8 @@ type stepID struct {
 	dir  saga.Direction
 }
 
-// maxFaults bounds the faults that are remembered. A step whose fault is forgotten gets another attempt before a fault counts as its own.
+// maxFaults limits the number of tracked failures. An evicted step gets another attempt before a
+// failure is attributed to it.
 const maxFaults = 10_000
 
 func newHealth() *health { return &health{faults: map[stepID]time.Time{}} }
@@ -167,8 +170,9 @@ func (h *health) answered(id stepID, now time.Time) {
 	h.latest[0] = answer{id.saga, now}
 }
 
-// faulted records a fault and reports whether it is the step's own: another saga got a normal answer since this step's first fault. Earlier
-// answers prove nothing: the destination may have failed in between.
+// faulted records a failure and reports whether it is specific to the step, meaning that another
+// saga has received a normal response since the step first failed. Earlier responses do not count
+// because the destination may have gone down since.
 func (h *health) faulted(id stepID, now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -188,7 +192,7 @@ func (h *health) faulted(id stepID, now time.Time) bool {
 	return false
 }
 
-// dbConnectivity records since when the database has been available to this process without interruption.
+// dbConnectivity tracks how long the database has been continuously reachable from this process.
 type dbConnectivity struct {
 	mu    sync.Mutex
 	since time.Time
@@ -198,7 +202,7 @@ type dbConnectivity struct {
 
 func newDBConnectivity() *dbConnectivity { return &dbConnectivity{since: time.Now()} }
 
-// observe records the outcome of a call of the store.
+// observe records the outcome of a store call.
 func (l *dbConnectivity) observe(err error) {
 	if !sagastore.Retryable(err) {
 		return
@@ -208,8 +212,9 @@ func (l *dbConnectivity) observe(err error) {
 	l.since = time.Now()
 }
 
-// observeClock records a reading of the database's clock taken between two local times. A forward
-// jump counts as an interruption: it makes the leases of calls in flight look expired.
+// observeClock records a database clock reading taken between the local times sent and received. A
+// forward jump counts as an interruption because it makes the leases of in-flight calls look
+// expired.
 func (l *dbConnectivity) observeClock(clock, sent, received time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -225,7 +230,7 @@ func (l *dbConnectivity) connectedFor(now time.Time) time.Duration {
 	return now.Sub(l.since)
 }
 
-// watched returns f with its outcomes observed by l.
+// watched wraps f to report its errors to l.
 func watched[A, B any](l *dbConnectivity, f func(context.Context, A) (B, error)) func(context.Context, A) (B, error) {
 	return func(ctx context.Context, a A) (B, error) {
 		out, err := f(ctx, a)

@@ -73,7 +73,8 @@ func TestBreakerProbesEverLessOftenAndRampsUp(t *testing.T) {
 	require.Greater(t, n, 9, "a closed breaker holds nothing back")
 }
 
-// A destination that fails every third call is not down: it must get more than an occasional call.
+// A destination that fails every third call is not down, so it must receive more than occasional
+// probes.
 func TestBreakerThatRampsIsSlowedByAFaultAndOpenedByARow(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
@@ -124,7 +125,7 @@ func TestSignOfAnEnd(t *testing.T) {
 	}
 }
 
-// A fault is the step's own only if another saga got an answer after it.
+// A failure is attributed to the step only if another saga receives a response after it.
 func TestHealthCountsAnswersAfterTheFirstFault(t *testing.T) {
 	t.Parallel()
 	at := time.Now()

@@ -23,12 +23,12 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// destination is the destination that tests consume for.
+// destination is the name of the destination under test.
 const destination = "billing"
 
 const group = "ebb." + destination
 
-// bundle is the saga store, stream and destination of one test.
+// bundle is a test fixture with a saga store, a Kafka stream and a fake destination.
 type bundle struct {
 	t     *testing.T
 	pool  *pgxpool.Pool
@@ -65,7 +65,7 @@ func setupOn(t *testing.T, partitions int32, change ...func(*sagastore.Destinati
 	return b
 }
 
-// settings are those of a process with one destination and its consumer.
+// settings configures a process with one destination and its consumer.
 type settings struct {
 	worker.ProcessConfig
 	worker.Destination
@@ -89,7 +89,7 @@ func (b *bundle) settings() settings {
 	}
 }
 
-// consumer returns a consumer with a process of its own, which the returned function stops.
+// consumer returns a consumer with its own Process, and a function that stops the Process.
 func (b *bundle) consumer(ctx context.Context, s settings) (*worker.Consumer, func()) {
 	b.t.Helper()
 	p := worker.NewProcess(s.ProcessConfig)
@@ -130,14 +130,14 @@ func (b *bundle) start(change ...func(*settings)) *running {
 	return run
 }
 
-// end stops the consumer and checks that it has no error.
+// end stops the consumer and checks that it exits without error.
 func (r *running) end() {
 	r.t.Helper()
 	r.stop()
 	require.NoError(r.t, testkit.Receive(r.t, r.done, "the consumer's end"))
 }
 
-// create writes OrderCreated of orders from … to.
+// create publishes OrderCreated for each order in [from, to].
 func (b *bundle) create(from, to int64) {
 	b.t.Helper()
 	for n := from; n <= to; n++ {
@@ -145,7 +145,7 @@ func (b *bundle) create(from, to int64) {
 	}
 }
 
-// count queries one number.
+// count runs a query that returns one integer.
 func (b *bundle) count(sql string, args ...any) int {
 	b.t.Helper()
 	var n int
@@ -172,7 +172,7 @@ func (b *bundle) until(cond func() (bool, string)) {
 	testkit.Eventually(b.t, cond)
 }
 
-// step is a row that tests look at.
+// step holds the columns of ebb.steps that tests assert on.
 type step struct {
 	State, Reason  string
 	Attempt, Epoch int
@@ -188,7 +188,7 @@ func (b *bundle) step(order int64) step {
 	return s
 }
 
-// next is the stored offset of a partition of the order topic, -1 for none.
+// next returns the stored offset of an order topic partition, or -1 if there is none.
 func (b *bundle) next(partition int32) int64 {
 	b.t.Helper()
 	got, err := b.store.Offsets(context.Background(), group)
@@ -199,7 +199,7 @@ func (b *bundle) next(partition int32) int64 {
 	return -1
 }
 
-// ends are the ends of the order topic's partitions.
+// ends returns the end offsets of the order topic.
 func (b *bundle) ends() map[int32]int64 {
 	b.t.Helper()
 	got, err := b.kafka.Admin.ListEndOffsets(context.Background(), schemas.TopicOrder)
@@ -211,7 +211,8 @@ func (b *bundle) ends() map[int32]int64 {
 	return out
 }
 
-// world is a destination. Its answer to an attempt is decided by handle; without one everything succeeds.
+// world is a fake destination. handle determines the result of each attempt; if it is nil, every
+// attempt succeeds.
 type world struct {
 	mu      sync.Mutex
 	calls   []sagastore.Claimed
@@ -249,7 +250,7 @@ func (w *world) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Atte
 	return end
 }
 
-// yes carries out the call, once per key, and succeeds.
+// yes applies the call idempotently and returns a success.
 func (w *world) yes(c sagastore.Claimed) sagastore.AttemptResult {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -266,7 +267,7 @@ func (w *world) on(handle func(ctx context.Context, c sagastore.Claimed, nth int
 	w.handle = handle
 }
 
-// held waits for open, or for the end of the attempt.
+// held blocks until open is called or ctx is canceled.
 func (w *world) held(ctx context.Context) error {
 	select {
 	case <-w.gate:
@@ -276,7 +277,7 @@ func (w *world) held(ctx context.Context) error {
 	}
 }
 
-// open releases everything that is held.
+// open unblocks all calls to held.
 func (w *world) open() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -295,7 +296,7 @@ func (w *world) all() []sagastore.Claimed {
 
 func (w *world) count() int { return len(w.all()) }
 
-// inFlight returns how many attempts are in flight, and how many were at most.
+// inFlight returns the current and peak number of attempts in flight.
 func (w *world) inFlight() (now, most int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -308,7 +309,8 @@ func (w *world) done() int {
 	return len(w.effects)
 }
 
-// misconfigured is a 401, which is the fault of the destination or of our configuration, not of an order.
+// misconfigured returns a 401 result, which is caused by the destination or its configuration
+// rather than by an order.
 func misconfigured() sagastore.AttemptResult {
 	return sagastore.AttemptResult{
 		Result: saga.Result{Class: saga.ClassMisconfigured, Reason: "status 401"},
@@ -318,5 +320,5 @@ func misconfigured() sagastore.AttemptResult {
 
 func orderKey(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
-// logged counts how often something was logged.
+// logged counts the occurrences of text in the log.
 func (b *bundle) logged(text string) int { return strings.Count(b.logs.String(), text) }

@@ -24,17 +24,19 @@ type caller struct {
 	dir    saga.Direction
 	record *recorder
 	log    *slog.Logger
-	// decoder reads the events that could not be read when they came; nil for undo calls, which need none.
+	// decoder retries events that could not be decoded at ingestion. It is nil for undo calls,
+	// which do not need it.
 	decoder inbox.Decoder
-	// queue is the cause of the claims that dispatch makes.
+	// queue is the cause to which dispatch attributes its claims.
 	queue cause
-	// unstored counts attempts from their claim until their result is stored, which is longer than the call takes.
+	// unstored counts attempts that are claimed and have no stored result yet, including those
+	// whose call has finished.
 	unstored atomic.Int64
 	// Repeated failures are logged once, for example while the database is unavailable.
 	claims, leases logonce.Failure
-	// calls is the context of attempts; run sets it.
+	// calls is the context for attempts. It is set by run.
 	calls context.Context //nolint:containedctx // attempts begin in two loops and end together
-	// stopping is closed when shutdown begins; run sets it.
+	// stopping is closed when shutdown starts. It is set by run.
 	stopping <-chan struct{}
 }
 
@@ -46,16 +48,18 @@ func (p *Process) caller(d Destination, dir saga.Direction) *caller {
 	return c
 }
 
-// ErrReplaced is the cause of a context that ends because another caller of the process takes over the destination: calls in flight are
-// then not cut off, however long they take.
+// ErrReplaced is the cancellation cause used when another caller in the same process takes over a
+// destination. Calls in flight then run to completion, regardless of the grace period.
 var ErrReplaced = errors.New("replaced by a newer version")
 
-// errShutdown is the cause of calls that are cut off at the end of the grace period.
+// errShutdown is the cancellation cause for calls still running when the grace period expires.
 var errShutdown = errors.New("shutting down")
 
-// run makes calls until ctx ends or, if read is not nil, until read returns. read takes in records and may claim their steps.
+// run makes calls until ctx is canceled or the optional read function returns. read ingests records
+// and may claim their steps.
 func (c *caller) run(ctx context.Context, read func(context.Context) error) error {
-	// A removed destination still finishes and undoes the steps that it got before.
+	// Require only version 1, because a removed destination still finishes and undoes its existing
+	// steps.
 	if _, err := c.cfg.Store.VersionOf(ctx, c.dest.Name, 1); err != nil {
 		return fmt.Errorf("destination %s: %w", c.dest.Name, err)
 	}
@@ -66,7 +70,7 @@ func (c *caller) run(ctx context.Context, read func(context.Context) error) erro
 	c.calls, c.stopping = calls, ctx.Done()
 
 	var loops sync.WaitGroup
-	c.join(ctx, c.dir) // before the first claim: other processes have to release slots
+	c.join(ctx, c.dir) // before claiming, so other processes release slots
 	loops.Go(func() { c.shareLimits(ctx, c.dir) })
 	if c.dir == saga.Do {
 		c.record.callers.join(c)
@@ -94,7 +98,7 @@ func (c *caller) run(ctx context.Context, read func(context.Context) error) erro
 	return cause
 }
 
-// awaitStored waits until no attempt is out, at most for d.
+// awaitStored waits up to d for all outstanding results to be stored.
 func (c *caller) awaitStored(d time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()

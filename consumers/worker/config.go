@@ -10,34 +10,36 @@ import (
 
 // Endpoint renders and makes the calls of one destination.
 type Endpoint interface {
-	// Prepare renders the request of a step's first attempt, see sagastore.ClaimRequest. It must not wait for another system: the aggregate is
-	// locked.
+	// Prepare renders the request for a step's first attempt; see sagastore.ClaimRequest. It runs
+	// with the aggregate locked, so it must not block on external systems.
 	Prepare(ctx context.Context, c sagastore.Claimed, replies map[string]sagastore.Response) sagastore.Prepared
-	// Attempt makes one call, at most one request on the wire, and returns once nothing more of it can happen in this process. Claimed and Worker
-	// of the result need not be set.
+	// Attempt makes one call, sending at most one request, and returns only after all local work on
+	// it has stopped. It need not set Claimed or Worker in the result.
 	Attempt(ctx context.Context, c sagastore.Claimed) sagastore.AttemptResult
 }
 
-// Destination is an external system that is called.
+// Destination configures the calls to an external system.
 type Destination struct {
-	// Name of the destination; a version of it must be registered.
+	// Name identifies the destination, which must have a registered version.
 	Name string
-	// Aggregate is the type of the aggregates whose events it gets.
+	// Aggregate is the aggregate type whose events the destination receives.
 	Aggregate string
 	// Endpoint makes the calls.
 	Endpoint Endpoint
-	// Timeout is the longest a call takes.
+	// Timeout is the maximum duration of a call.
 	Timeout time.Duration
-	// LeaseMargin is how much longer than the timeout a claim is held.
+	// LeaseMargin is the amount by which a lease exceeds Timeout.
 	LeaseMargin time.Duration
 	// LookupLease, if longer than the regular lease, replaces it for lookups.
 	LookupLease time.Duration
-	// ClaimAhead lets steps be claimed beyond Concurrency: as many as the destination has lately processed in this time, at most two batches.
-	// They wait for a slot in this process, and can be claimed in the transactions that make them due. Steps that wait when a process dies
-	// count as sent, so this is for destinations where repeating is safe, and without a rate limit. Zero means none.
+	// ClaimAhead allows claims beyond Concurrency, up to the number of steps that the destination
+	// can process in this duration at its recent latency, and at most two batches. Steps can then
+	// be claimed in the transaction that makes them due, and wait for a slot in memory. If the
+	// process crashes, waiting steps count as sent, so use this only for idempotent destinations
+	// without a rate limit. Zero disables it.
 	ClaimAhead time.Duration
 	config.Limits
 }
 
-// lease is how long a claim is held.
+// lease returns the duration of a claim's lease.
 func (d Destination) lease() time.Duration { return d.Timeout + d.LeaseMargin }

@@ -20,27 +20,29 @@ const (
 	DefaultMaxBlocked = 200
 )
 
-// ConsumerConfig says which events a destination gets.
+// ConsumerConfig configures a Consumer.
 type ConsumerConfig struct {
-	// Process does the work. Required.
+	// Process hosts the consumer. Required.
 	Process *Process
-	// Destination that gets the events. Required.
+	// Destination receives the events. Required.
 	Destination Destination
-	// Decoder of record values. Required.
+	// Decoder decodes record values. Required.
 	Decoder inbox.Decoder
-	// Brokers and KafkaOptions say how to reach Kafka. Brokers is required.
+	// Brokers and KafkaOptions configure the Kafka client. Brokers is required.
 	Brokers      []string
 	KafkaOptions []kgo.Opt
-	// Envelope names the headers of the records. The zero value means those of the contract.
+	// Envelope specifies the record header names. The zero value uses the names in the event
+	// contract.
 	Envelope inbox.Envelope
-	// MaxDue is how many steps may be due before reading pauses. Zero means 10,000.
+	// MaxDue is the number of due steps above which consumption pauses. The default is 10,000.
 	MaxDue int
-	// MaxBlocked is how many steps may wait behind others of their aggregates before reading pauses: the more events wait, the more the next
-	// one costs. Zero means 200.
+	// MaxBlocked is the number of steps, blocked by earlier steps of their aggregates, above which
+	// consumption pauses. Each waiting event makes the next one more expensive. The default is 200.
 	MaxBlocked int
 }
 
-// Consumer reads the events of one destination and makes its forward calls. Make it with NewConsumer, then call Run once.
+// Consumer consumes a destination's events and makes its forward calls. Create one with
+// NewConsumer, then call Run once.
 type Consumer struct {
 	cfg    ConsumerConfig
 	group  string
@@ -52,7 +54,7 @@ type Consumer struct {
 	failing atomic.Pointer[error]
 }
 
-// NewConsumer checks the configuration; it does not connect.
+// NewConsumer validates cfg and returns a Consumer. It does not connect.
 func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	if err := cfg.Envelope.Validate(); err != nil {
 		return nil, fmt.Errorf("worker: ConsumerConfig.Envelope: %w", err)
@@ -70,7 +72,8 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	return c, err
 }
 
-// Run works until ctx ends, and then stops in order: it reads no new records, starts no new calls, gives calls in flight the grace period,
-// gives back the claims of those that are cut off, and leaves the group. It returns nil after an orderly stop, else the error that ended
-// it.
+// Run consumes until ctx is canceled, then shuts down gracefully. It stops fetching records and
+// starting calls, waits up to the grace period for calls in flight, releases the claims of
+// interrupted calls, and leaves the group. It returns nil after a graceful shutdown, or the error
+// that stopped it.
 func (c *Consumer) Run(ctx context.Context) error { return c.calls.run(ctx, c.readTopic) }

@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// dispatch claims due steps and starts their attempts until ctx ends.
+// dispatch claims due steps and starts their attempts until ctx is canceled.
 func (c *caller) dispatch(ctx context.Context) {
 	wakes, unsubscribe := c.cfg.Store.Wakes(c.dest.Name, c.dir)
 	defer unsubscribe()
@@ -28,7 +28,7 @@ func (c *caller) dispatch(ctx context.Context) {
 		c.unreserve(c.queue, slots-len(batch.Claimed))
 		c.claims.Observe(ctx, c.log, err, "claims fail")
 		if err != nil {
-			sleep.For(ctx, claimAgain) // not c.sleep: the unused slots that were just released would end it at once
+			sleep.For(ctx, claimAgain) // c.sleep would wake on the slots just released
 			continue
 		}
 		c.start(c.queue, batch.Claimed, started)
@@ -36,7 +36,8 @@ func (c *caller) dispatch(ctx context.Context) {
 			c.readAgain(ctx, batch.Unread)
 			continue
 		}
-		// A recovering destination is probed with one call, which must not depend on the step that is due first.
+		// Widen the search after a miss, so that the single probe of a recovering destination does
+		// not depend on the first due step.
 		if look = 0; batch.More && len(batch.Claimed)+batch.Settled == 0 {
 			look = candidatesAfterMiss
 		}
@@ -52,10 +53,11 @@ func (c *caller) dispatch(ctx context.Context) {
 // candidatesAfterMiss is how many due steps are considered after a claim that returned none.
 const candidatesAfterMiss = 16
 
-// claimAgain is the wait after a failed claim, for example while the database is unavailable.
+// claimAgain is the delay before retrying a failed claim, for example during a database outage.
 const claimAgain = 200 * time.Millisecond
 
-// claim is not cancelled at shutdown: a claim that is committed without this process knowing would stay until its lease runs out.
+// claim claims up to slots steps. It ignores cancellation because a claim that commits without this
+// process knowing would be stuck until its lease expires.
 func (c *caller) claim(ctx context.Context, slots, look int) (sagastore.ClaimBatch, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.dest.lease())
 	defer cancel()
@@ -71,8 +73,8 @@ func (c *caller) claimRequest(slots int) sagastore.ClaimRequest {
 	}
 }
 
-// reserve reserves slots for up to most attempts, or returns how long to wait if there are none. Unused slots must be released by
-// unreserve.
+// reserve reserves slots, limited by most. It returns the number reserved and how long to wait if
+// that is zero. Release unused slots with unreserve.
 func (c *caller) reserve(by cause, most int) (int, time.Duration) {
 	c.claiming.Lock()
 	defer c.claiming.Unlock()
@@ -88,7 +90,7 @@ func (c *caller) unreserve(by cause, n int) {
 	c.unstored.Add(int64(-n))
 }
 
-// untilDue returns how long there is nothing to claim, judged by the last batch.
+// untilDue returns how long to wait before the next claim, based on the last batch.
 func (c *caller) untilDue(b sagastore.ClaimBatch) time.Duration {
 	switch {
 	case b.Busy > 0:
@@ -100,7 +102,7 @@ func (c *caller) untilDue(b sagastore.ClaimBatch) time.Duration {
 	}
 }
 
-// freeSlots returns how many claims may be made now, and how long to wait if there are none.
+// freeSlots returns the number of claims permitted now, and how long to wait if that is zero.
 func (c *caller) freeSlots(by cause, most int) (int, time.Duration) {
 	now := time.Now()
 	allowed, wait := c.breaker.allow(now, c.inFlight.count())
@@ -111,17 +113,17 @@ func (c *caller) freeSlots(by cause, most int) (int, time.Duration) {
 	}
 	slots := c.inFlight.slots()
 	ahead := c.latency.within(c.dest.ClaimAhead, slots, 2*c.cfg.Batch)
-	unstored := slots + ahead + c.cfg.Batch - int(c.unstored.Load()) // calls begin while at most a batch of results waits to be stored
+	unstored := slots + ahead + c.cfg.Batch - int(c.unstored.Load()) // allow one batch of unstored results
 	return c.inFlight.free(now, by, min(most, c.cfg.Batch, unstored), ahead, allowed), wait
 }
 
-// sleep waits for a wake-up, a free slot or the time to pass.
+// sleep waits up to d for a wakeup or, if wakes is nil, for a free slot.
 func (c *caller) sleep(ctx context.Context, wakes <-chan struct{}, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	freed := c.inFlight.freed[c.queue]
 	if wakes != nil {
-		freed = nil // there are free slots, but no work
+		freed = nil // waiting for work, not for a slot
 	}
 	select {
 	case <-ctx.Done():
@@ -131,10 +133,11 @@ func (c *caller) sleep(ctx context.Context, wakes <-chan struct{}, d time.Durati
 	}
 }
 
-// start starts the attempts of claims whose slots are reserved.
+// start launches an attempt for each claim. The slots must already be reserved.
 func (c *caller) start(from cause, claimed []sagastore.Claimed, started time.Time) {
 	if c.limiter != nil {
-		// Both loops may have seen the same tokens: reserving the excess delays later calls.
+		// Both claim loops may have counted the same tokens. ReserveN makes up for any excess by
+		// delaying later calls.
 		c.limiter.ReserveN(time.Now(), len(claimed))
 	}
 	deadline := started.Add(c.dest.LeaseMargin)
@@ -144,7 +147,7 @@ func (c *caller) start(from cause, claimed []sagastore.Claimed, started time.Tim
 	}
 }
 
-// attempt makes one call and submits its result, or gives the claim back.
+// attempt makes one call and submits its result, or releases the claim.
 func (c *caller) attempt(ctx context.Context, m sagastore.Claimed, from cause) {
 	end := sagastore.AttemptResult{GivenBack: true}
 	if c.acquireSlot(m.Deadline) {
@@ -160,7 +163,8 @@ func (c *caller) attempt(ctx context.Context, m sagastore.Claimed, from cause) {
 		c.reportHealth(ctx, &end)
 		end.Shorten()
 	}
-	// The attempt counts as in flight until its result is stored, so that its lease protects it, but its slot is free.
+	// Free the slot now. The attempt stays outstanding, protected by its lease, until its result is
+	// stored.
 	c.inFlight.add(from, -1)
 	stored := c.onStored(ctx, m)
 	if err := c.record.results.Submit(context.WithoutCancel(ctx), end, stored); err != nil {
@@ -168,9 +172,9 @@ func (c *caller) attempt(ctx context.Context, m sagastore.Claimed, from cause) {
 	}
 }
 
-// acquireSlot waits for one of the destination's slots. It reports false, and the claim is given back, at shutdown, if the destination
-// fails meanwhile, or if no slot becomes free while there is time for the call. Once shutdown has begun no waiter gets a slot, even if one
-// is freed.
+// acquireSlot waits for a slot and reports whether it got one. If not, the claim must be released.
+// It fails if the breaker opens while it waits, if no slot is freed in time for the call, or if
+// shutdown has started, even when a slot is free.
 func (c *caller) acquireSlot(deadline time.Time) bool {
 	if !c.awaitSlot(deadline) {
 		return false
@@ -192,7 +196,7 @@ func (c *caller) awaitSlot(deadline time.Time) bool {
 	default:
 	}
 	patience := time.Until(deadline) / 2
-	if patience <= 0 { // the claim was slow, which says nothing about the destination's latency
+	if patience <= 0 { // a slow claim is not destination latency
 		return c.releaseLate(in)
 	}
 	t := time.NewTimer(patience)
@@ -202,7 +206,7 @@ func (c *caller) awaitSlot(deadline time.Time) bool {
 	case <-c.stopping:
 		return c.releaseLate(in)
 	case <-t.C:
-		c.latency.observe(patience) // longer than estimated
+		c.latency.observe(patience) // latency was underestimated
 		return c.releaseLate(in)
 	}
 	if !c.breaker.closed() {
@@ -212,7 +216,8 @@ func (c *caller) awaitSlot(deadline time.Time) bool {
 	return true
 }
 
-// releaseLate stops waiting for a slot, releases it if it has just been acquired, and returns false.
+// releaseLate stops waiting for a slot, releases it if it has just been acquired, and returns
+// false.
 func (c *caller) releaseLate(in chan struct{}) bool {
 	if !c.slots.cancel(in) {
 		c.slots.release()
@@ -237,7 +242,8 @@ func answered(c saga.Class) bool {
 	return c == saga.ClassSucceeded || c == saga.ClassRefused || c == saga.ClassPending || c == saga.ClassNotFound
 }
 
-// reportHealth passes the result to the breaker and the health record, and sets whether a fault is the step's own or part of an outage.
+// reportHealth feeds the result to the breaker and health tracker, and marks a failure as
+// step-specific or part of an outage.
 func (c *caller) reportHealth(ctx context.Context, end *sagastore.AttemptResult) {
 	now, id := time.Now(), stepID{end.Saga, end.Dir}
 	healthy := false
@@ -259,8 +265,8 @@ func (c *caller) reportHealth(ctx context.Context, end *sagastore.AttemptResult)
 	end.Result.Healthy = healthy && !end.Result.Outage
 }
 
-// onStored returns a function that ends an attempt once its result is stored, or cannot be: then its lease runs out, and the step goes on
-// from there.
+// onStored returns the callback that finishes an attempt after its result is written. If the write
+// failed, the step resumes when its lease expires.
 func (c *caller) onStored(ctx context.Context, m sagastore.Claimed) func(error) {
 	return func(err error) {
 		c.unstored.Add(-1)
@@ -271,17 +277,18 @@ func (c *caller) onStored(ctx context.Context, m sagastore.Claimed) func(error) 
 	}
 }
 
-// expire ends the claims of workers whose leases have run out, unless this process has been connected to the database for less than a
-// lease.
+// expire periodically releases claims with expired leases. It does nothing until the database has
+// been continuously reachable for a full lease.
 func (c *caller) expire(ctx context.Context) {
 	every := min(max(c.dest.lease()/8, 50*time.Millisecond), time.Second)
-	// Results wait in memory for as long as the lease margin: a database that was frozen for longer must not go unnoticed.
+	// The lease margin covers the time that results wait in memory, so any longer database stall
+	// must be detected.
 	within := max(c.dest.LeaseMargin-every, c.dest.LeaseMargin/2)
 	for ctx.Err() == nil {
 		if sleep.For(ctx, every); ctx.Err() != nil {
 			return
 		}
-		// While there is no other traffic, only a successful ping shows that the connection works.
+		// When the process is idle, only a ping shows that the database is reachable.
 		c.record.db.observe(c.ping(ctx, within))
 		if c.record.db.connectedFor(time.Now()) < c.dest.lease() {
 			continue

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A claim that returns after its deadline is given back. It does not change how many steps are claimed ahead.
+// A claim that returns after its deadline is released without affecting the claim-ahead estimate.
 func TestSlowClaimIsNoLatencyOfTheDestination(t *testing.T) {
 	t.Parallel()
 	c := &caller{shared: &shared{slots: newSemaphore(1)}}

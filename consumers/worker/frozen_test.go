@@ -14,8 +14,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A database that is frozen for longer than a lease, and then continues, discards no answer that arrived meanwhile (G3, G5): a step that
-// can neither be repeated nor looked up would otherwise need an operator.
+// Responses that arrive while the database is frozen for longer than a lease must not be discarded
+// (G3, G5). Otherwise, a step that can be neither retried nor looked up would require an operator.
 func TestAnswersOutliveADatabaseThatStoodStill(t *testing.T) {
 	t.Parallel()
 	b := setup(t, func(d *sagastore.Destination) {
@@ -24,14 +24,15 @@ func TestAnswersOutliveADatabaseThatStoodStill(t *testing.T) {
 	gate, through := newGate(t, b.pool.Config().ConnString())
 	store, err := sagastore.Open(sagastore.Config{Pool: testkit.Pool(t, through), Encoder: b.kafka.Codec})
 	require.NoError(t, err)
-	// Leases run out when the test says so, and not while the calls are being sent.
+	// Extend the leases so that they expire under the test's control, not while calls are being
+	// sent.
 	_, err = b.pool.Exec(t.Context(), `CREATE FUNCTION prolong() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 	IF TG_OP = 'INSERT' OR OLD.state <> NEW.state THEN NEW.lease_until := NEW.lease_until + interval '1 hour'; END IF;
 	RETURN NEW;
 END $$; CREATE TRIGGER prolong BEFORE INSERT OR UPDATE ON ebb.steps FOR EACH ROW EXECUTE FUNCTION prolong()`)
 	require.NoError(t, err)
 	const orders = 60
-	// The youngest call is answered first, so that those whose leases ran out first wait longest to be recorded.
+	// Respond in reverse order, so that the calls whose leases expire first are recorded last.
 	answered := make([]chan struct{}, orders+2)
 	for i := range answered {
 		answered[i] = make(chan struct{})
@@ -52,7 +53,7 @@ END $$; CREATE TRIGGER prolong BEFORE INSERT OR UPDATE ON ebb.steps FOR EACH ROW
 	b.start(func(c *settings) {
 		c.Store, c.Timeout, c.LeaseMargin, c.Concurrency, c.Batch = store, lease/2, lease/2, orders, 10
 	})
-	// The process has been connected for a lease, so that it may expire claims of others.
+	// Wait until the process has been connected for a full lease and may expire claims.
 	b.until(func() (bool, string) { return time.Since(begun) > lease+lease/4, "connected for too short" })
 	b.create(1, orders)
 	b.until(func() (bool, string) { return b.world.count() == orders, fmt.Sprintf("%d calls", b.world.count()) })

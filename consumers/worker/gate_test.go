@@ -9,20 +9,21 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// gate is a proxy in front of a server that can simulate a frozen machine: connections stay open, but no data passes.
+// gate is a TCP proxy that can simulate a frozen server by keeping connections open without
+// forwarding data.
 type gate struct {
 	to  string
 	in  net.Listener
 	all sync.WaitGroup
 
 	mu    sync.Mutex
-	open  chan struct{} // closed while data passes
+	open  chan struct{} // closed while forwarding
 	conns []net.Conn
 	done  bool
 }
 
-// newGate starts a proxy for the server in a connection string and returns the connection string for the proxy. It
-// stops when the test ends.
+// newGate starts a proxy for the server in dsn and returns a DSN that connects through it. The
+// proxy stops during test cleanup.
 func newGate(t testing.TB, dsn string) (*gate, string) {
 	t.Helper()
 	u, err := url.Parse(dsn)
@@ -37,14 +38,14 @@ func newGate(t testing.TB, dsn string) (*gate, string) {
 	return g, u.String()
 }
 
-// Freeze stops all data until Thaw.
+// Freeze stops forwarding until Thaw is called.
 func (g *gate) Freeze() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.open = make(chan struct{})
 }
 
-// Thaw ends Freeze.
+// Thaw resumes forwarding.
 func (g *gate) Thaw() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -73,7 +74,7 @@ func (g *gate) accept() {
 	}
 }
 
-// keep records connections for close.
+// keep tracks connections for cleanup.
 func (g *gate) keep(conns ...net.Conn) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -5,32 +5,34 @@ import (
 	"time"
 )
 
-// cause is why a step is claimed.
+// cause identifies what triggered a claim.
 type cause uint8
 
-// The causes.
+// Claim causes.
 const (
 	fromQueue  cause = iota // a forward call was due
-	fromResult              // a result has let a forward call go on
+	fromResult              // a result unblocked a forward call
 	fromUndo                // an undo call was due
 	causes
 )
 
-// demandWindow is how long a demand for more slots counts.
+// demandWindow is how long unmet demand for slots is remembered.
 const demandWindow = 100 * time.Millisecond
 
-// inFlight counts the calls in flight to a destination. Each holds a slot from its claim until it has ended.
+// inFlight counts the calls in flight to a destination. Each holds a slot from its claim until it
+// finishes.
 //
-// The causes share the slots: those that want more than they get have equal parts. A claim in the transaction of a result costs much less
-// than one from the queue, and many undos may be due at once; without a part of its own, a cause could wait forever.
+// Causes with unmet demand get equal shares of the slots. Otherwise one could starve, because
+// claiming in a result's transaction is much cheaper than claiming from the queue, and many undos
+// may be due simultaneously.
 type inFlight struct {
 	mu       sync.Mutex
 	capacity int
 	calling  [causes]int
 	demandAt [causes]time.Time
-	blocked  [causes]bool          // got no slot at its last request
-	odd      cause                 // fromQueue or fromUndo: which gets the next slot that cannot be divided
-	freed    [causes]chan struct{} // have a value after a slot became free
+	blocked  [causes]bool          // last request got no slot
+	odd      cause                 // fromQueue or fromUndo; gets the next leftover slot
+	freed    [causes]chan struct{} // signaled when a slot is freed
 }
 
 func newInFlight(capacity int) *inFlight {
@@ -41,8 +43,8 @@ func newInFlight(capacity int) *inFlight {
 	return f
 }
 
-// free returns how many of the wanted claims may be made for the cause now, where ahead claims may be made beyond the slots, and breaker
-// and rate limit allow so many.
+// free returns how many of the wanted claims the cause may make now. ahead is the number of claims
+// permitted beyond capacity, and allowed is the limit set by the breaker and rate limiter.
 func (f *inFlight) free(now time.Time, by cause, wanted, ahead, allowed int) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -54,8 +56,8 @@ func (f *inFlight) free(now time.Time, by cause, wanted, ahead, allowed int) int
 	return max(n, 0)
 }
 
-// share returns how many of n slots the cause may have while others want more, too. A slot that cannot be divided goes to the queue and to
-// undos in turns, and to results last.
+// share returns the cause's fair share of n slots. Leftover slots alternate between fromQueue and
+// fromUndo, and go to fromResult last.
 func (f *inFlight) share(now time.Time, by cause, n int) int {
 	parts, before := 1, 0
 	for c := range causes {
@@ -73,12 +75,12 @@ func (f *inFlight) share(now time.Time, by cause, n int) int {
 	return n / parts
 }
 
-// wants reports whether cause c would take more slots than it has, so that the other one has to leave it some.
+// wants reports whether c has unmet demand, in which case other must leave it a share.
 func (f *inFlight) wants(now time.Time, c, other cause) bool {
 	return now.Sub(f.demandAt[c]) < demandWindow || f.blocked[c] && (c == fromUndo || other == fromUndo)
 }
 
-// resize sets the number of slots, and reports whether that changes it.
+// resize sets the number of slots and reports whether it changed.
 func (f *inFlight) resize(capacity int) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -97,7 +99,7 @@ func (f *inFlight) slots() int {
 	return f.capacity
 }
 
-// noteDemand notes that the cause would have taken more slots than it got.
+// noteDemand records that the cause wanted more slots than it got.
 func (f *inFlight) noteDemand(now time.Time, by cause) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -113,7 +115,7 @@ func (f *inFlight) add(by cause, n int) {
 	}
 }
 
-// wake wakes those that wait for a free slot.
+// wake notifies goroutines waiting for a slot.
 func (f *inFlight) wake() {
 	for _, freed := range f.freed {
 		select {
@@ -134,14 +136,14 @@ func (f *inFlight) count() int {
 	return f.total()
 }
 
-// leave notes that the cause no longer waits for a slot.
+// leave records that the cause is no longer waiting for a slot.
 func (f *inFlight) leave(by cause) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.blocked[by] = false
 }
 
-// latencyEstimate is a moving average of how long calls take.
+// latencyEstimate is an exponential moving average of call latency.
 type latencyEstimate struct {
 	mu   sync.Mutex
 	mean time.Duration
@@ -158,7 +160,7 @@ func (p *latencyEstimate) observe(d time.Duration) {
 	p.mean += (d - p.mean) / 8
 }
 
-// within returns how many calls end within d if atATime of them are made at a time, at most most.
+// within estimates how many calls finish in d at a concurrency of atATime, capped by most.
 func (p *latencyEstimate) within(d time.Duration, atATime, most int) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// all is what a closed breaker permits.
+// all is the limit returned by a closed breaker.
 const all = math.MaxInt
 
 func TestPlacesAreSharedWhileBothCausesWantMore(t *testing.T) {
@@ -45,7 +45,7 @@ func TestTheOnlyPlaceIsTheQueues(t *testing.T) {
 	require.Zero(t, f.free(now, fromResult, 1, 0, all))
 }
 
-// Neither direction may starve, however much the other has to do: not even with a single slot and one call per second.
+// Neither direction may starve the other, even with a single slot or a single rate limit token.
 func TestForwardAndUndoCallsTakeTurns(t *testing.T) {
 	t.Parallel()
 	for name, limits := range map[string]struct{ places, allowed int }{"one place": {1, all}, "one call allowed": {9, 1}} {
@@ -57,7 +57,7 @@ func TestForwardAndUndoCallsTakeTurns(t *testing.T) {
 			for range 20 {
 				out, who := 0, cause(0)
 				for _, by := range []cause{fromResult, fromQueue, fromUndo} {
-					f.noteDemand(now, by) // there is always more
+					f.noteDemand(now, by) // unlimited backlog
 					if n := f.free(now, by, 9, 0, limits.allowed-out); n > 0 {
 						require.Equal(t, 1, n)
 						f.add(by, n)
@@ -67,7 +67,7 @@ func TestForwardAndUndoCallsTakeTurns(t *testing.T) {
 				}
 				require.Equal(t, 1, out)
 				f.add(who, -1)
-				now = now.Add(time.Minute) // calls take long
+				now = now.Add(time.Minute) // slow calls
 			}
 			require.Positive(t, made[fromQueue])
 			require.InDelta(t, made[fromQueue], made[fromUndo], 1)
@@ -75,7 +75,7 @@ func TestForwardAndUndoCallsTakeTurns(t *testing.T) {
 	}
 }
 
-// A call that has ended frees its slot, but not for an unlimited number of calls whose results are not stored yet.
+// A finished call frees its slot, but the number of unstored results is bounded.
 func TestEndsThatAreNotStoredHoldCallsBack(t *testing.T) {
 	t.Parallel()
 	p := NewProcess(ProcessConfig{Store: &sagastore.Store{}, Worker: "w1", Batch: 1})

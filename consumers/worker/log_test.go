@@ -28,7 +28,8 @@ func (b *bundle) ended() (out []map[string]any) {
 	return out
 }
 
-// Each attempt that does not succeed is one log record with the same keys, and without any data of the request or the reply.
+// Each failed attempt produces one log record, with a fixed set of keys and no request or response
+// data.
 func TestAttemptsThatFailAreLoggedOneByOne(t *testing.T) {
 	t.Parallel()
 	const canary = "canary-4711"

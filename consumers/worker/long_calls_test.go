@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestCallsLongerThanTheSessionTimeout is case F18, "calls longer than the group's patience": a call does not affect the group. While calls
-// take longer than the session timeout, the member reads on, and stays the same.
+// Calls that outlast the Kafka session timeout must not affect the group. The consumer keeps
+// consuming under the same member ID.
 func TestCallsLongerThanTheSessionTimeout(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -49,7 +49,7 @@ func TestCallsLongerThanTheSessionTimeout(t *testing.T) {
 	require.Equal(t, orders, b.world.count(), "each order is charged in one call")
 }
 
-// members are the ids of the group's members.
+// members returns the group's member IDs.
 func (b *bundle) members() []string {
 	b.t.Helper()
 	groups, err := b.kafka.Admin.DescribeGroups(context.Background(), group)

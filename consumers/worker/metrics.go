@@ -7,7 +7,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Metrics of all consumers of a process. A nil *Metrics reports nothing.
+// Metrics holds the metrics of all consumers in a process. A nil *Metrics is a no-op.
 type Metrics struct {
 	calls   *prometheus.HistogramVec
 	records *prometheus.CounterVec

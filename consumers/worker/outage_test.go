@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// outages are results that are the destination's fault, not an order's.
+// outages lists failures caused by the destination rather than by an order.
 var outages = map[string]func() sagastore.AttemptResult{
 	"credential expired": misconfigured,
 	"connection refused": func() sagastore.AttemptResult {
@@ -35,8 +35,8 @@ var outages = map[string]func() sagastore.AttemptResult{
 	},
 }
 
-// G10: an outage during traffic refuses nothing, parks nothing and charges nothing; the destination is probed, and then every call is made
-// once.
+// G10: an outage under load does not reject or park steps or use up their attempts. The destination
+// is probed, and after it recovers each call is made once.
 func TestG10OutageIsNotABusinessFailure(t *testing.T) {
 	t.Parallel()
 	for name, fault := range outages {
@@ -48,7 +48,8 @@ func TestG10OutageIsNotABusinessFailure(t *testing.T) {
 				if nth <= before || nth > before+during {
 					return b.world.yes(c)
 				}
-				// The destination fails while it still answers earlier calls: those answers do not make the later orders faulty.
+				// Let the earlier calls finish first, so that their responses do not make these
+				// failures look order-specific.
 				b.until(func() (bool, string) {
 					return b.count("SELECT count(*) FROM ebb.steps WHERE state = 'SUCCEEDED'") >= before, "the first orders are not done"
 				})
@@ -69,7 +70,8 @@ func TestG10OutageIsNotABusinessFailure(t *testing.T) {
 	}
 }
 
-// While the breaker is open, one probe is in flight at a time, and never the same order twice in a row while others wait.
+// An open breaker allows one probe at a time, and does not probe with the same order twice in a row
+// while others are waiting.
 func TestOpenBreakerProbesOneAtATime(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -97,7 +99,8 @@ func TestOpenBreakerProbesOneAtATime(t *testing.T) {
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.steps WHERE attempt > 2"), "no probe is charged")
 }
 
-// A fault of one order while others succeed is that order's: it is parked or looked into, and the rest goes on.
+// If one order fails while others succeed, only its step is parked or looked up, and the rest
+// continue.
 func TestOneOrderThatFailsWhileOthersPassIsTheOrdersProblem(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

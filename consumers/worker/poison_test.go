@@ -18,12 +18,12 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// poison is a record that cannot be read as an event.
+// poison describes a record that cannot be decoded as an event.
 type poison struct {
 	what   string
-	change func(r *kgo.Record) // makes it of a good record
-	result string              // in the metric
-	reason string              // part of the reason why it is a dead letter, or why its step is parked
+	change func(r *kgo.Record) // corrupts a valid record
+	result string              // expected metric label
+	reason string              // substring of the dead letter's or parked step's reason
 }
 
 func value(v string) func(*kgo.Record) { return func(r *kgo.Record) { r.Value = []byte(v) } }
@@ -36,7 +36,7 @@ func without(i int) func(*kgo.Record) {
 	return func(r *kgo.Record) { r.Headers = append(r.Headers[:i:i], r.Headers[i+1:]...) }
 }
 
-// poisons lists every kind.
+// poisons returns every kind of poison record.
 func poisons() []poison {
 	const skipped, event, dead = "skipped", "event", "dead_letter"
 	return []poison{
@@ -72,8 +72,8 @@ func poisons() []poison {
 	}
 }
 
-// Field case F24: a record without a readable id, type or key becomes a dead letter unchanged, and one without a readable body an event
-// whose step parks; a null is skipped and counted. The records behind them are processed.
+// A record without a valid ID, type or key is stored verbatim as a dead letter. An undecodable body
+// parks the step, and a null value is skipped and counted. None of them blocks later records.
 func TestPoisonRecordsAreKeptAndHoldNothingBack(t *testing.T) {
 	t.Parallel()
 	b := setupOn(t, 1)
@@ -114,7 +114,7 @@ func TestPoisonRecordsAreKeptAndHoldNothingBack(t *testing.T) {
 	require.Equal(t, 1, b.world.count())
 	require.Equal(t, int64(len(list)+1), b.kafka.Committed(group, schemas.TopicOrder, 0))
 
-	// G11: reading them again adds nothing.
+	// G11: consuming them again has no effect.
 	_, err := b.kafka.Admin.DeleteGroups(t.Context(), group)
 	require.NoError(t, err)
 	_, err = b.pool.Exec(t.Context(), "DELETE FROM ebb.offsets")
@@ -127,7 +127,7 @@ func TestPoisonRecordsAreKeptAndHoldNothingBack(t *testing.T) {
 	require.Equal(t, 2, b.world.count())
 }
 
-// largeWriter writes records that are larger than brokers accept by default.
+// largeWriter returns a function that produces records above the broker's default size limit.
 func (b *bundle) largeWriter() func(r *kgo.Record) {
 	b.t.Helper()
 	size := "4194304"
@@ -142,7 +142,8 @@ func (b *bundle) largeWriter() func(r *kgo.Record) {
 	}
 }
 
-// kept checks that a record is among the dead letters byte for byte and with its position, or is not there at all.
+// kept checks that r is stored verbatim with its offset if p expects a dead letter, and is absent
+// otherwise.
 func (b *bundle) kept(r *kgo.Record, p poison) {
 	b.t.Helper()
 	var reason string
@@ -165,7 +166,7 @@ func (b *bundle) kept(r *kgo.Record, p poison) {
 	}
 }
 
-// results reads from the metric how the records were processed.
+// results returns ebb_records_total by result label.
 func results(t *testing.T, registry *prometheus.Registry) map[string]int {
 	t.Helper()
 	families, err := registry.Gather()
@@ -186,8 +187,8 @@ func results(t *testing.T, registry *prometheus.Registry) map[string]int {
 	return out
 }
 
-// Records of an outbox that is not Ebb's: plain JSON with other headers, without a version, in the order of the partition, with numbers
-// digit for digit and the time at which they were created.
+// A third-party outbox uses plain JSON, custom headers and no version. Its records are ordered by
+// offset, and keep their exact numbers and creation time.
 func TestForeignOutbox(t *testing.T) {
 	t.Parallel()
 	b := setupOn(t, 1)
@@ -202,7 +203,7 @@ func TestForeignOutbox(t *testing.T) {
 	write(1, body)
 	write(2, `"{\"orderId\":2}"`)
 	write(3, "order 3")
-	b.create(4, 4) // under the contract's names
+	b.create(4, 4) // uses the default header names
 	write(5, `{"orderId":5}`)
 	b.kafka.Away(503)
 	run := b.start(func(c *settings) {

@@ -15,22 +15,24 @@ import (
 type ProcessConfig struct {
 	// Store is the saga store. Required.
 	Store *sagastore.Store
-	// Worker names this process in claims. Required.
+	// Worker identifies this process in claims. Required.
 	Worker string
-	// Batch is the most claims or results of one transaction. Zero means 256; 1 is allowed.
+	// Batch is the maximum number of claims or results per transaction. It may be as low as 1. The
+	// default is 256.
 	Batch int
-	// PollInterval is how often due steps are polled without a wake-up. Zero means 5 s.
+	// PollInterval is how often to poll for due steps in the absence of wakeups. The default is 5
+	// seconds.
 	PollInterval time.Duration
-	// Grace is how long calls may go on after shutdown begins. Zero means 10 s.
+	// Grace is how long calls may continue after shutdown starts. The default is 10 seconds.
 	Grace time.Duration
-	// Metrics to report to. Nil means none.
+	// Metrics receives call and record metrics. Nil disables them.
 	Metrics *Metrics
-	// Logger for what an operator should know. Nil means none.
+	// Logger receives operational messages. Nil disables logging.
 	Logger *slog.Logger
 }
 
-// Process is what the destinations of a process share: results are stored together, and the forward calls and undo calls to a destination
-// share its limits and what is known of its health.
+// Process holds the state shared by all destinations in a process. It stores their results in
+// shared batches, and shares each destination's limits and health between forward and undo calls.
 type Process struct {
 	cfg    ProcessConfig
 	record *recorder
@@ -50,9 +52,9 @@ func NewProcess(cfg ProcessConfig) *Process {
 	return &Process{cfg: cfg, record: newRecorder(cfg), shared: map[string]*shared{}}
 }
 
-// Start begins to store results. The returned function stores the remaining ones and stops; call it once all destinations have stopped.
-// After ctx ends, calls have the grace period, and storing their results has as long again: a database that is down does not block shutdown
-// forever.
+// Start starts storing results. Call the returned function after all destinations have stopped, to
+// flush the remaining results and stop. Once ctx is canceled, calls have one grace period to finish
+// and results have another to be stored, so a database outage cannot block shutdown indefinitely.
 func (p *Process) Start(ctx context.Context) (stop func()) {
 	bringing, end := context.WithCancel(context.WithoutCancel(ctx))
 	trying, giveUp := context.WithCancel(context.WithoutCancel(ctx))
@@ -69,14 +71,15 @@ func (p *Process) Start(ctx context.Context) (stop func()) {
 	}
 }
 
-// Undo makes the undo calls of a destination until ctx ends, and then stops in order: it starts no new calls, gives calls in flight the
-// grace period, and gives back the claims of those that are cut off. It returns nil after an orderly stop.
+// Undo makes a destination's undo calls until ctx is canceled. It then stops starting calls, waits
+// up to the grace period for calls in flight, and releases the claims of interrupted calls. It
+// returns nil after a graceful shutdown.
 func (p *Process) Undo(ctx context.Context, d Destination) error {
 	return p.caller(d, saga.Undo).run(ctx, nil)
 }
 
-// sharedBy returns the state that the calls to a destination share. A version with other limits gets a new one; calls under the old one end
-// soon.
+// sharedBy returns the state shared by the calls to a destination. If the limits have changed, it
+// creates new state and leaves the old calls to drain.
 func (p *Process) sharedBy(d Destination) *shared {
 	p.mu.Lock()
 	defer p.mu.Unlock()

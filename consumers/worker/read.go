@@ -19,7 +19,7 @@ func (c *Consumer) positions(ctx context.Context) (map[groupconsumer.TopicPartit
 	return inbox.Offsets(ctx, c.calls.cfg.Store, c.group)
 }
 
-// addedAt returns when the destination was added: it gets the events from then on.
+// addedAt returns the time the destination was first registered. It receives events from then on.
 func (c *Consumer) addedAt(ctx context.Context) (time.Time, error) {
 	v, err := c.calls.cfg.Store.VersionOf(ctx, c.calls.dest.Name, 1)
 	if err != nil {
@@ -28,7 +28,7 @@ func (c *Consumer) addedAt(ctx context.Context) (time.Time, error) {
 	return v.AppliedAt, nil
 }
 
-// addedOffset returns the end of a partition when the destination was added, or its start if that
+// addedOffset returns a partition's end offset at the time the destination was added, or 0 if that
 // is unknown.
 func (c *Consumer) addedOffset(ctx context.Context, topicID [16]byte, partition int32) (int64, error) {
 	v, err := c.calls.cfg.Store.VersionOf(ctx, c.calls.dest.Name, 1)
@@ -38,7 +38,8 @@ func (c *Consumer) addedOffset(ctx context.Context, topicID [16]byte, partition 
 	return v.Watermark.Ends[partition], nil
 }
 
-// readTopic reads until ctx ends. If the destination has never read anything, the topic may not exist yet, and is created.
+// readTopic consumes until ctx is canceled. If the destination has no stored offsets, it first
+// ensures that the topic exists.
 func (c *Consumer) readTopic(ctx context.Context) error {
 	if read, err := c.positions(ctx); err == nil && len(read) == 0 {
 		if err := c.createTopic(ctx); err != nil {
@@ -59,14 +60,15 @@ func (c *Consumer) createTopic(ctx context.Context) error {
 	return topics.EnsureDefault(ctx, client, c.topic)
 }
 
-// intakeSince counts what was read since the backlog was last checked; only the reading loop uses it.
+// intakeSince counts what has been ingested since the last backlog check. Only the consume loop
+// uses it.
 type intakeSince struct {
 	looked         time.Time
 	events, queued int
 }
 
-// ready pauses reading while the destination has more to do than it should, so that lag stays visible in Kafka. It checks the backlog when
-// enough was read to make a difference, and otherwise rarely.
+// ready blocks while the destination is overloaded, so that lag stays visible in Kafka. It checks
+// the backlog after significant intake, and only occasionally otherwise.
 func (c *Consumer) ready(ctx context.Context) error {
 	const often, seldom = 50 * time.Millisecond, 250 * time.Millisecond
 	since := c.since
@@ -77,7 +79,7 @@ func (c *Consumer) ready(ctx context.Context) error {
 		behind, err := c.overloaded(ctx, since.queued > 0)
 		c.since = intakeSince{looked: time.Now()}
 		if err != nil || !behind {
-			return ctx.Err() // storing the records reports a database that is down
+			return ctx.Err() // ingestion will report a database outage
 		}
 		if !sleep.For(ctx, often) {
 			return ctx.Err()
@@ -85,7 +87,7 @@ func (c *Consumer) ready(ctx context.Context) error {
 	}
 }
 
-// overloaded reports whether the destination has more steps due, or more waiting behind others, than it should take in.
+// overloaded reports whether the destination's backlog exceeds MaxDue or MaxBlocked.
 func (c *Consumer) overloaded(ctx context.Context, queueing bool) (bool, error) {
 	name := c.calls.dest.Name
 	due, err := c.calls.cfg.Store.CountDue(ctx, name, c.cfg.MaxDue+1)
@@ -111,8 +113,8 @@ func (c *Consumer) take(ctx context.Context, ids map[string][16]byte, records []
 	return err
 }
 
-// ReadingError returns nil while records are stored or there are none, else why they cannot be. It is for readiness: records that are not
-// stored stay in Kafka and are not lost.
+// ReadingError returns the error from the latest attempt to store records, if any. It is intended
+// for readiness checks. Records that could not be stored remain in Kafka.
 func (c *Consumer) ReadingError() error {
 	if err := c.failing.Load(); err != nil && *err != nil {
 		return fmt.Errorf("records are not taken in, trying again: %w", *err)
@@ -130,7 +132,7 @@ func (c *Consumer) took(ctx context.Context, got sagastore.Ingested, records []*
 	}
 }
 
-// ingest stores the records, and starts the steps that are due at once.
+// ingest stores the records and starts any steps that are immediately due.
 func (c *Consumer) ingest(ctx context.Context, reader sagastore.Reader, list []sagastore.Record) (sagastore.Ingested, error) {
 	slots, _ := c.calls.reserve(fromQueue, c.calls.cfg.Batch)
 	defer func() { c.calls.unreserve(fromQueue, slots) }()

@@ -16,8 +16,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// G2: at any moment, the group's offset is not above the stored one, and every record below it is in the saga store, whatever the result of
-// its call.
+// G2: the group's committed offset never exceeds the stored offset, and every record below it is in
+// the saga store, regardless of its call's outcome.
 func TestG02OffsetIsNeverAheadOfTheJournal(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -42,7 +42,7 @@ func TestG02OffsetIsNeverAheadOfTheJournal(t *testing.T) {
 		}
 		return all, "not committed"
 	})
-	// Everything is committed, and order 5 is not completed yet: it is in the saga store.
+	// All offsets are committed. Order 5 has not completed, but it is in the saga store.
 	b.awaitCompleted(orders - 1)
 	require.Equal(t, "CALLING", b.step(5).State)
 	require.Equal(t, orders, b.count("SELECT count(*) FROM ebb.events"))
@@ -52,7 +52,8 @@ func TestG02OffsetIsNeverAheadOfTheJournal(t *testing.T) {
 	require.Equal(t, orders, b.world.count())
 }
 
-// G2, G11: a group's offset that was reset, deleted or moved ahead repeats no call and skips no record.
+// G2, G11: resetting, deleting or advancing the group's offsets neither repeats a call nor skips a
+// record.
 func TestG11GroupThatWasMovedCostsNoCall(t *testing.T) {
 	t.Parallel()
 	move := func(b *bundle, at int64) {
@@ -120,7 +121,7 @@ func TestG02TopicThatIsNotTheOneThatWasReadEndsRun(t *testing.T) {
 	})
 }
 
-// Reading pauses while too much is due, so that lag stays visible in Kafka.
+// Consumption pauses while too many steps are due, so that lag stays visible in Kafka.
 func TestBacklogHoldsReadingBack(t *testing.T) {
 	t.Parallel()
 	b := setupOn(t, 1)

@@ -14,15 +14,16 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Field case F19 with both rebalance protocols, G5 and G12: calls in flight go on while partitions move; a worker whose lease ran out is
-// overtaken under the same key, and its late result is accepted or refused, never a second row.
+// G5, G12: calls in flight continue during a rebalance under either protocol. A step with an
+// expired lease is retried with the same key, and the late result is accepted or rejected without
+// creating a duplicate row.
 func TestG05CallsInFlightOutliveARebalance(t *testing.T) {
 	t.Parallel()
 	for name, balancer := range map[string]kgo.GroupBalancer{"cooperative": kgo.CooperativeStickyBalancer(), "eager": kgo.RangeBalancer()} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
-			// Of orders 1 to 5, the first attempt is in flight until the end: beyond its lease for 4 and 5.
+			// Block the first attempt of orders 1 to 5. Orders 4 and 5 will outlive their leases.
 			frozen := map[string]bool{"4": true, "5": true}
 			b.world.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
 				if c.Epoch == 1 && c.Aggregate.ID <= "5" && len(c.Aggregate.ID) == 1 {
@@ -34,7 +35,7 @@ func TestG05CallsInFlightOutliveARebalance(t *testing.T) {
 				return func(c *settings) {
 					c.Worker, c.Concurrency = name, 5
 					c.KafkaOptions = append(c.KafkaOptions, kgo.Balancers(balancer))
-					c.Timeout, c.LeaseMargin = time.Minute, time.Minute // no lease expires by itself
+					c.Timeout, c.LeaseMargin = time.Minute, time.Minute // leases are expired manually
 				}
 			}
 			a := b.start(with("a"))
@@ -53,7 +54,7 @@ func TestG05CallsInFlightOutliveARebalance(t *testing.T) {
 			lost, err := b.store.Expire(t.Context(), destination, saga.Do, 10, time.Minute)
 			require.NoError(t, err)
 			require.Len(t, lost, len(frozen))
-			b.awaitCompleted(27) // taken over by the workers with free slots: a has none
+			b.awaitCompleted(27) // b takes over, since a has no free slots
 			b.world.open()
 			b.awaitCompleted(30)
 			b.until(func() (bool, string) {

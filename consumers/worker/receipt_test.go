@@ -13,7 +13,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// The result of an attempt is stored whatever the destination answers: its bytes are kept as they are, and its texts are made storable.
+// A result is stored regardless of the response's content. Bytes are kept verbatim, and text fields
+// are sanitized.
 func TestEndsAreStoredWhateverTheySay(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -49,8 +50,8 @@ func TestEndsAreStoredWhateverTheySay(t *testing.T) {
 	require.Equal(t, 2*len(bodies), b.count("SELECT count(*) FROM ebb.calls"))
 }
 
-// A success that the database refuses in full has happened all the same: it is recorded without its reply, parks if it has to be undone,
-// and does not affect the results of others.
+// A call has still succeeded if the database rejects its full result. It is recorded without the
+// response, parks if it must be undone, and does not affect other results.
 func TestSuccessThatTheDatabaseRefusesIsKnown(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

@@ -10,31 +10,31 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// recorder stores the polls and the results of attempts of all destinations of a process in shared transactions: the more a transaction
-// stores, the less each member costs.
+// recorder batches the polled records and attempt results of all destinations in a process, to
+// amortize the cost of transactions.
 type recorder struct {
 	store   *sagastore.Store
 	log     *slog.Logger
 	results *sagastore.BatchWriter[sagastore.AttemptResult]
 	polls   *sagastore.BatchWriter[*poll]
 	db      *dbConnectivity
-	// callers are those for which the steps that results make ready may be claimed.
+	// callers may claim the steps that stored results unblock.
 	callers localCallers
-	// lastPoll is when each reader submitted its last poll; only the batch writer of polls uses it.
+	// lastPoll is the time of each consumer's last poll. Only the polls writer uses it.
 	lastPoll map[string]time.Time
 }
 
-// poll is one reader's poll and its outcome.
+// poll is one consumer's batch of records and the outcome of ingesting it.
 type poll struct {
 	sagastore.Poll
 	got sagastore.Ingested
 }
 
-// maxPolls is the most polls of one transaction.
+// maxPolls is the maximum number of polls per transaction.
 const maxPolls = 16
 
-// While one transaction is in progress, results wait at most linger for others. A poll waits at most pollWait for all readers that have
-// polled lately, since they read the same records.
+// While a transaction is in progress, results wait up to linger for a batch to fill. A poll waits
+// up to pollWait for the other recently active consumers, because they fetch the same records.
 const (
 	linger   = time.Millisecond
 	pollWait = 5 * time.Millisecond
@@ -57,7 +57,7 @@ func newRecorder(cfg ProcessConfig) *recorder {
 	return r
 }
 
-// stepOf returns the key of a step, which at most one member of a transaction may change.
+// stepOf returns a step's batch key. A transaction may contain at most one result per step.
 func stepOf(m sagastore.Claimed) any {
 	return struct {
 		stepID
@@ -65,7 +65,7 @@ func stepOf(m sagastore.Claimed) any {
 	}{stepID{m.Saga, m.Dir}, m.Dest}
 }
 
-// recordResults stores the results of attempts, and starts the attempts of the steps that they make ready.
+// recordResults stores attempt results and starts the steps that they unblock.
 func (r *recorder) recordResults(ctx context.Context, ends []sagastore.AttemptResult) ([]error, error) {
 	slots := r.callers.newReservation()
 	got, err := r.store.RecordAndClaimNext(ctx, ends, slots.reserve)
@@ -77,7 +77,8 @@ func (r *recorder) recordResults(ctx context.Context, ends []sagastore.AttemptRe
 	return got.Errs, err
 }
 
-// allReadersIn reports whether a batch has all readers that are about to submit the same records.
+// allReadersIn reports whether a batch includes every consumer that is expected to submit the same
+// records.
 func (r *recorder) allReadersIn(readers map[any]bool) bool {
 	for name, at := range r.lastPoll {
 		if !readers[name] && time.Since(at) < time.Second {
@@ -87,7 +88,7 @@ func (r *recorder) allReadersIn(readers map[any]bool) bool {
 	return true
 }
 
-// ingest stores polls; the reader of a poll that fails retries it.
+// ingest stores polls. On failure, each consumer retries its own.
 func (r *recorder) ingest(ctx context.Context, polls []*poll) ([]error, error) {
 	in := make([]sagastore.Poll, len(polls))
 	for i, p := range polls {
@@ -112,7 +113,8 @@ func (r *recorder) take(ctx context.Context, in sagastore.Poll) (sagastore.Inges
 	return p.got, err
 }
 
-// run stores what is submitted until ctx ends, and then what is left; hard ends the retries of a batch while the database is down.
+// run stores submissions until ctx is canceled, then flushes the rest. Canceling hard aborts
+// retries during a database outage.
 func (r *recorder) run(ctx, hard context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { r.results.Run(ctx, hard) })
@@ -120,7 +122,8 @@ func (r *recorder) run(ctx, hard context.Context) {
 	all.Wait()
 }
 
-// recordMinimal stores a success that the database refused in full: it has happened, so it must be recorded.
+// recordMinimal stores a minimal form of a success whose full result the database rejected. The
+// call took effect, so it must be recorded.
 func (r *recorder) recordMinimal(ctx context.Context, m sagastore.AttemptResult, cause error) error {
 	if m.Result.Class != saga.ClassSucceeded {
 		return cause

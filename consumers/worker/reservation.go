@@ -7,14 +7,14 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// localCallers has the callers that make this process's forward calls, by destination. The steps that a result makes ready are claimed for
-// them in the transaction that stores the result.
+// localCallers tracks this process's forward callers by destination, so that the steps a result
+// unblocks can be claimed in the transaction that stores it.
 type localCallers struct {
 	mu      sync.Mutex
 	running map[string]*caller
 }
 
-// join adds a caller, whose steps may then be claimed in the transactions of others.
+// join adds a caller, allowing other callers' transactions to claim its steps.
 func (r *localCallers) join(c *caller) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -24,7 +24,7 @@ func (r *localCallers) join(c *caller) {
 	r.running[c.dest.Name] = c
 }
 
-// leave removes a caller. Steps that are claimed for slots it has already reserved are still started.
+// leave removes a caller. Steps claimed for slots that are already reserved still start.
 func (r *localCallers) leave(c *caller) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -33,7 +33,8 @@ func (r *localCallers) leave(c *caller) {
 	}
 }
 
-// reserve reserves up to n slots of the destination. It returns nil if the destination's forward calls are not made here.
+// reserve reserves up to n of the destination's slots. It returns nil if this process has no
+// forward caller for it.
 func (r *localCallers) reserve(destination string, n int) (*caller, int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -48,7 +49,7 @@ func (r *localCallers) reserve(destination string, n int) (*caller, int) {
 	return c, got
 }
 
-// reservation is the slots that are reserved for one transaction.
+// reservation holds the slots reserved for one transaction.
 type reservation struct {
 	callers *localCallers
 	started time.Time
@@ -69,7 +70,7 @@ func (o *reservation) reserve(destination string, n int) sagastore.ClaimRequest 
 	return c.claimRequest(slots)
 }
 
-// start starts the claimed steps and releases the other slots.
+// start starts the claimed steps and releases the unused slots.
 func (o *reservation) start(claimed []sagastore.Claimed) {
 	for c, slots := range o.slots {
 		var mine []sagastore.Claimed

@@ -2,7 +2,7 @@ package worker
 
 import "sync"
 
-// semaphore admits up to limit callers at a time, in the order of their arrival. The limit may change while others wait.
+// semaphore is a FIFO semaphore that can be resized while callers are waiting.
 type semaphore struct {
 	mu      sync.Mutex
 	limit   int
@@ -12,8 +12,8 @@ type semaphore struct {
 
 func newSemaphore(limit int) *semaphore { return &semaphore{limit: limit} }
 
-// acquire returns a channel that is closed once the caller is admitted, which must then call release. A caller that stops waiting must call
-// cancel.
+// acquire returns a channel that is closed when a slot is granted. The caller must then call
+// release, or call cancel to stop waiting.
 func (g *semaphore) acquire() chan struct{} {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -23,7 +23,7 @@ func (g *semaphore) acquire() chan struct{} {
 	return in
 }
 
-// cancel stops waiting. It reports false if the caller is already admitted.
+// cancel abandons a pending acquire. It returns false if the slot was already granted.
 func (g *semaphore) cancel(in chan struct{}) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -43,7 +43,7 @@ func (g *semaphore) release() {
 	g.grant()
 }
 
-// resize sets the limit. Callers that are already admitted stay so.
+// resize sets the limit. It does not revoke granted slots.
 func (g *semaphore) resize(limit int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -38,7 +38,7 @@ func TestGateLetsInByTurn(t *testing.T) {
 	require.True(t, isIn(e))
 }
 
-// G10: no call begins after shutdown has begun, not even in a slot that the last ones free.
+// G10: no call starts during shutdown, even if a slot is freed.
 func TestG10NobodyEntersAfterTheStop(t *testing.T) {
 	t.Parallel()
 	stopping := make(chan struct{})
@@ -47,7 +47,7 @@ func TestG10NobodyEntersAfterTheStop(t *testing.T) {
 	require.True(t, c.acquireSlot(soon))
 	c.slots.release()
 	close(stopping)
-	for range 3 { // a slot that was not released would be missing here
+	for range 3 { // repeat to detect a leaked slot
 		require.False(t, c.acquireSlot(soon))
 	}
 	require.Zero(t, c.slots.held)

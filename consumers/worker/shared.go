@@ -17,13 +17,14 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// A process that calls a destination sends a heartbeat every heartbeatInterval, and no longer counts after heartbeatTimeout without one.
+// A process that calls a destination sends a heartbeat every heartbeatInterval, and is considered
+// dead after heartbeatTimeout without one.
 const (
 	heartbeatInterval = 3 * time.Second
 	heartbeatTimeout  = 10 * time.Second
 )
 
-// shared is the state that all calls of this process to one destination share.
+// shared is the state shared by all of a process's calls to one destination.
 type shared struct {
 	name   string
 	limits config.Limits
@@ -37,12 +38,14 @@ type shared struct {
 	health  *health
 	limiter *rate.Limiter // nil for no limit
 	latency latencyEstimate
-	// claiming makes counting and reserving free slots one step; calls wait for one of slots.
+	// claiming makes counting and reserving free slots atomic. Each call then waits on the slots
+	// semaphore.
 	claiming sync.Mutex
 	inFlight *inFlight
 	slots    *semaphore
 
-	// sharing guards the fields below: the directions of the running callers, and the number of slots that they may have.
+	// sharing guards the fields below, which track the directions of the running callers and their
+	// share of the slots.
 	sharing sync.Mutex
 	running []saga.Direction
 	part    int
@@ -61,7 +64,7 @@ func newShared(cfg ProcessConfig, d Destination) *shared {
 	return s
 }
 
-// join adds a running caller and updates this process's part of the limits.
+// join adds a running caller and updates this process's share of the limits.
 func (s *shared) join(ctx context.Context, dir saga.Direction) {
 	s.sharing.Lock()
 	defer s.sharing.Unlock()
@@ -69,13 +72,14 @@ func (s *shared) join(ctx context.Context, dir saga.Direction) {
 	s.updatePart(ctx)
 }
 
-// leave removes a caller and notes that in the store, so that other processes need not wait for the heartbeat timeout.
+// leave removes a caller and deregisters it from the store, so that other processes need not wait
+// for the heartbeat timeout.
 func (s *shared) leave(ctx context.Context, dir saga.Direction) {
 	s.sharing.Lock()
 	defer s.sharing.Unlock()
 	i := slices.Index(s.running, dir)
 	if s.running = slices.Delete(s.running, i, i+1); slices.Contains(s.running, dir) {
-		return // a caller with a newer version runs
+		return // a newer version's caller is still running
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.grace)
 	defer cancel()
@@ -84,8 +88,8 @@ func (s *shared) leave(ctx context.Context, dir saga.Direction) {
 	}
 }
 
-// updatePart counts the processes that call the destination and sets this process's part of its limits. While the database is unavailable,
-// the part stays as it was.
+// updatePart counts the processes that call the destination and recomputes this process's share of
+// its limits. The share is unchanged if the database is unavailable.
 func (s *shared) updatePart(ctx context.Context) {
 	seen, err := s.store.CountCallers(ctx, sagastore.Caller{Worker: s.worker, Destination: s.name, Directions: s.running}, heartbeatTimeout, s.limits.Concurrency)
 	s.counts.Observe(ctx, s.log, err, "who calls the destination cannot be counted")
@@ -93,7 +97,7 @@ func (s *shared) updatePart(ctx context.Context) {
 		return
 	}
 	part := partOf(s.limits.Concurrency, s.running, seen)
-	slots := min(part, s.part) // other processes release the slots that are new to this one at their next heartbeat
+	slots := min(part, s.part) // grow a heartbeat later, after others release slots
 	s.part = part
 	if s.inFlight.resize(slots) {
 		s.log.DebugContext(ctx, "part of the destination's limits", "slots", slots, "of", s.limits.Concurrency)
@@ -106,7 +110,8 @@ func (s *shared) updatePart(ctx context.Context) {
 	}
 }
 
-// shareLimits updates the part at each heartbeat until ctx ends. One of the callers does so for all of them.
+// shareLimits updates the share on each heartbeat until ctx is canceled. One caller does this on
+// behalf of all.
 func (s *shared) shareLimits(ctx context.Context, dir saga.Direction) {
 	defer s.leave(ctx, dir)
 	for sleep.For(ctx, heartbeatInterval) {
@@ -124,7 +129,7 @@ func (s *shared) shareLimits(ctx context.Context, dir saga.Direction) {
 	}
 }
 
-// partOf returns how many of a destination's slots a process has for the directions that it calls in.
+// partOf returns a process's share of a destination's slots for the directions it is running.
 func partOf(slots int, running []saga.Direction, seen sagastore.Callers) int {
 	forUndo := slotsForUndo(slots, seen)
 	part := 0
@@ -137,10 +142,11 @@ func partOf(slots int, running []saga.Direction, seen sagastore.Callers) int {
 	return part
 }
 
-// slotsForUndo divides a destination's slots between forward calls and undo calls, which different processes may make, and returns the
-// number for undo calls. Each direction has what it needs, or half where both need more than there is. The odd slot alternates with time,
-// so that even a single slot serves both. A direction without work keeps one slot for what comes next, unless that would take more than a
-// sixteenth from a direction that needs all.
+// slotsForUndo splits a destination's slots between forward and undo calls, which may run in
+// different processes, and returns the undo share. Each direction gets what it needs, or half if
+// both are saturated. A leftover slot alternates over time, so that even a single slot serves both.
+// An idle direction keeps one slot for new work, unless that would cost a saturated direction more
+// than a sixteenth of the slots.
 func slotsForUndo(slots int, seen sagastore.Callers) int {
 	forward, undo := seen.Forward.Work, seen.Undo.Work
 	idle := func(other int) int {
@@ -163,8 +169,8 @@ func slotsForUndo(slots int, seen sagastore.Callers) int {
 	return min(undo, max(half, slots-forward))
 }
 
-// divide returns a process's share of the slots of one direction. The first processes get the remainder. Some get none where there are more
-// processes than slots.
+// divide returns a process's share of one direction's slots. The remainder goes to the first
+// processes. If processes outnumber slots, some get none.
 func divide(slots int, among sagastore.CallerCount) int {
 	part := slots / among.Workers
 	if among.Index < slots%among.Workers {

@@ -15,8 +15,9 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// G10: a shutdown is no failure. Calls have the grace period to end; claims that are cut off are given back without charge, as sent or not
-// as they were; nothing new begins; the group is left.
+// G10: shutdown is not a failure. Calls have the grace period to finish, no new calls start, and
+// the consumer leaves the group. Interrupted calls are released without counting as attempts, and
+// are in doubt only if they were sent.
 func TestG10StopInOrder(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -24,17 +25,17 @@ func TestG10StopInOrder(t *testing.T) {
 	b.world.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
 		entered <- c.Aggregate.ID
 		switch c.Aggregate.ID {
-		case "1": // ends within the grace
+		case "1": // finishes within the grace period
 			if b.world.held(ctx) == nil {
 				return b.world.yes(c)
 			}
-		case "2": // is out until it is cut off
+		case "2": // interrupted after sending
 			<-ctx.Done()
 			return sagastore.AttemptResult{
 				Result:   saga.Result{Class: saga.ClassUnknown, Reason: ctx.Err().Error()},
 				Exchange: sagastore.Exchange{Sent: true},
 			}
-		default: // had not sent anything when it was cut off
+		default: // interrupted before sending
 			<-ctx.Done()
 		}
 		return sagastore.AttemptResult{Result: saga.Result{Class: saga.ClassNotSent, Reason: ctx.Err().Error()}, Fault: true}
@@ -46,7 +47,7 @@ func TestG10StopInOrder(t *testing.T) {
 	}
 	run.stop()
 	b.until(func() (bool, string) { return b.kafka.Members(group) == 0, "the group is not left at once" })
-	b.create(4, 4) // after the stop nothing is read
+	b.create(4, 4) // not consumed during shutdown
 	b.world.open()
 	require.NoError(t, testkit.Receive(t, run.done, "the consumer's end"))
 
@@ -70,7 +71,7 @@ func TestG10StopInOrder(t *testing.T) {
 	require.Equal(t, 6, b.world.count())
 }
 
-// A step that waits for its next attempt is a row: shutdown does not wait for it.
+// A pending retry is only a database row, so shutdown does not wait for it.
 func TestStopDoesNotWaitForRetries(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -89,7 +90,8 @@ func TestStopDoesNotWaitForRetries(t *testing.T) {
 	require.Equal(t, 1, b.world.count())
 }
 
-// An unavailable database must not block shutdown forever: results that could not be stored are found by their leases.
+// A database outage must not block shutdown. Steps with unstored results are recovered when their
+// leases expire.
 func TestStopWhileTheDatabaseIsAway(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -109,7 +111,7 @@ func TestDestinationThatIsNotAppliedIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "ebb config apply")
 }
 
-// Batches of one are the same protocol.
+// A batch size of one follows the same protocol.
 func TestBatchOfOne(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -142,8 +144,9 @@ func TestConcurrencyBoundsCallsInFlight(t *testing.T) {
 	require.Equal(t, 3, most)
 }
 
-// The rate limit applies to both loops that claim: the bucket permits a burst at once and one more call each time `every` has passed; both
-// loops may see the same burst at one moment, and then later calls wait for the excess.
+// The rate limit covers both claim loops. The token bucket allows an initial burst and then one
+// call per interval. Both loops may count the same burst, in which case later calls are delayed to
+// make up for it.
 func TestRateBoundsClaims(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -158,7 +161,8 @@ func TestRateBoundsClaims(t *testing.T) {
 	require.GreaterOrEqual(t, int(last.Sub(first)/every), orders-2*burst-1)
 }
 
-// G11: a step of a worker that is gone is claimed again under the same key once its lease has run out, and counted as sent.
+// G11: when a dead worker's lease expires, its step is assumed sent and is reclaimed with the same
+// key.
 func TestG11LeaseOfADeadWorkerRunsOut(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// readAgain reads the events of due steps whose bodies could not be read before, and stores the result.
+// readAgain retries decoding the events of due steps and stores the results.
 func (c *caller) readAgain(ctx context.Context, list []sagastore.Unread) {
 	within, cancel := context.WithTimeout(ctx, inbox.RegistryWait)
 	defer cancel()
@@ -26,7 +26,7 @@ func (c *caller) readAgain(ctx context.Context, list []sagastore.Unread) {
 		u.SchemaID, u.Body = decoded.SchemaID, decoded.JSON
 	}
 	if ctx.Err() != nil {
-		return // it was not the registry's fault
+		return // canceled; not a registry failure
 	}
 	if unreadable != nil {
 		c.log.WarnContext(ctx, "events cannot be read, and their orders wait", "events", len(list), "error", unreadable)

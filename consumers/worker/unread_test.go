@@ -16,8 +16,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// Field case F47: while the schema registry is unavailable, refuses our credentials or has lost a schema, orders wait. When it is back they go on by
-// themselves, each in the order of its events.
+// Orders wait while the schema registry is unavailable, rejects the credentials or is missing a
+// schema. When it recovers, they resume automatically in event order.
 func TestG10OrdersWaitForTheSchemaRegistry(t *testing.T) {
 	t.Parallel()
 	for name, status := range map[string]int{"no answer": 0, "503": http.StatusServiceUnavailable, "401": http.StatusUnauthorized, "schema lost": http.StatusNotFound} {
@@ -40,7 +40,7 @@ func TestG10OrdersWaitForTheSchemaRegistry(t *testing.T) {
 			b.awaitCompleted(6)
 			require.Zero(t, b.count("SELECT count(*) FROM ebb.dead_letters"))
 
-			b.kafka.Away(status) // known schemas need no registry
+			b.kafka.Away(status) // cached schemas need no registry
 			b.create(4, 5)
 			b.awaitCompleted(8)
 			run.end()
@@ -55,8 +55,9 @@ func TestG10OrdersWaitForTheSchemaRegistry(t *testing.T) {
 	}
 }
 
-// A step whose schema stays lost parks with that reason, and the later events of its order wait behind it. An operator's retry parks it again
-// at once as long as the schema is not there, and sends everything in order once it is.
+// A step whose schema remains missing parks with that reason and blocks later events of its order.
+// A manual retry parks it again immediately if the schema is still missing, and otherwise sends
+// everything in order.
 func TestStepsWithoutASchemaParkAndAreRetried(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -76,7 +77,7 @@ func TestStepsWithoutASchemaParkAndAreRetried(t *testing.T) {
 		return s.State == saga.Parked.String(), fmt.Sprintf("%+v", s)
 	}
 	b.until(func() (bool, string) {
-		// An attempt that has begun writes the time that it has read.
+		// Repeat the update, because an attempt in progress writes back the timestamp it read.
 		_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET first_attempt_at = first_attempt_at - interval '1 hour' WHERE state = 'READY'")
 		require.NoError(t, err)
 		return parked()

@@ -14,10 +14,10 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// never is a poll interval longer than any test: whatever continues has been woken.
+// never effectively disables polling, so that any progress must come from a wakeup.
 func never(c *settings) { c.PollInterval = time.Hour }
 
-// An attempt that has to wait is made when it is due, without a poll.
+// A delayed retry runs when it is due, without polling.
 func TestNextAttemptIsMadeWhenItIsDue(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -37,8 +37,8 @@ func TestNextAttemptIsMadeWhenItIsDue(t *testing.T) {
 	require.Equal(t, 12, b.world.count())
 }
 
-// Steps that another process makes due are found by NOTIFY, even when the listening connection was lost meanwhile, and by polling where no
-// connection listens.
+// Steps that another process makes due are discovered through NOTIFY, even after the listening
+// connection drops, or by polling if there is no listener.
 func TestWorkOfAnotherProcessIsNotOverlooked(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

@@ -12,26 +12,31 @@ import (
 const (
 	DefaultPublication = "ebb_outbox_pub"
 	DefaultSlot        = "ebb_outbox"
-	// DefaultReader is the group role that may read the outboxes. The migrations create it if they have the right to.
+	// DefaultReader is the group role with read access to the outboxes. The migrations create it if
+	// they have sufficient privileges.
 	DefaultReader = "ebb_cdc"
 )
 
-// DefaultTables returns the outboxes of Ebb, as schema.table.
+// DefaultTables returns Ebb's own outbox tables in schema.table form.
 func DefaultTables() []string {
 	return []string{"orders.outbox", "ebb.outbox"}
 }
 
-// Config configures Setup. The zero value is for Ebb's own outboxes.
+// Config configures Setup. The zero value sets up Ebb's own outboxes.
 type Config struct {
-	// Publication is the name of the publication. Empty: DefaultPublication.
+	// Publication is the publication name. Defaults to DefaultPublication.
 	Publication string
-	// Slot is the name of the slot: lower-case letters, digits, underscore. Empty: DefaultSlot.
+	// Slot is the replication slot name, which may contain lowercase letters, digits and
+	// underscores. Defaults to DefaultSlot.
 	Slot string
-	// Tables are published, each as schema.table. Empty: DefaultTables. All must exist.
+	// Tables lists the tables to publish, in schema.table form. All must exist. Defaults to
+	// DefaultTables.
 	Tables []string
-	// Reader is the role that gets read access to the tables, if it exists. Empty: DefaultReader.
+	// Reader is the role that is granted read access to the tables. It is ignored if the role does
+	// not exist. Defaults to DefaultReader.
 	Reader string
-	// SlotWait bounds the wait for running transactions when the slot is created. Zero: one minute.
+	// SlotWait limits how long slot creation waits for running transactions. Defaults to one
+	// minute.
 	SlotWait time.Duration
 }
 

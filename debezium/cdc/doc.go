@@ -1,22 +1,26 @@
-// Package cdc creates the publication and the replication slot from which Debezium or the relay reads the outboxes.
+// Package cdc creates the publication and the replication slot from which Debezium or the relay
+// reads the outboxes.
 //
-// # Order
+// # Creation order
 //
-// The publication is always created first. The decoder looks up a publication in the catalog as of the WAL position that it decodes, so a
-// slot that is older than its publication fails permanently on PostgreSQL 17 and earlier, and silently skips rows from 18 on. Creating the
-// publication afterwards does not repair such a slot. Setup refuses it.
+// The publication is always created first. The decoder looks up the publication in the catalog as
+// of the WAL position being decoded, so a slot that predates its publication fails permanently on
+// PostgreSQL 17 and earlier, and silently skips rows on 18 and later. Creating the publication
+// afterward does not repair such a slot, so Setup rejects it.
 //
-// # Idempotence
+// # Idempotency
 //
-// Setup may run at every deploy and in several processes at once; a session lock lets one work at a time. It corrects a publication that
-// publishes more than inserts, does not publish via the partition root or lacks a table, and it grants the reader's role access to the
-// tables. Other tables in the publication stay. Setup never drops a slot: an unusable one means events that were not streamed, which must
-// not be hidden. [Unusable] finds that out for a recovery, which
-// publishes them again.
+// Setup is safe to run on every deploy and from concurrent processes, which are serialized by a
+// session lock. It repairs a publication that publishes more than inserts, does not publish via the
+// partition root or is missing a table, and it grants the reader role access to the tables. Other
+// tables in the publication are left in place. Setup never drops a slot, because dropping an
+// unusable one would hide that some events were never streamed. Recovery detects this case with
+// [Unusable] and republishes the events.
 //
-// # Failure behaviour
+// # Errors
 //
-// Problems that need an operator are typed: [WALLevelError], [MissingTablesError], [SlotOlderError], [SlotLostError],
-// [SlotError], [SlotWaitError]. Creating a slot waits for every running transaction of the server to end; Config.SlotWait bounds
-// that.
+// Failures that require operator action have their own types: [WALLevelError],
+// [MissingTablesError], [SlotOlderError], [SlotLostError], [SlotError] and [SlotWaitError].
+// Creating a slot blocks until every running transaction on the server has finished;
+// Config.SlotWait limits the wait.
 package cdc

@@ -11,9 +11,10 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
-// Unusable returns why the slot can no longer deliver all rows: the server has removed WAL that it needs, or its publication did not exist
-// when they were written. Such a slot has to be dropped, so that Setup creates another one, and the rows published again. It returns "" if
-// the slot is usable or does not exist. A slot that is in use is usable.
+// Unusable returns the reason the slot can no longer deliver all rows: either the server has
+// removed WAL that it needs, or its publication did not exist when the rows were written. The
+// caller must drop such a slot so that Setup recreates it, and then republish the rows. Unusable
+// returns "" if the slot is usable or does not exist. An active slot is considered usable.
 func Unusable(ctx context.Context, dsn string, cfg Config) (reason string, err error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -24,7 +25,8 @@ func Unusable(ctx context.Context, dsn string, cfg Config) (reason string, err e
 		return "", err
 	}
 	skipped := false
-	// PostgreSQL 18 and later skip rows for which the publication did not exist, with a warning; earlier releases fail.
+	// PostgreSQL 18 and later skip rows for which the publication did not exist, with a warning;
+	// earlier releases fail.
 	session.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { skipped = skipped || n.Code == "55000" }
 	conn, err := pgx.ConnectConfig(ctx, session)
 	if err != nil {
@@ -42,8 +44,8 @@ func Unusable(ctx context.Context, dsn string, cfg Config) (reason string, err e
 	return older(ctx, conn, cfg, &skipped)
 }
 
-// older reports, as a reason, that the publication did not exist when rows were written that the slot has still to deliver: it reads the
-// next one without confirming it.
+// older returns a non-empty reason if the publication did not exist when the slot's pending rows
+// were written. It peeks at the next row without consuming it.
 func older(ctx context.Context, conn *pgx.Conn, cfg Config, skipped *bool) (string, error) {
 	var published bool
 	if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_publication WHERE pubname = $1)", cfg.Publication).Scan(&published); err != nil {

@@ -12,21 +12,21 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Result lists what Setup changed, for the log of a deploy. The zero value means no changes.
+// Result describes the changes made by Setup, for deployment logs. The zero value means no changes.
 type Result struct {
 	PublicationCreated bool     `json:"publicationCreated"`
-	PublicationAltered bool     `json:"publicationAltered"`  // its options were corrected
+	PublicationAltered bool     `json:"publicationAltered"`  // options were corrected
 	TablesAdded        []string `json:"published,omitempty"` // to an existing publication
 	SlotCreated        bool     `json:"slotCreated"`
-	Granted            []string `json:"granted,omitempty"` // tables that the reader was granted access to
+	Granted            []string `json:"granted,omitempty"` // tables granted to the reader
 }
 
 // setupLock is the key of the session lock: "ebb cdc" in ASCII.
 const setupLock = 0x65626220636463
 
-// Setup creates the publication and then the slot in the database that conn is connected to. The role must own the
-// tables and have CREATE on the database and REPLICATION. conn must not be in a transaction: a slot cannot be created
-// in one that has written.
+// Setup creates the publication and then the slot in conn's database. The role must own the tables
+// and have the REPLICATION attribute and CREATE on the database. conn must not be in a transaction,
+// because a slot cannot be created in a transaction that has performed writes.
 func Setup(ctx context.Context, conn *pgx.Conn, cfg Config) (Result, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -39,7 +39,7 @@ func Setup(ctx context.Context, conn *pgx.Conn, cfg Config) (Result, error) {
 		return Result{}, fmt.Errorf("take the set-up lock: %w", err)
 	}
 	result, err := setup(ctx, conn, cfg)
-	// Release the lock even if ctx has ended: the connection may be used again.
+	// Release the lock even if ctx is canceled, because the connection may be reused.
 	unlockCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	if _, unlockErr := conn.Exec(unlockCtx, "SELECT pg_advisory_unlock($1)", int64(setupLock)); unlockErr != nil {
@@ -101,7 +101,8 @@ func checkTables(ctx context.Context, conn *pgx.Conn, tables []string) error {
 	return nil
 }
 
-// checkSlot reports whether the slot exists. It returns an error if the slot has another owner or is unusable.
+// checkSlot reports whether the slot exists. It returns an error if the slot has another owner or
+// is unusable.
 func checkSlot(ctx context.Context, conn *pgx.Conn, name string) (bool, error) {
 	var plugin, database, lost string
 	var here bool
@@ -188,8 +189,8 @@ func addTables(ctx context.Context, conn *pgx.Conn, cfg Config, name string, res
 	return nil
 }
 
-// grantReader grants the reader's role access to every published table. It skips existing grants, so that ownership is
-// not needed for them.
+// grantReader grants the reader role access to every published table. It skips tables that the role
+// can already read, so the caller does not need to own those.
 func grantReader(ctx context.Context, conn *pgx.Conn, cfg Config, result *Result) error {
 	rows, err := conn.Query(ctx, `
 		SELECT t FROM unnest($1::text[]) AS t, pg_roles r JOIN pg_class c ON true JOIN pg_namespace n ON n.oid = c.relnamespace
@@ -225,15 +226,16 @@ func sanitizeTables(tables []string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// createSlot creates the slot by SQL: the client library's replication command does not support failover.
+// createSlot creates the slot using SQL, because the client library's replication command does not
+// support failover.
 func createSlot(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	var version int
 	if err := conn.QueryRow(ctx, "SELECT current_setting('server_version_num')::int").Scan(&version); err != nil {
 		return fmt.Errorf("read the server version: %w", err)
 	}
-	// Use a transaction to limit the timeout to it. It has written nothing, which creating a slot requires.
+	// The transaction scopes the timeout. It performs no writes, as slot creation requires.
 	sql := "SELECT pg_create_logical_replication_slot($1, 'pgoutput')"
-	if version >= 170000 { // the slot fails over to standbys
+	if version >= 170000 { // enable failover to standbys
 		sql = "SELECT pg_create_logical_replication_slot($1, 'pgoutput', false, false, true)"
 	}
 	err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
@@ -245,7 +247,7 @@ func createSlot(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 		return err
 	})
 	var pgErr *pgconn.PgError
-	if errors.As(err, &pgErr) && pgErr.Code == "55P03" { // lock_not_available: the limit was reached
+	if errors.As(err, &pgErr) && pgErr.Code == "55P03" { // lock_not_available (timeout)
 		return &SlotWaitError{Slot: cfg.Slot, Waited: cfg.SlotWait, Running: oldestTransactions(ctx, conn)}
 	}
 	if err != nil {
@@ -254,7 +256,8 @@ func createSlot(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	return nil
 }
 
-// oldestTransactions describes the transactions that the slot waited for, as far as the role may see them.
+// oldestTransactions describes the transactions that blocked slot creation, to the extent that they
+// are visible to the current role.
 func oldestTransactions(ctx context.Context, conn *pgx.Conn) []string {
 	rows, err := conn.Query(ctx, `
 		SELECT format('pid %s since %s', pid, coalesce(xact_start::text, 'unknown')) FROM pg_stat_activity

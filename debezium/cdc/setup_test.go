@@ -100,7 +100,8 @@ func TestSetupPutsThePublicationRight(t *testing.T) {
 	require.Equal(t, cdc.Result{PublicationAltered: true, TablesAdded: []string{"b.outbox"}, SlotCreated: true}, result)
 }
 
-// The reader may read every outbox, including those of other owners, and no grant is repeated.
+// The reader can read every outbox, including those owned by other roles. Existing grants are
+// skipped.
 func TestSetupLetsTheReaderRead(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

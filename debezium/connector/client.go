@@ -16,14 +16,15 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// maxReply bounds the size of a response: several times the description of every option.
+// maxReply is the maximum response size, several times that of a response describing every option.
 const maxReply = 8 << 20
 
-// Client is a client of Kafka Connect's REST API. Create it with NewClient. It is safe for concurrent use.
+// Client is a Kafka Connect REST API client. Use NewClient to create one. It is safe for concurrent
+// use.
 type Client struct {
 	base string
 	http *http.Client
-	// pause is the wait between attempts while the workers rebalance.
+	// pause is the delay between retries while the workers rebalance.
 	pause time.Duration
 }
 
@@ -36,8 +37,8 @@ func NewClient(base string, client *http.Client) (*Client, error) {
 	return &Client{base: strings.TrimRight(base, "/"), http: client, pause: 500 * time.Millisecond}, nil
 }
 
-// Validate has the worker check a configuration, for which it also connects to the database. It returns an
-// *InvalidError if there are problems.
+// Validate asks the worker to validate a configuration, which includes connecting to the database.
+// It returns an *InvalidError if validation fails.
 func (c *Client) Validate(ctx context.Context, name string, config map[string]string) error {
 	body := maps.Clone(config)
 	body["name"] = name // only this endpoint requires it
@@ -70,7 +71,8 @@ func (c *Client) Validate(ctx context.Context, name string, config map[string]st
 	return nil
 }
 
-// Version returns the version of the worker's plugin for PostgreSQL. It returns a *MissingPluginError if there is none.
+// Version returns the version of the worker's PostgreSQL plugin, or a *MissingPluginError if the
+// plugin is not installed.
 func (c *Client) Version(ctx context.Context) (string, error) {
 	var plugins []struct{ Class, Version string }
 	if _, err := c.do(ctx, http.MethodGet, "/connector-plugins", nil, &plugins); err != nil {
@@ -84,14 +86,14 @@ func (c *Client) Version(ctx context.Context) (string, error) {
 	return "", &MissingPluginError{URL: c.base, Class: Class}
 }
 
-// Config returns the connector's configuration in Connect, with unresolved references.
+// Config returns the connector's configuration as stored in Connect. References are not resolved.
 func (c *Client) Config(ctx context.Context, name string) (map[string]string, error) {
 	var out map[string]string
 	err := c.connector(ctx, http.MethodGet, name, "/config", &out)
 	return out, err
 }
 
-// Put creates the connector or changes its configuration, and reports whether it was created.
+// Put creates or updates the connector and reports whether it was created.
 func (c *Client) Put(ctx context.Context, name string, config map[string]string) (created bool, err error) {
 	status, err := c.do(ctx, http.MethodPut, path(name)+"/config", config, nil)
 	return status == http.StatusCreated, err
@@ -100,20 +102,21 @@ func (c *Client) Put(ctx context.Context, name string, config map[string]string)
 // CreateStopped creates the connector without starting it. It requires Kafka Connect 3.7 or later
 // (KIP-980).
 func (c *Client) CreateStopped(ctx context.Context, name string, config map[string]string) error {
-	// No retry on 409: for this endpoint it also means that the connector already exists.
+	// Do not retry on 409, which this endpoint also returns if the connector already exists.
 	_, err := c.once(ctx, http.MethodPost, "/connectors", map[string]any{"name": name, "config": config, "initial_state": Stopped}, nil)
 	return err
 }
 
-// Status returns the states of the connector and its tasks. Just after the connector is created it returns an
-// *UnknownError.
+// Status returns the state of the connector and its tasks. It returns an *UnknownError for a short
+// time after the connector is created.
 func (c *Client) Status(ctx context.Context, name string) (Status, error) {
 	var s Status
 	err := c.connector(ctx, http.MethodGet, name, "/status", &s)
 	return s, err
 }
 
-// Restart restarts the connector and its tasks, or with onlyFailed those that have failed.
+// Restart restarts the connector and its tasks. If onlyFailed is set, it restarts only those that
+// have failed.
 func (c *Client) Restart(ctx context.Context, name string, onlyFailed bool) error {
 	return c.connector(ctx, http.MethodPost, name, fmt.Sprintf("/restart?includeTasks=true&onlyFailed=%t", onlyFailed), nil)
 }
@@ -123,14 +126,15 @@ func (c *Client) Resume(ctx context.Context, name string) error {
 	return c.connector(ctx, http.MethodPut, name, "/resume", nil)
 }
 
-// Delete removes the connector. Its offsets stay in Connect, and its slot in PostgreSQL.
+// Delete deletes the connector, leaving its offsets in Connect and its slot in PostgreSQL.
 func (c *Client) Delete(ctx context.Context, name string) error {
 	return c.connector(ctx, http.MethodDelete, name, "", nil)
 }
 
 func path(name string) string { return "/connectors/" + url.PathEscape(name) }
 
-// connector calls an endpoint of the connector. It returns an *UnknownError if the connector does not exist.
+// connector calls a per-connector endpoint. It returns an *UnknownError if the connector does not
+// exist.
 func (c *Client) connector(ctx context.Context, method, name, rest string, into any) error {
 	_, err := c.do(ctx, method, path(name)+rest, nil, into)
 	var refused *APIError
@@ -140,7 +144,7 @@ func (c *Client) connector(ctx context.Context, method, name, rest string, into 
 	return err
 }
 
-// do calls the API. While the workers rebalance it tries again until ctx ends.
+// do sends an API request. While the workers are rebalancing, it retries until ctx is canceled.
 func (c *Client) do(ctx context.Context, method, path string, body, into any) (int, error) {
 	for {
 		status, err := c.once(ctx, method, path, body, into)
@@ -169,7 +173,7 @@ func (c *Client) once(ctx context.Context, method, path string, body, into any) 
 	req.Header.Set("Accept", "application/json")
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return 0, &UnreachableError{URL: c.base, Err: errors.Unwrap(err)} // the outer one repeats method and URL
+		return 0, &UnreachableError{URL: c.base, Err: errors.Unwrap(err)} // the wrapper repeats the method and URL
 	}
 	defer resp.Body.Close()
 	reply, err := io.ReadAll(io.LimitReader(resp.Body, maxReply))
@@ -188,7 +192,7 @@ func (c *Client) once(ctx context.Context, method, path string, body, into any) 
 	return resp.StatusCode, nil
 }
 
-// refusal parses an error in Connect's format. Any other body is not shown.
+// refusal parses a Connect error response. A body in any other format is omitted from the error.
 func refusal(op string, status int, reply []byte) error {
 	var said struct {
 		Message string `json:"message"`

@@ -88,7 +88,7 @@ func TestWhatTheWorkerRefuses(t *testing.T) {
 	require.ErrorAs(t, c.Validate(t.Context(), "x", config), &missing)
 }
 
-// A rebalance is short: calls wait for it until ctx ends.
+// Rebalances are brief, so requests are retried until ctx is canceled.
 func TestARebalanceIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
@@ -142,8 +142,8 @@ func TestNobodyAnswers(t *testing.T) {
 	}
 }
 
-// A connector is stopped before the relay streams from its slot, and its offsets are deleted before it is resumed. Both
-// are idempotent.
+// TakeOver stops the connector before the relay streams from its slot, and HandBack deletes its
+// offsets before resuming it. Both are idempotent.
 func TestTakeOverAndHandBack(t *testing.T) {
 	t.Parallel()
 	s := connecttest.Start(t)
@@ -179,7 +179,7 @@ func TestTakeOverAndHandBack(t *testing.T) {
 	require.ErrorAs(t, connector.TakeOver(ctx, c, "other"), &unknown)
 }
 
-// After Forget a connector stays stopped, whatever its state was before.
+// Forget leaves the connector stopped regardless of its previous state.
 func TestForget(t *testing.T) {
 	t.Parallel()
 	s := connecttest.Start(t)

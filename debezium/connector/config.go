@@ -19,22 +19,24 @@ import (
 const (
 	DefaultName   = "ebb-outbox"
 	DefaultPrefix = "ebb"
-	// Class is the connector plugin that the worker must have.
+	// Class is the connector plugin that must be installed on the worker.
 	Class = "io.debezium.connector.postgresql.PostgresConnector"
 )
 
 // Config configures the connector. The zero value is Ebb's own connector.
 type Config struct {
-	// Name of the connector. Empty: DefaultName.
+	// Name is the connector name. Defaults to DefaultName.
 	Name string
-	// Prefix is topic.prefix. The offsets are stored under it, so changing it loses them. Empty: DefaultPrefix.
+	// Prefix is the topic.prefix option. Offsets are keyed by it, so changing it loses them.
+	// Defaults to DefaultPrefix.
 	Prefix string
-	// Slot and Publication, created by `ebb migrate`. Empty: those of package cdc.
+	// Slot and Publication name the objects created by `ebb migrate`. The defaults come from
+	// package cdc.
 	Slot, Publication string
-	// Tables are the outboxes, as schema.table. Empty: those of package cdc.
+	// Tables lists the outbox tables in schema.table form. Defaults to cdc.DefaultTables.
 	Tables []string
-	// Set changes options that only decide how fast, and by which connection, events are streamed. Secrets must be references, which the worker
-	// resolves.
+	// Set overrides performance and connection options. Secrets must be given as references, which
+	// the worker resolves.
 	Set map[string]string
 }
 
@@ -78,7 +80,8 @@ func (c Config) validate() error {
 	return nil
 }
 
-// Heartbeats bypass the publication, need no table and no grant, and are excluded from Kafka by their prefix.
+// Heartbeats bypass the publication, need no table and no grant, and are excluded from Kafka by
+// their prefix.
 const heartbeatPrefix = "ebb.heartbeat"
 
 // Render returns the options in Connect's format.
@@ -98,12 +101,14 @@ func (c Config) Render() (map[string]string, error) {
 	return out, errors.Join(problems...)
 }
 
-// free matches the options that may have any value: no event is lost, changed or held up because of them.
+// free matches the options that are safe to override because they cannot cause events to be lost,
+// altered or blocked.
 var free = regexp.MustCompile(`^(name|(database|driver|topic\.creation|errors\.log|retriable|max|custom)\..*|(poll|status\.update)\.interval\.ms|` +
 	`slot\.(failover|max\.retries|retry\.delay\.ms)|transforms\.outbox\.table\.field\.event\.(id|key|payload)|` +
 	`producer\.override\.(batch|buffer|linger|compression|max\.request|metadata|security|sasl|ssl)\..*)$`)
 
-// Wrong returns the options with which a connector loses, changes or holds up events, from what it has to what it should have.
+// Wrong returns the options in have that could cause events to be lost, altered or blocked. Each
+// Change goes from the actual value to the expected one.
 func (c Config) Wrong(have map[string]string) []Change {
 	var out []Change
 	for _, ch := range Diff(have, c.withDefaults().options()) {
@@ -114,7 +119,7 @@ func (c Config) Wrong(have map[string]string) []Change {
 	return out
 }
 
-// options returns the options without Set.
+// options returns the options without the overrides in Set.
 func (c Config) options() map[string]string {
 	out := map[string]string{}
 	for _, group := range []map[string]string{c.source(), c.router(), c.producer()} {
@@ -130,7 +135,7 @@ func (c Config) source() map[string]string {
 		"database.hostname": "${env:EBB_CDC_HOST}", "database.port": "${env:EBB_CDC_PORT}", "database.dbname": "${env:EBB_CDC_DATABASE}",
 		"database.user": "${env:EBB_CDC_USER}", "database.password": "${env:EBB_CDC_PASSWORD}", "database.sslmode": "${env:EBB_CDC_SSLMODE}",
 
-		// The migrations create both, the publication first.
+		// The migrations create the publication and then the slot.
 		"plugin.name": "pgoutput", "slot.name": c.Slot, "slot.drop.on.stop": "false", "slot.failover": "true",
 		"publication.name": c.Publication, "publication.autocreate.mode": "disabled", "publish.via.partition.root": "true",
 		// After a crash the server keeps the dead reader's session for up to wal_sender_timeout.
@@ -146,14 +151,15 @@ func (c Config) source() map[string]string {
 		"message.prefix.exclude.list": regexp.QuoteMeta(heartbeatPrefix),
 		"status.update.interval.ms":   "10000",
 
-		// Every event waits for the interval twice: the default of 500 ms would delay every order by half a second.
+		// Each event waits on the poll interval twice, so the default of 500 ms would add half a
+		// second of latency to every order.
 		"poll.interval.ms": "10", "max.batch.size": "2048", "max.queue.size": "8192", "max.queue.size.in.bytes": "134217728",
 		"errors.max.retries": "-1", "retriable.restart.connector.wait.ms": "2000",
 		"errors.tolerance": "none", "errors.log.enable": "true", "errors.log.include.messages": "false",
 	}
 }
 
-// router returns the options for the format of records.
+// router returns the options that control the record format.
 func (c Config) router() map[string]string {
 	return map[string]string{
 		"transforms": "outbox", "predicates": "isOutbox",
@@ -162,7 +168,7 @@ func (c Config) router() map[string]string {
 		"transforms.outbox.route.topic.replacement": schemas.TopicPrefix + "${routedByValue}",
 		"transforms.outbox.table.fields.additional.placement": "type:header:" + schemas.HeaderEventType + ",version:header:" + schemas.HeaderAggregateVersion +
 			",schema_version:header:" + schemas.HeaderSchemaVersion + ",traceparent:header",
-		// An outbox need not have these columns.
+		// These columns are optional.
 		"transforms.outbox.table.field.additional.missing": "ignore",
 		"transforms.outbox.table.op.invalid.behavior":      "warn",
 		"predicates.isOutbox.type":                         "org.apache.kafka.connect.transforms.predicates.TopicNameMatches",
@@ -170,7 +176,7 @@ func (c Config) router() map[string]string {
 
 		"key.converter":   "org.apache.kafka.connect.storage.StringConverter",
 		"value.converter": "io.debezium.converters.BinaryDataConverter",
-		// For text payloads, which pass as they are too, and for heartbeats.
+		// Used for heartbeats and for text payloads, which also pass through unchanged.
 		"value.converter.delegate.converter.type": "org.apache.kafka.connect.storage.StringConverter",
 		"header.converter":                        "org.apache.kafka.connect.storage.SimpleHeaderConverter",
 	}
@@ -183,7 +189,7 @@ func (c Config) producer() map[string]string {
 		"producer.override.max.in.flight.requests.per.connection": "1",
 		"producer.override.compression.type":                      "lz4", "producer.override.linger.ms": "2",
 		"producer.override.batch.size": "131072", "producer.override.max.request.size": "4194304",
-		// -1: the broker's default, which is one copy on one broker and three on three.
+		// -1 selects the broker default: one replica with one broker, three with three.
 		"topic.creation.default.replication.factor":   "-1",
 		"topic.creation.default.partitions":           "12",
 		"topic.creation.default.cleanup.policy":       "delete",

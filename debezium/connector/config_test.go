@@ -15,7 +15,7 @@ var update = flag.Bool("update", false, "write debezium/connector.json")
 
 const file = "../connector.json"
 
-// TestTheFileIsTheRenderedOne keeps debezium/connector.json equal to what `ebb connector apply` sends.
+// debezium/connector.json must match what `ebb connector apply` sends.
 func TestTheFileIsTheRenderedOne(t *testing.T) {
 	t.Parallel()
 	want, err := connector.Config{}.Document()
@@ -28,7 +28,7 @@ func TestTheFileIsTheRenderedOne(t *testing.T) {
 	require.Equal(t, string(want), string(have), "go test ./debezium/connector -run File -update writes it")
 }
 
-// TestThePredicateKnowsTheOutboxesOnly: heartbeats must not reach the router, and no outbox may be missed.
+// The router must receive the records of every outbox, but no heartbeats.
 func TestThePredicateKnowsTheOutboxesOnly(t *testing.T) {
 	t.Parallel()
 	config, err := connector.Config{Prefix: "shop", Tables: []string{"a.outbox", "b.out_box"}}.Render()

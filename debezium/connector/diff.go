@@ -6,14 +6,16 @@ import (
 	"slices"
 )
 
-// Change is an option that differs. Before is empty for a new option, After for a removed one.
+// Change describes a changed option. Before is empty if the option was added, and After is empty if
+// it was removed.
 type Change struct {
 	Key    string `json:"key"`
 	Before string `json:"before,omitempty"`
 	After  string `json:"after,omitempty"`
 }
 
-// Diff returns what an update changes, by key. Values of secrets are masked unless they are references.
+// Diff returns the changes from before to after, sorted by key. Secrets are masked unless they are
+// references.
 func Diff(before, after map[string]string) []Change {
 	keys := maps.Clone(after)
 	maps.Copy(keys, before)
@@ -21,7 +23,7 @@ func Diff(before, after map[string]string) []Change {
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		was, had := before[key]
 		is, has := after[key]
-		if key == "name" || (had == has && was == is) { // Connect adds the name by itself
+		if key == "name" || (had == has && was == is) { // Connect adds the name automatically
 			continue
 		}
 		out = append(out, Change{Key: key, Before: mask(key, was), After: mask(key, is)})
@@ -31,10 +33,10 @@ func Diff(before, after map[string]string) []Change {
 
 var secretKey = regexp.MustCompile(`(?i)(password|passphrase|secret|token|credential|jaas|private|\.key$|keystore|basic\.auth|user\.info)`)
 
-// secret reports whether an option of this name may hold a secret.
+// secret reports whether the named option may hold a secret.
 func secret(key string) bool { return secretKey.MatchString(key) }
 
-// masked replaces a secret that is written out, which everybody who can ask Connect reads.
+// masked is the placeholder for a plaintext secret, which anyone with access to Connect can read.
 const masked = "***"
 
 func mask(key, value string) string {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// UnreachableError means that no worker answers at the address.
+// UnreachableError indicates that no worker responded at the URL.
 type UnreachableError struct {
 	URL string
 	Err error
@@ -17,7 +17,7 @@ func (e *UnreachableError) Error() string {
 
 func (e *UnreachableError) Unwrap() error { return e.Err }
 
-// APIError is a response other than a success.
+// APIError is an unsuccessful response from Kafka Connect.
 type APIError struct {
 	Op      string // method and path
 	Status  int
@@ -28,27 +28,27 @@ func (e *APIError) Error() string {
 	return fmt.Sprintf("Kafka Connect answered %d to %s: %s", e.Status, e.Op, e.Message)
 }
 
-// UnknownError means that there is no connector with this name.
+// UnknownError indicates that the named connector does not exist.
 type UnknownError struct{ Name string }
 
 func (e *UnknownError) Error() string {
 	return fmt.Sprintf("Kafka Connect has no connector %s; `ebb connector apply` makes it", e.Name)
 }
 
-// MissingPluginError means that the worker lacks the connector's plugin.
+// MissingPluginError indicates that the connector plugin is not installed on the worker.
 type MissingPluginError struct{ URL, Class string }
 
 func (e *MissingPluginError) Error() string {
 	return fmt.Sprintf("the worker at %s has no plugin %s: use an image with Debezium's PostgreSQL connector, or put it on plugin.path", e.URL, e.Class)
 }
 
-// Problem is an option that the worker refuses.
+// Problem is a validation error for a single option.
 type Problem struct {
 	Key     string `json:"key"`
 	Message string `json:"message"`
 }
 
-// InvalidError means that the worker refuses the configuration. Nothing was changed.
+// InvalidError indicates that the worker rejected the configuration. No changes were applied.
 type InvalidError struct{ Problems []Problem }
 
 func (e *InvalidError) Error() string {
@@ -59,7 +59,7 @@ func (e *InvalidError) Error() string {
 	return fmt.Sprintf("Kafka Connect finds %d problems, nothing was changed:%s", len(lines), strings.Join(lines, ""))
 }
 
-// FailedError means that the connector or one of its tasks has failed.
+// FailedError indicates that the connector or one of its tasks has failed.
 type FailedError struct {
 	Name  string
 	Cause string

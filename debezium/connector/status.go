@@ -5,7 +5,7 @@ import "strings"
 // State is the state of a connector or a task, as Connect reports it.
 type State string
 
-// States that matter here; there are other, temporary ones.
+// States used by this package. Connect also has other, transient states.
 const (
 	Running State = "RUNNING"
 	Failed  State = "FAILED"
@@ -33,10 +33,12 @@ type Status struct {
 	Tasks     []Task `json:"tasks"`
 }
 
-// Runs reports whether the connector and all tasks run. A connector without tasks has not started.
+// Runs reports whether the connector and all of its tasks are running. A connector with no tasks
+// has not started yet.
 func (s Status) Runs() bool { return s.Says() == Running }
 
-// Says returns the state of the first part that does not run, or RUNNING.
+// Says returns the first state other than RUNNING among the connector and its tasks, or RUNNING if
+// all are running.
 func (s Status) Says() State {
 	if s.Connector.State != Running {
 		return s.Connector.State
@@ -55,7 +57,7 @@ func (s Status) Says() State {
 // Halted reports whether the connector is paused or stopped.
 func (s Status) Halted() bool { return s.Connector.State == Paused || s.Connector.State == Stopped }
 
-// Failure returns the trace of the failed part. Empty: none has failed.
+// Failure returns the stack trace of the failed connector or task, or "" if nothing has failed.
 func (s Status) Failure() string {
 	parts := []Part{s.Connector}
 	for _, t := range s.Tasks {
@@ -72,8 +74,8 @@ func (s Status) Failure() string {
 	return ""
 }
 
-// SlotGone reports whether a task has failed because the slot does not have the WAL after the connector's offsets: it was dropped, or made
-// again.
+// SlotGone reports whether a task failed because the slot was dropped or recreated and no longer
+// has the WAL following the connector's offsets.
 func SlotGone(trace string) bool { return strings.Contains(trace, "no longer available on the server") }
 
 // Cause returns the innermost cause in a Java stack trace, without the stack frames.

@@ -15,8 +15,8 @@ import (
 // serves the cached status, but cannot apply changes until it is restarted.
 const restartAdvice = "if Kafka lost its data, restart the Kafka Connect workers; then run the same command again"
 
-// Stop stops the connector's tasks until Resume, and keeps its configuration and offsets. Unlike a paused connector, a
-// stopped one releases the slot.
+// Stop stops the connector's tasks until Resume, and keeps its configuration and offsets. Unlike a
+// paused connector, a stopped one releases the slot.
 func (c *Client) Stop(ctx context.Context, name string) error {
 	return c.connector(ctx, http.MethodPut, name, "/stop", nil)
 }
@@ -48,8 +48,8 @@ func (c *Client) DeleteOffsets(ctx context.Context, name string) error {
 	return c.connector(ctx, http.MethodDelete, name, "/offsets", nil)
 }
 
-// TakeOver stops the connector so that a relay can stream from its slot, and returns when it has stopped. It is
-// idempotent.
+// TakeOver stops the connector so that a relay can stream from its slot, and returns when it has
+// stopped. It is idempotent.
 func TakeOver(ctx context.Context, c *Client, name string) error {
 	if err := c.Stop(ctx, name); err != nil {
 		return fmt.Errorf("stop the connector: %w; %s", err, restartAdvice)
@@ -60,8 +60,8 @@ func TakeOver(ctx context.Context, c *Client, name string) error {
 	return c.await(ctx, name, func(s Status) bool { return s.Connector.State == Stopped && len(s.Tasks) == 0 })
 }
 
-// Forget stops the connector and deletes its offsets, so that it begins at the slot's position when it is resumed. It
-// is idempotent.
+// Forget stops the connector and deletes its offsets, so that it starts from the slot's position
+// when resumed. It is idempotent.
 func Forget(ctx context.Context, c *Client, name string) error {
 	if err := TakeOver(ctx, c, name); err != nil {
 		return err
@@ -72,9 +72,9 @@ func Forget(ctx context.Context, c *Client, name string) error {
 	return nil
 }
 
-// HandBack resumes the connector at the slot's position, where the relay stopped. It deletes the connector's own
-// offsets, which are outdated. The relay must have ended. HandBack is idempotent: a running connector keeps its
-// offsets.
+// HandBack deletes the connector's stale offsets and resumes it from the slot's position, where the
+// relay left off. The relay must have exited. HandBack is idempotent and does not delete the
+// offsets of a running connector.
 func HandBack(ctx context.Context, c *Client, name string) error {
 	if err := c.forgetStopped(ctx, name); err != nil {
 		return err
@@ -91,8 +91,9 @@ func HandBack(ctx context.Context, c *Client, name string) error {
 	return c.await(ctx, name, Status.Runs)
 }
 
-// forgetStopped deletes the offsets of the connector if it is stopped. Just after a resume Connect may still report it
-// as stopped but refuse the deletion; then forgetStopped reads the status again.
+// forgetStopped deletes the connector's offsets if it is stopped. Just after a resume, Connect may
+// still report the connector as stopped yet reject the deletion, in which case forgetStopped
+// rechecks the status.
 func (c *Client) forgetStopped(ctx context.Context, name string) error {
 	for {
 		s, err := c.Status(ctx, name)
@@ -114,7 +115,7 @@ func (c *Client) forgetStopped(ctx context.Context, name string) error {
 	}
 }
 
-// await polls the status until the condition holds or ctx ends.
+// await polls the status until the condition holds or ctx is canceled.
 func (c *Client) await(ctx context.Context, name string, is func(Status) bool) error {
 	for {
 		s, err := c.Status(ctx, name)

@@ -16,43 +16,46 @@ type Slot struct {
 // Known reports whether the slot could be read.
 func (s Slot) Known() bool { return s.Current > 0 }
 
-// LagBytes returns the size of the WAL after the confirmed position.
+// LagBytes returns the number of WAL bytes past the confirmed position.
 func (s Slot) LagBytes() uint64 { return s.Current - min(s.Confirmed, s.Current) }
 
-// Observation is the state of the connector and the slot at one time.
+// Observation is a snapshot of the connector and its slot.
 type Observation struct {
 	At     time.Time
 	Status Status
 	Slot   Slot
 }
 
-// Action is what to do about the connector.
+// Action is the watchdog's response to an observation.
 type Action int
 
-// The actions.
+// Watchdog actions.
 const (
 	Leave   Action = iota // do nothing
-	Wait                  // it has failed; restart it later
+	Wait                  // failed; restart after the backoff
 	Restart               // restart now
-	Hold                  // a restart does not help: an operator is needed
+	Hold                  // a restart will not help; requires operator action
 )
 
 func (a Action) String() string { return [...]string{"leave", "wait", "restart", "hold"}[a] }
 
-// Decision is an action with its reason, and for Hold with what to do.
+// Decision is an action and the reason for it. For Hold, the reason includes remediation steps.
 type Decision struct {
 	Action Action
 	Why    string
 }
 
-// Rules configure a Watchdog. Zero fields have defaults.
+// Rules configures a Watchdog. Zero fields use their defaults.
 type Rules struct {
-	// Backoff is the pause before the first restart; it doubles up to MaxBackoff. Zero: 5 seconds, 5 minutes.
+	// Backoff is the delay before the first restart. It doubles up to MaxBackoff. The defaults are
+	// 5 seconds and 5 minutes.
 	Backoff, MaxBackoff time.Duration
-	// FrozenAfter is how long a slot with WAL to read may not move while the connector is RUNNING. It must be above
-	// heartbeat plus offset.flush.interval.ms, and above the time of the longest transaction. Zero: 2 minutes.
+	// FrozenAfter is how long the slot of a RUNNING connector may stall with WAL pending. It must
+	// exceed both the heartbeat interval plus offset.flush.interval.ms and the duration of the
+	// longest transaction. Defaults to 2 minutes.
 	FrozenAfter time.Duration
-	// Poison is the number of identical failures at the same position after which the watchdog holds. Zero: 3.
+	// Poison is the number of identical failures at the same position after which the watchdog
+	// returns Hold. Defaults to 3.
 	Poison int
 }
 
@@ -72,32 +75,32 @@ func (r Rules) withDefaults() Rules {
 	return r
 }
 
-// Watchdog decides from successive observations. It makes no calls: the caller acts on the decision and reports a
-// restart with Restarted.
+// Watchdog decides when to restart the connector, based on successive observations. It performs no
+// I/O. The caller acts on each decision and reports restarts with Restarted.
 type Watchdog struct {
 	rules Rules
 
-	failing *failure // current failure; nil: none
-	last    failure  // the last one before a restart
-	// restarts since the slot last moved, for the backoff.
+	failing *failure // current failure, or nil
+	last    failure  // failure before the latest restart
+	// restarts counts restarts since the slot last advanced. It determines the backoff.
 	restarts int
 
 	confirmed uint64
-	movedAt   time.Time // when the slot last moved, had nothing to read, or was restarted
+	movedAt   time.Time // time of the last advance, caught-up observation or restart
 }
 
-// failure is a failure of the connector.
+// failure describes a connector failure.
 type failure struct {
-	what  string // the error without numbers
+	what  string // error text with numbers masked
 	at    uint64 // the slot's position
 	count int    // consecutive identical failures at the same position
 	since time.Time
 }
 
-// NewWatchdog returns a Watchdog without observations.
+// NewWatchdog returns a Watchdog that applies rules.
 func NewWatchdog(rules Rules) *Watchdog { return &Watchdog{rules: rules.withDefaults()} }
 
-// Observe records an observation and returns what to do.
+// Observe records an observation and returns the action to take.
 func (w *Watchdog) Observe(o Observation) Decision {
 	w.progress(o)
 	switch trace := o.Status.Failure(); {
@@ -118,7 +121,7 @@ func (w *Watchdog) Observe(o Observation) Decision {
 	return Decision{Leave, ""}
 }
 
-// Restarted records that the caller made the restart that Observe returned.
+// Restarted records that the caller performed the restart requested by Observe.
 func (w *Watchdog) Restarted(at time.Time) {
 	if w.failing != nil {
 		w.last, w.failing = *w.failing, nil
@@ -127,7 +130,7 @@ func (w *Watchdog) Restarted(at time.Time) {
 	w.movedAt = at
 }
 
-// progress records when the slot last moved. A slot with nothing to read counts as moving.
+// progress records when the slot last advanced. A slot that is caught up counts as advancing.
 func (w *Watchdog) progress(o Observation) {
 	switch {
 	case !o.Slot.Known():
@@ -143,7 +146,8 @@ func (w *Watchdog) progress(o Observation) {
 
 func (w *Watchdog) failed(o Observation, trace string) Decision {
 	cause := Cause(trace)
-	// Without a position, or during an outage of the database, a repeated failure does not mean a poison event.
+	// Repeated failures do not indicate a poison event if the position is unknown or the database
+	// is down.
 	if !o.Slot.Known() || outage.MatchString(trace) {
 		w.note(o, "outage")
 		w.failing.count = 0
@@ -165,7 +169,7 @@ func (w *Watchdog) frozen(o Observation) Decision {
 		return Decision{Hold, why + fmt.Sprintf(", after %d restarts: check the worker's log for a topic that is missing or refuses records, "+
 			"and at Kafka's health; then `ebb connector restart`", w.failing.count-1)}
 	}
-	return Decision{Restart, why} // the wait is over already
+	return Decision{Restart, why} // no backoff; FrozenAfter has already elapsed
 }
 
 // note records a failure, unless it is the current one.
@@ -182,7 +186,7 @@ func (w *Watchdog) note(o Observation, what string) {
 	w.failing = &failure{what: what, at: at, count: count, since: o.At}
 }
 
-// soon returns Restart when the backoff is over, and Wait before.
+// soon returns Restart if the backoff has elapsed, and Wait otherwise.
 func (w *Watchdog) soon(o Observation, cause string) Decision {
 	pause := w.rules.Backoff
 	for range w.restarts {
@@ -196,14 +200,15 @@ func (w *Watchdog) soon(o Observation, cause string) Decision {
 	return Decision{Restart, "it has failed: " + cause}
 }
 
-// number matches what differs between identical failures: ports, process ids, times.
+// number matches the parts that vary between otherwise identical failures, such as ports, PIDs and
+// timestamps.
 var number = regexp.MustCompile(`[0-9]+`)
 
-// outage matches errors that end when the database is available again, or when it has detected that the old reader is
-// dead.
+// outage matches transient errors that clear once the database recovers or detects that the
+// previous reader is dead.
 var outage = regexp.MustCompile(`(?i)(connection refused|connection attempt failed|connection to .* refused|connection reset|UnknownHostException|` +
 	`SocketTimeoutException|is active for PID|the database system is (starting up|shutting down|in recovery)|terminating connection|` +
 	`remaining connection slots|too many (clients|connections))`)
 
-// LSN formats a position as PostgreSQL does.
+// LSN formats a WAL position in PostgreSQL notation.
 func LSN(n uint64) string { return fmt.Sprintf("%X/%X", n>>32, n&0xffffffff) }

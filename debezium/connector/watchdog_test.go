@@ -10,12 +10,13 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 )
 
-// A step of a scenario: an observation and the expected decision. Every requested restart is made.
+// step is one observation in a scenario, with the expected decision. Scenarios perform every
+// requested restart.
 type step struct {
-	after time.Duration // since the step before
+	after time.Duration // time since the previous step
 	state connector.State
 	trace string
-	at    uint64 // the slot; 0: it cannot be read
+	at    uint64 // slot position, or 0 if unreadable
 	end   uint64
 	lost  bool
 	want  connector.Action

@@ -21,48 +21,52 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// CanaryAggregate is the aggregate type of canary events. Their topic is CanaryTopic, which nothing else reads.
+// CanaryAggregate is the aggregate type of canary events. They are published to CanaryTopic, which
+// has no other consumers.
 const (
 	CanaryAggregate = "canary"
 	CanaryTopic     = schemas.TopicPrefix + CanaryAggregate
 	canaryType      = "Canary"
 )
 
-// CanaryConfig configures a Canary. All fields but KafkaOptions, Every and Late are required.
+// CanaryConfig configures a Canary. All fields except KafkaOptions, Every and Late are required.
 type CanaryConfig struct {
 	Pool *pgxpool.Pool
 	// Table is the outbox for canary events.
 	Table outbox.Table
 	// Brokers are the seed brokers. The topic must exist.
 	Brokers []string
-	// KafkaOptions are added to the client: TLS, SASL.
+	// KafkaOptions are additional client options, such as TLS and SASL.
 	KafkaOptions []kgo.Opt
-	// Every is the interval between events. Zero: 10 seconds.
+	// Every is the interval between events. Defaults to 10 seconds.
 	Every time.Duration
-	// Late is how long an event may take before that is a problem. Zero: 1 minute.
+	// Late is how long an event may be in flight before the canary is unhealthy. Defaults to 1
+	// minute.
 	Late       time.Duration
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 }
 
-// Canary sends events from an outbox to Kafka and measures how long they take. Create it with NewCanary.
+// Canary writes test events to an outbox and measures their latency to Kafka. Use NewCanary to
+// create one.
 type Canary struct {
 	cfg    CanaryConfig
 	client *kgo.Client
-	// key identifies this process: records of others are skipped.
+	// key identifies this process. Records with other keys are ignored.
 	key string
 
 	latency prometheus.Histogram
 
 	mu      sync.Mutex
-	sent    map[string]time.Time // events that have not arrived, by id
-	problem error                // of the last one that has
+	sent    map[string]time.Time // in-flight events by ID
+	problem error                // validation error of the last event received
 }
 
 // NewCanary creates the client and registers the metrics.
 func NewCanary(cfg CanaryConfig) (*Canary, error) {
 	cfg.Every, cfg.Late = cmp.Or(cfg.Every, 10*time.Second), cmp.Or(cfg.Late, time.Minute)
-	// From the start of the topic, which is short: the end may be behind the first event by the time that the broker is asked for it.
+	// Consume from the start of the topic, which is small. By the time the client fetched the end
+	// offset, it could already be past the first event.
 	client, err := kafkaclient.New(cfg.Brokers, cfg.KafkaOptions,
 		kgo.ConsumeTopics(CanaryTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 	)
@@ -78,7 +82,7 @@ func NewCanary(cfg CanaryConfig) (*Canary, error) {
 	return c, nil
 }
 
-// Run sends and receives until ctx ends.
+// Run sends and receives canary events until ctx is canceled.
 func (c *Canary) Run(ctx context.Context) error {
 	defer c.client.Close()
 	var receiving sync.WaitGroup
@@ -94,7 +98,7 @@ func (c *Canary) Run(ctx context.Context) error {
 	}
 }
 
-// Healthy returns an error if events do not arrive or arrive changed.
+// Healthy returns an error if events are overdue or were altered in transit.
 func (c *Canary) Healthy() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -104,7 +108,7 @@ func (c *Canary) Healthy() error {
 	return c.problem
 }
 
-// oldest returns the age of the oldest event that has not arrived.
+// oldest returns the age of the oldest in-flight event.
 func (c *Canary) oldest() (age time.Duration) {
 	for _, at := range c.sent {
 		age = max(age, time.Since(at))
@@ -112,10 +116,11 @@ func (c *Canary) oldest() (age time.Duration) {
 	return age
 }
 
-// payload returns bytes that a text converter would change.
+// payload returns bytes that a text converter would corrupt.
 func payload() []byte { return []byte{0x00, 0x01, 0xfe, 0xff, '"', '{'} }
 
-// send commits an event. It records it before the commit, since the event may arrive before the commit returns.
+// send commits an event. It marks the event as in flight first, because the record may arrive
+// before the commit returns.
 func (c *Canary) send(ctx context.Context) error {
 	var id string
 	err := pgx.BeginFunc(ctx, c.cfg.Pool, func(tx pgx.Tx) error {
@@ -162,13 +167,14 @@ func (c *Canary) arrived(ctx context.Context, r *kgo.Record) {
 	if c.problem = problem; problem != nil {
 		c.cfg.Logger.ErrorContext(ctx, "canary: arrived changed", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "error", problem)
 	}
-	if at, known := c.sent[id]; known { // else a duplicate
+	if at, known := c.sent[id]; known { // otherwise a duplicate
 		delete(c.sent, id)
 		c.latency.Observe(time.Since(at).Seconds())
 	}
 }
 
-// inspect returns the id in a canary record, and how the record differs from what is expected.
+// inspect returns the ID of a canary record, and an error if its headers or value are not as
+// expected.
 func inspect(r *kgo.Record) (id string, err error) {
 	have := map[string]string{}
 	for _, h := range r.Headers {

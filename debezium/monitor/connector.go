@@ -14,17 +14,19 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// ConnectorConfig configures a Connector. All fields are required; zero fields of Rules have defaults.
+// ConnectorConfig configures a Connector. All fields are required, but zero fields in Rules use
+// their defaults.
 type ConnectorConfig struct {
 	Client     *connector.Client
 	Pool       Querier
-	Name, Slot string // of the connector, and the slot that it reads
+	Name, Slot string // connector name and its replication slot
 	Rules      connector.Rules
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 }
 
-// Connector watches Debezium's connector, and restarts it when a connector.Watchdog says so. Create it with NewConnector.
+// Connector monitors the Debezium connector and restarts it as directed by a connector.Watchdog.
+// Use NewConnector to create one.
 type Connector struct {
 	cfg      ConnectorConfig
 	dog      *connector.Watchdog
@@ -35,7 +37,7 @@ type Connector struct {
 	err  error
 }
 
-// NewConnector registers the metrics; it does not connect.
+// NewConnector returns a Connector and registers its metrics. It does not connect.
 func NewConnector(cfg ConnectorConfig) *Connector {
 	w := &Connector{
 		cfg: cfg, dog: connector.NewWatchdog(cfg.Rules), err: errors.New("the connector was not checked yet"),
@@ -45,7 +47,7 @@ func NewConnector(cfg ConnectorConfig) *Connector {
 	return w
 }
 
-// Run watches until ctx ends.
+// Run monitors the connector until ctx is canceled.
 func (w *Connector) Run(ctx context.Context) error {
 	for {
 		w.check(ctx)
@@ -55,16 +57,17 @@ func (w *Connector) Run(ctx context.Context) error {
 	}
 }
 
-// Healthy returns why the connector does not run or makes no progress, and what to do if a restart does not help.
+// Healthy returns an error if the connector is stalled or not running. If a restart will not help,
+// the error includes remediation steps.
 func (w *Connector) Healthy() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.err
 }
 
-// check checks the connector once, acts, and logs what has changed.
+// check runs act once and logs any change in state.
 func (w *Connector) check(ctx context.Context) {
-	bounded, cancel := context.WithTimeout(ctx, 30*time.Second) // a worker without Kafka may not answer
+	bounded, cancel := context.WithTimeout(ctx, 30*time.Second) // a worker that cannot reach Kafka may hang
 	defer cancel()
 	action, err := w.act(bounded)
 	if ctx.Err() != nil {
@@ -85,14 +88,15 @@ func (w *Connector) check(ctx context.Context) {
 	w.last, w.err = action, err
 }
 
-// act checks the connector once and does what the watchdog decides. It returns the problem as an error.
+// act observes the connector once and applies the watchdog's decision. It returns an error if the
+// connector is unhealthy.
 func (w *Connector) act(ctx context.Context) (connector.Action, error) {
 	status, err := w.cfg.Client.Status(ctx, w.cfg.Name)
 	if err != nil {
 		return connector.Leave, err
 	}
 	o := connector.Observation{At: time.Now(), Status: status}
-	if s, err := Read(ctx, w.cfg.Pool, w.cfg.Slot); err == nil { // else Monitor reports it
+	if s, err := Read(ctx, w.cfg.Pool, w.cfg.Slot); err == nil { // Monitor reports read errors
 		o.Slot = connector.Slot{Confirmed: s.Confirmed, Current: s.Current, Lost: s.Lost()}
 	}
 	d := w.dog.Observe(o)

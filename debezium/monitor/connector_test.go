@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A real slot, and a task that fails repeatedly at the same position; then the cause is fixed.
+// With a real slot, a task fails repeatedly at the same position until the cause is fixed.
 func TestAConnectorThatFailsIsRestartedUntilThatIsUseless(t *testing.T) {
 	t.Parallel()
 	pool, slot := testkit.Pool(t, testkit.DB(t)), testkit.Name(t, "slot")

@@ -1,14 +1,18 @@
-// Package monitor watches the replication slot, whatever reads it, and Debezium's connector: a connector's state does not show progress,
-// and a slot that does not move fills the database's disk.
+// Package monitor monitors the Debezium connector and the replication slot, regardless of which
+// process reads it. The slot needs its own monitoring because a connector's state does not indicate
+// progress, and a stalled slot fills the database's disk.
 //
-// [Read] queries the server, and [FindProblems] reports what is wrong and what to do about it; `ebb doctor` uses both. [Monitor] does so
-// periodically, exports metrics, and logs a problem when it begins and when it ends. [Connector] restarts a connector that has failed or is stuck.
+// [Read] queries the slot, and [FindProblems] returns its problems with suggested fixes; `ebb
+// doctor` uses both. [Monitor] runs them periodically, exports metrics, and logs when a problem
+// appears or is resolved. [Connector] restarts a failed or stalled connector.
 //
-// [Canary] sends a test event from an outbox to Kafka every few seconds and measures how long it takes. It detects what no state shows: a
-// task that runs and does nothing, headers changed by an upgrade, bytes changed by a converter.
+// [Canary] sends a test event from an outbox to Kafka every few seconds and measures its latency.
+// It detects failures that status checks miss, such as a running task that makes no progress,
+// headers changed by an upgrade, or payloads altered by a converter.
 //
-// # Failure behaviour
+// # Error handling
 //
-// An unreachable database or Kafka is a problem like any other: it is logged once, reported by Healthy, and tried again. Run ends only with
-// its context.
+// If the database or Kafka is unreachable, the error is handled like any other problem: it is
+// logged once and reported by Healthy, and the check is retried. Run returns only when its context
+// is canceled.
 package monitor

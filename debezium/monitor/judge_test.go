@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fine is a slot without problems.
+// fine returns a healthy slot.
 func fine() Slot {
 	return Slot{Name: "s", Exists: true, Plugin: "pgoutput", Database: "d", SameDatabase: true, Status: "reserved", ActivePID: 7, Confirmed: 100 << 30, Current: 100<<30 + 512}
 }
@@ -77,13 +77,14 @@ func TestMotionIsWhatTakesTwoLooks(t *testing.T) {
 	require.Zero(t, m.observe(s, at).Stalled, "there is nothing to confirm")
 }
 
-// The time until the slot is lost follows from the growth of its lag. A reader that keeps up is no problem, however much WAL is written.
+// Time to loss is derived from lag growth, so a reader that keeps up is healthy regardless of WAL
+// volume.
 func TestOnlyALagThatGrowsLosesTheSlot(t *testing.T) {
 	t.Parallel()
 	const mib = 1 << 20
 	for name, test := range map[string]struct {
 		reader bool
-		keeps  func(second uint64) uint64 // bytes of WAL that are kept for the slot; the server writes 1 MiB per second
+		keeps  func(second uint64) uint64 // retained WAL bytes; the server writes 1 MiB/s
 		want   float64                    // seconds until 1 GiB is used; 0 for never
 	}{
 		"the slot has no reader":  {false, func(n uint64) uint64 { return n * mib }, 1024},

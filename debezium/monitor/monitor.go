@@ -15,17 +15,17 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// Config of a Monitor. All fields but Every are required.
+// Config configures a Monitor. All fields except Every are required.
 type Config struct {
 	Pool Querier
 	Slot string
-	// Every is the interval between queries. Zero: 10 seconds.
+	// Every is the polling interval. Defaults to 10 seconds.
 	Every      time.Duration
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 }
 
-// Monitor watches one slot. Create it with New.
+// Monitor monitors a single replication slot. Use New to create one.
 type Monitor struct {
 	cfg     Config
 	tracker progressTracker
@@ -35,10 +35,10 @@ type Monitor struct {
 
 	mu       sync.Mutex
 	problems []Problem
-	err      error // of the last query
+	err      error // error from the last query
 }
 
-// New registers the metrics; it does not connect.
+// New returns a Monitor and registers its metrics. It does not connect.
 func New(cfg Config) *Monitor {
 	if cfg.Every == 0 {
 		cfg.Every = 10 * time.Second
@@ -56,7 +56,7 @@ func gauge(r prometheus.Registerer, name, help string) prometheus.Gauge {
 	return g
 }
 
-// Run watches until ctx ends.
+// Run polls the slot until ctx is canceled.
 func (w *Monitor) Run(ctx context.Context) error {
 	for {
 		w.check(ctx)
@@ -66,7 +66,7 @@ func (w *Monitor) Run(ctx context.Context) error {
 	}
 }
 
-// Healthy returns nil while the slot exists and can be read, and otherwise the fatal problem.
+// Healthy returns an error if the slot cannot be queried or has a fatal problem.
 func (w *Monitor) Healthy() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -82,7 +82,7 @@ func (w *Monitor) Healthy() error {
 }
 
 func (w *Monitor) check(ctx context.Context) {
-	// A server that does not answer must not block the monitor.
+	// An unresponsive server must not block the monitor.
 	bounded, cancel := context.WithTimeout(ctx, max(w.cfg.Every, 5*time.Second))
 	defer cancel()
 	s, err := Read(bounded, w.cfg.Pool, w.cfg.Slot)
@@ -93,14 +93,15 @@ func (w *Monitor) check(ctx context.Context) {
 		w.measure(s, p)
 		problems = FindProblems(s, p)
 		if p.Idle < w.cfg.Every/2 {
-			// The reader may be starting or reconnecting: it is missing only if the next query finds none either.
+			// The reader may be starting or reconnecting, so report it as missing only if the slot
+			// is still inactive at the next poll.
 			problems = slices.DeleteFunc(problems, func(p Problem) bool { return p.ID == Inactive })
 		}
 	}
 	w.report(ctx, problems, err)
 }
 
-// report stores the result of a query, and logs problems that have begun or ended.
+// report stores the result of a poll and logs new and resolved problems.
 func (w *Monitor) report(ctx context.Context, problems []Problem, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -52,7 +52,8 @@ func TestReadTellsWhatTheServerSays(t *testing.T) {
 	require.Equal(t, monitor.Foreign, monitor.FindProblems(elsewhere, monitor.Progress{})[0].ID)
 }
 
-// The test reaches the server's limit of retained WAL, so it has its own server: no other test's slot is lost.
+// This test exceeds the WAL retention limit, so it uses a dedicated server to avoid invalidating
+// other tests' slots.
 func TestASlotThatTheServerHasGivenUpIsLost(t *testing.T) {
 	t.Parallel()
 	server, err := pgserver.Start(t.Context(), pgserver.Config{
@@ -76,7 +77,7 @@ func TestASlotThatTheServerHasGivenUpIsLost(t *testing.T) {
 	require.Equal(t, monitor.Lost, monitor.FindProblems(s, monitor.Progress{})[0].ID)
 }
 
-// path is an outbox, its slot and a relay to a broker.
+// path is a test pipeline consisting of an outbox, its slot, a relay and a broker.
 type path struct {
 	pool    *pgxpool.Pool
 	brokers []string
@@ -98,7 +99,7 @@ func newPath(t *testing.T) path {
 	return p
 }
 
-// start runs something until the test ends.
+// start calls run in the background and cancels it when the test finishes.
 func start(t *testing.T, run func(ctx context.Context) error) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
@@ -136,7 +137,7 @@ func TestCanaryGoesThroughTheWholePath(t *testing.T) {
 	testkit.Eventually(t, func() (bool, string) { return c.Healthy() == nil, "no canary has arrived" })
 }
 
-// An event that is in Kafka before the canary can read counts as arrived.
+// The canary receives an event that reached Kafka before its consumer connected.
 func TestCanaryReadsItsFirstEvent(t *testing.T) {
 	t.Parallel()
 	p := newPath(t)
@@ -161,7 +162,7 @@ func TestCanaryReadsItsFirstEvent(t *testing.T) {
 	testkit.Eventually(t, func() (bool, string) { return c.Healthy() == nil, fmt.Sprint(c.Healthy()) })
 }
 
-// A converter that changes bytes or headers is detected.
+// The canary detects a converter that alters payloads or headers.
 func TestCanaryNoticesWhatIsChangedOnTheWay(t *testing.T) {
 	t.Parallel()
 	p := newPath(t)
@@ -182,8 +183,8 @@ func TestCanaryNoticesWhatIsChangedOnTheWay(t *testing.T) {
 	})
 }
 
-// The relay of `ebb up` starts shortly after the monitor: a reader is missing only if a later query does not find it
-// either.
+// `ebb up` starts the relay shortly after the monitor, so a reader is reported as missing only if
+// it is still absent at a later poll.
 func TestAReaderThatStartsIsNotMissing(t *testing.T) {
 	t.Parallel()
 	pool, name := testkit.Pool(t, testkit.DB(t)), testkit.Name(t, "slot")

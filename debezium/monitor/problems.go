@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// Limits, beyond which there is a problem.
+// Thresholds for reporting a problem.
 const (
-	maxBehind      = 1 << 30          // bytes of WAL that are not confirmed
-	maxStalled     = 5 * time.Minute  // without progress while there is WAL to read
-	minTimeToLoss  = time.Hour        // at the rate at which the lag grows
-	maxTransaction = 30 * time.Minute // the slot cannot pass an open transaction that has written
+	maxBehind      = 1 << 30          // unconfirmed WAL bytes
+	maxStalled     = 5 * time.Minute  // time without progress while WAL is pending
+	minTimeToLoss  = time.Hour        // at the current rate of lag growth
+	maxTransaction = 30 * time.Minute // an open write transaction holds back the slot
 )
 
-// Problem is a problem of the slot that should be fixed.
+// Problem describes a slot problem and how to fix it.
 type Problem struct {
 	ID string
 	// Fatal means that events are lost or cannot be streamed. Other problems may become fatal.
@@ -22,7 +22,7 @@ type Problem struct {
 	Fix   string
 }
 
-// The problems.
+// Problem IDs.
 const (
 	Missing     = "slot.missing"
 	Foreign     = "slot.foreign"
@@ -34,7 +34,7 @@ const (
 	Transaction = "slot.transaction"
 )
 
-// FindProblems returns the problems of the slot, nil if there are none.
+// FindProblems returns the slot's problems, or nil if it is healthy.
 func FindProblems(s Slot, m Progress) []Problem {
 	switch {
 	case !s.Exists:
@@ -66,7 +66,8 @@ func FindProblems(s Slot, m Progress) []Problem {
 	return out
 }
 
-// unsafe reports whether the slot will be lost soon: its lag grows too fast, or has used more than half of max_slot_wal_keep_size.
+// unsafe reports whether the slot is at risk of being lost, because its lag is growing too fast or
+// exceeds half of max_slot_wal_keep_size.
 func unsafe(s Slot, m Progress) bool {
 	return s.Status == "unreserved" || m.TimeToLoss > 0 && m.TimeToLoss < minTimeToLoss || s.Safe != nil && int64(s.Behind()) > *s.Safe
 }
@@ -88,7 +89,7 @@ func reason(s Slot) string {
 	return "wal_status " + s.Status
 }
 
-// size formats a number of bytes with a unit.
+// size formats a byte count in human-readable units.
 func size(n uint64) string {
 	units := []string{"bytes", "KiB", "MiB", "GiB", "TiB"}
 	v, i := float64(n), 0

@@ -2,34 +2,36 @@ package monitor
 
 import "time"
 
-// Progress holds what is computed from successive queries.
+// Progress holds values derived from successive polls of a slot.
 type Progress struct {
-	// Stalled is how long the confirmed position has not moved while there was WAL after it.
+	// Stalled is how long the confirmed position has been unchanged with WAL pending.
 	Stalled time.Duration
 	// Idle is how long the slot has had no reader.
 	Idle time.Duration
-	// TimeToLoss is the time until the slot is lost if its lag keeps growing at this rate. Zero: no loss expected.
+	// TimeToLoss is the time until the slot is lost at the current rate of lag growth, or zero if
+	// no loss is expected.
 	TimeToLoss time.Duration
 }
 
-// progressTracker compares successive queries of a slot.
+// progressTracker computes Progress from successive polls of a slot.
 type progressTracker struct {
 	confirmed uint64
-	moved     time.Time // when the slot last moved, or had nothing to read
+	moved     time.Time // when the slot last advanced or was caught up
 	read      time.Time // when the slot last had a reader, or was first seen
-	samples   []sample  // of the last window, the oldest first
+	samples   []sample  // samples in the current window, oldest first
 }
 
-// sample is how much WAL there was, and how much of it was kept for the slot.
+// sample records the WAL position and the amount of WAL retained for the slot at a point in time.
 type sample struct {
 	at                time.Time
 	current, retained uint64
 }
 
-// window is the time over which the growth of the lag is measured: the position of a slot that is read moves only every 15 seconds or so.
+// window is the period over which lag growth is measured. It allows for an active slot advancing
+// only about every 15 seconds.
 const window = 2 * time.Minute
 
-// observe compares the slot with earlier queries.
+// observe records a sample and returns the slot's progress.
 func (m *progressTracker) observe(s Slot, now time.Time) Progress {
 	first := len(m.samples) == 0
 	if first || s.Confirmed != m.confirmed || s.Behind() == 0 {
@@ -45,8 +47,9 @@ func (m *progressTracker) observe(s Slot, now time.Time) Progress {
 	return Progress{Stalled: now.Sub(m.moved), Idle: now.Sub(m.read), TimeToLoss: m.timeToLoss(s)}
 }
 
-// timeToLoss returns the time until the slot is lost if its lag goes on growing as it did within the window. It is 0 if the lag does not grow,
-// or the reader has passed what was there when the window began.
+// timeToLoss estimates the time until the slot is lost by extrapolating lag growth over the window.
+// It returns 0 if the lag is not growing or the reader has passed the WAL position at the start of
+// the window.
 func (m *progressTracker) timeToLoss(s Slot) time.Duration {
 	from, to := m.samples[0], m.samples[len(m.samples)-1]
 	passed := to.at.Sub(from.at)

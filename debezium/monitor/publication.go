@@ -9,10 +9,11 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Publication is the ID of problems of the publication.
+// Publication is the ID of publication problems.
 const Publication = "publication"
 
-// PublicationProblems returns why rows of the tables, each as schema.table, are not streamed by the publication.
+// PublicationProblems returns the problems that prevent the named publication from streaming
+// tables, which are in schema.table form.
 func PublicationProblems(ctx context.Context, db Querier, name string, tables []string) ([]Problem, error) {
 	var right bool
 	var missing []string

@@ -16,27 +16,28 @@ type Slot struct {
 
 	Plugin       string
 	Database     string
-	SameDatabase bool // it belongs to the connected database
+	SameDatabase bool // slot belongs to the current database
 	Status       string
-	Reason       string // invalidation_reason, from PostgreSQL 17 on
-	ActivePID    int    // of the server process of its reader, 0 for none
+	Reason       string // invalidation_reason (PostgreSQL 17+)
+	ActivePID    int    // reader's backend PID, or 0 if none
 
 	Confirmed uint64 // confirmed_flush_lsn
 	Current   uint64 // end of the server's WAL
-	Retained  uint64 // bytes of WAL that the server keeps for the slot
-	// Safe is how many bytes may still be written before the slot is lost. Nil: there is no limit.
+	Retained  uint64 // WAL bytes retained for the slot
+	// Safe is the number of WAL bytes that can be written before the slot is lost, or nil if there
+	// is no limit.
 	Safe *int64
-	// Oldest is the age of the oldest transaction that has written: the slot cannot move past it.
+	// Oldest is the age of the oldest open write transaction, which the slot cannot advance past.
 	Oldest time.Duration
 }
 
 // Lost reports whether the server has removed WAL that the slot needs.
 func (s Slot) Lost() bool { return s.Exists && (s.Status == "lost" || s.Reason != "") }
 
-// Behind returns how many bytes of WAL are not confirmed.
+// Behind returns the number of unconfirmed WAL bytes.
 func (s Slot) Behind() uint64 { return s.Current - min(s.Confirmed, s.Current) }
 
-// String says whether the slot is read, and how far its reader is behind.
+// String returns a summary of the slot's activity and lag.
 func (s Slot) String() string {
 	switch {
 	case !s.Exists:
@@ -55,8 +56,8 @@ type Querier interface {
 // Read queries the state of a slot. A missing slot is not an error.
 func Read(ctx context.Context, db Querier, name string) (Slot, error) {
 	s := Slot{Name: name}
-	// In the JSON of a row, a column that this release of PostgreSQL lacks is null. Positions are read as 64-bit
-	// numbers, by their difference from 0/0.
+	// to_jsonb yields null for columns that this PostgreSQL version lacks. Subtracting 0/0 converts
+	// an LSN to a 64-bit integer.
 	var confirmed, current, retained, oldest int64
 	err := db.QueryRow(ctx, `
 		SELECT coalesce(plugin, ''), coalesce(database, ''), coalesce(database = current_database(), false), coalesce(wal_status, ''),

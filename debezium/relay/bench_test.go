@@ -14,8 +14,8 @@ const benchTable = `CREATE TABLE outbox (
 	payload bytea, version bigint NOT NULL DEFAULT 1, schema_version int NOT NULL DEFAULT 1, traceparent text,
 	created_at timestamptz NOT NULL DEFAULT now())`
 
-// BenchmarkDrain measures a backlog of rows of 500 bytes, 20 to a transaction, from the start of the relay to the last
-// acknowledgement.
+// BenchmarkDrain measures the time from relay startup to the last acknowledgment for a backlog of
+// 500-byte rows, 20 per transaction.
 func BenchmarkDrain(b *testing.B) {
 	env := setup(b, benchTable, map[string]int32{"outbox.event.order": 12})
 	for left := b.N; left > 0; left -= 20 {
@@ -24,7 +24,7 @@ func BenchmarkDrain(b *testing.B) {
 	}
 	acked := make(chan struct{})
 	left := b.N
-	env.cfg.OnRecord = func(time.Duration) { // called by one goroutine
+	env.cfg.OnRecord = func(time.Duration) { // called from a single goroutine
 		if left--; left == 0 {
 			close(acked)
 		}
@@ -38,7 +38,7 @@ func BenchmarkDrain(b *testing.B) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "rows/s")
 }
 
-// BenchmarkLatency measures one row at a time, from its commit to a consumer.
+// BenchmarkLatency measures commit-to-consumer latency, one row at a time.
 func BenchmarkLatency(b *testing.B) {
 	env := setup(b, benchTable, map[string]int32{"outbox.event.order": 1})
 	env.start(b)

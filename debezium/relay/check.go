@@ -7,11 +7,13 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Preflight returns the error with which Run would refuse to start now, if any. It changes nothing, and a relay may be
-// streaming meanwhile. Other errors mean that the check failed.
+// Preflight returns the refusal, if any, that would currently prevent Run from starting. Any other
+// error means that the check itself failed. Preflight is read-only and safe to call while a relay
+// is streaming.
 func Preflight(ctx context.Context, cfg Config) error {
 	return beside(ctx, cfg, func(cfg Config, conn *pgx.Conn, s *state) error {
-		// Read the state before the slot: a streaming relay updates it before the slot.
+		// Read the state topic before the slot, because a streaming relay updates them in that
+		// order.
 		stored, known, err := s.load(ctx, cfg.Slot)
 		if err != nil {
 			return err
@@ -24,16 +26,18 @@ func Preflight(ctx context.Context, cfg Config) error {
 			return err
 		}
 		if slot.holder != 0 {
-			// A reader is moving the slot, so the two positions, read at different times, cannot be compared.
+			// An active reader is advancing the slot, so positions read at different times are not
+			// comparable.
 			return nil
 		}
 		return judge(cfg, system, slot, stored, known)
 	})
 }
 
-// Accept stores the slot's current position in the state topic, so that the relay continues from it. Call it after a
-// restore, a failover or a new slot, once the outbox has been compared with Kafka and repaired; before that it would
-// hide lost events. It resolves the refusals SlotAhead, SystemChanged and SlotUnknown. No relay may be streaming from the slot.
+// Accept stores the slot's current position in the state topic so that the relay resumes from it,
+// clearing SlotAhead, SystemChanged and SlotUnknown. Call it after a restore, a failover or slot
+// recreation, but only once Kafka has been reconciled with the outbox; calling it earlier would
+// hide lost events. The slot must not be in use.
 func Accept(ctx context.Context, cfg Config) error {
 	return beside(ctx, cfg, func(cfg Config, conn *pgx.Conn, s *state) error {
 		system, slot, err := readSlot(ctx, conn, cfg.Slot)
@@ -50,7 +54,7 @@ func Accept(ctx context.Context, cfg Config) error {
 	})
 }
 
-// beside calls f with connections of its own, beside a relay.
+// beside calls f with dedicated connections, separate from those of any running relay.
 func beside(ctx context.Context, cfg Config, f func(cfg Config, conn *pgx.Conn, s *state) error) error {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {

@@ -13,10 +13,12 @@ import (
 	"github.com/ebbline/ebb/debezium/relay"
 )
 
-// childVariable makes the test binary a relay process: "DSN|slot|brokers".
+// childVariable is the environment variable that makes the test binary run as a relay. Its format
+// is "DSN|slot|brokers".
 const childVariable = "EBB_TEST_RELAY"
 
-// runChild runs a relay until the process is killed. Without childVariable it returns at once.
+// runChild runs a relay until the process is killed. It returns immediately if childVariable is
+// unset.
 func runChild() {
 	spec := os.Getenv(childVariable)
 	if spec == "" {

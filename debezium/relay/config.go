@@ -14,47 +14,57 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 )
 
-// DefaultStateTopic is the topic with the positions of slots.
+// DefaultStateTopic is the default topic for storing slot positions.
 const DefaultStateTopic = "ebb.relay.state"
 
 // Config configures a Relay. DSN and Brokers are required.
 type Config struct {
-	// DSN is the database of the slot. The connection must be direct: poolers do not support replication. The role needs REPLICATION.
+	// DSN is the connection string for the slot's database. The connection must be direct, because
+	// poolers do not support replication, and the role must have the REPLICATION attribute.
 	DSN string
-	// Slot to read. Empty: cdc.DefaultSlot.
+	// Slot is the replication slot to read. Defaults to cdc.DefaultSlot.
 	Slot string
-	// Publication to stream: all of its tables are outboxes. Empty: cdc.DefaultPublication.
+	// Publication is the publication to stream. All of its tables are treated as outboxes. Defaults
+	// to cdc.DefaultPublication.
 	Publication string
 
 	// Brokers are the seed brokers.
 	Brokers []string
-	// KafkaOptions are added to both clients: TLS, SASL, logging. Options that order or delivery depend on (idempotence, requests in
-	// flight, linger, partitioner) override them.
+	// KafkaOptions are additional options for both clients, such as TLS, SASL and logging. The
+	// relay overrides those that affect ordering or delivery (idempotence, in-flight requests,
+	// linger, partitioner).
 	KafkaOptions []kgo.Opt
-	// StateTopic is a compacted topic. It is created if it does not exist. Empty: DefaultStateTopic.
+	// StateTopic is the compacted topic that stores slot positions. It is created if it does not
+	// exist. Defaults to DefaultStateTopic.
 	StateTopic string
 
-	// StatusInterval is the interval at which progress is stored and confirmed to PostgreSQL. After a crash, the records of about one
-	// interval are sent again. Keep it well below wal_sender_timeout. Zero: 250 ms.
+	// StatusInterval is how often progress is stored and confirmed to PostgreSQL. About one
+	// interval's worth of records is resent after a crash. Keep it well below wal_sender_timeout.
+	// Defaults to 250 ms.
 	StatusInterval time.Duration
-	// Grace is how long a shutdown waits for Kafka to acknowledge sent records. Zero: 10 seconds.
+	// Grace is how long shutdown waits for Kafka to acknowledge in-flight records. Defaults to 10
+	// seconds.
 	Grace time.Duration
-	// MaxBufferedBytes bounds the unacknowledged records. Beyond it, reading from PostgreSQL waits. Zero: 64 MiB.
+	// MaxBufferedBytes limits the total size of unacknowledged records. Reading from PostgreSQL
+	// blocks at the limit. Defaults to 64 MiB.
 	MaxBufferedBytes int
-	// MaxRecordBytes bounds one record. The topics must allow it (max.message.bytes). Zero: 4 MiB.
+	// MaxRecordBytes is the maximum record size. The topics' max.message.bytes must allow for it.
+	// Defaults to 4 MiB.
 	MaxRecordBytes int32
 
-	// Admit is called before each stream and returns an error if the database is not the one that belongs to Kafka. If the error has a
-	// method Refused that returns true, Run ends; after any other error Admit is called again. Nil: no check.
+	// Admit, if set, is called before each stream and returns an error if the database is not the
+	// one paired with the Kafka cluster. Run exits if the error has a Refused method that returns
+	// true, and retries on any other error.
 	Admit func(ctx context.Context) error
-	// Logger. Nil: slog.Default.
+	// Logger defaults to slog.Default.
 	Logger *slog.Logger
-	// OnRecord is called when Kafka has acknowledged a record, with the time since its commit (the server's clock). It is called on the hot
-	// path and must not block. Nil: not called.
+	// OnRecord, if set, is called when Kafka acknowledges a record, with the time elapsed since the
+	// server's commit timestamp. It runs on the hot path and must not block.
 	OnRecord func(latency time.Duration)
 }
 
-// stallAfter is how long records may wait for Kafka, or the server may be silent, before Healthy returns an error.
+// stallAfter is how long records may wait for Kafka, or the server may be silent, before Healthy
+// returns an error.
 const stallAfter = time.Minute
 
 func (c Config) withDefaults() Config {

@@ -12,9 +12,10 @@ import (
 	"github.com/ebbline/ebb/internal/failpoint"
 )
 
-// confirm stores progress in Kafka every StatusInterval. It sends a status to PostgreSQL when Kafka has acknowledged that, when the
-// server requests a reply, and every StatusInterval. It never waits for Kafka: a server that receives nothing for wal_sender_timeout
-// ends the stream, even while Kafka is down.
+// confirm stores progress in Kafka every StatusInterval. It sends PostgreSQL a status update at the
+// same interval, whenever Kafka acknowledges a stored position, and whenever the server requests
+// one. It never blocks on Kafka, because the server closes a stream that is silent for
+// wal_sender_timeout, even during a Kafka outage.
 func (s *stream) confirm(ctx context.Context) error {
 	cfg := s.engine.relay.cfg
 	tick := time.NewTicker(cfg.StatusInterval)
@@ -38,15 +39,15 @@ func (s *stream) confirm(ctx context.Context) error {
 	}
 }
 
-// silence measures how long the server has sent nothing while the relay was reading.
+// silence tracks how long the relay has been waiting for a message from the server.
 type silence struct {
 	limit time.Duration
 	heard uint64
 	since time.Time
 }
 
-// listen requests a reply from a silent server after half the limit, and closes the connection after the whole limit: a dead
-// connection may give no error.
+// listen detects dead connections, which may never return an error. It requests a response once the
+// server has been silent for half the limit, and fails the connection at the full limit.
 func (s *stream) listen(q *silence) error {
 	heard := s.heard.Load()
 	if heard != q.heard || q.since.IsZero() || !s.reading.Load() {
@@ -62,7 +63,7 @@ func (s *stream) listen(q *silence) error {
 	return nil
 }
 
-// sendStatus sends the position in the state topic to the server, as the written, flushed and applied position.
+// sendStatus reports the stored position to the server as written, flushed and applied.
 func (s *stream) sendStatus(wantReply bool) error {
 	if err := failpoint.Hit("relay.before-confirm"); err != nil {
 		return err
@@ -72,7 +73,8 @@ func (s *stream) sendStatus(wantReply bool) error {
 	if err != nil {
 		return fmt.Errorf("confirm to PostgreSQL: %w", err)
 	}
-	// Write to the socket directly: the client library may be closing the connection for the reading goroutine.
+	// Write directly to the socket, because the client library may be closing the connection on
+	// behalf of the reader goroutine.
 	conn := s.conn.PgConn().Conn()
 	if err := conn.SetWriteDeadline(now.Add(stallAfter)); err != nil {
 		return fmt.Errorf("confirm to PostgreSQL: %w", err)
@@ -83,10 +85,10 @@ func (s *stream) sendStatus(wantReply bool) error {
 	return nil
 }
 
-// y2k is the epoch of PostgreSQL's timestamps.
+// y2k is the PostgreSQL timestamp epoch.
 var y2k = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
 
-// statusUpdate returns the message "Standby status update" of the streaming replication protocol.
+// statusUpdate encodes a streaming replication "Standby status update" message.
 func statusUpdate(position uint64, now time.Time, wantReply bool) ([]byte, error) {
 	data := []byte{pglogrepl.StandbyStatusUpdateByteID}
 	for range 3 { // written, flushed, applied
@@ -110,8 +112,9 @@ func (s *stream) report() {
 	e.relay.setProgress(p, e.tracker.position())
 }
 
-// drain finishes a shutdown: it waits up to Config.Grace for Kafka to acknowledge all records, and then stores and confirms the
-// position. Meanwhile the confirming goroutine keeps the connection alive; it also sends the last status.
+// drain completes a graceful shutdown. It waits up to Config.Grace for Kafka to acknowledge all
+// records and then stores the position. The confirm goroutine keeps the connection alive in the
+// meantime and sends the final status update.
 func (s *stream) drain() error {
 	e := s.engine
 	if err := e.events.Flush(e.life); err != nil {

@@ -9,11 +9,12 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// convertFunc converts the binary form of a column value into the bytes that Debezium's converters would write. It is
-// not called for NULL. It may return its argument.
+// convertFunc converts the binary form of a column value into the bytes that Debezium's converters
+// would write. It is not called for NULL. It may return its argument.
 type convertFunc func(value []byte) ([]byte, error)
 
-// textOf returns the conversion of a type to text, as in keys and headers, and nil if there is none.
+// textOf returns the function that converts a type to text for keys and headers, or nil if the type
+// is unsupported.
 func textOf(oid uint32) convertFunc {
 	switch oid {
 	case pgtype.TextOID, pgtype.VarcharOID, pgtype.BPCharOID, pgtype.JSONOID:
@@ -28,7 +29,8 @@ func textOf(oid uint32) convertFunc {
 	return nil
 }
 
-// payloadOf returns the conversion of a payload: bytes and text are sent as they are.
+// payloadOf returns the conversion function for a payload type. Bytes and text pass through
+// unchanged.
 func payloadOf(oid uint32) convertFunc {
 	if oid == pgtype.ByteaOID {
 		return raw
@@ -38,7 +40,7 @@ func payloadOf(oid uint32) convertFunc {
 
 func raw(v []byte) ([]byte, error) { return v, nil }
 
-// errFormat returns the error for a value that does not have its type's format. It never includes the value.
+// errFormat returns the error for a malformed value. The error never includes the value.
 func errFormat(kind string, value []byte) error {
 	return fmt.Errorf("%d bytes are not a %s in binary form", len(value), kind)
 }

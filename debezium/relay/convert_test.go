@@ -12,7 +12,7 @@ func TestConversionToText(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		oid  uint32
-		in   string // hexadecimal, as PostgreSQL sends it in binary
+		in   string // PostgreSQL binary format, hex-encoded
 		want string
 	}{
 		"uuid":                   {pgtype.UUIDOID, "4D47E19004024048BC2C89DD54343CDC", "4d47e190-0402-4048-bc2c-89dd54343cdc"},

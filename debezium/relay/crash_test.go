@@ -17,8 +17,9 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestG12KillLosesNothing kills the relay at every point where its state differs from that of Kafka or PostgreSQL,
-// while rows are written, and restarts it. Every committed row must arrive, in order per key, and copies must be equal.
+// TestG12_NoLossAfterKill kills and restarts the relay under write load, at every point where its
+// state differs from Kafka's or PostgreSQL's. Every committed row must arrive, in order per key,
+// and duplicates must be identical.
 func TestG12KillLosesNothing(t *testing.T) {
 	t.Parallel()
 	const topic = "outbox.event.o"
@@ -32,7 +33,7 @@ func TestG12KillLosesNothing(t *testing.T) {
 			rows := 0
 			var dead atomic.Bool
 			var writing sync.WaitGroup
-			writing.Go(func() { // until the relay has reached the failpoint, however slow it is
+			writing.Go(func() { // keep writing until the relay hits the failpoint
 				for ; !dead.Load(); rows += 100 {
 					b.write(t, rows, rows+100)
 				}
@@ -54,7 +55,7 @@ func TestG12KillLosesNothing(t *testing.T) {
 	}
 }
 
-// write inserts the rows with the numbers from … to-1, one to three a transaction, over seven keys.
+// write inserts the rows numbered [from, to) across seven keys, one to three per transaction.
 func (b *bundle) write(t *testing.T, from, to int) {
 	ctx := context.Background()
 	for i := from; i < to; {
@@ -63,14 +64,14 @@ func (b *bundle) write(t *testing.T, from, to int) {
 			SELECT lpad(i::text, 32, '0')::uuid, 'o', (i % 7)::text, 't', convert_to('payload ' || i, 'UTF8')
 			FROM generate_series($1::int, $2::int) i ORDER BY i`, i, i+n-1)
 		if err != nil {
-			t.Error(err) // not require: this is not the test's goroutine
+			t.Error(err) // require is unsafe outside the test goroutine
 			return
 		}
 		i += n
 	}
 }
 
-// child runs a relay process with a failpoint and returns the signal that ended it.
+// child runs a relay process with a failpoint and returns the signal that terminated it.
 func (b *bundle) child(t *testing.T, fault string) syscall.Signal {
 	t.Helper()
 	exe, err := os.Executable()
@@ -87,7 +88,8 @@ func (b *bundle) child(t *testing.T, fault string) syscall.Signal {
 	return status.Signal()
 }
 
-// checkDelivered reads all records: each row at least once, first appearances in order per key, copies equal.
+// checkDelivered verifies that every row was delivered at least once, that first deliveries are in
+// order per key, and that duplicates are identical.
 func (b *bundle) checkDelivered(t *testing.T, topic string, total, rows int) {
 	t.Helper()
 	seen := map[string]string{}

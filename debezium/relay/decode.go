@@ -5,16 +5,16 @@ import (
 	"errors"
 )
 
-// Inserted rows are decoded here and not by the client library, which copies values byte by byte and does not check
-// lengths. All other messages are rare and are decoded by the library.
+// Inserts are decoded here because the client library copies values byte by byte and does not check
+// lengths. All other messages are rare and are left to the library.
 
-// cell is one column of a row: its kind as in the protocol, and its bytes, which belong to the row.
+// cell is a column value and its kind, as defined by the protocol. The data is owned by the row.
 type cell struct {
 	kind byte
 	data []byte
 }
 
-// Kinds of a cell.
+// Cell kinds.
 const (
 	cellNull   = 'n'
 	cellToast  = 'u' // unchanged and not sent; never in an insert
@@ -24,12 +24,13 @@ const (
 
 var errShortInsert = errors.New("an insert message ends before its row does")
 
-// insertMessage is the type byte of an inserted row.
+// insertMessage is the type byte of an insert message.
 const insertMessage = 'I'
 
-// decodeInsert decodes an insert message without its type byte. The cells are appended to row and point into src.
+// decodeInsert decodes an insert message without its type byte. The cells are appended to row and
+// point into src.
 func decodeInsert(src []byte, row []cell) (relation uint32, _ []cell, err error) {
-	// relation id, the letter N, number of columns
+	// The header is the relation ID, 'N' and the column count.
 	if len(src) < 7 || src[4] != 'N' {
 		return 0, nil, errShortInsert
 	}

@@ -1,52 +1,58 @@
-// Package relay streams outbox rows from PostgreSQL's write-ahead log into Kafka. It replaces Debezium's connector with its EventRouter and
-// writes the same records: topic, key, value, headers and partition of every record are equal byte for byte. Only the record's timestamp
-// differs.
+// Package relay streams outbox rows from PostgreSQL's write-ahead log to Kafka. It is a replacement
+// for the Debezium connector and its EventRouter, and produces records with a byte-identical topic,
+// key, value, headers and partition. Only the record timestamp differs.
 //
-// # Model
+// # Design
 //
 //	PostgreSQL ──slot, pgoutput, binary──▶ reader ──records in WAL order──▶ Kafka client ──▶ topics
-//	     ▲                                   │ transactions                    │ acknowledgements
+//	     ▲                                   │ transactions                    │ acknowledgments
 //	     │                                   ▼                                 ▼
 //	     └─────── confirm ◀── state topic ◀────────────── tracker ◀────────────┘
 //
-// The reader decodes and routes rows and passes the records to the Kafka client; it waits only when the unacknowledged records exceed a
-// limit in bytes. The tracker holds the WAL position up to which every record is acknowledged. A second goroutine writes that position to
-// the state topic and, once Kafka has acknowledged it, confirms it to PostgreSQL. It also answers the server's keepalives, and never waits
-// for Kafka, so that a blocked Kafka does not cost the connection.
+// The reader decodes and routes rows and passes the records to the Kafka client. It blocks only
+// when unacknowledged records exceed a byte limit. The tracker holds the WAL position up to which
+// every record has been acknowledged. A second goroutine writes that position to the state topic
+// and, once Kafka has acknowledged it, confirms it to PostgreSQL. That goroutine also responds to
+// server keepalives and never blocks on Kafka, so the replication connection survives a Kafka
+// outage.
 //
-// The Kafka side (engine) outlives connections to PostgreSQL. After a restart of the server the stream continues after the last transaction
-// that was read, and nothing is sent twice.
+// The Kafka side (engine) outlives PostgreSQL connections. After a server restart, the stream
+// resumes after the last transaction read, without sending duplicates.
 //
 //	connecting ─admitted─▶ streaming ─connection lost, slot in use─▶ waiting ─▶ connecting
-//	                          │ ctx ends                            │ refused
+//	                          │ ctx canceled                        │ Refusal
 //	                          ▼                                     ▼
-//	                       draining ─▶ returned nil              returned an error
+//	                       draining ─▶ return nil                return an error
 //
 // # Invariants
 //
-//   - confirmed position of the slot ≤ position in the state topic ≤ end of what Kafka has acknowledged, contiguously.
-//     The left one moves only after the middle one, the middle one only after the right one.
-//   - Records of one partition are in WAL order: transactions in commit order, rows in statement order. Copies after a
-//     crash repeat a whole suffix in the same order, with the same ids and bytes.
-//   - The position in a keepalive counts only between transactions, and after everything read before it. Thus the slot does not retain the
-//     WAL of tables that are not published.
-//   - No row of a published outbox is skipped. A row that cannot become a record holds up all later ones ([RowError]) until an operator
-//     takes its table out of the publication.
+//   - The slot's confirmed position ≤ the position in the state topic ≤ the end of the contiguous
+//     prefix acknowledged by Kafka. Each advances only after the one to its right.
+//   - Records within a partition are in WAL order: transactions in commit order, rows in statement
+//     order. After a crash, an entire suffix is resent in the same order, with the same IDs and
+//     bytes.
+//   - A keepalive's position counts as progress only between transactions, and only after
+//     everything read before it. This keeps the slot from retaining WAL for unpublished tables.
+//   - No row of a published outbox is skipped. A row that cannot be converted to a record blocks
+//     all later rows ([RowError]) until an operator removes its table from the publication.
 //
-// # What is refused
+// # Safety checks
 //
-// Before each stream the slot and the server are compared with the state topic, which is in Kafka so that restoring the database does not
-// restore it too. PostgreSQL itself would silently fast-forward. Each [Refusal] ends Run, and so does a database that does not belong to
-// Kafka (Config.Admit). A first start, with an empty state topic, accepts the slot as it is. [Accept] does so again after the outbox was
-// compared with Kafka. Everything else (lost connections, restarts of either side, a slot in use, a topic that does not exist yet) is retried
-// without limit and reported by [Relay.Healthy].
+// Before each stream, the relay checks the slot and the server against the state topic, because
+// PostgreSQL would otherwise fast-forward silently. The state is kept in Kafka so that a database
+// restore does not roll it back. Run exits on any [Refusal], or if the database is not the one
+// paired with the Kafka cluster (Config.Admit). On first start, when the state topic is empty, the
+// slot is accepted as is. [Accept] does the same once Kafka has been reconciled with the outbox.
+// All other failures (lost connections, restarts on either side, a slot in use, a topic that does
+// not exist yet) are retried indefinitely and reported by [Relay.Healthy].
 //
 // # Differences from Debezium
 //
-// The names of the columns are fixed. Updates, deletes and truncates are ignored, even if the publication includes them. No heartbeat records
-// are written, as none are needed.
+// Column names are not configurable. Updates, deletes and truncates are ignored, even if the
+// publication includes them. The relay does not need heartbeat records and writes none.
 //
 // # Failpoints
 //
-// relay.produced, relay.acked, relay.before-store, relay.stored, relay.before-confirm, relay.republished (package failpoint).
+// The package defines relay.produced, relay.acked, relay.before-store, relay.stored,
+// relay.before-confirm and relay.republished. See package failpoint.
 package relay

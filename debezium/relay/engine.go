@@ -18,26 +18,27 @@ import (
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
-// engine owns the Kafka side: the two clients, the tracker and the stored position. It outlives connections to
-// PostgreSQL, so that unacknowledged records survive a restart of the server.
+// engine owns the Kafka side: the two clients, the tracker and the stored position. It outlives
+// connections to PostgreSQL, so that unacknowledged records survive a restart of the server.
 type engine struct {
 	relay  *Relay
 	events *kgo.Client
 	state  *state
 
-	// life ends Config.Grace after Run's context, so that a shutdown can wait for acknowledgements.
+	// life is canceled Config.Grace after Run's context, so that shutdown can wait for
+	// acknowledgments.
 	life     context.Context
 	endLife  context.CancelFunc
 	unlinger func() bool
 
-	topics   map[string]bool // that have had records; used by the reading goroutine
+	topics   map[string]bool // topics produced to; reader goroutine only
 	tracker  tracker
-	received pglogrepl.LSN // end of the last whole transaction read; used by the reading goroutine
+	received pglogrepl.LSN // end of the last complete transaction; reader goroutine only
 
 	stored  atomic.Uint64 // position in the state topic, acknowledged by Kafka
 	system  System
 	storing atomic.Bool   // a position is being stored
-	kick    chan struct{} // wakes the confirming goroutine
+	kick    chan struct{} // wakes the confirm goroutine
 
 	failOnce sync.Once
 	failed   chan struct{}
@@ -48,7 +49,7 @@ func newEngine(ctx context.Context, r *Relay) (*engine, error) {
 	e := &engine{relay: r, topics: map[string]bool{}, kick: make(chan struct{}, 1), failed: make(chan struct{})}
 	e.life, e.endLife = context.WithCancel(context.WithoutCancel(ctx))
 	e.unlinger = context.AfterFunc(ctx, func() {
-		// The timer is not stopped: a second call of endLife is harmless.
+		// There is no need to stop the timer, because endLife is idempotent.
 		time.AfterFunc(r.cfg.Grace, e.endLife)
 	})
 	var err error
@@ -63,9 +64,10 @@ func newEngine(ctx context.Context, r *Relay) (*engine, error) {
 	return e, nil
 }
 
-// eventOptions returns the options of the producer of events. Order within a partition and at-least-once delivery depend
-// on idempotence, acks from all in-sync replicas, one request in flight (the client's default with idempotence; more
-// blocks a new partition permanently on some broker versions) and unlimited retries.
+// eventOptions returns the options for the event producer. Per-partition ordering and at-least-once
+// delivery require idempotence, acks from all in-sync replicas, unlimited retries and a single
+// in-flight request. The last is the client's default with idempotence; a higher limit permanently
+// blocks new partitions on some broker versions.
 func eventOptions(cfg Config) []kgo.Opt {
 	opts := append([]kgo.Opt{
 		kgo.ClientID("ebb-relay"),
@@ -75,11 +77,11 @@ func eventOptions(cfg Config) []kgo.Opt {
 		kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.MaxProduceRequestsInflightPerBroker(1),
 		kgo.ProducerLinger(0),
-		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), // murmur2 of the key, as the Java client
+		kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), // murmur2 of the key, like the Java client
 		kgo.ProducerBatchMaxBytes(cfg.MaxRecordBytes),
 		kgo.MaxBufferedBytes(cfg.MaxBufferedBytes),
 		kgo.MaxBufferedRecords(1<<20), // the limit is in bytes
-		kgo.UnknownTopicRetries(-1),   // keep the order if a topic is created late
+		kgo.UnknownTopicRetries(-1),   // preserve order if a topic is created late
 	)
 }
 
@@ -94,7 +96,8 @@ func (e *engine) close() {
 	}
 }
 
-// fail ends the engine with its first failure. It also ends a reader's wait for buffer space.
+// fail records the first failure and stops the engine, unblocking a reader that is waiting for
+// buffer space.
 func (e *engine) fail(err error) {
 	e.failOnce.Do(func() {
 		e.failErr = err
@@ -112,7 +115,8 @@ func (e *engine) failure() error {
 	}
 }
 
-// publish sends a record to Kafka. It waits while the buffer is full, until the engine ends at the latest.
+// publish sends a record to Kafka. If the buffer is full, it blocks until there is space or the
+// engine stops.
 func (e *engine) publish(record *kgo.Record, tx *transaction, promise func(*kgo.Record, error)) error {
 	if !e.topics[record.Topic] {
 		e.topics[record.Topic] = true
@@ -123,7 +127,8 @@ func (e *engine) publish(record *kgo.Record, tx *transaction, promise func(*kgo.
 	return failpoint.Hit("relay.produced")
 }
 
-// createTopic creates the topic of a new aggregate type, as Kafka Connect does. Its records wait meanwhile.
+// createTopic creates the topic for a new aggregate type, as Kafka Connect does. Records for the
+// topic are buffered in the meantime.
 func (e *engine) createTopic(name string) {
 	for {
 		err := topics.EnsureDefault(e.life, e.events, name)
@@ -137,10 +142,10 @@ func (e *engine) createTopic(name string) {
 	}
 }
 
-// commit holds what the begin message says about the transaction's commit.
+// commit holds the commit information from a transaction's Begin message.
 type commit struct {
 	lsn pglogrepl.LSN
-	at  time.Time // by the server's clock
+	at  time.Time // server time
 }
 
 type promiseFunc = func(*kgo.Record, error)
@@ -163,8 +168,8 @@ func (e *engine) promise(tx *transaction, c commit) promiseFunc {
 	}
 }
 
-// recordFailed handles a failed record: a new client sends it again from the slot. If the record itself causes the error, that fails until
-// the topic takes it.
+// recordFailed fails the engine so that a new client resends the record from the slot. If the
+// record itself caused the error, retries keep failing until the topic accepts it.
 func (e *engine) recordFailed(record *kgo.Record, c commit, err error) {
 	if e.life.Err() != nil || errors.Is(err, kgo.ErrClientClosed) {
 		return
@@ -179,16 +184,17 @@ func (e *engine) recordFailed(record *kgo.Record, c commit, err error) {
 	e.fail(err)
 }
 
-// wake wakes the confirming goroutine.
+// wake signals the confirm goroutine.
 func (e *engine) wake() {
 	select {
 	case e.kick <- struct{}{}:
-	default: // it is awake already
+	default: // already signaled
 	}
 }
 
-// storeProgress sends the tracker's position to the state topic, without waiting. It stores one position at a time. When
-// Kafka has acknowledged it, the confirming goroutine confirms it to PostgreSQL.
+// storeProgress asynchronously writes the tracker's position to the state topic, with at most one
+// write in flight. Once Kafka acknowledges the write, the confirm goroutine reports the position to
+// PostgreSQL.
 func (e *engine) storeProgress() {
 	position := e.tracker.position()
 	if uint64(position) <= e.stored.Load() || !e.storing.CompareAndSwap(false, true) {

@@ -7,23 +7,23 @@ import (
 	"github.com/jackc/pglogrepl"
 )
 
-// Refusal is a reason for which the relay does not stream.
+// Refusal identifies a condition that prevents the relay from streaming.
 type Refusal string
 
-// Refusals. After most of them streaming would lose events without a sign.
+// Refusal values. In most of these cases, streaming would silently lose events.
 const (
-	SlotMissing      Refusal = "slot missing"   // rows since it was dropped are in no slot
+	SlotMissing      Refusal = "slot missing"   // rows written since the drop were not captured
 	SlotLost         Refusal = "slot lost"      // the server has removed WAL that the slot needs
-	SlotForeign      Refusal = "slot foreign"   // it is one of another plugin or database
-	SlotAhead        Refusal = "slot ahead"     // it was confirmed beyond what Kafka is known to have
+	SlotForeign      Refusal = "slot foreign"   // slot belongs to another plugin or database
+	SlotAhead        Refusal = "slot ahead"     // confirmed past the position stored in Kafka
 	SlotUnknown      Refusal = "slot unknown"   // the state topic has other slots but not this one
-	SystemChanged    Refusal = "system changed" // another server or timeline, on which positions mean nothing
-	WALBehind        Refusal = "WAL behind"     // the server's WAL ends before what Kafka has: an older state of it
+	SystemChanged    Refusal = "system changed" // different server or timeline; positions are invalid
+	WALBehind        Refusal = "WAL behind"     // WAL ends before the stored position (restored server)
 	NoPublication    Refusal = "no publication"
-	PublicationYoung Refusal = "publication young" // it did not exist when rows were written that the slot has still to decode
+	PublicationYoung Refusal = "publication young" // publication is newer than the slot's pending rows
 )
 
-// RefusedError ends Run: retrying does not help.
+// RefusedError is a non-retryable error that causes Run to exit.
 type RefusedError struct {
 	Refusal Refusal
 	message string
@@ -35,18 +35,19 @@ func refuse(r Refusal, format string, args ...any) error {
 	return &RefusedError{r, fmt.Sprintf(format, args...)}
 }
 
-// Refused reports whether an error of Run or Preflight is one that retrying does not resolve.
+// Refused reports whether an error from Run or Preflight is non-retryable.
 func Refused(err error) bool {
 	var own *RefusedError
-	var admit interface{ Refused() bool } // of Config.Admit
+	var admit interface{ Refused() bool } // returned by Config.Admit
 	return errors.As(err, &own) || errors.As(err, &admit) && admit.Refused()
 }
 
-// RowError means that a published row cannot become a record. Rows after it wait, since skipping it could lose an event.
+// RowError indicates that a published row cannot be converted to a record. Later rows are blocked,
+// because skipping it could lose an event.
 type RowError struct {
 	Table string        // schema.table
-	ID    string        // of the event, as far as it could be read
-	LSN   pglogrepl.LSN // commit of the row's transaction
+	ID    string        // event ID, if readable
+	LSN   pglogrepl.LSN // commit LSN of the row's transaction
 	Err   error
 	fix   string
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A relay that has stopped reading because Kafka is unavailable keeps its stream: a new one would send the open
-// transaction's events again.
+// The stream must stay open while the relay is blocked on Kafka and not reading, because a new
+// stream would resend the open transaction's events.
 func TestAStreamThatIsNotReadIsNotGivenUp(t *testing.T) {
 	t.Parallel()
 	conn, err := connect(t.Context(), testkit.DB(t))

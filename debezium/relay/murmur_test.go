@@ -1,7 +1,8 @@
 package relay_test
 
-// javaPartition is the default partition of the Java client: murmur2 of the key with the seed 0x9747b28c, the sign bit
-// off, modulo the number of partitions. Written from the published algorithm, so that it checks the client library.
+// javaPartition implements the Java client's default partitioner: murmur2 of the key with seed
+// 0x9747b28c and the sign bit cleared, modulo the partition count. It was written from the
+// published algorithm as an independent check on the client library.
 func javaPartition(key []byte, partitions int) int32 {
 	const m, r = 0x5bd1e995, 24
 	h := uint32(0x9747b28c) ^ uint32(len(key))

@@ -16,7 +16,7 @@ import (
 
 const row = `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload) VALUES (gen_random_uuid(), 'o', 'k', 't', '\x01')`
 
-// runOnce streams one row and stops, so that the state topic has the slot.
+// runOnce streams one row and stops, leaving a position for the slot in the state topic.
 func (b *bundle) runOnce(t *testing.T) {
 	t.Helper()
 	r := b.start(t)
@@ -127,10 +127,10 @@ func TestWaitsForASlotInUse(t *testing.T) {
 	_ = holder.Close(context.Background())
 }
 
-// TestAnswersWhileKafkaIsBlocked blocks Kafka for longer than wal_sender_timeout.
+// TestRun_KeepsConnectionWhileKafkaBlocked blocks Kafka for longer than wal_sender_timeout.
 func TestAnswersWhileKafkaIsBlocked(t *testing.T) {
 	t.Parallel()
-	const patience = 5 * time.Second // of the server; a busy machine may keep the relay from running for a second or two
+	const patience = 5 * time.Second // server timeout; allows for 1-2s stalls on a busy machine
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
 	b.cfg.DSN += fmt.Sprintf("&wal_sender_timeout=%d", patience.Milliseconds())
 	b.cfg.MaxRecordBytes, b.cfg.MaxBufferedBytes = 1<<16, 1<<16
@@ -156,7 +156,7 @@ func TestAnswersWhileKafkaIsBlocked(t *testing.T) {
 	require.Equal(t, first, reader(), "the same connection")
 }
 
-// Preflight returns the error that Run would, and does not disturb a running relay.
+// Preflight returns the same error as Run and does not interfere with a running relay.
 func TestPreflightSaysWhatRunWould(t *testing.T) {
 	t.Parallel()
 	topics := map[string]int32{"outbox.event.o": 1}

@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// Relay streams one slot into Kafka. Create it with New, start it with Run.
+// Relay streams a replication slot to Kafka. Create one with New and start it with Run.
 type Relay struct {
 	cfg Config
 
@@ -24,19 +24,19 @@ type Relay struct {
 // health is the state that Healthy and Progress report.
 type health struct {
 	streaming bool
-	last      error     // why there is no stream
-	bad       *RowError // the row that holds up all later ones, nil if there is none
+	last      error     // why the stream is down
+	bad       *RowError // row blocking the stream, or nil
 	progress  Progress
-	at        time.Time // of progress
+	at        time.Time // when progress was last updated
 }
 
-// Progress is the progress of the stream.
+// Progress describes the records in flight to Kafka.
 type Progress struct {
-	Records int           // not acknowledged by Kafka yet
-	Oldest  time.Duration // age of their oldest transaction
+	Records int           // number of unacknowledged records
+	Oldest  time.Duration // age of the oldest unacknowledged transaction
 }
 
-// New checks the configuration. It does not connect.
+// New validates cfg and returns a Relay. It does not connect.
 func New(cfg Config) (*Relay, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -54,8 +54,9 @@ func Run(ctx context.Context, cfg Config) error {
 	return r.Run(ctx)
 }
 
-// Run streams until ctx ends, or until a RefusedError. After ctx has ended it waits up to Config.Grace for acknowledgements, confirms them
-// and returns nil. Anything else is retried without limit and reported by Healthy. Run may be called again after it has returned.
+// Run streams until ctx is canceled or a RefusedError occurs. On cancellation, it waits up to
+// Config.Grace for acknowledgments, confirms them and returns nil. All other errors are retried
+// indefinitely and reported by Healthy. Run may be called again after it returns.
 func (r *Relay) Run(ctx context.Context) error {
 	var wait time.Duration
 	for {
@@ -73,8 +74,9 @@ func (r *Relay) Run(ctx context.Context) error {
 	}
 }
 
-// runEngine creates the Kafka clients and streams, reconnecting to PostgreSQL as needed. It ends with the first record
-// that could not be published: that record and all after it must be sent again from the slot.
+// runEngine creates the Kafka clients and streams, reconnecting to PostgreSQL as needed. It returns
+// on the first publish failure, because that record and all later ones must be resent from the
+// slot.
 func (r *Relay) runEngine(ctx context.Context, wait *time.Duration) error {
 	e, err := newEngine(ctx, r)
 	if err != nil {
@@ -95,7 +97,8 @@ func (r *Relay) runEngine(ctx context.Context, wait *time.Duration) error {
 	}
 }
 
-// retry logs why a stream that began at a time has ended, and waits for twice as long as before, with jitter.
+// retry logs why a stream failed and sleeps using exponential backoff with jitter. began is the
+// stream's start time.
 func (r *Relay) retry(ctx context.Context, wait *time.Duration, began time.Time, err error) {
 	most := 5 * time.Second
 	var busy *slotBusyError
@@ -105,7 +108,7 @@ func (r *Relay) retry(ctx context.Context, wait *time.Duration, began time.Time,
 		r.cfg.Logger.WarnContext(ctx, "relay: the slot is in use, waiting", "slot", r.cfg.Slot, "holder_pid", busy.holder)
 	case errors.As(err, &bad):
 		r.setBad(ctx, bad)
-		most = time.Minute // every attempt sends records again
+		most = time.Minute // every attempt resends records
 	default:
 		r.cfg.Logger.WarnContext(ctx, "relay: the stream ended, connecting again", "slot", r.cfg.Slot, "error", err)
 	}
@@ -116,8 +119,8 @@ func (r *Relay) retry(ctx context.Context, wait *time.Duration, began time.Time,
 	sleep.For(ctx, *wait/2+rand.N(*wait/2))
 }
 
-// Healthy returns nil while the relay streams or is ready to. Otherwise the error says why not: no stream, a silent
-// server, or records that Kafka does not acknowledge.
+// Healthy returns nil if the relay is streaming or ready to stream. It returns an error if the
+// stream is down, the server is unresponsive, or Kafka is not acknowledging records.
 func (r *Relay) Healthy() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -149,7 +152,7 @@ func (r *Relay) setDown(err error) {
 	r.health.streaming, r.health.last = false, err
 }
 
-// setBad records the row that holds up all later ones, and logs it the first time.
+// setBad records the row that is blocking the stream and logs it once.
 func (r *Relay) setBad(ctx context.Context, bad *RowError) {
 	r.mu.Lock()
 	known := r.health.bad != nil && r.health.bad.LSN == bad.LSN
@@ -160,7 +163,7 @@ func (r *Relay) setBad(ctx context.Context, bad *RowError) {
 	}
 }
 
-// setProgress records the progress. acked is the position up to which Kafka has everything.
+// setProgress records p. acked is the position up to which Kafka has acknowledged all records.
 func (r *Relay) setProgress(p Progress, acked pglogrepl.LSN) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -32,13 +32,13 @@ const goldenTable = `CREATE TABLE outbox (
 // bundle is a database with an outbox, a slot and a Kafka cluster.
 type bundle struct {
 	dsn     string
-	dir     string // of the server, if it is the test's own
+	dir     string // server directory, if the test has a dedicated server
 	pool    *pgxpool.Pool
 	cluster *kfake.Cluster
 	cfg     relay.Config
 }
 
-// setup makes the table public.outbox by ddl, its publication and its slot.
+// setup runs ddl to create public.outbox, then creates its publication and slot.
 func setup(t testing.TB, ddl string, topics map[string]int32, opts ...kfake.Opt) *bundle {
 	t.Helper()
 	ctx := context.Background()
@@ -69,10 +69,10 @@ func (b *bundle) exec(t testing.TB, sql string, args ...any) {
 	require.NoError(t, err)
 }
 
-// running is a relay in the background.
+// running is a relay running in the background.
 type running struct {
 	*relay.Relay
-	stop func() error // stops the relay and returns the error of Run
+	stop func() error // stops the relay and returns Run's error
 	done <-chan struct{}
 }
 
@@ -96,7 +96,7 @@ func (b *bundle) start(t testing.TB) *running {
 	return &running{Relay: r, stop: stop, done: done}
 }
 
-// runToError runs a relay that must end with an error.
+// runToError runs a relay that is expected to fail and returns its error.
 func (b *bundle) runToError(t testing.TB) error {
 	t.Helper()
 	ctx := testkit.Within(t)
@@ -121,12 +121,13 @@ func (b *bundle) read(t testing.TB, topic string, n int) []*kgo.Record {
 	return records
 }
 
-// settled waits until the relay has confirmed the WAL up to now, and returns the number of records in a topic.
+// settled waits for the relay to confirm the current WAL position and returns the number of records
+// in topic.
 func (b *bundle) settled(t testing.TB, topic string) int64 {
 	t.Helper()
 	var now string
 	require.NoError(t, b.pool.QueryRow(context.Background(), "SELECT pg_current_wal_lsn()").Scan(&now))
-	b.exec(t, "CHECKPOINT") // something after it, so that the server moves beyond
+	b.exec(t, "CHECKPOINT") // advance the WAL past that position
 	testkit.Eventually(t, func() (bool, string) {
 		var confirmed string
 		var past bool

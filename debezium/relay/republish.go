@@ -20,12 +20,14 @@ import (
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
-// Republish sends the events of all published outboxes that were created since a time to Kafka again, and returns how many. They are the
-// records that Run and Debezium's connector write, with the same ids, so that readers that know an id do nothing.
+// Republish resends to Kafka all events created in published outboxes since the given time, and
+// returns the number sent. The records and their IDs are identical to those written by Run and the
+// Debezium connector, so consumers can deduplicate them.
 //
-// It replaces what a slot or a topic has lost. Call it after the new slot was created: then every committed row is either visible or in
-// the slot. Nothing may stream from the slot meanwhile, since a later event of an aggregate could overtake an earlier one: if the slot has
-// a reader, Republish returns an error. It changes nothing in the database, and can be repeated.
+// Republish restores events lost from a slot or topic. Call it after creating the new slot, so that
+// every committed row is either visible or captured by the slot. It returns an error if the slot is
+// in use, because concurrent streaming could reorder an aggregate's events. It does not modify the
+// database and is safe to repeat.
 func Republish(ctx context.Context, cfg Config, since time.Time) (int, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -65,17 +67,17 @@ func Republish(ctx context.Context, cfg Config, since time.Time) (int, error) {
 	return total, nil
 }
 
-// republisher sends rows of outboxes to Kafka.
+// republisher sends outbox rows to Kafka.
 type republisher struct {
 	cfg    Config
 	conn   *pgx.Conn
 	client *kgo.Client
-	acked  *kgo.FirstErrPromise // of all records
-	topics map[string]bool      // that exist
+	acked  *kgo.FirstErrPromise // shared by all records
+	topics map[string]bool      // topics known to exist
 }
 
-// send sends the rows of an outbox that were created since a time: the oldest first, and those of one time by their version. An outbox
-// without the column created_at is sent as a whole.
+// send sends the outbox rows created since the given time, oldest first, with ties broken by
+// version. If the outbox has no created_at column, it sends all rows.
 func (r *republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessage, since time.Time) (sent int, err error) {
 	router := &router{baseType: r.baseType, plans: map[uint32]*plan{}, most: int(r.cfg.MaxRecordBytes) - batchOverhead}
 	if err := router.relation(outbox); err != nil {
@@ -126,7 +128,8 @@ func (r *republisher) baseType(oid uint32) (base uint32, err error) {
 	return base, err
 }
 
-// publishedOutboxes returns the published tables that have a column for the topic, with their columns that matter.
+// publishedOutboxes returns the published tables that have an aggregatetype column, including only
+// the columns that the relay uses.
 func publishedOutboxes(ctx context.Context, conn *pgx.Conn, publication string) ([]*pglogrepl.RelationMessage, error) {
 	names := []string{"id", "aggregatetype", "aggregateid", "payload", "created_at"}
 	for _, h := range headers {
@@ -156,14 +159,15 @@ func publishedOutboxes(ctx context.Context, conn *pgx.Conn, publication string) 
 	return out, nil
 }
 
-// republishOrder returns the ORDER BY list for an outbox. A row never sorts before a lower version of
-// its aggregate, even if the writer's clock went backward. In Ebb's own outbox the version is that of
-// the saga's event, which does not order the rows.
+// republishOrder returns the ORDER BY list for an outbox. A row never sorts before a lower version
+// of its aggregate, even if the writer's clock went backward. In Ebb's own outbox the version is
+// that of the saga's event, which does not order the rows.
 func republishOrder(schema string, columns []string) string {
 	has := func(name string) bool { return slices.Contains(columns, name) }
 	order := slices.DeleteFunc([]string{"created_at", "version", "id"}, func(name string) bool { return !has(name) })
 	if has("created_at") && has("version") && schema != "ebb" {
-		// Versions are compared as text, because the column may have any type. Zero means unversioned.
+		// Versions are compared as text, because the column may have any type. Zero means
+		// unversioned.
 		order[0] = `max(created_at) OVER (PARTITION BY aggregatetype, aggregateid, version::text = '0'
 			ORDER BY length(version::text), version::text, created_at)`
 	}

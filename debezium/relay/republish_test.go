@@ -11,7 +11,8 @@ import (
 	"github.com/ebbline/ebb/debezium/relay"
 )
 
-// F57: whatever an outbox looks like, its rows are sent again as the records that the relay has sent, in their order.
+// Regardless of the outbox schema, Republish sends the same records as the relay, in the same
+// order.
 func TestRepublishSendsTheSameRecords(t *testing.T) {
 	t.Parallel()
 	for name, ddl := range map[string]string{
@@ -50,7 +51,7 @@ func TestRepublishSendsTheSameRecords(t *testing.T) {
 	}
 }
 
-// Rows older than the given time stay away, and a row that cannot become a record is an error with its id.
+// Rows older than the given time are skipped. An invalid row causes an error that includes its ID.
 func TestRepublishSince(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})

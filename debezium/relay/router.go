@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// headers are the columns that become headers after `id`, in this order. A table need not have them.
+// headers lists, in order, the optional columns that become record headers after `id`.
 var headers = []struct{ column, header string }{
 	{"type", schemas.HeaderEventType},
 	{"version", schemas.HeaderAggregateVersion},
@@ -21,16 +21,17 @@ var headers = []struct{ column, header string }{
 	{"traceparent", schemas.HeaderTraceParent},
 }
 
-// router converts rows into records. It keeps one plan per relation of the current stream and is used by one goroutine.
+// router converts rows to records, keeping one plan per relation in the current stream. It is not
+// safe for concurrent use.
 type router struct {
-	// baseType returns the type as which values of a user-defined type are sent.
+	// baseType returns the wire type of a user-defined type.
 	baseType func(oid uint32) (uint32, error)
-	plans    map[uint32]*plan // nil plan: not an outbox
+	plans    map[uint32]*plan // nil entry if the relation is not an outbox
 	row      []cell           // buffer for the next row
-	most     int              // bytes of a record
+	most     int              // maximum record size in bytes
 }
 
-// plan says where the parts of a record are in the rows of one table.
+// plan maps a table's columns to record fields.
 type plan struct {
 	table                   string
 	columns                 int
@@ -45,10 +46,11 @@ type column struct {
 	convert convertFunc
 }
 
-// errNoOutbox means that a table has no column that names a topic.
+// errNoOutbox indicates that a table lacks the column that determines the topic.
 var errNoOutbox = errors.New("the table is no outbox: it has no column aggregatetype")
 
-// relation creates the plan of a table. The server sends it before the first row and again after the table has changed.
+// relation builds a table's plan from its Relation message, which the server sends before the first
+// row and after each schema change.
 func (r *router) relation(m *pglogrepl.RelationMessage) error {
 	p := &plan{table: m.Namespace + "." + m.RelationName, columns: len(m.Columns)}
 	r.plans[m.RelationID] = nil
@@ -86,7 +88,7 @@ func (r *router) relation(m *pglogrepl.RelationMessage) error {
 	return err
 }
 
-// columnError means that a table lacks a column, or that its values cannot be written.
+// columnError indicates that a column is missing or has an unsupported type.
 type columnError struct{ column, problem string }
 
 func (e *columnError) Error() string { return "column " + e.column + " " + e.problem }
@@ -113,9 +115,9 @@ func (r *router) column(columns []*pglogrepl.RelationMessageColumn, name string,
 	return column{index: index, convert: convert}, nil
 }
 
-// record returns the record of an inserted row, or nil if the table is not an outbox.
+// record returns the record for an inserted row, or nil if the table is not an outbox.
 //
-// insert is the message without its type byte. The record keeps parts of a copy of it.
+// insert is the message without its type byte. It is copied, so the record does not alias it.
 func (r *router) record(insert []byte) (*kgo.Record, error) {
 	if len(insert) < 4 {
 		return nil, errShortInsert
@@ -138,7 +140,7 @@ func (r *router) record(insert []byte) (*kgo.Record, error) {
 	return r.checked(p, r.row)
 }
 
-// checked returns the record of a row, or a RowError if it cannot be one.
+// checked converts a row to a record. It returns a RowError if the row is invalid or too large.
 func (r *router) checked(p *plan, row []cell) (*kgo.Record, error) {
 	record, id, err := p.record(row)
 	if n := size(record); err == nil && n > r.most {
@@ -176,7 +178,7 @@ func (p *plan) record(row []cell) (_ *kgo.Record, id []byte, err error) {
 	return record, id, err
 }
 
-// value returns the column's text, nil for NULL. Text of length 0 is not nil.
+// value returns the column's text, or nil for NULL. An empty value is non-nil.
 func (c column) value(row []cell) ([]byte, error) {
 	switch cell := row[c.index]; cell.kind {
 	case cellNull:
@@ -196,7 +198,7 @@ func size(record *kgo.Record) int {
 	return n
 }
 
-// maxTopic is the longest name of a topic.
+// maxTopic is the maximum length of a topic name.
 const maxTopic = 249
 
 func validTopic(name string) bool {

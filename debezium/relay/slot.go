@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
-// connect opens a connection for replication commands and for SQL by the simple protocol.
+// connect opens a replication connection that also accepts SQL over the simple protocol.
 func connect(ctx context.Context, dsn string) (*pgx.Conn, error) {
 	cfg, err := pgsession.Parse(dsn, "ebb-relay")
 	if err != nil {
@@ -21,10 +21,11 @@ func connect(ctx context.Context, dsn string) (*pgx.Conn, error) {
 	cfg.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol
 	cfg.RuntimeParams["replication"] = "database"
 	cfg.RuntimeParams["client_encoding"] = "UTF8"
-	// The role's statement_timeout must not end the stream.
+	// Prevent the role's statement_timeout from terminating the stream.
 	cfg.RuntimeParams["statement_timeout"] = "0"
-	// While Kafka is unavailable the relay stops reading, but it sends its status four times a second. A relay that
-	// does not is gone, and blocks the slot for the next one.
+	// While Kafka is unavailable, the relay stops reading but still sends four status updates per
+	// second. Time out only when those stop, because a dead relay would keep its replacement from
+	// acquiring the slot.
 	cfg.RuntimeParams["tcp_user_timeout"] = "0"
 	if _, given := cfg.RuntimeParams["wal_sender_timeout"]; !given {
 		cfg.RuntimeParams["wal_sender_timeout"] = "15s"
@@ -39,12 +40,13 @@ func connect(ctx context.Context, dsn string) (*pgx.Conn, error) {
 
 // slotState is the state of the slot on the server.
 type slotState struct {
-	holder    int // process id of the reader's session, 0 if none
+	holder    int // reader's backend PID, or 0 if none
 	confirmed pglogrepl.LSN
-	end       pglogrepl.LSN // of the server's WAL
+	end       pglogrepl.LSN // end of the server's WAL
 }
 
-// readSlot returns the server and the state of its slot, or a RefusedError if the slot cannot be read at all.
+// readSlot returns the server's identity and the slot's state. It returns a RefusedError if the
+// slot is unusable.
 func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, s slotState, err error) {
 	id, err := pglogrepl.IdentifySystem(ctx, conn.PgConn())
 	if err != nil {
@@ -52,7 +54,7 @@ func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, 
 	}
 	system = System{ID: id.SystemID, Timeline: id.Timeline, Database: id.DBName}
 	var plugin, database, lost string
-	// invalidation_reason exists from PostgreSQL 17 on; as JSON a missing column is null.
+	// invalidation_reason was added in PostgreSQL 17; to_jsonb yields null on older versions.
 	err = conn.QueryRow(ctx, `
 		SELECT coalesce(plugin, ''), coalesce(database, ''), 
 			CASE WHEN wal_status = 'lost' OR to_jsonb(s) ->> 'invalidation_reason' <> '' THEN concat_ws(', ', wal_status, to_jsonb(s) ->> 'invalidation_reason') ELSE '' END,
@@ -73,19 +75,21 @@ func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, 
 	return system, s, err
 }
 
-// judge compares the server and its slot with the position in the state topic. known lists all slots in that topic.
+// judge validates the server and slot against the position in the state topic. known lists all
+// slots in that topic.
 func judge(cfg Config, system System, slot slotState, stored *Position, known []string) error {
 	switch {
 	case stored == nil && len(known) > 0:
 		return refuse(SlotUnknown, "state topic %q has positions of %s and none of slot %q: check the slot's name; if it "+
 			"is new, `ebb recover` publishes what was not streamed and accepts it", cfg.StateTopic, strings.Join(known, ", "), cfg.Slot)
 	case stored == nil:
-		return nil // the first start: accept the slot
+		return nil // accept the slot on first start
 	case stored.System != system:
 		return refuse(SystemChanged, "slot %q was streamed from %s, this server is %s: it was restored, failed over or "+
 			"replaced; `ebb recover` compares it with Kafka and accepts it", cfg.Slot, stored.System, system)
 	case slot.confirmed > stored.LSN:
-		// The position is written before the slot is confirmed, so the slot can be behind but never ahead.
+		// The position is written before the slot is confirmed, so the slot can be behind but never
+		// ahead.
 		return refuse(SlotAhead, "replication slot %q stands at %s, but Kafka has acknowledged only up to %s: events between may be "+
 			"missing; `ebb recover` publishes them", cfg.Slot, slot.confirmed, stored.LSN)
 	case slot.end < stored.LSN:

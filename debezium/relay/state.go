@@ -29,13 +29,13 @@ func (s System) String() string {
 	return fmt.Sprintf("system %s timeline %d database %q", s.ID, s.Timeline, s.Database)
 }
 
-// Position is a slot's position in the state topic: Kafka has everything up to LSN. It is stored in Kafka and not in
-// the database, so that restoring the database does not restore it too.
+// Position is a slot's entry in the state topic, recording that Kafka has all events up to LSN. It
+// is stored in Kafka so that a database restore does not roll it back.
 type Position struct {
 	Slot string `json:"slot"`
 	System
 	LSN pglogrepl.LSN `json:"lsn"`
-	At  time.Time     `json:"at"` // when it was written, UTC
+	At  time.Time     `json:"at"` // write time, in UTC
 }
 
 func positionAt(slot string, system System, lsn pglogrepl.LSN) Position {
@@ -50,7 +50,8 @@ func (p Position) record(topic string) (*kgo.Record, error) {
 	return &kgo.Record{Topic: topic, Key: []byte(p.Slot), Value: value}, nil
 }
 
-// state reads and writes the state topic. It has its own client, so that a position does not queue behind events.
+// state reads and writes the state topic. It has its own client, so that a position does not queue
+// behind events.
 type state struct {
 	client *kgo.Client
 	topic  string
@@ -66,7 +67,8 @@ func newState(cfg Config) (*state, error) {
 	return &state{client: client, topic: cfg.StateTopic}, nil
 }
 
-// ensure creates the topic: one partition, compacted, with the cluster's default replication.
+// ensure creates the state topic as a compacted, single-partition topic with the cluster's default
+// replication factor.
 func (s *state) ensure(ctx context.Context) error {
 	compact := "compact"
 	resp, err := kadm.NewClient(s.client).CreateTopic(ctx, 1, -1, map[string]*string{"cleanup.policy": &compact}, s.topic)
@@ -79,7 +81,8 @@ func (s *state) ensure(ctx context.Context) error {
 	return nil
 }
 
-// load reads the topic, if it exists, and returns the newest position of the slot and the names of all slots.
+// load reads the state topic, if it exists, and returns the slot's latest position and the names of
+// all slots.
 func (s *state) load(ctx context.Context, slot string) (found *Position, known []string, err error) {
 	records, err := topicread.All(ctx, s.client, s.topic)
 	if err != nil {
@@ -102,8 +105,8 @@ func (s *state) load(ctx context.Context, slot string) (found *Position, known [
 	return found, slices.Sorted(maps.Keys(seen)), nil
 }
 
-// store writes a position and waits until Kafka has acknowledged it or ctx ends. The client alone would wait for a sent
-// request even after ctx has ended.
+// store writes a position and waits until Kafka acknowledges it or ctx is canceled. It checks ctx
+// itself because the client ignores cancellation once a request is in flight.
 func (s *state) store(ctx context.Context, p Position) error {
 	record, err := p.record(s.topic)
 	if err != nil {

@@ -20,23 +20,23 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// stream is the state of one replication connection. One goroutine reads from it, another one confirms. Only the
-// confirming one writes to the connection.
+// stream is the state of a replication connection. It is shared by a reader goroutine and a confirm
+// goroutine, and only the latter writes to the connection.
 type stream struct {
 	engine *engine
 	conn   *pgx.Conn
 	router *router
 
-	tx      *transaction // open transaction, nil between them
-	commit  commit       // of the open transaction
-	promise promiseFunc  // for its records
+	tx      *transaction // open transaction, or nil
+	commit  commit       // commit information for tx
+	promise promiseFunc  // callback for the records of tx
 	warned  map[uint32]bool
 
 	heard   atomic.Uint64 // messages received
-	reading atomic.Bool   // waiting for the server, not for Kafka
+	reading atomic.Bool   // blocked on the server rather than on Kafka
 }
 
-// slotBusyError means that another session is reading the slot. It is temporary.
+// slotBusyError is a transient error indicating that another session is reading the slot.
 type slotBusyError struct {
 	slot   string
 	holder int
@@ -46,12 +46,13 @@ func (e *slotBusyError) Error() string {
 	return fmt.Sprintf("slot %q is in use by the server process %d", e.slot, e.holder)
 }
 
-// batchOverhead is the room that a batch of one record needs beside the record.
+// batchOverhead is the number of bytes reserved for framing in a single-record batch.
 const batchOverhead = 512
 
 var errStreamEnded = errors.New("the server ended the stream")
 
-// stream connects, checks that it may stream, and streams until ctx or the connection ends.
+// stream connects, runs the safety checks, and streams until ctx is canceled or the connection is
+// lost.
 func (e *engine) stream(ctx context.Context) error {
 	connectCtx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -78,8 +79,8 @@ func (e *engine) stream(ctx context.Context) error {
 	return s.run(ctx)
 }
 
-// admit checks server, slot and publication against the state topic, and returns the position to stream from. The
-// package comment lists its errors.
+// admit validates the server, slot and publication against the state topic and returns the position
+// to stream from. See the package documentation for its errors.
 func (e *engine) admit(ctx context.Context, conn *pgx.Conn) (pglogrepl.LSN, error) {
 	cfg := e.relay.cfg
 	if err := checkPublication(ctx, conn, cfg.Publication); err != nil {
@@ -102,13 +103,14 @@ func (e *engine) admit(ctx context.Context, conn *pgx.Conn) (pglogrepl.LSN, erro
 			return 0, err
 		}
 	}
-	// Rows that this process has read are already with the Kafka client: the server need not send them again.
+	// Rows that this process has read were already passed to the Kafka client, so the server need
+	// not resend them.
 	e.received = max(e.received, e.tracker.position())
 	return e.received, nil
 }
 
-// restore reads the stored position at the first connection. A first start stores one before anything is streamed, so
-// that from then on a slot moved by another reader is detected.
+// restore loads the stored position on the first connection. If there is none, it stores one before
+// streaming, so that it can later detect that another reader has advanced the slot.
 func (e *engine) restore(ctx context.Context, system System, slot slotState) error {
 	cfg := e.relay.cfg
 	if err := e.state.ensure(ctx); err != nil {
@@ -135,7 +137,7 @@ func (e *engine) restore(ctx context.Context, system System, slot slotState) err
 	return nil
 }
 
-// start starts replication. Binary payloads have half the size of text and need no parsing.
+// start starts replication in binary mode, which halves the payload size and avoids parsing.
 func (s *stream) start(ctx context.Context, from pglogrepl.LSN) error {
 	cfg := s.engine.relay.cfg
 	publication := strings.ReplaceAll(pgx.Identifier{cfg.Publication}.Sanitize(), "'", "''")
@@ -146,7 +148,7 @@ func (s *stream) start(ctx context.Context, from pglogrepl.LSN) error {
 		},
 	})
 	var pgErr *pgconn.PgError
-	if errors.As(err, &pgErr) && pgErr.Code == "55006" { // object_in_use: another session has taken it since admit
+	if errors.As(err, &pgErr) && pgErr.Code == "55006" { // object_in_use: acquired by another session since admit
 		return &slotBusyError{slot: cfg.Slot}
 	}
 	if err != nil {
@@ -155,7 +157,8 @@ func (s *stream) start(ctx context.Context, from pglogrepl.LSN) error {
 	return nil
 }
 
-// run reads until the connection or ctx ends, while another goroutine confirms. After ctx has ended it calls drain.
+// run reads until the connection is lost or ctx is canceled, confirming progress in a separate
+// goroutine. On cancellation, it calls drain.
 func (s *stream) run(ctx context.Context) error {
 	interrupt := func() { _ = s.conn.PgConn().Conn().SetReadDeadline(time.Unix(1, 0)) }
 	defer context.AfterFunc(ctx, interrupt)()
@@ -188,8 +191,8 @@ func (s *stream) run(ctx context.Context) error {
 	return errors.Join(err, <-confirmed)
 }
 
-// read processes messages until the stream ends. To stop it, set a read deadline in the past: for a context the client
-// library would need a goroutine per message.
+// read processes messages until the stream ends. To interrupt it, set a read deadline in the past.
+// Using a context instead would cost the client library a goroutine per message.
 func (s *stream) read(ctx context.Context) error {
 	pg := s.conn.PgConn()
 	for ctx.Err() == nil && s.engine.failure() == nil {
@@ -224,8 +227,8 @@ func (s *stream) serverError(msg *pgproto3.ErrorResponse) error {
 	return fmt.Errorf("stream: %w", pgconn.ErrorResponseToPgError(msg))
 }
 
-// notice detects the warning with which PostgreSQL 18 and later skip rows if the publication did not exist yet. Older
-// releases fail instead.
+// notice detects the warning that PostgreSQL 18 and later emit when skipping rows that predate the
+// publication. Older versions return an error instead.
 func (s *stream) notice(msg *pgproto3.NoticeResponse) error {
 	if msg.SeverityUnlocalized == "WARNING" && msg.Code == "55000" {
 		return s.youngPublication()
@@ -239,7 +242,7 @@ func (s *stream) youngPublication() error {
 		"publishes the rows between", cfg.Publication, cfg.Slot)
 }
 
-// copyData processes one message of the replication protocol.
+// copyData handles a replication protocol message.
 func (s *stream) copyData(ctx context.Context, data []byte) error {
 	if len(data) == 0 {
 		return errors.New("the server sent an empty message")
@@ -253,7 +256,7 @@ func (s *stream) copyData(ctx context.Context, data []byte) error {
 		s.keepalive(m)
 		return nil
 	case pglogrepl.XLogDataByteID:
-		// start, end and time of 8 bytes each, then the message of the output plugin
+		// The start LSN, end LSN and timestamp (8 bytes each) precede the output plugin message.
 		if len(data) < 26 {
 			return fmt.Errorf("a data message has only %d bytes", len(data))
 		}
@@ -263,8 +266,9 @@ func (s *stream) copyData(ctx context.Context, data []byte) error {
 	}
 }
 
-// keepalive processes a keepalive: the server has sent everything up to its position. Between transactions that counts
-// as progress, so that the slot does not retain the WAL of other tables.
+// keepalive handles a keepalive, which indicates that the server has sent everything up to its
+// position. Between transactions this counts as progress, so that the slot does not retain WAL for
+// other tables.
 func (s *stream) keepalive(m pglogrepl.PrimaryKeepaliveMessage) {
 	if s.tx == nil {
 		s.engine.tracker.idle(m.ServerWALEnd, time.Now())
@@ -274,7 +278,7 @@ func (s *stream) keepalive(m pglogrepl.PrimaryKeepaliveMessage) {
 	}
 }
 
-// change processes one message of the output plugin.
+// change handles an output plugin message.
 func (s *stream) change(ctx context.Context, data []byte) error {
 	if data[0] == insertMessage {
 		return s.insert(ctx, data[1:])
@@ -324,9 +328,10 @@ func (s *stream) insert(ctx context.Context, data []byte) error {
 	return s.engine.publish(record, s.tx, s.promise)
 }
 
-// leaveOut handles a row or a table that cannot be published. It returns nil when that can be left out without losing an event: the table is
-// no outbox and is published with all others only, or an operator has taken it out of the publication because of this error. Until then it
-// waits, on the open stream: another one would send the transaction's records again.
+// leaveOut handles a row or table that cannot be published. It returns nil once skipping is safe:
+// either the table is not an outbox and is included only by FOR ALL TABLES, or an operator has
+// removed it from the publication in response to the error. Until then it blocks with the stream
+// open, because reconnecting would resend the transaction's records.
 func (s *stream) leaveOut(ctx context.Context, relation uint32, err error) error {
 	var bad *RowError
 	if !errors.As(err, &bad) {
@@ -353,7 +358,8 @@ func (s *stream) leaveOut(ctx context.Context, relation uint32, err error) error
 	}
 }
 
-// baseTypeSQL returns the type as which values of a user-defined type are sent: a domain as its base, an enum and other text types as text.
+// baseTypeSQL selects the wire type of a user-defined type: the base type for a domain, and text
+// for enums and string types.
 const baseTypeSQL = `WITH RECURSIVE base AS (
 		SELECT oid, typtype, typcategory, typbasetype FROM pg_type WHERE oid = $1
 		UNION ALL
@@ -364,12 +370,12 @@ const baseTypeSQL = `WITH RECURSIVE base AS (
 func (s *stream) baseType(oid uint32) (base uint32, err error) {
 	err = s.ask(baseTypeSQL, []any{oid, uint32(pgtype.TextOID)}, &base)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return oid, nil // it was dropped; nothing converts it
+		return oid, nil // the type was dropped and has no conversion
 	}
 	return base, err
 }
 
-// ask queries the database beside the stream, which occupies its own connection.
+// ask runs a query on a new connection, because the stream's connection is busy.
 func (s *stream) ask(sql string, args []any, into ...any) error {
 	ctx, cancel := context.WithTimeout(s.engine.life, 30*time.Second)
 	defer cancel()
@@ -381,8 +387,8 @@ func (s *stream) ask(sql string, args []any, into ...any) error {
 	return conn.QueryRow(ctx, sql, args...).Scan(into...)
 }
 
-// unexpected logs, once per table and stream, a change other than an insert. The change is ignored, as by the
-// EventRouter's default.
+// unexpected logs a non-insert change, once per table per stream. The change is ignored, matching
+// the EventRouter default.
 func (s *stream) unexpected(relation uint32, what string) {
 	if p := s.router.plans[relation]; p != nil && !s.warned[relation] {
 		s.warned[relation] = true
@@ -391,8 +397,8 @@ func (s *stream) unexpected(relation uint32, what string) {
 	}
 }
 
-// disconnect closes the connection and waits until the server has closed it too. Then the slot is released; otherwise
-// the next reader would find it in use.
+// disconnect closes the connection and waits for the server to close its side, which releases the
+// slot. Without the wait, the next reader would find the slot in use.
 func (s *stream) disconnect() {
 	pg := s.conn.PgConn()
 	deadline := time.Now().Add(5 * time.Second)
@@ -407,14 +413,15 @@ func (s *stream) disconnect() {
 		}
 	}
 	_ = s.conn.Close(ctx)
-	// A connection that broke is closed by a goroutine of the client library.
+	// The client library closes broken connections asynchronously.
 	select {
 	case <-pg.CleanupDone():
 	case <-ctx.Done():
 	}
 }
 
-// buildFrontend returns a frontend with a read buffer, since rows are small and many.
+// buildFrontend returns a frontend with buffered reads, because the stream consists of many small
+// rows.
 func buildFrontend(r io.Reader, w io.Writer) *pgproto3.Frontend {
 	return pgproto3.NewFrontend(bufio.NewReaderSize(r, 128<<10), w)
 }

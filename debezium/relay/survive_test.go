@@ -29,7 +29,7 @@ func containsAll(s string, parts ...string) bool {
 	return true
 }
 
-// blockProduce blocks every produce request, and with it all other requests, until release.
+// blockProduce blocks produce requests, and therefore all other requests, until release is called.
 func blockProduce(b *bundle) (release func()) {
 	held := make(chan struct{})
 	b.cluster.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -49,7 +49,7 @@ func TestKeysGoWhereTheJavaClientPutsThem(t *testing.T) {
 	}
 }
 
-// TestIdleSlotMoves writes to tables that are not published: the slot must not retain their WAL.
+// The slot must not retain WAL for writes to unpublished tables.
 func TestIdleSlotMoves(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
@@ -58,8 +58,8 @@ func TestIdleSlotMoves(t *testing.T) {
 	require.Zero(t, b.settled(t, "outbox.event.o"))
 }
 
-// TestInterleavedTransactionsAcrossARestart is the case that loses rows with Debezium 3.6: a transaction that began
-// before the relay's last position continues right after it, and commits after a restart.
+// This scenario loses rows with Debezium 3.6: a transaction starts before the relay's last
+// position, writes again immediately after it, and commits after a restart.
 func TestInterleavedTransactionsAcrossARestart(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
@@ -129,7 +129,7 @@ func TestBrokerRestart(t *testing.T) {
 	require.NoError(t, r.stop())
 }
 
-// TestStopIsBoundedWhileKafkaIsDown stops a relay whose Kafka is down: the slot keeps the unacknowledged rows.
+// Shutdown completes while Kafka is down, and the slot retains the unacknowledged rows.
 func TestStopIsBoundedWhileKafkaIsDown(t *testing.T) {
 	t.Parallel()
 	dir, port := t.TempDir(), testkit.Port(t)
@@ -154,7 +154,8 @@ func TestStopIsBoundedWhileKafkaIsDown(t *testing.T) {
 	require.NoError(t, again.stop())
 }
 
-// onOwnServer moves the bundle to a server that the test may restart and break. start restarts it on the same port.
+// onOwnServer moves the bundle to a dedicated server that the test may restart or crash. start
+// restarts it on the same port.
 func (b *bundle) onOwnServer(t *testing.T) (server *pgserver.Server, start func() *pgserver.Server) {
 	t.Helper()
 	dir, port := testkit.ServerDir(t), testkit.Port(t)
@@ -162,7 +163,7 @@ func (b *bundle) onOwnServer(t *testing.T) (server *pgserver.Server, start func(
 		s, err := pgserver.Start(context.Background(), pgserver.Config{
 			DataDir: dir, Port: port, Logger: slog.New(slog.DiscardHandler), Settings: map[string]string{"shared_buffers": "32MB"}})
 		require.NoError(t, err)
-		t.Cleanup(func() { _ = s.Stop(context.Background()) }) // an error if the test has killed it
+		t.Cleanup(func() { _ = s.Stop(context.Background()) }) // fails if the test killed the server
 		b.dsn = s.DSN("postgres")
 		b.pool = testkit.Pool(t, b.dsn)
 		return s
@@ -175,7 +176,7 @@ func (b *bundle) onOwnServer(t *testing.T) (server *pgserver.Server, start func(
 	return server, start
 }
 
-// TestServerRestart restarts PostgreSQL, by a clean shutdown and by kill -9, while rows are written.
+// TestServerRestart restarts PostgreSQL under write load, first cleanly and then with kill -9.
 func TestServerRestart(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()

@@ -12,7 +12,7 @@ import (
 
 const topic = "outbox.event.o"
 
-// awaitBad waits until the relay reports that a row holds up all later ones.
+// awaitBad waits until the relay reports that a row is blocking the stream.
 func (r *running) awaitBad(t *testing.T, parts ...string) {
 	t.Helper()
 	testkit.Eventually(t, func() (bool, string) {
@@ -21,7 +21,8 @@ func (r *running) awaitBad(t *testing.T, parts ...string) {
 	})
 }
 
-// F55: an outbox as services have it: numbers as ids, a document as payload, and none of the columns that only Ebb's own outboxes have.
+// A typical third-party outbox has integer IDs, a JSON payload and none of the Ebb-specific
+// columns.
 func TestOutboxOfAnotherService(t *testing.T) {
 	t.Parallel()
 	b := setup(t, `
@@ -37,7 +38,8 @@ func TestOutboxOfAnotherService(t *testing.T) {
 	require.Equal(t, []kgo.RecordHeader{{Key: "id", Value: []byte("1")}, {Key: "eventType", Value: []byte("order.paid")}}, r.Headers)
 }
 
-// F59: the rows of every published table reach Kafka, whatever happens to the table while the relay runs.
+// Rows from every published table reach Kafka, even if the table is altered while the relay is
+// running.
 func TestNoRowOfAPublishedTableIsPassedOver(t *testing.T) {
 	t.Parallel()
 	const shop = `CREATE TABLE shop (id text PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload text)`
@@ -73,7 +75,7 @@ func TestNoRowOfAPublishedTableIsPassedOver(t *testing.T) {
 	}
 }
 
-// F59: with FOR ALL TABLES the outboxes are streamed, and the rows of all other tables are no events.
+// With FOR ALL TABLES, outboxes are streamed and rows from other tables are ignored.
 func TestPublicationOfAllTables(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})
@@ -87,7 +89,8 @@ func TestPublicationOfAllTables(t *testing.T) {
 	require.NoError(t, r.Healthy())
 }
 
-// F59: a row that cannot be published is an error until an operator does what it says; the rows behind it wait, and none of them is lost.
+// An unpublishable row is reported as an error until an operator applies the suggested fix. Later
+// rows are blocked but not lost.
 func TestBadRowIsLoudUntilItsTableIsTakenOut(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ table, row, says string }{
@@ -119,7 +122,7 @@ func TestBadRowIsLoudUntilItsTableIsTakenOut(t *testing.T) {
 	}
 }
 
-// A topic that does not take a record holds it and all later ones until it does.
+// A rejected record and all later ones are held until the topic accepts it.
 func TestRecordThatItsTopicRefusesWaits(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})

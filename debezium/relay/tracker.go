@@ -7,34 +7,34 @@ import (
 	"github.com/jackc/pglogrepl"
 )
 
-// tracker computes the position up to which everything is in Kafka. Transactions enter in WAL order; their records are
-// acknowledged in any order. The position moves over a transaction only when all of its records, and all transactions
-// before it, are acknowledged.
+// tracker computes the position up to which Kafka has acknowledged all records. Transactions are
+// added in WAL order, but their records may be acknowledged in any order. The position advances
+// past a transaction only when it and all earlier transactions are fully acknowledged.
 //
-// It outlives connections to PostgreSQL, so that a reconnect keeps the unacknowledged records.
+// The tracker outlives PostgreSQL connections, so unacknowledged records survive a reconnect.
 type tracker struct {
 	mu      sync.Mutex
 	queue   []*transaction // in WAL order
 	acked   pglogrepl.LSN
-	records int // not acknowledged yet
+	records int // unacknowledged records
 }
 
-// transaction is one entry of the queue. Its fields belong to the tracker.
+// transaction is a queue entry. Its fields are owned by the tracker.
 type transaction struct {
-	end     pglogrepl.LSN // 0 until it is committed
-	pending int           // records not acknowledged yet
+	end     pglogrepl.LSN // 0 until committed
+	pending int           // unacknowledged records
 	ended   bool          // no more records will be added
 	opened  time.Time
 }
 
-// start sets the first position. It never decreases the position.
+// start sets the initial position. It never moves the position backward.
 func (t *tracker) start(at pglogrepl.LSN) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.acked = max(t.acked, at)
 }
 
-// open begins a transaction.
+// open starts tracking a transaction.
 func (t *tracker) open(now time.Time) *transaction {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -43,7 +43,7 @@ func (t *tracker) open(now time.Time) *transaction {
 	return tx
 }
 
-// add counts a sent record of the transaction.
+// add counts a record of tx as in flight.
 func (t *tracker) add(tx *transaction) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -51,7 +51,7 @@ func (t *tracker) add(tx *transaction) {
 	t.records++
 }
 
-// ack counts an acknowledged record of the transaction.
+// ack counts a record of tx as acknowledged.
 func (t *tracker) ack(tx *transaction) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -62,7 +62,7 @@ func (t *tracker) ack(tx *transaction) {
 	}
 }
 
-// commit ends a transaction at a position.
+// commit marks tx as committed at end.
 func (t *tracker) commit(tx *transaction, end pglogrepl.LSN) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -70,8 +70,8 @@ func (t *tracker) commit(tx *transaction, end pglogrepl.LSN) {
 	t.advance()
 }
 
-// abandon ends a transaction whose commit never arrived. The position does not change: the server sends the transaction
-// again.
+// abandon closes a transaction whose commit never arrived. It does not advance the position,
+// because the server will resend the transaction.
 func (t *tracker) abandon(tx *transaction) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -79,7 +79,8 @@ func (t *tracker) abandon(tx *transaction) {
 	t.advance()
 }
 
-// idle records that the server has sent everything up to a position. It counts as a transaction without records.
+// idle records that the server has sent everything up to end. This is treated as an empty
+// transaction.
 func (t *tracker) idle(end pglogrepl.LSN, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -88,14 +89,14 @@ func (t *tracker) idle(end pglogrepl.LSN, now time.Time) {
 		return
 	}
 	if last := t.queue[len(t.queue)-1]; last.ended && last.end != 0 {
-		// WAL without outbox rows after a committed transaction is done when the transaction is.
+		// Extend the last committed transaction over the following WAL, which has no outbox rows.
 		last.end = max(last.end, end)
 		return
 	}
 	t.queue = append(t.queue, &transaction{end: end, ended: true, opened: now})
 }
 
-// advance removes finished transactions from the front.
+// advance removes finished transactions from the front of the queue.
 func (t *tracker) advance() {
 	n := 0
 	for n < len(t.queue) && t.queue[n].ended && t.queue[n].pending == 0 {
@@ -106,14 +107,15 @@ func (t *tracker) advance() {
 	t.queue = t.queue[n:]
 }
 
-// position returns the position up to which everything is in Kafka.
+// position returns the position up to which Kafka has acknowledged all records.
 func (t *tracker) position() pglogrepl.LSN {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.acked
 }
 
-// waiting returns the number of unacknowledged records and the start time of the oldest transaction (zero: none).
+// waiting returns the number of unacknowledged records and the start time of the oldest
+// transaction, or the zero time if there is none.
 func (t *tracker) waiting() (records int, since time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

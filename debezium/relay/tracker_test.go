@@ -9,14 +9,15 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestTrackerNeverPassesWhatIsMissing drives the tracker with random transactions, acknowledgements in random order,
-// broken streams and keepalives, and compares its position with a model that keeps everything.
+// TestTracker_MatchesModel drives the tracker with random transactions, out-of-order
+// acknowledgments, disconnects and keepalives, and compares its position with a model that keeps
+// the full history.
 func TestTrackerNeverPassesWhatIsMissing(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		type entry struct {
 			tx      *transaction
-			end     pglogrepl.LSN // 0: abandoned or open
+			end     pglogrepl.LSN // 0 if abandoned or open
 			pending int
 			ended   bool
 		}

@@ -16,29 +16,26 @@ import (
 
 // BrokerConfig configures the embedded broker.
 type BrokerConfig struct {
-	// DataDir holds records, topics, groups and the port. It is created if
-	// missing. Required: without it every record would stay in memory.
+	// DataDir stores records, topics, groups and the port, and is created if necessary. It is
+	// required because all records would otherwise be kept in memory.
 	DataDir string
 
-	// Addr to listen on, a loopback address. Zero: "127.0.0.1:0". Port 0 selects
-	// the port of the last start if it is free, and otherwise any free port.
+	// Addr is the loopback address to listen on. The default is "127.0.0.1:0". Port 0 reuses the
+	// previous run's port if it is free, and otherwise picks any free port.
 	Addr string
 
-	// Sync makes every acknowledged record survive a power cut; those that are
-	// acknowledged at the same time share an fsync. False: they survive kill -9
-	// of the process.
+	// Sync makes acknowledged records survive power loss. Concurrent writes share an fsync. Without
+	// Sync, records survive only a process crash, such as kill -9.
 	Sync bool
 
-	// Resent reports whether the producer of a topic keeps its records until it
-	// has written to another topic, and after a crash sends all of them again, in
-	// the same order. With Sync, the records of such a topic are flushed together
-	// with the next record of another topic, and their replies do not wait for
-	// it. After a power cut such a topic may end before an offset that was read;
-	// records that are sent again get no lower offsets than before. Nil: no
-	// topic.
+	// Resent reports whether a topic's producer retains its records until it has written to another
+	// topic, and resends them all in order after a crash. With Sync, such records are acknowledged
+	// without waiting for a flush, and are flushed with the next record of another topic. Power
+	// loss may truncate such a topic below an offset that was already consumed, but resent records
+	// never get lower offsets than before. If nil, no topic qualifies.
 	Resent func(topic string) bool
 
-	// Logger. Nil: nothing is logged.
+	// Logger receives log output. If nil, logging is disabled.
 	Logger *slog.Logger
 
 	flush func(folders []string) error // for tests
@@ -65,20 +62,20 @@ func (c BrokerConfig) validate() error {
 	return errors.Join(append(errs, checkLoopback(c.Addr))...)
 }
 
-// Broker is a running broker of one node.
+// Broker is a running single-node broker.
 type Broker struct {
 	addr    string
 	cluster *kfake.Cluster
 	reaper  *reaper
 	lock    *os.File
-	synced  string // data folder, if it must survive a power cut
+	synced  string // data directory, if Sync is set
 
 	closing  sync.Once
 	closeErr error
 }
 
-// StartBroker starts a broker; it is ready when the call returns. It runs
-// until Close. See [PortTakenError] and [InUseError].
+// StartBroker starts a broker and returns once it is ready. The broker runs until Close is called.
+// Errors include [PortTakenError] and [InUseError].
 func StartBroker(cfg BrokerConfig) (*Broker, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -144,8 +141,8 @@ func (b *Broker) start(cfg BrokerConfig, ln net.Listener) (err error) {
 // Addr returns the host:port that clients connect to.
 func (b *Broker) Addr() string { return b.addr }
 
-// Close stops the broker. With Sync it flushes everything to disk. It can be
-// called repeatedly.
+// Close stops the broker and, if Sync is set, flushes all data to disk. It is safe to call more
+// than once.
 func (b *Broker) Close() error {
 	b.closing.Do(func() {
 		b.reaper.close()
@@ -158,8 +155,8 @@ func (b *Broker) Close() error {
 	return b.closeErr
 }
 
-// brokerLog logs the broker's errors and warnings. It drops other messages, of
-// which there is one per request.
+// brokerLog forwards the broker's errors and warnings. It drops lower levels, which log every
+// request.
 type brokerLog struct{ log *slog.Logger }
 
 func (l brokerLog) Logf(level kfake.LogLevel, format string, args ...any) {

@@ -62,7 +62,7 @@ func readAll(t *testing.T, addr, topic string, n int64) map[string]int {
 	return seen
 }
 
-// endOffsets sums the end offsets of a topic: the number of its records.
+// endOffsets returns the sum of a topic's end offsets, which equals its record count.
 func endOffsets(t *testing.T, addr, topic string) int64 {
 	t.Helper()
 	ends, err := kadm.NewClient(newKafka(t, addr)).ListEndOffsets(t.Context(), topic)
@@ -72,7 +72,8 @@ func endOffsets(t *testing.T, addr, topic string) int64 {
 	return n
 }
 
-// folderWithPort returns a broker's folder with a stored port, which no other program gets while the broker is stopped.
+// folderWithPort returns a data directory with a saved port that no other process will take while
+// the broker is stopped.
 func folderWithPort(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -108,7 +109,7 @@ func TestBrokerSurvivesKill(t *testing.T) {
 	running := startChild(t, "broker", dir)
 	ensure(t, running.addr, topics.Spec{Name: "a", Partitions: 4})
 
-	// Produce without a pause, kill once enough is acknowledged.
+	// Produce continuously, and kill the broker once enough records are acknowledged.
 	const records = 300
 	c := newKafka(t, running.addr, kgo.ProducerLinger(0))
 	ctx, stop := context.WithCancel(t.Context())
@@ -161,7 +162,7 @@ func TestBrokerPortTaken(t *testing.T) {
 	require.ErrorAs(t, err, &taken)
 	require.Equal(t, ln.Addr().String(), taken.Addr)
 
-	// A stored port that another process uses meanwhile is replaced.
+	// A saved port that another process has taken is replaced.
 	dir := t.TempDir()
 	_, port, err := net.SplitHostPort(ln.Addr().String())
 	require.NoError(t, err)

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
-// CorruptError means that the registry's file is damaged.
+// CorruptError reports that the registry file is corrupt.
 type CorruptError struct {
 	Path   string
 	Line   int
@@ -24,14 +24,14 @@ func (e *CorruptError) Error() string {
 	return fmt.Sprintf("registry file %s, line %d: %s; restore it from a copy, since records refer to the ids in it", e.Path, e.Line, e.Detail)
 }
 
-// change is a line of the registry's file: a new schema of a subject.
+// change is one line of the registry file. It adds a schema to a subject.
 type change struct {
 	Subject string    `json:"subject"`
 	ID      int       `json:"id"`
 	Schema  sr.Schema `json:"schema"`
 }
 
-// openChanges calls replay with the changes so far and opens the file for more.
+// openChanges calls replay for each recorded change and returns the file, opened for appending.
 func openChanges(path string, log *slog.Logger, replay func(change) error) (_ *os.File, err error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
@@ -48,7 +48,8 @@ func openChanges(path string, log *slog.Logger, replay func(change) error) (_ *o
 	}
 	whole := bytes.LastIndexByte(data, '\n') + 1
 	if whole < len(data) {
-		// Truncated by a crash before the response: no client knows of this change.
+		// A crash truncated this line before the response was sent, so no client has seen the
+		// change.
 		log.Warn("kafkaserver: dropping an unfinished last line of the registry file", "path", path, "bytes", len(data)-whole)
 		if err := errors.Join(f.Truncate(int64(whole)), f.Sync()); err != nil {
 			return nil, err
@@ -80,7 +81,7 @@ func appendChange(f *os.File, c change) error {
 	return f.Sync()
 }
 
-// syncPath calls fsync on a file or a folder.
+// syncPath calls fsync on a file or directory.
 func syncPath(path string) error {
 	f, err := os.Open(path)
 	if err != nil {

@@ -14,10 +14,10 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// child is this test binary, run again to be killed.
+// child is a subprocess of the test binary that a test can kill.
 type child struct {
 	cmd  *exec.Cmd
-	addr string // what it printed first
+	addr string // first line of its output
 }
 
 func startChild(t *testing.T, role, path string) *child {
@@ -25,7 +25,7 @@ func startChild(t *testing.T, role, path string) *child {
 	cmd := exec.CommandContext(testkit.Within(t), os.Args[0])
 	cmd.Env = append(os.Environ(), childEnv+"="+role, "KAFKARUN_TEST_PATH="+path)
 	cmd.Stderr = os.Stderr
-	stdin, err := cmd.StdinPipe() // the child ends with us, whatever happens
+	stdin, err := cmd.StdinPipe() // the child exits when this process does
 	require.NoError(t, err)
 	stdout, err := cmd.StdoutPipe()
 	require.NoError(t, err)
@@ -38,7 +38,7 @@ func startChild(t *testing.T, role, path string) *child {
 	return c
 }
 
-// kill ends the child as kill -9 does, and waits until it is gone.
+// kill sends SIGKILL to the child and waits for it to exit.
 func (c *child) kill() {
 	if c.cmd.ProcessState == nil {
 		_ = c.cmd.Process.Kill()

@@ -11,7 +11,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// schemaIn returns the schema in a request. If it is invalid, schemaIn replies.
+// schemaIn parses the schema in a request. If it is invalid, schemaIn writes an error response and
+// returns false.
 func (r *Registry) schemaIn(w http.ResponseWriter, req *http.Request) (s sr.Schema, ok bool) {
 	err := json.NewDecoder(req.Body).Decode(&s)
 	if err == nil && s.Type != sr.TypeAvro {
@@ -30,7 +31,8 @@ func (r *Registry) schemaIn(w http.ResponseWriter, req *http.Request) (s sr.Sche
 	return s, err == nil
 }
 
-// conflict compares the schema with every version of the subject, and returns why it may not be added, or "".
+// conflict checks schema against every version of the subject and returns the reason it is
+// incompatible, or "".
 func (r *Registry) conflict(subject string, versions []sr.SubjectSchema, schema sr.Schema) string {
 	if slices.ContainsFunc(versions, func(v sr.SubjectSchema) bool { return v.Schema.Schema == schema.Schema }) {
 		return ""
@@ -65,7 +67,8 @@ func (r *Registry) versions(subject string) (all []sr.SubjectSchema) {
 	}
 }
 
-// source returns a schema with those that it refers to. References have no circles: a schema refers to older ones.
+// source returns a schema with its transitive references. There are no cycles, because a schema can
+// refer only to older ones.
 func (r *Registry) source(s sr.Schema) (schemas.Source, error) {
 	out := schemas.Source{Text: s.Schema}
 	for _, ref := range s.References {

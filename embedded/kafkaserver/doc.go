@@ -1,36 +1,29 @@
-// Package kafkaserver runs a Kafka broker and a schema registry inside the
-// process, for `ebb up`.
+// Package kafkaserver runs an in-process Kafka broker and schema registry for `ebb up`.
 //
 // # Model
 //
-//	StartBroker    kfake with a data directory; one node, loopback only
-//	StartRegistry  srfake behind a gate: compatibility is checked, a change is
-//	               on disk before its reply
+//   - [StartBroker] runs a single kfake node with a data directory, on loopback only.
+//   - [StartRegistry] wraps srfake to check compatibility and to persist each change before
+//     responding.
 //
 // # Invariants
 //
-//   - Acknowledged records survive kill -9 of the process, without duplicates.
-//     A power cut may lose the last records unless Sync is set; see also
-//     BrokerConfig.Resent.
+//   - Acknowledged records survive kill -9 without duplicates. Power loss may drop the latest
+//     records unless Sync is set. See also BrokerConfig.Resent.
+//   - A schema ID is never reassigned, because records refer to it for as long as they exist.
+//   - Only one process uses a data directory or registry file at a time. This is enforced by a file
+//     lock that the operating system releases on exit.
+//   - A dead group member loses its partitions even if it died while joining, a case that kfake
+//     does not handle.
 //
-//   - A schema id never changes its meaning, because records refer to it for
-//     as long as they exist.
+// # Errors
 //
-//   - One process uses a data directory or registry file, by a file lock that
-//     the system releases when the process ends.
+// Startup fails with a [PortTakenError] or an [InUseError] if the port or directory is in use.
+// After a write failure, the registry responds with 503 until it is restarted, so that it never
+// exposes an unpersisted ID. Clients treat this as an outage and wait. A partial last line in the
+// registry file is dropped, because it comes from a crash before the response. Any other corruption
+// fails startup with a [CorruptError].
 //
-//   - A dead group member loses its partitions, even if it died while joining,
-//     when kfake alone would keep it.
-//
-// # Failure
-//
-// A port or a directory in use is a [PortTakenError] or an [InUseError]. A
-// registry that cannot write answers every request with 503 until it is
-// restarted, so that no id is known that is not in the file; clients treat
-// that as an outage and wait. If a registry file ends in the middle of a line,
-// a crash came before the reply, and the line is dropped. Any other damage is
-// a [CorruptError], and nothing is started.
-//
-// Neither is for production: there is no replication and no access control,
-// and the broker's data may not survive an upgrade.
+// Neither server is suitable for production. There is no replication or access control, and the
+// broker's data may not survive an upgrade.
 package kafkaserver

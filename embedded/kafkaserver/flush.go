@@ -18,30 +18,34 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// flusher flushes the broker's files to disk. Replies that wait at the same time share a flush, and many need not wait. The broker's own
-// way, kfake.SyncWrites, flushes two files for each batch of each partition, in the one goroutine that handles all requests.
+// flusher implements group commit for the broker's files. Concurrent responses share a flush, and
+// many need none. By contrast, kfake.SyncWrites syncs two files per batch and partition on the
+// single goroutine that handles all requests.
 //
-//	request ─▶ note ─▶ handled, files written, reply made ─▶ wait ─▶ flush of all that was written ─▶ reply leaves
+//	request ─▶ note ─▶ broker writes files, builds response ─▶ wait ─▶ flush ─▶ send response
 //
-// A failed flush is final: the system may have dropped the data and report success the next time. After it no reply is sent.
+// A flush failure is permanent, because the kernel may have dropped the data and report success on
+// the next fsync. No responses are sent after one.
 type flusher struct {
 	cfg  BrokerConfig
-	data string // the broker's folder
-	// ready is closed when the observer is installed: no client connects before.
+	data string // the broker's data directory
+	// ready is closed once the observer is installed. No connections are accepted until then.
 	ready chan struct{}
 
 	mu sync.Mutex
-	// seen counts requests. The broker handles one after the other: when it begins with one, those before it are done.
+	// seen counts requests. The broker handles them sequentially, so all but the latest have
+	// finished.
 	seen int64
-	// written holds, by folder, the newest request that wrote there. urgent is the newest one whose reply has to wait, 0 for none.
+	// written maps each directory to the latest request that wrote to it. urgent is the latest
+	// request whose response must wait for a flush, or 0.
 	written map[string]int64
 	urgent  int64
-	waiting *flush // for replies that came too late for the current flush
+	waiting *flush // for responses that missed the current flush
 	running bool
 	err     error
 }
 
-// flush is a flush that several replies wait for.
+// flush is a single flush shared by the responses waiting for it.
 type flush struct {
 	done chan struct{}
 	err  error
@@ -51,7 +55,8 @@ func newFlusher(cfg BrokerConfig, data string) *flusher {
 	return &flusher{cfg: cfg, data: data, ready: make(chan struct{}), written: map[string]int64{}}
 }
 
-// watch observes the requests of the cluster and lets clients connect. If cluster is nil, it failed to start, and its listener is closed.
+// watch starts observing the cluster's requests and lets clients connect. A nil cluster means that
+// startup failed and the listener is closed.
 func (f *flusher) watch(cluster *kfake.Cluster) {
 	if cluster != nil {
 		observe(cluster, allKeys, func(req kmsg.Request) { f.note(f.writes(req)) })
@@ -59,15 +64,16 @@ func (f *flusher) watch(cluster *kfake.Cluster) {
 	close(f.ready)
 }
 
-// namedTopics returns the request versions in which producers use topic names, not ids that only the broker knows.
+// namedTopics returns request versions in which producers identify topics by name rather than by
+// IDs that only the broker can resolve.
 func namedTopics() *kversion.Versions {
 	v := kversion.Stable()
 	v.SetMaxKeyVersion(int16(kmsg.Produce), 12)
 	return v
 }
 
-// writes returns the folders to which a request may write without an fsync by the broker, and reports whether its reply is urgent: it may
-// be sent only after a flush.
+// writes returns the directories that a request may write to without an fsync, and reports whether
+// its response must wait for a flush.
 func (f *flusher) writes(req kmsg.Request) (folders []string, urgent bool) {
 	switch req := req.(type) {
 	case *kmsg.ProduceRequest:
@@ -83,7 +89,7 @@ func (f *flusher) writes(req kmsg.Request) (folders []string, urgent bool) {
 	case *kmsg.FetchRequest, *kmsg.HeartbeatRequest, *kmsg.MetadataRequest, *kmsg.OffsetFetchRequest, *kmsg.ApiVersionsRequest:
 		return nil, false
 	default:
-		// State of groups and producers. After the loss of an offset, records are read again.
+		// Group and producer state. Losing an offset only causes redelivery.
 		return []string{f.data}, false
 	}
 }
@@ -100,7 +106,7 @@ func (f *flusher) note(folders []string, urgent bool) {
 	}
 }
 
-// wait returns when a reply may be sent.
+// wait blocks until a response may be sent.
 func (f *flusher) wait() error {
 	f.mu.Lock()
 	if f.err != nil || f.urgent == 0 {
@@ -120,7 +126,7 @@ func (f *flusher) wait() error {
 	return mine.err
 }
 
-// run flushes as long as replies wait.
+// run flushes until no responses are waiting.
 func (f *flusher) run() {
 	for {
 		f.mu.Lock()
@@ -140,7 +146,7 @@ func (f *flusher) run() {
 		}
 		for folder, request := range f.written {
 			if request < seen {
-				delete(f.written, folder) // the newest one may still be writing
+				delete(f.written, folder) // the latest request may still be writing
 			}
 		}
 		if f.urgent < seen {
@@ -152,8 +158,8 @@ func (f *flusher) run() {
 	}
 }
 
-// flushData flushes all files in a broker's folder: the last records of a killed process may still be in the system's cache, and this
-// process treats them as written.
+// flushData flushes all files in a data directory. The last records of a killed process may still
+// be in the page cache, and this process treats them as durable.
 func flushData(data string) error {
 	partitions := filepath.Join(data, "partitions")
 	entries, err := os.ReadDir(partitions)
@@ -167,9 +173,10 @@ func flushData(data string) error {
 	return flushFolders(folders)
 }
 
-// flushFolders flushes the files of the folders and the folders themselves. A missing one belongs to a refused request or a deleted topic.
+// flushFolders flushes the directories and their files. It ignores missing directories, which
+// result from rejected requests and deleted topics.
 func flushFolders(folders []string) error {
-	paths := map[string]bool{} // folders may share parents
+	paths := map[string]bool{} // directories may share parents
 	for _, folder := range folders {
 		entries, err := os.ReadDir(folder)
 		if errors.Is(err, os.ErrNotExist) {
@@ -197,7 +204,7 @@ func flushFolders(folders []string) error {
 	return g.Wait()
 }
 
-// flushedListener accepts connections whose replies wait for the flusher.
+// flushedListener accepts connections whose responses wait for the flusher.
 type flushedListener struct {
 	net.Listener
 	flusher *flusher
@@ -217,7 +224,7 @@ type flushedConn struct {
 	flusher *flusher
 }
 
-// Write sends a reply.
+// Write sends a response after any required flush.
 func (c flushedConn) Write(reply []byte) (int, error) {
 	if err := c.flusher.wait(); err != nil {
 		return 0, err

@@ -20,7 +20,7 @@ import (
 // disk is a fake disk that a test can block or break.
 type disk struct {
 	mu      sync.Mutex
-	stopped chan struct{} // nil while it works
+	stopped chan struct{} // nil unless blocked
 	broken  error
 	flushed []string
 }
@@ -70,7 +70,7 @@ func startOnDisk(t *testing.T, d *disk) (*Broker, *kgo.Client) {
 	c, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.MaxProduceRequestsInflightPerBroker(1))
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
-	for _, topic := range []string{"once", "again"} { // the client knows the topics
+	for _, topic := range []string{"once", "again"} { // warm the client's metadata
 		require.NoError(t, c.ProduceSync(t.Context(), &kgo.Record{Topic: topic}).FirstErr())
 	}
 	return b, c
@@ -83,11 +83,11 @@ func TestRepliesWaitForTheDisk(t *testing.T) {
 	goOn := d.stop()
 	defer goOn()
 
-	// Records that the producer sends again need not wait.
+	// Records in a Resent topic are acknowledged without a flush.
 	require.NoError(t, c.ProduceSync(t.Context(), &kgo.Record{Topic: "again", Value: []byte("v")}).FirstErr())
 	require.Empty(t, d.list())
 
-	// The next record in another topic waits for both, and so do all readers.
+	// The next record in another topic waits for both to be flushed, as do all consumers.
 	acked := make(chan error, 1)
 	c.Produce(t.Context(), &kgo.Record{Topic: "once", Value: []byte("v")}, func(_ *kgo.Record, err error) { acked <- err })
 	reader, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ConsumeTopics("once"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
@@ -155,7 +155,7 @@ func TestBrokenDiskEndsAllReplies(t *testing.T) {
 	}
 	require.Error(t, produce("once"))
 	d.mu.Lock()
-	d.broken = nil // as the system says next time
+	d.broken = nil // the kernel reports success on the next fsync
 	d.mu.Unlock()
 	require.Error(t, produce("again"))
 }

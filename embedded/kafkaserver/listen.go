@@ -24,7 +24,7 @@ func (e *PortTakenError) Error() string {
 
 func (e *PortTakenError) Unwrap() error { return e.Err }
 
-// InUseError means that another process uses the same files.
+// InUseError reports that another process is using the same files.
 type InUseError struct {
 	Path string
 }
@@ -33,9 +33,8 @@ func (e *InUseError) Error() string {
 	return fmt.Sprintf("%s is in use by another process: stop it, or use another directory", e.Path)
 }
 
-// checkLoopback refuses addresses that others could reach: neither the broker
-// nor the registry has access control, and the broker advertises the address
-// that it listens on.
+// checkLoopback rejects non-loopback addresses, because neither server has access control and the
+// broker advertises its listen address.
 func checkLoopback(addr string) error {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -47,8 +46,8 @@ func checkLoopback(addr string) error {
 	return nil
 }
 
-// listen opens addr. With port 0 it uses the port of the last start, stored
-// in portFile, if it is still free, and otherwise a new one.
+// listen listens on addr. For port 0, it reuses the port saved in portFile if that is still free,
+// and otherwise picks a new one.
 func listen(addr, portFile string, log *slog.Logger) (net.Listener, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -92,7 +91,7 @@ func writeFile(path string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	defer os.Remove(tmp.Name()) // gone after the rename
+	defer os.Remove(tmp.Name()) // no-op after the rename
 	_, err = tmp.Write(data)
 	if err := errors.Join(err, tmp.Sync(), tmp.Close()); err != nil {
 		return err
@@ -100,8 +99,8 @@ func writeFile(path string, data []byte) error {
 	return os.Rename(tmp.Name(), path)
 }
 
-// lockFile opens path and locks it for this process. The lock ends with the
-// file or with the process, however it ends.
+// lockFile opens path and locks it exclusively. The lock is released when the file is closed or the
+// process exits for any reason.
 func lockFile(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {

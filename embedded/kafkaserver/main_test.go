@@ -8,7 +8,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// childEnv makes the test binary run a broker or a registry to be killed.
+// childEnv makes the test binary run a broker or registry for crash tests.
 const childEnv = "KAFKARUN_TEST_CHILD"
 
 func TestMain(m *testing.M) {

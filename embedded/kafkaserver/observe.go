@@ -5,15 +5,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// allKeys stands for requests of every kind.
+// allKeys matches every request type.
 const allKeys = -1
 
 // renewAfter is how many requests an observer sees before it is replaced.
 const renewAfter = 10_000
 
-// observe calls fn with each request of a kind before the broker handles it, one after the other. For each observer the
-// broker keeps the last request of every connection that it ever had, including whole record batches, so the observer
-// is replaced from time to time.
+// observe calls fn sequentially for each request with the given key, before the broker handles it.
+// The observer is replaced periodically because kfake retains, per observer, the last request of
+// every past connection, including whole record batches.
 func observe(cluster *kfake.Cluster, key int16, fn func(kmsg.Request)) {
 	seen := 0
 	cluster.ControlKey(key, func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -22,6 +22,6 @@ func observe(cluster *kfake.Cluster, key int16, fn func(kmsg.Request)) {
 			cluster.DropControl()
 			observe(cluster, key, fn)
 		}
-		return nil, nil, false // the broker answers
+		return nil, nil, false // let the broker respond
 	})
 }

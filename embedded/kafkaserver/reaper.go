@@ -13,16 +13,17 @@ import (
 	"github.com/ebbline/ebb/internal/kafkaclient"
 )
 
-// reaper removes dead group members that the broker does not detect. kfake starts a member's session timer with its
-// reply to a join: a client that is killed while it waits for that reply stays in the group, and its partitions are not
-// read. Kafka itself removes such members.
+// reaper evicts dead group members that kfake misses. kfake starts a member's session timer only
+// when it sends the join response, so a client killed while waiting for it stays in the group and
+// its partitions are never consumed. Real Kafka evicts such members.
 //
-// The reaper observes the requests of all members and removes those that have been silent for longer than their session
-// timeout, plus the rebalance timeout if they wait for the reply to a join or sync.
+// The reaper observes all members' requests and evicts those that have been silent for longer than
+// their session timeout, plus the rebalance timeout if they are waiting for a join or sync
+// response.
 //
-// kfake also removes a living member whose session timeout passes while it waits for the reply to its sync, because the
-// leader has died. That member never gets its reply, and the group may never be stable again. Kafka keeps such members. The
-// reaper sends heartbeats for them.
+// kfake also evicts a live member whose session expires while it waits for a sync response after
+// the leader has died. That member never gets a response, and the group may never stabilize. Real
+// Kafka keeps such members, so the reaper sends heartbeats on their behalf.
 type reaper struct {
 	log     *slog.Logger
 	every   time.Duration
@@ -37,7 +38,8 @@ type reaper struct {
 
 type groupMember struct{ group, id string }
 
-// memberDeadline holds the time of a member's last request and how long it may be silent after that.
+// memberDeadline holds the time of a member's last request and how long it may be silent after
+// that.
 type memberDeadline struct {
 	at                 time.Time
 	silence            time.Duration
@@ -45,7 +47,7 @@ type memberDeadline struct {
 	syncs              bool // its last request was a sync
 }
 
-// startReaper starts a reaper for a cluster's groups, which checks them at the interval every.
+// startReaper starts a reaper that checks the cluster's groups at the given interval.
 func startReaper(cluster *kfake.Cluster, addr string, every time.Duration, log *slog.Logger) (*reaper, error) {
 	client, err := kafkaclient.New([]string{addr}, nil, kgo.ClientID("kafkarun"))
 	if err != nil {
@@ -66,14 +68,14 @@ func (r *reaper) close() {
 	r.client.Close()
 }
 
-// hear records a request of a member.
+// hear records a member's request.
 func (r *reaper) hear(req kmsg.Request, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch req := req.(type) {
 	case *kmsg.JoinGroupRequest:
 		if req.MemberID == "" {
-			return // it has no member id yet, and the broker has a timer for it
+			return // no member ID yet; the broker times these out itself
 		}
 		p := memberDeadline{session: milliseconds(req.SessionTimeoutMillis), rebalance: milliseconds(req.RebalanceTimeoutMillis)}
 		r.note(groupMember{req.Group, req.MemberID}, p, now, p.session+p.rebalance)
@@ -135,8 +137,8 @@ func (r *reaper) syncing() (out []groupMember) {
 	return out
 }
 
-// keep sends a heartbeat for a member, if its group still waits for the leader's sync. A tag, which brokers ignore, marks it
-// as the reaper's own.
+// keep sends a heartbeat on behalf of m if its group is still waiting for the leader's sync. A
+// tagged field, which brokers ignore, identifies the heartbeat as the reaper's.
 func (r *reaper) keep(ctx context.Context, m groupMember) {
 	group := r.cluster.GroupInfo(m.group)
 	if group == nil || group.State != "CompletingRebalance" {
@@ -150,8 +152,8 @@ func (r *reaper) keep(ctx context.Context, m groupMember) {
 	}
 }
 
-// silent returns the members that have been silent for too long, with some tolerance so that the broker's own timers
-// come first.
+// silent returns the members that have timed out. It allows a grace period so that the broker's own
+// timers fire first.
 func (r *reaper) silent(now time.Time) []groupMember {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -165,7 +167,7 @@ func (r *reaper) silent(now time.Time) []groupMember {
 	return out
 }
 
-// remove removes the member from its group. Most have left already, which is not an error.
+// remove evicts m from its group. The member has usually left already, which is not an error.
 func (r *reaper) remove(ctx context.Context, m groupMember) {
 	req := kmsg.NewPtrLeaveGroupRequest()
 	req.Group, req.MemberID = m.group, m.id

@@ -18,7 +18,7 @@ func TestReaperKnowsHowLongAMemberMayBeSilent(t *testing.T) {
 	tests := []struct {
 		name     string
 		requests []kmsg.Request
-		silence  time.Duration // 0: it is not tracked
+		silence  time.Duration // 0 if not tracked
 	}{
 		{"waits for the answer to a join", []kmsg.Request{join}, 40 * time.Second},
 		{"waits for the answer to a sync", []kmsg.Request{join, sync}, 40 * time.Second},

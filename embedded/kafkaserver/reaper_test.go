@@ -14,7 +14,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A client that dies while it waits for the reply to its join gets partitions, and must lose them again.
+// A client that dies while waiting for its join response is assigned partitions, which must then be
+// revoked.
 func TestMemberThatDiedWhileJoiningLosesItsPartitions(t *testing.T) {
 	t.Parallel()
 	addr := startBroker(t, t.TempDir()).Addr()
@@ -40,9 +41,9 @@ func TestMemberThatDiedWhileJoiningLosesItsPartitions(t *testing.T) {
 	}
 	send("before")
 	read("before")
-	const dying = 4 // the broker notices some of them by chance
+	const dying = 4 // the broker may detect some of them itself
 	for n := range dying {
-		joinAndDie(t, addr, n+2) // the living member does not join again before it is allowed to
+		joinAndDie(t, addr, n+2) // the live member cannot rejoin until AllowRebalance
 	}
 	alive.AllowRebalance()
 	awaitGroup(t, addr, dying+1, "Stable")
@@ -50,7 +51,8 @@ func TestMemberThatDiedWhileJoiningLosesItsPartitions(t *testing.T) {
 	read("after")
 }
 
-// A member that waits for the reply to its sync while the leader is dead stays in the group, and is told to join again.
+// A member that is waiting for a sync response when the leader dies stays in the group and is told
+// to rejoin.
 func TestMemberThatWaitsForADeadLeaderIsTold(t *testing.T) {
 	t.Parallel()
 	ctx := testkit.Within(t)
@@ -80,7 +82,8 @@ func TestMemberThatWaitsForADeadLeaderIsTold(t *testing.T) {
 	require.Equal(t, kerr.RebalanceInProgress.Code, told.ErrorCode)
 }
 
-// joinAndDie joins the group as one of the given number of members, and closes the connection before the reply.
+// joinAndDie sends a join request, waits for the group to reach the given size, and disconnects
+// before the response.
 func joinAndDie(t *testing.T, addr string, members int) {
 	t.Helper()
 	dying, err := kgo.NewClient(kgo.SeedBrokers(addr))
@@ -98,7 +101,7 @@ func joinAndDie(t *testing.T, addr string, members int) {
 	dying.Close()
 }
 
-// joinRequest returns the request by which a new member joins the group, with its id.
+// joinRequest obtains a member ID and returns a join request that uses it.
 func joinRequest(t *testing.T, client *kgo.Client, session, rebalance time.Duration) *kmsg.JoinGroupRequest {
 	t.Helper()
 	join := kmsg.NewPtrJoinGroupRequest()
@@ -116,7 +119,7 @@ func joinRequest(t *testing.T, client *kgo.Client, session, rebalance time.Durat
 	return join
 }
 
-// awaitGroup waits until the group has the number of members and the state.
+// awaitGroup waits until the group has n members and the given state.
 func awaitGroup(t *testing.T, addr string, n int, state string) {
 	t.Helper()
 	client := newKafka(t, addr)

@@ -18,24 +18,25 @@ import (
 	"github.com/ebbline/ebb/internal/lifecycle"
 )
 
-// maxRequest bounds a request body.
+// maxRequest is the maximum size of a request body, in bytes.
 const maxRequest = 1 << 20
 
 // RegistryConfig configures the embedded schema registry.
 type RegistryConfig struct {
-	// Path of the file that holds all schemas. It is created if missing, with its folder. Required.
+	// Path is the file that stores the schemas. The file and its directory are created if
+	// necessary. Required.
 	Path string
 
-	// Addr to listen on, a loopback address. Zero: "127.0.0.1:0". Port 0 selects the port of the last start if it is free, and
-	// otherwise any free port.
+	// Addr is the loopback address to listen on. The default is "127.0.0.1:0". Port 0 reuses the
+	// previous run's port if it is free, and otherwise picks any free port.
 	Addr string
 
-	// Logger. Nil: nothing is logged.
+	// Logger receives log output. If nil, logging is disabled.
 	Logger *slog.Logger
 }
 
-// Registry is a running schema registry. It holds Avro schemas in memory and in a file, and never deletes one. Every subject is
-// FULL_TRANSITIVE.
+// Registry is a running schema registry. It holds Avro schemas in memory and in a file, and never
+// deletes one. Every subject is FULL_TRANSITIVE.
 type Registry struct {
 	url    string
 	log    *slog.Logger
@@ -43,17 +44,18 @@ type Registry struct {
 	stop   context.CancelFunc
 	served chan error
 
-	mu     sync.RWMutex // held for writing from the check of a change until it is in the file
+	mu     sync.RWMutex // write-locked while a change is checked and persisted
 	memory *srfake.Registry
 	file   *os.File
-	broken error // a change is in memory and not in the file
+	broken error // set if a change is in memory but not in the file
 
 	closing  sync.Once
 	closeErr error
 }
 
-// StartRegistry starts a registry with all schemas of its file; it is ready when the call returns. It runs until Close. See
-// [PortTakenError], [InUseError] and [CorruptError].
+// StartRegistry loads the schemas in cfg.Path, starts a registry and returns once it is ready. The
+// registry runs until Close is called. Errors include [PortTakenError], [InUseError] and
+// [CorruptError].
 func StartRegistry(cfg RegistryConfig) (*Registry, error) {
 	if cfg.Addr == "" {
 		cfg.Addr = "127.0.0.1:0"
@@ -104,7 +106,7 @@ func startRegistry(cfg RegistryConfig) (_ *Registry, err error) {
 // URL returns the base URL for clients.
 func (r *Registry) URL() string { return r.url }
 
-// Close stops the registry. It can be called repeatedly.
+// Close stops the registry. It is safe to call more than once.
 func (r *Registry) Close() error {
 	r.closing.Do(func() {
 		r.stop()
@@ -113,7 +115,8 @@ func (r *Registry) Close() error {
 	return r.closeErr
 }
 
-// handler returns the registry's API. Reads are those of the registry in memory; it would delete schemas and accept any.
+// handler returns the registry's API. Only reads are delegated to srfake, because it would allow
+// deletions and accept any schema.
 func (r *Registry) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /", r.read)
@@ -134,7 +137,8 @@ func (r *Registry) read(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// ready replies with 503 if a change could not be written.
+// ready reports whether the registry can serve requests. After a write failure it responds with
+// 503.
 func (r *Registry) ready(w http.ResponseWriter) bool {
 	if r.broken != nil {
 		reply(w, http.StatusServiceUnavailable, refusal{50001, "the registry file cannot be written; free disk space and restart"})
@@ -166,7 +170,7 @@ func (r *Registry) register(w http.ResponseWriter, req *http.Request) {
 	reply(w, http.StatusOK, map[string]int{"id": id, "version": version})
 }
 
-// level answers a request to set the level of a subject: there is one for all.
+// level handles a request to set a subject's compatibility level. Only FULL_TRANSITIVE is accepted.
 func (r *Registry) level(w http.ResponseWriter, req *http.Request) {
 	var want struct {
 		Level sr.CompatibilityLevel `json:"compatibility"`
@@ -178,7 +182,8 @@ func (r *Registry) level(w http.ResponseWriter, req *http.Request) {
 	reply(w, http.StatusOK, want)
 }
 
-// write appends a change to the file. If that fails, no request is answered any more: a client could learn an id that is lost.
+// write appends a change to the file. A failure disables the registry, because a client could
+// otherwise obtain an ID that was never persisted.
 func (r *Registry) write(w http.ResponseWriter, c change) bool {
 	if err := appendChange(r.file, c); err != nil {
 		r.broken = err
@@ -187,7 +192,7 @@ func (r *Registry) write(w http.ResponseWriter, c change) bool {
 	return r.ready(w)
 }
 
-// replay applies a change of an earlier run.
+// replay applies a change recorded by an earlier run.
 func (r *Registry) replay(c change) error {
 	id, _, err := r.memory.RegisterSchema(c.Subject, c.Schema)
 	if err == nil && id != c.ID {
@@ -196,7 +201,7 @@ func (r *Registry) replay(c change) error {
 	return err
 }
 
-// refusal is an error in the registry's format.
+// refusal is the body of a registry error response.
 type refusal struct {
 	Code    int    `json:"error_code"`
 	Message string `json:"message"`
@@ -205,5 +210,5 @@ type refusal struct {
 func reply(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/vnd.schemaregistry.v1+json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // the client may have gone
+	_ = json.NewEncoder(w).Encode(v) // the client may have disconnected
 }

@@ -23,7 +23,7 @@ func TestRegistryCannotWrite(t *testing.T) {
 	}
 	const schema = `{"schema":"{\"type\":\"record\",\"name\":\"R\",\"fields\":[]}"}`
 	require.Equal(t, http.StatusOK, do("POST", "/subjects/a/versions", schema))
-	require.NoError(t, r.file.Close()) // as a full disk would fail the next write
+	require.NoError(t, r.file.Close()) // fail the next write, as a full disk would
 	require.Equal(t, http.StatusOK, do("GET", "/schemas/ids/1", ""))
 	require.Equal(t, http.StatusServiceUnavailable, do("POST", "/subjects/b/versions", schema))
 	require.Equal(t, http.StatusServiceUnavailable, do("GET", "/schemas/ids/1", ""))

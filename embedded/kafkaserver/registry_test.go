@@ -138,7 +138,7 @@ func TestRegistryCompatibility(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		versions []sr.Schema // all but the last are accepted
-		status   int         // of the last, 200 if accepted
+		status   int         // status for the last version, 200 if accepted
 	}{
 		"field without default":        {[]sr.Schema{record(fieldA), record(fieldA, fieldB)}, 409},
 		"field with default":           {[]sr.Schema{record(fieldA), record(fieldA, fieldBDefault)}, 200},
@@ -227,7 +227,7 @@ func TestRegistryFileDamage(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		data []byte
-		line int // 0: it starts
+		line int // 0 if startup succeeds
 	}{
 		"cut last line":  {whole[:len(whole)-5], 0},
 		"cut long ago":   {append([]byte("{\"subject\":\n"), whole...), 1},

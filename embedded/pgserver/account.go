@@ -11,18 +11,19 @@ import (
 	"syscall"
 )
 
-// systemState is the folder for servers whose user cannot enter the requested folder.
+// systemState is the fallback location when the server's user cannot access the requested
+// directory.
 const systemState = "/var/lib/ebb"
 
 // account is the user that initdb and postgres run as.
 type account struct {
-	drop     bool // we are root and must change to it
+	drop     bool // running as root, so switch to this user
 	uid, gid int
 	name     string
 }
 
-// serverAccount returns the user that runs the server: an unprivileged one if the current user is root, and otherwise
-// the current user.
+// serverAccount returns the user that runs the server: the current user, or an unprivileged one
+// when running as root.
 func serverAccount() (account, error) {
 	if os.Geteuid() != 0 {
 		return account{uid: os.Geteuid(), gid: os.Getegid()}, nil
@@ -42,7 +43,7 @@ func serverAccount() (account, error) {
 		"run as an ordinary user, or use a running server with --postgres DSN")
 }
 
-// own changes the owner of a path to the account.
+// own makes the account the owner of path.
 func (a account) own(path string) error {
 	if !a.drop {
 		return nil
@@ -53,8 +54,8 @@ func (a account) own(path string) error {
 	return nil
 }
 
-// canEnter reports whether the account may enter dir and all its parents. It ignores missing folders, which are created
-// with mode 0755, and access control lists.
+// canEnter reports whether the account can traverse dir and all its parents. It ignores ACLs, as
+// well as missing directories, which will be created with mode 0755.
 func (a account) canEnter(dir string) bool {
 	for d := dir; ; d = filepath.Dir(d) {
 		if info, err := os.Stat(d); err == nil && !a.mayExecute(info) {
@@ -82,9 +83,10 @@ func (a account) mayExecute(info os.FileInfo) bool {
 	}
 }
 
-// dataDir returns the folder to use for the requested data folder. If the account cannot enter that, it is the target of
-// the link that an earlier start has created there. Without a link it is a new folder; files in it belong to a data
-// folder that was removed.
+// dataDir returns the actual location for the requested data directory. If the account cannot
+// access dir, it follows the symlink that an earlier run created there. If there is no symlink, it
+// returns a directory under systemState and sets leftover, because any files in it belong to a
+// deleted data directory.
 func (a account) dataDir(dir string) (path string, leftover bool) {
 	if !a.drop || a.canEnter(filepath.Dir(dir)) {
 		return dir, false

@@ -9,7 +9,7 @@ import (
 // Role is the superuser of every server that this package creates.
 const Role = "ebb"
 
-// MinMajor is the oldest PostgreSQL release that is accepted.
+// MinMajor is the oldest supported PostgreSQL major version.
 const MinMajor = 14
 
 // Config configures a Server. Only DataDir is required.
@@ -17,27 +17,29 @@ type Config struct {
 	// DataDir holds all files of this server. It is created if it does not exist.
 	DataDir string
 
-	// Port is the TCP port on 127.0.0.1. Zero selects the port of the last start or a free one, and stores it in the
-	// data folder.
+	// Port is the TCP port on 127.0.0.1. Zero reuses the previous run's port or picks a free one,
+	// and saves it in the data directory.
 	Port int
 
-	// OnFetch is called before a release is downloaded, which may take minutes. Nil: nothing.
+	// OnFetch, if non-nil, is called before PostgreSQL is downloaded, which may take minutes.
 	OnFetch func(version string)
 
-	// Sync makes commits survive a power cut (fsync). False survives the death of processes only.
+	// Sync enables fsync so that commits survive power loss. Without it, they survive only process
+	// crashes.
 	Sync bool
 
-	// Ephemeral removes the data folder when the server has stopped, even after kill -9 of this process. For tests.
+	// Ephemeral removes the data directory when the server stops, even after kill -9 of this
+	// process. It is intended for tests.
 	Ephemeral bool
 
-	// Fresh removes the cluster of earlier starts first, once no process uses it.
+	// Fresh removes any existing cluster before starting, once no process is using it.
 	Fresh bool
 
-	// Settings are added to postgresql.conf and override the defaults of this package, except those that its guarantees
-	// depend on.
+	// Settings are added to postgresql.conf and override the defaults of this package, except those
+	// that its guarantees depend on.
 	Settings map[string]string
 
-	// Logger logs what an operator should know. Nil: slog.Default.
+	// Logger receives operational messages. The default is slog.Default.
 	Logger *slog.Logger
 }
 

@@ -2,46 +2,52 @@
 //
 // # Model
 //
-//	our process ──owner.lock── data folder ──┬── data/        PGDATA, made by initdb
-//	     │ pipe (lifeline)                   ├── port         the port, kept over restarts
-//	     ▼                                   ├── password     of the role "ebb", mode 0600
-//	supervisor (this binary again) ──child──▶└── server.log   what the server wrote to stderr
+//	owner ────owner.lock──── data directory ─┬── data/        PGDATA, created by initdb
+//	  │ pipe (lifeline)                      ├── port         reused across restarts
+//	  ▼                                      ├── password     for role "ebb", mode 0600
+//	supervisor (re-executed binary) ─child──▶└── server.log   the server's stderr
 //
-// The supervisor is this executable started again with a private environment variable, which [MaybeSupervise] checks at
-// the start of main. It holds the read end of a pipe whose write end only our process has, so that the kernel closes it
-// however our process ends, even by kill -9. At end of file the supervisor shuts the server down: fast (SIGINT), then
-// immediate (SIGQUIT), then SIGKILL.
+// The owner is the process that calls Start. The supervisor is the same executable, re-executed
+// with a private environment variable that [MaybeSupervise] checks at the start of main. It reads
+// from a pipe whose write end only the owner holds, so the kernel closes the pipe whenever the
+// owner exits, even on kill -9. On EOF the supervisor shuts the server down, escalating from fast
+// (SIGINT) to immediate (SIGQUIT) to SIGKILL.
 //
-//	absent ─initdb─▶ stopped ─Start─▶ starting ─ready─▶ running ─Stop or death of the owner─▶ stopping ─▶ stopped
+//	absent ─initdb─▶ stopped ─Start─▶ starting ─ready─▶ running
+//	                    ▲                                  │ Stop, or the owner exits
+//	                    └──────────── stopping ◀───────────┘
 //
 // # Invariants
 //
-//   - A data folder has one owner, which holds a lock on owner.lock; the kernel releases it. A second Start fails with
-//     [InUseError] at once. A server without a running owner is shutting down: Start waits for it.
-//   - A partial result of an interrupted initdb is never used: initdb writes to a temporary folder, which is then
-//     renamed.
-//   - The server listens on 127.0.0.1 only, and every connection needs the generated password (SCRAM). With trust
-//     authentication any local user would be a superuser of the database and, by COPY … PROGRAM, of the account that
-//     runs it.
-//   - wal_level=logical is in postgresql.conf, because a server with a logical slot refuses to start without it.
-//   - synchronous_commit is always on. A reported commit survives the crash of any process.
+//   - A data directory has one owner, whose lock on owner.lock is released by the kernel on exit. A
+//     second Start fails immediately with [InUseError]. A server whose owner has exited is shutting
+//     down, so Start waits for it.
+//   - The output of an interrupted initdb is never used, because initdb writes to a temporary
+//     directory that is renamed on success.
+//   - The server listens only on 127.0.0.1 and requires the generated password (SCRAM). Trust
+//     authentication would make any local user a database superuser, able to run commands as the
+//     server's account through COPY … PROGRAM.
+//   - wal_level=logical is set in postgresql.conf, because a server with a logical slot does not
+//     start without it.
+//   - synchronous_commit is always on, so an acknowledged commit survives any process crash.
 //
 // # Durability
 //
-// With Config.Sync false (the default), fsync is off: commits are in the operating system's memory, which survives kill
-// -9 of the server and of our process, but not a power cut or a kernel crash. full_page_writes stays on even then:
-// SIGKILL can end a write between two memory pages and tear a PostgreSQL page. Config.Sync true makes commits survive a
-// power cut.
+// By default fsync is off, and commits reach only the page cache. They survive kill -9 of the
+// server and the owner, but not power loss or a kernel crash. full_page_writes stays on regardless,
+// because SIGKILL can interrupt a write between memory pages and tear a PostgreSQL page. Set
+// Config.Sync to make commits survive power loss.
 //
 // # Users
 //
-// PostgreSQL refuses to run as root. Started as root, initdb and the server run as the user "postgres", or as "nobody"
-// where there is none. If that user cannot enter the parents of the data folder (a clone below /root, say), the files
-// are kept in /var/lib/ebb/<hash of the path> instead, and the data folder is a link to them; Server.DataDir says where.
-// Once the link is removed, the next start removes the files. Started as anyone else, the server runs as that user.
+// The server normally runs as the current user. PostgreSQL cannot run as root, so in that case
+// initdb and the server run as "postgres", or as "nobody" if that user does not exist. If the user
+// cannot traverse the parents of the data directory, as with a checkout under /root, the files are
+// stored in /var/lib/ebb/<hash of the path> and the data directory is a symlink. Server.DataDir
+// returns the actual location. If the symlink is removed, the next Start deletes the files.
 //
-// # Failure behaviour
+// # Failure behavior
 //
-// If the server ends by itself, Server.Done is closed and Server.Err holds the end of its log. The package does not
-// restart it; the caller decides.
+// If the server exits unexpectedly, Server.Done is closed and Server.Err includes the tail of its
+// log. Restarting it is up to the caller.
 package pgserver

@@ -5,14 +5,14 @@ import (
 	"fmt"
 )
 
-// ErrNotHooked is returned by Start when the program has not called MaybeSupervise: without it the supervisor would
-// run the whole program a second time.
+// ErrNotHooked is returned by Start if the program has not called MaybeSupervise. Without that
+// call, the supervisor would run the whole program a second time.
 var ErrNotHooked = errors.New("pgserver: call MaybeSupervise first in main (or in TestMain) before Start")
 
-// InUseError means that a running process owns the data folder.
+// InUseError reports that a running process owns the data directory.
 type InUseError struct {
 	DataDir string
-	PID     int // of the owner; 0 if unknown
+	PID     int // owner's PID, or 0 if unknown
 }
 
 func (e *InUseError) Error() string {
@@ -21,9 +21,9 @@ func (e *InUseError) Error() string {
 
 // NotFoundError means that no usable server is installed.
 type NotFoundError struct {
-	Major  int      // release that the data folder needs; 0 for any from MinMajor on
-	Looked []string // the folders that were searched, each with what is wrong there
-	Fetch  error    // why the download failed, nil if it was not tried
+	Major  int      // required major version, or 0 for MinMajor or later
+	Looked []string // directories searched, and why each was rejected
+	Fetch  error    // download error, or nil if not attempted
 }
 
 func (e *NotFoundError) Error() string {
@@ -43,12 +43,12 @@ func (e *NotFoundError) Error() string {
 // Unwrap returns the cause of a failed download.
 func (e *NotFoundError) Unwrap() error { return e.Fetch }
 
-// ExitError means that the server ended unexpectedly or did not start.
+// ExitError reports that the server exited unexpectedly or failed to start.
 type ExitError struct {
-	Op     string // "start" or "run"
-	Status string // of the process
-	Log    string // path of the log
-	Tail   string // its last lines
+	Op     string // "start", "run" or "stop"
+	Status string // process exit status
+	Log    string // log file path
+	Tail   string // last lines of the log
 }
 
 func (e *ExitError) Error() string {

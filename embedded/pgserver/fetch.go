@@ -12,12 +12,14 @@ import (
 	embedded "github.com/fergusstrange/embedded-postgres"
 )
 
-// fetchable returns the releases that can be downloaded. The first is used for a new data folder.
+// fetchable returns the versions that can be downloaded. The first is used for new data
+// directories.
 func fetchable() []embedded.PostgresVersion {
 	return []embedded.PostgresVersion{embedded.V18, embedded.V17, embedded.V16, embedded.V15, embedded.V14}
 }
 
-// cacheDir returns the folder for downloaded releases. It is not root's own cache, which the server's user cannot read.
+// cacheDir returns the download cache directory. It avoids root's own cache, which the server's
+// user cannot read.
 func cacheDir(who account) (string, error) {
 	if who.drop {
 		return "/var/cache/ebb", nil
@@ -29,8 +31,8 @@ func cacheDir(who account) (string, error) {
 	return filepath.Join(base, "ebb"), nil
 }
 
-// fetch downloads and unpacks a release, unless it is in the cache. Concurrent processes unpack into their own folders;
-// the first rename wins.
+// fetch downloads and unpacks a release unless it is cached. Concurrent processes unpack into
+// separate directories, and the first rename wins.
 func fetch(ctx context.Context, cfg Config, who account, major int) (installation, error) {
 	base, err := cacheDir(who)
 	if err != nil {
@@ -77,9 +79,10 @@ func pick(major int) (embedded.PostgresVersion, error) {
 	return "", fmt.Errorf("release %d is not among those that can be fetched", major)
 }
 
-// unpack makes the library download and extract a release into dir. The library has no function for that alone: its
-// Start extracts first and then starts a server on a data folder. The data folder given here has only a version file,
-// so that Start skips initdb and pg_ctl fails at once. unpack succeeds if the binaries exist.
+// unpack downloads and extracts a release into dir. The library does this only as part of Start,
+// which then launches a server. To prevent the launch, unpack supplies a data directory that
+// contains only a version file, so that Start skips initdb and pg_ctl fails immediately. unpack
+// succeeds if the binaries exist afterward.
 func unpack(ctx context.Context, dir string, version embedded.PostgresVersion) error {
 	shell := filepath.Join(dir, "shell")
 	if err := os.Mkdir(shell, 0o700); err != nil {
@@ -105,7 +108,7 @@ func unpack(ctx context.Context, dir string, version embedded.PostgresVersion) e
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err == nil { // impossible: it is not a real data folder
+	if err == nil { // cannot happen with a fake data directory
 		_ = server.Stop()
 	}
 	if _, statErr := os.Stat(filepath.Join(pg, "bin", "postgres")); statErr != nil {
@@ -114,7 +117,7 @@ func unpack(ctx context.Context, dir string, version embedded.PostgresVersion) e
 	return nil
 }
 
-// freePort returns a free port of 127.0.0.1.
+// freePort returns a free port on 127.0.0.1.
 func freePort() (int, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

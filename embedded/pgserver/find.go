@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// installation is a folder with a usable initdb and postgres.
+// installation is a directory with usable initdb and postgres binaries.
 type installation struct {
 	bin   string
 	major int
@@ -22,7 +22,7 @@ func (i installation) tool(name string) string { return filepath.Join(i.bin, nam
 
 var versionLine = regexp.MustCompile(`PostgreSQL\) (\d+)`)
 
-// inspect returns the release of the server binary in a folder.
+// inspect validates the installation in bin and determines its major version.
 func inspect(ctx context.Context, bin string) (installation, error) {
 	for _, name := range []string{"initdb", "postgres"} {
 		if _, err := os.Stat(filepath.Join(bin, name)); err != nil {
@@ -47,11 +47,11 @@ func inspect(ctx context.Context, bin string) (installation, error) {
 	return installation{bin: bin, major: major}, nil
 }
 
-// candidates returns the folders to search, best first.
+// candidates returns the directories to search, in order of preference.
 func candidates(ctx context.Context) []string {
 	var dirs []string
 	if p, err := exec.LookPath("postgres"); err == nil {
-		// Distributions put links into PATH; initdb is in the folder of the link's target.
+		// Distributions put symlinks in PATH, and initdb is next to the link's target.
 		if real, err := filepath.EvalSymlinks(p); err == nil {
 			p = real
 		}
@@ -81,14 +81,14 @@ func candidates(ctx context.Context) []string {
 
 var digits = regexp.MustCompile(`\d+`)
 
-// number returns the first number in a path, which is the release in all the usual layouts.
+// number returns the first number in a path, which is the major version in all common layouts.
 func number(path string) int {
-	n, _ := strconv.Atoi(digits.FindString(path)) // no number sorts last
+	n, _ := strconv.Atoi(digits.FindString(path)) // paths without a number sort last
 	return n
 }
 
-// find returns the first server in the folders that can be used. major is the release of an existing data folder, 0 for
-// a new one.
+// find returns the first usable installation in dirs. major is the version of an existing data
+// directory, or 0 for a new one.
 func find(ctx context.Context, dirs []string, major int) (installation, *NotFoundError) {
 	missing := &NotFoundError{Major: major}
 	for _, dir := range dirs {

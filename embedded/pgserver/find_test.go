@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fakeInstall creates a folder whose postgres prints a version.
+// fakeInstall creates a directory with a fake postgres that prints version.
 func fakeInstall(t *testing.T, version string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -25,8 +25,8 @@ func TestFind(t *testing.T) {
 	tests := map[string]struct {
 		version string
 		major   int
-		want    int    // release found, 0 for none
-		looked  string // part of the message about the folder
+		want    int    // expected major version, or 0 for none
+		looked  string // expected substring of the rejection reason
 	}{
 		"Debian":          {version: "postgres (PostgreSQL) 15.18 (Debian 15.18-0+deb12u1)", want: 15},
 		"beta":            {version: "postgres (PostgreSQL) 19beta2", want: 19},

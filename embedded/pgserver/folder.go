@@ -15,7 +15,7 @@ import (
 	"syscall"
 )
 
-// folder is a data folder and the account that uses it.
+// folder is a data directory and the account that uses it.
 type folder struct {
 	path string
 	who  account
@@ -25,7 +25,7 @@ func (f folder) pgdata() string       { return filepath.Join(f.path, "data") }
 func (f folder) log() string          { return filepath.Join(f.path, "server.log") }
 func (f folder) file(n string) string { return filepath.Join(f.path, n) }
 
-// prepare creates the folder. Only the server's user can read its files.
+// prepare creates the directory, accessible only to the server's user.
 func (f folder) prepare() error {
 	if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
 		return fmt.Errorf("make the data folder: %w", err)
@@ -36,8 +36,8 @@ func (f folder) prepare() error {
 	return f.who.own(f.path)
 }
 
-// linkFrom makes the requested data folder a link to this one, if they differ. Without the link a start begins with an
-// empty database.
+// linkFrom makes the requested path a symlink to this directory if they differ. Without the
+// symlink, the next run starts with an empty database.
 func (f folder) linkFrom(asked string) error {
 	if target, err := os.Readlink(asked); asked == f.path || err == nil && target == f.path {
 		return nil
@@ -45,14 +45,15 @@ func (f folder) linkFrom(asked string) error {
 	if err := os.MkdirAll(filepath.Dir(asked), 0o755); err != nil {
 		return fmt.Errorf("make the data folder: %w", err)
 	}
-	_ = os.Remove(asked) // removes an empty folder; with any other the next step fails
+	_ = os.Remove(asked) // if the directory is not empty, Symlink fails below
 	if err := os.Symlink(f.path, asked); err != nil {
 		return fmt.Errorf("link the data folder: %w", err)
 	}
 	return nil
 }
 
-// lockOwner takes the owner lock, which the kernel releases when this process ends, however it ends.
+// lockOwner acquires the owner lock, which the kernel releases when this process exits for any
+// reason.
 func (f folder) lockOwner() (*os.File, error) {
 	file, err := os.OpenFile(f.file("owner.lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -78,7 +79,7 @@ func (f folder) lockOwner() (*os.File, error) {
 	return file, nil
 }
 
-// major returns the release that created the data folder, 0 for a new one.
+// major returns the major version that created the data directory, or 0 if it is new.
 func (f folder) major() (int, error) {
 	text, err := os.ReadFile(filepath.Join(f.pgdata(), "PG_VERSION"))
 	if errors.Is(err, os.ErrNotExist) {
@@ -94,7 +95,7 @@ func (f folder) major() (int, error) {
 	return n, nil
 }
 
-// password reads the role's password. For a new folder it generates one.
+// password returns the role's password, generating one for a new directory.
 func (f folder) password() (string, error) {
 	text, err := os.ReadFile(f.file("password"))
 	if err == nil {
@@ -114,7 +115,7 @@ func (f folder) password() (string, error) {
 	return secret, nil
 }
 
-// write replaces a small file in the folder, readable only by the server's user.
+// write replaces a small file in the directory. Only the server's user can read it.
 func (f folder) write(name, content string) error {
 	return f.replace(f.file(name), content)
 }
@@ -133,8 +134,8 @@ func (f folder) replace(path, content string) error {
 	return nil
 }
 
-// initdb creates the cluster in a temporary folder and renames that when it is complete, so that an interrupted run
-// leaves no partial cluster.
+// initdb creates the cluster in a temporary directory and renames it on success, so that an
+// interrupted run leaves no partial cluster.
 func (f folder) initdb(ctx context.Context, inst installation, sync bool) error {
 	half := f.pgdata() + ".making"
 	if err := os.RemoveAll(half); err != nil {
@@ -162,7 +163,7 @@ func (f folder) initdb(ctx context.Context, inst installation, sync bool) error 
 	return nil
 }
 
-// configure writes a new postgresql.conf, so that a start does not depend on an earlier one.
+// configure rewrites postgresql.conf, so that no settings carry over from an earlier run.
 func (f folder) configure(cfg Config, port int) error {
 	settings := map[string]string{
 		"max_connections":                     "200",
@@ -170,7 +171,7 @@ func (f folder) configure(cfg Config, port int) error {
 		"max_locks_per_transaction":           "512", // group commit takes one advisory lock per aggregate
 		"max_wal_senders":                     "16",
 		"max_replication_slots":               "16",
-		"max_slot_wal_keep_size":              "8GB", // a forgotten slot may cost this much disk, not all of it
+		"max_slot_wal_keep_size":              "8GB", // keeps an abandoned slot from filling the disk
 		"min_wal_size":                        "256MB",
 		"max_wal_size":                        "2GB",
 		"checkpoint_timeout":                  "15min",
@@ -187,11 +188,11 @@ func (f folder) configure(cfg Config, port int) error {
 	for name, value := range cfg.Settings {
 		settings[name] = value
 	}
-	// Last, because later lines win and the package guarantees these.
+	// The package guarantees these settings, so they are written last and take precedence.
 	fixed := map[string]string{
 		"listen_addresses":        "127.0.0.1",
 		"port":                    strconv.Itoa(port),
-		"unix_socket_directories": "", // TCP works on every system and for every folder
+		"unix_socket_directories": "", // TCP works on any system and with any path
 		"password_encryption":     "scram-sha-256",
 		"wal_level":               "logical",
 		"synchronous_commit":      "on",
@@ -224,7 +225,7 @@ func onOff(b bool) string {
 	return "off"
 }
 
-// tail returns the last n lines of a text.
+// tail returns the last n lines of text.
 func tail(text string, n int) string {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	if len(lines) > n {

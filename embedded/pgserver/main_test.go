@@ -10,7 +10,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// ownerVariable makes the test binary a program that runs a server on the named folder until it is killed.
+// ownerVariable makes the test binary run a server in the given directory until it is killed.
 const ownerVariable = "EBB_TEST_POSTGRES_OWNER"
 
 func TestMain(m *testing.M) {
@@ -32,5 +32,5 @@ func own(dir string) {
 	os.Exit(1)
 }
 
-// small settings start faster.
+// small returns settings that speed up startup.
 func small() map[string]string { return map[string]string{"shared_buffers": "16MB"} }

@@ -14,10 +14,10 @@ import (
 	"time"
 )
 
-// pollEvery is the interval at which the server's files are read while it starts or stops.
+// pollEvery is the polling interval while the server starts or stops.
 const pollEvery = 5 * time.Millisecond
 
-// postmasterState reads postmaster.pid: the process id on line 1 and the status on line 8.
+// postmasterState returns the PID (line 1) and status (line 8) from postmaster.pid.
 func (f folder) postmasterState() (pid int, status string) {
 	text, err := os.ReadFile(filepath.Join(f.pgdata(), "postmaster.pid"))
 	if err != nil {
@@ -34,8 +34,8 @@ func (f folder) postmasterState() (pid int, status string) {
 	return pid, status
 }
 
-// runs reports whether process pid is a server on this folder. After kill -9 or a reboot the pid file remains, and
-// another process may have the number.
+// runs reports whether pid is a server using this directory. The PID file survives kill -9 and
+// reboots, so the PID may have been reused.
 func (f folder) runs(ctx context.Context, pid int) bool {
 	if pid <= 0 || errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
 		return false
@@ -55,9 +55,10 @@ func (f folder) realPGData() string {
 	return f.pgdata()
 }
 
-// clearPrevious waits until no server runs on the folder. The caller holds the owner lock, so any server found has lost
-// its owner: its supervisor is shutting it down, or was killed too, and then clearPrevious shuts it down. unclean
-// reports whether it was killed and left its pid file.
+// clearPrevious waits until no server is using the directory. Because the caller holds the owner
+// lock, any such server is an orphan. Either its supervisor is stopping it, or the supervisor was
+// also killed and clearPrevious must stop it. unclean reports whether the server was killed and
+// left its PID file behind.
 func (f folder) clearPrevious(ctx context.Context, cfg Config) (unclean bool, err error) {
 	pid, _ := f.postmasterState()
 	if pid == 0 {
@@ -69,8 +70,8 @@ func (f folder) clearPrevious(ctx context.Context, cfg Config) (unclean bool, er
 			return false, err
 		}
 	}
-	// A clean end removes the file. After kill -9 it stays, and PostgreSQL would refuse to start if the number has been
-	// given to another process of the same user meanwhile.
+	// A clean shutdown removes the file, but kill -9 does not. PostgreSQL would then fail to start
+	// if another process of the same user had reused the PID.
 	if now, _ := f.postmasterState(); now != pid {
 		return false, nil
 	}
@@ -85,7 +86,7 @@ func (f folder) endOrphan(ctx context.Context, pid int) error {
 		signal   syscall.Signal
 		patience time.Duration
 	}{{syscall.SIGINT, fastFor}, {syscall.SIGQUIT, quitFor}, {syscall.SIGKILL, quitFor}} {
-		_ = syscall.Kill(pid, s.signal) // it may have ended already
+		_ = syscall.Kill(pid, s.signal) // it may have exited already
 		gone, err := waitUntil(ctx, s.patience, func() bool { return !f.runs(ctx, pid) })
 		if err != nil {
 			return fmt.Errorf("previous server, process %d, on %s has not ended: %w", pid, f.path, err)
@@ -97,7 +98,8 @@ func (f folder) endOrphan(ctx context.Context, pid int) error {
 	return fmt.Errorf("previous server, process %d, on %s does not end: stop it by hand", pid, f.path)
 }
 
-// waitUntil polls a condition of another process, for which there is nothing to wait on.
+// waitUntil polls cond until it is true or the timeout expires. It is for conditions in other
+// processes, which offer no notification.
 func waitUntil(ctx context.Context, patience time.Duration, cond func() bool) (bool, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, errPatience)
 	defer cancel()

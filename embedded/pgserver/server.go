@@ -18,9 +18,10 @@ import (
 )
 
 const (
-	// Timeout of a fast shutdown. It writes a checkpoint and waits until the relay has confirmed the WAL, which it cannot without Kafka.
+	// fastFor is the timeout for a fast shutdown, which writes a checkpoint and waits for the relay
+	// to confirm the WAL. The relay cannot do so while Kafka is down.
 	fastFor = 10 * time.Second
-	quitFor = 10 * time.Second // timeout of an immediate shutdown, and of SIGKILL
+	quitFor = 10 * time.Second // timeout for an immediate shutdown and for SIGKILL
 )
 
 // Server is a running PostgreSQL server. Its methods are safe for concurrent use.
@@ -30,21 +31,21 @@ type Server struct {
 	password string
 	major    int
 
-	lifeline *os.File // closing it is the request to shut down
+	lifeline *os.File // closed to request shutdown
 	stopOnce sync.Once
 
 	stopping chan struct{} // closed by Stop
-	ended    chan struct{} // closed when server and supervisor have ended
-	err      error         // set before that
-	done     chan struct{} // closed when the data folder is free for another server
+	ended    chan struct{} // closed when server and supervisor have exited
+	err      error         // set before ended is closed
+	done     chan struct{} // closed when the data directory is released
 }
 
-// startTimeout bounds initdb, recovery after a crash and the wait for a previous server.
+// startTimeout limits the time for initdb, crash recovery and waiting for a previous server.
 const startTimeout = 2 * time.Minute
 
-// Start starts a server on cfg.DataDir and returns when it accepts connections. The first start creates the cluster.
-// Start waits for a previous server on the same folder that is still shutting down. Cancelling ctx ends the start, not
-// a started server; use Stop for that.
+// Start starts a server in cfg.DataDir, creating the cluster if necessary, and returns once it
+// accepts connections. If a previous server in that directory is still shutting down, Start waits
+// for it. Canceling ctx aborts startup but does not stop a running server; use Stop for that.
 func Start(ctx context.Context, cfg Config) (*Server, error) {
 	if !hooked.Load() {
 		return nil, ErrNotHooked
@@ -97,14 +98,15 @@ func start(ctx context.Context, cfg Config, f folder) (*Server, error) {
 		if lost := s != nil && cfg.Port == 0 && !portIsFree(s.port); !ended || attempt == 50 || !unclean && !lost {
 			break
 		}
-		// Another process took the port meanwhile, or processes of a killed server still hold its shared memory.
+		// Retry, because another process took the port or a killed server's children still hold its
+		// shared memory.
 		_, err = waitUntil(ctx, 200*time.Millisecond, func() bool { return false })
 	}
 	_ = owner.Close()
 	return nil, err
 }
 
-// initialize creates the cluster, unless there is one.
+// initialize creates the cluster if it does not exist.
 func (f folder) initialize(ctx context.Context, cfg Config, inst installation) error {
 	if cfg.Fresh {
 		if err := os.RemoveAll(f.pgdata()); err != nil {
@@ -124,7 +126,8 @@ func (f folder) initialize(ctx context.Context, cfg Config, inst installation) e
 	return err
 }
 
-// run runs the server on a cluster. With an error of the server it returns the server too, which has ended.
+// run starts a server on an existing cluster. If it launches but does not become ready, run returns
+// the stopped server along with the error.
 func run(ctx context.Context, cfg Config, f folder, inst installation) (*Server, error) {
 	password, err := f.password()
 	if err != nil {
@@ -149,7 +152,7 @@ func run(ctx context.Context, cfg Config, f folder, inst installation) (*Server,
 	return s, nil
 }
 
-// release closes the owner lock when the server has ended.
+// release releases the owner lock once the server exits.
 func (s *Server) release(owner *os.File) {
 	go func() {
 		<-s.ended
@@ -158,7 +161,7 @@ func (s *Server) release(owner *os.File) {
 	}()
 }
 
-// install finds the server to run, or downloads it.
+// install finds a PostgreSQL installation or downloads one.
 func install(ctx context.Context, cfg Config, f folder) (installation, error) {
 	major, err := f.major()
 	if err != nil {
@@ -182,7 +185,7 @@ func install(ctx context.Context, cfg Config, f folder) (installation, error) {
 	return inst, nil
 }
 
-// choosePort returns the configured port, else the stored one if it is free, else any free one.
+// choosePort returns the configured port if set, the saved port if it is free, or any free port.
 func choosePort(cfg Config, f folder) (int, error) {
 	if cfg.Port != 0 {
 		if !portIsFree(cfg.Port) {
@@ -190,7 +193,7 @@ func choosePort(cfg Config, f folder) (int, error) {
 		}
 		return cfg.Port, nil
 	}
-	text, _ := os.ReadFile(f.file("port")) // without it, or with nonsense in it, any port will do
+	text, _ := os.ReadFile(f.file("port")) // if missing or invalid, use any port
 	if port, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && port > 0 && port < 65536 && portIsFree(port) {
 		return port, nil
 	}
@@ -232,7 +235,8 @@ func (s *Server) launch(cfg Config, inst installation) error {
 	cmd := exec.Command(exe)
 	cmd.Args = []string{"ebb-postgres-supervisor"}
 	cmd.Env = append(serverEnv(), superviseEnv+"=1")
-	// Inherit no descriptors: otherwise a reader of our output would see its end only when the server ends.
+	// Do not inherit standard streams, or a reader of this process's output would not see EOF until
+	// the server exits.
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = orders, reporting, log
 	cmd.SysProcAttr = detached()
 	err = cmd.Start()
@@ -267,7 +271,8 @@ func (s *Server) launch(cfg Config, inst installation) error {
 	return nil
 }
 
-// watch waits for the supervisor. If that was killed, the server may still run, and watch shuts it down.
+// watch waits for the supervisor to exit. If it was killed and the server is still running, watch
+// stops the server.
 func (s *Server) watch(cmd *exec.Cmd) {
 	waitErr := cmd.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), fastFor+2*quitFor)
@@ -291,7 +296,7 @@ func (s *Server) exitError(op string, cmd *exec.Cmd) error {
 	return &ExitError{Op: op, Status: cmd.ProcessState.String(), Log: s.folder.log(), Tail: tail(string(text), 15)}
 }
 
-// awaitReady waits until the server accepts a connection, which includes recovery after a crash.
+// awaitReady waits until the server has finished any crash recovery and accepts a connection.
 func (s *Server) awaitReady(ctx context.Context) error {
 	for {
 		ready, err := waitUntil(ctx, time.Second, func() bool {
@@ -326,7 +331,7 @@ func (s *Server) awaitReady(ctx context.Context) error {
 	return conn.Close(ctx)
 }
 
-// abandon stops a server that did not start.
+// abandon stops a server that failed to start.
 func (s *Server) abandon() {
 	s.requestStop()
 	<-s.ended
@@ -339,7 +344,7 @@ func (s *Server) requestStop() {
 	})
 }
 
-// DSN returns the connection string of a database on this server, over TCP and with the password.
+// DSN returns a TCP connection string for the named database, including the password.
 func (s *Server) DSN(database string) string {
 	u := url.URL{
 		Scheme:   "postgres",
@@ -351,19 +356,21 @@ func (s *Server) DSN(database string) string {
 	return u.String()
 }
 
-// DataDir returns the folder of the server's files: the requested one, or the system folder that replaces it.
+// DataDir returns the location of the server's files, which is either the requested directory or
+// the system fallback.
 func (s *Server) DataDir() string { return s.folder.path }
 
 // Port returns the TCP port on 127.0.0.1.
 func (s *Server) Port() int { return s.port }
 
-// Major returns the release of the server.
+// Major returns the server's major version.
 func (s *Server) Major() int { return s.major }
 
-// Done returns a channel that is closed when the server has ended for any reason.
+// Done returns a channel that is closed when the server exits for any reason.
 func (s *Server) Done() <-chan struct{} { return s.done }
 
-// Err returns an *ExitError if the server has ended without Stop, and otherwise nil.
+// Err returns an *ExitError if the server exited unexpectedly or did not shut down cleanly, and nil
+// otherwise.
 func (s *Server) Err() error {
 	select {
 	case <-s.done:
@@ -373,8 +380,8 @@ func (s *Server) Err() error {
 	}
 }
 
-// Stop shuts the server down, which rolls back open transactions, and waits for its end. It may be called more than
-// once. If ctx ends first, the shutdown continues.
+// Stop shuts the server down, rolling back open transactions, and waits for it to exit. It is safe
+// to call more than once. If ctx is canceled first, the shutdown continues in the background.
 func (s *Server) Stop(ctx context.Context) error {
 	s.requestStop()
 	select {
@@ -385,13 +392,13 @@ func (s *Server) Stop(ctx context.Context) error {
 	}
 }
 
-// maxLog is the size at which the log of earlier starts is rotated.
+// maxLog is the size in bytes at which the log is rotated on startup.
 const maxLog = 16 << 20
 
 func rotateLog(path string) error {
 	info, err := os.Stat(path)
 	if err != nil || info.Size() < maxLog {
-		return nil // none yet, or small
+		return nil // missing or below the limit
 	}
 	if err := os.Rename(path, path+".1"); err != nil {
 		return fmt.Errorf("rotate the server's log: %w", err)

@@ -18,7 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// newDir returns a folder that the server's user can enter. For root, t.TempDir is not one.
+// newDir returns a directory that the server's user can access, unlike t.TempDir when running as
+// root.
 func newDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "ebb-pgrun-")
@@ -52,7 +53,8 @@ func query(t *testing.T, dsn, sql string) string {
 func TestStartStopStart(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
-	// A port below the ephemeral ones: no other program gets it while the server is down.
+	// Use a port below the ephemeral range, so that no other process takes it while the server is
+	// down.
 	port := 20000 + rand.IntN(10000)
 	for !portIsFree(port) {
 		port++
@@ -115,7 +117,7 @@ func TestServerThatEndsByItselfIsNoticed(t *testing.T) {
 	var exit *ExitError
 	require.ErrorAs(t, s.Err(), &exit)
 	require.Equal(t, "run", exit.Op)
-	// Its other processes may still hold its memory, and its pid file is still there.
+	// The killed server's children may still hold its shared memory, and its PID file remains.
 	again := mustStart(t, config(dir))
 	require.Equal(t, "1", query(t, again.DSN("postgres"), "SELECT '1'"))
 }
@@ -160,8 +162,8 @@ func (o *owner) kill(t *testing.T) {
 	_ = o.cmd.Wait() // "signal: killed"
 }
 
-// TestKillOfTheOwnerStopsTheServer kills the program that runs a server, twice: once to see the server go by itself,
-// once to start on its folder at once. What was committed is there.
+// TestServer_StopsWhenOwnerIsKilled kills the owner twice: first to check that the server stops
+// automatically, then to restart immediately in the same directory. Committed data must survive.
 func TestKillOfTheOwnerStopsTheServer(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
@@ -185,7 +187,8 @@ func TestKillOfTheOwnerStopsTheServer(t *testing.T) {
 	require.Equal(t, "1", query(t, s.DSN("postgres"), "SELECT x::text FROM t"))
 }
 
-// TestOrphanIsStopped kills owner and supervisor, and keeps the server from noticing: the next start ends it.
+// TestStart_StopsOrphan kills the owner and the supervisor while the server is suspended. The next
+// Start must stop the orphan.
 func TestOrphanIsStopped(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
@@ -216,7 +219,7 @@ func TestStalePidFileIsRemoved(t *testing.T) {
 	dir := newDir(t)
 	s := mustStart(t, config(dir))
 	require.NoError(t, s.Stop(context.Background()))
-	// The id of a running process other than this server, as after a reboot.
+	// Use the PID of an unrelated running process, as can happen after a reboot.
 	stale := strconv.Itoa(os.Getpid()) + "\n" + dir + "/data\n"
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "data", "postmaster.pid"), []byte(stale), 0o600))
 	mustStart(t, config(dir))

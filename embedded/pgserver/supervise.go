@@ -21,18 +21,18 @@ const superviseEnv = "EBB_POSTGRESRUN_SUPERVISE"
 // hooked reports whether this program has called MaybeSupervise; see ErrNotHooked.
 var hooked atomic.Bool
 
-// order is the supervisor's configuration, on the first line of its standard input. The end of that stream is the
-// request to shut down.
+// order is the supervisor's configuration, sent as the first line of its standard input. EOF on
+// that stream requests shutdown.
 type order struct {
 	Postgres  string
 	PGData    string
 	Log       string
 	Drop      bool
 	UID, GID  int
-	Remove    string // folder to delete after a shutdown; empty keeps everything
+	Remove    string // directory to delete after shutdown, if any
 	FastFor   time.Duration
 	QuitFor   time.Duration
-	Immediate bool // skip the fast shutdown: the data is thrown away
+	Immediate bool // skip the fast shutdown because the data is discarded
 }
 
 // started is the supervisor's only message, on its standard output.
@@ -41,8 +41,9 @@ type started struct {
 	Error string
 }
 
-// MaybeSupervise must be the first call in main, or in TestMain of a test binary that calls Start. Normally it returns
-// at once. In a supervisor, which Start has started, it runs the server and never returns.
+// MaybeSupervise must be the first call in main, or in TestMain of a test binary that calls Start.
+// It normally returns immediately. In a supervisor process launched by Start, it runs the server
+// and never returns.
 func MaybeSupervise() {
 	hooked.Store(true)
 	if os.Getenv(superviseEnv) == "" {
@@ -56,8 +57,9 @@ func MaybeSupervise() {
 }
 
 func supervise(lifeline io.Reader, report io.Writer) error {
-	// Only the parent ends the supervisor. A signal to the whole process group must not stop the server while clients
-	// still use it, and SIGPIPE after the parent's end must not kill the supervisor.
+	// Only the parent may stop the supervisor. A signal to the process group must not stop the
+	// server while clients are using it, and SIGPIPE after the parent exits must not kill the
+	// supervisor.
 	signal.Ignore(syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 	// The parent-death signal is bound to the thread that started the server.
 	runtime.LockOSThread()
@@ -89,7 +91,7 @@ func supervise(lifeline io.Reader, report io.Writer) error {
 	var result error
 	select {
 	case err := <-ended:
-		return err // unexpected; keep the folder for diagnosis
+		return err // unexpected exit; keep the directory for debugging
 	case <-parentGone:
 		result = shutDown(cmd.Process, o, ended)
 	}
@@ -118,13 +120,14 @@ func startServer(o order) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// serverEnv returns a minimal environment: the server must not get PG* variables or secrets.
+// serverEnv returns a minimal environment, so that the server inherits no PG* variables or secrets.
 func serverEnv() []string {
 	return []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C", "TZ=UTC"}
 }
 
-// shutDown stops the server: fast, then immediate, then by SIGKILL. A fast shutdown rolls back open transactions and
-// writes a checkpoint; an immediate one needs crash recovery at the next start. Neither loses a commit.
+// shutDown stops the server, escalating from fast to immediate shutdown to SIGKILL. A fast shutdown
+// rolls back open transactions and writes a checkpoint, while an immediate one requires crash
+// recovery on the next start. Neither loses commits.
 func shutDown(p *os.Process, o order, ended <-chan error) error {
 	steps := []struct {
 		signal   os.Signal
@@ -138,14 +141,14 @@ func shutDown(p *os.Process, o order, ended <-chan error) error {
 		steps = steps[1:]
 	}
 	for _, s := range steps {
-		_ = p.Signal(s.signal) // it may have ended meanwhile, which the wait below sees
+		_ = p.Signal(s.signal) // if it has already exited, the select below handles it
 		timer := time.NewTimer(s.patience)
 		select {
 		case err := <-ended:
 			timer.Stop()
 			var exit *exec.ExitError
 			if o.Immediate && errors.As(err, &exit) {
-				return nil // an immediate shutdown does not exit cleanly, as expected
+				return nil // expected after an immediate shutdown
 			}
 			return err
 		case <-timer.C:

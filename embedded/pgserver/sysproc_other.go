@@ -4,7 +4,8 @@ package pgserver
 
 import "syscall"
 
-// serverAttr has no parent-death signal here: a server whose supervisor was killed is stopped by the next Start.
+// serverAttr sets no parent-death signal on this platform, so a server whose supervisor was killed
+// is stopped by the next Start.
 func serverAttr(a account) *syscall.SysProcAttr {
 	attr := &syscall.SysProcAttr{}
 	setCredential(attr, a)

@@ -12,9 +12,9 @@ import (
 	"strings"
 )
 
-// Handler serves the APIs of the destinations. Under /sim it serves the ledger
-// as a JSON value a line (calls and effects, with the parameters order,
-// destination, direction and newest) and the settings (rates, GET and PUT).
+// Handler serves the simulated destination APIs. It also serves the ledger as NDJSON at
+// /simulator/calls and /simulator/effects, filtered by the query parameters order, destination,
+// direction and newest, and the settings at /simulator/rates (GET and PUT).
 func (s *Simulator) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /simulator/rates", func(w http.ResponseWriter, _ *http.Request) { writeRows(w, []Settings{s.Settings()}) })
@@ -68,18 +68,18 @@ func (s *Simulator) putSettings(w http.ResponseWriter, r *http.Request) {
 	writeRows(w, []Settings{now})
 }
 
-// Client is a client of the ledger and the settings of a simulator.
+// Client accesses a simulator's ledger and settings.
 type Client struct {
 	base string
 	http *http.Client
 }
 
-// NewClient returns a client of the simulator at base, such as http://127.0.0.1:8090.
+// NewClient returns a client for the simulator at base, such as http://127.0.0.1:8090.
 func NewClient(base string, client *http.Client) *Client {
 	return &Client{strings.TrimRight(base, "/"), client}
 }
 
-// APIError is a response other than a success.
+// APIError is an error response from the simulator.
 type APIError struct {
 	Status  int
 	Message string
@@ -99,12 +99,12 @@ func (c *Client) ChangeSettings(ctx context.Context, change Settings) (Settings,
 	return one(get[Settings](ctx, c, http.MethodPut, "/simulator/rates", encode(change)))
 }
 
-// Effects returns the selected effects in order.
+// Effects returns the effects that match f, in order.
 func (c *Client) Effects(ctx context.Context, f Filter) ([]Effect, error) {
 	return get[Effect](ctx, c, http.MethodGet, "/simulator/effects?"+f.query(), nil)
 }
 
-// Calls returns the selected calls in the order of arrival.
+// Calls returns the calls that match f, in arrival order.
 func (c *Client) Calls(ctx context.Context, f Filter) ([]Call, error) {
 	return get[Call](ctx, c, http.MethodGet, "/simulator/calls?"+f.query(), nil)
 }
@@ -126,7 +126,7 @@ func one(rows []Settings, err error) (Settings, error) {
 func get[T any](ctx context.Context, c *Client, method, path string, body []byte) ([]T, error) {
 	req, err := http.NewRequestWithContext(ctx, method, c.base+path, strings.NewReader(string(body)))
 	if err != nil {
-		return nil, errors.New("simulator: its address is not a URL") // the error would show a password in it
+		return nil, errors.New("simulator: its address is not a URL") // err could leak a password in the URL
 	}
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := c.http.Do(req)

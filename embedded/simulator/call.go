@@ -10,20 +10,20 @@ import (
 	"time"
 )
 
-// maxBody is the longest body that is read, in bytes.
+// maxBody is the maximum request body size in bytes.
 const maxBody = 1 << 20
 
-// exchange is a call with its connection.
+// exchange holds the state of one HTTP call.
 type exchange struct {
 	*Simulator
 	w    http.ResponseWriter
 	r    *http.Request
 	call Call
 	req  request
-	f    *Fault // nil for none
+	f    *Fault // nil if none applies
 }
 
-// serveCall answers a request to a destination.
+// serveCall handles a request to a destination.
 func (s *Simulator) serveCall(w http.ResponseWriter, r *http.Request) {
 	body, readErr := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	x := &exchange{Simulator: s, w: w, r: r}
@@ -61,7 +61,7 @@ func (x *exchange) describe(body []byte) {
 	}
 }
 
-// run takes the call through its fault, the latency and the random failure.
+// run handles the call, applying its scripted fault, latency and random failure.
 func (x *exchange) run() {
 	if x.f.hangs(HangBefore) && !x.hang() || !x.latency() {
 		x.cut()
@@ -96,8 +96,8 @@ func (x *exchange) latency() bool {
 	return x.wait(time.Duration(longest-n%(longest/2+1)), changed)
 }
 
-// fails draws by order and attempt, so that a run fails at the same calls
-// whatever their timing.
+// fails reports whether the call fails randomly. The draw depends on the order and attempt, so the
+// same calls fail in every run regardless of timing.
 func (x *exchange) fails() bool {
 	attempt := x.call.Attempt
 	if attempt == 0 {
@@ -106,7 +106,7 @@ func (x *exchange) fails() bool {
 	return x.Settings().Rates[x.req.op.name].hits(x.seed, x.req.op.name, x.call.Aggregate, strconv.Itoa(attempt))
 }
 
-// process does the work of a call once per key and replies.
+// process executes the call at most once per key and sends the response.
 func (x *exchange) process() {
 	if len(x.call.Body) > 0 && json.Unmarshal(x.call.Body, &x.req.fields) != nil {
 		x.answer(http.StatusBadRequest, problem{"invalid_request", "the body is not a JSON object"}, 0)
@@ -120,7 +120,8 @@ func (x *exchange) process() {
 	}
 }
 
-// claim claims the key for this call. If it cannot, it replies.
+// claim reserves the idempotency key for this call and reports whether it succeeded. If not, it has
+// already sent the response.
 func (x *exchange) claim() bool {
 	id, hash := answerID(x.call.Destination, x.call.Key), hashOf(&x.call)
 	x.mu.Lock()
@@ -150,7 +151,7 @@ func (x *exchange) claim() bool {
 	return false
 }
 
-// durably processes the call, waits until the ledger is on disk, releases the key and returns the answer.
+// durably processes the call, syncs the ledger, releases the key and returns the response.
 func (x *exchange) durably() *answer {
 	defer func() {
 		x.mu.Lock()
@@ -172,7 +173,7 @@ func (x *exchange) durably() *answer {
 	return a
 }
 
-// lookup replies with the answer that is stored under the key in the path.
+// lookup sends the response stored under the key in the request path.
 func (x *exchange) lookup() {
 	id := answerID(x.call.Destination, x.call.Key)
 	x.mu.Lock()
@@ -187,7 +188,7 @@ func (x *exchange) lookup() {
 		x.answer(http.StatusNotFound, problem{"not_found", "no call under this key was processed"}, 0)
 		return
 	default:
-		_ = json.Unmarshal(known.Body, &body) // our own JSON
+		_ = json.Unmarshal(known.Body, &body) // encoded by this package
 		body["status"] = "done"
 		if known.Status >= 400 {
 			body["status"] = "refused"
@@ -196,7 +197,7 @@ func (x *exchange) lookup() {
 	x.answer(http.StatusOK, body, 0)
 }
 
-// reply returns the result of a call with the status, as the client sees it.
+// reply returns the outcome that the client observes for the given status.
 func (x *exchange) reply(status int) Reply {
 	if x.f == nil {
 		return Reply{Status: status}
@@ -207,7 +208,7 @@ func (x *exchange) reply(status int) Reply {
 	return Reply{Status: status, Fault: x.f.Action}
 }
 
-// answer replies without an effect and does not store the answer.
+// answer sends a response without storing it or causing an effect.
 func (x *exchange) answer(status int, body any, retryAfter int) {
 	if retryAfter > 0 {
 		x.w.Header().Set("Retry-After", strconv.Itoa(retryAfter))
@@ -216,13 +217,14 @@ func (x *exchange) answer(status int, body any, retryAfter int) {
 	x.deliver(&answer{Status: status, Body: encode(body)})
 }
 
-// broken replies if the ledger cannot be written: there is no effect without it.
+// broken responds with 500 after a ledger failure, because effects cannot be applied without the
+// ledger.
 func (x *exchange) broken(err error) {
 	x.logger.Error("simulator: ledger", "error", err)
 	x.send(http.StatusInternalServerError, encode(problem{"ledger_unavailable", "the simulator cannot write its ledger"}))
 }
 
-// deliver sends the answer as far as the fault lets it.
+// deliver sends the response, subject to the call's fault.
 func (x *exchange) deliver(a *answer) {
 	switch {
 	case x.f.is(Lose), x.f.hangs(HangAfter) && !x.hang():
@@ -241,17 +243,17 @@ func (x *exchange) deliver(a *answer) {
 func (x *exchange) send(status int, body []byte) {
 	x.w.Header().Set("Content-Type", "application/json")
 	x.w.WriteHeader(status)
-	_, _ = x.w.Write(body) // the client may have gone
+	_, _ = x.w.Write(body) // the client may have disconnected
 }
 
 // cut closes the connection.
 func (x *exchange) cut() { panic(http.ErrAbortHandler) }
 
-// hang waits as the fault says. It reports false if the simulator is closed.
+// hang blocks as specified by the fault. It returns false if the simulator is closed.
 func (x *exchange) hang() bool { return x.wait(x.f.Duration, x.f.removed) }
 
-// wait returns after d, or if d is 0 when the client has gone, and not after
-// over is closed. It reports false if the simulator is closed.
+// wait blocks for d or, if d is 0, until the client disconnects. It returns early if over is
+// closed, and returns false if the simulator is closed.
 func (x *exchange) wait(d time.Duration, over <-chan struct{}) bool {
 	var timer <-chan time.Time
 	gone := x.r.Context().Done()
@@ -275,7 +277,7 @@ func encode(v any) []byte {
 	enc := json.NewEncoder(&buf)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(v); err != nil {
-		panic("simulator: " + err.Error()) // only our own types and parsed JSON
+		panic("simulator: " + err.Error()) // v is always a local type or parsed JSON
 	}
 	return bytes.TrimSuffix(buf.Bytes(), []byte("\n"))
 }

@@ -69,7 +69,8 @@ func TestTheRepeatGetsTheReplyThatWasLost(t *testing.T) {
 	}
 }
 
-// A client gives up while its call hangs: what a second call and a lookup get depends on where it hangs.
+// While a call hangs, the responses to a second call and to a lookup depend on where it hangs. The
+// client then cancels the call.
 func TestHang(t *testing.T) {
 	t.Parallel()
 	for at, want := range map[string]struct {

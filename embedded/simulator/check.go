@@ -6,27 +6,27 @@ import (
 	"slices"
 )
 
-// Rule names what a [Violation] broke.
+// Rule identifies the kind of a [Violation].
 type Rule string
 
 const (
-	// TwoLive means: an order had two live charges (holds, shipments) at once.
+	// TwoLive means that an order had two live charges, holds or shipments at the same time.
 	TwoLive Rule = "two_live"
-	// UndoBeforeDo means: something was undone that had not been done.
+	// UndoBeforeDo means that a resource was undone before it was created.
 	UndoBeforeDo Rule = "undo_before_do"
-	// UndoneTwice means: one resource was undone more than once.
+	// UndoneTwice means that a resource was undone more than once.
 	UndoneTwice Rule = "undone_twice"
-	// WrongAmount means: charges minus refunds is neither nothing nor the exact amount.
+	// WrongAmount means that charges minus refunds is neither zero nor the exact amount.
 	WrongAmount Rule = "wrong_amount"
-	// WrongCurrency means: a refund was in another currency than its charge.
+	// WrongCurrency means that a refund's currency differed from that of its charge.
 	WrongCurrency Rule = "wrong_currency"
-	// WrongOrder means: a call for one order undid what belonged to another.
+	// WrongOrder means that a call for one order undid another order's resource.
 	WrongOrder Rule = "wrong_order"
-	// RepeatedKey means: one Idempotency-Key had more than one effect.
+	// RepeatedKey means that an Idempotency-Key had more than one effect.
 	RepeatedKey Rule = "repeated_key"
 )
 
-// Violation is one breach found in the effects ledger.
+// Violation is a rule violation found in the ledger's effects.
 type Violation struct {
 	Rule      Rule    `json:"rule"`
 	Aggregate string  `json:"aggregate"`
@@ -34,12 +34,12 @@ type Violation struct {
 	Detail    string  `json:"detail"`
 }
 
-// String returns one line for a test's output.
+// String formats the violation as one line of test output.
 func (v Violation) String() string {
 	return fmt.Sprintf("%s: order %s: %s (effects %v)", v.Rule, v.Aggregate, v.Detail, v.Effects)
 }
 
-// family groups kinds of which an order may have at most one live resource.
+// family groups related kinds. An order may have at most one live resource per family.
 type family string
 
 const (
@@ -60,12 +60,13 @@ var families = map[Kind]family{
 	Deal: deals, DealDelete: deals,
 }
 
-// Check checks invariant I1 and what follows from it. Per order: never two
-// live charges, charges minus refunds is nothing or exactly the amount, no
-// refund before its charge, nothing undone twice; the same for holds and
-// shipments; and one effect per key. It returns the breaches in the order of
-// their last effect. Whether an order that ended compensated has anything
-// live left is for [Summarize] to show: only the caller knows how it ended.
+// Check verifies invariant I1 and its corollaries. An order never has two live charges, its charges
+// minus refunds equal zero or the exact amount, no refund precedes its charge, and nothing is
+// undone twice. The same applies to holds and shipments, and each key has at most one effect.
+// Violations are ordered by their last effect.
+//
+// Check does not know how an order finished. Use [Summarize] to verify that a compensated order has
+// no live resources.
 func Check(effects []Effect) []Violation {
 	c := checker{
 		resources: map[string]*history{}, live: map[liveKey][]*history{}, keys: map[[2]string]int64{},
@@ -86,7 +87,7 @@ func inOrder(effects []Effect) []Effect {
 	return slices.SortedStableFunc(slices.Values(effects), func(a, b Effect) int { return cmp.Compare(a.Seq, b.Seq) })
 }
 
-// history is what happened to one resource.
+// history holds the effects on one resource.
 type history struct {
 	made   Effect
 	undone []int64
@@ -169,9 +170,8 @@ func (c *checker) sameMoney(made, undo Effect) {
 	}
 }
 
-// CheckAmounts finds orders that were charged something else than their
-// amount, given as decimal text by aggregate id. Orders that are not in want,
-// or were not charged, are skipped.
+// CheckAmounts finds orders that were charged the wrong amount. want maps aggregate IDs to decimal
+// amounts. Orders that are not in want, or were not charged, are skipped.
 func CheckAmounts(effects []Effect, want map[string]string) []Violation {
 	var found []Violation
 	for _, e := range inOrder(effects) {

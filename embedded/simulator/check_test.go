@@ -95,7 +95,7 @@ func TestSummarize(t *testing.T) {
 	require.True(t, got[0].Live())
 }
 
-// Every correct history is accepted, and every single planted fault is found.
+// Check accepts every valid history and detects any single injected violation.
 func TestCheckProperty(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

@@ -1,28 +1,26 @@
-// Package simulator simulates the external systems that orders are sent to:
-// inventory, fraud check, shipping, billing, notifications and a CRM. They fail
-// at the rates of [Settings] and as scripted by [Fault].
+// Package simulator simulates the external systems that orders are sent to: inventory, fraud check,
+// shipping, billing, notifications and a CRM. They fail at the rates in [Settings] and as scripted
+// by [Fault].
 //
 // # Ledger
 //
-// The ledger is a file with one JSON value per line: each call when it arrives,
-// and its result with its [Effect], if it had one. A charge, a refund and a
-// stock hold are effects. The line with the effect is on disk before the reply
-// is sent, so that after a kill -9 the file says what happened. [Check] finds
-// what was done twice or undone wrongly.
+// The ledger is a JSON Lines file. It records each call on arrival, and later its result and
+// [Effect], if any. Charges, refunds and stock holds are examples of effects. An effect is written
+// to disk before the response is sent, so the ledger remains accurate after a kill -9. [Check]
+// detects duplicate effects and incorrect undos.
 //
 // # Idempotency
 //
-// A destination stores its response to an Idempotency-Key, a success or a
-// refusal, and repeats it with the header Idempotent-Replayed. The same key
-// with another request gets 422; while the first call is being processed it
-// gets 409 with the code in_progress. A response that the destination is
-// unavailable is not stored. Without a key each call is processed. GET
-// /api/NAME/by-key/KEY returns the stored response with the status "done",
-// "refused" or "in_progress", or 404.
+// A destination stores its response for each Idempotency-Key, whether a success or a rejection, and
+// replays it with the Idempotent-Replayed header. Reusing a key for a different request returns
+// 422. A retry while the first call is being processed returns 409 with the code in_progress. An
+// "unavailable" response is not stored, and calls without a key are never deduplicated. GET
+// /api/NAME/by-key/KEY returns the stored response with the status "done", "refused" or
+// "in_progress", or 404.
 //
-// # Refusals
+// # Rejections
 //
-// An order is refused with 422 by the destinations that [Settings] names for
-// it, and by the destination NAME if a call of the order has the text
-// "refuse-NAME" in its body, for example in the id of the customer.
+// A destination rejects an order with 422 if [Settings] lists the order for it. Destination NAME
+// also rejects an order if the body of any of the order's calls contains "refuse-NAME", for example
+// in the customer ID.
 package simulator

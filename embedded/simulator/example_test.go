@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 )
 
-// A charge whose reply is lost is repeated under its key: the card is charged
+// This example retries a charge under the same key after its response is lost. The card is charged
 // once, and [simulator.Check] finds no violation.
 func Example() {
 	dir, err := os.MkdirTemp("", "sim")
@@ -34,7 +34,7 @@ func Example() {
 
 	charge := func() {
 		req, _ := http.NewRequest(http.MethodPost, server.URL+"/api/billing", strings.NewReader(`{"amount":10.50,"currency":"USD"}`))
-		req.Header["Idempotency-key"] = []string{"e-1:billing:do"} // not canonical: net/http must not repeat it by itself
+		req.Header["Idempotency-key"] = []string{"e-1:billing:do"} // non-canonical, so net/http does not retry
 		req.Header.Set("X-Aggregate-Id", "7")
 		resp, err := server.Client().Do(req)
 		if err != nil {

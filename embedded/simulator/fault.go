@@ -8,51 +8,51 @@ import (
 	"time"
 )
 
-// Action says what a fault does to a call.
+// Action specifies how a fault affects a call.
 type Action string
 
 const (
-	// Lose processes the call and closes the connection instead of replying.
+	// Lose processes the call and closes the connection without responding.
 	Lose Action = "lose"
-	// Hang waits for Duration, or until the client gives up or the fault is
-	// removed; see [Fault.At].
+	// Hang blocks for Duration, or until the client disconnects or the fault is removed. See
+	// [Fault.At].
 	Hang Action = "hang"
 	// ReplyWith sends Status, Header and Body and does not process the call.
 	ReplyWith Action = "reply"
-	// StallBody processes the call and sends half of the reply. After Duration,
-	// or when the client gives up, it closes the connection.
+	// StallBody processes the call and sends half of the response body. It closes the connection
+	// after Duration, or when the client disconnects.
 	StallBody Action = "stall-body"
 )
 
-// When a [Hang] waits.
+// Points at which a [Hang] can block.
 const (
-	// HangBefore waits before the destination knows of the call: a lookup finds
-	// nothing, and a second call under the same key is processed first. It is
-	// the default. The call is processed after the wait even if the client has gone.
+	// HangBefore, the default, blocks before the destination sees the call, so a lookup finds
+	// nothing and a second call with the same key is processed first. The call is processed
+	// afterward, even if the client has disconnected.
 	HangBefore = "before"
-	// HangDuring waits while the call is being processed: a second one under the
-	// same key is answered with 409. The effect comes after the wait.
+	// HangDuring blocks while the call is being processed, so a second call with the same key gets
+	// 409. The effect is applied afterward.
 	HangDuring = "during"
-	// HangAfter waits between the effect and the reply.
+	// HangAfter blocks between the effect and the response.
 	HangAfter = "after"
 )
 
-// Fault is a line of the script. A call gets the first fault whose conditions
-// all hold. A condition that is empty always holds.
+// Fault is a scripted failure. The first fault whose conditions all match applies to a call. An
+// empty condition always matches.
 type Fault struct {
 	ID string // for [Simulator.RemoveFault]
 
 	Destination string
-	Direction   Direction // empty: do and undo, not lookup
+	Direction   Direction // empty matches Do and Undo, but not Lookup
 	Aggregate   string
-	Attempt     int  // the n-th call under one Idempotency-Key, from 1
-	Next        int  // the fault ends after this number of calls
-	Probability Rate // 0: always
+	Attempt     int  // nth call with an Idempotency-Key, starting at 1
+	Next        int  // maximum number of calls to affect
+	Probability Rate // 0 means always
 
 	Action   Action
-	Duration time.Duration // of Hang and StallBody; 0: until the client gives up
-	At       string        // of Hang
-	Status   int           // of ReplyWith
+	Duration time.Duration // for Hang and StallBody; 0 waits for the client to disconnect
+	At       string        // for Hang
+	Status   int           // for ReplyWith
 	Header   http.Header
 	Body     []byte
 
@@ -75,7 +75,7 @@ func (f *Fault) hangs(at string) bool {
 	return f.is(Hang) && (f.At == at || f.At == "" && at == HangBefore)
 }
 
-// lost reports whether the client gets no whole reply.
+// lost reports whether the fault prevents a complete response.
 func (f Fault) lost() bool { return f.Action == Lose || f.Action == StallBody }
 
 // script is the list of faults.
@@ -87,7 +87,7 @@ type script struct {
 
 type scripted struct {
 	Fault
-	calls int // that got the fault
+	calls int // calls affected so far
 }
 
 // AddFaults appends faults to the script.
@@ -100,12 +100,12 @@ func (s *Simulator) AddFaults(faults ...Fault) {
 	}
 }
 
-// RemoveFault removes the faults with the id and ends their waits.
+// RemoveFault removes the faults with the given ID and unblocks their calls.
 func (s *Simulator) RemoveFault(id string) {
 	s.script.remove(func(f *scripted) bool { return f.ID == id })
 }
 
-// ClearFaults removes all faults and ends their waits.
+// ClearFaults removes all faults and unblocks their calls.
 func (s *Simulator) ClearFaults() { s.script.remove(func(*scripted) bool { return true }) }
 
 func (s *script) remove(selects func(*scripted) bool) {
@@ -120,7 +120,7 @@ func (s *script) remove(selects func(*scripted) bool) {
 	})
 }
 
-// pick returns the fault of the call, or nil.
+// pick returns the fault that applies to the call, or nil.
 func (s *script) pick(c *Call, seed uint64) *Fault {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,20 +14,20 @@ import (
 	"unicode/utf8"
 )
 
-// Direction says what a call asks for.
+// Direction is the purpose of a call.
 type Direction string
 
-// The directions. A lookup reads and changes nothing.
+// Call directions. A lookup is read-only.
 const (
 	Do     Direction = "do"
 	Undo   Direction = "undo"
 	Lookup Direction = "lookup"
 )
 
-// Kind says what an effect is.
+// Kind is the type of an effect.
 type Kind string
 
-// The kinds of effect. A fraud check only reads and has none.
+// Effect kinds. A fraud check is read-only and has no effect.
 const (
 	StockHold       Kind = "stock_hold"
 	StockRelease    Kind = "stock_release"
@@ -44,26 +44,26 @@ const (
 
 // Effect is a change that a destination made for a call.
 type Effect struct {
-	Seq         int64     `json:"seq"`  // 1, 2, 3 …
-	Call        int64     `json:"call"` // number of the call
+	Seq         int64     `json:"seq"`  // starts at 1
+	Call        int64     `json:"call"` // Seq of the call
 	At          time.Time `json:"at"`
 	Destination string    `json:"destination"`
 	Direction   Direction `json:"direction"`
 	Kind        Kind      `json:"kind"`
-	// Aggregate is the order that the effect belongs to. An undo belongs to the
-	// order for which the resource was made.
+	// Aggregate is the order that the effect belongs to. An undo belongs to the order for which the
+	// resource was created.
 	Aggregate string `json:"aggregate"`
-	// Caller is the order that the call of an undo named, if it is another one.
+	// Caller is the order named by an undo call, if it differs from Aggregate.
 	Caller   string `json:"caller,omitempty"`
-	Resource string `json:"resource"`         // id of what was made or ended
-	Amount   string `json:"amount,omitempty"` // digit for digit as it was sent
+	Resource string `json:"resource"`         // ID of the created or undone resource
+	Amount   string `json:"amount,omitempty"` // exactly as sent
 	Currency string `json:"currency,omitempty"`
 	Key      string `json:"key,omitempty"` // Idempotency-Key
 }
 
 // Call is a request to a destination.
 type Call struct {
-	Seq         int64       `json:"seq"` // 1, 2, 3 … in the order of arrival
+	Seq         int64       `json:"seq"` // arrival order, starting at 1
 	At          time.Time   `json:"at"`
 	Method      string      `json:"method"`
 	Target      string      `json:"target"` // as on the request line
@@ -73,22 +73,22 @@ type Call struct {
 	Direction   Direction   `json:"direction,omitempty"`
 	Aggregate   string      `json:"aggregate,omitempty"`
 	Key         string      `json:"key,omitempty"`
-	// Attempt counts the calls under the key from 1. It is 0 for lookups and
-	// calls without a key.
+	// Attempt numbers the calls with the same key, starting at 1. It is 0 for lookups and calls
+	// without a key.
 	Attempt int `json:"attempt,omitempty"`
 	// Reply is nil while the call is being processed.
 	Reply *Reply `json:"reply,omitempty"`
 }
 
-// Reply is how a call ended.
+// Reply is the outcome of a call.
 type Reply struct {
-	Status   int    `json:"status"`             // 0: the client got no whole reply
-	Fault    Action `json:"fault,omitempty"`    // of the script
-	Replayed bool   `json:"replayed,omitempty"` // an earlier answer under the same key
-	Effect   int64  `json:"effect,omitempty"`   // number of the effect
+	Status   int    `json:"status"`             // 0 if the response was lost or incomplete
+	Fault    Action `json:"fault,omitempty"`    // scripted fault, if any
+	Replayed bool   `json:"replayed,omitempty"` // the stored response was replayed
+	Effect   int64  `json:"effect,omitempty"`   // Seq of the effect
 }
 
-// RawBody is a body as bytes. Its JSON is a string if the bytes are UTF-8, and
+// RawBody is a raw HTTP body. It encodes to JSON as a string if it is valid UTF-8, and as
 // {"base64": "…"} otherwise.
 type RawBody []byte
 
@@ -117,14 +117,14 @@ func (b *RawBody) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// line is a line of the ledger: a call that arrived, or how one ended.
+// line is a ledger entry that records either a call's arrival or its outcome.
 type line struct {
 	Call *Call `json:"call,omitempty"`
 	End  *end  `json:"end,omitempty"`
 }
 
-// end has the effect and the stored answer in one line, so that neither is
-// stored without the other.
+// end records a call's effect and stored response in one line, so that they are persisted
+// atomically.
 type end struct {
 	Call   int64   `json:"call"`
 	Reply  Reply   `json:"reply"`
@@ -132,8 +132,8 @@ type end struct {
 	Answer *answer `json:"answer,omitempty"`
 }
 
-// ledger is the file. A failed write or fsync is final: what the disk holds is
-// unknown then.
+// ledger is the append-only ledger file. A write or fsync error is permanent, because it leaves the
+// contents on disk unknown.
 type ledger struct {
 	f     *os.File
 	fsync bool
@@ -146,8 +146,8 @@ type ledger struct {
 	synced  int64
 }
 
-// openLedger opens or creates the file and calls each for its lines. It cuts
-// off a last line that was not written whole: no reply has followed it.
+// openLedger opens or creates the file and passes every line to each. It truncates a partial last
+// line, which is safe because no response was sent for it.
 func openLedger(path string, fsync bool, each func(line)) (*ledger, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, err
@@ -166,7 +166,7 @@ func openLedger(path string, fsync bool, each func(line)) (*ledger, error) {
 	return l, nil
 }
 
-// readLines returns where the last whole line ends.
+// readLines passes every complete line to each and returns the end offset of the last one.
 func readLines(r io.Reader, each func(line)) (size int64, err error) {
 	in := bufio.NewReaderSize(r, 1<<16)
 	for {
@@ -186,7 +186,7 @@ func readLines(r io.Reader, each func(line)) (size int64, err error) {
 	}
 }
 
-// append writes a line and returns where it ends.
+// append writes a line and returns its end offset.
 func (l *ledger) append(next line) (int64, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -201,8 +201,8 @@ func (l *ledger) append(next line) (int64, error) {
 	return l.size, nil
 }
 
-// sync returns when the file is on disk up to the offset. One fsync serves all
-// callers whose lines were written before it began.
+// sync blocks until the file is durable up to the given offset. One fsync covers all callers whose
+// lines were written before it started.
 func (l *ledger) sync(upTo int64) error {
 	if !l.fsync {
 		return nil
@@ -231,7 +231,7 @@ func (l *ledger) failed() error {
 	return l.err
 }
 
-// calls reads the calls that the filter selects, with their replies.
+// calls reads the calls that match the filter, with their responses.
 func (l *ledger) calls(f Filter) ([]Call, error) {
 	l.mu.Lock()
 	size := l.size

@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// childLedger makes the test binary a simulator that waits to be killed.
+// childLedger makes the test binary run a simulator until it is killed.
 const childLedger = "EBB_SIM_TEST_LEDGER"
 
 func serveUntilKilled(path string) {

@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// world is a simulator behind a server.
+// world is a simulator behind a test HTTP server.
 type world struct {
 	*Simulator
 	url, path string
@@ -56,7 +56,7 @@ type answered struct {
 	body   string
 }
 
-// at returns a member of the reply by its path, as it was written.
+// at returns the raw text of the response field at path.
 func (r answered) at(t *testing.T, path ...string) string {
 	t.Helper()
 	raw := json.RawMessage(r.body)
@@ -74,7 +74,7 @@ func (w *world) try(method, path, key, order, body string) (answered, error) {
 		return answered{}, err
 	}
 	if key != "" {
-		req.Header["Idempotency-key"] = []string{key} // not canonical: net/http must not repeat the call by itself
+		req.Header["Idempotency-key"] = []string{key} // non-canonical, so net/http does not retry
 	}
 	req.Header.Set("X-Aggregate-Id", order)
 	resp, err := w.http.Do(req)

@@ -10,15 +10,15 @@ import (
 	"strings"
 )
 
-// operation is a request that a destination understands.
+// operation is an endpoint of a simulated destination.
 type operation struct {
 	name         string // key of [Settings.Rates]
-	rate         Rate   // as shipped
-	retryAfter   int    // seconds, when it fails by chance
-	method, path string // {id} is the resource to end
+	rate         Rate   // default failure rate
+	retryAfter   int    // Retry-After for random failures, in seconds
+	method, path string // {id} is the resource to undo
 	destination  string
-	kind         Kind // of its effect; empty for none
-	undoes       Kind // of the effect that it ends; empty for a forward call
+	kind         Kind // effect produced, if any
+	undoes       Kind // effect undone; empty for a forward call
 	needs        []string
 	reply        func(r *request, id string) any
 }
@@ -70,7 +70,7 @@ func notification(topic string) operation {
 
 func shipped(_ *request, id string) any { return object{"status": "confirmed", "shipmentId": id} }
 
-// riskOf returns a low score for orders with an even number, and a high one for others.
+// riskOf returns a low score for even order IDs and a high score otherwise.
 func riskOf(r *request, _ string) any {
 	if n := len(r.call.Aggregate); n > 0 && (r.call.Aggregate[n-1]-'0')%2 == 0 {
 		return object{"status": "approved", "riskScore": 25}
@@ -78,8 +78,8 @@ func riskOf(r *request, _ string) any {
 	return object{"status": "review", "riskScore": 75}
 }
 
-// route returns the operation of a request with the id in its path, or nil. A
-// lookup has no operation but a destination.
+// route returns a request's operation, destination and path ID. op is nil for an unknown path and
+// for a lookup, which still has a destination.
 func route(method, path string) (op *operation, destination, id string) {
 	for i := range operations {
 		op = &operations[i]
@@ -98,24 +98,24 @@ func route(method, path string) (op *operation, destination, id string) {
 	return nil, "", ""
 }
 
-// request is a call with what its operation needs to process it.
+// request is a call parsed for its operation.
 type request struct {
 	op     *operation
 	call   *Call
-	id     string // of the resource in the path
+	id     string // resource ID from the path
 	fields map[string]json.RawMessage
 }
 
-// text returns a string without its quotes, and a number as it was written.
+// text returns a field's raw JSON text without quotes.
 func (r *request) text(field string) string { return strings.Trim(string(r.fields[field]), `"`) }
 
-// problem is the body of an answer that is not a success.
+// problem is the body of an error response.
 type problem struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
 }
 
-// process returns the answer to the request and its effect, if it has one.
+// process returns the request's response and its effect, if any.
 func (s *state) process(r *request) (status int, body any, effect *Effect) {
 	for _, field := range r.op.needs {
 		if len(r.fields[field]) == 0 {
@@ -143,7 +143,8 @@ func (s *state) process(r *request) (status int, body any, effect *Effect) {
 	return http.StatusOK, r.op.reply(r, effect.Resource), effect
 }
 
-// undo ends the resource in the path once. Without an amount in the body it refunds the whole charge.
+// undo undoes the resource in the path at most once. If the body has no amount, it refunds the full
+// charge.
 func (s *state) undo(r *request, effect *Effect) (int, any, *Effect) {
 	made := s.resources[r.id]
 	switch {

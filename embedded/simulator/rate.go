@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// Rate is a probability in parts per ten thousand. Its text is a decimal from
-// "0" to "1" with at most four places.
+// Rate is a probability in parts per ten thousand. Its text form is a decimal from "0" to "1" with
+// at most four decimal places.
 type Rate int
 
 const always Rate = 10_000
 
-// ParseRate parses the text of a rate.
+// ParseRate parses the text form of a Rate.
 func ParseRate(text string) (Rate, error) {
 	whole, frac, _ := strings.Cut(text, ".")
 	bad := fmt.Errorf("rate %q: want a decimal from 0 to 1 with at most 4 places, such as 0.30", text)
@@ -50,7 +50,7 @@ func (r *Rate) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// UnmarshalJSON accepts a string and a number; a number is read as its digits.
+// UnmarshalJSON accepts a string or a number. Numbers are parsed exactly, from their digits.
 func (r *Rate) UnmarshalJSON(data []byte) error {
 	var text string
 	if err := json.Unmarshal(data, &text); err != nil {
@@ -59,14 +59,13 @@ func (r *Rate) UnmarshalJSON(data []byte) error {
 	return r.UnmarshalText([]byte(text))
 }
 
-// hits draws by the rate. The same seed and parts give the same result, so that
-// a run can be repeated whatever the order in which its calls arrive.
+// hits returns true with probability r. The result is determined by seed and parts, so a run is
+// reproducible regardless of the order in which calls arrive.
 func (r Rate) hits(seed uint64, parts ...string) bool {
 	return r > 0 && Rate(draw(seed, parts...)%uint64(always)) < r
 }
 
-// draw hashes the parts to a number: FNV-1a, and then a finalizer that spreads
-// the change of one input bit over all output bits.
+// draw hashes seed and parts using FNV-1a followed by an avalanche finalizer.
 func draw(seed uint64, parts ...string) uint64 {
 	const offset, prime = 14695981039346656037, 1099511628211
 	h := uint64(offset) ^ seed
@@ -81,7 +80,7 @@ func draw(seed uint64, parts ...string) uint64 {
 	return h ^ h>>31
 }
 
-// Duration is a [time.Duration] whose JSON is text such as "250ms".
+// Duration is a [time.Duration] that encodes to JSON as a string such as "250ms".
 type Duration time.Duration
 
 // MarshalText implements [encoding.TextMarshaler].

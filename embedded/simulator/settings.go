@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// The names of the destinations.
+// Destination names.
 const (
 	Inventory     = "inventory"
 	FraudCheck    = "fraudCheck"
@@ -23,31 +23,30 @@ func Destinations() []string {
 	return []string{Inventory, FraudCheck, Shipping, Billing, Notifications, CRM}
 }
 
-// all in a map of [Settings] stands for every key.
+// all is the wildcard key for the maps in [Settings].
 const all = "*"
 
-// defaultSeed is chosen so that no call of the first 20 orders after a demo
-// fails more than twice: an order of the README is not parked.
+// defaultSeed is chosen so that no call for the first 20 orders after the demo fails more than
+// twice. This keeps the README's example orders from being parked.
 const defaultSeed uint64 = 557
 
-// Settings is the behaviour of the destinations that can change while they run.
-// The key "*" of a map sets all keys, before the others are applied. A change
-// keeps the keys that it does not name.
+// Settings holds the destination behavior that can be changed at run time. The map key "*" sets all
+// keys and is applied before specific ones. Keys omitted from an update keep their values.
 type Settings struct {
-	// Rates is the chance that a call is answered with 503 (429 by the fraud
-	// check) and not processed, by operation, such as "billing.charge".
+	// Rates is the probability that a call fails with 503 (429 for the fraud check) without being
+	// processed. It is keyed by operation, such as "billing.charge".
 	Rates map[string]Rate `json:"rates,omitempty"`
-	// Refusals is the chance that a destination refuses an order, by destination.
+	// Refusals is the probability that an order is rejected, by destination.
 	Refusals map[string]Rate `json:"refusals,omitempty"`
-	// Latency is the longest time that a call takes, by destination. The
-	// shortest is half of it. A change of the settings ends the waits.
+	// Latency is the maximum call latency, by destination. The minimum is half that value. Changing
+	// the settings interrupts delays in progress.
 	Latency map[string]Duration `json:"latency,omitempty"`
-	// Refuse lists the orders that a destination refuses, by destination.
+	// Refuse lists the orders to reject, by destination.
 	Refuse map[string][]string `json:"refuse,omitempty"`
 }
 
-// DefaultSettings returns the rates of a demo: calls sometimes fail and succeed
-// when they are repeated. No order is refused by chance.
+// DefaultSettings returns the demo settings, in which calls occasionally fail and succeed on retry.
+// No order is rejected at random.
 func DefaultSettings() Settings {
 	s := Settings{Rates: map[string]Rate{}, Refusals: map[string]Rate{}, Latency: map[string]Duration{}, Refuse: map[string][]string{}}
 	for i := range operations {
@@ -59,12 +58,12 @@ func DefaultSettings() Settings {
 	return s
 }
 
-// Quiet returns settings without failures and refusals by chance.
+// Quiet returns settings that disable random failures and rejections.
 func Quiet() Settings {
 	return Settings{Rates: map[string]Rate{all: 0}, Refusals: map[string]Rate{all: 0}}
 }
 
-// merged returns s changed by the keys that change names.
+// merged returns a copy of s with change applied.
 func (s Settings) merged(change Settings) Settings {
 	return Settings{
 		Rates:    mergeMap(s.Rates, change.Rates),

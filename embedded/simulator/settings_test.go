@@ -37,12 +37,12 @@ func TestRatesAreMetAndRepeatable(t *testing.T) {
 	require.NotEqual(t, hits(1), hits(2))
 }
 
-// The README lets a newcomer make the first orders after the demo's 20, see them confirmed, and cancel them.
+// The README has new users create orders after the demo's 20, see them confirmed and cancel them.
 func TestTheFirstOrdersAfterTheDemoGetThrough(t *testing.T) {
 	t.Parallel()
 	for order := 21; order <= 40; order++ {
 		for key, rate := range DefaultSettings().Rates {
-			const retries = 2 // the shipped destination files have 4 attempts
+			const retries = 2 // the bundled destination files allow 4 attempts
 			failed := 0
 			for rate.hits(defaultSeed, key, strconv.Itoa(order), strconv.Itoa(failed+1)) {
 				failed++

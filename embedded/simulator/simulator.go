@@ -12,17 +12,16 @@ import (
 
 // Config configures [Open].
 type Config struct {
-	// LedgerPath is the file of the ledger. It is created if it does not exist.
+	// LedgerPath is the path of the ledger file, which is created if it does not exist.
 	LedgerPath string
-	// NoSync omits the fsync before a reply. The ledger then survives the end
-	// of the process, but not a power failure.
+	// NoSync skips the fsync before each response. The ledger then survives a process crash, but
+	// not a power failure.
 	NoSync bool
-	// Settings changes [DefaultSettings].
+	// Settings overrides [DefaultSettings].
 	Settings Settings
-	// Seed selects the sequence of random failures, refusals and latencies.
-	// Default: a fixed one.
+	// Seed determines the random failures, rejections and latencies. Zero selects a fixed default.
 	Seed uint64
-	// Logger gets the errors of the ledger. Default: discard.
+	// Logger receives ledger errors. If it is nil, they are discarded.
 	Logger *slog.Logger
 }
 
@@ -32,17 +31,17 @@ type Simulator struct {
 	logger *slog.Logger
 	ledger *ledger
 	script script
-	closed context.Context // ends calls that hang
+	closed context.Context // canceled to abort hanging calls
 	close  context.CancelFunc
 
-	mu       sync.Mutex // held while the state changes and the line is written
+	mu       sync.Mutex // held across a state change and its ledger write
 	settings Settings
 	changed  chan struct{} // closed when the settings change
 	state    state
-	inFlight map[string][]byte // hash of the request by answer id
+	inFlight map[string][]byte // request hash by answerID
 }
 
-// Open returns a simulator that continues the ledger at cfg.LedgerPath.
+// Open returns a simulator that resumes from the ledger at cfg.LedgerPath.
 func Open(cfg Config) (*Simulator, error) {
 	if err := cfg.Settings.validate(); err != nil {
 		return nil, fmt.Errorf("simulator: %w", err)
@@ -65,13 +64,13 @@ func Open(cfg Config) (*Simulator, error) {
 	return s, nil
 }
 
-// Close closes the connections of the calls that hang, and the ledger.
+// Close aborts hanging calls and closes the ledger.
 func (s *Simulator) Close() error {
 	s.close()
 	return s.ledger.f.Close()
 }
 
-// Err returns why no call can be processed any more, or nil.
+// Err returns the ledger error that prevents further calls from being processed, or nil.
 func (s *Simulator) Err() error { return s.ledger.failed() }
 
 // Settings returns the current settings.
@@ -94,25 +93,25 @@ func (s *Simulator) ChangeSettings(change Settings) (Settings, error) {
 	return s.settings, nil
 }
 
-// Stats are totals of the ledger.
+// Stats holds the ledger's totals.
 type Stats struct {
 	Calls   int `json:"calls"`
 	Effects int `json:"effects"`
 }
 
-// Stats returns the totals.
+// Stats returns the ledger's totals.
 func (s *Simulator) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return Stats{int(s.state.calls), len(s.state.effects)}
 }
 
-// Filter selects calls and effects. An empty field selects all.
+// Filter selects calls and effects. An empty field matches everything.
 type Filter struct {
 	Aggregate   string
 	Destination string
 	Direction   Direction
-	// Newest limits the effects to this number; 0 for no limit.
+	// Newest limits the result to this many of the latest effects. Zero means no limit.
 	Newest int
 }
 
@@ -150,15 +149,15 @@ func (s *Simulator) arrive(c *Call) error {
 	return err
 }
 
-// finish writes how a call ended that was not processed.
+// finish records the outcome of a call that was not processed.
 func (s *Simulator) finish(c *Call, reply Reply) {
 	if _, err := s.ledger.append(line{End: &end{Call: c.Seq, Reply: reply}}); err != nil && s.closed.Err() == nil {
 		s.logger.Error("simulator: ledger", "error", err)
 	}
 }
 
-// work processes a request and writes its end. It returns the offset up to
-// which the ledger has to be on disk before the reply.
+// work processes a request and records its outcome. It returns the response and the offset up to
+// which the ledger must be synced before the response is sent.
 func (s *Simulator) work(r *request, reply Reply) (*answer, int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -175,7 +174,7 @@ func (s *Simulator) work(r *request, reply Reply) (*answer, int64, error) {
 	}
 	a := &answer{ID: answerID(r.call.Destination, r.call.Key), Request: hashOf(r.call), Status: reply.Status, Body: encode(body)}
 	next := line{End: &end{Call: r.call.Seq, Reply: reply, Effect: effect}}
-	if r.call.Key != "" && a.Status != http.StatusBadRequest { // it was not understood, so not processed
+	if r.call.Key != "" && a.Status != http.StatusBadRequest { // a malformed request was not processed
 		next.End.Answer = a
 	}
 	if (Fault{Action: reply.Fault}).lost() {
@@ -188,14 +187,14 @@ func (s *Simulator) work(r *request, reply Reply) (*answer, int64, error) {
 	return a, upTo, err
 }
 
-// refusals are the codes with which the destinations refuse an order.
+// refusals maps each destination to its rejection code.
 var refusals = map[string]string{
 	Inventory: "out_of_stock", FraudCheck: "fraud_declined", Shipping: "address_undeliverable", Billing: "card_declined",
 	Notifications: "recipient_unsubscribed", CRM: "customer_unknown",
 }
 
-// refuses reports whether the destination refuses the order. Chance depends on
-// the order and the type of its event, so that each attempt gets the same answer.
+// refuses reports whether the destination rejects the order. Random rejection depends on the order
+// and event type, so every attempt gets the same response.
 func (s *Simulator) refuses(r *request) bool {
 	d, order := r.call.Destination, r.call.Aggregate
 	return r.call.Direction == Do && (slices.Contains(s.settings.Refuse[d], order) || slices.Contains(s.state.refused[order], d) ||

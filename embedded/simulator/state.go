@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// answer is the answer stored under a key.
+// answer is the response stored for an idempotency key.
 type answer struct {
 	ID      string  `json:"id"`      // destination and key
 	Request []byte  `json:"request"` // hash of method, target and body
@@ -28,14 +28,14 @@ type resource struct {
 	ended bool
 }
 
-// state is the state that results from the lines of the ledger.
+// state is the in-memory state derived from the ledger.
 type state struct {
 	calls     int64
 	effects   []Effect
 	resources map[string]*resource
 	answers   map[string]*answer
 	attempts  map[string]int
-	refused   map[string][]string // destinations that refuse an order for a text in its calls
+	refused   map[string][]string // destinations named by "refuse-NAME", by order
 }
 
 func newState() state {
@@ -64,8 +64,8 @@ func (s *state) apply(next line) {
 	}
 }
 
-// arrive numbers the call. A text refuse-NAME counts for the whole order: not
-// every destination gets the id of the customer.
+// arrive assigns the call's sequence and attempt numbers. A "refuse-NAME" marker applies to the
+// whole order, because not every destination receives the customer ID.
 func (s *state) arrive(c *Call) {
 	s.calls++
 	c.Seq = s.calls

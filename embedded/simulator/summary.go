@@ -1,12 +1,12 @@
 package simulator
 
-// Count is how many resources of a family an order had.
+// Count is the number of an order's resources in one family.
 type Count struct {
 	Made int `json:"made"`
 	Live int `json:"live"` // not undone
 }
 
-// Summary is what the destinations did for an order and what is left of it.
+// Summary counts an order's created and live resources across all destinations.
 type Summary struct {
 	Aggregate     string `json:"aggregate"`
 	Charges       Count  `json:"charges"`
@@ -16,12 +16,12 @@ type Summary struct {
 	Notifications int    `json:"notifications"`
 }
 
-// Live reports whether the order has anything that an undo would end.
+// Live reports whether the order has any resource left to undo.
 func (s Summary) Live() bool {
 	return s.Charges.Live+s.Holds.Live+s.Shipments.Live+s.Deals.Live > 0
 }
 
-// Summarize adds the effects up by order, in the order of the first effects.
+// Summarize returns one Summary per order, sorted by each order's first effect.
 func Summarize(effects []Effect) []Summary {
 	var out []Summary
 	at := map[string]int{}

@@ -1,7 +1,9 @@
-// Command invoices is a service of your own: it has its own tables, and publishes what happens there through an outbox of its own.
+// Command invoices is an example service that has its own tables and publishes events through its
+// own outbox.
 //
-// An invoice and its event InvoiceIssued commit together or not at all; nothing here knows Kafka. The event's payload is plain JSON, and its
-// aggregate type "invoice" makes its topic outbox.event.invoice.
+// An invoice and its InvoiceIssued event are committed atomically, and the service has no
+// dependency on Kafka. The payload is plain JSON, and the aggregate type "invoice" routes the event
+// to the topic outbox.event.invoice.
 package main
 
 import (
@@ -47,7 +49,8 @@ func run(ctx context.Context, args []string) error {
 	return errors.New("use: invoices migrate | invoices issue CUSTOMER TOTAL CURRENCY")
 }
 
-// invoice is the payload of the event InvoiceIssued. Its total is a decimal such as 99.90: money never is a float.
+// invoice is the payload of the InvoiceIssued event. Total is a decimal such as 99.90, because
+// money must never be a float.
 type invoice struct {
 	ID       string      `json:"invoiceId"`
 	Customer string      `json:"customer"`
@@ -57,7 +60,7 @@ type invoice struct {
 
 var decimal = regexp.MustCompile(`^(0|[1-9][0-9]{0,14})(\.[0-9]{1,4})?$`)
 
-// issue writes the invoice and its event in one transaction, and prints the invoice's id.
+// issue writes the invoice and its event in one transaction and prints the invoice ID.
 func issue(ctx context.Context, conn *pgx.Conn, in invoice) error {
 	if in.Customer == "" || !decimal.MatchString(in.Total.String()) || len(in.Currency) != 3 {
 		return errors.New("an invoice needs a customer, a total such as 99.90, and a currency of 3 letters")

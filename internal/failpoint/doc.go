@@ -1,35 +1,32 @@
-// Package failpoint kills or pauses a process at a named point in the code, so
-// that a test can prove that a crash there loses nothing.
+// Package failpoint kills or pauses a process at a named point in the code, so that tests can
+// verify that a crash there loses no data.
 //
 // # Model
 //
-// Code calls Hit with a constant name where a crash matters, such as just before
-// and just after a commit. In production a call costs one atomic load and does
-// nothing. A test starts the program as a child process with the environment
-// variable EBB_FAILPOINTS:
+// Code calls Hit with a constant name wherever a crash matters, such as just before and after a
+// commit. In production, Hit is a no-op that costs one atomic load. A test starts the program as a
+// child process with EBB_FAILPOINTS set:
 //
 //	EBB_FAILPOINTS="producer.create.before-commit=kill,relay.acked=kill@3,outcome.applied=pause"
 //
-// A list entry is NAME=ACTION or NAME=ACTION@N. Without @N the action happens at
-// every hit, with @N only at the N-th hit of that name in this process, counted
-// from 1 over all goroutines.
+// Each entry is NAME=ACTION, which triggers on every hit, or NAME=ACTION@N, which triggers only on
+// the Nth hit. Hits are counted per name, starting at 1, across all goroutines in the process.
 //
-//	kill    sends SIGKILL to the own process: no deferred call, no flush, no
-//	        exit handler runs. Hit does not return.
-//	pause   blocks the calling goroutine until the process gets SIGUSR1; all
-//	        other signals do what they always do.
+//	kill    sends SIGKILL to the current process, so no deferred calls, flushes
+//	        or exit handlers run. Hit does not return.
+//	pause   blocks the calling goroutine until the process receives SIGUSR1.
+//	        Other signals are unaffected.
 //	error   makes Hit return an *Error.
 //
-// A failpoint that several destinations or groups share also has a name with the
-// scope appended, such as worker.after-reply.billing; see HitIn.
+// A failpoint shared by several destinations or groups also has a scoped name, such as
+// worker.after-reply.billing; see HitIn.
 //
-// Before the action, Hit writes "failpoint NAME: ACTION" and a newline to
-// standard error, so that a parent can wait for the line instead of sleeping.
+// Before running the action, Hit writes the line "failpoint NAME: ACTION" to standard error, so
+// that the parent can wait for it instead of sleeping.
 //
-// # Failure behaviour
+// # Failure behavior
 //
-// An invalid list ends the process at start with status 2 and a message that
-// names the entry; otherwise a test whose fault never happens would pass for the
-// wrong reason. A name that no code hits is not detected here, but by the
-// parent, which never gets the line above.
+// If the list is invalid, the process exits at startup with status 2 and a message that names the
+// entry. Otherwise a test could pass without its fault ever being injected. This package does not
+// detect names that are never hit; the parent notices because the line above never appears.
 package failpoint

@@ -33,12 +33,12 @@ const (
 type point struct {
 	name   string
 	action action
-	at     int64 // 0: every hit
+	at     int64 // 0 means every hit
 	hits   atomic.Int64
 }
 
-// points is nil unless the environment sets failpoints: the nil check is the only cost in production. It is global
-// because the faults affect the whole process.
+// points is nil unless failpoints are configured, so the only cost in production is a nil check. It
+// is global because failpoints affect the whole process.
 var points atomic.Pointer[map[string]*point]
 
 func init() {
@@ -54,8 +54,8 @@ func init() {
 	points.Store(&parsed)
 }
 
-// Hit runs the action that EBB_FAILPOINTS sets for the name, if any. It returns an *Error if the action is
-// "error", and otherwise nil. It is safe for concurrent use.
+// Hit runs the action that EBB_FAILPOINTS sets for the name, if any. It returns an *Error if the
+// action is "error", and otherwise nil. It is safe for concurrent use.
 func Hit(name string) error {
 	active := points.Load()
 	if active == nil {
@@ -68,11 +68,11 @@ func Hit(name string) error {
 	return p.hit()
 }
 
-// Active reports whether any failpoint is set, so that callers need not build names in vain.
+// Active reports whether any failpoint is set, so that callers can skip building names.
 func Active() bool { return points.Load() != nil }
 
-// HitIn is Hit for code that several scopes share, such as destinations. It hits NAME and NAME.SCOPE, so that a
-// test can choose one scope. An empty scope is none.
+// HitIn is like Hit for code shared by several scopes, such as destinations. It hits both NAME and
+// NAME.SCOPE so that a test can target one scope. If scope is empty, it hits only NAME.
 func HitIn(name, scope string) error {
 	if points.Load() == nil {
 		return nil
@@ -89,8 +89,8 @@ func (p *point) hit() error {
 	}
 	resume := make(chan os.Signal, 1)
 	if p.action == pause {
-		// Notify must come before the line below, after which the parent may send the signal: an unhandled SIGUSR1
-		// ends the process.
+		// Call Notify before printing the line below. The parent may send SIGUSR1 as soon as it
+		// sees the line, and the signal must be handled by then.
 		signal.Notify(resume, syscall.SIGUSR1)
 		defer signal.Stop(resume)
 	}
@@ -106,8 +106,8 @@ func (p *point) hit() error {
 	return nil
 }
 
-// killSelf kills the process. It does not return: the signal may be delivered to another thread, and no further
-// statement of the caller may run.
+// killSelf kills the process. It blocks forever because the signal may be delivered to another
+// thread, and the caller must not continue in the meantime.
 func killSelf() {
 	if err := syscall.Kill(os.Getpid(), syscall.SIGKILL); err != nil {
 		panic(fmt.Sprintf("failpoint: kill own process: %v", err))

@@ -15,8 +15,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestMain lets the test binary be its own child: with childEnv set it hits one
-// failpoint four times and says so on standard output.
+// TestMain lets the test binary act as its own child process. If childEnv is set, it hits one
+// failpoint four times and prints each result to standard output.
 func TestMain(m *testing.M) {
 	if os.Getenv(childEnv) == "" {
 		os.Exit(m.Run())

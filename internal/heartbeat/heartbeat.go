@@ -27,11 +27,12 @@ const (
 	// maxMessage is the maximum length of a stored error message, in bytes.
 	maxMessage = 2000
 
-	// appPrefix and the instance ID form the application_name of a Reporter's session. A killed process
-	// loses that session, and a frozen one keeps it.
+	// appPrefix and the instance ID form the application_name of a Reporter's session. A killed
+	// process loses that session, and a frozen one keeps it.
 	appPrefix    = "ebb-health "
 	connectedSQL = `EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND application_name = '` + appPrefix + `' || id)`
-	// silentSQL uses the absolute age, so that a clock that was set back does not hide a dead process.
+	// silentSQL uses the absolute age, so that a clock that was set back does not hide a dead
+	// process.
 	silentSQL = `abs(extract(epoch FROM clock_timestamp() - seen_at)) > CASE WHEN ` + connectedSQL + ` THEN 15 ELSE 5 END`
 )
 
@@ -58,7 +59,8 @@ const handlerPrefix = "handler "
 // Handlers returns the service name of a program that serves Go handlers for the destinations.
 func Handlers(destinations []string) string { return handlerPrefix + strings.Join(destinations, ",") }
 
-// HandlersOf returns the destinations in a service name from Handlers, or nil for any other service.
+// HandlersOf returns the destinations in a service name from Handlers, or nil for any other
+// service.
 func HandlersOf(service string) []string {
 	if list, ok := strings.CutPrefix(service, handlerPrefix); ok {
 		return strings.Split(list, ",")
@@ -89,7 +91,8 @@ func (r *Reporter) Run(ctx context.Context) error {
 	r.id = uuid.NewString()
 	tick := time.NewTicker(heartbeatInterval)
 	defer tick.Stop()
-	// Writes outlive ctx: a canceled heartbeat could still commit after the instance was removed.
+	// Writes outlive ctx because a canceled heartbeat could still commit after the instance is
+	// removed.
 	writes, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	context.AfterFunc(ctx, func() { time.AfterFunc(exitTimeout, cancel) })
@@ -155,7 +158,8 @@ func storable(message string) string {
 	return strings.Join(strings.Fields(strings.ReplaceAll(message, "\x00", "?")), " ")
 }
 
-// exec runs a statement and returns the number of affected rows. It retries once on a new connection.
+// exec runs a statement and returns the number of affected rows. It retries once on a new
+// connection.
 func (r *Reporter) exec(ctx context.Context, sql string, args ...any) (rows int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
@@ -184,17 +188,18 @@ type Instance struct {
 	Service string
 	Host    string
 	PID     int
-	// SeenAt is the time of the last heartbeat, and Failures the checks that failed at that time.
+	// SeenAt is the time of the last heartbeat. Failures lists the checks that were failing then.
 	SeenAt   time.Time
 	Failures []string
 	// ExitError is the error with which the process exited, if it could record one.
 	ExitError string
-	// Silent means that heartbeats have stopped. If the process is still Connected, it is frozen.
+	// Silent reports whether heartbeats have stopped. A silent process that is still Connected is
+	// frozen.
 	Silent, Connected bool
 }
 
-// Instances returns all instances, ordered by service. It omits those last seen before a recovery:
-// they were restored from a backup.
+// Instances returns all instances, ordered by service. It omits those last seen before a recovery,
+// because their rows came from a backup.
 func Instances(ctx context.Context, pool *pgxpool.Pool) ([]Instance, error) {
 	rows, _ := pool.Query(ctx, `SELECT DISTINCT service, host, pid, seen_at, failures, exit_error, `+silentSQL+`, `+connectedSQL+`
 		FROM ebb.services WHERE `+connectedSQL+`

@@ -1,4 +1,4 @@
-// Package hostname distinguishes names of hosts in a private network from those that anyone can register.
+// Package hostname distinguishes private hostnames from publicly registrable ones.
 package hostname
 
 import (
@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// Private reports whether no public host can have the name: it has no dot, as a service of a cluster or a compose file, or it is in one
-// of the domains localhost, internal and svc. An IP address is not a name.
+// Private reports whether name cannot belong to a public host. That is the case for single-label
+// names, such as cluster or Compose services, and for names under localhost, internal or svc. It
+// returns false for IP addresses.
 func Private(name string) bool {
 	name = strings.ToLower(strings.TrimSuffix(name, "."))
 	return !strings.ContainsAny(name, ".:") || slices.ContainsFunc([]string{".localhost", ".internal", ".svc", ".svc.cluster.local"},

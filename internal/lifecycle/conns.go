@@ -15,8 +15,8 @@ import (
 const evictAfter = 250 * time.Millisecond
 
 // limitConns returns a listener for srv that keeps at most limit connections open. At the limit, a
-// new connection evicts the one that has waited longest for its client, whether that client is idle,
-// sends slowly or reads slowly. If all connections are being served, it waits.
+// new connection evicts the one that has waited longest for its client, whether that client is
+// idle, sends slowly or reads slowly. If all connections are being served, it waits.
 func limitConns(srv *http.Server, ln net.Listener, limit int) net.Listener {
 	type key struct{}
 	next := srv.Handler

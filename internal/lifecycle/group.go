@@ -20,13 +20,14 @@ type actor struct {
 	run  func(ctx context.Context) error
 }
 
-// Add adds an actor. run must return when ctx ends.
+// Add adds an actor. run must return when ctx is canceled.
 func (g *Group) Add(name string, run func(ctx context.Context) error) {
 	g.actors = append(g.actors, actor{name, run})
 }
 
-// Run starts all actors and returns when all have ended. The first to end, with or without an error, stops the rest. The error is
-// that of the first that failed, with its name; the end of ctx is not an error.
+// Run starts all actors and waits for them to exit. The first to exit, with or without an error,
+// stops the rest. If that actor failed, Run returns its error, prefixed with its name. Cancellation
+// of ctx is not an error.
 func (g *Group) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -34,7 +35,7 @@ func (g *Group) Run(ctx context.Context) error {
 	for _, a := range g.actors {
 		all.Go(func() {
 			err := a.run(ctx)
-			// An actor that was cancelled although the group was not stopped has failed by itself.
+			// context.Canceled is a failure if the group has not been stopped.
 			if err != nil && (ctx.Err() == nil || !errors.Is(err, context.Canceled)) {
 				stop(&failure{a.name, err})
 				return
@@ -46,8 +47,8 @@ func (g *Group) Run(ctx context.Context) error {
 	return Failure(ctx)
 }
 
-// Failure returns the error that stopped a group, given the context of one of its actors. It returns
-// nil while the group runs and after a clean shutdown.
+// Failure returns the error that stopped a group, given the context of one of its actors. It
+// returns nil while the group runs and after a clean shutdown.
 func Failure(ctx context.Context) error {
 	var f *failure
 	if errors.As(context.Cause(ctx), &f) {
@@ -68,7 +69,8 @@ func (f *failure) Error() string { return fmt.Sprintf("%s: %v", f.actor, f.err) 
 
 func (f *failure) Unwrap() error { return f.err }
 
-// Signals returns a context that ends with the first SIGINT or SIGTERM. A second one ends the process with status 130.
+// Signals returns a context that is canceled on the first SIGINT or SIGTERM. A second signal exits
+// the process with status 130.
 func Signals(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	ch := make(chan os.Signal, 2)

@@ -15,14 +15,14 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// until waits for the end of the group.
+// until blocks until the group stops.
 func until(ctx context.Context) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-// The first actor to end stops all, and the group returns its error: a failed role must not leave a process that only
-// seems to run.
+// The first actor to exit stops the rest, and the group returns its error, so a process does not
+// appear healthy after a service has failed.
 func TestTheFirstToEndStopsTheRest(t *testing.T) {
 	t.Parallel()
 	broken := errors.New("broken")

@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/hostname"
 )
 
-// TakenError means that an address is in use. It names the flag that sets another.
+// TakenError indicates that an address is in use. It names the flag that sets the address.
 type TakenError struct {
 	Addr string
 	Flag string
@@ -36,7 +36,7 @@ func Listen(ctx context.Context, addr, flag string) (net.Listener, error) {
 	return ln, nil
 }
 
-// Limits of a server, so that slow clients and many of them cost little.
+// Server limits that bound the cost of slow or numerous clients.
 const (
 	maxConns    = 1000
 	maxHeader   = 64 << 10 // bytes
@@ -44,7 +44,8 @@ const (
 	headTimeout = 10 * time.Second
 )
 
-// server returns a server that gives a client the time to send a request, and as long again to read the response.
+// server returns a server that allows a client timeout to send a request, plus the same duration to
+// read the response.
 func server(h http.Handler, timeout time.Duration) *http.Server {
 	return &http.Server{
 		Handler: h, ReadHeaderTimeout: min(headTimeout, timeout), ReadTimeout: timeout, WriteTimeout: 2 * timeout, IdleTimeout: 2 * timeout,
@@ -52,8 +53,8 @@ func server(h http.Handler, timeout time.Duration) *http.Server {
 	}
 }
 
-// Serve serves HTTP on the listener until ctx ends, and then waits for requests in flight for at most grace. names are the
-// names under which clients know this server, besides those that [OwnHost] accepts.
+// Serve serves HTTP on ln until ctx is canceled, then waits up to grace for in-flight requests.
+// names lists hostnames to accept in addition to those that [OwnHost] always allows.
 func Serve(ctx context.Context, ln net.Listener, h http.Handler, grace time.Duration, names ...string) error {
 	srv := server(OwnHost(h, names...), timeout)
 	done := make(chan error, 1)
@@ -75,9 +76,10 @@ func Serve(ctx context.Context, ln net.Listener, h http.Handler, grace time.Dura
 	return nil
 }
 
-// OwnHost refuses requests for a host that an attacker could own. The page of a site whose name resolves to this address
-// (DNS rebinding) counts as being of this server, and its requests name the site. Accepted are IP addresses, the given
-// names, and those that no site can have (see package hostname).
+// OwnHost protects against DNS rebinding by rejecting requests for hosts that an attacker could
+// control. Browsers treat a site that resolves to this address as same-origin, but its requests
+// still carry the site's name in the Host header. OwnHost accepts IP addresses, the given names and
+// private names (see package hostname).
 func OwnHost(next http.Handler, names ...string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := canonicalHost(r.Host)

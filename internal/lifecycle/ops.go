@@ -15,9 +15,9 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// Ops holds a role's metrics and what it needs to be ready. Create it with NewOps.
+// Ops holds a service's metrics and readiness checks. Create it with NewOps.
 type Ops struct {
-	// Registry holds the role's metrics.
+	// Registry holds the service's metrics.
 	Registry *prometheus.Registry
 
 	mu     sync.Mutex
@@ -28,7 +28,7 @@ type Ops struct {
 	metrics cached[[]*dto.MetricFamily]
 }
 
-// NewOps returns an Ops with the metrics of the Go runtime, of the process, and of its readiness.
+// NewOps returns an Ops with Go runtime, process and readiness metrics registered.
 func NewOps() *Ops {
 	o := &Ops{Registry: prometheus.NewRegistry(), checks: map[string]func(context.Context) error{}, changed: make(chan struct{}, 1)}
 	o.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), readiness{o})
@@ -55,14 +55,15 @@ func (r readiness) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// Check adds a check that must succeed for the role to be ready.
+// Check adds a check that must pass for the service to be ready.
 func (o *Ops) Check(name string, check func(ctx context.Context) error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.checks[name] = check
 }
 
-// Failures returns "name: error" for each failing check, sorted by name. It shares its results with /readyz.
+// Failures returns "name: error" for each failing check, sorted by name. It shares its results with
+// /readyz.
 func (o *Ops) Failures() (failures []string) {
 	checks, _ := o.ready.get(o.runChecks)
 	for _, name := range slices.Sorted(maps.Keys(checks)) {
@@ -76,8 +77,8 @@ func (o *Ops) Failures() (failures []string) {
 // Changed returns a channel that notifies one receiver when a run of the checks changes readiness.
 func (o *Ops) Changed() <-chan struct{} { return o.changed }
 
-// Handler serves /healthz, which succeeds if the process runs, /readyz with the result of every check, and /metrics. It is
-// for operators: errors and figures are not for the clients of an API.
+// Handler serves /healthz for liveness, /readyz with the result of every check, and /metrics. It
+// exposes errors and metrics, so it is meant for operators rather than API clients.
 func (o *Ops) Handler() http.Handler {
 	mux := http.NewServeMux()
 	o.route(mux, func(checks map[string]string) any { return checks })
@@ -87,7 +88,7 @@ func (o *Ops) Handler() http.Handler {
 	return mux
 }
 
-// Status adds /healthz and /readyz to the mux of an API, without details.
+// Status registers /healthz and /readyz on an API's mux. The responses omit check details.
 func (o *Ops) Status(mux *http.ServeMux) {
 	o.route(mux, func(checks map[string]string) any { return map[string]bool{"ready": allOK(checks)} })
 }
@@ -117,7 +118,7 @@ func allOK(checks map[string]string) bool {
 	return true
 }
 
-// runChecks runs the checks concurrently: one that times out must not fail the others.
+// runChecks runs the checks concurrently so that one timeout does not fail the others.
 func (o *Ops) runChecks() (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
@@ -156,10 +157,11 @@ func answer(w http.ResponseWriter, status int, body any) {
 	_ = json.NewEncoder(w).Encode(body)
 }
 
-// cacheFor is how long checks and metrics are reused: some query the database and Kafka.
+// cacheFor is how long check results and metrics are cached, since some query the database and
+// Kafka.
 const cacheFor = time.Second
 
-// cached is a value that is computed by one request at a time, while the others wait for it.
+// cached holds a value that one request computes while concurrent requests wait.
 type cached[T any] struct {
 	mu    sync.Mutex
 	at    time.Time

@@ -44,7 +44,7 @@ func TestReadinessNamesWhatIsNotWell(t *testing.T) {
 	require.Contains(t, w.Body.String(), "go_goroutines")
 }
 
-// The clients of an API learn whether it works, and not what its database answers.
+// API clients see readiness but not database errors.
 func TestAnAPIShowsNoDetails(t *testing.T) {
 	t.Parallel()
 	o, mux := NewOps(), http.NewServeMux()
@@ -58,7 +58,7 @@ func TestAnAPIShowsNoDetails(t *testing.T) {
 	}
 }
 
-// Checks and figures query the database: many requests cost as much as one.
+// Checks and metrics query the database, so concurrent requests must share one evaluation.
 func TestManyRequestsRunTheChecksOnce(t *testing.T) {
 	t.Parallel()
 	o := NewOps()
@@ -85,7 +85,7 @@ func TestManyRequestsRunTheChecksOnce(t *testing.T) {
 	require.Less(t, ran.Load(), int32(20))
 }
 
-// A page whose name is made to resolve to this machine (DNS rebinding) reads nothing.
+// A DNS rebinding attack must not be able to read anything.
 func TestOnlyOwnNamesAreServed(t *testing.T) {
 	t.Parallel()
 	h := OwnHost(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), "orders.example.com")
@@ -147,7 +147,7 @@ func TestListenNamesTheFlag(t *testing.T) {
 	require.ErrorContains(t, err, "choose another address with --http")
 }
 
-// Requests in flight may end within the grace, and no longer.
+// In-flight requests may finish within the grace period and are aborted after it.
 func TestServeLetsRequestsEnd(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

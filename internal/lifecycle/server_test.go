@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A client that does not send the whole announced body is disconnected after a timeout.
+// A client that sends less than its Content-Length is disconnected after a timeout.
 func TestABodyThatDoesNotComeIsNotWaitedFor(t *testing.T) {
 	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -29,7 +29,7 @@ func TestABodyThatDoesNotComeIsNotWaitedFor(t *testing.T) {
 	defer conn.Close()
 	_, err = io.WriteString(conn, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\nhalf")
 	require.NoError(t, err)
-	go func() { _ = srv.Serve(ln) }() // now, so that the head is there in time
+	go func() { _ = srv.Serve(ln) }() // start after the write so the headers cannot time out
 	t.Cleanup(func() { _ = srv.Close() })
 	require.Error(t, testkit.Receive(t, read, "the end of the body"))
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)

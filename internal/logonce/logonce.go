@@ -1,4 +1,5 @@
-// Package logonce logs a repeated failure, such as an unreachable database, once when it begins and once when it ends.
+// Package logonce logs a repeated failure, such as an unreachable database, once when it starts and
+// once on recovery.
 package logonce
 
 import (
@@ -11,12 +12,12 @@ import (
 // Failure tracks an operation that fails repeatedly. The zero value means no failure.
 type Failure struct {
 	mu    sync.Mutex
-	since time.Time // zero: no failure
+	since time.Time // zero if not failing
 	tries int
 }
 
-// Observe records the result of an attempt, nil for success. It ignores errors after the end of ctx.
-// A persistent failure is also reported to the context's Registry.
+// Observe records the result of an attempt; a nil err means success. It ignores errors once ctx is
+// canceled. A persistent failure is also reported to the context's Registry.
 func (s *Failure) Observe(ctx context.Context, log *slog.Logger, err error, what string, args ...any) {
 	s.report(ctx, err, what)
 	s.Log(ctx, log, err, what, args...)

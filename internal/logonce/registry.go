@@ -25,7 +25,7 @@ type Registry struct {
 type attempt struct {
 	message string
 	at      time.Time
-	stopped func() error // non-nil once the retry loop has ended
+	stopped func() error // returns non-nil once the retry loop has exited
 }
 
 type registryKey struct{}

@@ -1,4 +1,4 @@
-// Package migrate migrates a database schema to its newest version.
+// Package migrate migrates a database schema to its latest version.
 package migrate
 
 import (
@@ -15,16 +15,18 @@ import (
 type Schema struct {
 	// Table records which versions have run.
 	Table string
-	// Versions are SQL statements, the oldest first. Each runs once, in a transaction of its own. A released version never changes.
+	// Versions lists the SQL migrations, oldest first. Each runs once in its own transaction. A
+	// released version must never change.
 	Versions []string
-	// Grants are SQL statements that run every time, since roles may have been created in the meantime.
+	// Grants is SQL that runs on every call to Up, because database roles may have been created
+	// since the last one.
 	Grants string
 }
 
-// Up runs the versions that are missing, and then the grants. Several processes may call it at once: one works, the others wait. The role of
-// the connection owns what is created.
+// Up applies pending migrations and then the grants. If several processes call it concurrently, one
+// migrates while the others wait. New objects are owned by the connection's role.
 func (s Schema) Up(ctx context.Context, db *sql.DB) error {
-	locker, err := lock.NewPostgresSessionLocker(lock.WithLockTimeout(1, 600)) // tries every second for ten minutes
+	locker, err := lock.NewPostgresSessionLocker(lock.WithLockTimeout(1, 600)) // retry every second for ten minutes
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ type Database interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// MissingTables returns those of the tables that do not exist.
+// MissingTables returns the subset of tables that do not exist.
 func MissingTables(ctx context.Context, db Database, tables []string) ([]string, error) {
 	rows, err := db.Query(ctx, "SELECT t FROM unnest($1::text[]) AS t WHERE "+TableOID("t")+" IS NULL", tables)
 	if err != nil {
@@ -21,8 +21,8 @@ func MissingTables(ctx context.Context, db Database, tables []string) ([]string,
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
-// TableOID returns an SQL expression for the oid of a table named schema.table, or NULL. Unlike to_regclass it needs no
-// privilege on the schema.
+// TableOID returns an SQL expression for the oid of a table named schema.table, or NULL. Unlike
+// to_regclass it needs no privilege on the schema.
 func TableOID(expression string) string {
 	return "(SELECT named.oid FROM pg_class named JOIN pg_namespace home ON home.oid = named.relnamespace WHERE home.nspname || '.' || named.relname = " + expression + ")"
 }

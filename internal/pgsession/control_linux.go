@@ -7,7 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// control sets how long sent data may stay unacknowledged: keepalive probes are only sent on an idle connection.
+// control limits how long sent data may remain unacknowledged, because keepalive probes are sent
+// only on idle connections.
 func control(network, _ string, raw syscall.RawConn) error {
 	if !strings.HasPrefix(network, "tcp") {
 		return nil

@@ -11,7 +11,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A server that is gone does not acknowledge a query; without the timeout the client waits for 15 minutes.
+// A dead server never acknowledges a query. Without TCP_USER_TIMEOUT, the client would wait 15
+// minutes.
 func TestQuestionsToAServerThatIsGoneAreGivenUp(t *testing.T) {
 	t.Parallel()
 	conn, err := pgsession.Connect(t.Context(), testkit.DB(t), "ebb-test")

@@ -4,5 +4,5 @@ package pgsession
 
 import "syscall"
 
-// control does nothing: the system decides how long sent data may stay unacknowledged.
+// control is a no-op, so the system default limits how long sent data may remain unacknowledged.
 func control(_, _ string, _ syscall.RawConn) error { return nil }

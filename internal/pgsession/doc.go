@@ -1,17 +1,20 @@
-// Package pgsession opens Ebb's sessions with PostgreSQL with timeouts that end a session when the other side is gone.
+// Package pgsession opens PostgreSQL sessions with timeouts that detect dead peers.
 //
-// A process that is killed closes its connections. One whose machine loses power or its network, or that is frozen, does not: the server
-// keeps its transaction, with every lock in it, until TCP gives up, which takes 15 minutes with an answer under way and 2 hours without.
-// All that time the orders in that transaction make no progress, and neither does anything that waits for the same lock. Likewise, a client
-// whose server is gone waits for its response.
+// A killed process closes its connections, but one that freezes or loses power or network does not.
+// The server then keeps its transaction and locks until TCP times out, which takes 15 minutes with
+// a response in flight and 2 hours otherwise. This blocks the orders in that transaction and
+// everything waiting for the same locks. Likewise, a client hangs if its server disappears.
 //
-//   - The server ends a session that is idle in a transaction for [IdleInTransaction]. Ebb never waits for anything but the database while
-//     it holds a lock, so only a process that is gone or frozen takes that long; one that resumes finds its connection closed and repeats
-//     the transaction (G10). Package sagastore ends the sessions of processes that froze while sending a transaction, which PostgreSQL does
-//     not count as idle.
-//   - Server and client close a connection whose other side has not responded for about [Unanswered].
+//   - The server terminates a session that is idle in a transaction for [IdleInTransaction]. Ebb
+//     blocks only on the database while holding a lock, so only a dead or frozen process reaches
+//     this timeout. If the process resumes, it finds its connection closed and retries the
+//     transaction (G10). PostgreSQL does not consider a session idle if it froze while sending a
+//     transaction, so package sagastore terminates those.
+//   - Both server and client close a connection whose peer has been unresponsive for about
+//     [Unanswered].
 //
-// A connection string can set its own values, such as ?idle_in_transaction_session_timeout=30s. Only the isolation level is fixed, since
-// roles and databases may have another default: Ebb's transactions first lock an aggregate and must then see what the last holder of the
-// lock committed.
+// A connection string can override these values, for example with
+// ?idle_in_transaction_session_timeout=30s. Only the isolation level is fixed, regardless of role
+// or database defaults, because Ebb's transactions lock an aggregate and must then see what the
+// previous lock holder committed.
 package pgsession

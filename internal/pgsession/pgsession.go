@@ -19,18 +19,18 @@ import (
 const (
 	// IdleInTransaction is how long a session may be idle in a transaction.
 	IdleInTransaction = 10 * time.Second
-	// Unanswered is how long the other side may send no response, not even one of its kernel.
+	// Unanswered is how long a peer may be unresponsive at the TCP level.
 	Unanswered = quiet + probes*between
 )
 
-// Keepalive probes begin when the connection has been idle for quiet.
+// TCP keepalive idle time, probe interval and probe count.
 const (
 	quiet   = 10 * time.Second
 	between = 5 * time.Second
 	probes  = 3
 )
 
-// ErrDSN means that a connection string is invalid. It does not quote the string, which may hold a password.
+// ErrDSN indicates an invalid connection string. It omits the string, which may contain a password.
 var ErrDSN = errors.New("not a PostgreSQL connection string")
 
 // Parse parses a connection string. app is the session's application_name.
@@ -43,7 +43,7 @@ func Parse(dsn, app string) (*pgx.ConnConfig, error) {
 	return cfg, nil
 }
 
-// Pool is Parse for a pool of at most conns sessions.
+// Pool is like Parse but configures a pool of at most conns sessions.
 func Pool(dsn, app string, conns int32) (*pgxpool.Config, error) {
 	cfg, err := pgxpool.ParseConfig(dsn)
 	if err != nil {
@@ -69,7 +69,7 @@ func Connect(ctx context.Context, dsn, app string) (*pgx.Conn, error) {
 	return conn, nil
 }
 
-// DB is Parse for users of database/sql, such as migrations.
+// DB is like Parse but returns a database/sql handle, for uses such as migrations.
 func DB(dsn, app string) (*sql.DB, error) {
 	cfg, err := Parse(dsn, app)
 	if err != nil {
@@ -78,11 +78,11 @@ func DB(dsn, app string) (*sql.DB, error) {
 	return stdlib.OpenDB(*cfg), nil
 }
 
-// bound sets the timeouts by which client and server detect that the other is gone.
+// bound sets the timeouts that let the client and server detect a dead peer.
 func bound(cfg *pgx.ConnConfig, app string) {
 	cfg.RuntimeParams["application_name"] = app
-	// Not as startup parameters: a pooler refuses unknown ones, and `ebb doctor` must be able to connect to report the
-	// pooler.
+	// Use SET because connection poolers reject unknown startup parameters, and `ebb doctor` must
+	// be able to connect in order to report the pooler.
 	cfg.AfterConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
 		_, err := conn.Exec(ctx, settings(cfg.RuntimeParams)).ReadAll()
 		return err
@@ -94,8 +94,8 @@ func bound(cfg *pgx.ConnConfig, app string) {
 	cfg.DialFunc = dialer.DialContext
 }
 
-// settings returns the statements for settings that the connection string lacks, and for those that defaults of a role
-// or database must not change.
+// settings returns SET statements for the settings that the connection string omits, and for those
+// that role or database defaults must not override.
 func settings(given map[string]string) string {
 	var set strings.Builder
 	set.WriteString("SET default_transaction_isolation = 'read committed';")
@@ -105,7 +105,7 @@ func settings(given map[string]string) string {
 		{"tcp_keepalives_interval", seconds(between)},
 		{"tcp_keepalives_count", strconv.Itoa(probes)},
 		{"tcp_user_timeout", ms(Unanswered)}, // no probes while data is unacknowledged
-		{"lock_timeout", "0"},                // wait for locks: the settings above end a session that holds one for long
+		{"lock_timeout", "0"},                // safe because the timeouts above terminate stalled lock holders
 	} {
 		if _, ok := given[s.name]; !ok {
 			fmt.Fprintf(&set, "SET %s = %s;", s.name, s.value)

@@ -12,7 +12,7 @@ import (
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
-// bounds holds the settings of a session on the server.
+// bounds returns a session's server-side settings.
 func bounds(t *testing.T, conn *pgx.Conn) map[string]string {
 	t.Helper()
 	out := map[string]string{}
@@ -53,7 +53,7 @@ func TestEverySessionIsBounded(t *testing.T) {
 	require.Equal(t, "10s", idle)
 }
 
-// A role may have settings for reports or for interactive use.
+// A role may have defaults intended for reporting or interactive use.
 func TestARolesOwnSettingsChangeNothing(t *testing.T) {
 	t.Parallel()
 	admin, err := pgx.Connect(t.Context(), testkit.DB(t))

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// ErrReadOnly means that the database accepts no writes.
+// ErrReadOnly indicates that the database does not accept writes.
 var ErrReadOnly = errors.New("the database is read-only: it is a standby, or default_transaction_read_only is on")
 
 // Writable returns an error unless the pool reaches a database that accepts writes.
@@ -26,8 +26,8 @@ func Writable(ctx context.Context, pool *pgxpool.Pool) error {
 	return nil
 }
 
-// Stale reports whether an error with this SQLSTATE can be caused by outdated session state, so that
-// the same statement may succeed in a new session.
+// Stale reports whether an error with this SQLSTATE can be caused by outdated session state, so
+// that the same statement may succeed in a new session.
 func Stale(code string) bool {
 	switch code {
 	case "25006", // read_only_sql_transaction
@@ -59,7 +59,7 @@ func discardStale(cfg *pgxpool.Config) {
 	}
 }
 
-// reloadCredentials reads the password and certificate files again for every new session.
+// reloadCredentials rereads the password and certificate files for every new session.
 func reloadCredentials(cfg *pgxpool.Config, dsn string) {
 	cfg.BeforeConnect = func(_ context.Context, conn *pgx.ConnConfig) error {
 		// Parsing can fail while a file is being replaced. The initial credentials may still work.

@@ -29,7 +29,8 @@ type File struct {
 // Path returns the path of the run file in a data directory.
 func Path(data string) string { return filepath.Join(data, "run.json") }
 
-// Write atomically replaces the file. Only its owner can read it, since the connection string holds a password.
+// Write atomically replaces the file. Only its owner can read it, since the connection string holds
+// a password.
 func (r File) Write(data string) error {
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
@@ -55,12 +56,14 @@ func Read(path string) (File, error) {
 	return r, nil
 }
 
-// Exited reports whether the process that wrote the file has ended. Its children may still run.
+// Exited reports whether the process that wrote the file has exited. Its children may still be
+// running.
 func (r File) Exited() bool {
 	return r.PID > 0 && errors.Is(syscall.Kill(r.PID, 0), syscall.ESRCH)
 }
 
-// Hint says what may be wrong with addresses from the file.
+// Hint returns an error message suffix that explains where an address came from and whether it is
+// stale.
 func (r File) Hint() string {
 	switch {
 	case r.Path == "":
@@ -71,8 +74,8 @@ func (r File) Hint() string {
 	return "; the address is from " + r.Path
 }
 
-// Find reads the run file in the data folder. For the default folder it also searches the parent folders, for a file
-// that belongs to the user. It returns the zero value if there is none.
+// Find reads the run file in the data directory. For the default directory, it also searches parent
+// directories for a file owned by the current user. It returns the zero value if there is none.
 func Find(data string) (File, error) {
 	r, err := Read(Path(data))
 	if !errors.Is(err, os.ErrNotExist) {
@@ -84,7 +87,7 @@ func Find(data string) (File, error) {
 	}
 	for dir := filepath.Dir(here); ; dir = filepath.Dir(dir) {
 		path := Path(filepath.Join(dir, ".ebb"))
-		// Another user's file, say in /tmp, must not decide where orders are sent.
+		// Another user's file, for example in /tmp, must not control where orders are sent.
 		if info, err := os.Stat(path); err == nil && Owned(info) {
 			return Read(path)
 		}

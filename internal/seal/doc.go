@@ -1,24 +1,24 @@
-// Package seal encrypts data at rest with AES-256-GCM and a ring of keys.
+// Package seal encrypts data at rest with AES-256-GCM and a keyring.
 //
 // # Model
 //
-//	Ring ── first key ──▶ Seal   "<key id>:<base64 of nonce and ciphertext>"
-//	     └─ every key ──▶ Open   by the key id
+//	Ring ── first key ──▶ Seal   "<key ID>:<base64 of nonce and ciphertext>"
+//	     └─ every key ──▶ Open   selected by key ID
 //
-// A key is 32 bytes in base64; its id is the start of its SHA-256, so that
-// keys need no names. To rotate, put the new key first and keep the old one
-// until no data sealed under it is needed.
+// A key is 32 base64-encoded bytes. Its ID is a prefix of its SHA-256 hash, so keys need no names.
+// To rotate keys, put the new key first and keep the old one until the data encrypted with it is no
+// longer needed.
 //
 // # Invariants
 //
-//   - Data sealed for one location cannot be opened for another: the location
-//     is authenticated with the text.
-//   - Neither keys nor opened bytes appear in an error.
+//   - The row is authenticated as associated data, so ciphertext for one row cannot be decrypted
+//     for another.
+//   - Errors never contain keys or plaintext.
 //   - A Ring prints as "[redacted]".
 //
-// # Failure behaviour
+// # Failure behavior
 //
-// Seal fails only without a key (ErrNoKey). Open fails with a *KeyError if
-// the ring lacks the key, which a change of the configuration can fix, and
-// with ErrBroken if the text is not what was sealed for that location.
+// Seal fails only if there is no key (ErrNoKey). Open returns a *KeyError if the keyring lacks the
+// key, which a configuration change can fix, and ErrBroken if the ciphertext is corrupt or belongs
+// to another row.
 package seal

@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// Env is the environment variable that holds the ring, and FileEnv the one that names a file with it.
+// Env is the environment variable that holds the keyring. FileEnv holds the path of a keyring file
+// instead.
 const (
 	Env     = "EBB_SEAL_KEY"
 	FileEnv = "EBB_SEAL_KEY_FILE"
@@ -23,20 +24,21 @@ const (
 
 const keyBytes = 32
 
-// The errors of Seal and Open; see also KeyError.
+// Errors returned by Seal and Open. See also KeyError.
 var (
 	ErrNoKey  = errors.New("no key to seal with; set " + Env + ", or write a file and name it in " + FileEnv + ": 32 random bytes in base64")
 	ErrBroken = errors.New("sealed text is damaged, or was sealed for another row")
 )
 
-// KeyError means that a text was sealed under a key that the ring lacks.
+// KeyError indicates that data was encrypted with a key that is not in the keyring.
 type KeyError struct{ ID string }
 
 func (e *KeyError) Error() string {
 	return fmt.Sprintf("sealed under key %s, which is not in %s; append that key", e.ID, Env)
 }
 
-// Ring is a list of keys. It seals with the first and opens with any. The zero value has none.
+// Ring is a keyring. It encrypts with the first key and decrypts with any key. The zero value has
+// no keys.
 type Ring struct {
 	keys []key
 	file *keyFile // nil unless the keys came from a file
@@ -51,7 +53,7 @@ type keyFile struct {
 	readAt time.Time
 }
 
-// current returns the ring's keys, reading its file at most once a second. The last valid keys stay
+// current returns the keys, rereading the key file at most once a second. The last valid keys stay
 // in use while the file is missing or invalid.
 func (r Ring) current() []key {
 	f := r.file
@@ -83,10 +85,11 @@ func (Ring) GoString() string { return "[redacted]" }
 // LogValue keeps the keys out of logs.
 func (Ring) LogValue() slog.Value { return slog.StringValue("[redacted]") }
 
-// IsZero reports whether the ring has no key.
+// IsZero reports whether the keyring is empty.
 func (r Ring) IsZero() bool { return len(r.keys) == 0 }
 
-// Load reads the ring from the environment, or from the file that it names. Without either it is the zero Ring.
+// Load reads the keyring from Env or from the file named by FileEnv. It returns the zero Ring if
+// neither is set.
 func Load(env func(name string) (string, bool), readFile func(path string) ([]byte, error)) (Ring, error) {
 	text, _ := env(Env)
 	path, _ := env(FileEnv)
@@ -110,8 +113,8 @@ func Load(env func(name string) (string, bool), readFile func(path string) ([]by
 	return r, err
 }
 
-// Parse parses keys in base64, separated by commas or line breaks. Empty text is the zero Ring. The error has the position of the
-// invalid key.
+// Parse parses base64 keys separated by commas or newlines. Empty text yields the zero Ring. Errors
+// identify an invalid key by position.
 func Parse(text string) (Ring, error) {
 	var r Ring
 	if strings.TrimSpace(text) == "" {
@@ -144,7 +147,7 @@ func decode(text string) ([]byte, error) {
 	return base64.RawStdEncoding.DecodeString(text)
 }
 
-// Seal encrypts plain. To decrypt it, Open needs a ring with the key, and the same row.
+// Seal encrypts plain. Open requires the same key and row to decrypt it.
 func (r Ring) Seal(plain []byte, row string) (string, error) {
 	if r.IsZero() {
 		return "", ErrNoKey
@@ -155,7 +158,7 @@ func (r Ring) Seal(plain []byte, row string) (string, error) {
 	return k.id + ":" + base64.StdEncoding.EncodeToString(k.aead.Seal(nonce, nonce, plain, []byte(row))), nil
 }
 
-// Open decrypts text that was sealed for row.
+// Open decrypts text that was encrypted for row.
 func (r Ring) Open(text, row string) ([]byte, error) {
 	id, sealed, _ := strings.Cut(text, ":")
 	raw, err := base64.StdEncoding.DecodeString(sealed)

@@ -1,4 +1,4 @@
-// Package sleep waits for a duration, or until a context ends.
+// Package sleep provides a context-aware sleep.
 package sleep
 
 import (
@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// For waits for d or until ctx ends. It reports whether d has passed.
+// For waits for d or until ctx is canceled. It reports whether d elapsed.
 func For(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -18,8 +18,9 @@ func For(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Passed reports whether moment, taken from time.Now, has passed by the monotonic or the wall clock. The monotonic
-// clock stops while the machine is suspended, and the wall clock can be set back.
+// Passed reports whether moment, derived from time.Now, has passed on either the monotonic or the
+// wall clock. It checks both because the monotonic clock stops while the machine is suspended and
+// the wall clock can be set back.
 func Passed(moment time.Time) bool {
 	now := time.Now()
 	return !now.Before(moment) || !now.Round(0).Before(moment.Round(0))

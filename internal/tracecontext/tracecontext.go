@@ -1,5 +1,6 @@
-// Package tracecontext reads and writes W3C trace contexts. The ids of Ebb's spans follow from stored ids: a call can name its span before the
-// span is exported, and a span that is exported again is the same one.
+// Package tracecontext reads and writes W3C trace contexts. Ebb derives span IDs from stored IDs,
+// so a call can reference its span before the span is exported, and a re-exported span keeps its
+// ID.
 package tracecontext
 
 import (
@@ -9,10 +10,10 @@ import (
 	"strings"
 )
 
-// Context names a span in its trace.
+// Context identifies a span within a trace.
 type Context struct {
 	Trace [16]byte
-	Span  [8]byte // zero where the trace has no span yet
+	Span  [8]byte // zero if the trace has no span yet
 	Flags byte
 }
 
@@ -33,7 +34,8 @@ func Parse(traceparent string) (c Context, ok bool) {
 	return c, c.Trace != [16]byte{} && c.Span != [8]byte{}
 }
 
-// Of returns the span in which an event was made. An event without a valid traceparent begins a trace, whose id is that of the event.
+// Of returns the context of the span that created an event. An event without a valid traceparent
+// starts a new trace whose ID is the event ID.
 func Of(traceparent string, event [16]byte) Context {
 	if c, ok := Parse(traceparent); ok {
 		return c
@@ -41,7 +43,7 @@ func Of(traceparent string, event [16]byte) Context {
 	return Context{Trace: event, Flags: sampled}
 }
 
-// Sampled reports whether the trace is recorded, as the client has decided.
+// Sampled reports whether the client chose to sample the trace.
 func (c Context) Sampled() bool { return c.Flags&sampled != 0 }
 
 // With returns the context of another span of the same trace.
@@ -53,7 +55,7 @@ func (c Context) With(span [8]byte) Context {
 // String returns the traceparent.
 func (c Context) String() string { return fmt.Sprintf("00-%x-%x-%02x", c.Trace, c.Span, c.Flags) }
 
-// SpanID returns the id of the span with a name that is unique in its trace, such as an idempotency key.
+// SpanID derives a span ID from a name that is unique within its trace, such as an idempotency key.
 func SpanID(name string) (id [8]byte) {
 	h := fnv.New64a()
 	h.Write([]byte(name))
@@ -61,7 +63,8 @@ func SpanID(name string) (id [8]byte) {
 	return id
 }
 
-// Collector returns the URL to which spans are sent, from the standard variables of OpenTelemetry; empty if they name none.
+// Collector returns the span export URL from the standard OpenTelemetry environment variables, or
+// "" if none is set.
 func Collector(getenv func(name string) string) string {
 	if url := getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"); url != "" {
 		return url

@@ -30,7 +30,7 @@ import (
 type authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
-	file string // its certificate
+	file string // certificate path
 }
 
 func newAuthority(t *testing.T) *authority {
@@ -48,8 +48,7 @@ func newAuthority(t *testing.T) *authority {
 	return &authority{cert, key, write(t, "ca.pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))}
 }
 
-// sign returns the files of a certificate and its key. The certificate is for the address 127.0.0.1, or for another
-// one.
+// sign issues a certificate for ip and returns the paths of the certificate and key files.
 func (a *authority) sign(t *testing.T, ip string) (cert, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -65,7 +64,8 @@ func (a *authority) sign(t *testing.T, ip string) (cert, key string) {
 		write(t, "key.pem", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: text}))
 }
 
-// server is the configuration of a server at an address; clients, if given, is the CA for client certificates.
+// server returns the TLS configuration for a server at ip. If clients is non-nil, the server
+// requires client certificates signed by it.
 func (a *authority) server(t *testing.T, ip string, clients *authority) *tls.Config {
 	t.Helper()
 	pair, err := tls.LoadX509KeyPair(a.sign(t, ip))
@@ -85,7 +85,7 @@ func write(t *testing.T, name string, text []byte) string {
 	return path
 }
 
-// environment returns a Lookup for a test, from names and values.
+// environment returns a Lookup backed by name-value pairs.
 func environment(pairs ...string) auth.Lookup {
 	return func(name string) (string, bool) {
 		for i := 0; i < len(pairs); i += 2 {
@@ -113,7 +113,8 @@ func checkSettings(t *testing.T, brokers []string, pairs ...string) error {
 	return auth.Check(t.Context(), brokers, opts)
 }
 
-// refusal calls checkSettings until it returns an error: Check returns nil where a busy machine takes too long to answer.
+// refusal retries checkSettings until it returns an error, because Check returns nil if it times
+// out on a busy machine.
 func refusal(t *testing.T, brokers []string, pairs ...string) (err error) {
 	t.Helper()
 	testkit.Eventually(t, func() (bool, string) {
@@ -156,7 +157,7 @@ func TestKafkaLetsIn(t *testing.T) {
 	}
 }
 
-// TestKafkaRefuses: whatever is wrong, the error names the fix.
+// Every rejection error must suggest a fix.
 func TestKafkaRefuses(t *testing.T) {
 	t.Parallel()
 	ca, other, clients := newAuthority(t), newAuthority(t), newAuthority(t)
@@ -189,8 +190,8 @@ func refuses(t *testing.T, err error, fix string) {
 	require.ErrorContains(t, err, fix)
 }
 
-// TestKafkaRefusesThePassword: the in-memory cluster closes the connection on a wrong password; this one answers like
-// Kafka.
+// The in-memory cluster closes the connection on a wrong password, so this test makes it respond as
+// Kafka does.
 func TestKafkaRefusesThePassword(t *testing.T) {
 	t.Parallel()
 	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser(auth.ScramSHA512, "ebb", "let me in"))
@@ -207,7 +208,8 @@ func TestKafkaRefusesThePassword(t *testing.T) {
 	require.NotContains(t, err.Error(), "let them in")
 }
 
-// answering returns the address of a server that answers every request with the same bytes and closes the connection.
+// answering starts a server that writes a fixed response and closes the connection, and returns its
+// address.
 func answering(t *testing.T, answer string) []string {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -227,8 +229,8 @@ func answering(t *testing.T, answer string) []string {
 	return []string{ln.Addr().String()}
 }
 
-// TestKafkaSpeaksNoTLS: Kafka closes the connection on a handshake at a plaintext listener, and another server answers
-// without a handshake.
+// A plaintext Kafka listener closes the connection on a TLS handshake. Other servers respond in
+// plaintext.
 func TestKafkaSpeaksNoTLS(t *testing.T) {
 	t.Parallel()
 	for _, answer := range []string{"", "HTTP/1.1 400 Bad Request\r\n\r\n"} {
@@ -236,13 +238,13 @@ func TestKafkaSpeaksNoTLS(t *testing.T) {
 	}
 }
 
-// TestKafkaSpeaksTLS: Kafka answers plaintext at a TLS listener with an alert.
+// A Kafka TLS listener responds to plaintext with a TLS alert.
 func TestKafkaSpeaksTLS(t *testing.T) {
 	t.Parallel()
 	refuses(t, refusal(t, answering(t, "\x15\x03\x03\x00\x02\x02\x50")), "set EBB_KAFKA_TLS=true and EBB_KAFKA_CA")
 }
 
-// TestKnockLeavesAwayBrokersToTheRoles: a role waits for unreachable brokers.
+// Check does not fail on unreachable brokers, because services wait for them.
 func TestKnockLeavesAwayBrokersToTheRoles(t *testing.T) {
 	t.Parallel()
 	away := []string{"127.0.0.1:1"}
@@ -252,7 +254,7 @@ func TestKnockLeavesAwayBrokersToTheRoles(t *testing.T) {
 	require.NoError(t, auth.Check(ended, away, nil))
 }
 
-// TestPasswordFileIsReadForEveryConnection: a password can be changed without a restart.
+// The password can be rotated without a restart.
 func TestPasswordFileIsReadForEveryConnection(t *testing.T) {
 	t.Parallel()
 	path := write(t, "password", []byte("the old one"))

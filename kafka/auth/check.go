@@ -16,11 +16,11 @@ import (
 	"github.com/ebbline/ebb/internal/kafkaclient"
 )
 
-// RefusedError means that a server refuses the client, or the client the server. Trying again does not help.
+// RefusedError indicates that a server rejected the client, or vice versa. Retrying does not help.
 type RefusedError struct {
 	// Server is the kind of server.
 	Server string
-	// Fix says how to fix it.
+	// Fix is the suggested remedy.
 	Fix string
 	Err error
 }
@@ -30,11 +30,11 @@ func (e *RefusedError) Error() string {
 }
 func (e *RefusedError) Unwrap() error { return e.Err }
 
-// checkTimeout bounds Check: long enough for a handshake on a busy machine.
+// checkTimeout bounds Check. It allows for a handshake on a busy machine.
 const checkTimeout = 5 * time.Second
 
-// Check connects to the brokers and returns a *RefusedError if they refuse the client. It returns nil if they are
-// unreachable.
+// Check connects to the brokers and returns a *RefusedError if they reject the client. It returns
+// nil if they are unreachable.
 func Check(ctx context.Context, brokers []string, opts []kgo.Opt) error {
 	client, err := kafkaclient.New(brokers, opts,
 		kgo.ClientID("ebb"), kgo.RequestRetries(1), kgo.RetryTimeout(checkTimeout),
@@ -52,8 +52,8 @@ func Check(ctx context.Context, brokers []string, opts []kgo.Opt) error {
 	return nil
 }
 
-// ExplainKafka returns an error of a Kafka client as a *RefusedError if the brokers refused the client, and otherwise
-// unchanged.
+// ExplainKafka wraps a Kafka client error in a *RefusedError if the brokers rejected the client.
+// Other errors are returned unchanged.
 func ExplainKafka(err error) error { return explained("Kafka", brokerFix(err), err) }
 
 // explained returns err as a *RefusedError, or unchanged if no fix is known.
@@ -110,8 +110,8 @@ func certificateFix(err error, authority, name, ours string) string {
 	return ""
 }
 
-// ExplainPostgres returns an error of a connection to PostgreSQL as a *RefusedError or an *UnreachableError if it is
-// one, and otherwise unchanged.
+// ExplainPostgres wraps a PostgreSQL connection error in a *RefusedError or *UnreachableError as
+// appropriate. Other errors are returned unchanged.
 func ExplainPostgres(err error) error {
 	fix := postgresFix(err)
 	_, failed := errors.AsType[*pgconn.ConnectError](err)

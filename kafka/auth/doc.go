@@ -1,13 +1,15 @@
-// Package auth configures TLS and authentication for Kafka and the schema registry, and explains their errors.
+// Package auth configures TLS and authentication for Kafka and the schema registry, and explains
+// their errors.
 //
-// Settings come only from the environment, under the same names for every role and command;
-// docs/reference/configuration.md lists them. Without any of them connections are plaintext, as those to `ebb up` are.
+// Settings come only from environment variables, which are the same for every service and command
+// and are listed in docs/reference/configuration.md. If none is set, connections use plaintext, as
+// with `ebb up`.
 //
-//   - A secret is given as the name of a file, never as a value, so that it is in no environment, command line or log
-//     (G13). The file is read for every new connection, so that a password or a certificate can change without a
-//     restart.
-//   - An invalid setting is a *SettingError at the start, which names the variable and the remedy.
-//   - Check distinguishes an unreachable broker, which roles wait for, from one that refuses the client, where waiting
-//     does not help (*RefusedError).
-//   - PostgreSQL is configured by its connection string; ExplainPostgres only explains its errors.
+//   - Secrets are passed as file paths, so they never appear in the environment, command lines or
+//     logs (G13). Files are reread for each new connection, so passwords and certificates can be
+//     rotated without a restart.
+//   - An invalid setting fails at startup with a *SettingError that names the variable and the fix.
+//   - Check distinguishes an unreachable broker, which services wait for, from one that rejects the
+//     client (*RefusedError), for which waiting does not help.
+//   - PostgreSQL is configured by its connection string. ExplainPostgres only explains its errors.
 package auth

@@ -9,24 +9,27 @@ import (
 
 // Kafka configures connections to brokers. The zero value is plain TCP without authentication.
 type Kafka struct {
-	// TLS encrypts connections and verifies the broker's name. A CAFile or a CertFile turns it on too.
+	// TLS enables encryption and broker hostname verification. Setting CAFile or CertFile implies
+	// TLS.
 	TLS bool
-	// CAFile holds the CA certificates for the brokers. Empty: the system's.
+	// CAFile holds the CA certificates for the brokers. If empty, the system roots are used.
 	CAFile string
 	// CertFile and KeyFile are the client certificate and its key, for listeners that require one.
 	CertFile, KeyFile string
-	// Mechanism of SASL. Empty: OAuthBearer if there is a TokenFile or a TokenURL, otherwise ScramSHA512 if there is a User.
+	// Mechanism is the SASL mechanism. It defaults to OAuthBearer if TokenFile or TokenURL is set,
+	// or else to ScramSHA512 if User is set.
 	Mechanism string
-	// User and PasswordFile are the SASL credentials; for OAuthBearer those of the client at the TokenURL.
+	// User and PasswordFile are the SASL credentials. For OAuthBearer, they are the client
+	// credentials for TokenURL.
 	User, PasswordFile string
-	// TokenFile holds a token for OAuthBearer, which another program renews.
+	// TokenFile holds an OAuthBearer token that is refreshed externally.
 	TokenFile string
-	// TokenURL is the endpoint that issues tokens for OAuthBearer by the client credentials grant. Scope is what to ask for, separated by
-	// spaces.
+	// TokenURL is the endpoint that issues OAuthBearer tokens using the client credentials grant.
+	// Scope is a space-separated list of scopes to request.
 	TokenURL, Scope string
 }
 
-// KafkaOptions returns the options of every Kafka client, from the environment.
+// KafkaOptions builds the options shared by all Kafka clients from the environment.
 func KafkaOptions(lookup Lookup) ([]kgo.Opt, error) {
 	on, err := lookup.boolean(KafkaTLS)
 	if err != nil {
@@ -53,7 +56,7 @@ func (k Kafka) validate() error {
 	)
 }
 
-// Options returns the options of every Kafka client.
+// Options returns the Kafka client options for k.
 func (k Kafka) Options() ([]kgo.Opt, error) {
 	if err := k.validate(); err != nil {
 		return nil, err

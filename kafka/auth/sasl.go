@@ -22,7 +22,7 @@ import (
 	"github.com/ebbline/ebb/internal/hostname"
 )
 
-// Mechanisms of SASL.
+// SASL mechanisms.
 const (
 	ScramSHA512 = "SCRAM-SHA-512"
 	ScramSHA256 = "SCRAM-SHA-256"
@@ -31,7 +31,7 @@ const (
 	MSKIAM      = "AWS_MSK_IAM"
 )
 
-// mechanism returns the name of the SASL mechanism, empty without SASL.
+// mechanism returns the SASL mechanism name, or "" if SASL is disabled.
 func (k Kafka) mechanism() string {
 	switch {
 	case k.Mechanism != "":
@@ -72,7 +72,8 @@ func confidential(address string) bool {
 	return err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http" && hostname.Private(u.Hostname()))
 }
 
-// sasl returns nil without SASL. It reads the files, so that one that is missing is an error at the start.
+// sasl returns the SASL mechanism, or nil if SASL is disabled. It reads the secret file eagerly so
+// that a missing file fails at startup.
 func (k Kafka) sasl() (sasl.Mechanism, error) {
 	mechanism, variable, path := k.mechanism(), KafkaPassword, k.PasswordFile
 	switch {
@@ -112,7 +113,7 @@ func (k Kafka) sasl() (sasl.Mechanism, error) {
 	return scram.Sha512(login), nil
 }
 
-// issued returns a function that gets tokens from the endpoint, and keeps each for at most a minute.
+// issued returns a function that fetches tokens from TokenURL and caches each for at most a minute.
 func (k Kafka) issued(password func() (string, error)) func() (string, error) {
 	client := context.WithValue(context.Background(), oauth2.HTTPClient, &http.Client{Timeout: 10 * time.Second})
 	source := oauth2.ReuseTokenSource(nil, tokenSource(func() (*oauth2.Token, error) {
@@ -141,7 +142,8 @@ type tokenSource func() (*oauth2.Token, error)
 
 func (f tokenSource) Token() (*oauth2.Token, error) { return f() }
 
-// awsMechanism takes the credentials from where AWS's own tools do: the environment, their files, or the role of the machine or the pod.
+// awsMechanism uses the default AWS credential chain: the environment, shared files, or the
+// instance or pod role.
 func awsMechanism() (sasl.Mechanism, error) {
 	cfg, err := config.LoadDefaultConfig(context.Background())
 	if err != nil {

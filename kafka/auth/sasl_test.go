@@ -18,8 +18,8 @@ import (
 	"github.com/ebbline/ebb/kafka/auth"
 )
 
-// accepting returns the address of a broker that lets everybody in, and what a client has last sent to log in. The in-memory cluster does
-// not know the mechanisms with tokens.
+// accepting starts a broker that accepts any credentials, and returns its address and the latest
+// SASL payload it received. The in-memory cluster does not natively support token-based mechanisms.
 func accepting(t *testing.T, opts ...kfake.Opt) (brokers []string, sent *atomic.Value) {
 	t.Helper()
 	c, err := kfake.NewCluster(append(opts, kfake.NumBrokers(1))...)
@@ -94,7 +94,7 @@ func TestTokenOfAnEndpoint(t *testing.T) {
 	refuses(t, refusal(t, brokers, env("wrong")...), "the endpoint of EBB_KAFKA_TOKEN_URL issues no token")
 }
 
-// TestCredentialsOfAWS changes the environment, so it runs alone.
+// This test modifies the environment, so it cannot run in parallel.
 func TestCredentialsOfAWS(t *testing.T) {
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", write(t, "credentials", []byte("[default]\naws_access_key_id = AKID\naws_secret_access_key = s3cret\n")))
 	t.Setenv("AWS_REGION", "eu-central-1")

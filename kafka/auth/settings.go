@@ -33,13 +33,13 @@ const (
 // Lookup returns an environment variable, as os.LookupEnv does.
 type Lookup func(name string) (string, bool)
 
-// value returns a variable's value, empty if it is not set.
+// value returns a variable's value, or "" if it is unset.
 func (l Lookup) value(name string) string {
 	v, _ := l(name)
 	return v
 }
 
-// boolean parses a variable that is true or false. Not set: false.
+// boolean parses a boolean variable. An unset variable is false.
 func (l Lookup) boolean(name string) (bool, error) {
 	v := l.value(name)
 	if v == "" {
@@ -52,7 +52,7 @@ func (l Lookup) boolean(name string) (bool, error) {
 	return on, nil
 }
 
-// SettingError is an invalid setting. It holds no secret.
+// SettingError describes an invalid setting. It never contains secrets.
 type SettingError struct {
 	Variable, Problem, Fix string
 }
@@ -61,7 +61,7 @@ func (e *SettingError) Error() string {
 	return e.Variable + ": " + e.Problem + "; " + e.Fix
 }
 
-// secret reads a file that holds only a secret, with or without a newline at the end.
+// secret reads a secret from a file, trimming trailing newlines.
 func secret(variable, path string) (string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {

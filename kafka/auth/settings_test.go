@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// TestSettingsThatCannotWork: invalid settings are errors at the start, which name the variable and the fix.
+// Invalid settings fail at startup with an error that names the variable and the fix.
 func TestSettingsThatCannotWork(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
@@ -95,7 +95,7 @@ func TestRegistryLetsIn(t *testing.T) {
 	}
 }
 
-// TestPostgresExplains: the error has the server's message and the fix.
+// The error includes the server's message and the fix.
 func TestPostgresExplains(t *testing.T) {
 	t.Parallel()
 	for want, err := range map[string]error{
@@ -115,7 +115,7 @@ func TestPostgresExplains(t *testing.T) {
 	require.NoError(t, auth.ExplainPostgres(nil))
 }
 
-// TestReferenceHasEveryVariable checks that docs/reference/configuration.md is complete.
+// TestReference_ListsAllVariables checks that docs/reference/configuration.md is complete.
 func TestReferenceHasEveryVariable(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../docs/reference/configuration.md")

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// UnreachableError means that no server answers at the address.
+// UnreachableError indicates that no server responded at the address.
 type UnreachableError struct {
 	// Server is the kind of server.
 	Server string
@@ -18,7 +18,8 @@ type UnreachableError struct {
 func (e *UnreachableError) Error() string { return e.Server + " does not answer: " + brief(e.Err) }
 func (e *UnreachableError) Unwrap() error { return e.Err }
 
-// brief returns the network error alone: clients repeat it for every address that they tried, with their request.
+// brief extracts the underlying network error, which clients repeat along with their request for
+// every address they try.
 func brief(err error) string {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Error()

@@ -25,7 +25,7 @@ const (
 	group = "ebb.test"
 )
 
-// bundle is a cluster with a fake of the saga store: offsets and records that outlive readers.
+// bundle is a cluster plus a fake saga store whose offsets and records outlive consumers.
 type bundle struct {
 	t       *testing.T
 	brokers []string
@@ -37,7 +37,7 @@ type bundle struct {
 	places map[groupconsumer.TopicPartition]groupconsumer.Offset
 	taken  []*kgo.Record
 	tries  int
-	// fail is called before records are stored; an error prevents that.
+	// fail is called before records are stored. If it returns an error, nothing is stored.
 	fail func(try int) error
 }
 
@@ -90,7 +90,7 @@ func (b *bundle) take(_ context.Context, ids map[string][16]byte, records []*kgo
 	return nil
 }
 
-// offsets returns the offsets of the records that were stored from a partition since the mark, in that order.
+// offsets returns the offsets of a partition's records stored since mark, in storage order.
 func (b *bundle) offsets(partition int32, mark int) []int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -117,14 +117,14 @@ func (b *bundle) awaitCount(n int) {
 	})
 }
 
-// running is a running reader.
+// running is a handle to a running consumer.
 type running struct {
 	t    *testing.T
 	stop context.CancelFunc
 	done chan error
 }
 
-// start runs a reader until the test ends.
+// start runs a consumer until the test finishes.
 func (b *bundle) start(change ...func(*groupconsumer.Config)) *running {
 	b.t.Helper()
 	cfg := b.config()
@@ -146,7 +146,7 @@ func (b *bundle) start(change ...func(*groupconsumer.Config)) *running {
 	return run
 }
 
-// read runs a reader until so many records have been stored in all.
+// read runs a consumer until a total of n records have been stored.
 func (b *bundle) read(n int, change ...func(*groupconsumer.Config)) {
 	b.t.Helper()
 	run := b.start(change...)
@@ -154,20 +154,20 @@ func (b *bundle) read(n int, change ...func(*groupconsumer.Config)) {
 	run.end()
 }
 
-// end stops the reader, which must not have failed.
+// end stops the consumer and requires a clean exit.
 func (r *running) end() {
 	r.t.Helper()
 	r.stop()
 	require.NoError(r.t, r.err())
 }
 
-// err waits for the reader's end and returns its error.
+// err waits for the consumer to exit and returns its error.
 func (r *running) err() error {
 	r.t.Helper()
 	return testkit.Receive(r.t, r.done, "the reader's end")
 }
 
-// committed returns the group's offset of a partition, -1 for none.
+// committed returns the group's committed offset for a partition, or -1 if there is none.
 func (b *bundle) committed(partition int32) int64 {
 	b.t.Helper()
 	got, err := b.admin.FetchOffsets(b.t.Context(), group)
@@ -197,7 +197,7 @@ func (b *bundle) members() int {
 	return len(got[group].Members)
 }
 
-// upTo returns the numbers from the first one up to n-1.
+// upTo returns the integers in [from, n).
 func upTo(from, n int64) []int64 {
 	out := []int64{}
 	for i := from; i < n; i++ {

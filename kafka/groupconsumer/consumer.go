@@ -18,50 +18,54 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// TopicPartition names a partition.
+// TopicPartition identifies a partition.
 type TopicPartition struct {
 	Topic     string
 	Partition int32
 }
 
-// Offset is the next offset to read in a partition: all records before it are stored.
+// Offset is the next offset to read in a partition. All earlier records have been stored.
 type Offset struct {
 	TopicID [16]byte
 	Next    int64
 }
 
-// Config of a Consumer.
+// Config configures a Consumer.
 type Config struct {
-	// Brokers to begin with. Required.
+	// Brokers lists the seed brokers. Required.
 	Brokers []string
-	// Options are added to the client's, for TLS and SASL.
+	// Options are additional client options, such as TLS and SASL.
 	Options []kgo.Opt
-	// Group and Topics to read. Required.
+	// Group is the consumer group to join, and Topics lists the topics to consume. Both are
+	// required.
 	Group  string
 	Topics []string
-	// MaxPoll bounds the records of a poll. Zero means 500.
+	// MaxPoll is the maximum number of records per poll. Defaults to 500.
 	MaxPoll int
 	// Offsets returns the stored offsets. Required.
 	Offsets func(ctx context.Context) (map[TopicPartition]Offset, error)
-	// Since returns the time of the first record that the reader needs: partitions without a stored offset begin there. Nil means that they
-	// begin with their first record.
+	// Since returns the timestamp at which to start consuming partitions that have no stored
+	// offset. If nil, they start at their first record.
 	Since func(ctx context.Context) (time.Time, error)
 	// StartBy returns the highest offset at which a partition without a stored offset may start,
-	// whatever the timestamps of its records. Nil means no limit.
+	// regardless of record timestamps. If nil, there is no limit.
 	StartBy func(ctx context.Context, topicID [16]byte, partition int32) (int64, error)
-	// Handle stores records, in the order of each partition, and returns nil once they are stored. Required.
+	// Handle receives records in per-partition order and returns nil once it has stored them.
+	// Required.
 	Handle func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error
-	// Skip reports whether the reader ignores a record. Polls with only such records are handled twice a second at most, with the last of
-	// each partition. It must be fast. Nil means that no record is ignored.
+	// Skip reports whether the consumer ignores a record. It must be fast. Polls that contain only
+	// ignored records are passed to Handle at most twice a second, reduced to the last record of
+	// each partition. If nil, no records are ignored.
 	Skip func(*kgo.Record) bool
-	// Ready is called before each poll and may block, for back-pressure. Nil means always ready.
+	// Ready is called before each poll and may block to apply backpressure. Optional.
 	Ready func(ctx context.Context) error
-	// RetryBackoff is the first wait after a failed Handle, doubled up to 5 s. Zero means 100 ms.
+	// RetryBackoff is the initial delay after Handle fails. It doubles up to 5s. Defaults to 100ms.
 	RetryBackoff time.Duration
-	// FailureTimeout is how long Handle or Offsets may fail before the reader leaves its group, so that another member gets its partitions.
-	// The reader joins again when Offsets succeeds. Zero means 30 s.
+	// FailureTimeout is how long Handle or Offsets may keep failing before the consumer leaves its
+	// group so that another member can take over its partitions. It rejoins once Offsets succeeds.
+	// Defaults to 30s.
 	FailureTimeout time.Duration
-	// Logger logs what an operator should know. Nil means none.
+	// Logger receives operational messages. If nil, logging is disabled.
 	Logger *slog.Logger
 }
 
@@ -111,19 +115,20 @@ type Consumer struct {
 
 	mu      sync.Mutex
 	admin   *kadm.Client
-	ids     map[string][16]byte // topic ids at the last assignment
+	ids     map[string][16]byte // topic IDs as of the last assignment
 	skipped skippedRecords
 
 	handleFailures, startFailures logonce.Failure
 }
 
-// commitInterval is short because a database that was set back is recognised by the offsets of its groups.
+// commitInterval is short because group offsets are used to detect that the database was restored
+// to an earlier state.
 const commitInterval = 200 * time.Millisecond
 
-// maxWait bounds the wait between attempts to store records.
+// maxWait is the maximum backoff between attempts to store records.
 const maxWait = 5 * time.Second
 
-// New checks the configuration; it does not connect.
+// New validates cfg and returns a Consumer. It does not connect.
 func New(cfg Config) (*Consumer, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -145,8 +150,8 @@ func (c *Consumer) options() []kgo.Opt {
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.BlockRebalanceOnPoll(),
 		kgo.RebalanceTimeout(30 * time.Second),
-		// The partitions of a dead member wait this long. A member that was only slow loses nothing but its partitions: its calls are
-		// protected by their claims.
+		// A dead member's partitions are reassigned after this timeout. Evicting a member that is
+		// merely slow is safe, because its calls are protected by their claims.
 		kgo.SessionTimeout(10 * time.Second),
 		kgo.HeartbeatInterval(2 * time.Second),
 		kgo.AutoCommitMarks(),
@@ -159,10 +164,11 @@ func (c *Consumer) options() []kgo.Opt {
 	}
 }
 
-// errFailureTimeout ends a membership: this member cannot store records.
+// errFailureTimeout makes a member that cannot store records leave the group.
 var errFailureTimeout = errors.New("records could not be taken in for a while")
 
-// Run reads until ctx ends; then it leaves the group and returns nil. It returns an error if it cannot continue.
+// Run consumes until ctx is canceled, then leaves the group and returns nil. It returns an error if
+// it cannot continue.
 func (c *Consumer) Run(ctx context.Context) error {
 	for {
 		err := c.runMember(ctx)
@@ -182,7 +188,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 	}
 }
 
-// runMember reads until the membership ends.
+// runMember joins the group and consumes until it has to leave.
 func (c *Consumer) runMember(ctx context.Context) error {
 	ctx, c.stop = context.WithCancelCause(ctx)
 	defer c.stop(nil)
@@ -204,7 +210,7 @@ func (c *Consumer) runMember(ctx context.Context) error {
 	return nil
 }
 
-// handleOnce may be repeated even after the records are stored: Handle is idempotent.
+// handleOnce is safe to retry even after the records are stored, because Handle is idempotent.
 func (c *Consumer) handleOnce(ctx context.Context, records []*kgo.Record) error {
 	if err := failpoint.HitIn("groupconsumer.before-handle", c.cfg.Group); err != nil {
 		return err
@@ -215,7 +221,8 @@ func (c *Consumer) handleOnce(ctx context.Context, records []*kgo.Record) error 
 	return failpoint.HitIn("groupconsumer.after-handle", c.cfg.Group)
 }
 
-// join creates the client, which joins its group at once: the lock delays the first assignment until both clients are set.
+// join creates the client, which joins the group immediately. Holding the lock delays the first
+// assignment until c.client and c.admin are set.
 func (c *Consumer) join() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -228,7 +235,7 @@ func (c *Consumer) join() error {
 	return nil
 }
 
-// commit commits the group's offsets if possible; the saga store has them anyway.
+// commit commits the group's offsets on a best-effort basis, since the saga store also has them.
 func (c *Consumer) commit(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
@@ -249,7 +256,7 @@ func (c *Consumer) poll(ctx context.Context) {
 	}
 }
 
-// report logs failed fetches. It waits briefly, since a fetch that fails at once would be repeated at once.
+// report logs failed fetches and backs off briefly to avoid a busy loop.
 func (c *Consumer) report(ctx context.Context, fetches kgo.Fetches) {
 	failed := false
 	fetches.EachError(func(topic string, partition int32, err error) {
@@ -266,7 +273,7 @@ func (c *Consumer) report(ctx context.Context, fetches kgo.Fetches) {
 
 const notHandled = "records are not taken in"
 
-// handle calls Handle until the records are stored or the reader stops.
+// handle retries Handle until the records are stored or the consumer stops.
 func (c *Consumer) handle(ctx context.Context, records []*kgo.Record) {
 	wait, begun := c.cfg.RetryBackoff, time.Now()
 	for {
@@ -287,7 +294,8 @@ func (c *Consumer) handle(ctx context.Context, records []*kgo.Record) {
 	}
 }
 
-// timedOut ends the membership if the failure that began at since has lasted too long, and reports whether it did.
+// timedOut reports whether a failure that started at since has exceeded FailureTimeout. If so, it
+// makes the consumer leave the group.
 func (c *Consumer) timedOut(since time.Time) bool {
 	if time.Since(since) < c.cfg.FailureTimeout {
 		return false

@@ -24,7 +24,7 @@ func TestNewNamesEveryProblemAndDoesNotConnect(t *testing.T) {
 		require.ErrorContains(t, err, field)
 	}
 	cfg := (&bundle{brokers: []string{"127.0.0.1:1"}, logs: &testkit.Log{}}).config()
-	_, err = groupconsumer.New(cfg) // a client that is made here and never closed would be found by the leak check
+	_, err = groupconsumer.New(cfg) // the leak check would catch a client created here
 	require.NoError(t, err)
 	cfg.Options = []kgo.Opt{kgo.SessionTimeout(-time.Second)}
 	_, err = groupconsumer.New(cfg)
@@ -49,7 +49,7 @@ func TestG02GroupOffsetFollowsTheRecordsThatAreDurable(t *testing.T) {
 	b.awaitTries(4)
 	require.Equal(t, int64(-1), b.committed(0))
 
-	run.end() // a stop without success leaks nothing either
+	run.end() // shutdown must not commit unstored records either
 	require.Equal(t, int64(-1), b.committed(0))
 	require.Zero(t, b.count())
 
@@ -68,8 +68,8 @@ func (b *bundle) awaitTries(n int) {
 	})
 }
 
-// G2, G11: the stored offset decides where reading begins; a changed group offset causes repetitions, but skips
-// nothing.
+// The stored offset determines where consumption resumes. Changing the group offset may redeliver
+// records but never skips any (G2, G11).
 func TestG11GroupOffsetThatWasMovedSkipsNothing(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
@@ -137,8 +137,9 @@ func TestPartitionsWithoutAPlaceBeginAtATime(t *testing.T) {
 	require.Equal(t, upTo(0, 1), b.offsets(1, 0))
 }
 
-// A record that is written while the reader looks for its first offset is read. Here it has an old timestamp, so that the broker gives the end
-// behind it, as for a record that is written after the search by time and before the end is listed.
+// A record produced while the consumer is resolving its start offset must be consumed. The old
+// timestamp makes the broker return an end offset past the record, as it would for a record
+// produced between the timestamp lookup and the end offset listing.
 func TestRecordWrittenWhileTheFirstOffsetIsSought(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 1)
@@ -176,7 +177,8 @@ func TestPlacesThatCannotBeReadAreWaitedFor(t *testing.T) {
 	require.Equal(t, upTo(0, 2), b.offsets(0, 0))
 }
 
-// G2: continuing would confuse other records with those that were read, or skip some.
+// Continuing on a recreated topic would skip records or mistake them for ones already consumed
+// (G2).
 func TestG02TopicMadeAgainEndsRun(t *testing.T) {
 	t.Parallel()
 	again := func(b *bundle) {
@@ -224,7 +226,7 @@ func TestG02PlaceBeyondTheEndEndsRun(t *testing.T) {
 	require.ErrorIs(t, err, groupconsumer.ErrBeyondEnd)
 	require.ErrorContains(t, err, "ends at 3, read up to 50")
 
-	b.commit(0, 0) // a lower offset of the group does not hide it
+	b.commit(0, 0) // a lower group offset must not mask the error
 	require.ErrorIs(t, b.start().err(), groupconsumer.ErrBeyondEnd)
 	require.Equal(t, 3, b.count())
 }
@@ -265,7 +267,7 @@ func TestReadyHoldsReadingBackAndKeepsTheMembership(t *testing.T) {
 	})
 	testkit.Receive(t, asked, "the question whether it may read")
 	testkit.Eventually(t, func() (bool, string) { return b.members() == 1, "not joined" })
-	// Another member joins meanwhile: a waiting member must not delay the rebalance.
+	// A blocked member must not delay the rebalance when another member joins.
 	other := b.start()
 	testkit.Eventually(t, func() (bool, string) { return b.members() == 2, "the other has not joined" })
 	b.produce(0, 1)
@@ -296,7 +298,8 @@ func TestStopLeavesTheGroup(t *testing.T) {
 	require.Equal(t, 1, b.count())
 }
 
-// G2, G11: while members join and leave, each partition's records are handled in order, and none is skipped.
+// G2, G11: while members join and leave, each partition's records are handled in order, and none is
+// skipped.
 func TestG11RebalancesLoseNothing(t *testing.T) {
 	t.Parallel()
 	const partitions, each = 4, 60

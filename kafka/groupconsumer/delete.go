@@ -12,10 +12,11 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// leaveTimeout is how long a member that was killed may still belong to its group.
+// leaveTimeout is how long a killed member may remain in its group.
 const leaveTimeout = 30 * time.Second
 
-// Delete deletes groups with their offsets: their readers go on at the stored offsets. It waits until members that were killed have left.
+// Delete deletes groups and their committed offsets, so that their consumers resume from the stored
+// offsets. It waits for killed members to leave.
 func Delete(ctx context.Context, admin *kadm.Client, groups ...string) error {
 	return Alone(ctx, func() error {
 		deleted, err := admin.DeleteGroups(ctx, groups...)
@@ -31,7 +32,8 @@ func Delete(ctx context.Context, admin *kadm.Client, groups ...string) error {
 	})
 }
 
-// Alone calls change until it succeeds, which it does once all members have left the group that it changes. It gives up after a while.
+// Alone retries change, an operation that requires an empty group, until it succeeds. It gives up
+// after 30 seconds.
 func Alone(ctx context.Context, change func() error) error {
 	for begun := time.Now(); ; {
 		err := change()

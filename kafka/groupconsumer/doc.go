@@ -1,23 +1,30 @@
-// Package groupconsumer reads topics in a consumer group and passes each poll's records to a handler that stores them. Reading begins at
-// the offsets in the saga store.
+// Package groupconsumer consumes topics in a consumer group and passes each poll's records to a
+// handler that stores them. Consumption starts from the offsets in the saga store.
 //
 // # Model
 //
-//	assigned ─▶ start = lower of (stored offset, group's offset), the one that exists, else the reader's time
-//	poll ─▶ Handle (stores records and next offset in one transaction) ─▶ mark for the group's commit ─▶ next poll
+// An assigned partition starts at the lower of its stored offset and its group offset, or at
+// whichever exists. If neither exists, it starts at [Config.Since]. The consumer then loops:
+//
+//	poll ─▶ Handle (store records and next offset atomically) ─▶ mark for group commit
 //
 // # Invariants
 //
-//   - G2: a record is marked for the group's commit only after Handle has returned nil.
-//   - Offsets of records that the reader ignores may be stored half a second late: after a crash they are read and ignored again.
-//   - Polling only dispatches: a rebalance that waits for a poll waits for one transaction, never for an API call.
-//   - A group offset that was reset, deleted or mistyped skips nothing: reading again is harmless, and the saga store has its own offset
-//     (G11).
+//   - A record is marked for the group commit only after Handle returns nil (G2).
+//   - Offsets of ignored records may be stored half a second late. After a crash, those records are
+//     reread and ignored again.
+//   - The poll loop only dispatches work, so a rebalance waits for at most one transaction and
+//     never for an API call.
+//   - A reset, deleted or mistyped group offset skips no records, because the saga store has its
+//     own offset and rereading is harmless (G11).
 //
-// # Failure behaviour
+// # Failure behavior
 //
-// Handle is called again with the same records until it succeeds or the reader stops. A reader that can store nothing for a while leaves its
-// group until it can, because another member may reach what it cannot. A topic that was deleted and recreated, even while it is read, and an
-// offset beyond the topic's end both end Run with an error that names the remedy: continuing would skip or repeat events. Records that the
-// topic lost before they were read are reported as an error, and reading continues after them.
+// Handle is retried with the same records until it succeeds or the consumer stops. A consumer that
+// keeps failing leaves its group until it recovers, because another member may be able to reach the
+// store.
+//
+// If a topic is recreated, even during consumption, or a stored offset is beyond the end offset,
+// continuing would skip or repeat events, so Run returns an error that names the fix. If records
+// were deleted before they were consumed, the consumer logs an error and resumes after them.
 package groupconsumer

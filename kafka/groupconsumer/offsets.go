@@ -14,11 +14,12 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// Errors that end Run.
+// Fatal errors returned by Run.
 var (
-	// ErrTopicRecreated means that a topic was deleted and recreated: its offsets belong to other records.
+	// ErrTopicRecreated indicates that a topic was deleted and recreated, so its stored offsets
+	// refer to different records.
 	ErrTopicRecreated = errors.New("the topic was deleted and made again")
-	// ErrBeyondEnd means that a partition ends before its stored offset.
+	// ErrBeyondEnd indicates that a stored offset exceeds its partition's end offset.
 	ErrBeyondEnd = errors.New("the topic ends before the offset that was read")
 )
 
@@ -28,7 +29,7 @@ func (c *Consumer) topicIDs() map[string][16]byte {
 	return c.ids
 }
 
-// adjustOffsets sets the offsets at which reading the assigned partitions begins.
+// adjustOffsets determines the start offsets of newly assigned partitions.
 func (c *Consumer) adjustOffsets(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	for begun := time.Now(); ; {
 		out, err := c.startOffsets(ctx, assigned)
@@ -94,7 +95,8 @@ func (c *Consumer) startOffsets(ctx context.Context, assigned map[string]map[int
 // clockDifference is how much earlier than Config.Since a record's timestamp may be.
 const clockDifference = 10 * time.Minute
 
-// bounds holds the current first and end offsets of the topics' partitions, and the first ones since [Config.Since].
+// bounds holds each partition's current start and end offsets, and its first offset since
+// [Config.Since].
 type bounds struct{ begin, end, since kadm.ListedOffsets }
 
 func (c *Consumer) bounds(ctx context.Context, admin *kadm.Client) (b bounds, err error) {
@@ -118,7 +120,8 @@ func (c *Consumer) bounds(ctx context.Context, admin *kadm.Client) (b bounds, er
 	return b, nil
 }
 
-// check returns an error if a stored offset does not belong to this topic: other records are there, or none.
+// check returns an error if a stored offset belongs to an earlier topic of the same name or exceeds
+// the end offset.
 func (c *Consumer) check(ctx context.Context, p TopicPartition, offset Offset, id [16]byte, b bounds) error {
 	if offset.TopicID != id {
 		return recreated(p.Topic)
@@ -134,7 +137,8 @@ func (c *Consumer) check(ctx context.Context, p TopicPartition, offset Offset, i
 	return nil
 }
 
-// startOf returns the lower of the stored and the group's offset, the one that exists, or else the reader's first.
+// startOf returns the lower of the stored and group offsets, or whichever exists. If neither
+// exists, it returns the first offset since Config.Since.
 func startOf(offset Offset, known bool, committed int64, b bounds, p TopicPartition) (int64, error) {
 	switch {
 	case known && committed >= 0:
@@ -149,17 +153,17 @@ func startOf(offset Offset, known bool, committed int64, b bounds, p TopicPartit
 	if err := errors.Join(first.Err, end.Err); err != nil {
 		return 0, fmt.Errorf("list the offsets of %s partition %d: %w", p.Topic, p.Partition, err)
 	}
-	// Where no record is new enough, the listing by time gives the end, which may be behind a record that was written meanwhile. The end was
-	// listed before.
+	// If no record is recent enough, the timestamp lookup returns the end offset, which may already
+	// be past a concurrently produced record. Cap it at the end offset listed earlier.
 	return min(first.Offset, end.Offset), nil
 }
 
-// compareTopics returns an error, which ends Run, if a topic was recreated while it was read.
+// compareTopics makes Run fail if a topic was recreated during consumption.
 func (c *Consumer) compareTopics(ctx context.Context) {
 	reading := c.topicIDs()
 	topics, err := c.administrator().ListTopics(ctx, c.cfg.Topics...)
 	if err != nil {
-		return // the next fetch tries again
+		return // retried on the next fetch
 	}
 	for name, t := range topics {
 		if t.Err == nil && t.ID != reading[name] {
@@ -196,11 +200,11 @@ func (c *Consumer) administrator() *kadm.Client {
 	return c.admin
 }
 
-// metadataPrefix and a topic's id are the metadata of committed offsets.
+// metadataPrefix precedes the topic ID in the metadata of committed offsets.
 const metadataPrefix = "ebb "
 
-// Metadata returns the metadata of an offset that is committed to Kafka for a topic. It distinguishes the offset from one that another tool has
-// set, and from one of an earlier topic of the same name.
+// Metadata returns the metadata attached to a topic's committed offsets. It distinguishes them from
+// offsets set by another tool or committed for an earlier topic of the same name.
 func Metadata(topicID [16]byte) string { return metadataPrefix + hex.EncodeToString(topicID[:]) }
 
 // markCommit adds the metadata to the offsets in a commit.

@@ -8,17 +8,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// skippedRecords holds the newest ignored record of each partition. Their offsets need no transaction of their own:
-// they are stored with the next record that is not ignored, or after a while, so that the reader's lag is correct.
+// skippedRecords buffers the latest ignored record of each partition to avoid a transaction per
+// poll. Their offsets are stored with the next relevant record, or after skipFlushAfter to keep
+// consumer lag accurate.
 type skippedRecords struct {
 	newest map[TopicPartition]*kgo.Record
 	until  time.Time
 }
 
-// skipFlushAfter is how long the offsets of ignored records may stay unstored.
+// skipFlushAfter is the maximum delay before the offsets of ignored records are stored.
 const skipFlushAfter = 500 * time.Millisecond
 
-// deferSkipped keeps records back while all of them are ignored; otherwise it returns them after those kept back.
+// deferSkipped buffers records if all of them are ignored and no flush is due. Otherwise it returns
+// the buffered records followed by the new ones.
 func (c *Consumer) deferSkipped(records []*kgo.Record, now time.Time) []*kgo.Record {
 	if c.cfg.Skip == nil {
 		return records
@@ -45,7 +47,8 @@ func (c *Consumer) deferSkipped(records []*kgo.Record, now time.Time) []*kgo.Rec
 	return append(out, records...)
 }
 
-// forgetSkipped drops the kept records of newly assigned partitions: they are fetched again.
+// forgetSkipped drops the buffered records of newly assigned partitions, because they will be
+// refetched.
 func (c *Consumer) forgetSkipped(assigned map[string]map[int32]kgo.Offset) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -56,7 +59,7 @@ func (c *Consumer) forgetSkipped(assigned map[string]map[int32]kgo.Offset) {
 	}
 }
 
-// fetch polls until records arrive or kept records are due.
+// fetch polls until records arrive or the buffered records are due to be flushed.
 func (c *Consumer) fetch(ctx context.Context) kgo.Fetches {
 	next, waits := c.nextDue()
 	if !waits {
@@ -66,12 +69,12 @@ func (c *Consumer) fetch(ctx context.Context) kgo.Fetches {
 	defer cancel()
 	fetches := c.client.PollRecords(until, c.cfg.MaxPoll)
 	if until.Err() != nil && len(fetches.Records()) == 0 && !fetches.IsClientClosed() {
-		return nil // kept records are due, and nothing was fetched
+		return nil // nothing was fetched, and a flush is due
 	}
 	return fetches
 }
 
-// nextDue returns when the kept records are due, if there are any.
+// nextDue returns the next flush time and reports whether any records are buffered.
 func (c *Consumer) nextDue() (at time.Time, waits bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

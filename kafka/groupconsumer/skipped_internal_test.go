@@ -32,7 +32,8 @@ func TestPlacesOfRecordsThatMeanNothingWait(t *testing.T) {
 		return out
 	}
 
-	// Ignored records wait while nothing else arrives, and the next poll ends when they are due.
+	// Ignored records are buffered while nothing else arrives, and the next poll returns when a
+	// flush is due.
 	require.Empty(t, r.deferSkipped([]*kgo.Record{at(0, 1, ""), at(0, 2, "")}, now))
 	require.Empty(t, r.deferSkipped([]*kgo.Record{at(0, 3, "")}, now.Add(skipFlushAfter/2)))
 	next, waits := r.nextDue()
@@ -43,11 +44,11 @@ func TestPlacesOfRecordsThatMeanNothingWait(t *testing.T) {
 	require.False(t, waits)
 	require.Empty(t, r.deferSkipped(nil, next))
 
-	// A record that is not ignored is returned with them, in the order of its partition.
+	// A relevant record flushes the buffer, preserving partition order.
 	require.Empty(t, r.deferSkipped([]*kgo.Record{at(0, 4, "")}, now))
 	require.Equal(t, [][2]int64{{0, 4}, {0, 5}, {0, 6}}, offsets(r.deferSkipped([]*kgo.Record{at(0, 5, "v"), at(0, 6, "")}, now)))
 
-	// Those of a newly assigned partition are read again.
+	// Buffered records of a newly assigned partition are dropped and refetched.
 	require.Empty(t, r.deferSkipped([]*kgo.Record{at(0, 7, ""), at(1, 7, "")}, now))
 	r.forgetSkipped(map[string]map[int32]kgo.Offset{"t": {0: {}}})
 	require.Equal(t, [][2]int64{{1, 7}}, offsets(r.deferSkipped(nil, next)))

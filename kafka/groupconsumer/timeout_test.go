@@ -14,8 +14,8 @@ import (
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 )
 
-// A member that reaches Kafka but cannot store records gives its partitions to the others, and joins again when it can
-// (G9).
+// A member that can reach Kafka but cannot store records releases its partitions, and rejoins once
+// it recovers (G9).
 func TestAMemberThatIsCutOffLeavesItsPartitions(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 4)
@@ -43,7 +43,7 @@ func TestAMemberThatIsCutOffLeavesItsPartitions(t *testing.T) {
 		b.until(func() (bool, string) { got := b.members(); return got == n, fmt.Sprintf("%d members of %d", got, n) })
 	}
 	members(2)
-	b.until(func() (bool, string) { // both have partitions, and read
+	b.until(func() (bool, string) { // both members have partitions and are consuming
 		for p := range int32(4) {
 			b.produce(p, 1)
 		}

@@ -1,8 +1,9 @@
-// Package topicread reads topics up to the ends that they have when reading begins.
+// Package topicread reads topics up to their end offsets as of the start of the read.
 //
-//   - The last offsets may be those of transaction markers: the client must be made with kgo.KeepControlRecords, or it never sees them. It must
-//     consume nothing else meanwhile.
-//   - A topic that does not exist has no records.
-//   - Records after the ends are left out.
-//   - The result is complete: if no record arrives for 30 seconds, or records are lost, that is an error.
+//   - The client must be created with kgo.KeepControlRecords, because a partition's last offset may
+//     be a transaction marker. It must not consume anything else concurrently.
+//   - A missing topic is treated as empty.
+//   - Records beyond the end offsets are omitted.
+//   - A successful read is always complete. It fails if records are lost or none arrives for 30
+//     seconds.
 package topicread

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
-// silence is the longest wait for the next record.
+// silence is the maximum time to wait for the next record.
 const silence = 30 * time.Second
 
 // All returns all records of the topics.
@@ -24,7 +24,7 @@ func All(ctx context.Context, client *kgo.Client, topics ...string) (out []*kgo.
 	return out, err
 }
 
-// Since calls each with the records of the topics from a time on, by the records' own times, in the order of arrival.
+// Since calls each for every record from the given record timestamp onward, in arrival order.
 func Since(ctx context.Context, client *kgo.Client, at time.Time, each func(*kgo.Record), names ...string) error {
 	since, err := topics.OffsetsSince(ctx, kadm.NewClient(client), at, names...)
 	if err != nil {
@@ -36,14 +36,15 @@ func Since(ctx context.Context, client *kgo.Client, at time.Time, each func(*kgo
 	}, each, names...)
 }
 
-// Each calls each with the records of the topics in the order of arrival. Each partition has records from the offset start up to the offset
-// end, and from returns where to begin.
+// Each calls each for every record of the topics, in arrival order. from receives a partition's
+// start and end offsets and returns the offset to read from.
 func Each(
 	ctx context.Context, client *kgo.Client, from func(topic string, partition int32, start, end int64) int64, each func(*kgo.Record), names ...string,
 ) error {
 	admin := kadm.NewClient(client)
-	// Ends first: a topic with an end has a beginning, also if it is created at this moment. A consumer reaches the last stable offset despite
-	// open transactions.
+	// List the end offsets first, so that even a concurrently created topic has a start offset for
+	// each of them. Use the last stable offset, which a consumer can reach despite open
+	// transactions.
 	ends, err := topics.Offsets(ctx, admin.ListCommittedOffsets, names...)
 	if err != nil {
 		return err
@@ -54,7 +55,7 @@ func Each(
 	}
 	left, begin := map[string]map[int32]int64{}, map[string]map[int32]kgo.Offset{}
 	ends.Each(func(end kadm.ListedOffset) {
-		start, _ := starts.Lookup(end.Topic, end.Partition) // none if the topic was deleted meanwhile: then reading fails
+		start, _ := starts.Lookup(end.Topic, end.Partition) // missing if the topic was just deleted; the read then fails
 		if first := from(end.Topic, end.Partition, start.Offset, end.Offset); first < end.Offset {
 			if left[end.Topic] == nil {
 				left[end.Topic], begin[end.Topic] = map[int32]int64{}, map[int32]kgo.Offset{}
@@ -73,7 +74,8 @@ func Each(
 	return nil
 }
 
-// drain calls each with the records before the ends in left, and removes a partition from left when its end is reached.
+// drain calls each for every record before the end offsets in left, and removes fully read
+// partitions from left.
 func drain(ctx context.Context, client *kgo.Client, left map[string]map[int32]int64, silence time.Duration, each func(*kgo.Record)) error {
 	none := func(_ string, partitions map[int32]int64) bool { return len(partitions) == 0 }
 	for maps.DeleteFunc(left, none); len(left) > 0; maps.DeleteFunc(left, none) {
@@ -101,7 +103,7 @@ func drain(ctx context.Context, client *kgo.Client, left map[string]map[int32]in
 	return nil
 }
 
-// poll also reports whether it timed out.
+// poll polls once and reports whether it timed out.
 func poll(ctx context.Context, client *kgo.Client, silence time.Duration) (kgo.Fetches, bool) {
 	ctx, cancel := context.WithTimeout(ctx, silence)
 	defer cancel()
@@ -109,8 +111,8 @@ func poll(ctx context.Context, client *kgo.Client, silence time.Duration) (kgo.F
 	return fetches, ctx.Err() != nil
 }
 
-// Header returns the value of the last header with the name, the one that every consumer uses, or nil if there is none
-// or it is null.
+// Header returns the value of the last header with the given name, which is the one that all
+// consumers use. It returns nil if the header is missing or null.
 func Header(r *kgo.Record, name string) []byte {
 	for _, h := range slices.Backward(r.Headers) {
 		if h.Key == name {

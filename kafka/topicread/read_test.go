@@ -19,7 +19,7 @@ func TestMain(m *testing.M) { testkit.Main(m) }
 
 const topic = "events"
 
-// client returns a client of a topic with two partitions.
+// client returns a client for a topic with two partitions.
 func client(t *testing.T, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	c, err := kgo.NewClient(append(opts, kgo.SeedBrokers(testkit.Kafka(t, map[string]int32{topic: 2})...), kgo.DefaultProduceTopic(topic),
@@ -30,7 +30,7 @@ func client(t *testing.T, opts ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-// five returns a client of a topic whose first partition has five records.
+// five returns a client for a topic whose first partition has five records.
 func five(t *testing.T) *kgo.Client {
 	t.Helper()
 	c := client(t)
@@ -40,10 +40,11 @@ func five(t *testing.T) *kgo.Client {
 	return c
 }
 
-// TestABrokerThatHasJustStartedHidesNothing: it does not know its partitions yet, and answers as if they did not exist.
+// A broker that has just started reports its partitions as unknown. That must not be mistaken for
+// an empty topic.
 func TestABrokerThatHasJustStartedHidesNothing(t *testing.T) {
 	t.Parallel()
-	for nth := range int32(2) { // the listing of the ends, and that of the beginnings
+	for nth := range int32(2) { // fail the end offset request, then the start offset request
 		cluster := testkit.KafkaCluster(t, map[string]int32{topic: 1})
 		c, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.DefaultProduceTopic(topic), kgo.KeepControlRecords())
 		require.NoError(t, err)
@@ -78,7 +79,7 @@ func values(records []*kgo.Record) (out []string) {
 func TestReadEndsAtTheEnd(t *testing.T) {
 	t.Parallel()
 	c := five(t)
-	for n := range 2 { // no state is left of the first read
+	for n := range 2 { // the first read must leave no state behind
 		var got []*kgo.Record
 		require.NoError(t, topicread.Each(testkit.Within(t), c, func(_ string, partition int32, start, end int64) int64 {
 			if partition == 0 {
@@ -113,7 +114,7 @@ func TestReadFromATime(t *testing.T) {
 	require.Equal(t, []string{"1", "2"}, values(got))
 }
 
-// The last offset of a transaction is its marker's.
+// A transaction's last offset is its commit marker.
 func TestAnEndBehindATransaction(t *testing.T) {
 	t.Parallel()
 	c := client(t, kgo.TransactionalID("t"))

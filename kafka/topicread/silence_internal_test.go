@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A result that lacks records would look complete, so a timeout of the broker is an error.
+// A broker timeout must be an error, because a partial result would look complete.
 func TestAnEndThatIsNotReachedIsAnError(t *testing.T) {
 	t.Parallel()
 	const topic = "events"

@@ -13,9 +13,11 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// Offsets returns what list returns, a method of kadm.Client such as ListEndOffsets, for all partitions of the topics that exist. A
-// broker that has just started, or a topic that has just been created, has partitions without an answer, which kadm gives as offsets of -1
-// with an error. They are asked for again, for at most 30 seconds.
+// Offsets calls list, a kadm.Client method such as ListEndOffsets, and returns the offsets for all
+// partitions of the topics that exist.
+//
+// Just after a broker starts or a topic is created, kadm may report a partition as offset -1 with
+// an error. Offsets retries for up to 30 seconds in that case.
 func Offsets(ctx context.Context, list func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error), names ...string) (kadm.ListedOffsets, error) {
 	ctx, cancel := context.WithTimeout(ctx, visibleTimeout)
 	defer cancel()
@@ -35,8 +37,9 @@ func Offsets(ctx context.Context, list func(ctx context.Context, topics ...strin
 	}
 }
 
-// OffsetsSince returns the first offset of each partition whose record is not older than a time, with the time of that record, or else
-// the end of the partition without a time. The zero time gives the first record.
+// OffsetsSince returns the offset and timestamp of each partition's first record at or after the
+// given time. If there is no such record, it returns the end offset without a timestamp. The zero
+// time selects the first record.
 func OffsetsSince(ctx context.Context, admin *kadm.Client, at time.Time, names ...string) (kadm.ListedOffsets, error) {
 	return Offsets(ctx, func(ctx context.Context, names ...string) (kadm.ListedOffsets, error) {
 		return admin.ListOffsetsAfterMilli(ctx, max(at.UnixMilli(), 0), names...)

@@ -19,7 +19,7 @@ import (
 type Spec struct {
 	Name              string
 	Partitions        int32             // at least 1; only used to create the topic
-	ReplicationFactor int16             // zero: the broker's default
+	ReplicationFactor int16             // zero uses the broker's default
 	Configs           map[string]string // topic settings, for example "retention.ms"
 }
 
@@ -27,9 +27,9 @@ type Spec struct {
 type Result struct {
 	Name       string
 	Created    bool
-	Partitions int32          // partitions it has
-	Wanted     int32          // partitions of the spec
-	Configs    []ConfigResult // settings that differ, by key
+	Partitions int32          // actual partition count
+	Wanted     int32          // partition count in the spec
+	Configs    []ConfigResult // differing settings, sorted by key
 }
 
 // ConfigResult is a setting that differs from the spec.
@@ -52,7 +52,7 @@ func (r Result) Differences() []string {
 	return out
 }
 
-// visibleTimeout bounds the wait until all brokers know a new topic.
+// visibleTimeout bounds the wait for a new topic to propagate to all brokers.
 const visibleTimeout = 30 * time.Second
 
 // Ensure creates missing topics and waits until they can be used. It never
@@ -78,7 +78,8 @@ func Ensure(ctx context.Context, brokers []string, specs []Spec, opts ...kgo.Opt
 	return compare(ctx, admin, specs, existing, created)
 }
 
-// EnsureDefault creates missing topics with the cluster's defaults for partitions and settings, and waits until they can be used.
+// EnsureDefault creates missing topics with the cluster's defaults for partitions and settings, and
+// waits until they can be used.
 func EnsureDefault(ctx context.Context, client *kgo.Client, names ...string) error {
 	specs := make([]Spec, len(names))
 	for i, name := range names {
@@ -151,7 +152,7 @@ func listTopics(ctx context.Context, admin *kadm.Client, specs []Spec) (kadm.Top
 	return details, nil
 }
 
-// createTopic reports false if another process created the topic meanwhile.
+// createTopic creates a topic. It returns false if another process created it first.
 func createTopic(ctx context.Context, admin *kadm.Client, spec Spec) (bool, error) {
 	factor := spec.ReplicationFactor
 	if factor == 0 {
@@ -173,8 +174,8 @@ func createTopic(ctx context.Context, admin *kadm.Client, spec Spec) (bool, erro
 	return false, fmt.Errorf("topics: create %s: %w", spec.Name, err)
 }
 
-// waitVisible waits until every topic has leaders for all its partitions: a
-// new topic is not known to all brokers at once.
+// waitVisible waits until every partition has a leader, because a new topic takes time to propagate
+// to all brokers.
 func waitVisible(ctx context.Context, admin *kadm.Client, specs []Spec, have kadm.TopicDetails) (kadm.TopicDetails, error) {
 	ctx, cancel := context.WithTimeout(ctx, visibleTimeout)
 	defer cancel()

@@ -13,10 +13,11 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// partner is a destination that repeats its reply to a key. Its ledger is what counts: every effect that it has had, by key.
+// partner is a fake destination that repeats its response for a known idempotency key. Its ledger
+// records the key of every effect.
 type partner struct {
 	mu      sync.Mutex
-	replies map[string]string // the transaction, by key
+	replies map[string]string // transaction ID by key
 	ledger  []string
 }
 
@@ -30,7 +31,7 @@ func (p *partner) answer(c sagastore.Claimed) (saga.Result, []byte) {
 	return saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertPinned}, refund(p.replies[c.Key])
 }
 
-// effects returns how often each key has had an effect.
+// effects returns the number of effects per key.
 func (p *partner) effects() map[string]int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -41,7 +42,7 @@ func (p *partner) effects() map[string]int {
 	return out
 }
 
-// charged creates orders 1 to n, which the partner has charged.
+// charged creates orders 1 to n and waits until the partner has charged them.
 func (b *bundle) charged(n int) *partner {
 	b.Helper()
 	p := &partner{replies: map[string]string{}}
@@ -51,7 +52,8 @@ func (b *bundle) charged(n int) *partner {
 	return p
 }
 
-// A partner has lost what it did for some orders: only these are charged again, under the same keys, and a later cancel refunds the new charge.
+// If a partner loses some charges, only those orders are charged again, under the same keys. A
+// later cancel refunds the new charge.
 func TestAgainChargesOnlyWhatWasLost(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -86,7 +88,8 @@ func TestAgainChargesOnlyWhatWasLost(t *testing.T) {
 	require.Equal(t, fmt.Sprintf("refund 9.90 USD (%s)", p.replies[saga.Key(eventID(1), "billing", saga.Do, 1)]), undone[0].What[0])
 }
 
-// A wrong request was sent for 20 orders: each is refunded once and charged once more, with the corrected file.
+// After a wrong request was sent for 20 orders, each is refunded once and charged once more using
+// the corrected destination file.
 func TestRedoUndoesAndDoesAgain(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

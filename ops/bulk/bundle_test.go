@@ -38,7 +38,7 @@ func (encoder) Encode(_ context.Context, event schemas.Event) ([]byte, error) {
 
 var by = sagastore.Action{Who: "ops", Reason: "the gateway is back"}
 
-// bundle is a saga store with the destination billing. The test plays the part of the destinations.
+// bundle is a saga store with a billing destination. The test simulates the destinations.
 type bundle struct {
 	testing.TB
 	dsn   string
@@ -48,8 +48,8 @@ type bundle struct {
 	mu    sync.Mutex
 	calls map[string]int // requests, by destination and saga
 
-	idempotency saga.Idempotency // of the destinations
-	events      []string         // that they get
+	idempotency saga.Idempotency // applies to all destinations
+	events      []string         // subscribed event types
 }
 
 func open(t testing.TB, dsn string) (*pgxpool.Pool, *sagastore.Store) {
@@ -68,7 +68,7 @@ func setup(t testing.TB) *bundle {
 	return b
 }
 
-// apply registers destinations of create events.
+// apply registers destinations that subscribe to b.events.
 func (b *bundle) apply(names ...string) { b.applyVersion("1", names...) }
 
 func (b *bundle) applyVersion(hash string, names ...string) {
@@ -99,7 +99,7 @@ func eventID(n int) saga.ID {
 	return id
 }
 
-// parked creates orders 1 to n whose billing is parked because of a timeout.
+// parked creates orders 1 to n, each with its billing step parked after a timeout.
 func (b *bundle) parked(n int) {
 	b.Helper()
 	for first := 1; first <= n; first += 500 {
@@ -110,7 +110,7 @@ func (b *bundle) parked(n int) {
 	require.Equal(b, n, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'PARKED'"))
 }
 
-// read lets a destination's consumer group read the create events of orders from first to before end.
+// read ingests the create events of orders in [first, end) as dest's consumer group.
 func (b *bundle) read(dest string, first, end int) {
 	b.Helper()
 	_, err := b.pool.Exec(b.Context(), `INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type)
@@ -139,7 +139,7 @@ func (b *bundle) claim(dest string, dir saga.Direction, p sagastore.Prepared) sa
 	return got
 }
 
-// serve answers all calls until the test ends. answer gets how many calls there were before.
+// serve responds to all calls until the test finishes. answer receives the number of earlier calls.
 func (b *bundle) serve(answer func(before int) saga.Result) {
 	b.Helper()
 	before := 0
@@ -149,12 +149,12 @@ func (b *bundle) serve(answer func(before int) saga.Result) {
 	})
 }
 
-// refund is the stored request that undoes a charge.
+// refund returns the stored undo request for a charge.
 func refund(transaction string) []byte {
 	return fmt.Appendf(nil, `{"Method":"POST","URL":"/charges/%s/refund","Body":{"amount":9.90,"currency":"USD"}}`, transaction)
 }
 
-// answer answers all calls until the test ends, with a result and the request that undoes it.
+// answer responds to every call with a result and an undo request until the test finishes.
 func (b *bundle) answer(answer func(sagastore.Claimed) (saga.Result, []byte)) {
 	b.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -191,7 +191,8 @@ func yes(int) saga.Result { return saga.Result{Class: saga.ClassSucceeded, Rever
 
 func no(int) saga.Result { return saga.Result{Class: saga.ClassRefused, Reason: "status 422"} }
 
-// cancelIn returns the order service's part: it refuses to cancel order 3, and its events reach the compensator at once.
+// cancelIn returns a fake of the order service's cancel function. It rejects order 3 and delivers
+// all other cancels to the compensator immediately.
 func cancelIn(store *sagastore.Store) func(context.Context, string, sagastore.Action) (string, error) {
 	return func(ctx context.Context, order string, by sagastore.Action) (string, error) {
 		if order == "3" {
@@ -206,7 +207,7 @@ func cancelIn(store *sagastore.Store) func(context.Context, string, sagastore.Ac
 	}
 }
 
-// run carries out operations until the test ends, or the function is called.
+// run executes operations until the test finishes or stop is called.
 func (b *bundle) run() (stop func()) {
 	b.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -255,7 +256,7 @@ func (b *bundle) operation(id int64) Operation {
 	return o
 }
 
-// await waits until the operation is as the function says.
+// await waits until the operation satisfies the predicate.
 func (b *bundle) await(id int64, is func(Operation) bool) (o Operation) {
 	b.Helper()
 	testkit.Eventually(b, func() (bool, string) {
@@ -267,7 +268,8 @@ func (b *bundle) await(id int64, is func(Operation) bool) (o Operation) {
 
 func ended(o Operation) bool { return o.EndedAt != nil }
 
-// called returns how many orders destinations were called for, and how often.
+// called returns the number of distinct destination and order pairs called, and the total number of
+// calls.
 func (b *bundle) called() (orders, calls int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

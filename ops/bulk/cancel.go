@@ -23,7 +23,8 @@ WHERE i.operation = $1 AND i.state = 'RELEASED' AND i.answer = '' ORDER BY i.num
 	sentSQL = `UPDATE ebb.operation_items SET answer = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END, reason = $3
 WHERE operation = $1 AND number = $2 AND state = 'RELEASED' AND answer = ''`
 
-	// The answer to a cancel is the first one to an undo call; an order of which nothing was done yet has none.
+	// A cancel's response is the first response to one of its undo calls. An order with nothing to
+	// undo has none.
 	observeCancelsSQL = `UPDATE ebb.operation_items i SET answer = x.answer, state = x.state, reason = x.reason
 FROM (
 	SELECT i.number, CASE WHEN i.answer = 'ACCEPTED' THEN coalesce(c.answer, i.answer) ELSE i.answer END AS answer,
@@ -43,7 +44,8 @@ FROM (
 WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED' AND (i.answer, i.state) IS DISTINCT FROM (x.answer, x.state)`
 )
 
-// releaseCancels only marks the items, so that a stop knows which orders may have been cancelled; observeCancels does the rest.
+// releaseCancels only marks items as released, so that a stop can tell which orders may have been
+// canceled. observeCancels sends the cancels.
 func (r *Runner) releaseCancels(ctx context.Context, o operation) error {
 	return pgx.BeginFunc(ctx, r.cfg.Pool, func(tx pgx.Tx) error {
 		done, err := tx.Exec(ctx, releaseCancelsSQL, o.id, o.batch, o.atMost())
@@ -54,7 +56,7 @@ func (r *Runner) releaseCancels(ctx context.Context, o operation) error {
 	})
 }
 
-// observeCancels cancels the orders of released items, and stores what became of them.
+// observeCancels cancels the orders of released items and records the outcomes.
 func (r *Runner) observeCancels(ctx context.Context, o operation) error {
 	rows, err := r.cfg.Pool.Query(ctx, unsentSQL, o.id)
 	if err != nil {
@@ -102,7 +104,7 @@ func (p *planner) addUnreadOrders(ctx context.Context, steps []sagastore.Selecte
 	return err
 }
 
-// cancelChanges has the statuses in which the order service accepts a cancel, and whether the cancel
+// cancelChanges maps each status in which the order service accepts a cancel to whether the cancel
 // changes the order.
 var cancelChanges = map[string]bool{"PENDING": true, "CONFIRMED": true, "CANCELLING": false, "CANCELLED": false}
 

@@ -10,7 +10,8 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// completed creates orders 1 to n, which billing has charged; afterwards it answers as the function says.
+// completed creates orders 1 to n and has billing charge them. The function then supplies all later
+// responses.
 func (b *bundle) completed(n int, then func(int) saga.Result) {
 	b.Helper()
 	b.parked(n)

@@ -1,35 +1,39 @@
-// Package bulk carries out operations on many orders: it retries parked steps, sends events again and cancels orders by the thousand, but only a
-// few while it is not known to help.
+// Package bulk retries parked steps, resends events and cancels orders in bulk. An operation can
+// cover thousands of orders, but affects only a few until one has succeeded.
 //
 // # Model
 //
-// [Preview] evaluates a [Selection] once and saves the items that it would affect as a plan. [Start],
-// [ReleaseHold] and [Redriver.Execute] take the id of a plan, never filters.
+// [Preview] evaluates a [Selection] once and saves the items that it would affect as a plan.
+// [Start], [ReleaseHold] and [Redriver.Execute] take a plan ID, never filters.
 //
-// An operation is a row in ebb.operations with an item per step or order in ebb.operation_items, which
-// Start copies from the plan. From then on a [Runner] carries it out, and the command may end:
-// cancels in the process of the order service, all else in that of the compensator.
+// An operation is a row in ebb.operations with one item per step or order in ebb.operation_items,
+// which Start copies from the plan. A [Runner] then executes it, so the command may exit. Cancels
+// run in the order service, and all other actions in the compensator.
 //
 //	PENDING ──release──▶ RELEASED ──▶ SUCCEEDED
-//	   │                    ├───────▶ FAILED    parked again, or waits for a person
+//	   │                    ├───────▶ FAILED    parked again, or requires operator action
 //	   └─────────────────▶ SKIPPED ◀─┘          with the reason
 //
-// An operation calls no destination: consumers and the compensator do, within their limits.
+// An operation never calls a destination itself. Consumers and the compensator make the calls,
+// within their limits.
 //
-// The first batch is up to three items, one after the other, until one has succeeded. Then follow 2, 4, 8 and so on, each batch after the first
-// answers to the one before. See next in pace.go.
+// The first batch releases up to three items, one at a time, until one succeeds. Batches of 2, 4, 8
+// and so on follow, each waiting for the first responses to the previous batch. See next in
+// pace.go.
 //
 // # Invariants
 //
 //   - Only previewed items are affected. Every filter is applied or rejected.
-//   - An operation that does not help stops after three items. A later batch without a success stops it too.
-//   - No order is undone because of an operation: a refused step parks again.
-//   - Every item is in one state, and has one end: the sums agree at any moment.
+//   - An operation stops if its first three items fail, or if a later batch fails without any
+//     success.
+//   - A rejected step is parked again, so it never causes its order to be compensated.
+//   - Every item is in exactly one state and finishes once, so the counts always add up.
 //   - A step that has had another attempt since it was selected is skipped.
 //
-// # Failure behaviour
+// # Failure behavior
 //
-// An item changes in the transaction that retries its step, so a crash leaves both or neither. An order is cancelled after its item was marked as
-// released, and again after a crash, which has no further effect. Any number of runners may work: the operation's
-// revision lets one of them make the next change.
+// An item is updated in the transaction that retries its step, so the two changes are atomic. An
+// order is canceled after its item is marked as released. The cancel is idempotent and is repeated
+// after a crash. Any number of runners may run concurrently, because the operation's revision
+// allows only one of them to make the next change.
 package bulk

@@ -9,13 +9,15 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// IsMissing reports whether an error of an operator's move, or of a question, means that the named object does not exist.
+// IsMissing reports whether err, returned by an operator action or a query, means that the named
+// object does not exist.
 func IsMissing(err error) bool {
 	return isOf(err, sagastore.ErrNoSaga, sagastore.ErrUnknownVersion, saga.ErrNoStep, inspect.ErrNoDeadLetter, ErrNoOperation,
 		ErrNoPlan, ErrNoDestination)
 }
 
-// IsRefused reports whether an error of an operator's move means that the object's state forbids it.
+// IsRefused reports whether err, returned by an operator action, means that the object's state does
+// not allow the action.
 func IsRefused(err error) bool {
 	return isOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt,
 		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, ErrBlocked, ErrNothing, ErrState, ErrStale)

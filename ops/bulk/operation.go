@@ -18,24 +18,24 @@ import (
 // State is the state of an operation.
 type State string
 
-// The states of an operation.
+// Operation states.
 const (
 	Running  State = "RUNNING"
-	Paused   State = "PAUSED"   // releases nothing until it is resumed
-	Stopped  State = "STOPPED"  // releases nothing any more
-	Finished State = "FINISHED" // every item has ended
+	Paused   State = "PAUSED"   // releases no items until resumed
+	Stopped  State = "STOPPED"  // releases no more items
+	Finished State = "FINISHED" // all items have finished
 )
 
-// Operation is a bulk operation with the number of its items by state.
+// Operation is a bulk operation with its item counts by state.
 type Operation struct {
 	ID        int64  `json:"id"`
 	Action    string `json:"action"`
 	Selection string `json:"selection"`
 	State     State  `json:"state"`
-	// Note says why it was paused or stopped.
+	// Note explains why the operation was paused or stopped.
 	Note string `json:"note,omitempty"`
 	Who  string `json:"who"`
-	// Reason is why it was asked for.
+	// Reason is the operator's reason for starting the operation.
 	Reason    string     `json:"reason"`
 	CreatedAt time.Time  `json:"createdAt"`
 	EndedAt   *time.Time `json:"endedAt,omitempty"`
@@ -58,22 +58,22 @@ type Item struct {
 	Reason      string `json:"reason,omitempty"`
 }
 
-// Errors of commands for operations.
+// Errors returned by operation commands.
 var (
 	ErrNoOperation = errors.New("no such operation")
 	// ErrNothing is returned for an attempt to execute a plan without items.
 	ErrNothing = errors.New("nothing to do")
-	// ErrInvalid is returned for a request that is wrong regardless of the state.
+	// ErrInvalid is returned for a request that is invalid in any state.
 	ErrInvalid = errors.New("invalid request")
 	// ErrStale is returned for a plan that was previewed with an older version of a destination.
 	ErrStale = errors.New("the destination has changed since the preview; preview the action again")
-	// ErrNoPlan is returned for an unknown or expired plan id.
+	// ErrNoPlan is returned for an unknown or expired plan ID.
 	ErrNoPlan = errors.New("the plan does not exist or has expired; preview the action again")
 	// ErrNoDestination is returned for a destination that was never registered.
 	ErrNoDestination = errors.New("no such destination")
 	// ErrBlocked is returned by Plan.Blocked.
 	ErrBlocked = errors.New("the action is not possible")
-	// ErrState is returned where the operation's state does not allow the command.
+	// ErrState is returned when the operation's state does not allow the command.
 	ErrState = errors.New("the operation's state does not allow it")
 )
 
@@ -86,7 +86,7 @@ FROM ebb.operations o CROSS JOIN LATERAL (
 	FROM ebb.operation_items WHERE operation = o.id
 ) AS i `
 
-// List returns the latest operations, newest first.
+// List returns up to limit operations, latest first.
 func List(ctx context.Context, pool *pgxpool.Pool, limit int) ([]Operation, error) {
 	return read(ctx, pool, operationsSQL+"ORDER BY o.id DESC LIMIT $1", limit)
 }
@@ -115,10 +115,10 @@ func read(ctx context.Context, pool *pgxpool.Pool, sql string, arg any) ([]Opera
 	return list, nil
 }
 
-// Progress is an operation with what it waits for, and examples of its items.
+// Progress is an operation with its wait reason and a sample of its items.
 type Progress struct {
 	Operation
-	// Waits says what the next release waits for.
+	// Waits describes what is blocking the next release.
 	Waits string `json:"waits,omitempty"`
 	// Examples are items that failed or were skipped, at most 20 of each.
 	Examples []Item `json:"examples,omitempty"`
@@ -140,7 +140,7 @@ func ProgressOf(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 	return p, err
 }
 
-// waitsFor returns why a released item has not been answered yet, empty if none waits.
+// waitsFor explains why a released item has no response yet. It returns "" if no item is waiting.
 func waitsFor(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, operation int64) (string, error) {
 	list, err := items(ctx, pool, itemsSQL+"AND i.answer = '' ORDER BY i.number DESC LIMIT 1", operation, "RELEASED")
 	if err != nil || len(list) == 0 {
@@ -172,7 +172,7 @@ const itemsSQL = `SELECT i.saga_id::text, coalesce(s.aggregate_id, (SELECT id::t
 FROM ebb.operation_items i LEFT JOIN ebb.sagas s ON s.id = i.saga_id
 WHERE i.operation = $1 AND i.state = $2 `
 
-// Items returns the items of an operation in a state, in the order of their release.
+// Items returns an operation's items in the given state, in release order.
 func Items(ctx context.Context, pool *pgxpool.Pool, id int64, state string, limit int) ([]Item, error) {
 	return items(ctx, pool, itemsSQL+"ORDER BY i.number LIMIT $3", id, state, limit)
 }
@@ -189,7 +189,8 @@ func items(ctx context.Context, pool *pgxpool.Pool, sql string, id int64, args .
 	return list, nil
 }
 
-// Pause keeps an operation from releasing more, until Resume. Errors, also of Resume and Stop: ErrNoOperation, ErrState, sagastore.ErrNoReason.
+// Pause prevents an operation from releasing more items until Resume is called. Pause, Resume and
+// Stop may return ErrNoOperation, ErrState or sagastore.ErrNoReason.
 func Pause(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error {
 	return change(ctx, pool, id, Paused, by, Running)
 }
@@ -199,7 +200,7 @@ func Resume(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Acti
 	return change(ctx, pool, id, Running, by, Paused)
 }
 
-// Stop ends an operation: what it has released goes on, the rest is skipped.
+// Stop aborts an operation. Released items continue, and the rest are skipped.
 func Stop(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error {
 	return change(ctx, pool, id, Stopped, by, Running, Paused)
 }
@@ -223,7 +224,7 @@ func change(ctx context.Context, pool *pgxpool.Pool, id int64, to State, by saga
 	})
 }
 
-// enter moves an operation to a state. In one that releases nothing any more, its pending items are skipped.
+// enter transitions an operation to the given state. Entering Stopped skips all pending items.
 func enter(ctx context.Context, tx pgx.Tx, id int64, to State, note string) error {
 	_, err := tx.Exec(ctx, "UPDATE ebb.operations SET state = $2, note = $3, revision = revision + 1 WHERE id = $1", id, to, note)
 	if err == nil && to == Stopped {

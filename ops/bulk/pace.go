@@ -1,21 +1,23 @@
 package bulk
 
 const (
-	// tries is how many items are released, one at a time, before the first success.
+	// tries is the maximum number of items tried, one at a time, for a first success.
 	tries = 3
-	// largest is the binary logarithm of how many items a batch has at most.
+	// largest is the base-2 logarithm of the maximum batch size.
 	largest = 10
 )
 
-// answers counts the items of a batch by the first answer to each since its release.
+// answers counts a batch's items by their first response after release.
 type answers struct {
 	succeeded, failed int
-	// awaited items may be sent now and have no answer yet. An item whose step waits for others of its order is not counted.
+	// awaited counts items that can be sent and have no response yet. It excludes items blocked by
+	// other steps of the same order.
 	awaited int
 }
 
-// next decides what follows the latest batch, 0 for none, whose items have all been released: the number of the batch that goes on and how many
-// items it releases, or that the operation stops because it does not help. With 0 items, it waits for answers.
+// next decides how to proceed after the latest batch (0 if none) has been fully released. It
+// returns the batch to run and the number of items to release, or stop if the batch failed. Zero
+// items means that the caller must wait for responses.
 func next(batch int, a answers) (nextBatch, items int, stop bool) {
 	switch {
 	case batch == 0:
@@ -27,5 +29,5 @@ func next(batch int, a answers) (nextBatch, items int, stop bool) {
 	case batch > 1, a.failed >= tries:
 		return batch, 0, true
 	}
-	return 1, 1, false // another try
+	return 1, 1, false // try another item
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// play releases items until the operation stops or none are left. answer returns how item n ends; it returns how many were released.
+// play releases items until the operation stops or none are left, and returns the number released.
+// answer supplies the outcome of item n.
 func play(t *testing.T, items int, answer func(n int) (succeeded, failed bool)) (released int, stopped bool) {
 	t.Helper()
 	batch, a := 0, answers{}

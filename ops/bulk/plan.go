@@ -19,52 +19,54 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Effect is what an operation would do with a step.
+// Effect describes what an operation would do to a step.
 type Effect string
 
-// The effects.
+// Effect values.
 const (
 	Done       Effect = "done already"
 	Call       Effect = "call"
 	Undo       Effect = "undo"
 	UndoAndDo  Effect = "undo, then call"
-	InDoubt    Effect = "in doubt"          // it is looked up, or sent again under the same key
+	InDoubt    Effect = "in doubt"          // looked up, or resent under the same key
 	Manual     Effect = "needs an operator" // the order is affected, but this part is not undone automatically
 	Impossible Effect = "skip"
 )
 
-// Planned counts the steps of a destination with which an operation would do the same.
+// Planned counts a destination's steps that share the same effect.
 type Planned struct {
 	Destination string `json:"destination,omitempty"` // empty for a whole order
 	Effect      Effect `json:"effect"`
-	// Reason says why steps are skipped.
+	// Reason explains why the steps are skipped.
 	Reason string `json:"reason,omitempty"`
 	Steps  int    `json:"steps"`
 }
 
-// Undone is an order of which something would be undone.
+// Undone is an order with steps that would be undone.
 type Undone struct {
 	Order string `json:"order"`
-	// What is undone, first to last, such as "refund 467.48 USD (TXN-1)".
+	// What describes the undo calls in execution order, such as "refund 467.48 USD (TXN-1)".
 	What []string `json:"what"`
 }
 
-// Worth is what orders of one currency are worth together.
+// Worth is the total value of the orders in one currency.
 type Worth struct {
 	Orders int `json:"orders"`
-	// Currency and Amount are empty for what has none, such as invoices of another service. Amount has every digit.
+	// Currency and Amount are empty for aggregates that have none, such as another service's
+	// invoices. Amount has full precision.
 	Currency string `json:"currency,omitempty"`
 	Amount   string `json:"amount,omitempty"`
 }
 
-// Plan is what an operation would do.
+// Plan describes what an operation would do.
 type Plan struct {
 	Header
 	Steps  []Planned `json:"steps"`
 	Undone []Undone  `json:"undone,omitempty"`
-	// Worth sums up the orders with which something would be done, by currency.
+	// Worth totals the affected orders by currency.
 	Worth []Worth `json:"worth"`
-	// Seconds is the least time that it takes under the rate limits of the destinations and its own; 0 if there are none.
+	// Seconds is the minimum duration under the operation's and the destinations' rate limits, or 0
+	// if there are no limits.
 	Seconds int64 `json:"seconds,omitempty"`
 
 	items []planItem
@@ -82,11 +84,11 @@ func (p Plan) Blocked() error {
 	return nil
 }
 
-// errPlanned ends the transaction of a plan, so that nothing changes.
+// errPlanned rolls back the planning transaction.
 var errPlanned = errors.New("only planned")
 
-// PlanOf returns what an operation would do with the selection and the rate. It makes the transitions and rolls them back.
-// Unlike Preview, it does not save the plan.
+// PlanOf returns the plan for the given selection and rate, which it computes by applying the
+// transitions and rolling them back. Unlike Preview, it does not save the plan.
 func PlanOf(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s Selection, rate int) (Plan, error) {
 	if err := s.checkFilters(); err != nil {
 		return Plan{}, err
@@ -227,7 +229,7 @@ func sagasOf(steps []sagastore.SelectedStep) []saga.ID {
 	return sagas
 }
 
-// planner makes a plan.
+// planner builds a Plan.
 type planner struct {
 	pool    *pgxpool.Pool
 	store   *sagastore.Store
@@ -235,7 +237,7 @@ type planner struct {
 	plan    Plan
 	latest  map[string]*sagastore.Version
 	counts  map[Planned]int // index in plan.Steps
-	undone  map[string]int  // by order, index in plan.Undone
+	undone  map[string]int  // index in plan.Undone, by order
 	orders  map[saga.ID]sagastore.Key
 	skipped map[sagastore.SelectedStep]bool
 }
@@ -251,7 +253,7 @@ func (p *planner) count(what Planned, steps int) {
 	}
 }
 
-// add adds what would be done with the steps.
+// add simulates the steps and adds their effects to the plan.
 func (p *planner) add(ctx context.Context, steps []sagastore.SelectedStep) error {
 	results, err := p.simulate(ctx, steps)
 	if err != nil {
@@ -289,7 +291,7 @@ func (p *planner) add(ctx context.Context, steps []sagastore.SelectedStep) error
 	return nil
 }
 
-// simulate returns what would become of the steps.
+// simulate returns the result of applying the action to the steps, without committing it.
 func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) (results []sagastore.Released, err error) {
 	if p.action == Cancel {
 		return p.simulateCancels(ctx, steps)
@@ -326,7 +328,7 @@ func (p *planner) effect(r sagastore.Released) Effect {
 	return Call
 }
 
-// seconds returns how long the planned calls take at least.
+// seconds returns the minimum duration of the planned calls.
 func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 	var least time.Duration
 	if rate > 0 {
@@ -354,7 +356,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 	return int64(least.Round(time.Second) / time.Second), nil
 }
 
-// worthSQL takes sagas and counts their orders once each.
+// worthSQL totals the orders of the given sagas, counting each order once.
 const worthSQL = `SELECT count(*), coalesce(o.currency, ''), coalesce(sum(round(o.total_amount, o.amount_scale))::text, '')
 FROM (SELECT aggregate_type, aggregate_id FROM ebb.events WHERE id = ANY ($1::uuid[])
 	UNION SELECT 'order', id::text FROM orders.orders WHERE created_event = ANY ($1::uuid[])) AS s

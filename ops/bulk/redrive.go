@@ -22,33 +22,35 @@ import (
 
 // Letters selects dead letters that are neither redriven nor dismissed. Its zero value selects all.
 type Letters struct {
-	// ID is that of one dead letter, nil for all.
+	// ID selects a single dead letter. Nil matches all.
 	ID *int64
-	// Topic is that of the records, empty for all.
+	// Topic is the records' topic. Empty matches all.
 	Topic string
-	// Cause is a part of the reason why they are dead letters, in upper or lower case.
+	// Cause is a case-insensitive substring of the dead-letter reason.
 	Cause string
-	// Since is the earliest time at which they were stored; the zero time means any.
+	// Since excludes dead letters stored before this time. The zero time matches all.
 	Since time.Time
 }
 
-// Redriver reads dead letters again, once for all readers of their topics. In contrast to other operations this needs no runner and no tries: no
-// call depends on it but those of events that are new to the saga store, which go on like any other.
+// Redriver reprocesses dead letters, once for all consumers of their topics. Unlike other
+// operations, a redrive needs no runner or canary batch, because only events that are new to the
+// saga store cause calls, and those are processed like any other event.
 type Redriver struct {
 	Pool  *pgxpool.Pool
 	Store *sagastore.Store
-	// Envelope names the headers of the records, as for the consumers.
+	// Envelope holds the record header names that the consumers use.
 	Envelope inbox.Envelope
-	// Outcome applies a record of the saga topic to its order. An error says why it cannot.
+	// Outcome applies a record from the saga topic to its order, or returns an error explaining why
+	// it cannot.
 	Outcome func(context.Context, *kgo.Record) error
 }
 
-// Redriven counts dead letters with the same end.
+// Redriven counts dead letters with the same outcome.
 type Redriven struct {
 	Topic string `json:"topic"`
 	// Action is "redrive", "dismiss", or "skip" for those that stay dead letters.
 	Action string `json:"action"`
-	// Result is who gets them, or why they are skipped.
+	// Result names the recipients, or the reason for skipping.
 	Result  string `json:"result"`
 	Records int    `json:"records"`
 }
@@ -60,14 +62,14 @@ const (
 	letterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time FROM ebb.dead_letters WHERE id = $1 AND ended = ''`
 )
 
-// LetterPlan is what Redrive or Dismiss would do.
+// LetterPlan describes what Redrive or Dismiss would do.
 type LetterPlan struct {
 	Header
 	Results []Redriven `json:"results"`
 }
 
-// Target returns the settings that a plan depends on: with other headers, a record would be read
-// as an event other than the previewed one.
+// Target returns the settings that a plan depends on. With different header names, a record could
+// decode to an event other than the previewed one.
 func (r Redriver) Target(action Action) string {
 	if action == Dismiss {
 		return ""
@@ -76,7 +78,7 @@ func (r Redriver) Target(action Action) string {
 }
 
 // Preview plans Redrive or Dismiss and saves the plan for Execute, unless there is nothing to do.
-// Errors: ErrInvalid, inspect.ErrNoDeadLetter.
+// It may return ErrInvalid or inspect.ErrNoDeadLetter.
 func (r Redriver) Preview(ctx context.Context, action Action, l Letters) (LetterPlan, error) {
 	plan := LetterPlan{Header: Header{Action: action, target: r.Target(action)}}
 	verb, known := map[Action]string{Redrive: "Redrive", Dismiss: "Dismiss"}[action]
@@ -117,7 +119,7 @@ func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sa
 	return results, err
 }
 
-// each applies the action to the dead letters in order. It returns the counted results and the ids
+// each applies the action to the dead letters in order. It returns the result counts and the IDs
 // that were not skipped.
 func (r Redriver) each(ctx context.Context, action Action, ids []int64, dryRun bool, by sagastore.Action,
 ) (out []Redriven, affected []int64, err error) {
@@ -188,7 +190,7 @@ type skipped string
 
 func (s skipped) Error() string { return string(s) }
 
-// redrive reads one record again, and returns who gets it.
+// redrive reprocesses one record and returns its recipients.
 func (r Redriver) redrive(ctx context.Context, id int64, record *kgo.Record, dryRun bool, by sagastore.Action) (to string, err error) {
 	if record.Topic == schemas.TopicSaga {
 		if dryRun {

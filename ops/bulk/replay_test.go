@@ -9,14 +9,14 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// A destination that is added later gets the orders that it has missed by a replay, and by nothing else.
+// A newly added destination receives earlier orders only through a replay.
 func TestReplaySendsWhatADestinationHasMissed(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const n = 60
 	b.completed(n, yes)
 	b.apply("billing", "shipping")
-	b.read("shipping", 1, n+1) // the topic is read again, from its beginning
+	b.read("shipping", 1, n+1) // reread the topic from the start
 	b.read("shipping", n+1, n+2)
 	b.read("billing", n+1, n+2)
 	const steps = "SELECT count(*) FROM ebb.steps WHERE destination = 'shipping'"

@@ -17,36 +17,37 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// chunkSize bounds how many steps one transaction moves.
+// chunkSize is the maximum number of steps per transaction.
 const chunkSize = 128
 
-// Config of a Runner.
+// Config configures a Runner.
 type Config struct {
-	// Pool is a pool of connections to the database that holds schema ebb. Required.
+	// Pool connects to the database that holds the ebb schema. Required.
 	Pool *pgxpool.Pool
-	// Logger for what an operator should know. Required.
+	// Logger receives operational messages. Required.
 	Logger *slog.Logger
-	// Every is how long to wait where no operation can go on. Required.
+	// Every is the poll interval while no operation can make progress. Required.
 	Every time.Duration
 
-	// Store makes the runner carry out all actions but cancels.
+	// Store, if set, enables all actions except Cancel.
 	Store *sagastore.Store
-	// Cancel makes it carry out cancels. It cancels an order, or says why that is refused; after an error it is called again. A repeated call has no
-	// further effect.
+	// Cancel, if set, enables the Cancel action. It cancels an order or returns the reason for
+	// rejecting the request. It is retried after an error and must be idempotent.
 	Cancel func(ctx context.Context, order string, by sagastore.Action) (refusal string, err error)
 }
 
-// Runner carries out operations.
+// Runner executes bulk operations.
 type Runner struct {
 	cfg     Config
 	actions map[Action]action
 }
 
-// action is what differs between kinds of operations.
+// action holds the behavior specific to one kind of operation.
 type action struct {
-	// observe stores the first answers to released items, and how they have ended.
+	// observe records the first response and the outcome of each released item.
 	observe func(context.Context, operation) error
-	// release releases the next items of the current batch, as many as one transaction and the rate allow.
+	// release releases the next items of the current batch, as many as one transaction and the rate
+	// allow.
 	release func(context.Context, operation) error
 }
 
@@ -64,7 +65,7 @@ func New(cfg Config) *Runner {
 	return r
 }
 
-// Run carries out operations until ctx ends.
+// Run executes operations until ctx is canceled.
 func (r *Runner) Run(ctx context.Context) error {
 	var failing logonce.Failure
 	for ctx.Err() == nil {
@@ -77,7 +78,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	return nil
 }
 
-// operation is the part of a row of ebb.operations that decides what follows.
+// operation holds the columns of ebb.operations needed for scheduling.
 type operation struct {
 	id         int64
 	action     Action
@@ -87,17 +88,18 @@ type operation struct {
 	unreleased int
 	rate       int
 	by         sagastore.Action
-	due        bool // its rate lets it release something now
-	pending    bool // it has pending items
+	due        bool // the rate limit allows a release now
+	pending    bool // has pending items
 }
 
-// The rate delays a release by at most a second. A later release_at means that the clock was set back.
+// The rate delays a release by at most a second. A later release_at means that the clock was set
+// back.
 const openSQL = `SELECT id, action, state, revision, batch, unreleased, rate, who, reason,
 	release_at <= statement_timestamp() OR release_at > (SELECT clock_timestamp()) + interval '2 seconds',
 	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING')
 FROM ebb.operations o WHERE ended_at IS NULL AND action = ANY ($1) ORDER BY id`
 
-// round takes every open operation one step further, and reports whether any has moved.
+// round advances every open operation once and reports whether any made progress.
 func (r *Runner) round(ctx context.Context) (moved bool, err error) {
 	rows, err := r.cfg.Pool.Query(ctx, openSQL, slices.Collect(maps.Keys(r.actions)))
 	if err != nil {
@@ -120,10 +122,10 @@ func (r *Runner) round(ctx context.Context) (moved bool, err error) {
 	return moved, errors.Join(problems...)
 }
 
-// errOvertaken means that another process or a command has changed the operation meanwhile.
+// errOvertaken means that another process or command modified the operation concurrently.
 var errOvertaken = errors.New("the operation was changed meanwhile")
 
-// advance takes an operation one step further.
+// advance makes an operation's next transition, if any.
 func (r *Runner) advance(ctx context.Context, o operation) (moved bool, err error) {
 	if err := r.actions[o.action].observe(ctx, o); err != nil {
 		return false, err
@@ -157,8 +159,9 @@ const (
 	finishSQL = `UPDATE ebb.operations SET ended_at = clock_timestamp(), revision = revision + 1, state = CASE state WHEN 'STOPPED' THEN state ELSE 'FINISHED' END
 WHERE id = $1 AND ended_at IS NULL AND NOT EXISTS (SELECT FROM ebb.operation_items WHERE operation = $1 AND state IN ('PENDING', 'RELEASED'))`
 
-	// answersSQL returns the answers to a batch, and one that is no success. What the destination has accepted and not done yet counts as a
-	// success, and what was skipped as nothing.
+	// answersSQL returns a batch's response counts and an example failure. A call that the
+	// destination has accepted but not completed counts as a success. Skipped items are not
+	// counted.
 	answersSQL = `SELECT count(*) FILTER (WHERE succeeded), count(*) FILTER (WHERE failed), count(*) FILTER (WHERE awaited),
 	coalesce((array_agg(text ORDER BY number DESC) FILTER (WHERE failed))[1], '')
 FROM (
@@ -173,13 +176,14 @@ FROM (
 	) AS b
 ) AS b`
 
-	// The revision is that of the row from which the release was decided.
+	// $2 is the revision on which the release decision was based.
 	releasedSQL = `UPDATE ebb.operations SET revision = revision + 1, batch = $3, unreleased = $4,
 	release_at = clock_timestamp() + CASE WHEN rate > 0 THEN make_interval(secs => $5::float8 / rate) ELSE interval '0' END
 WHERE id = $1 AND revision = $2`
 )
 
-// released stores that the operation has released items, unless another process or a command has changed it meanwhile.
+// released records that the operation has released items. It returns errOvertaken if the operation
+// was modified concurrently.
 func (o operation) released(ctx context.Context, tx pgx.Tx, items int) error {
 	done, err := tx.Exec(ctx, releasedSQL, o.id, o.revision, o.batch, o.unreleased-items, items)
 	if err == nil && done.RowsAffected() == 0 {
@@ -188,7 +192,7 @@ func (o operation) released(ctx context.Context, tx pgx.Tx, items int) error {
 	return err
 }
 
-// atMost returns how many items may be released at once.
+// atMost returns the maximum number of items to release in one transaction.
 func (o operation) atMost() int {
 	if o.rate > 0 {
 		return min(o.unreleased, chunkSize, o.rate)
@@ -196,7 +200,7 @@ func (o operation) atMost() int {
 	return min(o.unreleased, chunkSize)
 }
 
-// stop stops an operation that does not help.
+// stop aborts an operation whose last batch failed.
 func (r *Runner) stop(ctx context.Context, o operation, why string) error {
 	err := pgx.BeginFunc(ctx, r.cfg.Pool, func(tx pgx.Tx) error {
 		var same bool

@@ -27,7 +27,7 @@ func TestRetryOfManySteps(t *testing.T) {
 	b.serve(yes)
 	id := b.retry(Selection{Destination: "billing", Cause: "timeout"})
 	b.run()
-	b.run() // several processes may carry it out
+	b.run() // runners may run concurrently
 	o := b.await(id, ended)
 	require.Equal(t, Finished, o.State)
 	require.Equal(t, n, o.Succeeded)
@@ -60,7 +60,8 @@ func TestARetryThatDoesNotHelpSendsThree(t *testing.T) {
 	}
 }
 
-// The destination fails again in the middle: the rest is not sent, and can be selected again.
+// If the destination starts failing partway through, the remaining steps are not sent and can be
+// selected again.
 func TestARetryStopsWhenItNoLongerHelps(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -80,7 +81,7 @@ func TestARetryStopsWhenItNoLongerHelps(t *testing.T) {
 	require.Equal(t, 93, b.operation(second).Items)
 }
 
-// Workers are killed in the middle of calls: that says nothing about the destination.
+// A worker killed during a call does not count as a destination failure.
 func TestKilledWorkersDoNotStopARetry(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -110,7 +111,8 @@ func TestKilledWorkersDoNotStopARetry(t *testing.T) {
 	require.Equal(t, 5, b.await(id, ended).Succeeded)
 }
 
-// Every process is killed just before or after a release: what remains is done by the next one, and nothing is sent twice.
+// If a runner is killed just before or after a release, the next runner finishes the operation
+// without duplicate calls.
 func TestARetrySurvivesAKill(t *testing.T) {
 	t.Parallel()
 	for _, where := range []string{"before", "after"} {
@@ -130,7 +132,7 @@ func TestARetrySurvivesAKill(t *testing.T) {
 	}
 }
 
-// killed carries out operations in a process that kills itself at the failpoint.
+// killed executes operations in a child process that kills itself at the failpoint.
 func (b *bundle) killed(at string) {
 	b.Helper()
 	cmd := exec.CommandContext(testkit.Within(b), os.Args[0])
@@ -140,7 +142,7 @@ func (b *bundle) killed(at string) {
 	require.Equal(b, syscall.SIGKILL, exit.Sys().(syscall.WaitStatus).Signal())
 }
 
-// crashEnv makes the test binary a process that carries out operations on the database.
+// crashEnv makes the test binary act as a runner on the given database.
 const crashEnv = "EBB_BULK_CRASH_CHILD"
 
 func crashChild(dsn string) int {
@@ -166,7 +168,7 @@ func TestPauseResumeAndStop(t *testing.T) {
 	b.serve(yes)
 	b.run()
 	other := b.retry(Selection{ID: eventID(30).String()})
-	b.await(other, ended) // the runner has passed the paused operation by then
+	b.await(other, ended) // by now the runner has seen the paused operation
 	require.Equal(t, 30, b.operation(id).Pending)
 	require.ErrorIs(t, Pause(t.Context(), b.pool, id, by), ErrState)
 	require.ErrorIs(t, Resume(t.Context(), b.pool, 99, by), ErrNoOperation)
@@ -189,7 +191,7 @@ func TestStopSkipsTheRest(t *testing.T) {
 	b.parked(30)
 	id := b.retry(Selection{})
 	b.run()
-	b.await(id, func(o Operation) bool { return o.Released == 1 }) // the destination does not answer
+	b.await(id, func(o Operation) bool { return o.Released == 1 }) // the destination does not respond
 	require.NoError(t, Stop(t.Context(), b.pool, id, by))
 	o := b.operation(id)
 	require.Equal(t, []int{1, 29}, []int{o.Released, o.Skipped})
@@ -198,7 +200,7 @@ func TestStopSkipsTheRest(t *testing.T) {
 	require.Equal(t, []any{Stopped, 1}, []any{o.State, o.Succeeded}, "what was released goes on")
 }
 
-// With a rate, a batch is released in parts.
+// A rate limit splits a batch into several releases.
 func TestRate(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -227,7 +229,7 @@ func TestNothingIsSelected(t *testing.T) {
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.operations"))
 }
 
-// Commands run under the role of the pipeline, which sees less than the tests do.
+// Commands run as the pipeline's database role, which has fewer privileges than the tests.
 func TestThePipelinesRoleMayBeginOperations(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

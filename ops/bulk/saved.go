@@ -21,7 +21,7 @@ const planTTL = time.Hour
 
 // Header identifies a plan and states its size.
 type Header struct {
-	// ID is what executes the plan. It is empty if there is nothing to do.
+	// ID identifies the plan for execution. It is empty if there is nothing to do.
 	ID     string `json:"plan,omitempty"`
 	Action Action `json:"action"`
 	// Selection describes the filters.
@@ -42,7 +42,7 @@ type planItem struct {
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
 	Epoch       int64  `json:"epoch"`
-	// Version is the destination's newest version at the preview. Only the plan stores it.
+	// Version is the destination's latest version at preview time. It is stored only in the plan.
 	Version int `json:"version,omitempty"`
 }
 
@@ -93,16 +93,17 @@ func loadFor[T any](ctx context.Context, pool *pgxpool.Pool, id string, action A
 	return h, items, err
 }
 
-// Saved returns the header of a saved plan. Errors: ErrNoPlan, or ErrInvalid if the plan has
-// another action or target (see Selection.Target and Redriver.Target).
+// Saved returns the header of a saved plan. It returns ErrNoPlan if there is none, or ErrInvalid if
+// the plan has a different action or target (see Selection.Target and Redriver.Target).
 func Saved(ctx context.Context, pool *pgxpool.Pool, id string, action Action, target string) (Header, error) {
 	h, _, err := loadFor[json.RawMessage](ctx, pool, id, action, target)
 	return h, err
 }
 
 // Preview plans an action and saves the plan for Start or ReleaseHold, unless there is nothing to
-// do. rate is the maximum number of items per second, 0 for no limit. Only Replay needs learn.
-// Errors: ErrInvalid, ErrNoDestination, sagastore.ErrNoSaga, sagastore.ErrUnknownVersion.
+// do. rate is the maximum number of items per second, or 0 for no limit. Only Replay needs learn.
+// Preview may return ErrInvalid, ErrNoDestination, sagastore.ErrNoSaga or
+// sagastore.ErrUnknownVersion.
 func Preview(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s Selection, rate int, learn Learn) (Plan, error) {
 	if err := s.Validate(); err != nil {
 		return Plan{}, err
@@ -150,8 +151,8 @@ WHERE p.id = $1::text::uuid AND d.name = i.destination AND d.version > i.version
 	return nil
 }
 
-// Start creates an operation with the items of a saved plan and returns its id. Starting the same
-// plan again returns the same operation. Errors: ErrNoPlan, ErrStale, ErrInvalid,
+// Start creates an operation from a saved plan and returns its ID. Starting the same plan again
+// returns the same operation. Start may return ErrNoPlan, ErrStale, ErrInvalid or
 // sagastore.ErrNoReason.
 func Start(ctx context.Context, pool *pgxpool.Pool, plan string, by sagastore.Action) (id int64, err error) {
 	if by.Who == "" || by.Reason == "" {
@@ -177,7 +178,7 @@ func Start(ctx context.Context, pool *pgxpool.Pool, plan string, by sagastore.Ac
 }
 
 // ReleaseHold executes a saved Compensate plan. Sagas that failed after the preview stay on hold.
-// Its errors are those of Start.
+// See Start for the possible errors.
 func ReleaseHold(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, destination, plan string, by sagastore.Action,
 ) (sagastore.HoldRelease, error) {
 	_, items, err := loadFor[planItem](ctx, pool, plan, Compensate, destination)

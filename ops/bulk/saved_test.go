@@ -37,7 +37,8 @@ func (b *bundle) exec(sql string) {
 	require.NoError(b, err)
 }
 
-// eligible creates orders 1 to n in a state that allows the action, and returns a selection of all.
+// eligible creates orders 1 to n in a state that allows the action, and returns a selection that
+// matches all of them.
 func (b *bundle) eligible(action Action, n int) (Selection, *partner) {
 	b.Helper()
 	b.repeatsReplies()
@@ -54,8 +55,8 @@ func (b *bundle) eligible(action Action, n int) (Selection, *partner) {
 	return s, p
 }
 
-// The test enumerates the fields of Selection and the actions, so it fails for a new one of either
-// until the expected result is stated here.
+// This test enumerates all actions and Selection fields, so adding either makes it fail until an
+// expected result is added here.
 func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 	t.Parallel()
 	const rejected = -1
@@ -120,8 +121,8 @@ func TestPreview_CancelSelectsByParkedStep(t *testing.T) {
 	require.Equal(t, []Worth{{Orders: 2, Currency: "USD", Amount: "19.80"}}, plan.Worth, "orders with nothing to undo count too")
 }
 
-// Orders 2, 4 and 6 are previewed. Then the other orders start to match and order 6 is canceled. The
-// plan is submitted several times, and the runner is killed.
+// Orders 2, 4 and 6 are previewed. Then the other orders start to match and order 6 is canceled.
+// The plan is submitted several times, and the runner is killed.
 func TestStart_AffectsOnlyPreviewedItems(t *testing.T) {
 	t.Parallel()
 	type call struct {
@@ -183,7 +184,7 @@ func TestStart_OmitsItemsPreviewedAsSkipped(t *testing.T) {
 	require.Equal(t, "Cancel 1 order", plan.Summary)
 	id, err := Start(t.Context(), b.pool, plan.ID, by)
 	require.NoError(t, err)
-	b.run() // its order service would cancel order 2
+	b.run() // the fake order service would cancel order 2
 	b.await(id, ended)
 	require.Equal(t, []int{1}, refunded(p, 2))
 }
@@ -233,7 +234,7 @@ func (b *bundle) hold() *partner {
 	return p
 }
 
-// fail creates orders from first to before end, which are charged and then held.
+// fail creates the orders in [first, end), which are charged and then put on hold.
 func (b *bundle) fail(first, end int) {
 	b.Helper()
 	b.read("billing", first, end)

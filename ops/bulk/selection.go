@@ -19,18 +19,21 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Action is what an operation does.
+// Action is the kind of an operation.
 type Action string
 
-// The actions.
+// Action values.
 const (
-	// Retry lets parked steps go on.
+	// Retry resumes parked steps.
 	Retry Action = "retry"
-	// Replay sends a destination the events that it subscribes to and has never got, of orders that are not undone.
+	// Replay backfills subscribed events that a destination never received. It excludes compensated
+	// orders.
 	Replay Action = "replay"
-	// Again lets a destination that has lost its data of a period have it again: what succeeded there then, and later events of the same orders.
+	// Again resends calls to a destination that lost its data for a period. It covers the calls
+	// that succeeded in that period and later events of the same orders.
 	Again Action = "again"
-	// Redo undoes what a destination has done for finished orders, and does it again with its newest file.
+	// Redo undoes a destination's steps for completed orders and reruns them with the latest
+	// destination file.
 	Redo Action = "redo"
 	// Cancel cancels orders.
 	Cancel Action = "cancel"
@@ -41,19 +44,21 @@ const (
 	Dismiss Action = "dismiss"
 )
 
-// Selection says what an operation does, and to which steps or orders. An empty field selects all.
+// Selection specifies an action and the steps or orders that it applies to. An empty filter matches
+// everything.
 type Selection struct {
 	Action Action
-	// ID is that of an order or of a saga.
+	// ID is an order ID or a saga ID.
 	ID string
 	// Destination is required by Replay, Again, Redo and Compensate. For Cancel, Destination and
 	// Cause select the orders that have a matching parked step.
 	Destination string
-	// Cause is a part of the reason why steps are parked, in upper or lower case.
+	// Cause is a case-insensitive substring of the reason a step was parked.
 	Cause string
 	// Customer limits the selection to the orders of one customer.
 	Customer string
-	// From and Until bound a time: for Retry when a step was parked, for Again when a call succeeded, for the others the event's own time.
+	// From and Until define a time range. It applies to when the step was parked for Retry, to when
+	// the call succeeded for Again, and to the event time otherwise.
 	From, Until time.Time
 }
 
@@ -112,7 +117,8 @@ func (s Selection) Validate() error {
 	return nil
 }
 
-// Learn stores the events of a destination from one time until another that the saga store does not have, see Topic.Learn.
+// Learn stores the destination's events in the given time range that are missing from the saga
+// store. See Topic.Learn.
 type Learn func(ctx context.Context, destination *sagastore.Version, from, until time.Time) error
 
 // prepare checks that the destination exists, so that a typo is not reported as nothing to do.
@@ -135,8 +141,8 @@ func (s Selection) prepare(ctx context.Context, store *sagastore.Store, learn Le
 	return learn(ctx, destination, s.From, s.Until)
 }
 
-// namedSagas returns the sagas that ID names, or sagastore.ErrNoSaga. It returns none for the id
-// of an order, which takes precedence over other aggregates with the same id.
+// namedSagas returns the sagas that ID names, or sagastore.ErrNoSaga. It returns none for an order
+// ID, because an order takes precedence over other aggregates with the same ID.
 func (s Selection) namedSagas(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store) (ids []string, err error) {
 	if s.ID == "" {
 		return nil, nil
@@ -161,7 +167,8 @@ func (s Selection) namedSagas(ctx context.Context, pool *pgxpool.Pool, store *sa
 	return ids, err
 }
 
-// ParseTime parses a time of today such as 09:00, a duration before now such as 2h, or a time as in RFC 3339. The empty text is the zero time.
+// ParseTime parses a UTC time of the current day (09:00), a duration before now (2h) or an RFC 3339
+// timestamp. The empty string yields the zero time.
 func ParseTime(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
@@ -209,7 +216,7 @@ func clock(t time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-// args returns the query arguments. sagas are those that ID names, unless it is an order's id.
+// args returns the query arguments. sagas is the result of namedSagas.
 func (s Selection) args(sagas []string) pgx.NamedArgs {
 	from, until := pgtype.Timestamptz{Time: s.From, Valid: true}, pgtype.Timestamptz{Time: s.Until, Valid: true}
 	if s.From.IsZero() {
@@ -231,23 +238,24 @@ func byOrder(alias string) string {
 		AND %[1]s.aggregate_id IN (SELECT id::text FROM orders.orders WHERE customer_id = @customer))`, alias)
 }
 
-// namedOrder has the ID filter for an order o that may have no saga. It excludes confirmed orders:
-// without the saga, their effects cannot be undone.
+// namedOrder is the ID filter for an order o that may have no saga. It excludes confirmed orders,
+// because their effects cannot be undone without the saga.
 const namedOrder = `o.id = substring(@id::text from '^[1-9][0-9]{0,17}$')::bigint AND o.status <> 'CONFIRMED'`
 
-// parkedStep has the Destination and Cause filters for a step t.
+// parkedStep applies the Destination and Cause filters to a step t.
 const parkedStep = `t.state = 'PARKED' AND (@destination = '' OR t.destination = @destination)
 	AND strpos(lower(t.reason), lower(@cause)) > 0`
 
-// events are those that a destination subscribes to. One that no destination has got has no saga.
+// events selects the events that a destination subscribes to. An event that no destination has
+// received has no saga.
 var events = `FROM ebb.events e LEFT JOIN ebb.sagas s ON s.id = e.id
 JOIN (SELECT * FROM ebb.destinations WHERE name = @destination ORDER BY version DESC LIMIT 1) AS d ON e.aggregate_type = d.aggregate AND e.type = ANY (d.event_types)
 WHERE e.created_at >= @from AND e.created_at < @until AND coalesce(s.state, 'RUNNING') IN ('RUNNING', 'COMPLETED')
 	AND %s (SELECT FROM ebb.steps t WHERE t.saga_id = e.id AND t.destination = ANY (d.former_names || d.name) AND t.direction = 'do')
 	AND ` + byOrder("e")
 
-// selections have the columns of ebb.operation_items from number to epoch. Items are released in the order of their numbers: earlier events of
-// an order come first.
+// selections holds each action's query, which returns the columns of ebb.operation_items from
+// number to epoch. Items are released by ascending number, so an order's earlier events come first.
 var selections = map[Action]string{
 	Retry: `SELECT row_number() OVER (ORDER BY s.aggregate_version, t.updated_at, t.saga_id) AS number, t.saga_id, t.destination, t.direction, t.epoch
 FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
@@ -256,7 +264,7 @@ WHERE ` + parkedStep + ` AND t.updated_at >= @from AND t.updated_at < @until AND
 	Replay: `SELECT row_number() OVER (ORDER BY e.aggregate_version, e.created_at, e.id) AS number, e.id AS saga_id, @destination, 'do', 0 ` +
 		fmt.Sprintf(events, "NOT EXISTS"),
 
-	// What was done and undone in the period left nothing behind.
+	// A step that both succeeded and was undone within the period has no net effect.
 	Again: `WITH done AS MATERIALIZED (
 	SELECT c.saga_id, c.direction FROM ebb.calls c JOIN ebb.steps t USING (saga_id, destination, direction)
 	WHERE c.destination = @destination AND c.class = 'SUCCEEDED' AND c.settled AND c.epoch >= t.since_epoch
@@ -280,8 +288,8 @@ FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id JOIN ebb.steps t ON t.saga_id 
 WHERE t.destination = @destination AND t.direction = 'do' AND t.state = 'SUCCEEDED' AND s.state = 'COMPLETED'
 	AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s"),
 
-	// An order that no consumer has read is identified by its create event, the id of its future saga.
-	// Such orders come last: canceling them does not show whether undo calls work.
+	// An order that no consumer has read is identified by its create event, whose ID becomes the
+	// saga ID. Such orders come last, because canceling them does not show whether undo calls work.
 	Cancel: `SELECT row_number() OVER (ORDER BY unread, created_at, id) AS number, id AS saga_id, '', 'undo', 0 FROM (
 SELECT false AS unread, e.created_at, s.id FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
 WHERE s.aggregate_type = 'order' AND s.role = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s") + `

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// move is the transition of an operation's steps.
+// move is the transition that an operation applies to its steps.
 type move func(ctx context.Context, steps []sagastore.SelectedStep, atMost int, by sagastore.Action, then sagastore.Then) error
 
 func moves(store *sagastore.Store) map[Action]move {
@@ -31,9 +31,10 @@ func collectSteps(rows pgx.Rows) (steps []sagastore.SelectedStep, numbers []int3
 }
 
 const (
-	// observeSQL stores the first answers to released items, and how their steps have ended. That a lookup finds nothing is no answer, and
-	// neither is the end of a worker in the middle of a call, which has no duration: another call follows. A step that is redone counts as
-	// succeeded until its undo u has succeeded.
+	// observeSQL records the first response and the step outcome of each released item. An empty
+	// lookup and a call interrupted by a worker's death (which has no duration) do not count as
+	// responses, because another call follows. A step being redone stays SUCCEEDED until its undo u
+	// succeeds.
 	observeSQL = `UPDATE ebb.operation_items i SET answer = x.answer, state = x.state, reason = x.reason
 FROM (
 	SELECT i.number, coalesce(nullif(i.answer, ''), c.answer, '') AS answer,
@@ -63,7 +64,7 @@ func (r *Runner) observeSteps(ctx context.Context, o operation) error {
 	return err
 }
 
-// releaseSteps returns a function that releases the next items by the move.
+// releaseSteps returns a function that releases the next items by applying move.
 func (r *Runner) releaseSteps(move move) func(context.Context, operation) error {
 	return func(ctx context.Context, o operation) error { return r.moveSteps(ctx, o, move) }
 }

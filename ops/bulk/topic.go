@@ -14,19 +14,21 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Topic is where events are read that the saga store does not have, since no destination subscribed to them when they were made.
+// Topic reads events that are missing from the saga store because no destination subscribed to them
+// when they were published.
 type Topic struct {
-	// Client consumes nothing else, and keeps control records.
+	// Client must keep control records and must not consume anything else.
 	Client   *kgo.Client
 	Envelope inbox.Envelope
 	Decoder  inbox.Decoder
 	Store    *sagastore.Store
 }
 
-// learnAtOnce is how many events are stored in one transaction.
+// learnAtOnce is the number of events stored per transaction.
 const learnAtOnce = 1000
 
-// Learn stores the events of the destination from one time until another, so that Replay selects them, and returns how many.
+// Learn stores the destination's missing events in the given time range so that Replay can select
+// them. It returns the number stored.
 func (t Topic) Learn(ctx context.Context, destination *sagastore.Version, from, until time.Time) (learned int, err error) {
 	var found []*sagastore.Event
 	store := func() {

@@ -16,7 +16,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// topic returns the topic of orders, to which it writes the create events of orders 1 to n, and an update of each of the first updated ones.
+// topic returns the order topic after writing create events for orders 1 to n and update events for
+// orders 1 to updated.
 func (b *bundle) topic(n, updated int) Topic {
 	b.Helper()
 	kafka := stream.New(b, 1)
@@ -40,7 +41,8 @@ func (b *bundle) topic(n, updated int) Topic {
 	return Topic{Client: client, Envelope: inbox.Envelope{Time: "time"}, Decoder: kafka.Codec, Store: b.store}
 }
 
-// A destination that is added later gets events for which there was no destination, from the topic, and finished orders cause no call.
+// A newly added destination is backfilled from the topic with events that had no subscriber.
+// Completed calls are not repeated.
 func TestReplayReadsFromTheTopicWhatNobodyGot(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -72,7 +74,8 @@ func TestReplayReadsFromTheTopicWhatNobodyGot(t *testing.T) {
 	}
 }
 
-// BenchmarkReplay replays a topic of 10,000 finished orders to a destination that has them.
+// BenchmarkReplay replays a topic of 10,000 completed orders to a destination that already received
+// them.
 func BenchmarkReplay(t *testing.B) {
 	b := setup(t)
 	const n = 10_000

@@ -29,7 +29,8 @@ import (
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
-// bundle is a correct setup: a migrated database with publication and slot, topics, schemas and a connector that runs.
+// bundle is a healthy setup: a migrated database with a publication and slot, topics, schemas and a
+// running connector.
 type bundle struct {
 	t       *testing.T
 	pool    *pgxpool.Pool
@@ -75,7 +76,7 @@ func (b *bundle) exec(sql string, args ...any) {
 	require.NoError(b.t, err, sql)
 }
 
-// alter sets a topic's setting.
+// alter changes a topic setting.
 func (b *bundle) alter(topic, key, value string) {
 	b.t.Helper()
 	responses, err := b.kafka.Admin.AlterTopicConfigs(b.t.Context(), []kadm.AlterConfig{{Name: key, Value: &value}}, topic)
@@ -93,7 +94,7 @@ func (b *bundle) examine() []doctor.Finding {
 	return doctor.Run(b.t.Context(), d.Groups())
 }
 
-// found returns the findings of an id.
+// found returns the findings with the given ID.
 func found(all []doctor.Finding, id string) (out []doctor.Finding) {
 	for _, f := range all {
 		if f.ID == id {
@@ -103,7 +104,7 @@ func found(all []doctor.Finding, id string) (out []doctor.Finding) {
 	return out
 }
 
-// text formats the findings that are problems.
+// text formats the findings that are not OK.
 func text(all []doctor.Finding) string {
 	var b strings.Builder
 	for _, f := range all {
@@ -123,7 +124,7 @@ func (b *bundle) deleteRecords(topic string) {
 	require.NoError(b.t, err)
 }
 
-// keyOf is a key whose records go to partition 0.
+// keyOf returns a key that maps to partition 0.
 func (b *bundle) keyOf(topic string) []byte {
 	b.t.Helper()
 	for i := range 100 {

@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// openRegistry reads the ids of the schemas. Missing schemas are reported by the check.
+// openRegistry fetches the schema IDs. Missing schemas are left for the schemas check to report.
 func (d *Doctor) openRegistry(ctx context.Context) (err error) {
 	if len(d.cfg.Registry.URLs) == 0 {
 		return Skipped("no schema registry is named (--registry)")
@@ -63,7 +63,7 @@ func isUnknown(err error) bool {
 	return errors.As(err, &none)
 }
 
-// plugin checks that Debezium is a release without known losses at a restart.
+// plugin checks that the installed Debezium release is not known to lose rows on restart.
 func (d *Doctor) plugin(ctx context.Context) ([]Finding, error) {
 	version, err := d.connect.Version(ctx)
 	var missing *connector.MissingPluginError
@@ -97,7 +97,8 @@ func (d *Doctor) connectorState(ctx context.Context) ([]Finding, error) {
 	return []Finding{{Level: Error, What: "it has failed, and Connect does not restart it: " + connector.Cause(s.Failure()), Fix: fix}}, nil
 }
 
-// connectorConfig compares the connector with the one that `ebb connector apply` makes for the published tables.
+// connectorConfig compares the connector's config with the one that `ebb connector apply` generates
+// for the published tables.
 func (d *Doctor) connectorConfig(ctx context.Context) ([]Finding, error) {
 	have, err := d.connect.Config(ctx, d.cfg.Connector)
 	if isUnknown(err) {

@@ -1,13 +1,15 @@
-// Package doctor checks the systems around Ebb: the database, the change stream, Kafka, the schema registry, the
-// connector, and whether their settings match.
+// Package doctor checks Ebb's dependencies (the database, the change stream, Kafka, the schema
+// registry and the connector) and verifies that their settings are consistent.
 //
 // # Model
 //
-// A [Check] looks for one fault and returns findings, each with a level, what is wrong, where, and the command that fixes
-// it. Checks are in groups. A [Group] is opened first; if that fails, there is one error and its checks are skipped. A
-// check that cannot run says why, as a warning, and does not stop the others.
+// A [Check] detects one kind of problem. Each of its findings has a level, a description, a
+// location and the command that fixes it. Checks belong to a [Group], which is opened first. If
+// that fails, the group reports a single error and skips its checks. A check that cannot run
+// reports the reason as an error or a skip, and does not stop the others.
 //
-// Checks only read. They are cheap: a few catalog queries and metadata requests, no full table scan.
+// Checks are read-only and cheap. They make a few catalog queries and metadata requests, and never
+// scan a full table.
 //
-// [Startup] holds the few checks that a role makes at its start.
+// service.CheckDatabase runs the few checks that a service performs at startup.
 package doctor

@@ -19,11 +19,11 @@ import (
 // Level is the severity of a finding.
 type Level string
 
-// The levels.
+// Severity levels.
 const (
 	OK    Level = "ok"
-	Warn  Level = "warn"  // it may do harm
-	Error Level = "error" // events or effects are lost, duplicated or blocked, now or at the next failure; or the check could not run
+	Warn  Level = "warn"  // potentially harmful
+	Error Level = "error" // loses, duplicates or blocks events or effects, now or on the next failure; or the check could not run
 	Skip  Level = "skip"  // not configured, or unreachable
 )
 
@@ -37,25 +37,27 @@ type Finding struct {
 	Fix string `json:"fix,omitempty"`
 }
 
-// Check looks for one fault. No findings and no error mean that Fine is true. Findings have the check's ID, unless they set one.
+// Check detects one kind of problem. If Run returns no findings and no error, Fine is reported. A
+// finding's ID defaults to the check's ID.
 type Check struct {
 	ID   string
 	Fine string
 	Run  func(ctx context.Context) ([]Finding, error)
 }
 
-// Group is a group of checks for one system.
+// Group holds the checks for one system.
 type Group struct {
 	ID    string
 	Where string
-	// Open connects to the system. If it fails, the error is a finding and the checks are skipped. Nil: no connection is needed.
+	// Open connects to the system, or is nil if no connection is needed. If it fails, the error is
+	// reported as a finding and the checks are skipped.
 	Open func(ctx context.Context) error
-	// Fix says what to do if Open fails.
+	// Fix is the suggested remedy if Open fails.
 	Fix    string
 	Checks []Check
 }
 
-// checkTimeout bounds one check: a check that hangs must not block the others.
+// checkTimeout limits each check, so that one that hangs cannot block the others.
 const checkTimeout = 15 * time.Second
 
 // Run runs the groups in order.
@@ -123,36 +125,38 @@ type skipError struct{ why string }
 
 func (e *skipError) Error() string { return e.why }
 
-// Skipped returns the error of a check that is not configured, with the reason.
+// Skipped returns an error that marks a check as not configured, with the given reason.
 func Skipped(why string) error { return &skipError{why} }
 
-// Config configures the checks. Those of a system without an address are skipped.
+// Config configures the checks. Systems without an address are skipped.
 type Config struct {
-	// DSN of the database.
+	// DSN is the database connection string.
 	DSN string
-	// Slot of the outboxes, and the outboxes, as schema.table.
+	// Slot is the replication slot, and Tables lists its outbox tables as schema.table.
 	Slot   string
 	Tables []string
-	// CDCRole is the database role that reads the slot. Empty: the one of the DSN.
+	// CDCRole is the database role that reads the slot. It defaults to the DSN's role.
 	CDCRole string
 
-	// Brokers are addresses of Kafka.
+	// Brokers lists the Kafka broker addresses.
 	Brokers      []string
 	KafkaOptions []kgo.Opt
-	// Topics that must exist, with their minimum retention.
+	// Topics maps each required topic to its minimum retention.
 	Topics map[string]time.Duration
 
-	// Identity checks whether roles may use the database. If not, it returns an error with a method Refused that returns true. Nil: no check.
+	// Identity checks whether services may use the database. If not, it returns an error whose
+	// Refused method returns true. Nil disables the check.
 	Identity func(ctx context.Context) error
 
-	// Registry configures the client of the schema registry.
+	// Registry configures the schema registry client.
 	Registry schemas.ClientConfig
 
-	// Connect is the URL of Kafka Connect's REST API, and Connector the connector's name. Without a URL the relay is checked.
+	// Connect is the URL of the Kafka Connect REST API, and Connector is the connector's name. If
+	// Connect is empty, the relay is checked instead.
 	Connect, Connector string
 }
 
-// Doctor holds what the groups share.
+// Doctor holds the configuration and connections shared by all groups.
 type Doctor struct {
 	cfg      Config
 	conn     *pgx.Conn
@@ -165,7 +169,7 @@ type Doctor struct {
 // New returns a Doctor. It does not connect.
 func New(cfg Config) *Doctor { return &Doctor{cfg: cfg} }
 
-// Groups returns all checks. Those that explain others come first.
+// Groups returns all checks, ordered so that root causes come first.
 func (d *Doctor) Groups() []Group {
 	postgres, kafka := address(d.cfg.DSN), "kafka "+strings.Join(d.cfg.Brokers, ",")
 	return []Group{

@@ -19,8 +19,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// usual are the findings of a correct setup on a test server: the slot has no reader, the stream is the connector's, and other tests
-// use the server too.
+// usual lists the findings expected on a healthy test server, where the slot has no consumer, the
+// connector owns the stream, and other tests share the server.
 var usual = map[string]bool{
 	"slot.inactive": true, "postgres.fsync": true, "postgres.max_slot_wal_keep_size": true, "slot.transaction": true, "slot.behind": true,
 	"postgres.max_locks_per_transaction": true, "relay": true,
@@ -49,7 +49,7 @@ func TestASetUpThatIsRight(t *testing.T) {
 	}
 }
 
-// Every check reports its problem, in a real setup with only that problem.
+// Each check detects its problem when it is injected into an otherwise healthy, real setup.
 func TestWhatIsBrokenIsFound(t *testing.T) {
 	t.Parallel()
 	const order = schemas.TopicOrder
@@ -80,7 +80,7 @@ func TestWhatIsBrokenIsFound(t *testing.T) {
 				b.exec("CREATE TABLE orders.prices (id int PRIMARY KEY, price numeric)")
 				b.exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE orders.prices")
 			}, "outbox.columns", doctor.Error, "orders.prices is published, and aggregatetype is missing"},
-			"events that no destination gets": { // F55
+			"events that no destination gets": {
 				func(b *bundle) {
 					_, err := b.kafka.Admin.CreateTopic(b.t.Context(), 2, 1, nil, "outbox.event.shop")
 					require.NoError(b.t, err)
@@ -184,7 +184,7 @@ func TestWhatIsBrokenIsFound(t *testing.T) {
 	}
 }
 
-// An unreachable system is one error: its checks are skipped, and the others run.
+// An unreachable system yields a single error. Its checks are skipped, and the others still run.
 func TestAPartThatDoesNotAnswerHidesNoOther(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -196,7 +196,7 @@ func TestAPartThatDoesNotAnswerHidesNoOther(t *testing.T) {
 	require.Equal(t, doctor.OK, found(all, "registry.schemas")[0].Level)
 }
 
-// A check without the needed privilege says so, and the others run.
+// A check that lacks a privilege reports it, and the others still run.
 func TestACheckThatMayNotLookSaysSo(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

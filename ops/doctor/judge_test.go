@@ -59,7 +59,7 @@ func TestAPoolerIsFound(t *testing.T) {
 	}
 }
 
-// pooler forwards everything but replaces the server's process id with its own, as poolers do.
+// pooler starts a proxy that rewrites the backend process ID, as connection poolers do.
 func pooler(t *testing.T, to pgconn.Config) string {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")

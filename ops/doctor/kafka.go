@@ -37,10 +37,10 @@ func (d *Doctor) openKafka(ctx context.Context) (err error) {
 	return auth.ExplainKafka(d.kafka.Ping(ctx))
 }
 
-// largest is the size of the largest record: a payload of 512 KiB, key and headers.
+// largest is the maximum record size: a 512 KiB payload plus key and headers.
 const largest = 600 << 10
 
-// topics checks that the pipeline's topics exist, take every record, and keep it.
+// topics checks that the pipeline's topics exist and will accept and retain every record.
 func (d *Doctor) topics(ctx context.Context) ([]Finding, error) {
 	configs, err := d.admin.DescribeTopicConfigs(ctx, slices.Sorted(maps.Keys(d.cfg.Topics))...)
 	if err != nil {
@@ -86,7 +86,7 @@ func number(setting string) int64 {
 	return n
 }
 
-// identity makes the check that every role makes at its start.
+// identity runs the database identity check that every service performs at startup.
 func (d *Doctor) identity(ctx context.Context) ([]Finding, error) {
 	if d.cfg.Identity == nil {
 		return nil, nil
@@ -99,10 +99,10 @@ func (d *Doctor) identity(ctx context.Context) ([]Finding, error) {
 	return []Finding{{Level: Error, What: refused.What, Fix: refused.Fix()}}, nil
 }
 
-// recoverDatabase is the fix when database and Kafka do not belong together, or Kafka has lost records.
+// recoverDatabase is the fix when the database does not match Kafka, or Kafka has lost records.
 const recoverDatabase = "stop every role, then run ebb recover"
 
-// readOffset is a reader's position in a partition: the next offset that it reads.
+// readOffset is the next offset that a consumer will read from a partition.
 type readOffset struct {
 	Reader, Topic string
 	TopicID       pgtype.UUID
@@ -110,7 +110,7 @@ type readOffset struct {
 	Next          int64
 }
 
-// readers compares the positions of the readers with what Kafka has.
+// readers compares the stored consumer offsets with Kafka.
 func (d *Doctor) readers(ctx context.Context) ([]Finding, error) {
 	if d.conn == nil {
 		return nil, Skipped("a database is needed too")
@@ -140,10 +140,10 @@ func (d *Doctor) readers(ctx context.Context) ([]Finding, error) {
 	return out, nil
 }
 
-// keptRecords are the offsets of a topic's records.
+// keptRecords holds the offsets of a topic's retained records.
 type keptRecords struct {
 	id                kadm.TopicID
-	start, young, end kadm.ListedOffsets // young is the first record that stays for at least a quarter of the retention
+	start, young, end kadm.ListedOffsets // young is the first record with at least a quarter of its retention left
 }
 
 func (d *Doctor) keptRecords(ctx context.Context, topic string) (k keptRecords, err error) {
@@ -170,14 +170,14 @@ func (d *Doctor) keptRecords(ctx context.Context, topic string) (k keptRecords, 
 	return k, err
 }
 
-// compare returns what is wrong with a position, if anything.
+// compare returns a finding if there is a problem with the offset.
 func (o readOffset) compare(k keptRecords) Finding {
 	at := fmt.Sprintf("topic %s partition %d", o.Topic, o.Partition)
 	start, _ := k.start.Lookup(o.Topic, o.Partition)
 	young, expires := k.young.Lookup(o.Topic, o.Partition)
 	end, exists := k.end.Lookup(o.Topic, o.Partition)
 	switch {
-	case k.id == (kadm.TopicID{}): // it is missing: reported with the topics, if it is required
+	case k.id == (kadm.TopicID{}): // missing; the topics check reports it if required
 	case k.id != kadm.TopicID(o.TopicID.Bytes):
 		return Finding{ID: "readers.topics", Level: Error, Fix: recoverDatabase,
 			What: fmt.Sprintf("topic %s was deleted and made again since %s read it: its offsets mean other records, and its readers stop", o.Topic, o.Reader)}
@@ -194,10 +194,11 @@ func (o readOffset) compare(k keptRecords) Finding {
 	return Finding{}
 }
 
-// newest is how many records of each partition are read for their types.
+// newest is the number of records per partition sampled for event types.
 const newest = 100
 
-// unsubscribed reports topics with events of which no destination gets any: often a type or an aggregate is spelled differently in a file.
+// unsubscribed reports topics whose events have no subscriber. This often means that a destination
+// file misspells an event type or aggregate.
 func (d *Doctor) unsubscribed(ctx context.Context) ([]Finding, error) {
 	if d.conn == nil {
 		return nil, Skipped("a database is needed too")
@@ -235,7 +236,7 @@ func (d *Doctor) unsubscribed(ctx context.Context) ([]Finding, error) {
 	return out, nil
 }
 
-// types returns the event types of the topic's newest records.
+// types returns the event types of the topic's latest records.
 func (d *Doctor) types(ctx context.Context, topic string) ([]string, error) {
 	types := map[string]bool{}
 	from := func(_ string, _ int32, start, end int64) int64 { return max(start, end-newest) }

@@ -29,7 +29,8 @@ func (d *Doctor) openPostgres(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("--dsn is %w", err)
 	}
-	// A pooler in transaction mode breaks prepared statements: a check should report the pooler, not fail because of it.
+	// Avoid prepared statements, which a pooler in transaction mode breaks, so that the checks can
+	// report the pooler instead of failing.
 	cfg.DefaultQueryExecMode = pgx.QueryExecModeExec
 	d.conn, err = pgx.ConnectConfig(ctx, cfg)
 	return err
@@ -49,14 +50,14 @@ func (d *Doctor) settings(ctx context.Context) ([]Finding, error) {
 	return judge(settings), err
 }
 
-// Transactions lock up to batch aggregates each. The lock table must hold lockRoom of them: the consumers of a few destinations, each
-// claiming and recording.
+// A transaction locks up to batch aggregates. The lock table must fit lockRoom such transactions,
+// enough for a few destinations' consumers to claim and record concurrently.
 const (
 	batch    = 256
 	lockRoom = 12
 )
 
-// judge returns the problems of the server's settings.
+// judge returns findings for problematic server settings.
 func judge(has map[string]string) []Finding {
 	var out []Finding
 	report := func(bad bool, level Level, name, value, then, what string) {
@@ -79,7 +80,8 @@ func judge(has map[string]string) []Finding {
 	return out
 }
 
-// direct detects poolers: they send their own process id at the start of a session, because cancel requests refer to it.
+// direct detects connection poolers. A pooler sends its own process ID at session startup, because
+// cancel requests refer to that ID.
 func (d *Doctor) direct(ctx context.Context) ([]Finding, error) {
 	var pid uint32
 	if err := d.conn.QueryRow(ctx, "SELECT pg_backend_pid()").Scan(&pid); err != nil || pid == d.conn.PgConn().PID() {

@@ -20,7 +20,7 @@ func (d *Doctor) publication(ctx context.Context) ([]Finding, error) {
 	return findings(problems), err
 }
 
-// findings returns the problems of the change stream as findings.
+// findings converts change stream problems to findings.
 func findings(problems []monitor.Problem) (out []Finding) {
 	for _, p := range problems {
 		level := Warn
@@ -32,7 +32,7 @@ func findings(problems []monitor.Problem) (out []Finding) {
 	return out
 }
 
-// published returns the tables that are published by name.
+// published returns the tables explicitly listed in the publication.
 func (d *Doctor) published(ctx context.Context) ([]string, error) {
 	rows, err := d.conn.Query(ctx, `SELECT format('%s.%s', n.nspname, c.relname) FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid
 		JOIN pg_class c ON c.oid = r.prrelid JOIN pg_namespace n ON n.oid = c.relnamespace WHERE p.pubname = $1`, cdc.DefaultPublication)
@@ -42,7 +42,7 @@ func (d *Doctor) published(ctx context.Context) ([]string, error) {
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
-// columns finds published tables that are no outbox.
+// columns reports published tables that are not valid outboxes.
 func (d *Doctor) columns(ctx context.Context) ([]Finding, error) {
 	rows, err := d.conn.Query(ctx, `SELECT r.prrelid::regclass::text, string_agg(wanted || CASE WHEN a.attname IS NULL THEN ' is missing' ELSE ' may be NULL' END, ', ')
 		FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid CROSS JOIN unnest('{id,aggregatetype,aggregateid,payload}'::text[]) wanted
@@ -61,7 +61,8 @@ func (d *Doctor) columns(ctx context.Context) ([]Finding, error) {
 	return out, err
 }
 
-// partitions checks that the coming week has partitions, of the outboxes and of the calls: they are created two weeks ahead, every hour.
+// partitions checks that the outboxes and ebb.calls have partitions for the next week. An hourly
+// job creates them two weeks ahead.
 func (d *Doctor) partitions(ctx context.Context) ([]Finding, error) {
 	rows, err := d.conn.Query(ctx, `SELECT t, min(day) FROM unnest($1::text[]) t JOIN pg_class c ON c.relkind = 'p' AND c.oid = `+pgsession.TableOID("t")+`
 		CROSS JOIN LATERAL (SELECT to_char((clock_timestamp() AT TIME ZONE 'UTC')::date + i, 'YYYYMMDD') AS day FROM generate_series(0, 7) i) days
@@ -127,7 +128,7 @@ func (d *Doctor) gap(ctx context.Context) ([]Finding, error) {
 		Fix: recoverDatabase}}, nil
 }
 
-// relay makes the checks that the relay makes at its start.
+// relay runs the relay's startup checks.
 func (d *Doctor) relay(ctx context.Context) ([]Finding, error) {
 	if d.cfg.Connect != "" || len(d.cfg.Brokers) == 0 {
 		return nil, Skipped("no relay is used here")
@@ -139,7 +140,7 @@ func (d *Doctor) relay(ctx context.Context) ([]Finding, error) {
 	return nil, err
 }
 
-// retention reports since when events are known, and how many older ones were read again.
+// retention reports how far back events are retained, and how many older ones were redelivered.
 func (d *Doctor) retention(ctx context.Context) ([]Finding, error) {
 	var since time.Time
 	var ignored int64

@@ -1,7 +1,7 @@
-// Package health records in the database what only running services can observe, so that a status
-// check in any process can read it.
+// Package health stores observations from running services in the database, so that a status check
+// in any process can read them.
 //
-//	ebb.consumer_lag   partitions with unread records, and since when their offset has not advanced
+//	ebb.consumer_lag   partitions with unread records, and how long they have made no progress
 //
-// All ages are measured with the database's clock. Package inspect turns the data into problems.
+// All ages are measured with the database's clock. Package inspect derives problems from this data.
 package health

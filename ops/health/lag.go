@@ -54,7 +54,8 @@ type subscription struct {
 	EndWatermark *sagastore.Watermark
 }
 
-// subscriptionsSQL does not use ebb.offsets: a group that fails on its first record has no row there.
+// subscriptionsSQL does not use ebb.offsets, because a group that fails on its first record has no
+// row there.
 const subscriptionsSQL = `SELECT 'ebb.' || name, $1 || aggregate, name, added, watermark, until, end_watermark FROM (
 	SELECT DISTINCT ON (name) name, aggregate, min(applied_at) OVER (PARTITION BY name) AS added,
 		first_value(watermark) OVER (PARTITION BY name ORDER BY version) AS watermark,

@@ -20,12 +20,13 @@ const (
 	// than the rebalance after a consumer is killed.
 	StallTimeout   = 30 * time.Second
 	sampleInterval = 5 * time.Second
-	// maxMarkers is the largest lag that is checked for consisting only of transaction markers.
+	// maxMarkers is the largest lag that is fetched to see whether it contains only transaction
+	// markers.
 	maxMarkers = 16
 )
 
-// LagTracker records since when each partition has had unread records at the same offset. Several
-// processes may run one.
+// LagTracker records how long each partition has had unread records at the same offset. Multiple
+// processes may run one concurrently.
 type LagTracker struct {
 	Pool  *pgxpool.Pool
 	Kafka *kgo.Client
@@ -34,7 +35,7 @@ type LagTracker struct {
 	err      atomic.Pointer[error]
 }
 
-// contents is what is known about the offsets of a Lag.
+// contents describes what a Lag's offset range is known to contain.
 type contents int
 
 const (
@@ -56,7 +57,8 @@ func (t *LagTracker) Run(ctx context.Context) error {
 	return nil
 }
 
-// Err returns the last error if Run has failed to sample for so long that it may have missed a stall.
+// Err returns the last error if Run has failed to sample for so long that it may have missed a
+// stall.
 func (t *LagTracker) Err() error {
 	if err := t.err.Load(); err != nil {
 		return *err
@@ -107,8 +109,9 @@ func (t *LagTracker) Sample(ctx context.Context) error {
 	return nil
 }
 
-// fetch reads the offsets of a lag. A transactional producer ends each transaction with a marker that
-// has an offset but is never delivered, so a consumer that has read everything still appears to lag.
+// fetch reads the offsets of a lag. A transactional producer ends each transaction with a marker
+// that has an offset but is never delivered, so a consumer that has read everything still appears
+// to lag.
 func (t *LagTracker) fetch(ctx context.Context, l Lag) contents {
 	client, err := kafkaclient.New(nil, t.Kafka.Opts(), kgo.KeepControlRecords()) // Opts includes the brokers
 	if err != nil {
@@ -137,7 +140,7 @@ type Stall struct {
 	Since time.Time
 }
 
-// Stalls returns those of the current lags that make no progress, longest first.
+// Stalls returns the lags that are making no progress, longest stalled first.
 func Stalls(ctx context.Context, pool *pgxpool.Pool, lags []Lag) (stalls []Stall, err error) {
 	current := map[GroupPartition]Lag{}
 	for _, l := range lags {

@@ -15,44 +15,47 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Kind is the kind of a Cause.
+// Kind classifies a Cause.
 type Kind string
 
-// The kinds. A destination has at most one of those before Held.
+// Cause kinds. Those listed before Held are mutually exclusive for a destination.
 const (
 	Paused        Kind = "paused"        // an operator has paused the destination
-	Misconfigured Kind = "misconfigured" // its calls fail because of its file, a variable or a credential
-	Failing       Kind = "failing"       // its calls fail
-	Unattended    Kind = "unattended"    // no process makes the calls
-	Busy          Kind = "busy"          // it takes calls, and others are before these
-	Held          Kind = "held"          // too many orders fail because of it: they are not compensated yet
-	Refusing      Kind = "refusing"      // it has refused every order for a while
-	Decision      Kind = "decision"      // a person has to decide
+	Misconfigured Kind = "misconfigured" // calls fail because of a bad file, variable or credential
+	Failing       Kind = "failing"       // calls to the destination fail
+	Unattended    Kind = "unattended"    // no process serves the destination
+	Busy          Kind = "busy"          // calls are queued behind others
+	Held          Kind = "held"          // compensation is on hold after too many failures
+	Refusing      Kind = "refusing"      // all recent orders were rejected
+	Decision      Kind = "decision"      // an operator must decide
 	Stream        Kind = "stream"        // events do not arrive, or are about to be lost
-	Unreadable    Kind = "unreadable"    // records cannot be read, and are dead letters
+	Unreadable    Kind = "unreadable"    // unreadable records were dead-lettered
 	Service       Kind = "service"       // a process is dead, frozen or not ready
 	Stalled       Kind = "stalled"       // a consumer group has unread records and makes no progress
 	Recovery      Kind = "recovery"      // a recovery is needed or unfinished
 	Unchecked     Kind = "unchecked"     // a check could not run
 )
 
-// Cause is why orders wait.
+// Cause is a reason why orders are waiting.
 type Cause struct {
 	Kind        Kind      `json:"kind"`
 	Destination string    `json:"destination,omitempty"`
 	Since       time.Time `json:"since,omitzero"` // by the database's clock
 	Orders      int64     `json:"orders"`
-	// Amounts sums up the orders of the order service by currency, digit for digit; only in a Status.
+	// Amounts holds exact totals of the order service's orders by currency. It is set only in a
+	// Status.
 	Amounts map[string]string `json:"amounts,omitempty"`
-	// Oldest is the order that has waited for the longest time, and Reason why steps are parked; only in a Status.
+	// Oldest is the longest-waiting order, and Reason explains why steps are parked. Both are
+	// filled in for a Status.
 	Oldest string `json:"oldest,omitempty"`
 	Reason string `json:"reason,omitempty"`
-	// What says in one sentence since when orders wait, why, and how many.
+	// What states in one sentence how many orders are waiting, why, and since when.
 	What string `json:"what"`
-	// Next is the command or the change that helps.
+	// Next is the suggested command or change.
 	Next      string `json:"next"`
 	direction string
-	// Late reports whether the oldest order is due for longer than a running process needs to take it.
+	// Late reports whether the oldest order has been due for longer than a running process should
+	// take to claim it.
 	Late bool `json:"late,omitempty"`
 	// BulkRetry reports whether Next retries all of these orders.
 	BulkRetry bool `json:"-"`
@@ -60,7 +63,7 @@ type Cause struct {
 	why string // set by describe
 }
 
-// Why is What without the number of orders.
+// Why returns What without the order count.
 func (c Cause) Why() string { return cmp.Or(c.why, c.What) }
 
 // describe sets What to the explanation followed by the number of orders.
@@ -71,8 +74,9 @@ type Database interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// causesSQL returns a row for each destination that is paused, holds compensations or has waiting steps. $1 is the time after which a due step
-// is late, $2 the time after which a process without a heartbeat is gone.
+// causesSQL returns a row for each destination that is paused, has a compensation hold or has
+// waiting steps. $1 is how long a step may be due before it is late, and $2 is the heartbeat
+// timeout.
 const causesSQL = `WITH waiting AS MATERIALIZED ( -- one part for each partial index
 	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, next_attempt_at AS due, outage, reason,
 		reason_code, reason_arg
@@ -111,7 +115,8 @@ LEFT JOIN LATERAL (
 ) failed ON true
 WHERE p.name IS NOT NULL OR h.active OR w.steps > 0 ORDER BY n.name`
 
-// refusingSQL returns the destinations that have refused the last orders, at least $1, and accepted none since. An old refusal says nothing about now.
+// refusingSQL returns the destinations that have rejected at least $1 orders since they last
+// accepted one. Rejections older than an hour are ignored as stale.
 const refusingSQL = `WITH accepted AS MATERIALIZED (
 	SELECT name, greatest(statement_timestamp() - interval '1 hour',
 		(SELECT max(recorded_at) FROM ebb.calls WHERE destination = name AND direction = 'do' AND class = 'SUCCEEDED' AND settled)) AS at
@@ -123,11 +128,12 @@ SELECT name, refused.* FROM accepted CROSS JOIN LATERAL ( -- an index scan for e
 ) refused WHERE refused.count >= $1 ORDER BY name`
 
 const (
-	// suspicious is how many refusals in a row are more likely a fault than that many customers.
+	// suspicious is the number of consecutive rejections at which a systemic failure is more likely
+	// than individual bad orders.
 	suspicious = 5
-	// late is how long a step may be due: a process that has time for it takes it at once.
+	// late is how long a step may stay due. A process with spare capacity claims it immediately.
 	late = 5 * time.Minute
-	// gone is how long a process may be without a heartbeat.
+	// gone is the heartbeat timeout for a process.
 	gone = 15 * time.Second
 )
 
@@ -135,7 +141,7 @@ const (
 type waiting struct {
 	name            string
 	paused          *time.Time
-	who, why        string // who has paused it, until when, and why
+	who, why        string // who paused it and until when; the reason
 	held            *time.Time
 	heldWhy         string
 	heldOrders      int64
@@ -143,8 +149,8 @@ type waiting struct {
 	calling         int64
 	since           *time.Time
 	late            bool
-	unattended      string // a direction in which no process makes the calls
-	file            []byte // the newest
+	unattended      string // a direction that no process serves
+	file            []byte // latest destination file
 	failing         *time.Time
 	reason          string
 	code            saga.ReasonCode
@@ -152,8 +158,8 @@ type waiting struct {
 	isMisconfigured bool
 }
 
-// Causes returns why orders wait for each destination, and which destinations refuse every order. It finds nothing that waits for other steps of the
-// same order, or for a person.
+// Causes reports why orders are waiting for each destination, and which destinations are rejecting
+// every order. It omits steps that wait for an operator or for other steps of the same order.
 func Causes(ctx context.Context, db Database) ([]Cause, error) {
 	out, err := waits(ctx, db)
 	if err != nil {
@@ -163,7 +169,7 @@ func Causes(ctx context.Context, db Database) ([]Cause, error) {
 	return append(out, refusing...), err
 }
 
-// waits returns why orders wait for each destination.
+// waits returns the reasons why orders are waiting for each destination.
 func waits(ctx context.Context, db Database) ([]Cause, error) {
 	rows, err := db.Query(ctx, causesSQL, late, gone)
 	if err != nil {
@@ -188,7 +194,7 @@ func waits(ctx context.Context, db Database) ([]Cause, error) {
 	return out, nil
 }
 
-// refusals returns the destinations that refuse every order.
+// refusals returns the destinations that are rejecting every order.
 func refusals(ctx context.Context, db Database) (out []Cause, err error) {
 	rows, err := db.Query(ctx, refusingSQL, suspicious)
 	if err != nil {
@@ -209,7 +215,7 @@ func refusals(ctx context.Context, db Database) (out []Cause, err error) {
 	return out, nil
 }
 
-// cause returns the one cause that explains why the destination's steps wait.
+// cause returns the primary reason why the destination's steps are waiting.
 func (w *waiting) cause() Cause {
 	c := Cause{Destination: w.name, Orders: w.orders, Late: w.late}
 	says := func(kind Kind, since *time.Time, next, format string, args ...any) Cause {
@@ -249,7 +255,7 @@ func (w *waiting) cause() Cause {
 	busy, limit := "is busy", "`concurrency` and `rate_limit` in its file bound"
 	file, err := config.Parse(w.name, w.file)
 	switch {
-	case err != nil: // the file is of another release
+	case err != nil: // the file is from a different release
 	case w.calling >= int64(file.Limits.Concurrency):
 		busy, limit = fmt.Sprintf("has %d calls to answer and gets no more at once", w.calling), "`concurrency` in its file bounds"
 	case file.Limits.RateEvery > 0:
@@ -267,7 +273,7 @@ func (w *waiting) hold() Cause {
 	return c
 }
 
-// correction returns how to correct what prevents a call.
+// correction returns the suggested fix for a misconfigured destination.
 func (w *waiting) correction() string {
 	if w.code == saga.ReasonInvalidEnv {
 		return "set " + w.codeArg + " and start `ebb consumer` and `ebb compensator`, or `ebb up`, again"
@@ -275,7 +281,7 @@ func (w *waiting) correction() string {
 	return "correct the destination's file or what it refers to: it is read at each call, and the orders go on"
 }
 
-// OrdersWait says how many orders wait.
+// OrdersWait formats a count of waiting orders.
 func OrdersWait(n int64) string {
 	switch n {
 	case 0:

@@ -13,7 +13,7 @@ import (
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
-// Each destination has one cause, with the number of its waiting orders and a command.
+// Each destination has one cause, with a count of waiting orders and a suggested command.
 func TestCauses(t *testing.T) {
 	t.Parallel()
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
@@ -22,7 +22,7 @@ func TestCauses(t *testing.T) {
 		_, err := pool.Exec(t.Context(), sql, args...)
 		require.NoError(t, err)
 	}
-	// plant registers a destination with steps that have waited for an hour. A process makes calls to it.
+	// plant registers a destination with live workers and steps that have waited for an hour.
 	plant := func(name string, steps int, state, direction string, outage bool, reason string) {
 		t.Helper()
 		exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules) VALUES ($1, 1, 'x', '', 'order', '{OrderCreated}', '{}')`, name)
@@ -44,7 +44,7 @@ func TestCauses(t *testing.T) {
 	exec("UPDATE ebb.steps SET reason_code = 'http_status' WHERE destination = 'mail'")
 	called("mail", "do", "SUCCEEDED", "30 min")
 	plant("fax", 1, "CALLING", "do", true, "connection refused")
-	plant("lone", 1, "READY", "do", true, "status 429") // others pass
+	plant("lone", 1, "READY", "do", true, "status 429") // other calls succeed
 	called("lone", "do", "SUCCEEDED", "10 s")
 	plant("deals", 2, "READY", "do", false, "")
 	plant("stamps", 1, "EXPECTED", "do", false, "")

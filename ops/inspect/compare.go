@@ -17,21 +17,22 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Comparison says what another file of a destination would have done with its latest calls.
+// Comparison describes how a draft destination file would have handled the destination's latest
+// calls.
 type Comparison struct {
 	Calls       int          `json:"calls"`
-	Differences []Difference `json:"differences"` // the most frequent first
+	Differences []Difference `json:"differences"` // most frequent first
 }
 
-// Difference counts calls about which the file differs in the same way.
+// Difference counts the calls that the draft changes in the same way.
 type Difference struct {
 	What    string `json:"what"`
 	Calls   int    `json:"calls"`
-	Example string `json:"example"` // id of an order, or other aggregate
+	Example string `json:"example"` // ID of an order or other aggregate
 }
 
 const (
-	// compared is how many calls are compared at most.
+	// compared is the maximum number of calls to compare.
 	compared = 1000
 
 	latestStepsSQL = `SELECT e.id, e.aggregate_id, e.type, e.created_at, t.spec_version, e.sealed,
@@ -43,8 +44,8 @@ JOIN ebb.steps t ON t.saga_id = e.id AND t.destination = $1 AND t.direction = 'd
 WHERE saga_id = $1 AND direction = 'do' AND status > 0 ORDER BY destination, epoch DESC, recorded_at DESC`
 )
 
-// Compare renders the requests of a destination's latest calls by another file, and reads the stored replies by its rules. It sends nothing.
-// It does not read confidential events (see Redacts) or encrypted ones.
+// Compare uses a draft file to render a destination's latest requests and classify their stored
+// responses. It sends nothing, and does not read confidential (see Redacts) or encrypted events.
 func Compare(ctx context.Context, db Database, store *sagastore.Store, file *config.Spec) (Comparison, error) {
 	out := Comparison{Differences: []Difference{}}
 	steps, err := latestSteps(ctx, db, file.Name)
@@ -75,7 +76,7 @@ func Compare(ctx context.Context, db Database, store *sagastore.Store, file *con
 		}
 		what, err := compare(ctx, was, step.Claimed)
 		if errors.Is(err, saga.ErrNoStep) {
-			continue // it was deleted meanwhile
+			continue // deleted concurrently
 		}
 		if err != nil {
 			return out, err

@@ -27,9 +27,10 @@ type DeadLetter struct {
 	Reason    string    `json:"reason"`
 	Ended     string    `json:"ended,omitempty"` // redriven or dismissed
 	Key       Bytes     `json:"key"`
-	Size      int       `json:"valueBytes"` // length of the value, -1 for a null one
+	Size      int       `json:"valueBytes"` // value length, or -1 if null
 	At        time.Time `json:"at"`
-	// Withheld reports that the value and its size are omitted because it may contain redacted fields.
+	// Withheld reports that the value and its size are omitted because it may contain redacted
+	// fields.
 	Withheld bool `json:"valueWithheld,omitempty"`
 }
 
@@ -46,10 +47,11 @@ type Header struct {
 	Value Bytes `json:"value"`
 }
 
-// Bytes is {"base64": …} in JSON, with "utf8" too if it is text. Nil is null.
+// Bytes encodes to JSON as {"base64": …}, with an additional "utf8" field if it is valid UTF-8. Nil
+// encodes as null.
 type Bytes []byte
 
-// MarshalJSON implements json.Marshaler. It keeps every byte.
+// MarshalJSON implements json.Marshaler. The encoding is lossless.
 func (b Bytes) MarshalJSON() ([]byte, error) {
 	if b == nil {
 		return []byte("null"), nil
@@ -66,8 +68,9 @@ func (b Bytes) MarshalJSON() ([]byte, error) {
 
 const letterColumns = "id, topic, partition, record_offset, reason, ended, key, coalesce(octet_length(value), -1), created_at"
 
-// DeadLetters lists the dead letters that are neither redriven nor dismissed, newest first: those of a topic, if it is not empty, with ids below
-// before, if it is not 0. A page has 1 to 1000.
+// DeadLetters lists the dead letters that are neither redriven nor dismissed, latest first. A
+// non-empty topic filters by topic, and a nonzero before selects lower IDs. limit is clamped to [1,
+// 1000].
 func DeadLetters(ctx context.Context, pool *pgxpool.Pool, topic string, before int64, limit int) ([]DeadLetter, error) {
 	rows, err := pool.Query(ctx, `SELECT `+letterColumns+` FROM ebb.dead_letters
 WHERE ended = '' AND ($1 = '' OR topic = $1) AND ($2::bigint = 0 OR id < $2) ORDER BY id DESC LIMIT $3`, topic, before, min(max(limit, 1), 1000))
@@ -99,8 +102,8 @@ type Querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// DeadLetterGroups counts the dead letters that are neither redriven nor dismissed, the largest count first: those of a topic, or all if it is
-// empty.
+// DeadLetterGroups counts the dead letters that are neither redriven nor dismissed, largest group
+// first. An empty topic matches all topics.
 func DeadLetterGroups(ctx context.Context, db Querier, topic string) ([]DeadLetterGroup, error) {
 	rows, err := db.Query(ctx, `SELECT topic, reason, count(*), min(created_at), max(created_at) FROM ebb.dead_letters
 WHERE ended = '' AND ($1 = '' OR topic = $1) GROUP BY topic, reason ORDER BY count(*) DESC, topic, reason`, topic)

@@ -1,22 +1,26 @@
-// Package inspect reads the saga store for people: why orders wait, what was sent and answered for them, and records that could not be read.
+// Package inspect gives operators views of the saga store: why orders are waiting, their requests
+// and responses, and unreadable records.
 //
-//	Causes  ──▶ why orders wait for each destination: since when, how many, and a command that helps
-//	Explain ──▶ the same for each saga and step, or the step, saga or person that comes first
-//	ReadStatus ─▶ what is wrong now, by cause, with what the orders are worth
-//	Why     ──▶ the answer for any id
-//	Details ──▶ the attempts of each step, with masked requests and replies
+//	Causes      why orders wait for each destination, with start time, count and suggested command
+//	Explain     the same per saga and step, or the step, saga or operator that blocks it
+//	ReadStatus  current problems by cause, with the value of the affected orders
+//	Why         the explanation for any ID
+//	Details     each step's attempts, with masked requests and responses
 //
-// Every place that says why an order waits uses it: `ebb status`, `ebb why`, `ebb saga` and the console.
+// All wait reasons shown by `ebb status`, `ebb why`, `ebb saga` and the console come from this
+// package.
 //
 // # Invariants
 //
-//   - It only reads, and takes no lock on an aggregate. Times are the database's.
-//   - The key, headers and value of a dead letter are the bytes that were read from Kafka.
-//   - What the step's version of the destination's file or the newest version redacts is masked. If neither is known, nothing is shown (G13).
+//   - The package is read-only and takes no aggregate locks. Times use the database's clock.
+//   - A dead letter's key, headers and value are the exact bytes read from Kafka.
+//   - A field is masked if either the step's version or the latest version of the destination file
+//     redacts it. If neither version is known, nothing is shown (G13).
 //   - Search and Compare read only masked data and never decrypt an event.
 //
-// # Failure behaviour
+// # Failure behavior
 //
-// A view is read by several statements, so a saga that changes meanwhile may show a step before the change and an attempt after it. If a
-// version of a destination is not registered, the reason of a wait is a general one.
+// A view is built from several queries, so a saga that changes concurrently may show a step from
+// before the change and an attempt from after it. If a destination version is not registered, the
+// wait reason is generic.
 package inspect

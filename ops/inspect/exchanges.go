@@ -12,7 +12,8 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Details adds to the steps of sagas their attempts, with masked requests and replies; brief leaves out those that do not explain a failure.
+// Details adds attempts, with masked requests and responses, to the sagas' steps. If brief is set,
+// it omits the requests and responses that do not explain a failure.
 func Details(ctx context.Context, db Database, versions Versions, brief bool, sagas []sagastore.SagaView) error {
 	ids := make([]pgtype.UUID, len(sagas))
 	for i, v := range sagas {
@@ -52,11 +53,11 @@ type exchanged struct {
 	request  body
 	earlier  [][]byte // requests that a redo or resend has replaced
 	attempts []sagastore.AttemptView
-	replies  []body     // of the attempts
+	replies  []body     // one per attempt
 	forward  *exchanged // for an undo, a copy of the forward step
 }
 
-// body is the stored body of a request or a reply. If it is too large to show, it is nil with a size.
+// body is a stored request or response body. If it is too large to show, only size is set.
 type body struct {
 	content []byte
 	size    int
@@ -78,7 +79,7 @@ FROM (
 const requestsSQL = `SELECT saga_id, destination, direction, CASE WHEN length(content) <= $2 THEN content END, length(content)
 FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) ORDER BY since_epoch, spec_version`
 
-// exchanges reads the requests and replies of sagas, with attempts in the order of their claims.
+// exchanges reads the sagas' requests and responses, with attempts in claim order.
 func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey]*exchanged, error) {
 	out := map[stepKey]*exchanged{}
 	var id saga.ID
@@ -127,10 +128,10 @@ func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey
 	return out, nil
 }
 
-// shortReply is the length to which a reply is truncated that explains a failure.
+// shortReply is the length to which shorten truncates a failure response.
 const shortReply = 500
 
-// shorten removes the request and the replies of successes, and truncates the others.
+// shorten removes the request and successful responses, and truncates all other responses.
 func shorten(d *sagastore.StepDetails) {
 	d.Request = nil
 	for i := range d.Attempts {

@@ -19,7 +19,7 @@ type Versions interface {
 	Versions(ctx context.Context) ([]*sagastore.Version, error)
 }
 
-// Explain adds to unfinished sagas, and to their steps, what they wait for and why, and which command helps.
+// Explain annotates unfinished sagas and their steps with a wait reason and a suggested command.
 func Explain(ctx context.Context, db Database, store *sagastore.Store, sagas []sagastore.SagaView) error {
 	if !slices.ContainsFunc(sagas, unfinished) {
 		return nil
@@ -71,7 +71,7 @@ func explain(ctx context.Context, db Database, store *sagastore.Store, causes []
 	return nil
 }
 
-// noCompensator reports whether one of the sagas fails, and no process runs that would undo it.
+// noCompensator reports whether one of the sagas is FAILING while no compensator is running.
 func noCompensator(ctx context.Context, db Database, sagas []sagastore.SagaView) (bool, error) {
 	if !slices.ContainsFunc(sagas, func(v sagastore.SagaView) bool { return v.State == saga.Failing.String() }) {
 		return false, nil
@@ -83,7 +83,7 @@ func noCompensator(ctx context.Context, db Database, sagas []sagastore.SagaView)
 	return pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
 }
 
-// undecided returns the sagas that wait for a person.
+// undecided returns the sagas that require operator action.
 func undecided(sagas []sagastore.SagaView) (ids []saga.ID) {
 	for _, v := range sagas {
 		if id, err := saga.ParseID(v.ID); err == nil && (v.Attention != "" || slices.ContainsFunc(v.Steps, isParked)) {
@@ -103,20 +103,22 @@ func unfinished(v sagastore.SagaView) bool {
 	})
 }
 
-// explainer says what the steps of a saga wait for.
+// explainer determines the wait reasons of a saga's steps.
 type explainer struct {
 	saga   sagastore.SagaView
 	causes []Cause
 	before []ahead
-	rules  *saga.Rules // of the step's destination; nil if its version is not known
-	// now is the saga as the store has it, and moves are those that it accepts; only of a saga that waits for a person.
+	rules  *saga.Rules // for the step's destination; nil if the version is unknown
+	// now is the stored saga, and moves are the actions that it allows. Both are set only if the
+	// saga requires operator action.
 	now   *saga.Saga
 	moves []Move
-	// noCompensator says that a saga that fails is not undone, since no process does that.
+	// noCompensator is true if no process is running to compensate a FAILING saga.
 	noCompensator bool
 }
 
-// whole returns what a saga waits for, given what its steps wait for: a person, a destination, or an earlier order event.
+// whole derives a saga's wait reason from those of its steps. A saga may be waiting for an
+// operator, a destination or an earlier event of its order.
 func (x *explainer) whole(steps []sagastore.StepView) (waits, next string) {
 	for _, c := range x.causes {
 		if c.Kind == Held && c.Destination == x.saga.Cause && x.saga.State == saga.Failing.String() {
@@ -144,7 +146,7 @@ func (x *explainer) whole(steps []sagastore.StepView) (waits, next string) {
 	return "the compensator undoes it next", ""
 }
 
-// step returns what a step waits for and why, and the command that helps, if there is one.
+// step returns a step's wait reason and the suggested command, if any.
 func (x *explainer) step(t sagastore.StepView) (waits, next string) {
 	state, err := saga.ParseStepState(t.State)
 	if err != nil || state.Settled() {
@@ -182,7 +184,7 @@ func toUndo(t sagastore.StepView) string {
 	return ""
 }
 
-// cause returns why calls of the step's destination wait, nil if they do not.
+// cause returns the reason why calls to the step's destination are delayed, or nil if they are not.
 func (x *explainer) cause(t sagastore.StepView) *Cause {
 	for i, c := range x.causes {
 		if c.Destination == t.Destination && c.Kind != Held && c.Kind != Refusing && (c.Kind != Unattended || c.direction == t.Direction) {
@@ -207,7 +209,7 @@ func (x *explainer) bestMove(t sagastore.StepView) Move {
 	return x.first(func(m Move) bool { return m.Destination == t.Destination && m.Direction == t.Direction })
 }
 
-// parked returns what helps a parked step most.
+// parked returns the suggested command for a parked step.
 func (x *explainer) parked(t sagastore.StepView) string {
 	if x.isHeld(t) {
 		return "ebb config apply DIR # once the file is corrected: the step goes on by itself"
@@ -227,7 +229,8 @@ func (x *explainer) parked(t sagastore.StepView) string {
 	return best.Command
 }
 
-// corrected follows a command that does not help before. It is a comment, so that a shell runs the line as it is.
+// corrected is appended to commands that only help once the cause is fixed. It is a shell comment,
+// so the line can be run as is.
 const corrected = " # once the cause is corrected"
 
 // first returns the first move that matches, or the zero Move.
@@ -259,7 +262,8 @@ func of(reason string) string {
 	return ": " + reason
 }
 
-// doWaits returns what comes before a do step, other steps of its saga or an earlier saga of the same order, and the command that says why.
+// doWaits describes what blocks a forward step, either other steps of its saga or an earlier saga
+// of the same order, and returns a command that shows the details.
 func (x *explainer) doWaits(t sagastore.StepView) (waits, next string) {
 	if s, err := saga.ParseState(x.saga.State); err == nil && s.BeingCompensated() {
 		return "nothing, its saga is being undone", ""
@@ -280,7 +284,7 @@ func (x *explainer) doWaits(t sagastore.StepView) (waits, next string) {
 	return "its turn", ""
 }
 
-// unsettled returns those of the named steps that are not settled.
+// unsettled returns the named forward steps that are not in a terminal state.
 func unsettled(v sagastore.SagaView, names []string) []string {
 	var out []string
 	for _, t := range v.Steps {
@@ -294,7 +298,8 @@ func unsettled(v sagastore.SagaView, names []string) []string {
 	return out
 }
 
-// undoWaits returns the steps that were completed later and are not undone: undo runs in the reverse order of completion (G7).
+// undoWaits names the steps that must be undone before t. Steps are undone in reverse completion
+// order (G7).
 func (x *explainer) undoWaits(t sagastore.StepView) string {
 	seq := map[string]int64{}
 	for _, s := range x.saga.Steps {
@@ -319,7 +324,7 @@ func (x *explainer) undoWaits(t sagastore.StepView) string {
 type ahead struct {
 	saga, state, attention string
 	version                int64
-	open                   map[string]string // unsettled do steps by destination, with their states
+	open                   map[string]string // states of unfinished forward steps, by destination
 }
 
 // aheadSQL returns the nearest unfinished sagas before each of the given ones.
@@ -332,7 +337,8 @@ FROM ebb.sagas v CROSS JOIN LATERAL (
 	ORDER BY s.aggregate_version DESC LIMIT 200
 ) s WHERE v.id = ANY ($1::uuid[]) ORDER BY v.id, s.aggregate_version DESC`
 
-// earlier returns, for sagas with waiting steps, the earlier unfinished sagas of their aggregates, the nearest first.
+// earlier maps each saga that has waiting steps to the earlier unfinished sagas of its aggregate,
+// nearest first.
 func earlier(ctx context.Context, db Database, sagas []sagastore.SagaView) (map[string][]ahead, error) {
 	var ids []pgtype.UUID
 	for _, v := range sagas {

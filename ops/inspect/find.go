@@ -17,8 +17,9 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Sagas returns the saga with an id, of an event with the id, or of a call with the Idempotency-Key; else those of the aggregate with the id, of
-// any type. None is sagastore.ErrNoSaga.
+// Sagas returns the saga identified by a saga ID, an event ID or a call's Idempotency-Key, or else
+// the sagas of all aggregates with that ID, regardless of type. It returns sagastore.ErrNoSaga if
+// nothing matches.
 func Sagas(ctx context.Context, store *sagastore.Store, id string) ([]sagastore.SagaView, error) {
 	ids := []string{id}
 	versions, err := store.Versions(ctx)
@@ -57,7 +58,8 @@ func Sagas(ctx context.Context, store *sagastore.Store, id string) ([]sagastore.
 	return out, err
 }
 
-// ofKey returns the saga of a call with the Idempotency-Key, if that is one of the first requests of its step.
+// ofKey returns the saga whose call used the given Idempotency-Key. Only the first three keys of
+// each step are recognized.
 func ofKey(ctx context.Context, store *sagastore.Store, key saga.ID, versions []*sagastore.Version) (sagastore.SagaView, error) {
 	var ids []saga.ID
 	for name := range sagastore.Newest(versions) {
@@ -78,14 +80,15 @@ func ofKey(ctx context.Context, store *sagastore.Store, key saga.ID, versions []
 	return sagastore.SagaView{}, cmp.Or(err, sagastore.ErrNoSaga)
 }
 
-// Answer says why an order is as it is.
+// Answer explains the state of an order.
 type Answer struct {
 	Why  string `json:"why"`
-	Next string `json:"next,omitempty"` // the command that helps, if one is needed
-	// Order is the id of the order, or other aggregate, that the id led to; empty for a dead letter or an ambiguous id.
+	Next string `json:"next,omitempty"` // suggested command, if any
+	// Order is the ID of the matching order or other aggregate. It is empty for a dead letter or an
+	// ambiguous ID.
 	Order string `json:"order,omitempty"`
-	Event string `json:"event,omitempty"` // its type, and when it was committed and read
-	// Matches lists the orders that have the searched value, at most 50.
+	Event string `json:"event,omitempty"` // event type, commit time and read time
+	// Matches lists up to 50 orders that contain the search value.
 	Matches []Match `json:"matches,omitempty"`
 	// Incomplete reports that the search reached its time or result limit.
 	Incomplete bool `json:"incomplete,omitempty"`
@@ -96,10 +99,10 @@ func (a Answer) Only(kind MatchKind) bool {
 	return len(a.Matches) > 0 && !slices.ContainsFunc(a.Matches, func(m Match) bool { return m.Kind != kind })
 }
 
-// Why searches for a whole value: the id of an order or another aggregate, an event, a saga, a
-// customer or a call, a client's Idempotency-Key, or a value in a masked request or response or in an
-// event that is not confidential. It explains the order that the value identifies; for an ambiguous
-// value it only lists the matches. If nothing matches, the error is sagastore.ErrNoSaga.
+// Why searches for an exact value: the ID of an order, other aggregate, event, saga, customer or
+// call; a client's Idempotency-Key; or a value in a masked request, a masked response or a
+// non-confidential event. It explains the order that the value identifies, or only lists the
+// matches if the value is ambiguous. It returns sagastore.ErrNoSaga if nothing matches.
 func Why(ctx context.Context, cfg StatusConfig, id string) (Answer, error) {
 	s := search{StatusConfig: cfg, value: id}
 	if err := s.run(ctx); err != nil {
@@ -151,7 +154,8 @@ func WhyOrder(ctx context.Context, cfg StatusConfig, id string) (Answer, error) 
 	return WhyOf(ctx, cfg, sagas)
 }
 
-// Deciding returns the saga that says how an order is: the first that waits, or else the newest.
+// Deciding returns the saga that determines an order's state: the first waiting saga, or else the
+// latest.
 func Deciding(sagas []sagastore.SagaView) *sagastore.SagaView {
 	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" }); i >= 0 {
 		return &sagas[i]
@@ -159,7 +163,8 @@ func Deciding(sagas []sagastore.SagaView) *sagastore.SagaView {
 	return &sagas[len(sagas)-1]
 }
 
-// WhyOf answers for the sagas of an order, or of another aggregate, to which Explain has added what they wait for.
+// WhyOf explains the sagas of an order or other aggregate. They must already have been passed to
+// Explain.
 func WhyOf(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (a Answer, err error) {
 	v := *Deciding(sagas)
 	a = Answer{Order: v.AggregateID, Next: v.Next, Why: v.Aggregate + " " + v.AggregateID + " " + outcome(v)}
@@ -176,7 +181,7 @@ func WhyOf(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (a
 	return a, nil
 }
 
-// outcome says how a saga has ended, or what it waits for.
+// outcome describes how a saga finished or what it is waiting for.
 func outcome(v sagastore.SagaView) string {
 	var done []string
 	for _, t := range v.Steps {
@@ -228,7 +233,7 @@ func (a *Answer) addOperation(ctx context.Context, cfg StatusConfig, id string) 
 	return nil
 }
 
-// withoutSaga says why there is no saga of an order.
+// withoutSaga explains why an order has no saga.
 func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Answer, error) {
 	a := Answer{Order: id}
 	var created time.Time
@@ -272,7 +277,7 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Answer, erro
 	return a, nil
 }
 
-// deadLetterOf finds the newest record with a key that could not be read.
+// deadLetterOf describes the latest open dead letter with the given key.
 func deadLetterOf(ctx context.Context, cfg StatusConfig, key string) (a Answer, err error) {
 	var id int64
 	var topic, reason string

@@ -19,8 +19,8 @@ import (
 
 const runRecover = "stop all services, then run `ebb recover`"
 
-// pipelineHealth returns the state of the infrastructure and the services. Problems that may explain
-// others come first.
+// pipelineHealth returns the state of the infrastructure and the services. Problems that may
+// explain others come first.
 func pipelineHealth(ctx context.Context, cfg StatusConfig) ([]Part, []Cause, error) {
 	kafka := readKafka(ctx, cfg)
 	parts, streaming, err := stream(ctx, cfg, kafka)
@@ -39,7 +39,7 @@ func pipelineHealth(ctx context.Context, cfg StatusConfig) ([]Part, []Cause, err
 	}
 	parts[0].Wrong = len(identity) > 0
 	if parts[0].Wrong {
-		kafka.Reset = nil // the offsets may belong to another Kafka, where recovery is the wrong advice
+		kafka.Reset = nil // the offsets may be from another cluster, so do not suggest recovery
 	}
 	lost, err := lostRecords(ctx, cfg, kafka)
 	if err != nil {
@@ -94,7 +94,8 @@ func lostRecords(ctx context.Context, cfg StatusConfig, kafka kafkaState) (probl
 	return problems, err
 }
 
-// services reports instances that are dead, frozen or not ready, and required services without an instance.
+// services reports instances that are dead, frozen or not ready, and required services without an
+// instance.
 func services(ctx context.Context, cfg StatusConfig) (part Part, problems []Cause, err error) {
 	instances, err := heartbeat.Instances(ctx, cfg.Pool)
 	if err != nil {
@@ -222,8 +223,9 @@ func stalls(ctx context.Context, cfg StatusConfig, lags []health.Lag) (problems 
 	return problems, nil
 }
 
-// drainingBacklog reports whether a destination's consumer applies backpressure while its calls
-// succeed. The backlog hovers around the consumer's limits then, so nearly reaching one is enough.
+// drainingBacklog reports whether a destination's consumer is applying backpressure while its calls
+// succeed. In that state the backlog hovers around the consumer's limits, so being near a limit
+// counts.
 func drainingBacklog(ctx context.Context, cfg StatusConfig, destination string) (bool, error) {
 	var succeeding bool
 	err := cfg.Pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM ebb.calls WHERE destination = $1 AND direction = 'do' AND class = 'SUCCEEDED'

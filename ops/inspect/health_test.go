@@ -25,7 +25,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
-// healthFixture is a database with the destination billing and a broker, without any service.
+// healthFixture provides a broker and a database with a billing destination. No services are
+// running.
 type healthFixture struct {
 	*testing.T
 	inspect.StatusConfig
@@ -121,7 +122,7 @@ func (f *healthFixture) storeOffset(partition, next int) {
 		schemas.TopicOrder, [16]byte(topics[schemas.TopicOrder].ID), partition, next)
 }
 
-// elapse simulates that the stall timeout passes between two samples.
+// elapse simulates the stall timeout passing between two samples.
 func (f *healthFixture) elapse() {
 	require.NoError(f, f.tracker.Sample(f.Context()))
 	f.exec("UPDATE ebb.consumer_lag SET since = since - $1::interval", health.StallTimeout)

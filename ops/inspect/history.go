@@ -14,13 +14,14 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// OperatorAction is what an operator did about an order.
+// OperatorAction is an action that an operator performed on an order.
 type OperatorAction struct {
 	At     time.Time `json:"at"`
 	Who    string    `json:"who"`
 	Action string    `json:"action"`
 	Reason string    `json:"reason"`
-	// Result says which states changed, as in "billing do PARKED → READY"; empty for a command of the order service.
+	// Result lists the state changes, such as "billing do PARKED → READY". It is empty for order
+	// service commands.
 	Result string `json:"result,omitempty"`
 }
 
@@ -33,7 +34,7 @@ const historySQL = `SELECT at, who, action, reason, before, after FROM (
 	WHERE i.saga_id = ANY ($2::text[]::uuid[]) AND i.destination = '' AND i.answer <> '' AND i.state <> 'SKIPPED'
 ) AS a ORDER BY at DESC, id DESC LIMIT 50`
 
-// OperatorActions returns the 50 latest actions of operators about an order and its sagas, the latest first.
+// OperatorActions returns the last 50 operator actions on an order and its sagas, latest first.
 func OperatorActions(ctx context.Context, db Database, order string, sagas []sagastore.SagaView) ([]OperatorAction, error) {
 	targets := []string{"order " + order}
 	for _, v := range sagas {

@@ -35,7 +35,7 @@ func TestStepsSayWhatTheyWaitFor(t *testing.T) {
 	noUndo := []Cause{{Kind: Unattended, Destination: "billing", What: "no process", direction: "undo"}}
 	for name, tt := range map[string]struct {
 		state string
-		steps []sagastore.StepView // the test queries the first
+		steps []sagastore.StepView // the first is the step under test
 		x     explainer
 		want  string
 	}{
@@ -83,7 +83,7 @@ func TestStepsSayWhatTheyWaitFor(t *testing.T) {
 	}
 }
 
-// A saga waits for what stops it, not for what comes after that.
+// A saga reports the root cause of its wait rather than a downstream step.
 func TestASagaWaitsForItsFirstCause(t *testing.T) {
 	t.Parallel()
 	waiting := func(dest, state, waits string) sagastore.StepView {
@@ -123,7 +123,7 @@ func TestBytesAreNeverChanged(t *testing.T) {
 	}
 }
 
-// registered are versions in memory.
+// registered is an in-memory implementation of Versions.
 type registered []*sagastore.Version
 
 func (r registered) Versions(context.Context) ([]*sagastore.Version, error) { return r, nil }

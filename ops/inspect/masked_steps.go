@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// maskedStep is what users may read of a step.
+// maskedStep is the part of a step that users may read.
 type maskedStep struct {
 	destination string
 	direction   saga.Direction
@@ -70,8 +70,9 @@ func (x *exchanged) responses() (out []sagastore.Response) {
 	return out
 }
 
-// Redacts reports whether any version of any destination redacts fields, or cannot be parsed. Events
-// are then confidential as a whole: redaction rules name fields of requests, not of events.
+// Redacts reports whether any version of any destination redacts fields or cannot be parsed. If so,
+// entire events are confidential, because redaction rules refer to request fields rather than event
+// fields.
 func Redacts(ctx context.Context, versions Versions) (bool, error) {
 	m, err := masksOf(ctx, versions)
 	return err != nil || m.redacts(), err

@@ -15,15 +15,17 @@ import (
 )
 
 const (
-	// readable is the largest request or reply that is read: a truncated one could not be masked.
+	// readable is the maximum size of a request or response to read. Larger ones are omitted,
+	// because a truncated body cannot be masked.
 	readable = 64 << 10
-	// answers is the number of newest attempts of a step whose replies are read: after an outage a step has very many.
+	// answers is the number of latest attempts per step whose responses are read. A step can have
+	// many attempts after an outage.
 	answers = 20
-	// longestText is the length to which requests and replies are truncated.
+	// longestText is the length to which requests and responses are truncated.
 	longestText = 4 << 10
 )
 
-// masks holds what the destinations' files redact.
+// masks holds the redaction rules of the destination files.
 type masks struct {
 	all    []*sagastore.Version
 	newest map[string]*sagastore.Version
@@ -35,7 +37,7 @@ func masksOf(ctx context.Context, from Versions) (masks, error) {
 	return masks{list, sagastore.Newest(list), map[*sagastore.Version]config.Redact{}}, err
 }
 
-// redact returns what a version's file redacts.
+// redact returns a version's redaction rules.
 func (m masks) redact(v *sagastore.Version) (config.Redact, error) {
 	if rule, ok := m.rules[v]; ok {
 		return rule, nil
@@ -48,8 +50,8 @@ func (m masks) redact(v *sagastore.Version) (config.Redact, error) {
 	return file.Redact, nil
 }
 
-// show returns the masked request and replies of a step, which is pinned to the version. If it is unknown what to mask,
-// it returns neither.
+// show returns the masked request and responses of a step pinned to the given version. It withholds
+// both if the redaction rules are unknown.
 func (m masks) show(x *exchanged, destination string, pinned *sagastore.Version) *sagastore.StepDetails {
 	out := &sagastore.StepDetails{Attempts: []sagastore.AttemptView{}}
 	if x == nil {
@@ -68,7 +70,8 @@ func (m masks) show(x *exchanged, destination string, pinned *sagastore.Version)
 	return out
 }
 
-// mask masks the replies and returns the masked request, as the versions' files say.
+// mask applies the versions' redaction rules. It masks the responses in place and returns the
+// masked request.
 func (m masks) mask(x *exchanged, versions ...*sagastore.Version) (*sagastore.RequestView, error) {
 	request, err := m.apply(x, versions...)
 	switch {
@@ -131,7 +134,7 @@ func requestOf(r render.Request) *sagastore.RequestView {
 	return out
 }
 
-// text formats a body for people.
+// text formats a body for display.
 func text(b body) string {
 	if b.content == nil && b.size > 0 {
 		return fmt.Sprintf("%d bytes, too many to be shown", b.size)
@@ -139,7 +142,7 @@ func text(b body) string {
 	return cut(strings.ToValidUTF8(string(b.content), "\uFFFD"), longestText)
 }
 
-// cut truncates text to most bytes and says so if there are more.
+// cut truncates text to most bytes. If it truncates, it appends the original length.
 func cut(text string, most int) string {
 	if len(text) <= most {
 		return text

@@ -19,7 +19,7 @@ request: { url: /deals, headers: { X-Card: "{event:$.card}" }, body: { card: "{e
 revert: none
 `
 
-// tried returns the stored request and reply of a step with one attempt.
+// tried returns the stored request and response of a step with one attempt.
 func tried(t *testing.T, reply string) *exchanged {
 	t.Helper()
 	content, err := json.Marshal(render.Request{Method: "POST", URL: "/deals", Header: []render.Header{{Name: "X-Card", Value: "card-4111"}}, Body: []byte(`{"card":"card-4111"}`)})
@@ -27,7 +27,7 @@ func tried(t *testing.T, reply string) *exchanged {
 	return &exchanged{request: body{content, len(content)}, attempts: []sagastore.AttemptView{{Status: 422}}, replies: []body{{[]byte(reply), len(reply)}}}
 }
 
-// What a newer file redacts is also masked in older requests and replies (G13).
+// Redaction rules in a newer file also apply to older requests and responses (G13).
 func TestWhatTheNewestFileRedactsIsMasked(t *testing.T) {
 	t.Parallel()
 	const reply = `{"error":"card-4111 is not ours","token":"t-9f3e77","code":"no vouchers"}`
@@ -53,7 +53,7 @@ func maskedBy(t *testing.T, list ...*sagastore.Version) masks {
 	return m
 }
 
-// If it is unknown what is secret, nothing is shown.
+// Nothing is shown if the redaction rules are unknown.
 func TestWhatCannotBeMaskedIsNotShown(t *testing.T) {
 	t.Parallel()
 	future := &sagastore.Version{Version: 1, Destination: sagastore.Destination{Name: "crm", Source: []byte("destination: crm\nwarp: 9\n")}}

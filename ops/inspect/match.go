@@ -56,7 +56,8 @@ func fieldOfJSON(path string, document any, value string) string {
 	return ""
 }
 
-// fieldOfRequest is fieldOfBody for a request, including its headers, path segments and query values.
+// fieldOfRequest is fieldOfBody for a request, including its headers, path segments and query
+// values.
 func fieldOfRequest(r *render.Request, value string) string {
 	if r == nil {
 		return ""

@@ -12,10 +12,10 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Action is what a Move does.
+// Action is the kind of a Move.
 type Action string
 
-// The actions. Those before Keep are about one step, those from it on about a saga.
+// Action values. Those before Keep apply to a step, and the rest to a saga.
 const (
 	Retry       Action = "retry"
 	Happened    Action = "happened"
@@ -27,23 +27,24 @@ const (
 	Cancel      Action = "cancel"
 )
 
-// Move is something that an operator may do now about a saga or one of its steps.
+// Move is an operator action currently available for a saga or one of its steps.
 type Move struct {
 	Action Action `json:"action"`
 	Saga   string `json:"saga"`
-	// Destination and Direction name the step; they are empty for a move of the whole saga.
+	// Destination and Direction identify the step. They are empty for an action on the whole saga.
 	Destination string `json:"destination,omitempty"`
 	Direction   string `json:"direction,omitempty"`
-	// Title names the move in a few words, and Does says in a sentence what happens then.
+	// Title is a short label, and Does describes the effect in one sentence.
 	Title string `json:"title"`
 	Does  string `json:"does"`
-	// Command makes the move. Its words in capitals are to be replaced: TEXT by the reason, FILE by a file with the destination's reply, WHERE by where
-	// work that was done by hand is on record.
+	// Command performs the action. Uppercase words are placeholders: TEXT is the reason, FILE is a
+	// file containing the destination's response, and WHERE is a reference to the record of the
+	// manual work.
 	Command string `json:"command"`
 }
 
-// Moves returns the moves that the saga store accepts now for a saga and its steps, the most helpful first and a cancel last. It returns
-// sagastore.ErrNoSaga if there is no such saga.
+// Moves returns the actions that the saga store currently allows for a saga and its steps, with the
+// most useful first and Cancel last. It returns sagastore.ErrNoSaga if the saga does not exist.
 func Moves(ctx context.Context, db Database, store *sagastore.Store, id saga.ID) ([]Move, error) {
 	aggregates, env, err := store.Look(ctx, []saga.ID{id})
 	if err != nil {
@@ -79,7 +80,7 @@ func cancellable(ctx context.Context, db Database, id string) (bool, error) {
 	return may, unlessMissing(err)
 }
 
-// movesOf tries every move on a copy of the aggregate.
+// movesOf finds the allowed actions by trying each on a copy of the aggregate.
 func movesOf(a *saga.Aggregate, env saga.Env, id saga.ID) []Move {
 	s := a.Find(id)
 	var parked, others []Move
@@ -104,7 +105,7 @@ func movesOf(a *saga.Aggregate, env saga.Env, id saga.ID) []Move {
 	return slices.Concat(parked, others, undo)
 }
 
-// stepMoves returns the moves that a step allows, the most helpful first.
+// stepMoves returns the actions that a step allows, most useful first.
 func stepMoves(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []Move {
 	step := s.ID.String() + " " + t.Dest
 	reply, name, again := " --reply FILE", t.Dest, "Correct the cause first. Then it is sent again; if it is refused again, it parks again."
@@ -122,7 +123,7 @@ func stepMoves(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []Mo
 		}
 	}
 	add(Retry, "Retry "+name, again, "ebb retry "+s.ID.String()+" --destination "+t.Dest, a.Clone().RetryAndPark(env, s.ID, t.Dest, t.Dir))
-	if t.InDoubt { // else it certainly did not happen
+	if t.InDoubt { // otherwise it definitely had no effect
 		add(Happened, happened+t.Dest, "It counts as done, as you have seen at "+t.Dest+".", "ebb saga resolve "+step+" --happened"+reply,
 			a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.RevertBroken))
 		add(NotHappened, not+t.Dest, "You have seen at "+t.Dest+" that it did not and cannot any more: it is sent, or given up if the order is undone.",
@@ -132,7 +133,7 @@ func stepMoves(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []Mo
 		a.Clone().ResolveByHand(env, s.ID, t.Dest, t.Dir, saga.RevertBroken, ""))
 	add(Waive, "Skip "+name, "It is not needed: nothing is sent, and the order goes on.", "ebb saga resolve "+step+" --waive",
 		a.Clone().Waive(env, s.ID, t.Dest, t.Dir, ""))
-	if t.Superseded && !t.InDoubt { // a newer event was sent: the older one is hardly wanted any more
+	if t.Superseded && !t.InDoubt { // a newer event was sent, so this one is probably obsolete
 		slices.Reverse(out)
 	}
 	return out

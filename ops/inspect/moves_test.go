@@ -31,7 +31,8 @@ func (encoder) Encode(_ context.Context, event schemas.Event) ([]byte, error) {
 
 var by = sagastore.Action{Who: "kim", Reason: "a test"}
 
-// makeMove makes a move as the commands do. An operation retries a step by RetryAll.
+// makeMove performs an action the way the commands do. Retries use RetryAll, as in a bulk
+// operation.
 func makeMove(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, id saga.ID, m inspect.Move) error {
 	dir, _ := saga.ParseDirection(m.Direction)
 	switch m.Action {
@@ -57,7 +58,7 @@ func makeMove(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, i
 	}
 }
 
-// history is a random history of orders with three destinations, one after the other.
+// history generates random histories for a sequence of orders with three destinations.
 type history struct {
 	*testing.T
 	*rand.Rand
@@ -82,7 +83,7 @@ var results = []saga.Result{
 	{Class: saga.ClassParked, Reason: "no address"},
 }
 
-// happen lets something happen to the order.
+// happen applies a random event to the current order.
 func (h *history) happen() {
 	h.Helper()
 	switch n := h.IntN(20); {
@@ -95,7 +96,7 @@ func (h *history) happen() {
 	}
 }
 
-// read lets destinations read the order's event of a version.
+// read has the named destinations ingest the order's event with the given version.
 func (h *history) read(version int64, names ...string) {
 	h.Helper()
 	h.offset++
@@ -110,7 +111,7 @@ func (h *history) read(version int64, names ...string) {
 	}
 }
 
-// call ends the next call in each direction with the result.
+// call completes the next call in each direction with the given result.
 func (h *history) call(name string, result saga.Result) {
 	h.Helper()
 	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
@@ -163,7 +164,7 @@ func newHistory(t *testing.T) *history {
 	return h
 }
 
-// A cancel comes last, and only if the order service accepts it.
+// Cancel is listed last, and only if the order service would accept it.
 func TestACancelIsTheLastMove(t *testing.T) {
 	t.Parallel()
 	h := newHistory(t)
@@ -187,7 +188,7 @@ func TestACancelIsTheLastMove(t *testing.T) {
 	require.ErrorIs(t, err, sagastore.ErrNoSaga, "an event that no destination gets")
 }
 
-// The moves that are offered are those that the store accepts, in any state.
+// In every state, the offered actions match those that the store accepts.
 func TestMovesAreWhatTheStoreAccepts(t *testing.T) {
 	t.Parallel()
 	h := newHistory(t)
@@ -217,7 +218,8 @@ var (
 	ofSagas = []inspect.Action{inspect.Keep, inspect.Compensate}
 )
 
-// check makes moves that are not offered, which the store has to refuse, and often one that is.
+// check verifies that the store rejects actions that are not offered, and sometimes performs one
+// that is.
 func (h *history) check(v sagastore.SagaView, seen map[inspect.Action]int) {
 	h.Helper()
 	id, err := saga.ParseID(v.ID)
@@ -228,7 +230,7 @@ func (h *history) check(v sagastore.SagaView, seen map[inspect.Action]int) {
 	for _, t := range v.Steps {
 		try = append(try, inspect.Move{Action: ofSteps[h.IntN(len(ofSteps))], Destination: t.Destination, Direction: t.Direction})
 		if !t.InDoubt && try[len(try)-1].Action == inspect.Happened {
-			try = try[:len(try)-1] // the store believes an operator, too, who has seen what it thinks was never sent
+			try = try[:len(try)-1] // the store accepts Happened even if the step is not in doubt
 		}
 	}
 	for _, m := range try {

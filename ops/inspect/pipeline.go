@@ -13,18 +13,19 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Part is a part of the pipeline, or a destination.
+// Part is a pipeline component or a destination.
 type Part struct {
 	Name string `json:"name"`
-	// State says in a few words what it does, and Wrong that there is a problem.
+	// State is a short status text, and Wrong reports whether there is a problem.
 	State string `json:"state"`
 	Wrong bool   `json:"wrong,omitempty"`
-	// Waiting and Parked count the steps of a destination that go on by themselves, and those that wait for a person.
+	// Waiting counts a destination's steps that will proceed automatically, and Parked counts those
+	// that require operator action.
 	Waiting int64 `json:"waiting,omitempty"`
 	Parked  int64 `json:"parked,omitempty"`
 }
 
-// Summary says in a few words what a destination does, and how many steps wait for it.
+// Summary returns a destination's state and step counts as a short string.
 func (p Part) Summary() string {
 	var words []string
 	if p.State != stateOK || p.Waiting+p.Parked == 0 {
@@ -39,7 +40,8 @@ func (p Part) Summary() string {
 	return strings.Join(words, ", ")
 }
 
-// stream returns the parts that events pass on their way to the destinations, and what keeps them from arriving: first what loses or stops them.
+// stream returns the components that carry events to the destinations, and their problems. Problems
+// that lose or block events come first.
 func stream(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []Part, causes []Cause, err error) {
 	slot, err := monitor.Read(ctx, cfg.Pool, cfg.Slot)
 	if err != nil {
@@ -65,7 +67,7 @@ func stream(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []Part, 
 	return parts, causes, nil
 }
 
-// kafkaState is what Kafka does, in a few words, and what is wrong with it.
+// kafkaState holds Kafka's status text and problems.
 type kafkaState struct {
 	health.Snapshot
 	checked  bool // the Snapshot is valid
@@ -73,7 +75,7 @@ type kafkaState struct {
 	problems []monitor.Problem
 }
 
-// kafkaAnswers is how long Kafka may take to answer.
+// kafkaAnswers is the timeout for the Kafka check.
 const kafkaAnswers = 5 * time.Second
 
 func readKafka(ctx context.Context, cfg StatusConfig) kafkaState {
@@ -82,7 +84,8 @@ func readKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 	}
 	ctx, cancel := context.WithTimeout(ctx, kafkaAnswers)
 	defer cancel()
-	// The client ignores ctx during a connection's handshake, which a frozen broker never completes.
+	// The client ignores ctx during a connection's handshake, which a frozen broker never
+	// completes.
 	result := make(chan kafkaState, 1)
 	go func() { result <- queryKafka(ctx, cfg) }()
 	select {

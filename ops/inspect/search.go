@@ -21,12 +21,12 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// MatchKind is the place in which a search found its value.
+// MatchKind identifies where a search found its value.
 type MatchKind string
 
-// The kinds of matches.
+// MatchKind values.
 const (
-	MatchID        MatchKind = "id" // of the order, or of one of its sagas, events or calls
+	MatchID        MatchKind = "id" // order, saga, event or call ID
 	MatchClientKey MatchKind = "clientKey"
 	MatchCustomer  MatchKind = "customer"
 	MatchEvent     MatchKind = "event"
@@ -34,7 +34,7 @@ const (
 	MatchRequest   MatchKind = "request"
 )
 
-// Match is an order, or another aggregate, that has the searched value.
+// Match is an order or other aggregate that contains the search value.
 type Match struct {
 	Order       string    `json:"order"`
 	Kind        MatchKind `json:"kind"`
@@ -62,7 +62,7 @@ const (
 	scanBatch              = 100
 )
 
-// search collects the orders that have a value, with the first match of each.
+// search collects the orders that contain a value, keeping the first match for each.
 type search struct {
 	StatusConfig
 	value      string
@@ -82,7 +82,7 @@ func (s *search) add(m Match) {
 
 func (s *search) run(ctx context.Context) error {
 	if !utf8.ValidString(s.value) || strings.ContainsRune(s.value, 0) {
-		return nil // PostgreSQL rejects such text, so no id has it
+		return nil // PostgreSQL rejects such text, so no ID can match
 	}
 	sagas, err := Sagas(ctx, s.Store, s.value)
 	if err == nil {
@@ -102,8 +102,9 @@ func (s *search) run(ctx context.Context) error {
 	return s.payloads(ctx)
 }
 
-// orders matches order ids, client keys and customers. A customer's open orders come first.
-// The key of another customer's order precedes them, so that maxMatches cannot hide it.
+// orders matches order IDs, client keys and customers. A customer's open orders precede their other
+// orders. A client key match on another customer's order precedes both, so that maxMatches cannot
+// hide it.
 func (s *search) orders(ctx context.Context) error {
 	rows, err := s.Pool.Query(ctx, `
 		SELECT id::text, 'id' FROM orders.orders WHERE id = CASE WHEN $1 ~ '^[1-9][0-9]{0,17}$' THEN $1::bigint END
@@ -153,7 +154,7 @@ func (s *search) payloads(ctx context.Context) error {
 	return nil
 }
 
-// firstID returns the lowest UUIDv7 of a time.
+// firstID returns the lowest UUIDv7 with timestamp t.
 func firstID(t time.Time) (id saga.ID) {
 	for i := range 6 {
 		id[i] = byte(t.UnixMilli() >> (40 - 8*i))
@@ -161,8 +162,8 @@ func firstID(t time.Time) (id saga.ID) {
 	return id
 }
 
-// candidates returns the latest sagas in [from, before) whose stored bytes have the value between
-// delimiters. It sees unmasked data, so only verify may decide what matches.
+// candidates returns the latest sagas in [from, before) whose stored bytes contain the value
+// between delimiters. It sees unmasked data, so only verify may decide what matches.
 func (s *search) candidates(ctx context.Context, deadline time.Time, events bool, from, before saga.ID) ([]pgtype.UUID, error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
@@ -209,7 +210,7 @@ func encodings(value string) []string {
 	return slices.Compact(forms)
 }
 
-// verify adds the candidates that have the value in data that users may read.
+// verify adds the candidates whose user-visible data contains the value.
 func (s *search) verify(ctx context.Context, m masks, ids []pgtype.UUID) error {
 	steps, err := m.steps(ctx, s.Pool, s.Store, ids)
 	if err != nil {

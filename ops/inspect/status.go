@@ -18,47 +18,52 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Status is what is wrong now, and how orders do otherwise.
+// Status reports current problems and order statistics.
 type Status struct {
 	// CheckedAt is when the check started, by the database's clock.
 	CheckedAt time.Time `json:"checkedAt"`
-	// Problems come in the order of the pipeline, and those of orders with the largest group first. Empty: nothing is wrong.
+	// Problems lists pipeline problems in pipeline order, then order problems with the largest
+	// group first. It is empty if the system is healthy.
 	Problems []Cause `json:"problems"`
-	// Pipeline has the parts that events pass on their way to the destinations: database, slot, kafka and services.
+	// Pipeline lists the components that carry events to the destinations: database, slot, kafka
+	// and services.
 	Pipeline     []Part `json:"pipeline"`
-	Destinations []Part `json:"destinations"` // by name
+	Destinations []Part `json:"destinations"` // sorted by name
 	Orders       Orders `json:"orders"`
 }
 
-// Orders sums up the sagas of the last hour, at most the 2,000 newest, and those that are open.
+// Orders summarizes all open sagas and up to 2,000 of the latest sagas from the past hour.
 type Orders struct {
-	// Ended is how many have ended since Since, Undone how many of them were refused or cancelled, and PerSecond how many end per second.
+	// Ended counts the sagas that have finished since Since, and Undone counts those among them
+	// that were rejected or canceled. PerSecond is the throughput.
 	Ended     int64     `json:"ended"`
 	Undone    int64     `json:"undone"`
 	Since     time.Time `json:"since"`
 	PerSecond float64   `json:"perSecond"`
-	// Half of them took no longer than Median from the order to its end, 99 of 100 no longer than P99, in seconds.
+	// Median and P99 are latency percentiles from order creation to saga completion, in seconds.
 	Median float64 `json:"medianSeconds"`
 	P99    float64 `json:"p99Seconds"`
 	Open   int64   `json:"open"`
-	// Oldest is the id of the order that has been open for the longest time.
+	// Oldest is the ID of the oldest open order.
 	Oldest      string     `json:"oldest,omitempty"`
 	OldestSince *time.Time `json:"oldestSince,omitempty"`
 }
 
-// StatusConfig says where to look. Pool and Store are required.
+// StatusConfig configures a status check. Pool and Store are required.
 type StatusConfig struct {
 	Pool  *pgxpool.Pool
 	Store *sagastore.Store
 	Slot  string
-	// Kafka is a client of the brokers. Nil: they are not asked, which ReadStatus reports as a problem.
+	// Kafka is the broker client. If it is nil, Kafka is not checked, which ReadStatus reports as a
+	// problem.
 	Kafka *kgo.Client
 	// Identity compares the database with Kafka, and returns a *dbidentity.RefusedError if services
 	// would reject it. It is optional.
 	Identity func(ctx context.Context) error
 }
 
-// ReadStatus returns the status. It reads what is open and what is new, and so takes as long beside ten million finished sagas.
+// ReadStatus returns the current status. It reads only open and recent data, so it is no slower
+// with ten million finished sagas.
 func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 	if err := cfg.Pool.QueryRow(ctx, "SELECT clock_timestamp() AT TIME ZONE 'UTC'").Scan(&s.CheckedAt); err != nil {
 		return s, fmt.Errorf("read the database's clock: %w", err)
@@ -89,7 +94,8 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 	return s, err
 }
 
-// unreadOrders finds orders of the order service, among its 1,000 newest, whose event no consumer has read for a minute.
+// unreadOrders checks the order service's latest 1,000 orders for events that no consumer has read
+// after a minute.
 func unreadOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	c := Cause{Kind: Stream, Next: "`ebb doctor` says whether events are on their way to Kafka, and consumers run"}
 	err := cfg.Pool.QueryRow(ctx, `SELECT count(*), coalesce(min(created_at), 'epoch') FROM (SELECT * FROM orders.orders ORDER BY id DESC LIMIT 1000) o
@@ -102,7 +108,7 @@ func unreadOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 	return []Cause{c}, nil
 }
 
-// unreadable counts the records that could not be read, and were neither redriven nor dismissed.
+// unreadable reports dead letters that are neither redriven nor dismissed.
 func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	groups, err := DeadLetterGroups(ctx, cfg.Pool, "")
 	if err != nil || len(groups) == 0 {
@@ -124,7 +130,7 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	return []Cause{c}, nil
 }
 
-// faultyFiles finds destination files with errors, of which the last good version stays in use.
+// faultyFiles reports invalid destination files. Their last valid version remains in use.
 func faultyFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	rows, err := cfg.Pool.Query(ctx, "SELECT DISTINCT problem FROM ebb.workers WHERE problem <> '' AND seen_at > statement_timestamp() - $1::interval ORDER BY 1", gone)
 	if err != nil {
@@ -138,7 +144,8 @@ func faultyFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, err
 	})
 }
 
-// failedOrders finds orders that were refused or cancelled, while no compensator runs that would undo them.
+// failedOrders reports rejected or canceled orders that are stuck because no compensator is
+// running.
 func failedOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	c := Cause{Kind: Unattended, Next: "ebb compensator # or ebb up"}
 	err := cfg.Pool.QueryRow(ctx, `SELECT count(*), coalesce(min(failing_since), 'epoch') FROM ebb.sagas WHERE state = 'FAILING' AND NOT on_hold
@@ -151,12 +158,13 @@ func failedOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 	return []Cause{c}, nil
 }
 
-// waitingSQL has one part for each partial index.
+// waitingSQL has one branch per partial index.
 const waitingSQL = `SELECT saga_id FROM ebb.steps WHERE destination = $1 AND state IN ('READY', 'RESOLVING')
 	UNION SELECT saga_id FROM ebb.steps WHERE destination = $1 AND state = 'CALLING'
 	UNION SELECT saga_id FROM ebb.steps WHERE destination = $1 AND state = 'EXPECTED'`
 
-// waitingOrders returns why orders wait for destinations, except where that is usual: for a moment, or because there is much to do.
+// waitingOrders reports why orders are waiting for destinations. It omits normal waits, which are
+// brief or caused by load.
 func waitingOrders(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []Cause, err error) {
 	causes = slices.DeleteFunc(slices.Clone(causes), func(c Cause) bool { return !c.Late && (c.Kind == Busy || c.Kind == Unattended) })
 	for i, c := range causes {
@@ -178,14 +186,15 @@ func waitingOrders(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []C
 	return causes, nil
 }
 
-// decisionsSQL groups what waits for a person: parked steps, and sagas past their pivot. Each has its oldest saga as an example.
+// decisionsSQL groups the parked steps and the sagas past their pivot that require operator action.
+// Each group includes its oldest saga as an example.
 const decisionsSQL = `SELECT destination, reason, count(DISTINCT saga_id), min(updated_at), (array_agg(saga_id ORDER BY updated_at))[1]
 	FROM ebb.steps WHERE state = 'PARKED' GROUP BY destination, reason, in_doubt
 UNION ALL SELECT '', attention, count(*), min(updated_at), (array_agg(id ORDER BY updated_at))[1] FROM ebb.sagas s
 	WHERE attention <> '' AND NOT EXISTS (SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.state = 'PARKED') GROUP BY attention
 ORDER BY 3 DESC LIMIT 10`
 
-// decisions returns the ten largest groups of orders that wait for a person.
+// decisions returns the ten largest groups of orders that require operator action.
 func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, error) {
 	rows, err := cfg.Pool.Query(ctx, decisionsSQL)
 	if err != nil {
@@ -224,7 +233,7 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 			parked := slices.IndexFunc(v.Steps, func(t sagastore.StepView) bool {
 				return t.Destination == c.Destination && t.State == saga.Parked.String()
 			})
-			if parked >= 0 { // else it was settled just now
+			if parked >= 0 { // otherwise it was resolved concurrently
 				c.Next, c.BulkRetry = v.Steps[parked].Next, c.Orders > 1 && v.Steps[parked].NextIsRetry
 			}
 		}
@@ -239,7 +248,8 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 	return out, nil
 }
 
-// amounts sums up the orders of the order service among the sagas that a query selects, by currency.
+// amounts returns per-currency totals of the order service's orders for the sagas that a query
+// selects.
 func amounts(ctx context.Context, pool *pgxpool.Pool, sagas string, args ...any) (map[string]string, error) {
 	rows, err := pool.Query(ctx, `SELECT currency, sum(round(total_amount, amount_scale))::text FROM orders.orders WHERE id IN (
 		SELECT CASE WHEN aggregate_id ~ '^[0-9]{1,18}$' THEN aggregate_id::bigint END FROM ebb.sagas WHERE aggregate_type = 'order' AND id IN (`+sagas+`)) GROUP BY currency`, args...)
@@ -255,7 +265,8 @@ func amounts(ctx context.Context, pool *pgxpool.Pool, sagas string, args ...any)
 	return out, unlessMissing(err)
 }
 
-// unlessMissing returns nil if the order service's tables are not here, or this role may not read them.
+// unlessMissing returns err, or nil if it means that the order service's tables do not exist or the
+// database role may not read them.
 func unlessMissing(err error) error {
 	var refused interface{ SQLState() string }
 	if errors.As(err, &refused) && slices.Contains([]string{"42P01", "3F000", "42501"}, refused.SQLState()) {
@@ -273,7 +284,7 @@ func (p *Part) addState(state string) {
 	p.State = state
 }
 
-// destinationParts returns the destinations that get events, or still have steps to make.
+// destinationParts returns the destinations that receive events or still have unfinished steps.
 func destinationParts(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Part, error) {
 	versions, err := cfg.Store.Versions(ctx)
 	if err != nil {
@@ -286,7 +297,7 @@ func destinationParts(ctx context.Context, cfg StatusConfig, causes []Cause) ([]
 	for _, c := range causes {
 		p := parts[c.Destination]
 		if p == nil {
-			continue // it was registered just now
+			continue // registered concurrently
 		}
 		switch c.Kind {
 		case Held:
@@ -322,7 +333,8 @@ func destinationParts(ctx context.Context, cfg StatusConfig, causes []Cause) ([]
 	return out, nil
 }
 
-// ordersSQL measures from the time in the event's id, if it has one, to the end of its saga.
+// ordersSQL measures latency from the timestamp in the event ID, if it has one, until the saga
+// finished.
 const ordersSQL = `SELECT count(*), count(*) FILTER (WHERE s.state = 'COMPENSATED'), coalesce(min(s.updated_at), clock_timestamp()),
 	coalesce(count(*) / nullif(extract(epoch FROM clock_timestamp() - min(s.updated_at)), 0), 0)::float, coalesce(percentile_cont('{0.5,0.99}'::float[]) WITHIN GROUP (ORDER BY extract(epoch FROM s.updated_at) -
 		CASE WHEN substr(s.id::text, 15, 1) = '7' AND s.id < '80000000-0000-0000-0000-000000000000' THEN ('x' || left(replace(s.id::text, '-', ''), 12))::bit(48)::bigint / 1000.0

@@ -12,8 +12,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
-// Failed orders are a problem as long as no compensator runs, and records that could not be read until they are redriven or dismissed. The tables
-// of the order service are not needed.
+// Failed orders are reported while no compensator is running, and dead letters until they are
+// redriven or dismissed. Neither check needs the order service's tables.
 func TestFailedOrdersNeedACompensator(t *testing.T) {
 	t.Parallel()
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))

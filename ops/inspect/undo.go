@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Call names the calls of a saga to a destination.
+// Call identifies a saga's calls to a destination.
 type Call struct {
 	Saga        saga.ID
 	Destination string
@@ -22,7 +22,8 @@ type Call struct {
 const undoRequestsSQL = `SELECT DISTINCT ON (saga_id, destination) saga_id, destination, spec_version, CASE WHEN length(content) <= $2 THEN content END, length(content)
 FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) AND direction = 'undo' ORDER BY saga_id, destination, since_epoch DESC, spec_version DESC`
 
-// Undos says what undoes the calls of the sagas, such as "refund 467.48 USD (TXN-1)". Where nothing is known to undo a call, it is missing.
+// Undos describes the undo request for each of the sagas' calls, such as "refund 467.48 USD
+// (TXN-1)". Calls without a known undo request are omitted.
 func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID) (map[Call]string, error) {
 	ids := make([]pgtype.UUID, len(sagas))
 	for i, id := range sagas {
@@ -71,8 +72,8 @@ func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID)
 	return out, nil
 }
 
-// inWords describes a request whose path ends in a verb, as in POST /billing/TXN-1/refund, by the verb, the amount in its body and the id. Any
-// other request is returned as it is.
+// inWords summarizes a request whose path ends in a verb, such as POST /billing/TXN-1/refund, using
+// the verb, the amount in the body and the ID. Other requests are returned verbatim.
 func inWords(r *sagastore.RequestView) string {
 	path, _, _ := strings.Cut(r.URL, "?")
 	parts := strings.Split(path, "/")
@@ -82,7 +83,7 @@ func inWords(r *sagastore.RequestView) string {
 	}
 	id := parts[len(parts)-2]
 	var body struct {
-		Amount   json.RawMessage `json:"amount"` // its digits are kept
+		Amount   json.RawMessage `json:"amount"` // preserves precision
 		Currency string          `json:"currency"`
 	}
 	if json.Unmarshal([]byte(r.Body), &body) != nil || body.Amount == nil {

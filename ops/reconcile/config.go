@@ -16,17 +16,17 @@ type Config struct {
 	Pool         *pgxpool.Pool
 	Brokers      []string
 	KafkaOptions []kgo.Opt
-	// Slot that must have confirmed the rows.
+	// Slot is the replication slot that must have confirmed the rows.
 	Slot string
-	// Outboxes, as schema.table.
+	// Outboxes lists the outbox tables as schema.table.
 	Outboxes []string
-	// Wait is how long the slot may take to confirm. Zero: 1 minute.
+	// Wait is how long to wait for the slot to confirm the rows. It defaults to 1 minute.
 	Wait time.Duration
-	// MaxRows bounds the rows in memory. Zero: 5 million.
+	// MaxRows limits the number of rows held in memory. It defaults to 5 million.
 	MaxRows int
 }
 
-// checked returns the configuration with its defaults.
+// checked validates the configuration and returns it with defaults applied.
 func (c Config) checked() (Config, error) {
 	c.Wait, c.MaxRows = cmp.Or(c.Wait, time.Minute), cmp.Or(c.MaxRows, 5_000_000)
 	var problems []error
@@ -48,7 +48,8 @@ func (c Config) checked() (Config, error) {
 	return c, nil
 }
 
-// BehindError means that the slot has not confirmed the rows within Config.Wait: they may still be published.
+// BehindError means that the slot did not confirm the rows within Config.Wait, so they may yet be
+// published.
 type BehindError struct {
 	Slot   string
 	Waited time.Duration

@@ -1,17 +1,20 @@
-// Package reconcile compares the outboxes with Kafka: every committed row must be a record. Connectors lose rows at a restart, slots are
-// dropped or lost, topics are truncated: nothing in the stream itself shows that.
-// Package republish publishes what is missing.
+// Package reconcile verifies that every committed outbox row has a record in Kafka. The stream
+// itself gives no sign when a connector loses rows on restart, a slot is dropped or lost, or a
+// topic is truncated. Package republish publishes the missing rows.
 //
 // # Model
 //
-//	rows of a time window ─▶ WAL position after them ─▶ wait until the slot has confirmed it ─▶ ends of the topics
-//	                                                                                               │
-//	missing = rows whose id no record of the topics has, from the window's begin to these ends  ◀──┘
+//	read     the rows in a time window, and the WAL position after them
+//	wait     until the slot has confirmed that position
+//	scan     the topics, from the start of the window to their end offsets
+//	report   the rows whose ID appears in no record
 //
-// A row that the slot has confirmed but that is in no record is lost. Rows are selected by the time in their UUIDv7, which is the
-// database's; records are matched by their header id alone.
+// A row is lost if the slot has confirmed it but it has no record. Rows are selected by their
+// UUIDv7 timestamp, which comes from the database's clock. Records are matched only by their "id"
+// header.
 //
-// # What Kafka has deleted
+// # Deleted records
 //
-// Rows older than a topic's retention cannot be distinguished from lost ones: they are reported as [Missing.Deleted].
+// Rows older than a topic's retention cannot be distinguished from lost ones, so they are reported
+// with [Missing.Deleted] set.
 package reconcile

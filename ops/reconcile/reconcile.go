@@ -30,7 +30,8 @@ type Missing struct {
 	Type          string    `json:"type"`
 	Version       int64     `json:"version"`
 	CreatedAt     time.Time `json:"createdAt"`
-	// Deleted reports whether the topic no longer has records of that time: the row's record may have been deleted.
+	// Deleted reports whether the row predates the topic's retained records, in which case its
+	// record may have been deleted.
 	Deleted bool `json:"deleted,omitempty"`
 }
 
@@ -39,12 +40,12 @@ type Report struct {
 	From    time.Time `json:"from"`
 	To      time.Time `json:"to"`
 	Rows    int       `json:"rows"`
-	Records int       `json:"records"` // that were read
-	Copies  int       `json:"copies"`  // additional records of the same rows
+	Records int       `json:"records"` // records read
+	Copies  int       `json:"copies"`  // duplicate records
 	Missing []Missing `json:"missing"` // oldest first
 }
 
-// row is what is kept in memory of an outbox row.
+// row is the in-memory state of an outbox row.
 type row struct {
 	table int8 // index in Config.Outboxes
 	seen  bool // its record was read
@@ -55,10 +56,11 @@ type window struct {
 	from, to time.Time
 	rows     map[uuid.UUID]row
 	topics   map[string]bool
-	behind   string // WAL position after every row
+	behind   string // WAL position after all rows
 }
 
-// Run compares the rows created since from. Errors: *BehindError, *NoSlotError, *TooManyError.
+// Run compares the rows created since from with Kafka. It may return a *BehindError, *NoSlotError
+// or *TooManyError.
 func Run(ctx context.Context, cfg Config, from time.Time) (*Report, error) {
 	cfg, err := cfg.checked()
 	if err != nil {
@@ -138,11 +140,12 @@ func (c Config) confirmed(ctx context.Context, lsn string) error {
 	}
 }
 
-// slack is how much earlier than its row a record's timestamp may be: the clocks of the connector and of the database differ.
+// slack is how far a record's timestamp may precede its row's, to allow for clock skew between the
+// connector and the database.
 const slack = 10 * time.Minute
 
-// scan reads the topics of the window and marks the rows that it finds. It returns since when each topic has its records, if some were
-// deleted.
+// scan reads the window's topics and marks the rows that it finds. It returns the result of
+// keptSince for those topics.
 func (c Config) scan(ctx context.Context, w *window, report *Report) (map[string]time.Time, error) {
 	if len(w.topics) == 0 {
 		return nil, nil
@@ -158,7 +161,7 @@ func (c Config) scan(ctx context.Context, w *window, report *Report) (map[string
 	names := slices.Collect(maps.Keys(w.topics))
 	err = topicread.Since(ctx, client, w.from.Add(-slack), func(r *kgo.Record) {
 		report.Records++
-		// The last header of the name counts, as for every consumer.
+		// If the header is repeated, the last value wins, as in the consumers.
 		id, err := uuid.ParseBytes(topicread.Header(r, schemas.HeaderID))
 		row, known := w.rows[id]
 		switch {
@@ -176,7 +179,8 @@ func (c Config) scan(ctx context.Context, w *window, report *Report) (map[string
 	return keptSince(ctx, kadm.NewClient(client), names)
 }
 
-// keptSince returns, for topics with deleted records, the time since which all partitions have their records.
+// keptSince returns, for each topic with deleted records, the time from which all partitions are
+// complete.
 func keptSince(ctx context.Context, admin *kadm.Client, names []string) (map[string]time.Time, error) {
 	first, err := topics.OffsetsSince(ctx, admin, time.Time{}, names...)
 	if err != nil {
@@ -185,7 +189,7 @@ func keptSince(ctx context.Context, admin *kadm.Client, names []string) (map[str
 	out := map[string]time.Time{}
 	first.Each(func(o kadm.ListedOffset) {
 		if o.Offset == 0 {
-			return // all records are there
+			return // nothing was deleted
 		}
 		at := time.Now()
 		if o.Timestamp > 0 {
@@ -198,7 +202,7 @@ func keptSince(ctx context.Context, admin *kadm.Client, names []string) (map[str
 	return out, nil
 }
 
-// describe reads the missing rows.
+// describe adds the details of the missing rows to the report.
 func (c Config) describe(ctx context.Context, w *window, kept map[string]time.Time, report *Report) error {
 	lost := make([][][16]byte, len(c.Outboxes))
 	for id, row := range w.rows {
@@ -225,7 +229,7 @@ func (c Config) describe(ctx context.Context, w *window, kept map[string]time.Ti
 	return nil
 }
 
-// lowestID returns the lowest UUIDv7 of a time, like the bounds of partitions.
+// lowestID returns the lowest UUIDv7 with the given timestamp, as used for partition bounds.
 func lowestID(at time.Time) (id [16]byte) {
 	ms := at.UnixMilli()
 	for i := range 6 {

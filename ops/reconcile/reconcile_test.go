@@ -57,7 +57,7 @@ func setup(t *testing.T) *bundle {
 	return b
 }
 
-// stream runs the relay until stop.
+// stream runs the relay until stop is called.
 func (b *bundle) stream() (stop func()) {
 	b.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -95,7 +95,7 @@ func (b *bundle) write(n int) (ids []uuid.UUID) {
 	return ids
 }
 
-// lose moves the slot past the written rows, as recreating it does. The relay must not run.
+// lose advances the slot past the written rows, as recreating it would. The relay must be stopped.
 func (b *bundle) lose() {
 	b.t.Helper()
 	b.exec("SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", b.cfg.Slot)
@@ -122,7 +122,7 @@ func idsOf(missing []reconcile.Missing) (out []uuid.UUID) {
 	return out
 }
 
-// Rows that the stream has lost are found, and nothing is missing once they were published again.
+// Rows lost by the stream are reported until they are republished.
 func TestWhatIsLostIsFound(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -148,7 +148,7 @@ func TestWhatIsLostIsFound(t *testing.T) {
 	require.Equal(t, len(there), report.Copies)
 }
 
-// Rows whose records Kafka has deleted may not be lost.
+// A row whose record Kafka has deleted is not necessarily lost.
 func TestDeletedRecordsAreNotLostRows(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -182,7 +182,7 @@ func TestASlotThatIsBehindIsNoLoss(t *testing.T) {
 	require.ErrorAs(t, err, &none)
 }
 
-// A topic that does not exist has none of its rows.
+// All rows for a nonexistent topic are reported as missing.
 func TestATopicThatIsMissingHasNoRecords(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

@@ -45,7 +45,7 @@ type external struct {
 	canceled  bool
 	ledger    []string
 	responses map[string]string      // by idempotency key
-	results   map[string]saga.Result // overrides success, by "billing do v1"
+	results   map[string]saga.Result // result overrides, keyed like "billing do v1"
 }
 
 func (e external) clone() external {

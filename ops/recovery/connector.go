@@ -9,11 +9,13 @@ import (
 	"github.com/ebbline/ebb/ops/republish"
 )
 
-// Connector is Debezium's connector, whose offsets belong to a slot that may be lost. Nil: there is none.
+// Connector is the Debezium connector, whose offsets refer to a slot that may have been lost. A nil
+// *Connector means that no connector is in use.
 type Connector struct {
 	Name  string          `json:"name"`
 	State connector.State `json:"state"`
-	// Forgotten reports whether its offsets are deleted, so that it begins at the slot.
+	// Forgotten reports whether the connector's offsets were deleted, so that it starts from the
+	// slot's position.
 	Forgotten bool `json:"offsetsDeleted"`
 
 	client *connector.Client
@@ -33,7 +35,8 @@ func (e *NoConnectorError) Error() string {
 func FindConnector(ctx context.Context, client *connector.Client, name string) (*Connector, error) {
 	status, err := client.Status(ctx, name)
 	if _, ok := errors.AsType[*connector.UnknownError](err); ok {
-		// A running connector would recreate the slot and topics, and publish ahead of the lost events.
+		// A running connector would recreate the slot and topics, and publish ahead of the lost
+		// events.
 		return nil, &NoConnectorError{name}
 	}
 	if err != nil {
@@ -54,8 +57,9 @@ func (c *Connector) find(ctx context.Context, stream republish.Config) (republis
 	return republish.Find(ctx, stream)
 }
 
-// restore publishes again what was lost on the way to Kafka. The connector is stopped before, which releases the slot, and forgets its
-// offsets. Only an operator knows whether it or the relay is to stream then.
+// restore republishes the events that never reached Kafka. It first stops the connector to release
+// the slot, and afterward deletes the connector's offsets. The connector stays stopped, because
+// only the operator knows whether it or the relay should stream next.
 func (c *Connector) restore(ctx context.Context, stream republish.Config, loss *republish.Loss) error {
 	if c == nil {
 		return republish.Run(ctx, stream, loss)

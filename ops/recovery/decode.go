@@ -23,7 +23,7 @@ var orderEvents = []string{schemas.EventOrderCreated, schemas.EventOrderStatusUp
 func (r *Recovery) learn(ctx context.Context, h *history, rec *kgo.Record) error {
 	meta, invalid := inbox.Envelope{}.Read(rec)
 	if invalid != "" || h.byID[meta.ID] != nil {
-		return nil // not written by an outbox, so consumers dead-letter it; or a duplicate
+		return nil // a duplicate, or a non-outbox record that consumers dead-letter
 	}
 	e := &lostEvent{
 		id: meta.ID, eventType: meta.Type, key: meta.Key, ofOrder: rec.Topic == schemas.TopicOrder,

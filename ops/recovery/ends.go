@@ -22,11 +22,12 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// endsInterval is how often the ends of the topics are noted.
+// endsInterval is how often the topics' end offsets are recorded.
 const endsInterval = 5 * time.Second
 
-// KeepEnds notes the ends of Ebb's topics under the group [dbidentity.Ends] until ctx ends, whenever they have changed: first in the database,
-// then in Kafka. Several processes may do so. It returns nil.
+// KeepEnds records the end offsets of Ebb's topics under the group [dbidentity.Ends] whenever they
+// change, first in the database and then in Kafka. It runs until ctx is canceled and then returns
+// nil. Multiple processes may run it concurrently.
 func KeepEnds(ctx context.Context, store *sagastore.Store, brokers []string, opts []kgo.Opt, log *slog.Logger) error {
 	client, err := kafkaclient.New(brokers, opts)
 	if err != nil {
@@ -48,7 +49,8 @@ func KeepEnds(ctx context.Context, store *sagastore.Store, brokers []string, opt
 	}
 }
 
-// noteEnds stores and commits the ends if they are not those that were noted before, and returns them.
+// noteEnds returns the current end positions, storing and committing them if they differ from
+// noted.
 func noteEnds(ctx context.Context, store *sagastore.Store, admin *kadm.Client, noted map[sagastore.Position]bool) (map[sagastore.Position]bool, error) {
 	topics, err := admin.ListTopics(ctx, schemas.Topics()...)
 	if err != nil {
@@ -65,7 +67,7 @@ func noteEnds(ctx context.Context, store *sagastore.Store, admin *kadm.Client, n
 		if o.Err != nil || o.Offset == 0 {
 			return
 		}
-		p := sagastore.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset - 1} // of the last record
+		p := sagastore.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset - 1} // offset of the last record
 		now[p], ids[o.Topic] = true, topics[o.Topic].ID
 		records = append(records, sagastore.Record{Position: p, Skip: true})
 		commit.Add(kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.Offset, LeaderEpoch: -1, Metadata: groupconsumer.Metadata(topics[o.Topic].ID)})
@@ -73,7 +75,7 @@ func noteEnds(ctx context.Context, store *sagastore.Store, admin *kadm.Client, n
 	if len(records) == 0 || maps.Equal(now, noted) {
 		return now, nil
 	}
-	slices.SortFunc(records, func(a, b sagastore.Record) int { // several processes store them
+	slices.SortFunc(records, func(a, b sagastore.Record) int { // consistent order across concurrent writers
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	if _, err := store.Ingest(ctx, sagastore.Poll{Reader: sagastore.Reader{Name: dbidentity.Ends, TopicIDs: ids}, Records: records}); err != nil {

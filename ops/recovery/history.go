@@ -22,19 +22,19 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// history has the events that Kafka has and the database has lost.
+// history holds the events that are in Kafka but missing from the database.
 type history struct {
-	events  map[string]int // by topic
-	first   time.Time      // of the earliest event
+	events  map[string]int // count by topic
+	first   time.Time      // time of the earliest event
 	orders  []postgres.LostEvent
-	created []uuid.UUID // create events of orders
-	topID   int64       // the highest order id
+	created []uuid.UUID // IDs of order create events
+	topID   int64       // highest order ID
 	cancels map[sagastore.Key][]sagastore.Cancel
 	steps   map[saga.ID][]sagastore.LostStep
 	sagas   map[saga.ID][]sagastore.LostSaga
-	seq     int64 // the highest one of a step or a journal entry
+	seq     int64 // highest step or journal sequence number
 	journal []sagastore.Entry
-	erased  map[string]bool // ids of erased orders
+	erased  map[string]bool // IDs of erased orders
 	all     []*lostEvent
 	byID    map[saga.ID]*lostEvent
 }
@@ -52,10 +52,11 @@ func (h *history) hasOwnEvents() bool {
 	return len(h.orders)+len(h.steps)+len(h.sagas)+len(h.journal) > 0
 }
 
-// batch bounds the records that one transaction or query concerns.
+// batch is the maximum number of records per transaction or query.
 const batch = 250
 
-// lost reads Ebb's topics from the offsets that the database remembers to their ends, and keeps the events that it does not know.
+// lost reads Ebb's topics from the stored offsets to the end offsets and returns the events that
+// are missing from the database.
 func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	h := newHistory()
 	noted, err := r.cfg.Store.Offsets(ctx, dbidentity.Ends)
@@ -87,8 +88,8 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	return h, nil
 }
 
-// outboxes returns the topics whose events are in the outboxes of this database, and since when it knows all events. If another service has
-// the orders, their topic is not among them.
+// outboxes returns the topics fed by this database's outboxes, and the time from which it retains
+// all events. It omits the order topic if another service owns the orders.
 func (r *Recovery) outboxes(ctx context.Context) (topics []string, since time.Time, err error) {
 	var orders bool
 	err = r.cfg.Pool.QueryRow(ctx, `SELECT remembers_since, EXISTS (SELECT FROM orders.orders) OR NOT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = $1)
@@ -102,7 +103,8 @@ func (r *Recovery) outboxes(ctx context.Context) (topics []string, since time.Ti
 	return topics, since, nil
 }
 
-// read reads a topic from the stored offsets to its end, in batches. Where the stored offset is of an earlier topic, it reads from the beginning.
+// read reads a topic in batches from the stored offsets to the end offsets. If a stored offset
+// predates the topic's recreation, it reads that partition from the start.
 func (r *Recovery) read(ctx context.Context, topic string, from func(partition int32) sagastore.Stored, take func([]*kgo.Record) error) error {
 	topics, err := r.admin.ListTopics(ctx, topic)
 	if errors.Is(topics[topic].Err, kerr.UnknownTopicOrPartition) {
@@ -135,8 +137,8 @@ func (r *Recovery) read(ctx context.Context, topic string, from func(partition i
 	return errors.Join(err, failed)
 }
 
-// unknown returns the records whose ids are in no outbox. Events that are older than what the database remembers are left out, and so are those
-// that an erasure deleted.
+// unknown returns the records whose IDs are not in any outbox. It omits erased events and those
+// older than the database's retention.
 func (r *Recovery) unknown(ctx context.Context, h *history, since time.Time, records []*kgo.Record) ([]*kgo.Record, error) {
 	byID := map[uuid.UUID]*kgo.Record{}
 	ids, keys := make([][16]byte, 0, len(records)), make([]string, 0, len(records))
@@ -159,7 +161,7 @@ func (r *Recovery) unknown(ctx context.Context, h *history, since time.Time, rec
 	_, err := pgx.ForEachRow(rows, []any{&id, &erased}, func() error {
 		rec := byID[id]
 		h.erased[string(rec.Key)] = erased
-		if !erased || rec.Topic != schemas.TopicOrder { // in other topics, the key may be that of another aggregate type
+		if !erased || rec.Topic != schemas.TopicOrder { // in other topics, the key may belong to another aggregate type
 			out = append(out, rec)
 		}
 		return nil
@@ -170,14 +172,14 @@ func (r *Recovery) unknown(ctx context.Context, h *history, since time.Time, rec
 	return out, nil
 }
 
-// count adds a lost record to the totals. Order ids come from the keys of all topics, so that they
+// count adds a lost record to the totals. Order IDs come from the keys of all topics, so that they
 // are not reused even if the order topic is gone.
 func (h *history) count(rec *kgo.Record) {
 	h.events[rec.Topic]++
 	if h.first.IsZero() || rec.Timestamp.Before(h.first) {
 		h.first = rec.Timestamp
 	}
-	// Other topics also carry other aggregate types, whose large ids must not exhaust the sequence.
+	// Other topics also carry other aggregate types, whose large IDs must not exhaust the sequence.
 	if id, err := strconv.ParseInt(string(rec.Key), 10, 64); err == nil && (rec.Topic == schemas.TopicOrder || id <= math.MaxInt32) {
 		h.topID = max(h.topID, id)
 	}

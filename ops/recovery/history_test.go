@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// record returns a record with the order's key that is in no outbox.
+// record returns a record that has the order's key and is not in any outbox.
 func (b *testBundle) record(event schemas.Event) *kgo.Record {
 	value, err := b.codec.Encode(b.t.Context(), event)
 	require.NoError(b.t, err)
@@ -24,7 +24,7 @@ func (b *testBundle) record(event schemas.Event) *kgo.Record {
 	}}
 }
 
-// compare returns the history of the records that the database does not know.
+// compare returns the history of the records that are missing from the database.
 func (b *testBundle) compare(records ...*kgo.Record) *history {
 	h, r := newHistory(), &Recovery{cfg: Config{Pool: b.pool, Codec: b.codec}}
 	unknown, err := r.unknown(b.t.Context(), h, time.Time{}, records)

@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// unreported are the kinds of entries that are too numerous to list when they were restored.
+// unreported lists the entry kinds that are too numerous to include in the report when restored.
 var unreported = []sagastore.EntryKind{
 	sagastore.ActionRecorded, sagastore.SagaCheckpoint, sagastore.SagaReleased, sagastore.SessionRevoked,
 }

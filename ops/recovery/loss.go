@@ -5,20 +5,21 @@ import (
 	"time"
 )
 
-// Loss is data that a recovery cannot restore, or a period in which it cannot rule that out.
+// Loss is data that recovery cannot restore, or a period in which data loss cannot be ruled out.
 type Loss struct {
-	// What describes the loss, with the ids that an operator needs to find it in external systems.
+	// What describes the loss, with the IDs that an operator needs to find it in external systems.
 	What string `json:"what"`
 	// From and To bound the affected period. Both are the event's time for a single event.
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`
 }
 
-// LossError reports losses that the operator has not accepted. Services cannot start until then.
+// LossError reports losses that the operator has not accepted. Services cannot start until they are
+// accepted.
 type LossError struct {
 	// From and To bound the period that covers all losses.
 	From, To time.Time
-	// Unproven reports that nothing shows whether the database has lost commits at all.
+	// Unproven is true if there is no evidence either way that the database lost commits.
 	Unproven bool
 }
 

@@ -26,7 +26,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Config configures a Recovery. All fields are required, except that the zero Envelope is that of Ebb's own records.
+// Config configures a Recovery. Its dependencies are required unless noted otherwise. The zero
+// Envelope matches Ebb's own records.
 type Config struct {
 	Pool     *pgxpool.Pool
 	Store    *sagastore.Store
@@ -42,30 +43,32 @@ type Config struct {
 	DryRun bool
 	// InFlight is how long a request that was sent may still take effect.
 	InFlight time.Duration
-	// NothingLost states that the server kept every commit, so that no step is in doubt. Apply refuses it if Kafka shows otherwise.
+	// NothingLost asserts that the server kept every commit, so no step is in doubt. Apply rejects
+	// it if Kafka shows otherwise.
 	NothingLost bool
 	// AcceptLoss finishes the recovery even if the report lists losses.
 	AcceptLoss bool
 	// Takeover makes this database the owner of Kafka even if it belongs to another installation or
 	// services are running on another copy. Those services exit.
 	Takeover bool
-	// Who and Reason are stored.
+	// Who and Reason are recorded with the recovery.
 	Who, Reason string
 	Logger      *slog.Logger
 }
 
-// ErrContradicted means that the database was set back, although Config.NothingLost is set.
+// ErrContradicted means that Config.NothingLost is set but the database has lost commits.
 var ErrContradicted = errors.New("the database has lost commits: run `ebb recover` without --nothing-lost")
 
 // Report is the result of a comparison or a recovery.
 type Report struct {
-	// Reason says why roles do not start. Empty: they do, and there is nothing to recover.
+	// Reason explains why services cannot start. It is empty if there is nothing to recover.
 	Reason string `json:"reason"`
 	Server string `json:"server"`
 	// Events counts the lost events by topic, and Orders the orders among them.
 	Events map[string]int `json:"events"`
 	Orders int            `json:"orders"`
-	// From and To bound the period whose commits the database may have lost. Zero: it lost none.
+	// From and To bound the period whose commits the database may have lost. Both are zero if none
+	// were lost.
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to,omitzero"`
 	// Losses lists what cannot be restored.
@@ -79,20 +82,22 @@ type Report struct {
 	gaps  []string
 }
 
-// Done is what Apply did.
+// Done summarizes the changes that Apply made.
 type Done struct {
 	OrdersWritten int `json:"ordersWritten"`
-	// IDsTaken are the ids of lost orders that other orders have here. The lost ones are not written.
+	// IDsTaken lists lost orders that were not restored because other orders now use their IDs.
 	IDsTaken []int64 `json:"idsTaken"`
-	// InDoubt counts the steps that may have happened, and Parked those of them that require operator action.
+	// InDoubt counts the steps that may have taken effect, and Parked counts those among them that
+	// require operator action.
 	InDoubt int `json:"inDoubt"`
 	Parked  int `json:"parked"`
-	// Decisions describes the restored destination versions, pauses, holds, dead letters, operations and erasures.
+	// Decisions describes the restored destination versions, pauses, holds, dead letters,
+	// operations and erasures.
 	Decisions []string `json:"decisions"`
 	// Manual lists the steps that require, or will require, operator action.
 	Manual []ManualStep `json:"manual"`
-	// WithoutOrder and WithoutSaga count the lost orders that are still missing, and those without a saga. Both are zero after a recovery that
-	// has restored everything.
+	// WithoutOrder counts the lost orders that are still missing, and WithoutSaga those that have
+	// no saga. Both are zero after a complete recovery.
 	WithoutOrder int `json:"withoutOrder"`
 	WithoutSaga  int `json:"withoutSaga"`
 }
@@ -199,8 +204,8 @@ func (r *Recovery) assessLoss(ctx context.Context, out *Report) error {
 	return nil
 }
 
-// Apply runs the recovery described in the package comment, if there is a reason for it. If the
-// report lists losses that were not accepted, the recovery remains unfinished: see [Report.Err].
+// Apply runs the recovery described in the package comment, if one is needed. The recovery remains
+// unfinished if the report lists losses that were not accepted. See [Report.Err].
 func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
 	out, err := r.Look(ctx)
 	if err != nil {
@@ -277,7 +282,8 @@ func (r *Recovery) begin(ctx context.Context, out *Report) (*Report, *dbidentity
 	return latest, id, err
 }
 
-// finish admits services again, unless there are losses that the operator has not accepted.
+// finish allows services to start again, unless there are losses that the operator has not
+// accepted.
 func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Identity) error {
 	var accepted any
 	if len(out.Losses) > 0 {
@@ -295,7 +301,7 @@ func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Ident
 	return err
 }
 
-// Sequences skip this many ids after the highest one in Kafka.
+// Sequences skip this many IDs past the highest one in Kafka.
 const (
 	// unpublishedIDs covers orders whose events never reached Kafka.
 	unpublishedIDs = 1000
@@ -303,7 +309,7 @@ const (
 	unknownIDs = 10_000_000
 )
 
-// ids moves the sequences beyond the numbers in Kafka.
+// ids advances the sequences past the values in Kafka.
 func (r *Recovery) ids(ctx context.Context, out *Report, id *dbidentity.Identity) error {
 	if id.From.IsZero() {
 		return nil
@@ -322,7 +328,7 @@ func (r *Recovery) ids(ctx context.Context, out *Report, id *dbidentity.Identity
 	return r.skipEventIDs(ctx, out, gap)
 }
 
-// orders writes the lost orders.
+// orders restores the lost orders.
 func (r *Recovery) orders(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
 	done, err := r.cfg.Orders.Rebuild(ctx, out.lost.orders)
 	out.Done.OrdersWritten, out.Done.IDsTaken = done.Written, done.Taken
@@ -332,11 +338,12 @@ func (r *Recovery) orders(ctx context.Context, out *Report, _ *dbidentity.Identi
 	return r.verifyOrders(ctx, out.lost, done.Taken)
 }
 
-// outcomeLag is how many records of a partition the order service may have been behind when the database was in its state.
+// outcomeLag is the order service's assumed maximum lag at the restore point, in records per
+// partition.
 const outcomeLag = 10_000
 
-// groups lets the consumer groups go on at the offsets in the database. The order service stores none: it reads the outcomes of sagas again, from
-// before the loss.
+// groups makes the consumer groups resume from the offsets in the database. The order service
+// stores no offsets there, so it rereads saga outcomes from before the loss.
 func (r *Recovery) groups(ctx context.Context, _ *Report, _ *dbidentity.Identity) error {
 	listed, err := r.admin.ListGroups(ctx)
 	if err != nil {
@@ -367,7 +374,8 @@ func (r *Recovery) groups(ctx context.Context, _ *Report, _ *dbidentity.Identity
 	return groupconsumer.Alone(ctx, func() error { return r.admin.CommitAllOffsets(ctx, outcome.Group, from) })
 }
 
-// count counts the lost orders that are still missing here, and those without a saga. Without destinations no order has one.
+// count counts the lost orders that are still missing or have no saga. No saga is expected if there
+// are no destinations.
 func (r *Recovery) count(ctx context.Context, out *Report) error {
 	err := r.cfg.Pool.QueryRow(ctx, `SELECT count(*) FILTER (WHERE NOT EXISTS (SELECT FROM orders.orders o WHERE o.created_event = i.id)),
 		count(*) FILTER (WHERE EXISTS (SELECT FROM ebb.destinations) AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = i.id)) FROM unnest($1::uuid[]) AS i (id)`, out.lost.created).

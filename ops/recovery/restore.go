@@ -23,7 +23,8 @@ type reader struct {
 
 func (d reader) group() string { return "ebb." + d.destination }
 
-// sagas stores the events of every destination that was ever registered, up to the ends of their topics, without claims.
+// sagas ingests events up to the end offsets for every destination ever registered, without
+// claiming steps.
 func (r *Recovery) sagas(ctx context.Context, _ *Report, _ *dbidentity.Identity) error {
 	versions, err := r.cfg.Store.Versions(ctx)
 	if err != nil {
@@ -57,7 +58,7 @@ func (r *Recovery) sagas(ctx context.Context, _ *Report, _ *dbidentity.Identity)
 	return nil
 }
 
-// ingest stores records for all readers of their topic in one transaction.
+// ingest stores records for all consumers of their topic in one transaction.
 func (r *Recovery) ingest(ctx context.Context, readers []reader, ids map[string][16]byte, records []*kgo.Record) error {
 	list := r.cfg.Envelope.Records(ctx, r.cfg.Codec, records)
 	polls := make([]sagastore.Poll, len(readers))
@@ -68,7 +69,7 @@ func (r *Recovery) ingest(ctx context.Context, readers []reader, ids map[string]
 	return err
 }
 
-// results applies what Kafka has to every aggregate that is open or in Kafka.
+// results applies the published results to every aggregate that is open or has lost events.
 func (r *Recovery) results(ctx context.Context, out *Report, id *dbidentity.Identity) error {
 	if id.From.IsZero() {
 		return nil
@@ -130,7 +131,8 @@ func (r *Report) addRestored(restored sagastore.Restored) {
 	}
 }
 
-// byAggregate groups the lost results by aggregate, and adds the undo of steps whose event does not have it.
+// byAggregate groups the lost results by aggregate, and fills in undo requests that step events
+// lack.
 func (r *Recovery) byAggregate(ctx context.Context, h *history) (map[sagastore.Key]*sagastore.Lost, error) {
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(h.steps)), maps.Keys(h.sagas))
 	owners, err := r.cfg.Store.AggregatesOf(ctx, ids)
@@ -162,7 +164,7 @@ func (r *Recovery) byAggregate(ctx context.Context, h *history) (map[sagastore.K
 	return known, nil
 }
 
-// proven returns the undo of a successful step.
+// proven returns p with its undo filled in if the step succeeded.
 func (r *Recovery) proven(ctx context.Context, p sagastore.LostStep) sagastore.LostStep {
 	if p.Kind != saga.StepSucceeded {
 		return p

@@ -15,8 +15,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// run performs space-separated actions. Operator actions apply to billing: to its undo once the
-// order is canceled.
+// run performs space-separated actions. Operator actions apply to billing's forward step, or to its
+// undo step once the order is canceled.
 func (b *testBundle) run(script string) {
 	for action := range strings.FieldsSeq(strings.ReplaceAll(script, "+", " ")) {
 		require.NoError(b.t, b.perform(action), action)
@@ -94,8 +94,8 @@ func (b *testBundle) finish() []string {
 	return append(b.query("SELECT state || pending_decision FROM ebb.sagas"), b.ledger...)
 }
 
-// For every pair of backup and crash points, the ledger must end as it would have without a restore.
-// There is no such point between actions joined by "+".
+// For every pair of backup and crash points, the ledger must end as it would have without a
+// restore. There is no such point between actions joined by "+".
 func TestRecovery_PreservesLedgerAcrossOperatorActions(t *testing.T) {
 	t.Parallel()
 	for _, script := range []string{

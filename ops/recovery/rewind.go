@@ -13,10 +13,12 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Rewind resets stored offsets to the ends of their topics if the embedded broker has fewer records than were read.
-// After a power cut it may lack the last ones, which the relay sends again, none of them at a lower offset than before;
-// see kafkaserver.BrokerConfig.Resent. It also counts from 0 again when it starts with a topic whose records have all
-// expired.
+// Rewind resets stored offsets to the end offsets if the embedded broker has fewer records than
+// were consumed.
+//
+// After a power failure the broker may have lost its last records. The relay resends them, never at
+// a lower offset than before; see kafkaserver.BrokerConfig.Resent. The broker also restarts a topic
+// at offset 0 if all of its records have expired by startup.
 func Rewind(ctx context.Context, dsn string, brokers []string, sync bool, log *slog.Logger) error {
 	client, err := kafkaclient.New(brokers, nil)
 	if err != nil {
@@ -61,8 +63,8 @@ func endsOf(ctx context.Context, admin *kadm.Client) (map[sagastore.TopicPartiti
 	return out, nil
 }
 
-// rewindGroups does the same for the groups' offsets in the broker. Beyond the stored ones they would say that the database was set back; see
-// package dbidentity.
+// rewindGroups resets the consumer groups' committed offsets in the same way. A committed offset
+// beyond the stored one would otherwise look like a database restore; see package dbidentity.
 func rewindGroups(ctx context.Context, admin *kadm.Client, ends map[sagastore.TopicPartition]sagastore.Stored) error {
 	groups, err := admin.ListGroups(ctx)
 	if err != nil {

@@ -16,12 +16,12 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// serialOutbox is another service's outbox whose event ids come from a sequence in this database.
+// serialOutbox is another service's outbox whose event IDs come from a sequence in this database.
 type serialOutbox struct {
 	table, sequence string // quoted
 	permitted       bool   // this role may read the table and set the sequence
-	limit           int64  // of the sequence
-	top             int64  // highest id in Kafka
+	limit           int64  // maximum sequence value
+	top             int64  // highest ID in Kafka
 	reused          []int64
 }
 
@@ -37,8 +37,8 @@ const serialOutboxesSQL = `SELECT c.oid::regclass::text, s.seqrelid::regclass::t
 	WHERE t.pubname = $1
 		AND ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid) @> '{aggregatetype,aggregateid,payload}' ORDER BY 1`
 
-// skipEventIDs advances the sequences of serial outboxes beyond the ids in Kafka. A restore rewinds
-// them, and consumers would drop a new event with a lost event's id as a duplicate. Ids that were
+// skipEventIDs advances the sequences of serial outboxes past the IDs in Kafka. A restore rewinds
+// them, and consumers would drop a new event with a lost event's ID as a duplicate. IDs that were
 // already reused are listed as losses.
 func (r *Recovery) skipEventIDs(ctx context.Context, out *Report, gap int64) error {
 	rows, _ := r.cfg.Pool.Query(ctx, serialOutboxesSQL, cdc.DefaultPublication)
@@ -62,7 +62,8 @@ func (r *Recovery) skipEventIDs(ctx context.Context, out *Report, gap int64) err
 				o.sequence, o.top+min(gap, o.limit-o.top), o.table))
 			continue
 		}
-		// In a gap, the lost ids can be above those in Kafka, so also skip ahead of the restored value.
+		// If Kafka has a gap, lost IDs can exceed those in Kafka, so also skip ahead of the
+		// restored value.
 		_, err := r.cfg.Pool.Exec(ctx, "SELECT setval($1::text::regclass, greatest(nextval($1::text::regclass), $2) + $3)", o.sequence, o.top, gap)
 		if err != nil {
 			return fmt.Errorf("advance sequence %s: %w", o.sequence, err)
@@ -98,7 +99,8 @@ func (r *Recovery) scanEventIDs(ctx context.Context, outboxes []*serialOutbox) e
 	return nil
 }
 
-// compareEventIDs updates o.top, and adds the rows that differ from the record with their id to o.reused.
+// compareEventIDs updates o.top and adds to o.reused each row that differs from the record with the
+// same ID.
 func (r *Recovery) compareEventIDs(ctx context.Context, o *serialOutbox, aggregate string, records []*kgo.Record) error {
 	var ids []int64
 	var keys, values [][]byte

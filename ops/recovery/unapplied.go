@@ -20,9 +20,10 @@ type lostEvent struct {
 	id        saga.ID
 	eventType string
 	key       string
-	// ofOrder reports whether key is known to be an order id. Other aggregate types may share it.
+	// ofOrder reports whether key is known to be an order ID. Other aggregate types may use the
+	// same key.
 	ofOrder bool
-	// saga and destinations are those that a step or saga event names.
+	// saga and destinations are set for step and saga events.
 	saga         saga.ID
 	destinations []string
 	// subject names what the event is about, as far as it could be decoded.
@@ -49,8 +50,8 @@ func (h *history) takeLosses() []Loss {
 	return out
 }
 
-// markOrderEvents sets ofOrder for step and saga events. They do not carry their aggregate type, and
-// an erased saga is not in the database, so the type comes from the saga's destinations.
+// markOrderEvents sets ofOrder for step and saga events. They do not carry their aggregate type,
+// and an erased saga is not in the database, so the type comes from the saga's destinations.
 func (h *history) markOrderEvents(versions []*sagastore.Version) {
 	onlyOrders := map[string]bool{}
 	for _, v := range versions {

@@ -1,10 +1,12 @@
-// Package republish restores the way from the outboxes to Kafka after a loss: of the replication slot, or of topics.
+// Package republish repairs the change stream from the outboxes to Kafka after the replication slot
+// or a topic is lost.
 //
-//	slot     dropped and created again if it cannot deliver all rows
-//	topics   created if they are gone
-//	rows     of all outboxes are sent to Kafka again, from a day before the last commit that is known to be there
-//	relay    continues from the slot
+//	slot     dropped and recreated if it cannot deliver all rows
+//	topics   created if missing
+//	rows     resent from all outboxes, starting a day before the last commit known to be in Kafka
+//	relay    resumes from the slot
 //
-// Sending rows again needs no comparison with Kafka: the records have the same ids as before, and readers that know an id do nothing. The
-// order within an aggregate is kept, because nothing streams from the slot meanwhile. A run that was killed is repeated from its beginning.
+// Resending needs no comparison with Kafka, because records keep their IDs and consumers ignore
+// duplicates. Per-aggregate order is preserved, because nothing streams from the slot during a run.
+// A killed run is repeated from the start.
 package republish

@@ -17,8 +17,9 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// resetOffsets forgets the offsets in topics that were lost, so that they are read from their beginning. Kafka forgets them first: an offset that
-// only Kafka knows is a sign that the database was set back.
+// resetOffsets deletes the consumer offsets of lost topics, so that they are read from the start.
+// It deletes them from Kafka first, because an offset that exists only in Kafka would look like a
+// database restore.
 func resetOffsets(ctx context.Context, cfg Config) error {
 	client, err := kafkaclient.New(cfg.Relay.Brokers, cfg.Relay.KafkaOptions)
 	if err != nil {

@@ -20,28 +20,30 @@ import (
 // Config configures a recovery of the stream. All fields but Since and ConnectorLSN are required.
 type Config struct {
 	Pool *pgxpool.Pool
-	// Relay has the addresses and names of the stream, also if Debezium's connector reads the slot.
+	// Relay holds the stream's addresses and names. It is required even if the Debezium connector
+	// reads the slot.
 	Relay relay.Config
-	// Topics of the pipeline.
+	// Topics lists the pipeline's topics.
 	Topics []topics.Spec
-	// Since is the time from which rows are published again, whatever Find finds. Zero: from the time that it finds.
+	// Since forces rows from this time on to be republished, regardless of what Find detects. If it
+	// is zero, Find determines the time.
 	Since time.Time
 	// ConnectorLSN is the WAL position up to which Debezium has published, or 0 if unknown.
 	ConnectorLSN uint64
 }
 
-// Loss is what the way from the outboxes to Kafka has lost.
+// Loss describes what was lost between the outboxes and Kafka.
 type Loss struct {
-	// Reasons say what was lost. None: nothing, so that nothing is published again.
+	// Reasons describes each loss. If it is empty, nothing is republished.
 	Reasons []string `json:"lost"`
-	// Since is the time from which rows are published again. Zero: all.
+	// Since is the time from which rows are republished. The zero time selects all rows.
 	Since time.Time `json:"since"`
-	// Events is how many were published again.
+	// Events is the number of events republished.
 	Events int  `json:"events"`
 	slot   bool // the slot has to be dropped
 }
 
-// margin covers transactions that were open for long: their rows are older than their commit.
+// margin allows for long-running transactions, whose rows are older than their commit.
 const margin = 24 * time.Hour
 
 // Find returns what was lost. It changes nothing.
@@ -90,9 +92,10 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 			return l, err
 		}
 	case refused.Refusal == relay.SystemChanged, refused.Refusal == relay.WALBehind:
-		// The slot came with the database: what Kafka has not got is still in it.
+		// The slot moved with the database, so it still holds the unpublished rows.
 	case refused.Refusal == relay.SlotAhead && cfg.ConnectorLSN != 0:
-		// The connector does not update the relay's position. Its own was compared above.
+		// The connector does not update the relay's position. The connector's position was checked
+		// above.
 	case unusable == "":
 		l.Reasons = append(l.Reasons, string(refused.Refusal))
 	}
@@ -119,7 +122,7 @@ func aheadOfConnector(ctx context.Context, cfg Config) (ahead bool, err error) {
 	return ahead, nil
 }
 
-// store stores the loss, so that Find returns it again if the recovery is killed.
+// store persists the loss, so that Find still reports it if the recovery is killed.
 func (l *Loss) store(ctx context.Context, cfg Config) error {
 	until := l.Since
 	if !until.IsZero() {
@@ -134,7 +137,8 @@ func createTopics(ctx context.Context, cfg Config) error {
 	return err
 }
 
-// Run publishes again what was lost, and lets the relay continue from the slot. Nothing may read the slot until it returns.
+// Run republishes the lost events and allows the relay to resume from the slot. Nothing may read
+// the slot until Run returns.
 func Run(ctx context.Context, cfg Config, loss *Loss) error {
 	if len(loss.Reasons) > 0 {
 		if err := restore(ctx, cfg, loss); err != nil {
@@ -181,10 +185,11 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 	if loss.Events, err = relay.Republish(ctx, cfg.Relay, loss.Since); err != nil {
 		return err
 	}
-	return resetOffsets(ctx, cfg) // last, since they show that a topic was lost
+	return resetOffsets(ctx, cfg) // last, because the offsets are the evidence of a lost topic
 }
 
-// setUp creates the slot if there is none. From then on every row is in the slot or visible to relay.Republish.
+// setUp creates the slot if there is none. From then on every row is in the slot or visible to
+// relay.Republish.
 func setUp(ctx context.Context, cfg Config) error {
 	conn, err := pgsession.Connect(ctx, cfg.Relay.DSN, "ebb-recover")
 	if err != nil {

@@ -20,8 +20,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// EnsureTopics creates missing topics, as topics.Ensure does. If an outbox has events of a missing one, it creates none and returns an error
-// instead: the topic is lost, and creating it would hide that.
+// EnsureTopics creates missing topics, like topics.Ensure. If an outbox has events for a missing
+// topic, it creates nothing and returns an error, because recreating the topic would hide its loss.
 func EnsureTopics(ctx context.Context, dsn string, brokers []string, specs []topics.Spec, opts ...kgo.Opt) ([]topics.Result, error) {
 	db, err := pgsession.Connect(ctx, dsn, "ebb-topics")
 	if err != nil {
@@ -48,7 +48,7 @@ type database interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// lostTopics returns the topics that are gone, and describes those that have other or fewer records than were read.
+// lostTopics returns the names of deleted topics, and descriptions of recreated or truncated ones.
 func lostTopics(ctx context.Context, cfg Config) (gone, changed []string, err error) {
 	client, err := kafkaclient.New(cfg.Relay.Brokers, cfg.Relay.KafkaOptions)
 	if err != nil {
@@ -64,7 +64,7 @@ func lostTopics(ctx context.Context, cfg Config) (gone, changed []string, err er
 	return gone, changed, err
 }
 
-// kept returns how long the topics keep records at most: older ones would be gone anyway.
+// kept returns the longest topic retention. Older records would have expired anyway.
 func kept(specs []topics.Spec) (longest time.Duration) {
 	for _, t := range specs {
 		ms, _ := strconv.ParseInt(t.Configs["retention.ms"], 10, 64)
@@ -73,7 +73,8 @@ func kept(specs []topics.Spec) (longest time.Duration) {
 	return longest
 }
 
-// goneTopics returns the topics that do not exist although an outbox has events for them, and the details of all.
+// goneTopics returns the missing topics for which an outbox has events, and the details of all
+// topics in specs.
 func goneTopics(ctx context.Context, db database, admin *kadm.Client, specs []topics.Spec) (gone []string, listed kadm.TopicDetails, err error) {
 	var names, missing []string
 	for _, t := range specs {
@@ -102,7 +103,7 @@ func goneTopics(ctx context.Context, db database, admin *kadm.Client, specs []to
 	return gone, listed, nil
 }
 
-// changedTopics describes the topics of which readers have read other records, or more than there are.
+// changedTopics describes the topics that were recreated or truncated since consumers read them.
 func changedTopics(ctx context.Context, db database, admin *kadm.Client, listed kadm.TopicDetails) ([]string, error) {
 	ends, err := topics.Offsets(ctx, admin.ListEndOffsets, listed.Names()...)
 	if err != nil {

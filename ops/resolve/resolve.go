@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Errors of Apply. Nothing is changed in either case.
+// Errors returned by Apply. Nothing is changed in either case.
 var (
 	ErrInvalid = errors.New("invalid request")
 	// ErrUnconfirmed means that the step could not be undone automatically afterward, and
@@ -60,8 +60,8 @@ func (r Request) Validate() error {
 	return fmt.Errorf("%w: %s", ErrInvalid, problem)
 }
 
-// Apply applies the decision to the saga. Retries and cancels belong to package bulk. Errors:
-// ErrInvalid, ErrUnconfirmed, and those of the saga store.
+// Apply applies the decision to the saga. Retries and cancels are handled by package bulk. Apply
+// may return ErrInvalid, ErrUnconfirmed or a saga store error.
 func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, by sagastore.Action) error {
 	if err := r.Validate(); err != nil {
 		return err

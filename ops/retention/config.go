@@ -14,19 +14,20 @@ import (
 
 // Config configures a Cleaner. Pool, Slot and Outboxes are required.
 type Config struct {
-	// Pool of connections to the database, as the owner of the tables.
+	// Pool connects to the database as the owner of the tables.
 	Pool *pgxpool.Pool
-	// Slot is the replication slot that must have confirmed the rows of an outbox.
+	// Slot is the replication slot that must confirm outbox rows before they are dropped.
 	Slot string
-	// Outboxes, each as schema.table, partitioned by UUIDv7.
+	// Outboxes lists the outbox tables as schema.table. They are partitioned by UUIDv7.
 	Outboxes []string
-	// Keep is how long everything is kept at least, at least sagastore.LeastRetention. Zero: DefaultKeep.
+	// Keep is the minimum time that data is retained. It must be at least sagastore.LeastRetention
+	// and defaults to DefaultKeep.
 	Keep time.Duration
-	// Logger. Nil: nothing is logged.
+	// Logger is optional. If it is nil, nothing is logged.
 	Logger *slog.Logger
 }
 
-// DefaultKeep is the default retention.
+// DefaultKeep is the default retention period.
 const DefaultKeep = 90 * 24 * time.Hour
 
 func (c Config) withDefaults() Config {

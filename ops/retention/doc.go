@@ -1,35 +1,40 @@
-// Package retention deletes what is older than one retention: finished sagas with all that belongs to them, dead letters, bulk operations, and
-// the rows of outboxes.
+// Package retention deletes data older than the retention period: finished sagas and their related
+// rows, dead letters, bulk operations and outbox rows.
 //
-// # What was deleted is history
+// # Retention horizon
 //
-// Before anything else, Cleaner moves the time forward since which the saga store knows every event. An event that the store does not know and
-// that is older causes no call: see package saga/sagastore. So a topic can be read again at any time, and retention can be killed at any time.
+// Before deleting any saga, Cleaner advances the horizon, which is the time from which the saga
+// store holds every event. An unknown event older than the horizon causes no call; see package
+// saga/sagastore. It is therefore safe to reread a topic or to kill the cleaner at any time.
 //
-// An order is deleted as a whole, when all of its sagas have ended and nothing has happened to it since that time.
+// An order's sagas are deleted together, once all have finished and the order has had no activity
+// since the horizon.
 //
-// # When a partition is dropped
+// # Dropping partitions
 //
-// A partition of an outbox is dropped when all of it is older than the retention, by its upper bound and the database's clock, and
-// when the replication slot has confirmed every row of it. The second takes two steps, usually an hour apart:
+// An outbox partition is dropped once its upper bound is older than the retention period, by the
+// database's clock, and the replication slot has confirmed all of its rows. Establishing the latter
+// takes two steps, usually an hour apart:
 //
-//	open ──older than the retention──▶ closed at a WAL position ──slot has confirmed the position──▶ dropped
+//	open ──expired──▶ closed at a WAL position ──slot confirms the position──▶ dropped
 //
-// Closing is one short transaction: it creates a trigger that refuses rows, whose lock waits for every transaction that wrote to the
-// partition, and then records the end of the WAL. So every row of the partition was committed before that position, even if its
-// transaction was open for days or its writer made its own ids.
+// Closing is one short transaction. It creates a trigger that rejects new rows, taking a lock that
+// waits for every transaction that wrote to the partition, and then records the end of the WAL.
+// Every row in the partition was thus committed before that position, even if its transaction was
+// open for days or its writer generated its own IDs.
 //
-// A slot that was lost, dropped or recreated is past rows that it never delivered. Cleaner stores what it saw of the slot
-// (ebb.slot_watch); after such a gap it drops no outbox partition until `ebb recover` has published the rows
-// again ([CloseGap]). Without a slot nothing is dropped.
+// A lost, dropped or recreated slot has skipped rows that it never delivered. Cleaner tracks the
+// slot's state in ebb.slot_watch. After such a gap, it drops no outbox partition until `ebb
+// recover` has republished the rows ([CloseGap]). It also drops none while the slot does not exist.
 //
-// Calls are not published: a day of them is dropped when no saga of that day is left.
+// Calls are not published, so a daily partition of calls is dropped as soon as no saga from that
+// day remains.
 //
-// # What it never does
+// # Restrictions
 //
-// It never drops a default partition, never deletes rows of an outbox and never waits for a lock for longer than 50 ms, because writers
-// would wait behind it. A partition that is in use is left for the next run. Detaching CONCURRENTLY is not possible, since PostgreSQL
-// refuses it for a table with a default partition.
+// Cleaner never drops a default partition or deletes individual outbox rows. It waits at most 50 ms
+// for a lock, because writers would queue behind it, and leaves a busy partition for the next run.
+// It cannot detach CONCURRENTLY, which PostgreSQL rejects for a table with a default partition.
 //
-// The database role must own the tables, like that of `ebb migrate`.
+// The database role must own the tables, as the role used for `ebb migrate` does.
 package retention

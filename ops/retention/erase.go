@@ -15,20 +15,20 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Erased is what becomes of one order of a customer whose data is erased.
+// Erased is the outcome of a customer erasure for one order.
 type Erased struct {
 	Order int64 `json:"order"`
-	// Kept says why the order has to stay as it is for now; empty if its customer's data is erased.
+	// Kept explains why the order cannot be erased yet. It is empty otherwise.
 	Kept string `json:"kept,omitempty"`
-	// Last is when the last event about the order was published.
+	// Last is when the order's last event was published.
 	Last time.Time `json:"last"`
 }
 
-// ErrNamesCustomer is returned for a reason that names the customer: it would be kept.
+// ErrNamesCustomer is returned if the reason mentions the customer, because the reason is retained.
 var ErrNamesCustomer = errors.New("the reason names the customer, and it is kept: leave the name out")
 
-// An order can be erased once it has ended, and Ebb has read all of its events and finished their calls. An event of the last hour that is not
-// known yet is on its way.
+// An order can be erased once it is in a terminal state and Ebb has read all of its events and
+// finished their calls. An unread event from the past hour is considered in flight.
 var ordersSQL = fmt.Sprintf(`SELECT o.id, CASE
 	WHEN o.attention IS NOT NULL THEN 'it waits for a person: ' || o.attention
 	WHEN o.status NOT IN ('DELIVERED', 'CANCELLED', 'REJECTED') THEN 'it is ' || o.status || ': it has to be delivered or cancelled first'
@@ -43,7 +43,7 @@ FROM orders.orders o CROSS JOIN LATERAL (
 ) AS s
 WHERE o.id = ANY ($1) ORDER BY o.id`, sagastore.MinIDSQL("statement_timestamp() - interval '1 hour'"))
 
-// PlanErasure returns the orders of a customer, and which of them have to stay for now.
+// PlanErasure returns a customer's orders, marking those that cannot be erased yet.
 func PlanErasure(ctx context.Context, pool *pgxpool.Pool, customer string) ([]Erased, error) {
 	rows, err := pool.Query(ctx, "SELECT id FROM orders.orders WHERE customer_id = $1", customer)
 	if err != nil {
@@ -71,9 +71,11 @@ func ordersNow(ctx context.Context, db interface {
 	return list, nil
 }
 
-// Erase removes a customer's data from all tables. Ids, amounts and states of the orders stay. It is repeatable: after a kill, the next call
-// continues. Orders that have to stay are returned with the reason, and keep the customer.
-// It affects only the orders in list, the result of PlanErasure, and updates list in place.
+// Erase removes a customer's data from all tables, keeping the orders' IDs, amounts and states. It
+// is idempotent, so the next call resumes after a crash.
+//
+// Erase affects only the orders in list, the result of PlanErasure, and updates list in place.
+// Orders that cannot be erased yet keep their customer and are returned with the reason.
 func Erase(ctx context.Context, pool *pgxpool.Pool, customer string, list []Erased, by sagastore.Action) ([]Erased, error) {
 	switch {
 	case by.Who == "" || by.Reason == "":
@@ -98,7 +100,8 @@ func Erase(ctx context.Context, pool *pgxpool.Pool, customer string, list []Eras
 	return list, nil
 }
 
-// eraseFromRecords removes what is found by the customer's id, not by an order. It comes first: an erased order no longer names its customer.
+// eraseFromRecords removes data that is found by customer ID rather than by order. It must run
+// first, because an erased order no longer refers to its customer.
 func eraseFromRecords(ctx context.Context, pool *pgxpool.Pool, customer string, list []Erased) error {
 	if err := pool.SendBatch(ctx, recordErasure(customer, list)).Close(); err != nil {
 		return fmt.Errorf("erase the customer from what was recorded: %w", err)
@@ -133,14 +136,14 @@ func recordErasure(customer string, list []Erased) *pgx.Batch {
 		}
 	}
 	b := &pgx.Batch{}
-	// A repeated request is still recognized, and changes nothing.
+	// Keep the key, so that a repeated request is still deduplicated.
 	b.Queue("UPDATE orders.request_keys SET response_body = '{}' WHERE order_id = ANY ($1)", ids)
 	sagastore.QueueEraseMentions(b, customer)
 	return b
 }
 
-// eraseOrder erases one order in a transaction, unless it has to stay by now. A row that is deleted from an outbox has been streamed, or still
-// will be: the change stream reads the WAL.
+// eraseOrder erases one order in a transaction, unless it is no longer eligible. Deleting outbox
+// rows loses no events, because the change stream reads them from the WAL.
 func eraseOrder(ctx context.Context, pool *pgxpool.Pool, o *Erased, by sagastore.Action) error {
 	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		id := strconv.FormatInt(o.Order, 10)
@@ -166,7 +169,7 @@ func eraseOrder(ctx context.Context, pool *pgxpool.Pool, o *Erased, by sagastore
 	})
 }
 
-// erasure returns the statements that erase an order, given the id and time of its first event.
+// erasure returns the statements that erase an order, given the ID and time of its first event.
 func erasure(o Erased, first string, created time.Time) *pgx.Batch {
 	id, last := strconv.FormatInt(o.Order, 10), o.Last.Add(time.Hour)
 	b := &pgx.Batch{}

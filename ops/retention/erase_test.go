@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Killed after each order, an erasure continues when it is run again. test/field has the test of all tables.
+// An erasure that is killed between orders resumes on the next run. test/field checks all tables.
 func TestAnErasureIsKilled(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -38,7 +38,7 @@ func TestAnErasureIsKilled(t *testing.T) {
 	require.Equal(t, []string{"4"}, b.texts("SELECT count(*)::text FROM ebb.operator_actions WHERE action = 'erase' AND reason = 'request 114'"))
 	require.Zero(t, b.read(store, events...), "reading them again brings nothing back")
 	note, other := oldEvent("1", 2, 1), oldEvent("77", 2, 1)
-	note.Type, other.Type = "OrderNoted", "OrderNoted" // for no destination
+	note.Type, other.Type = "OrderNoted", "OrderNoted" // no destination subscribes to it
 	missing, err := store.Missing(t.Context(), []*sagastore.Event{note, other})
 	require.NoError(t, err)
 	require.Equal(t, []*sagastore.Event{other}, missing, "a replay that reads the topic leaves it out too")

@@ -17,7 +17,7 @@ import (
 // Cleaner drops old partitions. Create it with New.
 type Cleaner struct{ cfg Config }
 
-// New checks the configuration.
+// New validates cfg and returns a Cleaner.
 func New(cfg Config) (*Cleaner, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -26,27 +26,27 @@ func New(cfg Config) (*Cleaner, error) {
 	return &Cleaner{cfg}, nil
 }
 
-// Action is what the cleaner did with a table.
+// Action is what the cleaner did to a table.
 type Action string
 
-// The actions.
+// Action values.
 const (
 	Dropped Action = "dropped"
-	Closed  Action = "closed"  // it accepts no more rows; dropped when the slot has confirmed them
-	Held    Action = "held"    // it is old enough, but cannot be dropped yet
-	Deleted Action = "deleted" // old rows of a table that stays
+	Closed  Action = "closed"  // rejects new rows; dropped once the slot confirms it
+	Held    Action = "held"    // expired, but cannot be dropped yet
+	Deleted Action = "deleted" // expired rows were deleted; the table remains
 )
 
-// Outcome is the result for a partition that is older than the retention, or for a table of which rows were deleted.
+// Outcome is the result for an expired partition, or for a table from which rows were deleted.
 type Outcome struct {
 	Table  string `json:"table"` // schema.table
 	Action Action `json:"action"`
-	Rows   int64  `json:"rows,omitempty"` // how many were deleted
+	Rows   int64  `json:"rows,omitempty"` // number deleted
 	Why    string `json:"why,omitempty"`  // reason for Held
 }
 
-// Run processes all tables once. It returns nothing for tables without anything old. Several processes may call it at once. After a kill, the
-// next call continues.
+// Run processes all tables once. Tables without expired data yield no outcome. Multiple processes
+// may call Run concurrently, and the next call resumes after a crash.
 func (c *Cleaner) Run(ctx context.Context) (out []Outcome, err error) {
 	var problems []error
 	add := func(o Outcome, err error) {
@@ -65,7 +65,7 @@ func (c *Cleaner) Run(ctx context.Context) (out []Outcome, err error) {
 	return out, errors.Join(problems...)
 }
 
-// outboxes closes and drops the old days of the outboxes.
+// outboxes closes and drops expired outbox partitions.
 func (c *Cleaner) outboxes(ctx context.Context, add func(Outcome, error)) {
 	s, err := c.readSlot(ctx)
 	if err != nil {
@@ -77,7 +77,7 @@ func (c *Cleaner) outboxes(ctx context.Context, add func(Outcome, error)) {
 	}
 }
 
-// sagas deletes old sagas and all that belongs to them, and other old rows.
+// sagas deletes expired sagas, their related rows and other expired rows.
 func (c *Cleaner) sagas(ctx context.Context, add func(Outcome, error)) {
 	purger := sagastore.Purger{Pool: c.cfg.Pool}
 	since, err := purger.AdvanceHorizon(ctx, c.cfg.Keep)
@@ -91,7 +91,7 @@ func (c *Cleaner) sagas(ctx context.Context, add func(Outcome, error)) {
 	purger.DeleteExpired(ctx, since, func(table string, n int64, err error) { add(Outcome{Table: table, Action: Deleted, Rows: n}, err) })
 }
 
-// days calls settle for each old partition of the table.
+// days calls settle for each expired partition of the table.
 func (c *Cleaner) days(ctx context.Context, table string, add func(Outcome, error), settle func(partition) (Action, string, error)) {
 	old, err := c.old(ctx, table)
 	if err != nil {
@@ -103,13 +103,14 @@ func (c *Cleaner) days(ctx context.Context, table string, add func(Outcome, erro
 	}
 }
 
-// partition is a partition that is older than the retention.
+// partition is a table partition older than the retention period.
 type partition struct {
 	name      string // schema.table
-	low, high string // its bounds, UUIDs
+	low, high string // UUID bounds
 }
 
-// old returns the partitions of the table whose upper bound is older than the retention, the oldest first. The default partition has no bound.
+// old returns the table's partitions whose upper bound has expired, oldest first. It excludes the
+// default partition, which has no bounds.
 func (c *Cleaner) old(ctx context.Context, table string) ([]partition, error) {
 	rows, err := c.cfg.Pool.Query(ctx, `
 		WITH part AS (
@@ -154,8 +155,9 @@ func (c *Cleaner) outbox(ctx context.Context, s slot, p partition) (Action, stri
 	return c.drop(ctx, p)
 }
 
-// passed reports whether the partition is closed, and whether the slot has confirmed the position at which it was
-// closed. A position that the server has not reached is from another server: such a partition counts as not closed.
+// passed reports whether the partition is closed, and whether the slot has confirmed the position
+// at which it was closed. A position that the server has not reached must come from another server,
+// so the partition then counts as open.
 func (c *Cleaner) passed(ctx context.Context, p partition) (closed, passed bool, err error) {
 	err = c.cfg.Pool.QueryRow(ctx, `
 		SELECT c.lsn <= pg_current_wal_insert_lsn(), coalesce(s.confirmed_flush_lsn >= c.lsn AND coalesce(s.wal_status, '') <> 'lost', false)
@@ -167,8 +169,8 @@ func (c *Cleaner) passed(ctx context.Context, p partition) (closed, passed bool,
 	return closed, passed, err
 }
 
-// close makes the partition refuse new rows. CREATE TRIGGER waits for the transactions that have written to it, so that
-// all its rows are before the WAL position that close then records.
+// close makes the partition reject new rows. CREATE TRIGGER waits for the transactions that have
+// written to the partition, so all of its rows precede the recorded WAL position.
 func (c *Cleaner) close(ctx context.Context, p partition) (Action, string, error) {
 	err := c.locked(ctx, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, "CREATE OR REPLACE TRIGGER closed BEFORE INSERT ON "+quote(p.name)+" FOR EACH ROW EXECUTE FUNCTION ebb.refuse_closed()")
@@ -183,7 +185,8 @@ func (c *Cleaner) close(ctx context.Context, p partition) (Action, string, error
 	return busy(Closed, err)
 }
 
-// calls drops a day of the calls once all of its sagas are deleted. Until then it deletes the calls of those that are.
+// calls drops a daily partition of ebb.calls once all of its sagas are deleted. Until then, it
+// deletes only orphaned calls.
 func (c *Cleaner) calls(ctx context.Context, p partition) (Action, string, error) {
 	var kept bool
 	err := c.cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.sagas WHERE id >= $1::uuid AND id < $2::uuid)", p.low, p.high).Scan(&kept)
@@ -197,8 +200,8 @@ func (c *Cleaner) calls(ctx context.Context, p partition) (Action, string, error
 	return c.drop(ctx, p)
 }
 
-// drop drops the partition. It first locks the partition, which has no writers, so that it does not wait for another
-// lock while it holds the parent's, for which writers wait.
+// drop drops the partition. It locks the partition first, which has no writers, to avoid waiting
+// for that lock while its lock on the parent table blocks writers.
 func (c *Cleaner) drop(ctx context.Context, p partition) (Action, string, error) {
 	err := c.locked(ctx, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, "LOCK TABLE "+quote(p.name)+" IN ACCESS EXCLUSIVE MODE"); err != nil {
@@ -213,17 +216,18 @@ func (c *Cleaner) drop(ctx context.Context, p partition) (Action, string, error)
 	return busy(Dropped, err)
 }
 
-// tries and pause spread the attempts to get a lock.
+// tries is the number of attempts to acquire a lock, and pause is the delay between them.
 const (
 	tries = 5
 	pause = 200 * time.Millisecond
 )
 
-// locked runs a transaction with a lock timeout, and retries it a few times if another session has the locks.
+// locked runs a transaction with a lock timeout, retrying a few times if another session holds the
+// locks.
 func (c *Cleaner) locked(ctx context.Context, f func(tx pgx.Tx) error) error {
 	for try := 1; ; try++ {
 		err := pgx.BeginFunc(ctx, c.cfg.Pool, func(tx pgx.Tx) error {
-			if _, err := tx.Exec(ctx, "SET LOCAL lock_timeout = '50ms'"); err != nil { // a writer may have to wait for so long
+			if _, err := tx.Exec(ctx, "SET LOCAL lock_timeout = '50ms'"); err != nil { // bounds how long writers wait
 				return err
 			}
 			return f(tx)
@@ -237,13 +241,13 @@ func (c *Cleaner) locked(ctx context.Context, f func(tx pgx.Tx) error) error {
 	}
 }
 
-// inUse reports whether another session had a lock for too long.
+// inUse reports whether err is a lock timeout or a deadlock.
 func inUse(err error) bool {
 	var refused *pgconn.PgError
 	return errors.As(err, &refused) && (refused.Code == "55P03" || refused.Code == "40P01") // lock_not_available, deadlock_detected
 }
 
-// busy returns Held for a lock timeout: the partition is left for the next run.
+// busy maps a lock timeout to Held, which leaves the partition for the next run.
 func busy(done Action, err error) (Action, string, error) {
 	switch {
 	case inUse(err):

@@ -53,7 +53,7 @@ func (b *bundle) makeSlot() {
 	b.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", b.cfg.Slot)
 }
 
-// confirm moves the slot to the end of the WAL, as its reader does.
+// confirm advances the slot to the end of the WAL, as its consumer would.
 func (b *bundle) confirm() {
 	b.t.Helper()
 	b.exec("SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", b.cfg.Slot)
@@ -65,7 +65,7 @@ func (b *bundle) exec(sql string, args ...any) {
 	require.NoError(b.t, err, sql)
 }
 
-// day creates the partition of the day that was the given number of days ago, and returns its name.
+// day creates the partition for the given number of days ago and returns its name.
 func (b *bundle) day(table string, ago int) string {
 	b.t.Helper()
 	start := today().AddDate(0, 0, -ago)
@@ -76,14 +76,15 @@ func (b *bundle) day(table string, ago int) string {
 
 func today() time.Time { return time.Now().UTC().Truncate(24 * time.Hour) }
 
-// bound returns the lowest UUIDv7 of a time, without version and variant, like the bounds of partitions.
+// bound returns the lowest UUIDv7 with the given timestamp. Like partition bounds, it has no
+// version or variant bits.
 func bound(at time.Time) uuid.UUID {
 	var id uuid.UUID
 	binary.BigEndian.PutUint64(id[:8], uint64(at.UnixMilli())<<16)
 	return id
 }
 
-// idOf returns an id of the day that was the given number of days ago.
+// idOf returns an ID dated the given number of days ago.
 func idOf(ago int) uuid.UUID {
 	id := bound(today().AddDate(0, 0, -ago).Add(time.Hour))
 	random := uuid.New()
@@ -92,7 +93,7 @@ func idOf(ago int) uuid.UUID {
 	return id
 }
 
-// write inserts an event of that day into the table.
+// write inserts an event dated the given number of days ago.
 func (b *bundle) write(tx pgx.Tx, table outbox.Table, ago int) error {
 	_, err := table.Write(b.t.Context(), tx, outbox.Event{
 		ID: idOf(ago), AggregateType: "order", AggregateID: "1", Type: "OrderCreated", Payload: []byte("x"), Version: 1, SchemaVersion: 1,
@@ -104,7 +105,7 @@ func (b *bundle) insert(table outbox.Table, ago int) error {
 	return pgx.BeginFunc(b.t.Context(), b.pool, func(tx pgx.Tx) error { return b.write(tx, table, ago) })
 }
 
-// run runs the cleaner once and returns what it did, by partition.
+// run runs the cleaner once and returns the outcomes by table.
 func (b *bundle) run() map[string]retention.Outcome {
 	b.t.Helper()
 	j, err := retention.New(b.cfg)
@@ -162,8 +163,8 @@ func actions(done map[string]retention.Outcome) map[string]retention.Action {
 	return out
 }
 
-// A transaction that has an id of an old day and ends late: its row is either before the position that the slot must
-// confirm, or refused.
+// A row committed late into an expired partition either precedes the position that the slot must
+// confirm or is rejected.
 func TestARowThatComesLateIsConfirmedOrRefused(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
@@ -190,7 +191,7 @@ func TestARowThatComesLateIsConfirmedOrRefused(t *testing.T) {
 	require.Equal(t, retention.Dropped, b.run()[old].Action)
 }
 
-// A writer of an outbox waits for a moment at most: the cleaner gives up and retries.
+// Outbox writers are blocked only briefly, because the cleaner times out and retries.
 func TestWritersDoNotWaitForRetention(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
@@ -226,7 +227,7 @@ func TestWithoutASlotNothingGoes(t *testing.T) {
 	require.Contains(t, held.Why, "does not exist")
 }
 
-// A recreated slot is past rows that it has never delivered.
+// A recreated slot has skipped rows that it never delivered.
 func TestAfterAGapNothingGoesUntilItIsClosed(t *testing.T) {
 	t.Parallel()
 	gaps := map[string]func(b *bundle){
@@ -263,7 +264,7 @@ func TestAfterAGapNothingGoesUntilItIsClosed(t *testing.T) {
 			require.Equal(t, retention.Held, held.Action)
 			require.Contains(t, held.Why, "ebb recover")
 			require.NoError(t, retention.CloseGap(t.Context(), b.pool, b.cfg.Slot))
-			b.run() // closes it if the gap came first
+			b.run() // closes the partition if the gap prevented it
 			b.confirm()
 			b.run()
 			require.False(t, b.exists(old))
@@ -271,7 +272,8 @@ func TestAfterAGapNothingGoesUntilItIsClosed(t *testing.T) {
 	}
 }
 
-// What was committed before a mark counts as streamed once the slot has passed the mark, and no longer after a gap.
+// Commits before a mark count as streamed once the slot passes the mark. The streamed time stops
+// advancing after a gap.
 func TestStreamedUntil(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -281,7 +283,7 @@ func TestStreamedUntil(t *testing.T) {
 		require.NoError(t, err)
 		return until
 	}
-	b.exec("CREATE TABLE something ()") // else the slot may be at the end of the WAL already
+	b.exec("CREATE TABLE something ()") // otherwise the slot may already be at the end of the WAL
 	for range 2 {
 		require.Zero(t, until(), "the slot has not moved")
 	}
@@ -295,7 +297,7 @@ func TestStreamedUntil(t *testing.T) {
 	require.Equal(t, passed, until())
 }
 
-// The first slot of empty outboxes is not a gap.
+// Creating the first slot while the outboxes are empty is not a gap.
 func TestTheFirstSlotIsNoGap(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -304,7 +306,8 @@ func TestTheFirstSlotIsNoGap(t *testing.T) {
 	require.Equal(t, retention.Closed, b.run()[old].Action)
 }
 
-// After a restore into a new server the old server's position is meaningless: the partition is closed again.
+// After a restore to a new server, the old WAL position is meaningless, so the partition is closed
+// again.
 func TestAPositionOfAnotherServerIsNotedAgain(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -325,7 +328,7 @@ func TestConfigIsChecked(t *testing.T) {
 	}
 }
 
-// The pipeline's role may read, but not drop anything.
+// The pipeline's database role may read the tables but not drop them.
 func TestARoleThatDoesNotOwnTheTablesIsToldSo(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

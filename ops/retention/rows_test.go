@@ -28,7 +28,7 @@ func (encoder) Encode(_ context.Context, event schemas.Event) ([]byte, error) {
 	return fmt.Appendf(nil, "%+v", event), nil
 }
 
-// openStore returns a saga store with the destination billing.
+// openStore returns a saga store with a billing destination.
 func (b *bundle) openStore() *sagastore.Store {
 	b.t.Helper()
 	store, err := sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: encoder{}})
@@ -38,7 +38,8 @@ func (b *bundle) openStore() *sagastore.Store {
 	return store
 }
 
-// event returns an event of an order that is the given number of days old. The first one creates the order.
+// oldEvent returns an order event dated the given number of days ago. Version 1 is the create
+// event.
 func oldEvent(order string, version, days int) *sagastore.Event {
 	kind := "OrderStatusUpdated"
 	if version == 1 {
@@ -51,7 +52,7 @@ func oldEvent(order string, version, days int) *sagastore.Event {
 	}
 }
 
-// read lets the consumer of billing read the events, and returns how many calls follow.
+// read ingests the events as billing's consumer and returns the number of resulting calls.
 func (b *bundle) read(store *sagastore.Store, events ...*sagastore.Event) int {
 	b.t.Helper()
 	var records []sagastore.Record
@@ -75,7 +76,7 @@ func (b *bundle) read(store *sagastore.Store, events ...*sagastore.Event) int {
 	return len(results)
 }
 
-// age lets the sagas of an order end so many days ago.
+// age backdates an order's sagas by the given number of days.
 func (b *bundle) age(order string, days int) {
 	b.t.Helper()
 	b.exec("UPDATE ebb.sagas SET updated_at = updated_at - $2 * interval '1 day' WHERE aggregate_id = $1", order, days)
@@ -90,7 +91,7 @@ func (b *bundle) texts(sql string) []string {
 	return out
 }
 
-// R6: what was deleted is history. Events of deleted orders cause no call when their topic is read again.
+// Events of deleted orders cause no calls when their topic is reread (R6).
 func TestDeletedOrdersAreNotCarriedOutAgain(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -125,7 +126,8 @@ const (
 	eraseEnv = "EBB_TEST_ERASE"
 )
 
-// Killed between the time that it moves forward and each of its transactions, retention continues with the next run, and nothing is charged again.
+// If the cleaner is killed after advancing the horizon or between transactions, the next run
+// resumes and no order is charged twice.
 func TestRetentionIsKilled(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -174,7 +176,7 @@ func crashChild(dsn string) int {
 	return 1
 }
 
-// A cancel that has not been read yet finds the saga that it undoes.
+// A saga is retained while its order has an unread cancel, so that it can still be compensated.
 func TestOrdersThatAreBeingCancelledStay(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -198,7 +200,8 @@ func TestOrdersThatAreBeingCancelledStay(t *testing.T) {
 	require.True(t, forgotten())
 }
 
-// F55: sagas of events with other ids than UUIDv7 belong to no day, and their calls are deleted with them.
+// Sagas whose event IDs are not UUIDv7 belong to no daily partition, so their calls are deleted
+// along with them.
 func TestForeignIDsAgeOutToo(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

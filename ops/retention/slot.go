@@ -14,11 +14,12 @@ import (
 // slot is the known state of the replication slot.
 type slot struct {
 	exists bool
-	gap    string // why rows may be missing in Kafka although the slot is past them
+	gap    string // why rows that the slot has passed may be missing from Kafka
 }
 
-// readSlot compares the slot and its server with their stored state, and stores the current one. A slot that was dropped, lost or moved
-// back, and another server, leave a gap until CloseGap.
+// readSlot compares the slot and its server with their stored state, and stores the current state.
+// If the slot was dropped, lost or rewound, or the server changed, it records a gap that lasts
+// until CloseGap.
 func (c *Cleaner) readSlot(ctx context.Context) (s slot, err error) {
 	err = pgx.BeginFunc(ctx, c.cfg.Pool, func(tx pgx.Tx) error {
 		var lost bool
@@ -51,7 +52,7 @@ func (c *Cleaner) readSlot(ctx context.Context) (s slot, err error) {
 		if err != nil {
 			return err
 		}
-		// Everything that was committed before a mark is in Kafka once the slot has passed it. Then the next mark is set.
+		// Once the slot passes the mark, all earlier commits are in Kafka, so set the next mark.
 		_, err = tx.Exec(ctx, `UPDATE ebb.slot_watch SET streamed_until = marked_at, mark = pg_current_wal_insert_lsn(), marked_at = clock_timestamp()
 			WHERE slot = $1 AND gap = '' AND confirmed >= mark`, c.cfg.Slot)
 		return err
@@ -62,13 +63,13 @@ func (c *Cleaner) readSlot(ctx context.Context) (s slot, err error) {
 	return s, nil
 }
 
-// absent records that an earlier slot no longer exists.
+// absent records that a previously seen slot no longer exists.
 func (s *slot) absent(ctx context.Context, tx pgx.Tx, name string) error {
 	err := tx.QueryRow(ctx, `
 		UPDATE ebb.slot_watch SET gap = CASE WHEN gap <> '' THEN gap ELSE 'the slot was gone' END
 		WHERE slot = $1 RETURNING gap`, name).Scan(&s.gap)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return nil // never seen: there is no gap
+		return nil // never seen, so there is no gap
 	}
 	return err
 }
@@ -79,8 +80,8 @@ type Database interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// SlotMade records that the slot was just created. If an outbox has rows already, the slot does not have them: that is
-// a gap.
+// SlotMade records that the slot was just created. If an outbox already has rows, it records a gap,
+// because the new slot will not deliver them.
 func SlotMade(ctx context.Context, db Database, name string, outboxes []string) error {
 	for _, table := range outboxes {
 		var rows bool
@@ -95,7 +96,8 @@ func SlotMade(ctx context.Context, db Database, name string, outboxes []string) 
 	return nil
 }
 
-// NoteGap records why events that were committed after a time, or a little before, may be missing in Kafka. Zero: all.
+// NoteGap records why events committed after, or shortly before, streamedUntil may be missing from
+// Kafka. The zero time covers all events.
 func NoteGap(ctx context.Context, db Database, slot, gap string, streamedUntil time.Time) error {
 	until := pgtype.Timestamptz{Time: streamedUntil, Valid: true}
 	if streamedUntil.IsZero() {
@@ -111,9 +113,11 @@ func NoteGap(ctx context.Context, db Database, slot, gap string, streamedUntil t
 	return nil
 }
 
-// Gap returns why rows may be missing in Kafka, "" if none are, and the time before which all commits are known to be there, zero if none is.
+// Gap returns the reason why rows may be missing from Kafka, or "" if there is no gap. It also
+// returns the time before which all commits are known to be in Kafka, or the zero time if there is
+// none.
 func Gap(ctx context.Context, db Database, slot string) (gap string, streamedUntil time.Time, err error) {
-	var until pgtype.Timestamptz // -infinity has the zero time
+	var until pgtype.Timestamptz // -infinity yields the zero time
 	err = db.QueryRow(ctx, "SELECT gap, streamed_until FROM ebb.slot_watch WHERE slot = $1", slot).Scan(&gap, &until)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return "", time.Time{}, fmt.Errorf("read the gap of slot %s: %w", slot, err)
@@ -121,7 +125,8 @@ func Gap(ctx context.Context, db Database, slot string) (gap string, streamedUnt
 	return gap, until.Time, nil
 }
 
-// CloseGap records that Kafka has every event again that was committed before now, and that is not in the slot.
+// CloseGap records that every event committed so far is again either in Kafka or pending in the
+// slot.
 func CloseGap(ctx context.Context, db Database, slot string) error {
 	_, err := db.Exec(ctx, `
 		UPDATE ebb.slot_watch SET gap = '', mark = pg_current_wal_insert_lsn(), marked_at = clock_timestamp(),

@@ -21,7 +21,7 @@ import (
 	"github.com/ebbline/ebb/internal/tracecontext"
 )
 
-// Collector receives spans.
+// Collector is a client for an OTLP trace collector.
 type Collector struct {
 	url      string
 	header   http.Header
@@ -29,7 +29,8 @@ type Collector struct {
 	client   http.Client
 }
 
-// NewCollector returns the collector that the standard variables of OpenTelemetry name, nil if they name none.
+// NewCollector returns the collector configured by the standard OpenTelemetry environment
+// variables, or nil if none is configured.
 func NewCollector(getenv func(name string) string) (*Collector, error) {
 	c := &Collector{url: tracecontext.Collector(getenv), header: http.Header{}, resource: &resourcepb.Resource{}, client: http.Client{Timeout: 10 * time.Second}}
 	if c.url == "" {
@@ -59,7 +60,7 @@ func NewCollector(getenv func(name string) string) (*Collector, error) {
 	return c, nil
 }
 
-// eachPair calls f with the parts of a variable such as a=1,b=two%20words.
+// eachPair calls f for each name-value pair in a variable such as a=1,b=two%20words.
 func eachPair(getenv func(name string) string, variable string, f func(name, value string)) error {
 	for pair := range strings.SplitSeq(getenv(variable), ",") {
 		name, value, ok := strings.Cut(pair, "=")
@@ -76,10 +77,11 @@ func eachPair(getenv func(name string) string, variable string, f func(name, val
 	return nil
 }
 
-// most bounds the spans of a request: collectors refuse one that is too large.
+// most is the maximum number of spans per request, because collectors reject oversized requests.
 const most = 5000
 
-// send returns once the collector has received the spans. Spans that it calls invalid are lost, since it would refuse them again.
+// send blocks until the collector has received the spans. Spans rejected as invalid are dropped,
+// because a retry would fail too.
 func (c *Collector) send(ctx context.Context, spans []*tracepb.Span, log *slog.Logger) error {
 	for part := range slices.Chunk(spans, most) {
 		body, err := proto.Marshal(&tracepb.TracesData{ResourceSpans: []*tracepb.ResourceSpans{{

@@ -41,7 +41,8 @@ func TestCollectorSettings(t *testing.T) {
 	}
 }
 
-// TestInvalidSpansDoNotBlockOthers: a collector always refuses them, but it may accept all others later.
+// Invalid spans are dropped because the collector will never accept them. Other failures may be
+// temporary and return an error.
 func TestInvalidSpansDoNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	status, requests := http.StatusBadRequest, 0

@@ -1,23 +1,25 @@
-// Package traces exports finished sagas as traces, by OTLP over HTTP.
+// Package traces exports finished sagas as traces using OTLP over HTTP.
 //
 // # Model
 //
-// The spans of a saga are made when it has ended, from what is stored about it:
+// A saga's spans are built from stored data after it finishes:
 //
 //	client's span, from the request's traceparent
-//	└ OrderCreated         from the event's commit until a consumer has read it
-//	  ├ SagaCompensated    from the event's commit until the end of the saga
+//	└ OrderCreated         from the event's commit until a consumer reads it
+//	  ├ SagaCompensated    from the event's commit until the saga finishes
 //	  ├ inventory do       from the first attempt to the last
 //	  │ ├ attempt 1
-//	  │ └ attempt 2        and, by its traceparent, the spans of the destination
+//	  │ └ attempt 2        plus the destination's spans, linked by traceparent
 //	  ├ billing do
 //	  └ inventory undo
 //
-// The sagas to export are read from the topic of saga events, in a consumer group whose offsets are the position.
+// The exporter reads finished sagas from the saga topic and tracks its progress with consumer group
+// offsets.
 //
-// # Failure behaviour
+// # Failure behavior
 //
-// Offsets are committed once the collector has accepted the spans. So nothing is lost while it is down or after a crash, and what is exported
-// twice has the same spans with the same ids: they follow from stored ids, and no span changes after the end of its saga. A saga that ends again,
-// since it was cancelled or replayed after it had been completed, is exported again, with the new spans.
+// Offsets are committed after the collector accepts the spans, so nothing is lost in a collector
+// outage or a crash. A repeated export produces identical spans, because span IDs are derived from
+// stored IDs and no span changes after its saga finishes. If a completed saga is canceled or
+// replayed and finishes again, it is exported again with the new spans.
 package traces

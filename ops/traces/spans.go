@@ -22,7 +22,8 @@ import (
 const sagasSQL = `SELECT s.id, s.event_type, s.aggregate_type, s.aggregate_id, e.traceparent, e.created_at, s.created_at
 FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE s.id = ANY ($1::uuid[])`
 
-// callsSQL selects attempts with the number of their request: one that is sent again with another content has another idempotency key.
+// callsSQL selects attempts with their request number, because a request resent with different
+// content has a different idempotency key.
 const callsSQL = `SELECT c.*, (SELECT count(*) FROM ebb.requests r WHERE r.saga_id = c.saga_id AND r.destination = c.destination
 	AND r.direction = c.direction AND r.created_at <= c.started) AS request
 FROM (SELECT saga_id, destination, direction, class, status, error, recorded_at - duration_us * interval '1 microsecond' AS started, recorded_at
@@ -45,7 +46,7 @@ type step struct {
 	done     bool
 }
 
-// read returns the spans of the sagas that are stored and whose traces the clients record.
+// read returns the spans of the sagas that are still stored and whose traces are sampled.
 func read(ctx context.Context, pool *pgxpool.Pool, ends []end) ([]*tracepb.Span, error) {
 	ids := make([]uuid.UUID, len(ends))
 	for i, e := range ends {
@@ -70,7 +71,7 @@ func read(ctx context.Context, pool *pgxpool.Pool, ends []end) ([]*tracepb.Span,
 	return out, nil
 }
 
-// begin makes the first span of each saga.
+// begin creates the first span of each saga.
 func begin(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID) (map[saga.ID]*trace, error) {
 	rows, err := pool.Query(ctx, sagasSQL, ids)
 	if err != nil {
@@ -96,7 +97,7 @@ func begin(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID) (map[saga.I
 	return traces, err
 }
 
-// end adds the span of the whole saga up to one of its ends. A saga that ends again has another.
+// end adds a span that covers the saga up to e. A saga gets one such span each time it finishes.
 func (t *trace) end(e end) {
 	s := t.add(t.context, fmt.Sprint(e.SagaID, " ", e.Revision), e.Type, t.begun, e.at)
 	steps := make([]string, len(e.Destinations))
@@ -109,7 +110,7 @@ func (t *trace) end(e end) {
 	}
 }
 
-// call is an attempt as it is stored.
+// call is a stored attempt.
 type call struct {
 	saga           saga.ID
 	destination    string
@@ -118,13 +119,13 @@ type call struct {
 	status         int
 	problem        string
 	started, ended time.Time
-	request        int // its number among the step's requests
+	request        int // request number within the step
 }
 
 // addCalls adds the spans of all calls.
 func addCalls(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID, traces map[saga.ID]*trace) error {
 	order := func(x, y uuid.UUID) int { return bytes.Compare(x[:], y[:]) }
-	rows, err := pool.Query(ctx, callsSQL, ids, slices.MinFunc(ids, order), slices.MaxFunc(ids, order)) // the bounds choose the partitions
+	rows, err := pool.Query(ctx, callsSQL, ids, slices.MinFunc(ids, order), slices.MaxFunc(ids, order)) // the bounds enable partition pruning
 	if err != nil {
 		return err
 	}
@@ -145,7 +146,8 @@ func addCalls(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID, traces m
 	return err
 }
 
-// call adds the span of an attempt, and before the first one under a key that of its step. Calls come in the order of their keys.
+// call adds an attempt's span, preceded by the step's span if this is the first attempt under key.
+// Calls must be grouped by key.
 func (t *trace) call(c call, key string) {
 	if key != t.step.key {
 		span := t.add(t.context, key, c.destination+" "+c.direction, c.started, c.ended)
@@ -163,18 +165,18 @@ func (t *trace) call(c call, key string) {
 	if !done && c.class != saga.ClassPending.String() {
 		s.Status = failed(c.problem)
 	}
-	if !t.step.done { // a success that is sent again leaves the span as it was exported
+	if !t.step.done { // resending after a success must not change the exported span
 		t.step.span.EndTimeUnixNano, t.step.span.Status = s.EndTimeUnixNano, s.Status
 	}
 	t.step.done = t.step.done || done
 }
 
-// add adds a span. Its id follows from unique, which no other span of the trace has.
+// add adds a span whose ID is derived from unique, which must be distinct within the trace.
 func (t *trace) add(parent tracecontext.Context, unique, name string, from, until time.Time) *tracepb.Span {
 	id := tracecontext.SpanID(unique)
 	s := &tracepb.Span{
 		TraceId: parent.Trace[:], SpanId: id[:], Name: name, Kind: tracepb.Span_SPAN_KIND_INTERNAL,
-		StartTimeUnixNano: nanos(from), EndTimeUnixNano: max(nanos(from), nanos(until)), // they may come from two clocks
+		StartTimeUnixNano: nanos(from), EndTimeUnixNano: max(nanos(from), nanos(until)), // guard against clock skew
 	}
 	if parent.Span != [8]byte{} {
 		s.ParentSpanId = parent.Span[:]

@@ -18,13 +18,13 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Group is the consumer group.
+// Group is the exporter's consumer group.
 const Group = "ebb-traces"
 
 const (
-	// every is the minimum time between two exports: the more sagas share one, the less each costs.
+	// every is the minimum interval between exports. Batching lowers the cost per saga.
 	every = 100 * time.Millisecond
-	// history is how far back the very first export begins.
+	// history is how far back the initial export starts.
 	history = time.Hour
 )
 
@@ -33,19 +33,20 @@ type Decoder interface {
 	DecodeMessage(ctx context.Context, value []byte) (schemas.Event, error)
 }
 
-// Config of Run. All fields are required, Options aside.
+// Config configures Run. All fields except Options are required.
 type Config struct {
 	Collector *Collector
-	// Pool is a pool of connections to the database with schema ebb. It is only read.
+	// Pool connects to the database that holds the ebb schema. It is used only for reads.
 	Pool    *pgxpool.Pool
 	Decoder Decoder
 	Brokers []string
-	// Options are added to the Kafka client's, for TLS and SASL.
+	// Options are additional Kafka client options, such as TLS and SASL.
 	Options []kgo.Opt
 	Logger  *slog.Logger
 }
 
-// Run exports traces until ctx ends, then returns nil. It returns an error if it cannot continue.
+// Run exports traces until ctx is canceled, then returns nil. It returns an error if it cannot
+// continue.
 func Run(ctx context.Context, cfg Config) error {
 	var next time.Time
 	started := time.Now()
@@ -57,8 +58,8 @@ func Run(ctx context.Context, cfg Config) error {
 		},
 		Ready:          func(ctx context.Context) error { sleep.For(ctx, time.Until(next)); return ctx.Err() },
 		Since:          func(context.Context) (time.Time, error) { return started.Add(-history), nil },
-		Offsets:        func(context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) { return nil, nil }, // those of the group
-		FailureTimeout: math.MaxInt64,                                                                                            // no other member has a better collector
+		Offsets:        func(context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) { return nil, nil }, // use the committed offsets
+		FailureTimeout: math.MaxInt64,                                                                                            // all members share the collector
 	})
 	if err != nil {
 		return fmt.Errorf("traces: %w", err)
@@ -66,19 +67,19 @@ func Run(ctx context.Context, cfg Config) error {
 	return group.Run(ctx)
 }
 
-// goesOn reports whether the record is not the end of a saga.
+// goesOn reports whether the record is anything other than a saga's terminal event.
 func goesOn(r *kgo.Record) bool {
 	kind := string(topicread.Header(r, schemas.HeaderEventType))
 	return r.Value == nil || kind != schemas.EventSagaCompleted && kind != schemas.EventSagaCompensated
 }
 
-// end is the end of a saga.
+// end is a saga's terminal event with its commit time.
 type end struct {
 	*schemas.SagaEvent
 	at time.Time
 }
 
-// export exports the sagas that have ended.
+// export exports the sagas whose terminal events are in records.
 func (c Config) export(ctx context.Context, records []*kgo.Record) error {
 	var ends []end
 	for _, r := range records {
@@ -106,7 +107,8 @@ func (c Config) export(ctx context.Context, records []*kgo.Record) error {
 	return c.Collector.send(ctx, spans, c.Logger)
 }
 
-// committedAt returns the time in the event's id, which is the same in a record that is published again.
+// committedAt returns the timestamp in the event ID, which does not change when a record is
+// republished.
 func committedAt(r *kgo.Record) time.Time {
 	id, err := uuid.ParseBytes(topicread.Header(r, schemas.HeaderID))
 	if err != nil {
@@ -115,7 +117,7 @@ func committedAt(r *kgo.Record) time.Time {
 	return timeIn(id, r.Timestamp)
 }
 
-// timeIn returns the time in a UUIDv7, or else the other one.
+// timeIn returns the timestamp of id if it is a UUIDv7, or else other.
 func timeIn(id uuid.UUID, other time.Time) time.Time {
 	if id.Version() != 7 {
 		return other

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 )
 
-// orderView is an order as JSON.
+// orderView is the JSON representation of an order.
 type orderView struct {
 	ID               int64              `json:"id"`
 	CustomerID       string             `json:"customerId"`
@@ -32,7 +32,7 @@ type orderView struct {
 type pageView struct {
 	Orders     []orderView `json:"orders"`
 	NextBefore *int64      `json:"nextBefore"` // null on the last page
-	Next       *string     `json:"next"`       // the same as a path with the query; null on the last page
+	Next       *string     `json:"next"`       // path and query of the next page; null on the last page
 }
 
 func viewOf(o order.Order) orderView {
@@ -47,17 +47,18 @@ func viewOf(o order.Order) orderView {
 	return v
 }
 
-// responseOf returns the response that is stored with the key. It depends only on the order.
+// responseOf returns the response to store with the idempotency key. Its body depends only on the
+// order.
 func responseOf(o order.Order, status int) order.Response {
 	text, err := marshal(viewOf(o))
 	if err != nil {
-		// No field of an order can fail to encode; a test checks all of them.
+		// Unreachable: every field of an order is encodable, as verified by a test.
 		panic("order API: " + err.Error())
 	}
 	return order.Response{Status: status, Body: append(text, '\n')}
 }
 
-// marshal is json.Marshal without the escapes meant for HTML.
+// marshal is like json.Marshal but does not escape HTML.
 func marshal(v any) ([]byte, error) {
 	var buffer bytes.Buffer
 	encoder := json.NewEncoder(&buffer)

@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 )
 
-// Store stores the orders. Its errors are those of package order.
+// Store persists orders. It returns the errors defined in package order.
 type Store interface {
 	Create(ctx context.Context, n order.New, r order.Request) (order.Result, error)
 	UpdateStatus(ctx context.Context, id int64, to order.Status, r order.Request) (order.Result, error)
@@ -23,10 +23,10 @@ type Store interface {
 	List(ctx context.Context, f order.Filter) (orders []order.Order, nextBefore int64, err error)
 }
 
-// Sagas provides the sagas of an order.
+// Sagas looks up an order's sagas.
 type Sagas interface {
-	// OrderSagas returns the order's sagas with their steps, as a value for
-	// encoding/json. The order's id is text, as in record keys.
+	// OrderSagas returns the order's sagas and their steps as a JSON-encodable value. orderID is
+	// the string form used in record keys.
 	OrderSagas(ctx context.Context, orderID string) (any, error)
 }
 
@@ -34,19 +34,19 @@ type Sagas interface {
 type Config struct {
 	// Store is required.
 	Store Store
-	// CurrencyScale returns the number of fraction digits of an ISO 4217 code,
-	// and false for an unknown code. Required.
+	// CurrencyScale returns the number of decimal places for an ISO 4217 code, or false if the code
+	// is unknown. It is required.
 	CurrencyScale func(code string) (int, bool)
-	// Sagas adds "sagas" to a single order. Nil: they are omitted.
+	// Sagas, if set, populates the "sagas" field when a single order is fetched.
 	Sagas Sagas
-	// User returns the name of who sends a request, empty if unknown, or an error that says why they may not. Nil: everybody may.
+	// User authorizes a request. It returns the caller's name, which is empty if unknown, or an
+	// error explaining why access is denied. If nil, all requests are allowed.
 	User func(*http.Request) (name string, err error)
-	// Logger logs failures that are not the client's fault. Nil: nothing is
-	// logged.
+	// Logger logs server-side errors. If nil, logging is disabled.
 	Logger *slog.Logger
 }
 
-// API is the HTTP handler of the orders API. Create it with New.
+// API is the HTTP handler for the orders API. Use New to create one.
 type API struct {
 	store Store
 	scale func(string) (int, bool)
@@ -57,8 +57,7 @@ type API struct {
 	guard *http.CrossOriginProtection
 }
 
-// New checks the configuration and returns an API that handles all paths below
-// /api/orders.
+// New validates cfg and returns an API that serves all paths under /api/orders.
 func New(cfg Config) (*API, error) {
 	var problems []error
 	if cfg.Store == nil {
@@ -87,8 +86,8 @@ func New(cfg Config) (*API, error) {
 	return a, nil
 }
 
-// ServeHTTP handles one request. It refuses cross-origin requests, since any
-// site can make a browser send a cancel without a body.
+// ServeHTTP implements http.Handler. It rejects cross-origin writes, because any site can make a
+// browser send a cancel request with no body.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := a.guard.Check(r); err != nil {
 		a.fail(w, r, crossOrigin.problem("a browser sent this for a page of another origin; changes are accepted from this origin's pages and from other programs"))
@@ -101,7 +100,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.mux.ServeHTTP(w, r)
 }
 
-// methods holds the handlers of one path. A handler writes its response or
+// methods maps HTTP methods to the handlers for a path. A handler either writes a response or
 // returns an error.
 type methods map[string]func(http.ResponseWriter, *http.Request) error
 
@@ -150,7 +149,7 @@ func (a *API) create(w http.ResponseWriter, r *http.Request) error {
 	return writeResult(w, result)
 }
 
-// newOrder reads the fields of an order and reports all problems at once.
+// newOrder parses an order from the body and reports all validation errors together.
 func (a *API) newOrder(b *body) (order.New, error) {
 	n := order.New{
 		CustomerID:   b.text("customerId"),
@@ -160,7 +159,7 @@ func (a *API) newOrder(b *body) (order.New, error) {
 	scale, known := a.scale(n.Currency)
 	if !known {
 		b.report("currency", "must be an ISO 4217 code of a currency with a minor unit, such as EUR")
-		scale = order.MaxScale // still report other faults of the amount
+		scale = order.MaxScale // still validate the rest of the amount
 	}
 	n.Amount = b.amount("totalAmount", scale)
 	b.refuseOthers("customerId", "totalAmount", "currency", "shippingType")
@@ -196,7 +195,7 @@ func (a *API) updateStatus(w http.ResponseWriter, r *http.Request) error {
 	return writeResult(w, result)
 }
 
-// defaultReason is the reason of a cancel that gives none.
+// defaultReason is used when a cancel request does not specify a reason.
 const defaultReason = "cancelled by request"
 
 func (a *API) cancel(w http.ResponseWriter, r *http.Request) error {
@@ -259,8 +258,7 @@ func (a *API) get(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, view)
 }
 
-// addSagas adds the order's sagas. Without the saga store the order is still
-// returned.
+// addSagas adds the order's sagas to view. A saga store failure does not fail the request.
 func (a *API) addSagas(r *http.Request, view *orderView) {
 	sagas, err := a.sagas.OrderSagas(r.Context(), view.Number)
 	if err == nil {

@@ -53,8 +53,8 @@ type answer struct {
 	text   string
 }
 
-// call sends one request; headers are pairs of name and value.
-// document is held to every call of these tests.
+// document is the OpenAPI spec against which every request and response in these tests is
+// validated.
 var document = openapi.At("../../console/openapi.yaml")
 
 func call(t *testing.T, api http.Handler, method, path, body string, headers ...string) answer {
@@ -91,7 +91,7 @@ func (a answer) decode(t *testing.T) map[string]any {
 	return v
 }
 
-// problem checks the envelope of an error and returns its fields' problems.
+// problem verifies the error envelope and returns the error details by field.
 func (a answer) problem(t *testing.T, status int) map[string]string {
 	t.Helper()
 	require.Equal(t, status, a.status, a.text)
@@ -121,7 +121,7 @@ func (b bundle) create() string {
 	return a.header.Get("Location")
 }
 
-// settle applies an outcome of the order's saga.
+// settle applies a saga outcome to the order.
 func (b bundle) settle(path string, kind order.Trigger) {
 	b.Helper()
 	v := b.call("GET", path, "").decode(b.T)
@@ -310,7 +310,8 @@ func TestSagasOfAnOrder(t *testing.T) {
 	}
 }
 
-// failing is a store whose calls all fail; the real one cannot be made to fail in all these ways.
+// failing is a store that always returns err. It simulates failures that cannot be triggered in the
+// real store.
 type failing struct {
 	httpapi.Store
 	err error
@@ -348,7 +349,7 @@ func TestFailuresThatAreNotTheClients(t *testing.T) {
 	}
 }
 
-// recording records the calls of the store.
+// recording is a store that records the last request.
 type recording struct {
 	httpapi.Store
 	request order.Request

@@ -15,23 +15,23 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 )
 
-// Limits of a request.
+// Request limits.
 const (
-	maxBody  = 64 << 10 // bytes of a body
-	maxNames = 20       // fields of a body, or parameters of a query
+	maxBody  = 64 << 10 // body size in bytes
+	maxNames = 20       // body fields or query parameters
 )
 
-// body holds the fields of a request's JSON object and their faults.
-// encoding/json alone would match names case-insensitively, use the last of a
-// repeated name, and stop at the first fault.
+// body holds the fields of a JSON request body and their validation errors. It is needed because
+// encoding/json matches names case-insensitively, keeps the last of any duplicate names, and stops
+// at the first error.
 type body struct {
 	raw    []byte
 	fields map[string]json.RawMessage
 	faults
 }
 
-// readBody reads one JSON object. If it is not required, an empty body is an
-// empty object.
+// readBody reads a single JSON object. If required is false, an empty body is treated as an empty
+// object.
 func readBody(w http.ResponseWriter, r *http.Request, required bool) (*body, error) {
 	raw, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	var over *http.MaxBytesError
@@ -104,7 +104,7 @@ func (b *body) parse() error {
 	return nil
 }
 
-// syntaxError returns the offset of the fault, but not the text around it.
+// syntaxError returns a problem that includes the error's offset but not the surrounding input.
 func syntaxError(err error) error {
 	var syntax *json.SyntaxError
 	if errors.As(err, &syntax) {
@@ -117,7 +117,8 @@ func malformed(detail string) error {
 	return malformedBody.problem("%s", detail)
 }
 
-// faults collects the faults of fields. It keeps one per field: the first is the closest to the cause.
+// faults collects validation errors. It keeps only the first for each field, which is closest to
+// the root cause.
 type faults struct{ list []order.Problem }
 
 func (f *faults) report(field, format string, args ...any) {
@@ -185,8 +186,8 @@ func typeOf(raw json.RawMessage) string {
 	}
 }
 
-// textOf decodes a string. It refuses half a surrogate pair, which
-// encoding/json would replace: the stored text would differ from the one sent.
+// textOf decodes a JSON string. It rejects unpaired surrogates, because encoding/json would replace
+// them and the stored text would differ from what was sent.
 func textOf(raw json.RawMessage) (string, bool) {
 	var text *string
 	if err := json.Unmarshal(raw, &text); err != nil || text == nil {

@@ -111,7 +111,7 @@ func TestBodiesThatAreNoOrder(t *testing.T) {
 	b.call("POST", "/api/orders", padded+" ").problem(t, 413)
 }
 
-// A refused body costs little, whatever is in it.
+// Rejecting a body is cheap regardless of its contents.
 func TestABodyOfManyNamesIsRefused(t *testing.T) {
 	t.Parallel()
 	api, err := httpapi.New(httpapi.Config{Store: &recording{}, CurrencyScale: orders.Scale})
@@ -152,7 +152,7 @@ func TestErrorsPointIntoTheBody(t *testing.T) {
 	require.Equal(t, map[string]any{"limit": nil}, pointers(call(t, api, "GET", "/api/orders?limit=x", "")), "not in the body")
 }
 
-// FuzzCreate posts random bodies: the API must respond with 201 or a 4xx problem and never panic.
+// FuzzCreate checks that the API responds to any body with 201 or a 4xx problem and never panics.
 func FuzzCreate(f *testing.F) {
 	for _, seed := range []string{goodOrder, `{"customerId":1,"totalAmount":{},"curency":[],"shippingType":null}`, goodOrder + "x", `{"a~/b":1}`, `{}`, `[`, `{"a":1,"a":2}`, `{"totalAmount":"1e5","currency":"EUR"}`, "\xff", `{"customerId":"\ud800"}`} {
 		f.Add([]byte(seed))

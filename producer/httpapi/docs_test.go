@@ -24,7 +24,7 @@ func reference(t *testing.T) string {
 	return string(text)
 }
 
-// TestTheReferenceHasEveryProblem compares the table with the code, both ways.
+// The table in the API reference must list exactly the problem types defined in the code.
 func TestTheReferenceHasEveryProblem(t *testing.T) {
 	t.Parallel()
 	text := reference(t)
@@ -35,7 +35,7 @@ func TestTheReferenceHasEveryProblem(t *testing.T) {
 	require.Equal(t, len(types), strings.Count(text, "| `urn:ebb:problem:"))
 }
 
-// TestTheReferenceHasEveryFieldOfASaga keeps the prose in step with the views.
+// The API reference must mention every field of the saga views.
 func TestTheReferenceHasEveryFieldOfASaga(t *testing.T) {
 	t.Parallel()
 	text := reference(t)
@@ -56,7 +56,7 @@ var (
 	volatile = regexp.MustCompile(`"(createdEvent|createdAt|updatedAt|instance)":"[^"]*"`)
 )
 
-// exchange is the text of a request or of a response.
+// exchange is a request or response parsed from the API reference.
 type exchange struct {
 	first  string
 	header textproto.MIMEHeader
@@ -74,7 +74,8 @@ func parseExchange(text string) exchange {
 	return e
 }
 
-// TestTheExamplesOfTheReference sends every request and compares the answer, digit for digit but for ids and times.
+// TestReference_Examples sends each example request and requires the documented response exactly,
+// except for IDs and timestamps.
 func TestTheExamplesOfTheReference(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -99,7 +100,7 @@ func TestTheExamplesOfTheReference(t *testing.T) {
 	}
 }
 
-// plain removes what differs between runs, and line breaks between fields.
+// plain masks volatile values and removes line breaks between fields.
 func plain(body string) string {
 	return volatile.ReplaceAllString(strings.ReplaceAll(strings.TrimSpace(body), "\n", ""), `"$1":"…"`)
 }

@@ -1,6 +1,6 @@
 package httpapi
 
-// ProblemTypes lists the URI, status and title of every type of problem.
+// ProblemTypes returns the URI, status and title of every problem type.
 func ProblemTypes() (types []struct {
 	URI    string
 	Status int

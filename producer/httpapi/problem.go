@@ -14,16 +14,16 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 )
 
-// kind is a type of problem. Its URI never changes: clients branch on it.
+// kind is a problem type. Its URI must not change, because clients branch on it.
 type kind struct {
-	name   string // the last part of the type's URI
+	name   string // last segment of the type URI
 	status int
 	title  string
 }
 
 func (k kind) uri() string { return "urn:ebb:problem:" + k.name }
 
-// The types of problems; docs/reference/order-api.md describes each.
+// Problem types, documented in docs/reference/order-api.md.
 var (
 	malformedBody   = kind{"malformed", http.StatusBadRequest, "The body is not a JSON object"}
 	invalidRequest  = kind{"invalid", http.StatusBadRequest, "The request has invalid fields"}
@@ -48,21 +48,22 @@ func kinds() []kind {
 	}
 }
 
-// problem is an error as the client sees it (RFC 9457).
+// problem is an RFC 9457 error response.
 type problem struct {
 	Type   string `json:"type"`
 	Title  string `json:"title"`
 	Status int    `json:"status"`
 	Detail string `json:"detail"`
-	// Instance identifies this occurrence. For a fault of the service it is also in the log.
+	// Instance identifies this occurrence. It is also logged for server errors.
 	Instance string       `json:"instance"`
 	Errors   []fieldError `json:"errors,omitempty"`
 }
 
-// fieldError is what is wrong with one field, parameter or header.
+// fieldError describes an invalid field, parameter or header.
 type fieldError struct {
 	Field string `json:"field"`
-	// Pointer is the field in the body, as a JSON pointer in a URI fragment. Empty if it is not in the body.
+	// Pointer locates the field in the body, as a JSON pointer in URI fragment form. It is empty
+	// for fields outside the body.
 	Pointer string `json:"pointer,omitempty"`
 	Detail  string `json:"detail"`
 }
@@ -73,7 +74,7 @@ func (k kind) problem(format string, args ...any) *problem {
 
 func (p *problem) Error() string { return p.Detail }
 
-// invalid returns the problem for invalid fields, in the body or not.
+// invalid returns the problem for invalid fields. inBody indicates whether they are body fields.
 func invalid(inBody bool, bad []order.Problem) *problem {
 	p := invalidRequest.problem("%d fields are invalid", len(bad))
 	if len(bad) == 1 {
@@ -89,12 +90,12 @@ func invalid(inBody bool, bad []order.Problem) *problem {
 	return p
 }
 
-// pointer returns the JSON pointer of a member of the body as a URI fragment (RFC 6901).
+// pointer returns the JSON pointer to a body field, in URI fragment form (RFC 6901).
 func pointer(field string) string {
 	return "#/" + url.PathEscape(strings.NewReplacer("~", "~0", "/", "~1").Replace(field))
 }
 
-// clip shortens a name from a client to a readable length.
+// clip truncates a client-supplied name to a readable length.
 func clip(name string) string {
 	const most = 60
 	if runes := []rune(name); len(runes) > most {
@@ -124,13 +125,13 @@ func (a *API) fail(w http.ResponseWriter, r *http.Request, err error) {
 func newInstance() string {
 	id, err := uuid.NewV7()
 	if err != nil {
-		return "" // no randomness: respond without an instance
+		return "" // random source failed; omit the instance
 	}
 	return id.URN()
 }
 
-// problemOf returns the problem for an error. Only errors of known types show their text. It returns nil if the client
-// has disconnected.
+// problemOf converts err to a problem, exposing the message only for known error types. It returns
+// nil if the client has disconnected.
 func (a *API) problemOf(ctx context.Context, err error, instance string) *problem {
 	var (
 		own     *problem

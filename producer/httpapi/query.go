@@ -20,13 +20,13 @@ func pathID(r *http.Request) (int64, error) {
 	return id, nil
 }
 
-// filterOf parses the query of a list.
+// filterOf parses the query string of a list request.
 func filterOf(raw string) (order.Filter, error) {
 	var (
 		f   order.Filter
 		bad faults
 	)
-	// url.URL.Query would drop what it cannot parse, and so change the filter.
+	// Avoid url.URL.Query, which would change the filter by silently dropping malformed parameters.
 	query, err := url.ParseQuery(raw)
 	if err != nil {
 		bad.report("query", "is not a valid query string; encode the values")

@@ -7,30 +7,28 @@ import (
 	"strings"
 )
 
-// Limits of an Amount: those of numeric(19,4).
+// Amount limits, matching numeric(19,4).
 const (
 	MaxIntegerDigits = 15
 	MaxScale         = 4
 )
 
-// Amount is an exact non-negative decimal number with a fixed number of fraction
-// digits. The zero value is 0 with scale 0. Amounts with the same value and
-// scale are equal under ==.
+// Amount is an exact, non-negative decimal with a fixed number of decimal places. The zero value is
+// 0 with scale 0. Amounts with the same value and scale are equal under ==.
 type Amount struct {
-	text  string // canonical, "" for zero of scale 0
+	text  string // canonical form; "" for zero with scale 0
 	scale int
 }
 
-// AmountError says why a text is not an amount. It describes only the format, so
-// that it can be shown to the client.
+// AmountError explains why a string is not a valid amount. It describes only the format, so it is
+// safe to show to clients.
 type AmountError struct{ Detail string }
 
 func (e *AmountError) Error() string { return "amount " + e.Detail }
 
-// ParseAmount parses a decimal number in JSON's notation (an exponent is
-// allowed) and gives it the scale, 0 to MaxScale. It never rounds: a number with
-// more significant fraction digits than scale is an *AmountError. Trailing zeros
-// are not significant and are accepted.
+// ParseAmount parses a decimal in JSON number syntax, with an optional exponent, and returns it at
+// the given scale (0 to MaxScale). It never rounds; it returns an *AmountError if the number has
+// more significant decimal places than scale. Trailing zeros are not significant.
 func ParseAmount(text string, scale int) (Amount, error) {
 	if scale < 0 || scale > MaxScale {
 		return Amount{}, fmt.Errorf("order: scale %d is not between 0 and %d", scale, MaxScale)
@@ -73,8 +71,8 @@ func decimalDigits(text string) (whole, fraction string, err error) {
 	if !hasExponent {
 		return whole, fraction, nil
 	}
-	// Atoi would parse "+-1" differently from JSON; beyond ±99 no number of a
-	// sensible length can be an amount.
+	// Reject malformed exponents such as "+-1". Beyond ±99, no input of reasonable length is a
+	// valid amount.
 	exponent, err := strconv.Atoi(exponentText)
 	if err != nil || exponent < -99 || exponent > 99 {
 		return "", "", &AmountError{Detail: "has an exponent that is not a number from -99 to 99"}
@@ -96,7 +94,7 @@ func allDigits(s string) bool {
 	return s != "" && !strings.ContainsFunc(s, func(r rune) bool { return r < '0' || r > '9' })
 }
 
-// String returns the amount with exactly Scale fraction digits.
+// String returns the amount with exactly Scale decimal places.
 func (a Amount) String() string {
 	if a.text == "" {
 		return "0"
@@ -104,17 +102,17 @@ func (a Amount) String() string {
 	return a.text
 }
 
-// Scale returns the number of fraction digits.
+// Scale returns the number of decimal places.
 func (a Amount) Scale() int { return a.scale }
 
 // Rat returns the amount as an exact fraction.
 func (a Amount) Rat() *big.Rat {
-	r, _ := new(big.Rat).SetString(a.String()) // it is decimal text
+	r, _ := new(big.Rat).SetString(a.String()) // always a valid decimal
 	return r
 }
 
-// Positive reports whether the amount is above 0.
+// Positive reports whether the amount is greater than zero.
 func (a Amount) Positive() bool { return strings.Trim(a.text, "0.") != "" }
 
-// MarshalJSON writes the amount as a JSON number with all its digits.
+// MarshalJSON encodes the amount as a JSON number with full precision.
 func (a Amount) MarshalJSON() ([]byte, error) { return []byte(a.String()), nil }

@@ -1,12 +1,11 @@
-// Package order is the domain of the order service: its status machine, its
-// events, and how the outcomes of its saga change it. It depends on no database
-// and no wire format.
+// Package order is the order service's domain model. It defines the order state machine, order
+// events and the effects of saga outcomes, independently of any database or wire format.
 //
-// # Status machine
+// # State machine
 //
-// A client may ship, deliver and cancel; the pipeline reports the outcomes of the
-// saga of the order's create event. "=" keeps the status and is a success, "!"
-// keeps it and flags the order for an operator, "-" is refused.
+// Clients can ship, deliver and cancel an order, and the pipeline reports the outcomes of the saga
+// started by the order's create event. In the table, "=" succeeds without changing the status, "!"
+// keeps the status and flags the order for an operator, and "-" is rejected.
 //
 //	status      Ship     Deliver    Cancel      SagaCompleted  SagaCompensated  SagaKept
 //	PENDING     -        -          CANCELLING  CONFIRMED      REJECTED         =
@@ -17,35 +16,32 @@
 //	CANCELLED   -        -          =           !              =                !
 //	REJECTED    -        -          -           !              =                !
 //
-// The cells that are not obvious:
+// Some transitions need explanation:
 //
-//   - Commands are repeatable: one that changes nothing (Ship of SHIPPED, Cancel
-//     of CANCELLING or CANCELLED) is a success without a new event, so that a
-//     client can retry after a lost response.
-//   - PENDING cannot be shipped: its saga may still be compensated.
-//   - SagaCompleted in CANCELLING: the saga ended before the cancel reached it.
-//     It is compensated now; the order waits for SagaCompensated.
+//   - Commands are idempotent. A no-op (Ship in SHIPPED, Cancel in CANCELLING or CANCELLED)
+//     succeeds without a new event, so that a client can retry after a lost response.
+//   - A PENDING order cannot be shipped, because its saga may still be compensated.
+//   - SagaCompleted in CANCELLING: the saga finished before the cancellation reached it. It is now
+//     being compensated, and the order waits for SagaCompensated.
 //   - SagaCompensated in CONFIRMED: an operator compensated a completed saga.
-//   - SagaCompensated in SHIPPED or DELIVERED: the same, but the goods have left.
-//     No status can undo that, so an operator has to decide.
-//   - SagaCompensated in CANCELLED or REJECTED: a step that turned out to have
-//     happened reopened the saga and has now been undone too.
-//   - SagaKept in CANCELLING: the cancel came after the saga's pivot, and an
-//     operator refused it. A SagaCompleted follows if the saga is completed.
-//   - SagaCompleted and SagaKept in CANCELLED or REJECTED contradict an earlier
-//     outcome.
+//   - SagaCompensated in SHIPPED or DELIVERED: as above, but the goods have already shipped. A
+//     status change cannot reverse that, so an operator must decide.
+//   - SagaCompensated in CANCELLED or REJECTED: the saga was reopened because a step turned out to
+//     have taken effect, and that step has now been undone too.
+//   - SagaKept in CANCELLING: the cancellation arrived after the saga's pivot, and an operator
+//     rejected it. SagaCompleted follows if the saga is completed.
+//   - SagaCompleted and SagaKept in CANCELLED or REJECTED contradict an earlier outcome.
 //
-// SagaParked and SagaResumed never move the status. They set and clear the
-// attention text beside it.
+// SagaParked and SagaResumed never change the status. They only set and clear the order's Attention
+// field.
 //
 // # Invariants
 //
-//   - Only the saga of the create event counts; the sagas of later events of the
-//     order are reported as OtherSaga and change nothing.
-//   - An outcome whose revision is not above the last one applied is Stale and
-//     changes nothing, so outcomes may be repeated and reordered.
-//   - Version counts the events of the order: 1 for the creation, one more for
-//     every event after it. An outcome is not an event of the order and does not
-//     change it.
-//   - An Amount is exact decimal text. No number passes through a float.
+//   - Only the create event's saga affects the order. Outcomes of the sagas of later events are
+//     reported as OtherSaga and ignored.
+//   - An outcome whose revision is not greater than the last one applied is reported as Stale and
+//     ignored, so outcomes may safely be duplicated or reordered.
+//   - Version counts the order's events, starting at 1 for creation. Outcomes are not order events
+//     and do not increment it.
+//   - An Amount is an exact decimal string. Numbers are never converted to floating point.
 package order

@@ -16,46 +16,45 @@ type Order struct {
 	Currency     string // ISO 4217 code, such as EUR
 	ShippingType ShippingType
 	Status       Status
-	Attention    string // empty: no operator is needed
-	Version      int64  // version of the order's last event, from 1
-	CreatedEvent string // id of the create event, which is also its saga's id
-	SagaRevision int64  // last saga revision applied, 0 for none
+	Attention    string // empty unless operator action is required
+	Version      int64  // version of the latest event, starting at 1
+	CreatedEvent string // ID of the create event and of its saga
+	SagaRevision int64  // last saga revision applied, or 0
 	CreatedAt    time.Time
 	UpdatedAt    time.Time
-	DeletedAt    *time.Time // nil: not deleted
+	DeletedAt    *time.Time // nil unless deleted
 }
 
-// Number returns the order's id as text, the key of all its records.
+// Number returns the order ID as a string, which is the key of all the order's records.
 func (o Order) Number() string { return fmt.Sprint(o.ID) }
 
-// ShippingType says where an order is shipped.
+// ShippingType indicates whether an order ships domestically or internationally.
 type ShippingType string
 
-// The shipping types.
+// Shipping types.
 const (
 	Domestic      ShippingType = "domestic"
 	International ShippingType = "international"
 )
 
-// MaxCustomerID is the longest customer id, in characters.
+// MaxCustomerID is the maximum length of a customer ID, in characters.
 const MaxCustomerID = 255
 
 // New is a client's request for a new order.
 type New struct {
 	CustomerID   string // 1 to MaxCustomerID printable characters
-	Amount       Amount // above 0, in the currency's scale
-	Currency     string // three upper-case letters
+	Amount       Amount // positive, at the currency's scale
+	Currency     string // three uppercase letters
 	ShippingType ShippingType
 }
 
-// Problem is what is wrong with one field of a request.
+// Problem is a validation error for a single request field.
 type Problem struct {
-	Field  string `json:"field"`  // as the client names it
-	Detail string `json:"detail"` // one sentence, without the value of a secret
+	Field  string `json:"field"`  // name used in the request
+	Detail string `json:"detail"` // one sentence; never includes secrets
 }
 
-// InvalidError lists every invalid field, so that a client can correct all at
-// once.
+// InvalidError lists every invalid field, so that a client can fix them all in one attempt.
 type InvalidError struct{ Problems []Problem }
 
 func (e *InvalidError) Error() string {
@@ -66,7 +65,7 @@ func (e *InvalidError) Error() string {
 	return "order: invalid: " + strings.Join(texts, "; ")
 }
 
-// Validate returns an *InvalidError with every problem, or nil.
+// Validate returns an *InvalidError listing every problem, or nil if n is valid.
 func (n New) Validate() error {
 	var problems []Problem
 	report := func(field, format string, args ...any) {
@@ -90,7 +89,7 @@ func (n New) Validate() error {
 	return nil
 }
 
-// MaxReason is the longest reason of a cancel, in characters.
+// MaxReason is the maximum length of a cancellation reason, in characters.
 const MaxReason = 500
 
 // CheckReason returns an *InvalidError if reason is not 1 to MaxReason printable
@@ -116,10 +115,10 @@ func checkPrintable(s string, limit int) string {
 	return ""
 }
 
-// Command applies a client's command and reports whether the order has changed;
-// if not, it already had that status. A change increments the version and
-// requires one event; the caller that stores it sets UpdatedAt. A forbidden
-// command returns a *TransitionError and the unchanged order.
+// Command applies a client command and reports whether the order changed. It is a no-op if the
+// order already has the target status. A change increments the version; the caller must write one
+// event for it and set UpdatedAt. If the command is not allowed, Command returns the unchanged
+// order and a *TransitionError.
 func (o Order) Command(t Trigger) (_ Order, changed bool, err error) {
 	if t != Ship && t != Deliver && t != Cancel {
 		return o, false, fmt.Errorf("order %d: %s is not a command", o.ID, t)
@@ -135,8 +134,8 @@ func (o Order) Command(t Trigger) (_ Order, changed bool, err error) {
 	}
 }
 
-// CommandFor returns the command that changes an order to the status, or an
-// *InvalidError if clients may not set that status.
+// CommandFor returns the command that transitions an order to the given status, or an *InvalidError
+// if clients may not set that status.
 func CommandFor(to Status) (Trigger, error) {
 	switch to {
 	case StatusShipped:
@@ -150,7 +149,7 @@ func CommandFor(to Status) (Trigger, error) {
 	}}}
 }
 
-// OpenError means that an order may not be deleted yet.
+// OpenError indicates that an order cannot be deleted yet.
 type OpenError struct {
 	OrderID   int64
 	Status    Status
@@ -164,8 +163,8 @@ func (e *OpenError) Error() string {
 	return fmt.Sprintf("order %d is %s and something is still to come: only DELIVERED, CANCELLED and REJECTED orders can be deleted", e.OrderID, e.Status)
 }
 
-// Deletable returns an *OpenError while the order could still cause calls or
-// needs an operator: a deleted order cannot be cancelled.
+// Deletable returns an *OpenError if the order could still trigger calls or requires operator
+// action, because a deleted order can no longer be canceled.
 func (o Order) Deletable() error {
 	if !o.Status.Final() || o.Attention != "" {
 		return &OpenError{OrderID: o.ID, Status: o.Status, Attention: o.Attention}

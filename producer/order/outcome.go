@@ -6,35 +6,35 @@ import (
 	"unicode"
 )
 
-// Outcome is an outcome that a saga has published.
+// Outcome is a result published by a saga.
 type Outcome struct {
 	OrderID  int64
-	SagaID   string  // id of the event that the saga handles, lower case
+	SagaID   string  // lowercase ID of the event that started the saga
 	Kind     Trigger // SagaCompleted, SagaCompensated, SagaParked, SagaResumed or SagaKept
-	Revision int64   // grows with every outcome of the saga, from 1
-	Reason   string  // of SagaParked; may be empty
+	Revision int64   // increases with each outcome of the saga, starting at 1
+	Reason   string  // SagaParked only; may be empty
 }
 
-// Effect is the effect of an outcome on an order.
+// Effect is the result of applying an outcome to an order.
 type Effect string
 
-// The effects of an outcome.
+// Effect values.
 const (
-	Applied      Effect = "applied"       // the order now reflects it
-	Stale        Effect = "stale"         // an equal or later revision was applied before
-	OtherSaga    Effect = "other_saga"    // not the saga of the create event
-	UnknownOrder Effect = "unknown_order" // there is no such order
+	Applied      Effect = "applied"       // the order was updated
+	Stale        Effect = "stale"         // an equal or later revision was already applied
+	OtherSaga    Effect = "other_saga"    // not the create event's saga
+	UnknownOrder Effect = "unknown_order" // the order does not exist
 )
 
-// UnstorableError means that an outcome can never be stored.
+// UnstorableError is a permanent failure to store an outcome.
 type UnstorableError struct{ Err error }
 
 func (e *UnstorableError) Error() string { return "order: outcome cannot be stored: " + e.Err.Error() }
 
 func (e *UnstorableError) Unwrap() error { return e.Err }
 
-// Apply returns the order after the outcome. With an effect other than Applied the order is unchanged. It returns an
-// *UnstorableError if Kind is not an outcome.
+// Apply returns the order with the outcome applied. The order is unchanged unless the effect is
+// Applied. Apply returns an *UnstorableError if out.Kind is not a saga outcome.
 func (o Order) Apply(out Outcome) (Order, Effect, error) {
 	switch out.Kind {
 	case SagaCompleted, SagaCompensated, SagaParked, SagaResumed, SagaKept:
@@ -69,11 +69,11 @@ func (o Order) ended(kind Trigger) Order {
 	return o
 }
 
-// maxAttention bounds the length of a reason, which comes from outside.
+// maxAttention limits the length of a reason, which is external input.
 const maxAttention = 1000
 
-// parkedText returns the reason as text that any database can store: one that cannot be stored would block all outcomes
-// after it.
+// parkedText sanitizes reason so that any database can store it. An unstorable reason would block
+// all later outcomes.
 func parkedText(reason string) string {
 	reason = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {

@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 )
 
-// TestRepeatedOutcomesChangeNothing replays every prefix of a random history after it: the order must not change.
+// Replaying any prefix of a random history that was already applied must not change the order.
 func TestRepeatedOutcomesChangeNothing(t *testing.T) {
 	t.Parallel()
 	kind := rapid.SampledFrom([]order.Trigger{order.SagaCompleted, order.SagaCompensated, order.SagaParked, order.SagaResumed, order.SagaKept})
@@ -31,7 +31,7 @@ func TestRepeatedOutcomesChangeNothing(t *testing.T) {
 	})
 }
 
-// TestNoWayOutOfAFinalStatus mixes commands and outcomes at random.
+// No sequence of commands and outcomes transitions an order out of a final status.
 func TestNoWayOutOfAFinalStatus(t *testing.T) {
 	t.Parallel()
 	trigger := rapid.SampledFrom([]order.Trigger{

@@ -5,68 +5,66 @@ import (
 	"fmt"
 )
 
-// Request holds the idempotency key and the trace parent of a client's call.
+// Request holds the idempotency key and trace parent of a client request.
 type Request struct {
-	// Key is the client's Idempotency-Key, at most MaxKey bytes. Empty: the call
-	// is not deduplicated.
+	// Key is the client's Idempotency-Key, at most MaxKey bytes. If empty, the request is not
+	// deduplicated.
 	Key string
-	// Hash identifies the content of the call (method, path and body). With the
-	// same Key and Hash a call is a repetition.
+	// Hash is a digest of the request's method, path and body. A request with the same Key and Hash
+	// as an earlier one is a retry.
 	Hash [32]byte
-	// By is the name of who calls, for the event of a cancel. Empty: unknown.
+	// By is the caller's name, or empty if unknown. It is recorded in the cancel event.
 	By string
 	// TraceParent is a W3C trace parent for the event, or empty.
 	TraceParent string
-	// Respond returns the response to the client, which is stored with Key in
-	// the same transaction. Nil: no response is stored.
+	// Respond builds the client response, which is stored with Key in the same transaction. If nil,
+	// no response is stored.
 	Respond func(Order) Response
 }
 
-// MaxKey is the longest Idempotency-Key, in bytes.
+// MaxKey is the maximum length of an Idempotency-Key, in bytes.
 const MaxKey = 255
 
-// Response is the response to a client's call, which is repeated for the same
-// Key.
+// Response is the response to a client request. It is replayed for retries with the same Key.
 type Response struct {
 	Status int // HTTP status
 	Body   []byte
 }
 
-// Result is the result of a client's call.
+// Result is the result of a client request.
 type Result struct {
-	Order    Order // only its ID if Replayed
-	Changed  bool  // false: nothing to change, or Replayed
-	Replayed bool  // Response is that of an earlier call with the same Key
+	Order    Order // only ID is set if Replayed
+	Changed  bool  // false for a no-op or a replay
+	Replayed bool  // Response is from an earlier request with the same Key
 	Response Response
 }
 
-// Filter selects orders for a list. The zero value selects the newest.
+// Filter selects the orders to list. The zero value selects the latest orders.
 type Filter struct {
-	Before     int64  // only ids below; 0: from the newest
-	Limit      int    // 1 to MaxLimit; 0: DefaultLimit
-	Status     Status // empty: all
-	CustomerID string // empty: all
+	Before     int64  // exclusive upper bound on IDs; 0 means none
+	Limit      int    // 1 to MaxLimit; 0 means DefaultLimit
+	Status     Status // empty matches all
+	CustomerID string // empty matches all
 	Attention  bool   // only orders that need attention
 }
 
-// Limits of a list.
+// Page size limits.
 const (
 	DefaultLimit = 50
 	MaxLimit     = 500
 )
 
-// ErrKeyReused means that an Idempotency-Key was used for another call.
+// ErrKeyReused is returned when an Idempotency-Key was already used for a different request.
 var ErrKeyReused = errors.New("order: this Idempotency-Key belongs to a call with other content; take a new key")
 
-// NotFoundError means that the order does not exist or is deleted.
+// NotFoundError indicates that the order does not exist or was deleted.
 type NotFoundError struct{ OrderID int64 }
 
 func (e *NotFoundError) Error() string { return fmt.Sprintf("order %d does not exist", e.OrderID) }
 
-// UnavailableError means that the store is temporarily unavailable.
+// UnavailableError indicates that the store is temporarily unavailable.
 type UnavailableError struct {
-	// InDoubt reports whether the change may have been stored all the same: the
-	// connection broke during the commit.
+	// InDoubt is true if the connection was lost during commit, so the change may have been stored.
 	InDoubt bool
 	Err     error
 }

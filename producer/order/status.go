@@ -9,20 +9,20 @@ import (
 // Status is the status of an order.
 type Status string
 
-// The statuses of an order.
+// Order statuses.
 const (
-	StatusPending    Status = "PENDING"    // created, its saga runs
-	StatusConfirmed  Status = "CONFIRMED"  // its saga has completed
-	StatusShipped    Status = "SHIPPED"    // the goods have left
-	StatusDelivered  Status = "DELIVERED"  // the goods have arrived; final
-	StatusCancelling Status = "CANCELLING" // cancelled, its saga is being compensated
-	StatusCancelled  Status = "CANCELLED"  // cancelled and compensated; final
-	StatusRejected   Status = "REJECTED"   // refused by a destination and compensated; final
+	StatusPending    Status = "PENDING"    // created; saga in progress
+	StatusConfirmed  Status = "CONFIRMED"  // saga completed
+	StatusShipped    Status = "SHIPPED"    // goods dispatched
+	StatusDelivered  Status = "DELIVERED"  // goods received; final
+	StatusCancelling Status = "CANCELLING" // canceled; compensation in progress
+	StatusCancelled  Status = "CANCELLED"  // canceled and compensated; final
+	StatusRejected   Status = "REJECTED"   // rejected by a destination and compensated; final
 )
 
 var statuses = []Status{StatusPending, StatusConfirmed, StatusShipped, StatusDelivered, StatusCancelling, StatusCancelled, StatusRejected}
 
-// Statuses returns every status, in the order in which an order reaches them.
+// Statuses returns all statuses in lifecycle order.
 func Statuses() []Status { return slices.Clone(statuses) }
 
 // ParseStatus parses a status. It is case-sensitive.
@@ -33,7 +33,7 @@ func ParseStatus(s string) (Status, error) {
 	return "", fmt.Errorf("order: unknown status %q, known are %v", s, statuses)
 }
 
-// Final reports whether the status never changes again.
+// Final reports whether s is a terminal status.
 func (s Status) Final() bool {
 	return s == StatusDelivered || s == StatusCancelled || s == StatusRejected
 }
@@ -41,7 +41,7 @@ func (s Status) Final() bool {
 // Trigger is a command or an outcome that may change an order's status.
 type Trigger string
 
-// Commands of a client, and outcomes of the saga of the create event.
+// Client commands, followed by the outcomes of the create event's saga.
 const (
 	Ship    Trigger = "Ship"
 	Deliver Trigger = "Deliver"
@@ -57,10 +57,10 @@ const (
 type verdict uint8
 
 const (
-	refuse    verdict = iota // not allowed here
-	move                     // to another status
+	refuse    verdict = iota // not allowed in this status
+	move                     // transition to another status
 	keep                     // no change
-	attention                // keep, and flag the order for an operator
+	attention                // no change, but flag the order for an operator
 )
 
 type cell struct {
@@ -68,7 +68,8 @@ type cell struct {
 	to      Status
 }
 
-// machine holds every cell that is not refuse; the package comment shows the whole table.
+// machine is the transition table. Missing entries default to refuse. See the package documentation
+// for the full table.
 var machine = map[Status]map[Trigger]cell{
 	StatusPending: {
 		Cancel:          {move, StatusCancelling},
@@ -115,12 +116,13 @@ var machine = map[Status]map[Trigger]cell{
 	},
 }
 
-// TransitionError is a command that the order's status forbids.
+// TransitionError indicates that a command is not allowed in the order's current status.
 type TransitionError struct {
 	OrderID int64
 	Status  Status
 	Trigger Trigger
-	// Forgotten says that the status would allow the command, but that what was done for the order is not known any more.
+	// Forgotten is true if the status allows the command but the order's saga history is no longer
+	// retained.
 	Forgotten bool
 }
 

@@ -25,8 +25,8 @@ func orderIn(s order.Status) order.Order {
 	}
 }
 
-// docTable reads the table of doc.go, which is the specification: a line per
-// status, a column per trigger.
+// docTable parses the transition table in doc.go, which serves as the specification. It has one row
+// per status and one column per trigger.
 func docTable(t *testing.T) map[order.Status]map[order.Trigger]string {
 	t.Helper()
 	text, err := os.ReadFile("doc.go")

@@ -15,8 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// exported returns an importer of compiled packages, as the go command builds
-// them.
+// exported returns an importer that reads export data built by the go command.
 func exported(t *testing.T, fset *token.FileSet) types.Importer {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", "{{.ImportPath}}\t{{.Export}}",
@@ -30,8 +29,8 @@ func exported(t *testing.T, fset *token.FileSet) types.Importer {
 	return importer.ForCompiler(fset, "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })
 }
 
-// TestG01OnlyATransactionCompiles type-checks calls of this package: an event outside a transaction must be a compile
-// error, not a run-time one.
+// TestG01_WriteRequiresTransaction checks that writing an event outside a transaction fails at
+// compile time rather than at run time.
 func TestG01OnlyATransactionCompiles(t *testing.T) {
 	t.Parallel()
 	fset := token.NewFileSet()

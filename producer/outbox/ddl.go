@@ -9,12 +9,13 @@ import (
 //go:embed ddl.sql
 var ddlTemplate string
 
-// PartitionDays is how many days ahead DDL creates partitions.
+// PartitionDays is the number of days for which DDL creates partitions in advance.
 const PartitionDays = 14
 
-// DDL returns the statements that create the table with its schema, its functions and its first partitions. They are idempotent. Run them in
-// one transaction, with a role that may create tables in the schema (or the schema itself). DDL panics if a name is not a plain lower-case
-// identifier of at most 40 characters, since both are constants of a program.
+// DDL returns idempotent statements that create the schema, the table, its functions and its
+// initial partitions. Run them in a single transaction, as a role that can create tables in the
+// schema (or create the schema itself). The schema and table names are expected to be constants, so
+// DDL panics if either is not a plain lowercase identifier of at most 40 characters.
 func (t Table) DDL() string {
 	t, err := t.withDefaults()
 	if err != nil {

@@ -1,8 +1,8 @@
-// Package outbox writes events into a PostgreSQL table in the transaction of the
-// state change that they describe, so that both commit or neither does (G1). Any
-// service can use it with its own table; it imports no other package of Ebb.
+// Package outbox writes events to a PostgreSQL table in the same transaction as the state change
+// they describe, so that both commit atomically (G1). Any service can use it with its own table. It
+// does not import other Ebb packages.
 //
-// # Model
+// # Usage
 //
 //	tx, err := pool.Begin(ctx)
 //	…                                     // the state change
@@ -12,8 +12,8 @@
 //	})
 //	err = tx.Commit(ctx)
 //
-// A change-data-capture reader (Debezium's EventRouter or Ebb's relay) turns
-// every committed row into one Kafka record:
+// A change data capture reader (Debezium's EventRouter or Ebb's relay) converts each committed row
+// to a Kafka record:
 //
 //	column          on the wire
 //	id              header id, 36 characters
@@ -28,29 +28,27 @@
 //
 // # Invariants
 //
-//   - Write takes a pgx.Tx. A pool or a connection does not compile, so that an
-//     event cannot be written outside the transaction of its state change.
-//   - All events of one call are one INSERT, in the order given, never COPY:
-//     rows of one COPY share a WAL position, and a reader that restarts may lose
-//     some of them.
-//   - Events are checked before the database is touched, and the table's CHECKs
-//     refuse the same rows from any other writer: one malformed row would block
-//     the stream behind it.
-//   - Rows are never updated. An updated row is dropped by the reader or, when
-//     its id changes, published twice. A trigger refuses UPDATE.
+//   - Write takes a pgx.Tx. Passing a pool or a connection is a compile error, so an event cannot
+//     be written outside the transaction of its state change.
+//   - Each call writes its events in order with a single INSERT. COPY is never used, because its
+//     rows share a WAL position and a restarting reader could lose some of them.
+//   - Events are validated before any statement runs, and CHECK constraints enforce the same rules
+//     for other writers, because a single malformed row would block the stream.
+//   - Rows are never updated, and a trigger rejects UPDATE. The reader would drop an updated row,
+//     or publish it twice if its ID changed.
 //
-// # The table
+// # Partitioning
 //
-// DDL creates it, partitioned by the UTC day of the time in the UUIDv7 id, so
-// that the primary key is the id alone and old days are dropped, not deleted.
-// Ids are made from the database's clock, so a writer with a wrong clock cannot
-// put a row into a wrong day. A default partition takes rows of days without a
-// partition. <schema>.<table>_make_partitions(days) creates the partitions from
-// today to today plus days; call it at least once a week (Table.MakePartitions).
+// DDL creates a table partitioned by the UTC day of the timestamp in the UUIDv7 ID. This allows the
+// ID alone to be the primary key, and old rows to be removed by dropping partitions. IDs are
+// generated from the database clock, so a writer with a skewed clock cannot put a row in the wrong
+// partition. Rows for days that have no partition go to a default partition.
+// <schema>.<table>_make_partitions(days) creates partitions from today through today plus days;
+// call it at least once a week (see Table.MakePartitions).
 //
-// # Failure behaviour
+// # Errors
 //
-// A malformed event gives an *InvalidError that names every fault and leaves the
-// transaction usable. A duplicate id gives ErrDuplicate. That and any other
-// database error aborts the transaction: roll it back.
+// For a malformed event, Write returns an *InvalidError listing every problem, and the transaction
+// remains usable. For a duplicate ID, it returns ErrDuplicate. Like any other database error, this
+// aborts the transaction, which the caller must roll back.
 package outbox

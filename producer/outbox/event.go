@@ -9,61 +9,58 @@ import (
 	"github.com/google/uuid"
 )
 
-// Limits of one event and of one Write. The table's CHECKs repeat those of the
-// event.
+// Limits per event and per Write. The table's CHECK constraints also enforce the per-event limits.
 const (
-	// MaxPayload is the largest payload in bytes (512 KiB). Kafka's and
-	// Connect's default limits are 1 MiB for a whole record.
+	// MaxPayload is the maximum payload size in bytes (512 KiB). By default, Kafka and Connect
+	// limit an entire record to 1 MiB.
 	MaxPayload = 512 << 10
-	// MaxAggregateID is the longest aggregate id in bytes.
+	// MaxAggregateID is the maximum length of an aggregate ID, in bytes.
 	MaxAggregateID = 512
-	// MaxType is the longest event type in bytes.
+	// MaxType is the maximum length of an event type, in bytes.
 	MaxType = 200
-	// MaxTraceParent is the longest trace parent in bytes.
+	// MaxTraceParent is the maximum length of a trace parent, in bytes.
 	MaxTraceParent = 128
-	// MaxEvents is the largest number of events in one Write. A very large
-	// transaction reaches consumers late, because the server spills it to disk
-	// while decoding.
+	// MaxEvents is the maximum number of events per Write. Very large transactions delay delivery,
+	// because the server spills them to disk while decoding.
 	MaxEvents = 10_000
 )
 
-// Event is an event of an aggregate: one row and one Kafka record.
+// Event describes a change to an aggregate. Each event becomes one row and one Kafka record.
 type Event struct {
-	// ID identifies the event. It must be a UUIDv7. Zero means that the
-	// database creates one from its own clock.
+	// ID identifies the event and must be a UUIDv7. If zero, the database generates one from its
+	// own clock.
 	ID uuid.UUID
-	// AggregateType is the topic's name after "outbox.event.": 1 to 200 of A-Z
-	// a-z 0-9 . _ -
+	// AggregateType is appended to "outbox.event." to form the topic name. It must be 1 to 200
+	// characters from [A-Za-z0-9._-].
 	AggregateType string
-	// AggregateID is the record's key: 1 to MaxAggregateID bytes of UTF-8
-	// without control characters.
-	AggregateID string
-	// Type is the event type: 1 to MaxType bytes of UTF-8 without control
+	// AggregateID is the record key. It must be 1 to MaxAggregateID bytes of UTF-8 with no control
 	// characters.
+	AggregateID string
+	// Type is the event type. It must be 1 to MaxType bytes of UTF-8 with no control characters.
 	Type string
-	// Payload is sent byte for byte, at most MaxPayload bytes. Not nil.
+	// Payload is sent unmodified. It must be non-nil and at most MaxPayload bytes.
 	Payload []byte
-	// Version is the aggregate's version after this event; consumers order by
-	// it. 0 means that the aggregate has no versions. Not negative.
+	// Version is the aggregate's version after this event, which consumers use for ordering. It
+	// must not be negative. Zero means that the aggregate is unversioned.
 	Version int64
-	// SchemaVersion is the version of the payload's schema. Not negative.
+	// SchemaVersion is the version of the payload schema. It must not be negative.
 	SchemaVersion int
 	// TraceParent is a W3C trace parent, or empty.
 	TraceParent string
 }
 
-// InvalidError lists the problems of one event of a Write. It holds sizes and
-// positions, never a payload.
+// InvalidError lists the validation errors for one event passed to Write. It may include sizes and
+// positions, but never the payload.
 type InvalidError struct {
-	Index    int      // position in the Write call, from 0
-	Problems []string // one sentence each, at least one
+	Index    int      // zero-based index of the event in the Write call
+	Problems []string // one sentence each; never empty
 }
 
 func (e *InvalidError) Error() string {
 	return fmt.Sprintf("outbox: event %d: %s", e.Index, strings.Join(e.Problems, "; "))
 }
 
-// aggregateTypeRule is the rule in error messages; isAggregateType checks it.
+// aggregateTypeRule is the pattern shown in error messages. isAggregateType implements it.
 const (
 	aggregateTypeRule = `^[A-Za-z0-9._-]{1,200}$`
 	maxAggregateType  = 200
@@ -76,7 +73,7 @@ func isAggregateType(s string) bool {
 	})
 }
 
-// check returns every problem of the event, nil if there is none.
+// check returns all of the event's validation errors, or nil if it is valid.
 func (e *Event) check() []string {
 	var problems []string
 	report := func(format string, args ...any) {
@@ -130,7 +127,7 @@ func checkText(s string, limit int) string {
 	return ""
 }
 
-// clip shortens a value for an error message.
+// clip quotes and truncates a value for an error message.
 func clip(s string) string {
 	const most = 60
 	if len(s) <= most {

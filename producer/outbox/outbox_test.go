@@ -339,7 +339,7 @@ func TestEveryDayBoundIsMidnightUTC(t *testing.T) {
 	require.Equal(t, "orders.outbox_"+day.Format("20060102"), got[1].Part)
 }
 
-// idAt returns a UUIDv7 of a time.
+// idAt returns a UUIDv7 with the given timestamp.
 func idAt(at time.Time) uuid.UUID {
 	id := uuid.Must(uuid.NewV7())
 	ms := at.UnixMilli()
@@ -369,7 +369,7 @@ func TestIDsComeFromTheDatabaseClockAndSort(t *testing.T) {
 	require.NoError(t, pool.QueryRow(t.Context(), `SELECT count(DISTINCT id), count(*) FILTER (WHERE id >= before) FROM (
 		SELECT id, coalesce(lag(id) OVER (ORDER BY n), id) AS before FROM (SELECT n, orders.uuid7() AS id FROM generate_series(1, 5000) n) made) made`).Scan(&distinct, &sorted))
 	require.Equal(t, 5000, distinct)
-	// Below a quarter of a microsecond the order is random; the rest must hold.
+	// IDs generated within a quarter of a microsecond sort randomly; the rest must be in order.
 	require.Greater(t, sorted, 2500)
 }
 

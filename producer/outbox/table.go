@@ -13,31 +13,30 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// The table that a zero Table names.
+// Default schema and table names, used by the zero Table.
 const (
 	DefaultSchema = "orders"
 	DefaultTable  = "outbox"
 )
 
-// ErrDuplicate means that an event with this id is already in the table. The
+// ErrDuplicate is returned when an event with the same ID already exists in the table. The
 // transaction is aborted.
 var ErrDuplicate = errors.New("outbox: an event with this id is already in the table; roll back and look whether the first one is what you meant")
 
 // Table is an outbox table. The zero value is orders.outbox.
 type Table struct {
-	// Schema of the table: a plain lower-case identifier of at most 40
-	// characters. Empty means DefaultSchema.
+	// Schema is the schema name, a plain lowercase identifier of at most 40 characters. Defaults to
+	// DefaultSchema.
 	Schema string
-	// Name of the table, as Schema. Empty means DefaultTable.
+	// Name is the table name, with the same restrictions as Schema. Defaults to DefaultTable.
 	Name string
 }
 
-// Write inserts the events in one statement, in the order given, and returns
-// their ids in the same order. It neither commits nor rolls back. Without
-// events it does nothing.
+// Write inserts the events in order with a single statement and returns their IDs in the same
+// order. It does not commit or roll back tx, and is a no-op if there are no events.
 //
-// Errors: joined *InvalidError before the database is touched; ErrDuplicate;
-// database errors, wrapped.
+// If any events are invalid, Write returns their joined *InvalidError values without accessing the
+// database. It returns ErrDuplicate for a duplicate ID and wraps other database errors.
 func (t Table) Write(ctx context.Context, tx pgx.Tx, events ...Event) ([]uuid.UUID, error) {
 	if len(events) == 0 {
 		return nil, nil
@@ -66,10 +65,10 @@ func (t Table) Write(ctx context.Context, tx pgx.Tx, events ...Event) ([]uuid.UU
 	return ids, nil
 }
 
-// Insert checks the events and returns the statement that Write runs, with its
-// arguments. Its rows are the ids, in order; it has no rows if there are several
-// events and all have ids. Use it to send several statements of one transaction
-// in a pgx.Batch; otherwise use Write. At least one event is needed.
+// Insert validates the events and returns the statement and arguments that Write would execute. The
+// statement returns the IDs in order, or no rows if there are multiple events and all have explicit
+// IDs. At least one event is required. Use Insert to send the statement in a pgx.Batch with others
+// from the same transaction; otherwise use Write.
 func (t Table) Insert(events ...Event) (sql string, args []any, err error) {
 	t, err = t.withDefaults()
 	if err != nil {
@@ -90,12 +89,12 @@ func (t Table) Insert(events ...Event) (sql string, args []any, err error) {
 	return fmt.Sprintf(insertManySQL, t.quoted(), t.function("uuid7")), columns(events), nil
 }
 
-// insertOneSQL is for the usual case, at half the cost of insertManySQL.
+// insertOneSQL handles the common single-event case at half the cost of insertManySQL.
 const insertOneSQL = `INSERT INTO %[1]s (id, aggregatetype, aggregateid, type, payload, version, schema_version, traceparent)
 	VALUES (coalesce($1::uuid, %[2]s()), $2, $3, $4, $5, $6, $7, $8) RETURNING id`
 
-// insertManySQL sets the ids before the INSERT, because the order of RETURNING is
-// not guaranteed and callers match ids with events by position.
+// insertManySQL generates IDs before the INSERT, because callers match IDs to events by position
+// and RETURNING does not guarantee order.
 const insertManySQL = `WITH event AS MATERIALIZED (
 	SELECT coalesce(id, %[2]s()) AS id, aggregatetype, aggregateid, type, payload, version, schema_version, traceparent, n
 	FROM unnest($1::uuid[], $2::text[], $3::text[], $4::text[], $5::bytea[], $6::bigint[], $7::int[], $8::text[])
@@ -106,7 +105,7 @@ const insertManySQL = `WITH event AS MATERIALIZED (
 )
 SELECT id FROM event ORDER BY n`
 
-// insertNamedSQL is for events that all have ids.
+// insertNamedSQL is used when all events have explicit IDs.
 const insertNamedSQL = `INSERT INTO %s (id, aggregatetype, aggregateid, type, payload, version, schema_version, traceparent)
 	SELECT * FROM unnest($1::uuid[], $2::text[], $3::text[], $4::text[], $5::bytea[], $6::bigint[], $7::int[], $8::text[])`
 
@@ -159,9 +158,9 @@ type Querier interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// MakePartitions creates the missing daily partitions from today (UTC, by the
-// database's clock) to today plus days, and returns how many it created.
-// Concurrent calls wait for each other. days is 0 to 366.
+// MakePartitions creates any missing daily partitions from today (UTC, by the database clock)
+// through today plus days, and returns the number created. days must be between 0 and 366.
+// Concurrent calls are serialized.
 func (t Table) MakePartitions(ctx context.Context, db Querier, days int) (int, error) {
 	t, err := t.withDefaults()
 	if err != nil {
@@ -174,8 +173,8 @@ func (t Table) MakePartitions(ctx context.Context, db Querier, days int) (int, e
 	return made, nil
 }
 
-// identifier matches valid names: every derived name (partitions, functions) is
-// below PostgreSQL's 63 bytes and needs no quotes.
+// identifier matches valid names. It ensures that derived partition and function names fit within
+// PostgreSQL's 63-byte limit and need no quoting.
 var identifier = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,39}$`)
 
 func (t Table) withDefaults() (Table, error) {

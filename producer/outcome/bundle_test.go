@@ -38,10 +38,10 @@ func TestMain(m *testing.M) {
 	testkit.Main(m)
 }
 
-// decoder decodes saga events that are written as JSON. Other values can never be decoded.
+// decoder decodes JSON-encoded saga events. Any other value fails permanently.
 type decoder struct {
 	mu    sync.Mutex
-	fault func(value string) error // nil result: decode
+	fault func(value string) error // returns nil to decode normally
 	calls int
 }
 
@@ -65,7 +65,7 @@ func (d *decoder) DecodeMessage(_ context.Context, value []byte) (schemas.Event,
 	return &event, json.Unmarshal(value, &event)
 }
 
-// gate is a store that can be set to fail before it calls the real one. It counts effects, and attempts that failed.
+// gate wraps the real store with fault injection. It counts effects and failed attempts.
 type gate struct {
 	*postgres.Store
 	mu    sync.Mutex
@@ -132,7 +132,7 @@ func setup(t *testing.T) *bundle {
 	return setupOn(t, testkit.Kafka(t, map[string]int32{topic: 3}))
 }
 
-// setupOn is setup for tests with a cluster of their own.
+// setupOn is like setup but uses the given brokers.
 func setupOn(t *testing.T, brokers []string) *bundle {
 	t.Helper()
 	dsn := testkit.DB(t, postgres.Migrate)
@@ -164,8 +164,7 @@ func (b *bundle) deadLetters() []deadLetter {
 	return slices.Clone(b.letters)
 }
 
-// start runs the consumer; the returned function stops it and checks that it
-// ended cleanly.
+// start runs the consumer and returns a function that stops it and verifies a clean exit.
 func (b *bundle) start(cfg outcome.Config) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -235,7 +234,7 @@ func (b *bundle) waitSeen(what order.Effect, n int) {
 	})
 }
 
-// waitCommitted waits until the group has nothing left to read.
+// waitCommitted waits until the group has committed all offsets.
 func (b *bundle) waitCommitted() {
 	b.Helper()
 	testkit.Eventually(b.T, func() (bool, string) {
@@ -244,7 +243,8 @@ func (b *bundle) waitCommitted() {
 	})
 }
 
-// offsets sums the group's offsets and the topic's ends over all partitions.
+// offsets returns the group's committed offsets and the topic's end offsets, each summed across
+// partitions.
 func (b *bundle) offsets() (committed, end int64) {
 	b.Helper()
 	admin := kadm.NewClient(b.client)

@@ -22,8 +22,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
-// crashEnv makes the test binary a child that runs the consumer:
-// "<DSN> <broker>".
+// crashEnv is the environment variable that makes the test binary run the consumer as a child
+// process. Its format is "<DSN> <broker>".
 const crashEnv = "EBB_OUTCOME_CRASH_CHILD"
 
 func crashChild() int {
@@ -48,9 +48,9 @@ func crashChild() int {
 	return 1
 }
 
-// TestKilledAroundTheCommit kills the consumer at both sides of the database's
-// commit: no offset has moved, and the next consumer ends where an undisturbed
-// one would have (G2, G11, G12).
+// TestRun_KilledAroundCommit kills the consumer just before and just after the database commit. No
+// offset may be committed, and the next consumer must reach the same state as an uninterrupted one
+// (G2, G11, G12).
 func TestKilledAroundTheCommit(t *testing.T) {
 	t.Parallel()
 	for where, afterwards := range map[string]order.Status{

@@ -1,22 +1,23 @@
-// Package outcome reads the saga topic and applies the outcomes of sagas to the orders.
+// Package outcome consumes the saga topic and applies saga outcomes to orders.
 //
-// SagaCompleted, SagaCompensated, SagaParked, SagaResumed and SagaKept become outcomes. Records of other event types and
-// tombstones are skipped.
+// It handles SagaCompleted, SagaCompensated, SagaParked, SagaResumed and SagaKept. Tombstones and
+// other event types are skipped.
 //
 // # Invariants
 //
-//   - An offset is committed only after its record is in the database, is a dead letter, or is known to be irrelevant here (G2).
-//     After a crash in between the record is delivered again, and the store ignores revisions that it has applied (G11).
-//   - Records of one partition are applied in their order.
+//   - An offset is committed only after its record has been stored, dead-lettered or found to be
+//     irrelevant (G2). A crash before the offset commit causes redelivery, and the store ignores
+//     revisions that it has already applied (G11).
+//   - Records within a partition are applied in order.
 //
-// # Failure behaviour
+// # Error handling
 //
-//	what happens                          what follows
-//	database or registry unavailable      wait and try again; nothing is skipped
-//	schema id that the registry lacks     wait for ten minutes, then a dead letter
-//	record that cannot be decoded         dead letter; the partition continues
-//	outcome that can never be stored      dead letter; the others are stored
+//	failure                            handling
+//	database or registry unavailable   wait and retry; nothing is skipped
+//	schema ID not in the registry      retry for ten minutes, then dead-letter
+//	undecodable record                 dead-letter and continue with the partition
+//	unstorable outcome                 dead-letter and store the other outcomes
 //
-// An error that is not known to be the record's fault is treated as an outage: a missing table or grant must not turn the topic into
-// dead letters.
+// Any error not known to be caused by the record is treated as an outage, so that a missing table
+// or grant does not dead-letter the entire topic.
 package outcome

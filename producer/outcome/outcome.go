@@ -21,45 +21,50 @@ import (
 const Group = schemas.GroupOrderService
 
 const (
-	// schemaWait is how long records wait for a schema that the registry does not have: a replica of it may lag, or is being restored.
+	// schemaWait is how long records are retried when their schema is missing from the registry,
+	// whose replica may be lagging or being restored.
 	schemaWait = 10 * time.Minute
-	// every is the minimum time between two transactions: the more outcomes share one, the less each costs.
+	// every is the minimum interval between transactions. Batching outcomes amortizes the
+	// transaction cost.
 	every = 20 * time.Millisecond
 )
 
 // Store applies outcomes.
 type Store interface {
-	// ApplyOutcomes applies all outcomes or none. An *order.UnstorableError means that one of them can never be stored.
+	// ApplyOutcomes applies the outcomes atomically. It returns an *order.UnstorableError if one of
+	// them can never be stored.
 	ApplyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]order.Effect, error)
 	// Ping returns an error if the database is unavailable.
 	Ping(ctx context.Context) error
 }
 
-// Decoder decodes record values, as *schemas.Codec does.
+// Decoder decodes record values. It is implemented by *schemas.Codec.
 type Decoder interface {
 	DecodeMessage(ctx context.Context, value []byte) (schemas.Event, error)
 }
 
-// Config of Run. All fields are required, Options aside.
+// Config configures Run. All fields except Options are required.
 type Config struct {
 	Brokers []string
-	// Options are added to the Kafka client's, for TLS and SASL.
+	// Options are additional Kafka client options, such as TLS and SASL.
 	Options []kgo.Opt
 	Store   Store
 	Decoder Decoder
-	// DeadLetter stores a record that cannot be processed, with the reason. It may be called again for the same record.
+	// DeadLetter stores an unprocessable record along with the reason. It may be called more than
+	// once for the same record.
 	DeadLetter func(ctx context.Context, r *kgo.Record, why error) error
 	Logger     *slog.Logger
 }
 
-// Run applies outcomes until ctx ends, then returns nil. It returns an error if it cannot continue.
+// Run applies outcomes until ctx is canceled and then returns nil. It returns an error on an
+// unrecoverable failure.
 func Run(ctx context.Context, cfg Config) error {
 	c := &consumer{cfg: cfg, missing: map[int]time.Time{}}
 	group, err := groupconsumer.New(groupconsumer.Config{
 		Brokers: cfg.Brokers, Options: cfg.Options, Group: Group, Topics: []string{schemas.TopicSaga}, Logger: cfg.Logger,
 		Handle: c.handle, Skip: irrelevant,
 		Ready: func(ctx context.Context) error { sleep.For(ctx, time.Until(c.next)); return ctx.Err() },
-		// The offsets are those of the group: applying an outcome again changes nothing.
+		// The group's committed offsets are sufficient, because applying an outcome is idempotent.
 		Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
 			return nil, cfg.Store.Ping(ctx)
 		},
@@ -72,11 +77,11 @@ func Run(ctx context.Context, cfg Config) error {
 
 type consumer struct {
 	cfg     Config
-	next    time.Time         // of the next transaction
-	missing map[int]time.Time // when a schema, by id, was first not in the registry
+	next    time.Time         // earliest start of the next transaction
+	missing map[int]time.Time // when each schema ID was first found missing
 }
 
-// handle applies the outcomes in the records, in one transaction.
+// handle applies the records' outcomes in a single transaction.
 func (c *consumer) handle(ctx context.Context, _ map[string][16]byte, records []*kgo.Record) error {
 	c.next = time.Now().Add(every)
 	var given []*kgo.Record
@@ -97,7 +102,7 @@ func (c *consumer) handle(ctx context.Context, _ map[string][16]byte, records []
 	return c.apply(ctx, given, outcomes)
 }
 
-// undecodable stores the record as a dead letter, or returns an error if a later attempt may decode it.
+// undecodable dead-letters the record, or returns err if a retry might succeed.
 func (c *consumer) undecodable(ctx context.Context, r *kgo.Record, err error) error {
 	if _, away := errors.AsType[*schemas.UnavailableError](err); away || ctx.Err() != nil {
 		return err
@@ -121,7 +126,7 @@ func (c *consumer) deadLetter(ctx context.Context, r *kgo.Record, why error) err
 	return nil
 }
 
-// apply stores the outcomes together, or one by one if one of them can never be stored.
+// apply stores the outcomes as a batch, falling back to one at a time if any is unstorable.
 func (c *consumer) apply(ctx context.Context, records []*kgo.Record, outcomes []order.Outcome) error {
 	if len(outcomes) == 0 {
 		return nil
@@ -141,7 +146,8 @@ func (c *consumer) apply(ctx context.Context, records []*kgo.Record, outcomes []
 	return nil
 }
 
-// irrelevant reports whether the record is a tombstone or an event that changes no order. Without a type the value decides.
+// irrelevant reports whether the record is a tombstone or an event that does not affect orders. It
+// returns false if the type header is missing, so that the value is decoded.
 func irrelevant(r *kgo.Record) bool {
 	if r.Value == nil {
 		return true
@@ -153,21 +159,22 @@ func irrelevant(r *kgo.Record) bool {
 	return true
 }
 
-// Read returns the outcome in a record of the saga topic.
+// Read decodes the outcome from a saga topic record.
 func Read(ctx context.Context, d Decoder, r *kgo.Record) (order.Outcome, error) {
 	message, err := d.DecodeMessage(ctx, r.Value)
 	if err != nil {
 		return order.Outcome{}, err
 	}
 	out, err := Of(message)
-	// Saga events share one layout, so a reassigned schema id would turn one outcome into another.
+	// Saga events share one layout, so a reassigned schema ID would turn one outcome into another.
 	if header := order.Trigger(topicread.Header(r, schemas.HeaderEventType)); err == nil && header != "" && header != out.Kind {
 		return order.Outcome{}, fmt.Errorf("the event type is %s, but the schema id is that of %s", header, out.Kind)
 	}
 	return out, err
 }
 
-// Of returns the outcome in a saga event. If the saga's aggregate is not an order of this service, OrderID is 0, which no order has.
+// Of converts a saga event to an outcome. If the saga's aggregate is not one of this service's
+// orders, OrderID is 0, which matches no order.
 func Of(message schemas.Event) (order.Outcome, error) {
 	event, ok := message.(*schemas.SagaEvent)
 	if !ok {

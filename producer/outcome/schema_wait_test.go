@@ -12,7 +12,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// A schema that stays missing does not hold up the partition forever: its records become dead letters, those of other schemas still wait.
+// A permanently missing schema must not block the partition forever. Its records are dead-lettered,
+// while records with other missing schemas are still retried.
 func TestAMissingSchemaIsWaitedForOnce(t *testing.T) {
 	t.Parallel()
 	letters := 0

@@ -19,8 +19,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
-// crashEnv makes the test binary a child that uses the store once:
-// "<DSN> <what> <order id>".
+// crashEnv is the environment variable that makes the test binary run one store operation as a
+// child process. Its format is "<DSN> <operation> <order ID>".
 const crashEnv = "EBB_PRODUCER_CRASH_CHILD"
 
 func newPool(t *testing.T, config *pgxpool.Config) (*pgxpool.Pool, error) {
@@ -73,9 +73,9 @@ func crashWork(ctx context.Context, store *postgres.Store, what string, id int64
 	return err
 }
 
-// TestG01KilledAroundTheCommit kills the process right before and right after the
-// commit: order, event and request key are there together or not at all (G1,
-// G12), and a repetition ends where one undisturbed call would have ended.
+// TestG01_KilledAroundCommit kills the process just before and just after the commit. The order,
+// event and request key must be stored atomically (G1, G12), and a retry must reach the same state
+// as a single uninterrupted call.
 func TestG01KilledAroundTheCommit(t *testing.T) {
 	t.Parallel()
 	for _, what := range []string{"create", "cancel", "outcome"} {

@@ -1,44 +1,42 @@
-// Package postgres keeps orders in PostgreSQL and writes their events to the
-// outbox in the transaction of every change (G1).
+// Package postgres stores orders in PostgreSQL and writes each order event to the outbox in the
+// same transaction as the change (G1).
 //
-// # Model
+// # Data model
 //
-// The schema "orders" holds three tables: orders, the outbox (package outbox) and
-// request_keys, the first response to every Idempotency-Key. Migrate creates
-// them; a Store uses them.
+// The "orders" schema has three tables: orders, outbox (see package outbox) and request_keys, which
+// holds the original response for each Idempotency-Key. Migrate creates the tables, and Store
+// accesses them.
 //
-//	call            transaction
-//	Create          claim key · insert order · insert OrderCreated · store answer
-//	UpdateStatus    claim key · lock order · update · insert OrderStatusUpdated · store answer
-//	Cancel          claim key · lock order · update · insert OrderCancelled · store answer
-//	SoftDelete      lock order · update
-//	ApplyOutcomes   lock orders in the order of their ids · update
+//	method          transaction
+//	Create          claim key, insert order, insert OrderCreated, store response
+//	UpdateStatus    claim key, lock order, update, insert OrderStatusUpdated, store response
+//	Cancel          claim key, lock order, update, insert OrderCancelled, store response
+//	SoftDelete      lock order, update
+//	ApplyOutcomes   lock orders by ascending ID, update
 //
 // # Invariants
 //
-//   - Every change of a status is decided by package order while the order's row
-//     is locked (SELECT … FOR UPDATE). Two changes of one order never interleave,
-//     and an event never carries a status that was not the order's.
-//   - An outbox row exists if and only if its change does, and an order has the
-//     id of its create event from the start.
-//   - A repeated Idempotency-Key returns the first response byte for byte and
-//     changes nothing. A second call that comes while the first still runs waits
-//     for it at the unique key, and proceeds if the first rolls back.
-//   - Applying outcomes again changes nothing, because the order stores the last
-//     revision.
+//   - Package order decides every status transition while the order's row is locked (SELECT … FOR
+//     UPDATE). Changes to an order never interleave, and an event never carries a status that the
+//     order did not have.
+//   - An outbox row exists if and only if its change was committed. An order has the ID of its
+//     create event from the moment it is inserted.
+//   - A repeated Idempotency-Key returns the original response byte for byte and has no side
+//     effects. A concurrent request with the same key blocks on the unique index and proceeds if
+//     the first one rolls back.
+//   - Applying outcomes is idempotent, because the order stores the last revision applied.
 //
-// # Failure behaviour
+// # Errors
 //
-// An invalid request is an error of package order. An unavailable database is an
-// *order.UnavailableError; its InDoubt is true if the connection was lost during
-// the commit, so that the result is unknown. Repeat the request with the same key
-// to find out.
+// Invalid requests return the errors defined in package order. If the database is unavailable,
+// methods return an *order.UnavailableError. Its InDoubt field is true if the connection was lost
+// during commit, leaving the result unknown. Retry with the same key to determine the result.
 //
-// An Encoder that has to query a registry holds the transaction open meanwhile:
-// warm it before the store is used.
+// The transaction stays open while an Encoder queries the schema registry, so warm the Encoder's
+// cache before using the store.
 //
 // # Failpoints
 //
-// producer.create, producer.status, producer.cancel, producer.delete and
-// producer.outcome, each followed by .before-commit or .after-commit.
+// The package defines producer.create, producer.status, producer.cancel, producer.delete and
+// producer.outcome, each with the suffixes .before-commit and .after-commit.
 package postgres

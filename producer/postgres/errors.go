@@ -15,9 +15,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// classify returns a temporary error of the database or the schema registry as an
-// *order.UnavailableError, and any other error unchanged. The transaction was
-// not committed.
+// classify wraps transient database and schema registry errors in an *order.UnavailableError and
+// returns other errors unchanged. It assumes that the transaction was not committed.
 func classify(err error) error {
 	if err == nil || !unavailable(err) {
 		return err
@@ -25,9 +24,9 @@ func classify(err error) error {
 	return &order.UnavailableError{Err: err}
 }
 
-// classifyCommit is classify for a commit. An error from the server means that
-// the transaction was rolled back, unless the server was shutting down: it may
-// have committed before. Without a response the result is unknown.
+// classifyCommit is like classify but for commit errors. A server error means that the transaction
+// was rolled back, unless the server was shutting down, in which case it may already have
+// committed. If there was no response, the result is unknown.
 func classifyCommit(err error) error {
 	var pg *pgconn.PgError
 	switch {
@@ -56,17 +55,17 @@ func unavailable(err error) bool {
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// refusedValue reports whether err is a data exception or a constraint
-// violation: the fault is in the values, not in the database.
+// refusedValue reports whether err is a data exception or constraint violation, which indicates
+// invalid values rather than a database failure.
 func refusedValue(err error) bool {
 	var pg *pgconn.PgError
 	return errors.As(err, &pg) && (strings.HasPrefix(pg.Code, "22") || strings.HasPrefix(pg.Code, "23"))
 }
 
-// transient reports whether the SQLSTATE is of a temporary error.
+// transient reports whether a SQLSTATE code indicates a transient error.
 func transient(code string) bool {
 	switch code {
-	case "40001", "40P01", "55P03", "25006", "25P03", // serialization, deadlock, lock timeout, read-only after a failover, idle for too long
+	case "40001", "40P01", "55P03", "25006", "25P03", // serialization, deadlock, lock timeout, read-only after failover, idle timeout
 		"57P01", "57P02", "57P03", "57014": // shutdown, crash, starting up, statement timeout
 		return true
 	}

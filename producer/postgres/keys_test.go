@@ -96,8 +96,8 @@ func TestConcurrentCallsWithOneKeyMakeOneOrder(t *testing.T) {
 	require.Equal(t, 1, b.count(t, "orders.outbox"))
 }
 
-// TestSecondCallWaitsForTheFirst blocks the first call in its transaction until the second one waits, and then commits
-// or rolls back the first.
+// This test holds the first request's transaction open until the second request blocks on it, and
+// then commits or rolls back the first.
 func TestSecondCallWaitsForTheFirst(t *testing.T) {
 	t.Parallel()
 	for _, firstFails := range []bool{false, true} {
@@ -113,7 +113,7 @@ func TestSecondCallWaitsForTheFirst(t *testing.T) {
 					close(inside)
 					<-proceed
 					if firstFails {
-						// A response that cannot be stored rolls the call back.
+						// Force a rollback with a response that cannot be stored.
 						return order.Response{Status: 1 << 40}
 					}
 				}

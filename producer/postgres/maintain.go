@@ -8,11 +8,12 @@ import (
 	"github.com/ebbline/ebb/producer/outbox"
 )
 
-// purgeBatch bounds the rows of one DELETE, and so the time that it holds its locks.
+// purgeBatch is the maximum number of rows per DELETE, which limits how long locks are held.
 const purgeBatch = 5000
 
-// Maintain creates the outbox partitions of the coming days and deletes old Idempotency-Keys with their responses. Call
-// it at the start and then every hour. Several processes may call it at once.
+// Maintain creates upcoming outbox partitions and deletes expired idempotency keys and their
+// responses. Call it at startup and then hourly. It is safe to call concurrently from multiple
+// processes.
 func (s *Store) Maintain(ctx context.Context) error {
 	made, err := outbox.Table{}.MakePartitions(ctx, s.pool, outbox.PartitionDays)
 	if err != nil {

@@ -17,8 +17,8 @@ var (
 	grants string
 )
 
-// Migrate migrates the schema "orders" to the newest version. Several processes may call it at once: one migrates, the
-// others wait.
+// Migrate migrates the "orders" schema to the latest version. If multiple processes call it
+// concurrently, one runs the migration while the others wait.
 func Migrate(ctx context.Context, dsn string) error {
 	db, err := pgsession.DB(dsn, "ebb-migrate")
 	if err != nil {

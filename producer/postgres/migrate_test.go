@@ -56,8 +56,7 @@ func TestStatusesInTheTableAreThoseOfTheDomain(t *testing.T) {
 	require.Equal(t, "orders_total_amount_in_scale", pg.ConstraintName)
 }
 
-// TestProducerRoleIsEnough runs the service's whole work as a login role that is
-// only a member of ebb_producer.
+// Membership in ebb_producer alone must be sufficient for all of the service's operations.
 func TestProducerRoleIsEnough(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

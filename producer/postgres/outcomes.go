@@ -14,11 +14,12 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 )
 
-// ApplyOutcomes applies saga outcomes in the order given, in one transaction, and returns their effects, in the same order. It updates
-// deleted orders too. Applying the same outcomes again gives Stale and changes nothing.
+// ApplyOutcomes applies saga outcomes in order, in one transaction, and returns their effects in
+// the same order. Deleted orders are updated too. Reapplying an outcome is a no-op that yields
+// Stale.
 //
-// Errors: *order.UnstorableError when the values of an outcome are refused, *order.UnavailableError, and others that mean a wrong
-// configuration.
+// It returns an *order.UnstorableError if an outcome's values are rejected and an
+// *order.UnavailableError on a transient failure. Any other error indicates a misconfiguration.
 func (s *Store) ApplyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]order.Effect, error) {
 	effects, err := s.applyOutcomes(ctx, outcomes)
 	if err != nil || !slices.Contains(effects, order.UnknownOrder) {
@@ -45,11 +46,12 @@ func (s *Store) ApplyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]
 	return effects, nil
 }
 
-// runFor is how long awaitRunning waits before it returns an error.
+// runFor is the timeout for awaitRunning.
 const runFor = 15 * time.Second
 
-// awaitRunning waits until all transactions that are writing now have ended. A commit is in the WAL, and its events may already have passed
-// through the whole pipeline, before other sessions see its changes: with synchronous replication that takes until a standby confirms it.
+// awaitRunning waits for all in-progress write transactions to finish. A commit reaches the WAL
+// before it is visible to other sessions, and its events may pass through the entire pipeline in
+// that window. With synchronous replication, the window lasts until a standby confirms the commit.
 func (s *Store) awaitRunning(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, runFor)
 	defer cancel()
@@ -64,8 +66,8 @@ func (s *Store) awaitRunning(ctx context.Context) error {
 	return classify(err)
 }
 
-// writingSQL lists the transactions of this database that have written. Each holds a lock on its own transaction id until others see its
-// changes.
+// writingSQL lists the in-progress write transactions in this database. Each holds a lock on its
+// own transaction ID until its changes become visible.
 const writingSQL = `SELECT l.transactionid::text FROM pg_locks l JOIN pg_stat_activity a USING (pid)
 WHERE l.locktype = 'transactionid' AND l.mode = 'ExclusiveLock' AND a.datname = current_database()`
 
@@ -103,7 +105,7 @@ func (s *Store) applyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]
 	return effects, nil
 }
 
-// apply updates the orders in the map and returns the ids of those that have changed, each once.
+// apply updates orders in place and returns the distinct IDs of those that changed.
 func apply(orders map[int64]order.Order, outcomes []order.Outcome) (effects []order.Effect, changed []int64, err error) {
 	effects = make([]order.Effect, len(outcomes))
 	for i, outcome := range outcomes {
@@ -126,7 +128,7 @@ func apply(orders map[int64]order.Order, outcomes []order.Outcome) (effects []or
 	return effects, slices.Compact(changed), nil
 }
 
-// queueLocks locks the orders by ascending id, so that two batches cannot deadlock.
+// queueLocks locks the orders in ascending ID order, so that concurrent batches cannot deadlock.
 func queueLocks(b *pgx.Batch, outcomes []order.Outcome, orders map[int64]order.Order) {
 	ids := make([]int64, len(outcomes))
 	for i, outcome := range outcomes {

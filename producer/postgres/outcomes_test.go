@@ -92,7 +92,7 @@ func TestUnstorableReasonDoesNotBlock(t *testing.T) {
 	require.Equal(t, "bad   byte \uFFFD", got.Attention)
 }
 
-// TestBatchesOfTheSameOrdersDoNotDeadlock applies shuffled batches concurrently.
+// TestApplyOutcomes_NoDeadlock applies shuffled batches for the same orders concurrently.
 func TestBatchesOfTheSameOrdersDoNotDeadlock(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -123,8 +123,8 @@ func TestBatchesOfTheSameOrdersDoNotDeadlock(t *testing.T) {
 	require.Equal(t, 20, total)
 }
 
-// A commit can be in Kafka, and its outcome back, before other sessions see the order: with synchronous replication,
-// long before.
+// An order's event can reach Kafka and produce an outcome before the order is visible to other
+// sessions. Synchronous replication makes this window much longer.
 func TestOutcomesWaitForOrdersThatCannotBeSeenYet(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -139,7 +139,7 @@ func TestOutcomesWaitForOrdersThatCannotBeSeenYet(t *testing.T) {
 		_, err := creating.Exec(t.Context(), sql)
 		require.NoError(t, err, sql)
 	}
-	looking := testkit.Pool(t, b.dsn) // another one: a connection shows only what it was asked last
+	looking := testkit.Pool(t, b.dsn) // separate pool, because pg_stat_activity shows only a session's last query
 	applied := make(chan []order.Effect, 1)
 	go func() {
 		effects, err := b.store.ApplyOutcomes(context.Background(), []order.Outcome{

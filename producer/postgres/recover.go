@@ -11,22 +11,23 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// LostEvent is an event of an order that is in Kafka but not in this database.
+// LostEvent is an order event that is in Kafka but missing from this database.
 type LostEvent struct {
 	ID      string // a UUID
 	Version int64
-	Message any // as schemas.Codec decodes it; events of other types are ignored
+	Message any // as decoded by schemas.Codec; non-order events are ignored
 }
 
-// Rebuilt counts what Rebuild did.
+// Rebuilt summarizes the changes made by Rebuild.
 type Rebuilt struct {
 	Written, Moved int
-	// Taken holds ids that another order has here: the lost order is not restored.
+	// Taken lists lost orders that were not restored because their ID now belongs to a different
+	// order.
 	Taken []int64
 }
 
-// Rebuild restores orders from their events, given in order. It writes no events, because Kafka has them. It is
-// idempotent.
+// Rebuild restores orders from their events, which must be in order. It writes no events, because
+// they are already in Kafka. It is idempotent.
 func (s *Store) Rebuild(ctx context.Context, lost []LostEvent) (Rebuilt, error) {
 	out := Rebuilt{Taken: []int64{}}
 	for _, e := range lost {
@@ -74,7 +75,8 @@ func (s *Store) writeAgain(ctx context.Context, e LostEvent, o *schemas.OrderCre
 	return err
 }
 
-// moveAgain sets a status from an event. The status machine allowed it at that time.
+// moveAgain replays a status change from an event. The state machine already validated the
+// transition when the event was written.
 func (s *Store) moveAgain(ctx context.Context, id, version int64, to order.Status, at time.Time, out *Rebuilt) error {
 	tag, err := s.pool.Exec(ctx, `UPDATE orders.orders SET status = $3, version = $2, updated_at = greatest(updated_at, $4)
 		WHERE id = $1 AND version < $2`, id, version, string(to), at)
@@ -85,7 +87,8 @@ func (s *Store) moveAgain(ctx context.Context, id, version int64, to order.Statu
 	return nil
 }
 
-// SkipIDs sets the sequence of order ids above the given id and all existing ones, plus a gap, and returns the next id.
+// SkipIDs advances the order ID sequence by gap beyond both id and all existing IDs, and returns
+// the next ID.
 func (s *Store) SkipIDs(ctx context.Context, id, gap int64) (next int64, err error) {
 	err = pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, `SELECT setval(pg_get_serial_sequence('orders.orders', 'id'), greatest($1::bigint,

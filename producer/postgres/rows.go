@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 )
 
-// columns of orders.orders, as scanOrder reads them. The amount is read as text,
+// columns is the orders.orders select list that scanOrder expects. The amount is read as text,
 // never as a float.
 const columns = `id, customer_id, round(total_amount, amount_scale)::text, amount_scale, currency, shipping_type, status,
 	coalesce(attention, ''), version, created_event::text, saga_revision, created_at, updated_at, deleted_at`
@@ -44,15 +44,15 @@ type querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// Inserting an order returns only the columns that the database sets.
+// The insert statements return only database-generated columns.
 const (
 	intoOrders = `INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type) `
 	addedSQL   = ` RETURNING id, status, version, created_event::text, created_at, updated_at`
 
 	insertOrderSQL = intoOrders + `VALUES ($1, $2::text::numeric, $3, $4, $5)` + addedSQL
 
-	// insertKeyedOrderSQL includes takeKeySQL, and inserts no order if the key
-	// has been used.
+	// insertKeyedOrderSQL combines takeKeySQL with the insert. It inserts no order if the key was
+	// already used.
 	insertKeyedOrderSQL = `WITH taken AS (
 		INSERT INTO orders.request_keys (key, request_hash) VALUES ($6, $7) ON CONFLICT (key) DO NOTHING RETURNING key
 	) ` + intoOrders + `SELECT $1::text, $2::text::numeric, $3::smallint, $4::text, $5::text FROM taken` + addedSQL
@@ -120,8 +120,8 @@ func oneOrder(rows pgx.Rows, id int64) (order.Order, error) {
 	return o, nil
 }
 
-// storeStatus returns the time of the change, which is never before the previous
-// one, even if the server's clock was set back.
+// storeStatus writes the order's status and version and returns the update time, which never
+// decreases even if the server's clock goes backward.
 func storeStatus(ctx context.Context, tx pgx.Tx, o order.Order) (time.Time, error) {
 	var at time.Time
 	err := tx.QueryRow(ctx, `UPDATE orders.orders SET status = $2, version = $3, updated_at = greatest(clock_timestamp(), updated_at)
@@ -166,8 +166,8 @@ func listOrders(ctx context.Context, db querier, f order.Filter, limit int) ([]o
 
 const takeKeySQL = `INSERT INTO orders.request_keys (key, request_hash) VALUES ($1, $2) ON CONFLICT (key) DO NOTHING`
 
-// queueKey claims the request's key for this transaction, unless it has been
-// used. If another transaction holds the key, it waits for that to end.
+// queueKey claims the request's key for this transaction unless it was already used. If another
+// transaction holds the key, the statement blocks until that transaction finishes.
 func queueKey(b *pgx.Batch, r order.Request, taken *bool) {
 	b.Queue(takeKeySQL, r.Key, r.Hash[:]).Exec(func(tag pgconn.CommandTag) error {
 		*taken = tag.RowsAffected() == 1
@@ -175,15 +175,15 @@ func queueKey(b *pgx.Batch, r order.Request, taken *bool) {
 	})
 }
 
-// answeredBefore returns the stored response to the key, or nil if this
-// transaction has claimed the key.
+// answeredBefore returns the stored response for the key, or nil if this transaction has claimed
+// the key.
 func answeredBefore(ctx context.Context, tx pgx.Tx, r order.Request, taken bool) (*order.Result, error) {
 	for !taken {
 		first, err := firstResponse(ctx, tx, r)
 		if !errors.Is(err, pgx.ErrNoRows) {
 			return first, err
 		}
-		// Deleted between the two statements: the key is free again.
+		// The key was deleted between the two statements, so retry the claim.
 		tag, err := tx.Exec(ctx, takeKeySQL, r.Key, r.Hash[:])
 		if err != nil {
 			return nil, fmt.Errorf("claim request key: %w", err)
@@ -198,7 +198,8 @@ func firstResponse(ctx context.Context, tx pgx.Tx, r order.Request) (*order.Resu
 		hash  []byte
 		first = order.Result{Replayed: true}
 	)
-	// A visible row is complete: both statements are in one transaction.
+	// A visible row is always complete, because the key and the response are written in one
+	// transaction.
 	err := tx.QueryRow(ctx, `SELECT request_hash, order_id, response_status, response_body FROM orders.request_keys WHERE key = $1`, r.Key).
 		Scan(&hash, &first.Order.ID, &first.Response.Status, &first.Response.Body)
 	if err != nil {

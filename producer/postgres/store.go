@@ -18,26 +18,28 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Encoder encodes the payloads of the order events, as *schemas.Codec does. It is called inside a transaction, so it must not block.
+// Encoder encodes order event payloads and is implemented by *schemas.Codec. It is called inside a
+// transaction, so it must not block.
 type Encoder interface {
 	Encode(ctx context.Context, event schemas.Event) ([]byte, error)
 }
 
 // Config configures a Store.
 type Config struct {
-	// Pool is the database with the schema that Migrate creates. Required. The
-	// Store does not close it.
+	// Pool connects to a database set up by Migrate. It is required. The Store does not close it.
 	Pool *pgxpool.Pool
 	// Encoder encodes event payloads. Required.
 	Encoder Encoder
-	// KeyRetention is how long responses to an Idempotency-Key are kept. Zero:
-	// 7 days. Not negative.
+	// KeyRetention is how long the response for an Idempotency-Key is retained. It must not be
+	// negative. Defaults to 7 days.
 	KeyRetention time.Duration
-	// Forgotten reports whether the saga of an order's create event has been deleted since: such an order cannot be cancelled. Nil: none was.
+	// Forgotten reports whether the saga of an order's create event has been purged, in which case
+	// the order cannot be canceled. If nil, no saga is considered purged.
 	Forgotten func(ctx context.Context, tx pgx.Tx, createdEvent string, createdAt time.Time) (bool, error)
-	// Ended is called after an outcome has confirmed, rejected or cancelled an order, with the time since the order was created. Nil: no call.
+	// Ended, if set, is called with the order's age after an outcome confirms, rejects or cancels
+	// it.
 	Ended func(status order.Status, took time.Duration)
-	// Logger logs the result of Maintain. Nil: nothing is logged.
+	// Logger logs the result of Maintain. If nil, logging is disabled.
 	Logger *slog.Logger
 }
 
@@ -70,7 +72,7 @@ func (c Config) withDefaults() (Config, error) {
 	return c, nil
 }
 
-// Store stores orders and their events. It is safe for concurrent use.
+// Store persists orders and their events. It is safe for concurrent use.
 type Store struct {
 	pool    *pgxpool.Pool
 	encoder Encoder
@@ -81,7 +83,7 @@ type Store struct {
 	ended     func(status order.Status, took time.Duration)
 }
 
-// New checks the configuration and returns a Store. It does not connect.
+// New validates cfg and returns a Store. It does not connect.
 func New(cfg Config) (*Store, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -90,7 +92,7 @@ func New(cfg Config) (*Store, error) {
 	return &Store{pool: cfg.Pool, encoder: cfg.Encoder, keep: cfg.KeyRetention, log: cfg.Logger, forgotten: cfg.Forgotten, ended: cfg.Ended}, nil
 }
 
-// step holds the names of the two failpoints of a kind of transaction.
+// step names the failpoints before and after a transaction's commit.
 type step struct{ before, after string }
 
 var (
@@ -101,15 +103,15 @@ var (
 	outcomeStep = step{"producer.outcome.before-commit", "producer.outcome.after-commit"}
 )
 
-// endContext returns the context for commit and rollback: a client that
-// disconnects must neither interrupt a commit nor cost the pool a connection.
+// endContext returns a detached context for commit and rollback, so that a client disconnect
+// neither interrupts a commit nor causes the pool to discard the connection.
 func endContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), 15*time.Second)
 }
 
-// inTx runs work in a READ COMMITTED transaction and commits it if work
-// succeeds. It saves round trips: BEGIN is sent with the first queries, which
-// ask queues, and COMMIT with the last writes, which work queues.
+// inTx runs work in a READ COMMITTED transaction and commits if work succeeds. To save round trips,
+// it batches BEGIN with the initial queries queued by ask, and COMMIT with the final writes queued
+// by work.
 func (s *Store) inTx(ctx context.Context, at step, ask func(*pgx.Batch), work func(tx pgx.Tx, last *pgx.Batch) error) error {
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
@@ -141,8 +143,8 @@ func (s *Store) inTx(ctx context.Context, at step, ask func(*pgx.Batch), work fu
 	return failpoint.Hit(at.after)
 }
 
-// commit sends the queued writes with COMMIT. An error of a statement before
-// COMMIT means that the transaction was not committed.
+// commit sends the queued writes and COMMIT in one batch. If the server rejects a statement before
+// COMMIT, the transaction was not committed.
 func commit(ctx context.Context, tx pgx.Tx, last *pgx.Batch) error {
 	before := last.Len()
 	last.Queue("COMMIT")
@@ -163,19 +165,18 @@ func commit(ctx context.Context, tx pgx.Tx, last *pgx.Batch) error {
 	return nil
 }
 
-// change is the body of a client's call.
+// change defines the transaction for a client request.
 type change struct {
-	// ask queues the first queries, whose results are read before then is
-	// called.
+	// ask queues the initial queries. Their results are read before the then callback runs.
 	ask func(*pgx.Batch)
-	// askTaking, unless it is nil, is ask and queueKey in one statement.
+	// askTaking, if set, combines ask and queueKey in a single statement.
 	askTaking func(b *pgx.Batch, taken *bool)
-	// then returns the resulting order and reports whether it has changed. It
-	// queues writes without results in last.
+	// then returns the resulting order and reports whether it changed. Writes whose results are not
+	// needed are queued in last.
 	then func(ctx context.Context, tx pgx.Tx, last *pgx.Batch) (order.Order, bool, error)
 }
 
-// call runs a client's change once per Idempotency-Key.
+// call executes a change once per Idempotency-Key.
 func (s *Store) call(ctx context.Context, at step, r order.Request, do change) (order.Result, error) {
 	var result order.Result
 	ask, taken := do.ask, false
@@ -221,7 +222,7 @@ func (s *Store) call(ctx context.Context, at step, r order.Request, do change) (
 	return result, nil
 }
 
-// publish queues an event of the order. Without an id it gets a new one.
+// publish queues the outbox insert for an order event. If id is zero, a new one is generated.
 func (s *Store) publish(ctx context.Context, last *pgx.Batch, o order.Order, r order.Request, id uuid.UUID, event schemas.Event) error {
 	message := schemas.MessageOf(event)
 	payload, err := s.encoder.Encode(ctx, event)
@@ -241,7 +242,7 @@ func (s *Store) publish(ctx context.Context, last *pgx.Batch, o order.Order, r o
 
 // Create inserts a new order and its OrderCreated event.
 //
-// Errors: *order.InvalidError, order.ErrKeyReused, *order.UnavailableError.
+// It may return *order.InvalidError, order.ErrKeyReused or *order.UnavailableError.
 func (s *Store) Create(ctx context.Context, n order.New, r order.Request) (order.Result, error) {
 	if err := n.Validate(); err != nil {
 		return order.Result{}, err
@@ -261,12 +262,11 @@ func (s *Store) Create(ctx context.Context, n order.New, r order.Request) (order
 	}})
 }
 
-// UpdateStatus changes an order's status to SHIPPED or DELIVERED and writes its
-// OrderStatusUpdated event. It does nothing if the order has that status
-// already.
+// UpdateStatus sets an order's status to SHIPPED or DELIVERED and writes an OrderStatusUpdated
+// event. It is a no-op if the order already has that status.
 //
-// Errors: *order.InvalidError for any other status, *order.NotFoundError,
-// *order.TransitionError, order.ErrKeyReused, *order.UnavailableError.
+// It returns an *order.InvalidError for any other status. It may also return *order.NotFoundError,
+// *order.TransitionError, order.ErrKeyReused or *order.UnavailableError.
 func (s *Store) UpdateStatus(ctx context.Context, id int64, to order.Status, r order.Request) (order.Result, error) {
 	trigger, err := order.CommandFor(to)
 	if err != nil {
@@ -277,10 +277,11 @@ func (s *Store) UpdateStatus(ctx context.Context, id int64, to order.Status, r o
 	}))
 }
 
-// Cancel changes an order's status to CANCELLING and writes its OrderCancelled
-// event. It does nothing if the order is CANCELLING or CANCELLED.
+// Cancel sets an order's status to CANCELLING and writes an OrderCancelled event. It is a no-op if
+// the order is already CANCELLING or CANCELLED.
 //
-// Errors: as UpdateStatus; *order.InvalidError for an invalid reason.
+// It returns an *order.InvalidError for an invalid reason, and otherwise the same errors as
+// UpdateStatus.
 func (s *Store) Cancel(ctx context.Context, id int64, reason string, r order.Request) (order.Result, error) {
 	if err := order.CheckReason(reason); err != nil {
 		return order.Result{}, err
@@ -315,10 +316,9 @@ func (s *Store) command(id int64, t order.Trigger, r order.Request, event func(b
 	}}
 }
 
-// SoftDelete hides an order whose saga has ended. Its row, its events and its
-// saga are kept.
+// SoftDelete marks an order in a final status as deleted. Its row, events and saga are retained.
 //
-// Errors: *order.NotFoundError, *order.OpenError, *order.UnavailableError.
+// It may return *order.NotFoundError, *order.OpenError or *order.UnavailableError.
 func (s *Store) SoftDelete(ctx context.Context, id int64) error {
 	var o order.Order
 	ask := func(b *pgx.Batch) { queueLock(b, id, &o) }
@@ -334,14 +334,14 @@ func (s *Store) SoftDelete(ctx context.Context, id int64) error {
 // Ping returns an *order.UnavailableError if the database is unavailable.
 func (s *Store) Ping(ctx context.Context) error { return classify(s.pool.Ping(ctx)) }
 
-// Get returns one order, or *order.NotFoundError.
+// Get returns the order with the given ID, or an *order.NotFoundError.
 func (s *Store) Get(ctx context.Context, id int64) (order.Order, error) {
 	o, err := readOrder(ctx, s.pool, id)
 	return o, classify(err)
 }
 
-// List returns orders, newest first, and Filter.Before of the next page, 0 on
-// the last. Deleted orders are omitted.
+// List returns a page of orders, latest first, and the Filter.Before value for the next page, or 0
+// on the last page. Deleted orders are omitted.
 func (s *Store) List(ctx context.Context, f order.Filter) ([]order.Order, int64, error) {
 	limit := f.Limit
 	switch {

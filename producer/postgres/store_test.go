@@ -49,7 +49,7 @@ func (b bundle) create(t *testing.T) order.Order {
 	return result.Order
 }
 
-// settle applies one outcome of the order's own saga with the next revision.
+// settle applies an outcome of the order's saga at the next revision.
 func (b bundle) settle(t *testing.T, id int64, kind order.Trigger) order.Order {
 	t.Helper()
 	o, err := b.store.Get(t.Context(), id)
@@ -220,9 +220,7 @@ func TestCancel(t *testing.T) {
 	require.ErrorAs(t, err, &invalid)
 }
 
-// TestShipAndCancelRace lets both commands start at once, many times: exactly
-// one of them wins, and the events say so.
-// An order whose charge is not known any more would otherwise be CANCELLING forever.
+// Canceling an order whose charge history has been purged would leave it CANCELLING forever.
 func TestForgottenOrdersCannotBeCancelled(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -375,7 +373,8 @@ func TestUnavailable(t *testing.T) {
 	})
 }
 
-// cuttingEncoder ends all other connections to the database, the caller's too.
+// cuttingEncoder terminates all idle-in-transaction sessions in the database, including the
+// caller's.
 type cuttingEncoder struct {
 	orders.Encoder
 	pool *pgxpool.Pool
@@ -392,7 +391,7 @@ func (e cuttingEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, er
 	return e.Encoder.Encode(ctx, v)
 }
 
-// frozenEncoder does nothing until the server has ended the caller's transaction.
+// frozenEncoder blocks until the server terminates the caller's transaction.
 type frozenEncoder struct {
 	orders.Encoder
 	t    *testing.T

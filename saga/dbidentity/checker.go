@@ -19,24 +19,25 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// Config of a Checker.
+// Config configures a Checker.
 type Config struct {
-	// DSN is a direct connection to the database of the saga store: the lock belongs to the session. Required.
+	// DSN locates the saga store's database. The connection must be direct, because the lock is
+	// session-scoped. Required.
 	DSN string
-	// Brokers and Options say how to reach Kafka. Brokers is required.
+	// Brokers and Options configure the Kafka client. Brokers is required.
 	Brokers []string
 	Options []kgo.Opt
-	// Topic of database identities. Empty: DefaultTopic.
+	// Topic is the database identity topic. The default is DefaultTopic.
 	Topic string
-	// Every is the interval of the checks. Zero: 10 s.
+	// Every is the check interval. The default is 10s.
 	Every time.Duration
-	// StopTimeout is how long a recovery waits for running services to exit. Zero: 30 s.
+	// StopTimeout is how long a recovery waits for running services to exit. The default is 30s.
 	StopTimeout time.Duration
-	// ReadOnly checkers do not claim a new database: they admit it as it is.
+	// ReadOnly admits a new database without claiming it.
 	ReadOnly bool
-	// Lenient checkers admit a server with an accepted identity while Kafka does not answer.
+	// Lenient admits a server with an accepted identity even if Kafka is unreachable.
 	Lenient bool
-	// Logger. Nil means none.
+	// Logger receives log output. If nil, logging is disabled.
 	Logger *slog.Logger
 }
 
@@ -56,10 +57,11 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// lockKey is held shared by roles, and exclusively by a recovery.
+// lockKey is the advisory lock that services hold in shared mode and a recovery holds exclusively.
 const lockKey = 0x6562622d696e6361 // "ebb-inca"
 
-// Checker admits a role to its database. Make it with New; Start, then Run.
+// Checker verifies that a service may use its database. Create one with New, then call Start and
+// Run.
 type Checker struct {
 	cfg   Config
 	kafka *kafka
@@ -68,17 +70,17 @@ type Checker struct {
 	conn      *pgx.Conn // holds the lock
 
 	recheck       chan struct{}
-	firstVerified chan struct{} // closed at the first admission
+	firstVerified chan struct{} // closed on first admission
 
 	mu       sync.Mutex
 	started  bool
 	verified *Server
-	number   int // of the identity that was admitted first
+	number   int // first admitted identity
 	token    uuid.UUID
-	last     error // why connections are refused
+	last     error // why connections are rejected
 }
 
-// New checks the configuration; it does not connect.
+// New validates cfg and returns a Checker. It does not connect.
 func New(cfg Config) (*Checker, error) {
 	cfg = cfg.withDefaults()
 	if cfg.DSN == "" || len(cfg.Brokers) == 0 {
@@ -99,7 +101,8 @@ func (c *Checker) Close() {
 	c.disconnect()
 }
 
-// GuardPool makes the pool give out no connection to a server that is not admitted, from Start on.
+// GuardPool configures a pool to reject connections to any server that has not been admitted. The
+// guard takes effect at Start.
 func (c *Checker) GuardPool(cfg *pgxpool.Config) {
 	before := cfg.AfterConnect
 	cfg.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
@@ -136,7 +139,8 @@ func (c *Checker) checkServer(s Server) error {
 	return ErrNotVerified
 }
 
-// Start refuses all connections and checks once. It returns an error only if the database is refused; Run repeats a check without a result.
+// Start enables the pool guard and runs the first check. It returns an error only if the database
+// is rejected, because Run retries inconclusive checks.
 func (c *Checker) Start(ctx context.Context) error {
 	c.mu.Lock()
 	c.started = true
@@ -149,8 +153,8 @@ func (c *Checker) Start(ctx context.Context) error {
 	return nil
 }
 
-// Run checks until ctx ends, and returns nil then, or until the database is refused. Once the
-// database is admitted, it keeps this process in [PresenceGroup].
+// Run checks the database periodically until it is rejected, or until ctx is canceled, in which
+// case it returns nil. Once the database is admitted, Run keeps this process in [PresenceGroup].
 func (c *Checker) Run(ctx context.Context) error {
 	tick := time.NewTicker(c.cfg.Every)
 	defer tick.Stop()
@@ -211,7 +215,8 @@ func (c *Checker) WhenVerified(run func(ctx context.Context) error) func(ctx con
 	}
 }
 
-// Verified returns nil while the role may work, else the reason why not.
+// Verified returns nil if the service may use the database, and otherwise an error explaining why
+// not.
 func (c *Checker) Verified() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -221,10 +226,11 @@ func (c *Checker) Verified() error {
 	return fmt.Errorf("waiting to compare the database with Kafka: %w", c.last)
 }
 
-// Verify checks now: for readers that check before each of their starts.
+// Verify runs a check immediately. It is intended for readers that verify the database each time
+// they start.
 func (c *Checker) Verify(ctx context.Context) error { return c.verify(ctx) }
 
-// verify makes a check and admits or refuses the server.
+// verify runs one check and admits or rejects the server.
 func (c *Checker) verify(ctx context.Context) error {
 	c.verifying.Lock()
 	defer c.verifying.Unlock()
@@ -251,12 +257,12 @@ func (c *Checker) verify(ctx context.Context) error {
 	case errors.As(err, &refused), c.conn == nil:
 		c.verified, c.last = nil, err
 	default:
-		c.last = err // an admitted server stays so
+		c.last = err // an admitted server stays admitted
 	}
 	return err
 }
 
-// compareAll compares the database with Kafka. It holds the lock when it returns no error.
+// compareAll compares the database with Kafka. On success, the advisory lock is held.
 func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 	if err := c.connect(ctx); err != nil {
 		return Server{}, nil, err
@@ -302,12 +308,13 @@ func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 	return server, id, err
 }
 
-// claimTimeout is how long another role may take to claim the database.
+// claimTimeout is how long to wait for another service to finish claiming the database.
 const claimTimeout = 5 * time.Second
 
-// readBoth reads the identity from Kafka and then from the database. A role that claims the database creates the topic first, then writes to
-// the database, and last to Kafka. If it does so between the two reads, or if a broker does not know the new topic yet, the database names
-// a topic that seems to be missing: both are read again for a while.
+// readBoth reads the identity from Kafka and then from the database. A service claims a database by
+// creating the topic, writing to the database and publishing to Kafka, in that order. If that
+// happens between the two reads, or a broker's metadata is stale, the database refers to a topic
+// that appears to be missing. In that case readBoth retries for up to claimTimeout.
 func (c *Checker) readBoth(ctx context.Context) (id *Identity, known *published, topic uuid.UUID, kafkaErr, err error) {
 	var deadline time.Time
 	for {
@@ -327,7 +334,7 @@ func (c *Checker) readBoth(ctx context.Context) (id *Identity, known *published,
 	}
 }
 
-// readKafka reads the published identity from Kafka. It does not wait long for an answer.
+// readKafka reads the published identity from Kafka, with a short timeout.
 func (c *Checker) readKafka(ctx context.Context) (*published, uuid.UUID, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -355,7 +362,7 @@ func (c *Checker) compare(server Server, id *Identity, known *published, topic u
 	case id.Kafka != topic:
 		return refuse(OtherKafka, "the saga store belongs to another Kafka, or topic %s was deleted: is this a copy of the database?", c.cfg.Topic)
 	case known == nil:
-		return nil // the first role ended before it published the identity
+		return nil // the first service exited before publishing the identity
 	case known.Number > id.Number || known.Number == id.Number && known.Token != id.Token:
 		return refuse(Superseded, "Kafka knows database identity %d, and this is %d: it was restored from before a recovery, or is a copy of it",
 			known.Number, id.Number)
@@ -365,7 +372,8 @@ func (c *Checker) compare(server Server, id *Identity, known *published, topic u
 	return nil
 }
 
-// claimDatabase creates the first identity of a new database, for a Kafka that belongs to no other.
+// claimDatabase creates the first identity of a new database. Kafka must not belong to another
+// database.
 func (c *Checker) claimDatabase(ctx context.Context, server Server) (*Identity, error) {
 	if c.cfg.ReadOnly {
 		return nil, nil
@@ -383,7 +391,7 @@ func (c *Checker) claimDatabase(ctx context.Context, server Server) (*Identity, 
 	return ReadIdentity(ctx, c.conn)
 }
 
-// connect ensures a connection that holds the lock.
+// connect ensures that c.conn is open and holds the lock.
 func (c *Checker) connect(ctx context.Context) error {
 	if c.conn != nil {
 		if err := c.conn.Ping(ctx); err == nil {

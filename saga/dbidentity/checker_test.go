@@ -50,7 +50,7 @@ func (b *bundle) guard(change ...func(*dbidentity.Config)) *dbidentity.Checker {
 	return g
 }
 
-// refused requires that a new role would be refused for the reason.
+// refused asserts that a new service would reject the database with the given code.
 func (b *bundle) refused(code dbidentity.Code) {
 	b.t.Helper()
 	refusedWith(b.t, b.guard().Verify(b.t.Context()), code)
@@ -82,7 +82,7 @@ func (b *bundle) produce(topic string, value []byte, id uuid.UUID) {
 	require.NoError(b.t, client.ProduceSync(b.t.Context(), r).FirstErr())
 }
 
-// commit commits an offset of the compensator to Kafka, with metadata.
+// commit commits an offset with the given metadata for the compensator's group.
 func (b *bundle) commit(offset int64, metadata string) {
 	b.t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Brokers...))
@@ -93,7 +93,7 @@ func (b *bundle) commit(offset int64, metadata string) {
 	require.NoError(b.t, kadm.NewClient(client).CommitAllOffsets(b.t.Context(), "ebb.compensator", o))
 }
 
-// topicID returns the id of the topic of events.
+// topicID returns the ID of eventTopic.
 func (b *bundle) topicID() [16]byte {
 	b.t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Brokers...))
@@ -104,7 +104,7 @@ func (b *bundle) topicID() [16]byte {
 	return topics[eventTopic].ID
 }
 
-// The first role claims the database, and every later one finds it unchanged.
+// The first service claims the database, and later ones leave its identity unchanged.
 func TestG12FirstRoleTakesTheDatabase(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -117,14 +117,15 @@ func TestG12FirstRoleTakesTheDatabase(t *testing.T) {
 	require.True(t, id.Done)
 }
 
-// onRead is called after each answer from Kafka, before the client sees it.
+// onRead is called for each Kafka response, before the client processes it.
 type onRead func()
 
 func (f onRead) OnBrokerRead(kgo.BrokerMetadata, int16, int, time.Duration, time.Duration, error) {
 	f()
 }
 
-// Roles that start together for the first time: one claims the database while another one is checking, after each answer that this gets.
+// Services may start concurrently on a new database. One claims it in the middle of another's
+// check, which is tested after each Kafka response in turn.
 func TestG12RolesMayTakeTheDatabaseTogether(t *testing.T) {
 	t.Parallel()
 	for last, moment := false, 1; !last; moment++ {
@@ -138,11 +139,11 @@ func TestG12RolesMayTakeTheDatabaseTogether(t *testing.T) {
 		})
 		checking := b.guard(func(c *dbidentity.Config) { c.Options = []kgo.Opt{kgo.WithHooks(claim)} })
 		require.NoError(t, checking.Verify(t.Context()), "claimed after answer %d", moment)
-		last = answers.Swap(1000) < int32(moment) // an answer that comes later is not counted
+		last = answers.Swap(1000) < int32(moment) // ignore later responses
 	}
 }
 
-// Each row is a case in which the database is not the one that Kafka belongs to.
+// Each case is a way in which the database can fail to match Kafka.
 func TestG12OtherDatabasesAreRefused(t *testing.T) {
 	t.Parallel()
 	for code, change := range map[dbidentity.Code]func(b *bundle){
@@ -167,8 +168,8 @@ func TestG12OtherDatabasesAreRefused(t *testing.T) {
 	}
 }
 
-// One record of another program, an offset that another tool has set, one of an earlier topic, and one that the database remembers are no sign of
-// another database (F60).
+// None of these indicates a different database: a record from another producer, an offset set by
+// another tool, an offset from an earlier topic, or an offset that the database has stored.
 func TestWhatSaysNothingAboutTheDatabase(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -184,7 +185,7 @@ func TestWhatSaysNothingAboutTheDatabase(t *testing.T) {
 	require.NoError(t, b.guard().Verify(t.Context()))
 }
 
-// A pool gives out no connection to a server that was not admitted, and none before the first check.
+// Once started, the guard rejects pool connections until a check has admitted the server.
 func TestG12PoolIsFenced(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -206,7 +207,7 @@ func TestG12PoolIsFenced(t *testing.T) {
 	require.Error(t, g.Verified())
 }
 
-// Roles and a recovery exclude each other, and a role does not go on after a recovery.
+// A recovery waits for running services to exit, and new services wait for the recovery.
 func TestG12RolesAndARecoveryExcludeEachOther(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -220,7 +221,7 @@ func TestG12RolesAndARecoveryExcludeEachOther(t *testing.T) {
 	var waiting *dbidentity.Checker
 	testkit.Eventually(t, func() (bool, string) {
 		if waiting != nil {
-			waiting.Close() // it came before the recovery, and so works too
+			waiting.Close() // it acquired the lock before the recovery
 		}
 		waiting = b.guard()
 		err := waiting.Verify(t.Context())
@@ -249,7 +250,8 @@ func TestG12RolesAndARecoveryExcludeEachOther(t *testing.T) {
 	require.NoError(t, waiting.Verify(t.Context()))
 }
 
-// A role that was admitted ends when the database is recovered meanwhile: the data in its memory belongs to another history.
+// A running service exits if the database is recovered, because its in-memory state belongs to the
+// old history.
 func TestG12ARecoveredDatabaseEndsTheRole(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

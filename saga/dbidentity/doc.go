@@ -1,31 +1,42 @@
-// Package dbidentity decides whether a role may use its database: it must be the one that belongs to the role's Kafka, and must not have been
-// set back since.
+// Package dbidentity verifies that a service's database belongs to its Kafka cluster and has not
+// been rolled back.
 //
 // # Model
 //
-//	ebb.database_identities   number, token, server (system identifier, timeline), topic id   restored with the database
-//	ebb.database-identity     number, token, server                                           a compacted topic: never restored with it
-//	ebb.offsets               up to where each consumer group has stored its records          ≥ the offset that the group has committed to Kafka
-//	ebb.verified_topics       topic ids and the server start at the last check                see [History]
+//   - ebb.database_identities holds the identity number, token, server (system identifier and
+//     timeline) and topic ID. It is restored with the database.
+//   - ebb.database-identity holds the number, token and server. It is a compacted topic, so it is
+//     never restored with the database.
+//   - ebb.offsets holds the offsets up to which each consumer group has stored its records. They
+//     are never lower than the offsets committed to Kafka.
+//   - ebb.verified_topics holds the topic IDs and the server instance at the last check. See
+//     [History].
 //
-// A [Checker] compares them: at its start, every few seconds, and when its role connects to another start of the server. It admits the
-// database, or refuses it with a [RefusedError] that ends the role. A check without a result is repeated. Records are no evidence: anybody may
-// write them.
+// A [Checker] compares these at startup, every few seconds, and whenever its service connects to a
+// new server instance, such as after a restart. It either admits the database or rejects it with a
+// [RefusedError], which stops the service. Inconclusive checks are retried. Arbitrary records are
+// not treated as evidence, because any producer can write them. The exception is the latest step
+// and journal events, which are compared with the outbox after a restart.
 //
-//	closed ──a check passes───▶ admitted: this start of this server ──another start──▶ closed
-//	   │ refused                          │ refused
-//	   ▼                                  ▼
-//	  the role ends                     the role ends
+//	closed ──check passes──▶ admitted (this server instance) ──new instance──▶ closed
+//	   │ rejected                │ rejected
+//	   ▼                         ▼
+//	service exits            service exits
 //
 // # Invariants
 //
-//   - A pool with a [Checker.GuardPool] gives out no connection to a start of a server that was not admitted, from [Checker.Start] on. So no
-//     transaction is made between a restore and the check after it.
-//   - A checker that admits its server holds a shared advisory lock, which a recovery takes exclusively ([Recovery]): roles and a recovery
-//     never work at the same time. Without its lock a checker refuses connections.
-//   - A checker never admits an identity with another number than its first: its process has data of the earlier history in memory.
-//   - The number in Kafka never decreases. A recovery writes it there when it begins, so that roles on other copies of the database end.
-//   - Every admitted service is a member of [PresenceGroup], so a recovery can detect services that use another copy.
+//   - After [Checker.Start], a pool guarded by [Checker.GuardPool] connects only to the admitted
+//     server instance, so no transaction runs between a restore and the next check.
+//   - A checker that has admitted its server holds a shared advisory lock, which a [Recovery] takes
+//     exclusively, so services never run concurrently with a recovery. A checker that loses the
+//     lock rejects connections.
+//   - A checker never admits a second identity number, because its process has in-memory state from
+//     the earlier history.
+//   - The number in Kafka never decreases. A recovery publishes it at the start, so that services
+//     using other copies of the database exit.
+//   - Every admitted service is a member of [PresenceGroup], so a recovery can detect services that
+//     use another copy.
 //
-// If the database or Kafka does not answer, nothing changes: an admitted server stays admitted.
+// An outage of the database or Kafka is not a rejection. An admitted server stays admitted as long
+// as the lock is held.
 package dbidentity

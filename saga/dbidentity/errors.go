@@ -5,32 +5,39 @@ import (
 	"fmt"
 )
 
-// Code is the reason why a database is refused.
+// Code identifies why a database was rejected.
 type Code string
 
-// The reasons.
+// Rejection codes.
 const (
-	// ServerChanged: another system identifier or timeline, after a point-in-time restore or a failover.
+	// ServerChanged means that the system identifier or timeline differs, as after a point-in-time
+	// restore or a failover.
 	ServerChanged Code = "server changed"
-	// SetBack: Kafka has a committed offset or a published event that is missing from this database.
+	// SetBack means that Kafka has a committed offset or a published event that is missing from
+	// this database.
 	SetBack Code = "set back"
-	// Superseded: Kafka has a later identity, or another one of the same number: this is an older state of the database, or a copy.
+	// Superseded means that Kafka has a later identity, or a different one with the same number, so
+	// this database is outdated or a copy.
 	Superseded Code = "superseded"
-	// OtherKafka: the database belongs to another Kafka, or the topic was recreated.
+	// OtherKafka means that the database belongs to another Kafka cluster or the identity topic was
+	// recreated.
 	OtherKafka Code = "other kafka"
-	// OtherDatabase: Kafka belongs to another installation.
+	// OtherDatabase means that Kafka belongs to another installation.
 	OtherDatabase Code = "other database"
-	// InUse: services are running on another copy of the database. Only a recovery reports it.
+	// InUse means that services are running on another copy of the database. Only a recovery
+	// reports it.
 	InUse Code = "in use"
-	// Unverifiable: a topic was lost and the server restarted, so a restore would have left no evidence.
+	// Unverifiable means that a topic was lost and the server restarted, so a restore would have
+	// left no evidence.
 	Unverifiable Code = "unverifiable"
-	// Unfinished: a recovery has begun and not finished.
+	// Unfinished means that a recovery has started but not finished.
 	Unfinished Code = "unfinished recovery"
-	// Recovered: the database was recovered while this process ran.
+	// Recovered means that the database was recovered while this process was running.
 	Recovered Code = "recovered meanwhile"
 )
 
-// RefusedError says that continuing could repeat calls or lose events. It does not go away by itself.
+// RefusedError reports that using the database could duplicate calls or lose events. The condition
+// is not transient.
 type RefusedError struct {
 	Code Code
 	What string
@@ -53,26 +60,27 @@ func (e *RefusedError) Fix() string {
 	return "services cannot use this database until `ebb recover` has finished"
 }
 
-// Refused returns true: the error does not go away by itself.
+// Refused returns true to mark the error as permanent.
 func (e *RefusedError) Refused() bool { return true }
 
 func refuse(code Code, format string, args ...any) error {
 	return &RefusedError{code, fmt.Sprintf(format, args...)}
 }
 
-// ErrNotVerified is returned for connections to a server that is not admitted. It is a net.Error, so that callers treat the server as
-// unavailable: they retry the call, and do not blame the data that was to be stored.
+// ErrNotVerified is returned for connections to a server that has not been admitted. It implements
+// net.Error so that callers treat the server as unavailable and retry, rather than treat their data
+// as invalid.
 var ErrNotVerified error = notVerifiedError{}
 
 type notVerifiedError struct{}
 
 func (notVerifiedError) Error() string { return "the database has not been compared with Kafka yet" }
 
-// Timeout returns true: waiting helps.
+// Timeout returns true because the error is transient.
 func (notVerifiedError) Timeout() bool { return true }
 
-// Temporary is part of net.Error.
+// Temporary implements net.Error.
 func (notVerifiedError) Temporary() bool { return true }
 
-// errRecovering says that a recovery is in progress; roles wait for it.
+// errRecovering indicates that a recovery is in progress. Services wait for it to finish.
 var errRecovering = errors.New("ebb recover is at work on this database")

@@ -28,7 +28,8 @@ type History struct {
 	// Restarted reports whether the server has restarted, or was replaced, since the last check.
 	Restarted bool
 
-	// changed maps each topic whose row is out of date to its id, which is zero if it does not exist.
+	// changed maps each topic with a stale row to its ID, which is zero if the topic does not
+	// exist.
 	changed map[string][16]byte
 }
 
@@ -111,8 +112,8 @@ func (c *Checker) saveHistory(ctx context.Context, server Server, h History) err
 	return nil
 }
 
-// topicIDs returns the id of each topic, zero if it does not exist. It bypasses the client's metadata
-// cache, and omits topics that the client may not describe.
+// topicIDs returns the ID of each topic, or zero if it does not exist. It bypasses the client's
+// metadata cache and omits topics that the client is not authorized to describe.
 func (k *kafka) topicIDs(ctx context.Context, names []string) (map[string][16]byte, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	for _, name := range names {

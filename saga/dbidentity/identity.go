@@ -13,12 +13,12 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// Server identifies one start of one server, with its timeline, and the database.
+// Server identifies a PostgreSQL server, its timeline and start time, and a database on it.
 type Server struct {
 	SystemID string
 	Timeline int64
 	Started  time.Time
-	// Database changes when the database is dropped, or its tables are, and created again from a dump.
+	// Database changes when the database or its tables are dropped and restored from a dump.
 	Database string
 }
 
@@ -26,7 +26,7 @@ func (s Server) String() string {
 	return fmt.Sprintf("system %s timeline %d database %s", s.SystemID, s.Timeline, s.Database)
 }
 
-// same reports whether both are the same database on the same server and timeline.
+// same reports whether s and o have the same server, timeline and database.
 func (s Server) same(o Server) bool {
 	return s.SystemID == o.SystemID && s.Timeline == o.Timeline && s.Database == o.Database
 }
@@ -45,10 +45,10 @@ type Identity struct {
 	Server Server
 	// Installation is assigned when the database is first used. Backups and copies share it.
 	Installation uuid.UUID
-	// Kafka is the id of the topic of identities.
+	// Kafka is the ID of the identity topic.
 	Kafka uuid.UUID
-	// Done is false while a recovery is in progress. The database has forgotten what was called from From on, and a call of that time may take
-	// effect until Until. Zero: it has forgotten nothing.
+	// Done is false while a recovery is in progress. The database has no record of calls made since
+	// From, and such calls may take effect up to Until. A zero From means that nothing was lost.
 	Done        bool
 	From, Until time.Time
 	// Gaps describes the history that was missing from Kafka during the recovery.
@@ -61,12 +61,13 @@ type Database interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// The timeline of the current WAL: that of the last checkpoint is the old one for a while after a promotion.
+// serverSQL reads the timeline from the current WAL position, because the last checkpoint still has
+// the old timeline for a while after a promotion.
 const serverSQL = `SELECT (SELECT system_identifier::text FROM pg_control_system()),
 	('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::bigint, pg_postmaster_start_time(),
 	(SELECT oid FROM pg_database WHERE datname = current_database()) || '/' || coalesce(to_regclass('ebb.database_identities')::oid::text, '')`
 
-// ReadServer returns the server's identity. A standby that is not promoted is an error.
+// ReadServer returns the server's identity. It fails on a standby that has not been promoted.
 func ReadServer(ctx context.Context, db Database) (s Server, err error) {
 	if err = db.QueryRow(ctx, serverSQL).Scan(&s.SystemID, &s.Timeline, &s.Started, &s.Database); err != nil {
 		return s, fmt.Errorf("identify the server: %w", err)
@@ -74,7 +75,7 @@ func ReadServer(ctx context.Context, db Database) (s Server, err error) {
 	return s, nil
 }
 
-// ReadIdentity returns the newest identity, nil for none.
+// ReadIdentity returns the latest identity, or nil if there is none.
 func ReadIdentity(ctx context.Context, db Database) (*Identity, error) {
 	var id Identity
 	var token, topic pgtype.UUID

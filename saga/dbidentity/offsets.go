@@ -12,30 +12,31 @@ import (
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 )
 
-// Ends is the consumer group under which the ends of the topics are noted that no other group reads.
+// Ends is the consumer group that records the end offsets of topics that no other group reads.
 const Ends = "ebb.ends"
 
-// partition is a partition of a consumer group.
+// partition identifies a topic partition within a consumer group.
 type partition struct {
 	group, topic string
 	partition    int32
 }
 
-// stored is the offset of a partition in the database.
+// stored is a partition's offset as stored in the database.
 type stored struct {
 	topicID [16]byte
 	next    int64
 }
 
-// checkOffsets refuses a database that does not remember an offset that Ebb has committed to Kafka: each record is stored before its offset is
-// committed. Offsets that other tools have set say nothing.
+// checkOffsets rejects a database that is behind an offset Ebb has committed to Kafka. That implies
+// data loss, because records are stored before their offsets are committed. Offsets set by other
+// tools are ignored.
 func (c *Checker) checkOffsets(ctx context.Context) error {
 	groups, err := c.groups(ctx)
 	if err != nil {
 		return err
 	}
 	admin := kadm.NewClient(c.kafka.client)
-	committed := admin.FetchManyOffsets(ctx, groups...) // before the stored ones, which move first
+	committed := admin.FetchManyOffsets(ctx, groups...) // read first, because stored offsets advance first
 	known, err := c.storedOffsets(ctx)
 	if err != nil {
 		return err
@@ -57,7 +58,7 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 				return err
 			}
 			if o.Metadata != groupconsumer.Metadata(id) {
-				continue // it was set by another tool, or belongs to an earlier topic of this name
+				continue // set by another tool, or for an earlier topic with this name
 			}
 			return refuse(SetBack, "consumer group %s has read %s partition %d up to offset %d, and this database knows of %d: it was restored to an "+
 				"earlier state, or is a copy", group, o.Topic, o.Partition, o.At, at.next)
@@ -66,7 +67,8 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 	return nil
 }
 
-// groups returns the consumer groups whose offsets a database stores. One that was set back may know them by their destinations only.
+// groups returns the consumer groups whose offsets belong in the database. It also derives them
+// from the destinations, because a restored database may have no offsets for them.
 func (c *Checker) groups(ctx context.Context) ([]string, error) {
 	rows, err := c.conn.Query(ctx, "SELECT reader FROM ebb.offsets UNION SELECT 'ebb.' || name FROM ebb.destinations UNION VALUES ('ebb.compensator'), ($1)", Ends)
 	if err != nil {

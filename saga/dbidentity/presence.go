@@ -23,7 +23,8 @@ const PresenceGroup = "ebb.identity.presence"
 const (
 	// presenceTimeout is how long a killed service remains a member.
 	presenceTimeout = 10 * time.Second
-	// leaveTimeout keeps a pending rebalance from delaying shutdown. The membership expires instead.
+	// leaveTimeout keeps a pending rebalance from delaying shutdown. The membership expires
+	// instead.
 	leaveTimeout = 500 * time.Millisecond
 )
 
@@ -37,7 +38,7 @@ type presence struct {
 	cancel   context.CancelFunc
 }
 
-// join announces that this process uses the server. The client id is "INSTANCE_HOST-PID".
+// join announces that this process uses the server. The client ID is "INSTANCE_HOST-PID".
 func (p *presence) join(server Server) error {
 	if p.instance == server.instance() {
 		return nil

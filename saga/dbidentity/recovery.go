@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// BusyError says that roles are connected to the database and do not end.
+// BusyError reports that services are still connected to the database.
 type BusyError struct{ Sessions int }
 
 func (e *BusyError) Error() string {
@@ -26,15 +26,16 @@ func (e *BusyError) Error() string {
 	return fmt.Sprintf("%d sessions of roles are connected to the database: stop every role, then run `ebb recover` again", e.Sessions)
 }
 
-// State compares the database with Kafka.
+// State is the result of comparing the database with Kafka.
 type State struct {
 	Server   Server
 	Identity *Identity // nil if the database was never used
-	// Newest is the number of the latest identity in the database and in Kafka, 0 for none.
+	// Newest is the highest identity number in the database or Kafka, or 0 if there is none.
 	Newest int
-	// Refused says why a role would be refused, nil if it would not be.
+	// Refused is the reason a service would reject the database, or nil.
 	Refused *RefusedError
-	// Behind reports whether Kafka has a later identity, committed offsets or events than the database.
+	// Behind reports whether Kafka has a later identity, committed offsets or events than the
+	// database.
 	Behind  bool
 	History History
 
@@ -44,8 +45,9 @@ type State struct {
 // Unfinished reports whether a recovery has started and not finished.
 func (s State) Unfinished() bool { return s.Identity != nil && !s.Identity.Done }
 
-// Intact reports whether a rejected database certainly has every commit: only Kafka was lost, or an
-// unfinished recovery had established that, and the server has been running since.
+// Intact reports whether a rejected database is known to have every commit. That is the case if
+// only Kafka was lost, or an unfinished recovery had established that, and the server has not
+// restarted since.
 func (s State) Intact() bool {
 	if s.Refused == nil || s.Behind || s.History.Restarted {
 		return false
@@ -59,7 +61,8 @@ func (s State) superseded() bool {
 	return known != nil && (id == nil || known.Number >= id.Number && known.Token != id.Token)
 }
 
-// Recovery changes the database's identity. It has the database to itself once Lock has succeeded.
+// Recovery changes the database's identity. It has exclusive access to the database once Lock
+// succeeds.
 type Recovery struct{ checker *Checker }
 
 // OpenRecovery connects to the database.
@@ -78,7 +81,7 @@ func OpenRecovery(ctx context.Context, cfg Config) (*Recovery, error) {
 // Close releases the database.
 func (r *Recovery) Close() { r.checker.Close() }
 
-// Look reads the state. It changes nothing.
+// Look returns the current state without modifying anything.
 func (r *Recovery) Look(ctx context.Context) (s State, err error) {
 	c := r.checker
 	if s.Server, err = ReadServer(ctx, c.conn); err != nil {
@@ -135,7 +138,8 @@ func (r *Recovery) AwaitOthers(ctx context.Context, server Server) error {
 	}
 }
 
-// Lock locks the database for this recovery. The error is a BusyError if roles work on it.
+// Lock acquires exclusive access to the database. It returns a [*BusyError] if services are still
+// using it.
 func (r *Recovery) Lock(ctx context.Context) error {
 	conn, patience := r.checker.conn, r.checker.cfg.StopTimeout
 	if _, err := conn.Exec(ctx, fmt.Sprintf("SET lock_timeout = %d", patience.Milliseconds())); err != nil {
@@ -219,8 +223,8 @@ func (r *Recovery) AcceptTopics(ctx context.Context) error {
 	return r.checker.saveHistory(ctx, server, h)
 }
 
-// Finish completes the recovery, so that services are admitted again. acceptedLoss is stored as JSON
-// for auditing; nil means that everything was restored.
+// Finish completes the recovery, so that services are admitted again. acceptedLoss is stored as
+// JSON for auditing; nil means that everything was restored.
 func (r *Recovery) Finish(ctx context.Context, id Identity, acceptedLoss any) error {
 	if err := r.AcceptTopics(ctx); err != nil {
 		return err

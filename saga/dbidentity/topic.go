@@ -17,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/kafka/topicread"
 )
 
-// DefaultTopic is the topic of database identities.
+// DefaultTopic is the default name of the database identity topic.
 const DefaultTopic = "ebb.database-identity"
 
 // topicKey is the only key of the topic.
@@ -50,7 +50,8 @@ func newKafka(brokers []string, opts []kgo.Opt, topic string) (*kafka, error) {
 	return &kafka{client, topic}, nil
 }
 
-// ensure creates the topic with one compacted partition and the cluster's default replication factor, and returns the topic's id.
+// ensure creates the topic if necessary, with one compacted partition and the cluster's default
+// replication factor, and returns its ID.
 func (k *kafka) ensure(ctx context.Context) (uuid.UUID, error) {
 	compact := "compact"
 	_, err := kadm.NewClient(k.client).CreateTopic(ctx, 1, -1, map[string]*string{"cleanup.policy": &compact}, k.topic)
@@ -62,13 +63,13 @@ func (k *kafka) ensure(ctx context.Context) (uuid.UUID, error) {
 		if err != nil || id != uuid.Nil {
 			return id, err
 		}
-		if !sleep.For(ctx, 100*time.Millisecond) { // created, but not known to every broker yet
+		if !sleep.For(ctx, 100*time.Millisecond) { // wait for metadata to propagate
 			return uuid.Nil, ctx.Err()
 		}
 	}
 }
 
-// id returns the id of a topic, zero if it does not exist.
+// id returns a topic's ID, or zero if the topic does not exist.
 func (k *kafka) id(ctx context.Context, topic string) (uuid.UUID, error) {
 	ids, err := k.topicIDs(ctx, []string{topic})
 	id, authorized := ids[topic]
@@ -78,7 +79,7 @@ func (k *kafka) id(ctx context.Context, topic string) (uuid.UUID, error) {
 	return id, err
 }
 
-// newest returns the latest published identity, nil for none.
+// newest returns the latest published identity, or nil if there is none.
 func (k *kafka) newest(ctx context.Context) (*published, error) {
 	records, err := topicread.All(ctx, k.client, k.topic)
 	if err != nil {
@@ -88,7 +89,7 @@ func (k *kafka) newest(ctx context.Context) (*published, error) {
 	for _, r := range records {
 		var p published
 		if string(r.Key) != topicKey || json.Unmarshal(r.Value, &p) != nil {
-			continue // not of Ebb
+			continue // not written by Ebb
 		}
 		if out == nil || p.Number >= out.Number {
 			out = &p

@@ -19,31 +19,35 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Limits in bytes: of an event's id, and of any other header value.
+// Maximum lengths in bytes of an event ID and of any other header value.
 const (
 	MaxID     = 200
 	MaxHeader = 1024
 )
 
-// Envelope names the headers that describe an event in a topic's records. The zero value is the contract of package schemas.
+// Envelope names the record headers that describe an event. The zero value follows the contract of
+// package schemas.
 type Envelope struct {
-	// ID is the header of the event's id: see SagaID. Empty: "id".
+	// ID names the event ID header. The default is "id". See SagaID.
 	ID string
-	// Type is the header of the event's type. Empty: "eventType".
+	// Type names the event type header. The default is "eventType".
 	Type string
-	// EventType is the type of records without a type header, for topics of one type. Empty: such records are dead letters.
+	// EventType is the type assumed for records without a type header, for single-type topics. If
+	// it is empty, such records become dead letters.
 	EventType string
-	// Version is the header of the aggregate's version. Empty: "aggregateVersion", and records without it are ordered by their offset in the
-	// partition. A header that is named here is required: the two orders cannot be mixed in one topic.
+	// Version names the aggregate version header. The default is "aggregateVersion", with records
+	// that lack it ordered by partition offset. An explicitly named header is required on every
+	// record, because the two orderings cannot be mixed in one topic.
 	Version string
-	// Time is the header of the event's time: RFC 3339, or digits since 1970 in seconds, milliseconds, microseconds or nanoseconds,
-	// distinguished by their number. Empty: the record's time, or that of a much older UUIDv7.
+	// Time names the event time header. Its value is RFC 3339 or a Unix time in seconds,
+	// milliseconds, microseconds or nanoseconds, inferred from the number of digits. By default the
+	// record timestamp is used, or the time in a UUIDv7 ID if that is much older.
 	Time string
-	// TraceParent is the header of the trace context. Empty: "traceparent".
+	// TraceParent names the trace context header. The default is "traceparent".
 	TraceParent string
 }
 
-// Validate returns an error if one header has two meanings.
+// Validate returns an error if two fields name the same header.
 func (e Envelope) Validate() error {
 	used := map[string]string{}
 	var problems []error
@@ -73,7 +77,7 @@ func (e Envelope) withDefaults() Envelope {
 	return e
 }
 
-// Meta is the content of a record's key and headers.
+// Meta is the event metadata in a record's key and headers.
 type Meta struct {
 	ID          saga.ID
 	Type        string
@@ -83,7 +87,8 @@ type Meta struct {
 	TraceParent string
 }
 
-// Read reads key and headers. The string says what is wrong with them, "" if nothing is; it has no value of the record.
+// Read parses a record's key and headers. If they are invalid, it returns a non-empty reason, which
+// never includes values from the record.
 func (e Envelope) Read(r *kgo.Record) (Meta, string) {
 	named := e.Version != ""
 	e = e.withDefaults()
@@ -122,15 +127,16 @@ func readID(name string, h map[string]string, topic string) (saga.ID, string) {
 	return SagaID(topic, v), ""
 }
 
-// SagaID returns the id of an event's saga: the event's own id if that is a UUID. For any other id, such as a number or a ULID, which may be
-// unique in its topic only, it is a UUID made of the topic and the id.
+// SagaID returns the ID of an event's saga. If the event ID is a UUID, it is used as is. Other IDs,
+// such as numbers or ULIDs, may be unique only within their topic, so the UUID is derived from both
+// the topic and the ID.
 func SagaID(topic, event string) saga.ID {
 	if id, err := saga.ParseID(event); err == nil {
 		return id
 	}
 	hash := sha256.Sum256([]byte(topic + "\x00" + event))
 	id := saga.ID(hash[:16])
-	id[0] |= 0x80             // no UUIDv7 of this time: partitions of days hold none of these ids
+	id[0] |= 0x80             // sorts after current UUIDv7s, outside the daily partitions
 	id[6] = id[6]&0x0f | 0x80 // version 8, custom
 	id[8] = id[8]&0x3f | 0x80
 	return id
@@ -147,7 +153,7 @@ func (e Envelope) readType(h map[string]string) (string, string) {
 	return v, name("header "+e.Type, v)
 }
 
-// name returns what is wrong with a name, which is stored as text and shown.
+// name returns the reason v cannot be stored and displayed as text, or "".
 func name(what, v string) string {
 	switch {
 	case !utf8.ValidString(v):
@@ -161,8 +167,8 @@ func name(what, v string) string {
 }
 
 func readKey(r *kgo.Record) (string, string) {
-	// The word null is no id: JSON converters write it for a missing key, and programs for a missing value. Events of different aggregates
-	// would have it in common.
+	// Reject the literal "null". JSON converters write it for a missing key and applications for a
+	// missing value, so unrelated aggregates would share it.
 	key, ok := plain(string(r.Key))
 	if !ok || key == "" {
 		return "", "the record has no key, or null; it has to be the aggregate's id"
@@ -198,7 +204,8 @@ func (e Envelope) readTime(h map[string]string, id saga.ID, r *kgo.Record) (time
 	return at.UTC(), ""
 }
 
-// timeOf returns the record's time, or that of a much older id: such an event has been published again.
+// timeOf returns the record timestamp, or the time in the ID if that is much older, which indicates
+// a republished event.
 func timeOf(id saga.ID, r *kgo.Record) time.Time {
 	if id := uuid.UUID(id); id.Version() == 7 {
 		if at := time.Unix(id.Time().UnixTime()); r.Timestamp.Sub(at) > sagastore.MaxSkew {
@@ -208,8 +215,8 @@ func timeOf(id saga.ID, r *kgo.Record) time.Time {
 	return r.Timestamp.UTC()
 }
 
-// parseTime parses the forms in which converters write a time. The number of digits distinguishes seconds to nanoseconds: a date of this century in one
-// is none in the next.
+// parseTime parses the time formats that converters write. It infers the unit of a Unix time from
+// the number of digits, which is unambiguous for dates in this century.
 func parseTime(v string) (time.Time, bool) {
 	n, err := strconv.ParseInt(v, 10, 64)
 	if err != nil {
@@ -236,7 +243,8 @@ func text(h map[string]string, name string) (string, bool) {
 	return plain(v)
 }
 
-// plain returns what a JSON converter has written: text in quotes, any value in an object with its schema, and a null as the word.
+// plain decodes the output of a JSON converter: a quoted string, a value in a schema envelope, or
+// the literal null, for which it returns false.
 func plain(v string) (string, bool) {
 	switch {
 	case v == "null":

@@ -14,7 +14,7 @@ import (
 
 const eventID = "01987a3c-0d5e-7a11-9c3f-2b1a5d6e7f80"
 
-// headers returns a record at offset 41 with the headers "name=value".
+// withHeaders returns a record at offset 41 with the given "name=value" headers.
 func withHeaders(list ...string) *kgo.Record {
 	r := &kgo.Record{Key: []byte("42"), Offset: 41}
 	for _, h := range list {
@@ -91,10 +91,10 @@ func TestEnvelope(t *testing.T) {
 	}
 }
 
-// TestNewOrderTakenForAnOldOne: the clock of the machine that makes the ids is behind.
+// A new order must not be mistaken for an old one when the ID generator's clock is behind.
 func TestNewOrderTakenForAnOldOne(t *testing.T) {
 	t.Parallel()
-	made := time.Date(2025, 8, 5, 12, 36, 52, 702_000_000, time.UTC) // in eventID
+	made := time.Date(2025, 8, 5, 12, 36, 52, 702_000_000, time.UTC) // the time in eventID
 	for late, want := range map[time.Duration]time.Time{-time.Minute: made.Add(-time.Minute), time.Minute: made.Add(time.Minute), 48 * time.Hour: made} {
 		r := withHeaders("id="+eventID, "eventType=T")
 		r.Timestamp = made.Add(late)
@@ -158,7 +158,8 @@ func TestEnvelopeNamesEachHeaderOnce(t *testing.T) {
 	require.ErrorContains(t, err, `header "traceparent" is named for the time and for the trace context`)
 }
 
-// F55: events are identified by numbers, ULIDs or prefixed ids as well, which are unique in their topic only.
+// Event IDs may also be numbers, ULIDs or prefixed strings, which are unique only within their
+// topic.
 func TestAnyEventIDIsOne(t *testing.T) {
 	t.Parallel()
 	seen := map[saga.ID]string{}
@@ -180,7 +181,8 @@ func TestAnyEventIDIsOne(t *testing.T) {
 	require.Len(t, seen, 14)
 }
 
-// FuzzEnvelope checks that any headers give an event or a fault, and never a panic.
+// FuzzEnvelope checks that arbitrary headers yield an event or a rejection reason, and never a
+// panic.
 func FuzzEnvelope(f *testing.F) {
 	f.Add(eventID, "T", "1", "2026-01-02T03:04:05Z", []byte("42"))
 	f.Add(`"`+eventID+`"`, `"T"`, "null", "1767323045678", []byte("42"))

@@ -12,7 +12,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Headers returns the last header of each name, as the contract says; a null header counts as missing.
+// Headers returns a record's headers. Per the contract, the last value for a name wins. A null
+// header is treated as missing.
 func Headers(r *kgo.Record) map[string]string {
 	out := make(map[string]string, len(r.Headers))
 	for _, h := range r.Headers {
@@ -30,11 +31,12 @@ type Decoder interface {
 	Decode(ctx context.Context, payload []byte) (schemas.Decoded, error)
 }
 
-// RegistryWait bounds how long reading the events of one transaction waits for the schema registry.
+// RegistryWait limits the time spent waiting for the schema registry per transaction.
 const RegistryWait = 2 * time.Second
 
-// Records turns Kafka records into those of the saga store. Null values are skipped, and records without a readable id, type or key are dead
-// letters. An event whose body cannot be decoded now goes without one: its steps wait until it can.
+// Records converts Kafka records to saga store records. Records with a null value are skipped, and
+// those without a valid ID, type or key become dead letters. If a body cannot be decoded yet, the
+// event is returned without it, and its steps wait until decoding succeeds.
 func (e Envelope) Records(ctx context.Context, d Decoder, records []*kgo.Record) []sagastore.Record {
 	out := make([]sagastore.Record, len(records))
 	var events []*sagastore.Event
@@ -57,7 +59,7 @@ func (e Envelope) Records(ctx context.Context, d Decoder, records []*kgo.Record)
 	return out
 }
 
-// ReadBodies decodes the bodies of events, as far as that is possible now.
+// ReadBodies decodes the bodies of events on a best-effort basis.
 func ReadBodies(ctx context.Context, d Decoder, events []*sagastore.Event) {
 	ctx, cancel := context.WithTimeout(ctx, RegistryWait)
 	defer cancel()
@@ -68,7 +70,8 @@ func ReadBodies(ctx context.Context, d Decoder, events []*sagastore.Event) {
 	}
 }
 
-// Event returns the record's event without its body. The string says what is wrong with its key or headers, as in Read.
+// Event returns the record's event without its body. Like Read, it returns a reason if the key or
+// headers are invalid.
 func (e Envelope) Event(r *kgo.Record) (*sagastore.Event, string) {
 	m, fault := e.Read(r)
 	if fault != "" {

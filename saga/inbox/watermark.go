@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Watermark returns the current end of a topic, which need not exist.
+// Watermark returns the current end offsets of a topic. A missing topic is not an error.
 func Watermark(ctx context.Context, client *kgo.Client, topic string) (*sagastore.Watermark, error) {
 	admin := kadm.NewClient(client)
 	details, err := admin.ListTopics(ctx, topic)

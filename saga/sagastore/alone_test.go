@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// newcomer is another process: it has read no version of a destination yet, and has a single connection.
+// newcomer simulates another process, with an empty catalog cache and a single connection.
 func (b *testBundle) newcomer() *testBundle {
 	b.t.Helper()
 	cfg := b.pool.Config()
@@ -24,8 +24,8 @@ func (b *testBundle) newcomer() *testBundle {
 	return out
 }
 
-// A transaction that waits for a second connection while it holds its locks may deadlock with another one that does the same, so it runs
-// all queries on its own connection.
+// A transaction must run all queries on its own connection. Two transactions that each wait for a
+// second connection while holding locks can deadlock.
 func TestTransitionsNeedOneConnection(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b", "a"))

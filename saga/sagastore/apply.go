@@ -17,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Change is what was registered for one destination.
+// Change describes the result of registering one destination.
 type Change struct {
 	Name    string
 	Action  ChangeAction
@@ -27,7 +27,7 @@ type Change struct {
 // ChangeAction is the kind of a change.
 type ChangeAction string
 
-// The actions.
+// ChangeAction values.
 const (
 	Added     ChangeAction = "added"
 	Changed   ChangeAction = "changed"
@@ -35,30 +35,33 @@ const (
 	Unchanged ChangeAction = "unchanged"
 )
 
-// Errors of Apply and Register; with them nothing is written.
+// Errors returned by Apply and Register. Nothing is written in either case.
 var (
-	// ErrEmptyPlan is returned where no destination would get the create events of an aggregate: their orders would stay PENDING forever.
+	// ErrEmptyPlan is returned if no destination would receive an aggregate's create events, which
+	// would leave orders PENDING forever.
 	ErrEmptyPlan = errors.New("no destination subscribes to a create event")
-	// ErrOutdated is returned by Register where a destination has a newer version than the caller has read.
+	// ErrOutdated is returned by Register if a destination has a newer version than the caller
+	// read.
 	ErrOutdated = errors.New("another process has registered a newer version")
 )
 
-// Mode says how far Apply goes.
+// Mode controls which changes Apply makes.
 type Mode uint8
 
-// The modes.
+// Mode values.
 const (
-	Replace Mode = iota // the set is complete: destinations that are missing from it end
-	Extend              // destinations that are missing from it stay as they are
+	Replace Mode = iota // remove destinations missing from the set
+	Extend              // keep destinations missing from the set
 	DryRun              // only report what Replace would change
 )
 
-// configLock is held shared by every Ingest and exclusively by Apply: no event is ingested between the time of a version and its commit, so that
-// the plan of an event is a function of its time.
+// configLock is held in shared mode by Ingest and exclusively by Apply. It prevents ingestion
+// between a version's timestamp and its commit, so an event's plan is a function of its time.
 const configLock = 0x6562622d636f6e66 // "ebb-conf"
 
-// Apply registers the destinations as the complete set of files: new and changed ones get a version, missing ones are ended, in one
-// transaction. Each version is for events from then on. Applying the same set again changes nothing.
+// Apply registers a set of destinations in one transaction. New and changed destinations get a new
+// version, which applies to subsequent events. Missing destinations are removed, depending on mode.
+// Apply is idempotent.
 func (s *Store) Apply(ctx context.Context, set []Destination, mode Mode) ([]Change, error) {
 	var unchanged []Change
 	changes, err := s.register(ctx, mode == DryRun, func(newest map[string]*Version) ([]*Version, error) {
@@ -89,8 +92,9 @@ func (s *Store) Apply(ctx context.Context, set []Destination, mode Mode) ([]Chan
 	return changes, nil
 }
 
-// Register registers versions in one transaction, for events from then on. Each has the number after that of the newest one that the caller has
-// read; of one that ends its destination only name and number count. Destinations that are not named do not change.
+// Register registers versions for subsequent events in one transaction. Each version number must be
+// one greater than the latest that the caller read. For a removal, only the name and number are
+// used. Other destinations are unchanged.
 func (s *Store) Register(ctx context.Context, next []*Version) ([]Change, error) {
 	return s.register(ctx, false, func(newest map[string]*Version) ([]*Version, error) {
 		for _, n := range next {
@@ -108,11 +112,11 @@ func (s *Store) Register(ctx context.Context, next []*Version) ([]Change, error)
 	})
 }
 
-// register writes the versions that decide returns for the newest ones.
+// register calls decide with the latest versions and writes the versions it returns.
 func (s *Store) register(ctx context.Context, dry bool, decide func(newest map[string]*Version) ([]*Version, error)) ([]Change, error) {
 	var changes []Change
 	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
-		var at time.Time // of all changes
+		var at time.Time // shared by all changes
 		if err := tx.QueryRow(ctx, "SELECT clock_timestamp() FROM pg_advisory_xact_lock($1)", int64(configLock)).Scan(&at); err != nil {
 			return err
 		}
@@ -185,7 +189,7 @@ func changesOf(next []*Version, newest map[string]*Version) []Change {
 	return changes
 }
 
-// inForceAfter returns the destinations in force once the next versions are registered.
+// inForceAfter returns the destinations that will be active once next is registered.
 func inForceAfter(next []*Version, newest map[string]*Version) []Destination {
 	after := maps.Clone(newest)
 	for _, v := range next {
@@ -200,8 +204,9 @@ func inForceAfter(next []*Version, newest map[string]*Version) []Destination {
 	return set
 }
 
-// CheckPlans refuses a set of destinations, after those in force before, in which none gets the create events of orders. A pipeline whose
-// destinations are all for other aggregates needs none.
+// CheckPlans rejects a set of destinations in which none subscribes to order create events. A
+// pipeline is exempt if all its destinations, both in set and active in before, are for other
+// aggregates.
 func CheckPlans(set []Destination, before map[string]*Version) error {
 	orders := len(set) == 0 || slices.ContainsFunc(set, func(d Destination) bool { return d.Aggregate == schemas.AggregateOrder })
 	for _, v := range before {
@@ -218,8 +223,9 @@ func CheckPlans(set []Destination, before map[string]*Version) error {
 	return nil
 }
 
-// Same reports whether the version was registered from the same file, with the same rules. These are compared in their stored form: another
-// release may derive other rules from the same file.
+// Same reports whether v was registered from the same file as d and has the same rules. Rules are
+// compared in their stored form because another release may derive different rules from the same
+// file.
 func (v *Version) Same(d Destination) bool {
 	a, errA := json.Marshal(v.Rules)
 	b, errB := json.Marshal(d.Rules)

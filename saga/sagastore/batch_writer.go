@@ -10,26 +10,30 @@ import (
 
 // BatchConfig configures a BatchWriter.
 type BatchConfig[T any] struct {
-	// Max is the largest batch, at least 1.
+	// Max is the maximum batch size, at least 1.
 	Max int
-	// Linger is how long the first member waits for others while the previous batch is being stored; zero means not at all.
+	// Linger is how long the first member of a batch waits for more members. Zero disables waiting.
 	Linger time.Duration
-	// Complete reports, by the keys of a batch, whether no other member is worth waiting for. Nil means that there may always be more.
+	// Complete reports whether a batch with these keys can be stored without waiting for more
+	// members. If nil, more members are always expected.
 	Complete func(keys map[any]bool) bool
-	// Key returns what at most one member of a batch may change.
+	// Key identifies what a member modifies. A batch has at most one member per key.
 	Key func(T) any
-	// Run stores a batch in one transaction. It returns an error per member, or one for all.
+	// Run stores a batch in one transaction. It returns either per-member errors or an error for
+	// the whole batch.
 	Run func(ctx context.Context, batch []T) ([]error, error)
-	// RunFailed is called for a member that failed alone by its own fault; nil means that the member gets the error.
+	// RunFailed is called when a failure has been isolated to a single member. If nil, the error is
+	// passed to that member.
 	RunFailed func(ctx context.Context, member T, err error) error
-	// Retryable reports whether an error is not the batch's fault, such as a lost connection: the batch is retried as it is.
+	// Retryable reports whether an error is unrelated to the batch's contents, such as a lost
+	// connection. If so, the batch is retried unchanged.
 	Retryable func(error) bool
-	// Pause is the wait between such retries.
+	// Pause is the delay between retries.
 	Pause time.Duration
 }
 
-// BatchWriter commits the values of many callers in shared transactions: while one is being stored, the next batch is collected. A batch
-// that fails is halved until the faulty member is alone.
+// BatchWriter commits values from many callers in shared transactions. The next batch accumulates
+// while the current one is being stored. A failed batch is bisected to isolate the failing member.
 type BatchWriter[T any] struct {
 	cfg  BatchConfig[T]
 	in   chan groupMember[T]
@@ -41,10 +45,10 @@ type groupMember[T any] struct {
 	done  func(error)
 }
 
-// ErrBatchWriterClosed is returned by Submit once Run has ended.
+// ErrBatchWriterClosed is returned by Submit after Run has returned.
 var ErrBatchWriterClosed = errors.New("sagastore: the group is closed")
 
-// NewBatchWriter returns a BatchWriter; Run must be called for it to work.
+// NewBatchWriter returns a BatchWriter. Call Run to start it.
 func NewBatchWriter[T any](cfg BatchConfig[T]) *BatchWriter[T] {
 	cfg.Max = max(cfg.Max, 1)
 	if cfg.Retryable == nil {
@@ -53,8 +57,9 @@ func NewBatchWriter[T any](cfg BatchConfig[T]) *BatchWriter[T] {
 	return &BatchWriter[T]{cfg: cfg, in: make(chan groupMember[T]), done: make(chan struct{})}
 }
 
-// Submit submits a value; done is called once with its result, from the goroutine of Run. Submit blocks while a full batch waits, and
-// returns an error, without calling done, if ctx ends first or Run has ended.
+// Submit enqueues a value, blocking while a full batch is pending. Run's goroutine calls done once
+// with the result. If ctx is canceled first or Run has returned, Submit returns an error and done
+// is not called.
 func (g *BatchWriter[T]) Submit(ctx context.Context, value T, done func(error)) error {
 	select {
 	case g.in <- groupMember[T]{value, done}:
@@ -66,8 +71,8 @@ func (g *BatchWriter[T]) Submit(ctx context.Context, value T, done func(error)) 
 	}
 }
 
-// Run stores batches until ctx ends, and then those that have been submitted. The end of hard ends the retries of a batch while the
-// database is down.
+// Run stores batches until ctx is canceled, then flushes the values already submitted. Canceling
+// hard stops it from retrying a batch while the database is down.
 func (g *BatchWriter[T]) Run(ctx, hard context.Context) {
 	defer close(g.done)
 	var left []groupMember[T]
@@ -83,7 +88,8 @@ func (g *BatchWriter[T]) Run(ctx, hard context.Context) {
 	}
 }
 
-// collect collects a batch with at most one member per key; the rest is left for the next. It reports false once ctx has ended.
+// collect builds a batch with at most one member per key and returns the remaining members for the
+// next batch. It returns false once ctx is canceled.
 func (g *BatchWriter[T]) collect(ctx context.Context, left []groupMember[T]) (batch, rest []groupMember[T], ok bool) {
 	seen := map[any]bool{}
 	take := func(m groupMember[T]) {
@@ -130,7 +136,7 @@ func (g *BatchWriter[T]) collect(ctx context.Context, left []groupMember[T]) (ba
 	return batch, rest, ctx.Err() == nil
 }
 
-// store stores a batch. It retries as long as no member is at fault, and halves the batch where one is.
+// store writes a batch. It retries on retryable errors and bisects the batch on any other error.
 func (g *BatchWriter[T]) store(ctx context.Context, batch []groupMember[T]) {
 	values := make([]T, len(batch))
 	for i, m := range batch {

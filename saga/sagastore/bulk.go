@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// SelectedStep is a step as it was selected for a bulk operation.
+// SelectedStep identifies a step at the time a bulk operation selected it.
 type SelectedStep struct {
 	Saga  saga.ID
 	Dest  string
@@ -21,7 +21,7 @@ type SelectedStep struct {
 	Epoch int64
 }
 
-// Released is a step after its transition, or why there was none.
+// Released is a step's state after a transition, or the error that prevented the transition.
 type Released struct {
 	SelectedStep
 	State   saga.StepState
@@ -29,25 +29,27 @@ type Released struct {
 	Err     error
 }
 
-// Then is called before the commit of a transaction that releases steps, with their results. If it returns an error, nothing changes.
+// Then is called with the results before a transaction that releases steps commits. Returning an
+// error rolls back the transaction.
 type Then func(context.Context, pgx.Tx, []Released) error
 
-// ErrMovedOn is the result for a step that has had another attempt since it was selected.
+// ErrMovedOn is the result for a step that has been attempted since it was selected.
 var ErrMovedOn = errors.New("step has had another attempt meanwhile")
 
-// RetryAll retries parked steps in order, until atMost of them go on, all in one transaction. A refusal parks them again: see
-// saga.Aggregate.RetryAndPark, whose errors are results too. There may be fewer results than steps.
+// RetryAll retries parked steps in order, in one transaction. It stops once atMost have resumed, so
+// there may be fewer results than steps. A rejected step is parked again; see
+// saga.Aggregate.RetryAndPark, whose errors are reported in the results.
 func (s *Store) RetryAll(ctx context.Context, steps []SelectedStep, atMost int, by Action, then Then) error {
 	return s.releaseAll(ctx, "retry", steps, atMost, by, then, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		if t := step(a, p.Saga, p.Dest, p.Dir); t != nil && t.State == saga.Parked {
-			u.pin(a, a.Find(p.Saga), t) // it may have parked because of the old version
+			u.pin(a, a.Find(p.Saga), t) // the old version may be why it was parked
 		}
 		return a.RetryAndPark(u.env, p.Saga, p.Dest, p.Dir)
 	})
 }
 
-// JoinAll adds steps of destinations to sagas whose plans do not have them, as RetryAll retries steps, and begins the sagas of events that Learn has
-// stored. The errors of saga.Aggregate.Join are results too.
+// JoinAll is like RetryAll but adds steps to sagas whose plans lack them, and starts sagas for
+// events stored by Learn. Errors from saga.Aggregate.Join are reported in the results.
 func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, atMost int, by Action, then Then) error {
 	return s.releaseAll(ctx, "replay", steps, atMost, by, then, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		ev := saga.Event{ID: p.Saga}
@@ -72,18 +74,20 @@ func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, atMost int, b
 	})
 }
 
-// ErrSameFile is the result of RedoAll for a step whose destination has no newer file that gets its event.
+// ErrSameFile is RedoAll's result for a step whose destination has no newer version that subscribes
+// to the event.
 var ErrSameFile = errors.New("its destination's file has not changed since: the request would be the same")
 
-// SendAllAgain lets destinations that may have lost successes have them again, as RetryAll retries steps. The errors of saga.Aggregate.Again are
-// results too.
+// SendAllAgain is like RetryAll but resends succeeded steps that their destinations may have lost.
+// Errors from saga.Aggregate.Again are reported in the results.
 func (s *Store) SendAllAgain(ctx context.Context, steps []SelectedStep, atMost int, by Action, then Then) error {
 	return s.releaseAll(ctx, "again", steps, atMost, by, then, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		return a.Again(u.env, p.Saga, p.Dest, p.Dir)
 	})
 }
 
-// RedoAll has steps undone and done again with the newest file, as RetryAll retries steps. The errors of saga.Aggregate.Redo are results too.
+// RedoAll is like RetryAll but undoes steps and reruns them with the latest destination version.
+// Errors from saga.Aggregate.Redo are reported in the results.
 func (s *Store) RedoAll(ctx context.Context, steps []SelectedStep, atMost int, by Action, then Then) error {
 	return s.releaseAll(ctx, "redo", steps, atMost, by, then, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		t := step(a, p.Saga, p.Dest, saga.Do)
@@ -152,11 +156,12 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 	return err
 }
 
-// ErrDecision is a result of WouldCancel.
+// ErrDecision is WouldCancel's result for a saga that is past its pivot and requires a decision.
 var ErrDecision = errors.New("past its pivot: a decision is needed")
 
-// WouldCancel returns what a cancel of the sagas' aggregates would do, without doing it: the steps that would be undone, first to last, those that
-// are in doubt, and with ErrDecision a saga that would not be undone yet.
+// WouldCancel is a dry run of canceling the sagas' aggregates. It returns the steps that would be
+// undone, in undo order, and the steps in doubt. A saga that would not be compensated yet is
+// reported with ErrDecision.
 func (s *Store) WouldCancel(ctx context.Context, sagas []saga.ID) (out []Released, err error) {
 	u, owners, err := s.look(ctx, sagas)
 	if err != nil {
@@ -171,7 +176,7 @@ func (s *Store) WouldCancel(ctx context.Context, sagas []saga.ID) (out []Release
 	return out, nil
 }
 
-// undone returns the steps of a cancelled aggregate that will be undone or are in doubt.
+// undone returns the steps of a canceled aggregate that will be undone or are in doubt.
 func (u *unitOfWork) undone(a *saga.Aggregate) (out []Released) {
 	seq := map[SelectedStep]int64{}
 	for _, s := range a.Sagas {
@@ -193,7 +198,7 @@ func (u *unitOfWork) undone(a *saga.Aggregate) (out []Released) {
 	return out
 }
 
-// actions are rows of ebb.operator_actions.
+// actions accumulates rows for ebb.operator_actions.
 type actions struct {
 	names, targets []string
 	before, after  [][]byte

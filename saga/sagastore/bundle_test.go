@@ -19,16 +19,16 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// testBundle is a store on a database of its own.
+// testBundle is a Store with its own database.
 type testBundle struct {
 	*Store
 	t    *testing.T
 	pool *pgxpool.Pool
-	// offset of the next record, by partition 0 of topic "orders".
+	// offset allocates record offsets in partition 0 of topic "orders".
 	offset atomic.Int64
 }
 
-// typeEncoder replaces the codec: the payload is the Go type's name.
+// typeEncoder is a fake codec that encodes an event as its Go type name.
 type typeEncoder struct{}
 
 func (typeEncoder) Encode(_ context.Context, v schemas.Event) ([]byte, error) {
@@ -57,7 +57,7 @@ func (b *testBundle) versionOf(name string, version int) *Version {
 	return v
 }
 
-// dest returns a destination of OrderCreated that is idempotent and waits for no other.
+// dest returns an idempotent OrderCreated destination with the given dependencies.
 func dest(name string, after ...string) Destination {
 	return Destination{
 		Name: name, Hash: name + "-v1", Source: []byte("destination: " + name), Aggregate: "order", EventTypes: []string{"OrderCreated"},
@@ -81,7 +81,7 @@ func event(n int, eventType string, order string, version int64) *Event {
 	}
 }
 
-// read ingests events as the reader of one destination.
+// read ingests events as the destination's consumer.
 func (b *testBundle) read(dest string, events ...*Event) Ingested {
 	b.t.Helper()
 	var records []Record
@@ -126,7 +126,7 @@ func (b *testBundle) end(c Claimed, r saga.Result) error {
 
 var yes = saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertPinned}
 
-// do claims and ends one step.
+// do claims one step and records its result.
 func (b *testBundle) do(dest string, r saga.Result) Claimed {
 	b.t.Helper()
 	got := b.claim(dest)
@@ -152,19 +152,19 @@ func (v SagaView) state(dest, dir string) string {
 	return ""
 }
 
-// published lists the types in ebb.outbox, except for journal entries, in the order of their ids.
+// published returns the event types in ebb.outbox in ID order, excluding journal entries.
 func (b *testBundle) published() []string {
 	b.t.Helper()
 	return b.texts("SELECT type FROM ebb.outbox WHERE aggregatetype <> 'ebb-journal' ORDER BY id")
 }
 
-// actions lists the operators' actions, in their order.
+// actions returns the recorded operator actions in order.
 func (b *testBundle) actions() []string {
 	b.t.Helper()
 	return b.texts("SELECT who || ': ' || action || ': ' || reason FROM ebb.operator_actions ORDER BY id")
 }
 
-// texts returns the rows of a query for one text column.
+// texts returns the results of a query that selects a single text column.
 func (b *testBundle) texts(query string) []string {
 	b.t.Helper()
 	rows, err := b.pool.Query(b.t.Context(), query)
@@ -174,7 +174,7 @@ func (b *testBundle) texts(query string) []string {
 	return out
 }
 
-// Retry retries one step, as an operation does.
+// Retry retries one step the way a bulk operation does.
 func (b *testBundle) Retry(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
 	selected := SelectedStep{Saga: id, Dest: dest, Dir: dir}
 	err := b.pool.QueryRow(ctx, "SELECT epoch FROM ebb.steps WHERE saga_id = $1 AND destination = $2 AND direction = $3", [16]byte(id), dest, dir.String()).Scan(&selected.Epoch)

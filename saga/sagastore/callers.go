@@ -15,26 +15,27 @@ import (
 type Caller struct {
 	Worker      string
 	Destination string
-	// Directions are the directions in which it calls.
+	// Directions lists the step directions that the process handles.
 	Directions []saga.Direction
 }
 
 // Callers counts the processes that call a destination, and their work.
 type Callers struct {
 	Forward, Undo CallerCount
-	// At is the time of the count.
+	// At is when the counts were taken.
 	At time.Time
 }
 
-// CallerCount is one direction's part of Callers.
+// CallerCount holds the counts for one direction.
 type CallerCount struct {
-	// Index is the position of the asking process among the Workers, from 0, in the order of their names: all that see each other agree.
+	// Index is the calling process's zero-based position among the Workers. Workers are ordered by
+	// name, so processes that see each other agree on their positions.
 	Index, Workers int
-	// Work is the number of steps that are due or being called.
+	// Work is the number of steps that are due or in flight.
 	Work int
 }
 
-// countCallersSQL takes the name of the process as $1; the process has a row per direction.
+// countCallersSQL takes the process name as $1. Each process has one row per direction.
 const countCallersSQL = `WITH me AS (
 	INSERT INTO ebb.workers (id, role, host, pid)
 	SELECT $1 || ' ' || d || ' ' || $2, d || ' ' || $2, $4, $5 FROM (SELECT DISTINCT unnest($3::text[])) AS of(d)
@@ -56,8 +57,8 @@ CROSS JOIN LATERAL (
 ) work
 ORDER BY i`
 
-// CountCallers records a heartbeat of a process that calls a destination, and counts the processes with one within the time. It counts
-// steps up to maxWork.
+// CountCallers records a heartbeat for c and counts the destination's callers that sent a heartbeat
+// within the given duration. Step counts are capped at maxWork.
 func (s *Store) CountCallers(ctx context.Context, c Caller, within time.Duration, maxWork int) (Callers, error) {
 	directions := make([]string, len(c.Directions))
 	for i, dir := range c.Directions {
@@ -79,7 +80,7 @@ func (s *Store) CountCallers(ctx context.Context, c Caller, within time.Duration
 	return out, nil
 }
 
-// EndCaller records that a process no longer calls the destination in these directions.
+// EndCaller deregisters c as a caller of its destination in c.Directions.
 func (s *Store) EndCaller(ctx context.Context, c Caller) error {
 	for _, dir := range c.Directions {
 		if err := s.Deregister(ctx, c.Worker+" "+dir.String()+" "+c.Destination); err != nil {
@@ -89,8 +90,9 @@ func (s *Store) EndCaller(ctx context.Context, c Caller) error {
 	return nil
 }
 
-// Heartbeat records a heartbeat of a worker of a role. It returns the worker's position among those with a heartbeat within the time, 0 for
-// the first, and their number. The order is that of the ids, so that all workers that see each other agree.
+// Heartbeat records a heartbeat for a worker of the given service. It returns the worker's
+// zero-based index among those that sent a heartbeat within the given duration, and their count.
+// Workers are ordered by ID, so those that see each other agree on their indexes.
 func (s *Store) Heartbeat(ctx context.Context, worker, role string, within time.Duration) (index, of int, err error) {
 	host, _ := os.Hostname()
 	err = s.pool.QueryRow(ctx, `WITH me AS (
@@ -108,7 +110,7 @@ WHERE role = $2 AND id <> $1 AND seen_at > statement_timestamp() - $5::bigint * 
 	return index, of, nil
 }
 
-// SetProblem records what keeps a worker from some of its work; empty for nothing.
+// SetProblem records a problem that blocks some of a worker's work. An empty string clears it.
 func (s *Store) SetProblem(ctx context.Context, worker, problem string) error {
 	if _, err := s.pool.Exec(ctx, `UPDATE ebb.workers SET problem = $2 WHERE id = $1`, worker, problem); err != nil {
 		return fmt.Errorf("record the problem of worker %s: %w", worker, err)
@@ -124,9 +126,10 @@ func (s *Store) Deregister(ctx context.Context, worker string) error {
 	return nil
 }
 
-// EndFrozen ends Ebb's own sessions that stopped in the middle of sending a transaction for longer than after, and returns their number.
-// The server waits for the rest of the transaction, with all locks held, as long as the connection exists; its own limit on idle
-// transactions (package pgsession) counts between statements only.
+// EndFrozen terminates Ebb sessions that have stalled for longer than after while sending a
+// transaction, and returns how many it terminated. Otherwise the server would hold their locks for
+// as long as the connection stays open, because the idle transaction timeout (see package
+// pgsession) applies only between statements.
 func (s *Store) EndFrozen(ctx context.Context, after time.Duration) (n int, err error) {
 	err = s.pool.QueryRow(ctx, `SELECT count(*) FROM (SELECT pg_terminate_backend(pid) FROM pg_stat_activity
 	WHERE datname = current_database() AND usename = current_user AND application_name LIKE 'ebb%' AND backend_type = 'client backend'

@@ -17,43 +17,44 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// ErrUnknownVersion is returned where a step names a destination's version that is not registered: the database was restored from
-// before `ebb config apply`, or a row was changed by hand.
+// ErrUnknownVersion is returned if a step refers to an unregistered destination version. Either the
+// database was restored to a point before `ebb config apply`, or a row was edited manually.
 var ErrUnknownVersion = errors.New("the destination's version is not registered; run `ebb config apply`")
 
-// Destination is a destination file as it is registered.
+// Destination is the registered form of a destination file.
 type Destination struct {
 	Name       string
 	Hash       string
 	Source     []byte
-	Aggregate  string // type of the aggregates whose events it gets
+	Aggregate  string // aggregate type it subscribes to
 	EventTypes []string
 	Rules      saga.Rules
 	// FormerNames are the names of the destination before it was renamed.
 	FormerNames []string
 }
 
-// Version is one registered version of a destination; it never changes.
+// Version is an immutable registered version of a destination.
 type Version struct {
 	Destination
 	Version int
-	// Removed marks the end of a destination.
+	// Removed reports whether this version removes the destination.
 	Removed bool
-	// Proven says that a call of the version has succeeded.
+	// Proven reports whether a call using this version has succeeded.
 	Proven bool
-	// AppliedAt is when the version was registered: it is in force for events from then on.
+	// AppliedAt is when the version was registered. It applies to events from that time on.
 	AppliedAt time.Time
-	// Watermark is the end of the destination's topic at AppliedAt, or nil if unknown.
+	// Watermark holds the end offsets of the destination's topic at AppliedAt, or nil if unknown.
 	Watermark *Watermark
 }
 
-// TopicPartition names a partition.
+// TopicPartition identifies a partition.
 type TopicPartition struct {
 	Topic     string
 	Partition int32
 }
 
-// catalog caches the registered versions. They are immutable, except that they may become proven: the revision counts both.
+// catalog caches the registered versions, which are immutable except that they may become proven.
+// The revision changes whenever a version is registered or proven.
 type catalog struct {
 	mu       sync.RWMutex
 	revision int64
@@ -68,13 +69,13 @@ const revisionSQL = `(SELECT count(*) + coalesce(extract(epoch FROM max(applied_
 
 func newCatalog() *catalog { return &catalog{versions: map[string][]*Version{}} }
 
-// querier is the pool or, inside a transaction, its connection: waiting for a second connection could deadlock with others that do the
-// same.
+// querier is either the pool or a transaction's connection. A transaction must use its own
+// connection because waiting for a second one could deadlock.
 type querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// refresh loads the catalog; the store's transactions do so themselves.
+// refresh reloads the catalog. The store's transactions do this automatically.
 func (s *Store) refresh(ctx context.Context) error {
 	return s.catalog.refresh(ctx, s.pool, s.catalog.at())
 }
@@ -103,7 +104,8 @@ func (c *catalog) refresh(ctx context.Context, from querier, stale int64) error 
 	return nil
 }
 
-// Newest returns the newest of these versions of each destination, by name. They have to be ascending, as [Store.Versions] returns them.
+// Newest returns the latest version of each destination, keyed by name. The input must be in
+// ascending order, as returned by [Store.Versions].
 func Newest(versions []*Version) map[string]*Version {
 	out := map[string]*Version{}
 	for _, v := range versions {
@@ -112,8 +114,8 @@ func Newest(versions []*Version) map[string]*Version {
 	return out
 }
 
-// Versions returns every registered version, by name and ascending version. They are only read again when there are more, so calling it
-// often is cheap.
+// Versions returns all registered versions, sorted by name and then version. It reloads them only
+// when the catalog has changed, so it is cheap to call often.
 func (s *Store) Versions(ctx context.Context) ([]*Version, error) {
 	var n int64
 	if err := s.pool.QueryRow(ctx, "SELECT "+revisionSQL).Scan(&n); err != nil {
@@ -182,7 +184,8 @@ func (c *catalog) find(name string, version int) *Version {
 	return all[version-1]
 }
 
-// newest returns the version that steps are pinned to until they may have happened, nil where the destination has ended or no longer gets such events.
+// newest returns the latest version, which steps adopt until they may have taken effect. It returns
+// nil if the destination was removed or no longer subscribes to eventType.
 func (c *catalog) newest(name, eventType string) *Version {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -197,7 +200,7 @@ func (c *catalog) newest(name, eventType string) *Version {
 	return v
 }
 
-// list returns every version, by name and ascending version.
+// list returns all versions, sorted by name and then version.
 func (c *catalog) list() []*Version {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -215,7 +218,7 @@ func (c *catalog) at() int64 {
 	return c.revision
 }
 
-// plan returns the destinations of an event, in the order of their names. They are those in force at its planTime.
+// plan returns the event's destinations as of its planTime, sorted by name.
 func (c *catalog) plan(e *Event) []saga.Planned {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -230,7 +233,8 @@ func (c *catalog) plan(e *Event) []saga.Planned {
 	return out
 }
 
-// inForce returns the latest version that was registered by then, nil for none. The zero time means now.
+// inForce returns the latest version registered by the given time, or nil if there is none. The
+// zero time means now.
 func inForce(versions []*Version, at time.Time) *Version {
 	for _, v := range slices.Backward(versions) {
 		if at.IsZero() || !v.AppliedAt.After(at) {
@@ -240,19 +244,21 @@ func inForce(versions []*Version, at time.Time) *Version {
 	return nil
 }
 
-// versionKey names a version of a destination.
+// versionKey identifies a destination version.
 type versionKey struct {
 	name    string
 	version int
 }
 
-// isProven reports whether a version has succeeded. One that is not registered keeps its steps from being changed at all.
+// isProven reports whether a call using the version has succeeded. An unregistered version counts
+// as proven because its steps cannot be modified anyway.
 func (u *unitOfWork) isProven(name string, version int) bool {
 	v := u.store.catalog.find(name, version)
 	return v == nil || v.Proven || slices.Contains(u.proven, versionKey{name, version})
 }
 
-// queueProven stores first successes, in the same order in every transaction, since others may store the same.
+// queueProven queues inserts for newly proven versions. It uses a consistent order because
+// concurrent transactions may insert the same rows.
 func (u *unitOfWork) queueProven(b *pgx.Batch) {
 	slices.SortFunc(u.proven, func(x, y versionKey) int {
 		return cmp.Or(strings.Compare(x.name, y.name), cmp.Compare(x.version, y.version))

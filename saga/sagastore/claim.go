@@ -15,51 +15,56 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// ClaimRequest says which steps of a destination to claim.
+// ClaimRequest specifies which of a destination's steps to claim.
 type ClaimRequest struct {
 	Destination string
-	// Direction of the steps; Ingest and RecordAndClaimNext ignore it and claim forward ones.
+	// Direction selects do or undo steps. Ingest and RecordAndClaimNext ignore it and claim do
+	// steps.
 	Direction saga.Direction
 	// Worker identifies the process that will hold the leases.
 	Worker string
 	// Limit is the maximum number of claims.
 	Limit int
-	// MaxCandidates is how many due steps may be considered, if that is more than Limit: others may hold some of them, and some cannot be
-	// claimed.
+	// MaxCandidates, if greater than Limit, is the maximum number of due steps to consider. It
+	// allows for steps that are locked by other processes or cannot be claimed.
 	MaxCandidates int
-	// Lease is how long a claim is held: the longest a call can take, and a margin.
+	// Lease is how long a claim is held: the maximum call duration plus a margin.
 	Lease time.Duration
 	// LookupLease, if longer than the regular lease, replaces it for lookups.
 	LookupLease time.Duration
-	// Prepare renders the request of a step's first attempt, from its event and the replies of the saga's settled do steps, by destination. It
-	// must be quick and not wait for other systems: the aggregate is locked.
+	// Prepare renders the request for a step's first attempt from the event and the responses to
+	// the saga's finished do steps, keyed by destination. It runs with the aggregate locked, so it
+	// must be fast and must not block on other systems.
 	Prepare func(ctx context.Context, c Claimed, replies map[string]Response) Prepared
 }
 
-// Response is a destination's reply.
+// Response is a destination's response to a call.
 type Response struct {
 	Status int
 	Body   []byte
 }
 
-// Prepared is a rendered request, or why there is none.
+// Prepared is a rendered request, or the reason none was rendered.
 type Prepared struct {
-	// Content is the request, opaque to the store; it is stored before anything is sent, and every attempt gets these bytes.
+	// Content is the encoded request, opaque to the store. It is stored before anything is sent,
+	// and every attempt uses the same bytes.
 	Content []byte
-	// Rendered is the request as an endpoint would decode it from Content. It is passed to the attempt that follows and not stored: every
-	// other attempt has nil.
+	// Rendered is the request as an endpoint would decode it from Content. It is not stored, so
+	// only the attempt that immediately follows receives it; later attempts get nil.
 	Rendered any
-	// Undo is the request that undoes the step by its key, for a destination with tombstones; nil for any other.
+	// Undo is the request that undoes the step by key. It is nil unless the destination supports
+	// cancel markers.
 	Undo []byte
 	// Route is the index of the route in the destination file.
 	Route int
-	// Class says why there is no request: ClassSkipped, ClassRefused or ClassParked. Zero if there is one.
+	// Class is the outcome if no request was rendered: ClassSkipped, ClassRefused or ClassParked.
+	// Otherwise it is zero.
 	Class saga.Class
-	// Reason goes with Class.
+	// Reason explains Class.
 	Reason string
 }
 
-// Claimed is a claimed step, of which one attempt may be made now.
+// Claimed is a step that has been claimed for one immediate attempt.
 type Claimed struct {
 	Saga      saga.ID
 	Aggregate Key
@@ -70,13 +75,15 @@ type Claimed struct {
 	InDoubt   bool
 	// Key is the Idempotency-Key of every attempt that sends the same request (G4).
 	Key string
-	// UndoKey is that of the undo request that a success of a do step gets.
+	// UndoKey is the Idempotency-Key of the undo request that is stored if a do step succeeds.
 	UndoKey string
-	// LookingUp says that the step is to be looked up at its destination; its request must not be sent.
+	// LookingUp indicates that the step must be looked up at its destination. Its request must not
+	// be sent.
 	LookingUp bool
-	// Deadline is when, on the monotonic clock, the first byte must have been sent; the process that makes the call sets it.
+	// Deadline is the monotonic time by which the first byte must be sent. It is set by the process
+	// that makes the call.
 	Deadline time.Time
-	// SinceSent is how long ago the step's last attempt must have ended, by its lease.
+	// SinceSent is the minimum time since the step's last attempt finished, based on its lease.
 	SinceSent   time.Duration
 	SpecVersion int
 	Route       int
@@ -91,16 +98,17 @@ type Claimed struct {
 // ClaimBatch is the result of a Claim.
 type ClaimBatch struct {
 	Claimed []Claimed
-	// Busy counts due steps that were left because another process had locked their aggregate, or because rendering took long: claim again at
-	// once.
+	// Busy counts due steps that were skipped because another process had locked their aggregate or
+	// rendering took too long. If it is nonzero, the caller should claim again immediately.
 	Busy int
 	// Settled counts steps that needed no call.
 	Settled int
-	// Unread are due steps whose events have no body yet: read it and call StoreRead, or they stay due.
+	// Unread lists due steps whose events have not been decoded. They remain due until the caller
+	// decodes the events and calls StoreRead.
 	Unread []Unread
-	// More says that Limit was reached, so that more steps may be due.
+	// More reports whether Limit was reached, in which case more steps may be due.
 	More bool
-	// Next is how long to wait for the earliest step that is not due yet; negative for none.
+	// Next is the time until the next step becomes due, or negative if none is scheduled.
 	Next time.Duration
 }
 
@@ -120,20 +128,21 @@ SELECT saga_id, aggregate_type, aggregate_id, pg_try_advisory_xact_lock(lock_key
 WHERE destination = $1 AND direction = $2 AND state IN ('READY', 'RESOLVING') AND next_attempt_at > statement_timestamp()
 ORDER BY next_attempt_at LIMIT 1`
 
-	// An event has either a body or a payload that could not be read yet.
+	// An event has either a body or a payload that has not been decoded yet.
 	materialEventsSQL = `SELECT id, coalesce(body, payload), body IS NULL, sealed, created_at, traceparent FROM ebb.events WHERE id = ANY ($1::uuid[])`
 
-	// With those of a do step come the requests that undo it, to be counted.
+	// For a do step, this also selects the undo requests so that they can be counted.
 	materialRequestsSQL = `SELECT saga_id, direction <> $3, since_epoch, spec_version, route, content FROM ebb.requests
 WHERE saga_id = ANY ($1::uuid[]) AND destination = $2 AND direction IN ($3, 'undo')
 ORDER BY since_epoch, spec_version`
 
-	// The bounds tell the planner which partitions to read: a list does not.
+	// The bounds let the planner prune partitions, which it does not do for a list.
 	materialResponsesSQL = `SELECT saga_id, destination, status, reply_body FROM ebb.calls
 WHERE saga_id = ANY ($1::uuid[]) AND saga_id BETWEEN $2 AND $3 AND direction = 'do' AND settled ORDER BY epoch`
 )
 
-// longRendering is how long rendering the requests of one transaction may take before the rest is left to the next.
+// longRendering is the time budget for rendering requests in one transaction. Remaining steps are
+// left for the next.
 const longRendering = 500 * time.Millisecond
 
 // candidate is a due step whose aggregate this transaction has locked.
@@ -142,28 +151,28 @@ type candidate struct {
 	key  Key
 }
 
-// requestInput is the data of one saga from which requests are rendered and sent.
+// requestInput holds the data needed to render and send a saga's requests.
 type requestInput struct {
 	body        []byte
-	unread      bool // body is still the payload as read from Kafka
+	unread      bool // body is the raw Kafka payload
 	at          time.Time
 	traceparent string
 	responses   map[string]Response
-	request     *request // the newest of the step, nil if it has none yet
+	request     *request // the step's latest request, or nil
 	requests    int
-	undos       int   // requests that undo a do step
-	err         error // why body cannot be read
+	undos       int   // number of undo requests for a do step
+	err         error // error reading body
 }
 
 type request struct {
 	since   int64 // see saga.Step.Since
-	version int   // of the destination's file
+	version int   // destination version
 	route   int
 	content []byte
 }
 
-// Claim claims due steps of a destination whose aggregates are not locked, and makes them CALLING. Steps whose first request renders to no
-// call are settled or parked at once.
+// Claim moves a destination's due steps to CALLING, skipping locked aggregates. A step for which
+// rendering produces no request is resolved or parked immediately.
 func (s *Store) Claim(ctx context.Context, req ClaimRequest) (ClaimBatch, error) {
 	conn, err := s.acquire(ctx)
 	if err != nil {
@@ -206,7 +215,8 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (ClaimBatch, error)
 }
 
 func queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candidate, out *ClaimBatch) {
-	// First what is due next: a step that becomes due between the two queries is found by both, and by none the other way round.
+	// Query the next due time first. In this order, a step that becomes due between the two queries
+	// is seen by both; in the reverse order, both would miss it.
 	b.Queue(nextDueSQL, req.Destination, req.Direction.String()).QueryRow(func(row pgx.Row) error {
 		var at, now time.Time
 		switch err := row.Scan(&at, &now); {
@@ -233,7 +243,7 @@ func queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candidate, out *Cl
 	})
 }
 
-// loadForClaim loads the locked aggregates and the data from which their candidates' requests are rendered.
+// loadForClaim loads the locked aggregates and the data needed to render the candidates' requests.
 func (u *unitOfWork) loadForClaim(ctx context.Context, req ClaimRequest, found []candidate) (map[saga.ID]*requestInput, error) {
 	needs := make([]need, len(found))
 	materials := make(map[saga.ID]*requestInput, len(found))
@@ -247,7 +257,7 @@ func (u *unitOfWork) loadForClaim(ctx context.Context, req ClaimRequest, found [
 	b := &pgx.Batch{}
 	l := u.queueLoad(b, nowSQL)
 	u.store.queueMaterials(b, req, ids, materials)
-	if req.Direction == saga.Do { // the requests of undo steps are rendered
+	if req.Direction == saga.Do { // undo requests are already rendered
 		queueResponses(b, ids, materials)
 	}
 	if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
@@ -306,13 +316,13 @@ func queueResponses(b *pgx.Batch, ids []pgtype.UUID, materials map[saga.ID]*requ
 	})
 }
 
-// claim makes one candidate CALLING, if that is still allowed, and renders its request if it has none.
+// claim moves a candidate to CALLING if it is still claimable, and renders its request if needed.
 func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m *requestInput, out *ClaimBatch) {
 	if u.paused[req.Destination] {
 		return
 	}
 	if u.rendering > longRendering {
-		out.Busy++ // others wait for the locks, and the lease of the first rendered step is running
+		out.Busy++ // locks are held and the first step's lease is already running
 		return
 	}
 	l := u.aggs[c.key]
@@ -330,18 +340,18 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	}
 	u.pin(l.agg, s, t)
 	stored := m.request
-	// A step adopts a version only if its old request had no effect, so doubt from a later restore is
-	// about the new request. A success that is being resent keeps its request.
+	// A step adopts a version only if its old request had no effect, so doubt from a later restore
+	// is about the new request. A success that is being resent keeps its request.
 	resending := t.InDoubt && t.Seq != 0
 	if stored != nil && t.Dir == saga.Do && (stored.version != t.SpecVersion && !resending || stored.since < t.Since && t.Seq == 0) {
-		stored = nil // that of a corrected file replaces it, or its effect has been undone
+		stored = nil // superseded by a corrected file, or already undone
 	}
 	lease := u.env.Now.Add(req.leaseFor(t))
 	epoch, err := l.agg.Claim(u.env, c.saga, req.Destination, req.Direction, req.Worker, lease)
 	if err != nil {
-		return // another process has claimed it, or it has to wait
+		return // claimed by another process, or not ready
 	}
-	if m.err != nil { // a fault of this process's configuration: the step is tried again later
+	if m.err != nil { // this process is misconfigured; retry the step later
 		out.Settled++
 		_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, saga.Result{Class: saga.ClassMisconfigured, Reason: m.err.Error(), Outage: true})
 		return
@@ -375,7 +385,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	out.Claimed = append(out.Claimed, claimed)
 }
 
-// prepare renders the request of a first attempt. An undo step always has one (G6).
+// prepare renders the request for a first attempt. An undo step always has a stored request (G6).
 func (u *unitOfWork) prepare(ctx context.Context, req ClaimRequest, c Claimed, replies map[string]Response) Prepared {
 	if c.Dir == saga.Undo {
 		return Prepared{Class: saga.ClassParked, Reason: "its undo request is not in ebb.requests"}
@@ -392,7 +402,7 @@ func (u *unitOfWork) prepare(ctx context.Context, req ClaimRequest, c Claimed, r
 	return p
 }
 
-// request adds the row of a step's request in one direction: its own, or the one that undoes it.
+// request adds a row for a step's own request or for the request that undoes it.
 func (r *rows) request(sagaID saga.ID, t *saga.Step, dir saga.Direction, route int, content []byte) {
 	w := r.requests.row(newRequest)
 	w.uuid(sagaID)

@@ -9,30 +9,31 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// ReserveFunc reserves slots for up to n steps of a destination that could be sent at once. The Limit of the returned request is how many
-// may be claimed, zero for none. It is called while aggregates are locked, so it must be quick and not wait for other systems.
+// ReserveFunc reserves slots for up to n of a destination's steps that are ready to send. The
+// returned Limit is the number that may be claimed, possibly zero. It runs with aggregates locked,
+// so it must be fast and must not block on other systems.
 type ReserveFunc func(destination string, n int) ClaimRequest
 
 // RecordResult is the result of RecordAndClaimNext.
 type RecordResult struct {
-	// Errs has an error per member, see Record.
+	// Errs holds one error per member; see Record.
 	Errs []error
-	// StepsAfter is the state of each member's step afterwards.
+	// StepsAfter holds the resulting state of each member's step.
 	StepsAfter []StepAfter
-	// Claimed are steps that had waited for these results, claimed in the same transaction.
+	// Claimed lists the steps that these results unblocked and the same transaction claimed.
 	Claimed []Claimed
 }
 
 // StepAfter is the state of a step after an attempt.
 type StepAfter struct {
 	State saga.StepState
-	// Wait is the time until the step is due again; zero where it is not.
+	// Wait is the time until the next attempt is due, or zero if none is scheduled.
 	Wait time.Duration
 }
 
-// RecordAndClaimNext is Record, and also claims the steps that the results make ready, in the same transaction, as far as offer reserves
-// slots: the claim of a step that waited for another needs no transaction of its own. It claims only steps that it can render without
-// another query; the rest is left to Claim.
+// RecordAndClaimNext is like Record but also claims the steps that the results unblock, up to the
+// number of slots that offer reserves. This saves dependent steps a separate claim transaction.
+// Steps that cannot be rendered without another query are left to Claim.
 func (s *Store) RecordAndClaimNext(ctx context.Context, members []AttemptResult, offer ReserveFunc) (RecordResult, error) {
 	var out RecordResult
 	var u *unitOfWork
@@ -71,9 +72,10 @@ type nextStep struct {
 	material *requestInput
 }
 
-// nextSteps returns the do steps that this transaction made READY and whose requests can be rendered from data in memory: those that come
-// after a step that has ended, and those of the next events of the aggregates. A step whose destination has a newer version may need other
-// replies: it is left to Claim.
+// nextSteps returns the do steps that this transaction made READY and that can be rendered from
+// data in memory. These are dependents of finished steps and steps of the aggregates' next events.
+// A step whose destination has a newer version is left to Claim because it may need different
+// responses.
 func (u *unitOfWork) nextSteps(members []AttemptResult) []nextStep {
 	events := make(map[saga.ID]eventText, len(members))
 	for i := range members {
@@ -103,7 +105,7 @@ func (u *unitOfWork) isFirstAttemptDue(t *saga.Step) bool {
 	return t.Dir == saga.Do && t.State == saga.Ready && t.Epoch == 0 && t.Due <= u.env.Now
 }
 
-// requestInputOf returns the data from which a step's request is rendered, if all of it is in memory.
+// requestInputOf returns the data needed to render a step's request, if it is all in memory.
 func (u *unitOfWork) requestInputOf(events map[saga.ID]eventText, s *saga.Saga, t *saga.Step) (*requestInput, bool) {
 	e, ok := events[s.ID]
 	if !ok {
@@ -116,7 +118,7 @@ func (u *unitOfWork) requestInputOf(events map[saga.ID]eventText, s *saga.Saga, 
 	for _, dest := range t.Rules.After {
 		d := s.Step(dest, saga.Do)
 		if d == nil || d.State != saga.Succeeded {
-			continue // it has no reply
+			continue // no response
 		}
 		k := replyKey{s.ID, dest, d.Since}
 		r, ok := u.settled[k]
@@ -165,7 +167,7 @@ type eventText struct {
 
 func (e eventText) size() int { return len(e.body) + len(e.traceparent) }
 
-// replyKey identifies the reply that settled a step.
+// replyKey identifies the response that resolved a step.
 type replyKey struct {
 	saga  saga.ID
 	dest  string
@@ -174,8 +176,8 @@ type replyKey struct {
 
 func (r Response) size() int { return len(r.Body) }
 
-// recentCache caches data that this process has stored, for the requests that are rendered from it. Cached data never changes; what was
-// dropped is read from the database.
+// recentCache caches data recently stored by this process for use in rendering requests. Entries
+// are immutable, and evicted data is read from the database.
 type recentCache[K comparable, V interface{ size() int }] struct {
 	mu    sync.Mutex
 	known map[K]V
@@ -183,7 +185,7 @@ type recentCache[K comparable, V interface{ size() int }] struct {
 	bytes int
 }
 
-// Limits of the caches: data of a common size is needed again within a second.
+// Cache limits. A typical entry is needed again within a second.
 const (
 	maxRecent       = 8192
 	maxRecentBytes  = 16 << 20
@@ -201,7 +203,7 @@ func (r *recentCache[K, V]) find(k K) (V, bool) {
 	return out, ok
 }
 
-// keep adds data that is durable now, and drops the oldest.
+// keep adds committed data and evicts the oldest entries.
 func (r *recentCache[K, V]) keep(durable map[K]V) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

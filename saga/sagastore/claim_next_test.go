@@ -10,7 +10,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// offering offers the given number of slots at each destination, and records which requests were rendered.
+// offering offers the given number of slots at each destination, and records which requests were
+// rendered.
 type offering struct {
 	places   int
 	rendered []Claimed
@@ -70,7 +71,7 @@ func TestG03ResultsClaimWhatTheyLetGoOn(t *testing.T) {
 	require.Equal(t, "call d", string(d[0].Content))
 	require.Equal(t, map[string]Response{"b": {200, []byte("reply of b")}, "c": {200, []byte("reply of c")}}, o.replies[1])
 
-	// Claim would have returned the same, and the request is stored before anything can be sent.
+	// The result matches Claim's, and the request is stored before it can be sent.
 	var stored string
 	require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT convert_from(content, 'UTF8') FROM ebb.requests
 		WHERE saga_id = $1 AND destination = 'd' AND direction = 'do'`, eventID(1).String()).Scan(&stored))
@@ -104,7 +105,7 @@ func TestOnwardGivesWhatClaimGives(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, byClaim, 1)
 	want, got := byClaim[0], o.rendered[0]
-	// c comes after a only; Claim finds b's reply as well.
+	// c depends only on a, but Claim also loads b's response.
 	delete(replies, "b")
 	require.Equal(t, replies, o.replies[0])
 	require.Equal(t, starts[0].Saga, got.Saga)

@@ -12,7 +12,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Signal is a record that the compensator reads. Exactly one of Cancel, Begin, DeadLetter and Skip is set.
+// Signal is a record that the compensator reads. Exactly one of Cancel, Begin, DeadLetter and Skip
+// is set.
 type Signal struct {
 	Position
 	Cancel     *Cancel
@@ -21,7 +22,8 @@ type Signal struct {
 	Skip       bool
 }
 
-// Cancel is a cancel event: events of the aggregate below its version are undone, or never carried out.
+// Cancel is a cancel event. The aggregate's events with lower versions are compensated or never
+// executed.
 type Cancel struct {
 	Event     saga.ID
 	Aggregate Key
@@ -29,18 +31,20 @@ type Cancel struct {
 	Reason    string
 }
 
-// Begin requests the compensation of a FAILING saga.
+// Begin requests compensation of a FAILING saga.
 type Begin struct {
 	Saga saga.ID
-	// Fresh says that the request is so young that its saga may not be visible yet: PostgreSQL streams a commit before it shows it.
+	// Fresh indicates that the request is so recent that its saga may not be visible yet.
+	// PostgreSQL streams a commit before making it visible to other sessions.
 	Fresh bool
 }
 
-// ErrNotVisible is returned by Compensate for a fresh request whose saga is not visible yet; repeat the call.
+// ErrNotVisible is returned by Compensate for a fresh request whose saga is not visible yet. The
+// caller should retry.
 var ErrNotVisible = errors.New("the saga of a compensation request is not visible yet")
 
-// Compensate applies the signals of a poll in one transaction, in order, with the offset behind them (G2). Repeating it changes nothing
-// (G11).
+// Compensate applies a poll's signals in order and advances the offsets past them, in one
+// transaction (G2). It is idempotent (G11).
 func (s *Store) Compensate(ctx context.Context, r Reader, signals []Signal) error {
 	owners, err := s.AggregatesOf(ctx, begins(signals))
 	if err != nil {
@@ -81,9 +85,10 @@ func begins(signals []Signal) []saga.ID {
 	return ids
 }
 
-// signal applies one signal. It skips a request for a saga that does not exist: either the saga store has been restored since, or the
-// transaction that created the saga and published the request is in the WAL, and so in Kafka, a moment before other sessions see it. Then
-// Sweep finds the saga.
+// signal applies one signal. It skips a request for an unknown saga unless the request is fresh. A
+// saga can be unknown because the saga store was restored, or because the transaction that created
+// it reached the WAL, and thus Kafka, just before becoming visible. In the latter case, Sweep picks
+// it up.
 func (u *unitOfWork) signal(ctx context.Context, sig Signal, owners map[saga.ID]Key) error {
 	switch {
 	case sig.DeadLetter != nil:
@@ -118,7 +123,8 @@ func (u *unitOfWork) signal(ctx context.Context, sig Signal, owners map[saga.ID]
 	return nil
 }
 
-// saveTombstone keeps the latest cancel of each aggregate: one statement cannot upsert a row twice.
+// saveTombstone keeps only the latest cancel per aggregate, because one statement cannot upsert a
+// row twice.
 func (u *unitOfWork) saveTombstone(c *Cancel) {
 	if u.tombstones == nil {
 		u.tombstones = map[Key]*Cancel{}
@@ -137,7 +143,7 @@ func (r *rows) tombstone(c *Cancel) {
 	w.text(c.Reason)
 }
 
-// AggregatesOf returns the aggregates of sagas; sagas that the store does not have are missing.
+// AggregatesOf returns the aggregate of each saga. Unknown sagas are omitted.
 func (s *Store) AggregatesOf(ctx context.Context, ids []saga.ID) (map[saga.ID]Key, error) {
 	out := map[saga.ID]Key{}
 	if len(ids) == 0 {
@@ -159,7 +165,7 @@ func (s *Store) AggregatesOf(ctx context.Context, ids []saga.ID) (map[saga.ID]Ke
 // Swept counts the results of a Sweep.
 type Swept struct {
 	Begun int // FAILING sagas whose message was late
-	Aged  int // sagas with a deadline that has passed, or a held step
+	Aged  int // sagas with an expired deadline or a held step
 }
 
 const (
@@ -169,8 +175,9 @@ const (
 		AND NOT EXISTS (SELECT FROM ebb.hold_releases r WHERE r.saga_id = s.id))
 ORDER BY failing_since LIMIT $2`
 
-	// In this order: events that a group has not read in time; steps in doubt that are out of patience at a paused destination (patience is
-	// written in nanoseconds); held steps whose file has succeeded or been replaced.
+	// agedSQL selects, in order, events that a consumer group has not read in time, in-doubt steps
+	// at a paused destination that have exceeded Patience (stored in nanoseconds), and held steps
+	// whose version has been proven or replaced.
 	agedSQL = `(SELECT s.id FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
 WHERE t.state = 'EXPECTED' AND t.expect_by < statement_timestamp() AND s.attention = '' LIMIT $1)
 UNION (SELECT t.saga_id FROM ebb.destinations d JOIN ebb.steps t ON t.destination = d.name AND t.spec_version = d.version
@@ -182,9 +189,12 @@ UNION (SELECT t.saga_id FROM ebb.steps t WHERE t.held AND (
 	OR EXISTS (SELECT FROM ebb.destinations d WHERE d.name = t.destination AND d.version > t.spec_version)) LIMIT $1)`
 )
 
-// Sweep makes the transitions that no message or call causes: of sagas that have been FAILING for the given time, of those with a deadline
-// that has passed, and of held steps. It covers what Kafka may delay or lose, so that no saga depends on a message, and steps that a consumer
-// would give up but does not because it is stopped or may not claim (G9). It also resumes destinations whose pause has ended.
+// Sweep runs the transitions that no message or call triggers. It handles sagas that have been
+// FAILING for failingFor, expired deadlines and held steps, and resumes destinations whose pause
+// has expired.
+//
+// As a result, no saga depends on a message that Kafka may delay or lose, and steps time out even
+// if their consumer is stopped or not allowed to claim (G9).
 func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) (Swept, error) {
 	var got Swept
 	if err := s.resumeDue(ctx); err != nil {
@@ -231,7 +241,8 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 	return got, err
 }
 
-// retryHeld retries the steps of a saga that were refused by a file of which is known by now that it works, or that has been replaced.
+// retryHeld retries a saga's steps that were rejected under a destination version that has since
+// been proven or replaced.
 func (u *unitOfWork) retryHeld(a *saga.Aggregate, id saga.ID) {
 	s := a.Find(id)
 	if s == nil {
@@ -239,7 +250,7 @@ func (u *unitOfWork) retryHeld(a *saga.Aggregate, id saga.ID) {
 	}
 	for _, t := range s.Steps {
 		if t.Held && (u.pin(a, s, t) || u.isProven(t.Dest, t.SpecVersion)) {
-			_ = a.Retry(u.env, id, t.Dest, t.Dir) // a held step did not happen, and later events wait for it
+			_ = a.Retry(u.env, id, t.Dest, t.Dir) // a held step had no effect, and later events wait for it
 		}
 	}
 }

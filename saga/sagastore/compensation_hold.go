@@ -15,11 +15,12 @@ import (
 const (
 	activeSQL = `SELECT destination FROM ebb.compensation_holds WHERE active`
 
-	// Failures since the window began, or since the last release. The index covers rows with a cause only, so the query has to say so.
+	// failuresSQL counts failures since the start of the window or the last release, whichever is
+	// later. The check for a nonempty cause is required to use the partial index.
 	failuresSQL = `SELECT count(*) FROM ebb.sagas WHERE cause = $1 AND cause <> '' AND failing_since > greatest(
 	statement_timestamp() - $2::interval, (SELECT changed_at FROM ebb.compensation_holds WHERE destination = $1))`
 
-	// Successes within the window, counted up to the number that is enough.
+	// successesSQL counts successes within the window, up to $3.
 	successesSQL = `SELECT count(*) FROM (SELECT FROM ebb.calls WHERE destination = $1 AND direction = 'do' AND class = 'SUCCEEDED' AND settled
 	AND recorded_at > statement_timestamp() - $2::interval LIMIT $3) AS c`
 
@@ -27,8 +28,9 @@ const (
 ON CONFLICT (destination) DO UPDATE SET active = true, reason = excluded.reason, changed_at = clock_timestamp() WHERE NOT b.active`
 )
 
-// holdCompensations holds the sagas that are about to be compensated if too many fail because of the same destination (G10): that is more
-// likely a fault of the destination, or ours, than of that many customers at once.
+// holdCompensations puts compensation on hold if too many sagas fail because of the same
+// destination (G10). A problem in the destination or in Ebb is then more likely than that many
+// simultaneous customer errors.
 func (u *unitOfWork) holdCompensations(ctx context.Context, ids []saga.ID, owners map[saga.ID]Key) error {
 	causes := u.causes(ids, owners)
 	if len(causes) == 0 {
@@ -84,7 +86,8 @@ func uuidsOf(ids []saga.ID) []pgtype.UUID {
 	return out
 }
 
-// causes returns the destinations because of which the sagas fail, with the rules that the sagas have of them.
+// causes returns the destinations that caused the sagas to fail, with the rules that the sagas use
+// for each.
 func (u *unitOfWork) causes(ids []saga.ID, owners map[saga.ID]Key) map[string]*saga.Rules {
 	out := map[string]*saga.Rules{}
 	for _, id := range ids {

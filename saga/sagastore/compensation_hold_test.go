@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The queries for each refusal must not cost more with every call that was ever made: a BRIN index, for one, is read completely.
+// These queries run on every rejection, so their cost must not grow with the call history. A BRIN
+// index, for example, would be scanned in full.
 func TestCompensationHoldReadsByIndex(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))

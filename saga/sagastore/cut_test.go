@@ -9,7 +9,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A server that disconnects in the middle of a batch leaves rows without fields: that is an error like any other (G12).
+// A server disconnect in the middle of a batch yields rows without fields, which must be handled as
+// an ordinary error (G12).
 func TestRowsOfAConnectionThatIsCut(t *testing.T) {
 	t.Parallel()
 	conn, err := pgx.Connect(t.Context(), testkit.DB(t))

@@ -12,13 +12,14 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// DeadLetter is a record without a readable id, type or key, byte for byte. Several readers of a record make one dead letter.
+// DeadLetter is a verbatim copy of a record whose ID, type or key is unreadable. A record yields
+// one dead letter no matter how many consumers read it.
 type DeadLetter struct {
-	Reason  string // what is wrong with the record; it has no value of it
+	Reason  string // why the record is invalid; contains no record data
 	Key     []byte
 	Headers []Header
 	Value   []byte
-	Time    time.Time // the record's, zero for none
+	Time    time.Time // record timestamp, or zero
 }
 
 // Header is a record header.
@@ -39,7 +40,8 @@ func (r *rows) deadLetter(p Position, d *DeadLetter) {
 	w.time(saga.At(d.Time))
 }
 
-// encodeHeaders preserves order, repeated headers and any bytes: encoding/json writes and reads bytes as base64.
+// encodeHeaders encodes headers as JSON. It preserves order, duplicates and arbitrary bytes, which
+// encoding/json represents as base64.
 func encodeHeaders(headers []Header) []byte {
 	list := make([][2][]byte, len(headers))
 	for i, h := range headers {
@@ -52,7 +54,7 @@ func encodeHeaders(headers []Header) []byte {
 	return out
 }
 
-// DecodeHeaders decodes the column headers of ebb.dead_letters.
+// DecodeHeaders decodes the headers column of ebb.dead_letters.
 func DecodeHeaders(column []byte) ([]Header, error) {
 	var list [][2][]byte
 	if err := json.Unmarshal(column, &list); err != nil {
@@ -65,7 +67,8 @@ func DecodeHeaders(column []byte) ([]Header, error) {
 	return out, nil
 }
 
-// SaveDeadLetter stores a dead letter outside of an Ingest, for readers that keep their offsets elsewhere. Repeating it changes nothing.
+// SaveDeadLetter stores a dead letter outside Ingest, for consumers that store their offsets
+// elsewhere. It is idempotent.
 func (s *Store) SaveDeadLetter(ctx context.Context, p Position, d *DeadLetter) error {
 	var r rows
 	r.deadLetter(p, d)
@@ -80,10 +83,10 @@ func (s *Store) SaveDeadLetter(ctx context.Context, p Position, d *DeadLetter) e
 	return nil
 }
 
-// ErrLetterEnded is returned for a dead letter that does not exist or has ended already.
+// ErrLetterEnded is returned for a dead letter that does not exist or is already closed.
 var ErrLetterEnded = errors.New("no such open dead letter")
 
-// EndDeadLetter ends a dead letter. action says for people what became of it, such as "dismissed".
+// EndDeadLetter closes a dead letter. action is a human-readable resolution, such as "dismissed".
 func (s *Store) EndDeadLetter(ctx context.Context, id int64, action string, by Action) error {
 	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error { return endLetter(ctx, tx, id, action, by) })
 }
@@ -118,8 +121,8 @@ func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) 
 	return out, nil
 }
 
-// Redrive stores the event of a dead letter for all its destinations at once, and ends the dead letter. Offsets do not change: a reader that
-// gets to the record later finds the event, and changes nothing.
+// Redrive atomically ingests a dead letter's event for all its destinations and closes the dead
+// letter. Offsets are unchanged; a consumer that reaches the record later treats it as a duplicate.
 func (s *Store) Redrive(ctx context.Context, id int64, p Position, e *Event, by Action) error {
 	err := s.transact(ctx, "redrive", []need{{e.Aggregate, e.ID, e.Version}}, func(u *unitOfWork) error {
 		u.byOperator = true

@@ -9,8 +9,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// All readers of a record make one dead letter. Its event is read once for all of them; readers that come later, and another redrive, change
-// nothing.
+// All consumers of a record share one dead letter, and one redrive serves them all. Later reads and
+// redrives have no effect.
 func TestDeadLetterIsRedrivenOnceForAllReaders(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
@@ -30,7 +30,7 @@ func TestDeadLetterIsRedrivenOnceForAllReaders(t *testing.T) {
 	require.Equal(t, letter.DeadLetter.Headers, headers)
 
 	e := event(1, "OrderCreated", "1", 1)
-	e.Body = nil // the consumers read it
+	e.Body = nil // decoded by the consumers
 	by := Action{"anna", "the header was named wrongly"}
 	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, e, Action{}), ErrNoReason)
 	require.Empty(t, b.texts("SELECT id::text FROM ebb.sagas"), "with an error nothing changes")

@@ -2,37 +2,39 @@ package sagastore
 
 import "time"
 
-// StepDetails has the attempts of a step.
+// StepDetails holds a step's request and attempts.
 type StepDetails struct {
-	// MaxAttempts is the maximum number of attempts by its destination's version; 0 if that is not known.
+	// MaxAttempts is the attempt limit of the step's destination version, or 0 if unknown.
 	MaxAttempts int `json:"maxAttempts,omitempty"`
-	// Request is the request of its attempts; nil before the first.
+	// Request is the step's request, or nil before the first attempt.
 	Request  *RequestView  `json:"request,omitempty"`
 	Attempts []AttemptView `json:"attempts"`
 }
 
-// RequestView is the request of every attempt of a step, masked.
+// RequestView is a masked copy of the request that every attempt of a step sends.
 type RequestView struct {
 	Method string `json:"method,omitempty"`
-	// URL is the path with the query; the base address is that of the newest file.
+	// URL is the path and query. The base URL comes from the latest destination file.
 	URL     string            `json:"url,omitempty"`
 	Headers map[string]string `json:"headers,omitempty"`
 	Body    string            `json:"body,omitempty"`
 }
 
-// AttemptView is one exchange of a step.
+// AttemptView describes one attempt of a step.
 type AttemptView struct {
-	// Epoch is the claim of the attempt, and Attempt the number of charged attempts at its end.
+	// Epoch identifies the attempt's claim. Attempt is the number of attempts counted toward the
+	// limit when it finished.
 	Epoch   int64  `json:"epoch"`
 	Attempt int    `json:"attempt"`
 	Class   string `json:"class"`            // SUCCEEDED, REFUSED, RETRY, UNKNOWN …
-	Status  int    `json:"status,omitempty"` // HTTP status, 0 without a reply
-	Sent    bool   `json:"sent"`             // a byte may have left
-	// Fenced says that the result came too late to count.
+	Status  int    `json:"status,omitempty"` // HTTP status, or 0 if no response
+	Sent    bool   `json:"sent"`             // bytes may have been sent
+	// Fenced reports whether the result arrived too late to be applied.
 	Fenced  bool   `json:"fenced,omitempty"`
-	Settled bool   `json:"settled,omitempty"` // it settled the step
+	Settled bool   `json:"settled,omitempty"` // this attempt resolved the step
 	Error   string `json:"error,omitempty"`
-	// Reply is the text of the reply, masked and cut; where there are very many attempts, the older ones have none.
+	// Reply is the response body, masked and truncated. It is omitted for older attempts of a step
+	// that has many.
 	Reply     string    `json:"reply,omitempty"`
 	Worker    string    `json:"worker"`
 	StartedAt time.Time `json:"startedAt"`

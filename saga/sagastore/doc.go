@@ -1,39 +1,51 @@
-// Package sagastore keeps sagas, steps and calls in PostgreSQL, and runs the transitions of package saga on them.
+// Package sagastore stores sagas, steps and calls in PostgreSQL and applies the transitions of
+// package saga to them.
 //
 // # Model
 //
-// A transition of an aggregate is one transaction of three parts, two or three round trips in all:
+// An aggregate's transition is a single transaction with three phases and two or three round trips:
 //
-//	lock    BEGIN, advisory locks of the aggregates in the order of their hash, then (in later statements, which see what the
-//	        previous holder committed) their sagas, steps, tombstones and the database's time
-//	decide  the pure transitions of package saga, in memory
-//	write   the rows that changed, calls, requests, events, outbox rows of what was emitted, reader offsets; COMMIT
+//	lock    BEGIN and take the aggregates' advisory locks in hash order; then load their sagas,
+//	        steps, cancel markers and the database time in separate statements, which see
+//	        what the previous lock holder committed
+//	decide  run the pure transitions of package saga in memory
+//	write   write changed rows, calls, requests, events, outbox rows and consumer offsets;
+//	        COMMIT
 //
-// Every function takes a slice: transitions of many aggregates share one transaction. [BatchWriter] batches the members of single callers,
-// for Record at most one per step, and halves a batch that fails until the faulty member is alone.
+// Functions take slices so that many aggregates can share one transaction. [BatchWriter] batches
+// values from individual callers (for Record, at most one per step) and bisects a failed batch to
+// isolate the failing member.
 //
 // # Transitions
 //
-//	Ingest   a destination's consumer: record read        → saga, own step WAITING or READY, offset (G2)
-//	Claim    consumer, compensator: READY, RESOLVING      → CALLING with its stored request (G3, G4)
-//	Record   consumer, compensator: how it ended          → end state or the next attempt, call, undo request (G5, G6);
-//	         at shutdown                                  → READY again, uncharged (G10);
-//	         RecordAndClaimNext claims what that lets go on, in the same transaction
-//	Expire   consumer, compensator: lease ran out         → may have happened (G3)
-//	Cancel   the compensator: a cancel event              → tombstone, scope FAILING
-//	Begin    the compensator: CompensationRequested       → COMPENSATING
-//	Sweep    the compensator: time passing                → late messages, deadlines, steps in doubt at paused destinations
-//	RetryAll, ResolveHappened, ResolveByHand, ResolveNotHappened, Waive, CompensateSaga: operators → a step that is stuck goes on or is settled; a saga is compensated
+//   - Ingest (consumer) stores a record's saga and offset and moves the destination's step to
+//     WAITING or READY (G2).
+//   - Claim (consumer, compensator) moves a READY or RESOLVING step to CALLING with its stored
+//     request (G3, G4).
+//   - Record (consumer, compensator) stores the call and undo request, and moves the step to a
+//     terminal state or schedules a retry (G5, G6). On shutdown, it returns the step to READY
+//     without counting the attempt (G10). RecordAndClaimNext also claims unblocked steps in the
+//     same transaction.
+//   - Expire (consumer, compensator) marks a step whose lease has expired as in doubt (G3).
+//   - Cancel (compensator) stores a cancel marker for a cancel event and moves the affected sagas
+//     to FAILING.
+//   - Begin (compensator) moves a saga to COMPENSATING on CompensationRequested.
+//   - Sweep (compensator) handles late messages, deadlines and in-doubt steps at paused
+//     destinations.
+//   - RetryAll, ResolveHappened, ResolveByHand, ResolveNotHappened, Waive and CompensateSaga
+//     (operators) resume or resolve a stuck step, or compensate a saga.
 //
 // # Invariants
 //
-//   - While an aggregate is locked, nothing but the database is waited for: no HTTP, no Kafka, no registry.
-//   - Events are written to ebb.outbox in the transaction that decided them (G1).
-//   - All times are the database's.
-//   - Every success is stored: one that the database refuses in full gets a smaller record.
+//   - While an aggregate is locked, the store blocks only on the database, never on HTTP, Kafka or
+//     the schema registry.
+//   - Events are written to ebb.outbox in the transaction that produced them (G1).
+//   - All timestamps come from the database clock.
+//   - Every success is stored. If the database rejects the full record, a reduced one is stored
+//     instead.
 //
-// # Failure behaviour
+// # Failure behavior
 //
-// A failed transaction changes nothing; the caller repeats it. A crash after the commit, but before the caller learns of it, is harmless:
-// every function may be repeated with the same arguments.
+// A failed transaction changes nothing, and the caller retries it. Every function is safe to retry
+// with the same arguments, so a crash between a commit and its acknowledgment is harmless.
 package sagastore

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// evidence is the data that a published step event has in addition to the step itself.
+// evidence holds the call data that is published with a step event.
 type evidence struct {
 	specHash string
 	status   int
@@ -25,11 +25,13 @@ type evidence struct {
 	route    int
 }
 
-// maxEventBody is the largest request or response in a step event; a larger one is replaced by its hash, and is in ebb.calls. The undo
-// request is always complete: a rebuilt saga store needs it to compensate.
+// maxEventBody is the maximum size of a request or response in a step event. A larger body is
+// replaced by its hash and remains available in ebb.calls. The undo request is always included in
+// full because a rebuilt saga store needs it to compensate.
 const maxEventBody = 64 << 10
 
-// event returns the outbox row of an emission. Its key is the aggregate's id, so that consumers read the events in order.
+// event returns the outbox row for an emission. It is keyed by aggregate ID so that consumers read
+// the events in order.
 func (u *unitOfWork) event(ctx context.Context, k Key, e saga.Emission) (outbox.Event, error) {
 	var body schemas.Event
 	switch e.Kind {
@@ -56,8 +58,8 @@ func (u *unitOfWork) event(ctx context.Context, k Key, e saga.Emission) (outbox.
 	}, nil
 }
 
-// nextID returns the id of an event: a UUIDv7 of the database's time, so that its row is in the right partition. Ids of one transaction
-// ascend in the order of their events.
+// nextID returns a new event ID. It is a UUIDv7 based on the database time, so the row lands in the
+// correct partition. Within a transaction, IDs increase in event order.
 func (u *unitOfWork) nextID() uuid.UUID {
 	var id uuid.UUID
 	us := int64(u.env.Now) + u.emitted
@@ -108,7 +110,8 @@ func (u *unitOfWork) stepEvent(k Key, e saga.Emission) schemas.StepEvent {
 	return out
 }
 
-// bounded returns the body, or for one that is too large a note with its hash.
+// bounded returns body if it fits in an event. Otherwise it returns nil and appends a note with the
+// body's hash.
 func bounded(what string, body []byte, notes []string) ([]byte, []string) {
 	if len(body) <= maxEventBody {
 		return body, notes

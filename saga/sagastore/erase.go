@@ -14,12 +14,12 @@ import (
 // The functions in this file queue statements instead of running them, so that the caller can erase
 // the order service's rows in the same transaction.
 
-// QueueEraseOrder queues the deletion of an order's sagas and events, and a marker that blocks their
-// redelivery. first is the id of the order's first event; created and last bound the times of its
-// events. While services are running, the caller must hold the aggregate's lock.
+// QueueEraseOrder queues the deletion of an order's sagas and events, and a marker that blocks
+// their redelivery. first is the ID of the order's first event; created and last bound the times of
+// its events. While services are running, the caller must hold the aggregate's lock.
 func QueueEraseOrder(b *pgx.Batch, id, first string, created, last time.Time) {
 	b.Queue(forgetOrderSQL, id, first, last)
-	b.Queue("DELETE FROM ebb.events WHERE created_at BETWEEN $1 AND $2 AND aggregate_type = 'order' AND aggregate_id = $3", created, last, id) // without a saga
+	b.Queue("DELETE FROM ebb.events WHERE created_at BETWEEN $1 AND $2 AND aggregate_type = 'order' AND aggregate_id = $3", created, last, id) // events without a saga
 	b.Queue(`INSERT INTO ebb.tombstones AS t (aggregate_type, aggregate_id, version, cancel_event) VALUES ('order', $1, $2, '00000000-0000-0000-0000-000000000000')
 			ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE SET version = excluded.version, cancel_event = excluded.cancel_event, reason = '', created_at = clock_timestamp()`,
 		id, ErasedVersion)
@@ -30,10 +30,10 @@ func QueueErasureAudit(b *pgx.Batch, id string, by Action) {
 	b.Queue("INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, 'erase', 'order ' || $2, $3)", by.Who, id, by.Reason)
 }
 
-// CustomerLabel precedes the customer id in the stored selection of a bulk operation.
+// CustomerLabel precedes the customer ID in the stored selection of a bulk operation.
 const CustomerLabel = " customer "
 
-// QueueEraseMentions queues the removal of a customer id from bulk operations, operators' reasons
+// QueueEraseMentions queues the removal of a customer ID from bulk operations, operators' reasons
 // and dead letters.
 func QueueEraseMentions(b *pgx.Batch, customer string) {
 	named := word(customer) + `(?=$|[^[:alnum:]_-])`
@@ -47,27 +47,29 @@ func QueueEraseMentions(b *pgx.Batch, customer string) {
 	b.Queue(`WITH deleted AS (DELETE FROM ebb.outbox
 		WHERE CASE WHEN aggregatetype = $2 THEN convert_from(payload, 'UTF8')::jsonb #>> '{data,reason}' ~ $1 END RETURNING id)`+rememberDeleted,
 		named, schemas.AggregateJournal)
-	// As Avro writes a text, with its length, or as JSON does.
+	// Match the ID as either a length-prefixed Avro string or a JSON string.
 	b.Queue("DELETE FROM ebb.dead_letters WHERE position($1 in value) > 0 OR position($2 in value) > 0", avroText(customer), []byte(strconv.Quote(customer)))
 }
 
-// Mentions reports whether text contains the customer id as a whole word.
+// Mentions reports whether text contains the customer ID as a whole word.
 func Mentions(text, customer string) bool {
 	return regexp.MustCompile(word(customer) + `($|[^\pL\pN_-])`).MatchString(text)
 }
 
-// MinIDSQL returns an SQL expression for the lowest UUIDv7 at the time that the SQL expression at yields.
+// MinIDSQL returns an SQL expression for the lowest UUIDv7 at the time that the SQL expression at
+// yields.
 func MinIDSQL(at string) string {
 	return "(lpad(to_hex((extract(epoch FROM (" + at + ")::timestamptz) * 1000)::bigint), 12, '0') || repeat('0', 20))::uuid"
 }
 
-// rememberDeleted ends a statement whose CTE "deleted" returns the ids of rows of ebb.outbox.
+// rememberDeleted completes a statement whose CTE "deleted" returns ebb.outbox row IDs.
 const rememberDeleted = " INSERT INTO ebb.erased_events (id) SELECT id FROM deleted ON CONFLICT DO NOTHING"
 
-// word returns the pattern of an id where a word begins.
+// word returns a pattern that matches id at the start of a word.
 func word(id string) string { return `(^|[^[:alnum:]_-])` + regexp.QuoteMeta(id) }
 
-// avroText returns a text as Avro encodes it: its length in bytes, doubled, in groups of 7 bits, and the text.
+// avroText returns the Avro encoding of s: its byte length as a zigzag varint, followed by its
+// bytes.
 func avroText(s string) []byte {
 	var out []byte
 	n := 2 * len(s)
@@ -77,7 +79,8 @@ func avroText(s string) []byte {
 	return append(append(out, byte(n)), s...)
 }
 
-// forgetOrderSQL deletes all that is known of an order's sagas. Events about them were published between $2 and $3.
+// forgetOrderSQL deletes all data about an order's sagas. $2 and $3 bound the range in which their
+// events were published.
 var forgetOrderSQL = fmt.Sprintf(`WITH gone AS (DELETE FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = $1 RETURNING id
 ), steps AS (DELETE FROM ebb.steps t USING gone WHERE t.saga_id = gone.id
 ), requests AS (DELETE FROM ebb.requests r USING gone WHERE r.saga_id = gone.id

@@ -15,19 +15,22 @@ FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
 WHERE t.destination = $1 AND t.direction = $2 AND t.state = 'CALLING' AND t.lease_until < statement_timestamp()
 ORDER BY t.lease_until LIMIT $3`
 
-// expired is a claim whose lease has run out.
+// expired is a claim whose lease has expired.
 type expired struct {
 	Claimed
 	worker string
 }
 
-// errStoodStill is temporary: see Retryable.
+// errStoodStill reports a database stall. It is transient; see Retryable.
 var errStoodStill = fmt.Errorf("expire: the database stood still: %w", context.DeadlineExceeded)
 
-// Expire ends the claims of the destination, in one direction, whose leases have run out: their steps may have happened (G3). It returns
-// them. Only a process that has been connected for a whole lease may call it: after an outage of the database no worker could record
-// anything, and the replies are still in memory. A server that was frozen looks like a slow one until it answers: if it does not answer
-// within the given time, no claim ends, and the error is like that of a lost connection.
+// Expire revokes and returns the destination's claims in one direction whose leases have expired.
+// Their steps may have taken effect (G3).
+//
+// The caller must have been connected for a full lease, because after a database outage workers
+// still hold responses that they could not record. A frozen server is indistinguishable from a slow
+// one, so if the database does not respond within the given duration, Expire revokes no further
+// claims and returns a retryable error.
 func (s *Store) Expire(ctx context.Context, destination string, dir saga.Direction, limit int, within time.Duration) ([]Claimed, error) {
 	found, err := s.expired(ctx, destination, dir, limit, within)
 	if err != nil {

@@ -11,20 +11,23 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// LeastRetention is the shortest time for which finished sagas are kept.
+// LeastRetention is the minimum retention period for finished sagas.
 const LeastRetention = 24 * time.Hour
 
-// ErasedVersion is the version of a tombstone for an order whose customer's data was erased.
+// ErasedVersion is the ebb.tombstones version that marks an order whose customer data was erased.
 const ErasedVersion = math.MaxInt64
 
-// forgotten reports whether an event that is unknown here may have had a saga that was deleted: its aggregate was erased, or the event is older
-// than what retention has left. Such an event causes no call, and nothing of it is stored, in whatever topic it is read again. No event is taken
-// for a new one meanwhile: retention moves the time forward before it deletes anything, and locks the aggregate, as this transaction does.
+// forgotten reports whether an unknown event may belong to a deleted saga, either because its
+// aggregate was erased or because it predates the retention horizon. Such an event is not stored
+// and triggers no calls, regardless of the topic it is redelivered on.
+//
+// A concurrent purge cannot make an old event look new, because retention advances the horizon
+// before deleting anything and takes the same aggregate lock as this transaction.
 func (u *unitOfWork) forgotten(ctx context.Context, agg *saga.Aggregate, at saga.Instant) (bool, error) {
 	if agg.Tombstone == ErasedVersion {
 		return true, nil
 	}
-	if at <= 0 || at > u.env.Now.Add(-LeastRetention) { // some producers write no time, which reads as 1970
+	if at <= 0 || at > u.env.Now.Add(-LeastRetention) { // a missing timestamp reads as 1970
 		return false, nil
 	}
 	if u.remembersSince == 0 {
@@ -41,7 +44,7 @@ func (u *unitOfWork) forgotten(ctx context.Context, agg *saga.Aggregate, at saga
 	return true, nil
 }
 
-// erased returns which aggregates of the events were erased.
+// erased reports which of the events' aggregates were erased.
 func (s *Store) erased(ctx context.Context, events []*Event) (map[Key]bool, error) {
 	keys := make([]Key, len(events))
 	for i, e := range events {
@@ -63,7 +66,7 @@ func (s *Store) erased(ctx context.Context, events []*Event) (map[Key]bool, erro
 	return out, nil
 }
 
-// countForgotten counts the records that were ignored, for the doctor.
+// countForgotten updates the count of ignored records that `ebb doctor` reports.
 func (u *unitOfWork) countForgotten(ctx context.Context) error {
 	if u.ignored == 0 {
 		return nil
@@ -73,7 +76,7 @@ func (u *unitOfWork) countForgotten(ctx context.Context) error {
 	return err
 }
 
-// Forgotten reports whether the saga of an event, which was written at the given time, has been deleted since.
+// Forgotten reports whether the saga of an event written at the given time has been purged.
 func Forgotten(ctx context.Context, tx pgx.Tx, event string, at time.Time) (gone bool, err error) {
 	err = tx.QueryRow(ctx, `SELECT remembers_since > $2 AND NOT EXISTS (SELECT FROM ebb.sagas WHERE id = $1::text::uuid) FROM ebb.retention`, event, at).Scan(&gone)
 	if err != nil {

@@ -94,7 +94,7 @@ func TestG10TooManyFailuresAreNotCompensated(t *testing.T) {
 		order := fmt.Sprint("o-", n)
 		b.read("a", event(n, "OrderCreated", order, 1))
 		b.read("b", event(n, "OrderCreated", order, 1))
-		for _, c := range b.claim("a") { // undos of sagas before, too
+		for _, c := range b.claim("a") { // includes undo steps of earlier sagas
 			require.NoError(t, b.end(c, saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertNone}))
 		}
 		b.do("b", r)
@@ -176,7 +176,8 @@ func TestG03UndoIsAskedFor(t *testing.T) {
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
 }
 
-// The undo request of a step by its key is stored with its request before a byte is sent, and is used once the saga is compensated.
+// The undo-by-key request is stored with the do request before anything is sent, and is used when
+// the saga is compensated.
 func TestG09UndoneByKey(t *testing.T) {
 	t.Parallel()
 	b := setup(t, with(dest("a"), func(r *saga.Rules) { r.Idempotency, r.Tombstones = saga.NotIdempotent, true }))

@@ -12,7 +12,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A process that is frozen while it sends a transaction holds the locks of its first half.
+// A process that freezes midway through sending a transaction keeps the locks it has already
+// acquired.
 func TestFrozenSessionsAreEnded(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

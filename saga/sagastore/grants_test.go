@@ -11,8 +11,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestThePipelinesRoleCannotChangeWhatIsWrittenOnce: records, requests, calls and operators' actions cannot be changed, even by a
-// compromised role; a table that a later migration creates is granted too.
+// Even a compromised pipeline role cannot modify records, requests, calls or operator actions. The
+// grants also cover tables created by later migrations.
 func TestThePipelinesRoleCannotChangeWhatIsWrittenOnce(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t, sagastore.Migrate)
@@ -42,7 +42,8 @@ func TestThePipelinesRoleCannotChangeWhatIsWrittenOnce(t *testing.T) {
 	}
 }
 
-// The order service faces its clients: an attacker who takes it over reads sagas, and neither writes them nor makes anything happen.
+// The order service is exposed to clients. An attacker who compromises it can read sagas but cannot
+// modify them or trigger calls.
 func TestTheOrderServicesRoleCannotWriteSagas(t *testing.T) {
 	t.Parallel()
 	conn, err := pgx.Connect(t.Context(), testkit.DB(t, postgres.Migrate, sagastore.Migrate))

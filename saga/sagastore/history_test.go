@@ -13,7 +13,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// twin runs the same moves on two stores: one loads every aggregate completely, the other only what it must.
+// twin runs the same actions on two stores. One loads aggregates in full, and the other loads only
+// the sagas it needs.
 type twin struct {
 	whole, chosen *testBundle
 }
@@ -30,7 +31,7 @@ func (w *twin) both(f func(b *testBundle)) {
 	f(w.chosen)
 }
 
-// shape is everything about an aggregate's sagas that transitions decide.
+// shape formats all of an aggregate's saga state that transitions determine.
 func shape(t *testing.T, b *testBundle) string {
 	t.Helper()
 	list, err := b.SagasOf(t.Context(), Key{"order", "o-1"})
@@ -45,7 +46,8 @@ func shape(t *testing.T, b *testBundle) string {
 	return out
 }
 
-// The sagas that are left out of a long history must not affect any transition: the same random moves give the same result on both stores.
+// Loading only part of a long history must not affect any transition, so the same random actions
+// must yield the same result on both stores.
 func TestG08G09ChosenHistoriesDecideLikeWholeOnes(t *testing.T) {
 	t.Parallel()
 	types := []string{"OrderCreated", "OrderStatusUpdated"}
@@ -67,7 +69,7 @@ var ends = []saga.Result{
 	yes, yes, yes, {Class: saga.ClassRefused, Reason: "no"}, {Class: saga.ClassUnknown, Reason: "cut"}, {Class: saga.ClassParked, Reason: "odd"},
 }
 
-// move makes one random move on both.
+// move applies one random action to both stores.
 func (w *twin) move(t *testing.T, r *rand.Rand) {
 	t.Helper()
 	d := []string{"a", "b", "c"}[r.IntN(3)]
@@ -107,7 +109,8 @@ func (w *twin) move(t *testing.T, r *rand.Rand) {
 	case n < 19:
 		id := eventID(1 + r.IntN(14))
 		w.both(func(b *testBundle) {
-			// Most steps are not parked; that both decide alike is seen in their shapes.
+			// Ignore the error, since most steps are not parked. The caller compares the resulting
+			// states.
 			_ = b.Retry(t.Context(), id, d, saga.Do, Action{Who: "test", Reason: "again"})
 		})
 	default:
@@ -137,7 +140,7 @@ func TestLongHistoryIsNotLoaded(t *testing.T) {
 	require.Len(t, u.aggs[Key{"order", "o-1"}].agg.Sagas, 1, "all have ended; only the one that is asked for is loaded")
 }
 
-// chosenOnly is a store that never loads whole aggregates.
+// chosenOnly returns a store that always loads aggregates partially.
 func chosenOnly(t *testing.T, dests ...Destination) *testBundle {
 	b := setup(t, dests...)
 	b.histories.whole = 0

@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Steps are pinned to versions of destinations: the database refuses to change or delete these.
+// Steps are pinned to destination versions, so the database rejects attempts to update or delete a
+// version.
 func TestVersionsOfDestinationsAreImmutable(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))

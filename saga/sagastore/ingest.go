@@ -12,16 +12,17 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Record is a Kafka record that a reader stores. Exactly one of Event, DeadLetter and Skip is set.
+// Record is a Kafka record to ingest. Exactly one of Event, DeadLetter and Skip is set.
 type Record struct {
 	Position
 	// Event is the record's event.
 	Event *Event
-	// DeadLetter is set for a record without a readable id, type or key.
+	// DeadLetter is set if the record's ID, type or key is unreadable.
 	DeadLetter *DeadLetter
-	// Skip marks a record to be skipped: a null value, or an event that is not for this reader.
+	// Skip is set if the record has a null value or is not meant for this consumer.
 	Skip bool
-	// Reject returns the record of Event as a dead letter. If it is nil, a reused id fails the Ingest.
+	// Reject converts the record to a dead letter. If Reject is nil, a reused event ID causes
+	// Ingest to fail.
 	Reject func(reason string) *DeadLetter
 }
 
@@ -31,12 +32,13 @@ type Event struct {
 	Type      string
 	Aggregate Key
 	Version   int64
-	// SchemaID and Payload are as on the wire; Body is the event as JSON with exact numbers, nil if it cannot be read now: see Unread.
+	// SchemaID and Payload hold the wire format. Body is the event as JSON with exact numbers, or
+	// nil if it cannot be decoded yet; see Unread.
 	SchemaID    int
 	Payload     []byte
 	Body        []byte
 	TraceParent string
-	// CreatedAt is the event's time, if its record has one. Zero: the time of the Ingest.
+	// CreatedAt is the event's timestamp. If zero, the ingestion time is used.
 	CreatedAt time.Time
 	// Origin is zero for an event that was not read from Kafka.
 	Origin Origin
@@ -46,37 +48,41 @@ type Event struct {
 type Reader struct {
 	// Name is the name of the group, for example "ebb.billing".
 	Name string
-	// Destination is the destination whose steps the reader moves; empty for readers without steps.
+	// Destination is the destination whose steps the consumer advances, or empty if it has no
+	// steps.
 	Destination string
-	// TopicIDs are the ids of the topics read: a topic that was recreated is another topic.
+	// TopicIDs holds the IDs of the consumed topics, which distinguish a recreated topic from the
+	// original.
 	TopicIDs map[string][16]byte
 }
 
 // Ingested is the result of an Ingest.
 type Ingested struct {
-	Events      int // steps of the destination moved on or were known already
-	Skipped     int // nulls, and events whose plan does not have the destination
+	Events      int // events for the destination, including duplicates
+	Skipped     int // null values and events not planned for the destination
 	DeadLetters int
-	// Blocked counts events that wait at the destination behind earlier ones of their aggregates.
+	// Blocked counts events queued at the destination behind earlier events of the same aggregate.
 	Blocked int
-	// Claimed are steps that were due at once and were claimed in the same transaction; Settled counts those that needed no call.
+	// Claimed lists steps that were due immediately and were claimed in the same transaction.
+	// Settled counts those that needed no call.
 	Claimed []Claimed
 	Settled int
 }
 
-// errStale says that destinations were applied while records were being stored, so that the plans are out of date.
+// errStale indicates that destinations changed during ingestion, so the plans are out of date.
 var errStale = errors.New("destinations have changed")
 
-// Poll is one reader's poll.
+// Poll holds the records from one consumer poll.
 type Poll struct {
 	Reader  Reader
 	Records []Record
-	// Claim says how many steps to claim that are due at once and wait for no other destination; a limit of zero claims nothing.
+	// Claim requests claims on steps that are due immediately and depend on no other destination. A
+	// zero Limit claims nothing.
 	Claim ClaimRequest
 }
 
-// Ingest stores polls of one or several readers in one transaction, each in offset order and with the offset behind its records (G2).
-// Repeating it changes nothing (G11).
+// Ingest stores polls from one or more consumers in one transaction. It applies each poll in offset
+// order and advances the offsets past its records (G2). It is idempotent (G11).
 func (s *Store) Ingest(ctx context.Context, polls ...Poll) ([]Ingested, error) {
 	for {
 		got, err := s.ingest(ctx, polls)
@@ -149,7 +155,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]Ingested, error) {
 	return got, nil
 }
 
-// takeAll applies one reader's records in their order.
+// takeAll applies one consumer's records in order.
 func (u *unitOfWork) takeAll(ctx context.Context, p Poll, plans [][]saga.Planned, got *Ingested) error {
 	for i, rec := range p.Records {
 		switch {
@@ -169,7 +175,7 @@ func (u *unitOfWork) takeAll(ctx context.Context, p Poll, plans [][]saga.Planned
 	return nil
 }
 
-// noteWaiting keeps an event in memory whose step waits for a result that this process may record.
+// noteWaiting caches an event whose step is waiting for a result that this process may record.
 func (u *unitOfWork) noteWaiting(r Reader, e *Event, got *Ingested) {
 	agg := u.aggs[e.Aggregate].agg
 	if t := step(agg, e.ID, r.Destination, saga.Do); t == nil || t.State != saga.Waiting {
@@ -183,8 +189,9 @@ func (u *unitOfWork) noteWaiting(r Reader, e *Event, got *Ingested) {
 	}
 }
 
-// claimJustRead claims steps that became READY by being read. Steps that waited for another destination are left to Claim, which loads its
-// reply, and so are those that may need one, since their destination has a newer version, and those whose event has no body yet.
+// claimJustRead claims steps that became READY on ingestion. It leaves a step to Claim if the step
+// needs another destination's response, may need one under a newer destination version, or has an
+// undecoded event.
 func (u *unitOfWork) claimJustRead(ctx context.Context, req ClaimRequest, records []Record, got *Ingested) {
 	req.Direction = saga.Do
 	out := ClaimBatch{}
@@ -215,7 +222,7 @@ func planned(plan []saga.Planned, dest string) bool {
 	return false
 }
 
-// take applies one event, which a destination has read, to its aggregate.
+// take applies an event consumed by dest to its aggregate.
 func (u *unitOfWork) take(ctx context.Context, dest string, rec Record, plan []saga.Planned) error {
 	e := rec.Event
 	l := u.aggs[e.Aggregate]
@@ -238,7 +245,7 @@ func (u *unitOfWork) take(ctx context.Context, dest string, rec Record, plan []s
 	return nil
 }
 
-// madeAt returns the event's time, in the resolution of the database.
+// madeAt returns the event's timestamp at the database's precision.
 func (u *unitOfWork) madeAt(e *Event) saga.Instant {
 	if e.CreatedAt.IsZero() {
 		return u.env.Now
@@ -265,7 +272,7 @@ func (r *rows) event(e *Event, at saga.Instant, ring seal.Ring) {
 	w.time(at)
 }
 
-// advance records the offset behind the last record of each partition.
+// advance records the next offset to read in each partition.
 func (r *rows) advance(reader Reader, records []Record) {
 	last := map[TopicPartition]int64{}
 	var order []TopicPartition

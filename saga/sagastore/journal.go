@@ -32,7 +32,7 @@ const (
 	SessionRevoked        EntryKind = "SessionRevoked"
 	// SagaCheckpoint holds the complete state of a saga, and acts as a newer backup of it.
 	SagaCheckpoint EntryKind = "SagaCheckpoint"
-	// OrderErased has the order id as its subject. Package retention applies it.
+	// OrderErased has the order ID as its subject. Package retention applies it.
 	OrderErased EntryKind = "OrderErased"
 )
 
@@ -48,7 +48,7 @@ type Entry struct {
 	Data *json.RawMessage `json:"data"`
 }
 
-// ParseEntry decodes the value of a journal record with the given id and event type.
+// ParseEntry decodes the value of a journal record with the given ID and event type.
 func ParseEntry(id saga.ID, eventType string, value []byte) (Entry, error) {
 	e := Entry{ID: id, Kind: EntryKind(eventType)}
 	err := json.Unmarshal(value, &e)
@@ -68,8 +68,8 @@ func (e Entry) AggregateType() string {
 	return data.Saga.Type
 }
 
-// Compact returns entries in the order in which to apply them, without the states of sagas and
-// operations that a later entry replaces, and without pauses that were lifted.
+// Compact sorts entries into apply order and drops superseded saga and operation states and lifted
+// pauses.
 func Compact(entries []Entry) []Entry {
 	entries = slices.SortedFunc(slices.Values(entries), func(x, y Entry) int { return cmp.Compare(x.Seq, y.Seq) })
 	latest := map[EntryKind]map[string]int64{SagaCheckpoint: {}, OperationChanged: {}, DestinationPaused: {}}
@@ -92,7 +92,8 @@ func (e *UnrestorableError) Error() string { return e.Reason }
 // restorer applies one kind of entry. Every statement takes the entry's data as $1.
 type restorer struct {
 	apply []string
-	// verify is optional and runs last. If it returns a row, the entry is rolled back for that reason.
+	// verify is optional and runs last. If it returns a row, the entry is rolled back for that
+	// reason.
 	verify string
 }
 
@@ -150,7 +151,7 @@ var restorers = map[EntryKind]restorer{
 			`SELECT pg_advisory_xact_lock(($1::jsonb #>> '{saga,lock_key}')::bigint)`,
 			`DELETE FROM ebb.sagas WHERE id = ($1::jsonb #>> '{saga,id}')::uuid`,
 			`INSERT INTO ebb.sagas SELECT * FROM jsonb_populate_record(NULL::ebb.sagas, $1::jsonb -> 'saga')`,
-			// A step must not return to EXPECTED: its consumer will not read the event again.
+			// A step must not return to EXPECTED, because its consumer will not reread the event.
 			`DELETE FROM ebb.steps t USING ` + checkpointRows("steps") + `
 				WHERE (t.saga_id, t.destination, t.direction) = (j.saga_id, j.destination, j.direction) AND j.state <> 'EXPECTED'`,
 			`INSERT INTO ebb.steps SELECT * FROM ` + checkpointRows("steps") + ` ON CONFLICT DO NOTHING`,

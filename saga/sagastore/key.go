@@ -6,13 +6,14 @@ import (
 	"slices"
 )
 
-// Key names an aggregate, for example {"order", "42"}.
+// Key identifies an aggregate, for example {"order", "42"}.
 type Key struct {
 	Type string
 	ID   string
 }
 
-// hash returns the key of the aggregate's advisory lock. It must never change: two versions of the program lock the same aggregates.
+// hash returns the aggregate's advisory lock key. It must never change, because different releases
+// must take the same locks.
 func (k Key) hash() int64 {
 	h := fnv.New64a()
 	h.Write([]byte(k.Type))
@@ -21,7 +22,7 @@ func (k Key) hash() int64 {
 	return int64(h.Sum64())
 }
 
-// lockOrder returns the keys without repeats, in the order in which every transaction locks them.
+// lockOrder deduplicates keys and sorts them into the order in which every transaction locks them.
 func lockOrder(keys []Key) ([]Key, []int64) {
 	type hashed struct {
 		key  Key

@@ -13,8 +13,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Missing returns those of the events that are not stored because there was no destination for them when they were made. An event that has
-// destinations is left to their consumers. One from before the time that the store remembers is history, and so is one of an order that was erased.
+// Missing returns the events that were never stored because they had no destination when they were
+// created. It omits events that have destinations, which are left to their consumers, as well as
+// events that predate the retention horizon or belong to an erased order.
 func (s *Store) Missing(ctx context.Context, events []*Event) ([]*Event, error) {
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
@@ -40,7 +41,7 @@ func (s *Store) Missing(ctx context.Context, events []*Event) ([]*Event, error) 
 	return slices.DeleteFunc(events, func(e *Event) bool { return known[e.ID] || erased[e.Aggregate] || e.CreatedAt.Before(since) }), err
 }
 
-// Learn stores events without a saga. Only JoinAll makes calls for them.
+// Learn stores events without starting sagas. Only JoinAll triggers calls for them.
 func (s *Store) Learn(ctx context.Context, events []*Event) error {
 	if len(events) == 0 {
 		return nil
@@ -60,7 +61,8 @@ func (s *Store) Learn(ctx context.Context, events []*Event) error {
 	return nil
 }
 
-// learned reads the type and version of an event that Learn has stored. Errors: ErrNoSaga, also where retention may have deleted its saga.
+// learned loads the type and version of an event stored by Learn. It returns ErrNoSaga if the event
+// is unknown or its saga may have been purged.
 func (u *unitOfWork) learned(ctx context.Context, a *saga.Aggregate, ev *saga.Event) error {
 	var at time.Time
 	err := u.tx.QueryRow(ctx, "SELECT type, aggregate_version, created_at FROM ebb.events WHERE id = $1", [16]byte(ev.ID)).Scan(&ev.Type, &ev.Version, &at)

@@ -13,16 +13,17 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// need says which sagas a transition needs of an aggregate, beside those that are always loaded.
+// need specifies which of an aggregate's sagas a transition requires, in addition to those that are
+// always loaded.
 type need struct {
 	key Key
-	// saga is the saga that the transition is about; zero for none.
+	// saga is the target of the transition, or zero if there is none.
 	saga saga.ID
 	// from requests all sagas of this version and later.
 	from int64
 }
 
-// Values of need.from beside real versions.
+// Sentinel values for need.from.
 const (
 	wholeHistory = 0
 	noHistory    = math.MaxInt64
@@ -30,19 +31,19 @@ const (
 	noHistoryText = "9223372036854775807"
 )
 
-// about returns the need of a transition of one saga.
+// about returns the need for a transition that targets one saga.
 func about(k Key, id saga.ID) need { return need{k, id, noHistory} }
 
-// load is the result of a unit's load statements, before it is assembled.
+// load holds the raw results of a unit of work's load statements.
 type load struct {
 	now        pgtype.Timestamptz
 	seq        int64
 	revision   int64
 	paused     []string
-	rows       []loadedRow // in any order: sorting a few steps here is cheaper than sorting rows of fifty columns in PostgreSQL
+	rows       []loadedRow // unordered; sorting here is cheaper than sorting 50-column rows in PostgreSQL
 	sagas      map[saga.ID]loadedRow
 	tombstones []loadedTombstone
-	// few counts the sagas of each aggregate that was asked for with a limit.
+	// few tracks the sagas returned for each aggregate that was queried with a limit.
 	few map[Key]map[saga.ID]bool
 }
 
@@ -51,7 +52,7 @@ type loadedRow struct {
 	key   Key
 	saga  *saga.Saga
 	step  *saga.Step
-	place int16 // the index of the step in its saga
+	place int16 // index of the step in its saga
 }
 
 type loadedTombstone struct {
@@ -59,13 +60,14 @@ type loadedTombstone struct {
 	version int64
 }
 
-// longHistory is the number of sagas up to which an aggregate is loaded completely, by one index scan; of longer ones only the needed sagas
-// are.
+// longHistory is the maximum number of sagas for which an aggregate is loaded in full, with one
+// index scan. For longer histories, only the required sagas are loaded.
 const longHistory = 6
 
 const (
 	nowSQL = `SELECT clock_timestamp(), nextval('ebb.completion'), ` + settingSQL
-	// lookSQL is nowSQL for whole aggregates that are only read: no other success comes before theirs.
+	// lookSQL is nowSQL for read-only loads of whole aggregates. It needs no sequence number
+	// because all earlier successes are loaded.
 	lookSQL    = `SELECT clock_timestamp(), 0::bigint, ` + settingSQL
 	settingSQL = revisionSQL + `, ARRAY(SELECT name FROM ebb.paused_destinations)`
 
@@ -77,7 +79,7 @@ const (
 	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch, t.superseded, t.held, t.outage, t.revert, t.outcome, t.reason,
 	t.reason_code, t.reason_arg, t.looking_up, t.sent_until, t.undo_by_key, t.park_refusal, t.plan_position`
 
-	// The newest sagas, one more than longHistory.
+	// fewSQL selects each aggregate's latest longHistory+1 sagas.
 	fewSQL = `SELECT ` + sagaColumns + `, ` + stepColumns + `
 FROM unnest($1::text[], $2::text[]) AS k (t, i)
 CROSS JOIN LATERAL (
@@ -85,13 +87,14 @@ CROSS JOIN LATERAL (
 ) AS s
 JOIN ebb.steps t ON t.saga_id = s.id`
 
-	// concern selects the sagas of a long history on which a transition of another one may depend, or which it may change: see
-	// saga.Aggregate.Sagas.
+	// concern matches the sagas in a long history that another saga's transition may depend on or
+	// modify. See saga.Aggregate.Sagas.
 	concern = `(s.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR s.attention <> '' OR s.reopened
 	OR (s.role = 'create' AND s.state = 'COMPENSATED'))`
 
-	// Of a long history: the sagas of concern, the one that the transition is about, those that it requests by version, and those later than
-	// an open create. Each part is materialized separately: if they were joined freely, the planner might read histories completely.
+	// chosenSQL selects part of a long history: sagas that match concern, the transition's target,
+	// sagas requested by version, and sagas that follow an unfinished create. Each part is
+	// materialized separately to keep the planner from scanning entire histories.
 	chosenSQL = `WITH k AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[]) AS k (t, i, v)
 ), concerned AS MATERIALIZED (
@@ -119,8 +122,8 @@ FROM unnest($1::text[], $2::text[]) AS k (t, i)
 JOIN ebb.tombstones d ON d.aggregate_type = k.t AND d.aggregate_id = k.i`
 )
 
-// queueLoad adds the statements that load the expected aggregates: completely where their history is short, in part where it is known to be
-// long.
+// queueLoad queues the statements that load the unit's aggregates. Histories known to be long are
+// loaded partially, and the rest in full.
 func (u *unitOfWork) queueLoad(b *pgx.Batch, now string) *load {
 	l := &load{few: map[Key]map[saga.ID]bool{}, sagas: map[saga.ID]loadedRow{}}
 	b.Queue(now).QueryRow(func(row pgx.Row) error { return row.Scan(&l.now, &l.seq, &l.revision, &l.paused) })
@@ -151,7 +154,7 @@ func (u *unitOfWork) queueLoad(b *pgx.Batch, now string) *load {
 	return l
 }
 
-// queueChosen adds the statement that loads parts of long histories.
+// queueChosen queues the statement that partially loads long histories.
 func (u *unitOfWork) queueChosen(b *pgx.Batch, l *load, keys []Key) {
 	if len(keys) == 0 {
 		return
@@ -179,7 +182,8 @@ func columnsOf(keys []Key) (types, ids []string) {
 	return types, ids
 }
 
-// longOnes removes the aggregates with a long history from the load, and caches that they have one.
+// longOnes removes aggregates with long histories from l, caches them as long, and returns their
+// keys.
 func (u *unitOfWork) longOnes(l *load) []Key {
 	var out []Key
 	for k, sagas := range l.few {
@@ -194,7 +198,8 @@ func (u *unitOfWork) longOnes(l *load) []Key {
 	return out
 }
 
-// finish loads what the first query could not know to be needed, and assembles everything.
+// finish loads any additional data that the first query showed to be needed, then assembles the
+// aggregates.
 func (u *unitOfWork) finish(ctx context.Context, l *load) error {
 	if long := u.longOnes(l); len(long) > 0 {
 		b := &pgx.Batch{}
@@ -212,10 +217,10 @@ func (u *unitOfWork) finish(ctx context.Context, l *load) error {
 	return nil
 }
 
-// collect reads joined rows; those of one saga share it, and it is decoded once.
+// collect reads joined saga and step rows. Each saga is decoded once and shared by its rows.
 func (l *load) collect(rows pgx.Rows) error {
 	for first := true; rows.Next(); first = false {
-		if first { // a query that failed has no fields
+		if first { // a failed query has no fields
 			if err := binaryForm(rows.FieldDescriptions()); err != nil {
 				return err
 			}
@@ -240,7 +245,7 @@ func (l *load) collect(rows pgx.Rows) error {
 	return rows.Err()
 }
 
-// The columns of a loaded row at which its saga's id and its step begin: see sagaColumns.
+// Column indexes of the saga ID and the first step column; see sagaColumns.
 const (
 	sagaIDAt = 2
 	stepAt   = 18
@@ -265,7 +270,8 @@ func readStep(r *record) *saga.Step {
 	}
 }
 
-// assemble makes aggregates of the loaded rows, with the rules of each step's version, and keeps a copy for the diff.
+// assemble builds aggregates from the loaded rows, attaches the rules of each step's version, and
+// keeps a snapshot for diffing.
 func (u *unitOfWork) assemble(l *load) {
 	u.env = saga.Env{Now: instant(l.now), Jitter: jitter, Paused: func(dest string) bool { return u.paused[dest] }, Proven: u.isProven}
 	u.revision = l.revision
@@ -276,7 +282,7 @@ func (u *unitOfWork) assemble(l *load) {
 	for _, row := range l.rows {
 		owner := u.aggs[row.key]
 		if owner == nil {
-			continue // the requested saga belongs to another aggregate: only its id was known
+			continue // the saga was requested by ID and belongs to another aggregate
 		}
 		if len(row.saga.Steps) == 0 {
 			owner.agg.Sagas = append(owner.agg.Sagas, row.saga)
@@ -316,10 +322,10 @@ func instant(t pgtype.Timestamptz) saga.Instant {
 	return saga.At(t.Time)
 }
 
-// longHistories caches which aggregates have a long history, so that the right query loads them at once. A missing entry costs a round
-// trip.
+// longHistories caches which aggregates have long histories, so that the right query is used first.
+// A cache miss costs a round trip.
 type longHistories struct {
-	// whole is the number of sagas up to which an aggregate is loaded completely.
+	// whole is the maximum number of sagas for which an aggregate is loaded in full.
 	whole int
 
 	mu   sync.Mutex

@@ -8,8 +8,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// G3: a step in doubt at a destination that is not idempotent is looked up, and "not found" counts once no request can take effect any
-// more.
+// An in-doubt step at a non-idempotent destination is looked up. "Not found" is trusted only once
+// no request can still take effect (G3).
 func TestG03StepThatMayHaveHappenedIsLookedUp(t *testing.T) {
 	t.Parallel()
 	asked := dest("a")
@@ -38,7 +38,8 @@ func TestG03StepThatMayHaveHappenedIsLookedUp(t *testing.T) {
 	require.False(t, again[0].InDoubt)
 	require.Equal(t, 2, again[0].Attempt)
 
-	// Accepted, and done later: the lookup brings the reply, and the undo request with it.
+	// The request is accepted and completes asynchronously. The lookup supplies the response and
+	// the undo request.
 	require.NoError(t, b.end(again[0], saga.Result{Class: saga.ClassPending, Reason: "status 202"}))
 	poll := b.claim("a")
 	require.True(t, poll[0].LookingUp)

@@ -19,10 +19,11 @@ var (
 	grants string
 )
 
-// Outbox is the outbox of the sagas' events.
+// Outbox is the outbox table for saga events.
 var Outbox = outbox.Table{Schema: "ebb", Name: "outbox"}
 
-// Migrate migrates schema ebb to the newest version. Several processes may call it at once: one migrates, the others wait.
+// Migrate migrates the ebb schema to the latest version. If several processes call it concurrently,
+// one migrates while the others wait.
 func Migrate(ctx context.Context, dsn string) error {
 	db, err := pgsession.DB(dsn, "ebb-migrate")
 	if err != nil {

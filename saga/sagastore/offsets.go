@@ -9,13 +9,13 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Stored is a reader's offset in one partition.
+// Stored is a consumer's stored offset in one partition.
 type Stored struct {
 	TopicID [16]byte
 	Next    int64
 }
 
-// Offsets returns the offsets up to which the reader's records are durable, by partition.
+// Offsets returns the offsets up to which the consumer's records are durable, by partition.
 func (s *Store) Offsets(ctx context.Context, reader string) (map[TopicPartition]Stored, error) {
 	rows, err := s.pool.Query(ctx, "SELECT topic, topic_id, partition, next_offset FROM ebb.offsets WHERE reader = $1", reader)
 	if err != nil {
@@ -34,15 +34,18 @@ func (s *Store) Offsets(ctx context.Context, reader string) (map[TopicPartition]
 	return out, nil
 }
 
-// rewindSQL resets offsets that are behind the ends of their topics, where that cannot be a loss that an operator has to look into: $5 says
-// that the records are published again, and where nothing was read for an hour the records had been kept for their retention.
+// rewindSQL resets offsets that are beyond their partition's end offset, provided this cannot hide
+// data loss that an operator must investigate. Either $5 indicates that the records are being
+// republished, or nothing has been read for an hour, in which case the records were kept for their
+// retention period.
 const rewindSQL = `UPDATE ebb.offsets o SET next_offset = e.next, updated_at = clock_timestamp()
 FROM unnest($1::text[], $2::uuid[], $3::integer[], $4::bigint[]) AS e (topic, topic_id, partition, next)
 WHERE o.topic = e.topic AND o.topic_id = e.topic_id AND o.partition = e.partition AND o.next_offset > e.next
 	AND ($5 OR o.updated_at < statement_timestamp() - interval '1 hour')`
 
-// Rewind resets the offsets of readers to the ends of topics that end before them, and returns how many it has reset. again says that the
-// missing records are published again; otherwise only offsets that have not changed for an hour are reset.
+// Rewind resets consumer offsets that exceed the given end offsets and returns the number reset.
+// Set again if the missing records are being republished. Otherwise, only offsets unchanged for an
+// hour are reset.
 func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]Stored, again bool) (n int64, err error) {
 	var topics []string
 	var ids []pgtype.UUID
@@ -59,7 +62,7 @@ func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]Stored,
 	return done.RowsAffected(), nil
 }
 
-// DeleteOffsets deletes every reader's offsets in the lost topics.
+// DeleteOffsets deletes all consumers' offsets for the lost topics.
 func DeleteOffsets(ctx context.Context, pool *pgxpool.Pool, lost []string) error {
 	if _, err := pool.Exec(ctx, "DELETE FROM ebb.offsets WHERE topic = ANY($1)", lost); err != nil {
 		return fmt.Errorf("forget the offsets of lost topics: %w", err)
@@ -67,7 +70,8 @@ func DeleteOffsets(ctx context.Context, pool *pgxpool.Pool, lost []string) error
 	return nil
 }
 
-// Latest returns a destination's newest version, or ErrUnknownVersion if it was never applied or is removed.
+// Latest returns a destination's latest version, or ErrUnknownVersion if it was never applied or
+// has been removed.
 func (s *Store) Latest(ctx context.Context, destination string) (*Version, error) {
 	if err := s.refresh(ctx); err != nil {
 		return nil, err

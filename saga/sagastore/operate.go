@@ -9,20 +9,21 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Action is an operator's action: who did what, and why. It is kept in ebb.operator_actions.
+// Action records who performed an operator action and why. It is stored in ebb.operator_actions.
 type Action struct {
 	Who    string
 	Reason string
 }
 
-// ErrNoSaga is returned where the saga does not exist.
+// ErrNoSaga is returned if the saga does not exist.
 var ErrNoSaga = errors.New("no such saga")
 
-// ErrNoReason is returned for an operator's action without a name or a reason.
+// ErrNoReason is returned if an Action lacks Who or Reason.
 var ErrNoReason = errors.New("an operator's move needs who and why")
 
-// pin pins a do step that certainly did not happen to the newest version of its destination, and reports whether that is another one. A
-// corrected file applies to all such steps: Claim renders their requests again.
+// pin moves a do step that is known to have had no effect to its destination's latest version, and
+// reports whether the version changed. Claim then re-renders the request, so a corrected file
+// applies to all such steps.
 func (u *unitOfWork) pin(a *saga.Aggregate, s *saga.Saga, t *saga.Step) bool {
 	if t.Dir == saga.Undo || t.InDoubt {
 		return false
@@ -31,7 +32,7 @@ func (u *unitOfWork) pin(a *saga.Aggregate, s *saga.Saga, t *saga.Step) bool {
 	return v != nil && a.Adopt(s.ID, t.Dest, v.Version, &v.Rules)
 }
 
-// newer returns the version that the step would be pinned to, nil if it already is.
+// newer returns the version that the step would adopt, or nil if there is no newer one.
 func (u *unitOfWork) newer(eventType string, t *saga.Step) *Version {
 	if v := u.store.catalog.newest(t.Dest, eventType); v != nil && v.Version > t.SpecVersion {
 		return v
@@ -39,7 +40,7 @@ func (u *unitOfWork) newer(eventType string, t *saga.Step) *Version {
 	return nil
 }
 
-// operate runs an operator's action on a saga's aggregate, and stores a row with its changes.
+// operate runs an operator action on a saga's aggregate and records the changes in an audit entry.
 func (s *Store) operate(ctx context.Context, id saga.ID, what string, by Action, move func(context.Context, *unitOfWork, *saga.Aggregate) error) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
@@ -72,7 +73,8 @@ func (s *Store) operate(ctx context.Context, id saga.ID, what string, by Action,
 	return err
 }
 
-// Note stores an operator's action that another service carries out, such as the cancel of an order. target names what it is about, as in "order 21".
+// Note records an operator action that another service performs, such as canceling an order. target
+// identifies its subject, for example "order 21".
 func (s *Store) Note(ctx context.Context, action, target string, by Action) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
@@ -84,7 +86,7 @@ func (s *Store) Note(ctx context.Context, action, target string, by Action) erro
 	return nil
 }
 
-// snapshot returns the states of a saga and its steps for the record of an operator's action.
+// snapshot encodes the states of a saga and its steps for an audit entry.
 func snapshot(a *saga.Aggregate, id saga.ID) []byte {
 	s := a.Find(id)
 	if s == nil {

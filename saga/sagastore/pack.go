@@ -16,18 +16,20 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// table collects the rows that a statement writes as one argument: an array of a composite type of schema ebb, in PostgreSQL's binary form
-// from the start. An array for each column would cost the server a function scan each, 80 µs for the columns of a step before the first
-// row, and this process an allocation for each value that goes through an interface.
+// table accumulates rows for a single statement argument: an array of an ebb composite type,
+// encoded directly in PostgreSQL's binary format. One array per column would cost the server a
+// function scan each (80 µs of fixed overhead for a step's columns) and cost this process an
+// allocation per value passed through an interface.
 type table struct {
-	of   string // the composite type, without its schema
+	of   string // unqualified composite type name
 	n    int
-	rows []byte // each with its length
-	at   int    // where the current row begins
-	cols uint32 // the number of its values so far
+	rows []byte // length-prefixed rows
+	at   int    // offset of the current row
+	cols uint32 // values in the current row so far
 }
 
-// The composite types, by what is written. A release that writes other columns creates a new type: the release before still uses this one.
+// Composite type names. A release that changes the columns must create a new type, because the
+// previous release still uses the old one.
 const (
 	newSaga       = "new_saga"
 	sagaChange    = "saga_change"
@@ -41,15 +43,15 @@ const (
 	newTombstone  = "new_tombstone"
 )
 
-// empty returns a table without rows that has the memory of t.
+// empty returns an empty table that reuses t's buffer.
 func (t *table) empty() table { return table{rows: t.rows[:0]} }
 
-// row begins a row; its values follow in the order of the type.
+// row starts a new row. Values must be written in the type's column order.
 func (t *table) row(of string) *table {
 	t.end()
 	t.of, t.at, t.cols = of, len(t.rows), 0
 	t.n++
-	t.rows = append(t.rows, 0, 0, 0, 0, 0, 0, 0, 0) // its length and its number of columns
+	t.rows = append(t.rows, 0, 0, 0, 0, 0, 0, 0, 0) // placeholders for length and column count
 	return t
 }
 
@@ -61,23 +63,24 @@ func (t *table) end() {
 	}
 }
 
-// next begins a value of the size in bytes, -1 for NULL.
+// next writes the header for a value of size bytes. A size of -1 means NULL.
 func (t *table) next(oid uint32, size int) {
 	t.cols++
 	t.rows = binary.BigEndian.AppendUint32(t.rows, oid)
 	t.rows = binary.BigEndian.AppendUint32(t.rows, uint32(size)) //nolint:gosec // -1 is meant to be all bits
 }
 
-// text writes any text, made storable: PostgreSQL refuses NUL and invalid UTF-8, and every result must be stored.
+// text sanitizes and writes a string. PostgreSQL rejects NUL and invalid UTF-8, but every result
+// must be stored.
 func (t *table) text(s string) { t.name(clean(s)) }
 
-// name writes a text that is known to be storable.
+// name writes a string that needs no sanitizing.
 func (t *table) name(s string) {
 	t.next(pgtype.TextOID, len(s))
 	t.rows = append(t.rows, s...)
 }
 
-// bytes writes any bytes; nil is NULL.
+// bytes writes a bytea value, or NULL if b is nil.
 func (t *table) bytes(b []byte) {
 	if b == nil {
 		t.next(pgtype.ByteaOID, -1)
@@ -116,7 +119,7 @@ func (t *table) int64(v int64) {
 	t.rows = binary.BigEndian.AppendUint64(t.rows, uint64(v)) //nolint:gosec // the same bits
 }
 
-// epoch is the zero of PostgreSQL's timestamps, in microseconds since 1970.
+// epoch is PostgreSQL's timestamp epoch, in Unix microseconds.
 const epoch = 946_684_800_000_000
 
 // time writes an instant; zero is NULL.
@@ -146,7 +149,7 @@ const typesSQL = `SELECT typname, oid, typarray FROM pg_type WHERE typnamespace 
 
 var types = []string{newSaga, sagaChange, newStep, stepChange, newEvent, newRequest, newCall, newOffset, newDeadLetter, newTombstone}
 
-// registerTypes makes a connection accept tables as arguments.
+// registerTypes registers the codecs that let conn accept a table as an argument.
 func registerTypes(ctx context.Context, conn *pgx.Conn) error {
 	m := conn.TypeMap()
 	if _, known := m.TypeForName(types[0]); known {
@@ -174,18 +177,19 @@ func registerTypes(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// errTypesChanged is temporary: new connections look up the types again.
+// errTypesChanged is transient, because new connections reload the types.
 var errTypesChanged = errors.New("the types of schema ebb were recreated; reconnecting")
 
-// typesChanged reports whether a write failed because its arguments could not be encoded. Any table
-// can be, unless the connection's type OIDs are outdated, as after a dump was restored in place.
+// typesChanged reports whether a write failed because its arguments could not be encoded. This
+// happens only if the connection's type OIDs are stale, for example after a dump is restored in
+// place.
 func typesChanged(err error) bool {
 	_, preprocessing := errors.AsType[pgx.ErrPreprocessingBatch](err)
 	_, fromServer := errors.AsType[*pgconn.PgError](err)
 	return preprocessing && !fromServer && !Retryable(err) && !errors.Is(err, context.Canceled)
 }
 
-// packed is the codec of an array that is written from a table. Such arrays are never read.
+// packed is a write-only codec that encodes a table as an array.
 type packed struct {
 	pgtype.Codec
 	name    string
@@ -200,7 +204,7 @@ func (p packed) PlanEncode(_ *pgtype.Map, _ uint32, format int16, value any) pgt
 	return nil
 }
 
-// packedPlan writes the array: one dimension, no NULL, counted from 1.
+// packedPlan encodes a one-dimensional, 1-based array without NULLs.
 type packedPlan struct{ element uint32 }
 
 // Encode implements pgtype.EncodePlan.

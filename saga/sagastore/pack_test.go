@@ -12,7 +12,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Packed values are read back unchanged, up to their limits.
+// Packed values, including boundary values, round-trip unchanged.
 func TestRowsArrive(t *testing.T) {
 	t.Parallel()
 	type call struct {

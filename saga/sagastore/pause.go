@@ -11,10 +11,12 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Pause stops the claims of a destination in every process: nothing new is sent to it, neither undo calls nor lookups. Calls in flight end
-// normally; records are still read. After the given time Sweep resumes the destination; 0 means never.
-// It replaces an existing pause. Pause and Resume apply to every name in the [Lineage].
-// Errors: ErrUnknownVersion, ErrNoReason.
+// Pause stops all processes from claiming a destination's steps, including undo calls and lookups.
+// In-flight calls finish normally, and records are still consumed. Sweep resumes the destination
+// after the given duration; zero pauses it indefinitely.
+//
+// Pause replaces any existing pause. Pause and Resume apply to every name in the [Lineage]. Errors:
+// ErrUnknownVersion, ErrNoReason.
 func (s *Store) Pause(ctx context.Context, name string, during time.Duration, by Action) error {
 	names, err := s.lineage(ctx, name)
 	if err != nil {
@@ -32,8 +34,8 @@ FROM ebb.destinations WHERE name = ANY ($1) AND version = 1`, names, clean(by.Wh
 
 const resumeSQL = "DELETE FROM ebb.paused_destinations WHERE name = ANY ($1)"
 
-// Resume resumes the claims of a destination. It does nothing if the destination is not paused.
-// Errors: ErrUnknownVersion, ErrNoReason.
+// Resume allows a destination's steps to be claimed again. It does nothing if the destination is
+// not paused. Errors: ErrUnknownVersion, ErrNoReason.
 func (s *Store) Resume(ctx context.Context, name string, by Action) error {
 	names, err := s.lineage(ctx, name)
 	if err != nil {
@@ -46,7 +48,7 @@ func (s *Store) Resume(ctx context.Context, name string, by Action) error {
 	return err
 }
 
-// resumed wakes those who claim for destinations.
+// resumed wakes the destinations' workers.
 func (s *Store) resumed(ctx context.Context, names ...string) {
 	for _, name := range names {
 		s.hub.ready(map[queue]bool{{name, saga.Do}: true, {name, saga.Undo}: true})
@@ -56,7 +58,7 @@ func (s *Store) resumed(ctx context.Context, names ...string) {
 	}
 }
 
-// resumeDue resumes the destinations whose pause has ended.
+// resumeDue resumes destinations whose pause has expired.
 func (s *Store) resumeDue(ctx context.Context) error {
 	rows, err := s.pool.Query(ctx, `WITH ended AS (DELETE FROM ebb.paused_destinations WHERE until <= statement_timestamp() RETURNING *)
 INSERT INTO ebb.operator_actions (who, action, target, reason) SELECT who, 'resume destination', name, 'the pause was to end now: ' || reason FROM ended RETURNING target`)

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A paused destination gets no call, whichever transaction claims; its steps wait.
+// No claim path claims a paused destination's steps. They wait until it is resumed.
 func TestPausedDestinationIsNotClaimed(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("c", "a"), dest("b"))
@@ -71,7 +71,8 @@ func TestAPauseEndsByItself(t *testing.T) {
 	require.Equal(t, []string{"b"}, paused)
 }
 
-// G9: a step in doubt parks when patience ends, even where a pause prevents its lookup; a step that was never sent waits.
+// An in-doubt step is parked when Patience expires, even if a pause prevents its lookup. A step
+// that was never sent keeps waiting (G9).
 func TestG09PausedDestinationsLeaveNothingOpen(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// Limits of one transaction: so many aggregates are locked, and so many rows deleted.
+// Maximum number of aggregates locked and rows deleted per transaction.
 const (
 	purgeAggregates = 250
 	purgeRows       = 10_000
@@ -23,8 +23,9 @@ const (
 // Purger deletes rows that are past their retention. Call AdvanceHorizon first.
 type Purger struct{ Pool *pgxpool.Pool }
 
-// AdvanceHorizon moves the time forward since which the saga store knows all events, and returns it. Only then may older sagas be deleted: an
-// unknown event from before that time causes no call.
+// AdvanceHorizon advances the retention horizon, the time since which the store knows all events,
+// and returns the cutoff for deletion. Older sagas are safe to delete only afterward, because an
+// unknown event from before the horizon triggers no calls.
 func (p Purger) AdvanceHorizon(ctx context.Context, keep time.Duration) (since time.Time, err error) {
 	err = p.Pool.QueryRow(ctx, `UPDATE ebb.retention SET remembers_since = greatest(remembers_since, clock_timestamp() - $1::interval)
 		RETURNING clock_timestamp() - $1::interval`, keep).Scan(&since)
@@ -34,17 +35,19 @@ func (p Purger) AdvanceHorizon(ctx context.Context, keep time.Duration) (since t
 	return since, failpoint.Hit("retention.remembered")
 }
 
-// purgeable is the condition for a saga s with its event e that has ended, and to which nothing has happened since $1.
+// purgeable matches a finished saga s, with event e, that has had no activity since $1.
 const purgeable = "(s.state IN ('COMPLETED', 'COMPENSATED') AND s.attention = '' AND NOT s.reopened AND s.updated_at < $1 AND e.created_at < $1)"
 
 const (
-	// Another process may hold the lock of an aggregate: it is left for the next run.
+	// Aggregates locked by another process are left for the next run.
 	oldEventsSQL = `SELECT e.created_at, e.id, coalesce(pg_try_advisory_xact_lock(s.lock_key), true)
 FROM (SELECT created_at, id FROM ebb.events WHERE (created_at, id) > ($2, $3) AND created_at < $1 ORDER BY created_at, id LIMIT $4) AS e
 LEFT JOIN ebb.sagas s ON s.id = e.id ORDER BY e.created_at, e.id`
 
-	// Events that a replay has read from their topic may have no saga.
-	// An order goes as a whole: a later cancel undoes all of it or nothing. In aggregates without a create event no saga depends on an older one.
+	// Events that a replay read from their topic may have no saga.
+	//
+	// An order's sagas are deleted together so that a later cancel compensates all of them or none.
+	// In aggregates without a create event, no saga depends on an older one.
 	deleteSagasSQL = `WITH candidate AS MATERIALIZED (
 	SELECT s.id, s.aggregate_type, s.aggregate_id, (SELECT f.role FROM ebb.sagas f WHERE f.aggregate_type = s.aggregate_type
 		AND f.aggregate_id = s.aggregate_id ORDER BY f.aggregate_version LIMIT 1) = 'create' AS whole
@@ -66,8 +69,8 @@ LEFT JOIN ebb.sagas s ON s.id = e.id ORDER BY e.created_at, e.id`
 ) DELETE FROM ebb.sagas s USING old WHERE s.id = old.id`
 )
 
-// DeleteSagas deletes the sagas that ended before the given time, with all that belongs to them, in small transactions. Calls of a day are
-// left to DeleteOrphanedCalls.
+// DeleteSagas deletes sagas that finished before since, and their related rows, in small
+// transactions. Calls in daily partitions are left to DeleteOrphanedCalls.
 func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64, err error) {
 	last := pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
 	var id pgtype.UUID
@@ -90,7 +93,7 @@ func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64
 			}); err != nil || len(ids) == 0 {
 				return err
 			}
-			done, err := tx.Exec(ctx, deleteSagasSQL, since, ids) // it sees what was committed before the locks
+			done, err := tx.Exec(ctx, deleteSagasSQL, since, ids) // sees all commits that preceded the locks
 			deleted += done.RowsAffected()
 			return err
 		})
@@ -100,16 +103,16 @@ func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64
 		if err != nil {
 			return deleted, fmt.Errorf("delete old sagas: %w", err)
 		}
-		if looked == purgeAggregates && !sleep.For(ctx, time.Since(began)) { // others need the database too
+		if looked == purgeAggregates && !sleep.For(ctx, time.Since(began)) { // throttle to limit database load
 			return deleted, ctx.Err()
 		}
 	}
 	return deleted, nil
 }
 
-// byAge are the other tables, with the condition for rows that are too old.
+// byAge lists the remaining tables, each with a condition that matches expired rows.
 var byAge = []struct{ table, old string }{
-	{"ebb.events", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.id)"}, // learned for a replay
+	{"ebb.events", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.id)"}, // stored by Learn for a replay
 	{"ebb.dead_letters", "created_at < $1"},
 	{"ebb.operator_actions", "at < $1"},
 	{"ebb.erased_events", "erased_at < $1"},

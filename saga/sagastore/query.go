@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// SagaView is a saga as it is shown to people.
+// SagaView describes a saga for display.
 type SagaView struct {
 	ID          string `json:"id"`
 	EventType   string `json:"eventType"`
@@ -24,8 +24,9 @@ type SagaView struct {
 	State       string `json:"state"`
 	Attention   string `json:"attention,omitempty"`
 	Reason      string `json:"reason,omitempty"`
-	Cause       string `json:"cause,omitempty"` // the destination whose refusal compensates it
-	// Waits says what an unfinished saga waits for and why, and Next which command helps; empty unless requested.
+	Cause       string `json:"cause,omitempty"` // destination whose rejection triggered compensation
+	// Waits explains what an unfinished saga is waiting for, and Next suggests a command. Both are
+	// empty unless requested.
 	Waits     string     `json:"waits,omitempty"`
 	Next      string     `json:"next,omitempty"`
 	CreatedAt time.Time  `json:"createdAt"`
@@ -33,14 +34,15 @@ type SagaView struct {
 	Steps     []StepView `json:"steps"`
 }
 
-// StepView is a step as it is shown to people.
+// StepView describes a step for display.
 type StepView struct {
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
 	State       string `json:"state"`
-	// Key is the Idempotency-Key of every attempt, by which the destination can find the call.
+	// Key is the Idempotency-Key sent with every attempt. It identifies the call at the
+	// destination.
 	Key string `json:"key"`
-	// InDoubt says that an attempt may have had its effect without an answer that proves it.
+	// InDoubt reports whether an attempt may have taken effect without a response confirming it.
 	InDoubt bool       `json:"inDoubt,omitempty"`
 	Attempt int        `json:"attempt"`
 	Seq     int64      `json:"seq,omitempty"`
@@ -48,10 +50,12 @@ type StepView struct {
 	Outcome string     `json:"outcome,omitempty"`
 	Reason  string     `json:"reason,omitempty"`
 	DueAt   *time.Time `json:"dueAt,omitempty"`
-	// Outage says that the last attempt failed in an outage of the destination and was not charged.
+	// Outage reports whether the last attempt failed during a destination outage and was not
+	// counted.
 	Outage    bool      `json:"outage,omitempty"`
 	UpdatedAt time.Time `json:"updatedAt"`
-	// Waits says what an unsettled step waits for and why, and Next which command helps; empty unless requested.
+	// Waits explains what an unfinished step is waiting for, and Next suggests a command. Both are
+	// empty unless requested.
 	Waits string `json:"waits,omitempty"`
 	Next  string `json:"next,omitempty"`
 	// NextIsRetry reports whether Next retries a parked step.
@@ -68,7 +72,7 @@ const (
 FROM ebb.steps t WHERE saga_id = ANY ($1::uuid[]) ORDER BY saga_id, plan_position`
 )
 
-// SagasOf returns the sagas of an aggregate with their steps, by version.
+// SagasOf returns an aggregate's sagas and their steps, ordered by version.
 func (s *Store) SagasOf(ctx context.Context, k Key) ([]SagaView, error) {
 	return s.view(ctx, viewSagas+"WHERE aggregate_type = $1 AND aggregate_id = $2 ORDER BY aggregate_version, id", k.Type, k.ID)
 }
@@ -85,22 +89,23 @@ func (s *Store) SagaOf(ctx context.Context, id saga.ID) (SagaView, error) {
 	return list[0], nil
 }
 
-// List names a list of sagas.
+// List is a filter for listing sagas.
 type List string
 
-// The lists. Each has an index of its own.
+// List values. Each is backed by its own index.
 const (
 	ListAll          List = ""
-	ListAttention    List = "ATTENTION" // those that wait for a person
+	ListAttention    List = "ATTENTION" // sagas that require operator action
 	ListRunning      List = "RUNNING"
 	ListFailing      List = "FAILING"
 	ListCompensating List = "COMPENSATING"
 	ListCompensated  List = "COMPENSATED"
 )
 
-// List returns sagas in the order of their ids, newest first: a page of 1 to 1000 below the id before, or the first page if that is zero.
+// List returns a page of sagas with IDs less than before, latest first. A zero before selects the
+// first page. limit is clamped to between 1 and 1000.
 func (s *Store) List(ctx context.Context, l List, before saga.ID, limit int) ([]SagaView, error) {
-	// The conditions are written out, since a plan for any value of a parameter reads all sagas.
+	// The conditions are inlined because a generic plan for a parameterized query scans all sagas.
 	where := ""
 	switch l {
 	case ListAll:
@@ -162,8 +167,9 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	return list, nil
 }
 
-// inOrder sorts the steps by completion, with those not completed behind them and what waits for others last, and then the undo steps in the order
-// in which they are undone: the last completed step first.
+// inOrder sorts steps for display. Completed do steps come first, in completion order, followed by
+// incomplete ones, with WAITING steps last. Undo steps follow in execution order, which is the
+// reverse of completion order.
 func inOrder(steps []StepView) {
 	completed := map[string]int64{}
 	for _, t := range steps {
@@ -193,7 +199,8 @@ func inOrder(steps []StepView) {
 	})
 }
 
-// Unfinished counts the sagas that go on by themselves, and those that wait for a person.
+// Unfinished counts the sagas that are progressing automatically and those that require operator
+// action.
 func (s *Store) Unfinished(ctx context.Context) (open, parked int64, err error) {
 	err = s.pool.QueryRow(ctx, `SELECT (SELECT count(*) FROM ebb.sagas WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') AND attention = ''),
 	(SELECT count(*) FROM ebb.sagas WHERE attention <> '')`).Scan(&open, &parked)
@@ -208,9 +215,10 @@ type Backlog struct {
 	Ready   int64
 	Calling int64
 	Parked  int64
-	// Oldest is the age of the oldest step that is neither settled nor parked; zero if there is none.
+	// Oldest is the age of the oldest READY, RESOLVING or CALLING step, or zero if there is none.
 	Oldest time.Duration
-	// Paused reports whether an operator has paused the destination, and OnHold whether too many sagas fail because of it.
+	// Paused reports whether an operator has paused the destination. OnHold reports whether
+	// compensation is on hold because it caused too many sagas to fail.
 	Paused, OnHold bool
 }
 
@@ -226,13 +234,14 @@ const (
 	LIMIT 5000) AS w`
 )
 
-// CountDue counts the forward steps of the destination that are due, up to most.
+// CountDue counts the destination's READY and RESOLVING do steps, up to most.
 func (s *Store) CountDue(ctx context.Context, destination string, most int) (int, error) {
 	return s.count(ctx, destination, dueSQL, destination, most)
 }
 
-// CountBlocked counts the steps that wait at the destination behind others of their aggregates. Steps behind one that needs an operator do
-// not count: they may wait for long, and reading must not pause that long. The query is expensive where many steps wait.
+// CountBlocked counts the destination's steps that are queued behind others of the same aggregate.
+// It excludes steps behind one that requires operator action, because consumption must not pause
+// for that long. The query is expensive when many steps are waiting.
 func (s *Store) CountBlocked(ctx context.Context, destination string) (int, error) {
 	return s.count(ctx, destination, queuedSQL, destination)
 }

@@ -18,12 +18,15 @@ type AttemptResult struct {
 	SpecHash string
 	Result   saga.Result
 	Exchange Exchange
-	// Undo is the rendered undo request of a success (G6), nil for none; Result.Revert says why there is none.
+	// Undo is the rendered undo request for a successful attempt (G6). If it is nil, Result.Revert
+	// gives the reason.
 	Undo []byte
-	// Fault says that the result is the destination's fault, for the breaker of the process.
+	// Fault reports whether the process's circuit breaker should count the result as a destination
+	// failure.
 	Fault bool
-	// GivenBack says that the attempt was not made, or was cut off, for a reason within the process, such as shutdown: the step is not charged
-	// (G10), and Result does not count. If the request was sent, the step may have happened.
+	// GivenBack reports whether the attempt was skipped or interrupted for a local reason, such as
+	// shutdown. The attempt is not counted (G10) and Result is ignored. If the request was sent,
+	// the step may have taken effect.
 	GivenBack bool
 }
 
@@ -31,43 +34,46 @@ type AttemptResult struct {
 type Exchange struct {
 	Sent   bool
 	Status int
-	// Header is the reply's header, without credentials, in the destination's own encoding.
+	// Header is the response header in a destination-specific encoding, with credentials removed.
 	Header []byte
 	Body   []byte
 	Err    string
-	// Started has a monotonic clock reading; it is converted to the database's time when it is stored.
+	// Started includes a monotonic clock reading. It is converted to database time when stored.
 	Started  time.Time
 	Duration time.Duration
 }
 
-// A reply that settles nothing may come again and again, and be a large page each time. Only that of the first attempt is stored in full.
+// maxRepeatedReply limits the stored size of unsuccessful responses after the first attempt,
+// because every retry may return the same large page.
 const maxRepeatedReply = 4 << 10
 
-// Shorten cuts the reply of a repeated attempt that did not succeed.
+// Shorten truncates the response body of an unsuccessful retry.
 func (m *AttemptResult) Shorten() {
 	body := m.Exchange.Body
 	if m.Epoch == 1 || m.Result.Class == saga.ClassSucceeded || len(body) <= maxRepeatedReply {
 		return
 	}
 	note := fmt.Sprintf("the reply of %d bytes, sha256 %x, is stored up to %d bytes", len(body), sha256.Sum256(body), maxRepeatedReply)
-	m.Exchange.Body = slices.Clone(body[:maxRepeatedReply]) // to release the rest
+	m.Exchange.Body = slices.Clone(body[:maxRepeatedReply]) // copy so the rest can be freed
 	if m.Exchange.Err != "" {
 		note = m.Exchange.Err + "; " + note
 	}
 	m.Exchange.Err = note
 }
 
-// Record stores the results of attempts in one transaction: end states, replies, undo requests, the transitions that follow, and their
-// events. It returns an error per member: nil, saga.ErrFenced for a result that came too late to count (its exchange is kept), or why its
-// aggregate could not be changed. The steps of the members must differ.
+// Record stores attempt results in one transaction, including terminal states, responses, undo
+// requests, follow-up transitions and their events. Each member must refer to a different step.
+//
+// It returns one error per member: nil, saga.ErrFenced if the result arrived too late to be applied
+// (its exchange is still stored), or the error that prevented updating its aggregate.
 func (s *Store) Record(ctx context.Context, members []AttemptResult) ([]error, error) {
 	return each(ctx, s, "record", members, recordedClaim, (*unitOfWork).record, nil)
 }
 
 func recordedClaim(m *AttemptResult) *Claimed { return &m.Claimed }
 
-// each runs one transition per member in one transaction, and returns an error per member; after, if not nil, follows in the same
-// transaction.
+// each runs one transition per member in a single transaction and returns one error per member. If
+// after is non-nil, it runs last in the same transaction.
 func each[T any](
 	ctx context.Context, s *Store, name string, members []T, of func(*T) *Claimed, move func(*unitOfWork, *T) error, after func(*unitOfWork),
 ) ([]error, error) {
@@ -115,8 +121,8 @@ func (u *unitOfWork) record(m *AttemptResult) error {
 	return err
 }
 
-// keepEnd stores the exchange. For a do step that has just become SUCCEEDED it also keeps the data from which later steps and its undo are
-// rendered.
+// keepEnd stores the exchange. For a do step that just became SUCCEEDED, it also saves the data
+// needed by later steps and by its undo.
 func (u *unitOfWork) keepEnd(m *AttemptResult, t *saga.Step, was saga.StepState, fenced bool) {
 	settled := was != saga.Succeeded && t.State == saga.Succeeded
 	u.rows.call(u.env, m, settled, fenced)
@@ -127,7 +133,7 @@ func (u *unitOfWork) keepEnd(m *AttemptResult, t *saga.Step, was saga.StepState,
 		u.proven = append(u.proven, versionKey{m.Dest, t.SpecVersion})
 	}
 	u.settled[replyKey{m.Saga, m.Dest, t.Since}] = Response{m.Exchange.Status, m.Exchange.Body}
-	if m.Result.Revert == saga.RevertPinned && !t.Rules.Tombstones { // these have had theirs since the first attempt
+	if m.Result.Revert == saga.RevertPinned && !t.Rules.Tombstones { // an undo by key was stored with the first attempt
 		u.rows.request(m.Saga, t, saga.Undo, m.Route, m.Undo)
 	}
 }
@@ -164,8 +170,9 @@ func (r *rows) call(env saga.Env, m *AttemptResult, settled, fenced bool) {
 	w.int64(x.Duration.Microseconds())
 }
 
-// Minimal returns the result without anything that a database could refuse: no bodies, no free text, no undo request. A success has
-// happened, so it must be recorded; its saga parks if it has to be compensated.
+// Minimal returns the result stripped of anything the database could reject: bodies, free text and
+// the undo request. A success must be recorded even without them. Its saga is parked if it later
+// needs compensation.
 func (m AttemptResult) Minimal() AttemptResult {
 	note := fmt.Sprintf("stored without its reply: status %d, %d bytes, sha256 %x", m.Exchange.Status, len(m.Exchange.Body), sha256.Sum256(m.Exchange.Body))
 	m.Exchange.Body, m.Exchange.Header, m.Exchange.Err = nil, nil, note
@@ -185,7 +192,7 @@ func (u *unitOfWork) giveBack(m *AttemptResult) error {
 	return err
 }
 
-// recordUnanswered stores the exchange of an attempt that ended without an answer.
+// recordUnanswered stores the exchange of an attempt that received no response.
 func (u *unitOfWork) recordUnanswered(c Claimed, worker, why string) {
 	u.rows.call(u.env, &AttemptResult{
 		Claimed: c, Worker: worker, Result: saga.Result{Class: saga.ClassUnknown}, Exchange: Exchange{Sent: true, Err: why},

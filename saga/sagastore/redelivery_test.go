@@ -6,8 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// G11: an event that is published again, also in a topic that was made again, goes to the destinations of its own time, whichever copy is read
-// first. Finished orders cause no call, and a destination that is added later gets them by a replay only (F56).
+// A republished event goes to the destinations that were active when it was created, regardless of
+// which copy is read first or whether the topic was recreated (G11). Finished orders trigger no
+// calls, and a destination added later receives them only through a replay.
 func TestG11EventPublishedAgainAfterAChangeOfDestinations(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("old"), dest("other"))

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// If two processes register a version at the same time, one has to start over, or the later one would replace a version that it has not
-// seen.
+// If two processes register a version concurrently, the second must start over so that it does not
+// replace a version it has not seen.
 func TestRegisterFollowsTheNewestVersion(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))

@@ -12,7 +12,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Lost is the published history of one aggregate, after a part of the saga store was lost.
+// Lost is the published history of one aggregate, used to restore it after the saga store loses
+// data.
 type Lost struct {
 	Aggregate Key
 	Cancels   []Cancel
@@ -23,39 +24,43 @@ type Lost struct {
 // LostSaga is a saga event or a compensation request.
 type LostSaga struct {
 	saga.PublishedSaga
-	// Event is the id of the event.
+	// Event is the event ID.
 	Event saga.ID
 }
 
-// LostStep is a step that was settled, with the data of its event.
+// LostStep is a finished step with the data from its step event.
 type LostStep struct {
 	saga.PublishedStep
-	// Event is the id of the event.
+	// Event is the event ID.
 	Event    saga.ID
 	SpecHash string
 	Route    int
 	Attempt  int
-	// Request and Reply are those of the attempt that settled it; Undo is the request that undoes a success (G6).
+	// Request and Reply come from the attempt that resolved the step. Undo is the undo request for
+	// a success (G6).
 	Request []byte
 	Reply   *Response
 	Undo    []byte
 }
 
-// Loss is the period for which data was lost; until its end a request that was sent in it may still take effect.
+// Loss is the period for which data was lost. A request sent during that period may take effect as
+// late as Until.
 type Loss struct{ From, Until time.Time }
 
 // Restored is the result of Restore.
 type Restored struct {
-	// InDoubt counts the steps that may have happened, and Parked those of them that are parked.
+	// InDoubt counts the steps that may have taken effect. Parked counts how many of those are
+	// parked.
 	InDoubt, Parked int
 	// Manual holds the steps that require, or will require, operator action.
 	Manual map[Key][]saga.ManualStep
-	// Unapplied holds the reason for each event that the stored state does not reflect, by event id.
+	// Unapplied holds the reason for each event that the stored state does not reflect, by event
+	// ID.
 	Unapplied map[saga.ID]string
 }
 
-// Restore repairs aggregates that have lost a part of their data, in one transaction: see
-// saga.Aggregate.Restore. Repeating it changes nothing and reports the same unapplied events.
+// Restore repairs aggregates after partial data loss, in one transaction; see
+// saga.Aggregate.Restore. It is idempotent and reports the same unapplied events on every call.
 func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (Restored, error) {
 	needs := make([]need, len(lost))
 	for i, l := range lost {
@@ -108,7 +113,8 @@ func (u *unitOfWork) restore(loss Loss, l *Lost, a *saga.Aggregate) {
 // `ebb replay --again` selects calls by time.
 const recoveredWorker = "recovered"
 
-// keepRestored stores the reply of a step that was settled before: later steps and its undo are rendered from it.
+// keepRestored stores a restored step's response, which is needed to render later steps and its
+// undo.
 func (u *unitOfWork) keepRestored(p LostStep, t *saga.Step) {
 	class := saga.ClassSucceeded
 	if t.State == saga.Refused {
@@ -185,8 +191,8 @@ func (r *Restored) countInDoubt(a *saga.Aggregate) {
 	}
 }
 
-// OpenAggregates returns the aggregates with a saga that is open, or has an open late step, in the order of their keys, after the given
-// one.
+// OpenAggregates returns a page of aggregates that have an unfinished or reopened saga, in key
+// order, starting after the given key.
 func (s *Store) OpenAggregates(ctx context.Context, after Key, limit int) ([]Key, error) {
 	rows, err := s.pool.Query(ctx, `SELECT DISTINCT aggregate_type, aggregate_id FROM ebb.sagas
 WHERE (state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR reopened) AND (aggregate_type, aggregate_id) > ($1, $2)

@@ -12,7 +12,8 @@ import (
 	"github.com/ebbline/ebb/producer/outbox"
 )
 
-// Unstorable reports whether the error is the fault of the data to be stored: it would be refused again and again.
+// Unstorable reports whether err was caused by the data being stored, so that every retry would
+// fail too.
 func Unstorable(err error) bool {
 	if _, invalid := errors.AsType[*outbox.InvalidError](err); invalid {
 		return true
@@ -22,14 +23,15 @@ func Unstorable(err error) bool {
 		return false
 	}
 	switch pg.Code[:min(2, len(pg.Code))] {
-	case "22", "23", "54": // data, a constraint, a limit of the server
+	case "22", "23", "54": // data exception, constraint violation, program limit
 		return true
 	}
 	return false
 }
 
-// Retryable reports whether the error is not the fault of the data to be stored: the connection was lost, the server is starting, stopping
-// or out of resources, or two transactions conflicted. The same call may succeed later.
+// Retryable reports whether err is unrelated to the data being stored, so that the same call may
+// succeed later. This covers lost connections, transaction conflicts, and a server that is
+// starting, stopping or out of resources.
 func Retryable(err error) bool {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return false
@@ -52,8 +54,9 @@ func Retryable(err error) bool {
 		errors.Is(err, net.ErrClosed) || errors.Is(err, errTypesChanged) || strings.Contains(err.Error(), "conn closed")
 }
 
-// IsTransient reports whether an error is not the fault of the data to be stored, even if an operator has to repair its cause: a role that
-// may not log in, or that lacks a privilege since an upgrade. A result must not be stored in part for that.
+// IsTransient is like Retryable but includes errors that an operator must fix, such as a database
+// role that cannot log in or lacks a privilege after an upgrade. Callers must not fall back to
+// storing a partial result for these errors.
 func IsTransient(err error) bool {
 	var pg *pgconn.PgError
 	return Retryable(err) || errors.As(err, &pg) && !Unstorable(err)

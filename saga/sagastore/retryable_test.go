@@ -16,14 +16,14 @@ func TestWhoseFaultAnErrorIs(t *testing.T) {
 	type fault struct{ unstorable, retryable, passes bool }
 	for err, want := range map[error]fault{
 		&pgconn.PgError{Code: "23514"}: {unstorable: true},              // check violation
-		&pgconn.PgError{Code: "22021"}: {unstorable: true},              // not in the encoding
+		&pgconn.PgError{Code: "22021"}: {unstorable: true},              // invalid encoding
 		&pgconn.PgError{Code: "55P03"}: {retryable: true, passes: true}, // lock timeout
-		&pgconn.PgError{Code: "25P03"}: {retryable: true, passes: true}, // idle for too long
+		&pgconn.PgError{Code: "25P03"}: {retryable: true, passes: true}, // idle transaction timeout
 		&pgconn.PgError{Code: "57P01"}: {retryable: true, passes: true}, // shutdown
-		&pgconn.PgError{Code: "28000"}: {passes: true},                  // may not log in
-		&pgconn.PgError{Code: "42501"}: {passes: true},                  // lacks a right
+		&pgconn.PgError{Code: "28000"}: {passes: true},                  // login denied
+		&pgconn.PgError{Code: "42501"}: {passes: true},                  // insufficient privilege
 		io.ErrUnexpectedEOF:            {retryable: true, passes: true}, //
-		errors.New("no schema"):        {},                              // of the encoder
+		errors.New("no schema"):        {},                              // encoder error
 		context.Canceled:               {},                              //
 		context.DeadlineExceeded:       {retryable: true, passes: true}, //
 	} {
@@ -32,7 +32,8 @@ func TestWhoseFaultAnErrorIs(t *testing.T) {
 	}
 }
 
-// A recovering destination is probed with one call: that must not fail because another transaction holds a step.
+// A recovering destination is probed with a single call. Claiming it must not fail just because
+// another transaction has locked a step.
 func TestClaimsPassOverWhatIsHeld(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
@@ -57,12 +58,14 @@ func TestClaimsPassOverWhatIsHeld(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// A step that becomes due while a claim looks for steps is claimed, or named as the next one: without a wake-up it would wait for a poll.
+// A step that becomes due during Claim must be either claimed or reported in Next. Otherwise it
+// would wait until the next poll.
 func TestAStepThatBecomesDueDuringAClaimIsNotMissed(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "7", 1))
-	// The search for due steps reads the paused destinations. Now that takes until the step is due.
+	// The query for due steps reads ebb.paused_destinations. Make that read block until the step is
+	// due.
 	_, err := b.pool.Exec(t.Context(), `ALTER TABLE ebb.paused_destinations RENAME TO paused;
 CREATE FUNCTION ebb.paused_once_due() RETURNS SETOF ebb.paused LANGUAGE plpgsql AS $$
 BEGIN

@@ -12,8 +12,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// ErrReusedID reports an event that has the id of another aggregate's event. The id determines the
-// idempotency keys, so the event cannot be sent.
+// ErrReusedID reports an event that reuses the ID of another aggregate's event. The ID determines
+// the idempotency keys, so the event cannot be sent.
 var ErrReusedID = errors.New("the event id was already used for another aggregate; publish the event again with a new id")
 
 // isReusedID reports whether err is a conflict with a saga that the locked aggregate does not have.
@@ -22,7 +22,7 @@ func isReusedID(err error) bool {
 	return ok && pg.ConstraintName == "sagas_pkey"
 }
 
-// rejectReusedIDs returns a copy of polls in which events with a reused id are dead letters, and
+// rejectReusedIDs returns a copy of polls in which events with a reused ID are dead letters, and
 // reports whether there were any.
 func (s *Store) rejectReusedIDs(ctx context.Context, polls []Poll) (out []Poll, found bool, err error) {
 	out = slices.Clone(polls)

@@ -43,7 +43,7 @@ func TestReadersGoBackToTheEndsOfTheirTopics(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, tc.want, places[TopicPartition{"orders", 0}].Next)
 
-			// A dead letter at an offset that had one is kept as well.
+			// A different dead letter at the same offset is stored too.
 			letter.DeadLetter.Value = []byte("second")
 			take()
 			var letters int

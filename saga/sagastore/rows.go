@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// rows are the rows that a unit of work writes, by statement.
+// rows holds a unit of work's pending writes, grouped by statement.
 type rows struct {
 	sagaInsert  table
 	sagaUpdate  table
@@ -25,14 +25,15 @@ type rows struct {
 
 	outboxSQL  string
 	outboxArgs []any
-	// positions are the positions in Kafka of the events of new sagas.
+	// positions holds the Kafka position of each new saga's event.
 	positions map[saga.ID]Position
 }
 
-// writtenRows keeps the memory of rows that are stored for the next transaction: growing it anew was a sixth of all allocated bytes.
+// writtenRows reuses row buffers across transactions. Regrowing them accounted for a sixth of all
+// allocated bytes.
 var writtenRows = sync.Pool{New: func() any { return new(rows) }}
 
-// release returns the memory. The rows must not be used any more.
+// release returns r to the pool. It must not be used afterward.
 func (r *rows) release() {
 	*r = rows{
 		sagaInsert: r.sagaInsert.empty(), sagaUpdate: r.sagaUpdate.empty(), stepInsert: r.stepInsert.empty(), stepUpdate: r.stepUpdate.empty(),
@@ -71,7 +72,7 @@ func (r *rows) changedSaga(s *saga.Saga) {
 	sagaValues(w, s)
 }
 
-// sagaValues writes the columns of a saga that transitions change.
+// sagaValues writes a saga's mutable columns.
 func sagaValues(w *table, s *saga.Saga) {
 	w.name(s.State.String())
 	w.int64(s.Revision)
@@ -98,7 +99,7 @@ func (r *rows) changedStep(sagaID saga.ID, t *saga.Step) {
 	stepValues(r.stepUpdate.row(stepChange), sagaID, t)
 }
 
-// stepValues writes the key of a step, and the columns that transitions change.
+// stepValues writes a step's key and mutable columns.
 func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
 	w.uuid(sagaID)
 	w.name(t.Dest)
@@ -199,7 +200,7 @@ ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE
 	SET version = excluded.version, cancel_event = excluded.cancel_event, reason = excluded.reason WHERE d.version < excluded.version`
 )
 
-// queue adds the statements of every table that has rows. Sagas come before their steps, whose statement reads them.
+// queue adds a statement for each nonempty table. Sagas are written before their steps.
 func (r *rows) queue(b *pgx.Batch) {
 	for _, w := range []struct {
 		sql  string

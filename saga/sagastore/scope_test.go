@@ -14,14 +14,15 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// compensate lets the compensator begin what has been asked for.
+// compensate starts all requested compensations.
 func (b *testBundle) compensate() {
 	b.t.Helper()
 	_, err := b.Sweep(b.t.Context(), 0, 100)
 	require.NoError(b.t, err)
 }
 
-// Each event of an order is carried out, even after an earlier one of the same type: steps belong to events, not to types.
+// Steps belong to events rather than event types, so an order's repeated events of one type are all
+// executed.
 func TestEveryEventIsCarriedOut(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("n").on("OrderStatusUpdated"))
@@ -36,7 +37,7 @@ func TestEveryEventIsCarriedOut(t *testing.T) {
 	require.Len(t, keys, 3)
 }
 
-// A refused change undoes its own steps, and none of the events before it.
+// A rejected change undoes its own steps but not those of earlier events.
 func TestRefusedChangeCompensatesItself(t *testing.T) {
 	t.Parallel()
 	types := []string{"OrderCreated", "OrderStatusUpdated"}
@@ -57,7 +58,8 @@ func TestRefusedChangeCompensatesItself(t *testing.T) {
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 }
 
-// A customer's cancel in the middle of a compensation shares its undo steps: nothing is undone twice.
+// A cancel that arrives during compensation reuses the existing undo steps, so nothing is undone
+// twice.
 func TestG11CancelDuringACompensationUndoesNothingTwice(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b", "a"), dest("c", "b"))
@@ -75,7 +77,7 @@ func TestG11CancelDuringACompensationUndoesNothingTwice(t *testing.T) {
 		}}))
 		b.compensate()
 	}
-	flying := b.claim("b") // the undo of b is out
+	flying := b.claim("b") // b's undo is in flight
 	require.Len(t, flying, 1)
 	cancel()
 	require.Empty(t, b.claim("b"))
@@ -90,7 +92,7 @@ func TestG11CancelDuringACompensationUndoesNothingTwice(t *testing.T) {
 	require.Equal(t, 2, undone)
 }
 
-// Concurrent claims get every step once.
+// Concurrent workers claim each step exactly once.
 func TestG05EveryStepIsClaimedByOne(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))

@@ -7,19 +7,20 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// sealed returns data of an event as it is stored: encrypted, if the ring has a key.
+// sealed encrypts event data for storage. It returns data unchanged if the keyring is empty.
 func sealed(ring seal.Ring, data []byte, event saga.ID) []byte {
 	if data == nil {
 		return nil
 	}
 	text, err := ring.Seal(data, event.String())
-	if err != nil { // there is no key
+	if err != nil { // no key
 		return data
 	}
 	return []byte(text)
 }
 
-// opened returns data of an event as it was read from Kafka. A key that is missing gives a *seal.KeyError.
+// opened returns the plaintext of stored event data. It returns a *seal.KeyError if the key is
+// missing.
 func (s *Store) opened(data []byte, isSealed bool, event saga.ID) ([]byte, error) {
 	if !isSealed || data == nil {
 		return data, nil

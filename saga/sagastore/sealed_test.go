@@ -12,7 +12,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// A process without the key neither calls with an empty event nor parks the order: the step waits for one that has the key.
+// A process without the key must not send an empty event or park the order. The step waits for a
+// process that has the key.
 func TestStoredEventsAreSealed(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))

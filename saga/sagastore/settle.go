@@ -11,28 +11,32 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Resolution is what an operator knows of a step that happened or was done by hand.
+// Resolution holds the details that an operator supplies for a step that took effect or was
+// performed manually.
 type Resolution struct {
-	// Reply is the destination's reply, or its equivalent; nil if it is not known. Later steps are rendered from it.
+	// Reply is the destination's response or an equivalent, or nil if unknown. Later steps are
+	// rendered from it.
 	Reply *Response
-	// Revert and Undo say how the step is undone, see AttemptResult. Without a reply from which the undo request can be rendered, a do step
-	// has RevertBroken, or RevertNone where there is nothing to undo.
+	// Revert and Undo specify how to undo the step; see AttemptResult. Without a response to render
+	// the undo request from, a do step has RevertBroken, or RevertNone if there is nothing to undo.
 	Revert saga.Revert
 	Undo   []byte
-	// Route is the route of the request that Undo undoes.
+	// Route is the route index of the original request.
 	Route int
 }
 
-// OpenStep is a step for an operator's action, with the data from which its undo request is rendered.
+// OpenStep is a step loaded for an operator action, with the data needed to render its undo
+// request.
 type OpenStep struct {
 	Claimed
-	// Sent says that the step has a request; otherwise Content is empty.
+	// Sent reports whether the step has a stored request. If not, Content is empty.
 	Sent bool
-	// Reply is what has settled the step. Only KnownDone sets it.
+	// Reply is the response body that resolved the step. Only KnownDone sets it.
 	Reply []byte
 }
 
-// OpenStep returns a step for an operator's action. Errors: ErrNoSaga, saga.ErrNoStep.
+// OpenStep loads a step for an operator action. It returns saga.ErrNoStep if the saga or step does
+// not exist.
 func (s *Store) OpenStep(ctx context.Context, id saga.ID, dest string, dir saga.Direction) (OpenStep, error) {
 	out := OpenStep{Claimed: Claimed{Saga: id, Dest: dest, Dir: dir}}
 	var route *int
@@ -61,10 +65,11 @@ WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC LIMIT 1`, [16]b
 	return out, err
 }
 
-// KnownDone returns a call of a destination that is known to be done and has not been undone: the first that was made in the period up to
-// now, with later set, or else the newest one. It returns saga.ErrNoStep where there is none.
+// KnownDone returns a call to dest that is known to have succeeded and has not been undone. It
+// returns the earliest such call within the last period and sets later, or else falls back to the
+// latest call. It returns saga.ErrNoStep if there is none.
 func (s *Store) KnownDone(ctx context.Context, dest string, dir saga.Direction, period time.Duration) (step OpenStep, later bool, err error) {
-	// The direction is literal so that each has its own index.
+	// The direction is inlined so that the planner can use the per-direction index.
 	from := `FROM ebb.calls c JOIN ebb.steps t USING (saga_id, destination, direction)
 	WHERE destination = $1 AND direction = '` + dir.String() + `' AND c.class = 'SUCCEEDED' AND c.settled AND t.state = 'SUCCEEDED' AND t.first_sent_at IS NOT NULL
 	AND (direction = 'undo' OR NOT EXISTS (SELECT FROM ebb.steps u WHERE u.saga_id = c.saga_id AND u.destination = $1 AND u.direction = 'undo'))`
@@ -84,8 +89,9 @@ UNION ALL (SELECT saga_id, c.reply_body, false `+from+` ORDER BY c.recorded_at D
 	return step, later, err
 }
 
-// ResolveHappened settles a step that happened, as an operator has verified. Its errors, and those of the following methods, are those of
-// the method of saga.Aggregate, ErrNoSaga and ErrNoReason.
+// ResolveHappened resolves a step that an operator has verified took effect. Like the methods that
+// follow, it returns ErrNoSaga, ErrNoReason or an error from the corresponding saga.Aggregate
+// method.
 func (s *Store) ResolveHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, p Resolution, by Action) error {
 	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as happened", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		u.evidenceOf(a, id, dest, dir, p, by)
@@ -93,7 +99,8 @@ func (s *Store) ResolveHappened(ctx context.Context, id saga.ID, dest string, di
 	})
 }
 
-// ResolveByHand settles a step that an operator has done outside of Ebb; reference says where that is recorded.
+// ResolveByHand resolves a step that an operator performed manually, outside Ebb. reference
+// identifies where that work is recorded.
 func (s *Store) ResolveByHand(ctx context.Context, id saga.ID, dest string, dir saga.Direction, reference string, p Resolution, by Action) error {
 	return s.operate(ctx, id, "done "+dest+" "+dir.String()+" by hand, "+reference, by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		u.evidenceOf(a, id, dest, dir, p, by)
@@ -101,37 +108,37 @@ func (s *Store) ResolveByHand(ctx context.Context, id saga.ID, dest string, dir 
 	})
 }
 
-// ResolveNotHappened continues or gives up a step that did not happen, as an operator has verified.
+// ResolveNotHappened resumes or abandons a step that an operator has verified had no effect.
 func (s *Store) ResolveNotHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
 	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as not happened", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		return a.ResolveNotHappened(u.env, id, dest, dir)
 	})
 }
 
-// Waive settles a step as not needed; what it should have done or undone stays as it is.
+// Waive skips a step as unnecessary, without doing or undoing anything at the destination.
 func (s *Store) Waive(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
 	return s.operate(ctx, id, "waive "+dest+" "+dir.String(), by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		return a.Waive(u.env, id, dest, dir, by.Reason)
 	})
 }
 
-// CompensateSaga compensates a saga that runs or is completed.
+// CompensateSaga compensates a running or completed saga.
 func (s *Store) CompensateSaga(ctx context.Context, id saga.ID, by Action) error {
 	return s.operate(ctx, id, "compensate", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		return a.Compensate(u.env, id, by.Reason)
 	})
 }
 
-// KeepPastPivot decides that a saga past its pivot is not compensated, although a cancel or a refusal asks for it. Errors:
-// saga.ErrNoPendingDecision, ErrNoSaga, ErrNoReason.
+// KeepPastPivot records the decision not to compensate a saga that is past its pivot, despite a
+// cancel or rejection. Errors: saga.ErrNoPendingDecision, ErrNoSaga, ErrNoReason.
 func (s *Store) KeepPastPivot(ctx context.Context, id saga.ID, by Action) error {
 	return s.operate(ctx, id, "keep", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		return a.Keep(u.env, id)
 	})
 }
 
-// evidenceOf stores the reply that an operator has given as if it came from the destination, and the undo request that was rendered from
-// it.
+// evidenceOf stores an operator-supplied response as if the destination had sent it, along with the
+// undo request rendered from it.
 func (u *unitOfWork) evidenceOf(a *saga.Aggregate, id saga.ID, dest string, dir saga.Direction, p Resolution, by Action) {
 	t := step(a, id, dest, dir)
 	if t == nil {

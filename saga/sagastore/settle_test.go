@@ -12,7 +12,7 @@ import (
 
 var by = Action{Who: "operator", Reason: "seen at the destination"}
 
-// lostAt leaves a parked step that may have happened.
+// lostAt returns a store with a parked, in-doubt step at the named destination.
 func lostAt(t *testing.T, name string) *testBundle {
 	t.Helper()
 	once := dest(name)
@@ -25,7 +25,7 @@ func lostAt(t *testing.T, name string) *testBundle {
 	return b
 }
 
-// compensator lets the compensator take the saga.
+// compensator delivers the compensation request for saga n.
 func (b *testBundle) compensator(n int) {
 	b.t.Helper()
 	s := Signal{Position: Position{"comp", 0, int64(n)}, Begin: &Begin{Saga: eventID(n)}}
@@ -104,7 +104,7 @@ func TestMovesNeedWhoWhyAndWhat(t *testing.T) {
 	require.ErrorIs(t, err, saga.ErrNoStep)
 }
 
-// Steps are shown in the order in which they were done, and are undone.
+// Steps are listed in the order in which they are done and undone.
 func TestStepsAreShownInTheirOrder(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a", "c"), dest("b", "a", "c"), dest("c"))
@@ -125,7 +125,8 @@ func TestStepsAreShownInTheirOrder(t *testing.T) {
 	require.Equal(t, []string{"c do", "a do", "b do", "a undo", "c undo"}, shown())
 }
 
-// TestKnownDone: the call that shows that a lookup works is one that was made later, if there is any, and that stands.
+// KnownDone picks a call to validate a lookup against. It prefers a later call and skips calls that
+// were undone.
 func TestKnownDone(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))

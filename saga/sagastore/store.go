@@ -18,31 +18,36 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Encoder encodes the payload of a published event: one of the types of package schemas. It must not wait for other systems: it is called
-// while aggregates are locked.
+// Encoder encodes the payload of a published event, which is one of the types in package schemas.
+// It is called with aggregates locked, so it must not block on other systems.
 type Encoder interface {
 	Encode(ctx context.Context, event schemas.Event) ([]byte, error)
 }
 
-// Config of a Store.
+// Config configures a Store.
 type Config struct {
-	// Pool is a pool of connections to the database that holds schema ebb, made from a configuration that was passed to Prepare. Required.
+	// Pool connects to the database that holds the ebb schema. Its configuration must have been
+	// passed to Prepare. Required.
 	Pool *pgxpool.Pool
-	// Encoder of published events. Required.
+	// Encoder encodes published events. Required.
 	Encoder Encoder
-	// Ring encrypts the events that are stored. Without a key they are stored as they were read.
+	// Ring is the keyring that encrypts stored events. If it is empty, events are stored
+	// unencrypted.
 	Ring seal.Ring
-	// Watermark returns the current end of a topic. If nil, only timestamps decide whether an event
-	// precedes a destination's version.
+	// Watermark returns a topic's current end offsets. If nil, timestamps alone determine whether
+	// an event precedes a destination version.
 	Watermark func(ctx context.Context, topic string) (*Watermark, error)
-	// ReadWithin is how long a planned destination may take to read an event before its saga gets attention. Zero means 15 min.
+	// ReadWithin is how long a planned destination may take to read an event before its saga is
+	// flagged for attention. Defaults to 15 minutes.
 	ReadWithin time.Duration
-	// Logger for what an operator should know. Nil means none.
+	// Logger receives operational messages. If nil, logging is disabled.
 	Logger *slog.Logger
 }
 
-// Prepare configures the store's connections. Every frequent statement looks up rows by index for a few keys. The planner, which has
-// statistics from when the tables were small and does not know how many keys an array holds, may choose sequential scans instead.
+// Prepare configures the store's connections to favor index scans. Every frequent statement looks
+// up a few keys by index, but the planner may otherwise choose sequential scans because its
+// statistics date from when the tables were small and it does not know the length of array
+// parameters.
 func Prepare(cfg *pgxpool.Config) {
 	before := cfg.AfterConnect
 	cfg.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
@@ -56,7 +61,8 @@ func Prepare(cfg *pgxpool.Config) {
 	}
 }
 
-// roles maps the order service's event types to their roles. Every other event type is a change.
+// roles maps the order service's event types to their event kinds. Any other event type is a
+// change.
 var roles = map[string]saga.Role{
 	schemas.EventOrderCreated:       saga.Create,
 	schemas.EventOrderStatusUpdated: saga.Change,
@@ -94,10 +100,10 @@ type Store struct {
 	log            *slog.Logger
 	catalog        *catalog
 	hub            *hub
-	listenFailures logonce.Failure // while Listen is not connected
-	// histories caches which aggregates are not loaded completely.
+	listenFailures logonce.Failure // Listen's connection failures
+	// histories caches which aggregates are loaded partially.
 	histories *longHistories
-	// replies and texts cache the data from which requests of later steps are rendered.
+	// replies and texts cache the data needed to render requests for later steps.
 	replies *recentCache[replyKey, Response]
 	texts   *recentCache[saga.ID, eventText]
 }
@@ -114,7 +120,7 @@ func Open(cfg Config) (*Store, error) {
 	}, nil
 }
 
-// RoleOf returns the role of an event type.
+// RoleOf returns the event kind for an event type.
 func RoleOf(eventType string) saga.Role {
 	if r, ok := roles[eventType]; ok {
 		return r
@@ -130,7 +136,7 @@ func jitter(d time.Duration) time.Duration {
 	return rand.N(d)
 }
 
-// acquire returns a connection that takes tables as arguments.
+// acquire returns a connection with the table codecs registered.
 func (s *Store) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
@@ -143,7 +149,7 @@ func (s *Store) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	return conn, nil
 }
 
-// Maintain creates the partitions of the coming days; call it at least once a week.
+// Maintain creates upcoming daily partitions. Call it at least once a week.
 func (s *Store) Maintain(ctx context.Context) error {
 	if _, err := s.pool.Exec(ctx, "SELECT ebb.calls_make_partitions()"); err != nil {
 		return fmt.Errorf("make partitions of ebb.calls: %w", err)

@@ -75,7 +75,8 @@ func TestG04EveryAttemptSendsTheStoredBytes(t *testing.T) {
 	require.Equal(t, 2, got.Claimed[0].Attempt)
 }
 
-// TestMemoGoesWithItsOwnClaimOnly: a later claim of the step gets the stored request.
+// Only the claim that renders a request receives Rendered. Later claims get just the stored
+// request.
 func TestMemoGoesWithItsOwnClaimOnly(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
@@ -267,7 +268,8 @@ func trim(s string) string {
 	return s[1:]
 }
 
-// heldEncoder stops the first transaction that publishes something, after it has read and before it writes.
+// heldEncoder blocks the first transaction that publishes an event, between its load and write
+// phases.
 type heldEncoder struct {
 	typeEncoder
 	met        atomic.Bool
@@ -282,7 +284,8 @@ func (h *heldEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, erro
 	return h.typeEncoder.Encode(ctx, v)
 }
 
-// Two results of one saga at once: if each saw the other's step as still under way, the saga would never end.
+// Concurrent results for one saga must be serialized. If each saw the other's step as still in
+// flight, the saga would never finish.
 func TestTheLockIsNeeded(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
@@ -317,7 +320,7 @@ func TestTheLockIsNeeded(t *testing.T) {
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 }
 
-// Many destinations of many sagas settle at once, each in a transaction of its own.
+// Results for many sagas and destinations are recorded concurrently, each in its own transaction.
 func TestManyResultsAtOnce(t *testing.T) {
 	t.Parallel()
 	const orders = 25
@@ -400,7 +403,7 @@ func (b *brokenEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, er
 	return b.typeEncoder.Encode(ctx, v)
 }
 
-// Events commit together with the transition that caused them or not at all (G1), and so does the undo request of a success (G6).
+// A transition commits atomically with its events (G1) and, on success, its undo request (G6).
 func TestG06SuccessItsUndoAndItsEventsCommitTogether(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))

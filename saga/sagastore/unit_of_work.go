@@ -21,36 +21,39 @@ type unitOfWork struct {
 	tx    pgx.Tx
 	env   saga.Env
 	aggs  map[Key]*loaded
-	// scopes are the destinations whose transitions the transaction makes, or the compensator's task, for failpoints; claims are the
-	// destinations for which it also claims.
+	// scopes and claims qualify failpoint names. scopes lists the destinations or compensator tasks
+	// that the transaction handles, and claims lists the destinations for which it also claims
+	// steps.
 	scopes, claims []string
-	// keys are the locked aggregates in a fixed order, so that the order of writes does not depend on a map.
+	// keys lists the locked aggregates in a fixed order, so that writes do not depend on map
+	// iteration order.
 	keys []Key
-	// needs says which sagas the transitions need, by aggregate.
+	// needs holds the sagas that the transitions require, by aggregate.
 	needs map[Key][]need
-	// revision of the destinations that this transaction sees.
+	// revision is the catalog revision that this transaction sees.
 	revision int64
 	rows     *rows
-	// paused are the destinations whose claims are paused.
+	// paused is the set of paused destinations.
 	paused map[string]bool
-	// proven are versions of destinations whose first success this transaction stores.
+	// proven lists the destination versions whose first success this transaction records.
 	proven []versionKey
-	// evidence is the additional data of published step events, by step.
+	// evidence holds the call data for published step events, by step.
 	evidence map[stepKey]evidence
 	// byOperator marks an operator's action. checkpoints are the sagas to publish to the journal.
 	byOperator  bool
 	checkpoints [][16]byte
-	// emitted counts the events of this transaction.
+	// emitted counts the events that this transaction has emitted.
 	emitted int64
-	// rendering is how long rendering requests took, with all locks held.
+	// rendering is the time spent rendering requests while holding the locks.
 	rendering time.Duration
-	// tombstones are the cancels to keep.
+	// tombstones holds the cancel markers to store.
 	tombstones map[Key]*Cancel
-	// settled are the replies of do steps that this transaction settles.
+	// settled holds the responses to the do steps that this transaction resolves.
 	settled map[replyKey]Response
-	// waiting are the events of this transaction that wait at the destination that read them.
+	// waiting holds the events ingested by this transaction whose steps are WAITING.
 	waiting map[saga.ID]eventText
-	// remembersSince is since when the store knows all events, zero until it is needed, and ignored the number of records that were older.
+	// remembersSince is the retention horizon, loaded lazily. ignored counts the records that
+	// predate it.
 	remembersSince saga.Instant
 	ignored        int
 	// ready collects the destinations and directions with new steps to claim.
@@ -63,7 +66,7 @@ type unitOfWork struct {
 type loaded struct {
 	agg   *saga.Aggregate
 	sagas map[saga.ID]sagaImage
-	// err says why the aggregate could not be assembled; it must not be changed then.
+	// err is set if the aggregate could not be assembled, in which case it must not be modified.
 	err error
 }
 
@@ -79,7 +82,8 @@ type stepKey struct {
 	dir  saga.Direction
 }
 
-// begin opens a transaction: first runs, then the aggregates are locked and loaded, all in one round trip.
+// begin starts a transaction, runs the statements queued by first, and then locks and loads the
+// aggregates, all in one round trip.
 func (s *Store) begin(ctx context.Context, conn *pgxpool.Conn, needs []need, first func(*pgx.Batch)) (*unitOfWork, error) {
 	u := s.newUnitOfWork()
 	b := &pgx.Batch{}
@@ -93,7 +97,7 @@ func (s *Store) begin(ctx context.Context, conn *pgxpool.Conn, needs []need, fir
 	return u, u.load(ctx, conn, b, nowSQL)
 }
 
-// load sends the batch with the statements that load the aggregates. If it fails, the transaction has ended.
+// load adds the statements that load the aggregates to b and sends it. It rolls back on error.
 func (u *unitOfWork) load(ctx context.Context, conn *pgxpool.Conn, b *pgx.Batch, now string) error {
 	l := u.queueLoad(b, now)
 	results := conn.SendBatch(ctx, b)
@@ -110,7 +114,8 @@ func (u *unitOfWork) load(ctx context.Context, conn *pgxpool.Conn, b *pgx.Batch,
 	return err
 }
 
-// look loads the whole aggregates of sagas as they are at one moment, without locking them. Changes to them are not stored.
+// look loads a consistent snapshot of the sagas' entire aggregates without locking them. Changes to
+// the snapshot are not stored.
 func (s *Store) look(ctx context.Context, sagas []saga.ID) (*unitOfWork, map[saga.ID]Key, error) {
 	owners, err := s.AggregatesOf(ctx, sagas)
 	if err != nil {
@@ -131,7 +136,7 @@ func (s *Store) look(ctx context.Context, sagas []saga.ID) (*unitOfWork, map[sag
 	return u, owners, nil
 }
 
-// wholeOf returns the needs of transitions that depend on all sagas of their aggregates.
+// wholeOf returns needs that load each aggregate's entire history.
 func wholeOf(owners map[saga.ID]Key) []need {
 	needs := make([]need, 0, len(owners))
 	for id, key := range owners {
@@ -140,8 +145,8 @@ func wholeOf(owners map[saga.ID]Key) []need {
 	return needs
 }
 
-// Look returns the aggregates of sagas with the environment of their transitions, to try what the store would accept: no transition is stored.
-// Sagas are missing that the store does not have, or whose destinations' versions are not registered.
+// Look returns the sagas' aggregates and their transition environment, for dry runs of transitions.
+// Nothing is stored. Sagas that are unknown or use an unregistered destination version are omitted.
 func (s *Store) Look(ctx context.Context, sagas []saga.ID) (map[saga.ID]*saga.Aggregate, saga.Env, error) {
 	u, owners, err := s.look(ctx, sagas)
 	if err != nil {
@@ -156,7 +161,8 @@ func (s *Store) Look(ctx context.Context, sagas []saga.ID) (map[saga.ID]*saga.Ag
 	return out, u.env, nil
 }
 
-// transact runs one transition of the aggregates: lock and load, decide, write. If decide returns an error, nothing changes.
+// transact locks and loads the aggregates, calls decide, and writes the changes. It rolls back if
+// decide returns an error.
 func (s *Store) transact(ctx context.Context, name string, needs []need, decide func(u *unitOfWork) error) error {
 	conn, err := s.acquire(ctx)
 	if err != nil {
@@ -196,7 +202,8 @@ func (u *unitOfWork) lockKeys(needs []need) []int64 {
 
 func (u *unitOfWork) rollback(ctx context.Context) { _ = u.tx.Rollback(context.WithoutCancel(ctx)) }
 
-// commit writes the changes and ends the transaction. name is the transition's, for failpoints.
+// commit writes the changes and commits the transaction. name identifies the transition in
+// failpoints.
 func (u *unitOfWork) commit(ctx context.Context, name string) error {
 	if err := u.write(ctx, name); err != nil {
 		u.rollback(ctx)
@@ -207,7 +214,7 @@ func (u *unitOfWork) commit(ctx context.Context, name string) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	u.store.hub.ready(u.ready)
-	// Not an error of the transaction: it is committed, whatever the failpoint says.
+	// The transaction has committed even if this failpoint returns an error.
 	if err := u.failpoint(name, ".after-commit"); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -221,14 +228,15 @@ func (u *unitOfWork) addScope(scope string) {
 	}
 }
 
-// claimedFor records that the transaction also claims for a destination.
+// claimedFor records that the transaction also claims steps for dest.
 func (u *unitOfWork) claimedFor(dest string) {
 	if !slices.Contains(u.claims, dest) {
 		u.claims = append(u.claims, dest)
 	}
 }
 
-// failpoint hits the transition's failpoint, and that of every scope in it; claims have theirs in any transaction that makes them.
+// failpoint hits the failpoints of the transition and each of its scopes. Any transaction that
+// claims steps also hits the claim failpoints.
 func (u *unitOfWork) failpoint(name, index string) error {
 	if !failpoint.Active() {
 		return nil
@@ -269,7 +277,7 @@ func (u *unitOfWork) write(ctx context.Context, name string) error {
 	return err
 }
 
-// collect makes rows of changes and emissions.
+// collect converts changes and emissions to rows.
 func (u *unitOfWork) collect(ctx context.Context) error {
 	var events []outbox.Event
 	for _, k := range u.keys {
@@ -318,7 +326,7 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 	}
 }
 
-// sameHead reports whether no column of the saga that transitions change differs.
+// sameHead reports whether x and y have equal mutable saga columns.
 func sameHead(x, y *saga.Saga) bool {
 	return x.State == y.State && x.Revision == y.Revision && x.Attention == y.Attention && x.Reason == y.Reason &&
 		x.CancelVersion == y.CancelVersion && x.FailingSince == y.FailingSince && x.Cause == y.Cause && x.OnHold == y.OnHold &&

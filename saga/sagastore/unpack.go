@@ -10,18 +10,19 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// record decodes the values of one row in their order, from PostgreSQL's binary form; it is the counterpart of table. The types are those
-// of the statement, so single values are not checked; see binaryForm.
+// record decodes a row's values sequentially from PostgreSQL's binary format. It is the counterpart
+// of table. The statement fixes the column types, so individual values are not checked; see
+// binaryForm.
 type record struct {
 	values [][]byte
 	at     int
-	err    error // of the first invalid value
+	err    error // first decoding error
 }
 
-// binaryForm refuses rows of a connection that is configured to use text.
+// binaryForm returns an error if the connection delivers rows in text format.
 func binaryForm(fields []pgconn.FieldDescription) error {
 	for _, f := range fields {
-		if f.Format != pgtype.BinaryFormatCode && f.DataTypeOID != pgtype.TextOID { // text has the same form in both
+		if f.Format != pgtype.BinaryFormatCode && f.DataTypeOID != pgtype.TextOID { // text is identical in both formats
 			return fmt.Errorf("column %s comes as text: leave default_query_exec_mode out of the DSN; the saga store needs prepared statements", f.Name)
 		}
 	}
@@ -58,7 +59,7 @@ func (r *record) time() saga.Instant {
 	return saga.Instant(binary.BigEndian.Uint64(v)) + epoch //nolint:gosec // the same bits
 }
 
-// named decodes a text that must be one of the names that parse accepts.
+// named decodes a text column as an enum using parse.
 func named[T any](r *record, parse func(string) (T, error)) T {
 	v, err := parse(r.text())
 	if err != nil && r.err == nil {

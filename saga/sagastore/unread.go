@@ -9,38 +9,40 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Unread is a due step whose event has no body yet: it could not be read when its record came, because of its schema, the schema registry or
-// the body itself. Until it can be read, the step waits, and with it the later events of its aggregate at the destination.
+// Unread is a due step whose event could not be decoded at ingestion because of a problem with its
+// schema, the schema registry or the payload. Until the event is decoded, the step waits and blocks
+// the aggregate's later events at the destination.
 type Unread struct {
 	Saga      saga.ID
 	Aggregate Key
 	Dest      string
 	Payload   []byte
 
-	// SchemaID and Body are the result of reading Payload, as in Event.
+	// SchemaID and Body are the result of decoding Payload, as in Event.
 	SchemaID int
 	Body     []byte
-	// Reason is why there is no Body.
+	// Reason explains why Body is nil.
 	Reason string
-	// Fault says whose fault that is.
+	// Fault classifies the failure.
 	Fault ReadFault
 }
 
-// ReadFault is the kind of reason why an event's body cannot be read.
+// ReadFault classifies a failure to decode an event.
 type ReadFault uint8
 
-// The kinds of faults.
+// ReadFault values.
 const (
-	RegistryAway  ReadFault = iota // the schema registry does not answer: the step is tried again as during an outage of its destination
-	SchemaMissing                  // the registry does not have the schema: the step is tried again for schemaWait, and then parked
-	BodyFaulty                     // the body does not have the form of its schema: the step is parked
+	RegistryAway  ReadFault = iota // registry unavailable; retry as in a destination outage
+	SchemaMissing                  // schema not registered; retry for schemaWait, then park
+	BodyFaulty                     // body does not match its schema; park
 )
 
-// schemaWait is how long a step waits for a schema that the registry does not have. A step that an operator has retried does not wait.
+// schemaWait is how long a step waits for a missing schema to be registered. A step retried by an
+// operator does not wait.
 const schemaWait = 10 * time.Minute
 
-// StoreRead stores what became of reading the events of steps: a body, with which the step can be claimed, or the reason why the step is
-// tried again later or parked.
+// StoreRead stores the results of decoding the steps' events. A step with a Body becomes claimable.
+// Any other step is retried later or parked, with its Reason.
 func (s *Store) StoreRead(ctx context.Context, list []Unread) error {
 	needs := make([]need, len(list))
 	for i, r := range list {
@@ -62,7 +64,7 @@ func (s *Store) StoreRead(ctx context.Context, list []Unread) error {
 	})
 }
 
-// postpone ends an attempt that could not begin, because there is nothing to make a request of.
+// postpone records an attempt that could not start because its event could not be decoded.
 func (u *unitOfWork) postpone(r Unread) {
 	l := u.aggs[r.Aggregate]
 	if l.err != nil {
@@ -70,7 +72,7 @@ func (u *unitOfWork) postpone(r Unread) {
 	}
 	epoch, err := l.agg.Claim(u.env, r.Saga, r.Dest, saga.Do, "", u.env.Now)
 	if err != nil {
-		return // another process has moved it, or it has to wait
+		return // changed by another process, or not ready
 	}
 	t := step(l.agg, r.Saga, r.Dest, saga.Do)
 	class := saga.ClassNotSent

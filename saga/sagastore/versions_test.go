@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// mend applies further versions.
+// mend applies new versions of the destinations.
 func (b *testBundle) mend(set ...Destination) {
 	b.t.Helper()
 	for i := range set {
@@ -20,7 +20,8 @@ func (b *testBundle) mend(set ...Destination) {
 	require.NoError(b.t, err)
 }
 
-// Two aggregates may have an event type of the same name: each destination gets the events of its own aggregate only.
+// Two aggregate types may share an event type name. Each destination receives only its own
+// aggregate's events.
 func TestDestinationsGetEventsOfTheirAggregate(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -39,7 +40,8 @@ func TestDestinationsGetEventsOfTheirAggregate(t *testing.T) {
 	require.ErrorIs(t, err, ErrEmptyPlan, "orders would wait forever")
 }
 
-// A corrected destination file applies to all orders that were not sent by the faulty one, whichever process claims them (G10).
+// A corrected destination file applies to all orders not yet sent with the faulty one, regardless
+// of which process claims them (G10).
 func TestUnsentStepsAreSentByTheNewestVersion(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b", "a"))
@@ -49,7 +51,8 @@ func TestUnsentStepsAreSentByTheNewestVersion(t *testing.T) {
 	require.Equal(t, 1, sent[0].SpecVersion)
 	b.mend(dest("a"), dest("b", "a"))
 
-	// A step with a request keeps its version; steps after it, and those read from before the change, do not need the old one.
+	// A step with a request keeps its version. Its dependents, and unsent steps of events that
+	// predate the change, use the new one.
 	got, err := b.RecordAndClaimNext(t.Context(), []AttemptResult{{Claimed: sent[0], Worker: "w1", Result: saga.Result{Class: saga.ClassSucceeded}}},
 		func(d string, n int) ClaimRequest { return offered(d, n) })
 	require.NoError(t, err)
@@ -75,7 +78,8 @@ func offered(dest string, n int) ClaimRequest {
 		}}
 }
 
-// Two destinations that have swapped their order: a step of the old order and one of the new would wait for each other forever.
+// When two destinations reverse their dependency, a step on the old version and a step on the new
+// one must not deadlock.
 func TestStepsNeverWaitForEachOther(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b", "a"))
@@ -87,7 +91,8 @@ func TestStepsNeverWaitForEachOther(t *testing.T) {
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 }
 
-// A destination that no longer gets such events, or has ended, carries out its planned steps by its last version.
+// A destination that has unsubscribed or been removed still executes its planned steps with its
+// last version.
 func TestWhatWasPlannedIsDone(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))

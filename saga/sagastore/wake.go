@@ -15,24 +15,24 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// ReadyChannel is the NOTIFY channel of `<token> <direction> <destination>`: the destination has something new to claim in the direction,
-// and the process with the token needs no wake-up.
+// ReadyChannel is the NOTIFY channel that announces newly claimable steps. The payload is `<token>
+// <direction> <destination>`, where the token lets the sender ignore its own notifications.
 const ReadyChannel = "ebb_ready"
 
-// queue is the work of a destination in one direction.
+// queue identifies a destination's work in one direction.
 type queue struct {
 	destination string
 	direction   saga.Direction
 }
 
-// hub wakes the callers that wait for work: at once in this process, and by NOTIFY in others. A wake-up may be lost; therefore callers also
-// poll.
+// hub wakes workers that are waiting for work, directly in this process and through NOTIFY in
+// others. Wake-ups may be lost, so workers also poll.
 type hub struct {
 	token string
 
 	mu      sync.Mutex
 	waiting map[queue][]chan struct{}
-	dirty   map[queue]bool // not yet notified to other processes
+	dirty   map[queue]bool // pending NOTIFY to other processes
 	remote  chan struct{}
 }
 
@@ -42,8 +42,8 @@ func newHub() *hub {
 	return &hub{token: hex.EncodeToString(b[:]), waiting: map[queue][]chan struct{}{}, dirty: map[queue]bool{}, remote: make(chan struct{}, 1)}
 }
 
-// Wakes returns a channel that receives a value whenever the destination may have something to claim in the direction, and a function to
-// unsubscribe.
+// Wakes returns a channel that is signaled whenever the destination may have steps to claim in the
+// given direction, and a function that unsubscribes.
 func (s *Store) Wakes(destination string, dir saga.Direction) (<-chan struct{}, func()) {
 	q := queue{destination, dir}
 	ch := make(chan struct{}, 1)
@@ -64,7 +64,7 @@ func (s *Store) Wakes(destination string, dir saga.Direction) (<-chan struct{}, 
 	}
 }
 
-// ready wakes this process and, soon, the others.
+// ready wakes local workers and schedules a notification to other processes.
 func (h *hub) ready(queues map[queue]bool) {
 	if len(queues) == 0 {
 		return
@@ -99,8 +99,8 @@ func signal(ch chan struct{}) {
 	}
 }
 
-// Listen receives the wake-ups of other processes until ctx ends. It reconnects by itself and then wakes all callers, since notifications
-// in between are lost.
+// Listen receives wake-ups from other processes until ctx is canceled. It reconnects automatically
+// and then wakes all workers, because notifications are lost while it is disconnected.
 func (s *Store) Listen(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -111,7 +111,7 @@ func (s *Store) Listen(ctx context.Context) {
 	}
 }
 
-// notHeard is logged while Listen is not connected. That does no harm: without wake-ups callers poll.
+// notHeard is logged while Listen is disconnected. This is harmless because workers also poll.
 const notHeard = "wake-ups of other processes are not heard"
 
 func (s *Store) listen(ctx context.Context) error {
@@ -143,12 +143,12 @@ func (s *Store) listen(ctx context.Context) error {
 	}
 }
 
-// notifyInterval is the minimum time between two NOTIFYs. Each is a transaction of its own, and the first after a quiet time is sent at
-// once.
+// notifyInterval is the minimum time between NOTIFYs, each of which is a separate transaction. The
+// first one after an idle period is sent immediately.
 const notifyInterval = 10 * time.Millisecond
 
-// notifyLoop notifies other processes, outside the transactions that made the work: a NOTIFY inside them would make all commits of the
-// database wait for each other.
+// notifyLoop notifies other processes of new work. It runs outside the transactions that created
+// the work, because a NOTIFY inside them would serialize commits across the database.
 func (s *Store) notifyLoop(ctx context.Context) {
 	for {
 		select {
@@ -159,11 +159,12 @@ func (s *Store) notifyLoop(ctx context.Context) {
 		if err := s.hub.notify(ctx, s.pool); err != nil && ctx.Err() == nil {
 			s.log.DebugContext(ctx, "NOTIFY failed; others will look by themselves", "error", err)
 		}
-		sleep.For(ctx, notifyInterval) // what becomes ready meanwhile is notified together
+		sleep.For(ctx, notifyInterval) // coalesce notifications
 	}
 }
 
-// notifyNow notifies other processes of an operator's action: the command ends before notifyLoop would run.
+// notifyNow synchronously notifies other processes of an operator action, because the command exits
+// before notifyLoop would run.
 func (s *Store) notifyNow(ctx context.Context) {
 	if err := s.hub.notify(ctx, s.pool); err != nil {
 		s.log.DebugContext(ctx, "NOTIFY failed; others will look by themselves", "error", err)

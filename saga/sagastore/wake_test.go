@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// A command for an operator's action ends at once: before that it wakes the processes that now have work.
+// An operator command exits immediately, so it must first wake the processes that have new work.
 func TestMovesWakeOtherProcesses(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
@@ -45,7 +45,7 @@ func lost(t *testing.T) *testBundle {
 	return lostAt(t, "a")
 }
 
-// refused leaves step a parked, which was refused.
+// refused returns a store in which step a was rejected and parked.
 func refused(t *testing.T) *testBundle {
 	t.Helper()
 	b := setup(t, dest("a"))
@@ -61,7 +61,8 @@ func paused(t *testing.T) *testBundle {
 	return b
 }
 
-// elsewhere returns the wake-ups of a destination in another process, which listens already.
+// elsewhere simulates another process and returns its wake-up channel for dest once it is
+// listening.
 func (b *testBundle) elsewhere(dest string) <-chan struct{} {
 	b.t.Helper()
 	other, err := Open(Config{Pool: b.pool, Encoder: typeEncoder{}})
@@ -71,6 +72,6 @@ func (b *testBundle) elsewhere(dest string) <-chan struct{} {
 	var listening sync.WaitGroup
 	listening.Go(func() { other.Listen(ctx) })
 	b.t.Cleanup(func() { stop(); listening.Wait() })
-	testkit.Receive(b.t, woken, "the first wake-up") // all are woken when it begins to listen
+	testkit.Receive(b.t, woken, "the first wake-up") // Listen wakes all workers on connect
 	return woken
 }

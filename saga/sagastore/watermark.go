@@ -21,8 +21,8 @@ const MaxSkew = time.Hour
 // must be below pgsession.IdleInTransaction.
 const watermarkTimeout = 5 * time.Second
 
-// Watermark is the end of a topic when a version was registered. It orders records relative to the
-// registration without comparing the publisher's clock with the database's.
+// Watermark holds a topic's end offsets at the time a version was registered. It orders records
+// relative to the registration without comparing the publisher's clock with the database's.
 type Watermark struct {
 	// TopicID is zero if the topic did not exist yet.
 	TopicID uuid.UUID `json:"topicId"`
@@ -33,8 +33,8 @@ type Watermark struct {
 	MaxTimestamp int64 `json:"maxTimestamp"`
 }
 
-// Covers reports whether the offsets apply to the topic with this id. A zero id matches any topic,
-// and a nil Watermark none.
+// Covers reports whether the offsets apply to the topic with the given ID. A zero ID matches any
+// topic. A nil Watermark matches none.
 func (w *Watermark) Covers(topicID uuid.UUID) bool {
 	return w != nil && (w.TopicID == topicID || w.TopicID == uuid.Nil || topicID == uuid.Nil)
 }
@@ -42,7 +42,7 @@ func (w *Watermark) Covers(topicID uuid.UUID) bool {
 // Origin identifies the Kafka record of an event.
 type Origin struct {
 	Position
-	// Timestamp is by the publisher's clock.
+	// Timestamp comes from the publisher's clock.
 	Timestamp time.Time
 
 	topicID uuid.UUID // zero if unknown
@@ -72,8 +72,9 @@ func (s *Store) watermarks(ctx context.Context, next []*Version) map[string]*Wat
 	return marks
 }
 
-// planTime returns the event's time, moved to the side of each registration on which its record
-// was published. One time for all destinations keeps a rename atomic. The caller holds c.mu.
+// planTime returns the event's time, adjusted to fall on the same side of each registration as its
+// record's offset. Using one time for all destinations keeps a rename atomic. The caller must hold
+// c.mu.
 func (c *catalog) planTime(e *Event) time.Time {
 	at, o := e.CreatedAt, e.Origin
 	if o.Topic == "" || at.IsZero() || e.republished() {
@@ -99,7 +100,7 @@ func (c *catalog) planTime(e *Event) time.Time {
 	return at
 }
 
-// planAll returns the plan of each record, nil where there is no event.
+// planAll returns each record's plan, or nil for a record without an event.
 func (s *Store) planAll(ctx context.Context, conn *pgxpool.Conn, p Poll) ([][]saga.Planned, error) {
 	plans := make([][]saga.Planned, len(p.Records))
 	var now time.Time
@@ -109,7 +110,7 @@ func (s *Store) planAll(ctx context.Context, conn *pgxpool.Conn, p Poll) ([][]sa
 		}
 		e := *rec.Event
 		e.Origin.topicID = p.Reader.TopicIDs[rec.Topic]
-		if e.republished() { // or the database's clock, which makes event ids, is far behind
+		if e.republished() { // or the database clock, the source of event IDs, is far behind
 			if now.IsZero() {
 				if err := conn.QueryRow(ctx, clockSQL).Scan(&now); err != nil {
 					return nil, err
@@ -122,8 +123,8 @@ func (s *Store) planAll(ctx context.Context, conn *pgxpool.Conn, p Poll) ([][]sa
 	return plans, s.keepStoredPlans(ctx, conn, p, plans)
 }
 
-// keepStoredPlans plans the reader's destination for events whose sagas already expect it. Another
-// copy of the event, with a different timestamp and offset, may have created the saga.
+// keepStoredPlans adds the consumer's destination to the plans of events whose sagas already expect
+// it. Another copy of the event, with a different timestamp and offset, may have created the saga.
 func (s *Store) keepStoredPlans(ctx context.Context, conn *pgxpool.Conn, p Poll, plans [][]saga.Planned) error {
 	dest := p.Reader.Destination
 	skipped := map[[16]byte]int{}

@@ -22,8 +22,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Config holds connection settings. Kafka and registry credentials and encryption keys are read from
-// the environment.
+// Config holds connection settings. Kafka and registry credentials and encryption keys are read
+// from the environment.
 type Config struct {
 	DSN string
 	// DSNSource names the flag or variable that DSN came from, for error messages.
@@ -107,7 +107,7 @@ func (k Kafka) Client() (*kgo.Client, error) {
 	return kafkaclient.New(k.Brokers, k.Options, kgo.RequestRetries(1))
 }
 
-// watermark returns the current end of a topic.
+// watermark returns the current end offsets of a topic.
 func (k Kafka) watermark(ctx context.Context, topic string) (*sagastore.Watermark, error) {
 	client, err := k.Client()
 	if err != nil {

@@ -10,23 +10,23 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// SchemaWait waits for the ids of a role's schemas: without them no event can be published, so no call may be made
-// either. Once they are known the registry is not needed.
+// SchemaWait waits for a service's schema IDs. Until they are known, the service cannot publish
+// events and therefore must not make calls. After that, it can run without the registry.
 type SchemaWait struct {
 	registry *schemas.Client
-	known    chan struct{} // closed when the ids are known
+	known    chan struct{} // closed once the IDs are known
 
 	mu   sync.Mutex
-	err  error // of the last attempt
-	lost error // of the last refresh that reached the registry
+	err  error // from the last attempt
+	lost error // from the last refresh that reached the registry
 }
 
 func newSchemaWait(registry *schemas.Client) *SchemaWait {
 	return &SchemaWait{registry: registry, known: make(chan struct{}), err: errors.New("not asked yet")}
 }
 
-// Wait queries the registry until the ids are known. It returns an error if the registry answers but lacks them: waiting
-// would not help.
+// Wait polls the registry until the IDs are known. It fails if the registry is reachable but lacks
+// the schemas, because waiting would not help.
 func (w *SchemaWait) Wait(ctx context.Context) error {
 	err := w.registry.Await(ctx, func(err error) {
 		w.mu.Lock()
@@ -39,7 +39,7 @@ func (w *SchemaWait) Wait(ctx context.Context) error {
 	return err
 }
 
-// actor is run as an actor of a role: it returns only when ctx ends.
+// actor waits for the IDs and then refreshes them until ctx is canceled.
 func (w *SchemaWait) actor(ctx context.Context) error {
 	if err := w.Wait(ctx); err != nil {
 		return err
@@ -65,7 +65,7 @@ func (w *SchemaWait) current(ctx context.Context) error {
 	return w.lost
 }
 
-// after runs a part of a role once the ids are known.
+// after wraps run so that it starts once the IDs are known.
 func (w *SchemaWait) after(run func(ctx context.Context) error) func(ctx context.Context) error {
 	return func(ctx context.Context) error {
 		select {
@@ -77,7 +77,7 @@ func (w *SchemaWait) after(run func(ctx context.Context) error) func(ctx context
 	}
 }
 
-// Check fails until the ids are known.
+// Check returns an error until the IDs are known.
 func (w *SchemaWait) Check(context.Context) error {
 	select {
 	case <-w.known:
@@ -91,7 +91,7 @@ func (w *SchemaWait) Check(context.Context) error {
 
 const schemaRefreshInterval = 10 * time.Second
 
-// waitingError says what the role waits for.
+// waitingError reports that the service is waiting for the registry.
 type waitingError struct{ error }
 
 func (e waitingError) Error() string {

@@ -35,8 +35,8 @@ type Service struct {
 // Setup adds a service's own actors and readiness checks.
 type Setup func(g *lifecycle.Group, ops *lifecycle.Ops, s *Session) error
 
-// Run opens a session, verifies the database, and runs the service until ctx is canceled or an actor
-// fails.
+// Run opens a session, verifies the database, and runs the service until ctx is canceled or an
+// actor fails.
 func (v Service) Run(ctx context.Context, conns int32, setup Setup) error {
 	if _, err := v.CheckKafka(ctx); err != nil {
 		return err
@@ -83,7 +83,8 @@ func (v Service) Listen(ctx context.Context, g *lifecycle.Group, name, addr stri
 }
 
 // RunGroup runs the group and publishes its heartbeat and readiness for `ebb status`. Failing retry
-// loops are published too. They do not affect /readyz, because the service can still serve requests.
+// loops are published too. They do not affect /readyz, because the service can still serve
+// requests.
 func (v Service) RunGroup(ctx context.Context, g *lifecycle.Group, ops *lifecycle.Ops) error {
 	var retries logonce.Registry
 	failures := func() []string {
@@ -109,8 +110,8 @@ func (s *Session) preflight(ctx context.Context) error {
 	return CheckDatabase(ctx, s.Pool, cdc.DefaultTables())
 }
 
-// CheckDatabase verifies that the tables exist and that commits are durable. An unreachable database
-// is not an error, because services wait for it.
+// CheckDatabase verifies that the tables exist and that commits are durable. An unreachable
+// database is not an error, because services wait for it.
 func CheckDatabase(ctx context.Context, db pgsession.Database, tables []string) error {
 	missing, err := pgsession.MissingTables(ctx, db, tables)
 	if len(missing) > 0 {

@@ -27,7 +27,7 @@ type Session struct {
 	Schemas  *SchemaWait
 	// Guard verifies that the database matches Kafka. It is nil if no brokers are configured.
 	Guard *dbidentity.Checker
-	// Ring holds the keys that encrypt stored events and requests.
+	// Ring is the keyring that encrypts stored events and requests.
 	Ring seal.Ring
 
 	closers []func()
@@ -92,8 +92,8 @@ func (s *Session) Writable(ctx context.Context) error {
 	return auth.ExplainPostgres(pgsession.Writable(ctx, s.Pool))
 }
 
-// Admit makes the session's pool refuse any server other than the one that belongs to Kafka, and checks the current
-// one. It fails only if that is refused.
+// Admit restricts the session's pool to the server that matches Kafka, and checks the current
+// server. It fails only if that server is rejected.
 func (s *Session) Admit(ctx context.Context) error {
 	if err := s.Guard.Start(ctx); err != nil {
 		return err
@@ -102,12 +102,12 @@ func (s *Session) Admit(ctx context.Context) error {
 	return nil
 }
 
-// Ready runs a part of a role once the database is accepted and the schemas are known.
+// Ready wraps run so that it starts once the database is admitted and the schemas are known.
 func (s *Session) Ready(run func(ctx context.Context) error) func(ctx context.Context) error {
 	return s.Guard.WhenVerified(s.Schemas.after(run))
 }
 
-// AddIdentityCheck repeats the check while the group runs.
+// AddIdentityCheck runs guard in the group and registers its readiness check.
 func AddIdentityCheck(g *lifecycle.Group, ops *lifecycle.Ops, guard *dbidentity.Checker) {
 	ops.Check("database identity", func(context.Context) error { return guard.Verified() })
 	g.Add("database identity", guard.Run)

@@ -29,15 +29,16 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// fault is something that goes wrong. All faults of a phase are there at once.
+// fault is a failure that triggers an alert. All faults of a phase are active at the same time.
 type fault struct {
 	alert   string
-	of      string // value of a label of the alert
+	of      string // value of one of the alert's labels
 	cause   func()
-	correct func(a alert) // as the alert and its section in the docs say
+	correct func(a alert) // follows the alert's summary and runbook
 }
 
-// TestEveryAlertFiresAndEnds causes each alert, does what it says, and waits until it ends.
+// TestAlerts_FireAndResolve triggers each alert, follows its instructions, and waits for it to
+// resolve.
 func TestEveryAlertFiresAndEnds(t *testing.T) {
 	s := start(t)
 	s.quiet()
@@ -62,7 +63,7 @@ func TestEveryAlertFiresAndEnds(t *testing.T) {
 	require.ElementsMatch(t, s.prometheus.rules(), slices.Compact(tested))
 }
 
-// destinationFaults are what goes wrong with single orders and destinations.
+// destinationFaults returns the faults that affect individual orders and destinations.
 func (s *stack) destinationFaults() []fault {
 	return []fault{
 		{"EbbDestinationPaused", "paused", func() { s.ebb("ebb destination pause paused --reason TEXT") }, func(a alert) { s.follow(a) }},
@@ -117,7 +118,7 @@ func (s *stack) destinationFaults() []fault {
 	}
 }
 
-// ended is a role that was killed. Without the monitor the other alerts would be silent.
+// ended returns a fault that kills a service. Killing the monitor silences the other alerts.
 func (s *stack) ended(service string) fault {
 	return fault{"EbbRoleDown", service, func() { s.roles[service].Kill() }, func(a alert) {
 		s.follow(a)
@@ -125,7 +126,7 @@ func (s *stack) ended(service string) fault {
 	}}
 }
 
-// roleFaults are what goes wrong while no event is read, neither from PostgreSQL nor from Kafka.
+// roleFaults returns the faults in which no events are read from PostgreSQL or Kafka.
 func (s *stack) roleFaults() []fault {
 	return []fault{
 		s.ended("consumers"),
@@ -136,7 +137,7 @@ func (s *stack) roleFaults() []fault {
 			testkit.Eventually(s.t, func() (bool, string) {
 				return len(harness.Records(s.t, client, schemas.TopicOrder)) > before, "the event is not in Kafka"
 			})
-		}, func(alert) {}}, // the consumers run again
+		}, func(alert) {}}, // resolved by restarting the consumers
 		{"EbbSlotLag", "", func() {
 			s.roles["relay"].Kill()
 			_, err := s.infra.DB().Exec(testkit.Within(s.t), "SELECT pg_logical_emit_message(false, 'drill', repeat('x', 20000000))")
@@ -148,7 +149,8 @@ func (s *stack) roleFaults() []fault {
 	}
 }
 
-// loss is an event that the replication slot was moved past by hand, so that only `ebb recover` publishes it.
+// loss returns a fault that manually advances the replication slot past an event, so that only `ebb
+// recover` can publish it.
 func (s *stack) loss() fault {
 	comparison := harness.NewRole(s.t, s.infra, "reconcile", "--every", "1s")
 	return fault{"EbbEventsMissing", "", func() {
@@ -172,7 +174,7 @@ func (s *stack) loss() fault {
 	}}
 }
 
-// stack is a pipeline with one process for each role, and destinations with scripted answers.
+// stack is a pipeline with one process per service and destinations with scripted responses.
 type stack struct {
 	t          *testing.T
 	infra      *harness.Ebb
@@ -218,7 +220,7 @@ func start(t *testing.T) *stack {
 	return s
 }
 
-// run starts all roles and waits until they are ready.
+// run starts all services and waits until they are ready.
 func (s *stack) run() {
 	s.t.Helper()
 	for _, r := range s.roles {
@@ -229,7 +231,7 @@ func (s *stack) run() {
 	}
 }
 
-// find returns the addresses of the roles that run.
+// find returns the addresses of the running services.
 func (s *stack) find() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -242,7 +244,7 @@ func (s *stack) find() map[string]string {
 	return out
 }
 
-// serve answers for all destinations. The strict one refuses some orders only.
+// serve handles requests for all destinations. The strict destination rejects only some orders.
 func (s *stack) serve(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	s.mu.Lock()
@@ -260,7 +262,7 @@ func (s *stack) answer(destination string, status int) {
 	s.answers[destination] = status
 }
 
-// save writes a destination's file into the folder that the consumers read.
+// save writes a destination file to the directory that the consumers read.
 func (s *stack) save(destination, text string) {
 	s.t.Helper()
 	require.NoError(s.t, os.WriteFile(filepath.Join(s.infra.Destinations(), destination+".yaml"), []byte(text), 0o600))
@@ -272,8 +274,8 @@ func (s *stack) order(customer string) {
 	s.orders.Create(harness.ClientKey("order", s.created), harness.Order{Customer: customer})
 }
 
-// ebb runs a command as a person would type it, and returns what it prints. Its exit code may say that something is wrong, or that there is
-// nothing left to do.
+// ebb runs a command line as an operator would and returns its output. It tolerates the exit codes
+// that indicate a problem or that there is nothing left to do.
 func (s *stack) ebb(command string) string {
 	s.t.Helper()
 	command = needsConfirmation.ReplaceAllString(command, "$0 --yes")
@@ -292,7 +294,7 @@ var needsConfirmation = regexp.MustCompile(`ebb (retry|replay|cancel|redrive|des
 
 var quoted = regexp.MustCompile("`(ebb [^`]+)`")
 
-// command returns the command that the alert names.
+// command returns the command suggested by the alert.
 func (s *stack) command(a alert) string {
 	s.t.Helper()
 	found := quoted.FindStringSubmatch(a.Annotations["summary"])
@@ -300,13 +302,13 @@ func (s *stack) command(a alert) string {
 	return found[1]
 }
 
-// follow runs the command that the alert names.
+// follow runs the command suggested by the alert.
 func (s *stack) follow(a alert) string {
 	s.t.Helper()
 	return s.ebb(s.command(a))
 }
 
-// alerts returns the alerts of a fault that fire.
+// alerts returns the firing alerts that match f.
 func (s *stack) alerts(f fault) []alert {
 	s.t.Helper()
 	return slices.DeleteFunc(s.prometheus.firing(), func(a alert) bool {
@@ -329,7 +331,7 @@ func (s *stack) fires(f fault) (a alert) {
 	return a
 }
 
-// ends waits until the alert has ended.
+// ends waits until the alert resolves.
 func (s *stack) ends(f fault) {
 	s.t.Helper()
 	testkit.Eventually(s.t, func() (bool, string) {

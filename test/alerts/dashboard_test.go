@@ -15,7 +15,8 @@ import (
 
 var label = regexp.MustCompile(`{{(\w+)}}`)
 
-// dashboard checks that every query of the dashboard has an answer while orders are made, with the labels of its legend.
+// dashboard checks that, while orders are being created, every dashboard query returns data with
+// the labels used in its legend.
 func (s *stack) dashboard() {
 	s.t.Helper()
 	text, err := os.ReadFile("../../deploy/grafana/dashboards/ebb.json")

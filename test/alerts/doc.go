@@ -1,11 +1,14 @@
-// Package alerts tests deploy/prometheus and deploy/grafana with a real Prometheus that scrapes a running pipeline, one process for each role.
-// Its tests have the build tag prometheus: `test/alerts/run` gets Prometheus and runs them.
+// Package alerts tests deploy/prometheus and deploy/grafana with a real Prometheus that scrapes a
+// running pipeline, with one process per service. The tests require the prometheus build tag;
+// `test/alerts/run` downloads Prometheus and runs them.
 //
 // # Rules
 //
-// Every alert is caused from outside, as it would be in operation. Then the test does what the alert's summary and docs/operations/alerts.md
-// say, and waits until the alert ends. An alert without such a case fails the test. Only Debezium's connector is missing here: its alert is
-// tested by connector.yml, with promtool.
+// Every alert is triggered externally, as it would be in production. The test then follows the
+// alert's summary and docs/operations/alerts.md and waits for the alert to resolve. An alert
+// without a test case fails the test. The only exception is the Debezium connector alert, which
+// connector.yml tests with promtool.
 //
-// The rules are the shipped ones, 60 times as fast: hours are minutes, and minutes are seconds.
+// The tests use the shipped rules sped up 60 times, so hours become minutes and minutes become
+// seconds.
 package alerts

@@ -28,7 +28,8 @@ type prometheus struct {
 	base string
 }
 
-// targets are scraped by the name of their service, which is how they are found in compose: one that has ended is no target any more.
+// targets returns scrape addresses by service name. As with discovery in Compose, a service that
+// has exited is no longer a target.
 type targets func() map[string]string
 
 const config = `
@@ -83,7 +84,8 @@ var (
 	limit    = regexp.MustCompile(`([<>] )(\d{2,}|\de\d+)\b`)
 )
 
-// faster makes the durations and limits of rules 60 times as short: minutes are seconds, and hours are minutes.
+// faster divides the durations and thresholds in rules by 60, so minutes become seconds and hours
+// become minutes.
 func faster(rules string) string {
 	rules = duration.ReplaceAllStringFunc(rules, func(s string) string {
 		return s[:len(s)-1] + map[string]string{"m": "s", "h": "m"}[s[len(s)-1:]]
@@ -91,13 +93,13 @@ func faster(rules string) string {
 	return limit.ReplaceAllStringFunc(rules, func(s string) string {
 		n, err := strconv.ParseFloat(s[2:], 64)
 		if err != nil {
-			panic(err) // the pattern allows numbers only
+			panic(err) // the pattern matches only numbers
 		}
 		return s[:2] + strconv.FormatFloat(n/60, 'f', -1, 64)
 	})
 }
 
-// get reads the data of an answer of the API.
+// get calls the Prometheus API and decodes the data field of the response.
 func (p *prometheus) get(path string, query url.Values, into any) {
 	p.t.Helper()
 	resp, err := http.Get("http://" + p.base + "/api/v1/" + path + "?" + query.Encode())
@@ -111,7 +113,7 @@ func (p *prometheus) get(path string, query url.Values, into any) {
 	require.Empty(p.t, answer.Error, query)
 }
 
-// alert is one alert that fires or is pending.
+// alert is a firing or pending alert.
 type alert struct {
 	Labels, Annotations map[string]string
 	State               string
@@ -119,7 +121,7 @@ type alert struct {
 
 func (a alert) String() string { return a.Labels["alertname"] + ": " + a.Annotations["summary"] }
 
-// firing returns the alerts that fire.
+// firing returns the alerts that are firing.
 func (p *prometheus) firing() (out []alert) {
 	p.t.Helper()
 	var data struct{ Alerts []alert }
@@ -147,13 +149,13 @@ func (p *prometheus) rules() (names []string) {
 	return names
 }
 
-// sample is one series in the answer to a query.
+// sample is one series in a query result.
 type sample struct {
 	Metric map[string]string
 	Value  [2]any // time, value
 }
 
-// query returns the series of an expression that have a value now.
+// query evaluates expr and returns the series that currently have a value.
 func (p *prometheus) query(expr string) (out []sample) {
 	p.t.Helper()
 	var data struct{ Result []sample }

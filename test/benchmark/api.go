@@ -19,21 +19,21 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// apiEnv makes this program the API process.
+// apiEnv is the environment variable that makes this program run as the API process.
 const apiEnv = "EBB_BENCHMARK_API"
 
-// apiLatency is the time from a request to its reply.
+// apiLatency is the API's response time.
 const apiLatency = 5 * time.Millisecond
 
-// ledger is what the API did, by the API's own account or by that of a program's tables.
+// ledger counts the API's calls and effects, as recorded by the API or in a program's tables.
 type ledger struct {
-	Calls   int `json:"calls"`   // requests answered
-	Charged int `json:"charged"` // orders that billing accepted; it is the last step
-	Refused int `json:"refused"` // orders that a destination refused
-	Undone  int `json:"undone"`  // reservations and shipments taken back
+	Calls   int `json:"calls"`   // requests served
+	Charged int `json:"charged"` // orders accepted by billing, the last step
+	Refused int `json:"refused"` // orders rejected by a destination
+	Undone  int `json:"undone"`  // reservations and shipments undone
 }
 
-// apiProcess is the API of all destinations, in a process of its own.
+// apiProcess is a separate process that serves the APIs of all destinations.
 type apiProcess struct {
 	url   string
 	cmd   *exec.Cmd
@@ -87,7 +87,8 @@ func (a *apiProcess) ledger(ctx context.Context) (l ledger, err error) {
 	return l, json.NewDecoder(resp.Body).Decode(&l)
 }
 
-// serveAPI prints its address and serves until its standard input is closed, which the end of the parent does too.
+// serveAPI prints its address and serves until standard input is closed, which also happens when
+// the parent exits.
 func serveAPI(ctx context.Context) error {
 	var lc net.ListenConfig
 	ln, err := lc.Listen(ctx, "tcp", "127.0.0.1:0")
@@ -106,8 +107,9 @@ func serveAPI(ctx context.Context) error {
 	return nil
 }
 
-// api replies as the shipped destination files expect, to a repeated Idempotency-Key as to the first. It refuses an order at the
-// destination that its customer's name ends with.
+// api responds as the shipped destination files expect, and returns the same response for a
+// repeated Idempotency-Key. It rejects an order at the destination named by the suffix of the
+// customer name.
 type api struct {
 	latency time.Duration
 
@@ -134,7 +136,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	arrived := time.Now()
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
-		return // the caller has gone
+		return // the client disconnected
 	}
 	key := r.Header.Get("Idempotency-Key")
 	reply, forward := replies[r.URL.Path]
@@ -158,7 +160,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// record enters a request into the books; the destination is empty for an undo.
+// record adds a request to the ledger. The destination is empty for an undo.
 func (a *api) record(key, destination string, refused bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -42,7 +42,7 @@ func TestARunEndsWithAnErrorIfItsTablesDoNotAgreeWithTheAPI(t *testing.T) {
 	require.ErrorContains(t, compare(t.Context(), said{ledger: ledger{Calls: 4, Charged: 2}}, process), "do not agree")
 }
 
-// said is a program of which only the books matter.
+// said is a stub program that implements only books.
 type said struct {
 	program
 	ledger ledger

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// cpuSeconds returns the user and system time of this process and of all that descend from it: PostgreSQL, Ebb and the API. It is 0 on
-// systems without /proc.
+// cpuSeconds returns the user and system time of this process and its descendants (PostgreSQL, Ebb
+// and the API). It returns 0 on systems without /proc.
 func cpuSeconds() float64 {
 	type process struct {
 		pid   string
@@ -20,7 +20,7 @@ func cpuSeconds() float64 {
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		if err != nil {
-			continue // it has ended
+			continue // the process has exited
 		}
 		parent, ticks := parseStat(text)
 		children[parent] = append(children[parent], process{filepath.Base(filepath.Dir(path)), ticks})
@@ -38,9 +38,9 @@ func cpuSeconds() float64 {
 	return float64(ticks+total(strconv.Itoa(os.Getpid()))) / ticksPerSecond
 }
 
-// parseStat reads the parent of a process, and its CPU time with that of its children that have ended.
+// parseStat returns a process's parent PID and its CPU time, including that of exited children.
 func parseStat(text []byte) (parent string, ticks int) {
-	// The second field is the name in parentheses, which may hold spaces and parentheses.
+	// The second field is the parenthesized command name, which may contain spaces and parentheses.
 	f := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
 	if len(f) < 15 {
 		return "", 0

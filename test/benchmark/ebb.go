@@ -20,23 +20,26 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// ebb is a running `ebb up` with the shipped destinations. Orders are created as a service does it: order and event in one transaction.
+// ebb is a running `ebb up` with the shipped destinations. It creates orders as a service would,
+// writing the order and its event in one transaction.
 type ebb struct {
 	cmd  *exec.Cmd
 	log  string
-	done chan struct{} // closed when the process has ended
+	done chan struct{} // closed when the process exits
 
 	db       *pgxpool.Pool
 	registry *schemas.Client
 	store    *postgres.Store
-	sagas    *kgo.Client   // reads the topic of sagas
-	ended    chan struct{} // receives once for each saga that has ended
+	sagas    *kgo.Client   // consumes the saga topic
+	ended    chan struct{} // receives one value per finished saga
 }
 
-// patience is how long Ebb may take to start, or to end an order. It is ample, for machines that are busy.
+// patience is the timeout for Ebb to start or to finish an order. It is generous to allow for busy
+// machines.
 const patience = 5 * time.Minute
 
-// buildEbb builds ebb from the project that this module is in. The working directory must be that of the module.
+// buildEbb builds ebb from the enclosing repository. The working directory must be this module's
+// root.
 func buildEbb(ctx context.Context, binary string) error {
 	cmd := exec.CommandContext(ctx, "go", "build", "-C", "../..", "-buildvcs=false", "-o", binary, "./cmd/ebb")
 	cmd.Stderr = os.Stderr
@@ -74,7 +77,7 @@ func startEbb(ctx context.Context, binary string, h host) (program, error) {
 	return e, nil
 }
 
-// connect waits until ebb is ready, and connects to its parts.
+// connect waits until ebb is ready and connects to its components.
 func (e *ebb) connect(ctx context.Context, runFile string) error {
 	waiting, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -99,7 +102,7 @@ func (e *ebb) connect(ctx context.Context, runFile string) error {
 	if e.store, err = postgres.New(postgres.Config{Pool: e.db, Encoder: schemas.NewCodec(e.registry)}); err != nil {
 		return err
 	}
-	// Fetches of many records take less CPU time of the machine that is measured.
+	// Large fetches use less CPU on the machine being measured.
 	e.sagas, err = kgo.NewClient(kgo.SeedBrokers(at.Brokers...), kgo.ConsumeTopics(schemas.TopicSaga),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.FetchMinBytes(32<<10), kgo.FetchMaxWait(20*time.Millisecond))
 	if err != nil {
@@ -109,7 +112,7 @@ func (e *ebb) connect(ctx context.Context, runFile string) error {
 	return nil
 }
 
-// addresses are those that `ebb up` writes to run.json.
+// addresses holds the addresses that `ebb up` writes to run.json.
 type addresses struct {
 	HTTP     string   `json:"http"`
 	Brokers  []string `json:"brokers"`
@@ -133,7 +136,7 @@ func (a *addresses) ready(ctx context.Context, runFile string) bool {
 	return resp.StatusCode == http.StatusOK
 }
 
-// watch reads the ends of sagas until the client is closed.
+// watch consumes terminal saga events until the client is closed.
 func (e *ebb) watch() {
 	for {
 		fetches := e.sagas.PollFetches(context.Background())
@@ -185,7 +188,7 @@ FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`).Scan(&l.R
 	return l, err
 }
 
-// failure adds the end of ebb's log.
+// failure returns an error that includes the tail of ebb's log.
 func (e *ebb) failure(what string) error {
 	text, _ := os.ReadFile(e.log)
 	return fmt.Errorf("%s; its log ends with:\n%s", what, text[max(0, len(text)-2000):])

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// load creates an order at each tick, unless as many are open as the program works on at once, until ctx ends. It closes warm when warmup
-// orders have ended, and returns when all have.
+// load creates one order per tick, up to the program's concurrency limit, until ctx is canceled. It
+// closes warm once warmup orders have finished, and returns when all orders have.
 func load(ctx context.Context, p program, pace <-chan time.Time, warmup int, warm chan<- struct{}) error {
 	var created, ended atomic.Int64
 	g, ctx := errgroup.WithContext(ctx)
@@ -36,7 +36,8 @@ func load(ctx context.Context, p program, pace <-chan time.Time, warmup int, war
 	return g.Wait()
 }
 
-// customer names the customer of the n-th order. The API refuses every tenth order, at one destination after the other.
+// customer returns the customer name for the nth order. The API rejects every tenth order, rotating
+// through the destinations.
 func customer(n int64) string {
 	if n%10 != 0 {
 		return fmt.Sprintf("customer-%d", n)

@@ -1,10 +1,11 @@
-// Command benchmark measures Ebb beside a plain worker pool on one machine, and prints one table.
+// Command benchmark compares Ebb with a plain worker pool on one machine and prints a table.
 //
-// Both get the same orders from one load generator, with a new PostgreSQL server and a new API process each time. They run in turns,
-// because the speed of a machine changes: the ratio of the medians is the result, not the absolute figures.
+// Both receive the same orders from one load generator, with a fresh PostgreSQL server and API
+// process for each run. Because machine speed varies over time, the runs alternate, and the result
+// is the ratio of the medians rather than the absolute numbers.
 //
-// After each run the program's own tables are compared with what the API counted. A difference ends the benchmark with an error.
-// A low figure does not.
+// After each run, the program's tables are compared with the API's counts. A mismatch fails the
+// benchmark; poor performance does not.
 package main
 
 import (

@@ -17,39 +17,42 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// steadyRate is the load that latencies are measured at, in orders per second. At full load they would only show how many orders are open.
+// steadyRate is the load at which latency is measured, in orders per second. At full load, latency
+// would only reflect the number of orders in flight.
 const steadyRate = 100
 
-// host is what a program runs on: all of it is new.
+// host is the environment that a program runs in. It is recreated for each run.
 type host struct {
-	dir string        // for files
-	dsn string        // of an empty database
-	db  *pgxpool.Pool // connected to it
+	dir string        // scratch directory
+	dsn string        // points to an empty database
+	db  *pgxpool.Pool // connected to dsn
 	api string        // URL
 }
 
-// program is Ebb or the worker pool that it is compared with.
+// program is a system under test, either Ebb or the baseline worker pool.
 type program interface {
-	// order creates an order and waits until one has ended, this one or another.
+	// order creates an order and waits for any order to finish, not necessarily the same one.
 	order(ctx context.Context, customer string) error
-	// open is how many orders the program works on at once under full load.
+	// open returns the number of orders in flight at full load.
 	open() int
-	// table names the table of orders, which has the columns status, created_at and updated_at.
+	// table returns the name of the orders table, which has the columns status, created_at and
+	// updated_at.
 	table() string
-	// books counts what the program's tables say that the API did.
+	// books returns the ledger according to the program's tables.
 	books(ctx context.Context) (ledger, error)
 	stop()
 }
 
-// result is what one program did in one round.
+// result holds one program's measurements for one round.
 type result struct {
 	PerSecond float64 `json:"ordersPerSecond"`   // at full load
-	CPU       float64 `json:"cpuSecondsPer1000"` // at full load, of all processes that take part
-	P50       float64 `json:"latencyP50Millis"`  // from the order to its final status, at the steady rate
+	CPU       float64 `json:"cpuSecondsPer1000"` // at full load, across all processes
+	P50       float64 `json:"latencyP50Millis"`  // creation to final status, at steadyRate
 	P99       float64 `json:"latencyP99Millis"`
 }
 
-// measure runs a program at the steady rate, then at full load, and compares its books with those of the API.
+// measure runs a program at the steady rate, then at full load, and compares its ledger with the
+// API's.
 func measure(ctx context.Context, start func(context.Context, host) (program, error), length time.Duration) (r result, err error) {
 	dir, err := os.MkdirTemp("", "ebb-benchmark-")
 	if err != nil {
@@ -89,7 +92,7 @@ func measure(ctx context.Context, start func(context.Context, host) (program, er
 	}
 	always := make(chan time.Time)
 	close(always)
-	full, err := observe(ctx, db, p, always, p.open(), length) // the first orders all begin at once, and end late
+	full, err := observe(ctx, db, p, always, p.open(), length) // the initial burst of orders is slow
 	if err != nil {
 		return r, fmt.Errorf("at full load: %w", err)
 	}
@@ -98,7 +101,7 @@ func measure(ctx context.Context, start func(context.Context, host) (program, er
 	}, compare(ctx, p, api)
 }
 
-// compare returns an error if the program's tables do not say what the API did.
+// compare returns an error if the program's tables do not match the API's ledger.
 func compare(ctx context.Context, p program, api *apiProcess) error {
 	said, err := p.books(ctx)
 	if err != nil {
@@ -114,15 +117,15 @@ func compare(ctx context.Context, p program, api *apiProcess) error {
 	return nil
 }
 
-// window is what happened between two moments.
+// window holds the measurements for one time interval.
 type window struct {
-	done         int // orders that got their final status
+	done         int // orders that reached a final status
 	seconds, cpu float64
 	p50, p99     float64 // milliseconds
 }
 
-// observe loads a program, and looks at it for the length of a window, which begins a while after warmup orders have ended. It returns when
-// all orders have ended.
+// observe puts a program under load and measures it for the given length of time, starting shortly
+// after warmup orders have finished. It returns when all orders have finished.
 func observe(ctx context.Context, db *pgxpool.Pool, p program, pace <-chan time.Time, warmup int, length time.Duration) (window, error) {
 	loading, stop := context.WithCancel(ctx)
 	defer stop()

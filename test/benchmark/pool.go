@@ -21,8 +21,9 @@ import (
 // orderAmount is the amount of every order.
 const orderAmount = "49.90"
 
-// pool is a worker pool as one writes it by hand: it commits the intent of each call before it, and the result with an audit row after it.
-// The steps are those of the shipped destinations, and a refused order is undone in reverse. It has no Kafka, no retries and no recovery.
+// pool is a typical hand-written worker pool. It commits the intent before each call, and the
+// result and an audit row afterward. It runs the same steps as the shipped destinations and undoes
+// them in reverse if an order is rejected. It has no Kafka, retries or recovery.
 type pool struct {
 	db     *pgxpool.Pool
 	client *http.Client
@@ -67,7 +68,7 @@ func startPool(ctx context.Context, h host) (program, error) {
 		return nil, fmt.Errorf("create the tables: %w", err)
 	}
 	p := &pool{db: h.db, api: h.api}
-	p.client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2 * p.open()}} // an order makes up to two calls at once
+	p.client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2 * p.open()}} // up to two concurrent calls per order
 	return p, nil
 }
 
@@ -82,7 +83,7 @@ FROM orders`).Scan(&l.Refused, &l.Charged, &l.Calls, &l.Undone)
 	return l, err
 }
 
-// call is one call of a destination.
+// call describes a request to a destination.
 type call struct{ destination, direction, method, path string }
 
 var (
@@ -118,10 +119,11 @@ type poolOrder struct {
 	pool     *pool
 	id       int64
 	customer string
-	undo     []call // of what succeeded
+	undo     []call // undo calls for the successful steps
 }
 
-// forward reserves and ships beside the fraud check, and bills after both. It reports whether no destination refused.
+// forward reserves and ships concurrently with the fraud check, then bills. It reports whether
+// every destination accepted the order.
 func (o *poolOrder) forward(ctx context.Context) (bool, error) {
 	var g errgroup.Group
 	var harmless bool
@@ -140,7 +142,7 @@ func (o *poolOrder) forward(ctx context.Context) (bool, error) {
 	return billed, err
 }
 
-// undoable makes a call, and keeps the one that undoes it.
+// undoable makes a call and, on success, saves the corresponding undo call.
 func (o *poolOrder) undoable(ctx context.Context, c, undo call) (bool, error) {
 	ok, reply, err := o.do(ctx, c)
 	if !ok {
@@ -164,7 +166,8 @@ func (o *poolOrder) compensate(ctx context.Context) error {
 	return nil
 }
 
-// do commits the intent, makes the call, and commits its result. It reports whether the call was not refused.
+// do commits the intent, makes the call, and commits the result. It reports whether the call was
+// accepted.
 func (o *poolOrder) do(ctx context.Context, c call) (ok bool, reply []byte, err error) {
 	body := fmt.Sprintf(`{"orderId":%d,"customerId":%q,"amount":%s,"currency":"USD","shippingType":"domestic"}`, o.id, o.customer, orderAmount)
 	_, err = o.pool.db.Exec(ctx, `INSERT INTO steps (order_id, destination, direction, state, request) VALUES ($1, $2, $3, 'CALLING', $4)`,

@@ -13,7 +13,7 @@ import (
 
 type report struct {
 	At            time.Time `json:"at"`
-	Quick         bool      `json:"quick"` // the figures mean nothing
+	Quick         bool      `json:"quick"` // the numbers are not meaningful
 	WindowSeconds float64   `json:"windowSeconds"`
 	Rounds        []round   `json:"rounds"`
 }
@@ -61,7 +61,7 @@ func (r *report) print(out io.Writer) error {
 	return err
 }
 
-// median returns the middle value; of an even number, the mean of the two in the middle.
+// median returns the middle value, or the mean of the two middle values if the count is even.
 func median(values []float64) float64 {
 	s := slices.Sorted(slices.Values(values))
 	return (s[(len(s)-1)/2] + s[len(s)/2]) / 2

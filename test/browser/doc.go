@@ -1,11 +1,12 @@
-// Package browser drives the console in a real Chromium against the real pipeline. It is a module of its own, so that the project
-// does not depend on a browser's driver. Its test has the build tag browser: `test/browser/run` installs what it needs and runs it.
+// Package browser drives the console in a real Chromium against the real pipeline. It is a separate
+// module so that the main module does not depend on a browser driver. The tests require the browser
+// build tag; `test/browser/run` installs their dependencies and runs them.
 //
 // # Rules
 //
-// Nothing sleeps: the test waits until the page shows what it should. Every run fails for any error in the browser's console, for any
-// exception, for any dialog, and for any request to another host than the order service.
+// Tests never sleep; they wait for the page to show the expected content. A test fails on any
+// browser console error, exception, dialog, or request to a host other than the order service.
 //
-// EBB_TEST_SCREENSHOTS names a folder for pictures of every page, in light and in dark. Those in docs/images are first-page-light.png and
-// order-light.png of TestTasksOfWhoIsOnCall.
+// Set EBB_TEST_SCREENSHOTS to a directory to save light and dark screenshots of every page. The
+// images in docs/images are first-page-light.png and order-light.png from TestConsole_OnCallTasks.
 package browser

@@ -30,7 +30,7 @@ request: { method: POST, url: /deals, body: { order: "{event:$.orderId}", value:
 revert: { method: DELETE, url: "/deals/{id}", extract: { id: "response:$.id" } }
 `
 
-// effects counts what a destination did for an order, or undid.
+// effects counts an order's effects at a destination in the given direction.
 func (s stack) effects(order, destination string, direction simulator.Direction) int {
 	return len(s.sim.Effects(simulator.Filter{Aggregate: order, Destination: destination, Direction: direction}))
 }
@@ -96,7 +96,7 @@ func TestTasksForManyOrders(t *testing.T) {
 
 	b.open("/destinations/crm")
 	b.unfold("Change the file here, and compare")
-	run(b, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector('#file').value = %q", strings.Replace(crmFile, "/deals,", "/v2/deals,", 1)))) // typing takes long
+	run(b, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector('#file').value = %q", strings.Replace(crmFile, "/deals,", "/v2/deals,", 1)))) // typing is slow
 	b.click("#draft button")
 	b.sees("#comparison", "these would have been others")
 	b.sees("td", "another address")
@@ -104,7 +104,8 @@ func TestTasksForManyOrders(t *testing.T) {
 	require.Equal(t, 1, s.effects(id, simulator.CRM, simulator.Do), "nothing was sent")
 }
 
-// The records name the event's id in another header than the consumers expect. The console is started with the right one.
+// The records carry the event ID in a different header than the consumers expect. The console is
+// started with the correct header name.
 func TestDeadLettersAreRedriven(t *testing.T) {
 	s := start(t)
 	addresses, ok := s.Addresses()

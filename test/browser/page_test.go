@@ -15,7 +15,7 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// stack is a running pipeline with its outside world.
+// stack is a running pipeline with its simulated external systems.
 type stack struct {
 	*harness.Ebb
 	sim *harness.Sim
@@ -29,7 +29,7 @@ func start(t *testing.T) stack {
 
 var orderPath = regexp.MustCompile(`/orders/([0-9]+)$`)
 
-// create makes an order by the form, as a visitor would, and gives its number.
+// create submits the new order form, as a user would, and returns the order ID.
 func (b *tab) create(customer, amount string) string {
 	b.t.Helper()
 	b.open("/orders")
@@ -50,7 +50,7 @@ func TestAnOrderFromItsCreationToItsUndo(t *testing.T) {
 	b.sees(".empty", "No orders here yet")
 	b.shoot("empty")
 
-	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang}) // the page is there before the order is done
+	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang}) // so the page loads before the order completes
 	id := b.create("customer-1", "99.90")
 	b.sees("h1 .badge", "PENDING")
 	b.mark()

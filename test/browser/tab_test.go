@@ -24,10 +24,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// patience is how long a wait goes on before the test is failed as hung.
+// patience is the timeout for each wait.
 const patience = 90 * time.Second
 
-// tab is one tab of a Chromium of its own.
+// tab is a tab in a dedicated Chromium instance.
 type tab struct {
 	t    *testing.T
 	ctx  context.Context
@@ -37,7 +37,7 @@ type tab struct {
 
 	mu       sync.Mutex
 	faults   []string
-	expected map[int64]bool // statuses that the test brings about: Chromium logs them as errors
+	expected map[int64]bool // expected HTTP statuses, which Chromium logs as errors
 }
 
 func openTab(t *testing.T, base string) *tab {
@@ -60,14 +60,14 @@ func openTab(t *testing.T, base string) *tab {
 	return b
 }
 
-// command sends one command of the protocol.
+// command sends a DevTools protocol command.
 func command[P, R any](b *tab, cmd cdp.Command[P, R], params P) {
 	b.t.Helper()
 	_, err := chromedp.Call(b.within(), cmd, params)
 	require.NoError(b.t, err)
 }
 
-// run does one action, or fails the test as hung.
+// run performs an action and fails the test on error or timeout.
 func run[T any](b *tab, action chromedp.Action[T]) T {
 	b.t.Helper()
 	v, err := chromedp.Run(b.within(), action)
@@ -75,7 +75,7 @@ func run[T any](b *tab, action chromedp.Action[T]) T {
 	return v
 }
 
-// watch collects what must not happen.
+// watch records browser events that should fail the test.
 func (b *tab) watch(event any) {
 	switch e := event.(type) {
 	case *log.EventEntryAdded:
@@ -107,7 +107,7 @@ func (b *tab) fault(format string, args ...any) {
 	b.faults = append(b.faults, text)
 }
 
-// expect lets a document be answered with an error: Chromium logs it.
+// expect allows responses with the given error status, which Chromium logs.
 func (b *tab) expect(status int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -118,8 +118,8 @@ func (b *tab) open(path string) { b.t.Helper(); run(b, chromedp.Navigate(b.base+
 
 func (b *tab) url() string { b.t.Helper(); return run(b, chromedp.Location()) }
 
-// click follows a link or sends a form, and waits until the next page is there. It is done in one go: the element may be another one
-// a moment later, where the page refreshes itself.
+// click follows a link or submits a form and waits for the next page. It finds and clicks the
+// element in one step because a live update may replace the element at any time.
 func (b *tab) click(selector string) {
 	b.t.Helper()
 	b.clicks++
@@ -128,7 +128,7 @@ func (b *tab) click(selector string) {
 	require.NoError(b.t, err, selector)
 }
 
-// unfold opens the details with a title.
+// unfold expands the details element with the given title.
 func (b *tab) unfold(title string) {
 	b.t.Helper()
 	b.clicks++
@@ -153,26 +153,27 @@ func (b *tab) value(selector string) string {
 	return run(b, chromedp.Value(chromedp.CSS(selector)))
 }
 
-// sees waits until an element that the selector chooses shows the text.
+// sees waits until an element matching selector contains text.
 func (b *tab) sees(selector, text string) {
 	b.t.Helper()
 	b.until(fmt.Sprintf("[...document.querySelectorAll(%q)].some(e => e.innerText.includes(%q))", selector, text), selector+" shows "+text)
 }
 
-// misses waits until no element is chosen.
+// misses waits until no element matches selector.
 func (b *tab) misses(selector string) {
 	b.t.Helper()
 	b.until(fmt.Sprintf("document.querySelector(%q) === null", selector), selector+" is gone")
 }
 
-// until polls by the protocol, so that it works where scripts are off and across loads of the page.
+// until waits until expression is true. It polls over the DevTools protocol, so it works with
+// JavaScript disabled and across page loads.
 func (b *tab) until(expression, what string) {
 	b.t.Helper()
 	ctx := b.within()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		// A page that is being loaded has no context to ask.
+		// Ignore errors because a loading page has no execution context.
 		if holds, err := chromedp.Run(ctx, chromedp.Evaluate[bool](expression)); err == nil && holds {
 			return
 		}
@@ -190,7 +191,7 @@ func (b *tab) texts(selector string) []string {
 	return run(b, chromedp.Evaluate[[]string](fmt.Sprintf("[...document.querySelectorAll(%q)].map(e => e.innerText.trim())", selector)))
 }
 
-// mark leaves something that is gone when the page is loaded again.
+// mark sets a marker that is cleared by a page reload.
 func (b *tab) mark() { b.t.Helper(); run(b, chromedp.Evaluate[bool]("window.ebbMark = true")) }
 
 func (b *tab) marked() bool {
@@ -215,7 +216,8 @@ func (b *tab) focused() string {
 	return run(b, chromedp.Evaluate[string]("document.activeElement.id"))
 }
 
-// tabTo presses Tab until what has the focus has this text or id, at most once around the page.
+// tabTo presses Tab until the focused element has the given text or ID. It gives up after 40
+// presses.
 func (b *tab) tabTo(want string) {
 	b.t.Helper()
 	var seen []string
@@ -230,7 +232,8 @@ func (b *tab) tabTo(want string) {
 	b.t.Fatalf("Tab does not lead to %q, but to %q", want, seen)
 }
 
-// shoot checks that everything on the page can be read, in light, in dark and on a telephone, and takes pictures if they are wanted.
+// shoot checks that the page is readable in light mode, in dark mode and on a phone, and takes
+// screenshots if enabled.
 func (b *tab) shoot(name string) {
 	b.t.Helper()
 	for _, scheme := range []string{"light", "dark"} {
@@ -247,7 +250,8 @@ func (b *tab) shoot(name string) {
 	command(b, emulation.ClearDeviceMetricsOverride, cdp.Empty{})
 }
 
-// checkAccess looks for serious faults with axe-core, whose file is named by EBB_TEST_AXE.
+// checkAccess checks for serious accessibility violations with axe-core, loaded from the path in
+// EBB_TEST_AXE.
 func (b *tab) checkAccess(where string) {
 	b.t.Helper()
 	script, err := os.ReadFile(os.Getenv("EBB_TEST_AXE"))
@@ -269,7 +273,8 @@ func (b *tab) picture(name string) {
 	require.NoError(b.t, os.WriteFile(filepath.Join(dir, name+".png"), picture, 0o644))
 }
 
-// faintText lists texts whose contrast with what is behind them is below 4.5 (WCAG 2 AA).
+// faintText is a script that lists text with a contrast ratio below 4.5 against its background
+// (WCAG 2 AA).
 const faintText = `(() => {
   const rgb = c => c.match(/[\d.]+/g).map(Number);
   const light = c => { const [r, g, b] = c.slice(0, 3).map(v => (v /= 255) <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4); return 0.2126 * r + 0.7152 * g + 0.0722 * b; };

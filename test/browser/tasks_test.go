@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// task opens the first page and does what a person on call wants, in at most three clicks.
+// task opens the home page and performs an on-call task, which must take at most three clicks.
 func (b *tab) task(what string, do func()) {
 	b.t.Helper()
 	b.open("/")
@@ -26,14 +26,15 @@ func (b *tab) task(what string, do func()) {
 	require.LessOrEqual(b.t, b.clicks, 3, "%s takes more than three clicks", what)
 }
 
-// find types an id into the box for any id.
+// find searches for an ID using the search box.
 func (b *tab) find(id string) {
 	b.t.Helper()
 	b.fill("#find", id)
 	b.press("Enter")
 }
 
-// refundsRefused makes orders whose cancel waits for a person, since their payment cannot be refunded.
+// refundsRefused creates orders whose cancellation requires operator action because the refund is
+// rejected.
 func (s stack) refundsRefused(customers ...string) (ids []string) {
 	orders := s.Orders()
 	for _, customer := range customers {
@@ -49,7 +50,7 @@ func (s stack) refundsRefused(customers ...string) (ids []string) {
 	return ids
 }
 
-// undos returns the successful undo calls for an order, in the order of the destinations' ledger.
+// undos returns the destinations at which an order was successfully undone, in ledger order.
 func (s stack) undos(id string) (names []string) {
 	for _, e := range s.sim.Effects(simulator.Filter{Aggregate: id}) {
 		if e.Direction == simulator.Undo {
@@ -142,7 +143,8 @@ func TestTasksOfWhoIsOnCall(t *testing.T) {
 	b.shoot("nothing-wrong")
 }
 
-// refundByHand refunds an order's payment as a person does it at the gateway's own page: with the request that was refused, under another key.
+// refundByHand simulates a manual refund in the gateway's dashboard by resending the rejected
+// request with a different idempotency key.
 func (s stack) refundByHand(t *testing.T, id string) {
 	t.Helper()
 	refused := s.sim.Calls(simulator.Filter{Aggregate: id, Destination: simulator.Billing, Direction: simulator.Undo})[0]

@@ -19,39 +19,41 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// seed determines everything that happens by chance.
+// seed determines all random choices.
 type seed uint64
 
-// draw returns a number from 0 to n-1 for a purpose, whatever was drawn before.
+// draw returns a number in [0, n) that depends only on the seed and purpose, not on earlier draws.
 func (s seed) draw(n int, purpose ...any) int {
 	h := fnv.New64a()
 	_, _ = fmt.Fprintln(h, purpose...)
 	return rand.New(rand.NewPCG(uint64(s), h.Sum64())).IntN(n)
 }
 
-// honest is the attempt from which on a call gets a true answer, so that the order can end.
+// honest is the attempt from which faults are no longer injected, so that the order can finish.
 const honest = 7
 
 func (c *call) honest() bool { return c.order <= calm || c.attempt >= honest }
 
-// late is how long after its request, at the most, work is done and lookups do not know of it. The destination files settle for longer.
+// late is the maximum delay in processing a request, and in making the effect visible to lookups.
+// The destination files use a longer settle time.
 const late = time.Second
 
-// api is a gateway in front of the simulated destinations, which are honest and keep the ledger. What it does to a call depends on the
-// seed, the order, the destination and the number of the attempt.
+// api is a fault-injecting gateway in front of the simulated destinations, which behave correctly
+// and keep the ledger. The fault for a call depends on the seed, order, destination and attempt
+// number.
 type api struct {
 	seed    seed
 	behind  http.Handler
-	working sync.WaitGroup // requests that are processed late
+	working sync.WaitGroup // requests with delayed processing
 
 	mu       sync.Mutex
-	numbers  map[string]int       // of the orders, by aggregate id: ids differ from run to run
+	numbers  map[string]int       // order number by aggregate ID, which varies between runs
 	attempts map[string]int       // by direction and Idempotency-Key
-	done     map[string]time.Time // when the work was done, by Idempotency-Key
-	records  map[string][]string  // what was done to calls, by aggregate id
+	done     map[string]time.Time // processing time by Idempotency-Key
+	records  map[string][]string  // injected faults by aggregate ID
 }
 
-// call is a request with what determines the answer.
+// call is a request and the attributes that determine its response.
 type call struct {
 	*http.Request
 	body                                   []byte
@@ -76,7 +78,7 @@ func startAPI(t *testing.T, s seed, sim *harness.Sim) (*api, []string) {
 	return a, env
 }
 
-// receive counts the call.
+// receive parses the request and counts the attempt.
 func (a *api) receive(r *http.Request) *call {
 	body, _ := io.ReadAll(r.Body)
 	c := &call{
@@ -104,7 +106,7 @@ func (a *api) draw(c *call, purpose string, n int) int {
 	return a.seed.draw(n, purpose, c.order, c.destination, c.direction, c.attempt)
 }
 
-// record notes what was done to a call.
+// record logs how the gateway handled a call.
 func (a *api) record(c *call, what string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -112,14 +114,15 @@ func (a *api) record(c *call, what string) {
 		fmt.Sprintf("%s %s %s %d: %s", time.Now().UTC().Format("15:04:05.000"), c.destination, c.direction, c.attempt, what))
 }
 
-// recordOf returns what was done to the calls of an order. Calls that got the destination's answer are in its own ledger.
+// recordOf returns the gateway's log for an order. Calls that were passed through unchanged are in
+// the destination's ledger.
 func (a *api) recordOf(aggregate string) []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.records[aggregate]
 }
 
-// ServeHTTP answers a call.
+// ServeHTTP implements http.Handler.
 func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := a.receive(r)
 	if c.direction == "lookup" {
@@ -167,7 +170,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.record(c, "504, and the work is done later")
 		a.processLate(c)
 		reply(w, http.StatusGatewayTimeout, "text/html", "<html><title>Gateway timeout</title></html>")
-	case chance < 31 && c.destination != simulator.Shipping: // who answers 202 can be asked
+	case chance < 31 && c.destination != simulator.Shipping: // a 202 requires a lookup
 		a.record(c, "202, and the work is done later")
 		a.processLate(c)
 		reply(w, http.StatusAccepted, "application/json", `{"status":"pending"}`)
@@ -176,12 +179,14 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// limited reports whether the customer's limit is used up: every 20th has to repeat each charge more often than a step has attempts.
+// limited reports whether the call is rate limited. One customer in 20 is limited more times per
+// charge than a step's attempt limit.
 func (a *api) limited(c *call) bool {
 	return c.destination == simulator.Billing && !c.honest() && a.seed.draw(20, "limited", c.order) == 0
 }
 
-// answer processes the call. Shipping and billing refuse the repeat of what is done, for half of the orders.
+// answer processes the call and responds. For half of the orders, shipping and billing reject
+// duplicates of a successful request.
 func (a *api) answer(w http.ResponseWriter, c *call) {
 	done := a.process(c)
 	repeated := done.Header().Get("Idempotent-Replayed") != "" && done.Code < 300
@@ -195,7 +200,8 @@ func (a *api) answer(w http.ResponseWriter, c *call) {
 	reply(w, done.Code, "application/json", done.Body.String())
 }
 
-// lookup answers what became of a call: pages and errors at first, and "not found" until its index knows of the work.
+// lookup serves the outcome of a call. Early attempts may get HTML pages or errors, and the
+// response is "not found" until the index has caught up.
 func (a *api) lookup(w http.ResponseWriter, c *call) {
 	chance := a.draw(c, "lie", 100)
 	a.mu.Lock()
@@ -218,7 +224,7 @@ func (a *api) lookup(w http.ResponseWriter, c *call) {
 	}
 }
 
-// process passes the call on to the destination.
+// process forwards the call to the destination.
 func (a *api) process(c *call) *httptest.ResponseRecorder {
 	r := c.Clone(context.Background())
 	r.Body = io.NopCloser(bytes.NewReader(c.body))
@@ -243,5 +249,5 @@ func (a *api) processLate(c *call) {
 func reply(w http.ResponseWriter, status int, contentType, body string) {
 	w.Header().Set("Content-Type", contentType)
 	w.WriteHeader(status)
-	_, _ = io.WriteString(w, body) // the client may have gone
+	_, _ = io.WriteString(w, body) // the client may have disconnected
 }

@@ -37,16 +37,17 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	// calm is how many orders get true answers and no kill, so that each destination has proved that its file is right.
+	// calm is the number of initial orders that run without faults or kills, so that each
+	// destination's configuration is proven first.
 	calm = 20
-	// atOnce is how many orders are open at a time.
+	// atOnce is the maximum number of orders in flight.
 	atOnce = 200
 )
 
 //go:embed *.yaml
 var files embed.FS
 
-// TestG12EveryOrderEndsAsTheLedgerSays is described in the package's documentation.
+// TestG12_OrdersMatchLedger is described in the package documentation.
 func TestG12EveryOrderEndsAsTheLedgerSays(t *testing.T) {
 	if *orderCount == 0 {
 		t.Skip("run it with: make chaos")
@@ -86,7 +87,7 @@ func destinations(t *testing.T) string {
 	return harness.WriteDestinations(t, texts)
 }
 
-// pipeline is every role in its own process, and the broker and PostgreSQL.
+// pipeline consists of the broker, PostgreSQL and a separate process for each service.
 type pipeline struct {
 	t      *testing.T
 	seed   seed
@@ -103,7 +104,8 @@ func startPipeline(t *testing.T, s seed, o harness.Options) *pipeline {
 	return p
 }
 
-// keepAlive starts what has ended, as an orchestrator does. A role may fail to start while the database is unavailable; one that runs waits.
+// keepAlive restarts exited processes, as an orchestrator would. A service may fail to start while
+// the database is unavailable, but a running service must wait instead of exiting.
 func (p *pipeline) keepAlive() {
 	if !p.infra.Running() {
 		p.infra.Launch()
@@ -123,7 +125,7 @@ func lastLine(text string) string {
 	return lines[len(lines)-1]
 }
 
-// kill kills the n-th victim and starts it again.
+// kill kills and restarts the nth victim.
 func (p *pipeline) kill(n int) {
 	victim := p.seed.draw(len(p.roles)+4, "victim", n)
 	name := "everything"
@@ -154,7 +156,8 @@ func (p *pipeline) kill(n int) {
 	}
 }
 
-// killUntilDone kills a process for every 50 to 150 orders that end, until all have.
+// killUntilDone kills a process after every 50 to 150 finished orders, until all orders have
+// finished.
 func (p *pipeline) killUntilDone(c *clients) {
 	ended, next := 0, calm
 	over := func() bool { return c.running.Load() == 0 && ended >= int(c.created.Load()) }
@@ -178,7 +181,7 @@ func (p *pipeline) killUntilDone(c *clients) {
 	}
 }
 
-// ended counts the orders that have ended or wait for a person.
+// ended counts the orders that have finished or require operator action.
 func (p *pipeline) ended() (n int, err error) {
 	ctx, cancel := context.WithTimeout(p.t.Context(), 5*time.Second)
 	defer cancel()
@@ -186,7 +189,8 @@ func (p *pipeline) ended() (n int, err error) {
 	return n, err
 }
 
-// judge compares each order with the ledger, with what its customer did and with what the destinations answered.
+// judge checks each order against the ledger, the customer's actions and the destinations'
+// responses.
 func judge(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients, handlerEffects map[string]string) {
 	t.Helper()
 	problems := harness.Judge(t, e, sim)
@@ -194,7 +198,8 @@ func judge(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients, h
 	for n, id := range c.ids {
 		refused[id] = c.seed.order(n).refused
 	}
-	// A step is in doubt once its call is repeated: a reply was lost, or the process that made the call was killed, maybe before the API got it.
+	// A retried step is in doubt, because either a response was lost or the calling process was
+	// killed, possibly before the API received the request.
 	rows, err := e.DB().Query(testkit.Within(t), `SELECT id::text, status, coalesce(attention, ''),
 		EXISTS (SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id WHERE s.aggregate_type = 'order' AND s.aggregate_id = o.id::text
 			AND t.destination = $1 AND t.state = 'PARKED' AND t.attempt > 1),
@@ -237,7 +242,7 @@ func judge(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients, h
 	report(t, sim, a, problems)
 }
 
-// ids differ from problem to problem of one kind.
+// ids matches the IDs that vary between problems of the same kind.
 var ids = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f-]{27}|[A-Z_]+-[0-9-]+|\b[0-9]+\b`)
 
 // report counts the problems by kind, with two examples of each.

@@ -14,11 +14,11 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// order is the n-th order and what its customer does.
+// order is a generated order and its customer's behavior.
 type order struct {
 	harness.Order
-	refused bool // by a destination
-	cancels int  // the number of an earlier order that this customer cancels, 0 for none
+	refused bool // a destination rejects the order
+	cancels int  // number of an earlier order to cancel, or 0
 }
 
 func (s seed) order(n int) order {
@@ -37,12 +37,12 @@ func (s seed) order(n int) order {
 	return o
 }
 
-// clients create and cancel orders, and send each request again until it is answered.
+// clients creates and cancels orders, retrying each request until it gets a response.
 type clients struct {
 	t       *testing.T
 	seed    seed
 	orders  *harness.Orders
-	most    int // orders
+	most    int // maximum number of orders
 	allowed atomic.Int64
 	taken   atomic.Int64
 	created atomic.Int64
@@ -52,10 +52,10 @@ type clients struct {
 
 	mu        sync.Mutex
 	ids       map[int]string
-	cancelled map[string]bool // by id
+	cancelled map[string]bool // by order ID
 }
 
-// newClients starts clients that send no new order once sending ends.
+// newClients starts clients that create orders until sending is canceled.
 func newClients(sending context.Context, t *testing.T, s seed, orders *harness.Orders, most int) *clients {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &clients{t: t, seed: s, orders: orders, most: most, ctx: ctx, ids: map[int]string{}, cancelled: map[string]bool{}}
@@ -75,7 +75,8 @@ func newClients(sending context.Context, t *testing.T, s seed, orders *harness.O
 	return c
 }
 
-// next creates one order when it is allowed. It reports false after the last one.
+// next waits until another order is allowed and creates it. It returns false when there are no more
+// orders to create.
 func (c *clients) next(sending context.Context) bool {
 	for c.taken.Load() >= c.allowed.Load() {
 		if !pause(sending) || c.ctx.Err() != nil {
@@ -106,7 +107,8 @@ func (c *clients) next(sending context.Context) bool {
 	return true
 }
 
-// cancel cancels an order, which may have ended in a way that forbids it.
+// cancel cancels an order. It ignores a conflict because the order may already be in a state that
+// cannot be canceled.
 func (c *clients) cancel(n int, id string) error {
 	err := c.orders.CancelOnce(c.ctx, harness.ClientKey("cancel", n), id)
 	var api *harness.APIError
@@ -121,7 +123,7 @@ func (c *clients) cancel(n int, id string) error {
 	return err
 }
 
-// insist tries until there is an answer.
+// insist retries until it gets a response other than 503.
 func (c *clients) insist(what string, try func() error) {
 	for {
 		err := try()
@@ -136,7 +138,7 @@ func (c *clients) insist(what string, try func() error) {
 	}
 }
 
-// pause waits a moment between two questions. It reports false if the context has ended.
+// pause waits briefly between attempts. It returns false if ctx is canceled.
 func pause(ctx context.Context) bool {
 	timer := time.NewTimer(20 * time.Millisecond)
 	defer timer.Stop()

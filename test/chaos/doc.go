@@ -1,10 +1,12 @@
-// Package chaos sends thousands of orders through a pipeline whose processes are killed with SIGKILL again and again, to APIs that lie:
-// they lose replies, refuse repeats, send pages instead of JSON, do the work late, and limit customers. At the end, the state of each
-// order agrees with the APIs' ledger, or the order waits for a person because of a destination that cannot say what happened (G12).
+// Package chaos sends thousands of orders through a pipeline whose processes are repeatedly killed
+// with SIGKILL. The destination APIs are unreliable: they drop responses, reject duplicates, return
+// HTML instead of JSON, process requests late, and rate limit customers. At the end, each order
+// must either match the APIs' ledger or require operator action because a destination cannot report
+// the outcome of a call (G12).
 //
 //	make chaos                                  # 10,000 orders
 //	make chaos CHAOS_FLAGS='-for 5m -seed 42'   # as many as fit into five minutes
 //
-// One seed gives the same orders, the same answer to the n-th call of each step, and the same sequence of kills. The time at which
-// processes run in between is not repeated.
+// A seed determines the orders, the response to the nth call of each step, and the sequence of
+// kills. It does not reproduce process timing.
 package chaos

@@ -9,21 +9,23 @@ import (
 	"strings"
 )
 
-// action is something that happens in the database. In its SQL {1}, {2} … are ids of events.
+// action is a database scenario. In its SQL, {1}, {2} and so on are placeholders for event IDs.
 type action struct {
 	name string
-	sql  []string // one string, one round trip; after "B: " on a second connection
-	// events are the numbers of those that are published, in the order of their commits.
+	sql  []string // one round trip each; a "B: " prefix uses a second connection
+	// events lists the numbers of the events that must be published, in commit order.
 	events []int
 }
 
-// ebbActions happen in the outboxes of Ebb's own migrations: partitioned, insert only, with what they check.
+// ebbActions returns the actions for the outboxes created by Ebb's migrations, which are
+// partitioned, insert-only and have constraints.
 func ebbActions() []action {
 	row := func(n int, rest string) string {
 		return fmt.Sprintf("INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version, traceparent) VALUES ('{%d}', %s);", n, rest)
 	}
 	const plain = `'order', '42', 'OrderCreated', '\x000000000702ff', 1, 1, NULL`
-	// The table refuses changes; a superuser gets round that. The publication then must.
+	// The table rejects changes, but a superuser can bypass that, so the publication must filter
+	// them out.
 	const force = "SET LOCAL session_replication_role = replica;"
 	return []action{
 		{"an order", []string{row(1, `'order', '42', 'OrderCreated', '\x000000000702ff', 1, 1, '00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01'`)}, []int{1}},
@@ -42,7 +44,7 @@ func ebbActions() []action {
 		{"two rows in one transaction", []string{"BEGIN;" + row(2, plain) + row(1, plain) + "COMMIT"}, []int{2, 1}},
 		{"an update", []string{row(1, plain), "BEGIN;" + force + "UPDATE orders.outbox SET type = 'x' WHERE id = '{1}'; COMMIT"}, []int{1}},
 		{"another primary key", []string{row(1, plain), "BEGIN;" + force + "UPDATE orders.outbox SET id = '{2}' WHERE id = '{1}'; COMMIT"}, []int{1}},
-		{"a row that moves to another partition", []string{row(1, plain), "BEGIN;" + force + "UPDATE orders.outbox SET id = '" + fixedIDs[moved] + "' WHERE id = '{1}'; COMMIT"}, []int{1, moved}}, // to the server it is an insert
+		{"a row that moves to another partition", []string{row(1, plain), "BEGIN;" + force + "UPDATE orders.outbox SET id = '" + fixedIDs[moved] + "' WHERE id = '{1}'; COMMIT"}, []int{1, moved}}, // the server treats it as an insert
 		{"a delete", []string{row(1, plain), "DELETE FROM orders.outbox WHERE id = '{1}'"}, []int{1}},
 		{"insert and delete in one transaction", []string{"BEGIN;" + row(1, plain) + "DELETE FROM orders.outbox WHERE id = '{1}'; COMMIT"}, []int{1}},
 		{"a rollback", []string{"BEGIN;" + row(1, plain) + "ROLLBACK"}, nil},
@@ -55,7 +57,7 @@ func ebbActions() []action {
 	}
 }
 
-// Numbers of events with ids of their own.
+// Numbers of the events that have fixed IDs.
 const (
 	old = -1 - iota
 	past
@@ -66,7 +68,8 @@ var fixedIDs = map[int]string{
 	old: "00000000-0000-7000-8000-000000000001", past: "01000000-0000-7000-8000-000000000001", moved: "00000000-0000-7000-8000-000000000002",
 }
 
-// foreignTable is the outbox of another service: nothing is checked, and it has none of the columns that only Ebb's own have.
+// foreignTable is another service's outbox. It has no check constraints and none of the
+// Ebb-specific columns.
 const foreignTable = `CREATE TYPE public.kind AS ENUM ('order.created', 'order.paid');
 	CREATE TABLE public.outbox (id text PRIMARY KEY, aggregatetype varchar(255) NOT NULL, aggregateid bigint, type public.kind, payload jsonb)`
 
@@ -94,7 +97,7 @@ func foreignActions() []action {
 	}
 }
 
-// noise is hexadecimal text of n bytes that do not compress.
+// noise returns n incompressible bytes, hex encoded.
 func noise(n int) string {
 	r := rand.New(rand.NewPCG(1, 2))
 	b := make([]byte, n)
@@ -112,7 +115,7 @@ func numbers(from, to int) []int {
 	return out
 }
 
-// list is "{1},{2},…".
+// list returns a range of placeholders, such as "{1},{2},{3}".
 func list(from, to int) string {
 	var out []string
 	for _, n := range numbers(from, to) {

@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// What a run does; docs/performance.md explains it.
+// Benchmark parameters. See docs/performance.md.
 var (
 	benchRounds = setting("EBB_BENCH_ROUNDS", 3)
 	benchRows   = setting("EBB_BENCH_ROWS", 100_000)
@@ -48,16 +48,17 @@ type measurement struct {
 	Round     int     `json:"round"` // 0 is the warm-up
 	Rows      int     `json:"rows"`
 	PerSecond float64 `json:"rowsPerSecond"`
-	// CPU of the reader: all processes of Connect's container from its first record to its last; of the relay everything from its
-	// start to its end.
+	// CPU is the contender's CPU time. For Debezium it covers all processes in the Connect
+	// container from the first record to the last. For the relay it covers the lifetime of the
+	// process.
 	CPU  float64 `json:"cpuSecondsPer1000"`
 	P50  float64 `json:"p50ms,omitempty"`
 	P99  float64 `json:"p99ms,omitempty"`
-	Load float64 `json:"load1"` // of the machine, when it was over
+	Load float64 `json:"load1"` // load average at the end of the run
 }
 
-// TestBenchmark lets Debezium and the relay stream the same rows, of the same PostgreSQL into the same topic of the same Kafka, one after
-// the other and in turn.
+// TestBenchmark has Debezium and the relay take turns streaming the same rows from the same
+// PostgreSQL server to the same Kafka topic.
 func TestBenchmark(t *testing.T) {
 	b := setup(t, source{topics: []string{"order"}})
 	b.deleteConnector(t)
@@ -80,7 +81,7 @@ func TestBenchmark(t *testing.T) {
 		for i, c := range contenders {
 			m, rows := b.steady(t, c, round)
 			keep(m)
-			b.skip(t, contenders[1-i], rows) // it has not had these
+			b.skip(t, contenders[1-i], rows) // catch up on these rows
 		}
 		slices.Reverse(contenders)
 	}
@@ -91,17 +92,18 @@ func TestBenchmark(t *testing.T) {
 type contender interface {
 	name() string
 	start(t *testing.T)
-	// first is called at its first record, last at its last: they bound what cpu counts.
+	// first and last are called at the first and last record. They delimit the interval that cpu
+	// measures.
 	first(t *testing.T)
 	last(t *testing.T)
 	stop(t *testing.T)
-	// cpu is what it took, after the stop.
+	// cpu returns the CPU time used. It must be called after stop.
 	cpu() time.Duration
 }
 
 type debeziumContender struct{ b *bundle }
 
-// meter has the processor time of Connect's container at both ends.
+// meter holds the Connect container's CPU time at the start and end of a measurement.
 var meter struct{ begin, end time.Duration }
 
 func (debeziumContender) name() string         { return "debezium" }
@@ -111,7 +113,7 @@ func (debeziumContender) last(t *testing.T)    { t.Helper(); meter.end = contain
 func (d debeziumContender) stop(t *testing.T)  { t.Helper(); d.b.deleteConnector(t) }
 func (debeziumContender) cpu() time.Duration   { return meter.end - meter.begin }
 
-// containerCPU sums what the processes in Connect's container have used.
+// containerCPU returns the total CPU time of the processes in the Connect container.
 func containerCPU(t *testing.T) time.Duration {
 	t.Helper()
 	_, out, err := containers.connect.Exec(t.Context(), []string{"sh", "-c", "cat /proc/[0-9]*/stat"}, tcexec.Multiplexed())
@@ -120,7 +122,7 @@ func containerCPU(t *testing.T) time.Duration {
 	require.NoError(t, err)
 	var ticks int
 	for line := range strings.Lines(string(text)) {
-		_, after, found := strings.Cut(line, ") ") // the name before may have anything in it
+		_, after, found := strings.Cut(line, ") ") // skip the command name, which is arbitrary text
 		fields := strings.Fields(after)
 		if !found || len(fields) < 13 {
 			continue
@@ -149,7 +151,7 @@ func (r *relayContender) cpu() time.Duration {
 	return state.UserTime() + state.SystemTime()
 }
 
-// backlog writes rows without a reader.
+// backlog writes rows while no contender is running.
 func (b *bundle) backlog(t *testing.T, rows int) (ids []string) {
 	t.Helper()
 	for range rows / rowsOfTransaction {
@@ -158,7 +160,7 @@ func (b *bundle) backlog(t *testing.T, rows int) (ids []string) {
 	return ids
 }
 
-// insert writes rows in one transaction and gives their ids. Payloads do not compress.
+// insert writes rows with incompressible payloads in one transaction and returns their IDs.
 func (b *bundle) insert(t *testing.T, rows int) []string {
 	t.Helper()
 	ids, keys, payloads := make([]string, rows), make([]string, rows), make([][]byte, rows)
@@ -174,7 +176,7 @@ func (b *bundle) insert(t *testing.T, rows int) []string {
 	return ids
 }
 
-// drain measures a backlog, from its first record to its last.
+// drain measures the time to stream a backlog, from its first record to its last.
 func (b *bundle) drain(t *testing.T, c contender, round int, rows []string) measurement {
 	t.Helper()
 	r := b.records(t)
@@ -189,7 +191,8 @@ func (b *bundle) drain(t *testing.T, c contender, round int, rows []string) meas
 	return measurement{What: "drain", Contender: c.name(), Round: round, Rows: len(rows), PerSecond: n / took.Seconds(), CPU: c.cpu().Seconds() * 1000 / n}
 }
 
-// steady measures single rows at a steady rate, from when their commit was known to the writer until a consumer had them.
+// steady writes single rows at a steady rate and measures the latency from commit acknowledgment to
+// receipt by a consumer.
 func (b *bundle) steady(t *testing.T, c contender, round int) (measurement, []string) {
 	t.Helper()
 	r := b.records(t)
@@ -220,7 +223,7 @@ func (b *bundle) steady(t *testing.T, c contender, round int) (measurement, []st
 		CPU: c.cpu().Seconds() * 1000 / n, P50: part(0.5), P99: part(0.99)}, rows
 }
 
-// skip lets a contender read what the other one was measured with.
+// skip lets a contender catch up on the rows used to measure the other one.
 func (b *bundle) skip(t *testing.T, c contender, rows []string) {
 	t.Helper()
 	r := b.records(t)
@@ -230,7 +233,8 @@ func (b *bundle) skip(t *testing.T, c contender, rows []string) {
 	c.stop(t)
 }
 
-// arrivals are when records came, of a consumer in the background: what it costs, it costs both contenders.
+// arrivals tracks when a background consumer receives each record. Its overhead is the same for
+// both contenders.
 type arrivals struct {
 	came  chan arrival
 	when  map[string]time.Time
@@ -242,7 +246,7 @@ type arrival struct {
 	at time.Time
 }
 
-// records begins to read at the end of the topic.
+// records starts consuming from the end of the topic.
 func (b *bundle) records(t *testing.T) *arrivals {
 	t.Helper()
 	r := newReader(t, []string{containers.brokers}, b.topics)
@@ -260,7 +264,7 @@ func (b *bundle) records(t *testing.T) *arrivals {
 	return a
 }
 
-// await waits until all rows have come, and gives when the last of them did.
+// await waits for all rows and returns the latest arrival time.
 func (a *arrivals) await(t *testing.T, rows []string) (last time.Time) {
 	t.Helper()
 	over := time.After(patience)
@@ -282,7 +286,7 @@ func (a *arrivals) await(t *testing.T, rows []string) (last time.Time) {
 	return last
 }
 
-// load is how many processes wanted to run, over the last minute.
+// load returns the one-minute load average.
 func load(t *testing.T) float64 {
 	t.Helper()
 	text, err := os.ReadFile("/proc/loadavg")
@@ -292,7 +296,7 @@ func load(t *testing.T) float64 {
 	return n
 }
 
-// table prints the medians, and what the relay has over Debezium.
+// table prints the medians and the ratio of the relay to Debezium.
 func table(all []measurement) {
 	median := func(what, who string, of func(measurement) float64) float64 {
 		var values []float64
@@ -322,7 +326,7 @@ func table(all []measurement) {
 	}
 }
 
-// figure has no more digits than mean something.
+// figure formats v with three significant digits, or as an integer if it is 1000 or more.
 func figure(v float64) string {
 	if v >= 1000 {
 		return strconv.FormatFloat(v, 'f', 0, 64)

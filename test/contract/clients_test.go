@@ -14,7 +14,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// clients are tests that take a Kafka or a registry from outside, by package: what hangs on how brokers, groups and registries behave.
+// clients lists, by package, the tests that depend on broker, consumer group or registry behavior
+// and can run against an external Kafka or registry.
 var clients = []struct{ pkg, run string }{
 	{"./schemas", "^Test(RegistryDownAtStart|Await|Register|SchemaReferences|ForeignSchemaType|CheckAgainstRegistry|UnknownSchemaIsRemembered|RoundTrip)"},
 	{"./kafka/groupconsumer", "^Test(G02|G11|Mistyped|PartitionsWithout|RecordsThatWereDeleted|StopLeaves)"},
@@ -23,7 +24,8 @@ var clients = []struct{ pkg, run string }{
 	{"./consumers/worker", "^Test(G02|G05CallsInFlight|G10Registry|G11Group|Poison)"},
 }
 
-// TestTheClientsOnTheRealThing runs the tests of what reads Kafka and asks the registry once more, on the real ones.
+// TestClients_RealKafkaAndRegistry reruns the Kafka and registry client tests against the real
+// servers.
 func TestTheClientsOnTheRealThing(t *testing.T) {
 	registry, err := containers.registry.PortEndpoint(t.Context(), "8080/tcp", "http")
 	require.NoError(t, err)
@@ -31,7 +33,8 @@ func TestTheClientsOnTheRealThing(t *testing.T) {
 	require.NoError(t, err)
 	for _, c := range clients {
 		t.Run(filepath.Base(c.pkg), func(t *testing.T) {
-			// They take turns, and one that has its turn must not wait for a place that another holds.
+			// The tests run one at a time. Raise -parallel so that the active test never waits for
+			// a slot held by a blocked one.
 			cmd := exec.CommandContext(t.Context(), "go", "test", "-v", "-count=1", "-parallel=1000", "-run", c.run, c.pkg)
 			cmd.Dir = "../.."
 			cmd.Env = append(os.Environ(),

@@ -8,14 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Stream is what one side has written: records of each partition in the order of their offsets.
+// Stream holds the records written by Debezium or the relay, in offset order within each partition.
 type Stream struct {
 	Name    string
 	Records []*kgo.Record
 }
 
-// Compare gives what is different beyond [Differences], a line each. Copies are records that a crash has repeated; without a crash
-// there must be none.
+// Compare returns one line for each mismatch not listed in [Differences]. Duplicate records are
+// allowed only if crashed is true.
 func Compare(debezium, relay Stream, crashed bool) []string {
 	var problems []string
 	for _, s := range []Stream{debezium, relay} {
@@ -44,7 +44,8 @@ func Compare(debezium, relay Stream, crashed bool) []string {
 	return append(problems, order(want, have)...)
 }
 
-// eventID is the first header, which carries the name id. Empty if it does not: such records are equal to none.
+// eventID returns the value of the first header, which must be named id. Otherwise it returns "",
+// and the record fails the comparison.
 func eventID(r *kgo.Record) string {
 	if len(r.Headers) == 0 || r.Headers[0].Key != "id" {
 		return ""
@@ -52,7 +53,7 @@ func eventID(r *kgo.Record) string {
 	return string(r.Headers[0].Value)
 }
 
-// firsts leaves copies out.
+// firsts returns the records without duplicates.
 func (s Stream) firsts() []*kgo.Record {
 	seen := map[string]bool{}
 	var out []*kgo.Record
@@ -65,7 +66,8 @@ func (s Stream) firsts() []*kgo.Record {
 	return out
 }
 
-// rekeyed takes out what Debezium writes when the primary key of a row is changed: the row again, behind a header of its own.
+// rekeyed separates out the records that Debezium writes when a row's primary key changes. They
+// repeat the row with an extra leading header.
 func (s Stream) rekeyed() (rest Stream, taken []*kgo.Record) {
 	rest.Name = s.Name
 	for _, r := range s.Records {
@@ -78,7 +80,7 @@ func (s Stream) rekeyed() (rest Stream, taken []*kgo.Record) {
 	return rest, taken
 }
 
-// copies must be allowed, and equal to the first.
+// copies returns a problem for each duplicate that is not allowed or differs from the original.
 func (s Stream) copies(allowed bool) []string {
 	first := map[string]*kgo.Record{}
 	var problems []string
@@ -101,7 +103,8 @@ func (s Stream) copies(allowed bool) []string {
 	return problems
 }
 
-// unequal names the parts in which two records of one event differ. Nothing and empty are not the same.
+// unequal returns the fields in which two records of the same event differ. It distinguishes nil
+// from empty.
 func unequal(a, b *kgo.Record) []string {
 	var out []string
 	add := func(same bool, format string, args ...any) {
@@ -124,7 +127,7 @@ func unequal(a, b *kgo.Record) []string {
 
 func same(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
 
-// shape shows short texts and the length of long ones.
+// shape formats a short value as quoted text and a long one as its length.
 func shape(b []byte) string {
 	switch {
 	case b == nil:
@@ -136,13 +139,13 @@ func shape(b []byte) string {
 	}
 }
 
-// place is where order means something.
+// place identifies a topic partition, the scope within which records are ordered.
 type place struct {
 	topic     string
 	partition int32
 }
 
-// order compares the events of each partition. Those without a key are in none.
+// order compares the order of events in each partition, ignoring events without a key.
 func order(want, have []*kgo.Record) []string {
 	a, b := ids(want), ids(have)
 	var problems []string
@@ -165,7 +168,7 @@ func ids(records []*kgo.Record) map[place][]string {
 	return out
 }
 
-// Against gives what is different from the list of events that must have come, in the order of their commits.
+// Against returns the mismatches between s and want, the expected event IDs in commit order.
 func (s Stream) Against(want []string) []string {
 	rank := map[string]int{}
 	for i, id := range want {

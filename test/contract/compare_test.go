@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// mutations spoil a stream in one place. Each must be found, in made-up records here and in real ones where there are containers.
+// mutations each corrupt a stream in one place. All must be detected, both in the synthetic records
+// here and in real records in the container tests.
 var mutations = map[string]func(s []*kgo.Record) []*kgo.Record{
 	"a byte of a key":          at(keyed, func(r *kgo.Record) { r.Key[len(r.Key)-1] ^= 1 }),
 	"a byte of a header":       at(headed, func(r *kgo.Record) { r.Headers[1].Value[0] ^= 1 }),
@@ -66,7 +67,7 @@ func nullHeader(r *kgo.Record) int {
 	return slices.IndexFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Value == nil })
 }
 
-// at changes the first record that fits.
+// at returns a mutation that changes the first matching record.
 func at(fits func(*kgo.Record) bool, change func(*kgo.Record)) func([]*kgo.Record) []*kgo.Record {
 	return func(s []*kgo.Record) []*kgo.Record {
 		i := slices.IndexFunc(s, fits)
@@ -96,7 +97,7 @@ func cloneAll(records []*kgo.Record) []*kgo.Record {
 	return out
 }
 
-// requireRed spoils the relay's records in every way, which the comparison must see each time.
+// requireRed applies each mutation to the relay's records and requires the comparison to detect it.
 func requireRed(t *testing.T, debezium, relay Stream, crashed bool) {
 	t.Helper()
 	require.Empty(t, Compare(debezium, relay, crashed), "unspoiled")
@@ -161,7 +162,8 @@ func TestAgainst(t *testing.T) {
 
 var tableRow = regexp.MustCompile(`(?m)^\| (.+?) \| (.+?) \| (.+?) \| .+ \|$`)
 
-// TestDocumentedDifferences: the page lists the same differences, with the same words for each side.
+// TestDifferences_MatchDocs checks that the reference page lists the same differences with the same
+// wording.
 func TestDocumentedDifferences(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/reference/cdc-contract.md")

@@ -19,7 +19,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// client of the worker: its address changes when the container starts again.
+// client returns a new client for the Connect worker, whose address changes when the container
+// restarts.
 func (b *bundle) client(ctx context.Context) (*connector.Client, error) {
 	at, err := containers.connect.PortEndpoint(ctx, "8083/tcp", "http")
 	if err != nil {
@@ -35,7 +36,7 @@ func (b *bundle) connectorName() string {
 	return b.config.Name
 }
 
-// putConnector does what `ebb connector apply` does, and waits until it runs.
+// putConnector creates the connector as `ebb connector apply` does and waits until it is running.
 func (b *bundle) putConnector(t *testing.T) {
 	t.Helper()
 	config, err := b.config.Render()
@@ -57,7 +58,7 @@ func (b *bundle) awaitRunning(t *testing.T) {
 	})
 }
 
-// connectorSays is RUNNING, or what there is instead.
+// connectorSays returns the connector's state, such as RUNNING, or a description of the error.
 func (b *bundle) connectorSays(ctx context.Context) string {
 	client, err := b.client(ctx)
 	if err != nil {
@@ -73,7 +74,8 @@ func (b *bundle) connectorSays(ctx context.Context) string {
 	return string(status.Says())
 }
 
-// deleteConnector waits until its slot is free: it writes no more then.
+// deleteConnector deletes the connector and waits until its slot is inactive, which means that it
+// has stopped writing.
 func (b *bundle) deleteConnector(t *testing.T) {
 	t.Helper()
 	client, err := b.client(t.Context())
@@ -82,7 +84,7 @@ func (b *bundle) deleteConnector(t *testing.T) {
 	b.awaitFree(t)
 }
 
-// awaitFree waits until nothing streams from the connector's slot.
+// awaitFree waits until the connector's slot is inactive.
 func (b *bundle) awaitFree(t *testing.T) {
 	t.Helper()
 	slot := b.config.Slot
@@ -97,11 +99,11 @@ func (b *bundle) awaitFree(t *testing.T) {
 }
 
 const (
-	beforeTheKill = 500 // events on Kafka
-	afterTheKill  = 300 // events of each writer
+	beforeTheKill = 500 // events in Kafka
+	afterTheKill  = 300 // events per writer
 )
 
-// ordersAndCrash lets two writers go on while Connect is killed and started again.
+// ordersAndCrash kills Connect while two writers are running, then restarts it.
 func (b *bundle) ordersAndCrash(t *testing.T) []string {
 	t.Helper()
 	ctx := t.Context()
@@ -127,7 +129,8 @@ func (b *bundle) ordersAndCrash(t *testing.T) []string {
 	return events
 }
 
-// writer writes events of seven keys of its own, one to three in a transaction, to two outboxes in turn.
+// writer writes events for its own seven keys, one to three per transaction, alternating between
+// two outboxes.
 type writer struct {
 	conn   *pgx.Conn
 	key    string

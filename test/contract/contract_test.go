@@ -23,7 +23,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// containers run for all tests of the process, and folder is theirs.
+// Containers and temporary directory shared by all tests.
 var (
 	containers *stack
 	folder     string
@@ -62,7 +62,7 @@ func run(m *testing.M) int {
 	return code
 }
 
-// migrate makes Ebb's tables and the role that both readers log in with.
+// migrate creates Ebb's tables and the database role used by both Debezium and the relay.
 func migrate(ctx context.Context, s *stack) error {
 	dsn, err := s.dsn(ctx, admin)
 	if err != nil {
@@ -83,23 +83,25 @@ func migrate(ctx context.Context, s *stack) error {
 	return err
 }
 
-// source is what both sides read, and how.
+// source describes the outbox and scenario that Debezium and the relay both read.
 type source struct {
 	config  connector.Config
 	ddl     string
 	widen   bool // publish updates, deletes and truncates too
-	rekeyed int  // records that Debezium writes for changed primary keys, which an insert-only publication keeps from it
+	rekeyed int  // Debezium records for primary key changes; 0 if insert-only
 	topics  []string
 	actions []action
-	crash   bool // kill both sides in the middle of a stream of orders
+	crash   bool // kill Debezium and the relay mid-stream
 }
 
-// The outboxes of Ebb itself, by the configuration of `ebb connector apply`, which nothing here changes.
+// Compares the output for Ebb's own outboxes, using the unmodified configuration from `ebb
+// connector apply`.
 func TestG12EbbsOwnOutboxes(t *testing.T) {
 	compare(t, source{topics: []string{"order", "saga"}, actions: ebbActions(), crash: true})
 }
 
-// The outbox of another service, as Debezium's documentation has it: a document as payload, numbers as keys.
+// Compares the output for another service's outbox, modeled on the Debezium documentation, with
+// JSON payloads and numeric keys.
 func TestOutboxOfAnotherService(t *testing.T) {
 	compare(t, source{
 		config: connector.Config{Name: "foreign", Prefix: "foreign", Slot: "foreign", Publication: "foreign_pub", Tables: []string{"public.outbox"}},
@@ -125,7 +127,7 @@ func compare(t *testing.T, src source) {
 	require.Empty(t, debezium.Against(b.want))
 	require.Empty(t, relay.Against(b.want))
 	require.Empty(t, b.named(Compare(debezium, relay, src.crash)))
-	for _, s := range []Stream{debezium, relay} { // the difference named timestamp
+	for _, s := range []Stream{debezium, relay} { // see Timestamp in Differences
 		for _, r := range s.Records {
 			require.False(t, r.Timestamp.Before(began.Truncate(time.Millisecond)) || r.Timestamp.After(time.Now()), "%s: a record is of %s", s.Name, r.Timestamp)
 		}
@@ -134,17 +136,17 @@ func compare(t *testing.T, src source) {
 	requireRed(t, debezium, relay, src.crash)
 }
 
-// bundle is a source with its connector at work.
+// bundle is a source with a running connector.
 type bundle struct {
 	source
 	dsn    string
 	conn   *pgx.Conn
 	other  *pgx.Conn
 	reader *reader
-	before []string // topics
+	before []string // preexisting topics
 	spec   relaySpec
-	want   []string          // events in the order of their commits
-	names  map[string]string // what happened, by event
+	want   []string          // event IDs in commit order
+	names  map[string]string // action name by event ID
 }
 
 const stateTopic = "ebb.relay.state"
@@ -198,7 +200,8 @@ func (b *bundle) exec(t *testing.T, sql string) {
 	require.NoError(t, err)
 }
 
-// topicsAhead makes the topics as `ebb migrate` does, with room for the largest record, and a reader of them.
+// topicsAhead creates the topics as `ebb migrate` does, sized for the largest record, and opens a
+// reader on them.
 func (b *bundle) topicsAhead(t *testing.T) {
 	t.Helper()
 	var specs []topics.Spec
@@ -214,7 +217,7 @@ func (b *bundle) topicsAhead(t *testing.T) {
 
 var number = regexp.MustCompile(`\{\d+\}`)
 
-// act runs an action and gives the ids of its events.
+// act runs an action and returns the IDs of its events.
 func (b *bundle) act(t *testing.T, a action) []string {
 	t.Helper()
 	ids := map[string]string{}
@@ -251,7 +254,7 @@ func newID(t *testing.T) string {
 	return id.String()
 }
 
-// named adds to each problem what happened there.
+// named prefixes each problem with the name of the action that caused it.
 func (b *bundle) named(problems []string) []string {
 	for i, p := range problems {
 		id, _, _ := strings.Cut(p, ":")
@@ -262,7 +265,7 @@ func (b *bundle) named(problems []string) []string {
 	return problems
 }
 
-// debezium is everything that the connector has written; it is deleted then.
+// debezium waits for all events, deletes the connector, and returns the records that it wrote.
 func (b *bundle) debezium(t *testing.T) Stream {
 	t.Helper()
 	b.reader.await(t, b.want, b.connectorSays)
@@ -270,7 +273,7 @@ func (b *bundle) debezium(t *testing.T) Stream {
 	return Stream{"debezium", b.reader.rest(t)}
 }
 
-// relay is everything that the relay has written behind it.
+// relay runs the relay and returns the records that it wrote after the connector's.
 func (b *bundle) relay(t *testing.T) Stream {
 	t.Helper()
 	if b.crash {
@@ -284,7 +287,8 @@ func (b *bundle) relay(t *testing.T) Stream {
 
 var ownTopics = regexp.MustCompile(`^(__debezium-heartbeat\.(ebb|foreign|takeover)|` + regexp.QuoteMeta(stateTopic) + `\..*)$`)
 
-// onlyKnownTopics: beside those of events, each side has made topics of its own, and no others.
+// onlyKnownTopics checks that, besides the event topics, Debezium and the relay created only their
+// known internal topics.
 func (b *bundle) onlyKnownTopics(t *testing.T) {
 	t.Helper()
 	for _, name := range b.reader.topics(t) {

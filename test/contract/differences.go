@@ -1,6 +1,6 @@
 package contract
 
-// Difference is something in which the relay's output may differ from Debezium's.
+// Difference describes a way in which the relay's output may differ from Debezium's.
 type Difference struct {
 	Name     string // as in docs/reference/cdc-contract.md
 	Debezium string
@@ -16,7 +16,7 @@ const (
 	Rekeyed      = "a changed primary key"
 )
 
-// Differences are all there are. Anything else fails the test.
+// Differences lists all allowed differences. Any other difference fails the test.
 var Differences = []Difference{
 	{Timestamp, "when Connect read the row", "when the relay read the row"},
 	{KeylessPlace, "one of the topic's, changing with the producer's batches", "one of the topic's, changing with the client's batches"},

@@ -1,22 +1,27 @@
-// Package contract holds the relay to what Debezium writes. One list of database actions is read from the same write-ahead log by the
-// real connector, with the configuration that `ebb connector apply` gives it, and by the relay; both write to a real Kafka, and every
-// record must be equal byte for byte: topic, partition, key, headers and their order, value. What may differ is a list
-// ([Differences]), and docs/reference/cdc-contract.md explains each.
+// Package contract verifies that the relay produces the same output as Debezium. The relay and the
+// real connector, configured as by `ebb connector apply`, read the same database actions from one
+// write-ahead log and write to a real Kafka. Every record must match byte for byte in topic,
+// partition, key, headers, header order and value. [Differences] lists the exceptions, and
+// docs/reference/cdc-contract.md explains them.
 //
-// It is a module of its own, so that the project does not depend on a container engine's client. Its tests with containers have the
-// build tag containers: `make contract` runs them. The comparison itself is tested without.
+// It is a separate module so that the main module does not depend on a container engine client.
+// Tests that use containers require the containers build tag; `make contract` runs them. The
+// comparison logic is tested without containers.
 //
-// # How a run goes
+// # Test flow
 //
-//	rows ──▶ WAL ─┬─ slot of Debezium ─▶ Connect (killed in the middle) ─▶ topics, from offset 0
-//	              └─ slot of the relay ─▶ relay process (killed in the middle) ─▶ the same topics, from where Debezium ended
+//	rows ──▶ WAL ─┬─ Debezium slot ─▶ Connect (killed midway) ─▶ topics, from offset 0
+//	              └─ relay slot ────▶ relay (killed midway) ───▶ same topics, after Debezium
 //
-// Both slots are made before the first row. The relay runs when the connector has been deleted, so that the topics, too, are the same.
+// Both slots are created before the first row is written. The relay runs after the connector is
+// deleted, so that both can use the same topics.
 //
-// `make bench-cdc` (build tag bench) measures both side by side on the same containers: bench_test.go.
+// `make bench-cdc` (build tag bench) benchmarks both on the same containers. See bench_test.go.
 //
-// `ebb relay --takeover` and `--hand-back` are killed at each of their places and run again, between the same connector and the same Kafka; so is
-// `ebb recover`, with a connector whose offsets are wrong.
+// `ebb relay --takeover` and `--hand-back` are killed at each of their failpoints and rerun against
+// the same connector and Kafka. `ebb recover` is also killed and rerun, with a connector whose
+// offsets are wrong.
 //
-// The tests of Kafka's and the registry's clients then run once more on the same containers, in place of the in-memory ones.
+// The Kafka and registry client tests are also rerun against these containers instead of the
+// in-memory implementations.
 package contract

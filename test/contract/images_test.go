@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// images are the names of what is started: those that docker-compose.yml starts.
+// images holds the container image names, the same ones that docker-compose.yml uses.
 type images struct{ postgres, kafka, connect, registry string }
 
-// readImages reads them from .env, where the environment wins.
+// readImages reads the image names from .env. Environment variables take precedence.
 func readImages() (images, error) {
 	text, err := os.ReadFile("../../.env")
 	if err != nil {

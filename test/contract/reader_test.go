@@ -13,13 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// reader reads topics from where they end when it is made, a part at a time.
+// reader consumes topics incrementally, starting at the end offsets at the time it was created.
 type reader struct {
 	client *kgo.Client
 	admin  *kadm.Client
 	names  []string
 	next   map[place]int64
-	part   []*kgo.Record // since the last call of rest
+	part   []*kgo.Record // records read since the last call to rest
 }
 
 func newReader(t *testing.T, brokers, topics []string) *reader {
@@ -37,10 +37,10 @@ func newReader(t *testing.T, brokers, topics []string) *reader {
 	return r
 }
 
-// patience is for a hang only.
+// patience is a generous timeout that only detects hangs.
 const patience = 5 * time.Minute
 
-// poll takes what has come, for a moment at most.
+// poll reads the available records, waiting up to one second.
 func (r *reader) poll(t *testing.T) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -52,7 +52,7 @@ func (r *reader) poll(t *testing.T) {
 	require.NoError(t, t.Context().Err())
 }
 
-// await reads until all events have been there. says is asked why not.
+// await reads until it has seen all events. says supplies the diagnostic for a timeout.
 func (r *reader) await(t *testing.T, events []string, says func(context.Context) string) {
 	t.Helper()
 	missing := map[string]bool{}
@@ -71,7 +71,7 @@ func (r *reader) await(t *testing.T, events []string, says func(context.Context)
 	}
 }
 
-// awaitMore reads until n more records have been there. says is asked why not.
+// awaitMore reads until it has seen n more records. says supplies the diagnostic for a timeout.
 func (r *reader) awaitMore(t *testing.T, n int, says func(context.Context) string) {
 	t.Helper()
 	want := len(r.part) + n
@@ -80,7 +80,7 @@ func (r *reader) awaitMore(t *testing.T, n int, says func(context.Context) strin
 	}
 }
 
-// rest reads to the ends as they are now, and gives all records since its last call.
+// rest reads up to the current end offsets and returns all records since the previous call.
 func (r *reader) rest(t *testing.T) []*kgo.Record {
 	t.Helper()
 	ends, err := r.admin.ListEndOffsets(t.Context(), r.names...)
@@ -102,7 +102,7 @@ func (r *reader) rest(t *testing.T) []*kgo.Record {
 	return out
 }
 
-// topics are all there are.
+// topics returns the names of all topics.
 func (r *reader) topics(t *testing.T) []string {
 	t.Helper()
 	all, err := r.admin.ListTopicsWithInternal(t.Context())

@@ -30,7 +30,7 @@ type relaySpec struct {
 	Brokers                            []string
 }
 
-// beRelay runs a relay until SIGTERM, and does nothing in an ordinary run of the tests.
+// beRelay runs a relay until SIGTERM if relayVariable is set, and does nothing otherwise.
 func beRelay() {
 	text := os.Getenv(relayVariable)
 	if text == "" {
@@ -53,7 +53,7 @@ func beRelay() {
 	os.Exit(0)
 }
 
-// relayProcess is a relay in a process of its own.
+// relayProcess is a relay running in a separate process.
 type relayProcess struct {
 	cmd  *exec.Cmd
 	out  bytes.Buffer
@@ -95,14 +95,14 @@ func (p *relayProcess) killed(t *testing.T) {
 	require.True(t, ok && status.Signaled() && status.Signal() == syscall.SIGKILL, "%s", p.out.String())
 }
 
-// end stops the relay, which must be well.
+// end stops the relay and requires a clean exit.
 func (p *relayProcess) end(t *testing.T) {
 	t.Helper()
 	require.NoError(t, p.cmd.Process.Signal(syscall.SIGTERM))
 	p.ended(t)
 }
 
-// ended waits until a command is done, which must have gone well.
+// ended waits for the process and requires a clean exit.
 func (p *relayProcess) ended(t *testing.T) {
 	t.Helper()
 	require.NoError(t, testkit.Receive(t, p.done, "the end of the process"), "%s", &p.out)

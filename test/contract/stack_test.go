@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Names of containers, and their settings.
+// Database name and credentials used by the containers.
 const (
 	database = "ebb"
 	admin    = "postgres"
@@ -24,7 +24,7 @@ const (
 	cdcUser  = "contract_cdc"
 )
 
-// stack is what runs in containers.
+// stack is the set of running containers.
 type stack struct {
 	docker  *testcontainers.DockerClient
 	network *testcontainers.DockerNetwork
@@ -34,7 +34,7 @@ type stack struct {
 	brokers                            string // host:port
 }
 
-// startStack starts everything but Connect, which wants Kafka and the database to be there.
+// startStack starts the containers. Connect starts last because it requires Kafka and the database.
 func startStack(ctx context.Context) (*stack, error) {
 	images, err := readImages()
 	if err != nil {
@@ -83,13 +83,14 @@ func (s *stack) startPostgres(ctx context.Context, images images) (testcontainer
 		testcontainers.WithEnv(map[string]string{"POSTGRES_USER": admin, "POSTGRES_PASSWORD": password, "POSTGRES_DB": database}),
 		testcontainers.WithCmd("postgres", "-c", "wal_level=logical", "-c", "max_connections=300", "-c", "max_replication_slots=64",
 			"-c", "max_wal_senders=64", "-c", "fsync=off"),
-		// The server that runs the init scripts says so, too.
+		// The temporary server that runs the init scripts logs the same message.
 		testcontainers.WithWaitStrategyAndDeadline(patience,
 			wait.ForLog("database system is ready to accept connections").WithOccurrence(2).WithStartupTimeout(patience),
 			wait.ForListeningPort("5432/tcp").WithStartupTimeout(patience)))
 }
 
-// startKafka starts one broker. Its address for the test is known only when the container runs: it begins when that arrives.
+// startKafka starts a single broker. Its external address is not known until the container is
+// running, so the entrypoint waits for a script that supplies it.
 func (s *stack) startKafka(ctx context.Context, images images) (testcontainers.Container, error) {
 	const script = "/tmp/start.sh"
 	tell := func(ctx context.Context, c testcontainers.Container) error {
@@ -113,14 +114,15 @@ func (s *stack) startKafka(ctx context.Context, images images) (testcontainers.C
 			"KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9093", "KAFKA_AUTO_CREATE_TOPICS_ENABLE": "false",
 			"KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "1", "KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR": "1",
 			"KAFKA_TRANSACTION_STATE_LOG_MIN_ISR": "1",
-			// Tests make members impatient.
+			// The tests use short consumer group timeouts.
 			"KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS": "0", "KAFKA_GROUP_MIN_SESSION_TIMEOUT_MS": "100",
 		}),
 		testcontainers.WithEntrypoint("sh", "-c", "until [ -x "+script+" ]; do sleep 0.1; done; exec bash "+script),
 		testcontainers.WithLifecycleHooks(testcontainers.ContainerLifecycleHooks{PostStarts: []testcontainers.ContainerHook{tell}}))
 }
 
-// startConnect starts a worker with everything that the rendered configuration asks of it.
+// startConnect starts a Connect worker with the settings that the rendered connector configuration
+// requires.
 func (s *stack) startConnect(ctx context.Context, images images) (testcontainers.Container, error) {
 	return testcontainers.Run(ctx, images.connect, network.WithNetwork([]string{"connect"}, s.network),
 		testcontainers.WithExposedPorts("8083/tcp"),
@@ -139,24 +141,24 @@ func (s *stack) startConnect(ctx context.Context, images images) (testcontainers
 func (s *stack) startRegistry(ctx context.Context, images images) (testcontainers.Container, error) {
 	return testcontainers.Run(ctx, images.registry, network.WithNetwork([]string{"registry"}, s.network),
 		testcontainers.WithExposedPorts("8080/tcp"),
-		// Without these it refuses to drop a subject for good, which the tests do before they begin.
+		// These allow permanently deleting subjects, which the tests do during setup.
 		testcontainers.WithEnv(map[string]string{"APICURIO_REST_DELETION_ARTIFACT_ENABLED": "true", "APICURIO_REST_DELETION_ARTIFACT_VERSION_ENABLED": "true"}),
 		testcontainers.WithWaitStrategyAndDeadline(patience, wait.ForHTTP("/apis/ccompat/v7/subjects").WithPort("8080/tcp").WithStartupTimeout(patience)))
 }
 
-// dsn is the database for a user from outside the containers.
+// dsn returns a DSN for connecting as user from the host.
 func (s *stack) dsn(ctx context.Context, user string) (string, error) {
 	at, err := s.postgres.PortEndpoint(ctx, "5432/tcp", "")
 	return fmt.Sprintf("postgres://%s:%s@%s/%s?sslmode=disable", user, password, at, database), err
 }
 
-// killConnect ends the worker as kill -9 does.
+// killConnect kills the Connect worker with SIGKILL.
 func (s *stack) killConnect(ctx context.Context) error {
 	_, err := s.docker.ContainerKill(ctx, s.connect.GetContainerID(), client.ContainerKillOptions{Signal: "SIGKILL"})
 	return err
 }
 
-// log returns the worker's last warnings and errors.
+// log returns the Connect worker's most recent warnings and errors.
 func (s *stack) log(ctx context.Context) string {
 	r, err := s.connect.Logs(ctx)
 	if err != nil {

@@ -22,8 +22,9 @@ import (
 	"github.com/ebbline/ebb/saga/dbidentity"
 )
 
-// TestG12TheRelayIsKilledWhereverItTakesOver: `ebb relay` takes the place of the connector, and gives it back. Each command is killed at each
-// place where Connect, the slot or Kafka know something new, and run again. Every row arrives under its id, whenever it was written.
+// TestG12_TakeoverSurvivesKills has `ebb relay` take over from the connector and hand back. Each
+// command is killed and rerun at every point where it changes the state of Connect, the slot or
+// Kafka. Every row must arrive with its ID, regardless of when it was written.
 func TestG12TheRelayIsKilledWhereverItTakesOver(t *testing.T) {
 	b := setup(t, source{
 		config: connector.Config{Name: "takeover", Prefix: "takeover", Slot: "takeover", Publication: cdc.DefaultPublication, Tables: cdc.DefaultTables()},
@@ -38,7 +39,7 @@ func TestG12TheRelayIsKilledWhereverItTakesOver(t *testing.T) {
 
 	for _, place := range []string{"takeover.asked", "takeover.stopped", "takeover.accepted", "relay.acked"} {
 		relay(place+"=kill", "--takeover").killed(t)
-		b.write(t, 10) // without a reader
+		b.write(t, 10) // while nothing reads the slot
 	}
 	p := relay("", "--takeover")
 	b.write(t, 10)
@@ -59,8 +60,8 @@ func TestG12TheRelayIsKilledWhereverItTakesOver(t *testing.T) {
 	require.Empty(t, got.missing(b.want))
 }
 
-// TestG12ARecoveredConnectorPassesOverNothing: the database is an older one, and the offsets in Connect are of WAL that it has not written
-// yet. `ebb recover` lets the connector begin at the slot.
+// TestG12_RecoveredConnectorSkipsNoEvents simulates a restore to an older database, which leaves
+// Connect's offsets ahead of the WAL. `ebb recover` must make the connector start from the slot.
 func TestG12ARecoveredConnectorPassesOverNothing(t *testing.T) {
 	b := setup(t, source{
 		config: connector.Config{Name: "restored", Prefix: "restored", Slot: "restored", Publication: cdc.DefaultPublication, Tables: cdc.DefaultTables()},
@@ -75,7 +76,7 @@ func TestG12ARecoveredConnectorPassesOverNothing(t *testing.T) {
 	b.offsetsAhead(t)
 	require.NoError(t, client.Resume(ctx, "restored"))
 	b.awaitRunning(t)
-	b.write(t, 10) // passed over
+	b.write(t, 10) // skipped by the connector
 
 	b.otherServer(t)
 	startEbb(t, "", "migrate", "--dsn=").ended(t)
@@ -90,7 +91,8 @@ func TestG12ARecoveredConnectorPassesOverNothing(t *testing.T) {
 	b.deleteConnector(t)
 }
 
-// otherServer lets the database believe that it was accepted on another server, until the test ends.
+// otherServer makes the database appear to have been accepted on a different server for the rest of
+// the test.
 func (b *bundle) otherServer(t *testing.T) {
 	t.Helper()
 	b.exec(t, `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, done_at)
@@ -103,7 +105,7 @@ func (b *bundle) otherServer(t *testing.T) {
 	})
 }
 
-// offsetsAhead lets Connect believe that the connector has read 1 GiB more than there is.
+// offsetsAhead advances the connector's stored offsets by 1 GiB, past the end of the WAL.
 func (b *bundle) offsetsAhead(t *testing.T) {
 	t.Helper()
 	at, err := containers.connect.PortEndpoint(t.Context(), "8083/tcp", "http")
@@ -138,7 +140,7 @@ func (b *bundle) offsetsAhead(t *testing.T) {
 	require.Equal(t, http.StatusOK, changed.StatusCode)
 }
 
-// program is built at its first use, into the folder that run makes.
+// program builds ebb on first use, in the directory created by run, and returns its path.
 var program = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(folder, "ebb")
 	build := exec.Command("go", "build", "-o", path, "./cmd/ebb")
@@ -149,7 +151,7 @@ var program = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// startEbb runs a command of the program on the containers, with a failpoint.
+// startEbb starts an ebb command against the containers with the given failpoint.
 func startEbb(t *testing.T, failpoint string, args ...string) *relayProcess {
 	t.Helper()
 	path, err := program()
@@ -177,7 +179,7 @@ func (b *bundle) write(t *testing.T, n int) {
 	}
 }
 
-// missing gives the events that no record has, and records of no event.
+// missing lists the expected events that have no record, and any unexpected records.
 func (s Stream) missing(want []string) string {
 	seen := map[string]bool{}
 	for _, r := range s.Records {

@@ -33,7 +33,8 @@ import (
 	"github.com/ebbline/ebb/kafka/auth"
 )
 
-// tokenBroker configures a broker whose clients log in with a token, by TLS. It checks tokens with the keys in the folder.
+// tokenBroker returns the configuration of a broker that authenticates clients by token over TLS.
+// It verifies tokens with the keys in the given directory.
 func tokenBroker(folder, advertised string) map[string]string {
 	const listener = "KAFKA_LISTENER_NAME_TOKENS_OAUTHBEARER_SASL_"
 	return map[string]string{
@@ -50,7 +51,8 @@ func tokenBroker(folder, advertised string) map[string]string {
 	}
 }
 
-// tokenFiles returns the files of such a broker, the CA's file for clients, and an endpoint that issues tokens for an audience.
+// tokenFiles returns the files that tokenBroker needs, the path of the CA file for clients, and a
+// function that starts a token endpoint for an audience.
 func tokenFiles(t *testing.T) (broker, keys []byte, ca string, endpoint func(audience string) string) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -87,7 +89,7 @@ func tokenFiles(t *testing.T) (broker, keys []byte, ca string, endpoint func(aud
 	}
 }
 
-// takesTokens checks that the broker accepts tokens for itself, and none for another server.
+// takesTokens checks that the broker accepts tokens for its own audience and rejects others.
 func takesTokens(t *testing.T, broker, ca string, endpoint func(audience string) string) {
 	t.Helper()
 	password := filepath.Join(t.TempDir(), "password")
@@ -106,7 +108,8 @@ func takesTokens(t *testing.T, broker, ca string, endpoint func(audience string)
 	t.Log(refused)
 }
 
-// TestKafkaTakesTokens logs in by OAUTHBEARER at a broker that checks signature, issuer and audience.
+// TestKafka_OAuthBearer authenticates with OAUTHBEARER to a broker that verifies signature, issuer
+// and audience.
 func TestKafkaTakesTokens(t *testing.T) {
 	const folder, script = "/tmp/tokens", "/tmp/start.sh"
 	images, err := readImages()
@@ -115,7 +118,8 @@ func TestKafkaTakesTokens(t *testing.T) {
 	file := func(name string, text []byte) testcontainers.ContainerFile {
 		return testcontainers.ContainerFile{Reader: bytes.NewReader(text), ContainerFilePath: folder + "/" + name, FileMode: 0o644}
 	}
-	// The address for the test is known only when the container runs: the broker begins when that arrives.
+	// The external address is not known until the container is running, so the entrypoint waits for
+	// a script that supplies it.
 	begin := func(ctx context.Context, c testcontainers.Container) error {
 		outside, err := c.PortEndpoint(ctx, "9092/tcp", "TOKENS")
 		if err != nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/ebbline/ebb/consumers"
 )
 
-// goSource returns the text of all Go files that are tests, or of all others.
+// goSource returns the concatenated source of all Go test files, or of all non-test files if tests
+// is false.
 func goSource(t *testing.T, tests bool) string {
 	t.Helper()
 	var b strings.Builder
@@ -41,7 +42,7 @@ var (
 	alert     = regexp.MustCompile(`- alert: (\w+)`)
 )
 
-// TestMetricsExistAndAreDocumented: an alert on a metric that nothing reports never fires.
+// An alert on a metric that is not exported would never fire.
 func TestMetricsExistAndAreDocumented(t *testing.T) {
 	t.Parallel()
 	exists, page := map[string]bool{}, read(t, "docs/operations/alerts.md")
@@ -69,12 +70,13 @@ func TestEveryAlertHasItsSection(t *testing.T) {
 
 var variable = regexp.MustCompile(`\$\{([A-Z_]+)`)
 
-// TestComposeHasItsSettingsInOnePlace: every variable has its value in .env, and those of the connector's references are the worker's.
+// TestCompose_DefinesAllVariables checks that every Compose variable is set in .env, and that the
+// variables referenced by the connector are set on the Connect worker.
 func TestComposeHasItsSettingsInOnePlace(t *testing.T) {
 	t.Parallel()
 	compose, env := read(t, "docker-compose.yml"), read(t, ".env")
 	for _, m := range variable.FindAllStringSubmatch(compose, -1) {
-		if m[1] == "EBB_CDC_" || m[1] == "VERSION" || m[1] == "USER" { // a comment; and what has a default
+		if m[1] == "EBB_CDC_" || m[1] == "VERSION" || m[1] == "USER" { // in a comment, or has a default
 			continue
 		}
 		holds(t, ".env", "\n"+env, "\n"+m[1]+"=")
@@ -86,7 +88,8 @@ func TestComposeHasItsSettingsInOnePlace(t *testing.T) {
 	}
 }
 
-// TestComposeCallsTheShippedDestinations: their addresses come from variables, and Prometheus finds every role by its service's name.
+// TestCompose_ConfiguresDestinationsAndServices checks that every shipped destination has a URL
+// variable and that Prometheus discovers every service by name.
 func TestComposeCallsTheShippedDestinations(t *testing.T) {
 	t.Parallel()
 	files, err := fs.Glob(consumers.Files, "*.yaml")
@@ -99,7 +102,7 @@ func TestComposeCallsTheShippedDestinations(t *testing.T) {
 	for _, role := range []string{"producer", "console", "consumers", "compensator", "monitor"} {
 		holds(t, "docker-compose.yml", compose, "\n  "+role+":\n")
 		holds(t, "deploy/prometheus/prometheus.yml", read(t, "deploy/prometheus/prometheus.yml"), role)
-		if role != "console" { // orders go on without it
+		if role != "console" { // not needed to process orders
 			holds(t, "deploy/prometheus/alerts.yml", read(t, "deploy/prometheus/alerts.yml"), `{job="ebb", service="`+role+`"})`)
 		}
 		holds(t, "deploy/compose/scale.yml", read(t, "deploy/compose/scale.yml"), "\n  "+role+":\n    <<: *brokers\n")
@@ -108,7 +111,7 @@ func TestComposeCallsTheShippedDestinations(t *testing.T) {
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
 
-// TestComposeCommandsInTheReadmeAreRun keeps the README from showing a command that no test runs.
+// TestReadme_ComposeCommandsAreTested checks that a test runs every Compose command in the README.
 func TestComposeCommandsInTheReadmeAreRun(t *testing.T) {
 	t.Parallel()
 	_, section, ok := strings.Cut(read(t, "README.md"), "## Docker compose\n")

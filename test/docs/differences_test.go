@@ -13,7 +13,7 @@ import (
 
 const differences = "docs/reference/differences.md"
 
-// rows are the cells of the table between two comments, without its head.
+// rows returns the cells of the table between the named marker comments, excluding the header.
 func rows(t *testing.T, text, name string) (out [][]string) {
 	t.Helper()
 	_, table, found := strings.Cut(text, "<!-- "+name+" -->\n")
@@ -35,7 +35,7 @@ func rows(t *testing.T, text, name string) (out [][]string) {
 
 var namedTest = regexp.MustCompile("`([a-z0-9/]+)\\.(Test[A-Za-z0-9_]+)`")
 
-// folderHasTest says whether a test function of the name is in the folder.
+// folderHasTest reports whether the directory contains the named test function.
 func folderHasTest(t *testing.T, folder, name string) bool {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(root, folder, "*_test.go"))
@@ -50,7 +50,8 @@ func folderHasTest(t *testing.T, folder, name string) bool {
 	return false
 }
 
-// TestDifferencesNameTestsThatExist: each line of both tables names tests, in the folder where they are.
+// TestDifferences_ReferencedTestsExist checks that every row of both tables names tests that exist
+// in the stated directory.
 func TestDifferencesNameTestsThatExist(t *testing.T) {
 	t.Parallel()
 	text := read(t, differences)
@@ -71,7 +72,7 @@ func TestDifferencesNameTestsThatExist(t *testing.T) {
 	require.Empty(t, missing, "%s names tests that do not exist", differences)
 }
 
-// TestDifferencesHaveEveryWeakness: W-01 to W-39, each once and in order.
+// TestDifferences_ListEveryWeakness checks that W-01 to W-39 each appear once, in order.
 func TestDifferencesHaveEveryWeakness(t *testing.T) {
 	t.Parallel()
 	var got, want []string
@@ -87,7 +88,8 @@ func TestDifferencesHaveEveryWeakness(t *testing.T) {
 
 var codePlace = regexp.MustCompile("`((?:cmd|console|ops|compensator|consumers|saga|debezium|producer|kafka|embedded|schemas|internal)[a-z0-9/_.]*)`")
 
-// TestDifferencesNamePlacesThatExist: files and folders that are said to prevent something.
+// TestDifferences_ReferencedPathsExist checks that the files and directories cited as mitigations
+// exist.
 func TestDifferencesNamePlacesThatExist(t *testing.T) {
 	t.Parallel()
 	for _, cells := range rows(t, read(t, differences), "weaknesses") {

@@ -1,4 +1,4 @@
-// Package docs checks that what the documentation shows is right.
+// Package docs checks that the documentation is accurate.
 package docs
 
 import (
@@ -23,7 +23,7 @@ func read(t *testing.T, name string) string {
 	return string(text)
 }
 
-// holds fails without showing the whole text.
+// holds requires text to contain part, without printing all of text on failure.
 func holds(t *testing.T, name, text, part string) {
 	t.Helper()
 	require.True(t, strings.Contains(text, part), "%s has no %q", name, part)
@@ -41,7 +41,7 @@ func TestDestinationFilesInTheReadmeAreValid(t *testing.T) {
 	}
 }
 
-// TestTheServiceInTheReadmeIsTheExample: the example is compiled and run.
+// The Go snippet in the README must match the example, which is compiled and run.
 func TestTheServiceInTheReadmeIsTheExample(t *testing.T) {
 	t.Parallel()
 	_, code, ok := strings.Cut(read(t, "README.md"), "```go\n")
@@ -64,7 +64,8 @@ func TestMakeTargetsInTheReadmeExist(t *testing.T) {
 
 var testName = regexp.MustCompile(`\bTest[A-Z][A-Za-z0-9_]*`)
 
-// TestGuaranteesNameTestsThatExist keeps docs/guarantees.md from promising tests that were renamed or removed.
+// TestGuarantees_ReferencedTestsExist checks that docs/guarantees.md does not cite renamed or
+// removed tests.
 func TestGuaranteesNameTestsThatExist(t *testing.T) {
 	t.Parallel()
 	defined := definedTests(t)
@@ -73,7 +74,7 @@ func TestGuaranteesNameTestsThatExist(t *testing.T) {
 	}
 }
 
-// TestEveryGuaranteeHasATestThatCarriesItsNumber looks for G1 to G13 in the names of tests.
+// TestGuarantees_HaveNumberedTests checks that each of G1 to G13 appears in a test name.
 func TestEveryGuaranteeHasATestThatCarriesItsNumber(t *testing.T) {
 	t.Parallel()
 	defined := definedTests(t)
@@ -101,7 +102,7 @@ func definedTests(t *testing.T) map[string]bool {
 	return out
 }
 
-// TestFieldsOfEventsAreDocumented: who writes a destination file has to know them.
+// Authors of destination files need to know the event fields.
 func TestFieldsOfEventsAreDocumented(t *testing.T) {
 	t.Parallel()
 	text := read(t, "docs/reference/destination-files.md")

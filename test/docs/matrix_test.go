@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTheFailureMatrixIsGreenAndThePageIsMadeOfIt keeps a red cell, and a page that was edited by hand, out of the repository.
+// TestFailureMatrix_PassesAndMatchesPage guards against committing a failing cell or a manually
+// edited page.
 func TestTheFailureMatrixIsGreenAndThePageIsMadeOfIt(t *testing.T) {
 	t.Parallel()
 	page := read(t, "docs/operations/failure-matrix.md")

@@ -11,7 +11,8 @@ import (
 
 var fileLink = regexp.MustCompile(`\[([^\]]+)\]\(\.\./([^)]+\.go)\)`)
 
-// A newcomer can follow an order that is undone. If that takes more files, the code has become harder to read.
+// A newcomer should be able to trace a compensated order through the code. If that takes more
+// files, the code has become harder to read.
 func TestARefusedOrderIsFollowedThroughFewFiles(t *testing.T) {
 	t.Parallel()
 	files := map[string]bool{}

@@ -9,8 +9,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// TestCancelRacesForwardCalls is case F09, "cancel races the forward path". G9: an order has one end; G11: a cancel that comes again adds
-// nothing.
+// TestCancel_RacesForwardCalls checks that an order has a single outcome when a cancellation races
+// the forward path (G9), and that a duplicate cancellation has no effect (G11).
 func TestCancelRacesForwardCalls(t *testing.T) {
 	t.Parallel()
 	done := []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.HighValue}
@@ -20,7 +20,7 @@ func TestCancelRacesForwardCalls(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain(), failpoints("worker.after-reply.billing=pause@1"))
 		id := s.create()
-		s.ebb.WaitLine("failpoint worker.after-reply.billing: pause") // the call is out, and has not come back as far as Ebb knows
+		s.ebb.WaitLine("failpoint worker.after-reply.billing: pause") // Ebb still considers the call in flight
 		s.cancel(id)
 		s.until(func() (bool, string) { return s.saga(id).State == "COMPENSATING", s.saga(id).State })
 		require.Equal(t, "CALLING", s.step(id, simulator.Billing, "do").State, "the cancel must come in the middle of the call")
@@ -82,9 +82,9 @@ func TestCancelRacesForwardCalls(t *testing.T) {
 		require.Equal(t, done, s.kinds(id))
 		s.cancel(id)
 		s.cancel(id)
-		s.repeat(schemas.TopicOrder, schemas.EventOrderCancelled, 2) // and while it is being compensated
+		s.repeat(schemas.TopicOrder, schemas.EventOrderCancelled, 2) // during compensation
 		s.await(id, "CANCELLED")
-		s.repeat(schemas.TopicOrder, schemas.EventOrderCancelled, 2) // and after it
+		s.repeat(schemas.TopicOrder, schemas.EventOrderCancelled, 2) // after compensation
 		s.cancel(id)
 		s.read("ebb.compensator")
 		after := s.create()

@@ -11,8 +11,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestDefinitionChangedBeforeUndo is case F15, "the definition changed between doing and undoing". G6: the undo is prepared at the moment
-// of success.
+// TestUndo_SurvivesDefinitionChange changes a destination's definition between a step and its undo.
+// The undo is unaffected because it is prepared when the step succeeds (G6).
 func TestDefinitionChangedBeforeUndo(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
@@ -21,7 +21,7 @@ func TestDefinitionChangedBeforeUndo(t *testing.T) {
 	done := s.kinds(id)
 	require.Len(t, done, 3)
 
-	// Version 2: another refund path, other names in extract, no shipping any more.
+	// Version 2 changes the refund path and the names in extract, and removes shipping.
 	require.Zero(t, s.ebb.Stop())
 	files := chain().with(simulator.Billing, func(d *file) { d.after = "[fraudCheck]" }).texts()
 	delete(files, "shipping.yaml")
@@ -38,21 +38,22 @@ func TestDefinitionChangedBeforeUndo(t *testing.T) {
 	require.Equal(t, append(done, undo, simulator.ShipmentCancel, simulator.StockRelease), s.kinds(id))
 	refund := s.sameCalls(id, simulator.Billing, simulator.Undo, 1)[0]
 	require.NotContains(t, refund.Target, "reversal")
-	s.sameCalls(id, simulator.Shipping, simulator.Undo, 1) // the removed one is still cancelled
+	s.sameCalls(id, simulator.Shipping, simulator.Undo, 1) // undone even though it was removed
 	s.sameCalls(id, simulator.Inventory, simulator.Undo, 1)
 
-	// An order of now has the new plan.
+	// New orders use the new plan.
 	after := s.create()
 	s.await(after, "CONFIRMED")
 	require.Equal(t, map[string]string{"inventory do": "SUCCEEDED", "fraudCheck do": "SUCCEEDED", "billing do": "SUCCEEDED"}, s.states(after))
 
-	// A consumer of its own for the removed destination is no mistake; one for a destination that never was is.
+	// A dedicated consumer is valid for a removed destination, but not for one that never existed.
 	s.second(simulator.Shipping)
 	out, code := s.run("consumer", "--destination", "warehouse", "--destinations", s.dir)
 	require.Equal(t, 2, code)
 	require.Contains(t, out, "no file in")
 
-	// A version that is missing cannot be: the database keeps those that steps are pinned to.
+	// A version cannot go missing, because the database retains the versions that steps are pinned
+	// to.
 	_, err := s.ebb.DB().Exec(testkit.Within(t), `DELETE FROM ebb.destinations WHERE name = 'shipping'`)
 	require.ErrorContains(t, err, "immutable")
 	s.oracle()

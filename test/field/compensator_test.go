@@ -8,7 +8,8 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 )
 
-// G12, G7: a compensator that dies in the middle of an undo call undoes nothing twice and leaves nothing out. While it is down orders go on.
+// A compensator that is killed during an undo call neither repeats nor skips an undo (G12, G7).
+// Other orders proceed while it is down.
 func TestG12TheCompensatorIsKilledInAnUndo(t *testing.T) {
 	t.Parallel()
 	a := startApart(t, chain().with(simulator.Shipping, leased), 1)
@@ -16,14 +17,14 @@ func TestG12TheCompensatorIsKilledInAnUndo(t *testing.T) {
 	undone := []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease}
 	for _, c := range []struct {
 		place string
-		calls int // of the cancellation
+		calls int // expected undo calls
 	}{
-		{"sagastore.claim.after-commit.shipping", 1}, // claimed, and nothing sent
+		{"sagastore.claim.after-commit.shipping", 1}, // claimed but not sent
 		{"worker.before-send.shipping", 1},
-		{"worker.after-reply.shipping", 2}, // cancelled, and its result is not known
+		{"worker.after-reply.shipping", 2}, // canceled, but the result is not recorded
 		{"sagastore.record.after-commit.shipping", 1},
 	} {
-		a.compensator.Stop() // it leaves its group, so that the next one need not wait for its session to expire
+		a.compensator.Stop() // leave the group to avoid waiting for the session timeout
 		a.compensator.Launch("EBB_FAILPOINTS=" + c.place + "=kill@1")
 		id := a.create()
 		a.compensator.WaitLine("failpoint " + c.place + ": kill")

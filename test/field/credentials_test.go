@@ -13,9 +13,9 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// TestG13CredentialsAreInTheRequestAndNowhereElse: a destination echoes the credential in header and body of refusals, successes and
-// errors, cuts connections, and is refused by the network; the credential is then in no log at debug level, no row, no file, no
-// record, no metric, no page and no output of a command.
+// TestG13_CredentialsDoNotLeak uses destinations that drop connections and echo the credential in
+// response headers and bodies. The credential must not appear in debug logs, database rows, files,
+// Kafka records, metrics, HTTP responses or command output.
 func TestG13CredentialsAreInTheRequestAndNowhereElse(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
@@ -36,7 +36,7 @@ func TestG13CredentialsAreInTheRequestAndNowhereElse(t *testing.T) {
 	out, code := s.ebb.CLI("retry", s.sagaID(ids[0]), "--yes", "--reason", "the token is right again")
 	require.Zero(t, code, out)
 	s.await(ids[0], "CONFIRMED")
-	s.oracle() // looks through logs, files and every column
+	s.oracle() // scans logs, files and every column
 
 	for _, args := range [][]string{{"saga", "list", "--json"}, {"saga", "show", ids[0]}, {"saga", "show", ids[1], "--json"}} {
 		out, code = s.ebb.CLI(args...)

@@ -14,15 +14,15 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// TestDeployTakenForRefusals is case F21, "a deploy is not a business failure". G10.
+// TestDeploy_DoesNotFailSagas checks that a deploy is not treated as a business failure (G10).
 func TestDeployTakenForRefusals(t *testing.T) {
 	t.Parallel()
 	t.Run("SIGTERM with calls in flight", stopWithCallsInFlight)
 	t.Run("a rolling restart under load", rollingRestart)
 }
 
-// stopWithCallsInFlight stops with three orders at billing: one that answers within the grace, one that does not, and one that waits
-// for its Retry-After.
+// stopWithCallsInFlight shuts down with three orders at billing: one whose response arrives within
+// the grace period, one whose response does not, and one that is waiting for its Retry-After.
 func stopWithCallsInFlight(t *testing.T) {
 	t.Parallel()
 	files := flat().with(simulator.Billing, func(d *file) { d.timeout = "1m" }).texts()
@@ -66,7 +66,7 @@ func stopWithCallsInFlight(t *testing.T) {
 	s.oracle()
 }
 
-// rollingRestart restarts every process in turn while orders come in.
+// rollingRestart restarts each process in turn while orders are being created.
 func rollingRestart(t *testing.T) {
 	t.Parallel()
 	a := startApart(t, flat(), 4)
@@ -78,7 +78,7 @@ func rollingRestart(t *testing.T) {
 	go func() {
 		defer close(ids)
 		for n := range orders {
-			for { // the order service is restarted as well: what gets no answer is sent again under its key
+			for { // the order service restarts too, so retry with the same key
 				id, err := a.orders.CreateOnce(t.Context(), harness.ClientKey("rolling", n), harness.Order{})
 				if err == nil {
 					ids <- id

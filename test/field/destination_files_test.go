@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// extra is a destination file beside those of the fixture; it takes messages.
+// extra returns the file for an additional destination that receives notifications.
 func extra(name, path string) string {
 	return "destination: " + name + "\non: OrderCreated\nafter: billing\nbase_url: ${env:NOTIFICATIONS_URL}\nidempotent: true\n" +
 		"request: { method: POST, url: " + path + `, body: { orderId: "{event:$.orderId}", oldStatus: none, newStatus: told } }` + "\nrevert: none\n"
@@ -22,13 +22,15 @@ func save(t *testing.T, dir, name, text string) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, name+".yaml"), []byte(text), 0o600))
 }
 
-// registered gives the paths in the registered versions of a destination, in order.
+// registered returns the request path of each registered version of a destination, in version
+// order.
 func (s *stack) registered(name string) string {
 	return s.text(`SELECT coalesce(string_agg(CASE WHEN removed THEN 'ended' ELSE substring(convert_from(spec, 'UTF8') FROM 'url: (/[^,]*)') END, ' ' ORDER BY version), '')
 		FROM ebb.destinations WHERE name = $1`, name)
 }
 
-// During a rolling deploy one process has the old file and one the new, for as long as it takes. Orders go by the new one from its start on.
+// During a rolling deploy, processes with the old and the new file may coexist indefinitely. Orders
+// use the new file as soon as its process starts.
 func TestProcessesWithOldAndNewFilesKeepTheNew(t *testing.T) {
 	t.Parallel()
 	const before, after = "/api/notifications/status-update", "/api/notifications/review-request"
@@ -48,7 +50,8 @@ func TestProcessesWithOldAndNewFilesKeepTheNew(t *testing.T) {
 	a.role("consumer", "--destinations", folders["new"]).AwaitReady()
 	registered(before + " " + after)
 
-	// The old one starts again, by kill -9 and by an orderly stop, and says that it has an old file.
+	// Restart the old process after both kill -9 and a graceful stop. Each time it logs that its
+	// file is outdated.
 	old.Kill()
 	old.Restart()
 	old.WaitLine("older than the version in force")
@@ -64,7 +67,8 @@ func TestProcessesWithOldAndNewFilesKeepTheNew(t *testing.T) {
 		ON s.destination = d.name AND s.spec_version = d.version WHERE d.name = 'crm' AND s.saga_id = $1::uuid`, a.sagaID(id)))
 }
 
-// F62: a new external system is a file that is saved. It begins with the next order, and its removal ends it for new orders only.
+// Saving a file adds a destination, starting with the next order. Deleting the file removes the
+// destination for new orders only.
 func TestADestinationBeginsAndEndsWithItsFile(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")

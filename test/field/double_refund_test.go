@@ -10,8 +10,9 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// TestDoubleRefund is case F12, "double refund": the failure three times, on two partitions and two compensators at once, and the reply to
-// the refund is lost. G4: one key; G11: the same records again add no effect.
+// TestCompensation_RefundsOnce delivers a failure three times, across two partitions and two
+// concurrent compensators, and drops the response to the refund. All attempts use one key (G4), and
+// redelivered records have no further effect (G11).
 func TestDoubleRefund(t *testing.T) {
 	t.Parallel()
 	const hold = "groupconsumer.before-handle.ebb.compensator=pause@1"
@@ -26,7 +27,7 @@ func TestDoubleRefund(t *testing.T) {
 	s.until(func() (bool, string) { return len(s.effects(id, "", simulator.Do)) == 2, "not charged and shipped" })
 	s.remove("stock")
 	s.repeat(schemas.TopicCompensation, "CompensationRequested", 2)
-	s.until(func() (bool, string) { // a process that is resumed before would stop later
+	s.until(func() (bool, string) { // a process resumed too early would pause afterward
 		const paused = "ebb.compensator: pause"
 		return strings.Contains(s.ebb.Output(), paused) && strings.Contains(other.Output(), paused), "not both compensators have a delivery"
 	})
@@ -36,7 +37,7 @@ func TestDoubleRefund(t *testing.T) {
 	s.read("ebb.compensator")
 
 	again := strings.Count(s.ebb.Output()+other.Output(), "compensation was asked for again")
-	require.GreaterOrEqual(t, again, 2, "the other deliveries are logged") // all three if the sweeper was first
+	require.GreaterOrEqual(t, again, 2, "the other deliveries are logged") // three if the sweeper ran first
 	require.Len(t, s.effects(id, simulator.Billing, simulator.Undo), 1)
 	s.sameCalls(id, simulator.Billing, simulator.Undo, 2)
 	require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'billing' AND direction = 'undo'`))

@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// noticesEveryEvent is a destination that both events of an order reach.
+// noticesEveryEvent is a destination that subscribes to both events of an order.
 const noticesEveryEvent = `destination: notifications
 on: [OrderCreated, OrderStatusUpdated]
 base_url: "${env:NOTIFICATIONS_URL}"
@@ -33,8 +33,9 @@ retry: { max_attempts: 4, base: 40ms, max: 200ms }
 patience: 15m
 `
 
-// TestOffsetCommittedOverUnfinishedWork is case F20, "offset committed over unfinished work". G2: a record is durable in the store before
-// the offset passes it; G8: events of one order reach a destination in their order; G12.
+// TestOffset_CommittedPastUnfinishedWork checks that a record is stored durably before its offset
+// is committed (G2), that an order's events reach a destination in order (G8), and that both hold
+// across a kill (G12).
 func TestOffsetCommittedOverUnfinishedWork(t *testing.T) {
 	t.Parallel()
 	s := &stack{t: t, sim: harness.StartSim(t)}
@@ -48,7 +49,7 @@ func TestOffsetCommittedOverUnfinishedWork(t *testing.T) {
 	for range orders {
 		s.create()
 	}
-	s.until(func() (bool, string) { // else the second event would come first
+	s.until(func() (bool, string) { // otherwise the second event would arrive first
 		n := s.text(`SELECT count(*)::text FROM ebb.sagas WHERE aggregate_id = '5'`)
 		return n == "1", "order 5 has not been read"
 	})
@@ -58,7 +59,8 @@ func TestOffsetCommittedOverUnfinishedWork(t *testing.T) {
 			s.await(fmt.Sprint(n), "CONFIRMED")
 		}
 	}
-	// The others are done, and the group's offset has passed order 5, which is still out: it is in the store.
+	// The other orders are done, and the committed offset is past order 5, which is still in flight
+	// but already stored.
 	s.read(harness.Group("notifications"))
 	require.Equal(t, "CALLING", s.step("5", "notifications", "do").State)
 	require.Equal(t, "2", s.text(`SELECT count(*)::text FROM ebb.sagas WHERE aggregate_id = '5'`))
@@ -86,8 +88,8 @@ func TestOffsetCommittedOverUnfinishedWork(t *testing.T) {
 	s.oracle()
 }
 
-// statusUpdated writes the event that moves an order, as its second version, and gives its id. The order service would not do that
-// before the first is done.
+// statusUpdated publishes a status change as version 2 of an order and returns the event ID. The
+// order service would not do this before the first event is processed.
 func (s *stack) statusUpdated(order int64) string {
 	s.t.Helper()
 	a, ok := s.ebb.Addresses()

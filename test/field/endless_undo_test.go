@@ -10,8 +10,8 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 )
 
-// TestUndoRetriedWithoutEnd is case F11, "compensation retried without end or pause": an undo that never works is tried a bounded number of
-// times, with pauses, is parked and counted, and delays no other order.
+// TestUndo_RetriesAreBounded checks that an undo that always fails is retried a limited number of
+// times with backoff, is then parked and counted in the metrics, and does not delay other orders.
 func TestUndoRetriedWithoutEnd(t *testing.T) {
 	t.Parallel()
 	const others = 10
@@ -43,7 +43,7 @@ func TestUndoRetriedWithoutEnd(t *testing.T) {
 			s.until(func() (bool, string) {
 				return strings.Contains(s.metrics(), `ebb_steps{destination="billing",state="parked"} 1`), "the parked step is not counted"
 			})
-			after := s.create() // what comes later finds everything in order, and the parked one is left alone
+			after := s.create() // a later order succeeds, and the parked undo is not retried
 			s.completed(after, 1)
 			s.sameCalls("1", simulator.Billing, simulator.Undo, c.tries)
 			require.Equal(t, "COMPENSATING", s.saga("1").State, fmt.Sprint(s.states("1")))

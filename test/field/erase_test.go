@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// An erased customer is in no table, and does not come back when every topic is read again.
+// An erased customer appears in no table, even after every topic is consumed again.
 func TestAnErasedCustomerStaysErased(t *testing.T) {
 	t.Parallel()
 	const customer = "jane-doe-7"

@@ -8,15 +8,16 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 )
 
-// wrongPlaceholder names a field that no reply has.
+// wrongPlaceholder refers to a field that no response contains.
 const wrongPlaceholder = `revert:
   method: POST
   url: /api/domestic-shipping/{shipmentId}/cancel
   extract: { shipmentId: "response:$.shipmentNumber" }
 success_when: { path: $.status, op: eq, value: confirmed }`
 
-// TestUndoFailsOrIsMissing is case F10, "reported 'compensated' though an undo failed or had no handler". G6: the undo is prepared at the
-// moment of success; G7: what cannot go on holds back only what it depended on; G9: COMPENSATED only with proof for every step.
+// TestUndo_FailsOrIsMissing checks that a saga is not reported as compensated when an undo fails or
+// is undefined. The undo is prepared when the step succeeds (G6), a stuck undo blocks only the
+// steps that its step depended on (G7), and COMPENSATED requires proof for every step (G9).
 func TestUndoFailsOrIsMissing(t *testing.T) {
 	t.Parallel()
 	impatient := func(d *file) { d.patience = "1s" }
@@ -98,7 +99,7 @@ func TestUndoFailsOrIsMissing(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Shipping, func(d *file) { d.revert = wrongPlaceholder }), "")
 		id := s.create()
-		s.await(id, "CONFIRMED") // what the file declares a success is one, even if its undo cannot be rendered
+		s.await(id, "CONFIRMED") // success_when applies even if the undo cannot be rendered
 		s.cancel(id)
 		s.awaitAttention(id, "shipping undo parked")
 		s.until(func() (bool, string) { return s.states(id)["billing undo"] == "SUCCEEDED", "not refunded" })
@@ -123,14 +124,16 @@ func TestUndoFailsOrIsMissing(t *testing.T) {
 	} {
 		t.Run("killed at the begin and between two reverts, "+kills.between, func(t *testing.T) {
 			t.Parallel()
-			// After the commit shipping may claim its undo before the signal comes: its second call waits, so that none is sent.
+			// After the commit, shipping may claim its undo before the signal arrives. Pause its
+			// second call so that the undo is not sent.
 			s := start(t, chain().with(simulator.Shipping, leased),
 				failpoints(kills.begin+"=kill@1", "worker.before-send.shipping=pause@2"))
 			s.refuse(simulator.Billing, "1")
 			id := s.create()
 			s.killed(kills.begin)
 			require.Empty(t, s.calls(id, "", simulator.Undo))
-			// Shipping's first is its cancellation now, with stock still held; it may come before the pipeline says that it is ready.
+			// Shipping's first call is now its undo, with the stock still held. The call may happen
+			// before the pipeline reports that it is ready.
 			s.ebb.Launch("EBB_FAILPOINTS=" + kills.between + "=kill@1")
 			s.killed(kills.between)
 			require.Equal(t, simulator.ShipmentCancel, s.effects(id, "", simulator.Undo)[0].Kind)

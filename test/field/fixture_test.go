@@ -8,26 +8,26 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// fixture makes the destination files of a case. Two shapes are used:
+// fixture generates the destination files for a test. There are two layouts:
 //
-//	chain  inventory, fraudCheck | shipping after inventory | billing after fraudCheck and shipping: as shipped
-//	flat   inventory, fraudCheck, shipping | billing after fraudCheck: what waits for what is left to the case
+//	chain  shipping after inventory; billing after fraudCheck and shipping (as shipped)
+//	flat   billing after fraudCheck; other dependencies are up to the test
 //
-// Times are a tenth of the shipped ones or less, except the timeout of a call: it is only reached where a case wants that, however busy the
-// machine is.
+// Durations are at most a tenth of the shipped ones. The exception is the call timeout, which must
+// expire only when a test intends it to, even on a busy machine.
 type fixture struct {
 	files map[string]*file
 }
 
-// file is one destination with what cases vary; the zero value of a field takes the fixture's default.
+// file holds the destination settings that tests vary. Zero values select the fixture's defaults.
 type file struct {
 	after      string
-	idempotent string // { same_reply: true }, as the simulator is
-	timeout    string // 20s
-	attempts   int    // 4
-	patience   string // 15m
-	revert     string // instead of the destination's own, indented by two
-	lookup     string // a line of its own
+	idempotent string // default { same_reply: true }, like the simulator
+	timeout    string // default 20s
+	attempts   int    // default 4
+	patience   string // default 15m
+	revert     string // replaces the default revert block; two-space indent
+	lookup     string // a complete YAML line
 }
 
 func chain() *fixture {
@@ -40,7 +40,8 @@ func flat() *fixture {
 	return &fixture{map[string]*file{"inventory": {}, "fraudCheck": {}, "shipping": {}, "billing": {}}}
 }
 
-// leased makes the claims of a worker that is gone run out soon: a lease is a few seconds longer than a call may take.
+// leased shortens the call timeout so that a dead worker's claims expire quickly. A lease lasts a
+// few seconds longer than the timeout.
 func leased(d *file) { d.timeout = "5s" }
 
 // with changes one destination.
@@ -49,7 +50,7 @@ func (f *fixture) with(name string, change func(*file)) *fixture {
 	return f
 }
 
-// write makes a folder of the files.
+// write writes the files to a new directory and returns its path.
 func (f *fixture) write(t *testing.T) string {
 	t.Helper()
 	return harness.WriteDestinations(t, f.texts())
@@ -82,7 +83,7 @@ func (d *file) text(name string) string {
 	line("idempotent: %s", or(d.idempotent, "{ same_reply: true }"))
 	line("timeout: %s", or(d.timeout, "20s"))
 	line("patience: %s", or(d.patience, "15m"))
-	line("classify: [ { status: 422, as: refused } ]") // also of the first order
+	line("classify: [ { status: 422, as: refused } ]") // applies even to the first order
 	attempts := d.attempts
 	if attempts == 0 {
 		attempts = 4
@@ -137,7 +138,7 @@ var reverts = map[string]string{
 `,
 }
 
-// billingRoutes are the two ways of the shared fixture, divided by the risk score.
+// billingRoutes defines the fixture's two billing routes, selected by risk score.
 const billingRoutes = `request:
   method: POST
   body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}", currency: "{event:$.currency}" }

@@ -11,7 +11,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// A cancel after the pivot compensates nothing by itself: an operator keeps the order, or compensates it.
+// A cancellation after the pivot does not trigger compensation automatically. An operator must keep
+// or compensate the order.
 func TestCancelAfterThePivot(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(seen) answer { return says(200, `{}`) })
@@ -39,7 +40,7 @@ func TestCancelAfterThePivot(t *testing.T) {
 	require.Equal(t, []string{"POST /parcels", "POST /parcels/back"}, w.targets(undone, "parcel"))
 }
 
-// An undo that may have happened is asked for at a destination that does the work for every request (G3).
+// An undo that is in doubt at a non-idempotent destination is resolved by a lookup (G3).
 func TestUndoIsAskedFor(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(c seen) answer {
@@ -65,7 +66,7 @@ revert:
 	done, lost := s.event("done", "Charged", `{}`), s.event("lost", "Charged", `{}`)
 	s.comesTo(done, "COMPENSATED")
 	s.until(func() (bool, string) { return len(w.calls("lost", "charge")) > 2, "not looked up" })
-	s.comesTo(s.event("later", "Charged", `{}`), "COMPENSATED") // that the lookup finds it is proof that it works
+	s.comesTo(s.event("later", "Charged", `{}`), "COMPENSATED") // finding this one proves that the lookup works
 	s.comesTo(lost, "COMPENSATED")
 	key := keyOf(done, "charge", saga.Undo, 1)
 	require.Equal(t, []string{"POST /charges", "POST /refunds", "GET /refunds/by-key/" + key}, w.targets("done", "charge"), "what was undone is not undone again")
@@ -73,7 +74,8 @@ revert:
 	require.Equal(t, "POST /refunds", targets[len(targets)-1], "what was certainly not undone is sent again")
 }
 
-// What may have happened and cannot be asked for is undone by its key, where that keeps it from happening later.
+// A step that is in doubt and has no lookup is undone by key, provided that the undo also prevents
+// it from taking effect later.
 func TestUndoneByKey(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(c seen) answer {
@@ -95,7 +97,7 @@ revert: { method: DELETE, url: "/charges/{eventId}", tombstones: true }
 	require.Equal(t, []string{"POST /charges", "DELETE /charges/" + id}, w.targets("a", "charge"))
 }
 
-// Many failures at once compensate nothing before an operator has looked (G10).
+// A burst of failures puts compensation on hold until an operator reviews it (G10).
 func TestCompensationHold(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(c seen) answer {
@@ -108,7 +110,7 @@ func TestCompensationHold(t *testing.T) {
 		"stock":  head("stock", "Charged", "request: { url: /stock }\nrevert: { method: DELETE, url: /stock }\n"),
 		"charge": head("charge", "Charged", "after: stock\ncompensation_hold: { count: 2, window: 1h }\nrequest: { url: /charges }\nrevert: none\n"),
 	})
-	s.comesTo(s.event("first", "Charged", `{}`), "COMPLETED") // a version that refuses everything from the first on is paused
+	s.comesTo(s.event("first", "Charged", `{}`), "COMPLETED") // a version that has never succeeded would be paused
 	var ids []string
 	for n := range 6 {
 		ids = append(ids, s.event(fmt.Sprint("o", n), "Charged", `{}`))

@@ -8,13 +8,14 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 )
 
-// A machine that is frozen, or gone without a word, in the middle of a transaction keeps its locks for seconds, not until TCP gives up on
-// it: its orders go on elsewhere, and so do processes that wait for the same lock (G9). When it wakes up, it finds its transaction gone, and
-// does nothing twice (G12).
+// A machine that freezes or disappears mid-transaction holds its locks for seconds rather than
+// until TCP times out. Its orders continue elsewhere, and processes waiting for the same lock
+// proceed (G9). When it resumes, its transaction has been aborted and it causes no duplicate
+// effects (G12).
 func TestG12FrozenInATransaction(t *testing.T) {
 	for _, c := range []struct {
 		name, place string
-		calls       int // of which one has an effect
+		calls       int // only one has an effect
 	}{
 		{"while it takes an event in, which holds back changes of the destinations", "sagastore.ingest.before-commit.billing", 1},
 		{"while it records a charge", "sagastore.record.before-commit.billing", 2},
@@ -37,7 +38,7 @@ func TestG12FrozenInATransaction(t *testing.T) {
 			a.await(id, "CONFIRMED")
 			a.once(id, simulator.Billing, c.calls)
 
-			resume(first) // which gets the signal when it goes on
+			resume(first) // the signal is delivered when the process continues
 			first.Continue()
 			next := a.create()
 			a.await(next, "CONFIRMED")

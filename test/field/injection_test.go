@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestInjection is case F36, "injection into body, header, template". A value is data at its place: quoted there, read once, and refused
-// where it cannot be.
+// TestInjection checks that values cannot inject into a body, header or template. Each value is
+// escaped for its context, is never expanded again, and is rejected if it cannot be represented.
 func TestInjection(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(seen) answer { return says(200, `{"id":"{card} ${FIELD_TOKEN}"}`) })
@@ -45,7 +45,7 @@ revert: { method: POST, url: "/greet/{id}/forget", extract: { id: "response:$.id
 	s.comesTo(id, "RUNNING", "greet do parked: header X-Customer: ", "control character")
 	require.NotContains(t, s.sagaState(id), "X-Admin", "the value is not echoed")
 	require.Empty(t, w.calls("bad", "greet"))
-	s.comesTo(s.event("after", "Greeted", event("Bob")), "COMPLETED") // so the bad one was not tried again meanwhile
+	s.comesTo(s.event("after", "Greeted", event("Bob")), "COMPLETED") // gives the invalid event time to be retried
 	require.Empty(t, w.calls("bad", "greet"))
 	require.NotContains(t, s.ebb.Output(), "X-Admin")
 }

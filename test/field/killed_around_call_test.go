@@ -8,8 +8,9 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 )
 
-// TestKilledAroundACall is case F03, "the dedupe mark and the side effect straddle a crash". G2: an offset moves only after its record is
-// durable; G3: intent before effect; G12: a kill at any of these places loses nothing and doubles nothing.
+// TestCrash_AroundCall kills the process at each point around a call. An offset is committed only
+// after its record is durable (G2), the intent is recorded before the effect (G3), and no kill
+// loses or duplicates an effect (G12).
 func TestKilledAroundACall(t *testing.T) {
 	t.Parallel()
 	t.Run("P0 read, not durable", func(t *testing.T) {
@@ -17,7 +18,7 @@ func TestKilledAroundACall(t *testing.T) {
 		s := start(t, chain(), failpoints("groupconsumer.before-handle.ebb.billing=pause@1"))
 		id := s.create()
 		s.ebb.WaitLine("failpoint groupconsumer.before-handle.ebb.billing: pause")
-		s.read("ebb.inventory") // which commits its offsets as often
+		s.read("ebb.inventory") // commits offsets at the same interval
 		require.Positive(t, s.behind("ebb.billing"), "the offset waits for the store")
 		s.kill()
 		s.restart()
@@ -25,11 +26,12 @@ func TestKilledAroundACall(t *testing.T) {
 		s.oracle()
 	})
 
-	// Billing is claimed in the transaction that records the last result it waited for: all of it happens, or nothing.
+	// Billing is claimed atomically, in the transaction that records the result of its last
+	// dependency.
 	for _, at := range []struct {
 		name  string
 		state string
-		lost  []int // how many results of the two that billing comes after; a slow machine may bring both in one transaction
+		lost  []int // dependency results lost; a slow machine may batch both
 	}{
 		{"sagastore.claim.before-commit.billing", "WAITING", []int{1, 2}},
 		{"sagastore.claim.after-commit.billing", "CALLING", []int{0}},
@@ -98,7 +100,7 @@ func TestKilledAroundACall(t *testing.T) {
 		require.Positive(t, end, "the group's offset must not have passed the record")
 		s.kill()
 		s.restart()
-		s.read("ebb.billing") // the record comes again
+		s.read("ebb.billing") // the record is redelivered
 		after := s.create()
 		s.completed(after, 1)
 		s.completed(id, 1)
@@ -108,7 +110,8 @@ func TestKilledAroundACall(t *testing.T) {
 
 	t.Run("P4 offset committed", func(t *testing.T) {
 		t.Parallel()
-		// In Ebb the offset may pass a record whose work is not done: the record is in the store.
+		// The offset may advance past a record with unfinished work because the record is in the
+		// store.
 		s := start(t, chain().with(simulator.Billing, leased), "")
 		s.faults(simulator.Fault{Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangDuring, Next: 1})
 		id := s.create()
@@ -136,7 +139,7 @@ func TestKilledAroundACall(t *testing.T) {
 		s.completed(id, 1)
 		s.sameCalls(id, simulator.Shipping, simulator.Do, 2)
 		s.sameCalls(id, simulator.Inventory, simulator.Do, 1)
-		s.cancel(id) // the receipts are there
+		s.cancel(id) // requires the stored responses
 		s.await(id, "CANCELLED")
 		require.Equal(t, []simulator.Kind{
 			simulator.StockHold, simulator.Shipment, simulator.HighValue, simulator.HighValueCancel, simulator.ShipmentCancel, simulator.StockRelease,

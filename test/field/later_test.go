@@ -10,10 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// stock is a destination whose work is undone when an order fails.
+// stock is a destination whose step is undone when an order fails.
 const stock = "request: { url: /stock }\nrevert: { method: DELETE, url: /stock }\n"
 
-// Later is not no: however often one customer's orders get the answer to come back later while all others pass, nothing is undone (F52).
+// A retry-later response is not a rejection. Nothing is undone, no matter how often one customer's
+// orders get such a response while all others succeed.
 func TestLaterDecidesNothing(t *testing.T) {
 	t.Parallel()
 	const times = 9 // more than max_attempts
@@ -43,7 +44,7 @@ func TestLaterDecidesNothing(t *testing.T) {
 	}
 }
 
-// Once patience has ended, the order waits for a person, who sees the true reason (F52).
+// Once `patience` has elapsed, the step is parked for an operator with the actual reason.
 func TestLaterForTooLongWaitsForAPerson(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(c seen) answer {
@@ -62,7 +63,8 @@ func TestLaterForTooLongWaitsForAPerson(t *testing.T) {
 	require.Equal(t, []string{"POST /stock"}, w.targets("limited", "stock"))
 }
 
-// A lone order does not hammer an API that refuses the credentials, and does not fill the database with its pages (F53).
+// A single order backs off from an API that rejects its credentials, and does not fill the database
+// with error pages.
 func TestALoneOrderDoesNotHammer(t *testing.T) {
 	t.Parallel()
 	page := "<html>" + strings.Repeat("x", 900<<10) + "</html>"

@@ -16,7 +16,7 @@ import (
 
 const publication = "CREATE PUBLICATION ebb_outbox_pub FOR TABLE orders.outbox, ebb.outbox WITH (publish = 'insert', publish_via_partition_root = true)"
 
-// loss is something that is lost on the way from the outboxes to the consumers.
+// loss describes a loss of state between the outboxes and the consumers.
 type loss struct {
 	name string
 	sql  []string
@@ -43,9 +43,10 @@ var lossesOnTheWay = []loss{
 	}},
 }
 
-// TestEveryLossHasACommand loses each part that can be lost on the way from the outboxes to the consumers, reads the message with which
-// Ebb stops, and types the command that it names. Then every order ends, also one whose events were lost on the way, and finished orders
-// cause no call (F56, F57). Each pipeline has several losses, one after the other.
+// TestRecover_SuggestedCommandFixesEachLoss destroys each piece of state between the outboxes and
+// the consumers, then runs the command that Ebb suggests on exit. Every order must then finish,
+// including one whose events were lost, and finished orders must cause no further calls. Each
+// pipeline goes through several losses in sequence.
 func TestEveryLossHasACommand(t *testing.T) {
 	t.Parallel()
 	for list := range slices.Chunk(lossesOnTheWay, 4) {
@@ -78,7 +79,7 @@ func TestEveryLossHasACommand(t *testing.T) {
 	})
 }
 
-// lose loses something while the event of a new order is in the outbox, and follows what Ebb says then.
+// lose causes a loss while a new order's event is in the outbox, then follows Ebb's instructions.
 func (s *stack) lose(t *testing.T, l loss) {
 	t.Helper()
 	require.Zero(t, s.ebb.Stop())
@@ -101,10 +102,11 @@ func (s *stack) lose(t *testing.T, l loss) {
 	s.await("1", "CONFIRMED")
 }
 
-// named is a command in a message.
+// named matches a command in a message.
 var named = regexp.MustCompile("`ebb ([^`]+)`")
 
-// followMessages starts Ebb until the order is confirmed, and types each command that it names when it ends.
+// followMessages restarts Ebb until the order is confirmed, running the suggested command each time
+// Ebb exits.
 func (s *stack) followMessages(t *testing.T, order string) {
 	t.Helper()
 	for range 3 {

@@ -10,8 +10,9 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// TestCompensationEventLost is case F17, "failure recorded, compensation event never published (or the reverse)". G1: the request goes out
-// through the outbox row of the transaction that recorded the refusal; G9: no saga depends on a message; G11, G12.
+// TestCompensation_EventLost covers a failure that is recorded while its compensation event is
+// unpublished or duplicated. The request is written to the outbox in the transaction that records
+// the rejection (G1), and no saga depends on message delivery (G9). It also covers G11 and G12.
 func TestCompensationEventLost(t *testing.T) {
 	t.Parallel()
 	f := flat()
@@ -22,7 +23,8 @@ func TestCompensationEventLost(t *testing.T) {
 	a.relay.Stop()
 	a.relay.Restart(patient)
 
-	// failing is an order that billing refuses while Kafka gets nothing, with the consumer killed right after it has recorded that.
+	// failing creates an order that billing rejects while nothing reaches Kafka, and kills the
+	// consumer right after it records the rejection.
 	failing := func(cut func()) string {
 		a.faults(simulator.Fault{ID: "held", Destination: simulator.Billing, Action: simulator.Hang})
 		id := a.create()
@@ -52,17 +54,18 @@ func TestCompensationEventLost(t *testing.T) {
 	compensatedOnce := func(id string) {
 		a.await(id, "REJECTED")
 		a.read(harness.CompensatorGroup)
-		after := a.create() // what would come of a second compensation would have come before this one is done
+		after := a.create() // a second compensation would run before this order completes
 		a.await(after, "CONFIRMED")
 		require.Equal(t, []simulator.Kind{simulator.StockHold, simulator.StockRelease}, a.kinds(id))
-		a.sameCalls(id, simulator.Inventory, simulator.Undo, -1) // one more if the compensator was killed during the first
+		a.sameCalls(id, simulator.Inventory, simulator.Undo, -1) // two calls if the compensator was killed during the first
 		a.sameCalls(id, simulator.Billing, simulator.Do, 1)
 		for _, kind := range []string{"CompensationRequested", "SagaCompensated"} {
 			require.Equal(t, "1", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type = $1 AND aggregateid = $2`, kind, id), kind)
 		}
 	}
 
-	// Nothing can be published: the request stays with the failure, and the compensator finds the saga by itself.
+	// While nothing can be published, the request stays in the outbox and the compensator's sweeper
+	// finds the saga.
 	id := failing(a.relay.Pause)
 	require.Zero(t, requests(id))
 	billing.Restart()
@@ -75,8 +78,9 @@ func TestCompensationEventLost(t *testing.T) {
 	compensatedOnce(id)
 	require.Equal(t, 1, requests(id))
 
-	// Published and acknowledged, but the relay dies before it knows: it is published again. And the compensator dies after it has
-	// taken the request in, before the group's offset is committed.
+	// Kafka acknowledges the request, but the relay is killed before storing its position, so the
+	// request is published again. The compensator is then killed after processing the request but
+	// before committing its offset.
 	id = failing(func() {
 		a.relay.Kill()
 		a.compensator.Kill()

@@ -8,8 +8,9 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 )
 
-// TestReplyLost is case F01, "reply lost, retry sent under a new key". G4: every attempt of a step carries one key and the same bytes, in
-// whatever process it is made; G12: a kill between attempts loses and doubles nothing.
+// TestRetry_AfterLostResponse checks that every attempt of a step sends the same key and bytes,
+// regardless of which process makes it (G4), and that a kill between attempts neither loses nor
+// duplicates an effect (G12).
 func TestReplyLost(t *testing.T) {
 	t.Parallel()
 	lost := simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Attempt: 1, Action: simulator.Lose}
@@ -58,7 +59,7 @@ func TestReplyLost(t *testing.T) {
 		s.faults(lost)
 		id := s.create()
 		s.killed("sagastore.record.after-commit.billing")
-		other.Continue() // Kafka has died with the first instance: what was claimed or is due goes on without it
+		other.Continue() // Kafka died with the first instance; claimed or due steps still run
 		s.until(func() (bool, string) {
 			row := s.step(id, simulator.Billing, "do")
 			return row.State == "SUCCEEDED", row.State

@@ -18,9 +18,10 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestRegistryLosesSchemasUnderLoad is case F47 in the middle of a deployment: the registry has no schema any more, and a producer and a
-// consumer of the next release write events that the others have never seen. Orders are created all the time. Once the schemas are back,
-// every order ends, and none needs a person.
+// TestRegistry_LosesSchemasUnderLoad makes the registry lose all schemas during a deployment, while
+// a producer and a consumer of the next release write events with schemas that the other processes
+// have not seen. Orders are created throughout. Once the schemas are restored, every order finishes
+// without operator action.
 func TestRegistryLosesSchemasUnderLoad(t *testing.T) {
 	t.Parallel()
 	registry := testkit.NewFront(t)
@@ -64,8 +65,8 @@ func TestRegistryLosesSchemasUnderLoad(t *testing.T) {
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM orders.orders WHERE attention IS NOT NULL`))
 }
 
-// nextRelease registers schemas with the same fields and another text, so that they have other ids, and returns the address of a registry
-// whose clients write with them.
+// nextRelease registers schemas with the same fields but different text, so that they get new IDs.
+// It returns the URL of a registry whose clients write with those schemas.
 func (s *stack) nextRelease(front *testkit.Front) string {
 	s.t.Helper()
 	for _, m := range schemas.Messages() {

@@ -14,7 +14,8 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// payments is an API that does what it is asked, and says something else. Its ledger has the charges and refunds of each order.
+// payments is the ledger of an API whose responses do not match its effects. It counts charges and
+// refunds per order.
 type payments struct {
 	mu               sync.Mutex
 	charges, refunds map[string]int
@@ -22,7 +23,7 @@ type payments struct {
 
 func newPayments() *payments { return &payments{charges: map[string]int{}, refunds: map[string]int{}} }
 
-// do makes a charge or a refund.
+// do records a charge or a refund.
 func (p *payments) do(ledger map[string]int, order string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -35,7 +36,8 @@ func (p *payments) charged(order string) (charges, refunds int) {
 	return p.charges[order], p.refunds[order]
 }
 
-// worksOnce lets an event of each type succeed: a new file whose first results are all refusals is held for its mistakes.
+// worksOnce completes one event of each type, because a new file that has only had rejections is
+// treated as misconfigured.
 func (s *stack) worksOnce(aggregate string, eventTypes ...string) {
 	s.t.Helper()
 	for i, eventType := range eventTypes {
@@ -45,7 +47,8 @@ func (s *stack) worksOnce(aggregate string, eventTypes ...string) {
 
 const page = "<!DOCTYPE html>\n<html><head><title>Sign in</title></head><body></body></html>"
 
-// firstFile is a destination file as a user writes it first, apart from the waits.
+// firstFile returns a minimal destination file, as a new user would write it, but with short retry
+// delays.
 func firstFile(name, on, more string) string {
 	return fmt.Sprintf("destination: %s\non: %s\nbase_url: \"${env:WORLD_URL}\"\nretry: { base: 40ms, max: 200ms }\n%s", name, on, more)
 }
@@ -59,8 +62,8 @@ revert:
   extract: { id: "response:$.id" }
 `
 
-// TestRefusalOfTheRepeatTakenForTheFirst is case F49: the charge is made, its reply is lost, and the repeat is refused because of that. Nothing
-// may be undone as if there were no charge.
+// TestInDoubt_RejectedRetryDoesNotCompensate covers a charge whose response is lost and whose retry
+// is rejected as a duplicate. The saga must not be compensated as if there had been no charge.
 func TestRefusalOfTheRepeatTakenForTheFirst(t *testing.T) {
 	t.Parallel()
 	p := newPayments()
@@ -128,11 +131,12 @@ func TestRefusalOfTheRepeatTakenForTheFirst(t *testing.T) {
 	s.comesTo(ids["refund-422"], "COMPENSATED")
 }
 
-// TestNotFoundTakenForNotDone is case F50: a 404 to a lookup proves nothing if its URL is wrong, a gateway lacks the route, or an index lags.
+// A 404 from a lookup proves nothing if the URL is wrong, a gateway lacks the route, or an index
+// lags.
 func TestNotFoundTakenForNotDone(t *testing.T) {
 	t.Parallel()
 	p := newPayments()
-	var indexed sync.Map // what the index of the API has
+	var indexed sync.Map // contents of the API's index
 	w := startWorld(t, func(c seen) answer {
 		if c.Method != http.MethodGet {
 			p.do(p.charges, c.Aggregate)
@@ -169,7 +173,8 @@ func TestNotFoundTakenForNotDone(t *testing.T) {
 		s.event("later-"+name, name, `{"amount":99.90}`)
 		s.comesTo(ids[name], "RUNNING", strings.ToLower(name)+" do parked: may have happened, and its lookup does not tell", "status 404", "ebb saga resolve")
 	}
-	// Meanwhile the fourth was looked up many times. Its index catches up, and has the later charge too.
+	// By now the fourth order has been looked up many times. Its index catches up only after a
+	// later charge.
 	lookups := func() int { return len(w.calls("lost-Lags", "lags")) }
 	before := lookups()
 	s.comesTo(s.event("later-Lags", "Lags", `{"amount":99.90}`), "COMPLETED")
@@ -183,7 +188,7 @@ func TestNotFoundTakenForNotDone(t *testing.T) {
 	}
 }
 
-// TestPageTakenForASuccess is case F51: what says 200 and cannot be read is no payment, no refund, and no refusal either.
+// An unreadable response with status 200 does not count as a payment, a refund or a rejection.
 func TestPageTakenForASuccess(t *testing.T) {
 	t.Parallel()
 	p := newPayments()
@@ -221,7 +226,7 @@ func TestPageTakenForASuccess(t *testing.T) {
 		"last":    firstFile("last", "[Refunded, Located]", "after: [pay, located]\nidempotent: true\nrequest: { url: /last }\nrevert: none\n"),
 	})
 	s.worksOnce("good", "Charged", "Refunded", "Located")
-	// An id in the readable part of a reply, or in its header, is enough for the undo.
+	// An ID in a header or in the readable part of the response is sufficient for the undo.
 	s.comesTo(s.event("refund-cut off", "Refunded", `{"amount":1}`), "COMPENSATED")
 	s.comesTo(s.event("refund-location", "Located", `{"amount":1}`), "COMPENSATED")
 	for _, order := range []string{"refund-cut off", "refund-location"} {
@@ -243,11 +248,12 @@ func TestPageTakenForASuccess(t *testing.T) {
 	}
 }
 
-// TestAnotherOrdersChargeTakenForOurs: an API ignores a search that it does not know, and answers with its newest charge. An order that was not charged is
-// not confirmed by it, and a cancel would refund another customer.
+// TestLookup_IgnoresAnotherOrdersCharge uses an API that ignores an unknown search parameter and
+// returns its latest charge. That must not confirm an order that was never charged, because
+// canceling it would refund another customer.
 func TestAnotherOrdersChargeTakenForOurs(t *testing.T) {
 	t.Parallel()
-	// What the API says when Ebb checks the lookup with the order that was charged.
+	// The API's responses when Ebb verifies the lookup against the order that was charged.
 	checks := map[string]answer{"same": says(200, `{"id":"ch-good"}`), "down": says(503, `{}`), "throttled": says(429, `{}`), "page": says(200, page), "lost": {lost: true}}
 	w := startWorld(t, func(c seen) answer {
 		good, lookup := strings.HasPrefix(c.Aggregate, "good"), c.Method == http.MethodGet
@@ -257,7 +263,7 @@ func TestAnotherOrdersChargeTakenForOurs(t *testing.T) {
 		case good || lookup:
 			return says(200, `{"id":"ch-good"}`)
 		}
-		return says(500, `{}`) // and not charged
+		return says(500, `{}`) // no charge is made
 	})
 	files, ids := map[string]string{}, map[string]string{}
 	for name := range checks {
@@ -277,8 +283,9 @@ func TestAnotherOrdersChargeTakenForOurs(t *testing.T) {
 	}
 }
 
-// TestNotFoundYetTakenForUndone: a DELETE right after the call meets a copy of the API that does not have the hold yet. It stands until it is really
-// gone. Its id comes from a link, in which it is encoded.
+// TestUndo_RetriesEarlyNotFound sends a DELETE right after the forward call, to an API replica that
+// does not have the hold yet. The undo is retried until the hold is really gone. The hold's ID
+// comes from a link, where it is percent-encoded.
 func TestNotFoundYetTakenForUndone(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(c seen) answer {
@@ -301,8 +308,9 @@ func TestNotFoundYetTakenForUndone(t *testing.T) {
 	require.Equal(t, []string{"POST /holds", undo, undo, undo}, w.targets("a", "hold"))
 }
 
-// TestShippedFilesKeepAPaidOrder is case F49 with the shipped destination files: the charge is made, and its API says only that the order is a
-// duplicate. The one whose charge can be looked up is confirmed, the other waits.
+// TestShippedFiles_KeepPaidOrder uses the shipped destination files with an API that makes the
+// charge but reports only that the order is a duplicate. The order whose charge can be looked up is
+// confirmed, and the other stays pending.
 func TestShippedFilesKeepAPaidOrder(t *testing.T) {
 	t.Parallel()
 	p := newPayments()

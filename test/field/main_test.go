@@ -1,14 +1,17 @@
-// Package field holds the field cases as tests: what goes wrong in systems like this one, and the right outcome of each.
+// Package field tests that Ebb correctly handles failures that systems of this kind encounter in
+// production.
 //
 // # Model
 //
-// One file per failure, named after it, with one subtest per variant. A test runs the real binary as child processes, kills and freezes them
-// at failpoints, and then asks the simulated destinations what happened. Times are a tenth of the case's or less, in their ratios.
+// Each file covers one failure and is named after it, with one subtest per variant. A test runs the
+// real binary in child processes, kills or freezes them at failpoints, and then checks what the
+// simulated destinations recorded. Durations are scaled proportionally to at most a tenth of their
+// real values.
 //
 // # Rules
 //
-// Nothing sleeps and nothing asserts on elapsed time. That something does not happen is shown by something later that went through.
-// Every test ends with the oracle.
+// Tests never sleep or assert on elapsed time. To show that something does not happen, a test waits
+// for a later operation to complete. Every test finishes by running the oracle.
 package field
 
 import (
@@ -20,7 +23,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// atOnce is how many cases run at the same time: they mostly wait, for leases to run out and processes to start.
+// atOnce is the default test parallelism. The tests mostly wait for leases to expire and processes
+// to start.
 const atOnce = "8"
 
 func TestMain(m *testing.M) {
@@ -28,8 +32,9 @@ func TestMain(m *testing.M) {
 	if f := flag.Lookup("test.parallel"); f.Value.String() == f.DefValue {
 		_ = f.Value.Set(atOnce)
 	}
-	// A server of their own: these tests stop processes in the middle of transactions, and creating a replication slot waits for every open
-	// transaction of a server, so that the tests of other packages would wait for them.
+	// Use a dedicated server. These tests freeze processes mid-transaction, and creating a
+	// replication slot waits for every open transaction on the server, so they would block tests in
+	// other packages.
 	_ = os.Unsetenv(testkit.DSNVariable)
 	code := harness.Run(m)
 	_ = os.RemoveAll(serverTemplate.dir)

@@ -13,7 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// picky is an API that remembers each answer under its key, and refuses another request under the same one.
+// picky is an API that remembers each idempotency key and rejects its reuse with a different
+// request.
 type picky struct {
 	mu       sync.Mutex
 	requests map[string]string // by key
@@ -49,13 +50,13 @@ func startPicky(t *testing.T, accepts func(seen) bool) (*picky, *world) {
 	})
 }
 
-// undeclared is a file that says nothing about refusals.
+// undeclared returns a destination file that does not classify any response as a rejection.
 func undeclared(name, on, more string) string {
 	return strings.Replace(head(name, on, more), "classify: [ { status: 422, as: refused } ]\n", "", 1)
 }
 
-// Paying customers' orders are not undone because the file sends the amount in another form than the API wants: correcting the file sends
-// them (F63).
+// Orders are not compensated just because the file sends the amount in a format that the API
+// rejects. They are resent once the file is corrected.
 func TestOrdersOutliveAWrongFile(t *testing.T) {
 	t.Parallel()
 	for name, wrong := range map[string]string{
@@ -88,8 +89,8 @@ func TestOrdersOutliveAWrongFile(t *testing.T) {
 	}
 }
 
-// The charge of a corrected file is made, and its reply is lost. The lookup asks for that charge, not for the refused one before it, after which the
-// order would be undone, and stay paid.
+// The charge from a corrected file succeeds, but its response is lost. The lookup must query that
+// charge rather than the earlier rejected one, or the order would be compensated without a refund.
 func TestRefusalOfTheWrongFileTakenForTheCorrectedOne(t *testing.T) {
 	t.Parallel()
 	api, w := startPicky(t, func(c seen) bool { return c.Body == `{"amount":"99.90 EUR"}` })
@@ -120,8 +121,8 @@ revert: none
 	require.Equal(t, 1, api.charges["a"])
 }
 
-// The first order may be refused for good reason. It is undone once the file has succeeded for another order, or at once if the file declares
-// the refusal (F63).
+// The first order may be rejected legitimately. It is compensated once the file has succeeded for
+// another order, or immediately if the file declares the rejection.
 func TestTheFirstOrderMayBeRefused(t *testing.T) {
 	t.Parallel()
 	_, w := startPicky(t, func(c seen) bool { return !strings.HasPrefix(c.Aggregate, "broke") })

@@ -10,8 +10,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestNumbersLoseDigits is case F34, "numbers: big ids, exponents, money". No number passes through a float on its way: not into a URL, a
-// body, a condition or an undo request.
+// TestNumbers_KeepPrecision checks that large IDs and amounts never pass through a float on their
+// way into a URL, body, condition or undo request.
 func TestNumbersLoseDigits(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(c seen) answer {
@@ -55,7 +55,7 @@ routes:
 	require.Equal(t, `{"orderId":9007199254740993,"amount":12345678.90,"jpy":5800,"kwd":1.234,"text":"of 12345678.90"}`, calls[0].Body)
 	require.Equal(t, `{"charge":634866135153775564,"amount":12345678.90,"jpy":5800,"kwd":1.234}`, calls[1].Body)
 
-	// The same along the whole way from the order API, where amounts have the scale of their currency.
+	// Repeat the check end to end from the order API, where amounts have their currency's scale.
 	_, err := s.ebb.DB().Exec(testkit.Within(t), `ALTER TABLE orders.orders ALTER COLUMN id RESTART WITH 9007199254740993`)
 	require.NoError(t, err)
 	for _, c := range []struct{ amount, currency, sent string }{

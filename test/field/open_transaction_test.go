@@ -14,10 +14,11 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestTransactionOpenDuringCalls is case F48, "a database transaction open across the HTTP call". G3, G12: no transaction is open during a
-// call.
+// TestCalls_HoldNoTransaction checks that no database transaction stays open during an HTTP call
+// (G3, G12).
 //
-// The pool of `ebb up` has 24 connections for everything; four times as many calls are out at once.
+// `ebb up` has a single pool of 24 connections, and the test allows four times as many concurrent
+// calls.
 func TestTransactionOpenDuringCalls(t *testing.T) {
 	t.Parallel()
 	const out = 96
@@ -42,7 +43,8 @@ func TestTransactionOpenDuringCalls(t *testing.T) {
 		return most >= 2*24, fmt.Sprintf("at most %d calls out", most)
 	})
 
-	// While they are out, every transaction that is open now ends, health and commands work, and other work goes on.
+	// While the calls are in flight, every open transaction finishes, health checks and commands
+	// work, and other steps make progress.
 	open := s.transactions()
 	s.until(func() (bool, string) {
 		still := slices.DeleteFunc(s.transactions(), func(tx string) bool { return !slices.Contains(open, tx) })
@@ -71,7 +73,7 @@ func TestTransactionOpenDuringCalls(t *testing.T) {
 	s.oracle()
 }
 
-// transactions returns the open transactions of Ebb, by process, time and statement.
+// transactions returns Ebb's open transactions, each identified by PID, start time and statement.
 func (s *stack) transactions() []string {
 	rows, err := s.ebb.DB().Query(testkit.Within(s.t), `SELECT pid || ' ' || xact_start || ' ' || left(query, 60) FROM pg_stat_activity
 		WHERE datname = current_database() AND application_name = 'ebb' AND state LIKE 'idle in transaction%'`)

@@ -8,7 +8,8 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 )
 
-// TestPausedDestination: an operator stops what is sent to a destination, in all processes at once, and nothing is lost by it (G10).
+// TestDestination_PauseAndResume checks that pausing a destination stops calls from all processes
+// and loses nothing (G10).
 func TestPausedDestination(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestPlaceholderWithoutValue is case F35, "placeholders: missing, empty, travelling". A value that cannot be one segment of a URL makes no
-// call at all, neither of the step nor of its undo, and the step is parked with the placeholder's name.
+// TestPlaceholder_InvalidValueParksStep checks that neither a step nor its undo is sent if a value
+// is not a valid URL path segment. The step is parked with the placeholder's name.
 func TestPlaceholderWithoutValue(t *testing.T) {
 	t.Parallel()
 	values := map[string]string{ // JSON member, "" for none
@@ -28,7 +28,7 @@ func TestPlaceholderWithoutValue(t *testing.T) {
 			return says(200, member(strings.TrimPrefix(c.Aggregate, "undo-")))
 		case "late":
 			if c.Aggregate == "first" {
-				break // a version that refused everything from its first result on would be paused
+				break // a version that has never succeeded would be paused
 			}
 			return says(422, `{}`)
 		}

@@ -15,8 +15,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// TestTombstonesAndPoisonRecords is case F24, "tombstones and poison pills". G2: an offset moves only after its record is durable. A record
-// that cannot be read holds up its own order at most, and never its partition.
+// TestTombstonesAndPoisonRecords checks that an unreadable record blocks at most its own order,
+// never its partition. An offset is committed only after its record is durable (G2).
 func TestTombstonesAndPoisonRecords(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
@@ -45,7 +45,7 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	s.write(poison(schemas.TopicCompensation, schemas.EventCompensationRequested)...)
 
 	s.completed(s.create(), 1)
-	s.refuse(simulator.Billing, "2") // the topic of compensations goes on too
+	s.refuse(simulator.Billing, "2") // the compensation topic is not blocked either
 	refused := s.create()
 	s.await(refused, "REJECTED")
 
@@ -68,7 +68,7 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE body IS NULL`), "reading them again adds nothing")
 }
 
-// keptAsTheyCame checks that these records are the topic's dead letters, byte for byte.
+// keptAsTheyCame checks that the topic's dead letters match records byte for byte.
 func (s *stack) keptAsTheyCame(topic string, records ...*kgo.Record) {
 	s.t.Helper()
 	require.Equal(s.t, strconv.Itoa(len(records)), s.deadLetters(topic), topic)

@@ -12,15 +12,16 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// TestPowerCut is what --sync promises: the machine goes, and with it what the embedded broker had not put on disk. That is only what the
-// relay sends again, so that nothing is lost and nothing doubled (G1, G2, G11, G12).
+// TestSync_SurvivesPowerLoss checks the guarantee of --sync. A power loss discards whatever the
+// embedded broker has not flushed to disk, but the relay resends all of it, so nothing is lost or
+// duplicated (G1, G2, G11, G12).
 func TestPowerCut(t *testing.T) {
 	t.Parallel()
 	s := startWith(t, chain().with(simulator.Billing, leased), harness.Options{
 		DSN:        startServer(t).DSN() + "&wal_sender_timeout=0", // the paused relay sends no status
 		Partitions: 1, Args: []string{"--sync"}, Failpoints: failpoints("relay.before-store=pause"),
 	})
-	s.ebb.WaitLine("failpoint relay.before-store: pause") // with its place in the WAL the relay would put everything on disk
+	s.ebb.WaitLine("failpoint relay.before-store: pause") // storing the WAL position would flush everything
 	disk := filesOf(t, s)
 
 	s.refuse(simulator.Billing, "2")
@@ -31,7 +32,7 @@ func TestPowerCut(t *testing.T) {
 	s.awaitCall(open, simulator.Billing)
 	s.cut(disk)
 
-	// Once more, after everything has been sent again and before the relay has a place in the WAL.
+	// Cut the power again after everything is resent but before the relay stores its WAL position.
 	s.restart("relay.before-store=pause")
 	s.ebb.WaitLine("the embedded broker has fewer records than were read")
 	s.await(open, "CONFIRMED")
@@ -44,7 +45,7 @@ func TestPowerCut(t *testing.T) {
 	s.oracle()
 }
 
-// cut kills the pipeline and takes away what its broker has written since its files had these sizes.
+// cut kills the pipeline and truncates the broker's files to the given sizes.
 func (s *stack) cut(disk map[string]int64) {
 	s.t.Helper()
 	s.kill()
@@ -58,7 +59,7 @@ func (s *stack) cut(disk map[string]int64) {
 	require.NotZero(s.t, lost, "the broker has written nothing")
 }
 
-// filesOf gives the sizes of the files of all topics of events.
+// filesOf returns the file sizes of all event topics, by path.
 func filesOf(t *testing.T, s *stack) map[string]int64 {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(s.ebb.Data(), "kafka", "log", "partitions", schemas.TopicPrefix+"*", "*"))

@@ -11,9 +11,10 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// TestRebalanceWithCallsInFlight is case F19, "rebalance with calls in flight: the zombie". G5: a result is accepted from the holder of the
-// step's epoch only, except that a success counts from any process; G12. Eager assignment: TestG05CallsInFlightOutliveARebalance in
-// package worker.
+// TestRebalance_WithCallsInFlight covers a rebalance that leaves a zombie worker (G12). A result is
+// accepted only from the holder of the step's epoch, except that a success is accepted from any
+// process (G5). Eager assignment is covered by TestG05CallsInFlightOutliveARebalance in package
+// worker.
 func TestRebalanceWithCallsInFlight(t *testing.T) {
 	t.Parallel()
 	f := flat().with(simulator.Billing, func(d *file) { d.timeout = "15s" })
@@ -38,7 +39,8 @@ func TestRebalanceWithCallsInFlight(t *testing.T) {
 		return ids
 	}
 
-	// A second instance joins while five calls are out: they end where they were begun.
+	// A second instance joins while five calls are in flight. They finish on the instance that
+	// started them.
 	a.faults(simulator.Fault{ID: "slow", Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangDuring})
 	moved := five()
 	inFlight(moved)
@@ -51,20 +53,21 @@ func TestRebalanceWithCallsInFlight(t *testing.T) {
 		a.once(id, simulator.Billing, 1)
 	}
 
-	// The first freezes with five calls out, until its leases have run out and its partition has gone to the second.
+	// The first instance freezes with five calls in flight, until its leases expire and its
+	// partition moves to the second.
 	zombie := workerOf(first)
-	second.Pause() // so that the first has the claims
+	second.Pause() // so that the first instance claims the steps
 	a.faults(simulator.Fault{ID: "held", Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangAfter, Next: 5})
 	frozen := five()
 	inFlight(frozen)
 	first.Pause()
-	a.remove("held") // the answers wait for it to wake up
+	a.remove("held") // the responses stay unread until it resumes
 	second.Continue()
 	for _, id := range frozen {
 		a.await(id, "CONFIRMED")
 	}
 	later := a.create()
-	a.await(later, "CONFIRMED") // read by the second: the partition has moved
+	a.await(later, "CONFIRMED") // the partition has moved to the second instance
 	require.Equal(t, workerOf(second), a.text(`SELECT worker FROM ebb.calls WHERE destination = 'billing' AND settled AND saga_id = $1::uuid`, a.sagaID(later)))
 
 	first.Continue()
@@ -87,7 +90,8 @@ func TestRebalanceWithCallsInFlight(t *testing.T) {
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT count(*)::text FROM ebb.calls WHERE destination = 'billing' AND settled`))
 	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('DestinationRegistered', 'StepSucceeded', 'SagaCompleted')`))
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type = 'SagaCompleted'`))
-	// The zombie has committed nothing for the partition that it lost: the group stands at the end.
+	// The zombie committed nothing for the partition that it lost, so the group is still at the end
+	// offset.
 	a.read(harness.Group(simulator.Billing))
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT next_offset::text FROM ebb.offsets WHERE reader = 'ebb.billing' AND topic = $1`, schemas.TopicOrder))
 	a.oracle()

@@ -11,7 +11,8 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// Package recovery tests each action at every backup point. This test covers the path through Kafka.
+// Package recovery tests each action at every backup point. This test covers the path through
+// Kafka.
 func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 	t.Parallel()
 	const customer = "jane-doe-7"

@@ -139,7 +139,7 @@ func TestRecover_RejectsAnotherInstallation(t *testing.T) {
 	s.oracle()
 }
 
-// The relay alone is the hardest case: it belongs to no consumer group that reads events.
+// A lone relay is the hardest case because it belongs to no consumer group that reads events.
 func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
 	t.Parallel()
 	s, server, backup := startWithBackup(t)
@@ -185,7 +185,7 @@ func (s *stack) withKafka(f func(*kadm.Client)) {
 	})
 }
 
-// loseKafka deletes the broker's data of a stopped pipeline.
+// loseKafka deletes a stopped pipeline's broker data.
 func (s *stack) loseKafka() {
 	s.t.Helper()
 	require.NoError(s.t, os.RemoveAll(filepath.Join(s.ebb.Data(), "kafka")))

@@ -16,21 +16,22 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// exitFailed is the exit code of a command that found something wrong.
+// exitFailed is the exit code of a command that found a problem.
 const exitFailed = 1
 
-// losses are the ways in which a database forgets what was committed last.
+// losses lists the ways in which a database can lose its latest commits.
 var losses = map[string]struct {
 	keep func(*databaseServer) databaseFiles
 	lose func(*databaseServer, databaseFiles)
 }{
 	"restored copy, the same timeline": {(*databaseServer).Copy, (*databaseServer).Restore},
 	"asynchronous standby, a new one":  {(*databaseServer).Standby, (*databaseServer).FailOver},
-	"dump, into the same server":       {(*databaseServer).Dump, (*databaseServer).Load}, // F58
+	"dump, into the same server":       {(*databaseServer).Dump, (*databaseServer).Load},
 }
 
-// TestRecover is a database that has lost its last commits, after calls were made and records read. Nothing is taken in or called until
-// `ebb recover` has compared it with Kafka; then nothing is doubled and nothing lost (G3, G9, G11, G12).
+// TestRecover covers a database that loses its latest commits after calls were made and records
+// were consumed. No records are processed and no calls are made until `ebb recover` has reconciled
+// it with Kafka. Afterward, nothing is duplicated or lost (G3, G9, G11, G12).
 func TestRecover(t *testing.T) {
 	t.Parallel()
 	for name, loss := range losses {
@@ -61,7 +62,7 @@ func TestRecover(t *testing.T) {
 
 			loss.lose(server, backup)
 			s.refusedToWork()
-			s.until(func() (bool, string) { // neither a clock nor the newest row says what was lost (F61); connections to the former server fail once
+			s.until(func() (bool, string) { // recovery must not rely on timestamps; stale connections fail once
 				_, err := s.ebb.DB().Exec(t.Context(), "UPDATE ebb.offsets SET updated_at = clock_timestamp()")
 				return err == nil, fmt.Sprint(err)
 			})
@@ -76,13 +77,14 @@ func TestRecover(t *testing.T) {
 	}
 }
 
-// TestRecoverWithoutATrace is a call of which neither the database nor Kafka knows: what the destination promises decides.
+// TestRecover_UnrecordedCall covers a call that is recorded in neither the database nor Kafka. The
+// outcome depends on the destination's guarantees.
 func TestRecoverWithoutATrace(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		billing func(*file)
 		sim     simulator.Settings
-		status  string // empty: it waits for an operator
+		status  string // empty if operator action is required
 		calls   int
 	}{
 		"repeated under its key":                {func(*file) {}, simulator.Settings{}, "CONFIRMED", 2},
@@ -97,7 +99,7 @@ func TestRecoverWithoutATrace(t *testing.T) {
 			backup := server.Copy()
 			s.ready()
 			s.await(s.create(), "CONFIRMED")
-			s.read(harness.Group(simulator.Billing)) // a sign that the database was set back
+			s.read(harness.Group(simulator.Billing)) // the committed offset reveals the restore
 			s.kill()
 			s.restart("worker.after-reply.billing=kill@1")
 			id := s.create()
@@ -121,7 +123,8 @@ func TestRecoverWithoutATrace(t *testing.T) {
 	}
 }
 
-// TestRecoverIsKilled kills the recovery at each of its places; run again it ends where it would have.
+// TestRecover_ResumesAfterKill kills recovery at each of its failpoints and checks that a rerun
+// reaches the same result.
 func TestRecoverIsKilled(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
@@ -150,8 +153,9 @@ func TestRecoverIsKilled(t *testing.T) {
 	s.judged()
 }
 
-// TestACopyIsRefused is a second database with the same identity beside the first, on the same Kafka: it may not work, and the first one
-// goes on. Once the copy was recovered, the first one is what is old.
+// TestRecover_FencesStaleCopy runs a copy of the database, with the same identity, against the same
+// Kafka. The copy is rejected while the original keeps working. Once the copy is recovered, the
+// original is the stale one.
 func TestACopyIsRefused(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
@@ -179,7 +183,7 @@ func TestACopyIsRefused(t *testing.T) {
 	s.judgedNothingTwice()
 }
 
-// TestNothingLost is a planned switchover: the new server has everything.
+// TestRecover_PlannedSwitchover covers a switchover to a server that has all the data.
 func TestNothingLost(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
@@ -201,7 +205,8 @@ func TestNothingLost(t *testing.T) {
 	s.judged()
 }
 
-// TestOneRecordOfAnotherProgram is a record with an unknown id on the topic of orders. It becomes a dead letter, and everything goes on (F60).
+// TestRecover_IgnoresForeignRecord writes a record with an unknown ID to the order topic. It
+// becomes a dead letter, and processing continues.
 func TestOneRecordOfAnotherProgram(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
@@ -220,10 +225,10 @@ func TestOneRecordOfAnotherProgram(t *testing.T) {
 	s.judgedNothingTwice()
 }
 
-// patient lets billing be asked as often as it takes.
+// patient returns a fixture in which billing effectively never runs out of attempts.
 func patient() *fixture { return chain().with(simulator.Billing, func(d *file) { d.attempts = 100 }) }
 
-// halfDone is an order whose charge waits: the destination is not ready for it.
+// halfDone creates an order whose charge stays pending because billing responds with 429.
 func (s *stack) halfDone() string {
 	s.t.Helper()
 	s.faults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Aggregate: strconv.Itoa(s.n + 1), Action: simulator.ReplyWith, Status: 429})
@@ -232,7 +237,7 @@ func (s *stack) halfDone() string {
 	return id
 }
 
-// ready waits until the pipeline works again after the database was unavailable.
+// ready waits until the pipeline is ready again after a database outage.
 func (s *stack) ready() {
 	s.t.Helper()
 	s.ebb.AwaitReady()
@@ -247,7 +252,7 @@ func (s *stack) statuses() map[string]string {
 	return out
 }
 
-// asBefore waits until the orders are as they were, and no step has anything left to do.
+// asBefore waits until the orders have the given statuses and every step is terminal.
 func (s *stack) asBefore(want map[string]string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
@@ -256,14 +261,14 @@ func (s *stack) asBefore(want map[string]string) {
 	})
 }
 
-// refusedToWork waits until the pipeline has ended because of its database, with the way out.
+// refusedToWork waits until the pipeline rejects its database and exits, suggesting `ebb recover`.
 func (s *stack) refusedToWork() {
 	s.t.Helper()
 	s.ebb.WaitLine("ebb recover")
 	require.Equal(s.t, refused, s.ebb.Wait())
 }
 
-// recover looks and recovers, beside the infrastructure alone.
+// recover performs a dry run and then a recovery, with only the infrastructure running.
 func (s *stack) recover(known bool) {
 	s.t.Helper()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
@@ -279,7 +284,7 @@ func (s *stack) recover(known bool) {
 	})
 }
 
-// goesOn shows that new orders get ids that no order had.
+// goesOn checks that a new order completes and does not reuse an ID.
 func (s *stack) goesOn() {
 	s.t.Helper()
 	id := s.orders.Create(harness.ClientKey("order", s.n+1), harness.Order{})
@@ -289,19 +294,20 @@ func (s *stack) goesOn() {
 	s.await(id, "CONFIRMED")
 }
 
-// judged is the oracle for a database that has a part of its history only.
+// judged runs the oracle on a database that has lost part of its history.
 func (s *stack) judged() {
 	s.t.Helper()
 	s.until(func() (bool, string) {
 		found := slices.DeleteFunc(harness.Judge(s.t, s.ebb, s.sim), func(breach string) bool {
-			return strings.Contains(breach, " claims of ") // of the time that the store has lost
+			return strings.Contains(breach, " claims of ") // from the lost period
 		})
 		return len(found) == 0, strings.Join(found, "\n")
 	})
 	s.judgedNothingTwice()
 }
 
-// judgedNothingTwice asks the destinations alone: no step has had more than one effect.
+// judgedNothingTwice checks, using only the destinations' ledger, that no step had more than one
+// effect.
 func (s *stack) judgedNothingTwice() {
 	s.t.Helper()
 	seen := map[string]int{}

@@ -13,9 +13,9 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// TestSecretsInLogsAndRecords is case F45, "secrets in logs and records", for fields that a file redacts;
-// TestG13CredentialsAreInTheRequestAndNowhereElse has the credentials. What Ebb writes beyond the event itself has them sealed or masked, what
-// it sends has them exactly, and an undo works from what was kept.
+// TestRedact_FieldsDoNotLeak checks that redacted fields are encrypted or masked in everything that
+// Ebb writes other than the event itself, that requests carry their exact values, and that an undo
+// works from the stored data. TestG13_CredentialsDoNotLeak covers credentials.
 func TestSecretsInLogsAndRecords(t *testing.T) {
 	t.Parallel()
 	const (
@@ -62,7 +62,7 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 	require.Equal(t, `{"pan":"`+card+`","amount":10.50}`, calls[3].Body, "the undo works from what was kept")
 
 	harness.Canary(t, s.ebb, token)
-	// The card is in the event on Kafka and in its producer's outbox; it is nowhere else.
+	// The card may appear only in the Kafka event and in its producer's outbox.
 	for _, column := range []string{"ebb.events.payload", "ebb.events.body", "ebb.requests.content", "ebb.calls.reply_header", "ebb.calls.reply_body", "ebb.outbox.payload"} {
 		table, name := column[:strings.LastIndexByte(column, '.')], column[strings.LastIndexByte(column, '.')+1:]
 		for _, secret := range []string{card, base64.StdEncoding.EncodeToString([]byte(card))[:12]} {

@@ -18,8 +18,9 @@ import (
 
 func contains(text, part string) bool { return strings.Contains(text, part) }
 
-// TestRegistryOutage is case F47, "schema registry outage". G10: nothing is parked or skipped because the registry is unavailable, or refuses our
-// credentials; who starts without it waits and says so; what is known needs it no more; and its return needs no restart.
+// TestRegistryOutage checks that nothing is parked or skipped because the schema registry is
+// unavailable or rejects the credentials (G10). A service that starts during the outage waits and
+// reports why, cached schemas keep working, and no restart is needed afterward.
 func TestRegistryOutage(t *testing.T) {
 	t.Parallel()
 	for name, status := range map[string]int{"no answer": 0, "503": http.StatusServiceUnavailable, "401": http.StatusUnauthorized} {
@@ -29,9 +30,9 @@ func TestRegistryOutage(t *testing.T) {
 			registry.Away(status)
 			s := startBehind(t, chain(), registry)
 
-			// c, e: at the cold start.
+			// Outage during a cold start.
 			for _, r := range s.all() {
-				if r != s.relay { // which needs no schema
+				if r != s.relay { // the relay needs no schemas
 					s.awaitReadiness(r, http.StatusServiceUnavailable, "waiting for the schema registry")
 				}
 			}
@@ -47,11 +48,11 @@ func TestRegistryOutage(t *testing.T) {
 			}
 			s.completed(s.create(), 1)
 
-			// a: with all ids known.
+			// Outage with all schema IDs cached.
 			registry.Away(status)
 			s.completed(s.create(), 1)
 
-			// b, d: a new id, which holds up nothing.
+			// An unknown schema ID blocks nothing.
 			id := s.register("someone", `{"type":"record","name":"Noted","namespace":"someone","fields":[{"name":"note","type":"string"}]}`)
 			for i, schema := range []int{id, 65535} {
 				s.write(&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("0"), Value: framed(schema, []byte("\x04hi")), Headers: headersOf(stream.EventID(int64(47+i)), "Noted")})
@@ -66,7 +67,7 @@ func TestRegistryOutage(t *testing.T) {
 	}
 }
 
-// A producer that keeps what it got from the registry starts without it, and takes orders.
+// A producer with a schema cache file starts and accepts orders without the registry.
 func TestStartOnKnownSchemas(t *testing.T) {
 	t.Parallel()
 	registry := testkit.NewFront(t)

@@ -16,7 +16,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// registry is a client of the pipeline's own registry.
+// registry returns a client for the pipeline's schema registry.
 func (s *stack) registry() *sr.Client {
 	s.t.Helper()
 	a, ok := s.ebb.Addresses()
@@ -26,7 +26,7 @@ func (s *stack) registry() *sr.Client {
 	return c
 }
 
-// register adds a schema under a subject that is not ours, and gives its id.
+// register registers a schema under the given subject and returns its ID.
 func (s *stack) register(subject, schema string) int {
 	s.t.Helper()
 	created, err := s.registry().CreateSchema(testkit.Within(s.t), subject, sr.Schema{Schema: schema})
@@ -34,7 +34,7 @@ func (s *stack) register(subject, schema string) int {
 	return created.ID
 }
 
-// framed puts the header of the wire format before a body.
+// framed prepends the wire format header to body.
 func framed(id int, body []byte) []byte {
 	return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), body...)
 }
@@ -47,7 +47,7 @@ func varints(values ...int) (body []byte) {
 	return body
 }
 
-// write writes records to partition 0 in their order and gives the offset of the first.
+// write produces records to partition 0 in order and returns the offset of the first.
 func (s *stack) write(records ...*kgo.Record) int64 {
 	s.t.Helper()
 	client, _ := s.ebb.Kafka(kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -57,7 +57,7 @@ func (s *stack) write(records ...*kgo.Record) int64 {
 	return records[0].Offset
 }
 
-// headersOf are those of the contract.
+// headersOf returns the headers that the CDC contract specifies.
 func headersOf(id, eventType string) []kgo.RecordHeader {
 	return []kgo.RecordHeader{
 		{Key: schemas.HeaderID, Value: []byte(id)}, {Key: schemas.HeaderEventType, Value: []byte(eventType)},
@@ -65,7 +65,8 @@ func headersOf(id, eventType string) []kgo.RecordHeader {
 	}
 }
 
-// startBehind is startApart with the registry behind a front, which may be unavailable when the roles start.
+// startBehind is like startApart but puts the registry behind a proxy, which may be unavailable
+// when the services start.
 func startBehind(t *testing.T, f *fixture, before *testkit.Front) *apart {
 	t.Helper()
 	s := &stack{t: t, dir: f.write(t), sim: harness.StartSim(t)}
@@ -85,7 +86,8 @@ func startBehind(t *testing.T, f *fixture, before *testkit.Front) *apart {
 	return a
 }
 
-// awaitReadiness waits until a role says that it is ready, or that it is not and why.
+// awaitReadiness waits until a service's /readyz returns the given status and a body containing
+// text.
 func (s *stack) awaitReadiness(r *harness.Role, status int, text string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {

@@ -11,7 +11,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// ledger is an API that repeats its reply to a key. It keeps each effect that it has had, as it was asked for.
+// ledger is an idempotent API that replays its response for a repeated key. It records the request
+// behind each effect.
 type ledger struct {
 	mu      sync.Mutex
 	replies map[string]string // by key
@@ -37,7 +38,8 @@ func (l *ledger) of(order string) []string {
 	return l.effects[order]
 }
 
-// operation runs a command that begins one, kills everything once the API has been called for two orders, and waits for the operation's end.
+// operation runs a command that starts an operation, kills and restarts the pipeline once underWay
+// returns true, and waits for the operation to finish.
 func (s *stack) operation(underWay func() bool, args ...string) {
 	s.t.Helper()
 	out, code := s.run(args...)
@@ -51,8 +53,9 @@ func (s *stack) operation(underWay func() bool, args ...string) {
 	})
 }
 
-// What a wrong file has charged is refunded once and charged once more; what a partner has lost is charged again under its key, and nothing else.
-// A kill -9 in the middle changes none of this.
+// With --redo, a charge made by an incorrect file is refunded once and made once more. With
+// --again, only the charges that the partner lost take effect again, under their original keys.
+// Both survive a kill -9 midway.
 func TestChargesAreRedoneAndSentAgain(t *testing.T) {
 	t.Parallel()
 	const n, lost = 6, 3

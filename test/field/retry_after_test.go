@@ -8,12 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRetryAfter is case F41, "Retry-After". What is valid is obeyed, by the clock of who wrote it; what is not leaves it to the own
-// backoff, which is never zero; what is too long is capped, and delays no other order.
+// TestRetryAfter checks that a valid Retry-After is honored relative to the server's clock, and
+// that an invalid one falls back to the normal backoff, which is never zero. An excessive delay is
+// capped and does not hold up other orders.
 func TestRetryAfter(t *testing.T) {
 	t.Parallel()
-	const date = "Mon, 30 Nov 2026 10:00:00 GMT" // of the replies: a clock far from ours, so that only a difference can mean anything
-	long := map[string]string{                   // five minutes each, or the cap of ten
+	const date = "Mon, 30 Nov 2026 10:00:00 GMT" // far from the local clock, so only differences matter
+	long := map[string]string{                   // five minutes, or capped at ten
 		"seconds": "300", "rfc1123": "Mon, 30 Nov 2026 10:05:00 GMT", "rfc850": "Monday, 30-Nov-26 10:05:00 GMT", "asctime": "Mon Nov 30 10:05:00 2026",
 		"iso": "2026-11-30T15:35:00+05:30", "day": "86400", "decades": "1790000000", "endless": "99999999999999999999",
 	}
@@ -51,7 +52,7 @@ func TestRetryAfter(t *testing.T) {
 	for name := range invalid {
 		ids[name+"-429"] = s.event(name+"-429", "Limited", `{}`)
 	}
-	// Of these only two: three in a row would be an outage of the destination.
+	// Use only two 503s because three in a row would count as a destination outage.
 	for _, name := range []string{"iso-503", "empty-503"} {
 		ids[name] = s.event(name, "Unavailable", `{}`)
 	}
@@ -59,11 +60,11 @@ func TestRetryAfter(t *testing.T) {
 		name, status, _ := strings.Cut(key, "-")
 		if value, ok := invalid[name]; ok {
 			destination := map[string]string{"429": "limited", "503": "unavailable"}[status]
-			s.comesTo(id, "COMPLETED") // in spite of those before it in the partition that wait for minutes
+			s.comesTo(id, "COMPLETED") // not blocked by earlier records in the partition
 			require.Len(t, w.calls(key, destination), 2, name)
 			class := "RETRY"
 			if status == "503" && value == "" {
-				class = "UNKNOWN" // a bare 503 promises nothing
+				class = "UNKNOWN" // a bare 503 leaves the outcome unknown
 			}
 			require.Equal(t, class+" "+status+", SUCCEEDED 200", s.classes(id, destination), key)
 			continue
@@ -72,7 +73,7 @@ func TestRetryAfter(t *testing.T) {
 			steps := s.stepsOf(id)
 			return s.text(`SELECT count(*)::text FROM ebb.calls WHERE saga_id = $1::uuid`, id) == "1", steps
 		})
-		// The wait is what the store has from the end of the attempt to the next one.
+		// Read the scheduled delay between this attempt and the next from the store.
 		wait := s.text(`SELECT round(extract(epoch FROM next_attempt_at - updated_at) / 60)::text FROM ebb.steps WHERE saga_id = $1::uuid AND state = 'READY'`, id)
 		want := "5"
 		if strings.Contains("day decades endless", name) {

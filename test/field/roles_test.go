@@ -12,7 +12,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// apart is a stack of which every role is a process of its own, so that one of them can be frozen or restarted alone.
+// apart is a stack that runs each service in a separate process, so that services can be frozen or
+// restarted individually.
 type apart struct {
 	*stack
 	producer    *harness.Role
@@ -21,7 +22,7 @@ type apart struct {
 	consumers   map[string][]*harness.Role
 }
 
-// startApart starts one process per role and destination; more come by consumer.
+// startApart starts one process per service and destination. Use consumer to add more.
 func startApart(t *testing.T, f *fixture, partitions int) *apart {
 	t.Helper()
 	s := &stack{t: t, dir: f.write(t), sim: harness.StartSim(t)}
@@ -40,7 +41,7 @@ func startApart(t *testing.T, f *fixture, partitions int) *apart {
 	return a
 }
 
-// role launches a role.
+// role launches a service.
 func (a *apart) role(name string, args ...string) *harness.Role {
 	r := harness.NewRole(a.t, a.ebb, name, args...)
 	a.others = append(a.others, r.Process)
@@ -48,7 +49,7 @@ func (a *apart) role(name string, args ...string) *harness.Role {
 	return r
 }
 
-// consumer launches one more process of a destination.
+// consumer launches an additional consumer for a destination.
 func (a *apart) consumer(destination string) *harness.Role {
 	r := a.role("consumer", "--destination", destination)
 	a.consumers[destination] = append(a.consumers[destination], r)
@@ -63,7 +64,7 @@ func (a *apart) all() []*harness.Role {
 	return out
 }
 
-// awaitMembers waits until a destination's group is stable with so many members.
+// awaitMembers waits until a destination's consumer group is stable with n members.
 func (a *apart) awaitMembers(destination string, n int) {
 	a.t.Helper()
 	admin := a.admin()
@@ -78,20 +79,22 @@ func (a *apart) awaitMembers(destination string, n int) {
 	})
 }
 
-// workerOf is how a consumer process names itself in claims.
+// workerOf returns the worker name that a consumer process uses in its claims.
 func workerOf(r *harness.Role) string {
 	host, _ := os.Hostname()
 	return fmt.Sprintf("%s/%d", host, r.PID())
 }
 
-// once checks that an order was done once at a destination, in so many calls under one key.
+// once checks that an order had exactly one effect at a destination, from the given number of calls
+// with one key.
 func (s *stack) once(id, destination string, calls int) {
 	s.t.Helper()
 	s.sameCalls(id, destination, simulator.Do, calls)
 	require.Len(s.t, s.effects(id, destination, simulator.Do), 1)
 }
 
-// alike is G4 for a whole run: all calls under one key are the same request. It gives their number by key.
+// alike checks that all calls with the same key sent identical requests (G4). It returns the number
+// of calls by key.
 func (s *stack) alike() map[string]int {
 	s.t.Helper()
 	first, n := map[string]string{}, map[string]int{}
@@ -107,7 +110,8 @@ func (s *stack) alike() map[string]int {
 	return n
 }
 
-// confirmed waits until all orders are CONFIRMED, each with so many effects under keys of their own and nothing undone.
+// confirmed waits until all orders are CONFIRMED. It checks that each has the given number of
+// effects, with distinct keys, and that nothing was undone.
 func (s *stack) confirmed(effects int) {
 	s.t.Helper()
 	s.orders.AwaitAllEnded(s.n)

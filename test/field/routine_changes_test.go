@@ -21,14 +21,14 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// renameBilling replaces the fixture's billing file by one with another name.
+// renameBilling rewrites the fixture's billing file with a different destination name.
 func (s *stack) renameBilling(name, extra string) {
 	s.t.Helper()
 	text := strings.Replace(chain().texts()["billing.yaml"], "destination: billing", "destination: "+name+"\n"+extra, 1)
 	save(s.t, s.dir, "billing", text)
 }
 
-// chargedOnceBy checks the ledger, and the name under which the order was charged.
+// chargedOnceBy checks that the order was charged exactly once, by the named destination.
 func (s *stack) chargedOnceBy(id, name string) {
 	s.t.Helper()
 	s.await(id, "CONFIRMED")

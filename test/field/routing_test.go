@@ -6,9 +6,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRoutingOnOddValues is case F38, "routing on absent, odd or not-yet-there values". Conditions follow one published truth table and
-// compare exact decimals; what no route takes is parked, so that nothing is shipped that was not charged; what is not there yet is waited
-// for.
+// TestRouting_EdgeCaseValues covers routing on absent, unusual and pending values. Conditions
+// follow the documented truth table and compare exact decimals. A step that matches no route is
+// parked, so nothing ships without being charged. A step waits for a value that is not yet
+// available.
 func TestRoutingOnOddValues(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct{ reply, url, reason string }{ // by aggregate
@@ -17,7 +18,7 @@ func TestRoutingOnOddValues(t *testing.T) {
 		"word":    {`{"score":"abc"}`, "", "value is text"},
 		"list":    {`{"score":[]}`, "", "value is an array"},
 		"numeric": {`{"score":"70"}`, "POST /reviewed-charges", ""},
-		"shorter": {`{"score":"69"}`, "POST /charges", ""}, // as text, "69" is above "100"
+		"shorter": {`{"score":"69"}`, "POST /charges", ""}, // as text, "69" sorts after "100"
 		"even":    {`{"score":70}`, "POST /reviewed-charges", ""},
 		"below":   {`{"score":69.999999999999999}`, "POST /charges", ""},
 		"huge":    {`{"score":1e400}`, "POST /reviewed-charges", ""},
@@ -65,7 +66,8 @@ func TestRoutingOnOddValues(t *testing.T) {
 			require.Equal(t, []string{c.url}, w.targets(name, "billing"), name)
 		}
 	}
-	// All the others have gone through while this one's score is not there: it is waited for, unlike one that is absent.
+	// The other sagas have been processed while this one's score is pending. Billing waits for a
+	// pending score, unlike an absent one.
 	require.Equal(t, "WAITING", s.text(`SELECT state FROM ebb.steps WHERE saga_id = $1::uuid AND destination = 'billing'`, ids["late"]))
 	require.Empty(t, w.calls("late", "billing"))
 	close(release)

@@ -17,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// pricing is a destination of its own for events of another service.
+// pricing is a separate destination for another service's events.
 const pricing = `destination: pricing
 on: Priced
 base_url: "${env:FRAUDCHECK_URL}"
@@ -44,8 +44,8 @@ const (
 	parkedWithText = `{"type":"record","name":"SagaParked","namespace":"ebb","fields":[{"name":"sagaId","type":"string"},{"name":"revision","type":"string"}]}`
 )
 
-// written makes a payload of an Avro body by hand, under a schema that the registry gets as a new subject: long and enum values are
-// varints, text and bytes have their length before them.
+// written registers schema under a new subject and manually encodes an Avro payload for it. Longs
+// and enums are varints; strings and bytes are length-prefixed.
 func (s *stack) written(subject, schema string, values ...any) (payload []byte, id int) {
 	s.t.Helper()
 	var body []byte
@@ -61,9 +61,9 @@ func (s *stack) written(subject, schema string, values ...any) (payload []byte, 
 	return framed(id, body), id
 }
 
-// TestSchemaEvolution is case F46, "Avro evolution that passes". Of the pairs that may not be released, package schemas has a table; here
-// is what becomes of records that were written with such schemas all the same: they are read as their writer meant them, or parked with
-// their schema id, and never misread.
+// TestSchemaEvolution covers records written with incompatible Avro schemas. They are either
+// decoded as the writer intended or parked with their schema ID, but never misread. Package schemas
+// has the table of changes that must not be released.
 func TestSchemaEvolution(t *testing.T) {
 	t.Parallel()
 	f := chain()
@@ -78,7 +78,7 @@ func TestSchemaEvolution(t *testing.T) {
 	id := s.create()
 	s.completed(id, 1)
 
-	// The registry refuses the pair under one subject.
+	// The registry rejects the incompatible schema under the same subject.
 	registry := s.registry()
 	for _, r := range registry.SetCompatibility(testkit.Within(t), sr.SetCompatibility{Level: sr.CompatFullTransitive}, "prices") {
 		require.NoError(t, r.Err)
@@ -89,7 +89,7 @@ func TestSchemaEvolution(t *testing.T) {
 	require.ErrorAs(t, err, &refused)
 	require.Equal(t, http.StatusConflict, refused.StatusCode)
 
-	// Written under another one all the same.
+	// Bypass the check by using a different subject.
 	v2, _ := s.written("other-prices", pricedV2, 4602, "\x30\x34", 2)      // 12340 at scale 3, REFUNDED
 	cancel, _ := s.written("other-cancels", cancelledInMillis, 1, 2, 0, 1) // no reason
 	parked, parkedID := s.written("other-sagas", parkedWithText, s.sagaID(id), "9")
@@ -120,7 +120,7 @@ func TestSchemaEvolution(t *testing.T) {
 	require.Nil(t, s.order(id).Attention)
 	require.Equal(t, "0", s.deadLetters(schemas.TopicOrder))
 	s.orders.AwaitAllEnded(s.n)
-	for _, found := range harness.Judge(t, s.ebb, s.sim) { // asking for a price leaves nothing behind in the outside world
+	for _, found := range harness.Judge(t, s.ebb, s.sim) { // a pricing request has no external effect
 		require.Contains(t, found, "pricing do has succeeded without an effect")
 	}
 	harness.Canary(t, s.ebb, canary)

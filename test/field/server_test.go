@@ -20,7 +20,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// databaseServer is a test's own PostgreSQL server, which can be copied, restored and failed over at the same address.
+// databaseServer is a dedicated PostgreSQL server for one test. It can be copied, restored and
+// failed over without changing its address.
 type databaseServer struct {
 	t    testing.TB
 	root string
@@ -32,7 +33,7 @@ type databaseServer struct {
 // databaseFiles is a copy of a server's files.
 type databaseFiles struct{ dir string }
 
-// startServer starts a server with Ebb's empty tables, which ends with the test.
+// startServer starts a server with Ebb's empty tables and stops it when the test finishes.
 func startServer(t testing.TB) *databaseServer {
 	t.Helper()
 	s := &databaseServer{t: t, root: testkit.ServerDir(t), port: testkit.Port(t)}
@@ -43,13 +44,13 @@ func startServer(t testing.TB) *databaseServer {
 	return s
 }
 
-// serverTemplate holds the files of which every server is a copy. TestMain removes them.
+// serverTemplate holds the files that every server is copied from. TestMain removes them.
 var serverTemplate struct {
 	once sync.Once
 	dir  string
 }
 
-// templateDir returns the folder of the template, which the first call creates.
+// templateDir returns the template directory, creating it on first use.
 func templateDir(t testing.TB) string {
 	t.Helper()
 	serverTemplate.once.Do(func() {
@@ -98,7 +99,7 @@ func (s *databaseServer) connect(database string) *pgx.Conn {
 	return conn
 }
 
-// Copy stops the server, copies its files and starts it again.
+// Copy stops the server, copies its files and restarts it.
 func (s *databaseServer) Copy() databaseFiles {
 	s.t.Helper()
 	from := s.now.DataDir()
@@ -109,14 +110,15 @@ func (s *databaseServer) Copy() databaseFiles {
 	return to
 }
 
-// Restore stops the server and starts it on other files, at the same address.
+// Restore restarts the server from the given files, at the same address.
 func (s *databaseServer) Restore(f databaseFiles) {
 	s.t.Helper()
 	s.stop()
 	s.start(f)
 }
 
-// Dump copies the database within the server, like a dump. Nothing may be lost meanwhile: its sessions end.
+// Dump simulates a dump by copying the database within the server. It terminates the database's
+// sessions so that no writes are missed.
 func (s *databaseServer) Dump() databaseFiles {
 	s.t.Helper()
 	s.onServer("ALTER DATABASE ebb ALLOW_CONNECTIONS false",
@@ -124,7 +126,7 @@ func (s *databaseServer) Dump() databaseFiles {
 	return databaseFiles{}
 }
 
-// Load drops the database, with its replication slots, and creates it again from the dump.
+// Load drops the database and its replication slots, and recreates the database from the dump.
 func (s *databaseServer) Load(databaseFiles) {
 	s.t.Helper()
 	s.onServer("ALTER DATABASE ebb ALLOW_CONNECTIONS false", "SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE datname = 'ebb'",
@@ -140,7 +142,7 @@ func (s *databaseServer) onServer(statements ...string) {
 	}
 }
 
-// Beside starts another server on the files, at its own address, and returns its DSN.
+// Beside starts a second server from the given files, at a different address, and returns its DSN.
 func (s *databaseServer) Beside(f databaseFiles) string {
 	s.t.Helper()
 	other := s.run(f, 0)
@@ -148,7 +150,8 @@ func (s *databaseServer) Beside(f databaseFiles) string {
 	return other.DSN("ebb")
 }
 
-// Standby creates an asynchronous standby, lets it catch up and stops it: it does not get later commits.
+// Standby creates an asynchronous standby, waits for it to catch up, and stops it so that it misses
+// later commits.
 func (s *databaseServer) Standby() databaseFiles {
 	s.t.Helper()
 	to := s.folder()

@@ -13,8 +13,9 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestSSRFAndRedirects is case F37, "SSRF and redirects". What is connected to is the address of base_url and no other, and never one
-// behind which no destination can be; a redirect is our set-up gone wrong, and only the destination sees our key.
+// TestSSRFAndRedirects checks that Ebb connects only to the address in base_url, and never to an
+// address that cannot host a destination. A redirect is treated as a misconfiguration, so only the
+// destination sees the credentials.
 func TestSSRFAndRedirects(t *testing.T) {
 	t.Parallel()
 	other := startWorld(t, func(seen) answer { return says(200, `{"transaction":{"id":"stolen"}}`) })
@@ -40,7 +41,7 @@ func TestSSRFAndRedirects(t *testing.T) {
 	}
 	for name, url := range addresses {
 		file(name, "On"+name)
-		files[name] = strings.Replace(files[name], "auth: { bearer: \"${env:FIELD_TOKEN}\" }\n", "", 1) // credentials would need TLS
+		files[name] = strings.Replace(files[name], "auth: { bearer: \"${env:FIELD_TOKEN}\" }\n", "", 1) // credentials would require TLS
 		env = append(env, strings.ToUpper(name)+"_URL="+url)
 	}
 	for _, name := range []string{"found", "moved", "permanent", "itself"} {
@@ -60,7 +61,7 @@ func TestSSRFAndRedirects(t *testing.T) {
 		case addresses[name] == "":
 			require.Regexp(t, `^MISCONFIGURED true 30[278]$`, first, name)
 			require.Subset(t, []string{"POST /charges"}, w.targets(name, name), "not followed")
-		case name == "decimal": // some resolvers take it for a name that does not exist
+		case name == "decimal": // some resolvers treat it as an unknown hostname
 			require.Regexp(t, `^(NOT_SENT|MISCONFIGURED) false 0$`, first)
 		default:
 			require.Equal(t, "MISCONFIGURED false 0", first, "%s: %s", name, s.stepsOf(id))
@@ -74,7 +75,7 @@ func TestSSRFAndRedirects(t *testing.T) {
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.sagas WHERE state <> 'RUNNING'`), "none of it is a business failure (G10)")
 	harness.Canary(t, s.ebb, canary)
 
-	// An address from the event is refused before anything runs.
+	// A URL taken from the event is rejected during config validation.
 	dir := harness.WriteDestinations(t, map[string]string{"callback": head("callback", "OrderCreated", "request: { url: \"{event:$.callbackUrl}\" }\nrevert: none\n")})
 	out, err := exec.CommandContext(testkit.Within(t), harness.Build(t), "config", "check", dir).CombinedOutput()
 	require.Error(t, err)

@@ -26,24 +26,26 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// stack is one pipeline of a case: `ebb up` as a child process, the destinations here, and sometimes a second instance of a role.
+// stack is a test's pipeline. It consists of `ebb up` in a child process, in-process destinations,
+// and optionally additional service instances.
 type stack struct {
 	t      *testing.T
 	dir    string
 	sim    *harness.Sim
 	ebb    *harness.Ebb
 	orders *harness.Orders
-	n      int // orders created, which is the newest one's id
+	n      int // number of orders created, and the latest order's ID
 	others []*harness.Process
 }
 
-// canary is the credential that every call carries, and nothing else may (I4).
+// canary is the credential sent with every call. It must not appear anywhere else (I4).
 const canary = "canary-c41d7e"
 
-// failpoints is the environment of a first run with failpoints.
+// failpoints joins list into a value for EBB_FAILPOINTS.
 func failpoints(list ...string) string { return strings.Join(list, ",") }
 
-// start starts a pipeline with one partition per topic, so that the first instance reads all of it, and debug logs.
+// start starts a pipeline with debug logging and one partition per topic, so that the first
+// instance consumes every record.
 func start(t *testing.T, f *fixture, firstRun string) *stack {
 	t.Helper()
 	return startOn(t, f, firstRun, 1)
@@ -54,7 +56,7 @@ func startOn(t *testing.T, f *fixture, firstRun string, partitions int) *stack {
 	return startWith(t, f, harness.Options{Partitions: partitions, Failpoints: firstRun})
 }
 
-// startWith starts a pipeline with further options.
+// startWith starts a pipeline with the given options.
 func startWith(t *testing.T, f *fixture, o harness.Options) *stack {
 	t.Helper()
 	s := &stack{t: t, dir: f.write(t), sim: harness.StartSim(t)}
@@ -64,7 +66,7 @@ func startWith(t *testing.T, f *fixture, o harness.Options) *stack {
 	return s
 }
 
-// second starts another instance of a destination's consumer, and waits until both share the group.
+// second starts another instance of a destination's consumer and waits until both are in the group.
 func (s *stack) second(destination string) *harness.Role {
 	s.t.Helper()
 	return s.role("ebb."+destination, failpoints(), "consumer", "--destination", destination)
@@ -87,7 +89,7 @@ func (s *stack) role(group, firstRun, name string, args ...string) *harness.Role
 	return r
 }
 
-// resume lets everything go on that stands at a failpoint.
+// resume releases everything in p that is paused at a failpoint.
 func resume(p interface{ Signal(sig syscall.Signal) }) { p.Signal(syscall.SIGUSR1) }
 
 // until waits for a condition.
@@ -96,7 +98,7 @@ func (s *stack) until(cond func() (bool, string)) {
 	testkit.Eventually(s.t, cond)
 }
 
-// create creates an order; ids count from 1.
+// create creates an order and returns its ID. IDs start at 1.
 func (s *stack) create() string {
 	s.t.Helper()
 	s.n++
@@ -105,13 +107,13 @@ func (s *stack) create() string {
 	return id
 }
 
-// cancel cancels an order, as a new request each time.
+// cancel cancels an order without an idempotency key, so each call is a new request.
 func (s *stack) cancel(id string) {
 	s.t.Helper()
 	s.orders.Cancel("", id)
 }
 
-// await waits for the order's status.
+// await waits until the order has the given status.
 func (s *stack) await(id, status string) {
 	s.t.Helper()
 	s.orders.AwaitOrder(id, status)
@@ -125,7 +127,8 @@ func (s *stack) awaitCall(id, destination string) {
 	})
 }
 
-// awaitAttention waits until an operator is asked to look at the order, with a reason that contains the text.
+// awaitAttention waits until the order requires operator attention, with a message that contains
+// reason.
 func (s *stack) awaitAttention(id, reason string) {
 	s.t.Helper()
 	s.orders.Await(id, "parked: "+reason, func(v harness.OrderView) bool {
@@ -139,7 +142,7 @@ func (s *stack) saga(id string) sagastore.SagaView { return s.orders.Get(id).Sag
 
 func (s *stack) sagaID(id string) string { return s.orders.Get(id).Event }
 
-// states lists the saga's steps as "billing do" with their states.
+// states returns the states of the saga's steps, with keys such as "billing do".
 func (s *stack) states(id string) map[string]string {
 	out := map[string]string{}
 	for _, t := range s.saga(id).Steps {
@@ -148,7 +151,7 @@ func (s *stack) states(id string) map[string]string {
 	return out
 }
 
-// stepRow is what cases compare of a step.
+// stepRow holds the step fields that tests compare.
 type stepRow struct {
 	State   string
 	Maybe   bool
@@ -156,7 +159,8 @@ type stepRow struct {
 	Epoch   int64
 }
 
-// step reads a step from the store, which is there when the pipeline is not. The zero row is a step that does not exist.
+// step reads a step directly from the store, so it works while the pipeline is down. It returns the
+// zero value if the step does not exist.
 func (s *stack) step(id, destination, direction string) stepRow {
 	s.t.Helper()
 	var r stepRow
@@ -169,7 +173,7 @@ func (s *stack) step(id, destination, direction string) stepRow {
 	return r
 }
 
-// text asks the database for one value as text.
+// text runs a query that returns a single text value.
 func (s *stack) text(sql string, args ...any) string {
 	s.t.Helper()
 	var out string
@@ -177,7 +181,7 @@ func (s *stack) text(sql string, args ...any) string {
 	return out
 }
 
-// lease is when the claim of a forward step runs out.
+// lease returns the time at which a forward step's lease expires.
 func (s *stack) lease(id, destination string) time.Time {
 	s.t.Helper()
 	var at time.Time
@@ -195,7 +199,7 @@ func (s *stack) effects(id, destination string, dir simulator.Direction) []simul
 	return s.sim.Effects(simulator.Filter{Aggregate: id, Destination: destination, Direction: dir})
 }
 
-// kinds lists what happened to the order in the outside world.
+// kinds returns the kinds of the order's external effects.
 func (s *stack) kinds(id string) []simulator.Kind {
 	var out []simulator.Kind
 	for _, e := range s.effects(id, "", "") {
@@ -204,7 +208,8 @@ func (s *stack) kinds(id string) []simulator.Kind {
 	return out
 }
 
-// sameCalls is G4: every call of the step is the same request under its one key. n is their number, -1 for any.
+// sameCalls checks that every call of a step sent the same request with the step's key (G4). n is
+// the expected number of calls, or -1 for any.
 func (s *stack) sameCalls(id, destination string, dir simulator.Direction, n int) []simulator.Call {
 	s.t.Helper()
 	calls := s.calls(id, destination, dir)
@@ -223,13 +228,14 @@ func (s *stack) sameCalls(id, destination string, dir simulator.Direction, n int
 	return calls
 }
 
-// keyOf returns the Idempotency-Key of the n-th request of a step.
+// keyOf returns the Idempotency-Key of a step's nth request.
 func keyOf(id, destination string, dir saga.Direction, n int) string {
 	parsed, _ := saga.ParseID(id)
 	return saga.Key(parsed, destination, dir, n)
 }
 
-// firstReplyIsKept checks that the receipt of the charge is that of the operation that had the effect.
+// firstReplyIsKept checks that the stored billing response refers to the charge that actually took
+// effect.
 func (s *stack) firstReplyIsKept(id string) {
 	s.t.Helper()
 	effects := s.effects(id, simulator.Billing, simulator.Do)
@@ -239,7 +245,8 @@ func (s *stack) firstReplyIsKept(id string) {
 	require.Contains(s.t, reply, effects[0].Resource)
 }
 
-// completed waits until the order is confirmed and checks that it was charged once, in so many calls, with one result row each.
+// completed waits until the order is confirmed. It checks that the order was charged once, with the
+// given number of calls and a single billing step.
 func (s *stack) completed(id string, billingCalls int) {
 	s.t.Helper()
 	s.await(id, "CONFIRMED")
@@ -247,7 +254,7 @@ func (s *stack) completed(id string, billingCalls int) {
 	require.Len(s.t, s.effects(id, simulator.Billing, ""), 1)
 	require.Equal(s.t, "1", s.text(`SELECT count(*)::text FROM ebb.steps WHERE saga_id = $1::uuid AND destination = 'billing'`, s.sagaID(id)))
 	want := map[string]string{"inventory do": "SUCCEEDED", "fraudCheck do": "SUCCEEDED", "shipping do": "SUCCEEDED", "billing do": "SUCCEEDED"}
-	s.until(func() (bool, string) { // a commit may be in Kafka a moment before other sessions see it
+	s.until(func() (bool, string) { // a commit may reach Kafka before other sessions see it
 		got := s.states(id)
 		return maps.Equal(want, got), fmt.Sprint(got)
 	})
@@ -259,13 +266,13 @@ func (s *stack) remove(id string) { s.sim.RemoveFault(id) }
 
 func (s *stack) heal() { s.sim.ClearFaults() }
 
-// refuse makes a destination refuse these orders and no other.
+// refuse makes a destination reject exactly the given orders.
 func (s *stack) refuse(destination string, ids ...string) {
 	s.t.Helper()
 	s.sim.Change(simulator.Settings{Refuse: map[string][]string{destination: ids}})
 }
 
-// killed waits until the first instance has died at the failpoint.
+// killed waits until the first instance is killed at the failpoint.
 func (s *stack) killed(place string) {
 	s.t.Helper()
 	s.ebb.WaitLine("failpoint " + place + ": kill")
@@ -274,19 +281,19 @@ func (s *stack) killed(place string) {
 
 func (s *stack) kill() { s.ebb.Kill() }
 
-// restart starts the first instance again, now with these failpoints.
+// restart restarts the first instance with the given failpoints.
 func (s *stack) restart(list ...string) {
 	s.t.Helper()
 	s.ebb.Restart("EBB_FAILPOINTS=" + failpoints(list...))
 }
 
-// refused is the exit code of a command that the state of what it names forbids.
+// refused is the exit code of a command that is not allowed in its target's current state.
 const refused = 5
 
-// usage is the exit code of a command that cannot be meant.
+// usage is the exit code for a usage error.
 const usage = 2
 
-// run runs a short command.
+// run runs a CLI command to completion.
 func (s *stack) run(args ...string) (out string, code int) {
 	s.t.Helper()
 	return s.ebb.CLI(args...)
@@ -303,7 +310,7 @@ func (s *stack) metrics() string {
 	return string(text)
 }
 
-// rewrite changes the destination files.
+// rewrite replaces the destination files.
 func (s *stack) rewrite(f *fixture) {
 	s.t.Helper()
 	harness.RewriteDestinations(s.t, s.dir, f.texts())
@@ -315,7 +322,7 @@ func (s *stack) admin() *kadm.Client {
 	return admin
 }
 
-// lag is how many records of its topics the group's offsets have not passed.
+// lag returns the group's total lag across its topics, in records.
 func (s *stack) lag(admin *kadm.Client, group string) (int64, error) {
 	topics := []string{schemas.TopicOrder}
 	if group == "ebb.compensator" {
@@ -340,7 +347,7 @@ func (s *stack) lag(admin *kadm.Client, group string) (int64, error) {
 	return lag, nil
 }
 
-// behind is the group's lag now.
+// behind returns the group's current lag.
 func (s *stack) behind(group string) int64 {
 	s.t.Helper()
 	lag, err := s.lag(s.admin(), group)
@@ -348,7 +355,7 @@ func (s *stack) behind(group string) int64 {
 	return lag
 }
 
-// read waits until the group's committed offsets have passed every record there is.
+// read waits until the group's committed offsets reach the end offsets.
 func (s *stack) read(group string) {
 	s.t.Helper()
 	admin := s.admin()
@@ -358,7 +365,8 @@ func (s *stack) read(group string) {
 	})
 }
 
-// repeat waits for a record of the event type and produces it so many times more, byte for byte, on each partition in turn.
+// repeat waits for a record of the given event type and produces the given number of identical
+// copies, round-robin across partitions.
 func (s *stack) repeat(topic, eventType string, times int) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
@@ -389,7 +397,8 @@ func (s *stack) repeat(topic, eventType string, times int) {
 	}
 }
 
-// oracle judges the whole of it once it has come to rest. What is on its way to Kafka is waited for.
+// oracle checks all invariants once the pipeline is idle, waiting for in-flight events to reach
+// Kafka.
 func (s *stack) oracle() {
 	s.t.Helper()
 	s.orders.AwaitAllEnded(s.n)
@@ -403,7 +412,8 @@ func (s *stack) oracle() {
 	harness.Canary(s.t, s.ebb, canary, s.others...)
 }
 
-// rerun is I5: everything is read again, by the first instance alone, and nothing comes of it.
+// rerun has the first instance alone consume every topic again, and checks that this has no effect
+// (I5).
 func (s *stack) rerun() {
 	s.t.Helper()
 	for _, p := range s.others {

@@ -10,15 +10,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestStatusClasses is case F42, "status classes". One order per status; each first reply is that status, the next ones are good.
+// TestResponse_StatusClassification sends one order per HTTP status. The first response has that
+// status, and later ones succeed.
 func TestStatusClasses(t *testing.T) {
 	t.Parallel()
 	const (
-		again  = "again"  // asked again under the same key, and done
-		undone = "undone" // a definite no
-		ours   = "ours"   // our set-up: nothing is undone (G10)
+		again  = "again"  // retried with the same key, then completed
+		undone = "undone" // definitive rejection
+		ours   = "ours"   // misconfiguration; nothing is undone (G10)
 	)
-	cases := map[string]struct { // by status and what the body says
+	cases := map[string]struct { // by status and error code in the body
 		class, then string
 	}{
 		"408": {"UNKNOWN", again}, "404": {"RETRY", again}, "425": {"RETRY", again}, "429": {"RETRY", again}, "503": {"UNKNOWN", again}, "503 later": {"RETRY", again},
@@ -58,7 +59,7 @@ classify:
   - { status: 5xx, when: { path: $.code, op: eq, value: validation }, as: refused }
 `),
 	})
-	s.comesTo(s.event("first", "Charged", `{}`), "COMPLETED") // a version that refused everything from its first result on would be paused
+	s.comesTo(s.event("first", "Charged", `{}`), "COMPLETED") // a version that has never succeeded would be paused
 	ids := map[string]string{}
 	for name := range cases {
 		ids[name] = s.event(name, "Charged", `{}`)
@@ -85,7 +86,7 @@ classify:
 				got := s.classes(id, "charge")
 				return strings.HasPrefix(got, c.class+" "+status), name + ": " + got
 			})
-			s.until(func() (bool, string) { // a retry, or an operator; never an undo
+			s.until(func() (bool, string) { // retried or parked, but never undone
 				got := s.sagaState(id)
 				return got == "COMPLETED" || strings.HasPrefix(got, "RUNNING parked: charge do parked: "), got
 			})

@@ -9,8 +9,9 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 )
 
-// TestOwnerOfAClaimIsGone is case F04, "a claim stuck in progress, or released while its owner still lives". G5: a result is accepted from
-// the holder of the step's epoch only, except that a success counts from any process; G12.
+// TestClaim_OwnerKilledOrFrozen checks that a claim is neither held forever nor released while its
+// owner may still be calling (G12). A result is accepted only from the holder of the step's epoch,
+// except that a success is accepted from any process (G5).
 func TestOwnerOfAClaimIsGone(t *testing.T) {
 	t.Parallel()
 
@@ -26,7 +27,8 @@ func TestOwnerOfAClaimIsGone(t *testing.T) {
 		s.completed(id, 2)
 		require.True(t, s.calls(id, simulator.Billing, simulator.Do)[1].At.After(lease), "no worker takes a claim whose owner may live")
 
-		// Leases are looked at by now. A lease is longer than its call, so a slow one is left alone.
+		// Lease expiry is running by now. A lease outlasts the call timeout, so a slow call keeps
+		// its claim.
 		s.faults(simulator.Fault{Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangDuring, Duration: 1600 * time.Millisecond, Next: 1})
 		slow := s.create()
 		s.completed(slow, 1)
@@ -51,7 +53,7 @@ func TestOwnerOfAClaimIsGone(t *testing.T) {
 				s.faults(simulator.Fault{Destination: simulator.Billing, Action: late.fault, Attempt: 1})
 			}
 			id := s.create()
-			s.ebb.WaitLine("failpoint worker.after-reply.billing: pause") // how it ended is in its memory only
+			s.ebb.WaitLine("failpoint worker.after-reply.billing: pause") // the result exists only in memory
 			s.ebb.Pause()
 			other.Continue()
 			s.until(func() (bool, string) {

@@ -19,12 +19,12 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// collector receives spans by OTLP, and keeps them by id.
+// collector receives spans over OTLP and stores them by ID.
 type collector struct {
 	t     *testing.T
 	url   string
 	down  atomic.Bool
-	tried atomic.Int64 // requests while it was down
+	tried atomic.Int64 // requests received while down
 
 	mu      sync.Mutex
 	spans   map[string]*tracepb.Span
@@ -55,7 +55,7 @@ func (c *collector) env() []string {
 	return []string{"OTEL_EXPORTER_OTLP_ENDPOINT=" + c.url, "OTEL_EXPORTER_OTLP_HEADERS=X-Tenant=a%20b", "OTEL_SERVICE_NAME=shop"}
 }
 
-// keep adds spans. One that comes again has to be the same.
+// keep stores spans. A resent span must be identical to the original.
 func (c *collector) keep(data *tracepb.TracesData) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -76,7 +76,7 @@ func (c *collector) keep(data *tracepb.TracesData) {
 	}
 }
 
-// await waits for n spans with the name, and returns all spans.
+// await waits for n spans with the given name and returns all spans.
 func (c *collector) await(n int, name string) []*tracepb.Span {
 	c.t.Helper()
 	var out []*tracepb.Span
@@ -96,10 +96,11 @@ func (c *collector) await(n int, name string) []*tracepb.Span {
 	return out
 }
 
-// equalCalls checks that the spans are those of the calls that the destinations have got, and that each destination got the id of its step's.
+// equalCalls checks that the spans match the calls that the destinations received, and that each
+// call carried its step's span ID.
 func equalCalls(t *testing.T, spans []*tracepb.Span, sim *harness.Sim) {
 	t.Helper()
-	calls, err := sim.Simulator.Calls(simulator.Filter{}) // with lookups
+	calls, err := sim.Simulator.Calls(simulator.Filter{}) // including lookups
 	require.NoError(t, err)
 	attempts := map[string]int{} // by traceparent
 	for _, s := range spans {
@@ -176,7 +177,8 @@ func TestNoSpanIsLostInACrash(t *testing.T) {
 		return c.repeats > 0, "the spans before the crash were not sent again"
 	})
 
-	// The replay's lookup is checked against the newest charge if that took the same route, as orders with odd numbers do.
+	// The replay's lookup is verified against the latest charge if it took the same route, as
+	// odd-numbered orders do.
 	client.AwaitOrder(client.Create("newest", harness.Order{}), "CONFIRMED")
 	out, code := ebb.CLI("replay", "billing", first, "--again", "--yes", "--reason", "billing lost it")
 	require.Zero(t, code, out)

@@ -9,14 +9,14 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// TestUndoOrderTakenFromClocks is case F13, "LIFO order taken from clocks". G7: undo runs in the reverse of the recorded completion
-// sequence, never of clocks.
+// TestUndo_OrderIgnoresClocks checks that steps are undone in reverse order of their recorded
+// completion sequence, not of their timestamps (G7).
 //
-// The steps do not depend on each other, so that only the sequence says what was done last. Between doing and undoing, every time
-// that the store holds of the order is made what wrong clocks would have made of it.
+// The steps are independent, so only the sequence determines which completed last. Before
+// compensation, the test rewrites the order's stored timestamps to simulate faulty clocks.
 func TestUndoOrderTakenFromClocks(t *testing.T) {
 	t.Parallel()
-	// seq is the place of the step in the order in which the steps were done, from 1.
+	// seq is the step's position in completion order, starting at 1.
 	for name, at := range map[string]string{
 		"clocks of two instances 600 ms apart":   `now() + CASE WHEN seq % 2 = 0 THEN interval '300 ms' ELSE interval '-300 ms' END`,
 		"the clock steps back between the steps": `now() - seq * interval '1 s'`,
@@ -25,7 +25,8 @@ func TestUndoOrderTakenFromClocks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t, flat(), "")
-			// Done in the order shipping, billing, inventory: neither by name, nor by plan, nor by when they were begun.
+			// Complete shipping, then billing, then inventory, which differs from name order, plan
+			// order and start order.
 			for _, d := range []string{simulator.Inventory, simulator.Billing} {
 				s.faults(simulator.Fault{ID: d, Destination: d, Direction: simulator.Do, Action: simulator.Hang})
 			}

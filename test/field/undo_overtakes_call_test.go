@@ -9,14 +9,15 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 )
 
-// TestCompensationOvertakesACall is case F08, "compensation overtakes a forward call still in flight". G5: its late success is undone; G7:
-// nothing is undone before it is known what was done; G9.
+// TestCompensation_WithCallInFlight starts compensation while a forward call is in flight. The
+// call's late success is undone (G5), and nothing is undone until its outcome is known (G7). It
+// also covers G9.
 func TestCompensationOvertakesACall(t *testing.T) {
 	t.Parallel()
-	// Shipping does not read before the saga is over.
+	// Shipping does not consume the event until the saga has finished.
 	s := start(t, flat().with(simulator.Billing, func(d *file) { d.timeout = "500ms" }), failpoints("groupconsumer.before-handle.ebb.shipping=pause@1"))
 	s.faults(
-		simulator.Fault{ID: "stock", Destination: simulator.Inventory, Action: simulator.ReplyWith, Status: 429}, // until billing's call is out
+		simulator.Fault{ID: "stock", Destination: simulator.Inventory, Action: simulator.ReplyWith, Status: 429}, // until the billing call is in flight
 		simulator.Fault{ID: "charge", Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Hang, At: simulator.HangDuring, Duration: time.Hour},
 	)
 	s.refuse(simulator.Inventory, "1")

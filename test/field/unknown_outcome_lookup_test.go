@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 )
 
-// asked is a billing API that does the work for every request, as far as we know, and can be asked what became of one.
+// asked configures billing as a non-idempotent destination with a lookup.
 func asked(d *file) {
 	d.idempotent = "false"
 	d.lookup = `lookup: { url: "/api/billing/by-key/{idempotencyKey}", settle: 3s,
@@ -18,26 +18,29 @@ func asked(d *file) {
   found_when: { path: "$.status", op: eq, value: done } }`
 }
 
-// askedSoon is asked with a timeout that is reached: that nothing is found counts once it has passed.
+// askedSoon is like asked but with a short timeout, because "not found" counts only after the
+// timeout has elapsed.
 func askedSoon(d *file) {
 	asked(d)
 	d.timeout = "3s"
 }
 
-// lookups counts those that did not tell.
+// lookups returns the number of inconclusive lookups.
 func lookups(s *stack) int {
 	n, err := strconv.Atoi(s.text(`SELECT count(*)::text FROM ebb.calls WHERE destination = 'billing' AND status = 503`))
 	require.NoError(s.t, err)
 	return n
 }
 
-// lookedUp reports whether billing was asked about the order after all that it may have done has ended.
+// lookedUp reports whether the period in which the order's billing call could still take effect has
+// passed.
 func lookedUp(s *stack, id string) bool {
 	return s.text(`SELECT count(*)::text FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
 		WHERE s.aggregate_id = $1 AND t.destination = 'billing' AND t.direction = 'do' AND t.sent_until < clock_timestamp()`, id) == "1"
 }
 
-// TestRetriesUsedUpAndLookedUp is F02 at a destination that must not be asked to do it again, but can be asked whether it has (G3).
+// TestInDoubt_ResolvedByLookup covers an unknown outcome at a destination that is unsafe to retry
+// but supports lookups (G3).
 func TestRetriesUsedUpAndLookedUp(t *testing.T) {
 	t.Parallel()
 
@@ -50,7 +53,7 @@ func TestRetriesUsedUpAndLookedUp(t *testing.T) {
 		s.sameCalls(id, simulator.Billing, simulator.Do, 1)
 		s.firstReplyIsKept(id)
 		s.heal()
-		s.cancel(id) // what the lookup brought is enough to undo it
+		s.cancel(id) // the lookup response is sufficient for the undo
 		s.await(id, "CANCELLED")
 		s.sameCalls(id, simulator.Billing, simulator.Undo, 1)
 		s.oracle()
@@ -71,7 +74,7 @@ func TestRetriesUsedUpAndLookedUp(t *testing.T) {
 			s.faults(c.fault)
 			id := s.create()
 			s.until(func() (bool, string) { return lookedUp(s, id), "not looked up" })
-			s.await(s.create(), "CONFIRMED") // that the lookup finds a later call is proof that it works
+			s.await(s.create(), "CONFIRMED") // finding a later call proves that the lookup works
 			s.await(id, "CONFIRMED")
 			s.sameCalls(id, simulator.Billing, simulator.Do, c.calls)
 			require.Len(t, s.effects(id, simulator.Billing, ""), 1)

@@ -13,8 +13,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// unanswered are the ways in which a call ends without our knowing whether it was done, by order id: (a) the reply is lost, (b) the
-// effect lands after our timeout, (c) the head says 200 and the body never ends.
+// unanswered returns, by order ID, the faults that leave a call's outcome unknown: (a) the response
+// is lost, (b) the effect happens after the timeout, and (c) the status is 200 but the body stalls.
 func unanswered(times int, beyondTimeout time.Duration) map[string]simulator.Fault {
 	hang := beyondTimeout
 	out := map[string]simulator.Fault{
@@ -29,8 +29,9 @@ func unanswered(times int, beyondTimeout time.Duration) map[string]simulator.Fau
 	return out
 }
 
-// TestRetriesUsedUpInDoubt is case F02, "retries used up with the outcome unknown, filed as 'it never happened'". G3: what may have
-// happened counts as such until there is a definite answer; G9: nothing is COMPENSATED while its charge may live.
+// TestInDoubt_RetriesExhausted checks that a step whose retries run out with an unknown outcome is
+// not treated as having had no effect. It stays in doubt until there is a definitive response (G3),
+// and the saga is not COMPENSATED while the charge may exist (G9).
 func TestRetriesUsedUpInDoubt(t *testing.T) {
 	t.Parallel()
 	short := func(d *file) { d.timeout, d.attempts = "400ms", 3 }
@@ -39,7 +40,7 @@ func TestRetriesUsedUpInDoubt(t *testing.T) {
 	t.Run("abc repeat until it is definite", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Billing, short), "")
-		for _, f := range unanswered(4, 1800*time.Millisecond) { // one more than there are attempts
+		for _, f := range unanswered(4, 1800*time.Millisecond) { // one more than max_attempts
 			s.faults(f)
 		}
 		ids := []string{s.create(), s.create(), s.create()}
@@ -59,7 +60,7 @@ func TestRetriesUsedUpInDoubt(t *testing.T) {
 		id := s.create()
 		s.awaitCall(id, simulator.Billing)
 		healthy := s.create()
-		s.await(healthy, "CONFIRMED") // so that the losses are the step's own, not an outage
+		s.await(healthy, "CONFIRMED") // so that the failures count against the step, not as an outage
 		s.until(func() (bool, string) {
 			row := s.step(id, simulator.Billing, "do")
 			return row.Attempt > 3, "attempts: " + row.State
@@ -106,7 +107,7 @@ func TestRetriesUsedUpInDoubt(t *testing.T) {
 			require.Contains(t, out, "not idempotent")
 			out, code = s.run("saga", "resolve", s.sagaID(id), "inventory", "do", "--without-reply", "--by-hand", "none", "--reason", "it is done already")
 			require.Equal(t, refused, code, out)
-			s.cancel(id) // what is compensated must not be called compensated either
+			s.cancel(id) // a canceled saga must not reach COMPENSATED either
 		}
 		for _, id := range ids {
 			s.until(func() (bool, string) { return s.saga(id).State == "COMPENSATING", s.saga(id).State })
@@ -123,7 +124,8 @@ func TestRetriesUsedUpInDoubt(t *testing.T) {
 		for _, id := range ids {
 			s.sameCalls(id, simulator.Billing, simulator.Do, 1)
 			require.Equal(t, "COMPENSATING", s.saga(id).State)
-			// The operator finds the charge by the key, and what the gateway shows of it is enough to undo it.
+			// The operator finds the charge by its key. The details shown by the gateway are
+			// sufficient to undo it.
 			reply := filepath.Join(t.TempDir(), "charge.json")
 			require.NoError(t, os.WriteFile(reply, fmt.Appendf(nil, `{"processingId":%[1]q,"transaction":{"id":%[1]q}}`, s.effects(id, simulator.Billing, simulator.Do)[0].Resource), 0o600))
 			out, code := s.run("saga", "resolve", s.sagaID(id), "billing", "--happened", "--reason", "seen at the gateway")
@@ -178,7 +180,7 @@ func TestRetriesUsedUpInDoubt(t *testing.T) {
 		require.Equal(t, "ABANDONED", row.State)
 		require.False(t, row.Maybe)
 		s.sim.Restart(simulator.Billing)
-		passed := s.create() // billing can be reached again, and has had its time to be sent something of the first order
+		passed := s.create() // gives any stray call for the first order time to reach billing
 		s.await(passed, "CONFIRMED")
 		require.Empty(t, s.calls(id, simulator.Billing, ""))
 		require.Equal(t, []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease}, s.kinds(id))

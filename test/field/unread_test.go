@@ -15,7 +15,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// fees gets events of another service. It uses an API that may be called often for one order.
+// fees is a destination for another service's events. Its API may be called multiple times per
+// order.
 const fees = `destination: fees
 on: FeeDue
 base_url: "${env:FRAUDCHECK_URL}"
@@ -30,7 +31,7 @@ revert: none
 
 const feeDue = `{"type":"record","name":"FeeDue","namespace":"shop","fields":[{"name":"orderId","type":"long"},{"name":"amount","type":"long"}]}`
 
-// startFees starts a pipeline with the destination of fees.
+// startFees starts a pipeline that includes the fees destination.
 func startFees(t *testing.T) *stack {
 	t.Helper()
 	f := chain()
@@ -43,7 +44,7 @@ func startFees(t *testing.T) *stack {
 	return s
 }
 
-// feeEvent returns the nth fee of an order. Its amount is n.
+// feeEvent returns the record for an order's nth fee, with amount n.
 func feeEvent(order, n int, schema int) *kgo.Record {
 	headers := headersOf(stream.EventID(int64(10*order+n)), "FeeDue")
 	headers[2].Value = strconv.AppendInt(nil, int64(n), 10)
@@ -52,7 +53,7 @@ func feeEvent(order, n int, schema int) *kgo.Record {
 	}
 }
 
-// charged returns the amounts of the calls for an order, in their order.
+// charged returns the amounts sent for an order, in call order.
 func (s *stack) charged(order int) string {
 	out := ""
 	for _, c := range s.calls(strconv.Itoa(order), simulator.FraudCheck, simulator.Do) {
@@ -62,8 +63,9 @@ func (s *stack) charged(order int) string {
 	return out
 }
 
-// Events whose schema is not in the registry wait, each order in its order, and park with that reason. Once the schema is there, one command
-// sends all of them, also if everything is killed meanwhile. Other orders are not held up.
+// Events whose schema is missing from the registry wait, in sequence per order, and are eventually
+// parked with that reason. Once the schema is registered, a single command sends them all, even if
+// the pipeline is killed midway. Other orders are not blocked.
 func TestEventsWithoutASchemaAreSentByOneCommand(t *testing.T) {
 	t.Parallel()
 	s := startFees(t)
@@ -87,7 +89,8 @@ func TestEventsWithoutASchemaAreSentByOneCommand(t *testing.T) {
 		tried := s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'fees' AND state = 'READY' AND epoch > 0`)
 		return tried == strconv.Itoa(orders), tried + " steps have been tried"
 	})
-	// They are tried again by themselves; here the time for that ends early. An attempt that is under way writes its step as it was.
+	// The steps are retried automatically, so expire their retry window early. Repeat the update
+	// because an in-flight attempt may overwrite it.
 	s.until(func() (bool, string) {
 		_, err := s.ebb.DB().Exec(t.Context(), `UPDATE ebb.steps SET first_attempt_at = now() - interval '1 hour', next_attempt_at = now()
 			WHERE destination = 'fees' AND state = 'READY' AND first_attempt_at > now() - interval '1 hour'`)
@@ -113,8 +116,9 @@ func TestEventsWithoutASchemaAreSentByOneCommand(t *testing.T) {
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.dead_letters`))
 }
 
-// Records with another header for the id are dead letters, one for all readers. Once the header is named, `ebb redrive` has each charged
-// once, however often it runs and wherever it is killed. What still cannot be read stays, until it is dismissed.
+// A record with its ID in an unexpected header becomes a single dead letter shared by all
+// consumers. Given the header name, `ebb redrive` charges each record once, even if it is rerun or
+// killed. Records that are still unreadable remain until they are dismissed.
 func TestDeadLettersAreRedrivenOnce(t *testing.T) {
 	t.Parallel()
 	s := startFees(t)

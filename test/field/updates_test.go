@@ -10,15 +10,16 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// TestEveryStatusUpdateReachesItsDestination: with the shipped files, each change of an order's status gets a message of its
-// own to the customer, though one of the same type was sent before; and reading all of it again sends none (G8, G11).
+// TestStatusUpdates_EachNotifiesOnce checks that, with the shipped files, each status change sends
+// the customer a separate notification even though the events have the same type. Consuming the
+// topics again sends none (G8, G11).
 func TestEveryStatusUpdateReachesItsDestination(t *testing.T) {
 	t.Parallel()
 	files := harness.ShippedDestinations(t)
 	s := &stack{t: t, sim: harness.StartSim(t), dir: files}
 	s.ebb = harness.Start(t, harness.Options{Sim: s.sim, Destinations: files, Partitions: 2})
 	s.orders = s.ebb.Orders()
-	// The first is lost on its way back: the second comes while it is not settled.
+	// Drop the first response so that the second event arrives while the first is unresolved.
 	s.faults(simulator.Fault{Destination: simulator.Notifications, Direction: simulator.Do, Attempt: 1, Next: 1, Action: simulator.Lose})
 	id := s.create()
 	s.await(id, "CONFIRMED")

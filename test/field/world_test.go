@@ -20,8 +20,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// world is the outside for cases about what is sent and what is answered, byte for byte: a server in the place of every destination,
-// with scripted answers that keeps what came.
+// world is a server that stands in for every destination in tests that depend on exact request and
+// response bytes. It returns scripted responses and records each request.
 type world struct {
 	url    string
 	answer func(seen) answer
@@ -30,18 +30,19 @@ type world struct {
 	came []seen
 }
 
-// seen is a call as it came.
+// seen is a recorded request.
 type seen struct {
 	Method, Target, Key, Aggregate, Destination, Body string
 	Header                                            http.Header
-	At                                                time.Time // of its arrival
-	// Nth counts the calls under this key from 1.
+	At                                                time.Time // arrival time
+	// Nth is the number of this call among those with the same key, starting at 1.
 	Nth int
-	// over is closed when the test ends.
+	// over is closed when the test finishes.
 	over <-chan struct{}
 }
 
-// wait keeps the answer back until c is closed, or the test is over: a server does not close while it answers.
+// wait delays the response until c is closed. It also returns when the test finishes, because the
+// server cannot close while a handler is running.
 func (s seen) wait(c <-chan struct{}) {
 	select {
 	case <-c:
@@ -50,7 +51,7 @@ func (s seen) wait(c <-chan struct{}) {
 }
 
 type answer struct {
-	lost   bool // the connection is cut instead
+	lost   bool // drop the connection instead of responding
 	status int
 	header http.Header
 	body   string
@@ -98,7 +99,8 @@ func (w *world) nth(key string) (n int) {
 	return n
 }
 
-// calls gives what came for an aggregate at a destination, "" for any.
+// calls returns the requests received for an aggregate at a destination. An empty argument matches
+// any value.
 func (w *world) calls(aggregate, destination string) []seen {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -107,7 +109,7 @@ func (w *world) calls(aggregate, destination string) []seen {
 	})
 }
 
-// targets lists them as "POST /a".
+// targets is like calls but formats each request as "POST /a".
 func (w *world) targets(aggregate, destination string) []string {
 	var out []string
 	for _, c := range w.calls(aggregate, destination) {
@@ -116,10 +118,11 @@ func (w *world) targets(aggregate, destination string) []string {
 	return out
 }
 
-// head is how the files of these cases begin; the world's address is in WORLD_URL.
+// head returns a destination file consisting of common settings followed by more. WORLD_URL holds
+// the server's address.
 func head(name, on, more string) string {
 	if !strings.Contains(more, "classify:") {
-		more = "classify: [ { status: 422, as: refused } ]\n" + more // also of the first order
+		more = "classify: [ { status: 422, as: refused } ]\n" + more // applies even to the first order
 	}
 	return fmt.Sprintf(`destination: %s
 on: %s
@@ -131,10 +134,10 @@ retry: { max_attempts: 4, base: 40ms, max: 200ms, retry_after: { cap: 10m } }
 %s`, name, on, more)
 }
 
-// ground takes the events of orders, of which an order would otherwise have nothing to wait for.
+// ground is a destination for order events, so that every order has at least one step to wait for.
 const ground = "request: { url: /ground }\nrevert: none\n"
 
-// pipeline starts `ebb up` on these files, by destination.
+// pipeline starts `ebb up` with the given files, keyed by destination name.
 func (w *world) pipeline(t *testing.T, files map[string]string, env ...string) *stack {
 	t.Helper()
 	set := map[string]string{"ground": head("ground", "OrderCreated", ground)}
@@ -149,14 +152,14 @@ func (w *world) pipeline(t *testing.T, files map[string]string, env ...string) *
 	return s
 }
 
-// event publishes an event by way of the outbox, as plain JSON, and gives its id. What comes from elsewhere under an id of today would be
-// a sign that the database was restored.
+// event publishes a plain JSON event and returns its ID. It goes through the outbox because a
+// record with a recent ID from any other source would look like evidence of a database restore.
 func (s *stack) event(aggregate, eventType, body string) string {
 	s.t.Helper()
 	return s.eventOf(aggregate, eventType, 1, body)
 }
 
-// eventOf publishes an event of a version.
+// eventOf is like event but sets the aggregate version.
 func (s *stack) eventOf(aggregate, eventType string, version int, body string) (id string) {
 	s.t.Helper()
 	ctx := testkit.Within(s.t)
@@ -172,13 +175,15 @@ func (s *stack) eventOf(aggregate, eventType string, version int, body string) (
 	return id
 }
 
-// sagaState is "COMPENSATED" or, with attention, "RUNNING parked: why"; empty before the event was read.
+// sagaState returns the saga's state, such as "COMPENSATED", or "RUNNING parked: reason" if it
+// needs attention. It returns "" until the event is consumed.
 func (s *stack) sagaState(id string) string {
 	s.t.Helper()
 	return s.text(`SELECT coalesce((SELECT state || CASE WHEN attention = '' THEN '' ELSE ' parked: ' || attention END FROM ebb.sagas WHERE id = $1::uuid), '')`, id)
 }
 
-// comesTo waits for the saga's state, or for its beginning and something of its attention.
+// comesTo waits until the saga is in the given state. If attention is given, the saga must also be
+// parked with a reason that contains each string.
 func (s *stack) comesTo(id, state string, attention ...string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
@@ -198,7 +203,7 @@ func (s *stack) stepsOf(id string) string {
 		FROM ebb.steps WHERE saga_id = $1::uuid`, id)
 }
 
-// classes lists how the attempts of a step ended, in their order.
+// classes lists the outcomes of a forward step's attempts, in order.
 func (s *stack) classes(id, destination string) string {
 	s.t.Helper()
 	return s.text(`SELECT coalesce(string_agg(class || ' ' || status, ', ' ORDER BY epoch), '') FROM ebb.calls

@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/consumers"
 )
 
-// BinaryVariable names the environment variable with a binary to use instead of building one.
+// BinaryVariable is the environment variable that specifies a prebuilt binary to use.
 const BinaryVariable = "EBB_TEST_BINARY"
 
 // built is the binary that all tests of this process share.
@@ -24,7 +24,7 @@ var built struct {
 	err  error
 }
 
-// Build returns the path of the binary, which the first call in a test process builds. [Main] removes it.
+// Build returns the path of the ebb binary, building it once per test process. [Main] removes it.
 func Build(t testing.TB) string {
 	t.Helper()
 	path, err := Binary()
@@ -32,7 +32,7 @@ func Build(t testing.TB) string {
 	return path
 }
 
-// Binary is Build outside of a test. [Clean] removes the binary.
+// Binary is like Build but can be used outside a test. [Clean] removes the binary.
 func Binary() (string, error) {
 	built.once.Do(func() { built.path, built.err = build() })
 	return built.path, built.err
@@ -50,12 +50,13 @@ func build() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// The account of the embedded PostgreSQL must be able to enter it: the binary is also the supervisor.
+	// The embedded PostgreSQL's user needs access to the directory because the binary is also its
+	// supervisor.
 	if err := os.Chmod(dir, 0o755); err != nil {
 		return "", err
 	}
 	path := filepath.Join(dir, "ebb")
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-o", path, "./cmd/ebb") // git refuses a clone that belongs to another user
+	cmd := exec.Command("go", "build", "-buildvcs=false", "-o", path, "./cmd/ebb") // git rejects a clone owned by another user
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build ./cmd/ebb: %w\n%s", err, out)
@@ -70,7 +71,7 @@ func Clean() {
 	}
 }
 
-// moduleRoot returns the folder of go.mod, above the package under test.
+// moduleRoot returns the nearest enclosing directory that contains go.mod.
 func moduleRoot() (string, error) {
 	dir, err := os.Getwd()
 	for err == nil {
@@ -86,7 +87,7 @@ func moduleRoot() (string, error) {
 	return "", err
 }
 
-// ShippedDestinations returns a folder with only the destination files that Ebb ships.
+// ShippedDestinations returns a directory that contains only the destination files that Ebb ships.
 func ShippedDestinations(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()

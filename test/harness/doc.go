@@ -1,29 +1,36 @@
-// Package harness runs the real binary as child processes of a test, with simulated destinations in the test's own process, so that
-// a test can kill, freeze and restart any part of the pipeline and then check what the destinations did.
+// Package harness runs the real binary in child processes, with simulated destinations in the test
+// process. A test can kill, freeze and restart any part of the pipeline and then check the effects
+// at the destinations.
 //
 // # Model
 //
 //	test process                               child processes (SIGKILL, SIGSTOP, failpoints)
-//	┌────────────────────────────┐             ┌───────────────────────────────────────────┐
-//	│ Sim: destinations, ledgers │◀── HTTP ────│ ebb up --no-simulator      (Start)         │
-//	│ Orders: API client         │─── HTTP ───▶│   or ebb up --infra + one role each             │
-//	│ Oracle, DB: SQL, Kafka     │─── SQL ────▶│                    (StartInfra, StartRole) │
-//	└────────────────────────────┘             └───────────────────────────────────────────┘
-//	                                             PostgreSQL: testkit's (a database of the test's own),
+//	┌────────────────────────────┐             ┌──────────────────────────────────────────────┐
+//	│ Sim: destinations, ledgers │◀── HTTP ────│ ebb up --no-simulator (Start)                │
+//	│ Orders: API client         │─── HTTP ───▶│ or ebb up --infra + one process per service  │
+//	│ Oracle, DB: SQL, Kafka     │─── SQL ────▶│ (StartInfra, StartRole)                      │
+//	└────────────────────────────┘             └──────────────────────────────────────────────┘
+//	                                             PostgreSQL: a per-test database from testkit,
 //	                                             or embedded in the child (Options.Embedded)
 //
-// A [Process] is a program that may be run many times: Kill, Stop and Restart keep its data folder, flags and environment. A
-// failpoint applies to one run only.
+// A [Process] is a program that can be run repeatedly. Kill, Stop and Restart preserve its data
+// directory, flags and environment. A failpoint applies to one run only.
 //
 // # The oracle
 //
-// [Oracle] checks an idle pipeline against the simulator's ledger, which nothing else writes: I1 money, stock and shipments are
-// never doubled and never undone before they were done; I2 every order has one end and the ledger agrees with it; I3 no offset is
-// ahead of what is durable. [Rerun] reads every topic again and is I5; [Canary] searches for a planted credential and is I4.
-// [StartSim] checks I1 at the end of every test.
+// [Oracle] checks an idle pipeline against the ledger, which only the simulator writes:
+//
+//   - I1: Charges, stock holds and shipments are never duplicated, and never undone before they are
+//     made.
+//   - I2: Every order has exactly one outcome, and the ledger agrees with it.
+//   - I3: No offset is ahead of what is durably stored.
+//
+// [Canary] checks I4 by searching for a planted credential. [Rerun] checks I5 by consuming every
+// topic again. [StartSim] checks I1 at the end of every test.
 //
 // # Rules
 //
-// Nothing sleeps: everything waits for a condition (testkit.Eventually), and no wait is an assertion on time. The output of a child
-// is shown if the test fails; `go test -artifacts` keeps all of it in files. EBB_TEST_BINARY=FILE uses an existing binary.
+// Tests wait for conditions (testkit.Eventually) instead of sleeping, and never assert on elapsed
+// time. A child's output is shown if the test fails, and `go test -artifacts` saves all of it to
+// files. Set EBB_TEST_BINARY=FILE to use an existing binary.
 package harness

@@ -22,7 +22,7 @@ import (
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// Kafka returns clients of the pipeline's broker, which are closed when the test ends.
+// Kafka returns clients for the pipeline's broker. They are closed when the test finishes.
 func (e *Ebb) Kafka(opts ...kgo.Opt) (*kgo.Client, *kadm.Client) {
 	e.t.Helper()
 	a, _ := e.Addresses()
@@ -35,14 +35,15 @@ func (e *Ebb) Kafka(opts ...kgo.Opt) (*kgo.Client, *kadm.Client) {
 // Group returns the consumer group of a destination.
 func Group(destination string) string { return "ebb." + destination }
 
-// Groups other than those of destinations.
+// Consumer groups that do not belong to a destination.
 const (
 	CompensatorGroup = "ebb.compensator"
 	ProducerGroup    = "ebb.producer"
 )
 
-// lostSQL describes the records that a reader has passed though the saga store has no step, no tombstone and no dead letter for them. A
-// destination gets the events of the time since its version was registered, which is in their UUIDv7.
+// lostSQL lists the records that a consumer has advanced past without storing a step, cancel marker
+// or dead letter. A destination version applies to events created after it was registered,
+// according to their UUIDv7 timestamps.
 const lostSQL = `WITH passed AS (
 	SELECT f.reader, r.*, f.reader || ' has passed ' || type || ' of ' || key || ' at ' || r.topic || '/' || r.partition || '@' || at AS what
 	FROM unnest($1::text[], $2::int[], $3::bigint[], $4::text[], $5::text[], $6::text[]) AS r (topic, partition, at, key, id, type)
@@ -58,7 +59,7 @@ UNION ALL
 SELECT what || ' without a tombstone' FROM passed
 WHERE reader = 'ebb.compensator' AND type = 'OrderCancelled' AND NOT EXISTS (SELECT FROM ebb.tombstones WHERE aggregate_id = key)`
 
-// offsets checks I3, and that no outbox row is missing in Kafka (G1).
+// offsets checks I3, and that every outbox row is in Kafka (G1).
 func (j *judge) offsets(e *Ebb) {
 	client, admin := e.Kafka()
 	var topics, keys, ids, types, all []string
@@ -80,7 +81,7 @@ WHERE NOT EXISTS (SELECT FROM unnest($1::text[]) AS k WHERE k = id::text)`, all)
 	require.NoError(j.t, err)
 	for _, group := range groups.Groups() {
 		if group == ProducerGroup || !strings.HasPrefix(group, "ebb.") {
-			continue // the order service stores no offsets: I2 detects lost records
+			continue // the order service stores no offsets; I2 detects lost records
 		}
 		got, err := admin.FetchOffsets(testkit.Within(j.t), group)
 		require.NoError(j.t, err)
@@ -92,7 +93,7 @@ WHERE stored < $4`, group, o.Topic, o.Partition, o.At)
 	}
 }
 
-// breaches adds the texts that a query returns.
+// breaches records each row that the query returns as a violation of rule.
 func (j *judge) breaches(rule, sql string, args ...any) {
 	rows, err := j.db.Query(testkit.Within(j.t), sql, args...)
 	require.NoError(j.t, err)
@@ -111,7 +112,7 @@ func headers(r *kgo.Record) map[string]string {
 	return out
 }
 
-// Records reads topics from their first to their current last record.
+// Records reads topics from the start to their current end offsets.
 func Records(t testing.TB, client *kgo.Client, topics ...string) []*kgo.Record {
 	t.Helper()
 	records, err := topicread.All(testkit.Within(t), client, topics...)
@@ -119,8 +120,9 @@ func Records(t testing.TB, client *kgo.Client, topics ...string) []*kgo.Record {
 	return records
 }
 
-// forgetOffsets makes every group read everything again. It deletes the groups, like `kafka-consumer-groups --delete`, and the
-// offsets in the saga store, which a restored one would lack. The infrastructure must be running, but no consumer.
+// forgetOffsets makes every group consume from the start. It deletes the groups, like
+// `kafka-consumer-groups --delete`, and the offsets in the saga store, which a restored store would
+// lack. The infrastructure must be running and all consumers must be stopped.
 func forgetOffsets(t testing.TB, e *Ebb) {
 	t.Helper()
 	_, admin := e.Kafka()
@@ -135,7 +137,7 @@ func forgetOffsets(t testing.TB, e *Ebb) {
 				continue // it has no offsets
 			}
 			if got, err := admin.DeleteGroup(testkit.Within(t), group); err != nil || got.Err != nil {
-				left += fmt.Sprintf("%s: %v %v; ", group, err, got.Err) // a member that was killed is still in it
+				left += fmt.Sprintf("%s: %v %v; ", group, err, got.Err) // the group still has a killed member
 			}
 		}
 		return left == "", left
@@ -176,8 +178,8 @@ func AwaitCaughtUp(t testing.TB, e *Ebb) {
 	})
 }
 
-// Rerun checks I5: it stops `ebb up`, deletes all groups and offsets, and lets everything be read again, which must cause neither a
-// call nor an effect.
+// Rerun checks I5. It stops `ebb up`, deletes all groups and offsets, and restarts it. Consuming
+// every record again must cause no calls or effects.
 func Rerun(t testing.TB, e *Ebb, s *Sim) {
 	t.Helper()
 	AwaitCaughtUp(t, e)
@@ -194,7 +196,8 @@ func Rerun(t testing.TB, e *Ebb, s *Sim) {
 	require.Equal(t, before.Calls, after.Calls, "I5: reading everything again has made calls")
 }
 
-// Infrastructure runs `ebb up --infra` on the data of a stopped `ebb up` until f returns, for commands that need it.
+// Infrastructure calls f while running `ebb up --infra` on the data directory of a stopped `ebb
+// up`. Use it for commands that require the infrastructure.
 func (e *Ebb) Infrastructure(f func(infra *Ebb)) {
 	e.t.Helper()
 	infra := e.infrastructure()
@@ -203,7 +206,7 @@ func (e *Ebb) Infrastructure(f func(infra *Ebb)) {
 	require.Zero(e.t, infra.Stop(), "an orderly stop")
 }
 
-// infrastructure returns an `ebb up --infra` on the data of a stopped `ebb up`.
+// infrastructure launches `ebb up --infra` on the data directory of a stopped `ebb up`.
 func (e *Ebb) infrastructure() *Ebb {
 	infra := &Ebb{t: e.t, opts: e.opts, roles: true, slot: e.slot, dsn: e.dsn, data: e.data, http: e.http, pools: e.pools}
 	infra.opts.Args = nil
@@ -212,8 +215,8 @@ func (e *Ebb) infrastructure() *Ebb {
 	return infra
 }
 
-// Canary checks I4: a planted credential is in the requests and nowhere else: not in the children's output, the data folder or any
-// row of the database.
+// Canary checks that a credential planted in requests does not appear in the child processes'
+// output, the data directory or any database row (I4).
 func Canary(t testing.TB, e *Ebb, secret string, written ...*Process) {
 	t.Helper()
 	for _, p := range append(written, e.Process) {
@@ -229,7 +232,8 @@ func Canary(t testing.TB, e *Ebb, secret string, written ...*Process) {
 	}
 }
 
-// TablesWith searches for a text in every row of the pipeline's schemas, including bytea columns.
+// TablesWith returns the tables in the pipeline's schemas that contain secret in any column,
+// including bytea columns.
 func TablesWith(t testing.TB, e *Ebb, secret string) []string {
 	rows, err := e.DB().Query(testkit.Within(t), `SELECT oid::regclass::text FROM pg_class
 WHERE relnamespace IN ('ebb'::regnamespace, 'orders'::regnamespace) AND relkind IN ('r', 'p') AND NOT relispartition`)

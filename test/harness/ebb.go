@@ -24,31 +24,34 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Options of a pipeline. The zero value is the shipped destinations on a database of testkit's, with no addresses for them.
+// Options configures a pipeline. The zero value uses a testkit database and the shipped
+// destinations, with their URLs unset.
 type Options struct {
-	// Sim provides the destinations' addresses. Nil: they are in Env.
+	// Sim provides the destination URLs. If nil, they must be set in Env.
 	Sim *Sim
-	// Destinations is the folder of destination files. Empty: the shipped ones.
+	// Destinations is the directory of destination files. It defaults to the shipped files.
 	Destinations string
-	// Embedded makes the child run its own PostgreSQL, which ends with it.
+	// Embedded makes the child run its own PostgreSQL server, which stops when the child exits.
 	Embedded bool
-	// DSN is a database to use instead of one of testkit's.
+	// DSN specifies a database to use instead of a testkit database.
 	DSN string
-	// Batch bounds the claims or results in one transaction. Zero: the program's default.
+	// Batch is the maximum number of claims or results per transaction. Zero selects the default.
 	Batch int
-	// Partitions of new topics. Zero: the program's default.
+	// Partitions is the number of partitions for new topics. Zero selects the default.
 	Partitions int
-	// Args are further flags.
+	// Args holds additional flags.
 	Args []string
-	// Env is NAME=value for every run.
+	// Env holds NAME=value environment variables for every run.
 	Env []string
-	// Failpoints of the first run, as in EBB_FAILPOINTS. Later runs: Restart("EBB_FAILPOINTS=…").
+	// Failpoints sets EBB_FAILPOINTS for the first run. For later runs, pass the variable to
+	// Restart.
 	Failpoints string
-	// NoWait makes Start return before the child is ready; AwaitReady waits for that.
+	// NoWait makes Start return without waiting for the child to be ready. Use AwaitReady to wait.
 	NoWait bool
 }
 
-// Ebb is a pipeline in one child process (`ebb up`), or its infrastructure alone (`ebb up --infra`).
+// Ebb is a pipeline in one child process (`ebb up`), or its infrastructure alone (`ebb up
+// --infra`).
 type Ebb struct {
 	*Process
 	t     testing.TB
@@ -56,7 +59,7 @@ type Ebb struct {
 	data  string
 	slot  string
 	dsn   string // empty for an embedded database
-	roles bool   // infrastructure only: roles run in their own processes
+	roles bool   // infrastructure only; services run in separate processes
 	http  *http.Client
 
 	mu    sync.Mutex
@@ -69,7 +72,8 @@ func Start(t testing.TB, o Options) *Ebb {
 	return start(t, o, false)
 }
 
-// StartInfra starts `ebb up --infra` for roles in their own processes, and applies the destination files.
+// StartInfra starts `ebb up --infra`, for use with services in separate processes, and applies the
+// destination files.
 func StartInfra(t testing.TB, o Options) *Ebb {
 	t.Helper()
 	e := start(t, o, true)
@@ -93,7 +97,7 @@ func start(t testing.TB, o Options, roles bool) *Ebb {
 	}
 	e.data = testkit.ServerDir(t)
 	if o.Embedded {
-		t.Cleanup(e.awaitPostgresEnd) // before its folder is removed
+		t.Cleanup(e.awaitPostgresEnd) // before its directory is removed
 	}
 	env := slices.Clone(o.Env)
 	if o.Sim != nil {
@@ -127,7 +131,7 @@ func (e *Ebb) args() []string {
 	partitions := e.opts.Partitions
 	if e.roles {
 		args = append(args, "--infra")
-		partitions = cmp.Or(partitions, 4) // processes of a role share the work
+		partitions = cmp.Or(partitions, 4) // so that instances of a service share the work
 	}
 	if partitions > 0 {
 		args = append(args, "--partitions", strconv.Itoa(partitions))
@@ -141,7 +145,8 @@ func (e *Ebb) args() []string {
 	return append(args, e.opts.Args...)
 }
 
-// Restart starts the child again on the same data and waits until it is ready. env holds for this run only.
+// Restart relaunches the child with the same data and waits until it is ready. env applies to this
+// run only.
 func (e *Ebb) Restart(env ...string) {
 	e.t.Helper()
 	e.Launch(env...)
@@ -159,7 +164,7 @@ type Addresses struct {
 	Postgres string   `json:"postgresDataDir"`
 }
 
-// Addresses reads run.json; ok is false before the newest run has written it.
+// Addresses reads run.json. ok is false until the latest run has written it.
 func (e *Ebb) Addresses() (a Addresses, ok bool) {
 	text, err := os.ReadFile(filepath.Join(e.data, "run.json"))
 	if err != nil || json.Unmarshal(text, &a) != nil {
@@ -174,22 +179,22 @@ func (e *Ebb) API() string {
 	return a.HTTP
 }
 
-// Ops returns the base URL of readiness and metrics, if it is known.
+// Ops returns the base URL of the readiness and metrics endpoints, if it is known.
 func (e *Ebb) Ops() string {
 	a, _ := e.Addresses()
 	return a.Ops
 }
 
-// Data returns the data folder.
+// Data returns the data directory.
 func (e *Ebb) Data() string { return e.data }
 
-// Destinations returns the folder of destination files.
+// Destinations returns the directory of destination files.
 func (e *Ebb) Destinations() string { return e.opts.Destinations }
 
 // Slot returns the name of the replication slot.
 func (e *Ebb) Slot() string { return e.slot }
 
-// AwaitReady waits until the newest run is ready. It fails the test if the process ends before that.
+// AwaitReady waits until the latest run is ready. It fails the test if the process exits first.
 func (e *Ebb) AwaitReady() {
 	e.t.Helper()
 	e.await(func() (bool, string) {
@@ -205,7 +210,7 @@ func (e *Ebb) AwaitReady() {
 	e.resetPools()
 }
 
-// ready queries the readiness of a role.
+// ready queries a service's readiness endpoint.
 func ready(c *http.Client, base string) (bool, string) {
 	if base == "" {
 		return false, "its address is not known yet"
@@ -220,7 +225,7 @@ func ready(c *http.Client, base string) (bool, string) {
 	return resp.StatusCode == http.StatusOK, "not ready: " + b.String()
 }
 
-// client returns an HTTP client whose connections are closed when the test ends.
+// client returns an HTTP client whose connections are closed when the test finishes.
 func client(t testing.TB) *http.Client {
 	transport := &http.Transport{MaxIdleConnsPerHost: 16}
 	t.Cleanup(transport.CloseIdleConnections)
@@ -236,7 +241,8 @@ func (e *Ebb) DSN() string {
 	return a.DSN
 }
 
-// DB returns a pool on the pipeline's database, with the schemas ebb (the saga store) and orders.
+// DB returns a pool for the pipeline's database, which has the schemas ebb (the saga store) and
+// orders.
 func (e *Ebb) DB() *pgxpool.Pool {
 	e.t.Helper()
 	dsn := e.DSN()
@@ -250,7 +256,8 @@ func (e *Ebb) DB() *pgxpool.Pool {
 	return e.pools[dsn]
 }
 
-// resetPools closes connections to a database that may have ended with the previous run.
+// resetPools closes all pooled connections because the database may have stopped with the previous
+// run.
 func (e *Ebb) resetPools() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -267,14 +274,14 @@ func (e *Ebb) closePools() {
 	}
 }
 
-// CLI runs a short command on this pipeline, such as CLI("retry", id, "--reason", "healed"),
-// and returns its output and exit code.
+// CLI runs a command against this pipeline, such as CLI("retry", id, "--reason", "healed"), and
+// returns its output and exit code.
 func (e *Ebb) CLI(args ...string) (out string, code int) {
 	e.t.Helper()
 	return e.CLIWith(nil, args...)
 }
 
-// CLIWith is CLI with additional environment variables.
+// CLIWith is like CLI but sets additional environment variables.
 func (e *Ebb) CLIWith(env []string, args ...string) (out string, code int) {
 	e.t.Helper()
 	cmd := exec.CommandContext(testkit.Within(e.t), Build(e.t), append(args, "--data", e.data)...)
@@ -287,14 +294,14 @@ func (e *Ebb) CLIWith(env []string, args ...string) (out string, code int) {
 	return string(text), cmd.ProcessState.ExitCode()
 }
 
-// ApplyDestinations registers the destination files, as `ebb up` does by itself.
+// ApplyDestinations registers the destination files, as `ebb up` does automatically.
 func (e *Ebb) ApplyDestinations() {
 	e.t.Helper()
 	out, code := e.CLI("config", "apply", "--prune", e.opts.Destinations)
 	require.Zero(e.t, code, out)
 }
 
-// PostgresPID returns the process id of the embedded database, 0 if there is none.
+// PostgresPID returns the process ID of the embedded database, or 0 if there is none.
 func (e *Ebb) PostgresPID() int {
 	a, _ := e.Addresses()
 	if a.Postgres == "" {
@@ -313,21 +320,21 @@ func (e *Ebb) PostgresPID() int {
 	return 0
 }
 
-// KillPostgres kills the embedded database with SIGKILL, if it runs.
+// KillPostgres kills the embedded database with SIGKILL, if it is running.
 func (e *Ebb) KillPostgres() {
 	if pid := e.PostgresPID(); pid > 0 {
 		_ = syscall.Kill(pid, syscall.SIGKILL)
 	}
 }
 
-// KillWithPostgres kills the child and its embedded database with SIGKILL, one immediately after the other.
+// KillWithPostgres kills both the child and its embedded database with SIGKILL.
 func (e *Ebb) KillWithPostgres() {
 	e.KillPostgres()
 	e.Kill()
-	e.awaitPostgresEnd() // a killed process keeps its id until its parent has waited for it
+	e.awaitPostgresEnd() // a killed process keeps its PID until it is reaped
 }
 
-// awaitPostgresEnd waits until the supervisor has stopped the database of a child that has ended.
+// awaitPostgresEnd waits until the supervisor has stopped the database of a child that has exited.
 func (e *Ebb) awaitPostgresEnd() {
 	testkit.Eventually(e.t, func() (bool, string) { return e.PostgresPID() == 0, "the embedded database has not ended" })
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// WriteDestinations creates a folder of destination files, by file name or by destination name.
+// WriteDestinations writes destination files to a new directory and returns its path. The keys of
+// files are file names or destination names.
 func WriteDestinations(t testing.TB, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -17,7 +18,7 @@ func WriteDestinations(t testing.TB, files map[string]string) string {
 	return dir
 }
 
-// RewriteDestinations replaces all destination files in a folder.
+// RewriteDestinations replaces all destination files in dir.
 func RewriteDestinations(t testing.TB, dir string, files map[string]string) {
 	t.Helper()
 	old, err := filepath.Glob(filepath.Join(dir, "*.yaml"))

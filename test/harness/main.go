@@ -11,11 +11,12 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Main is the body of TestMain of a package that runs the program, in this process or as a child. Its tests see neither
-// the settings of the shell nor an Ebb that runs in this folder or in a parent.
+// Main implements TestMain for packages that run ebb, in process or as a child. It isolates the
+// tests from the shell's settings and from any Ebb instance running in the current or a parent
+// directory.
 func Main(m *testing.M, opts ...goleak.Option) { os.Exit(Run(m, opts...)) }
 
-// Run is Main for a TestMain with its own cleanup: it returns the exit code.
+// Run is like Main but returns the exit code, for a TestMain that has its own cleanup.
 func Run(m *testing.M, opts ...goleak.Option) int {
 	empty, err := os.MkdirTemp("", "ebb-test-none-")
 	if err != nil {
@@ -29,7 +30,8 @@ func Run(m *testing.M, opts ...goleak.Option) int {
 	return testkit.Run(m, opts...)
 }
 
-// UnsetSettings unsets the environment variables that configure Ebb, its PostgreSQL client and its traces, except EBB_TEST_*.
+// UnsetSettings unsets the environment variables that configure Ebb, its PostgreSQL client and its
+// traces, except EBB_TEST_*.
 func UnsetSettings() {
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")

@@ -15,8 +15,9 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Oracle checks an idle pipeline (see AwaitAllEnded): I1, I2 and I3, and G3 and G4 as far as the requests show them. It
-// reports every violation with the history of its order. The pipeline must be running.
+// Oracle checks I1, I2 and I3, as well as G3 and G4 to the extent that they are observable in
+// requests. It reports each violation with the order's history. The pipeline must be running and
+// idle (see AwaitAllEnded).
 func Oracle(t testing.TB, e *Ebb, s *Sim) {
 	t.Helper()
 	for _, v := range Judge(t, e, s) {
@@ -24,7 +25,7 @@ func Oracle(t testing.TB, e *Ebb, s *Sim) {
 	}
 }
 
-// Judge is Oracle for tests that expect violations. It returns them, one text each.
+// Judge is like Oracle but returns one message per violation, for tests that expect violations.
 func Judge(t testing.TB, e *Ebb, s *Sim) []string {
 	t.Helper()
 	j := &judge{t: t, db: e.DB(), calls: map[string][]simulator.Call{}, effects: s.Effects(simulator.Filter{})}
@@ -51,12 +52,12 @@ type judge struct {
 	found   []string
 }
 
-// orderRow is an order with its create event's saga.
+// orderRow is an order joined with the saga of its create event.
 type orderRow struct {
 	id, status, amount string
 	attention          string
-	state              string // of the saga, empty if there is none
-	reason             string // for the saga's attention
+	state              string // saga state, or empty if there is no saga
+	reason             string // why the saga needs attention
 }
 
 type stepRow struct {
@@ -72,7 +73,7 @@ func (j *judge) breach(format string, args ...any) {
 	j.found = append(j.found, fmt.Sprintf(format, args...))
 }
 
-// about adds an order's history to a violation.
+// about records a violation along with the order's history.
 func (j *judge) about(order, format string, args ...any) {
 	j.breach("order %s: %s\n%s%s", order, fmt.Sprintf(format, args...), j.stepsOf(order), history(j.calls[order]))
 }
@@ -119,7 +120,8 @@ func (j *judge) load() {
 	require.NoError(j.t, err)
 }
 
-// money checks I1: the simulator's ledger is consistent, and every order has its exact amount.
+// money checks that the simulator's ledger is consistent and has the exact amount for every order
+// (I1).
 func (j *judge) money() {
 	want := map[string]string{}
 	for id, o := range j.orders {
@@ -135,7 +137,7 @@ func (j *judge) money() {
 	}
 }
 
-// ends checks I2: an order has one end, the same in the order, in its saga and at the destinations.
+// ends checks that each order has one outcome and that its status matches its saga's state (I2).
 func (j *judge) ends() {
 	fits := map[string][]string{
 		"COMPLETED": {"CONFIRMED", "SHIPPED", "DELIVERED"}, "COMPENSATED": {"CANCELLED", "REJECTED"},
@@ -148,15 +150,15 @@ func (j *judge) ends() {
 		case o.attention != "" && o.reason == "" && o.state != "":
 			j.about(id, "I2: the order has attention %q, but its saga, %s, has none", o.attention, o.state)
 		case o.attention != "":
-			// parked with a reason: an end, whatever the status
+			// Parked with a reason is a valid outcome in any status.
 		case !slices.Contains(fits[o.state], o.status):
 			j.about(id, "I2: the order is %s, its saga %q", o.status, o.state)
 		}
 	}
 }
 
-// effectsOfSteps checks the other half of I2: every effect has its step, every success has its effect, and the
-// remaining effects match the saga's end.
+// effectsOfSteps checks the rest of I2. Every effect must have a step, every successful step must
+// have an effect, and the effects that remain must match the saga's outcome.
 func (j *judge) effectsOfSteps() {
 	done := map[string]simulator.Effect{}   // by key
 	undone := map[string]simulator.Effect{} // by resource
@@ -183,14 +185,14 @@ func (j *judge) effectsOfSteps() {
 	}
 }
 
-// effectOfStep finds what contradicts one effect.
+// effectOfStep checks one effect against its step and saga.
 func (j *judge) effectOfStep(e simulator.Effect, undone map[string]simulator.Effect) {
 	s, known := j.steps[e.Key]
 	switch {
 	case !known:
 		j.about(e.Aggregate, "I2: %s %s under key %q has no step in the store", e.Kind, e.Resource, e.Key)
 	case s.attention != "":
-		// the operator sees it, with the key
+		// The step and its key are visible to an operator.
 	case s.state != "SUCCEEDED":
 		j.about(e.Aggregate, "I2: %s %s has happened, but its step is %s and its saga %s", e.Kind, e.Resource, s.state, s.sagaState)
 	case e.Direction == simulator.Do && s.sagaState == "COMPLETED":
@@ -200,8 +202,8 @@ func (j *judge) effectOfStep(e simulator.Effect, undone map[string]simulator.Eff
 	}
 }
 
-// requests checks G3 and G4 by the requests: no call without a claimed step, at most one request per claim, and the
-// same bytes under the same key.
+// requests checks G3 and G4 against the received requests. Every call must have a claimed step,
+// each claim may send at most one request, and requests with the same key must be identical.
 func (j *judge) requests(calls []simulator.Call) {
 	first, count := map[string]simulator.Call{}, map[string]int64{}
 	for _, c := range calls {

@@ -14,7 +14,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Each case breaks one rule that the oracle must report, without the pipeline's knowledge, and repairs it again.
+// Each case bypasses the pipeline to violate one invariant, checks that the oracle reports it, and
+// restores the state.
 func TestOracleSpeaks(t *testing.T) {
 	t.Parallel()
 	s := harness.StartSim(t)
@@ -34,7 +35,7 @@ func TestOracleSpeaks(t *testing.T) {
 		require.Positive(t, tag.RowsAffected(), sql)
 	}
 	_, admin := e.Kafka()
-	ahead := kadm.Offsets{} // of a group that no role has: they stop once their own offsets are lost
+	ahead := kadm.Offsets{} // for an unused group; services stop if their offsets are lost
 	ahead.AddOffset(schemas.TopicOrder, 0, 1, -1)
 	const ofOrder = ` WHERE saga_id = (SELECT created_event FROM orders.orders WHERE id = $1::bigint)`
 	step := func(set, id, destination, direction string) func() {
@@ -91,7 +92,7 @@ func TestOracleSpeaks(t *testing.T) {
 		require.Empty(t, harness.Judge(t, e, s), "healed after: %s", tt.name)
 	}
 
-	// Effects at destinations cannot be reverted: these cases come last.
+	// These cases come last because effects cannot be removed from the ledger.
 	charge(t, s, good, "another key")
 	said := strings.Join(harness.Judge(t, e, s), "\n")
 	require.Contains(t, said, string(simulator.TwoLive))
@@ -100,7 +101,7 @@ func TestOracleSpeaks(t *testing.T) {
 	require.Contains(t, strings.Join(harness.Judge(t, e, s), "\n"), "of order 987654, which Ebb does not know")
 }
 
-// charge charges an order without the pipeline's knowledge.
+// charge charges an order directly, bypassing the pipeline.
 func charge(t *testing.T, s *harness.Sim, order, key string) {
 	t.Helper()
 	var url string

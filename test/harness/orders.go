@@ -19,15 +19,15 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Attention is a state for AwaitOrder besides the statuses: an order that needs an operator.
+// Attention is a pseudo-status for AwaitOrder that matches an order requiring operator action.
 const Attention = "ATTENTION"
 
-// Order is what a client sends. Empty fields get a default.
+// Order is a request to create an order. Empty fields use defaults.
 type Order struct {
-	Customer string // customer-1
-	Amount   string // 10.50
-	Currency string // USD
-	Shipping string // domestic
+	Customer string // default customer-1
+	Amount   string // default 10.50
+	Currency string // default USD
+	Shipping string // default domestic
 }
 
 // OrderView is an order as the API returns it.
@@ -43,7 +43,8 @@ type OrderView struct {
 	Sagas       []sagastore.SagaView `json:"sagas"`
 }
 
-// Saga returns the saga of the order's create event, the zero view before the event was read.
+// Saga returns the saga of the order's create event, or the zero value if the event has not been
+// consumed.
 func (v OrderView) Saga() sagastore.SagaView {
 	for _, s := range v.Sagas {
 		if s.ID == v.Event {
@@ -53,7 +54,7 @@ func (v OrderView) Saga() sagastore.SagaView {
 	return sagastore.SagaView{}
 }
 
-// Step returns a step of the create event's saga, the zero view if there is none.
+// Step returns a step of the create event's saga, or the zero value if there is none.
 func (v OrderView) Step(destination, direction string) sagastore.StepView {
 	for _, s := range v.Saga().Steps {
 		if s.Destination == destination && s.Direction == direction {
@@ -63,7 +64,7 @@ func (v OrderView) Step(destination, direction string) sagastore.StepView {
 	return sagastore.StepView{}
 }
 
-// APIError is a response of the order API other than a success.
+// APIError is a non-2xx response from the order API.
 type APIError struct {
 	Status int
 	Body   string
@@ -73,8 +74,8 @@ func (e *APIError) Error() string {
 	return fmt.Sprintf("the order API answered %d: %s", e.Status, e.Body)
 }
 
-// Orders is a client of an order API that may be killed and restarted: a request without a response, or with a 503, is
-// sent again under the same idempotency key.
+// Orders is an order API client that tolerates server restarts. It retries with the same
+// idempotency key if it gets a 503 or no response.
 type Orders struct {
 	t    testing.TB
 	ebb  *Ebb
@@ -82,15 +83,15 @@ type Orders struct {
 	http *http.Client
 }
 
-// Orders returns a client of the child's order API.
+// Orders returns a client for the child's order API.
 func (e *Ebb) Orders() *Orders { return &Orders{e.t, e, e.API, client(e.t)} }
 
-// OrdersAt returns a client of the API of a producer in its own process.
+// OrdersAt returns a client for the order API of a separate producer process.
 func OrdersAt(infra *Ebb, producer *Role) *Orders {
 	return &Orders{infra.t, infra, producer.API, client(infra.t)}
 }
 
-// Create creates an order, once per client key, and returns its id.
+// Create creates an order with the given idempotency key and returns its ID.
 func (o *Orders) Create(key string, order Order) string {
 	o.t.Helper()
 	return o.insist(http.MethodPost, "/api/orders", key, order.body()).ID.String()
@@ -114,7 +115,7 @@ func (o *Orders) Get(id string) OrderView {
 	return o.insist(http.MethodGet, "/api/orders/"+id, "", nil)
 }
 
-// Try makes one request. It returns an *APIError for a response other than a success.
+// Try makes one request. It returns an *APIError for a non-2xx response.
 func (o *Orders) Try(ctx context.Context, method, path, key string, body any) (OrderView, error) {
 	var v OrderView
 	var content io.Reader
@@ -162,7 +163,7 @@ func (o *Orders) CancelOnce(ctx context.Context, key, id string) error {
 	return err
 }
 
-// insist repeats a request until it succeeds. It fails the test if the response is a permanent error.
+// insist retries a request until it succeeds. It fails the test on a permanent error.
 func (o *Orders) insist(method, path, key string, body any) OrderView {
 	o.t.Helper()
 	var v OrderView
@@ -188,7 +189,8 @@ func (o Order) body() map[string]any {
 	}
 }
 
-// AwaitOrder waits until the order is in one of the states (statuses, or Attention) and returns it.
+// AwaitOrder waits until the order is in one of the given states and returns it. Each state is an
+// order status or Attention.
 func (o *Orders) AwaitOrder(id string, states ...string) OrderView {
 	o.t.Helper()
 	return o.Await(id, fmt.Sprint(states), func(v OrderView) bool {
@@ -211,9 +213,10 @@ func (o *Orders) Await(id, what string, wanted func(OrderView) bool) OrderView {
 	return v
 }
 
-// AwaitAllEnded waits until there are n orders and every one is CONFIRMED or later, REJECTED, CANCELLED, or has
-// attention, and no saga is open without attention. There is no time limit as long as orders keep ending. Before each
-// check it calls meanwhile, if that is not nil.
+// AwaitAllEnded waits until there are n orders, and every order and saga has either finished or
+// needs attention. An order has finished if it is CONFIRMED or later, REJECTED or CANCELLED. The
+// wait does not time out as long as orders keep finishing. Any meanwhile functions are called
+// before each check.
 func (o *Orders) AwaitAllEnded(n int, meanwhile ...func()) {
 	o.t.Helper()
 	for least := math.MaxInt; least > 0; {
@@ -240,7 +243,8 @@ const endedSQL = `SELECT count(*),
 		WHERE state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING') GROUP BY destination, direction, state ORDER BY 1) t), 'none')
 FROM orders.orders`
 
-// left counts and describes what AwaitAllEnded waits for. An unreachable database is not an error.
+// left counts and describes the orders and sagas that AwaitAllEnded is still waiting for. An
+// unreachable database does not fail the test.
 func (o *Orders) left(ctx context.Context, n int) (int, string) {
 	var orders, open, sagas int
 	var some, steps string
@@ -251,7 +255,7 @@ func (o *Orders) left(ctx context.Context, n int) (int, string) {
 		fmt.Sprintf("%d orders of %d, %d of them open (%s), %d sagas open, steps: %s", orders, n, open, some, sagas, steps)
 }
 
-// String returns one line per saga and step, for messages.
+// String formats the order for failure messages, with one line per saga and step.
 func (v OrderView) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "order %s v%d %s", v.ID, v.Version, v.Status)
@@ -270,5 +274,5 @@ func (v OrderView) String() string {
 	return b.String()
 }
 
-// ClientKey returns the n-th client key of a test.
+// ClientKey returns a test's nth idempotency key.
 func ClientKey(prefix string, n int) string { return prefix + "-" + strconv.Itoa(n) }

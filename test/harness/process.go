@@ -18,15 +18,15 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Process is a program that may run many times, with the same flags and environment. Its end is never an error here:
-// the test checks what it expects.
+// Process is a program that can be run repeatedly with the same flags and environment. An exit is
+// not an error in itself; tests assert on it as needed.
 type Process struct {
 	t       testing.TB
 	name    string
 	program string // empty for ebb
 	args    []string
 	env     []string // NAME=value, for every run
-	logs    string   // folder with a file for the output of each run
+	logs    string   // directory with one log file per run
 
 	mu   sync.Mutex
 	runs []*run
@@ -35,11 +35,11 @@ type Process struct {
 // run is one run of the process.
 type run struct {
 	cmd  *exec.Cmd
-	log  string        // file with its output
-	done chan struct{} // closed when it has ended
+	log  string        // path of the log file
+	done chan struct{} // closed on exit
 }
 
-// newProcess returns a process that has not been started. It is killed when the test ends.
+// newProcess returns an unstarted process. It is killed when the test finishes.
 func newProcess(t testing.TB, name string, args, env []string) *Process {
 	logs, err := os.MkdirTemp(t.ArtifactDir(), strings.NewReplacer("/", "_", " ", "_").Replace(name)+"-")
 	require.NoError(t, err)
@@ -54,7 +54,7 @@ func newProcess(t testing.TB, name string, args, env []string) *Process {
 	return p
 }
 
-// Launch starts a run. env applies only to this run and overrides that of the process.
+// Launch starts a run. env applies only to this run and overrides the process's environment.
 func (p *Process) Launch(env ...string) {
 	p.t.Helper()
 	require.False(p.t, p.Running(), "%s runs already", p.name)
@@ -75,7 +75,7 @@ func (p *Process) Launch(env ...string) {
 	}()
 }
 
-// current returns the newest run, nil before the first.
+// current returns the latest run, or nil if the process was never started.
 func (p *Process) current() *run {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -99,7 +99,7 @@ func (p *Process) Running() bool {
 	}
 }
 
-// PID returns the process id of the newest run, 0 before the first.
+// PID returns the process ID of the latest run, or 0 if the process was never started.
 func (p *Process) PID() int {
 	if r := p.current(); r != nil {
 		return r.cmd.Process.Pid
@@ -107,17 +107,17 @@ func (p *Process) PID() int {
 	return 0
 }
 
-// Name returns the name of the process in messages.
+// Name returns the process name used in messages.
 func (p *Process) Name() string { return p.name }
 
-// Signal sends a signal. It does nothing if the process has ended.
+// Signal sends a signal. It does nothing if the process has exited.
 func (p *Process) Signal(sig syscall.Signal) {
 	if p.Running() {
 		_ = p.current().cmd.Process.Signal(sig)
 	}
 }
 
-// Kill kills the process with SIGKILL and waits for its end.
+// Kill sends SIGKILL and waits for the process to exit.
 func (p *Process) Kill() {
 	if r := p.current(); r != nil {
 		_ = r.cmd.Process.Kill()
@@ -125,7 +125,7 @@ func (p *Process) Kill() {
 	}
 }
 
-// Stop stops the process with SIGTERM and returns its exit code. It fails the test if the process does not end.
+// Stop sends SIGTERM and returns the exit code. It fails the test if the process does not exit.
 func (p *Process) Stop() int {
 	p.t.Helper()
 	p.Signal(syscall.SIGTERM)
@@ -144,7 +144,7 @@ func (p *Process) Pause() {
 // Continue resumes a paused process.
 func (p *Process) Continue() { p.Signal(syscall.SIGCONT) }
 
-// Wait waits until the process has ended and returns its exit code, -1 for a signal.
+// Wait waits for the process to exit and returns its exit code, or -1 if it was killed by a signal.
 func (p *Process) Wait() int {
 	p.t.Helper()
 	r := p.current()
@@ -153,7 +153,8 @@ func (p *Process) Wait() int {
 	return r.cmd.ProcessState.ExitCode()
 }
 
-// WaitLine waits until this run has written a line with the text, such as "failpoint NAME: kill", and returns the line.
+// WaitLine waits until the current run writes a line containing text, such as "failpoint NAME:
+// kill", and returns the line.
 func (p *Process) WaitLine(text string) (line string) {
 	p.t.Helper()
 	testkit.Eventually(p.t, func() (ok bool, message string) {
@@ -166,13 +167,13 @@ func (p *Process) WaitLine(text string) (line string) {
 	return line
 }
 
-// Saw reports whether this run has written a line with the text.
+// Saw reports whether the current run has written a line containing text.
 func (p *Process) Saw(text string) bool {
 	_, ok := p.find(text)
 	return ok
 }
 
-// find returns the first whole line of this run that contains the text.
+// find returns the current run's first complete line that contains text.
 func (p *Process) find(text string) (line string, ok bool) {
 	r := p.current()
 	if r == nil {
@@ -202,7 +203,7 @@ func (p *Process) Output() string {
 	return out.String()
 }
 
-// await waits for a condition that needs the process to run.
+// await waits for a condition and fails the test if the process exits first.
 func (p *Process) await(cond func() (bool, string)) {
 	p.t.Helper()
 	testkit.Eventually(p.t, func() (bool, string) {

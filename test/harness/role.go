@@ -8,14 +8,15 @@ import (
 	"testing"
 )
 
-// Role is one role in its own process.
+// Role is a service running in its own process.
 type Role struct {
 	*Process
 	http *http.Client
 }
 
-// StartRole starts a role ("producer", "consumer", "compensator", "relay") on a running infrastructure and waits until it is ready.
-// A consumer gets the infrastructure's destination files, unless args name another folder.
+// StartRole starts a service ("producer", "consumer", "compensator", "relay") against running
+// infrastructure and waits until it is ready. A consumer uses the infrastructure's destination
+// files unless args specifies another directory.
 func StartRole(t testing.TB, infra *Ebb, name string, args ...string) *Role {
 	t.Helper()
 	r := NewRole(t, infra, name, args...)
@@ -23,8 +24,8 @@ func StartRole(t testing.TB, infra *Ebb, name string, args ...string) *Role {
 	return r
 }
 
-// NewRole returns a role that has not been started. Start it with Restart or Launch, with an environment such as
-// EBB_FAILPOINTS for that run.
+// NewRole returns an unstarted service. Start it with Restart or Launch, which accept per-run
+// environment variables such as EBB_FAILPOINTS.
 func NewRole(t testing.TB, infra *Ebb, name string, args ...string) *Role {
 	t.Helper()
 	all := append([]string{name, "--data", infra.data, "--ops", "127.0.0.1:0"}, args...)
@@ -43,17 +44,18 @@ func NewRole(t testing.TB, infra *Ebb, name string, args ...string) *Role {
 	return &Role{Process: newProcess(t, title, all, infra.env), http: client(t)}
 }
 
-// Restart starts the role again and waits until it is ready. env holds for this run only.
+// Restart launches the service and waits until it is ready. env applies to this run only.
 func (r *Role) Restart(env ...string) {
 	r.t.Helper()
 	r.Launch(env...)
 	r.AwaitReady()
 }
 
-// API returns the base URL of this run's order API, empty before it listens.
+// API returns the base URL of the current run's order API, or "" if it is not listening yet.
 func (r *Role) API() string { return r.address("http") }
 
-// Ops returns the base URL of this run's readiness and metrics, empty before it listens.
+// Ops returns the base URL of the current run's readiness and metrics endpoints, or "" if it is not
+// listening yet.
 func (r *Role) Ops() string { return r.address("ops") }
 
 func (r *Role) address(name string) string {
@@ -63,14 +65,14 @@ func (r *Role) address(name string) string {
 	return address
 }
 
-// AwaitReady waits until the newest run is ready. It fails the test if the process ends before that.
+// AwaitReady waits until the latest run is ready. It fails the test if the process exits first.
 func (r *Role) AwaitReady() {
 	r.t.Helper()
 	r.await(func() (bool, string) { return ready(r.http, r.Ops()) })
 }
 
-// HandlerDestination is the destination of a test's Go handler. Its effects are not in the simulator's
-// ledger, so the test must check them.
+// HandlerDestination is the destination of a test's Go handler. Its effects are not in the
+// simulator's ledger, so the test must check them.
 const HandlerDestination = "goHandler"
 
 // StartHandler runs the test binary with env, which must make its TestMain serve a Go handler, and

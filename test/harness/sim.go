@@ -15,8 +15,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Sim serves the simulated destinations in the test's own process, so that they keep running whatever is killed. Each
-// destination has its own listener, so that it can refuse connections alone.
+// Sim serves the simulated destinations in the test process, so that they survive when child
+// processes are killed. Each destination has its own listener and can be taken down independently.
 type Sim struct {
 	*simulator.Simulator
 	t         testing.TB
@@ -24,8 +24,8 @@ type Sim struct {
 	unchecked bool
 }
 
-// StartSim starts the simulated destinations with no random failure and no refusal. The test fails if their ledger has a violation at its
-// end, unless Unchecked was called.
+// StartSim starts the simulated destinations with no random failures or rejections. Unless
+// Unchecked is called, the test fails if the final ledger contains a violation.
 func StartSim(t testing.TB) *Sim {
 	t.Helper()
 	world, err := simulator.Open(simulator.Config{LedgerPath: filepath.Join(t.TempDir(), "simulator.ledger"), Settings: simulator.Quiet(), NoSync: true})
@@ -55,7 +55,7 @@ func (s *Sim) Stop(destination string) {
 	s.servers[destination].Close()
 }
 
-// Restart reverts Stop: the destination listens at the same address again.
+// Restart makes a stopped destination listen again at the same address.
 func (s *Sim) Restart(destination string) {
 	s.t.Helper()
 	server := httptest.NewUnstartedServer(s.Handler())
@@ -69,8 +69,8 @@ func (s *Sim) Restart(destination string) {
 	s.servers[destination] = server
 }
 
-// Unchecked disables the check of the ledger at the end of the test, for cases that deliberately break the
-// destinations' guarantees.
+// Unchecked disables the final ledger check, for tests that deliberately violate the destinations'
+// guarantees.
 func (s *Sim) Unchecked() { s.unchecked = true }
 
 // URLs returns the addresses as environment variables: INVENTORY_URL=http://… and so on.
@@ -82,14 +82,14 @@ func (s *Sim) URLs() []string {
 	return out
 }
 
-// Change changes the named settings.
+// Change applies the settings that are set in change.
 func (s *Sim) Change(change simulator.Settings) {
 	s.t.Helper()
 	_, err := s.ChangeSettings(change)
 	require.NoError(s.t, err)
 }
 
-// Calls returns the selected calls in order of arrival, without lookups.
+// Calls returns the calls that match f in arrival order, excluding lookups.
 func (s *Sim) Calls(f simulator.Filter) []simulator.Call {
 	s.t.Helper()
 	calls, err := s.Simulator.Calls(f)
@@ -97,7 +97,7 @@ func (s *Sim) Calls(f simulator.Filter) []simulator.Call {
 	return slices.DeleteFunc(calls, func(c simulator.Call) bool { return c.Direction == simulator.Lookup })
 }
 
-// History returns an order's calls with their results, one per line, for messages.
+// History formats an order's calls and their results for failure messages, one per line.
 func (s *Sim) History(aggregate string) string {
 	return history(s.Calls(simulator.Filter{Aggregate: aggregate}))
 }

@@ -1,9 +1,10 @@
-// Command setup prepares what the tests of all packages share, and runs a command: the program, named in EBB_TEST_BINARY, a
-// temporary folder, named in TMPDIR, and a PostgreSQL server, named in EBB_TEST_DSN. It passes on the command's exit code.
+// Command setup runs a command with resources that all test packages share: the ebb binary
+// (EBB_TEST_BINARY), a temporary directory (TMPDIR) and a PostgreSQL server (EBB_TEST_DSN). It
+// exits with the command's exit code.
 //
 //	go run ./test/setup go test ./...
 //
-// (go run itself turns every failure into exit code 1.)
+// Note that go run reports every failure as exit code 1.
 package main
 
 import (
@@ -32,7 +33,7 @@ func run(args []string) int {
 		return 2
 	}
 	harness.UnsetSettings()
-	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // Ctrl-C reaches the command too: we wait for it and clean up
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // the command also gets Ctrl-C, so wait for it and clean up
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	err := prepared(ctx, exec.CommandContext(ctx, args[0], args[1:]...))
@@ -47,7 +48,7 @@ func run(args []string) int {
 	return 1
 }
 
-// prepared runs the command with a binary, a temporary folder and a server.
+// prepared runs the command with a binary, a temporary directory and a server.
 func prepared(ctx context.Context, cmd *exec.Cmd) error {
 	binary, err := harness.Binary()
 	if err != nil {
@@ -58,7 +59,7 @@ func prepared(ctx context.Context, cmd *exec.Cmd) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // with what interrupted tests leave behind
+	defer func() { _ = os.RemoveAll(dir) }() // includes leftovers from interrupted tests
 	if err := errors.Join(
 		os.Chmod(dir, 0o755), // PostgreSQL may run as another user
 		os.Setenv("GOTMPDIR", cmp.Or(os.Getenv("GOTMPDIR"), os.TempDir())), // /dev/shm may be mounted noexec
@@ -77,8 +78,9 @@ func prepared(ctx context.Context, cmd *exec.Cmd) error {
 	return cmd.Run()
 }
 
-// tempRoot returns a file system in memory if there is one with ample room, and otherwise the usual folder. The tests create and drop
-// hundreds of databases, each of hundreds of files.
+// tempRoot returns an in-memory file system if one has enough free space, and the default temporary
+// directory otherwise. The tests create and drop hundreds of databases, each with hundreds of
+// files.
 func tempRoot() string {
 	const memory, room, writable = "/dev/shm", 4 << 30, 2
 	var fs syscall.Statfs_t

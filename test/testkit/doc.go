@@ -1,28 +1,32 @@
-// Package testkit gives each test its own PostgreSQL database, an in-memory Kafka cluster, and a way to wait for a condition without
-// sleeping.
+// Package testkit provides per-test PostgreSQL databases, in-memory Kafka clusters, and helpers
+// that wait for conditions without sleeping.
 //
 // # Model
 //
-// One PostgreSQL server serves a whole test process. It is the one that EBB_TEST_DSN names, or else one that the first call of [DB]
-// starts in a temporary folder and that ends with the process, however that ends (package pgserver). Each call of DB creates a new
-// empty database, and drops it when the test ends, with its replication slots.
+// All tests in a process share one PostgreSQL server. Unless EBB_TEST_DSN specifies a server, the
+// first call to [DB] starts one in a temporary directory. That server stops when the process exits
+// for any reason (see package pgserver). Each call to DB creates an empty database, which is
+// dropped along with its replication slots when the test finishes.
 //
-// `go run ./test/setup go test ./...` starts one server for the tests of all packages.
+// `go run ./test/setup go test ./...` starts one server for all packages.
 //
-// # A real Kafka and a real registry
+// # External Kafka and registry
 //
-// EBB_TEST_BROKERS (host:port, a comma list) and EBB_TEST_REGISTRY (a URL) name a cluster and a registry to use in place of the
-// in-memory ones, by [Kafka] and [Registry] and what is built on them. Only tests may use them: they are emptied before each test. The
-// tests of a process run one after the other, for which all must be able to wait (`-parallel 1000`); run one package at a time. `make
-// contract` does so.
+// EBB_TEST_BROKERS (comma-separated host:port addresses) and EBB_TEST_REGISTRY (a URL) make
+// [Kafka], [Registry] and the helpers built on them use external servers instead of in-memory ones.
+// The servers must be dedicated to testing because they are wiped before each test. Tests in a
+// process take turns using them, so pass `-parallel 1000` to let all tests wait concurrently, and
+// run one package at a time, as `make contract` does.
 //
-// # What is shared
+// # Shared state
 //
-// Roles and replication slot names belong to the server, not to a database: take [Name] for slots, so that parallel tests do not
-// collide. wal_level is logical. Creating a slot waits for every transaction of the server that has written, those of other tests
-// included: leave none open across a wait for another test.
+// Roles and replication slot names are global to the server, so use [Name] for slots to avoid
+// collisions between parallel tests. wal_level is logical. Creating a slot waits for every write
+// transaction on the server, including those of other tests, so do not hold one open while waiting
+// for another test.
 //
 // # Rules
 //
-// Nothing here asserts on elapsed time. [Eventually] fails only after a generous timeout, with the last state it saw.
+// No helper asserts on elapsed time. [Eventually] fails only after a generous timeout, and reports
+// the last state that it observed.
 package testkit

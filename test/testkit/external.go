@@ -22,13 +22,15 @@ import (
 )
 
 const (
-	// BrokersVariable names the environment variable with the addresses of a Kafka cluster to use in place of the in-memory one.
+	// BrokersVariable is the environment variable that holds the addresses of a Kafka cluster to
+	// use instead of the in-memory one.
 	BrokersVariable = "EBB_TEST_BROKERS"
-	// RegistryVariable names the environment variable with the URL of a schema registry to use in place of the in-memory one.
+	// RegistryVariable is the environment variable that holds the URL of a schema registry to use
+	// instead of the in-memory one.
 	RegistryVariable = "EBB_TEST_REGISTRY"
 )
 
-// turn is a lock for something that all tests of the process share. A test may take it again.
+// turn is a lock on a resource shared by all tests in the process. It is reentrant within a test.
 type turn struct {
 	lock sync.Mutex
 	mu   sync.Mutex
@@ -56,10 +58,11 @@ func (u *turn) hold(t testing.TB) {
 	u.held = t
 }
 
-// external is the lock for the servers in EBB_TEST_BROKERS and EBB_TEST_REGISTRY, one for both.
+// external guards the servers in both EBB_TEST_BROKERS and EBB_TEST_REGISTRY.
 var external turn
 
-// externalKafka recreates the topics in an external cluster and deletes the groups of earlier tests.
+// externalKafka recreates the topics in an external cluster and deletes the groups of earlier
+// tests.
 func externalKafka(t testing.TB, brokers []string, topics map[string]int32) []string {
 	t.Helper()
 	external.take(t)
@@ -68,7 +71,7 @@ func externalKafka(t testing.TB, brokers []string, topics map[string]int32) []st
 	defer client.Close()
 	admin := kadm.NewClient(client)
 	Eventually(t, func() (bool, string) { return tell(dropGroups(t.Context(), admin)) })
-	// A topic may exist for a moment after its deletion, and be unknown for a moment after its creation.
+	// Topic deletion and creation take a moment to propagate.
 	Eventually(t, func() (bool, string) { return tell(dropTopics(t.Context(), admin, topics)) })
 	for name, partitions := range topics {
 		Eventually(t, func() (bool, string) {
@@ -93,7 +96,7 @@ func dropGroups(ctx context.Context, admin *kadm.Client) error {
 		}
 		if dropped, err := admin.DeleteGroups(ctx, name); err != nil {
 			return err
-		} else if err := dropped.Error(); err != nil { // members leave
+		} else if err := dropped.Error(); err != nil { // members may still be leaving
 			return fmt.Errorf("group %s: %w", name, err)
 		}
 	}
@@ -126,7 +129,8 @@ func ready(ctx context.Context, admin *kadm.Client, topics map[string]int32) err
 	return ends.Error()
 }
 
-// Registry empties the registry in EBB_TEST_REGISTRY and returns its URL. It reports false if the variable is not set.
+// Registry empties the registry in EBB_TEST_REGISTRY and returns its URL. It reports false if the
+// variable is not set.
 func Registry(t testing.TB) (string, bool) {
 	t.Helper()
 	base := strings.TrimRight(os.Getenv(RegistryVariable), "/")
@@ -149,7 +153,7 @@ func Registry(t testing.TB) (string, bool) {
 	call(http.MethodGet, "/subjects", &subjects)
 	for _, s := range subjects {
 		var versions []int
-		for _, permanent := range []string{"", "?permanent=true"} { // first one, then the other
+		for _, permanent := range []string{"", "?permanent=true"} { // soft delete, then hard delete
 			call(http.MethodDelete, "/subjects/"+url.PathEscape(s)+permanent, &versions)
 		}
 	}

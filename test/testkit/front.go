@@ -11,20 +11,20 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Front is an HTTP proxy before a server, which it can make unavailable.
+// Front is an HTTP reverse proxy that can simulate an outage of its upstream server.
 type Front struct {
 	URL string
 
 	t      testing.TB
 	target atomic.Pointer[url.URL]
-	status atomic.Int32 // of every response, 0 for the server's own
+	status atomic.Int32 // forced response status, or 0 to proxy
 	asked  atomic.Int64
 }
 
-// cutOff is the status for no response.
+// cutOff is a pseudo-status that drops the connection without a response.
 const cutOff = 1
 
-// NewFront starts a proxy, which ends with the test. It passes requests to the server that Pass names.
+// NewFront starts a proxy that stops when the test finishes. Call Pass to set its upstream server.
 func NewFront(t testing.TB) *Front {
 	t.Helper()
 	f := &Front{t: t}
@@ -52,7 +52,7 @@ func NewFront(t testing.TB) *Front {
 	return f
 }
 
-// Pass sets the server's base URL.
+// Pass sets the upstream server's base URL.
 func (f *Front) Pass(base string) {
 	f.t.Helper()
 	target, err := url.Parse(base)
@@ -60,7 +60,8 @@ func (f *Front) Pass(base string) {
 	f.target.Store(target)
 }
 
-// Away answers every request with the status, or closes the connection for 0. The answer 404 is that of a schema registry without the schema.
+// Away makes the proxy respond to every request with status, or close the connection if status is
+// 0. A 404 carries the schema registry's "schema not found" error code.
 func (f *Front) Away(status int) {
 	if status == 0 {
 		status = cutOff
@@ -68,8 +69,8 @@ func (f *Front) Away(status int) {
 	f.status.Store(int32(status))
 }
 
-// Back ends Away.
+// Back resumes proxying after Away.
 func (f *Front) Back() { f.status.Store(0) }
 
-// Asked returns the number of requests, including those during Away.
+// Asked returns the number of requests received, including during outages.
 func (f *Front) Asked() int64 { return f.asked.Load() }

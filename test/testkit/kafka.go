@@ -9,9 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
-// Kafka returns the addresses of a cluster with the given topics (name to number of partitions), all of them empty: an
-// in-memory cluster of one broker that ends with the test, or the one that EBB_TEST_BROKERS names. Topics are not
-// created automatically: a misspelled name fails, as in production.
+// Kafka returns the addresses of a cluster with the given empty topics, specified as partition
+// counts by name. It uses the cluster in EBB_TEST_BROKERS if set, and otherwise a single in-memory
+// broker that stops when the test finishes. Topics are not created automatically, so a misspelled
+// name fails as it would in production.
 func Kafka(t testing.TB, topics map[string]int32) []string {
 	t.Helper()
 	if brokers := os.Getenv(BrokersVariable); brokers != "" {

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Log is a writer that keeps its output. The zero value is empty. It is safe for concurrent use.
+// Log is an in-memory log buffer. The zero value is ready to use. It is safe for concurrent use.
 type Log struct {
 	mu  sync.Mutex
 	buf bytes.Buffer

@@ -8,13 +8,13 @@ import (
 	"go.uber.org/goleak"
 )
 
-// Main is the body of TestMain: it runs the tests, stops the server of this process and fails the run if a goroutine
-// has leaked.
+// Main implements TestMain. It runs the tests, stops this process's PostgreSQL server, and fails if
+// any goroutines leaked.
 //
 //	func TestMain(m *testing.M) { testkit.Main(m) }
 func Main(m *testing.M, opts ...goleak.Option) { os.Exit(Run(m, opts...)) }
 
-// Run is Main for a TestMain with its own cleanup: it returns the exit code.
+// Run is like Main but returns the exit code, for a TestMain that has its own cleanup.
 func Run(m *testing.M, opts ...goleak.Option) int {
 	code := m.Run()
 	if err := stopServer(); err != nil {

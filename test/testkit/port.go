@@ -9,15 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Port returns a free port of 127.0.0.1 for a server that restarts on it. It is below the system's ephemeral ports,
-// which another program may get at any time. Until the test ends no other test gets it, also none of another process.
+// Port returns a free port on 127.0.0.1 for a server that must keep its port across restarts. The
+// port is below the ephemeral range, where another program could take it at any time. No other
+// test, in any process, gets the same port until this test finishes.
 func Port(t testing.TB) int {
 	t.Helper()
 	const first, n, tries = 20000, 10000, 100
 	for range tries {
 		port := first + rand.IntN(n)
 		addr := fmt.Sprintf("127.0.0.1:%d", port)
-		reserved, err := net.ListenPacket("udp", addr) // the UDP port is a lock on the TCP port of the same number
+		reserved, err := net.ListenPacket("udp", addr) // the UDP port acts as a lock on the matching TCP port
 		if err != nil {
 			continue
 		}

@@ -24,15 +24,15 @@ import (
 	"github.com/ebbline/ebb/embedded/pgserver"
 )
 
-// DSNVariable names the environment variable with the DSN of a server to use instead of starting one. Its role must be
-// a superuser, and the server must run with wal_level=logical.
+// DSNVariable is the environment variable that holds the DSN of a server to use instead of starting
+// one. The role must be a superuser, and the server must run with wal_level=logical.
 const DSNVariable = "EBB_TEST_DSN"
 
-// init makes any test binary that imports this package the supervisor of its own server, so that a package without TestMain can use DB as
-// well. Only test binaries link this package.
+// init lets any test binary that imports this package act as its server's supervisor, so that
+// packages without TestMain can also use DB. Only test binaries link this package.
 func init() { pgserver.MaybeSupervise() }
 
-// shared is the server of this process.
+// shared is the server used by all tests in this process.
 var shared struct {
 	once   sync.Once
 	dsn    string
@@ -40,7 +40,7 @@ var shared struct {
 	err    error
 }
 
-// serverDSN returns the DSN of the shared server, which the first call starts.
+// serverDSN returns the DSN of the shared server, starting it on first use.
 func serverDSN() (string, error) {
 	shared.once.Do(func() {
 		if dsn := os.Getenv(DSNVariable); dsn != "" {
@@ -55,7 +55,8 @@ func serverDSN() (string, error) {
 	return shared.dsn, shared.err
 }
 
-// StartServer starts a temporary server for many databases and slots. It ends with this process.
+// StartServer starts a temporary server sized for many databases and slots. It stops when this
+// process exits.
 func StartServer(ctx context.Context) (*pgserver.Server, error) {
 	dir, err := os.MkdirTemp("", "ebb-test-pg-")
 	if err != nil {
@@ -70,14 +71,14 @@ func StartServer(ctx context.Context) (*pgserver.Server, error) {
 			"max_wal_senders":       "64",
 			"max_wal_size":          "256MB",
 			"shared_buffers":        "128MB",
-			"statement_timeout":     strconv.FormatInt(Patience.Milliseconds(), 10), // a lock that is never released fails the test at that line
+			"statement_timeout":     strconv.FormatInt(Patience.Milliseconds(), 10), // fail at the blocked statement instead of hanging
 		},
 		Logger: slog.New(slog.DiscardHandler),
 	})
 }
 
-// ServerDir is like t.TempDir, for the files of a PostgreSQL server. If the tests run as root the server runs as another user, who
-// cannot enter t.TempDir.
+// ServerDir is like t.TempDir, for a PostgreSQL server's files. When the tests run as root, the
+// server runs as another user, who cannot access t.TempDir.
 func ServerDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "ebb-test-data-")
@@ -87,7 +88,8 @@ func ServerDir(t testing.TB) string {
 	return dir
 }
 
-// stopServer stops the server of this process, or removes the templates from the external server that it used.
+// stopServer stops this process's server or, if the server is external, drops this process's
+// templates.
 func stopServer() error {
 	if shared.server == nil {
 		return dropTemplates()
@@ -97,11 +99,13 @@ func stopServer() error {
 	return shared.server.Stop(ctx)
 }
 
-// Migration migrates a database. It must be a package-level function, not a closure, since DB identifies it by its address.
+// Migration migrates a database. It must be a package-level function, not a closure, since DB
+// identifies it by its address.
 type Migration func(ctx context.Context, dsn string) error
 
-// DB creates a database, applies the migrations and returns its DSN. The migrations run once per process, on a template that is then
-// copied. When the test ends, the database is dropped with its connections and replication slots.
+// DB creates a database, applies the migrations and returns its DSN. The migrations run once per
+// process, on a template that is then copied. When the test finishes, the database is dropped along
+// with its connections and replication slots.
 func DB(t testing.TB, migrations ...Migration) string {
 	t.Helper()
 	admin, err := serverDSN()
@@ -126,14 +130,15 @@ func DB(t testing.TB, migrations ...Migration) string {
 	return dsn
 }
 
-// templates holds the migrated databases of this process, by day and addresses of their migrations.
+// templates holds this process's migrated databases, keyed by date and migration function
+// addresses.
 var templates struct {
 	sync.Mutex
 	names map[string]string
 }
 
 func template(ctx context.Context, admin string, migrations []Migration) (string, error) {
-	key := time.Now().UTC().Format(time.DateOnly) // migrations create partitions from today on
+	key := time.Now().UTC().Format(time.DateOnly) // migrations create partitions starting today
 	for _, m := range migrations {
 		key += fmt.Sprintf(" %x", reflect.ValueOf(m).Pointer())
 	}
@@ -155,7 +160,8 @@ func template(ctx context.Context, admin string, migrations []Migration) (string
 			return "", err
 		}
 	}
-	// A database is copied only when its last session has ended, for which PostgreSQL waits five seconds.
+	// A template cannot be copied while it has sessions, and PostgreSQL waits only five seconds for
+	// them to exit.
 	if err := exec(ctx, admin, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = '"+name+"'"); err != nil {
 		return "", err
 	}
@@ -166,7 +172,7 @@ func template(ctx context.Context, admin string, migrations []Migration) (string
 	return name, nil
 }
 
-// dropTemplates removes the templates from a server that other processes use as well.
+// dropTemplates drops the templates from a server shared with other processes.
 func dropTemplates() error {
 	templates.Lock()
 	defer templates.Unlock()
@@ -179,7 +185,7 @@ func dropTemplates() error {
 	return errors.Join(errs...)
 }
 
-// Pool opens a pool on a database and closes it when the test ends.
+// Pool opens a connection pool that is closed when the test finishes.
 func Pool(t testing.TB, dsn string) *pgxpool.Pool {
 	t.Helper()
 	pool, err := pgxpool.New(context.Background(), dsn)
@@ -210,8 +216,8 @@ func TempPool(ctx context.Context) (pool *pgxpool.Pool, cleanup func()) {
 	}
 }
 
-// Name returns a name that no other test has: the prefix and 16 hexadecimal digits, lower case, fit for a database, a replication slot or
-// a Kafka topic.
+// Name returns a unique name consisting of prefix and 16 lowercase hexadecimal digits. It is valid
+// for a database, replication slot or Kafka topic.
 func Name(t testing.TB, prefix string) string {
 	t.Helper()
 	var b [8]byte
@@ -229,7 +235,8 @@ func exec(ctx context.Context, dsn, sql string) error {
 	return errors.Join(err, conn.Close(ctx))
 }
 
-// dropDatabase drops a database. It drops the slots first: a database with a logical slot cannot be dropped, not even with FORCE.
+// dropDatabase drops a database. It drops the slots first because a database with a logical slot
+// cannot be dropped, even with FORCE.
 func dropDatabase(ctx context.Context, admin, name string) error {
 	conn, err := pgx.Connect(ctx, admin)
 	if err != nil {
@@ -263,7 +270,7 @@ func busy(err error) bool {
 
 func withDatabase(dsn, name string) (string, error) {
 	if !strings.Contains(dsn, "://") {
-		return dsn + " dbname=" + name, nil // keyword form: the last one wins
+		return dsn + " dbname=" + name, nil // in keyword form, the last value wins
 	}
 	u, err := url.Parse(dsn)
 	if err != nil {

@@ -8,11 +8,13 @@ import (
 	"time"
 )
 
-// Patience is how long a test waits for anything. Whatever takes longer hangs: it is not an assertion on time.
+// Patience is the timeout for every wait in a test. It exists to detect hangs, not to assert on
+// timing.
 const Patience = time.Minute
 
-// Eventually calls cond repeatedly until it returns true. It fails the test after [Patience], with the last message of
-// cond. A slow cond, such as one that runs a command, is called less often: it competes for the CPU with what it waits for.
+// Eventually polls cond until it returns true. After [Patience], it fails the test with cond's last
+// message. A slow cond, such as one that runs a command, is polled less often because it competes
+// for CPU with the code under test.
 func Eventually(t testing.TB, cond func() (bool, string)) {
 	t.Helper()
 	deadline := time.NewTimer(Patience)
@@ -33,8 +35,8 @@ func Eventually(t testing.TB, cond func() (bool, string)) {
 	}
 }
 
-// Receive returns the next value of a channel, or the zero value if it is closed. what names the awaited value in the
-// message of a timeout.
+// Receive returns the next value from a channel, or the zero value if it is closed. what describes
+// the value in the timeout message.
 func Receive[T any](t testing.TB, from <-chan T, what string) T {
 	t.Helper()
 	deadline := time.NewTimer(Patience)
@@ -48,7 +50,8 @@ func Receive[T any](t testing.TB, from <-chan T, what string) T {
 	}
 }
 
-// AtOnce calls f(0) to f(n-1) concurrently, each in its own goroutine, and returns when all have returned.
+// AtOnce calls f(0) to f(n-1) concurrently, each in its own goroutine, and returns when all have
+// returned.
 func AtOnce(t testing.TB, n int, f func(i int)) {
 	t.Helper()
 	var all sync.WaitGroup
@@ -74,9 +77,9 @@ func Ended(t testing.TB, all *sync.WaitGroup, what string) {
 	Receive(t, ended, what)
 }
 
-// Within returns a context for one operation of a test. It ends after [Patience], so that a test that would hang fails
-// at that line and not with a timeout of the whole package. It outlives the test's body, so that cleanups can use it
-// too.
+// Within returns a context for one operation in a test. It expires after [Patience], so that a hung
+// test fails at that operation instead of timing out the whole package. It outlives the test body,
+// so cleanup functions can also use it.
 func Within(t testing.TB) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeoutCause(context.Background(), Patience, fmt.Errorf("no answer within %s", Patience))
@@ -84,7 +87,8 @@ func Within(t testing.TB) context.Context {
 	return ctx
 }
 
-// SameDay delays a test that counts days until after midnight (UTC), if that is less than a minute away.
+// SameDay waits until after midnight UTC if that is less than a minute away, for tests that depend
+// on the date.
 func SameDay(t testing.TB) {
 	t.Helper()
 	day := func(at time.Time) time.Time { return at.UTC().Truncate(24 * time.Hour) }

@@ -48,7 +48,7 @@ type Order struct {
 	SagasUnavailable bool                 `json:"sagasUnavailable"`
 }
 
-// Create creates an order, once per key.
+// Create creates an order, using key as the idempotency key.
 func (a Client) Create(ctx context.Context, key string, n NewOrder) (Order, error) {
 	return a.until(ctx, func() (Order, error) { return a.call(ctx, http.MethodPost, "/api/orders", key, n) })
 }
@@ -60,7 +60,7 @@ func (a Client) Get(ctx context.Context, id int64) (Order, error) {
 	})
 }
 
-// until repeats a request until the API answers: roles may be starting or restarting.
+// until retries a request until the API responds, because services may be starting or restarting.
 func (a Client) until(ctx context.Context, ask func() (Order, error)) (Order, error) {
 	for {
 		o, err := ask()
@@ -97,7 +97,7 @@ func (a Client) call(ctx context.Context, method, path, key string, in any) (o O
 		err = errors.New("a problem has a title")
 	}
 	switch {
-	case err != nil: // while containers restart, one may briefly have the address of another
+	case err != nil: // during restarts, another container may briefly have this address
 		return o, &UnreachableError{fmt.Errorf("what answers at %s is not the order API%s", a.URL, a.Source)}
 	case resp.StatusCode == http.StatusServiceUnavailable, o.SagasUnavailable:
 		return o, &UnreachableError{fmt.Errorf("the order API is not ready: %s", cmp.Or(problem.Detail, problem.Title, "the saga store does not answer"))}

@@ -21,12 +21,12 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Demo creates orders through the API and prints how each ends.
+// Demo creates orders through the API and prints the outcome of each.
 type Demo struct {
 	Orders      int
 	First       int    // number of the first order
-	KeyPrefix   string // prefix of the idempotency keys; another demo with the same prefix continues with the same orders
-	Concurrency int    // concurrent requests; with one, order ids follow the order of the numbers
+	KeyPrefix   string // idempotency key prefix; reusing it resumes the same orders
+	Concurrency int    // concurrent requests; 1 assigns order IDs in sequence
 	API         Client
 	Simulator   *simulator.Client // nil without simulated destinations
 	Out         io.Writer
@@ -82,7 +82,7 @@ func demoOrder(n int) NewOrder {
 	if n%3 == 0 {
 		o.ShippingType = "international"
 	}
-	if n%5 == 0 { // refused, by each destination in turn
+	if n%5 == 0 { // rejected by each destination in turn
 		o.CustomerID += "-refuse-" + []string{"inventory", "fraudCheck", "shipping", "billing"}[(n/5-1)%4]
 	}
 	return o
@@ -94,7 +94,7 @@ type Result struct {
 	Saga  sagastore.SagaView
 }
 
-// Await waits until the order's saga has ended or waits for a person.
+// Await waits until the order's saga finishes or requires operator action.
 func (a Client) Await(ctx context.Context, id int64) (Result, error) {
 	for {
 		o, err := a.Get(ctx, id)
@@ -112,7 +112,7 @@ func (a Client) Await(ctx context.Context, id int64) (Result, error) {
 	}
 }
 
-// String formats one order: final state, steps in the order of the plan, undo order, time.
+// String formats the order's final state, steps in plan order, undo order and duration.
 func (e Result) String() string {
 	state := e.Saga.State
 	if e.Saga.Attention != "" {
@@ -138,8 +138,9 @@ func (e Result) String() string {
 	return fmt.Sprintf("order %-4d %-12s %s | undone: %s | %s", e.Order.ID, state, strings.Join(steps, ", "), strings.Join(undone, ", "), took.Round(time.Millisecond))
 }
 
-// ledger says whether the simulated destinations' ledger is consistent and matches the demo's orders: a completed one has its charge over its
-// amount, its hold and its shipment, and a compensated one has none left.
+// ledger reports whether the simulator's ledger is consistent and matches the demo's orders. A
+// completed order must have a charge for its amount, a hold and a shipment. A compensated order
+// must have none left.
 func (d *Demo) ledger(ctx context.Context, ends []Result) (summary string, ok bool, err error) {
 	if d.Simulator == nil {
 		return "not simulated", true, nil
@@ -166,7 +167,8 @@ func (d *Demo) ledger(ctx context.Context, ends []Result) (summary string, ok bo
 	return "consistent", true, nil
 }
 
-// disagrees describes how an order's remaining effects differ from its saga's state. Empty: they match.
+// disagrees describes the mismatch between an order's remaining effects and its saga's state. It
+// returns "" if they match.
 func disagrees(v sagastore.SagaView, s simulator.Summary) string {
 	whole := s.Charges.Live == 1 && s.Holds.Live == 1 && s.Shipments.Live == 1
 	switch {

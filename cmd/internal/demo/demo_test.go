@@ -12,16 +12,16 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// While roles restart, there may be no response, or one of another role at the same address. A refusal by the API
-// itself is not retried.
+// During a restart, a request may get no response or reach a different service at the same address.
+// A rejection from the API itself is not retried.
 func TestTheDemoAsksAgainWhileRolesAreRestarted(t *testing.T) {
 	t.Parallel()
 	var asked atomic.Int32
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		switch asked.Add(1) {
-		case 1: // another role
+		case 1: // a different service
 			http.NotFound(w, nil)
-		case 2: // a role without its schemas
+		case 2: // schemas not loaded yet
 			w.WriteHeader(http.StatusServiceUnavailable)
 			_, _ = w.Write([]byte(`{"title":"not yet"}`))
 		case 3:
@@ -54,7 +54,7 @@ func TestTheDemoSeesALedgerThatDisagrees(t *testing.T) {
 		{"COMPLETED", made(1, 1, 1), ""},
 		{"COMPLETED", made(0, 1, 1), "is completed with 0 charges, 1 holds and 1 shipments"},
 		{"COMPLETED", made(1, 2, 1), "is completed with 1 charges, 2 holds and 1 shipments"},
-		{"COMPLETED", simulator.Summary{}, "is completed with 0 charges, 0 holds and 0 shipments"}, // without any effects
+		{"COMPLETED", simulator.Summary{}, "is completed with 0 charges, 0 holds and 0 shipments"}, // no effects
 		{"COMPENSATED", simulator.Summary{}, ""},
 		{"COMPENSATED", made(0, 1, 0), "is compensated, but effects are left"},
 	} {

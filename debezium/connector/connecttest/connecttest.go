@@ -1,5 +1,5 @@
-// Package connecttest provides a fake of Kafka Connect's REST API for tests, with one worker that has Debezium's
-// plugin. test/compose/run tests against a real one.
+// Package connecttest provides a fake Kafka Connect REST API that simulates a single worker with
+// the Debezium plugin. See test/compose/run for tests against a real worker.
 package connecttest
 
 import (
@@ -14,34 +14,36 @@ import (
 	"github.com/ebbline/ebb/debezium/connector"
 )
 
-// Server is the fake. Its fields may be changed under Lock.
+// Server is a fake Kafka Connect worker. Hold its lock when modifying fields.
 type Server struct {
 	sync.Mutex
 	URL string
 
 	Configs  map[string]map[string]string
 	Statuses map[string]connector.Status
-	// Invalid holds the errors that validation returns, by option.
+	// Invalid maps option names to the validation errors to return.
 	Invalid map[string]string
 	// NoPlugin removes Debezium's plugin from the worker.
 	NoPlugin bool
-	// Version of the plugin.
+	// Version is the plugin version.
 	Version string
-	// Rebalancing is how many more calls get a 409.
+	// Rebalancing is the number of upcoming requests that return 409.
 	Rebalancing int
-	// Unborn is how many more status requests get a 404, as happens just after a connector is created.
+	// Unborn is the number of upcoming status requests that return 404, as happens just after a
+	// connector is created.
 	Unborn int
-	// Late is how many more status requests report a resumed connector as still stopped.
+	// Late is the number of upcoming status requests that report a resumed connector as still
+	// stopped.
 	Late int
-	// Fails is the trace with which tasks fail at the start. Empty: they run.
+	// Fails, if set, makes tasks fail on startup with this stack trace.
 	Fails string
 	// LSN is the WAL position in the connector's offsets.
 	LSN uint64
-	// Calls holds the method and path of all calls so far.
+	// Calls records the method and path of every request.
 	Calls []string
 }
 
-// Start starts the fake, which stops when the test ends.
+// Start starts a Server that is closed when the test finishes.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	s := &Server{Configs: map[string]map[string]string{}, Statuses: map[string]connector.Status{}, Version: "3.7.0.Final"}
@@ -84,7 +86,7 @@ func Start(t testing.TB) *Server {
 	return s
 }
 
-// Fail makes the only task of a connector fail.
+// Fail marks the connector's only task as failed.
 func (s *Server) Fail(name, trace string) {
 	s.Lock()
 	defer s.Unlock()
@@ -93,7 +95,7 @@ func (s *Server) Fail(name, trace string) {
 	s.Statuses[name] = st
 }
 
-// Called returns how often a method and path were called.
+// Called returns the number of requests with the given method and path.
 func (s *Server) Called(call string) int {
 	s.Lock()
 	defer s.Unlock()
@@ -106,7 +108,7 @@ func (s *Server) Called(call string) int {
 	return n
 }
 
-// first records the call and refuses it while the workers rebalance.
+// first is middleware that records each request and rejects it during a rebalance.
 func (s *Server) first(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.Lock()

@@ -14,10 +14,11 @@ import (
 	"time"
 )
 
-// validity of the certificates; `secrets --renew` makes new ones.
+// validity is the certificate lifetime. `secrets --renew` issues new certificates.
 const validity = 365 * 24 * time.Hour
 
-// certificates makes an authority, whose key is kept nowhere, and what it signs: the servers, and the administrator of Kafka.
+// certificates creates a CA and issues certificates for the servers and the Kafka administrator.
+// The CA's private key is never stored.
 func certificates(files map[string][]byte) error {
 	ca, err := newAuthority()
 	if err != nil {
@@ -38,7 +39,7 @@ func certificates(files map[string][]byte) error {
 	return err
 }
 
-// authority signs.
+// authority is a certificate authority.
 type authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
@@ -60,7 +61,8 @@ func newAuthority() (*authority, error) {
 	return &authority{cert, key, block("CERTIFICATE", der)}, err
 }
 
-// sign makes a key and its certificate, for a server with names, or for a client.
+// sign generates a key and certificate for a server with the given names, or for a client if there
+// are none.
 func (a *authority) sign(subject string, names ...string) (cert, key []byte, err error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -86,13 +88,13 @@ func (a *authority) sign(subject string, names ...string) (cert, key []byte, err
 
 func template(subject string) *x509.Certificate {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120))
-	if err != nil { // crypto/rand ends the program instead
+	if err != nil { // unreachable; crypto/rand crashes on failure
 		panic("secure: " + err.Error())
 	}
 	now := time.Now()
 	return &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{CommonName: subject},
-		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(validity), // clocks differ
+		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(validity), // allow for clock skew
 	}
 }
 

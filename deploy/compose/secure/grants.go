@@ -19,13 +19,13 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// user is a user of Kafka with all that it may do. What is not here is refused.
+// user is a Kafka user and its permissions. Anything not listed is denied.
 type user struct {
 	name string
 	may  []right
 }
 
-// right is what may be done with topics and groups, of a name or of all that begin with it.
+// right allows operations on a topic or consumer group, matched by exact name or by prefix.
 type right struct {
 	topic, group string
 	prefix       bool
@@ -43,45 +43,46 @@ const (
 
 func operations(list ...kmsg.ACLOperation) []kmsg.ACLOperation { return list }
 
-// identity lets a role check that its database is the one that Kafka knows, and write that to Kafka at the first start.
+// identity lets a service verify its database against the identity stored in Kafka, and record that
+// identity on first start.
 var identity = right{topic: dbidentity.DefaultTopic, operations: operations(create, read, write, describe)}
 
 // presence lets a service announce that it is running.
 var presence = right{group: dbidentity.PresenceGroup, operations: operations(read)}
 
-// users are those of the roles; the names are those of their folders.
+// users lists the Kafka users for the services. Each is named after its secrets directory.
 var users = []user{
-	{dirSetup, []right{ // ebb migrate; ebb recover reads events, publishes them again, and lets groups go on at other offsets
+	{dirSetup, []right{ // ebb migrate; ebb recover reads and republishes events and resets offsets
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(create, read, write, describe, settings)},
-		// The identity of the database, and how far its slot was streamed.
+		// The database identity and the slot's streamed position.
 		{topic: "ebb.", prefix: true, operations: operations(create, read, write, describe)},
 		{group: "ebb.", prefix: true, operations: operations(read, describe, remove)},
 		{group: "ebb-traces", operations: operations(describe, remove)},
 	}},
-	{dirProducer, []right{ // reads how sagas end; ebb reconcile reads all
+	{dirProducer, []right{ // consumes saga outcomes; ebb reconcile reads all events
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe)},
 		identity, presence,
 		{group: "ebb.producer", operations: operations(read)},
-		{group: "ebb.", prefix: true, operations: operations(describe)}, // the database has to remember their offsets
+		{group: "ebb.", prefix: true, operations: operations(describe)}, // to check their offsets against the database
 	}},
 	{dirPipeline, []right{ // consumers and compensator
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe)},
 		identity,
 		{group: "ebb.", prefix: true, operations: operations(read, describe)},
 	}},
-	{dirConsole, []right{ // says how many records are unread; reads events for a replay
+	{dirConsole, []right{ // reports consumer lag; reads events for replays
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe)},
 		identity, presence,
 		{group: "ebb.", prefix: true, operations: operations(describe)},
 	}},
-	{dirMonitor, []right{ // its canary; ebb doctor; traces
+	{dirMonitor, []right{ // canary, ebb doctor and traces
 		{topic: monitor.CanaryTopic, operations: operations(create)},
 		{topic: dbidentity.DefaultTopic, operations: operations(read, describe)},
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe, settings)},
 		{group: "ebb.", prefix: true, operations: operations(describe)},
 		{group: "ebb-traces", operations: operations(read)},
 	}},
-	{dirConnect, []right{ // the worker's own topics, the events, and the heartbeat
+	{dirConnect, []right{ // internal Connect topics, events and heartbeats
 		{topic: "ebb-connect-", prefix: true, operations: operations(create, read, write, describe, settings)},
 		{group: "ebb-connect", operations: operations(read, describe)},
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(write, describe, settings)},
@@ -89,7 +90,7 @@ var users = []user{
 	}},
 }
 
-// grant makes the users and their ACLs, as the administrator whose certificate is in a folder.
+// grant creates the users and their ACLs, authenticating with the administrator certificate in dir.
 func grant(ctx context.Context, brokers, dir string) error {
 	opts, err := auth.Kafka{
 		CAFile: filepath.Join(dir, "ca.pem"), CertFile: filepath.Join(dir, "admin.crt"), KeyFile: filepath.Join(dir, "admin.key"),

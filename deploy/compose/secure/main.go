@@ -1,10 +1,12 @@
-// Command secure makes what deploy/compose/secure.yml keeps secret, and lets the users of Kafka do what each of them has to.
+// Command secure generates the secrets for deploy/compose/secure.yml and grants each Kafka user the
+// permissions it needs.
 //
-//	secure secrets [--renew] DIR   certificates and passwords, a folder per container
-//	secure grants --brokers HOST:PORT DIR   users of Kafka with their passwords, and their ACLs
+//	secure secrets [--renew] DIR            generate certificates and passwords
+//	secure grants --brokers HOST:PORT DIR   create Kafka users with their passwords and ACLs
 //
-// Both can be repeated: what is there stays. They are run by the compose file; each folder is a volume, which only the container that it is for
-// mounts. Who needs the same for other machines reads secrets.go for what there is, and grants.go for who may do what.
+// Both subcommands are idempotent and are run by the Compose file. Secrets are written to one
+// directory per container, and each directory is a volume that only that container mounts. To
+// reproduce this setup elsewhere, see secrets.go for the secrets and grants.go for the permissions.
 package main
 
 import (

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Folders, one for each container or kind of container.
+// Secrets directories, one per container or kind of container.
 const (
 	dirKafka    = "kafka"
 	dirGrants   = "grants"
@@ -24,10 +24,10 @@ const (
 	dirMonitor  = "monitor"
 )
 
-// complete is written last: without it everything is made anew.
+// complete is a marker file that is written last. If it is missing, all secrets are regenerated.
 const complete = "grants/complete"
 
-// makeSecrets writes what is not there yet.
+// makeSecrets generates the secrets unless they already exist.
 func makeSecrets(root string, renew bool) error {
 	_, err := os.Stat(filepath.Join(root, complete))
 	there := err == nil
@@ -52,7 +52,8 @@ func makeSecrets(root string, renew bool) error {
 	return put(filepath.Join(root, complete), nil)
 }
 
-// put replaces a file in one step. Who may read it is who mounts its folder: containers run as users of their own images.
+// put replaces a file atomically. The file is world-readable because each container runs as its own
+// image's user, so access is controlled by which containers mount the directory.
 func put(path string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
@@ -64,7 +65,8 @@ func put(path string, text []byte) error {
 	return os.Rename(tmp, path)
 }
 
-// passwords are those of the roles of PostgreSQL and of the users of Kafka, each in the folder of the server and in those of its clients.
+// passwords generates the passwords for the PostgreSQL roles and Kafka users, and places each in
+// the directories of the server and its clients.
 func passwords(files map[string][]byte) {
 	database := func(role, name string, clients ...string) {
 		password := rand.Text()
@@ -96,7 +98,7 @@ func passwords(files map[string][]byte) {
 	}
 }
 
-// jaas is how a Java client logs in.
+// jaas returns the JAAS login configuration for a Java client.
 func jaas(user, password string) string {
 	return strings.Join([]string{
 		"org.apache.kafka.common.security.scram.ScramLoginModule required", `username="` + user + `"`, `password="` + password + `";`,

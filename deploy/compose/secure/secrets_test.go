@@ -19,7 +19,7 @@ func content(t *testing.T, root, name string) string {
 	return string(text)
 }
 
-// files are all below a folder, with what they hold.
+// files returns the contents of all files under root, keyed by relative path.
 func files(t *testing.T, root string) map[string]string {
 	t.Helper()
 	out := map[string]string{}
@@ -62,7 +62,8 @@ func TestRenewKeepsPasswords(t *testing.T) {
 	}
 }
 
-// TestClientsHaveTheServersPasswords: what a client is given is what its server has, and nobody is given another one's.
+// TestSecrets_DistributesPasswords checks that each client's password matches the server's and that
+// no other client receives it.
 func TestClientsHaveTheServersPasswords(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()

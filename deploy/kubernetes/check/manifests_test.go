@@ -1,4 +1,5 @@
-// Package check renders the manifests of deploy/kubernetes as `kubectl apply -k` does, and decodes them strictly.
+// Package check renders the manifests of deploy/kubernetes as `kubectl apply -k` does, and decodes
+// them strictly.
 package check
 
 import (
@@ -21,7 +22,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// decoders are by "apiVersion kind". Kinds of other operators have no Go types here: only their metadata is checked.
+// decoders is keyed by "apiVersion kind". Custom resources have no Go types here, so only their
+// metadata is checked.
 var decoders = map[string]func() any{
 	"apps/v1 Deployment":                     func() any { return new(appsv1.Deployment) },
 	"autoscaling/v2 HorizontalPodAutoscaler": func() any { return new(autoscalingv2.HorizontalPodAutoscaler) },
@@ -61,7 +63,7 @@ func TestManifestsRenderAndDecode(t *testing.T) {
 			require.NoError(t, err)
 			for doc := range bytes.SplitSeq(manifests, []byte("\n---\n")) {
 				for _, c := range containers(t, doc) {
-					// A flag that ebb does not have is an error before --help is answered.
+					// An unknown flag causes an error before --help is handled.
 					out, err := exec.Command(ebb, append(c.Args, "--help")...).CombinedOutput()
 					require.NoError(t, err, "ebb %s: %s", strings.Join(c.Args, " "), out)
 				}
@@ -70,7 +72,7 @@ func TestManifestsRenderAndDecode(t *testing.T) {
 	}
 }
 
-// containers decodes a manifest, and gives the containers that run ebb.
+// containers decodes a manifest and returns the containers that run ebb.
 func containers(t *testing.T, doc []byte) []corev1.Container {
 	t.Helper()
 	var head metav1.TypeMeta

@@ -1,4 +1,4 @@
-// Package openapi holds the requests and responses of tests to an OpenAPI document.
+// Package openapi validates test requests and responses against an OpenAPI document.
 package openapi
 
 import (
@@ -21,12 +21,12 @@ import (
 // Document is an OpenAPI 3.1 document, whose schemas are JSON Schemas.
 type Document struct {
 	read func() (*jsonschema.Compiler, map[string]any, error)
-	lock *sync.Mutex // of the compiler
+	lock *sync.Mutex // guards the compiler
 }
 
 const name = "file:///openapi.json"
 
-// At returns the document in a file, which is read at its first use.
+// At returns the document at path. The file is read on first use.
 func At(path string) Document {
 	type result struct {
 		compiler *jsonschema.Compiler
@@ -56,10 +56,11 @@ func At(path string) Document {
 	}, &sync.Mutex{}}
 }
 
-// Check fails the test if a call of an API contradicts the document: its response always, and its body and parameters if it was accepted.
+// Check fails the test if an API call does not conform to the document. It always validates the
+// response, and validates the request body if the request was accepted.
 func (d Document) Check(t testing.TB, r *http.Request, body string, w *httptest.ResponseRecorder) {
 	t.Helper()
-	isForm := strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded") // only of pages
+	isForm := strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded") // only HTML pages use forms
 	if !strings.HasPrefix(r.URL.EscapedPath(), "/api/") || isForm || w.Code == http.StatusNotFound || w.Code == http.StatusMethodNotAllowed {
 		return
 	}
@@ -100,7 +101,7 @@ func (d Document) Check(t testing.TB, r *http.Request, body string, w *httptest.
 	}
 }
 
-// find returns the path with parameters that a request's path matches, the one with the fewest parameters.
+// find returns the path template that matches path and has the fewest parameters.
 func find(paths map[string]any, path string) (best string) {
 	wanted := strings.Split(path, "/")
 	for candidate := range paths {
@@ -116,7 +117,7 @@ func find(paths map[string]any, path string) (best string) {
 	return best
 }
 
-// node is a place in a document.
+// node is a location in a document.
 type node struct {
 	root map[string]any
 	path []string
@@ -131,7 +132,7 @@ func (n node) value() any {
 	return v
 }
 
-// in returns a place below this one, or below what it refers to.
+// in returns the descendant of n at keys, following $ref references.
 func (n node) in(keys ...string) node {
 	for _, key := range keys {
 		if fields, ok := n.value().(map[string]any); ok {
@@ -144,7 +145,7 @@ func (n node) in(keys ...string) node {
 	return n
 }
 
-// pointer returns the JSON pointer of the place.
+// pointer returns the node's JSON pointer.
 func (n node) pointer() string {
 	var b strings.Builder
 	for _, key := range n.path {

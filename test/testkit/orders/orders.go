@@ -1,4 +1,4 @@
-// Package orders replaces Avro and the registry in tests of the order service.
+// Package orders provides fakes for Avro and the schema registry in order service tests.
 package orders
 
 import (
@@ -8,7 +8,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Encoder writes events as JSON. Fail makes every encoding fail.
+// Encoder encodes events as JSON. If Fail is set, Encode always returns it.
 type Encoder struct{ Fail error }
 
 // Encode returns the event as JSON.
@@ -19,7 +19,8 @@ func (e Encoder) Encode(_ context.Context, v schemas.Event) ([]byte, error) {
 	return json.Marshal(v)
 }
 
-// Scale returns the fraction digits of a currency. It knows three currencies, each with another number of digits.
+// Scale returns the number of fractional digits of a currency. It supports three currencies, each
+// with a different scale.
 func Scale(code string) (int, bool) {
 	n, ok := map[string]int{"EUR": 2, "JPY": 0, "KWD": 3}[code]
 	return n, ok

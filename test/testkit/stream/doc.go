@@ -1,8 +1,9 @@
-// Package stream gives tests the stream side of the pipeline: an in-memory Kafka cluster with the topics of the
-// contract, a schema registry with its schemas, and records like those of the outbox EventRouter.
+// Package stream provides the streaming side of the pipeline for tests: an in-memory Kafka cluster
+// and a schema registry with the contract's topics and schemas, and records in the format of the
+// outbox EventRouter.
 //
-// # Failure behaviour
+// # Failure behavior
 //
-// Away lets the registry fail with a status or without a response until Back, so that a test can show that an outage of
-// the registry delays records and loses none.
+// Away makes the registry return an error status or drop connections until Back is called, so that
+// tests can verify that a registry outage delays records without losing any.
 package stream

@@ -21,15 +21,16 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// Stream is a cluster and a registry for one test: in memory, or those that the tests were given (see package testkit).
+// Stream is a Kafka cluster and schema registry for one test, either in-memory or external (see
+// package testkit).
 type Stream struct {
 	Brokers []string
 	Client  *kgo.Client
 	Admin   *kadm.Client
-	// Codec encodes and decodes with a registry that Away does not affect.
+	// Codec connects directly to the registry, so Away does not affect it.
 	Codec *schemas.Codec
 
-	*testkit.Front // before the registry
+	*testkit.Front // registry proxy
 
 	t       testing.TB
 	created time.Time
@@ -51,7 +52,7 @@ func New(t testing.TB, partitions int32) *Stream {
 	return s
 }
 
-// partitioner uses a record's partition if it is above zero, and otherwise that of its key.
+// partitioner uses a record's Partition if it is positive, and partitions by key otherwise.
 func partitioner() kgo.Partitioner {
 	byKey, manual := kgo.StickyKeyPartitioner(nil), kgo.ManualPartitioner()
 	return kgo.BasicConsistentPartitioner(func(topic string) func(*kgo.Record, int) int {
@@ -78,7 +79,7 @@ func (s *Stream) startRegistry() {
 	s.Codec = schemas.NewCodec(direct)
 }
 
-// registry returns the address of the registry behind Away: an embedded one, or the external one.
+// registry returns the URL of the upstream registry, either embedded or external.
 func (s *Stream) registry() string {
 	if given, ok := testkit.Registry(s.t); ok {
 		return given
@@ -89,7 +90,7 @@ func (s *Stream) registry() string {
 	return registry.URL()
 }
 
-// NewCodec returns a codec with an empty cache, on the registry that Away affects.
+// NewCodec returns a codec with an empty cache that connects through the proxy, so Away affects it.
 func (s *Stream) NewCodec() *schemas.Codec {
 	s.t.Helper()
 	client, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{s.URL}, UnknownFor: -1})
@@ -98,7 +99,8 @@ func (s *Stream) NewCodec() *schemas.Codec {
 	return schemas.NewCodec(client)
 }
 
-// EventID returns the id of the n-th event of a test, a UUIDv7 of the year 2100: every destination was registered before it.
+// EventID returns the ID of a test's nth event. It is a UUIDv7 from the year 2100, so it postdates
+// the registration of every destination.
 func EventID(n int64) string {
 	var id uuid.UUID
 	binary.BigEndian.PutUint64(id[:8], uint64(4_102_444_800_000+n)<<16)
@@ -107,7 +109,7 @@ func EventID(n int64) string {
 	return id.String()
 }
 
-// Created writes OrderCreated of the order, under EventID(order), as version 1.
+// Created writes an OrderCreated event for the order, with ID EventID(order) and version 1.
 func (s *Stream) Created(order int64) {
 	s.t.Helper()
 	s.Event(EventID(order), 1, schemas.OrderCreated{
@@ -115,13 +117,13 @@ func (s *Stream) Created(order int64) {
 	}, order)
 }
 
-// Cancelled writes OrderCancelled of the order.
+// Cancelled writes an OrderCancelled event for the order.
 func (s *Stream) Cancelled(id string, order, version int64) {
 	s.t.Helper()
 	s.Event(id, version, schemas.OrderCancelled{OrderID: order, Version: version, Reason: "changed their mind", By: "ada", At: s.created}, order)
 }
 
-// Event writes an event of an order like the outbox EventRouter.
+// Event writes an order event as the outbox EventRouter would.
 func (s *Stream) Event(id string, version int64, v schemas.Event, order int64) {
 	s.t.Helper()
 	s.Write(s.Record(id, version, v, order))
@@ -149,13 +151,13 @@ func Headers(id, eventType string, version int64) []kgo.RecordHeader {
 	}
 }
 
-// Write writes records in their order.
+// Write produces records in order.
 func (s *Stream) Write(records ...*kgo.Record) {
 	s.t.Helper()
 	require.NoError(s.t, s.Client.ProduceSync(context.Background(), records...).FirstErr())
 }
 
-// Committed returns a group's offset of a partition, -1 for none.
+// Committed returns a group's committed offset for a partition, or -1 if there is none.
 func (s *Stream) Committed(group, topic string, partition int32) int64 {
 	s.t.Helper()
 	got, err := s.Admin.FetchOffsets(context.Background(), group)
@@ -177,5 +179,5 @@ func (s *Stream) Members(group string) int {
 	return len(got[group].Members)
 }
 
-// Registry returns the address of the registry that Away affects.
+// Registry returns the URL of the registry proxy, which Away affects.
 func (s *Stream) Registry() string { return s.URL }
