@@ -102,7 +102,7 @@ test-e2e: ## Run the end-to-end tests and the exhaustive model check
 race: export CGO_ENABLED = 1
 race: ## Test concurrent code with the race detector; requires a C compiler
 	@$(TESTS) -race $$($(GO) list ./... | grep -vE '/(cmd/ebb|saga|test/.*)$$')
-	@$(GO) test -race -vet=off $(GO_TEST_FLAGS) -run TestCommandsOnARunningPipeline ./cmd/ebb
+	@$(GO) test -race -vet=off $(GO_TEST_FLAGS) -run TestCLI_RunningPipeline ./cmd/ebb
 
 .PHONY: examples
 examples: ## Test the examples module

@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-func TestConfigNamesEveryProblem(t *testing.T) {
+func TestNew_ReportsAllConfigErrors(t *testing.T) {
 	t.Parallel()
 	_, err := compensator.New(compensator.Config{SweepEvery: -1, FailingFor: -1})
 	for _, field := range []string{"Store", "Process", "Decoder", "Brokers", "SweepEvery", "FailingFor"} {
@@ -24,7 +24,7 @@ func TestConfigNamesEveryProblem(t *testing.T) {
 
 // G11: A saga is compensated once, even if the message is duplicated across partitions and
 // compensators.
-func TestG11RequestThatComesManyTimesCompensatesOnce(t *testing.T) {
+func TestG11_DuplicateRequestsCompensateOnce(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.refused(1)
@@ -44,7 +44,7 @@ func TestG11RequestThatComesManyTimesCompensatesOnce(t *testing.T) {
 }
 
 // G9: A lost message only delays compensation.
-func TestG09LostRequestIsFoundByTheSweeper(t *testing.T) {
+func TestG09_SweeperRecoversLostRequest(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.refused(1)
@@ -59,7 +59,7 @@ func TestG09LostRequestIsFoundByTheSweeper(t *testing.T) {
 }
 
 // The sweeper ignores sagas that are not overdue, leaving them to the message handler.
-func TestSweeperLeavesWhatIsNotLate(t *testing.T) {
+func TestSweeper_SkipsRecentFailures(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.refused(1)
@@ -73,7 +73,7 @@ func TestSweeperLeavesWhatIsNotLate(t *testing.T) {
 
 // A cancel that arrives before the order is consumed leaves a cancel marker, so the order is never
 // executed.
-func TestG09CancelBeforeTheOrderIsRead(t *testing.T) {
+func TestG09_CancelBeforeIngest(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.start(never)
@@ -89,7 +89,7 @@ func TestG09CancelBeforeTheOrderIsRead(t *testing.T) {
 
 // Canceling a running saga waits for in-flight calls, abandons unstarted steps and undoes completed
 // ones.
-func TestG07CancelWhileACallIsOut(t *testing.T) {
+func TestG07_CancelWithCallInFlight(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.start(never)
@@ -112,7 +112,7 @@ func TestG07CancelWhileACallIsOut(t *testing.T) {
 
 // G11: Canceling a completed order undoes its steps in reverse. Duplicate cancels during or after
 // compensation are no-ops.
-func TestG11CancelThatComesTwice(t *testing.T) {
+func TestG11_DuplicateCancel(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.completed(1)
@@ -139,7 +139,7 @@ func TestG11CancelThatComesTwice(t *testing.T) {
 
 // Malformed records do not block the partition. A cancel does not need its body, and other events
 // are reported by other consumer groups.
-func TestPoisonHoldsNothingBack(t *testing.T) {
+func TestCompensator_PoisonRecordsDoNotBlock(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.refused(1)
@@ -168,7 +168,7 @@ func TestPoisonHoldsNothingBack(t *testing.T) {
 }
 
 // G10: Compensation and cancellation continue during a schema registry outage.
-func TestG10RegistryOutageHoldsNoCompensation(t *testing.T) {
+func TestG10_CompensatesDuringRegistryOutage(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.refused(1)
@@ -183,7 +183,7 @@ func TestG10RegistryOutageHoldsNoCompensation(t *testing.T) {
 }
 
 // G2, G11: Replaying the topics after a consumer group reset has no effect.
-func TestG11TopicReadAgainCompensatesNothingAgain(t *testing.T) {
+func TestG11_ReplayIsNoOp(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.refused(1)

@@ -118,7 +118,7 @@ func (b *bundle) consume(p *worker.Process, files []*config.Spec) {
 
 // G7: Steps are undone in reverse order and only by the compensator, even if it shares a process
 // with the consumers.
-func TestG07WhatWasDoneLastIsUndoneFirst(t *testing.T) {
+func TestG07_UndoesInReverseOrder(t *testing.T) {
 	for name, together := range map[string]bool{"in the consumers' process": true, "in a process of its own": false} {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
@@ -143,7 +143,7 @@ func TestG07WhatWasDoneLastIsUndoneFirst(t *testing.T) {
 }
 
 // Forward and undo calls share a destination's limits, and neither starves the other.
-func TestForwardAndUndoCallsShareTheConcurrency(t *testing.T) {
+func TestUndo_SharesConcurrencyLimit(t *testing.T) {
 	b := setup(t)
 	var l ledger
 	files := b.files(&l, "stock")

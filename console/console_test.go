@@ -152,7 +152,7 @@ func (b bundle) settle(path string, kind order.Trigger) {
 	require.NoError(b.T, err)
 }
 
-func TestAnOrderByTheForm(t *testing.T) {
+func TestOrderForm_CreatesOrder(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.Contains(t, b.get("/orders").text, "No orders here yet")
@@ -179,7 +179,7 @@ func TestAnOrderByTheForm(t *testing.T) {
 	require.Equal(t, 2, strings.Count(list, `id="order-`))
 }
 
-func TestEveryBadFieldIsNamedAndKept(t *testing.T) {
+func TestOrderForm_ReportsInvalidFields(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	a := b.post("/orders", form("customerId", "", "totalAmount", `9.999"><script>`, "currency", "<b>", "shippingType", "express"))
@@ -199,7 +199,7 @@ func TestEveryBadFieldIsNamedAndKept(t *testing.T) {
 	require.Contains(t, b.get("/orders").text, "No orders here yet")
 }
 
-func TestTheListGoesByPagesAndFilters(t *testing.T) {
+func TestOrderList_PaginatesAndFilters(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	var paths []string
@@ -227,7 +227,7 @@ func TestTheListGoesByPagesAndFilters(t *testing.T) {
 	}
 }
 
-func TestPathsMethodsAndOrigins(t *testing.T) {
+func TestRoutes_CheckPathMethodAndOrigin(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for _, path := range []string{"/nothing", "/orders/1", "/orders/0", "/orders/x", "/orders/01", "/assets/none.css", "/favicon.ico"} {
@@ -249,7 +249,7 @@ func TestPathsMethodsAndOrigins(t *testing.T) {
 	require.Equal(t, 303, call(t, b.console, "POST", "/orders", form(), "Sec-Fetch-Site", "same-origin").status)
 }
 
-func TestAssetsMayBeKeptForEver(t *testing.T) {
+func TestAssets_Immutable(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	found := regexp.MustCompile(`"(/assets/[a-z]+\.(css|js|svg)\?v=[0-9a-f]{16})"`).FindAllStringSubmatch(b.get("/orders").text, -1)
@@ -264,7 +264,7 @@ func TestAssetsMayBeKeptForEver(t *testing.T) {
 	require.Equal(t, map[string]string{"css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8", "svg": "image/svg+xml"}, types)
 }
 
-func TestAViewerChangesNothing(t *testing.T) {
+func TestRoles_ViewerIsReadOnly(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for _, method := range []string{"GET", "POST"} {

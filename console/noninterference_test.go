@@ -116,7 +116,7 @@ func (b bundle) observe(sagaID string, guesses []string) map[string]string {
 	return seen
 }
 
-func TestResponsesDoNotDependOnRedactedValues(t *testing.T) {
+func TestResponses_IndependentOfRedactedValues(t *testing.T) {
 	a := secrets{pan: "4111111111111111", pin: "7391", cvv: "737", token: "tok_alpha", setting: "http://pay"}
 	other := secrets{pan: "5500005555555559123", pin: "x20", cvv: "8642", token: "tok_bravo_2"}
 	guesses := []string{a.pan, a.pan[:5], a.pin, a.cvv, a.token}
@@ -142,7 +142,7 @@ func TestResponsesDoNotDependOnRedactedValues(t *testing.T) {
 	}
 }
 
-func TestSearchAndCompareUseVisibleValues(t *testing.T) {
+func TestSearchAndCompare_UseVisibleValues(t *testing.T) {
 	t.Parallel()
 	b, _ := withSecrets(t, secrets{pan: "4111111111111111", pin: "7391", token: "tok_alpha"}, false)
 	require.Len(t, b.search("ch_1").Matches, 3)

@@ -19,7 +19,7 @@ var document = openapi.At("openapi.yaml")
 
 // TestOpenAPI_MatchesRoutes checks that the document and the route table list the same routes.
 // Order API paths have no x-role in the document.
-func TestTheDocumentHasEveryRoute(t *testing.T) {
+func TestOpenAPI_MatchesRoutes(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("openapi.yaml")
 	require.NoError(t, err)
@@ -41,7 +41,7 @@ func TestTheDocumentHasEveryRoute(t *testing.T) {
 	require.Equal(t, console.APIRoutes(), documented)
 }
 
-func TestTheAPITakesJSON(t *testing.T) {
+func TestAPI_AcceptsJSON(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for range 2 {

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-func TestAnOperationFromItsPlanToItsEnd(t *testing.T) {
+func TestOperation_Lifecycle(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for range 3 {
@@ -49,7 +49,7 @@ func TestAnOperationFromItsPlanToItsEnd(t *testing.T) {
 	require.Contains(t, b.get("/operations/new?action=retry&destination=inventory&cause=none").text, "There is nothing to do")
 }
 
-func TestADestinationIsPausedForAWhile(t *testing.T) {
+func TestDestination_TimedPause(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	page := b.parked("Timeout of the gateway")
@@ -69,7 +69,7 @@ func TestADestinationIsPausedForAWhile(t *testing.T) {
 	require.Equal(t, 400, b.post("/api/destinations/inventory/pause", url.Values{"reason": {"x"}, "for": {"soon"}}).status)
 }
 
-func TestAnotherFileIsComparedAndNotUsed(t *testing.T) {
+func TestCompare_DoesNotApplyDraft(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked("Timeout of the gateway")
@@ -85,7 +85,7 @@ func TestAnotherFileIsComparedAndNotUsed(t *testing.T) {
 	require.Contains(t, b.get("/api/destinations/inventory").text, `"version":1,`)
 }
 
-func TestDeadLettersShowTheirBytesAndEnd(t *testing.T) {
+func TestDeadLetters_ShowAndDismiss(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for offset := range int64(2) {
@@ -103,7 +103,7 @@ func TestDeadLettersShowTheirBytesAndEnd(t *testing.T) {
 	require.Contains(t, b.get("/api/deadletters/dismiss").text, `"items":0`)
 }
 
-func TestTheRatesOfTheSimulator(t *testing.T) {
+func TestSimulator_SetRates(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.Contains(t, b.get("/simulator").text, `name="rates[billing.charge]"`)
@@ -115,7 +115,7 @@ func TestTheRatesOfTheSimulator(t *testing.T) {
 	require.Equal(t, 400, b.post("/api/simulator", url.Values{"rates[partner]": {"1"}, "reason": {"a test"}}).status)
 }
 
-func TestAnOperatorChangesNothingInBulk(t *testing.T) {
+func TestRoles_BulkRequiresAdmin(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for _, path := range []string{"/api/operations", "/api/operations/1/stop", "/api/deadletters/redrive", "/api/simulator",

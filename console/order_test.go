@@ -78,7 +78,7 @@ func move(t *testing.T, text, action string) url.Values {
 	return v
 }
 
-func TestOneOrderWithItsSagas(t *testing.T) {
+func TestOrderPage_ShowsAndResolvesParkedStep(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	page := b.parked("status 409: no such article")
@@ -112,7 +112,7 @@ func TestOneOrderWithItsSagas(t *testing.T) {
 	}
 }
 
-func TestValuesAreEscaped(t *testing.T) {
+func TestPages_EscapeValues(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	page := b.parked(evil)
@@ -126,7 +126,7 @@ func TestValuesAreEscaped(t *testing.T) {
 	}
 }
 
-func TestForbiddenMovesLookForbidden(t *testing.T) {
+func TestOrderPage_DisablesForbiddenActions(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	page := b.parked("why")
@@ -167,7 +167,7 @@ func TestCancel(t *testing.T) {
 	}
 }
 
-func TestAnyIdLeadsToItsPage(t *testing.T) {
+func TestFind_RedirectsByID(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	page := b.create("customerId", "customer-9")
@@ -205,7 +205,7 @@ func (s failing) List(context.Context, order.Filter) ([]order.Order, int64, erro
 	return nil, 0, s.err
 }
 
-func TestFailuresOfTheStore(t *testing.T) {
+func TestConsole_StoreErrors(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		err    error

@@ -142,7 +142,7 @@ func (p *prober) probe(route, value string, reject bool) {
 	}
 }
 
-func TestEveryParameterHandlesHostileValues(t *testing.T) {
+func TestRoutes_HandleHostileValues(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	api, err := httpapi.New(httpapi.Config{Store: b.orders, CurrencyScale: orders.Scale})

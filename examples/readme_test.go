@@ -22,7 +22,7 @@ const limit = 4 * time.Minute
 
 // TestReadme_Commands runs the README's commands verbatim and in order, except for the build
 // command on the first line. It checks the results before the last line, which stops all programs.
-func TestTheCommandsOfTheReadme(t *testing.T) {
+func TestReadme_Commands(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("README.md")
 	require.NoError(t, err)

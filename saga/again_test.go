@@ -29,7 +29,7 @@ func claimAndRecord(t *testing.T, a *saga.Aggregate, env saga.Env, dir saga.Dire
 }
 
 // A response sent before the destination lost its data does not prove that the effect still exists.
-func TestAgainIgnoresEarlierReplies(t *testing.T) {
+func TestAgain_IgnoresEarlierResponses(t *testing.T) {
 	t.Parallel()
 	a, s, env := done(t, saga.Rules{Idempotency: saga.SameReply})
 	seq := s.Steps[0].Seq
@@ -41,7 +41,7 @@ func TestAgainIgnoresEarlierReplies(t *testing.T) {
 	require.Equal(t, seq, s.Steps[0].Seq, "the order of undo stays")
 }
 
-func TestAgainNeedsAnAnswer(t *testing.T) {
+func TestAgain_RejectsUnsafeResend(t *testing.T) {
 	t.Parallel()
 	for name, r := range map[string]saga.Rules{
 		"not idempotent":            {},
@@ -55,7 +55,7 @@ func TestAgainNeedsAnAnswer(t *testing.T) {
 }
 
 // A rejected redo parks the step. A later cancel undoes the second success, not the first.
-func TestRedoIsUndoneByItsOwnUndo(t *testing.T) {
+func TestRedo_CancelUndoesLatestSuccess(t *testing.T) {
 	t.Parallel()
 	a, s, env := done(t, saga.Rules{Idempotency: saga.SameReply})
 	next := saga.Planned{Dest: "A", SpecVersion: 2, Rules: s.Steps[0].Rules}

@@ -11,7 +11,7 @@ import (
 
 // Rules.Patience also applies to expired leases, so that a step that always crashes its worker is
 // not resent forever.
-func TestG09ExpiryHasPatienceToo(t *testing.T) {
+func TestG09_ExpireParksAfterTimeout(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
 		for name, c := range map[string]struct {
@@ -39,7 +39,7 @@ func TestG09ExpiryHasPatienceToo(t *testing.T) {
 
 // An in-doubt step that is retried while its destination is paused parks again when the new timeout
 // expires.
-func TestG09RetryInAPauseHasPatience(t *testing.T) {
+func TestG09_RetryWhilePausedTimesOut(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
 		t.Run(dir.String(), func(t *testing.T) {

@@ -116,7 +116,7 @@ func checkAll(t *testing.T, runs map[string]bounds) {
 	}
 }
 
-func TestG09EveryHistoryEndsOrAsksForAnOperator(t *testing.T) {
+func TestG09_FinishesOrRequiresOperator(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
@@ -132,7 +132,7 @@ func TestG09EveryHistoryEndsOrAsksForAnOperator(t *testing.T) {
 	})
 }
 
-func TestG08EventsReachADestinationInOrder(t *testing.T) {
+func TestG08_DeliversEventsInOrder(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
 		"2 faults, grown, a step parks, is retried": orders(faults(2), grown, parks(1, 1)),
@@ -144,7 +144,7 @@ func TestG08EventsReachADestinationInOrder(t *testing.T) {
 	})
 }
 
-func TestG07UndoRunsInReverse(t *testing.T) {
+func TestG07_UndoRunsInReverse(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
 		"1 fault, three destinations, two independent, a step parks": orders(faults(1), parks(1, 1),
@@ -160,7 +160,7 @@ func TestG07UndoRunsInReverse(t *testing.T) {
 }
 
 // If a destination has a lookup, it is used, and no step parks because of a missing response.
-func TestG03LookupsFindOut(t *testing.T) {
+func TestG03_LookupResolvesInDoubtStep(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
@@ -174,7 +174,7 @@ func TestG03LookupsFindOut(t *testing.T) {
 
 // Verifying, manually completing or skipping a step resolves it just as a response would, even if a
 // late result arrives.
-func TestG09OperatorsSettleWhatIsStuck(t *testing.T) {
+func TestG09_OperatorResolvesStuckSteps(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
@@ -189,18 +189,18 @@ func TestG09OperatorsSettleWhatIsStuck(t *testing.T) {
 }
 
 // At a non-idempotent destination, an in-doubt step parks, so no effect is duplicated.
-func TestG03NotIdempotentIsNeverDoubled(t *testing.T) {
+func TestG03_NoDuplicatesWithoutIdempotency(t *testing.T) {
 	t.Parallel()
 	check(t, orders(faults(2), parks(1, 2), promises(saga.NotIdempotent)))
 }
 
 // An in-doubt step also parks once its idempotency key has expired.
-func TestG03ForgottenKeysAreNotSentAgain(t *testing.T) {
+func TestG03_NoResendAfterKeyExpiry(t *testing.T) {
 	t.Parallel()
 	check(t, orders(faults(2), parks(0, 1), func(b *bounds) { b.forgetful = true }))
 }
 
-func TestG10OutagesAndUsedUpRetries(t *testing.T) {
+func TestG10_OutagesAndExhaustedRetries(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
 		"1 fault, 2 outages, patience runs out": orders(faults(1), func(b *bounds) { b.outages, b.impatient = 2, true }),
@@ -210,7 +210,7 @@ func TestG10OutagesAndUsedUpRetries(t *testing.T) {
 	})
 }
 
-func TestG09LateSteps(t *testing.T) {
+func TestG09_LateSteps(t *testing.T) {
 	t.Parallel()
 	late := func(d int) func(*bounds) { return func(b *bounds) { b.late[d], b.throttles = true, 1 } }
 	checkAll(t, map[string]bounds{
@@ -221,7 +221,7 @@ func TestG09LateSteps(t *testing.T) {
 
 // A rejection that may be due to a bad destination file triggers compensation only after that file
 // has succeeded.
-func TestRefusalsOfAFileThatNeverSucceededAreHeld(t *testing.T) {
+func TestRecord_HoldsRejectionOfUnprovenVersion(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
 		"1 fault":                             orders(faults(1), unproven),
@@ -234,7 +234,7 @@ func TestRefusalsOfAFileThatNeverSucceededAreHeld(t *testing.T) {
 }
 
 // Only an operator can compensate a saga past its pivot.
-func TestG09PivotsAreNotCompensated(t *testing.T) {
+func TestG09_NoCompensationPastPivot(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
 		"1 fault, A is the pivot, an operator keeps":       orders(faults(1), pivot(0), looks(1)),
@@ -247,7 +247,7 @@ func TestG09PivotsAreNotCompensated(t *testing.T) {
 
 // Rejections start no compensation during a hold. Releasing the hold compensates all affected
 // sagas.
-func TestG10NothingIsCompensatedOnHold(t *testing.T) {
+func TestG10_HoldBlocksCompensation(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
 		"1 fault, hold":             orders(faults(1), hold),
@@ -257,7 +257,7 @@ func TestG10NothingIsCompensatedOnHold(t *testing.T) {
 }
 
 // An in-doubt undo is looked up.
-func TestG03LookupsOfUndosFindOut(t *testing.T) {
+func TestG03_LookupResolvesInDoubtUndo(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
@@ -274,7 +274,7 @@ func pausable(b *bounds) { b.pausable = true }
 
 // An in-doubt step requires operator action after Rules.Patience, even if its destination is
 // paused.
-func TestG09PausesLeaveNothingOpen(t *testing.T) {
+func TestG09_PausedInDoubtStepsPark(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
@@ -285,7 +285,7 @@ func TestG09PausesLeaveNothingOpen(t *testing.T) {
 }
 
 // An in-doubt step is undone by key if that prevents it from taking effect later.
-func TestG09UndoneByKey(t *testing.T) {
+func TestG09_UndoByKey(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
@@ -301,7 +301,7 @@ func loss(b *bounds) { b.losses = 1 }
 
 // Rolling the store back and recovering it from the topics neither duplicates nor loses an effect
 // (G3, G9, G12).
-func TestG12LostHistory(t *testing.T) {
+func TestG12_LostHistory(t *testing.T) {
 	t.Parallel()
 	ab := func(b *bounds) { plans([]saga.Rules{after(), after("A")}, []int{0, 1})(b) }
 	checkAll(t, map[string]bounds{
@@ -325,7 +325,7 @@ func redos(n int) func(*bounds)   { return func(b *bounds) { b.redos = n } }
 
 // Resending a successful step leaves exactly one effect, whether or not the destination lost the
 // first.
-func TestAgainHasOneEffect(t *testing.T) {
+func TestAgain_LeavesOneEffect(t *testing.T) {
 	t.Parallel()
 	ab := func(b *bounds) { plans([]saga.Rules{after(), after("A")}, []int{0, 1})(b) }
 	checkAll(t, map[string]bounds{
@@ -342,7 +342,7 @@ func TestAgainHasOneEffect(t *testing.T) {
 }
 
 // Redo reruns a step only after undoing it, and leaves exactly one effect.
-func TestRedoHasOneEffect(t *testing.T) {
+func TestRedo_LeavesOneEffect(t *testing.T) {
 	t.Parallel()
 	one := func(b *bounds) { plans([]saga.Rules{after()}, []int{0})(b) }
 	ab := func(b *bounds) { plans([]saga.Rules{after(), after("A")}, []int{0, 1})(b) }
@@ -362,7 +362,7 @@ func TestRedoHasOneEffect(t *testing.T) {
 
 // Every rule is necessary: disabling it causes an externally visible wrong outcome or wrong order
 // of effects. With all rules enabled, the tests above find no violation in these worlds.
-func TestMutationsAreCaught(t *testing.T) {
+func TestModel_DetectsMutations(t *testing.T) {
 	if testing.Short() {
 		t.Skip("requires the exhaustive model check")
 	}

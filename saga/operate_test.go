@@ -87,7 +87,7 @@ func TestRetry(t *testing.T) {
 	}
 }
 
-func TestRetryOfNothing(t *testing.T) {
+func TestRetry_UnknownStep(t *testing.T) {
 	t.Parallel()
 	a, _ := parked(saga.Running, saga.Do, nil)
 	env := saga.Env{Now: early}
@@ -96,7 +96,7 @@ func TestRetryOfNothing(t *testing.T) {
 	require.ErrorIs(t, a.Retry(env, eventID(0), "A", saga.Undo), saga.ErrNoStep)
 }
 
-func TestRetryOfBrokenUndo(t *testing.T) {
+func TestRetry_BrokenUndo(t *testing.T) {
 	t.Parallel()
 	a, step := parked(saga.Compensating, saga.Undo, nil)
 	a.Sagas[0].Step("A", saga.Do).Revert = saga.RevertBroken
@@ -113,7 +113,7 @@ func kinds(ems []saga.Emission) []saga.Kind {
 }
 
 // A second cancel with the same or a lower version is a no-op.
-func TestG11CancelTwice(t *testing.T) {
+func TestG11_CancelIsIdempotent(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0}, {0}}, roles: []saga.Role{saga.Create, saga.Change}, rules: []saga.Rules{after()}}
 	w := newWorld(&b)
@@ -147,7 +147,7 @@ func TestG11CancelTwice(t *testing.T) {
 }
 
 // An event that is read after its cancel starts as COMPENSATED and is published once.
-func TestG11CancelBeforeTheEventIsRead(t *testing.T) {
+func TestG11_CancelBeforeIngest(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0}}, roles: []saga.Role{saga.Create}, rules: []saga.Rules{after()}}
 	w := newWorld(&b)
@@ -163,7 +163,7 @@ func TestG11CancelBeforeTheEventIsRead(t *testing.T) {
 
 // A result with the wrong epoch is ignored unless it is a success, which is recorded and then
 // undone if the saga was compensated.
-func TestG05FencedResultsAndLateSuccess(t *testing.T) {
+func TestG05_FencedResultsAndLateSuccess(t *testing.T) {
 	t.Parallel()
 	for _, class := range []saga.Class{saga.ClassSkipped, saga.ClassRefused, saga.ClassRetry, saga.ClassNotSent, saga.ClassUnknown,
 		saga.ClassMisconfigured, saga.ClassParked} {
@@ -194,7 +194,7 @@ func TestG05FencedResultsAndLateSuccess(t *testing.T) {
 	require.Equal(t, int64(1), step.Seq)
 }
 
-func TestClaimNeedsItsTime(t *testing.T) {
+func TestClaim_RespectsDueTimeAndLease(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0}}, roles: []saga.Role{saga.Create}, rules: []saga.Rules{after()}}
 	w := newWorld(&b)
@@ -222,7 +222,7 @@ func TestClaimNeedsItsTime(t *testing.T) {
 }
 
 // Saga events carry increasing revisions and a snapshot that later transitions do not modify.
-func TestEmissionsAreCopies(t *testing.T) {
+func TestEmissions_AreSnapshots(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0}}, roles: []saga.Role{saga.Create}, rules: []saga.Rules{after()}}
 	w := newWorld(&b)
@@ -270,7 +270,7 @@ func waives(a *saga.Aggregate, dir saga.Direction) error {
 	return a.Waive(saga.Env{Now: overdue}, eventID(0), "A", dir, "the goods are gone")
 }
 
-func TestOperatorsLook(t *testing.T) {
+func TestResolve_OperatorActions(t *testing.T) {
 	t.Parallel()
 	maybe := func(t *saga.Step) { t.InDoubt = true }
 	in := func(s saga.StepState) func(*saga.Step) { return func(t *saga.Step) { t.State, t.InDoubt = s, true } }
@@ -326,7 +326,7 @@ func TestOperatorsLook(t *testing.T) {
 }
 
 // A step can be undone manually only after its dependents.
-func TestG07DoneByHandInItsTurn(t *testing.T) {
+func TestG07_ManualUndoRespectsOrder(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0, 1}}, roles: []saga.Role{saga.Create}, rules: []saga.Rules{after(), after("A")}}
 	b.revert[0][0] = saga.RevertBroken
@@ -347,7 +347,7 @@ func TestG07DoneByHandInItsTurn(t *testing.T) {
 }
 
 // The saga's own reason must identify the rejecting destination.
-func TestTheReasonOfASagaNamesWhoRefused(t *testing.T) {
+func TestRecord_ReasonNamesRejectingDestination(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0}}, roles: []saga.Role{saga.Create}, rules: []saga.Rules{after()}}
 	w := newWorld(&b)

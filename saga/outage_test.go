@@ -10,7 +10,7 @@ import (
 
 // G10: While the circuit breaker is open, attempts are probes and are not counted, regardless of
 // earlier responses to other sagas.
-func TestG10ProbesOfAnOutageAreNotCharged(t *testing.T) {
+func TestG10_OutageProbesAreNotCounted(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
 		for _, class := range []saga.Class{saga.ClassRetry, saga.ClassUnknown, saga.ClassNotSent, saga.ClassMisconfigured} {
@@ -44,7 +44,7 @@ func TestG10ProbesOfAnOutageAreNotCharged(t *testing.T) {
 // G3: A redirect indicates misconfiguration, but many servers redirect after processing the
 // request. If the order is canceled in the meantime, the step must stay in doubt rather than be
 // abandoned.
-func TestG03ASetUpThatIsAtFaultMayHaveWorked(t *testing.T) {
+func TestG03_MisconfiguredCallStaysInDoubt(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		idempotency saga.Idempotency

@@ -171,7 +171,7 @@ func newHistory(t *rapid.T, b *bounds) *longHistory {
 	return h
 }
 
-func TestG09LongHistories(t *testing.T) {
+func TestG09_LongHistories(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		b := drawWorld(t)
@@ -185,7 +185,7 @@ func TestG09LongHistories(t *testing.T) {
 }
 
 // Without failures, each saga's steps are undone in exact reverse completion order.
-func TestG07UndoIsTheReverseOfCompletion(t *testing.T) {
+func TestG07_UndoReversesCompletionOrder(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		b := drawWorld(t)

@@ -80,7 +80,7 @@ func names[T interface {
 
 // Keys must differ within 36 characters. Otherwise a destination that truncates them would replay
 // the charge's response to the refund and refund nothing.
-func TestARefundHasAnotherKeyThanItsCharge(t *testing.T) {
+func TestKey_UniqueAndReversible(t *testing.T) {
 	t.Parallel()
 	id, seen := eventID(1), map[string]bool{}
 	for _, dest := range []string{"billing", "Billing", "fee"} {
@@ -164,7 +164,7 @@ func TestInstant(t *testing.T) {
 // The backoff doubles from BackoffBase to BackoffMax and is never shorter than the destination
 // requested. It also grows for uncounted attempts, so that a single order does not hammer a
 // destination that responds with 401 or 429.
-func TestWaitsGrowWithEveryAttempt(t *testing.T) {
+func TestBackoff_GrowsWithEveryAttempt(t *testing.T) {
 	t.Parallel()
 	rules := saga.Rules{Idempotency: saga.Idempotent, MaxAttempts: 4, BackoffBase: 2 * time.Second, BackoffMax: 10 * time.Second}
 	for _, c := range []saga.Class{saga.ClassRetry, saga.ClassMisconfigured, saga.ClassNotSent, saga.ClassUnknown} {
@@ -200,7 +200,7 @@ func TestWaitsGrowWithEveryAttempt(t *testing.T) {
 	}
 }
 
-func TestJitterAddsAtMostAQuarter(t *testing.T) {
+func TestBackoff_BoundsJitter(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		r := saga.Rules{

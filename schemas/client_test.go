@@ -68,7 +68,7 @@ func TestRegistryOutage(t *testing.T) {
 	}
 }
 
-func TestRegistryDownAtStart(t *testing.T) {
+func TestClient_RegistryDownAtStartup(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
 	registry.failWith(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
@@ -146,7 +146,7 @@ func TestRegistryTimeout(t *testing.T) {
 	require.ErrorAs(t, c.Warm(t.Context()), &down)
 }
 
-func TestUnknownSchemaIsAskedAgain(t *testing.T) {
+func TestClient_RetriesUnknownID(t *testing.T) {
 	t.Parallel()
 	codec, registry := newCodec(t)
 	var unknown *schemas.UnknownSchemaError
@@ -157,7 +157,7 @@ func TestUnknownSchemaIsAskedAgain(t *testing.T) {
 	require.NoError(t, err, "a registry that lagged has learnt it")
 }
 
-func TestUnknownSchemaIsRemembered(t *testing.T) {
+func TestClient_CachesUnknownID(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
 	c, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{registry.url}, UnknownFor: time.Hour})
@@ -172,7 +172,7 @@ func TestUnknownSchemaIsRemembered(t *testing.T) {
 	require.EqualValues(t, 1, registry.asked.Load())
 }
 
-func TestOneRequestForManyReaders(t *testing.T) {
+func TestClient_CoalescesRequests(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
 	registry.seed(t, 1, listSchema)
@@ -203,7 +203,7 @@ func TestOneRequestForManyReaders(t *testing.T) {
 	require.EqualValues(t, 1, registry.asked.Load())
 }
 
-func TestCancelledContextIsNoVerdict(t *testing.T) {
+func TestDecode_ReturnsContextError(t *testing.T) {
 	t.Parallel()
 	codec, _ := newCodec(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -233,7 +233,7 @@ func TestSchemaReferences(t *testing.T) {
 	require.Equal(t, `{"line":{"price":{"cents":1}},"total":{"cents":2}}`, string(got.JSON))
 }
 
-func TestForeignSchemaType(t *testing.T) {
+func TestDecode_RejectsNonAvroSchema(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
 	id := registry.register(t, "j", sr.Schema{Schema: `{"$schema":"http://json-schema.org/draft-07/schema#","type":"object"}`, Type: sr.TypeJSON})
@@ -262,7 +262,7 @@ func TestRegister(t *testing.T) {
 	}
 }
 
-func TestRegisterChecksForItself(t *testing.T) {
+func TestRegister_ChecksCompatibilityLocally(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t) // reports everything as compatible
 	m := message(t, "OrderCreated")
@@ -291,7 +291,7 @@ func TestClientConfig(t *testing.T) {
 	require.ErrorContains(t, err, "URLs")
 }
 
-func TestCredentialsAreSent(t *testing.T) {
+func TestClient_SendsCredentials(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
 	seen := make(chan string, 1)

@@ -111,7 +111,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-func TestDecodeOlderAndNewerVersions(t *testing.T) {
+func TestDecode_OtherSchemaVersions(t *testing.T) {
 	t.Parallel()
 	codec, registry := newCodec(t)
 	newer := strings.Replace(message(t, "OrderCancelled").Schema, `"fields": [`, `"fields": [{"name":"channel","type":"string","default":"web"},`, 1)
@@ -145,7 +145,7 @@ func TestGoldenBytes(t *testing.T) {
 	require.Equal(t, "00"+"00000001"+"02"+"0263"+"0601e208"+"06555344"+"0264"+"02", hex.EncodeToString(payload))
 }
 
-func TestEncodeRefuses(t *testing.T) {
+func TestEncode_RejectsInvalidValues(t *testing.T) {
 	t.Parallel()
 	codec, _ := newCodec(t)
 	change := func(f func(*schemas.OrderCreated)) schemas.Event {
@@ -268,7 +268,7 @@ const kindsSchema = `{"type":"record","name":"Kinds","namespace":"t","fields":[
  {"name":"again","type":"E"}
 ]}`
 
-func TestEveryKind(t *testing.T) {
+func TestDecode_AllAvroTypes(t *testing.T) {
 	t.Parallel()
 	codec, registry := newCodec(t)
 	registry.seed(t, 301, kindsSchema)

@@ -51,7 +51,7 @@ func checkNullable(t *testing.T, s *twmb.SchemaNode) {
 }
 
 // TestContract_GoTypesMatchSchemas fails if an .avsc file changes without its Go type.
-func TestTypesAreThoseOfTheSchemas(t *testing.T) {
+func TestContract_GoTypesMatchSchemas(t *testing.T) {
 	t.Parallel()
 	for name, s := range samples(t) {
 		root := twmb.MustParse(message(t, name).Schema).Root()

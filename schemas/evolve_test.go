@@ -186,7 +186,7 @@ func TestReleased(t *testing.T) {
 }
 
 // An unreleased schema change fails the check with an error that names the command to run.
-func TestChangedSchemaHasToBeReleased(t *testing.T) {
+func TestCheckReleases_RequiresRelease(t *testing.T) {
 	t.Parallel()
 	m := message(t, "OrderCreated")
 	released := schemas.Releases(m.Subject)
@@ -201,7 +201,7 @@ func TestChangedSchemaHasToBeReleased(t *testing.T) {
 
 // Every release is checked, not only the latest, so that a removed name cannot be reused with a
 // different meaning.
-func TestEveryReleaseIsCompared(t *testing.T) {
+func TestCheckReleases_ComparesAllVersions(t *testing.T) {
 	t.Parallel()
 	all := []schemas.Release{{Version: 1, Schema: record(fieldA + "," + optional)}, {Version: 2, Schema: record(fieldA)}}
 	err := schemas.CheckReleases("s", all, record(fieldA+`,{"name":"b","type":["null","long"],"default":null}`))
@@ -249,7 +249,7 @@ func TestWriteReleases(t *testing.T) {
 
 // A writer schema with different semantics is rejected with its ID rather than misread, so 12.34
 // stays 12.34 and milliseconds never become microseconds.
-func TestForeignVersionsAreNotMisread(t *testing.T) {
+func TestDecodeMessage_RejectsChangedSemantics(t *testing.T) {
 	t.Parallel()
 	m := message(t, "OrderCreated")
 	for i, c := range []struct{ name, from, to, reason string }{
@@ -296,7 +296,7 @@ func TestForeignVersionsAreNotMisread(t *testing.T) {
 }
 
 // Decode uses the writer's schema, so it preserves enum symbols that a reader does not know.
-func TestUnknownSymbolIsWrittenAsItIs(t *testing.T) {
+func TestDecode_PreservesUnknownSymbol(t *testing.T) {
 	t.Parallel()
 	codec, registry := newCodec(t)
 	registry.seed(t, 620, enum(`"symbols":["NEW","PAID","REFUNDED"],"default":"NEW"`))
@@ -309,7 +309,7 @@ func TestUnknownSymbolIsWrittenAsItIs(t *testing.T) {
 	require.Equal(t, 620, decode.SchemaID)
 }
 
-func TestCheckAgainstRegistry(t *testing.T) {
+func TestCheck_DetectsRegistryConflicts(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
 	c := newClient(t, registry.url)

@@ -21,7 +21,7 @@ func keeping(t *testing.T, url, path string) *schemas.Client {
 }
 
 // A client that starts without the registry uses the responses cached by an earlier run.
-func TestKnownSchemasSurviveRestarts(t *testing.T) {
+func TestKnownFile_SurvivesRestart(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
 	registry.seed(t, 700, listSchema)

@@ -103,7 +103,7 @@ func TestPoison(t *testing.T) {
 	})
 }
 
-func TestDecodeMessageRefusesForeignRecords(t *testing.T) {
+func TestDecodeMessage_RejectsUnknownTypes(t *testing.T) {
 	t.Parallel()
 	codec, registry := newCodec(t)
 	registry.seed(t, 320, listSchema)

@@ -15,7 +15,7 @@ import (
 
 // TestCodec_RoundTripsRandomValues checks that random values of every schema survive a round trip
 // and lose no digits in JSON.
-func TestRandomValuesAreKept(t *testing.T) {
+func TestCodec_RoundTripsRandomValues(t *testing.T) {
 	t.Parallel()
 	codec, _ := newCodec(t)
 	for name, s := range samples(t) {
@@ -76,7 +76,7 @@ func sameDigits(t *rapid.T, v any, text, field string) {
 
 // TestDecode_CorruptPayloads checks that decoding a corrupted body of any event type returns either
 // a value or a DecodeError.
-func TestHostileBytes(t *testing.T) {
+func TestDecode_CorruptPayloads(t *testing.T) {
 	t.Parallel()
 	codec, _ := newCodec(t)
 	ctx := t.Context()

@@ -39,7 +39,7 @@ func TestStrictJSON(t *testing.T) {
 }
 
 // Duplicate keys are detected regardless of depth and escaping, with no false positives.
-func TestMemberTwiceIsFound(t *testing.T) {
+func TestDecode_RejectsDuplicateKeys(t *testing.T) {
 	t.Parallel()
 	codec, _ := newCodec(t)
 	ctx := t.Context()
@@ -71,7 +71,7 @@ func TestMemberTwiceIsFound(t *testing.T) {
 }
 
 // Decode unwraps the output of every supported converter.
-func TestPayloadIsFoundWhateverWrappedIt(t *testing.T) {
+func TestDecode_UnwrapsConverterOutput(t *testing.T) {
 	t.Parallel()
 	codec, registry := newCodec(t)
 	registry.seed(t, 320, `"string"`)

@@ -14,7 +14,7 @@ import (
 
 // TestKafkaAuth_FailsFast checks that commands and services exit with an error that names the fix.
 // The cases share one test because environment variables are global.
-func TestKafkaThatRefusesIsNotWaitedFor(t *testing.T) {
+func TestKafkaAuth_FailsFast(t *testing.T) {
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser(auth.ScramSHA512, "setup", "let me in"))
 	require.NoError(t, err)
 	t.Cleanup(cluster.Close)

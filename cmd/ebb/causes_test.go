@@ -172,7 +172,7 @@ const at = ` \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
 
 // Covers orders that are blocked on a destination, on other work or on an operator, as well as
 // finished orders.
-func TestWhyOfPlantedCauses(t *testing.T) {
+func TestWhy_Causes(t *testing.T) {
 	t.Parallel()
 	c := newCauses(t)
 	done := saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertPinned}
@@ -351,7 +351,7 @@ func (c *causes) change(name string, change func(context.Context, *pgxpool.Pool,
 }
 
 // Covers orders whose saga does not exist yet or has been deleted.
-func TestWhyOfOrdersThatWereNotRead(t *testing.T) {
+func TestWhy_OrderWithoutSaga(t *testing.T) {
 	t.Parallel()
 	c := newCauses(t)
 	c.exec(`INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type, status) OVERRIDING SYSTEM VALUE

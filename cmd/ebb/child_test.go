@@ -20,7 +20,7 @@ import (
 
 // TestBinary_SubdirectoryAndTimeZone runs the binary as a child process to check that commands find
 // a running Ebb from a subdirectory and that times are in UTC.
-func TestTheBinaryInAnotherFolderAndTimeZone(t *testing.T) {
+func TestBinary_SubdirectoryAndTimeZone(t *testing.T) {
 	t.Parallel()
 	if _, err := time.LoadLocation("Asia/Tokyo"); err != nil {
 		t.Skip("no time zones here")

@@ -33,7 +33,7 @@ func TestExitCodes(t *testing.T) {
 }
 
 // TestCLI_UnreachableAddress covers unreachable addresses from a flag and from the run file.
-func TestNobodyAnswers(t *testing.T) {
+func TestCLI_UnreachableAddress(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
 	gone := runfile.File{PID: 1 << 30, HTTP: "http://" + noServer, Simulator: "http://" + noServer, DSN: "postgres://postgres:secret@" + noServer + "/ebb", Registry: []string{"http://" + noServer}}
@@ -56,7 +56,7 @@ func TestNobodyAnswers(t *testing.T) {
 	}
 }
 
-func TestNoAddressSaysBothWays(t *testing.T) {
+func TestCLI_MissingAddressHint(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
 	for variable, args := range map[string][]string{
@@ -78,7 +78,7 @@ func TestNoAddressSaysBothWays(t *testing.T) {
 }
 
 // TestRunFile_FoundFromSubdirectory changes the working directory, so it cannot run in parallel.
-func TestARunningEbbIsFoundFromFoldersBelow(t *testing.T) {
+func TestRunFile_FoundFromSubdirectory(t *testing.T) {
 	root := t.TempDir()
 	below := filepath.Join(root, "a", "b")
 	require.NoError(t, os.MkdirAll(below, 0o755))
@@ -107,7 +107,7 @@ func TestARunningEbbIsFoundFromFoldersBelow(t *testing.T) {
 	require.ErrorContains(t, err, "remove it and start `ebb up` again")
 }
 
-func TestAFileOfAnotherUserIsNotFollowed(t *testing.T) {
+func TestRunFile_ChecksOwner(t *testing.T) {
 	t.Parallel()
 	if os.Getuid() != 0 {
 		t.Skip("only root can give a file away")
@@ -123,7 +123,7 @@ func TestAFileOfAnotherUserIsNotFollowed(t *testing.T) {
 	require.False(t, runfile.Owned(info))
 }
 
-func TestTextsFromOutsideCannotMoveTheCursor(t *testing.T) {
+func TestOutput_EscapesControlCharacters(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, `a\u001b[2Jb\u000ac`, plain("a\x1b[2Jb\nc"))
 	require.Equal(t, "Ünïcode 漢", plain("Ünïcode 漢"))
@@ -132,7 +132,7 @@ func TestTextsFromOutsideCannotMoveTheCursor(t *testing.T) {
 	require.Equal(t, "A         B\nx\\u00091  y\nlonger\n", out.String())
 }
 
-func TestManyAttemptsAreNotAllShown(t *testing.T) {
+func TestPrintAttempts_Truncates(t *testing.T) {
 	t.Parallel()
 	attempts := make([]sagastore.AttemptView, shownAttempts+7)
 	for i := range attempts {
@@ -144,7 +144,7 @@ func TestManyAttemptsAreNotAllShown(t *testing.T) {
 	require.Equal(t, shownAttempts+1, strings.Count(out.String(), "\n"))
 }
 
-func TestErrorsOfTheCommandLineAreJSONToo(t *testing.T) {
+func TestCLI_UsageErrorAsJSON(t *testing.T) {
 	t.Parallel()
 	status, stdout, stderr := ebb(t, "saga", "list", "--json", "--bogus")
 	require.Equal(t, exitUsage, status)
@@ -152,7 +152,7 @@ func TestErrorsOfTheCommandLineAreJSONToo(t *testing.T) {
 	require.Contains(t, documents(t, stderr)[0]["error"], "--bogus")
 }
 
-func TestConfigCheckAsJSON(t *testing.T) {
+func TestConfigCheck_JSON(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	path := filepath.Join(dir, "x.yaml")

@@ -25,7 +25,7 @@ func caseFolder(t *testing.T, path string) string {
 
 // TestConfigCheck_GoldenFiles runs the test cases of package config. An invalid file must produce a
 // position, a message, a suggestion and a nonzero exit code.
-func TestConfigCheckEndsBadlyOnBrokenFilesOnly(t *testing.T) {
+func TestConfigCheck_GoldenFiles(t *testing.T) {
 	t.Setenv("EBB_SEAL_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 	const cases = "../../consumers/config/testdata/"
 	golden, err := filepath.Glob(cases + "broken/*.golden")
@@ -48,7 +48,7 @@ func TestConfigCheckEndsBadlyOnBrokenFilesOnly(t *testing.T) {
 	}
 }
 
-func TestConfigCheckWantsAKeyForWhatIsRedacted(t *testing.T) {
+func TestConfigCheck_RedactRequiresKey(t *testing.T) {
 	t.Setenv("EBB_SEAL_KEY", "")
 	dir := caseFolder(t, "../../consumers/config/testdata/mended/62-redacts-nothing.yaml")
 	status, _, stderr := ebb(t, "config", "check", dir)
@@ -62,7 +62,7 @@ func TestConfigCheckWantsAKeyForWhatIsRedacted(t *testing.T) {
 }
 
 // A destination that subscribes to an event type that is never published would never be called.
-func TestConfigCheckWarnsOfEventsThatNeverCome(t *testing.T) {
+func TestConfigCheck_WarnsOnUnknownEventType(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	text := "destination: x\non: OrderCreate\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nrevert: none\n"

@@ -17,7 +17,7 @@ import (
 const noServer = "127.0.0.1:1"
 
 // One-shot commands must not wait for an unreachable server.
-func TestShortCommandsEndSoonWhereAServerIsAway(t *testing.T) {
+func TestCLI_FailsFastOnUnreachableServer(t *testing.T) {
 	data, dsn := t.TempDir(), testkit.DB(t)
 	for name, c := range map[string]struct {
 		set      map[string]string
@@ -58,7 +58,7 @@ func TestShortCommandsEndSoonWhereAServerIsAway(t *testing.T) {
 	}
 }
 
-func TestAnInterruptIsNotTheServersFault(t *testing.T) {
+func TestCLI_ReportsInterrupt(t *testing.T) {
 	t.Parallel()
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
@@ -68,7 +68,7 @@ func TestAnInterruptIsNotTheServersFault(t *testing.T) {
 }
 
 // An invalid DSN must not be printed because it may contain a password.
-func TestAWrongConnectionStringIsNotShown(t *testing.T) {
+func TestCLI_HidesInvalidDSN(t *testing.T) {
 	t.Setenv("EBB_DSN", "secret:5432")
 	status, _, stderr := ebb(t, "saga", "list")
 	require.Equal(t, exitUsage, status)

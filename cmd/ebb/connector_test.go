@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
 )
 
-func TestConnectorApplyIsIdempotentAndShowsWhatChanges(t *testing.T) {
+func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
 	at := []string{"--connect", fake.URL}
@@ -57,7 +57,7 @@ func TestConnectorApplyIsIdempotentAndShowsWhatChanges(t *testing.T) {
 	require.NotContains(t, stdout+stderr, "written-by-hand")
 }
 
-func TestConnectorApplyChangesNothingThatTheWorkerRefuses(t *testing.T) {
+func TestConnectorApply_RejectsInvalidConfig(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
 	fake.Lock()
@@ -83,7 +83,7 @@ func TestConnectorApplyChangesNothingThatTheWorkerRefuses(t *testing.T) {
 	}
 }
 
-func TestConnectorThatFailsSaysWhy(t *testing.T) {
+func TestConnector_ReportsFailureCause(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
 	fake.Lock()

@@ -16,7 +16,7 @@ import (
 
 // TestDoctor_RunningPipeline checks that a healthy `ebb up` has no errors, and that a problem
 // produces exit code 1 and a suggested fix.
-func TestDoctorOfARunningPipeline(t *testing.T) {
+func TestDoctor_RunningPipeline(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 	files := "--destinations=testdata/destinations"
@@ -61,7 +61,7 @@ func TestDoctorOfARunningPipeline(t *testing.T) {
 }
 
 // At startup, a service reports the same problem as `ebb doctor`.
-func TestARoleRefusesADatabaseThatIsNotMigrated(t *testing.T) {
+func TestService_RejectsUnmigratedDatabase(t *testing.T) {
 	t.Parallel()
 	s := testkit.DB(t)
 	status, _, stderr := ebb(t, "compensator", "--dsn", s, "--brokers", "127.0.0.1:1", "--registry", "http://127.0.0.1:1", "--data", t.TempDir())

@@ -10,7 +10,7 @@ import (
 
 // A web page open in the operator's browser can reach 127.0.0.1, either under its own host name
 // (DNS rebinding) or with a cross-origin request. No server may let it read or write.
-func TestAPageOfAnotherSiteReachesNothing(t *testing.T) {
+func TestHTTP_RejectsCrossSiteRequests(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 	send := func(method, url, host string, header ...string) int {

@@ -8,7 +8,7 @@ import (
 
 // The simulator responds to unknown calls with 404, which would reject an order or count as a
 // successful undo.
-func TestOnlyShippedDestinationsFallBackToTheSimulator(t *testing.T) {
+func TestLookup_SimulatesOnlyBundledDestinations(t *testing.T) {
 	t.Parallel()
 	env := lookup("http://sim").Env
 	for _, name := range []string{"INVENTORY_URL", "FRAUDCHECK_URL", "SHIPPING_URL", "BILLING_URL", "NOTIFICATIONS_URL", "CRM_URL"} {

@@ -22,7 +22,7 @@ func ebb(t *testing.T, args ...string) (status int, stdout, stderr string) {
 	return status, out.String(), errs.String()
 }
 
-func TestUsageErrorsSayWhatToDo(t *testing.T) {
+func TestCLI_UsageErrorHints(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	bad := filepath.Join(dir, "bad")
@@ -49,7 +49,7 @@ func TestUsageErrorsSayWhatToDo(t *testing.T) {
 	}
 }
 
-func TestFreshRemovesOnlyWhatIsOurs(t *testing.T) {
+func TestFresh_KeepsUnrelatedFiles(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for _, name := range []string{"run.json", "simulator.ledger", "precious.txt"} {
@@ -60,7 +60,7 @@ func TestFreshRemovesOnlyWhatIsOurs(t *testing.T) {
 	require.FileExists(t, filepath.Join(dir, "precious.txt"))
 }
 
-func TestShippedFilesAreThoseOfTheFolder(t *testing.T) {
+func TestLoadDestinations_EmbeddedMatchesDirectory(t *testing.T) {
 	t.Parallel()
 	shipped, err := loadDestinations(filepath.Join(t.TempDir(), "consumers"))
 	require.NoError(t, err)

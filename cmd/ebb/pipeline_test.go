@@ -219,7 +219,7 @@ func shapeOf(at string, v any, into map[string]string) {
 	}
 }
 
-func TestCommandsOnARunningPipeline(t *testing.T) {
+func TestCLI_RunningPipeline(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 

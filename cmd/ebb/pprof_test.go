@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestProfilesStayOnLoopback(t *testing.T) {
+func TestPprof_RequiresLoopback(t *testing.T) {
 	t.Parallel()
 	for _, addr := range []string{"0.0.0.0:0", "192.0.2.1:6060", "example.org:6060", ":6060", "6060"} {
 		_, err := listenPprof(t.Context(), addr)
@@ -23,7 +23,7 @@ func TestProfilesStayOnLoopback(t *testing.T) {
 	}
 }
 
-func TestProfilesAreServed(t *testing.T) {
+func TestPprof_ServesProfiles(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{"/debug/pprof/", "/debug/pprof/heap", "/debug/pprof/cmdline"} {
 		w := httptest.NewRecorder()

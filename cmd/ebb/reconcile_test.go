@@ -10,7 +10,7 @@ import (
 
 // TestReconcile_RunningPipeline checks that rows published by the relay are found, and that a row
 // the slot never delivered is reported as missing.
-func TestReconcileOfARunningPipeline(t *testing.T) {
+func TestReconcile_RunningPipeline(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 	p.ended("c", "10.00")

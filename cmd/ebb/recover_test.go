@@ -80,7 +80,7 @@ func (r *restored) state() connector.State {
 // TestRecover_StopsConnector checks that, wherever the recovery is killed, the connector is stopped
 // before the slot changes and its offsets are deleted before any service starts. It stays stopped
 // until an operator resumes it.
-func TestRecoverStopsTheConnector(t *testing.T) {
+func TestRecover_StopsConnector(t *testing.T) {
 	t.Parallel()
 	r := startRestored(t)
 	forgotten := func() int { return r.connect.Called("DELETE /connectors/ebb-outbox/offsets") }
@@ -114,7 +114,7 @@ func TestRecoverStopsTheConnector(t *testing.T) {
 }
 
 // Connector problems must be reported before anything is changed.
-func TestRecoverNeedsTheConnector(t *testing.T) {
+func TestRecover_RequiresConnector(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
 	for _, c := range []struct {
@@ -133,7 +133,7 @@ func TestRecoverNeedsTheConnector(t *testing.T) {
 
 // EBB_CONNECT_URL applies to every command, even when the relay is streaming instead of Kafka
 // Connect, so --connect= must override it.
-func TestRecoverWithoutTheConnector(t *testing.T) {
+func TestRecover_WithoutConnector(t *testing.T) {
 	t.Setenv("EBB_CONNECT_URL", "http://127.0.0.1:1")
 	r := startRestored(t)
 	status, stdout, stderr := ebb(t, append([]string{"recover", "--connect=", "--reason", "restored"}, r.args...)...)
@@ -144,7 +144,7 @@ func TestRecoverWithoutTheConnector(t *testing.T) {
 
 // With consumers and the compensator down, no committed offset shows that the database was
 // restored.
-func TestRecover_RestoresAnOrderThatNoServiceHasRead(t *testing.T) {
+func TestRecover_RestoresUnconsumedOrder(t *testing.T) {
 	t.Parallel()
 	r := startRestored(t)
 	run := func(want int, args ...string) string {

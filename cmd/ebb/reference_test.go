@@ -22,7 +22,7 @@ func model(t *testing.T) *kong.Application {
 
 // TestReference_MatchesBinary checks that docs/reference/cli.md lists exactly the binary's commands
 // and flags.
-func TestReferenceIsThatOfTheBinary(t *testing.T) {
+func TestReference_MatchesBinary(t *testing.T) {
 	t.Parallel()
 	const begin, end = "<!-- commands -->\n", "<!-- end of commands -->\n"
 	text, err := os.ReadFile(reference)
@@ -39,7 +39,7 @@ func TestReferenceIsThatOfTheBinary(t *testing.T) {
 	require.Equal(t, want, got, "go test ./cmd/ebb -run Reference -update writes it")
 }
 
-func TestReferenceHasEveryExitCode(t *testing.T) {
+func TestReference_ListsExitCodes(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(reference)
 	require.NoError(t, err)
@@ -50,7 +50,7 @@ func TestReferenceHasEveryExitCode(t *testing.T) {
 
 // TestCommands_HaveHelp checks that every command and flag has a description, and that operator
 // commands have an example.
-func TestCommandsHaveHelp(t *testing.T) {
+func TestCommands_HaveHelp(t *testing.T) {
 	t.Parallel()
 	for _, n := range model(t).Leaves(true) {
 		require.NotEmpty(t, n.Help, n.Path())

@@ -10,7 +10,7 @@ import (
 )
 
 // A slot created by `ebb migrate` does not stream preexisting rows.
-func TestRetentionKeepsRowsThatTheSlotHasNotSeen(t *testing.T) {
+func TestRetention_KeepsUnstreamedRows(t *testing.T) {
 	t.Parallel()
 	dsn, slot := testkit.DB(t), testkit.Name(t, "slot")
 	migrate := func() {

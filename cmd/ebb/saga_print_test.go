@@ -10,7 +10,7 @@ import (
 )
 
 // The reason for a rejection is in the response body, not the status code.
-func TestASagaShowsWhatWasAnswered(t *testing.T) {
+func TestPrintSagas_ShowsResponses(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", 1000)
 	sagas := []sagastore.SagaView{{Steps: []sagastore.StepView{{Destination: "crm", Direction: "do", State: "REFUSED", StepDetails: &sagastore.StepDetails{

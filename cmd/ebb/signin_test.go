@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func TestWithoutUsersOnlyLoopback(t *testing.T) {
+func TestAuth_RequiresLoopbackWithoutUsers(t *testing.T) {
 	t.Parallel()
 	for _, addr := range []string{"0.0.0.0:0", ":8080", "192.0.2.1:8080", "ebb.example.com:8080"} {
 		status, _, stderr := ebb(t, "up", "--data", t.TempDir(), "--http", addr)
@@ -29,7 +29,7 @@ func TestWithoutUsersOnlyLoopback(t *testing.T) {
 
 // TestAuth_EnforcesRoles checks that unauthenticated clients cannot read, viewers cannot write, and
 // changes are attributed to the user who made them.
-func TestUsersOfARunningEbb(t *testing.T) {
+func TestAuth_EnforcesRoles(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "users.yaml")
 	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "users:\n- { name: ada, role: operator, token_sha256: %x }\n- { name: bob, role: viewer, token_sha256: %x }\n",

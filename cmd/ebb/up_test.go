@@ -25,7 +25,7 @@ func taken(t *testing.T) string {
 	return ln.Addr().String()
 }
 
-func TestTakenPortNamesItsFlag(t *testing.T) {
+func TestUp_PortInUseNamesFlag(t *testing.T) {
 	t.Parallel()
 	addr := taken(t)
 	for _, flag := range []string{"--http", "--simulator-http"} {
@@ -39,7 +39,7 @@ func TestTakenPortNamesItsFlag(t *testing.T) {
 	}
 }
 
-func TestTakenPortThatWasNotAskedForIsReplaced(t *testing.T) {
+func TestListen_FallsBackToFreePort(t *testing.T) {
 	t.Parallel()
 	usual := taken(t)
 	ln, err := listen(t.Context(), "", usual, "--http")
@@ -48,7 +48,7 @@ func TestTakenPortThatWasNotAskedForIsReplaced(t *testing.T) {
 	require.NotEqual(t, usual, ln.Addr().String())
 }
 
-func TestUpEndsInOrderWhenItIsStoppedEarly(t *testing.T) {
+func TestUp_ExitsCleanlyDuringStartup(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -57,7 +57,7 @@ func TestUpEndsInOrderWhenItIsStoppedEarly(t *testing.T) {
 	require.Equal(t, exitOK, status, errs.String())
 }
 
-func TestSecondEbbInTheSameFolderNamesTheFirst(t *testing.T) {
+func TestUp_ReportsLockHolder(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	lock, err := lockDir(dir)
@@ -74,7 +74,7 @@ func TestSecondEbbInTheSameFolderNamesTheFirst(t *testing.T) {
 	require.Contains(t, stderr, "another ebb runs in "+dir+" at http://127.0.0.1:1 (process ")
 }
 
-func TestFolderOfAnotherUserIsLeftAlone(t *testing.T) {
+func TestUp_RejectsOtherUsersDirectory(t *testing.T) {
 	t.Parallel()
 	if os.Getuid() != 0 {
 		t.Skip("only root can give a file away")
@@ -90,7 +90,7 @@ func TestFolderOfAnotherUserIsLeftAlone(t *testing.T) {
 }
 
 // Each demo run creates new orders and prints only those.
-func TestEveryDemoSendsNewOrders(t *testing.T) {
+func TestUp_DemoCreatesNewOrders(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	args := []string{

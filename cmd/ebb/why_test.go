@@ -35,7 +35,7 @@ compensation_hold: { count: 1, percent: 1 }
 // During one outage, 411 orders were reported as waiting "for a free place at the consumer". This
 // test triggers each cause externally, then checks that `ebb saga show`, `ebb saga list`, `ebb why`
 // and `ebb status` give the same explanation and that the suggested command resolves it.
-func TestEveryWaitingOrderSaysWhy(t *testing.T) {
+func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	t.Parallel()
 	files := t.TempDir()
 	require.NoError(t, os.CopyFS(files, os.DirFS("testdata/destinations")))

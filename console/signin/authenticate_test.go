@@ -118,7 +118,7 @@ proxy: { header: X-User, from: [192.0.2.1/32] }`))
 	}
 }
 
-func TestExampleTokenDoesNotWork(t *testing.T) {
+func TestNewGate_RejectsExampleToken(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../docs/operations/sign-in.md")
 	require.NoError(t, err)

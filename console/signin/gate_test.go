@@ -83,7 +83,7 @@ func send(h http.Handler, method, path string, headers ...string) (int, string, 
 	return w.Code, strings.TrimSpace(string(text)), w.Header()
 }
 
-func TestWithoutUsersEverybodyMayDoEverything(t *testing.T) {
+func TestGate_AllowsAllWithoutUsersFile(t *testing.T) {
 	t.Parallel()
 	status, text, _ := send(protected(t, ""), "POST", "/")
 	require.Equal(t, http.StatusOK, status)
@@ -137,7 +137,7 @@ func TestTokens(t *testing.T) {
 	require.Equal(t, http.StatusUnauthorized, status)
 }
 
-func TestTheHeaderOfATrustedProxy(t *testing.T) {
+func TestGate_TrustedProxyHeader(t *testing.T) {
 	t.Parallel()
 	const file = `users: [{ name: Ada@example.com, role: operator }]
 proxy: { header: X-Forwarded-User, from: [%s] }`
@@ -161,7 +161,7 @@ proxy: { header: X-Forwarded-User, from: [%s] }`
 }
 
 // Validation errors must name the field and the expected value.
-func TestMistakesInTheFile(t *testing.T) {
+func TestNewGate_RejectsInvalidUsersFile(t *testing.T) {
 	t.Parallel()
 	const user = "users: [{ name: ada, role: admin }]\n"
 	for text, want := range map[string]string{
@@ -186,7 +186,7 @@ func TestMistakesInTheFile(t *testing.T) {
 
 // TestNewGate_AcceptsDocumentedExamples checks that the examples in docs/operations/sign-in.md are
 // valid once the secret path and token hash are filled in.
-func TestTheExampleOfTheHandbook(t *testing.T) {
+func TestNewGate_AcceptsDocumentedExamples(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../docs/operations/sign-in.md")
 	require.NoError(t, err)

@@ -136,7 +136,7 @@ func TestOpenIDConnect(t *testing.T) {
 }
 
 // The ID token must be issued for Ebb, belong to this sign-in, and be unexpired.
-func TestAnswersThatProveNothing(t *testing.T) {
+func TestOpenID_RejectsInvalidIDToken(t *testing.T) {
 	t.Parallel()
 	for want, claims := range map[string]map[string]any{
 		"expected audience":    {"aud": "another"},
@@ -161,7 +161,7 @@ func TestAnswersThatProveNothing(t *testing.T) {
 }
 
 // Browsers treat a redirect to //host as a redirect to another site.
-func TestASignInLeadsToNoOtherSite(t *testing.T) {
+func TestOpenID_PreventsOpenRedirect(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	_, _, last := s.open(t, s.url+"//evil.example/x")

@@ -11,7 +11,7 @@ import (
 )
 
 // Route-level keys override file-level keys, and an undo inherits neither.
-func TestAnswers(t *testing.T) {
+func TestParse_ResponseClassification(t *testing.T) {
 	t.Parallel()
 	s, err := config.Parse("t.yaml", []byte(`destination: billing
 on: OrderCreated
@@ -44,7 +44,7 @@ routes:
 	require.Empty(t, s.Warnings)
 }
 
-func TestAuthParses(t *testing.T) {
+func TestParse_Auth(t *testing.T) {
 	t.Parallel()
 	s, err := config.Parse("t.yaml", []byte(valid+`auth:
   oauth2: { token_url: "${env:TOKEN_URL}", client_id: ebb, client_secret: "${file:/run/secret}", scope: [ "a:write", b ], audience: x, send: body }

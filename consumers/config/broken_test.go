@@ -29,7 +29,7 @@ func loadCase(t *testing.T, path string) error {
 // Each validation rule has a broken file, which must yield exactly one problem with a position and
 // a suggestion, and a corrected file, which must yield none. Set UPDATE_GOLDEN=1 to regenerate the
 // golden files, and review them before committing.
-func TestBrokenAndMended(t *testing.T) {
+func TestValidation_Golden(t *testing.T) {
 	t.Parallel()
 	entries, err := os.ReadDir("testdata/broken")
 	require.NoError(t, err)
@@ -65,7 +65,7 @@ func TestBrokenAndMended(t *testing.T) {
 }
 
 // Requests are stored, so their redacted fields must be encrypted.
-func TestRedactNeedsAKey(t *testing.T) {
+func TestRedact_RequiresKey(t *testing.T) {
 	t.Parallel()
 	s, err := config.Parse("stock.yaml", []byte(valid+"redact: { headers: [X-Card], body: [ $.card ] }\n"))
 	require.NoError(t, err)

@@ -38,7 +38,7 @@ func TestEventWarnings(t *testing.T) {
 	}
 }
 
-func TestNothingIsKnownOfEventsOfOtherAggregates(t *testing.T) {
+func TestEventWarnings_SkipsOtherAggregates(t *testing.T) {
 	t.Parallel()
 	s, err := config.Parse("x.yaml", []byte(file("x", "OrderCreated", "aggregate: invoice\nwhen: { path: $.sort, op: eq, value: a }")))
 	require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestNothingIsKnownOfEventsOfOtherAggregates(t *testing.T) {
 	require.Empty(t, s.EventWarnings(map[string][]string{"OrderCreated": {"orderId"}}))
 }
 
-func TestConditionsReadFieldsOfTheEventToo(t *testing.T) {
+func TestEventWarnings_ChecksConditions(t *testing.T) {
 	t.Parallel()
 	s, err := config.Parse("x.yaml", []byte(file("x", "E", "when: { path: $.sort, op: eq, value: a }\nfailure_when: { path: $.other, op: exists }")))
 	require.NoError(t, err)

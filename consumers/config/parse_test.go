@@ -278,7 +278,7 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
-func TestNotOneMapping(t *testing.T) {
+func TestParse_RejectsMalformedDocuments(t *testing.T) {
 	t.Parallel()
 	for name, text := range map[string]string{
 		"empty":         "",

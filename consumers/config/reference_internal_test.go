@@ -85,7 +85,7 @@ func general(what, key, place string) string {
 // row is a row of the reference table.
 type row struct{ value, meaning string }
 
-func TestReferenceHasEveryKey(t *testing.T) {
+func TestReference_ListsEveryKey(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(reference)
 	require.NoError(t, err)

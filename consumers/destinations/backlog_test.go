@@ -12,7 +12,7 @@ import (
 
 // The EbbRoleDown alert depends on this. Otherwise, failing to collect a metric would silently
 // resolve that metric's alert.
-func TestWithoutAnyFigureOfTheDatabaseTheSagasAreMissingToo(t *testing.T) {
+func TestBacklog_OmitsSagasOnQueryError(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t, sagastore.Migrate)
 	pool := testkit.Pool(t, dsn)

@@ -70,7 +70,7 @@ func (r *replica) look(alone bool, files ...config.File) {
 
 // Replicas with different files must not keep overwriting each other's version, or orders would
 // alternate between the two.
-func TestReplicasWithOldAndNewFilesKeepTheNew(t *testing.T) {
+func TestCompare_MixedReplicasKeepLatest(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
 	before, after := file(t, "billing", 0), file(t, "billing", 1)
@@ -92,7 +92,7 @@ func TestReplicasWithOldAndNewFilesKeepTheNew(t *testing.T) {
 }
 
 // An old file that an operator restores while no process is running must take effect on restart.
-func TestAProcessThatStartsAloneTakesItsFolderAsItIs(t *testing.T) {
+func TestCompare_SoleProcessRegistersOldFile(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
 	(&replica{registry: reg}).look(true, file(t, "billing", 0))
@@ -102,7 +102,7 @@ func TestAProcessThatStartsAloneTakesItsFolderAsItIs(t *testing.T) {
 }
 
 // A file that is missing at startup must not remove an active destination.
-func TestOnlyAFileThatGoesAwayEndsItsDestination(t *testing.T) {
+func TestCompare_RemovesOnlyOnObservedDeletion(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
 	billing, loyalty := file(t, "billing", 0), file(t, "loyalty", 0)
@@ -123,7 +123,7 @@ func TestOnlyAFileThatGoesAwayEndsItsDestination(t *testing.T) {
 }
 
 // A file that fails to parse could belong to any destination.
-func TestAFileWithAnErrorEndsNothing(t *testing.T) {
+func TestCompare_InvalidFileBlocksRemoval(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
 	r := &replica{registry: reg}
@@ -139,7 +139,7 @@ func TestAFileWithAnErrorEndsNothing(t *testing.T) {
 
 // Replicas may observe changes at different times, as with a mounted ConfigMap. Each change must be
 // registered once, in order.
-func TestReplicasThatSeeChangesLateRegisterEachOnce(t *testing.T) {
+func TestCompare_LaggingReplicasRegisterOnce(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(50) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
@@ -173,7 +173,7 @@ func TestReplicasThatSeeChangesLateRegisterEachOnce(t *testing.T) {
 }
 
 // A file that conflicts with the others is skipped, and the rest are registered.
-func TestFilesThatDoNotFitAreLeftOut(t *testing.T) {
+func TestFitting_SkipsConflictingFiles(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
 	(&replica{registry: reg}).look(true, file(t, "billing", 0), file(t, "shipping", 0, "billing"))

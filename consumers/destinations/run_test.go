@@ -100,7 +100,7 @@ func (p *process) logged(text string) {
 }
 
 // Saving a file adds a destination without a restart and without affecting the others.
-func TestAFileIsTakenWhileTheProcessRuns(t *testing.T) {
+func TestFolder_ReloadsWhileRunning(t *testing.T) {
 	t.Parallel()
 	p := start(t, "billing")
 	p.eventually("billing", "http://v0 1 false")
@@ -130,7 +130,7 @@ func TestAFileIsTakenWhileTheProcessRuns(t *testing.T) {
 }
 
 // A failed mount or an editor rewriting the directory must not remove every destination.
-func TestAnEmptyFolderRemovesNothing(t *testing.T) {
+func TestFolder_EmptyDirectoryRemovesNothing(t *testing.T) {
 	t.Parallel()
 	p := start(t, "billing", "crm")
 	p.eventually("crm", "http://v0 1 false")
@@ -143,7 +143,7 @@ func TestAnEmptyFolderRemovesNothing(t *testing.T) {
 }
 
 // A failing destination must not stop the others.
-func TestADestinationThatFailsStartsAgain(t *testing.T) {
+func TestRunner_RestartsFailedDestination(t *testing.T) {
 	t.Parallel()
 	p := start(t)
 	p.err = errors.New("its topic was made anew")

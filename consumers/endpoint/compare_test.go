@@ -19,7 +19,7 @@ request: { method: POST, url: /charges, body: { amount: "{event:$.totalAmount}" 
 revert: none
 `
 
-func TestDifferencesOfAnotherFile(t *testing.T) {
+func TestDifference(t *testing.T) {
 	t.Parallel()
 	parse := func(text string) *config.Spec {
 		s, err := config.Parse("billing.yaml", []byte(text))

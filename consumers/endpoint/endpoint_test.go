@@ -161,7 +161,7 @@ func attempt(dir saga.Direction, content []byte) sagastore.Claimed {
 
 // Checks G13 across a whole step. The card number is sent but never stored in plaintext, and the
 // undo works from the stored data.
-func TestRedactedStepIsSealedAndSentAsItIs(t *testing.T) {
+func TestRedact_StoresEncryptedAndSendsOriginal(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	h := b.endpoint(versions{text: vault})
@@ -198,7 +198,7 @@ func TestRedactedStepIsSealedAndSentAsItIs(t *testing.T) {
 }
 
 // The first attempt uses the in-memory request, and retries use the stored one.
-func TestG04FirstAndLaterAttemptsSendTheSame(t *testing.T) {
+func TestG04_RetrySendsIdenticalRequest(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	h := b.endpoint(versions{text: vault})
@@ -219,7 +219,7 @@ func TestG04FirstAndLaterAttemptsSendTheSame(t *testing.T) {
 
 // Checks G13 for an undo that is rendered before the call. Redacted request values stay hidden in
 // the undo, even under another name.
-func TestUndoByKeyIsSealedToo(t *testing.T) {
+func TestRedact_EncryptsUndoByKey(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	head, tail, ok := strings.Cut(vault, "revert:\n")
@@ -237,7 +237,7 @@ func TestUndoByKeyIsSealedToo(t *testing.T) {
 	require.Equal(t, `POST /cards/void  {"pan":"`+card+`"}`, b.seen[0])
 }
 
-func TestKeysOfTheRing(t *testing.T) {
+func TestKeyring_MissingAndRotatedKeys(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	content := b.prepare(b.endpoint(versions{text: vault}))
@@ -265,7 +265,7 @@ func TestKeysOfTheRing(t *testing.T) {
 }
 
 // Responses are classified by success_when and classify in the step's pinned version.
-func TestRepliesAreReadByTheFile(t *testing.T) {
+func TestAttempt_ClassifiesByPinnedSpec(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	h := b.endpoint(versions{text: vault})
@@ -298,7 +298,7 @@ func TestRepliesAreReadByTheFile(t *testing.T) {
 }
 
 // The spec that classifies the response must be loaded before the call.
-func TestNothingIsSentWithoutTheFile(t *testing.T) {
+func TestAttempt_SendsNothingWithoutSpec(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	content := b.prepare(b.endpoint(versions{text: vault}))

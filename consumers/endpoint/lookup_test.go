@@ -20,7 +20,7 @@ func lookupOf(t *testing.T, keys string) *config.LookupCall {
 	return s.Lookup
 }
 
-func TestWhatALookupSays(t *testing.T) {
+func TestLookupResult(t *testing.T) {
 	t.Parallel()
 	plain := lookupOf(t, "")
 	full := lookupOf(t, `, found_when: { path: $.s, op: eq, value: done }, refused_when: { path: $.s, op: eq, value: no },

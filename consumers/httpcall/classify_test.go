@@ -52,7 +52,7 @@ func replied(status int, body string) httpcall.Exchange {
 	return httpcall.Exchange{Sent: true, Status: status, Complete: true, Reply: render.NewReply(nil, []byte(body))}
 }
 
-func TestClassifyCircumstances(t *testing.T) {
+func TestClassify_SpecialCases(t *testing.T) {
 	t.Parallel()
 	type change func(*httpcall.Attempt, *httpcall.Exchange)
 	inDoubt := func(a *httpcall.Attempt, _ *httpcall.Exchange) { a.InDoubt = true }
@@ -129,7 +129,7 @@ func TestClassifyCircumstances(t *testing.T) {
 
 // TestClassify_CoversAllStatuses checks that every status has an outcome and that only unresolved
 // outcomes are in doubt.
-func TestClassifyTotal(t *testing.T) {
+func TestClassify_CoversAllStatuses(t *testing.T) {
 	t.Parallel()
 	for status := range 1000 {
 		for bits := range 16 {

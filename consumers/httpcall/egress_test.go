@@ -55,7 +55,7 @@ func names(t *testing.T, addrs ...string) *net.Resolver {
 }
 
 // The hostname is resolved for each connection, and the policy applies to the resolved address.
-func TestGuardLooksAtTheConnectedAddress(t *testing.T) {
+func TestEgress_ChecksResolvedAddress(t *testing.T) {
 	t.Parallel()
 	w := serveWire(t, func(_ int, conn net.Conn) bool {
 		reply(conn, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\n{}")
@@ -83,7 +83,7 @@ func TestGuardLooksAtTheConnectedAddress(t *testing.T) {
 
 // Credentials require TLS or a private network. Even a short hostname may resolve to a public
 // address through DNS search domains.
-func TestCredentialsAreNotSentInClear(t *testing.T) {
+func TestEgress_RejectsCleartextCredentials(t *testing.T) {
 	t.Parallel()
 	all, err := httpcall.ParseAllowPrivate("true")
 	require.NoError(t, err)
@@ -96,7 +96,7 @@ func TestCredentialsAreNotSentInClear(t *testing.T) {
 	}
 }
 
-func TestGuardRefusesWhatNobodyMeans(t *testing.T) {
+func TestEgress_RejectsForbiddenAddresses(t *testing.T) {
 	t.Parallel()
 	all, err := httpcall.ParseAllowPrivate("true")
 	require.NoError(t, err)

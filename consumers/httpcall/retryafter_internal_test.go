@@ -12,7 +12,7 @@ import (
 )
 
 // TestReadRetryHint covers every format. Absolute times are relative to the server's clock.
-func TestReadWish(t *testing.T) {
+func TestReadRetryHint(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 11, 30, 20, 0, 0, 0, time.UTC)
 	body, err := config.Parse("x.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nrevert: none\nretry: { retry_after: { body: $.error.retryIn } }\n"))
@@ -80,7 +80,7 @@ func TestReadWish(t *testing.T) {
 	}
 }
 
-func TestWishIsBounded(t *testing.T) {
+func TestRetryHint_AppliesFallbackAndCap(t *testing.T) {
 	t.Parallel()
 	rule := config.RetryAfter{Fallback: 30 * time.Second, Cap: 10 * time.Minute}
 	require.Equal(t, time.Minute, retryHint{wait: time.Minute}.bounded(rule))

@@ -39,7 +39,7 @@ func kindOf(t *testing.T, err error) httpcall.Kind {
 	return failure.Kind
 }
 
-func TestReplies(t *testing.T) {
+func TestSend_Responses(t *testing.T) {
 	t.Parallel()
 	big := strings.Repeat("x", httpcall.MaxBody+1)
 	zip := func(text string) string {
@@ -255,7 +255,7 @@ func TestRetryAfter(t *testing.T) {
 }
 
 // TestSend_DoesNotLeakSecrets plants a canary in the credential, the query and the echoed response.
-func TestNoSecretLeaves(t *testing.T) {
+func TestSend_DoesNotLeakSecrets(t *testing.T) {
 	t.Parallel()
 	server := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		auth := r.Header.Get("Authorization")

@@ -14,7 +14,7 @@ import (
 
 // The timeout and Retry-After handling are the same in both directions. The only difference is that
 // an undo succeeds if the resource is already gone.
-func TestUndoIsCalledByTheSameRules(t *testing.T) {
+func TestSend_UndoUsesSameRules(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		method, reply string // the server hangs if reply is empty

@@ -134,7 +134,7 @@ var wireMethods = []struct{ method, body string }{
 }
 
 // G4: a request is not resent when a reused connection fails after the server has read it.
-func TestG04OneRequestOnTheWire(t *testing.T) {
+func TestG04_SendsOneRequestPerAttempt(t *testing.T) {
 	t.Parallel()
 	for _, m := range wireMethods {
 		t.Run(m.method+m.body, func(t *testing.T) {
@@ -163,7 +163,7 @@ func TestG04OneRequestOnTheWire(t *testing.T) {
 
 // This is the control for TestG04_SendsOneRequestPerAttempt. It shows that such a server makes
 // net/http resend an ordinary request.
-func TestTransportWouldRepeat(t *testing.T) {
+func TestTransport_ResendsByDefault(t *testing.T) {
 	t.Parallel()
 	for _, method := range []string{"GET", "POST"} {
 		var used sync.Map
@@ -229,7 +229,7 @@ func TestRequestBytes(t *testing.T) {
 
 // The server closes each connection after one response. Attempts must still succeed, each sending
 // at most one request.
-func TestStaleConnectionIsReplaced(t *testing.T) {
+func TestSend_ReplacesStaleConnection(t *testing.T) {
 	t.Parallel()
 	w := serveWire(t, func(_ int, conn net.Conn) bool { reply(conn, okReply); return false })
 	s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
@@ -272,7 +272,7 @@ func TestReuse(t *testing.T) {
 	})
 }
 
-func TestNothingSent(t *testing.T) {
+func TestSend_FailsBeforeSending(t *testing.T) {
 	t.Parallel()
 	w := serveWire(t, func(_ int, conn net.Conn) bool { reply(conn, okReply); return true })
 	canceled, cancel := context.WithCancel(t.Context())

@@ -45,7 +45,7 @@ func (b *bundle) awaitAllClaimed() {
 	})
 }
 
-func TestClaimsAheadWaitForTheirPlace(t *testing.T) {
+func TestClaimAhead_WaitsForSlot(t *testing.T) {
 	t.Parallel()
 	b, run := claimedAhead(t, func(c *settings) { c.LeaseMargin = time.Hour })
 	b.awaitAllClaimed()
@@ -59,7 +59,7 @@ func TestClaimsAheadWaitForTheirPlace(t *testing.T) {
 }
 
 // G10: steps that are waiting for a slot at shutdown are not sent, and the attempt is not counted.
-func TestG10ClaimsAheadAreGivenBackAtTheStop(t *testing.T) {
+func TestG10_ReleasesWaitingClaimsOnShutdown(t *testing.T) {
 	t.Parallel()
 	b, run := claimedAhead(t, func(c *settings) { c.LeaseMargin, c.Grace = time.Hour, time.Minute })
 	b.awaitAllClaimed()
@@ -74,7 +74,7 @@ func TestG10ClaimsAheadAreGivenBackAtTheStop(t *testing.T) {
 }
 
 // A claim that gets no slot in time is released so that another process can take it.
-func TestClaimsAheadThatFindNoPlaceAreGivenBack(t *testing.T) {
+func TestDispatcher_ReleasesUnusedClaims(t *testing.T) {
 	t.Parallel()
 	b, run := claimedAhead(t, func(c *settings) { c.LeaseMargin = 300 * time.Millisecond })
 	b.until(func() (bool, string) {

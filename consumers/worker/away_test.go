@@ -31,7 +31,7 @@ func (noEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
 }
 
 // The dispatcher must poll an unavailable database at a fixed interval instead of spinning.
-func TestClaimsRestWhileTheDatabaseIsAway(t *testing.T) {
+func TestDispatcher_BacksOffDuringDatabaseOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var asked atomic.Int64
 		cfg, err := pgxpool.ParseConfig("postgres://localhost/away")

@@ -12,7 +12,7 @@ import (
 
 func id(n byte) saga.ID { return saga.ID{n} }
 
-func TestBreakerOpensAfterFaultsOfDifferentSagasInARow(t *testing.T) {
+func TestBreaker_OpensAfterConsecutiveFailures(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	b := newBreaker(3, time.Second, 4*time.Second, 8)
@@ -30,7 +30,7 @@ func TestBreakerOpensAfterFaultsOfDifferentSagasInARow(t *testing.T) {
 	require.Equal(t, BreakerOpen, say(3, signFault))
 }
 
-func TestBreakerProbesEverLessOftenAndRampsUp(t *testing.T) {
+func TestBreaker_BacksOffAndRampsUp(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	b := newBreaker(1, time.Second, 4*time.Second, 3)
@@ -75,7 +75,7 @@ func TestBreakerProbesEverLessOftenAndRampsUp(t *testing.T) {
 
 // A destination that fails every third call is not down, so it must receive more than occasional
 // probes.
-func TestBreakerThatRampsIsSlowedByAFaultAndOpenedByARow(t *testing.T) {
+func TestBreaker_HalvesSlotsBeforeReopening(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	b := newBreaker(3, time.Second, 4*time.Second, 64)
@@ -109,7 +109,7 @@ func TestBreakerThatRampsIsSlowedByAFaultAndOpenedByARow(t *testing.T) {
 	require.Equal(t, time.Second, wait)
 }
 
-func TestSignOfAnEnd(t *testing.T) {
+func TestHealthSignalOf(t *testing.T) {
 	t.Parallel()
 	of := func(c saga.Class, fault bool, status int) sagastore.AttemptResult {
 		return sagastore.AttemptResult{Result: saga.Result{Class: c}, Fault: fault, Exchange: sagastore.Exchange{Status: status}}
@@ -126,7 +126,7 @@ func TestSignOfAnEnd(t *testing.T) {
 }
 
 // A failure is attributed to the step only if another saga receives a response after it.
-func TestHealthCountsAnswersAfterTheFirstFault(t *testing.T) {
+func TestHealth_CountsResponsesAfterFirstFailure(t *testing.T) {
 	t.Parallel()
 	at := time.Now()
 	tick := func() time.Time {
@@ -148,7 +148,7 @@ func TestHealthCountsAnswersAfterTheFirstFault(t *testing.T) {
 	require.False(t, h.faulted(a, tick()), "an answer ends its faults")
 }
 
-func TestHealthForgetsRatherThanGrows(t *testing.T) {
+func TestHealth_BoundsMemory(t *testing.T) {
 	t.Parallel()
 	h := newHealth()
 	now := time.Now()

@@ -8,7 +8,7 @@ import (
 )
 
 // A claim that returns after its deadline is released without affecting the claim-ahead estimate.
-func TestSlowClaimIsNoLatencyOfTheDestination(t *testing.T) {
+func TestAwaitSlot_ExcludesSlowClaimFromLatency(t *testing.T) {
 	t.Parallel()
 	c := &caller{shared: &shared{slots: newSemaphore(1)}}
 	c.latency.observe(100 * time.Millisecond)

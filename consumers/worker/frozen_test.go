@@ -16,7 +16,7 @@ import (
 
 // Responses that arrive while the database is frozen for longer than a lease must not be discarded
 // (G3, G5). Otherwise, a step that can be neither retried nor looked up would require an operator.
-func TestAnswersOutliveADatabaseThatStoodStill(t *testing.T) {
+func TestRecorder_KeepsResultsAcrossDatabaseFreeze(t *testing.T) {
 	t.Parallel()
 	b := setup(t, func(d *sagastore.Destination) {
 		d.Rules.Idempotency, d.Rules.IgnoreRefusals = saga.NotIdempotent, true

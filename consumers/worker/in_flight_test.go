@@ -15,7 +15,7 @@ import (
 // all is the limit returned by a closed breaker.
 const all = math.MaxInt
 
-func TestPlacesAreSharedWhileBothCausesWantMore(t *testing.T) {
+func TestInFlight_SharesSlotsUnderContention(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	f := newInFlight(5)
@@ -35,7 +35,7 @@ func TestPlacesAreSharedWhileBothCausesWantMore(t *testing.T) {
 	require.Equal(t, 2, f.free(now.Add(demandWindow), fromResult, 9, 0, all), "a want is forgotten")
 }
 
-func TestTheOnlyPlaceIsTheQueues(t *testing.T) {
+func TestInFlight_SingleSlotGoesToQueue(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	f := newInFlight(1)
@@ -46,7 +46,7 @@ func TestTheOnlyPlaceIsTheQueues(t *testing.T) {
 }
 
 // Neither direction may starve the other, even with a single slot or a single rate limit token.
-func TestForwardAndUndoCallsTakeTurns(t *testing.T) {
+func TestInFlight_AlternatesDirections(t *testing.T) {
 	t.Parallel()
 	for name, limits := range map[string]struct{ places, allowed int }{"one place": {1, all}, "one call allowed": {9, 1}} {
 		t.Run(name, func(t *testing.T) {
@@ -76,7 +76,7 @@ func TestForwardAndUndoCallsTakeTurns(t *testing.T) {
 }
 
 // A finished call frees its slot, but the number of unstored results is bounded.
-func TestEndsThatAreNotStoredHoldCallsBack(t *testing.T) {
+func TestReserve_BoundsUnstoredResults(t *testing.T) {
 	t.Parallel()
 	p := NewProcess(ProcessConfig{Store: &sagastore.Store{}, Worker: "w1", Batch: 1})
 	c := p.caller(Destination{Name: "billing", Endpoint: noEndpoint{}, Limits: config.Limits{Concurrency: 2}}, saga.Undo)
@@ -97,7 +97,7 @@ func TestEndsThatAreNotStoredHoldCallsBack(t *testing.T) {
 	c.awaitStored(time.Minute)
 }
 
-func TestClaimsGoAheadOfTheirPlacesByPace(t *testing.T) {
+func TestClaimAhead_AdaptsToLatency(t *testing.T) {
 	t.Parallel()
 	var p latencyEstimate
 	require.Zero(t, p.within(time.Second, 4, 99), "nothing is known yet")

@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-func TestLevelsOfAttempts(t *testing.T) {
+func TestLevelOf(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, slog.LevelError, levelOf(saga.ClassUnknown, saga.Parked))
 	require.Equal(t, slog.LevelWarn, levelOf(saga.ClassNotSent, saga.Ready))

@@ -30,7 +30,7 @@ func (b *bundle) ended() (out []map[string]any) {
 
 // Each failed attempt produces one log record, with a fixed set of keys and no request or response
 // data.
-func TestAttemptsThatFailAreLoggedOneByOne(t *testing.T) {
+func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 	t.Parallel()
 	const canary = "canary-4711"
 	b := setup(t)

@@ -14,7 +14,7 @@ import (
 
 // Calls that outlast the Kafka session timeout must not affect the group. The consumer keeps
 // consuming under the same member ID.
-func TestCallsLongerThanTheSessionTimeout(t *testing.T) {
+func TestConsumer_StaysInGroupDuringLongCalls(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const stuck, orders = 5, 60

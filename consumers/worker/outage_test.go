@@ -37,7 +37,7 @@ var outages = map[string]func() sagastore.AttemptResult{
 
 // G10: an outage under load does not reject or park steps or use up their attempts. The destination
 // is probed, and after it recovers each call is made once.
-func TestG10OutageIsNotABusinessFailure(t *testing.T) {
+func TestG10_OutageDoesNotFailSagas(t *testing.T) {
 	t.Parallel()
 	for name, fault := range outages {
 		run := func(t *testing.T, ahead time.Duration) {
@@ -72,7 +72,7 @@ func TestG10OutageIsNotABusinessFailure(t *testing.T) {
 
 // An open breaker allows one probe at a time, and does not probe with the same order twice in a row
 // while others are waiting.
-func TestOpenBreakerProbesOneAtATime(t *testing.T) {
+func TestBreaker_ProbesOneAtATime(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const orders = 12
@@ -101,7 +101,7 @@ func TestOpenBreakerProbesOneAtATime(t *testing.T) {
 
 // If one order fails while others succeed, only its step is parked or looked up, and the rest
 // continue.
-func TestOneOrderThatFailsWhileOthersPassIsTheOrdersProblem(t *testing.T) {
+func TestConsumer_IsolatesFailingOrder(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		fault  func() sagastore.AttemptResult

@@ -74,7 +74,7 @@ func poisons() []poison {
 
 // A record without a valid ID, type or key is stored verbatim as a dead letter. An undecodable body
 // parks the step, and a null value is skipped and counted. None of them blocks later records.
-func TestPoisonRecordsAreKeptAndHoldNothingBack(t *testing.T) {
+func TestConsumer_StoresPoisonRecordsAndContinues(t *testing.T) {
 	t.Parallel()
 	b := setupOn(t, 1)
 	list := poisons()
@@ -189,7 +189,7 @@ func results(t *testing.T, registry *prometheus.Registry) map[string]int {
 
 // A third-party outbox uses plain JSON, custom headers and no version. Its records are ordered by
 // offset, and keep their exact numbers and creation time.
-func TestForeignOutbox(t *testing.T) {
+func TestConsumer_ThirdPartyOutbox(t *testing.T) {
 	t.Parallel()
 	b := setupOn(t, 1)
 	const made = "2100-01-02T03:04:05.678Z" // after the destination was registered
@@ -230,7 +230,7 @@ func TestForeignOutbox(t *testing.T) {
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.dead_letters WHERE record_offset = 3 AND reason LIKE 'header event_id is missing%'"))
 }
 
-func TestEnvelopeIsChecked(t *testing.T) {
+func TestNewConsumer_ValidatesEnvelope(t *testing.T) {
 	t.Parallel()
 	_, err := worker.NewConsumer(worker.ConsumerConfig{Envelope: inbox.Envelope{ID: "eventType"}})
 	require.ErrorContains(t, err, "Config.Envelope")

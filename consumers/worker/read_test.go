@@ -18,7 +18,7 @@ import (
 
 // G2: the group's committed offset never exceeds the stored offset, and every record below it is in
 // the saga store, regardless of its call's outcome.
-func TestG02OffsetIsNeverAheadOfTheJournal(t *testing.T) {
+func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const orders = 40
@@ -54,7 +54,7 @@ func TestG02OffsetIsNeverAheadOfTheJournal(t *testing.T) {
 
 // G2, G11: resetting, deleting or advancing the group's offsets neither repeats a call nor skips a
 // record.
-func TestG11GroupThatWasMovedCostsNoCall(t *testing.T) {
+func TestG11_IgnoresGroupOffsetChanges(t *testing.T) {
 	t.Parallel()
 	move := func(b *bundle, at int64) {
 		var o kadm.Offsets
@@ -90,7 +90,7 @@ func TestG11GroupThatWasMovedCostsNoCall(t *testing.T) {
 	}
 }
 
-func TestG02TopicThatIsNotTheOneThatWasReadEndsRun(t *testing.T) {
+func TestG02_ExitsOnRecreatedOrTruncatedTopic(t *testing.T) {
 	t.Parallel()
 	t.Run("made again", func(t *testing.T) {
 		t.Parallel()
@@ -122,7 +122,7 @@ func TestG02TopicThatIsNotTheOneThatWasReadEndsRun(t *testing.T) {
 }
 
 // Consumption pauses while too many steps are due, so that lag stays visible in Kafka.
-func TestBacklogHoldsReadingBack(t *testing.T) {
+func TestConsumer_AppliesBackpressure(t *testing.T) {
 	t.Parallel()
 	b := setupOn(t, 1)
 	b.world.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {

@@ -17,7 +17,7 @@ import (
 // G5, G12: calls in flight continue during a rebalance under either protocol. A step with an
 // expired lease is retried with the same key, and the late result is accepted or rejected without
 // creating a duplicate row.
-func TestG05CallsInFlightOutliveARebalance(t *testing.T) {
+func TestG05_CallsSurviveRebalance(t *testing.T) {
 	t.Parallel()
 	for name, balancer := range map[string]kgo.GroupBalancer{"cooperative": kgo.CooperativeStickyBalancer(), "eager": kgo.RangeBalancer()} {
 		t.Run(name, func(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 
 // A result is stored regardless of the response's content. Bytes are kept verbatim, and text fields
 // are sanitized.
-func TestEndsAreStoredWhateverTheySay(t *testing.T) {
+func TestRecorder_StoresArbitraryResponses(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	bodies := []string{
@@ -52,7 +52,7 @@ func TestEndsAreStoredWhateverTheySay(t *testing.T) {
 
 // A call has still succeeded if the database rejects its full result. It is recorded without the
 // response, parks if it must be undone, and does not affect other results.
-func TestSuccessThatTheDatabaseRefusesIsKnown(t *testing.T) {
+func TestRecorder_FallsBackToMinimalSuccess(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const orders, odd = 12, 5

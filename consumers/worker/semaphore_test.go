@@ -16,7 +16,7 @@ func isIn(in chan struct{}) bool {
 	}
 }
 
-func TestGateLetsInByTurn(t *testing.T) {
+func TestSemaphore_GrantsInOrder(t *testing.T) {
 	t.Parallel()
 	g := newSemaphore(1)
 	a, b, c, d := g.acquire(), g.acquire(), g.acquire(), g.acquire()
@@ -39,7 +39,7 @@ func TestGateLetsInByTurn(t *testing.T) {
 }
 
 // G10: no call starts during shutdown, even if a slot is freed.
-func TestG10NobodyEntersAfterTheStop(t *testing.T) {
+func TestG10_GrantsNoSlotAfterShutdown(t *testing.T) {
 	t.Parallel()
 	stopping := make(chan struct{})
 	c := &caller{shared: &shared{slots: newSemaphore(1)}, stopping: stopping}

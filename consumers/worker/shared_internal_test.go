@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-func TestPlacesAreDividedBetweenForwardAndUndoCalls(t *testing.T) {
+func TestSlotsForUndo(t *testing.T) {
 	t.Parallel()
 	const even, odd = 0, 15
 	for _, c := range []struct {

@@ -10,7 +10,7 @@ import (
 )
 
 // Two replicas share the destination's slots, and when one stops the other gets them all.
-func TestConcurrencyIsSharedByReplicas(t *testing.T) {
+func TestConcurrency_SharedAcrossReplicas(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.world.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {

@@ -18,7 +18,7 @@ import (
 // G10: shutdown is not a failure. Calls have the grace period to finish, no new calls start, and
 // the consumer leaves the group. Interrupted calls are released without counting as attempts, and
 // are in doubt only if they were sent.
-func TestG10StopInOrder(t *testing.T) {
+func TestG10_ShutsDownGracefully(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	entered := make(chan string, 3)
@@ -72,7 +72,7 @@ func TestG10StopInOrder(t *testing.T) {
 }
 
 // A pending retry is only a database row, so shutdown does not wait for it.
-func TestStopDoesNotWaitForRetries(t *testing.T) {
+func TestShutdown_DoesNotWaitForRetries(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.world.on(func(context.Context, sagastore.Claimed, int) sagastore.AttemptResult {
@@ -92,7 +92,7 @@ func TestStopDoesNotWaitForRetries(t *testing.T) {
 
 // A database outage must not block shutdown. Steps with unstored results are recovered when their
 // leases expire.
-func TestStopWhileTheDatabaseIsAway(t *testing.T) {
+func TestShutdown_DuringDatabaseOutage(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	run := b.start(func(c *settings) { c.Grace = 50 * time.Millisecond })
@@ -103,7 +103,7 @@ func TestStopWhileTheDatabaseIsAway(t *testing.T) {
 	require.NoError(t, testkit.Receive(t, run.done, "the consumer's end"))
 }
 
-func TestDestinationThatIsNotAppliedIsRefused(t *testing.T) {
+func TestConsumer_RejectsUnregisteredDestination(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	err := testkit.Receive(t, b.start(func(c *settings) { c.Name = "biling" }).done, "the consumer's end")
@@ -123,7 +123,7 @@ func TestBatchOfOne(t *testing.T) {
 	require.Equal(t, 20, b.count("SELECT count(*) FROM ebb.calls WHERE settled"))
 }
 
-func TestConcurrencyBoundsCallsInFlight(t *testing.T) {
+func TestConcurrency_BoundsCallsInFlight(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.world.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
@@ -147,7 +147,7 @@ func TestConcurrencyBoundsCallsInFlight(t *testing.T) {
 // The rate limit covers both claim loops. The token bucket allows an initial burst and then one
 // call per interval. Both loops may count the same burst, in which case later calls are delayed to
 // make up for it.
-func TestRateBoundsClaims(t *testing.T) {
+func TestRateLimit_BoundsClaims(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const every, burst, orders = 10 * time.Millisecond, 4, 40
@@ -163,7 +163,7 @@ func TestRateBoundsClaims(t *testing.T) {
 
 // G11: when a dead worker's lease expires, its step is assumed sent and is reclaimed with the same
 // key.
-func TestG11LeaseOfADeadWorkerRunsOut(t *testing.T) {
+func TestG11_ReclaimsExpiredLease(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	run := b.start()

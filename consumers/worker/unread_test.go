@@ -18,7 +18,7 @@ import (
 
 // Orders wait while the schema registry is unavailable, rejects the credentials or is missing a
 // schema. When it recovers, they resume automatically in event order.
-func TestG10OrdersWaitForTheSchemaRegistry(t *testing.T) {
+func TestG10_WaitsForSchemaRegistry(t *testing.T) {
 	t.Parallel()
 	for name, status := range map[string]int{"no answer": 0, "503": http.StatusServiceUnavailable, "401": http.StatusUnauthorized, "schema lost": http.StatusNotFound} {
 		t.Run(name, func(t *testing.T) {
@@ -58,7 +58,7 @@ func TestG10OrdersWaitForTheSchemaRegistry(t *testing.T) {
 // A step whose schema remains missing parks with that reason and blocks later events of its order.
 // A manual retry parks it again immediately if the schema is still missing, and otherwise sends
 // everything in order.
-func TestStepsWithoutASchemaParkAndAreRetried(t *testing.T) {
+func TestMissingSchema_ParksUntilRetried(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.kafka.Away(http.StatusNotFound)

@@ -18,7 +18,7 @@ import (
 func never(c *settings) { c.PollInterval = time.Hour }
 
 // A delayed retry runs when it is due, without polling.
-func TestNextAttemptIsMadeWhenItIsDue(t *testing.T) {
+func TestDispatcher_WakesForDueRetry(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.world.on(func(_ context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
@@ -39,7 +39,7 @@ func TestNextAttemptIsMadeWhenItIsDue(t *testing.T) {
 
 // Steps that another process makes due are discovered through NOTIFY, even after the listening
 // connection drops, or by polling if there is no listener.
-func TestWorkOfAnotherProcessIsNotOverlooked(t *testing.T) {
+func TestDispatcher_FindsWorkFromOtherProcesses(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		listens, cut bool

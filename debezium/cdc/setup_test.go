@@ -49,7 +49,7 @@ func (b bundle) exec(t *testing.T, sql string, args ...any) {
 	require.NoError(t, err)
 }
 
-func TestSetupMakesPublicationAndSlotOnce(t *testing.T) {
+func TestSetup_Idempotent(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	b := setup(t)
@@ -71,7 +71,7 @@ func TestSetupMakesPublicationAndSlotOnce(t *testing.T) {
 	require.Zero(t, second)
 }
 
-func TestSetupRunsFromManyProcessesAtOnce(t *testing.T) {
+func TestSetup_Concurrent(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	results := make([]cdc.Result, 4)
@@ -91,7 +91,7 @@ func TestSetupRunsFromManyProcessesAtOnce(t *testing.T) {
 	require.Equal(t, 1, created)
 }
 
-func TestSetupPutsThePublicationRight(t *testing.T) {
+func TestSetup_RepairsPublication(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.exec(t, "CREATE PUBLICATION pub FOR TABLE a.outbox")
@@ -102,7 +102,7 @@ func TestSetupPutsThePublicationRight(t *testing.T) {
 
 // The reader can read every outbox, including those owned by other roles. Existing grants are
 // skipped.
-func TestSetupLetsTheReaderRead(t *testing.T) {
+func TestSetup_GrantsReadAccess(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	role := pgx.Identifier{b.cfg.Reader}.Sanitize()
@@ -122,7 +122,7 @@ func TestSetupLetsTheReaderRead(t *testing.T) {
 	require.Zero(t, result)
 }
 
-func TestSetupRefuses(t *testing.T) {
+func TestSetup_Errors(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		prepare func(t *testing.T, b *bundle)
@@ -174,7 +174,7 @@ func TestSetupRefuses(t *testing.T) {
 	}
 }
 
-func TestConfigNamesAllProblems(t *testing.T) {
+func TestConfig_ReportsAllErrors(t *testing.T) {
 	t.Parallel()
 	_, err := cdc.Setup(context.Background(), nil, cdc.Config{Slot: "No-Good", Tables: []string{"outbox"}})
 	require.ErrorContains(t, err, "No-Good")

@@ -26,7 +26,7 @@ func rendered(t *testing.T) map[string]string {
 	return config
 }
 
-func TestALifeOfAConnector(t *testing.T) {
+func TestClient_ConnectorLifecycle(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
 	c, config := client(t, fake.URL), rendered(t)
@@ -69,7 +69,7 @@ func TestALifeOfAConnector(t *testing.T) {
 	require.ErrorAs(t, c.Delete(t.Context(), name), &unknown)
 }
 
-func TestWhatTheWorkerRefuses(t *testing.T) {
+func TestClient_ValidationErrors(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
 	c, config := client(t, fake.URL), rendered(t)
@@ -89,7 +89,7 @@ func TestWhatTheWorkerRefuses(t *testing.T) {
 }
 
 // Rebalances are brief, so requests are retried until ctx is canceled.
-func TestARebalanceIsWaitedFor(t *testing.T) {
+func TestClient_RetriesDuringRebalance(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
 	c := client(t, fake.URL)
@@ -108,7 +108,7 @@ func TestARebalanceIsWaitedFor(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestAnswersThatAreNotConnects(t *testing.T) {
+func TestClient_NonConnectResponses(t *testing.T) {
 	t.Parallel()
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
@@ -130,7 +130,7 @@ func TestAnswersThatAreNotConnects(t *testing.T) {
 	require.NotContains(t, err.Error(), "secret")
 }
 
-func TestNobodyAnswers(t *testing.T) {
+func TestClient_UnreachableOrInvalidURL(t *testing.T) {
 	t.Parallel()
 	_, err := client(t, "http://127.0.0.1:1").Status(t.Context(), "x")
 	var away *connector.UnreachableError

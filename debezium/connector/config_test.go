@@ -16,7 +16,7 @@ var update = flag.Bool("update", false, "write debezium/connector.json")
 const file = "../connector.json"
 
 // debezium/connector.json must match what `ebb connector apply` sends.
-func TestTheFileIsTheRenderedOne(t *testing.T) {
+func TestDocument_MatchesFile(t *testing.T) {
 	t.Parallel()
 	want, err := connector.Config{}.Document()
 	require.NoError(t, err)
@@ -29,7 +29,7 @@ func TestTheFileIsTheRenderedOne(t *testing.T) {
 }
 
 // The router must receive the records of every outbox, but no heartbeats.
-func TestThePredicateKnowsTheOutboxesOnly(t *testing.T) {
+func TestRender_PredicateMatchesOnlyOutboxes(t *testing.T) {
 	t.Parallel()
 	config, err := connector.Config{Prefix: "shop", Tables: []string{"a.outbox", "b.out_box"}}.Render()
 	require.NoError(t, err)
@@ -42,7 +42,7 @@ func TestThePredicateKnowsTheOutboxesOnly(t *testing.T) {
 	require.Equal(t, `a\.outbox,b\.out_box`, config["table.include.list"])
 }
 
-func TestSettingsReachTheirOptions(t *testing.T) {
+func TestRender_AppliesSettings(t *testing.T) {
 	t.Parallel()
 	config, err := connector.Config{
 		Prefix: "p", Slot: "s", Publication: "pub",
@@ -59,7 +59,7 @@ func TestSettingsReachTheirOptions(t *testing.T) {
 	}
 }
 
-func TestWhatWouldLoseEventsIsRefused(t *testing.T) {
+func TestRender_RejectsUnsafeConfig(t *testing.T) {
 	t.Parallel()
 	const secret = "hunter2"
 	for want, c := range map[string]connector.Config{
@@ -79,7 +79,7 @@ func TestWhatWouldLoseEventsIsRefused(t *testing.T) {
 	}
 }
 
-func TestDangerousOptionsOfAConnectorAreFound(t *testing.T) {
+func TestWrong_DetectsUnsafeOptions(t *testing.T) {
 	t.Parallel()
 	c := connector.Config{Tables: []string{"shop.outbox", "ebb.outbox"}}
 	have, err := c.Render()
@@ -97,7 +97,7 @@ func TestDangerousOptionsOfAConnectorAreFound(t *testing.T) {
 	}, c.Wrong(have))
 }
 
-func TestDiffShowsNoSecret(t *testing.T) {
+func TestDiff_MasksSecrets(t *testing.T) {
 	t.Parallel()
 	before := map[string]string{"name": "x", "a": "1", "gone": "g", "same": "s", "database.password": "old-secret", "ssl.key.password": "${env:A}"}
 	after := map[string]string{"a": "2", "new": "n", "same": "s", "database.password": "${env:P}", "ssl.key.password": "${env:B}"}

@@ -100,7 +100,7 @@ func TestWatchdog(t *testing.T) {
 	}
 }
 
-func TestWhatIsHeldSaysWhatToDo(t *testing.T) {
+func TestWatchdog_HoldIncludesRemediation(t *testing.T) {
 	t.Parallel()
 	fail := func(after time.Duration, want connector.Action) step {
 		return step{after: after, state: connector.Failed, trace: tooLarge, at: 0x16B374D848, end: 1 << 40, want: want}

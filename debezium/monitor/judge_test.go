@@ -17,7 +17,7 @@ func fine() Slot {
 	return Slot{Name: "s", Exists: true, Plugin: "pgoutput", Database: "d", SameDatabase: true, Status: "reserved", ActivePID: 7, Confirmed: 100 << 30, Current: 100<<30 + 512}
 }
 
-func TestJudge(t *testing.T) {
+func TestFindProblems(t *testing.T) {
 	t.Parallel()
 	bytes := func(n int64) *int64 { return &n }
 	tests := map[string]struct {
@@ -62,7 +62,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestMotionIsWhatTakesTwoLooks(t *testing.T) {
+func TestProgress_Stalled(t *testing.T) {
 	t.Parallel()
 	var m progressTracker
 	at := time.Unix(0, 0)
@@ -79,7 +79,7 @@ func TestMotionIsWhatTakesTwoLooks(t *testing.T) {
 
 // Time to loss is derived from lag growth, so a reader that keeps up is healthy regardless of WAL
 // volume.
-func TestOnlyALagThatGrowsLosesTheSlot(t *testing.T) {
+func TestProgress_TimeToLoss(t *testing.T) {
 	t.Parallel()
 	const mib = 1 << 20
 	for name, test := range map[string]struct {
@@ -116,7 +116,7 @@ func TestOnlyALagThatGrowsLosesTheSlot(t *testing.T) {
 	}
 }
 
-func TestAProblemIsLoggedWhenItBeginsAndWhenItIsOver(t *testing.T) {
+func TestMonitor_LogsProblemTransitions(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
 	g := New(Config{Slot: "s", Registerer: prometheus.NewRegistry(), Logger: slog.New(slog.NewTextHandler(&log, nil))})
@@ -136,7 +136,7 @@ func TestAProblemIsLoggedWhenItBeginsAndWhenItIsOver(t *testing.T) {
 	require.NoError(t, g.Healthy())
 }
 
-func TestMetricsShowTheState(t *testing.T) {
+func TestMonitor_Metrics(t *testing.T) {
 	t.Parallel()
 	r := prometheus.NewRegistry()
 	m := New(Config{Registerer: r})

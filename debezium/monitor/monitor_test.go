@@ -30,7 +30,7 @@ func exec(t *testing.T, pool *pgxpool.Pool, sql string, args ...any) {
 	require.NoError(t, err, sql)
 }
 
-func TestReadTellsWhatTheServerSays(t *testing.T) {
+func TestRead_ReturnsSlotState(t *testing.T) {
 	t.Parallel()
 	pool, name := testkit.Pool(t, testkit.DB(t)), testkit.Name(t, "slot")
 	s, err := monitor.Read(t.Context(), pool, name)
@@ -54,7 +54,7 @@ func TestReadTellsWhatTheServerSays(t *testing.T) {
 
 // This test exceeds the WAL retention limit, so it uses a dedicated server to avoid invalidating
 // other tests' slots.
-func TestASlotThatTheServerHasGivenUpIsLost(t *testing.T) {
+func TestRead_DetectsInvalidatedSlot(t *testing.T) {
 	t.Parallel()
 	server, err := pgserver.Start(t.Context(), pgserver.Config{
 		DataDir: testkit.ServerDir(t), Ephemeral: true, Logger: slog.New(slog.DiscardHandler),
@@ -122,7 +122,7 @@ func (p path) canary(t *testing.T, every time.Duration, options ...kgo.Opt) *mon
 	return c
 }
 
-func TestCanaryGoesThroughTheWholePath(t *testing.T) {
+func TestCanary_EndToEnd(t *testing.T) {
 	t.Parallel()
 	p := newPath(t)
 	c := p.canary(t, 50*time.Millisecond)
@@ -138,7 +138,7 @@ func TestCanaryGoesThroughTheWholePath(t *testing.T) {
 }
 
 // The canary receives an event that reached Kafka before its consumer connected.
-func TestCanaryReadsItsFirstEvent(t *testing.T) {
+func TestCanary_ReceivesFirstEvent(t *testing.T) {
 	t.Parallel()
 	p := newPath(t)
 	r, err := relay.New(p.cfg)
@@ -163,7 +163,7 @@ func TestCanaryReadsItsFirstEvent(t *testing.T) {
 }
 
 // The canary detects a converter that alters payloads or headers.
-func TestCanaryNoticesWhatIsChangedOnTheWay(t *testing.T) {
+func TestCanary_DetectsAlteredRecords(t *testing.T) {
 	t.Parallel()
 	p := newPath(t)
 	c := p.canary(t, 50*time.Millisecond)
@@ -185,7 +185,7 @@ func TestCanaryNoticesWhatIsChangedOnTheWay(t *testing.T) {
 
 // `ebb up` starts the relay shortly after the monitor, so a reader is reported as missing only if
 // it is still absent at a later poll.
-func TestAReaderThatStartsIsNotMissing(t *testing.T) {
+func TestMonitor_ToleratesStartingReader(t *testing.T) {
 	t.Parallel()
 	pool, name := testkit.Pool(t, testkit.DB(t)), testkit.Name(t, "slot")
 	exec(t, pool, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", name)

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestConversionToText(t *testing.T) {
+func TestTextOf(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		oid  uint32

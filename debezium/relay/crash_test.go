@@ -20,7 +20,7 @@ import (
 // TestG12_NoLossAfterKill kills and restarts the relay under write load, at every point where its
 // state differs from Kafka's or PostgreSQL's. Every committed row must arrive, in order per key,
 // and duplicates must be identical.
-func TestG12KillLosesNothing(t *testing.T) {
+func TestG12_NoLossAfterKill(t *testing.T) {
 	t.Parallel()
 	const topic = "outbox.event.o"
 	for _, fault := range []string{

@@ -10,7 +10,7 @@ import (
 
 // The stream must stay open while the relay is blocked on Kafka and not reading, because a new
 // stream would resend the open transaction's events.
-func TestAStreamThatIsNotReadIsNotGivenUp(t *testing.T) {
+func TestConnect_SetsSessionTimeouts(t *testing.T) {
 	t.Parallel()
 	conn, err := connect(t.Context(), testkit.DB(t))
 	require.NoError(t, err)

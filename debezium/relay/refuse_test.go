@@ -41,7 +41,7 @@ func requireRefusal(t *testing.T, err error, want relay.Refusal) {
 	require.Equal(t, want, refused.Refusal, err.Error())
 }
 
-func TestRunRefuses(t *testing.T) {
+func TestRun_RejectsUnsafeState(t *testing.T) {
 	t.Parallel()
 	topics := map[string]int32{"outbox.event.o": 1, relay.DefaultStateTopic: 1}
 	tests := map[string]struct {
@@ -91,7 +91,7 @@ func TestRunRefuses(t *testing.T) {
 	}
 }
 
-func TestAcceptUndoesARefusal(t *testing.T) {
+func TestAccept_ClearsRefusal(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
 	b.runOnce(t)
@@ -102,7 +102,7 @@ func TestAcceptUndoesARefusal(t *testing.T) {
 	b.runOnce(t)
 }
 
-func TestWaitsForASlotInUse(t *testing.T) {
+func TestRun_WaitsForBusySlot(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
 	holder, err := pgx.Connect(context.Background(), b.dsn+"&replication=database&default_query_exec_mode=simple_protocol")
@@ -128,7 +128,7 @@ func TestWaitsForASlotInUse(t *testing.T) {
 }
 
 // TestRun_KeepsConnectionWhileKafkaBlocked blocks Kafka for longer than wal_sender_timeout.
-func TestAnswersWhileKafkaIsBlocked(t *testing.T) {
+func TestRun_KeepsConnectionWhileKafkaBlocked(t *testing.T) {
 	t.Parallel()
 	const patience = 5 * time.Second // server timeout; allows for 1-2s stalls on a busy machine
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
@@ -157,7 +157,7 @@ func TestAnswersWhileKafkaIsBlocked(t *testing.T) {
 }
 
 // Preflight returns the same error as Run and does not interfere with a running relay.
-func TestPreflightSaysWhatRunWould(t *testing.T) {
+func TestPreflight_MatchesRun(t *testing.T) {
 	t.Parallel()
 	topics := map[string]int32{"outbox.event.o": 1}
 	tests := map[string]struct {

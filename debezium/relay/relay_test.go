@@ -167,7 +167,7 @@ func TestGoldenVector(t *testing.T) {
 	require.WithinDuration(t, time.Now(), r.Timestamp, time.Hour, "the record has the relay's own time")
 }
 
-func TestRowsAndBytes(t *testing.T) {
+func TestRun_MapsRowsToRecords(t *testing.T) {
 	t.Parallel()
 	const topic = "outbox.event.o"
 	insert := func(id, key, payload string) string {

@@ -13,7 +13,7 @@ import (
 
 // Regardless of the outbox schema, Republish sends the same records as the relay, in the same
 // order.
-func TestRepublishSendsTheSameRecords(t *testing.T) {
+func TestRepublish_SendsIdenticalRecords(t *testing.T) {
 	t.Parallel()
 	for name, ddl := range map[string]string{
 		"an outbox of Ebb": goldenTable,
@@ -52,7 +52,7 @@ func TestRepublishSendsTheSameRecords(t *testing.T) {
 }
 
 // Rows older than the given time are skipped. An invalid row causes an error that includes its ID.
-func TestRepublishSince(t *testing.T) {
+func TestRepublish_Since(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})
 	b.exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload, created_at) VALUES

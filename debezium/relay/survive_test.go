@@ -39,7 +39,7 @@ func blockProduce(b *bundle) (release func()) {
 	return sync.OnceFunc(func() { close(held) })
 }
 
-func TestKeysGoWhereTheJavaClientPutsThem(t *testing.T) {
+func TestRun_PartitionsLikeJavaClient(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 12})
 	b.start(t)
@@ -50,7 +50,7 @@ func TestKeysGoWhereTheJavaClientPutsThem(t *testing.T) {
 }
 
 // The slot must not retain WAL for writes to unpublished tables.
-func TestIdleSlotMoves(t *testing.T) {
+func TestRun_AdvancesIdleSlot(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
 	b.start(t)
@@ -60,7 +60,7 @@ func TestIdleSlotMoves(t *testing.T) {
 
 // This scenario loses rows with Debezium 3.6: a transaction starts before the relay's last
 // position, writes again immediately after it, and commits after a restart.
-func TestInterleavedTransactionsAcrossARestart(t *testing.T) {
+func TestRun_InterleavedTransactionsAcrossRestart(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
@@ -86,7 +86,7 @@ func TestInterleavedTransactionsAcrossARestart(t *testing.T) {
 }
 
 // The first event of an aggregate type creates its topic.
-func TestMissingTopicIsCreated(t *testing.T) {
+func TestRun_CreatesMissingTopic(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.other": 1})
 	b.start(t)
@@ -94,7 +94,7 @@ func TestMissingTopicIsCreated(t *testing.T) {
 	require.Len(t, b.read(t, "outbox.event.o", 1), 1)
 }
 
-func TestStopConfirmsWhatWasSent(t *testing.T) {
+func TestShutdown_ConfirmsSentRecords(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1})
 	for range 3 {
@@ -130,7 +130,7 @@ func TestBrokerRestart(t *testing.T) {
 }
 
 // Shutdown completes while Kafka is down, and the slot retains the unacknowledged rows.
-func TestStopIsBoundedWhileKafkaIsDown(t *testing.T) {
+func TestShutdown_BoundedWhileKafkaDown(t *testing.T) {
 	t.Parallel()
 	dir, port := t.TempDir(), testkit.Port(t)
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 1}, kfake.DataDir(dir), kfake.Ports(port))

@@ -23,7 +23,7 @@ func (r *running) awaitBad(t *testing.T, parts ...string) {
 
 // A typical third-party outbox has integer IDs, a JSON payload and none of the Ebb-specific
 // columns.
-func TestOutboxOfAnotherService(t *testing.T) {
+func TestRun_ThirdPartyOutbox(t *testing.T) {
 	t.Parallel()
 	b := setup(t, `
 		CREATE TYPE kind AS ENUM ('order.created', 'order.paid');
@@ -40,7 +40,7 @@ func TestOutboxOfAnotherService(t *testing.T) {
 
 // Rows from every published table reach Kafka, even if the table is altered while the relay is
 // running.
-func TestNoRowOfAPublishedTableIsPassedOver(t *testing.T) {
+func TestRun_NoRowsSkippedAcrossDDL(t *testing.T) {
 	t.Parallel()
 	const shop = `CREATE TABLE shop (id text PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload text)`
 	row := func(table, id string) string {
@@ -76,7 +76,7 @@ func TestNoRowOfAPublishedTableIsPassedOver(t *testing.T) {
 }
 
 // With FOR ALL TABLES, outboxes are streamed and rows from other tables are ignored.
-func TestPublicationOfAllTables(t *testing.T) {
+func TestRun_AllTablesPublication(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})
 	b.exec(t, "SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
@@ -91,7 +91,7 @@ func TestPublicationOfAllTables(t *testing.T) {
 
 // An unpublishable row is reported as an error until an operator applies the suggested fix. Later
 // rows are blocked but not lost.
-func TestBadRowIsLoudUntilItsTableIsTakenOut(t *testing.T) {
+func TestRun_BadRowBlocksUntilTableUnpublished(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ table, row, says string }{
 		"no outbox":                 {"id int", "1", "no column aggregatetype"},
@@ -123,7 +123,7 @@ func TestBadRowIsLoudUntilItsTableIsTakenOut(t *testing.T) {
 }
 
 // A rejected record and all later ones are held until the topic accepts it.
-func TestRecordThatItsTopicRefusesWaits(t *testing.T) {
+func TestRun_RetriesRejectedRecord(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})
 	setLimit := func(bytes string) { b.topicConfig(t, topic, "max.message.bytes", bytes) }

@@ -12,7 +12,7 @@ import (
 // TestTracker_MatchesModel drives the tracker with random transactions, out-of-order
 // acknowledgments, disconnects and keepalives, and compares its position with a model that keeps
 // the full history.
-func TestTrackerNeverPassesWhatIsMissing(t *testing.T) {
+func TestTracker_MatchesModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		type entry struct {

@@ -81,7 +81,7 @@ func folderWithPort(t *testing.T) string {
 	return dir
 }
 
-func TestBrokerSurvivesRestart(t *testing.T) {
+func TestBroker_SurvivesRestart(t *testing.T) {
 	t.Parallel()
 	dir := folderWithPort(t)
 	first, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: dir, Sync: true, Logger: testLog(t)})
@@ -103,7 +103,7 @@ func TestBrokerSurvivesRestart(t *testing.T) {
 	require.Equal(t, before["a"].ID, after["a"].ID, "it is the same topic, not a new one")
 }
 
-func TestBrokerSurvivesKill(t *testing.T) {
+func TestBroker_SurvivesKill(t *testing.T) {
 	t.Parallel()
 	dir := folderWithPort(t)
 	running := startChild(t, "broker", dir)
@@ -152,7 +152,7 @@ func TestBrokerSurvivesKill(t *testing.T) {
 	require.GreaterOrEqual(t, len(acked), records)
 }
 
-func TestBrokerPortTaken(t *testing.T) {
+func TestBroker_PortInUse(t *testing.T) {
 	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -171,7 +171,7 @@ func TestBrokerPortTaken(t *testing.T) {
 	require.NotEqual(t, ln.Addr().String(), b.Addr())
 }
 
-func TestBrokerDirectoryInUse(t *testing.T) {
+func TestBroker_DirectoryInUse(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	startBroker(t, dir)
@@ -180,7 +180,7 @@ func TestBrokerDirectoryInUse(t *testing.T) {
 	require.ErrorAs(t, err, &inUse)
 }
 
-func TestConfigs(t *testing.T) {
+func TestStart_RejectsInvalidConfig(t *testing.T) {
 	t.Parallel()
 	_, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{Addr: "0.0.0.0:9092"})
 	require.ErrorContains(t, err, "DataDir")
@@ -213,7 +213,7 @@ func TestEnsureTopics(t *testing.T) {
 	require.Equal(t, int32(3), ensure(t, b.Addr(), changed)[0].Partitions, "still not changed")
 }
 
-func TestEnsureTopicsAtOnce(t *testing.T) {
+func TestEnsureTopics_Concurrent(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t, t.TempDir())
 	specs := make([]topics.Spec, 8)
@@ -234,7 +234,7 @@ func TestEnsureTopicsAtOnce(t *testing.T) {
 	}
 }
 
-func TestEnsureTopicsRefuses(t *testing.T) {
+func TestEnsureTopics_Errors(t *testing.T) {
 	t.Parallel()
 	_, err := topics.Ensure(t.Context(), nil, []topics.Spec{{}, {Name: "a"}, {Name: "a", Partitions: 1}, {Name: "b", Partitions: 1, ReplicationFactor: -1}})
 	for _, part := range []string{"no broker", "topic 1 has no name", "a: 0 partitions", "given twice", "negative"} {

@@ -76,7 +76,7 @@ func startOnDisk(t *testing.T, d *disk) (*Broker, *kgo.Client) {
 	return b, c
 }
 
-func TestRepliesWaitForTheDisk(t *testing.T) {
+func TestFlusher_DelaysResponsesUntilFlushed(t *testing.T) {
 	t.Parallel()
 	d := &disk{}
 	b, c := startOnDisk(t, d)
@@ -109,7 +109,7 @@ func TestRepliesWaitForTheDisk(t *testing.T) {
 	}
 }
 
-func TestRepliesShareAFlush(t *testing.T) {
+func TestFlusher_BatchesFlushes(t *testing.T) {
 	t.Parallel()
 	d := &disk{}
 	b, first := startOnDisk(t, d)
@@ -141,7 +141,7 @@ func TestRepliesShareAFlush(t *testing.T) {
 	require.Less(t, flushes, producers/2)
 }
 
-func TestBrokenDiskEndsAllReplies(t *testing.T) {
+func TestFlusher_FailureIsPermanent(t *testing.T) {
 	t.Parallel()
 	d := &disk{}
 	_, c := startOnDisk(t, d)

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestObserverSeesEachRequestOnceAlsoWhenItIsRenewed(t *testing.T) {
+func TestObserve_ExactlyOnceAcrossRenewal(t *testing.T) {
 	t.Parallel()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(t, err)

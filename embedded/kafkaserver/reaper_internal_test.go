@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestReaperKnowsHowLongAMemberMayBeSilent(t *testing.T) {
+func TestReaper_MemberTimeouts(t *testing.T) {
 	t.Parallel()
 	join := &kmsg.JoinGroupRequest{Group: "g", MemberID: "m", SessionTimeoutMillis: 10_000, RebalanceTimeoutMillis: 30_000}
 	sync := &kmsg.SyncGroupRequest{Group: "g", MemberID: "m"}

@@ -16,7 +16,7 @@ import (
 
 // A client that dies while waiting for its join response is assigned partitions, which must then be
 // revoked.
-func TestMemberThatDiedWhileJoiningLosesItsPartitions(t *testing.T) {
+func TestReaper_EvictsMemberKilledDuringJoin(t *testing.T) {
 	t.Parallel()
 	addr := startBroker(t, t.TempDir()).Addr()
 	ensure(t, addr, topics.Spec{Name: "two", Partitions: 2, ReplicationFactor: 1})
@@ -53,7 +53,7 @@ func TestMemberThatDiedWhileJoiningLosesItsPartitions(t *testing.T) {
 
 // A member that is waiting for a sync response when the leader dies stays in the group and is told
 // to rejoin.
-func TestMemberThatWaitsForADeadLeaderIsTold(t *testing.T) {
+func TestReaper_KeepsFollowerOfDeadLeader(t *testing.T) {
 	t.Parallel()
 	ctx := testkit.Within(t)
 	addr := startBroker(t, t.TempDir()).Addr()

@@ -11,7 +11,7 @@ import (
 )
 
 // A change that cannot be written is neither acknowledged nor visible.
-func TestRegistryCannotWrite(t *testing.T) {
+func TestRegistry_WriteFailure(t *testing.T) {
 	t.Parallel()
 	r, err := StartRegistry(RegistryConfig{Path: filepath.Join(t.TempDir(), "r")})
 	require.NoError(t, err)

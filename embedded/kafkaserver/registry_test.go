@@ -61,7 +61,7 @@ func status(t *testing.T, err error) int {
 	return reply.StatusCode
 }
 
-func TestRegistryKeepsIDs(t *testing.T) {
+func TestRegistry_PersistsIDs(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "new", "registry.jsonl")
 	first, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: path})
@@ -112,7 +112,7 @@ func fileSize(t *testing.T, path string) int64 {
 	return info.Size()
 }
 
-func TestRegistrySurvivesKill(t *testing.T) {
+func TestRegistry_SurvivesKill(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "registry.jsonl")
 	running := startChild(t, "registry", path)
@@ -189,7 +189,7 @@ func TestRegistryReferences(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestRegistryAtOnce(t *testing.T) {
+func TestRegistry_ConcurrentRegistration(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "registry.jsonl")
 	r, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: path})
@@ -211,7 +211,7 @@ func TestRegistryAtOnce(t *testing.T) {
 	}
 }
 
-func TestRegistryFileDamage(t *testing.T) {
+func TestRegistry_CorruptFile(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "registry.jsonl")
 	r, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: path})
@@ -255,7 +255,7 @@ func TestRegistryFileDamage(t *testing.T) {
 	}
 }
 
-func TestRegistryFileInUse(t *testing.T) {
+func TestRegistry_FileInUse(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "registry.jsonl")
 	r := startRegistry(t, path)

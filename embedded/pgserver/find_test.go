@@ -54,7 +54,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
-func TestPlaceAvoidsFoldersTheUserCannotEnter(t *testing.T) {
+func TestDataDir_AvoidsInaccessiblePaths(t *testing.T) {
 	t.Parallel()
 	closed := t.TempDir()
 	require.NoError(t, os.Chmod(closed, 0o700))
@@ -79,7 +79,7 @@ func TestPlaceAvoidsFoldersTheUserCannotEnter(t *testing.T) {
 	require.Equal(t, asked, path, "who does not change users uses what was asked for")
 }
 
-func TestSettingsAreQuoted(t *testing.T) {
+func TestConfigure_QuotesSettings(t *testing.T) {
 	t.Parallel()
 	f := folder{path: t.TempDir()}
 	require.NoError(t, os.Mkdir(f.pgdata(), 0o700))

@@ -50,7 +50,7 @@ func query(t *testing.T, dsn, sql string) string {
 	return text
 }
 
-func TestStartStopStart(t *testing.T) {
+func TestServer_Restart(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
 	// Use a port below the ephemeral range, so that no other process takes it while the server is
@@ -83,7 +83,7 @@ func TestStartStopStart(t *testing.T) {
 	require.Equal(t, "1", query(t, again.DSN("postgres"), "SELECT count(*)::text FROM pg_replication_slots"))
 }
 
-func TestPasswordIsNeededAndKept(t *testing.T) {
+func TestServer_RequiresPassword(t *testing.T) {
 	t.Parallel()
 	s := mustStart(t, config(newDir(t)))
 	info, err := os.Stat(filepath.Join(s.DataDir(), "password"))
@@ -93,7 +93,7 @@ func TestPasswordIsNeededAndKept(t *testing.T) {
 	require.ErrorContains(t, err, "28P01")
 }
 
-func TestSecondOwnerIsRefused(t *testing.T) {
+func TestStart_RejectsSecondOwner(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
 	mustStart(t, config(dir))
@@ -103,7 +103,7 @@ func TestSecondOwnerIsRefused(t *testing.T) {
 	require.Equal(t, os.Getpid(), inUse.PID)
 }
 
-func TestServerThatEndsByItselfIsNoticed(t *testing.T) {
+func TestServer_ReportsUnexpectedExit(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
 	s := mustStart(t, config(dir))
@@ -122,7 +122,7 @@ func TestServerThatEndsByItselfIsNoticed(t *testing.T) {
 	require.Equal(t, "1", query(t, again.DSN("postgres"), "SELECT '1'"))
 }
 
-func TestEphemeralLeavesNothing(t *testing.T) {
+func TestStop_RemovesEphemeralData(t *testing.T) {
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "ebb-pgrun-")
 	require.NoError(t, err)
@@ -164,7 +164,7 @@ func (o *owner) kill(t *testing.T) {
 
 // TestServer_StopsWhenOwnerIsKilled kills the owner twice: first to check that the server stops
 // automatically, then to restart immediately in the same directory. Committed data must survive.
-func TestKillOfTheOwnerStopsTheServer(t *testing.T) {
+func TestServer_StopsWhenOwnerIsKilled(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
 	f := folder{path: dir}
@@ -189,7 +189,7 @@ func TestKillOfTheOwnerStopsTheServer(t *testing.T) {
 
 // TestStart_StopsOrphan kills the owner and the supervisor while the server is suspended. The next
 // Start must stop the orphan.
-func TestOrphanIsStopped(t *testing.T) {
+func TestStart_StopsOrphan(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
 	f := folder{path: dir}
@@ -214,7 +214,7 @@ func supervisorOf(t *testing.T, pid int) int {
 	return parent
 }
 
-func TestStalePidFileIsRemoved(t *testing.T) {
+func TestStart_RemovesStalePIDFile(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
 	s := mustStart(t, config(dir))
@@ -225,7 +225,7 @@ func TestStalePidFileIsRemoved(t *testing.T) {
 	mustStart(t, config(dir))
 }
 
-func TestInterruptedInitdbIsNotUsed(t *testing.T) {
+func TestStart_DiscardsInterruptedInitdb(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "data.making", "base"), 0o700))
@@ -234,7 +234,7 @@ func TestInterruptedInitdbIsNotUsed(t *testing.T) {
 	require.NoError(t, s.Stop(context.Background()))
 }
 
-func TestStartFailureShowsTheLog(t *testing.T) {
+func TestStart_ErrorIncludesLog(t *testing.T) {
 	t.Parallel()
 	cfg := config(newDir(t))
 	cfg.Settings["no_such_setting"] = "1"
@@ -245,7 +245,7 @@ func TestStartFailureShowsTheLog(t *testing.T) {
 	require.Contains(t, exit.Tail, "no_such_setting")
 }
 
-func TestTakenPort(t *testing.T) {
+func TestStart_PortInUse(t *testing.T) {
 	t.Parallel()
 	first := mustStart(t, config(newDir(t)))
 	cfg := config(newDir(t))

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func TestConcurrentCallsUnderOneKeyHaveOneEffect(t *testing.T) {
+func TestIdempotency_ConcurrentCallsHaveOneEffect(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	var all sync.WaitGroup
@@ -34,7 +34,7 @@ func TestConcurrentCallsUnderOneKeyHaveOneEffect(t *testing.T) {
 	require.Len(t, w.Effects(Filter{}), 5)
 }
 
-func TestAKeyBelongsToOneRequestOfOneDestination(t *testing.T) {
+func TestIdempotency_KeyIsScopedToDestinationAndRequest(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	w.charge(t, "k", "7")
@@ -43,7 +43,7 @@ func TestAKeyBelongsToOneRequestOfOneDestination(t *testing.T) {
 	require.Len(t, w.Effects(Filter{}), 2)
 }
 
-func TestACallThatWasNotProcessedIsNotRemembered(t *testing.T) {
+func TestIdempotency_UnprocessedCallIsNotStored(t *testing.T) {
 	t.Parallel()
 	w := setup(t, Settings{Rates: map[string]Rate{"billing.charge": always}})
 	r := w.charge(t, "k", "7")
@@ -54,7 +54,7 @@ func TestACallThatWasNotProcessedIsNotRemembered(t *testing.T) {
 	require.Equal(t, 200, w.charge(t, "k", "7").status)
 }
 
-func TestTheRepeatGetsTheReplyThatWasLost(t *testing.T) {
+func TestIdempotency_RetryGetsLostResponse(t *testing.T) {
 	t.Parallel()
 	for _, action := range []Action{Lose, StallBody} {
 		w := setup(t)
@@ -105,7 +105,7 @@ func TestHang(t *testing.T) {
 	}
 }
 
-func TestAFaultHasConditions(t *testing.T) {
+func TestFault_MatchesConditions(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	w.AddFaults(
@@ -121,7 +121,7 @@ func TestAFaultHasConditions(t *testing.T) {
 	require.Equal(t, 200, w.call(t, "GET", "/api/billing/by-key/7", "", "", "").status)
 }
 
-func TestRefusals(t *testing.T) {
+func TestSimulator_RejectsOrders(t *testing.T) {
 	t.Parallel()
 	w := setup(t, Settings{Refuse: map[string][]string{Billing: {"8"}}})
 	require.Equal(t, 200, w.call(t, "POST", "/api/inventory/reserve", "s", "7", `{"customerId":"ann-refuse-billing"}`).status)

@@ -33,7 +33,7 @@ func rules(vs []Violation) []Rule {
 	return out
 }
 
-func TestCheckFindsEachPlantedViolation(t *testing.T) {
+func TestCheck_DetectsViolations(t *testing.T) {
 	t.Parallel()
 	keyed := func(e Effect, key string) Effect { e.Key = key; return e }
 	by := func(e Effect, caller string) Effect { e.Caller = caller; return e }

@@ -32,7 +32,7 @@ func serveUntilKilled(path string) {
 	panic(http.Serve(ln, s.Handler()))
 }
 
-func TestAKilledSimulatorKeepsWhatItAnswered(t *testing.T) {
+func TestLedger_SurvivesKill(t *testing.T) {
 	t.Parallel()
 	path := t.TempDir() + "/ledger"
 	child := exec.CommandContext(testkit.Within(t), os.Args[0])
@@ -79,7 +79,7 @@ func TestAKilledSimulatorKeepsWhatItAnswered(t *testing.T) {
 	require.Empty(t, Check(w.Effects(Filter{})))
 }
 
-func TestATornLineIsCutOffAndADamagedOneIsAnError(t *testing.T) {
+func TestLedger_TruncatesTornLineAndRejectsCorruption(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	w.charge(t, "1", "1")
@@ -103,7 +103,7 @@ func TestATornLineIsCutOffAndADamagedOneIsAnError(t *testing.T) {
 	require.ErrorContains(t, err, "line at byte 0")
 }
 
-func TestAnEffectThatCannotBeWrittenDoesNotHappen(t *testing.T) {
+func TestLedger_WriteFailurePreventsEffect(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	require.NoError(t, w.ledger.f.Close())

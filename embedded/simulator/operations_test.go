@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestEachDestinationDoesAndUndoes(t *testing.T) {
+func TestOperations_DoAndUndo(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		path, body string
@@ -42,7 +42,7 @@ func TestEachDestinationDoesAndUndoes(t *testing.T) {
 	}
 }
 
-func TestAmountsAreKeptDigitForDigit(t *testing.T) {
+func TestBilling_PreservesExactAmounts(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	require.Equal(t, "12345678901234567.90", w.charge(t, "k", "7").at(t, "transaction", "amount"))
@@ -53,7 +53,7 @@ func TestAmountsAreKeptDigitForDigit(t *testing.T) {
 	require.Len(t, w.Effects(Filter{}), 1)
 }
 
-func TestUndoByAnotherOrderIsAViolation(t *testing.T) {
+func TestCheck_DetectsUndoByAnotherOrder(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	id := w.charge(t, "k", "7").at(t, "transaction", "id")
@@ -61,7 +61,7 @@ func TestUndoByAnotherOrderIsAViolation(t *testing.T) {
 	require.Equal(t, WrongOrder, Check(w.Effects(Filter{}))[0].Rule)
 }
 
-func TestRiskDependsOnTheOrder(t *testing.T) {
+func TestFraudCheck_ScoresByOrderID(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	require.Equal(t, "25", w.call(t, "POST", "/api/fraud/check", "", "18", "").at(t, "riskScore"))
@@ -69,7 +69,7 @@ func TestRiskDependsOnTheOrder(t *testing.T) {
 	require.Empty(t, w.Effects(Filter{}))
 }
 
-func TestUnknownPathsAreInTheLedger(t *testing.T) {
+func TestLedger_RecordsUnknownPaths(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	require.Equal(t, 404, w.call(t, "POST", "/api/nobody?a=%20b", "k", "7", "\xff").status)

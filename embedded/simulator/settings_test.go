@@ -22,7 +22,7 @@ func TestRateText(t *testing.T) {
 	require.Equal(t, "0.05", Rate(500).String())
 }
 
-func TestRatesAreMetAndRepeatable(t *testing.T) {
+func TestRate_IsAccurateAndDeterministic(t *testing.T) {
 	t.Parallel()
 	hits := func(seed uint64) (out []int) {
 		for i := range 10_000 {
@@ -38,7 +38,7 @@ func TestRatesAreMetAndRepeatable(t *testing.T) {
 }
 
 // The README has new users create orders after the demo's 20, see them confirmed and cancel them.
-func TestTheFirstOrdersAfterTheDemoGetThrough(t *testing.T) {
+func TestDefaultSeed_OrdersAfterDemoSucceed(t *testing.T) {
 	t.Parallel()
 	for order := 21; order <= 40; order++ {
 		for key, rate := range DefaultSettings().Rates {
@@ -52,7 +52,7 @@ func TestTheFirstOrdersAfterTheDemoGetThrough(t *testing.T) {
 	}
 }
 
-func TestSettingsAndLedgerByTheClient(t *testing.T) {
+func TestClient_SettingsAndLedger(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	client := NewClient(w.url, w.http)

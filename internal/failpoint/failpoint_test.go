@@ -48,7 +48,7 @@ func child(t *testing.T, list string) (*exec.Cmd, *strings.Builder) {
 	return cmd, &out
 }
 
-func TestHitWithoutSettingDoesNothing(t *testing.T) {
+func TestHit_NoOpWhenUnset(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, Hit("test.place"))
 }
@@ -83,14 +83,14 @@ func TestError(t *testing.T) {
 	require.Equal(t, "1 true\n2 true\n3 true\n4 true\nend\n", out.String())
 }
 
-func TestHitInScope(t *testing.T) {
+func TestHitIn(t *testing.T) {
 	t.Parallel()
 	cmd, out := child(t, "scoped.place=error@2,scoped.place.billing=error@2")
 	require.NoError(t, cmd.Run())
 	require.Equal(t, "1 false\n2 false\n3 false\n4 false\nend\nscoped: [false true true false]\n", out.String())
 }
 
-func TestPauseBlocksUntilSignalled(t *testing.T) {
+func TestPause_BlocksUntilSignaled(t *testing.T) {
 	t.Parallel()
 	cmd, out := child(t, "test.place=pause@2")
 	stderr, err := cmd.StderrPipe()
@@ -104,7 +104,7 @@ func TestPauseBlocksUntilSignalled(t *testing.T) {
 	require.Equal(t, "1 false\n2 false\n3 false\n4 false\nend\n", out.String())
 }
 
-func TestPausedProcessCanBeKilled(t *testing.T) {
+func TestPause_ProcessCanBeKilled(t *testing.T) {
 	t.Parallel()
 	cmd, out := child(t, "test.place=pause@2")
 	stderr, err := cmd.StderrPipe()
@@ -117,7 +117,7 @@ func TestPausedProcessCanBeKilled(t *testing.T) {
 	require.Equal(t, "1 false\n", out.String())
 }
 
-func TestUnreadableListEndsTheProcess(t *testing.T) {
+func TestInit_ExitsOnInvalidList(t *testing.T) {
 	t.Parallel()
 	cmd, out := child(t, "test.place=explode")
 	var stderr strings.Builder

@@ -23,7 +23,7 @@ func until(ctx context.Context) error {
 
 // The first actor to exit stops the rest, and the group returns its error, so a process does not
 // appear healthy after a service has failed.
-func TestTheFirstToEndStopsTheRest(t *testing.T) {
+func TestGroup_FirstExitStopsAll(t *testing.T) {
 	t.Parallel()
 	broken := errors.New("broken")
 	for name, tc := range map[string]struct {
@@ -59,7 +59,7 @@ func TestTheFirstToEndStopsTheRest(t *testing.T) {
 }
 
 // A signal is not a failure, whatever errors the stopped actors return.
-func TestAStopIsNoError(t *testing.T) {
+func TestGroup_ReturnsNilOnCancel(t *testing.T) {
 	t.Parallel()
 	ctx, stop := context.WithCancel(t.Context())
 	var g Group

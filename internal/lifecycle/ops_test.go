@@ -27,7 +27,7 @@ func get(t *testing.T, h http.Handler, path string) (int, map[string]string) {
 	return w.Code, body
 }
 
-func TestReadinessNamesWhatIsNotWell(t *testing.T) {
+func TestOps_ReportsFailingChecks(t *testing.T) {
 	t.Parallel()
 	o := NewOps()
 	o.Check("kafka", func(context.Context) error { return nil })
@@ -45,7 +45,7 @@ func TestReadinessNamesWhatIsNotWell(t *testing.T) {
 }
 
 // API clients see readiness but not database errors.
-func TestAnAPIShowsNoDetails(t *testing.T) {
+func TestOps_StatusOmitsDetails(t *testing.T) {
 	t.Parallel()
 	o, mux := NewOps(), http.NewServeMux()
 	o.Status(mux)
@@ -59,7 +59,7 @@ func TestAnAPIShowsNoDetails(t *testing.T) {
 }
 
 // Checks and metrics query the database, so concurrent requests must share one evaluation.
-func TestManyRequestsRunTheChecksOnce(t *testing.T) {
+func TestOps_CachesChecks(t *testing.T) {
 	t.Parallel()
 	o := NewOps()
 	var ran atomic.Int32
@@ -86,7 +86,7 @@ func TestManyRequestsRunTheChecksOnce(t *testing.T) {
 }
 
 // A DNS rebinding attack must not be able to read anything.
-func TestOnlyOwnNamesAreServed(t *testing.T) {
+func TestOwnHost_RejectsUnknownHosts(t *testing.T) {
 	t.Parallel()
 	h := OwnHost(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), "orders.example.com")
 	for host, want := range map[string]int{
@@ -103,7 +103,7 @@ func TestOnlyOwnNamesAreServed(t *testing.T) {
 }
 
 // A connection beyond the limit waits while all others are being served.
-func TestConnectionsAreLimited(t *testing.T) {
+func TestLimitConns_BlocksAtLimit(t *testing.T) {
 	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -135,7 +135,7 @@ func TestConnectionsAreLimited(t *testing.T) {
 	require.NoError(t, testkit.Receive(t, accepted, "the second connection").Close())
 }
 
-func TestListenNamesTheFlag(t *testing.T) {
+func TestListen_ErrorNamesFlag(t *testing.T) {
 	t.Parallel()
 	ln, err := Listen(t.Context(), "127.0.0.1:0", "--http")
 	require.NoError(t, err)
@@ -148,7 +148,7 @@ func TestListenNamesTheFlag(t *testing.T) {
 }
 
 // In-flight requests may finish within the grace period and are aborted after it.
-func TestServeLetsRequestsEnd(t *testing.T) {
+func TestServe_GracefulShutdown(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		grace time.Duration

@@ -14,7 +14,7 @@ import (
 )
 
 // A client that sends less than its Content-Length is disconnected after a timeout.
-func TestABodyThatDoesNotComeIsNotWaitedFor(t *testing.T) {
+func TestServer_TimesOutIncompleteBody(t *testing.T) {
 	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

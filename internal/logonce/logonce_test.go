@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func TestASpellIsSaidOnceWhenItBeginsAndOnceWhenItIsOver(t *testing.T) {
+func TestFailure_LogsStartAndRecoveryOnce(t *testing.T) {
 	t.Parallel()
 	logs := &testkit.Log{}
 	log := slog.New(slog.NewTextHandler(logs, nil))

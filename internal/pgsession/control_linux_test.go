@@ -13,7 +13,7 @@ import (
 
 // A dead server never acknowledges a query. Without TCP_USER_TIMEOUT, the client would wait 15
 // minutes.
-func TestQuestionsToAServerThatIsGoneAreGivenUp(t *testing.T) {
+func TestConnect_SetsTCPUserTimeout(t *testing.T) {
 	t.Parallel()
 	conn, err := pgsession.Connect(t.Context(), testkit.DB(t), "ebb-test")
 	require.NoError(t, err)

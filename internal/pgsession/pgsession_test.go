@@ -25,7 +25,7 @@ func bounds(t *testing.T, conn *pgx.Conn) map[string]string {
 	return out
 }
 
-func TestEverySessionIsBounded(t *testing.T) {
+func TestSessions_SetTimeouts(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t)
 	want := map[string]string{
@@ -54,7 +54,7 @@ func TestEverySessionIsBounded(t *testing.T) {
 }
 
 // A role may have defaults intended for reporting or interactive use.
-func TestARolesOwnSettingsChangeNothing(t *testing.T) {
+func TestConnect_OverridesDatabaseDefaults(t *testing.T) {
 	t.Parallel()
 	admin, err := pgx.Connect(t.Context(), testkit.DB(t))
 	require.NoError(t, err)
@@ -72,7 +72,7 @@ func TestARolesOwnSettingsChangeNothing(t *testing.T) {
 	require.Equal(t, "0", lock)
 }
 
-func TestTheConnectionStringWins(t *testing.T) {
+func TestParse_DSNOverridesDefaults(t *testing.T) {
 	t.Parallel()
 	cfg, err := pgsession.Parse("postgres://u@h/d?idle_in_transaction_session_timeout=30s&application_name=mine", "ebb")
 	require.NoError(t, err)
@@ -80,7 +80,7 @@ func TestTheConnectionStringWins(t *testing.T) {
 	require.Equal(t, "ebb", cfg.RuntimeParams["application_name"], "recoveries look for sessions by this name")
 }
 
-func TestErrorsShowNothingOfAConnectionString(t *testing.T) {
+func TestErrors_OmitDSN(t *testing.T) {
 	t.Parallel()
 	const broken = "postgres://u:hunter2@h:port/d"
 	_, err := pgsession.Parse(broken, "ebb")

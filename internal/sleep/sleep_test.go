@@ -18,7 +18,7 @@ func TestFor(t *testing.T) {
 	require.False(t, sleep.For(ended, time.Hour))
 }
 
-func TestOver(t *testing.T) {
+func TestPassed(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	require.True(t, sleep.Passed(now))

@@ -26,7 +26,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestEventWithoutTraceBeginsOne(t *testing.T) {
+func TestOf_StartsTraceWithoutParent(t *testing.T) {
 	t.Parallel()
 	event := [16]byte{15: 7}
 	c := tracecontext.Of("garbage", event)

@@ -124,7 +124,7 @@ func refusal(t *testing.T, brokers []string, pairs ...string) (err error) {
 	return err
 }
 
-func TestKafkaLetsIn(t *testing.T) {
+func TestKafka_Authenticates(t *testing.T) {
 	t.Parallel()
 	ca, clients := newAuthority(t), newAuthority(t)
 	password := write(t, "password", []byte("let me in\n"))
@@ -158,7 +158,7 @@ func TestKafkaLetsIn(t *testing.T) {
 }
 
 // Every rejection error must suggest a fix.
-func TestKafkaRefuses(t *testing.T) {
+func TestCheck_ExplainsRejection(t *testing.T) {
 	t.Parallel()
 	ca, other, clients := newAuthority(t), newAuthority(t), newAuthority(t)
 	tlsOnly := kfake.TLS(ca.server(t, "127.0.0.1", nil))
@@ -192,7 +192,7 @@ func refuses(t *testing.T, err error, fix string) {
 
 // The in-memory cluster closes the connection on a wrong password, so this test makes it respond as
 // Kafka does.
-func TestKafkaRefusesThePassword(t *testing.T) {
+func TestCheck_WrongPassword(t *testing.T) {
 	t.Parallel()
 	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser(auth.ScramSHA512, "ebb", "let me in"))
 	require.NoError(t, err)
@@ -231,7 +231,7 @@ func answering(t *testing.T, answer string) []string {
 
 // A plaintext Kafka listener closes the connection on a TLS handshake. Other servers respond in
 // plaintext.
-func TestKafkaSpeaksNoTLS(t *testing.T) {
+func TestCheck_TLSToPlaintextListener(t *testing.T) {
 	t.Parallel()
 	for _, answer := range []string{"", "HTTP/1.1 400 Bad Request\r\n\r\n"} {
 		refuses(t, refusal(t, answering(t, answer), auth.KafkaTLS, "true"), "unset EBB_KAFKA_TLS, EBB_KAFKA_CA and EBB_KAFKA_CERT")
@@ -239,13 +239,13 @@ func TestKafkaSpeaksNoTLS(t *testing.T) {
 }
 
 // A Kafka TLS listener responds to plaintext with a TLS alert.
-func TestKafkaSpeaksTLS(t *testing.T) {
+func TestCheck_PlaintextToTLSListener(t *testing.T) {
 	t.Parallel()
 	refuses(t, refusal(t, answering(t, "\x15\x03\x03\x00\x02\x02\x50")), "set EBB_KAFKA_TLS=true and EBB_KAFKA_CA")
 }
 
 // Check does not fail on unreachable brokers, because services wait for them.
-func TestKnockLeavesAwayBrokersToTheRoles(t *testing.T) {
+func TestCheck_IgnoresUnreachableBrokers(t *testing.T) {
 	t.Parallel()
 	away := []string{"127.0.0.1:1"}
 	require.NoError(t, auth.Check(t.Context(), away, nil))
@@ -255,7 +255,7 @@ func TestKnockLeavesAwayBrokersToTheRoles(t *testing.T) {
 }
 
 // The password can be rotated without a restart.
-func TestPasswordFileIsReadForEveryConnection(t *testing.T) {
+func TestKafka_ReadsRotatedPassword(t *testing.T) {
 	t.Parallel()
 	path := write(t, "password", []byte("the old one"))
 	opts, err := auth.KafkaOptions(environment(auth.KafkaUser, "ebb", auth.KafkaPassword, path))

@@ -52,7 +52,7 @@ func connect(t *testing.T, brokers []string, opts []kgo.Opt) {
 	require.NoError(t, client.Ping(t.Context()))
 }
 
-func TestTokenOfAFile(t *testing.T) {
+func TestSASL_TokenFile(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
 	brokers, sent := accepting(t, kfake.TLS(ca.server(t, "127.0.0.1", nil)))
@@ -66,7 +66,7 @@ func TestTokenOfAFile(t *testing.T) {
 	require.Equal(t, "n,,\x01auth=Bearer second\x01\x01", sent.Load(), "the file is read for every connection")
 }
 
-func TestTokenOfAnEndpoint(t *testing.T) {
+func TestSASL_TokenEndpoint(t *testing.T) {
 	t.Parallel()
 	var issued atomic.Int32
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -95,7 +95,7 @@ func TestTokenOfAnEndpoint(t *testing.T) {
 }
 
 // This test modifies the environment, so it cannot run in parallel.
-func TestCredentialsOfAWS(t *testing.T) {
+func TestSASL_AWSCredentials(t *testing.T) {
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", write(t, "credentials", []byte("[default]\naws_access_key_id = AKID\naws_secret_access_key = s3cret\n")))
 	t.Setenv("AWS_REGION", "eu-central-1")
 	brokers, sent := accepting(t)

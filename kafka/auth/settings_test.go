@@ -16,7 +16,7 @@ import (
 )
 
 // Invalid settings fail at startup with an error that names the variable and the fix.
-func TestSettingsThatCannotWork(t *testing.T) {
+func TestKafkaOptions_InvalidSettings(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
 	cert, key := ca.sign(t, "127.0.0.1")
@@ -56,7 +56,7 @@ func TestSettingsThatCannotWork(t *testing.T) {
 	}
 }
 
-func TestRegistryLetsIn(t *testing.T) {
+func TestRegistry_Authenticates(t *testing.T) {
 	t.Parallel()
 	ca, other := newAuthority(t), newAuthority(t)
 	password := write(t, "password", []byte("let me in\n"))
@@ -96,7 +96,7 @@ func TestRegistryLetsIn(t *testing.T) {
 }
 
 // The error includes the server's message and the fix.
-func TestPostgresExplains(t *testing.T) {
+func TestExplainPostgres(t *testing.T) {
 	t.Parallel()
 	for want, err := range map[string]error{
 		"passfile names":                      &pgconn.PgError{Code: "28P01", Message: `password authentication failed for user "ebb"`},
@@ -116,7 +116,7 @@ func TestPostgresExplains(t *testing.T) {
 }
 
 // TestReference_ListsAllVariables checks that docs/reference/configuration.md is complete.
-func TestReferenceHasEveryVariable(t *testing.T) {
+func TestReference_ListsAllVariables(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../docs/reference/configuration.md")
 	require.NoError(t, err)

@@ -17,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func TestNewNamesEveryProblemAndDoesNotConnect(t *testing.T) {
+func TestNew_ValidatesWithoutConnecting(t *testing.T) {
 	t.Parallel()
 	_, err := groupconsumer.New(groupconsumer.Config{})
 	for _, field := range []string{"Brokers", "Group", "Topics", "Offsets", "Handle"} {
@@ -32,7 +32,7 @@ func TestNewNamesEveryProblemAndDoesNotConnect(t *testing.T) {
 }
 
 // G2: the group's offset is committed only after the records are stored.
-func TestG02GroupOffsetFollowsTheRecordsThatAreDurable(t *testing.T) {
+func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 1)
 	b.produce(0, 5)
@@ -70,7 +70,7 @@ func (b *bundle) awaitTries(n int) {
 
 // The stored offset determines where consumption resumes. Changing the group offset may redeliver
 // records but never skips any (G2, G11).
-func TestG11GroupOffsetThatWasMovedSkipsNothing(t *testing.T) {
+func TestG11_ChangedGroupOffsetSkipsNoRecords(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		move func(b *bundle)
@@ -101,7 +101,7 @@ func TestG11GroupOffsetThatWasMovedSkipsNothing(t *testing.T) {
 	}
 }
 
-func TestMistypedGroupReadsEverythingAgain(t *testing.T) {
+func TestConsumer_MistypedGroupRereadsTopic(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 1)
 	b.produce(0, 4)
@@ -115,7 +115,7 @@ func TestMistypedGroupReadsEverythingAgain(t *testing.T) {
 	require.Equal(t, upTo(0, 4), b.offsets(0, 4))
 }
 
-func TestPartitionsWithoutAPlaceBeginAtATime(t *testing.T) {
+func TestConsumer_StartsAtSinceWithoutOffset(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 2)
 	since := time.Now()
@@ -140,7 +140,7 @@ func TestPartitionsWithoutAPlaceBeginAtATime(t *testing.T) {
 // A record produced while the consumer is resolving its start offset must be consumed. The old
 // timestamp makes the broker return an end offset past the record, as it would for a record
 // produced between the timestamp lookup and the end offset listing.
-func TestRecordWrittenWhileTheFirstOffsetIsSought(t *testing.T) {
+func TestConsumer_RecordProducedDuringOffsetLookup(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 1)
 	since := time.Now()
@@ -158,7 +158,7 @@ func TestRecordWrittenWhileTheFirstOffsetIsSought(t *testing.T) {
 	require.Equal(t, upTo(0, 1), b.offsets(0, 0))
 }
 
-func TestPlacesThatCannotBeReadAreWaitedFor(t *testing.T) {
+func TestConsumer_RetriesLoadingOffsets(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 1)
 	b.produce(0, 2)
@@ -179,7 +179,7 @@ func TestPlacesThatCannotBeReadAreWaitedFor(t *testing.T) {
 
 // Continuing on a recreated topic would skip records or mistake them for ones already consumed
 // (G2).
-func TestG02TopicMadeAgainEndsRun(t *testing.T) {
+func TestG02_FailsOnRecreatedTopic(t *testing.T) {
 	t.Parallel()
 	again := func(b *bundle) {
 		_, err := b.admin.DeleteTopics(b.t.Context(), topic)
@@ -211,7 +211,7 @@ func TestG02TopicMadeAgainEndsRun(t *testing.T) {
 	})
 }
 
-func TestG02PlaceBeyondTheEndEndsRun(t *testing.T) {
+func TestG02_FailsOnOffsetBeyondEnd(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 1)
 	b.produce(0, 3)
@@ -231,7 +231,7 @@ func TestG02PlaceBeyondTheEndEndsRun(t *testing.T) {
 	require.Equal(t, 3, b.count())
 }
 
-func TestRecordsThatWereDeletedUnreadAreReported(t *testing.T) {
+func TestConsumer_ReportsDeletedRecords(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 1)
 	b.produce(0, 2)
@@ -247,7 +247,7 @@ func TestRecordsThatWereDeletedUnreadAreReported(t *testing.T) {
 	require.Contains(t, b.logs.String(), "from=2 to=5")
 }
 
-func TestReadyHoldsReadingBackAndKeepsTheMembership(t *testing.T) {
+func TestConsumer_BackpressureKeepsMembership(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 2)
 	b.produce(0, 3)
@@ -285,7 +285,7 @@ func TestReadyHoldsReadingBackAndKeepsTheMembership(t *testing.T) {
 	require.Equal(t, upTo(0, 1), b.offsets(1, 0))
 }
 
-func TestStopLeavesTheGroup(t *testing.T) {
+func TestConsumer_LeavesGroupOnStop(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 1)
 	b.produce(0, 1)
@@ -300,7 +300,7 @@ func TestStopLeavesTheGroup(t *testing.T) {
 
 // G2, G11: while members join and leave, each partition's records are handled in order, and none is
 // skipped.
-func TestG11RebalancesLoseNothing(t *testing.T) {
+func TestG11_RebalanceLosesNoRecords(t *testing.T) {
 	t.Parallel()
 	const partitions, each = 4, 60
 	b := setup(t, partitions)

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func TestPlacesOfRecordsThatMeanNothingWait(t *testing.T) {
+func TestDeferSkipped_BuffersIgnoredRecords(t *testing.T) {
 	t.Parallel()
 	r, err := New(Config{
 		Brokers: []string{"127.0.0.1:1"}, Group: "g", Topics: []string{"t"}, Skip: func(rec *kgo.Record) bool { return rec.Value == nil },

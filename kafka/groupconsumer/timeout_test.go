@@ -16,7 +16,7 @@ import (
 
 // A member that can reach Kafka but cannot store records releases its partitions, and rejoins once
 // it recovers (G9).
-func TestAMemberThatIsCutOffLeavesItsPartitions(t *testing.T) {
+func TestConsumer_LeavesGroupAfterFailureTimeout(t *testing.T) {
 	t.Parallel()
 	b := setup(t, 4)
 	var cut atomic.Bool

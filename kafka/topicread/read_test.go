@@ -42,7 +42,7 @@ func five(t *testing.T) *kgo.Client {
 
 // A broker that has just started reports its partitions as unknown. That must not be mistaken for
 // an empty topic.
-func TestABrokerThatHasJustStartedHidesNothing(t *testing.T) {
+func TestAll_RetriesDuringBrokerStartup(t *testing.T) {
 	t.Parallel()
 	for nth := range int32(2) { // fail the end offset request, then the start offset request
 		cluster := testkit.KafkaCluster(t, map[string]int32{topic: 1})
@@ -76,7 +76,7 @@ func values(records []*kgo.Record) (out []string) {
 	return out
 }
 
-func TestReadEndsAtTheEnd(t *testing.T) {
+func TestEach_StopsAtEndOffset(t *testing.T) {
 	t.Parallel()
 	c := five(t)
 	for n := range 2 { // the first read must leave no state behind
@@ -92,7 +92,7 @@ func TestReadEndsAtTheEnd(t *testing.T) {
 	}
 }
 
-func TestNothingToRead(t *testing.T) {
+func TestAll_EmptyOrMissingTopic(t *testing.T) {
 	t.Parallel()
 	c := client(t)
 	for _, name := range []string{topic, "none"} {
@@ -102,7 +102,7 @@ func TestNothingToRead(t *testing.T) {
 	}
 }
 
-func TestReadFromATime(t *testing.T) {
+func TestSince(t *testing.T) {
 	t.Parallel()
 	c := client(t)
 	for hours := range 3 {
@@ -115,7 +115,7 @@ func TestReadFromATime(t *testing.T) {
 }
 
 // A transaction's last offset is its commit marker.
-func TestAnEndBehindATransaction(t *testing.T) {
+func TestAll_TrailingTransactionMarker(t *testing.T) {
 	t.Parallel()
 	c := client(t, kgo.TransactionalID("t"))
 	require.NoError(t, c.BeginTransaction())
@@ -126,7 +126,7 @@ func TestAnEndBehindATransaction(t *testing.T) {
 	require.Equal(t, []string{"x"}, values(got))
 }
 
-func TestTheLastHeaderCounts(t *testing.T) {
+func TestHeader_LastWins(t *testing.T) {
 	t.Parallel()
 	r := &kgo.Record{Headers: []kgo.RecordHeader{{Key: "id", Value: []byte("a")}, {Key: "id", Value: []byte("b")}, {Key: "x"}}}
 	require.Equal(t, "b", string(topicread.Header(r, "id")))

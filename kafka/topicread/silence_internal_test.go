@@ -12,7 +12,7 @@ import (
 )
 
 // A broker timeout must be an error, because a partial result would look complete.
-func TestAnEndThatIsNotReachedIsAnError(t *testing.T) {
+func TestDrain_FailsOnTimeout(t *testing.T) {
 	t.Parallel()
 	const topic = "events"
 	c, err := kgo.NewClient(kgo.SeedBrokers(testkit.Kafka(t, map[string]int32{topic: 1})...), kgo.DefaultProduceTopic(topic))

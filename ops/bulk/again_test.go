@@ -54,7 +54,7 @@ func (b *bundle) charged(n int) *partner {
 
 // If a partner loses some charges, only those orders are charged again, under the same keys. A
 // later cancel refunds the new charge.
-func TestAgainChargesOnlyWhatWasLost(t *testing.T) {
+func TestAgain_RepeatsOnlyLostCharges(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.repeatsReplies()
@@ -90,7 +90,7 @@ func TestAgainChargesOnlyWhatWasLost(t *testing.T) {
 
 // After a wrong request was sent for 20 orders, each is refunded once and charged once more using
 // the corrected destination file.
-func TestRedoUndoesAndDoesAgain(t *testing.T) {
+func TestRedo_RefundsAndChargesOnce(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.repeatsReplies()

@@ -27,7 +27,7 @@ func (b *bundle) completed(n int, then func(int) saga.Result) {
 	require.Equal(b, n, b.count("SELECT count(*) FROM ebb.sagas WHERE state = 'COMPLETED'"))
 }
 
-func TestCancelOfManyOrders(t *testing.T) {
+func TestCancel_ManyOrders(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.completed(60, yes)
@@ -52,7 +52,7 @@ func TestCancelOfManyOrders(t *testing.T) {
 	require.Equal(t, 60+29, calls, "nothing is undone twice")
 }
 
-func TestACancelThatCannotBeUndoneStops(t *testing.T) {
+func TestCancel_StopsWhenUndoIsRejected(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.completed(40, no)

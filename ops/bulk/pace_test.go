@@ -34,14 +34,14 @@ func play(t *testing.T, items int, answer func(n int) (succeeded, failed bool)) 
 	return released, false
 }
 
-func TestAnOperationThatDoesNotHelpStopsAfterThreeTries(t *testing.T) {
+func TestNext_StopsAfterThreeFailures(t *testing.T) {
 	t.Parallel()
 	released, stopped := play(t, 100_000, func(int) (bool, bool) { return false, true })
 	require.True(t, stopped)
 	require.Equal(t, 3, released)
 }
 
-func TestOneSuccessReleasesMoreAndMore(t *testing.T) {
+func TestNext_RampsUpAfterSuccess(t *testing.T) {
 	t.Parallel()
 	for first := range tries {
 		released, stopped := play(t, 100_000, func(n int) (bool, bool) { return n >= first, n < first })
@@ -50,21 +50,21 @@ func TestOneSuccessReleasesMoreAndMore(t *testing.T) {
 	}
 }
 
-func TestABatchWithoutASuccessStopsTheOperation(t *testing.T) {
+func TestNext_StopsAfterFailedBatch(t *testing.T) {
 	t.Parallel()
 	released, stopped := play(t, 100_000, func(n int) (bool, bool) { return n < 7, n >= 7 })
 	require.True(t, stopped)
 	require.Equal(t, 1+2+4+8, released)
 }
 
-func TestItemsThatWaitForTheirTurnStopNothing(t *testing.T) {
+func TestNext_IgnoresBlockedItems(t *testing.T) {
 	t.Parallel()
 	released, stopped := play(t, 1000, func(int) (bool, bool) { return false, false })
 	require.False(t, stopped)
 	require.Equal(t, 1000, released)
 }
 
-func TestAnswersAreAwaited(t *testing.T) {
+func TestNext_WaitsForResponses(t *testing.T) {
 	t.Parallel()
 	for batch := 1; batch < 20; batch++ {
 		for _, a := range []answers{{awaited: 1}, {awaited: 1, succeeded: 5}, {awaited: 1, failed: 2}} {

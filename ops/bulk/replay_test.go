@@ -10,7 +10,7 @@ import (
 )
 
 // A newly added destination receives earlier orders only through a replay.
-func TestReplaySendsWhatADestinationHasMissed(t *testing.T) {
+func TestReplay_BackfillsMissedEvents(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const n = 60
@@ -42,7 +42,7 @@ func TestReplaySendsWhatADestinationHasMissed(t *testing.T) {
 	require.ErrorIs(t, err, ErrNothing)
 }
 
-func TestARefusedReplayUndoesNothing(t *testing.T) {
+func TestReplay_RejectionDoesNotCompensate(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.completed(10, no)

@@ -19,7 +19,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func TestRetryOfManySteps(t *testing.T) {
+func TestRetry_ManySteps(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const n = 700
@@ -36,7 +36,7 @@ func TestRetryOfManySteps(t *testing.T) {
 	require.Equal(t, n, b.count("SELECT count(*) FROM ebb.operator_actions WHERE who = 'ops' AND reason = $1 AND action = 'retry billing do'", by.Reason))
 }
 
-func TestARetryThatDoesNotHelpSendsThree(t *testing.T) {
+func TestRetry_StopsAfterThreeFailures(t *testing.T) {
 	t.Parallel()
 	for name, answer := range map[string]func(int) saga.Result{
 		"refused":     no,
@@ -62,7 +62,7 @@ func TestARetryThatDoesNotHelpSendsThree(t *testing.T) {
 
 // If the destination starts failing partway through, the remaining steps are not sent and can be
 // selected again.
-func TestARetryStopsWhenItNoLongerHelps(t *testing.T) {
+func TestRetry_StopsAfterFailedBatch(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(100)
@@ -82,7 +82,7 @@ func TestARetryStopsWhenItNoLongerHelps(t *testing.T) {
 }
 
 // A worker killed during a call does not count as a destination failure.
-func TestKilledWorkersDoNotStopARetry(t *testing.T) {
+func TestRetry_SurvivesKilledWorkers(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(5)
@@ -113,7 +113,7 @@ func TestKilledWorkersDoNotStopARetry(t *testing.T) {
 
 // If a runner is killed just before or after a release, the next runner finishes the operation
 // without duplicate calls.
-func TestARetrySurvivesAKill(t *testing.T) {
+func TestRetry_SurvivesKilledRunner(t *testing.T) {
 	t.Parallel()
 	for _, where := range []string{"before", "after"} {
 		t.Run(where, func(t *testing.T) {
@@ -185,7 +185,7 @@ func TestPauseResumeAndStop(t *testing.T) {
 	require.ErrorIs(t, Stop(t.Context(), b.pool, id, by), ErrState)
 }
 
-func TestStopSkipsTheRest(t *testing.T) {
+func TestStop_SkipsPendingItems(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(30)
@@ -213,7 +213,7 @@ func TestRate(t *testing.T) {
 	require.Equal(t, 3, b.count("SELECT max(n) FROM (SELECT count(*) AS n FROM ebb.operator_actions GROUP BY xmin::text) AS transactions"))
 }
 
-func TestNothingIsSelected(t *testing.T) {
+func TestStart_NoMatches(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(3)
@@ -230,7 +230,7 @@ func TestNothingIsSelected(t *testing.T) {
 }
 
 // Commands run as the pipeline's database role, which has fewer privileges than the tests.
-func TestThePipelinesRoleMayBeginOperations(t *testing.T) {
+func TestStart_AllowedForPipelineRole(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(1)
@@ -250,7 +250,7 @@ func TestThePipelinesRoleMayBeginOperations(t *testing.T) {
 	}
 }
 
-func TestAPlanChangesNothing(t *testing.T) {
+func TestPlanOf_HasNoSideEffects(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(300)

@@ -43,7 +43,7 @@ func (b *bundle) topic(n, updated int) Topic {
 
 // A newly added destination is backfilled from the topic with events that had no subscriber.
 // Completed calls are not repeated.
-func TestReplayReadsFromTheTopicWhatNobodyGot(t *testing.T) {
+func TestReplay_ReadsUnsubscribedEventsFromTopic(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const n, updated = 30, 10

@@ -26,7 +26,7 @@ var usual = map[string]bool{
 	"postgres.max_locks_per_transaction": true, "relay": true,
 }
 
-func TestASetUpThatIsRight(t *testing.T) {
+func TestRun_HealthySetup(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	all := b.examine()
@@ -50,7 +50,7 @@ func TestASetUpThatIsRight(t *testing.T) {
 }
 
 // Each check detects its problem when it is injected into an otherwise healthy, real setup.
-func TestWhatIsBrokenIsFound(t *testing.T) {
+func TestRun_DetectsProblems(t *testing.T) {
 	t.Parallel()
 	const order = schemas.TopicOrder
 	const offset = `INSERT INTO ebb.offsets (reader, topic, topic_id, partition, next_offset) VALUES ('billing', $1, $2, $3, $4)`
@@ -185,7 +185,7 @@ func TestWhatIsBrokenIsFound(t *testing.T) {
 }
 
 // An unreachable system yields a single error. Its checks are skipped, and the others still run.
-func TestAPartThatDoesNotAnswerHidesNoOther(t *testing.T) {
+func TestRun_ContinuesPastUnreachableSystem(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.cfg.Brokers = []string{"127.0.0.1:1"}
@@ -197,7 +197,7 @@ func TestAPartThatDoesNotAnswerHidesNoOther(t *testing.T) {
 }
 
 // A check that lacks a privilege reports it, and the others still run.
-func TestACheckThatMayNotLookSaysSo(t *testing.T) {
+func TestRun_ReportsMissingPrivilege(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.cfg.DSN += sep(b.cfg.DSN) + "options=-c%20role%3Debb_cdc"
@@ -215,7 +215,7 @@ func sep(dsn string) string {
 	return "?"
 }
 
-func TestAnEmptyDatabaseHasOneErrorThatSaysWhatToDo(t *testing.T) {
+func TestRun_SuggestsMigrateForEmptyDatabase(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.cfg.Tables = append(b.cfg.Tables, "x.y")
@@ -225,7 +225,7 @@ func TestAnEmptyDatabaseHasOneErrorThatSaysWhatToDo(t *testing.T) {
 	require.Equal(t, doctor.Skip, found(all, "slot.gap")[0].Level)
 }
 
-func TestStartupSaysWhatTheDoctorSays(t *testing.T) {
+func TestCheckDatabase_MatchesDoctor(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.NoError(t, service.CheckDatabase(t.Context(), b.pool, b.cfg.Tables))

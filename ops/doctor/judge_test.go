@@ -38,7 +38,7 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-func TestAPoolerIsFound(t *testing.T) {
+func TestDirect_DetectsPooler(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t)
 	for _, pooled := range []bool{false, true} {

@@ -234,7 +234,7 @@ func TestStatus_ReportsRecovery(t *testing.T) {
 	require.Contains(t, f.problems(inspect.Recovery), "it was restored")
 }
 
-func TestStatus_ReportsWhatItCouldNotCheck(t *testing.T) {
+func TestStatus_ReportsIncompleteChecks(t *testing.T) {
 	t.Parallel()
 	f := newHealthFixture(t)
 	f.Identity = func(context.Context) error { return errors.New("access denied") }

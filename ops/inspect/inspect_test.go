@@ -16,7 +16,7 @@ func step(dest, dir, state string, seq int64) sagastore.StepView {
 	return sagastore.StepView{Destination: dest, Direction: dir, State: state, Seq: seq}
 }
 
-func TestStepsSayWhatTheyWaitFor(t *testing.T) {
+func TestExplainer_StepWaitReasons(t *testing.T) {
 	t.Parallel()
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	later := step("billing", "do", "READY", 0)
@@ -84,7 +84,7 @@ func TestStepsSayWhatTheyWaitFor(t *testing.T) {
 }
 
 // A saga reports the root cause of its wait rather than a downstream step.
-func TestASagaWaitsForItsFirstCause(t *testing.T) {
+func TestExplainer_SagaReportsRootCause(t *testing.T) {
 	t.Parallel()
 	waiting := func(dest, state, waits string) sagastore.StepView {
 		t := step(dest, "do", state, 0)
@@ -108,7 +108,7 @@ func TestASagaWaitsForItsFirstCause(t *testing.T) {
 	}
 }
 
-func TestBytesAreNeverChanged(t *testing.T) {
+func TestBytes_MarshalsLosslessly(t *testing.T) {
 	t.Parallel()
 	for want, b := range map[string]Bytes{
 		`null`:                              nil,

@@ -28,7 +28,7 @@ func tried(t *testing.T, reply string) *exchanged {
 }
 
 // Redaction rules in a newer file also apply to older requests and responses (G13).
-func TestWhatTheNewestFileRedactsIsMasked(t *testing.T) {
+func TestMasks_AppliesLatestRules(t *testing.T) {
 	t.Parallel()
 	const reply = `{"error":"card-4111 is not ours","token":"t-9f3e77","code":"no vouchers"}`
 	old := &sagastore.Version{Version: 1, Destination: sagastore.Destination{Name: "crm", Source: []byte(crmFile)}}
@@ -54,7 +54,7 @@ func maskedBy(t *testing.T, list ...*sagastore.Version) masks {
 }
 
 // Nothing is shown if the redaction rules are unknown.
-func TestWhatCannotBeMaskedIsNotShown(t *testing.T) {
+func TestMasks_WithholdsWhenRulesAreUnknown(t *testing.T) {
 	t.Parallel()
 	future := &sagastore.Version{Version: 1, Destination: sagastore.Destination{Name: "crm", Source: []byte("destination: crm\nwarp: 9\n")}}
 	for _, pinned := range []*sagastore.Version{nil, future} {
@@ -65,7 +65,7 @@ func TestWhatCannotBeMaskedIsNotShown(t *testing.T) {
 	}
 }
 
-func TestLongTextsAreCut(t *testing.T) {
+func TestText_TruncatesLongBodies(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, "ab", cut("ab", 2))
 	require.Equal(t, "a… (4 bytes)", cut("aéb", 2), "between characters")

@@ -165,7 +165,7 @@ func newHistory(t *testing.T) *history {
 }
 
 // Cancel is listed last, and only if the order service would accept it.
-func TestACancelIsTheLastMove(t *testing.T) {
+func TestMoves_ListsCancelLast(t *testing.T) {
 	t.Parallel()
 	h := newHistory(t)
 	h.order = 1
@@ -189,7 +189,7 @@ func TestACancelIsTheLastMove(t *testing.T) {
 }
 
 // In every state, the offered actions match those that the store accepts.
-func TestMovesAreWhatTheStoreAccepts(t *testing.T) {
+func TestMoves_MatchesStore(t *testing.T) {
 	t.Parallel()
 	h := newHistory(t)
 	seen := map[inspect.Action]int{}

@@ -14,7 +14,7 @@ import (
 
 // Failed orders are reported while no compensator is running, and dead letters until they are
 // redriven or dismissed. Neither check needs the order service's tables.
-func TestFailedOrdersNeedACompensator(t *testing.T) {
+func TestStatus_ReportsFailedOrdersAndDeadLetters(t *testing.T) {
 	t.Parallel()
 	pool := testkit.Pool(t, testkit.DB(t, sagastore.Migrate))
 	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: orders.Encoder{}})

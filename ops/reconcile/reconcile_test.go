@@ -123,7 +123,7 @@ func idsOf(missing []reconcile.Missing) (out []uuid.UUID) {
 }
 
 // Rows lost by the stream are reported until they are republished.
-func TestWhatIsLostIsFound(t *testing.T) {
+func TestRun_FindsLostRows(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	stop := b.stream()
@@ -149,7 +149,7 @@ func TestWhatIsLostIsFound(t *testing.T) {
 }
 
 // A row whose record Kafka has deleted is not necessarily lost.
-func TestDeletedRecordsAreNotLostRows(t *testing.T) {
+func TestRun_FlagsDeletedRecords(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.stream()
@@ -168,7 +168,7 @@ func TestDeletedRecordsAreNotLostRows(t *testing.T) {
 }
 
 // Rows that may still be published are not reported as lost.
-func TestASlotThatIsBehindIsNoLoss(t *testing.T) {
+func TestRun_LaggingOrMissingSlot(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.write(1)
@@ -183,7 +183,7 @@ func TestASlotThatIsBehindIsNoLoss(t *testing.T) {
 }
 
 // All rows for a nonexistent topic are reported as missing.
-func TestATopicThatIsMissingHasNoRecords(t *testing.T) {
+func TestRun_MissingTopic(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.NoError(t, pgx.BeginFunc(t.Context(), b.pool, func(tx pgx.Tx) error {
@@ -195,7 +195,7 @@ func TestATopicThatIsMissingHasNoRecords(t *testing.T) {
 	require.Len(t, b.run().Missing, 1)
 }
 
-func TestAWindowThatIsTooLargeIsRefused(t *testing.T) {
+func TestRun_RejectsOversizedWindow(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.write(2)

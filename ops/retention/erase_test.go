@@ -14,7 +14,7 @@ import (
 )
 
 // An erasure that is killed between orders resumes on the next run. test/field checks all tables.
-func TestAnErasureIsKilled(t *testing.T) {
+func TestErase_ResumesAfterKill(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	store := b.openStore()

@@ -131,7 +131,7 @@ var (
 	sagas  = sagastore.Outbox
 )
 
-func TestADayGoesWhenItIsOldAndConfirmed(t *testing.T) {
+func TestCleaner_DropsExpiredConfirmedPartition(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	old, young := b.day("orders.outbox", 9), b.day("orders.outbox", 6)
@@ -165,7 +165,7 @@ func actions(done map[string]retention.Outcome) map[string]retention.Action {
 
 // A row committed late into an expired partition either precedes the position that the slot must
 // confirm or is rejected.
-func TestARowThatComesLateIsConfirmedOrRefused(t *testing.T) {
+func TestCleaner_LateRowIsConfirmedOrRejected(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	b := setup(t)
@@ -192,7 +192,7 @@ func TestARowThatComesLateIsConfirmedOrRefused(t *testing.T) {
 }
 
 // Outbox writers are blocked only briefly, because the cleaner times out and retries.
-func TestWritersDoNotWaitForRetention(t *testing.T) {
+func TestCleaner_DoesNotBlockWriters(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	b := setup(t)
@@ -217,7 +217,7 @@ func TestWritersDoNotWaitForRetention(t *testing.T) {
 	}
 }
 
-func TestWithoutASlotNothingGoes(t *testing.T) {
+func TestCleaner_KeepsPartitionsWithoutSlot(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
@@ -228,7 +228,7 @@ func TestWithoutASlotNothingGoes(t *testing.T) {
 }
 
 // A recreated slot has skipped rows that it never delivered.
-func TestAfterAGapNothingGoesUntilItIsClosed(t *testing.T) {
+func TestCleaner_KeepsPartitionsUntilGapIsClosed(t *testing.T) {
 	t.Parallel()
 	gaps := map[string]func(b *bundle){
 		"gone and back": func(b *bundle) {
@@ -298,7 +298,7 @@ func TestStreamedUntil(t *testing.T) {
 }
 
 // Creating the first slot while the outboxes are empty is not a gap.
-func TestTheFirstSlotIsNoGap(t *testing.T) {
+func TestSlotMade_NoGapForEmptyOutboxes(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.NoError(t, retention.SlotMade(t.Context(), b.pool, b.cfg.Slot, b.cfg.Outboxes))
@@ -308,7 +308,7 @@ func TestTheFirstSlotIsNoGap(t *testing.T) {
 
 // After a restore to a new server, the old WAL position is meaningless, so the partition is closed
 // again.
-func TestAPositionOfAnotherServerIsNotedAgain(t *testing.T) {
+func TestCleaner_ReclosesPartitionAfterRestore(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	old := b.day("orders.outbox", 8)
@@ -320,7 +320,7 @@ func TestAPositionOfAnotherServerIsNotedAgain(t *testing.T) {
 	require.Equal(t, retention.Dropped, b.run()[old].Action)
 }
 
-func TestConfigIsChecked(t *testing.T) {
+func TestNew_ValidatesConfig(t *testing.T) {
 	t.Parallel()
 	_, err := retention.New(retention.Config{Outboxes: []string{"outbox"}, Keep: time.Hour})
 	for _, want := range []string{"pool", "slot", `"outbox" is not of the form`, "a day is the least"} {
@@ -329,7 +329,7 @@ func TestConfigIsChecked(t *testing.T) {
 }
 
 // The pipeline's database role may read the tables but not drop them.
-func TestARoleThatDoesNotOwnTheTablesIsToldSo(t *testing.T) {
+func TestCleaner_RequiresTableOwner(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.day("orders.outbox", 8)
@@ -349,7 +349,7 @@ func TestARoleThatDoesNotOwnTheTablesIsToldSo(t *testing.T) {
 }
 
 // An error for one table does not block the others.
-func TestOneTableThatFailsDoesNotHoldUpTheOthers(t *testing.T) {
+func TestCleaner_ContinuesAfterTableError(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	first, second := b.day("orders.outbox", 8), b.day("ebb.outbox", 8)

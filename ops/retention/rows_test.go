@@ -92,7 +92,7 @@ func (b *bundle) texts(sql string) []string {
 }
 
 // Events of deleted orders cause no calls when their topic is reread (R6).
-func TestDeletedOrdersAreNotCarriedOutAgain(t *testing.T) {
+func TestCleaner_DeletedOrdersAreNotReprocessed(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	store := b.openStore()
@@ -128,7 +128,7 @@ const (
 
 // If the cleaner is killed after advancing the horizon or between transactions, the next run
 // resumes and no order is charged twice.
-func TestRetentionIsKilled(t *testing.T) {
+func TestCleaner_ResumesAfterKill(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	store := b.openStore()
@@ -177,7 +177,7 @@ func crashChild(dsn string) int {
 }
 
 // A saga is retained while its order has an unread cancel, so that it can still be compensated.
-func TestOrdersThatAreBeingCancelledStay(t *testing.T) {
+func TestCleaner_KeepsOrdersBeingCanceled(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	store := b.openStore()
@@ -202,7 +202,7 @@ func TestOrdersThatAreBeingCancelledStay(t *testing.T) {
 
 // Sagas whose event IDs are not UUIDv7 belong to no daily partition, so their calls are deleted
 // along with them.
-func TestForeignIDsAgeOutToo(t *testing.T) {
+func TestCleaner_DeletesNonUUIDv7Sagas(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	store := b.openStore()
@@ -217,7 +217,7 @@ func TestForeignIDsAgeOutToo(t *testing.T) {
 	require.Zero(t, b.read(store, foreign))
 }
 
-func TestOtherRowsAgeOut(t *testing.T) {
+func TestCleaner_DeletesOtherExpiredRows(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.exec("INSERT INTO ebb.operator_actions (at, who, action, target, reason) VALUES (now() - interval '8 days', '', '', '', 'old'), (now(), '', '', '', 'young')")

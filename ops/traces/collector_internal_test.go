@@ -43,7 +43,7 @@ func TestCollectorSettings(t *testing.T) {
 
 // Invalid spans are dropped because the collector will never accept them. Other failures may be
 // temporary and return an error.
-func TestInvalidSpansDoNotBlockOthers(t *testing.T) {
+func TestCollector_DropsInvalidSpans(t *testing.T) {
 	t.Parallel()
 	status, requests := http.StatusBadRequest, 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -173,7 +173,7 @@ func TestPathsAndMethods(t *testing.T) {
 	require.Equal(t, "POST, DELETE", a.header.Get("Allow"))
 }
 
-func TestPagesOfOtherSitesCannotChangeAnything(t *testing.T) {
+func TestAPI_RejectsCrossOriginWrites(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	path := b.create()
@@ -190,7 +190,7 @@ func TestPagesOfOtherSitesCannotChangeAnything(t *testing.T) {
 	}
 }
 
-func TestTheLifeOfAnOrder(t *testing.T) {
+func TestAPI_OrderLifecycle(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	path := b.create()
@@ -250,7 +250,7 @@ func TestIdempotencyKey(t *testing.T) {
 	}
 }
 
-func TestConcurrentCreatesWithOneKey(t *testing.T) {
+func TestCreate_ConcurrentWithSameKey(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	var answers [6]answer
@@ -292,7 +292,7 @@ func TestList(t *testing.T) {
 	require.Contains(t, b.call("GET", "/api/orders?limit=1&limit=2", "").problem(t, 400), "limit")
 }
 
-func TestSagasOfAnOrder(t *testing.T) {
+func TestGet_IncludesSagas(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	path := b.create()
@@ -321,7 +321,7 @@ func (f failing) Create(context.Context, order.New, order.Request) (order.Result
 	return order.Result{}, f.err
 }
 
-func TestFailuresThatAreNotTheClients(t *testing.T) {
+func TestAPI_ServerErrors(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		err    error

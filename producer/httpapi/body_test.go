@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
-func TestAmountsAreExact(t *testing.T) {
+func TestCreate_PreservesExactAmounts(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for _, tt := range []struct{ sent, currency, want string }{
@@ -31,7 +31,7 @@ func TestAmountsAreExact(t *testing.T) {
 	}
 }
 
-func TestEveryBadFieldIsNamed(t *testing.T) {
+func TestCreate_ReportsAllInvalidFields(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	order := func(customer, amount, currency, shipping string) string {
@@ -83,7 +83,7 @@ func TestEveryBadFieldIsNamed(t *testing.T) {
 	require.Empty(t, page["orders"])
 }
 
-func TestBodiesThatAreNoOrder(t *testing.T) {
+func TestCreate_RejectsMalformedBodies(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for name, tt := range map[string]struct {
@@ -112,7 +112,7 @@ func TestBodiesThatAreNoOrder(t *testing.T) {
 }
 
 // Rejecting a body is cheap regardless of its contents.
-func TestABodyOfManyNamesIsRefused(t *testing.T) {
+func TestCreate_RejectsTooManyFields(t *testing.T) {
 	t.Parallel()
 	api, err := httpapi.New(httpapi.Config{Store: &recording{}, CurrencyScale: orders.Scale})
 	require.NoError(t, err)
@@ -133,7 +133,7 @@ func TestABodyOfManyNamesIsRefused(t *testing.T) {
 	call(t, api, "POST", "/api/orders", `{"customerId":`+strings.Repeat("[", 60<<10)+`}`).problem(t, 400)
 }
 
-func TestErrorsPointIntoTheBody(t *testing.T) {
+func TestProblem_IncludesJSONPointers(t *testing.T) {
 	t.Parallel()
 	api, err := httpapi.New(httpapi.Config{Store: &recording{}, CurrencyScale: orders.Scale})
 	require.NoError(t, err)

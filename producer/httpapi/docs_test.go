@@ -25,7 +25,7 @@ func reference(t *testing.T) string {
 }
 
 // The table in the API reference must list exactly the problem types defined in the code.
-func TestTheReferenceHasEveryProblem(t *testing.T) {
+func TestReference_ListsAllProblemTypes(t *testing.T) {
 	t.Parallel()
 	text := reference(t)
 	types := httpapi.ProblemTypes()
@@ -36,7 +36,7 @@ func TestTheReferenceHasEveryProblem(t *testing.T) {
 }
 
 // The API reference must mention every field of the saga views.
-func TestTheReferenceHasEveryFieldOfASaga(t *testing.T) {
+func TestReference_ListsAllSagaFields(t *testing.T) {
 	t.Parallel()
 	text := reference(t)
 	for _, view := range []any{sagastore.SagaView{}, sagastore.StepView{}} {
@@ -76,7 +76,7 @@ func parseExchange(text string) exchange {
 
 // TestReference_Examples sends each example request and requires the documented response exactly,
 // except for IDs and timestamps.
-func TestTheExamplesOfTheReference(t *testing.T) {
+func TestReference_Examples(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	api, err := httpapi.New(httpapi.Config{Store: b.store, CurrencyScale: orders.Scale, Sagas: sagas{value: []sagastore.SagaView{}}})

@@ -46,7 +46,7 @@ func TestParseAmount(t *testing.T) {
 	}
 }
 
-func TestParseAmountRefuses(t *testing.T) {
+func TestParseAmount_RejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		text   string
@@ -88,7 +88,7 @@ func TestParseAmountRefuses(t *testing.T) {
 	}
 }
 
-func TestAmountZeroAndJSON(t *testing.T) {
+func TestAmount_ZeroValueAndJSON(t *testing.T) {
 	t.Parallel()
 	zero, err := order.ParseAmount("0.000", 0)
 	require.NoError(t, err)

@@ -10,7 +10,7 @@ import (
 )
 
 // Replaying any prefix of a random history that was already applied must not change the order.
-func TestRepeatedOutcomesChangeNothing(t *testing.T) {
+func TestApply_Idempotent(t *testing.T) {
 	t.Parallel()
 	kind := rapid.SampledFrom([]order.Trigger{order.SagaCompleted, order.SagaCompensated, order.SagaParked, order.SagaResumed, order.SagaKept})
 	rapid.Check(t, func(t *rapid.T) {
@@ -32,7 +32,7 @@ func TestRepeatedOutcomesChangeNothing(t *testing.T) {
 }
 
 // No sequence of commands and outcomes transitions an order out of a final status.
-func TestNoWayOutOfAFinalStatus(t *testing.T) {
+func TestOrder_FinalStatusNeverChanges(t *testing.T) {
 	t.Parallel()
 	trigger := rapid.SampledFrom([]order.Trigger{
 		order.Ship, order.Deliver, order.Cancel,

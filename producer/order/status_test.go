@@ -53,7 +53,7 @@ func docTable(t *testing.T) map[order.Status]map[order.Trigger]string {
 	return table
 }
 
-func TestEveryCellIsAsDocumented(t *testing.T) {
+func TestTransitions_MatchDocumentation(t *testing.T) {
 	t.Parallel()
 	for status, row := range docTable(t) {
 		require.Len(t, row, 6)
@@ -111,7 +111,7 @@ func checkOutcome(t *testing.T, status order.Status, trigger order.Trigger, want
 	require.Equal(t, expected, after)
 }
 
-func TestParkedAndResumedTouchOnlyTheAttention(t *testing.T) {
+func TestApply_ParkAndResumeOnlyChangeAttention(t *testing.T) {
 	t.Parallel()
 	for _, status := range order.Statuses() {
 		before := orderIn(status)
@@ -129,7 +129,7 @@ func TestParkedAndResumedTouchOnlyTheAttention(t *testing.T) {
 	}
 }
 
-func TestParkedWithoutReasonAndWithAVeryLongOne(t *testing.T) {
+func TestApply_SanitizesParkReason(t *testing.T) {
 	t.Parallel()
 	parked, _, err := orderIn(order.StatusPending).Apply(order.Outcome{SagaID: saga, Kind: order.SagaParked, Revision: 6})
 	require.NoError(t, err)
@@ -144,7 +144,7 @@ func TestParkedWithoutReasonAndWithAVeryLongOne(t *testing.T) {
 	require.Equal(t, strings.Repeat("ä", 1000)+"…", parked.Attention)
 }
 
-func TestOutcomesThatChangeNothing(t *testing.T) {
+func TestApply_IgnoresStaleAndUnrelatedOutcomes(t *testing.T) {
 	t.Parallel()
 	kinds := []order.Trigger{order.SagaCompleted, order.SagaCompensated, order.SagaParked, order.SagaResumed, order.SagaKept}
 	for _, status := range order.Statuses() {
@@ -164,7 +164,7 @@ func TestOutcomesThatChangeNothing(t *testing.T) {
 	}
 }
 
-func TestKindsDoNotMix(t *testing.T) {
+func TestOrder_RejectsWrongTriggerKind(t *testing.T) {
 	t.Parallel()
 	_, _, err := orderIn(order.StatusPending).Apply(order.Outcome{SagaID: saga, Kind: order.Ship, Revision: 9})
 	require.Error(t, err)
@@ -172,7 +172,7 @@ func TestKindsDoNotMix(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestRefusalsSayWhatIsPossible(t *testing.T) {
+func TestTransitionError_ListsAllowedStatuses(t *testing.T) {
 	t.Parallel()
 	_, _, err := orderIn(order.StatusPending).Command(order.Ship)
 	require.ErrorContains(t, err, "wait until it is CONFIRMED")

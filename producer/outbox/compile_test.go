@@ -31,7 +31,7 @@ func exported(t *testing.T, fset *token.FileSet) types.Importer {
 
 // TestG01_WriteRequiresTransaction checks that writing an event outside a transaction fails at
 // compile time rather than at run time.
-func TestG01OnlyATransactionCompiles(t *testing.T) {
+func TestG01_WriteRequiresTransaction(t *testing.T) {
 	t.Parallel()
 	fset := token.NewFileSet()
 	packages := exported(t, fset)

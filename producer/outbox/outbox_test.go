@@ -70,7 +70,7 @@ func write(t *testing.T, pool *pgxpool.Pool, table outbox.Table, events ...outbo
 	return ids, err
 }
 
-func TestWriteKeepsEveryByteAndTheOrder(t *testing.T) {
+func TestWrite_PreservesContentAndOrder(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{})
 	own := uuid.Must(uuid.NewV7())
@@ -103,7 +103,7 @@ func TestWriteKeepsEveryByteAndTheOrder(t *testing.T) {
 	require.Equal(t, int32(1), byID[ids[2]].SchemaVersion)
 }
 
-func TestG01WriteGoesWithItsTransaction(t *testing.T) {
+func TestG01_RollbackDiscardsEvents(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{})
 	tx, err := pool.Begin(t.Context())
@@ -114,7 +114,7 @@ func TestG01WriteGoesWithItsTransaction(t *testing.T) {
 	require.Empty(t, rows(t, pool, "orders.outbox"))
 }
 
-func TestWriteManyIsOneStatementInOrder(t *testing.T) {
+func TestWrite_LargeBatchPreservesOrder(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{})
 	events := make([]outbox.Event, 3000)
@@ -135,7 +135,7 @@ func TestWriteManyIsOneStatementInOrder(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestEventsWithIDsOfTheirOwnKeepThem(t *testing.T) {
+func TestWrite_PreservesExplicitIDs(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{})
 	events := []outbox.Event{event(1), event(2), event(3)}
@@ -155,7 +155,7 @@ func TestEventsWithIDsOfTheirOwnKeepThem(t *testing.T) {
 	require.ErrorIs(t, err, outbox.ErrDuplicate)
 }
 
-func TestInvalidEventsAreNamedAndLeaveTheTransactionUsable(t *testing.T) {
+func TestWrite_InvalidEventsDoNotAbortTransaction(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{})
 	tx, err := pool.Begin(t.Context())
@@ -179,7 +179,7 @@ func TestInvalidEventsAreNamedAndLeaveTheTransactionUsable(t *testing.T) {
 	require.Len(t, rows(t, pool, "orders.outbox"), 1)
 }
 
-func TestLimitsOfEachField(t *testing.T) {
+func TestWrite_FieldLimits(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{})
 	largest := event(1)
@@ -216,7 +216,7 @@ func TestLimitsOfEachField(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestDuplicateID(t *testing.T) {
+func TestWrite_DuplicateID(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{})
 	e := event(1)
@@ -228,7 +228,7 @@ func TestDuplicateID(t *testing.T) {
 	require.Len(t, rows(t, pool, "orders.outbox"), 1)
 }
 
-func TestTableRefusesUpdatesAndMalformedRows(t *testing.T) {
+func TestTable_RejectsUpdatesAndMalformedRows(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{})
 	_, err := write(t, pool, outbox.Table{}, event(1))
@@ -265,7 +265,7 @@ func requireCode(t *testing.T, err error, code, what string) {
 	require.Equal(t, code, pg.Code, what)
 }
 
-func TestDDLCanBeRepeatedAndSharesASchema(t *testing.T) {
+func TestDDL_IdempotentInSharedSchema(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{Schema: "ebb"})
 	for _, ddl := range []string{outbox.Table{Schema: "ebb", Name: "outbox"}.DDL(), outbox.Table{Schema: "ebb", Name: "other"}.DDL(), outbox.Table{Schema: "ebb", Name: "other"}.DDL()} {
@@ -277,7 +277,7 @@ func TestDDLCanBeRepeatedAndSharesASchema(t *testing.T) {
 	require.Equal(t, "id,aggregatetype,aggregateid,type,payload,version,schema_version,traceparent,created_at", columns)
 }
 
-func TestNamesAreChecked(t *testing.T) {
+func TestTable_ValidatesNames(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"Orders", `a"b`, "a b", strings.Repeat("x", 41), "1a"} {
 		require.Panics(t, func() { outbox.Table{Schema: "orders", Name: name}.DDL() }, name)
@@ -304,7 +304,7 @@ func TestMakePartitions(t *testing.T) {
 	requireCode(t, errors.Unwrap(err), "22023", "too many days")
 }
 
-func TestDayWithRowsInTheDefaultPartitionStaysThere(t *testing.T) {
+func TestMakePartitions_SkipsDaysInDefaultPartition(t *testing.T) {
 	t.Parallel()
 	testkit.SameDay(t)
 	pool := setup(t, outbox.Table{})
@@ -322,7 +322,7 @@ func TestDayWithRowsInTheDefaultPartitionStaysThere(t *testing.T) {
 	require.Len(t, rows(t, pool, "orders.outbox"), 1)
 }
 
-func TestEveryDayBoundIsMidnightUTC(t *testing.T) {
+func TestPartitions_SplitAtMidnightUTC(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{})
 	_, err := pool.Exec(t.Context(), "SET timezone = 'America/New_York'")
@@ -349,7 +349,7 @@ func idAt(at time.Time) uuid.UUID {
 	return id
 }
 
-func TestIDsComeFromTheDatabaseClockAndSort(t *testing.T) {
+func TestIDs_OrderedByDatabaseClock(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{})
 	var before, after time.Time
@@ -400,7 +400,7 @@ func TestLeastPrivilegeWriter(t *testing.T) {
 	require.ErrorIs(t, err, pgx.ErrTxCommitRollback, "the refused update aborted it")
 }
 
-func TestTheExampleWritesBothOrNeither(t *testing.T) {
+func TestPlaceOrder_Atomic(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, events)
 	_, err := pool.Exec(t.Context(), "CREATE TABLE shop.orders (id text PRIMARY KEY, total text NOT NULL)")

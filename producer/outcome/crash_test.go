@@ -51,7 +51,7 @@ func crashChild() int {
 // TestRun_KilledAroundCommit kills the consumer just before and just after the database commit. No
 // offset may be committed, and the next consumer must reach the same state as an uninterrupted one
 // (G2, G11, G12).
-func TestKilledAroundTheCommit(t *testing.T) {
+func TestRun_KilledAroundCommit(t *testing.T) {
 	t.Parallel()
 	for where, afterwards := range map[string]order.Status{
 		"before-commit": order.StatusPending,

@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func TestOutcomesReachTheOrders(t *testing.T) {
+func TestRun_AppliesOutcomes(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	var orders []order.Order
@@ -42,7 +42,7 @@ func TestOutcomesReachTheOrders(t *testing.T) {
 	b.waitSeen(order.Stale, 6)
 }
 
-func TestRestartBeginsWhereItStopped(t *testing.T) {
+func TestRun_ResumesAfterRestart(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	first, second := b.create(), b.create()
@@ -62,7 +62,7 @@ func TestRestartBeginsWhereItStopped(t *testing.T) {
 	require.Equal(t, map[order.Effect]int{order.Applied: 2}, b.store.seen)
 }
 
-func TestNothingIsCommittedBeforeTheDatabase(t *testing.T) {
+func TestRun_CommitsOffsetAfterStore(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create()
@@ -81,7 +81,7 @@ func TestNothingIsCommittedBeforeTheDatabase(t *testing.T) {
 	b.waitCommitted()
 }
 
-func TestAnUnknownStoreErrorIsAnOutage(t *testing.T) {
+func TestRun_RetriesUnknownStoreError(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create()
@@ -94,7 +94,7 @@ func TestAnUnknownStoreErrorIsAnOutage(t *testing.T) {
 	require.Empty(t, b.deadLetters())
 }
 
-func TestPoisonIsPutAsideAndThePartitionGoesOn(t *testing.T) {
+func TestRun_DeadLettersPoisonRecord(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create()
@@ -121,7 +121,7 @@ func TestPoisonIsPutAsideAndThePartitionGoesOn(t *testing.T) {
 	require.Error(t, letter.err)
 }
 
-func TestARegistryOutageSkipsNothing(t *testing.T) {
+func TestRun_RetriesDuringRegistryOutage(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]error{
 		"unavailable": &schemas.UnavailableError{Op: "schema id 7"}, "without the schema": &schemas.UnknownSchemaError{ID: 7},
@@ -148,7 +148,7 @@ func TestARegistryOutageSkipsNothing(t *testing.T) {
 	}
 }
 
-func TestAnUnstorableOutcomeHoldsNoOther(t *testing.T) {
+func TestRun_IsolatesUnstorableOutcome(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	var orders []order.Order
@@ -181,7 +181,7 @@ func TestAnUnstorableOutcomeHoldsNoOther(t *testing.T) {
 	require.Equal(t, bad.Number(), string(letters[0].record.Key))
 }
 
-func TestRecordsOfNoMeaningAreSkipped(t *testing.T) {
+func TestRun_SkipsIrrelevantRecords(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create()
@@ -196,7 +196,7 @@ func TestRecordsOfNoMeaningAreSkipped(t *testing.T) {
 	b.waitSeen(order.UnknownOrder, 1)
 }
 
-func TestTwoConsumersShareTheTopic(t *testing.T) {
+func TestRun_MultipleConsumers(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	var orders []order.Order

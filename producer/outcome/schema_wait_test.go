@@ -14,7 +14,7 @@ import (
 
 // A permanently missing schema must not block the partition forever. Its records are dead-lettered,
 // while records with other missing schemas are still retried.
-func TestAMissingSchemaIsWaitedForOnce(t *testing.T) {
+func TestConsumer_WaitsOncePerMissingSchema(t *testing.T) {
 	t.Parallel()
 	letters := 0
 	c := &consumer{missing: map[int]time.Time{7: time.Now().Add(-schemaWait)}, cfg: Config{

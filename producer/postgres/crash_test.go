@@ -76,7 +76,7 @@ func crashWork(ctx context.Context, store *postgres.Store, what string, id int64
 // TestG01_KilledAroundCommit kills the process just before and just after the commit. The order,
 // event and request key must be stored atomically (G1, G12), and a retry must reach the same state
 // as a single uninterrupted call.
-func TestG01KilledAroundTheCommit(t *testing.T) {
+func TestG01_KilledAroundCommit(t *testing.T) {
 	t.Parallel()
 	for _, what := range []string{"create", "cancel", "outcome"} {
 		for _, where := range []string{"before-commit", "after-commit"} {

@@ -27,7 +27,7 @@ func keyed(key, content string) order.Request {
 	}
 }
 
-func TestRepeatedKeyGivesTheFirstAnswer(t *testing.T) {
+func TestIdempotency_ReplaysOriginalResponse(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	first, err := b.store.Create(t.Context(), newOrder(t), keyed("k1", "a"))
@@ -48,7 +48,7 @@ func TestRepeatedKeyGivesTheFirstAnswer(t *testing.T) {
 	require.Equal(t, 1, b.count(t, "orders.outbox"))
 }
 
-func TestKeysOfCommands(t *testing.T) {
+func TestIdempotency_ReplaysCommands(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
@@ -61,7 +61,7 @@ func TestKeysOfCommands(t *testing.T) {
 	require.Equal(t, first.Response, again.Response)
 }
 
-func TestARefusedCallLeavesItsKeyFree(t *testing.T) {
+func TestIdempotency_RejectedRequestReleasesKey(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
@@ -73,7 +73,7 @@ func TestARefusedCallLeavesItsKeyFree(t *testing.T) {
 	require.True(t, result.Changed)
 }
 
-func TestConcurrentCallsWithOneKeyMakeOneOrder(t *testing.T) {
+func TestIdempotency_ConcurrentCreates(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	var (
@@ -98,7 +98,7 @@ func TestConcurrentCallsWithOneKeyMakeOneOrder(t *testing.T) {
 
 // This test holds the first request's transaction open until the second request blocks on it, and
 // then commits or rolls back the first.
-func TestSecondCallWaitsForTheFirst(t *testing.T) {
+func TestIdempotency_WaitsForInFlightRequest(t *testing.T) {
 	t.Parallel()
 	for _, firstFails := range []bool{false, true} {
 		t.Run(fmt.Sprint("first fails: ", firstFails), func(t *testing.T) {
@@ -153,7 +153,7 @@ func waitForLockWaiter(t *testing.T, pool *pgxpool.Pool) {
 	})
 }
 
-func TestMaintainPurgesOldKeysOnly(t *testing.T) {
+func TestMaintain_PurgesOnlyExpiredKeys(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for i := range 4 {

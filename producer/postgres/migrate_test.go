@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 	testkit.Main(m)
 }
 
-func TestMigrateManyTimesAtOnce(t *testing.T) {
+func TestMigrate_Concurrent(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t)
 	var errs [3]error
@@ -32,14 +32,14 @@ func TestMigrateManyTimesAtOnce(t *testing.T) {
 	require.NoError(t, postgres.Migrate(t.Context(), dsn))
 }
 
-func TestMigrateSaysWhatFailed(t *testing.T) {
+func TestMigrate_ReportsErrorWithoutPassword(t *testing.T) {
 	t.Parallel()
 	err := postgres.Migrate(t.Context(), "postgres://nobody:hidden@127.0.0.1:1/none?connect_timeout=5")
 	require.ErrorContains(t, err, "migrate schema orders")
 	require.NotContains(t, err.Error(), "hidden")
 }
 
-func TestStatusesInTheTableAreThoseOfTheDomain(t *testing.T) {
+func TestSchema_ConstraintsMatchDomain(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
@@ -57,7 +57,7 @@ func TestStatusesInTheTableAreThoseOfTheDomain(t *testing.T) {
 }
 
 // Membership in ebb_producer alone must be sufficient for all of the service's operations.
-func TestProducerRoleIsEnough(t *testing.T) {
+func TestProducerRole_HasRequiredPrivileges(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	role := testkit.Name(t, "service")

@@ -22,7 +22,7 @@ func outcomeOf(o order.Order, kind order.Trigger, revision int64) order.Outcome 
 	return order.Outcome{OrderID: o.ID, SagaID: o.CreatedEvent, Kind: kind, Revision: revision, Reason: "because"}
 }
 
-func TestApplyOutcomesInOneBatch(t *testing.T) {
+func TestApplyOutcomes_Batch(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	first, second, third := b.create(t), b.create(t), b.create(t)
@@ -79,7 +79,7 @@ func TestApplyOutcomesInOneBatch(t *testing.T) {
 	require.Empty(t, none)
 }
 
-func TestUnstorableReasonDoesNotBlock(t *testing.T) {
+func TestApplyOutcomes_SanitizesReason(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
@@ -93,7 +93,7 @@ func TestUnstorableReasonDoesNotBlock(t *testing.T) {
 }
 
 // TestApplyOutcomes_NoDeadlock applies shuffled batches for the same orders concurrently.
-func TestBatchesOfTheSameOrdersDoNotDeadlock(t *testing.T) {
+func TestApplyOutcomes_NoDeadlock(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	var batch []order.Outcome
@@ -125,7 +125,7 @@ func TestBatchesOfTheSameOrdersDoNotDeadlock(t *testing.T) {
 
 // An order's event can reach Kafka and produce an outcome before the order is visible to other
 // sessions. Synchronous replication makes this window much longer.
-func TestOutcomesWaitForOrdersThatCannotBeSeenYet(t *testing.T) {
+func TestApplyOutcomes_WaitsForOrderVisibility(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)

@@ -117,7 +117,7 @@ func TestCreate(t *testing.T) {
 	require.Equal(t, "customer-1", rows[0].Payload["CustomerID"])
 }
 
-func TestCreateKeepsEveryDigit(t *testing.T) {
+func TestCreate_PreservesPrecision(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for _, tt := range []struct {
@@ -137,7 +137,7 @@ func TestCreateKeepsEveryDigit(t *testing.T) {
 	}
 }
 
-func TestG01NothingIsStoredWhenTheEventCannotBeEncoded(t *testing.T) {
+func TestG01_EncodeErrorRollsBack(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
@@ -156,7 +156,7 @@ func TestG01NothingIsStoredWhenTheEventCannotBeEncoded(t *testing.T) {
 	require.Equal(t, o, after)
 }
 
-func TestTheWholeLife(t *testing.T) {
+func TestStore_OrderLifecycle(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
@@ -221,7 +221,7 @@ func TestCancel(t *testing.T) {
 }
 
 // Canceling an order whose charge history has been purged would leave it CANCELLING forever.
-func TestForgottenOrdersCannotBeCancelled(t *testing.T) {
+func TestCancel_RejectedAfterSagaPurge(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
@@ -261,7 +261,7 @@ func TestShipAndCancelRace(t *testing.T) {
 	require.Equal(t, 40, b.count(t, "orders.outbox"))
 }
 
-func TestListPages(t *testing.T) {
+func TestList_Pagination(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	var ids []int64
@@ -300,7 +300,7 @@ func TestListPages(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestSoftDeleteIsRefusedWhileOpen(t *testing.T) {
+func TestSoftDelete_RejectsOpenOrder(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
@@ -328,7 +328,7 @@ func TestSoftDeleteIsRefusedWhileOpen(t *testing.T) {
 	require.Equal(t, []order.Effect{order.Applied}, effects, "news still reaches a deleted order")
 }
 
-func TestConfigNamesEveryProblem(t *testing.T) {
+func TestConfig_ReportsAllErrors(t *testing.T) {
 	t.Parallel()
 	_, err := postgres.New(postgres.Config{KeyRetention: -1})
 	require.ErrorContains(t, err, "missing Pool")

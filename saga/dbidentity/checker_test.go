@@ -105,7 +105,7 @@ func (b *bundle) topicID() [16]byte {
 }
 
 // The first service claims the database, and later ones leave its identity unchanged.
-func TestG12FirstRoleTakesTheDatabase(t *testing.T) {
+func TestG12_FirstServiceClaimsDatabase(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.NoError(t, b.guard(func(c *dbidentity.Config) { c.ReadOnly = true }).Verify(t.Context()), "no role has used it")
@@ -126,7 +126,7 @@ func (f onRead) OnBrokerRead(kgo.BrokerMetadata, int16, int, time.Duration, time
 
 // Services may start concurrently on a new database. One claims it in the middle of another's
 // check, which is tested after each Kafka response in turn.
-func TestG12RolesMayTakeTheDatabaseTogether(t *testing.T) {
+func TestG12_ConcurrentClaims(t *testing.T) {
 	t.Parallel()
 	for last, moment := false, 1; !last; moment++ {
 		b := setup(t)
@@ -144,7 +144,7 @@ func TestG12RolesMayTakeTheDatabaseTogether(t *testing.T) {
 }
 
 // Each case is a way in which the database can fail to match Kafka.
-func TestG12OtherDatabasesAreRefused(t *testing.T) {
+func TestG12_RejectsMismatchedDatabase(t *testing.T) {
 	t.Parallel()
 	for code, change := range map[dbidentity.Code]func(b *bundle){
 		dbidentity.ServerChanged: func(b *bundle) { b.exec("UPDATE ebb.database_identities SET timeline = timeline + 1") },
@@ -170,7 +170,7 @@ func TestG12OtherDatabasesAreRefused(t *testing.T) {
 
 // None of these indicates a different database: a record from another producer, an offset set by
 // another tool, an offset from an earlier topic, or an offset that the database has stored.
-func TestWhatSaysNothingAboutTheDatabase(t *testing.T) {
+func TestChecker_IgnoresForeignRecordsAndOffsets(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.NoError(t, b.guard().Verify(t.Context()))
@@ -186,7 +186,7 @@ func TestWhatSaysNothingAboutTheDatabase(t *testing.T) {
 }
 
 // Once started, the guard rejects pool connections until a check has admitted the server.
-func TestG12PoolIsFenced(t *testing.T) {
+func TestG12_PoolIsFenced(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	g := b.guard()
@@ -208,7 +208,7 @@ func TestG12PoolIsFenced(t *testing.T) {
 }
 
 // A recovery waits for running services to exit, and new services wait for the recovery.
-func TestG12RolesAndARecoveryExcludeEachOther(t *testing.T) {
+func TestG12_RecoveryExcludesServices(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	role := b.guard()
@@ -252,7 +252,7 @@ func TestG12RolesAndARecoveryExcludeEachOther(t *testing.T) {
 
 // A running service exits if the database is recovered, because its in-memory state belongs to the
 // old history.
-func TestG12ARecoveredDatabaseEndsTheRole(t *testing.T) {
+func TestG12_ServiceExitsAfterRecovery(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	role := b.guard(func(c *dbidentity.Config) { c.Every = 20 * time.Millisecond })

@@ -92,7 +92,7 @@ func TestEnvelope(t *testing.T) {
 }
 
 // A new order must not be mistaken for an old one when the ID generator's clock is behind.
-func TestNewOrderTakenForAnOldOne(t *testing.T) {
+func TestEnvelope_ToleratesClockSkew(t *testing.T) {
 	t.Parallel()
 	made := time.Date(2025, 8, 5, 12, 36, 52, 702_000_000, time.UTC) // the time in eventID
 	for late, want := range map[time.Duration]time.Time{-time.Minute: made.Add(-time.Minute), time.Minute: made.Add(time.Minute), 48 * time.Hour: made} {
@@ -104,7 +104,7 @@ func TestNewOrderTakenForAnOldOne(t *testing.T) {
 	}
 }
 
-func TestEnvelopeFaults(t *testing.T) {
+func TestEnvelope_RejectsInvalidRecords(t *testing.T) {
 	t.Parallel()
 	key := func(r *kgo.Record, key []byte) *kgo.Record { r.Key = key; return r }
 	nameless := withHeaders("id=x", "eventType=T")
@@ -151,7 +151,7 @@ func TestEnvelopeFaults(t *testing.T) {
 	}
 }
 
-func TestEnvelopeNamesEachHeaderOnce(t *testing.T) {
+func TestEnvelope_RejectsDuplicateHeaderNames(t *testing.T) {
 	t.Parallel()
 	err := inbox.Envelope{ID: "x", Type: "x", Time: "traceparent"}.Validate()
 	require.ErrorContains(t, err, `header "x" is named for the id and for the type`)
@@ -160,7 +160,7 @@ func TestEnvelopeNamesEachHeaderOnce(t *testing.T) {
 
 // Event IDs may also be numbers, ULIDs or prefixed strings, which are unique only within their
 // topic.
-func TestAnyEventIDIsOne(t *testing.T) {
+func TestEnvelope_AcceptsNonUUIDEventIDs(t *testing.T) {
 	t.Parallel()
 	seen := map[saga.ID]string{}
 	for _, id := range []string{"1", "01", "9007199254740993", "01J0ZK3V5W8Q2R7T9Y4B6N1M3C", "evt_1PqR", "Ä/ö", strings.Repeat("x", 200)} {

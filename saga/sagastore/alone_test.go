@@ -26,7 +26,7 @@ func (b *testBundle) newcomer() *testBundle {
 
 // A transaction must run all queries on its own connection. Two transactions that each wait for a
 // second connection while holding locks can deadlock.
-func TestTransitionsNeedOneConnection(t *testing.T) {
+func TestTransitions_UseOneConnection(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b", "a"))
 	e := event(1, "OrderCreated", "o-1", 1)

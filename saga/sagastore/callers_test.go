@@ -10,7 +10,7 @@ import (
 )
 
 // All processes that see each other agree on their positions and on the amount of work.
-func TestCallersOfADestinationAreCounted(t *testing.T) {
+func TestCountCallers(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
 	beat := func(worker, destination string, directions ...saga.Direction) [2]CallerCount {

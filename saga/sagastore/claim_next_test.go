@@ -56,7 +56,7 @@ func chained(t *testing.T) *testBundle {
 	return b
 }
 
-func TestG03ResultsClaimWhatTheyLetGoOn(t *testing.T) {
+func TestG03_RecordClaimsUnblockedSteps(t *testing.T) {
 	t.Parallel()
 	b := chained(t)
 	o := &offering{places: 1}
@@ -80,7 +80,7 @@ func TestG03ResultsClaimWhatTheyLetGoOn(t *testing.T) {
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 }
 
-func TestOnwardGivesWhatClaimGives(t *testing.T) {
+func TestRecordAndClaimNext_MatchesClaim(t *testing.T) {
 	t.Parallel()
 	b := chained(t)
 	for _, name := range []string{"a", "b", "c", "d"} {
@@ -115,7 +115,7 @@ func TestOnwardGivesWhatClaimGives(t *testing.T) {
 	require.Equal(t, want, got)
 }
 
-func TestOnwardLeavesToClaimWhatItCannotRender(t *testing.T) {
+func TestRecordAndClaimNext_SkipsStepOnCacheMiss(t *testing.T) {
 	t.Parallel()
 	b := chained(t)
 	o := &offering{places: 1}
@@ -126,14 +126,14 @@ func TestOnwardLeavesToClaimWhatItCannotRender(t *testing.T) {
 	require.Len(t, b.claim("d"), 1)
 }
 
-func TestOnwardWithoutPlaces(t *testing.T) {
+func TestRecordAndClaimNext_NoSlots(t *testing.T) {
 	t.Parallel()
 	b := chained(t)
 	require.Empty(t, b.onward(&offering{}, success(b.claim("a")[0])))
 	require.Len(t, b.claim("c"), 1)
 }
 
-func TestResultsOfOneSagaShareATransaction(t *testing.T) {
+func TestRecordAndClaimNext_BatchesResultsOfOneSaga(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"), dest("c", "a", "b"))
 	for _, name := range []string{"a", "b", "c"} {
@@ -148,7 +148,7 @@ func TestResultsOfOneSagaShareATransaction(t *testing.T) {
 	require.Equal(t, []string{"StepSucceeded", "StepSucceeded"}, b.published())
 }
 
-func TestOnwardSettlesWhatNeedsNoCall(t *testing.T) {
+func TestRecordAndClaimNext_ResolvesSkippedStep(t *testing.T) {
 	t.Parallel()
 	b := chained(t)
 	o := &offering{places: 1, answer: Prepared{Class: saga.ClassSkipped, Reason: "not for this order"}}
@@ -157,7 +157,7 @@ func TestOnwardSettlesWhatNeedsNoCall(t *testing.T) {
 	require.Len(t, b.claim("b"), 1)
 }
 
-func TestG08ResultsClaimTheNextEventOfTheirAggregate(t *testing.T) {
+func TestG08_RecordClaimsNextEvent(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a").on("OrderCreated", "OrderStatusUpdated"))
 	for n := 1; n <= 3; n++ {
@@ -173,7 +173,7 @@ func TestG08ResultsClaimTheNextEventOfTheirAggregate(t *testing.T) {
 	require.Equal(t, eventID(3), third[0].Saga)
 }
 
-func TestRecentIsForgottenByNumberAndSize(t *testing.T) {
+func TestRecentCache_EvictsByCountAndSize(t *testing.T) {
 	t.Parallel()
 	r := newRecent[replyKey, Response]()
 	key := func(n int) replyKey { return replyKey{saga: eventID(n), dest: "a"} }

@@ -11,7 +11,7 @@ import (
 
 // These queries run on every rejection, so their cost must not grow with the call history. A BRIN
 // index, for example, would be scanned in full.
-func TestCompensationHoldReadsByIndex(t *testing.T) {
+func TestCompensationHold_UsesIndexes(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	tx, err := b.pool.Begin(t.Context())

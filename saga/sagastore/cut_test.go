@@ -11,7 +11,7 @@ import (
 
 // A server disconnect in the middle of a batch yields rows without fields, which must be handled as
 // an ordinary error (G12).
-func TestRowsOfAConnectionThatIsCut(t *testing.T) {
+func TestLoad_ClosedConnection(t *testing.T) {
 	t.Parallel()
 	conn, err := pgx.Connect(t.Context(), testkit.DB(t))
 	require.NoError(t, err)

@@ -11,7 +11,7 @@ import (
 
 // All consumers of a record share one dead letter, and one redrive serves them all. Later reads and
 // redrives have no effect.
-func TestDeadLetterIsRedrivenOnceForAllReaders(t *testing.T) {
+func TestRedrive_OnceForAllConsumers(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
 	letter := Record{Position: Position{"orders", 0, 1}, DeadLetter: &DeadLetter{

@@ -37,7 +37,7 @@ func (b *testBundle) beginAll(sagas ...int) {
 	require.NoError(b.t, b.Compensate(b.t.Context(), Reader{Name: "ebb.compensator"}, signals))
 }
 
-func TestG09CancelAfterThePivotAsksAnOperator(t *testing.T) {
+func TestG09_CancelAfterPivotRequiresDecision(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), with(dest("ship", "a"), isPivot), dest("bill", "ship"))
 	for _, d := range []string{"a", "ship", "bill"} {
@@ -68,7 +68,7 @@ func TestG09CancelAfterThePivotAsksAnOperator(t *testing.T) {
 	require.Equal(t, "operator: keep: seen at the destination", b.actions()[1])
 }
 
-func TestG09OperatorCompensatesPastThePivot(t *testing.T) {
+func TestG09_OperatorCompensatesPastPivot(t *testing.T) {
 	t.Parallel()
 	b := setup(t, with(dest("ship"), isPivot))
 	b.read("ship", event(1, "OrderCreated", "o-1", 1))
@@ -87,7 +87,7 @@ func TestG09OperatorCompensatesPastThePivot(t *testing.T) {
 	require.Equal(t, int64(2), cancelVersion, "it is the cancel that compensates it")
 }
 
-func TestG10TooManyFailuresAreNotCompensated(t *testing.T) {
+func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), with(dest("b", "a"), func(r *saga.Rules) { r.Hold = saga.HoldPolicy{Count: 3, Window: time.Hour, Percent: 50} }))
 	fails := func(n int, r saga.Result) {
@@ -152,7 +152,7 @@ func TestG10TooManyFailuresAreNotCompensated(t *testing.T) {
 	require.Equal(t, "COMPENSATED", b.saga(13).State, "a release starts a new count")
 }
 
-func TestG03UndoIsAskedFor(t *testing.T) {
+func TestG03_LooksUpInDoubtUndo(t *testing.T) {
 	t.Parallel()
 	b := setup(t, with(dest("a"), func(r *saga.Rules) { r.Idempotency, r.UndoLookup = saga.NotIdempotent, true }), dest("b", "a"))
 	for _, d := range []string{"a", "b"} {
@@ -178,7 +178,7 @@ func TestG03UndoIsAskedFor(t *testing.T) {
 
 // The undo-by-key request is stored with the do request before anything is sent, and is used when
 // the saga is compensated.
-func TestG09UndoneByKey(t *testing.T) {
+func TestG09_UndoByKey(t *testing.T) {
 	t.Parallel()
 	b := setup(t, with(dest("a"), func(r *saga.Rules) { r.Idempotency, r.Tombstones = saga.NotIdempotent, true }))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))

@@ -14,7 +14,7 @@ import (
 
 // A process that freezes midway through sending a transaction keeps the locks it has already
 // acquired.
-func TestFrozenSessionsAreEnded(t *testing.T) {
+func TestEndFrozen_TerminatesStalledSessions(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	conn, err := pgsession.Connect(t.Context(), b.pool.Config().ConnString(), "ebb test")

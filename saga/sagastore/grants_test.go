@@ -13,7 +13,7 @@ import (
 
 // Even a compromised pipeline role cannot modify records, requests, calls or operator actions. The
 // grants also cover tables created by later migrations.
-func TestThePipelinesRoleCannotChangeWhatIsWrittenOnce(t *testing.T) {
+func TestGrants_PipelineCannotModifyAppendOnlyTables(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t, sagastore.Migrate)
 	conn, err := pgx.Connect(t.Context(), dsn)
@@ -44,7 +44,7 @@ func TestThePipelinesRoleCannotChangeWhatIsWrittenOnce(t *testing.T) {
 
 // The order service is exposed to clients. An attacker who compromises it can read sagas but cannot
 // modify them or trigger calls.
-func TestTheOrderServicesRoleCannotWriteSagas(t *testing.T) {
+func TestGrants_ProducerCannotWriteSagas(t *testing.T) {
 	t.Parallel()
 	conn, err := pgx.Connect(t.Context(), testkit.DB(t, postgres.Migrate, sagastore.Migrate))
 	require.NoError(t, err)

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestProcessesOfARoleAreNumbered(t *testing.T) {
+func TestHeartbeat_IndexesWorkersPerService(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	beat := func(worker string) [2]int {

@@ -48,7 +48,7 @@ func shape(t *testing.T, b *testBundle) string {
 
 // Loading only part of a long history must not affect any transition, so the same random actions
 // must yield the same result on both stores.
-func TestG08G09ChosenHistoriesDecideLikeWholeOnes(t *testing.T) {
+func TestG08G09_PartialLoadMatchesFullLoad(t *testing.T) {
 	t.Parallel()
 	types := []string{"OrderCreated", "OrderStatusUpdated"}
 	for seed := range uint64(12) {
@@ -121,7 +121,7 @@ func (w *twin) move(t *testing.T, r *rand.Rand) {
 	}
 }
 
-func TestLongHistoryIsNotLoaded(t *testing.T) {
+func TestLoad_SkipsLongHistory(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a").on("OrderCreated", "OrderStatusUpdated"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -147,7 +147,7 @@ func chosenOnly(t *testing.T, dests ...Destination) *testBundle {
 	return b
 }
 
-func TestG08OlderEventIsSupersededByOneThatHasEnded(t *testing.T) {
+func TestG08_FinishedSagaSupersedesOlderEvent(t *testing.T) {
 	t.Parallel()
 	b := chosenOnly(t, dest("a").on("OrderCreated", "OrderStatusUpdated"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -159,7 +159,7 @@ func TestG08OlderEventIsSupersededByOneThatHasEnded(t *testing.T) {
 	require.Contains(t, b.saga(2).Attention, "superseded")
 }
 
-func TestRefusedCreateCompensatesLaterSagasThatHaveEnded(t *testing.T) {
+func TestRecord_RejectedCreateCompensatesLaterSagas(t *testing.T) {
 	t.Parallel()
 	b := chosenOnly(t, dest("a"), dest("c").on("OrderStatusUpdated"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -170,7 +170,7 @@ func TestRefusedCreateCompensatesLaterSagasThatHaveEnded(t *testing.T) {
 	require.Equal(t, "FAILING", b.saga(2).State)
 }
 
-func TestG07CompletionOrderSpansSagasThatAreNotLoaded(t *testing.T) {
+func TestG07_CompletionOrderSpansUnloadedSagas(t *testing.T) {
 	t.Parallel()
 	b := chosenOnly(t, dest("a"), dest("c").on("OrderStatusUpdated"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))

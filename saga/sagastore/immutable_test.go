@@ -9,7 +9,7 @@ import (
 
 // Steps are pinned to destination versions, so the database rejects attempts to update or delete a
 // version.
-func TestVersionsOfDestinationsAreImmutable(t *testing.T) {
+func TestDestinationVersions_Immutable(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	for _, sql := range []string{"UPDATE ebb.destinations SET hash = 'x'", "DELETE FROM ebb.destinations", "TRUNCATE ebb.destinations CASCADE"} {

@@ -10,7 +10,7 @@ import (
 
 // An in-doubt step at a non-idempotent destination is looked up. "Not found" is trusted only once
 // no request can still take effect (G3).
-func TestG03StepThatMayHaveHappenedIsLookedUp(t *testing.T) {
+func TestG03_LooksUpInDoubtStep(t *testing.T) {
 	t.Parallel()
 	asked := dest("a")
 	asked.Rules.Idempotency, asked.Rules.Lookup = saga.NotIdempotent, true

@@ -13,7 +13,7 @@ import (
 )
 
 // Packed values, including boundary values, round-trip unchanged.
-func TestRowsArrive(t *testing.T) {
+func TestTable_RoundTrip(t *testing.T) {
 	t.Parallel()
 	type call struct {
 		ID                    [16]byte

@@ -11,7 +11,7 @@ import (
 )
 
 // No claim path claims a paused destination's steps. They wait until it is resumed.
-func TestPausedDestinationIsNotClaimed(t *testing.T) {
+func TestPause_BlocksClaims(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("c", "a"), dest("b"))
 	require.NoError(t, b.Pause(t.Context(), "b", 0, by))
@@ -45,7 +45,7 @@ func TestPausedDestinationIsNotClaimed(t *testing.T) {
 	require.Equal(t, "operator: resume destination: seen at the destination", b.actions()[3])
 }
 
-func TestAPauseEndsByItself(t *testing.T) {
+func TestPause_Expires(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
 	require.NoError(t, b.Pause(t.Context(), "a", 0, by))
@@ -73,7 +73,7 @@ func TestAPauseEndsByItself(t *testing.T) {
 
 // An in-doubt step is parked when Patience expires, even if a pause prevents its lookup. A step
 // that was never sent keeps waiting (G9).
-func TestG09PausedDestinationsLeaveNothingOpen(t *testing.T) {
+func TestG09_ParksInDoubtStepWhilePaused(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		lookup bool

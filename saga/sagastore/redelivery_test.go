@@ -9,7 +9,7 @@ import (
 // A republished event goes to the destinations that were active when it was created, regardless of
 // which copy is read first or whether the topic was recreated (G11). Finished orders trigger no
 // calls, and a destination added later receives them only through a replay.
-func TestG11EventPublishedAgainAfterAChangeOfDestinations(t *testing.T) {
+func TestG11_RepublishedEventKeepsOriginalPlan(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("old"), dest("other"))
 	created := b.versionOf("old", 1).AppliedAt

@@ -8,7 +8,7 @@ import (
 
 // If two processes register a version concurrently, the second must start over so that it does not
 // replace a version it has not seen.
-func TestRegisterFollowsTheNewestVersion(t *testing.T) {
+func TestRegister_RequiresNextVersion(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	changes, err := b.Register(t.Context(), []*Version{{Destination: dest("a"), Version: 2}, {Destination: dest("b"), Version: 1}})

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWhoseFaultAnErrorIs(t *testing.T) {
+func TestErrorClassification(t *testing.T) {
 	t.Parallel()
 	type fault struct{ unstorable, retryable, passes bool }
 	for err, want := range map[error]fault{
@@ -34,7 +34,7 @@ func TestWhoseFaultAnErrorIs(t *testing.T) {
 
 // A recovering destination is probed with a single call. Claiming it must not fail just because
 // another transaction has locked a step.
-func TestClaimsPassOverWhatIsHeld(t *testing.T) {
+func TestClaim_SkipsLockedAggregates(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -60,7 +60,7 @@ func TestClaimsPassOverWhatIsHeld(t *testing.T) {
 
 // A step that becomes due during Claim must be either claimed or reported in Next. Otherwise it
 // would wait until the next poll.
-func TestAStepThatBecomesDueDuringAClaimIsNotMissed(t *testing.T) {
+func TestClaim_StepBecomesDueMidQuery(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "7", 1))

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestReadersGoBackToTheEndsOfTheirTopics(t *testing.T) {
+func TestRewind_ResetsToEndOffsets(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		again, old bool

@@ -23,7 +23,7 @@ func (b *testBundle) compensate() {
 
 // Steps belong to events rather than event types, so an order's repeated events of one type are all
 // executed.
-func TestEveryEventIsCarriedOut(t *testing.T) {
+func TestIngest_RepeatedEventType(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("n").on("OrderStatusUpdated"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -38,7 +38,7 @@ func TestEveryEventIsCarriedOut(t *testing.T) {
 }
 
 // A rejected change undoes its own steps but not those of earlier events.
-func TestRefusedChangeCompensatesItself(t *testing.T) {
+func TestRecord_RejectedChangeCompensatesOnlyItself(t *testing.T) {
 	t.Parallel()
 	types := []string{"OrderCreated", "OrderStatusUpdated"}
 	b := setup(t, dest("a").on(types...), dest("b", "a").on("OrderStatusUpdated"))
@@ -60,7 +60,7 @@ func TestRefusedChangeCompensatesItself(t *testing.T) {
 
 // A cancel that arrives during compensation reuses the existing undo steps, so nothing is undone
 // twice.
-func TestG11CancelDuringACompensationUndoesNothingTwice(t *testing.T) {
+func TestG11_CancelDuringCompensationUndoesOnce(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b", "a"), dest("c", "b"))
 	for _, d := range []string{"a", "b", "c"} {
@@ -93,7 +93,7 @@ func TestG11CancelDuringACompensationUndoesNothingTwice(t *testing.T) {
 }
 
 // Concurrent workers claim each step exactly once.
-func TestG05EveryStepIsClaimedByOne(t *testing.T) {
+func TestG05_ClaimsAreExclusive(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	const orders, workers = 60, 8

@@ -14,7 +14,7 @@ import (
 
 // A process without the key must not send an empty event or park the order. The step waits for a
 // process that has the key.
-func TestStoredEventsAreSealed(t *testing.T) {
+func TestStore_EncryptsEvents(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	ring, err := seal.Parse(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))))

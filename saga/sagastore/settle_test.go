@@ -32,7 +32,7 @@ func (b *testBundle) compensator(n int) {
 	require.NoError(b.t, b.Compensate(b.t.Context(), Reader{Name: "ebb.compensator"}, []Signal{s}))
 }
 
-func TestProvenStepIsWorthAReply(t *testing.T) {
+func TestResolveHappened_UsesSuppliedResponse(t *testing.T) {
 	t.Parallel()
 	b := lostAt(t, "a")
 	u, err := b.OpenStep(t.Context(), eventID(1), "a", saga.Do)
@@ -59,7 +59,7 @@ func TestProvenStepIsWorthAReply(t *testing.T) {
 	require.Equal(t, "undo a", string(undo[0].Content))
 }
 
-func TestDisprovenStepIsSentAgain(t *testing.T) {
+func TestResolveNotHappened_ResendsStep(t *testing.T) {
 	t.Parallel()
 	b := lostAt(t, "a")
 	require.NoError(t, b.ResolveNotHappened(t.Context(), eventID(1), "a", saga.Do, by))
@@ -71,7 +71,7 @@ func TestDisprovenStepIsSentAgain(t *testing.T) {
 	require.Len(t, b.actions(), 1, "a move that was refused is none")
 }
 
-func TestDoneByHandHasNothingToUndoItWith(t *testing.T) {
+func TestResolveByHand_ParksUndoWithoutRequest(t *testing.T) {
 	t.Parallel()
 	b := lostAt(t, "a")
 	require.NoError(t, b.ResolveByHand(t.Context(), eventID(1), "a", saga.Do, "ticket 7", Resolution{Revert: saga.RevertBroken}, by))
@@ -85,7 +85,7 @@ func TestDoneByHandHasNothingToUndoItWith(t *testing.T) {
 	require.Equal(t, "operator: done a undo by hand, ticket 8: seen at the destination", b.actions()[2])
 }
 
-func TestWaivedStepLetsOthersGoOn(t *testing.T) {
+func TestWaive_UnblocksDependents(t *testing.T) {
 	t.Parallel()
 	b := lostAt(t, "a")
 	require.NoError(t, b.Waive(t.Context(), eventID(1), "a", saga.Do, by))
@@ -94,7 +94,7 @@ func TestWaivedStepLetsOthersGoOn(t *testing.T) {
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 }
 
-func TestMovesNeedWhoWhyAndWhat(t *testing.T) {
+func TestOperatorActions_ValidateInput(t *testing.T) {
 	t.Parallel()
 	b := lostAt(t, "a")
 	require.ErrorIs(t, b.Waive(t.Context(), eventID(1), "a", saga.Do, Action{Who: "operator"}), ErrNoReason)
@@ -105,7 +105,7 @@ func TestMovesNeedWhoWhyAndWhat(t *testing.T) {
 }
 
 // Steps are listed in the order in which they are done and undone.
-func TestStepsAreShownInTheirOrder(t *testing.T) {
+func TestSagaOf_OrdersSteps(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a", "c"), dest("b", "a", "c"), dest("c"))
 	for _, name := range []string{"a", "b", "c"} {

@@ -45,7 +45,7 @@ func TestForwardAndCompensate(t *testing.T) {
 	require.Equal(t, int64(2), offsets[TopicPartition{"comp", 0}].Next)
 }
 
-func TestG11ReadingAgainAddsNothing(t *testing.T) {
+func TestG11_IngestIsIdempotent(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	e := event(1, "OrderCreated", "o-1", 1)
@@ -58,7 +58,7 @@ func TestG11ReadingAgainAddsNothing(t *testing.T) {
 	require.Equal(t, []string{"StepSucceeded", "SagaCompleted"}, b.published())
 }
 
-func TestG04EveryAttemptSendsTheStoredBytes(t *testing.T) {
+func TestG04_RetrySendsStoredRequest(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -77,7 +77,7 @@ func TestG04EveryAttemptSendsTheStoredBytes(t *testing.T) {
 
 // Only the claim that renders a request receives Rendered. Later claims get just the stored
 // request.
-func TestMemoGoesWithItsOwnClaimOnly(t *testing.T) {
+func TestClaim_SetsRenderedOnFirstClaimOnly(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -93,7 +93,7 @@ func TestMemoGoesWithItsOwnClaimOnly(t *testing.T) {
 	}
 }
 
-func TestG05LateResults(t *testing.T) {
+func TestG05_LateResults(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -114,7 +114,7 @@ func TestG05LateResults(t *testing.T) {
 	require.Equal(t, 4, calls, "every exchange is kept")
 }
 
-func TestClaimSettlesWhatNeedsNoCall(t *testing.T) {
+func TestClaim_ResolvesStepsWithoutRequest(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
 		class saga.Class
@@ -142,7 +142,7 @@ func TestClaimSettlesWhatNeedsNoCall(t *testing.T) {
 	}
 }
 
-func TestCancelBeforeDuringAfter(t *testing.T) {
+func TestCancel_BeforeDuringAndAfterCall(t *testing.T) {
 	t.Parallel()
 	cancel := func(b *testBundle, order string) {
 		require.NoError(b.t, b.Compensate(b.t.Context(), Reader{Name: "ebb.compensator"}, []Signal{{
@@ -187,7 +187,7 @@ func TestCancelBeforeDuringAfter(t *testing.T) {
 	})
 }
 
-func TestG09UnreadDestinationGetsAttention(t *testing.T) {
+func TestG09_FlagsUnconsumedEvent(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -205,7 +205,7 @@ func TestG09UnreadDestinationGetsAttention(t *testing.T) {
 	require.Equal(t, []string{"StepSucceeded", "SagaParked", "SagaResumed", "StepSucceeded", "SagaCompleted"}, b.published())
 }
 
-func TestRetryPinsTheNewestVersionOfAnUnsentStep(t *testing.T) {
+func TestRetry_PinsUnsentStepToLatestVersion(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -230,7 +230,7 @@ func TestRetryPinsTheNewestVersionOfAnUnsentStep(t *testing.T) {
 	require.Equal(t, 1, actions)
 }
 
-func TestApplyVersions(t *testing.T) {
+func TestApply_Versions(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	_, err := b.Apply(t.Context(), []Destination{dest("n").on("OrderStatusUpdated")}, Replace)
@@ -286,7 +286,7 @@ func (h *heldEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, erro
 
 // Concurrent results for one saga must be serialized. If each saw the other's step as still in
 // flight, the saga would never finish.
-func TestTheLockIsNeeded(t *testing.T) {
+func TestRecord_SerializesOnAggregateLock(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -321,7 +321,7 @@ func TestTheLockIsNeeded(t *testing.T) {
 }
 
 // Results for many sagas and destinations are recorded concurrently, each in its own transaction.
-func TestManyResultsAtOnce(t *testing.T) {
+func TestRecord_Concurrent(t *testing.T) {
 	t.Parallel()
 	const orders = 25
 	b := setup(t, dest("a"), dest("b"), dest("c"), dest("d"))
@@ -344,7 +344,7 @@ func TestManyResultsAtOnce(t *testing.T) {
 	require.Zero(t, open+parked)
 }
 
-func TestIngestClaimsWhatIsDueAtOnce(t *testing.T) {
+func TestIngest_ClaimsDueSteps(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b", "a"))
 	ingest := func(d string, limit int, n ...int) Ingested {
@@ -377,7 +377,7 @@ func TestIngestClaimsWhatIsDueAtOnce(t *testing.T) {
 	require.Len(t, b.claim("b"), 3)
 }
 
-func TestEventIDsAreOfTheDatabasesTimeAndAscend(t *testing.T) {
+func TestEventIDs_OrderedByDatabaseTime(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -404,7 +404,7 @@ func (b *brokenEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, er
 }
 
 // A transition commits atomically with its events (G1) and, on success, its undo request (G6).
-func TestG06SuccessItsUndoAndItsEventsCommitTogether(t *testing.T) {
+func TestG06_CommitsUndoAndEventsAtomically(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	encoder := &brokenEncoder{fails: schemas.EventSagaCompleted}
@@ -436,7 +436,7 @@ func TestG06SuccessItsUndoAndItsEventsCommitTogether(t *testing.T) {
 	require.Equal(t, []string{"StepSucceeded", "SagaCompleted"}, b.published())
 }
 
-func TestFreshRequestWaitsUntilItsSagaIsVisible(t *testing.T) {
+func TestCompensate_FreshRequestWaitsForSaga(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	ask := func(fresh bool, offset int64) error {
@@ -453,7 +453,7 @@ func TestFreshRequestWaitsUntilItsSagaIsVisible(t *testing.T) {
 	require.NoError(t, ask(true, 1))
 }
 
-func TestPollsOfSeveralReadersShareATransaction(t *testing.T) {
+func TestIngest_BatchesConsumers(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b", "a"))
 	var records []Record
@@ -481,7 +481,7 @@ func TestPollsOfSeveralReadersShareATransaction(t *testing.T) {
 	require.Equal(t, "WAITING", b.saga(1).state("b", "do"))
 }
 
-func TestBacklogIsWhatIsDueAndWhatWaitsItsTurn(t *testing.T) {
+func TestBacklog_CountsDueAndBlockedSteps(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a").on("OrderCreated", "OrderStatusUpdated"))
 	backlog := func(most int) [2]int {

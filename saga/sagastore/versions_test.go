@@ -22,7 +22,7 @@ func (b *testBundle) mend(set ...Destination) {
 
 // Two aggregate types may share an event type name. Each destination receives only its own
 // aggregate's events.
-func TestDestinationsGetEventsOfTheirAggregate(t *testing.T) {
+func TestPlan_MatchesAggregateType(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	books := dest("books").on("Created")
@@ -42,7 +42,7 @@ func TestDestinationsGetEventsOfTheirAggregate(t *testing.T) {
 
 // A corrected destination file applies to all orders not yet sent with the faulty one, regardless
 // of which process claims them (G10).
-func TestUnsentStepsAreSentByTheNewestVersion(t *testing.T) {
+func TestClaim_UnsentStepsUseLatestVersion(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b", "a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -80,7 +80,7 @@ func offered(dest string, n int) ClaimRequest {
 
 // When two destinations reverse their dependency, a step on the old version and a step on the new
 // one must not deadlock.
-func TestStepsNeverWaitForEachOther(t *testing.T) {
+func TestApply_ReversedDependencyDoesNotDeadlock(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b", "a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
@@ -93,7 +93,7 @@ func TestStepsNeverWaitForEachOther(t *testing.T) {
 
 // A destination that has unsubscribed or been removed still executes its planned steps with its
 // last version.
-func TestWhatWasPlannedIsDone(t *testing.T) {
+func TestApply_KeepsPlannedSteps(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))

@@ -12,7 +12,7 @@ import (
 )
 
 // An operator command exits immediately, so it must first wake the processes that have new work.
-func TestMovesWakeOtherProcesses(t *testing.T) {
+func TestOperatorActions_WakeOtherProcesses(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		parked func(*testing.T) *testBundle

@@ -39,7 +39,7 @@ type fault struct {
 
 // TestAlerts_FireAndResolve triggers each alert, follows its instructions, and waits for it to
 // resolve.
-func TestEveryAlertFiresAndEnds(t *testing.T) {
+func TestAlerts_FireAndResolve(t *testing.T) {
 	s := start(t)
 	s.quiet()
 	s.dashboard()

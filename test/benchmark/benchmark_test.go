@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheAPICountsAnEffectOncePerKey(t *testing.T) {
+func TestAPI_CountsEffectOncePerKey(t *testing.T) {
 	t.Parallel()
 	a := &api{seen: map[string]bool{}}
 	ask := func(method, path, key, customer string) int {
@@ -32,7 +32,7 @@ func TestTheAPICountsAnEffectOncePerKey(t *testing.T) {
 	require.Equal(t, http.StatusBadRequest, ask(http.MethodPost, "/api/billing", "", customer(1)))
 }
 
-func TestARunEndsWithAnErrorIfItsTablesDoNotAgreeWithTheAPI(t *testing.T) {
+func TestCompare_FailsOnLedgerMismatch(t *testing.T) {
 	t.Parallel()
 	a := &api{seen: map[string]bool{}, books: ledger{Calls: 4, Charged: 1}}
 	server := httptest.NewServer(a)
@@ -50,14 +50,14 @@ type said struct {
 
 func (s said) books(context.Context) (ledger, error) { return s.ledger, nil }
 
-func TestCPUTimeCountsChildrenThatHaveEnded(t *testing.T) {
+func TestParseStat_IncludesExitedChildren(t *testing.T) {
 	t.Parallel()
 	parent, ticks := parseStat([]byte("42 (a) b) S 7 42 42 0 -1 0 0 0 0 0 1 20 300 4000 20 0 1 0\n"))
 	require.Equal(t, "7", parent)
 	require.Equal(t, 4321, ticks)
 }
 
-func TestTheTableHasRatiosOfMedians(t *testing.T) {
+func TestReport_PrintsRatiosOfMedians(t *testing.T) {
 	t.Parallel()
 	r := report{At: time.Now()}
 	for _, v := range [][2]float64{{100, 50}, {300, 100}, {200, 100}} {

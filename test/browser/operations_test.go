@@ -35,7 +35,7 @@ func (s stack) effects(order, destination string, direction simulator.Direction)
 	return len(s.sim.Effects(simulator.Filter{Aggregate: order, Destination: destination, Direction: direction}))
 }
 
-func TestTasksForManyOrders(t *testing.T) {
+func TestConsole_BulkTasks(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	ids := s.refundsRefused("customer-1", "customer-2", "customer-3")
@@ -106,7 +106,7 @@ func TestTasksForManyOrders(t *testing.T) {
 
 // The records carry the event ID in a different header than the consumers expect. The console is
 // started with the correct header name.
-func TestDeadLettersAreRedriven(t *testing.T) {
+func TestDeadLetters_Redrive(t *testing.T) {
 	s := start(t)
 	addresses, ok := s.Addresses()
 	require.True(t, ok)

@@ -43,7 +43,7 @@ func (b *tab) create(customer, amount string) string {
 	return id[1]
 }
 
-func TestAnOrderFromItsCreationToItsUndo(t *testing.T) {
+func TestOrder_CreateAndCancel(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	b.open("/orders")
@@ -89,7 +89,7 @@ func TestAnOrderFromItsCreationToItsUndo(t *testing.T) {
 	b.shoot("list")
 }
 
-func TestARefusedOrderSaysWhoRefused(t *testing.T) {
+func TestOrder_ShowsRejectingDestination(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	b.create("customer-2-refuse-billing", "10")
@@ -100,7 +100,7 @@ func TestARefusedOrderSaysWhoRefused(t *testing.T) {
 	b.shoot("rejected")
 }
 
-func TestWaitsAndAttentionAreShown(t *testing.T) {
+func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang})
@@ -129,7 +129,7 @@ func TestWaitsAndAttentionAreShown(t *testing.T) {
 	b.misses(".why.wrong")
 }
 
-func TestTheFormNamesWhatIsWrong(t *testing.T) {
+func TestOrderForm_ShowsValidationErrors(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	b.open("/orders/new")
@@ -146,7 +146,7 @@ func TestTheFormNamesWhatIsWrong(t *testing.T) {
 	b.sees("h1 .badge", "CONFIRMED")
 }
 
-func TestWithoutScripts(t *testing.T) {
+func TestConsole_WorksWithoutJavaScript(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	b.noScripts()
@@ -158,7 +158,7 @@ func TestWithoutScripts(t *testing.T) {
 	b.sees("h1 .badge", "CANCELLED")
 }
 
-func TestByKeyboardAlone(t *testing.T) {
+func TestConsole_KeyboardNavigation(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	b.open("/")
@@ -185,7 +185,7 @@ func TestByKeyboardAlone(t *testing.T) {
 	b.sees("h1 .badge", "CANCELLED")
 }
 
-func TestTheListIsLiveAndKeepsTheFocus(t *testing.T) {
+func TestLive_UpdatesListAndKeepsFocus(t *testing.T) {
 	s := start(t)
 	orders := s.Orders()
 	first := orders.Create("one", harness.Order{})
@@ -202,7 +202,7 @@ func TestTheListIsLiveAndKeepsTheFocus(t *testing.T) {
 	require.NotEqual(t, first, second)
 }
 
-func TestAServiceThatDoesNotAnswerIsNoticed(t *testing.T) {
+func TestLive_DetectsUnresponsiveService(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	b.open("/orders")

@@ -60,7 +60,7 @@ func (s stack) undos(id string) (names []string) {
 	return names
 }
 
-func TestTasksOfWhoIsOnCall(t *testing.T) {
+func TestConsole_OnCallTasks(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	ids := s.refundsRefused("customer-1", "customer-2")
@@ -156,7 +156,7 @@ func (s stack) refundByHand(t *testing.T, id string) {
 	require.Equal(t, http.StatusOK, w.Code, w.Body)
 }
 
-func TestShipAndDeliver(t *testing.T) {
+func TestOrder_ShipAndDeliver(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	id := b.create("customer-4", "10")

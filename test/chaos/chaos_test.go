@@ -48,7 +48,7 @@ const (
 var files embed.FS
 
 // TestG12_OrdersMatchLedger is described in the package documentation.
-func TestG12EveryOrderEndsAsTheLedgerSays(t *testing.T) {
+func TestG12_OrdersMatchLedger(t *testing.T) {
 	if *orderCount == 0 {
 		t.Skip("run it with: make chaos")
 	}

@@ -117,7 +117,7 @@ func record(n int, key, value []byte) *kgo.Record {
 	}
 }
 
-func TestEveryByteIsCompared(t *testing.T) {
+func TestCompare_DetectsEveryMutation(t *testing.T) {
 	t.Parallel()
 	records := []*kgo.Record{
 		record(1, []byte("42"), []byte{1, 2, 3}), record(2, []byte("42"), []byte{}), record(3, []byte("42"), nil), record(4, nil, []byte{4}),
@@ -127,7 +127,7 @@ func TestEveryByteIsCompared(t *testing.T) {
 	requireRed(t, debezium, relay, true)
 }
 
-func TestWhatMayDiffer(t *testing.T) {
+func TestCompare_AllowsKnownDifferences(t *testing.T) {
 	t.Parallel()
 	a, b := record(1, nil, []byte{1}), record(1, nil, []byte{1})
 	b.Partition = 7
@@ -164,7 +164,7 @@ var tableRow = regexp.MustCompile(`(?m)^\| (.+?) \| (.+?) \| (.+?) \| .+ \|$`)
 
 // TestDifferences_MatchDocs checks that the reference page lists the same differences with the same
 // wording.
-func TestDocumentedDifferences(t *testing.T) {
+func TestDifferences_MatchDocs(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/reference/cdc-contract.md")
 	require.NoError(t, err)

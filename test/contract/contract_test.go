@@ -96,13 +96,13 @@ type source struct {
 
 // Compares the output for Ebb's own outboxes, using the unmodified configuration from `ebb
 // connector apply`.
-func TestG12EbbsOwnOutboxes(t *testing.T) {
+func TestG12_RelayMatchesDebezium(t *testing.T) {
 	compare(t, source{topics: []string{"order", "saga"}, actions: ebbActions(), crash: true})
 }
 
 // Compares the output for another service's outbox, modeled on the Debezium documentation, with
 // JSON payloads and numeric keys.
-func TestOutboxOfAnotherService(t *testing.T) {
+func TestRelay_MatchesDebeziumOnForeignOutbox(t *testing.T) {
 	compare(t, source{
 		config: connector.Config{Name: "foreign", Prefix: "foreign", Slot: "foreign", Publication: "foreign_pub", Tables: []string{"public.outbox"}},
 		ddl:    foreignTable, widen: true, rekeyed: 1,

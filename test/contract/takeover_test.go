@@ -25,7 +25,7 @@ import (
 // TestG12_TakeoverSurvivesKills has `ebb relay` take over from the connector and hand back. Each
 // command is killed and rerun at every point where it changes the state of Connect, the slot or
 // Kafka. Every row must arrive with its ID, regardless of when it was written.
-func TestG12TheRelayIsKilledWhereverItTakesOver(t *testing.T) {
+func TestG12_TakeoverSurvivesKills(t *testing.T) {
 	b := setup(t, source{
 		config: connector.Config{Name: "takeover", Prefix: "takeover", Slot: "takeover", Publication: cdc.DefaultPublication, Tables: cdc.DefaultTables()},
 		topics: []string{"takeover"},
@@ -62,7 +62,7 @@ func TestG12TheRelayIsKilledWhereverItTakesOver(t *testing.T) {
 
 // TestG12_RecoveredConnectorSkipsNoEvents simulates a restore to an older database, which leaves
 // Connect's offsets ahead of the WAL. `ebb recover` must make the connector start from the slot.
-func TestG12ARecoveredConnectorPassesOverNothing(t *testing.T) {
+func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
 	b := setup(t, source{
 		config: connector.Config{Name: "restored", Prefix: "restored", Slot: "restored", Publication: cdc.DefaultPublication, Tables: cdc.DefaultTables()},
 		topics: []string{"restored"},

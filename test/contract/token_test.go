@@ -110,7 +110,7 @@ func takesTokens(t *testing.T, broker, ca string, endpoint func(audience string)
 
 // TestKafka_OAuthBearer authenticates with OAUTHBEARER to a broker that verifies signature, issuer
 // and audience.
-func TestKafkaTakesTokens(t *testing.T) {
+func TestKafka_OAuthBearer(t *testing.T) {
 	const folder, script = "/tmp/tokens", "/tmp/start.sh"
 	images, err := readImages()
 	require.NoError(t, err)

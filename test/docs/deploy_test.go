@@ -43,7 +43,7 @@ var (
 )
 
 // An alert on a metric that is not exported would never fire.
-func TestMetricsExistAndAreDocumented(t *testing.T) {
+func TestMetrics_ExistAndAreDocumented(t *testing.T) {
 	t.Parallel()
 	exists, page := map[string]bool{}, read(t, "docs/operations/alerts.md")
 	for _, m := range reported.FindAllStringSubmatch(goSource(t, false), -1) {
@@ -57,7 +57,7 @@ func TestMetricsExistAndAreDocumented(t *testing.T) {
 	}
 }
 
-func TestEveryAlertHasItsSection(t *testing.T) {
+func TestAlerts_HaveRunbooks(t *testing.T) {
 	t.Parallel()
 	rules, page := read(t, "deploy/prometheus/alerts.yml"), read(t, "docs/operations/alerts.md")
 	alerts := alert.FindAllStringSubmatch(rules, -1)
@@ -72,7 +72,7 @@ var variable = regexp.MustCompile(`\$\{([A-Z_]+)`)
 
 // TestCompose_DefinesAllVariables checks that every Compose variable is set in .env, and that the
 // variables referenced by the connector are set on the Connect worker.
-func TestComposeHasItsSettingsInOnePlace(t *testing.T) {
+func TestCompose_DefinesAllVariables(t *testing.T) {
 	t.Parallel()
 	compose, env := read(t, "docker-compose.yml"), read(t, ".env")
 	for _, m := range variable.FindAllStringSubmatch(compose, -1) {
@@ -90,7 +90,7 @@ func TestComposeHasItsSettingsInOnePlace(t *testing.T) {
 
 // TestCompose_ConfiguresDestinationsAndServices checks that every shipped destination has a URL
 // variable and that Prometheus discovers every service by name.
-func TestComposeCallsTheShippedDestinations(t *testing.T) {
+func TestCompose_ConfiguresDestinationsAndServices(t *testing.T) {
 	t.Parallel()
 	files, err := fs.Glob(consumers.Files, "*.yaml")
 	require.NoError(t, err)
@@ -112,7 +112,7 @@ func TestComposeCallsTheShippedDestinations(t *testing.T) {
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
 
 // TestReadme_ComposeCommandsAreTested checks that a test runs every Compose command in the README.
-func TestComposeCommandsInTheReadmeAreRun(t *testing.T) {
+func TestReadme_ComposeCommandsAreTested(t *testing.T) {
 	t.Parallel()
 	_, section, ok := strings.Cut(read(t, "README.md"), "## Docker compose\n")
 	require.True(t, ok)

@@ -52,7 +52,7 @@ func folderHasTest(t *testing.T, folder, name string) bool {
 
 // TestDifferences_ReferencedTestsExist checks that every row of both tables names tests that exist
 // in the stated directory.
-func TestDifferencesNameTestsThatExist(t *testing.T) {
+func TestDifferences_ReferencedTestsExist(t *testing.T) {
 	t.Parallel()
 	text := read(t, differences)
 	floor := rows(t, text, "floor")
@@ -73,7 +73,7 @@ func TestDifferencesNameTestsThatExist(t *testing.T) {
 }
 
 // TestDifferences_ListEveryWeakness checks that W-01 to W-39 each appear once, in order.
-func TestDifferencesHaveEveryWeakness(t *testing.T) {
+func TestDifferences_ListEveryWeakness(t *testing.T) {
 	t.Parallel()
 	var got, want []string
 	for _, cells := range rows(t, read(t, differences), "weaknesses") {
@@ -90,7 +90,7 @@ var codePlace = regexp.MustCompile("`((?:cmd|console|ops|compensator|consumers|s
 
 // TestDifferences_ReferencedPathsExist checks that the files and directories cited as mitigations
 // exist.
-func TestDifferencesNamePlacesThatExist(t *testing.T) {
+func TestDifferences_ReferencedPathsExist(t *testing.T) {
 	t.Parallel()
 	for _, cells := range rows(t, read(t, differences), "weaknesses") {
 		for _, m := range codePlace.FindAllStringSubmatch(cells[2], -1) {

@@ -31,7 +31,7 @@ func holds(t *testing.T, name, text, part string) {
 
 var destinationFile = regexp.MustCompile("(?s)```yaml\n(destination:.*?)```")
 
-func TestDestinationFilesInTheReadmeAreValid(t *testing.T) {
+func TestReadme_DestinationFilesAreValid(t *testing.T) {
 	t.Parallel()
 	blocks := destinationFile.FindAllStringSubmatch(read(t, "README.md"), -1)
 	require.NotEmpty(t, blocks)
@@ -42,7 +42,7 @@ func TestDestinationFilesInTheReadmeAreValid(t *testing.T) {
 }
 
 // The Go snippet in the README must match the example, which is compiled and run.
-func TestTheServiceInTheReadmeIsTheExample(t *testing.T) {
+func TestReadme_GoSnippetMatchesExample(t *testing.T) {
 	t.Parallel()
 	_, code, ok := strings.Cut(read(t, "README.md"), "```go\n")
 	require.True(t, ok)
@@ -52,7 +52,7 @@ func TestTheServiceInTheReadmeIsTheExample(t *testing.T) {
 
 var makeTarget = regexp.MustCompile("(?m)(?:^|`)make ([a-z0-9-]+)")
 
-func TestMakeTargetsInTheReadmeExist(t *testing.T) {
+func TestReadme_MakeTargetsExist(t *testing.T) {
 	t.Parallel()
 	makefile := read(t, "Makefile")
 	targets := makeTarget.FindAllStringSubmatch(read(t, "README.md"), -1)
@@ -66,7 +66,7 @@ var testName = regexp.MustCompile(`\bTest[A-Z][A-Za-z0-9_]*`)
 
 // TestGuarantees_ReferencedTestsExist checks that docs/guarantees.md does not cite renamed or
 // removed tests.
-func TestGuaranteesNameTestsThatExist(t *testing.T) {
+func TestGuarantees_ReferencedTestsExist(t *testing.T) {
 	t.Parallel()
 	defined := definedTests(t)
 	for _, name := range testName.FindAllString(read(t, "docs/guarantees.md"), -1) {
@@ -75,7 +75,7 @@ func TestGuaranteesNameTestsThatExist(t *testing.T) {
 }
 
 // TestGuarantees_HaveNumberedTests checks that each of G1 to G13 appears in a test name.
-func TestEveryGuaranteeHasATestThatCarriesItsNumber(t *testing.T) {
+func TestGuarantees_HaveNumberedTests(t *testing.T) {
 	t.Parallel()
 	defined := definedTests(t)
 	var missing []string
@@ -103,7 +103,7 @@ func definedTests(t *testing.T) map[string]bool {
 }
 
 // Authors of destination files need to know the event fields.
-func TestFieldsOfEventsAreDocumented(t *testing.T) {
+func TestEvents_FieldsAreDocumented(t *testing.T) {
 	t.Parallel()
 	text := read(t, "docs/reference/destination-files.md")
 	for _, m := range schemas.Messages() {

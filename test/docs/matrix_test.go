@@ -11,7 +11,7 @@ import (
 
 // TestFailureMatrix_PassesAndMatchesPage guards against committing a failing cell or a manually
 // edited page.
-func TestTheFailureMatrixIsGreenAndThePageIsMadeOfIt(t *testing.T) {
+func TestFailureMatrix_PassesAndMatchesPage(t *testing.T) {
 	t.Parallel()
 	page := read(t, "docs/operations/failure-matrix.md")
 	lines := strings.Split(strings.TrimSpace(read(t, "docs/operations/failure-matrix.jsonl")), "\n")

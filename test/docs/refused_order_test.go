@@ -13,7 +13,7 @@ var fileLink = regexp.MustCompile(`\[([^\]]+)\]\(\.\./([^)]+\.go)\)`)
 
 // A newcomer should be able to trace a compensated order through the code. If that takes more
 // files, the code has become harder to read.
-func TestARefusedOrderIsFollowedThroughFewFiles(t *testing.T) {
+func TestWalkthrough_StaysWithinFileLimit(t *testing.T) {
 	t.Parallel()
 	files := map[string]bool{}
 	for _, link := range fileLink.FindAllStringSubmatch(read(t, "docs/refused-order.md"), -1) {

@@ -11,7 +11,7 @@ import (
 
 // TestCancel_RacesForwardCalls checks that an order has a single outcome when a cancellation races
 // the forward path (G9), and that a duplicate cancellation has no effect (G11).
-func TestCancelRacesForwardCalls(t *testing.T) {
+func TestCancel_RacesForwardCalls(t *testing.T) {
 	t.Parallel()
 	done := []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.HighValue}
 	undone := append(done[:3:3], simulator.HighValueCancel, simulator.ShipmentCancel, simulator.StockRelease)

@@ -13,7 +13,7 @@ import (
 
 // TestUndo_SurvivesDefinitionChange changes a destination's definition between a step and its undo.
 // The undo is unaffected because it is prepared when the step succeeds (G6).
-func TestDefinitionChangedBeforeUndo(t *testing.T) {
+func TestUndo_SurvivesDefinitionChange(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
 	id := s.create()

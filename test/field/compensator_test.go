@@ -10,7 +10,7 @@ import (
 
 // A compensator that is killed during an undo call neither repeats nor skips an undo (G12, G7).
 // Other orders proceed while it is down.
-func TestG12TheCompensatorIsKilledInAnUndo(t *testing.T) {
+func TestG12_CompensatorKilledDuringUndo(t *testing.T) {
 	t.Parallel()
 	a := startApart(t, chain().with(simulator.Shipping, leased), 1)
 	a.refuse(simulator.Billing, "1", "2", "3", "4")

@@ -16,7 +16,7 @@ import (
 // TestG13_CredentialsDoNotLeak uses destinations that drop connections and echo the credential in
 // response headers and bodies. The credential must not appear in debug logs, database rows, files,
 // Kafka records, metrics, HTTP responses or command output.
-func TestG13CredentialsAreInTheRequestAndNowhereElse(t *testing.T) {
+func TestG13_CredentialsDoNotLeak(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
 	echo := http.Header{"X-Echo": {"Bearer " + canary}, "Www-Authenticate": {"Bearer " + canary}}

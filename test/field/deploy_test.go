@@ -15,7 +15,7 @@ import (
 )
 
 // TestDeploy_DoesNotFailSagas checks that a deploy is not treated as a business failure (G10).
-func TestDeployTakenForRefusals(t *testing.T) {
+func TestDeploy_DoesNotFailSagas(t *testing.T) {
 	t.Parallel()
 	t.Run("SIGTERM with calls in flight", stopWithCallsInFlight)
 	t.Run("a rolling restart under load", rollingRestart)

@@ -31,7 +31,7 @@ func (s *stack) registered(name string) string {
 
 // During a rolling deploy, processes with the old and the new file may coexist indefinitely. Orders
 // use the new file as soon as its process starts.
-func TestProcessesWithOldAndNewFilesKeepTheNew(t *testing.T) {
+func TestDestinationFiles_NewVersionWinsDuringRollout(t *testing.T) {
 	t.Parallel()
 	const before, after = "/api/notifications/status-update", "/api/notifications/review-request"
 	a := startApart(t, chain(), 1)
@@ -69,7 +69,7 @@ func TestProcessesWithOldAndNewFilesKeepTheNew(t *testing.T) {
 
 // Saving a file adds a destination, starting with the next order. Deleting the file removes the
 // destination for new orders only.
-func TestADestinationBeginsAndEndsWithItsFile(t *testing.T) {
+func TestDestinationFiles_AddAndRemove(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
 	first := s.create()

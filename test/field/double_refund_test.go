@@ -13,7 +13,7 @@ import (
 // TestCompensation_RefundsOnce delivers a failure three times, across two partitions and two
 // concurrent compensators, and drops the response to the refund. All attempts use one key (G4), and
 // redelivered records have no further effect (G11).
-func TestDoubleRefund(t *testing.T) {
+func TestCompensation_RefundsOnce(t *testing.T) {
 	t.Parallel()
 	const hold = "groupconsumer.before-handle.ebb.compensator=pause@1"
 	s := startOn(t, flat(), failpoints(hold), 2)

@@ -36,7 +36,7 @@ patience: 15m
 // TestOffset_CommittedPastUnfinishedWork checks that a record is stored durably before its offset
 // is committed (G2), that an order's events reach a destination in order (G8), and that both hold
 // across a kill (G12).
-func TestOffsetCommittedOverUnfinishedWork(t *testing.T) {
+func TestOffset_CommittedPastUnfinishedWork(t *testing.T) {
 	t.Parallel()
 	s := &stack{t: t, sim: harness.StartSim(t)}
 	s.dir = harness.WriteDestinations(t, map[string]string{"notifications": noticesEveryEvent})

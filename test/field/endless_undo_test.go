@@ -12,7 +12,7 @@ import (
 
 // TestUndo_RetriesAreBounded checks that an undo that always fails is retried a limited number of
 // times with backoff, is then parked and counted in the metrics, and does not delay other orders.
-func TestUndoRetriedWithoutEnd(t *testing.T) {
+func TestUndo_RetriesAreBounded(t *testing.T) {
 	t.Parallel()
 	const others = 10
 	for name, c := range map[string]struct {

@@ -11,7 +11,7 @@ import (
 )
 
 // An erased customer appears in no table, even after every topic is consumed again.
-func TestAnErasedCustomerStaysErased(t *testing.T) {
+func TestErase_SurvivesRedelivery(t *testing.T) {
 	t.Parallel()
 	const customer = "jane-doe-7"
 	s := start(t, flat(), failpoints())

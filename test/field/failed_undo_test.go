@@ -18,7 +18,7 @@ success_when: { path: $.status, op: eq, value: confirmed }`
 // TestUndo_FailsOrIsMissing checks that a saga is not reported as compensated when an undo fails or
 // is undefined. The undo is prepared when the step succeeds (G6), a stuck undo blocks only the
 // steps that its step depended on (G7), and COMPENSATED requires proof for every step (G9).
-func TestUndoFailsOrIsMissing(t *testing.T) {
+func TestUndo_FailsOrIsMissing(t *testing.T) {
 	t.Parallel()
 	impatient := func(d *file) { d.patience = "1s" }
 

@@ -13,7 +13,7 @@ import (
 
 // A cancellation after the pivot does not trigger compensation automatically. An operator must keep
 // or compensate the order.
-func TestCancelAfterThePivot(t *testing.T) {
+func TestCancel_AfterPivot(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(seen) answer { return says(200, `{}`) })
 	s := w.pipeline(t, map[string]string{
@@ -41,7 +41,7 @@ func TestCancelAfterThePivot(t *testing.T) {
 }
 
 // An undo that is in doubt at a non-idempotent destination is resolved by a lookup (G3).
-func TestUndoIsAskedFor(t *testing.T) {
+func TestUndo_LookedUpWhenInDoubt(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(c seen) answer {
 		switch {
@@ -76,7 +76,7 @@ revert:
 
 // A step that is in doubt and has no lookup is undone by key, provided that the undo also prevents
 // it from taking effect later.
-func TestUndoneByKey(t *testing.T) {
+func TestUndo_ByKey(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(c seen) answer {
 		if c.Method == http.MethodPost && c.Target == "/charges" {

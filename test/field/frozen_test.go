@@ -12,7 +12,7 @@ import (
 // until TCP times out. Its orders continue elsewhere, and processes waiting for the same lock
 // proceed (G9). When it resumes, its transaction has been aborted and it causes no duplicate
 // effects (G12).
-func TestG12FrozenInATransaction(t *testing.T) {
+func TestG12_FrozenInTransaction(t *testing.T) {
 	for _, c := range []struct {
 		name, place string
 		calls       int // only one has an effect

@@ -11,7 +11,7 @@ import (
 // TestCrash_AroundCall kills the process at each point around a call. An offset is committed only
 // after its record is durable (G2), the intent is recorded before the effect (G3), and no kill
 // loses or duplicates an effect (G12).
-func TestKilledAroundACall(t *testing.T) {
+func TestCrash_AroundCall(t *testing.T) {
 	t.Parallel()
 	t.Run("P0 read, not durable", func(t *testing.T) {
 		t.Parallel()

@@ -15,7 +15,7 @@ const stock = "request: { url: /stock }\nrevert: { method: DELETE, url: /stock }
 
 // A retry-later response is not a rejection. Nothing is undone, no matter how often one customer's
 // orders get such a response while all others succeed.
-func TestLaterDecidesNothing(t *testing.T) {
+func TestRetryLater_DoesNotCompensate(t *testing.T) {
 	t.Parallel()
 	const times = 9 // more than max_attempts
 	statuses := map[string]int{"limited": 429, "locked": 423, "early": 425, "busy": 503}
@@ -45,7 +45,7 @@ func TestLaterDecidesNothing(t *testing.T) {
 }
 
 // Once `patience` has elapsed, the step is parked for an operator with the actual reason.
-func TestLaterForTooLongWaitsForAPerson(t *testing.T) {
+func TestRetryLater_ParksAfterTimeout(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(c seen) answer {
 		if c.Destination == "charge" && c.Aggregate == "limited" {
@@ -65,7 +65,7 @@ func TestLaterForTooLongWaitsForAPerson(t *testing.T) {
 
 // A single order backs off from an API that rejects its credentials, and does not fill the database
 // with error pages.
-func TestALoneOrderDoesNotHammer(t *testing.T) {
+func TestRetry_SingleOrderBacksOff(t *testing.T) {
 	t.Parallel()
 	page := "<html>" + strings.Repeat("x", 900<<10) + "</html>"
 	for name, status := range map[string]int{"unauthorized": 401, "forbidden": 403, "redirected": 307, "down": 500} {

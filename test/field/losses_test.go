@@ -47,7 +47,7 @@ var lossesOnTheWay = []loss{
 // the consumers, then runs the command that Ebb suggests on exit. Every order must then finish,
 // including one whose events were lost, and finished orders must cause no further calls. Each
 // pipeline goes through several losses in sequence.
-func TestEveryLossHasACommand(t *testing.T) {
+func TestRecover_SuggestedCommandFixesEachLoss(t *testing.T) {
 	t.Parallel()
 	for list := range slices.Chunk(lossesOnTheWay, 4) {
 		t.Run("from "+list[0].name, func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 // TestCompensation_EventLost covers a failure that is recorded while its compensation event is
 // unpublished or duplicated. The request is written to the outbox in the transaction that records
 // the rejection (G1), and no saga depends on message delivery (G9). It also covers G11 and G12.
-func TestCompensationEventLost(t *testing.T) {
+func TestCompensation_EventLost(t *testing.T) {
 	t.Parallel()
 	f := flat()
 	delete(f.files, "shipping")

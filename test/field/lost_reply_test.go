@@ -11,7 +11,7 @@ import (
 // TestRetry_AfterLostResponse checks that every attempt of a step sends the same key and bytes,
 // regardless of which process makes it (G4), and that a kill between attempts neither loses nor
 // duplicates an effect (G12).
-func TestReplyLost(t *testing.T) {
+func TestRetry_AfterLostResponse(t *testing.T) {
 	t.Parallel()
 	lost := simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Attempt: 1, Action: simulator.Lose}
 

@@ -22,7 +22,7 @@ import (
 // a producer and a consumer of the next release write events with schemas that the other processes
 // have not seen. Orders are created throughout. Once the schemas are restored, every order finishes
 // without operator action.
-func TestRegistryLosesSchemasUnderLoad(t *testing.T) {
+func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
 	t.Parallel()
 	registry := testkit.NewFront(t)
 	s := startBehind(t, chain(), registry)

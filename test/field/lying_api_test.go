@@ -64,7 +64,7 @@ revert:
 
 // TestInDoubt_RejectedRetryDoesNotCompensate covers a charge whose response is lost and whose retry
 // is rejected as a duplicate. The saga must not be compensated as if there had been no charge.
-func TestRefusalOfTheRepeatTakenForTheFirst(t *testing.T) {
+func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 	t.Parallel()
 	p := newPayments()
 	w := startWorld(t, func(c seen) answer {
@@ -133,7 +133,7 @@ func TestRefusalOfTheRepeatTakenForTheFirst(t *testing.T) {
 
 // A 404 from a lookup proves nothing if the URL is wrong, a gateway lacks the route, or an index
 // lags.
-func TestNotFoundTakenForNotDone(t *testing.T) {
+func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 	t.Parallel()
 	p := newPayments()
 	var indexed sync.Map // contents of the API's index
@@ -189,7 +189,7 @@ func TestNotFoundTakenForNotDone(t *testing.T) {
 }
 
 // An unreadable response with status 200 does not count as a payment, a refund or a rejection.
-func TestPageTakenForASuccess(t *testing.T) {
+func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 	t.Parallel()
 	p := newPayments()
 	replies := map[string]answer{
@@ -251,7 +251,7 @@ func TestPageTakenForASuccess(t *testing.T) {
 // TestLookup_IgnoresAnotherOrdersCharge uses an API that ignores an unknown search parameter and
 // returns its latest charge. That must not confirm an order that was never charged, because
 // canceling it would refund another customer.
-func TestAnotherOrdersChargeTakenForOurs(t *testing.T) {
+func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
 	t.Parallel()
 	// The API's responses when Ebb verifies the lookup against the order that was charged.
 	checks := map[string]answer{"same": says(200, `{"id":"ch-good"}`), "down": says(503, `{}`), "throttled": says(429, `{}`), "page": says(200, page), "lost": {lost: true}}
@@ -286,7 +286,7 @@ func TestAnotherOrdersChargeTakenForOurs(t *testing.T) {
 // TestUndo_RetriesEarlyNotFound sends a DELETE right after the forward call, to an API replica that
 // does not have the hold yet. The undo is retried until the hold is really gone. The hold's ID
 // comes from a link, where it is percent-encoded.
-func TestNotFoundYetTakenForUndone(t *testing.T) {
+func TestUndo_RetriesEarlyNotFound(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(c seen) answer {
 		switch {
@@ -311,7 +311,7 @@ func TestNotFoundYetTakenForUndone(t *testing.T) {
 // TestShippedFiles_KeepPaidOrder uses the shipped destination files with an API that makes the
 // charge but reports only that the order is a duplicate. The order whose charge can be looked up is
 // confirmed, and the other stays pending.
-func TestShippedFilesKeepAPaidOrder(t *testing.T) {
+func TestShippedFiles_KeepPaidOrder(t *testing.T) {
 	t.Parallel()
 	p := newPayments()
 	w := startWorld(t, func(c seen) answer {

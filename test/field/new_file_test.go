@@ -57,7 +57,7 @@ func undeclared(name, on, more string) string {
 
 // Orders are not compensated just because the file sends the amount in a format that the API
 // rejects. They are resent once the file is corrected.
-func TestOrdersOutliveAWrongFile(t *testing.T) {
+func TestNewFile_OrdersSurviveMisconfiguration(t *testing.T) {
 	t.Parallel()
 	for name, wrong := range map[string]string{
 		"another form":  `{ url: /charges, body: { amount: "{event:$.amount}" } }`,
@@ -91,7 +91,7 @@ func TestOrdersOutliveAWrongFile(t *testing.T) {
 
 // The charge from a corrected file succeeds, but its response is lost. The lookup must query that
 // charge rather than the earlier rejected one, or the order would be compensated without a refund.
-func TestRefusalOfTheWrongFileTakenForTheCorrectedOne(t *testing.T) {
+func TestNewFile_LooksUpCorrectedRequest(t *testing.T) {
 	t.Parallel()
 	api, w := startPicky(t, func(c seen) bool { return c.Body == `{"amount":"99.90 EUR"}` })
 	charge := w.answer
@@ -123,7 +123,7 @@ revert: none
 
 // The first order may be rejected legitimately. It is compensated once the file has succeeded for
 // another order, or immediately if the file declares the rejection.
-func TestTheFirstOrderMayBeRefused(t *testing.T) {
+func TestNewFile_FirstOrderRejected(t *testing.T) {
 	t.Parallel()
 	_, w := startPicky(t, func(c seen) bool { return !strings.HasPrefix(c.Aggregate, "broke") })
 	charge := "after: stock\nrequest: { url: /charges }\nrevert: none\n"

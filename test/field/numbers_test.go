@@ -12,7 +12,7 @@ import (
 
 // TestNumbers_KeepPrecision checks that large IDs and amounts never pass through a float on their
 // way into a URL, body, condition or undo request.
-func TestNumbersLoseDigits(t *testing.T) {
+func TestNumbers_KeepPrecision(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, func(c seen) answer {
 		switch {

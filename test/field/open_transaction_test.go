@@ -19,7 +19,7 @@ import (
 //
 // `ebb up` has a single pool of 24 connections, and the test allows four times as many concurrent
 // calls.
-func TestTransactionOpenDuringCalls(t *testing.T) {
+func TestCalls_HoldNoTransaction(t *testing.T) {
 	t.Parallel()
 	const out = 96
 	s := &stack{t: t, sim: harness.StartSim(t)}

@@ -10,7 +10,7 @@ import (
 
 // TestDestination_PauseAndResume checks that pausing a destination stops calls from all processes
 // and loses nothing (G10).
-func TestPausedDestination(t *testing.T) {
+func TestDestination_PauseAndResume(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
 	out, code := s.run("destination", "pause", "billing", "--for", "1h", "--reason", "maintenance")

@@ -10,7 +10,7 @@ import (
 
 // TestPlaceholder_InvalidValueParksStep checks that neither a step nor its undo is sent if a value
 // is not a valid URL path segment. The step is parked with the placeholder's name.
-func TestPlaceholderWithoutValue(t *testing.T) {
+func TestPlaceholder_InvalidValueParksStep(t *testing.T) {
 	t.Parallel()
 	values := map[string]string{ // JSON member, "" for none
 		"absent": ``, "null": `null`, "empty": `""`, "blank": `"  "`, "object": `{}`, "array": `[1]`, "up": `"../../admin"`, "dots": `".."`,

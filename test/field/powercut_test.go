@@ -15,7 +15,7 @@ import (
 // TestSync_SurvivesPowerLoss checks the guarantee of --sync. A power loss discards whatever the
 // embedded broker has not flushed to disk, but the relay resends all of it, so nothing is lost or
 // duplicated (G1, G2, G11, G12).
-func TestPowerCut(t *testing.T) {
+func TestSync_SurvivesPowerLoss(t *testing.T) {
 	t.Parallel()
 	s := startWith(t, chain().with(simulator.Billing, leased), harness.Options{
 		DSN:        startServer(t).DSN() + "&wal_sender_timeout=0", // the paused relay sends no status

@@ -13,9 +13,9 @@ import (
 
 // TestRebalance_WithCallsInFlight covers a rebalance that leaves a zombie worker (G12). A result is
 // accepted only from the holder of the step's epoch, except that a success is accepted from any
-// process (G5). Eager assignment is covered by TestG05CallsInFlightOutliveARebalance in package
+// process (G5). Eager assignment is covered by TestG05_CallsSurviveRebalance in package
 // worker.
-func TestRebalanceWithCallsInFlight(t *testing.T) {
+func TestRebalance_WithCallsInFlight(t *testing.T) {
 	t.Parallel()
 	f := flat().with(simulator.Billing, func(d *file) { d.timeout = "15s" })
 	delete(f.files, "inventory")

@@ -103,7 +103,7 @@ func TestRecover_DetectsRestoreWithoutCommittedOffsets(t *testing.T) {
 	require.Len(t, s.calls("2", simulator.Billing, simulator.Do), 1)
 }
 
-func TestRecover_AsksWhetherARestartWasARestore(t *testing.T) {
+func TestRecover_RequiresConfirmationAfterRestart(t *testing.T) {
 	t.Parallel()
 	s, server, _ := startWithBackup(t)
 	require.Zero(t, s.ebb.Stop())

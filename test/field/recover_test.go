@@ -79,7 +79,7 @@ func TestRecover(t *testing.T) {
 
 // TestRecover_UnrecordedCall covers a call that is recorded in neither the database nor Kafka. The
 // outcome depends on the destination's guarantees.
-func TestRecoverWithoutATrace(t *testing.T) {
+func TestRecover_UnrecordedCall(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		billing func(*file)
@@ -125,7 +125,7 @@ func TestRecoverWithoutATrace(t *testing.T) {
 
 // TestRecover_ResumesAfterKill kills recovery at each of its failpoints and checks that a rerun
 // reaches the same result.
-func TestRecoverIsKilled(t *testing.T) {
+func TestRecover_ResumesAfterKill(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
 	s := startWith(t, patient(), harness.Options{DSN: server.DSN(), Partitions: 1})
@@ -156,7 +156,7 @@ func TestRecoverIsKilled(t *testing.T) {
 // TestRecover_FencesStaleCopy runs a copy of the database, with the same identity, against the same
 // Kafka. The copy is rejected while the original keeps working. Once the copy is recovered, the
 // original is the stale one.
-func TestACopyIsRefused(t *testing.T) {
+func TestRecover_FencesStaleCopy(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
 	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
@@ -184,7 +184,7 @@ func TestACopyIsRefused(t *testing.T) {
 }
 
 // TestRecover_PlannedSwitchover covers a switchover to a server that has all the data.
-func TestNothingLost(t *testing.T) {
+func TestRecover_PlannedSwitchover(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
 	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
@@ -207,7 +207,7 @@ func TestNothingLost(t *testing.T) {
 
 // TestRecover_IgnoresForeignRecord writes a record with an unknown ID to the order topic. It
 // becomes a dead letter, and processing continues.
-func TestOneRecordOfAnotherProgram(t *testing.T) {
+func TestRecover_IgnoresForeignRecord(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
 	s.await(s.create(), "CONFIRMED")

@@ -16,7 +16,7 @@ import (
 // TestRedact_FieldsDoNotLeak checks that redacted fields are encrypted or masked in everything that
 // Ebb writes other than the event itself, that requests carry their exact values, and that an undo
 // works from the stored data. TestG13_CredentialsDoNotLeak covers credentials.
-func TestSecretsInLogsAndRecords(t *testing.T) {
+func TestRedact_FieldsDoNotLeak(t *testing.T) {
 	t.Parallel()
 	const (
 		card  = "card-canary-4111"  // from the event

@@ -68,7 +68,7 @@ func TestRegistryOutage(t *testing.T) {
 }
 
 // A producer with a schema cache file starts and accepts orders without the registry.
-func TestStartOnKnownSchemas(t *testing.T) {
+func TestProducer_StartsWithCachedSchemas(t *testing.T) {
 	t.Parallel()
 	registry := testkit.NewFront(t)
 	s := startBehind(t, chain(), registry)

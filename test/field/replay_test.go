@@ -56,7 +56,7 @@ func (s *stack) operation(underWay func() bool, args ...string) {
 // With --redo, a charge made by an incorrect file is refunded once and made once more. With
 // --again, only the charges that the partner lost take effect again, under their original keys.
 // Both survive a kill -9 midway.
-func TestChargesAreRedoneAndSentAgain(t *testing.T) {
+func TestReplay_RedoAndResend(t *testing.T) {
 	t.Parallel()
 	const n, lost = 6, 3
 	api := &ledger{replies: map[string]string{}, effects: map[string][]string{}}

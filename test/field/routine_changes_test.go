@@ -84,7 +84,7 @@ func TestRename_AcrossUpRestart(t *testing.T) {
 	}
 }
 
-func TestClockSkew_NewDestinationGetsExactlyTheLaterEvents(t *testing.T) {
+func TestClockSkew_NewDestinationGetsOnlyLaterEvents(t *testing.T) {
 	t.Parallel()
 	api := startWorld(t, func(seen) answer { return says(200, "{}") })
 	s := &stack{t: t, dir: harness.WriteDestinations(t, map[string]string{"ground": head("ground", "OrderCreated", ground)})}

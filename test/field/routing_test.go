@@ -10,7 +10,7 @@ import (
 // follow the documented truth table and compare exact decimals. A step that matches no route is
 // parked, so nothing ships without being charged. A step waits for a value that is not yet
 // available.
-func TestRoutingOnOddValues(t *testing.T) {
+func TestRouting_EdgeCaseValues(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct{ reply, url, reason string }{ // by aggregate
 		"absent":  {`{}`, "", "value is absent"},

@@ -12,7 +12,7 @@ import (
 
 // TestResponse_StatusClassification sends one order per HTTP status. The first response has that
 // status, and later ones succeed.
-func TestStatusClasses(t *testing.T) {
+func TestResponse_StatusClassification(t *testing.T) {
 	t.Parallel()
 	const (
 		again  = "again"  // retried with the same key, then completed

@@ -12,7 +12,7 @@ import (
 // TestClaim_OwnerKilledOrFrozen checks that a claim is neither held forever nor released while its
 // owner may still be calling (G12). A result is accepted only from the holder of the step's epoch,
 // except that a success is accepted from any process (G5).
-func TestOwnerOfAClaimIsGone(t *testing.T) {
+func TestClaim_OwnerKilledOrFrozen(t *testing.T) {
 	t.Parallel()
 
 	t.Run("a killed with the claim held, b a slow call", func(t *testing.T) {

@@ -119,7 +119,7 @@ func equalCalls(t *testing.T, spans []*tracepb.Span, sim *harness.Sim) {
 	require.Equal(t, seen, attempts)
 }
 
-func TestRefusedOrderIsOneTrace(t *testing.T) {
+func TestTraces_RejectedOrderIsOneTrace(t *testing.T) {
 	t.Parallel()
 	c, sim := startCollector(t), harness.StartSim(t)
 	sim.Change(simulator.Settings{Refusals: map[string]simulator.Rate{simulator.Billing: 10_000}})
@@ -150,7 +150,7 @@ func TestRefusedOrderIsOneTrace(t *testing.T) {
 	equalCalls(t, spans, sim)
 }
 
-func TestNoSpanIsLostInACrash(t *testing.T) {
+func TestTraces_SurviveCrash(t *testing.T) {
 	t.Parallel()
 	const orders = 20
 	c, sim := startCollector(t), harness.StartSim(t)

@@ -14,7 +14,7 @@ import (
 //
 // The steps are independent, so only the sequence determines which completed last. Before
 // compensation, the test rewrites the order's stored timestamps to simulate faulty clocks.
-func TestUndoOrderTakenFromClocks(t *testing.T) {
+func TestUndo_OrderIgnoresClocks(t *testing.T) {
 	t.Parallel()
 	// seq is the step's position in completion order, starting at 1.
 	for name, at := range map[string]string{

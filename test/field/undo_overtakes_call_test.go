@@ -12,7 +12,7 @@ import (
 // TestCompensation_WithCallInFlight starts compensation while a forward call is in flight. The
 // call's late success is undone (G5), and nothing is undone until its outcome is known (G7). It
 // also covers G9.
-func TestCompensationOvertakesACall(t *testing.T) {
+func TestCompensation_WithCallInFlight(t *testing.T) {
 	t.Parallel()
 	// Shipping does not consume the event until the saga has finished.
 	s := start(t, flat().with(simulator.Billing, func(d *file) { d.timeout = "500ms" }), failpoints("groupconsumer.before-handle.ebb.shipping=pause@1"))

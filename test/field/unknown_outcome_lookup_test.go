@@ -41,7 +41,7 @@ func lookedUp(s *stack, id string) bool {
 
 // TestInDoubt_ResolvedByLookup covers an unknown outcome at a destination that is unsafe to retry
 // but supports lookups (G3).
-func TestRetriesUsedUpAndLookedUp(t *testing.T) {
+func TestInDoubt_ResolvedByLookup(t *testing.T) {
 	t.Parallel()
 
 	t.Run("done, and the reply is lost", func(t *testing.T) {

@@ -32,7 +32,7 @@ func unanswered(times int, beyondTimeout time.Duration) map[string]simulator.Fau
 // TestInDoubt_RetriesExhausted checks that a step whose retries run out with an unknown outcome is
 // not treated as having had no effect. It stays in doubt until there is a definitive response (G3),
 // and the saga is not COMPENSATED while the charge may exist (G9).
-func TestRetriesUsedUpInDoubt(t *testing.T) {
+func TestInDoubt_RetriesExhausted(t *testing.T) {
 	t.Parallel()
 	short := func(d *file) { d.timeout, d.attempts = "400ms", 3 }
 	never := func(d *file) { d.timeout, d.idempotent = "5s", "false" }

@@ -66,7 +66,7 @@ func (s *stack) charged(order int) string {
 // Events whose schema is missing from the registry wait, in sequence per order, and are eventually
 // parked with that reason. Once the schema is registered, a single command sends them all, even if
 // the pipeline is killed midway. Other orders are not blocked.
-func TestEventsWithoutASchemaAreSentByOneCommand(t *testing.T) {
+func TestRetry_SendsEventsAfterSchemaRegistered(t *testing.T) {
 	t.Parallel()
 	s := startFees(t)
 	schema := s.register("counting", `{"type":"record","name":"Other","fields":[]}`) + 1
@@ -119,7 +119,7 @@ func TestEventsWithoutASchemaAreSentByOneCommand(t *testing.T) {
 // A record with its ID in an unexpected header becomes a single dead letter shared by all
 // consumers. Given the header name, `ebb redrive` charges each record once, even if it is rerun or
 // killed. Records that are still unreadable remain until they are dismissed.
-func TestDeadLettersAreRedrivenOnce(t *testing.T) {
+func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	t.Parallel()
 	s := startFees(t)
 	schema := s.register("fees", feeDue)

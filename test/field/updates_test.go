@@ -13,7 +13,7 @@ import (
 // TestStatusUpdates_EachNotifiesOnce checks that, with the shipped files, each status change sends
 // the customer a separate notification even though the events have the same type. Consuming the
 // topics again sends none (G8, G11).
-func TestEveryStatusUpdateReachesItsDestination(t *testing.T) {
+func TestStatusUpdates_EachNotifiesOnce(t *testing.T) {
 	t.Parallel()
 	files := harness.ShippedDestinations(t)
 	s := &stack{t: t, sim: harness.StartSim(t), dir: files}

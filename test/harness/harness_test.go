@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-func TestFrozenAndKilledWithItsDatabase(t *testing.T) {
+func TestEbb_PauseAndKillWithPostgres(t *testing.T) {
 	t.Parallel()
 	s := harness.StartSim(t)
 	e := harness.Start(t, harness.Options{Sim: s, Embedded: true, Partitions: 1})

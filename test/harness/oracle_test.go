@@ -16,7 +16,7 @@ import (
 
 // Each case bypasses the pipeline to violate one invariant, checks that the oracle reports it, and
 // restores the state.
-func TestOracleSpeaks(t *testing.T) {
+func TestOracle_ReportsViolations(t *testing.T) {
 	t.Parallel()
 	s := harness.StartSim(t)
 	s.Unchecked()

@@ -12,7 +12,7 @@ import (
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
-func TestDBIsEmptyAndOfItsOwn(t *testing.T) {
+func TestDB_IsEmptyAndIsolated(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	a, b := testkit.Pool(t, testkit.DB(t)), testkit.Pool(t, testkit.DB(t))
@@ -27,7 +27,7 @@ func TestDBIsEmptyAndOfItsOwn(t *testing.T) {
 	require.Equal(t, "on", commit)
 }
 
-func TestDBIsDroppedWithItsSlotsAndConnections(t *testing.T) {
+func TestDB_DropsSlotsAndConnections(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	var dsn string
@@ -45,7 +45,7 @@ func TestDBIsDroppedWithItsSlotsAndConnections(t *testing.T) {
 	require.Error(t, testkit.Pool(t, dsn).Ping(ctx))
 }
 
-func TestKafkaHasItsTopicsOnly(t *testing.T) {
+func TestKafka_CreatesTopics(t *testing.T) {
 	t.Parallel()
 	brokers := testkit.Kafka(t, map[string]int32{"orders": 3})
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic("orders"))
@@ -54,7 +54,7 @@ func TestKafkaHasItsTopicsOnly(t *testing.T) {
 	require.NoError(t, client.ProduceSync(context.Background(), kgo.StringRecord("x")).FirstErr())
 }
 
-func TestEventuallyReturnsWhenTrue(t *testing.T) {
+func TestEventually_ReturnsWhenTrue(t *testing.T) {
 	t.Parallel()
 	n := 0
 	testkit.Eventually(t, func() (bool, string) { n++; return n == 3, "counting" })

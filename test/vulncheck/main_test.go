@@ -56,7 +56,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-func TestExemptionsMatchSecurityPolicy(t *testing.T) {
+func TestExemptions_MatchSecurityPolicy(t *testing.T) {
 	t.Parallel()
 	policy, err := os.ReadFile("../../SECURITY.md")
 	require.NoError(t, err)

@@ -14,7 +14,7 @@ import (
 
 // During a restart, a request may get no response or reach a different service at the same address.
 // A rejection from the API itself is not retried.
-func TestTheDemoAsksAgainWhileRolesAreRestarted(t *testing.T) {
+func TestClient_RetriesDuringRestart(t *testing.T) {
 	t.Parallel()
 	var asked atomic.Int32
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -41,7 +41,7 @@ func TestTheDemoAsksAgainWhileRolesAreRestarted(t *testing.T) {
 	require.EqualValues(t, 4, asked.Load())
 }
 
-func TestTheDemoSeesALedgerThatDisagrees(t *testing.T) {
+func TestDemo_DetectsLedgerMismatch(t *testing.T) {
 	t.Parallel()
 	made := func(charges, holds, shipments int) simulator.Summary {
 		return simulator.Summary{Charges: simulator.Count{Live: charges}, Holds: simulator.Count{Live: holds}, Shipments: simulator.Count{Live: shipments}}

@@ -33,7 +33,7 @@ func files(t *testing.T, root string) map[string]string {
 	return out
 }
 
-func TestSecretsAreMadeOnce(t *testing.T) {
+func TestSecrets_Idempotent(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	require.NoError(t, run(t.Context(), []string{"secrets", root}))
@@ -46,7 +46,7 @@ func TestSecretsAreMadeOnce(t *testing.T) {
 	require.NotEqual(t, before["postgres/ebb"], content(t, root, "postgres/ebb"), "servers may have seen half of it: everything is made anew")
 }
 
-func TestRenewKeepsPasswords(t *testing.T) {
+func TestSecrets_RenewKeepsPasswords(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	require.NoError(t, run(t.Context(), []string{"secrets", root}))
@@ -64,7 +64,7 @@ func TestRenewKeepsPasswords(t *testing.T) {
 
 // TestSecrets_DistributesPasswords checks that each client's password matches the server's and that
 // no other client receives it.
-func TestClientsHaveTheServersPasswords(t *testing.T) {
+func TestSecrets_DistributesPasswords(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	require.NoError(t, run(t.Context(), []string{"secrets", root}))
@@ -89,7 +89,7 @@ func TestClientsHaveTheServersPasswords(t *testing.T) {
 	}
 }
 
-func TestCertificatesAreThoseOfTheServers(t *testing.T) {
+func TestSecrets_CertificatesMatchHosts(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	require.NoError(t, run(t.Context(), []string{"secrets", root}))

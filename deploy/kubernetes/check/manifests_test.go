@@ -46,7 +46,7 @@ type foreign struct {
 	Spec            map[string]any    `json:"spec"`
 }
 
-func TestManifestsRenderAndDecode(t *testing.T) {
+func TestManifests_RenderAndDecode(t *testing.T) {
 	t.Parallel()
 	ebb := filepath.Join(t.TempDir(), "ebb")
 	build := exec.Command("go", "build", "-o", ebb, "./cmd/ebb")
