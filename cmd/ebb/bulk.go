@@ -20,10 +20,10 @@ import (
 
 // bulkFlags holds the flags shared by commands that start a bulk operation.
 type bulkFlags struct {
-	Customer string `help:"Only orders of this customer." placeholder:"ID" nonempty:""`
+	Customer string `help:"Filter by customer ID." placeholder:"ID" nonempty:""`
 	where
 	changeFlags
-	Rate int `help:"At most so many per second; 0: as many as are answered." placeholder:"N"`
+	Rate int `help:"Maximum items per second. With 0, only the response rate limits the operation." placeholder:"N"`
 }
 
 // approveSelection calls approve with the plan for s. A replay requires learn.
@@ -87,8 +87,8 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 
 // period holds the flags that filter by time range.
 type period struct {
-	From string `help:"Only what was created since then: 09:00 (today, UTC), 2h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
-	To   string `help:"Only what was created before then." placeholder:"TIME" nonempty:""`
+	From string `help:"Select items created at or after this time: 09:00 (today, UTC), 2h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
+	To   string `help:"Select items created before this time." placeholder:"TIME" nonempty:""`
 }
 
 // in parses the time range into s.
@@ -104,17 +104,18 @@ func (p period) in(s *bulk.Selection) (err error) {
 }
 
 type retryCmd struct {
-	ID          string `arg:"" optional:"" help:"Id of an order, or of one of its sagas." nonempty:""`
-	Destination string `help:"Only steps of this destination." placeholder:"NAME" nonempty:""`
-	Cause       string `help:"Only steps that are parked for a reason with this text in it." placeholder:"TEXT" nonempty:""`
-	Since       string `help:"Only steps that were parked since then: 09:00 (today, UTC), 2h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
-	To          string `help:"Only steps that were parked before then." placeholder:"TIME" nonempty:""`
+	ID          string `arg:"" optional:"" help:"Order ID or saga ID." nonempty:""`
+	Destination string `help:"Filter by destination." placeholder:"NAME" nonempty:""`
+	Cause       string `help:"Select parked steps whose reason contains this text." placeholder:"TEXT" nonempty:""`
+	Since       string `help:"Select steps parked at or after this time: 09:00 (today, UTC), 2h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
+	To          string `help:"Select steps parked before this time." placeholder:"TIME" nonempty:""`
 	bulkFlags
 }
 
 func (retryCmd) Help() string {
-	return `The compensator carries it out, also after this command has ended. It releases one step at a time until one has succeeded, and then more and more.
-If three fail, or later a whole batch, it stops and skips the rest. A step that is refused again parks again: its order is not undone.
+	return `The compensator runs the operation in the background. It releases one step at a time until one succeeds, then increases
+the batch size. If the first three fail, or an entire later batch fails, the operation stops and skips the rest. A step
+that is rejected again is parked again, and its order is not compensated.
 
 Examples:
 
@@ -136,21 +137,25 @@ func (c *retryCmd) Run(e *env) error {
 }
 
 type replayCmd struct {
-	Destination string `arg:"" help:"Name of the destination."`
-	ID          string `arg:"" optional:"" help:"Id of an order, or of one of its sagas." nonempty:""`
+	Destination string `arg:"" help:"Destination name."`
+	ID          string `arg:"" optional:"" help:"Order ID or saga ID." nonempty:""`
 	period
-	Again bool `help:"For a destination that has lost its data: send again what succeeded there from --from to --to, under the same keys." xor:"how"`
-	Redo  bool `help:"For a wrong request: undo what was done for finished orders, and do it again with the destination's newest file." xor:"how"`
+	Again bool `help:"Resend calls that succeeded between --from and --to with their original idempotency keys. Use after a destination loses data." xor:"how"`
+	Redo  bool `help:"Undo the calls of finished orders, then repeat them using the latest destination file. Use to correct a faulty request." xor:"how"`
 	recordFlags
 	bulkFlags
 }
 
 func (replayCmd) Help() string {
-	return `It sends events that the destination subscribes to and has never got, such as those from before it was added. Those for which there was no destination at
-all are read from the topic first. Orders that were undone are left out, and whatever the destination answers, no order is undone because of it.
+	return `Sends events that the destination subscribes to but never received, such as events from before it was added. Events that
+had no destination are first read from the topic. Compensated orders are skipped, and responses to replayed calls never
+trigger compensation.
 
-With --again, a destination that still has a call answers as it did, and one that has lost it does it anew. Later events of the same orders are sent
-again, too. With --redo, a call is made again once its undo has succeeded, under a new key; calls on which others depend are left out.
+With --again, the destination returns its original response if it still has a record of the call, and executes the call
+otherwise. Later events for the same orders are also resent.
+
+With --redo, each call is repeated with a new idempotency key after its undo succeeds. Calls that other calls depend on
+are skipped.
 
 Examples:
 
@@ -202,16 +207,17 @@ func learner(s *service.Session, envelope inbox.Envelope, log *slog.Logger) bulk
 }
 
 type cancelCmd struct {
-	ID          string `arg:"" optional:"" help:"Id of an order." nonempty:""`
-	Destination string `help:"Only orders with a step parked at this destination." placeholder:"NAME" nonempty:""`
-	Cause       string `help:"Only orders with a parked step whose reason contains this text." placeholder:"TEXT" nonempty:""`
+	ID          string `arg:"" optional:"" help:"Order ID." nonempty:""`
+	Destination string `help:"Select orders with a parked step at this destination." placeholder:"NAME" nonempty:""`
+	Cause       string `help:"Select orders with a parked step whose reason contains this text." placeholder:"TEXT" nonempty:""`
 	period
 	bulkFlags
 }
 
 func (cancelCmd) Help() string {
-	return `It prints what would be undone for each order and asks for confirmation. The order service carries the cancels out, also after this command has
-ended: one order at a time until one is undone, and then more and more. If three fail, or later a whole batch, it stops and skips the rest.
+	return `Prints the steps to undo for each order and asks for confirmation. The order service runs the operation in the
+background. It cancels one order at a time until one is compensated, then increases the batch size. If the first three
+fail, or an entire later batch fails, the operation stops and skips the rest.
 
 Examples:
 

@@ -23,8 +23,9 @@ type compensatorCmd struct {
 }
 
 func (compensatorCmd) Help() string {
-	return `It makes the undo calls of all registered destinations, the last success first, and needs what the consumers have to reach them: the variables and
-files that destination files name. While it does not run, orders go on, and those that failed wait to be undone.`
+	return `Sends undo calls to all registered destinations, in reverse order of step completion. Like the consumers, it needs the
+environment variables and files that the destination files reference. While it is down, order processing continues and
+failed orders wait for compensation.`
 }
 
 func (c *compensatorCmd) Run(e *env) error {

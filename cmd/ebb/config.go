@@ -14,16 +14,17 @@ import (
 )
 
 type configCmd struct {
-	Check configCheckCmd `cmd:"" help:"Check destination files and print every problem."`
-	Apply configApplyCmd `cmd:"" help:"Register a folder of destination files, and show what changes."`
+	Check configCheckCmd `cmd:"" help:"Validate destination files and report all problems."`
+	Apply configApplyCmd `cmd:"" help:"Register a directory of destination files and print the changes."`
 }
 
 type configCheckCmd struct {
-	Dir string `arg:"" help:"Folder of destination files; problems name it as it is given." default:"${destinations}"`
+	Dir string `arg:"" help:"Directory of destination files. Diagnostics use the path as given." default:"${destinations}"`
 }
 
 func (configCheckCmd) Help() string {
-	return `Every problem begins with file:line:column. With --json each is a document with file, line, column, message and suggestion.
+	return `Each problem is prefixed with file:line:column. With --json, each problem is a document with the fields file, line,
+column, message and suggestion.
 
 Example:
 
@@ -99,9 +100,9 @@ func loadForCheck(dir string) ([]*config.Spec, error) {
 
 type configApplyCmd struct {
 	where
-	Dir    string `arg:"" help:"Folder of destination files." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
-	Prune  bool   `help:"The folder is the whole set: end destinations that have no file in it. Without it they go on."`
-	DryRun bool   `help:"Only show what would change with --prune."`
+	Dir    string `arg:"" help:"Directory of destination files." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
+	Prune  bool   `help:"Remove destinations that have no file in the directory. By default, they remain active."`
+	DryRun bool   `help:"Print the changes that --prune would make without applying them."`
 }
 
 func (c *configApplyCmd) Run(e *env) error {

@@ -15,7 +15,7 @@ import (
 // running `ebb up`.
 type where struct {
 	DSN      string   `help:"PostgreSQL connection string." env:"EBB_DSN" placeholder:"DSN"`
-	Brokers  []string `help:"Kafka addresses." env:"EBB_BROKERS" placeholder:"HOST:PORT"`
+	Brokers  []string `help:"Kafka broker addresses." env:"EBB_BROKERS" placeholder:"HOST:PORT"`
 	Registry []string `help:"Schema registry URLs." env:"EBB_REGISTRY_URL" placeholder:"URL"`
 
 	dataFolder
@@ -70,7 +70,7 @@ func (w *where) partitions() int32 {
 
 // slotFlag names the replication slot.
 type slotFlag struct {
-	Slot string `help:"Name of the replication slot; by default that of the ebb up that runs, or ${slot}." placeholder:"NAME"`
+	Slot string `help:"Replication slot name. Defaults to the slot of the running ebb up instance, or ${slot}." placeholder:"NAME"`
 }
 
 // slot returns the slot name. It must be called after w.fill.

@@ -14,14 +14,14 @@ import (
 )
 
 type connectorCmd struct {
-	Apply   connectorApplyCmd   `cmd:"" help:"Make the connector as Ebb needs it, and show what changes."`
-	Restart connectorRestartCmd `cmd:"" help:"Restart the connector with its task, or resume it if it is paused or stopped."`
+	Apply   connectorApplyCmd   `cmd:"" help:"Create or update the connector and print the changes."`
+	Restart connectorRestartCmd `cmd:"" help:"Restart the connector and its task, or resume it if it is paused or stopped."`
 }
 
 // connectAddress holds the address of Kafka Connect and the name of the connector.
 type connectAddress struct {
-	Connect string `help:"REST API of Kafka Connect, such as http://127.0.0.1:8083." env:"EBB_CONNECT_URL" placeholder:"URL"`
-	Name    string `help:"Name of the connector." default:"${connector}"`
+	Connect string `help:"Kafka Connect REST API URL, such as http://127.0.0.1:8083." env:"EBB_CONNECT_URL" placeholder:"URL"`
+	Name    string `help:"Connector name." default:"${connector}"`
 }
 
 func (p connectAddress) client() (*connector.Client, error) {
@@ -37,10 +37,10 @@ func (p connectAddress) client() (*connector.Client, error) {
 
 // streamFlags configure what the connector streams.
 type streamFlags struct {
-	Prefix string            `help:"Value of topic.prefix. It names the offsets: never change it." default:"${prefix}" placeholder:"TEXT"`
-	Slot   string            `help:"Name of the replication slot." default:"${slot}"`
-	Outbox []string          `help:"Stream this outbox too; publish it with ebb migrate first." placeholder:"SCHEMA.TABLE"`
-	Set    map[string]string `help:"Set this option of the connector; those without which events would be lost are refused." mapsep:"none" placeholder:"OPTION=VALUE"`
+	Prefix string            `help:"Value of topic.prefix. It identifies the connector's offsets and must never change." default:"${prefix}" placeholder:"TEXT"`
+	Slot   string            `help:"Replication slot name." default:"${slot}"`
+	Outbox []string          `help:"Additional outbox table to stream. Add it to the publication with ebb migrate first." placeholder:"SCHEMA.TABLE"`
+	Set    map[string]string `help:"Set a connector option. Options that prevent event loss cannot be overridden." mapsep:"none" placeholder:"OPTION=VALUE"`
 }
 
 func (f streamFlags) config(name string) connector.Config {
@@ -50,14 +50,14 @@ func (f streamFlags) config(name string) connector.Config {
 type connectorApplyCmd struct {
 	connectAddress
 	streamFlags
-	DryRun  bool          `help:"Only show what would change."`
+	DryRun  bool          `help:"Print the changes without applying them."`
 	Stopped bool          `help:"Leave the connector stopped, for ebb recover. A new connector is created without starting." env:"EBB_CONNECTOR_STOPPED"`
-	Wait    time.Duration `help:"How long the connector may take until it runs; 0 does not wait." default:"2m"`
+	Wait    time.Duration `help:"Maximum time to wait for the connector to start. Use 0 to skip waiting." default:"2m"`
 }
 
 func (connectorApplyCmd) Help() string {
-	return `The worker checks a changed configuration first, against the database too; where it finds something wrong, nothing is changed. An option that is
-not Ebb's goes, unless it is given with --set. Exits with 1 if the connector does not run in the end.
+	return `Kafka Connect first validates a changed configuration, including against the database. If validation fails, nothing is
+changed. Options that Ebb does not manage are removed unless passed with --set. Exits 1 if the connector fails to start.
 
 Examples:
 
@@ -186,7 +186,8 @@ type connectorChange struct {
 type connectorRestartCmd struct{ connectAddress }
 
 func (connectorRestartCmd) Help() string {
-	return `What was not confirmed is sent again, in the same order with the same ids: consumers skip it. "ebb doctor" says whether the connector runs, and why not.
+	return `Unconfirmed events are resent in the same order with the same IDs, and consumers skip the duplicates. Run "ebb doctor"
+to check the connector's status and diagnose failures.
 
 Example:
 

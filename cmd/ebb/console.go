@@ -22,8 +22,8 @@ type consoleCmd struct {
 	publishing
 	access
 	slotFlag
-	HTTP      string `help:"Address of the console and its API." default:"127.0.0.1:0" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
-	Simulator string `help:"Simulated destinations, such as http://127.0.0.1:8090; the console shows them." env:"EBB_SIMULATOR_URL" placeholder:"URL"`
+	HTTP      string `help:"Listen address for the console and its API." default:"127.0.0.1:0" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
+	Simulator string `help:"URL of a simulator to show in the console, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL"`
 	recordFlags
 }
 

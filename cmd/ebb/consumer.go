@@ -10,16 +10,17 @@ type consumerCmd struct {
 	where
 	served
 	publishing
-	Destination  string `help:"Only this destination, to scale it by itself." env:"EBB_DESTINATION" placeholder:"NAME"`
-	Destinations string `help:"Folder of destination files. What changes there is taken in while this runs." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
-	Batch        int    `help:"Most claims or results of one transaction." default:"256"`
+	Destination  string `help:"Run only this destination's consumer, to scale it independently." env:"EBB_DESTINATION" placeholder:"NAME"`
+	Destinations string `help:"Directory of destination files. Changes are reloaded automatically." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
+	Batch        int    `help:"Maximum number of step claims or results per transaction." default:"256"`
 
 	recordFlags
 }
 
 func (consumerCmd) Help() string {
-	return `Every destination has a consumer group of its own. To add one, save its file in the folder: it begins with the next order. A file with an error is
-logged, and the last good version stays in use. To end one, remove its file: what was begun is finished, or undone.
+	return `Each destination has its own consumer group. To add a destination, save its file in the directory; it starts with the
+next order. If a file is invalid, the error is logged and the last valid version remains in use. To remove a
+destination, delete its file; work in progress is still completed or undone.
 
 Examples:
 

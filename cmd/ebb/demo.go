@@ -16,17 +16,19 @@ import (
 
 type demoCmd struct {
 	dataFolder
-	URL       string        `help:"Order API, such as http://127.0.0.1:8080." env:"EBB_URL" placeholder:"URL" name:"url"`
-	Simulator string        `help:"Simulated destinations, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL"`
-	Orders    int           `help:"How many orders." default:"20" placeholder:"N"`
-	First     int           `help:"Number of the first one; their client keys are made of it." default:"1" placeholder:"N"`
-	Timeout   time.Duration `help:"Longest time for all of it." default:"5m"`
+	URL       string        `help:"Order API URL, such as http://127.0.0.1:8080." env:"EBB_URL" placeholder:"URL" name:"url"`
+	Simulator string        `help:"Simulator URL, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL"`
+	Orders    int           `help:"Number of orders to create." default:"20" placeholder:"N"`
+	First     int           `help:"Sequence number of the first order, used to derive idempotency keys." default:"1" placeholder:"N"`
+	Timeout   time.Duration `help:"Timeout for the entire demo." default:"5m"`
 }
 
 func (demoCmd) Help() string {
-	return `Every fifth order is refused at one destination. Orders have client keys, so that another run goes on with the same orders and adds none.
-Roles may be restarted meanwhile: what does not answer is asked again. Exits with 1 if an order has not ended in time, or the ledger
-of the simulated destinations does not agree with how the orders ended.
+	return `Every fifth order is rejected by one destination. Orders have idempotency keys, so rerunning the demo resumes the same
+orders without creating new ones. Requests that get no response are retried, so services can be restarted during the
+demo.
+
+Exits 1 if an order does not finish in time or the simulator's ledger does not match the order outcomes.
 
 Examples:
 

@@ -15,16 +15,16 @@ import (
 )
 
 type destinationCmd struct {
-	Action string `arg:"" help:"pause: send it nothing, from any process; calls that are out end as they do. resume: let it go on. compensate: undo the sagas that are on hold because too many failed because of it." enum:"pause,resume,compensate"`
-	Name   string `arg:"" help:"Name of the destination."`
+	Action string `arg:"" help:"pause: stop sending calls from all processes and let in-flight calls finish. resume: start sending calls again. compensate: compensate the sagas put on hold after too many failures at this destination." enum:"pause,resume,compensate"`
+	Name   string `arg:"" help:"Destination name."`
 	where
-	For time.Duration `help:"With pause: resume it after this time." placeholder:"DURATION"`
+	For time.Duration `help:"Resume automatically after this duration (pause only)." placeholder:"DURATION"`
 	changeFlags
 }
 
 func (destinationCmd) Help() string {
-	return `Before compensate, look at what fails, and pause the destination if it still does. It shows the orders on hold and asks for
-confirmation; orders that fail after the preview stay on hold.
+	return `Before running compensate, investigate the failures and pause the destination if it is still failing. The compensate
+action shows the orders on hold and asks for confirmation. Orders that fail after the preview stay on hold.
 
 Examples:
 

@@ -12,16 +12,17 @@ import (
 
 type dlqCmd struct {
 	where
-	ID     int64  `arg:"" optional:"" help:"Id of a dead letter, to show it with its original bytes and headers."`
-	Raw    bool   `help:"Write the value's bytes to standard output, and nothing else."`
-	Groups bool   `help:"Count dead letters by topic and reason instead."`
-	Topic  string `help:"Only records of this topic." placeholder:"TOPIC"`
-	Before int64  `help:"Only ids below: the last one of the page before." placeholder:"ID"`
+	ID     int64  `arg:"" optional:"" help:"ID of a dead letter to show with its original bytes and headers."`
+	Raw    bool   `help:"Write only the raw record value to standard output."`
+	Groups bool   `help:"Show counts by topic and reason instead of individual dead letters."`
+	Topic  string `help:"Filter by topic." placeholder:"TOPIC"`
+	Before int64  `help:"List dead letters with a lower ID. Pass the last ID of the previous page." placeholder:"ID"`
 	Limit  int    `help:"Page size, 1 to 1000." default:"50"`
 }
 
 func (dlqCmd) Help() string {
-	return `These are records without a readable id, type or key, one entry for all readers. ` + "`ebb redrive`" + ` reads them again, or dismisses them.
+	return `A dead letter is a record whose ID, type or key cannot be read. It is stored once for all consumers. Use "ebb redrive"
+to reprocess or dismiss dead letters.
 
 Examples:
 

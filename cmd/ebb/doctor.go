@@ -23,14 +23,17 @@ type doctorCmd struct {
 	where
 	connectAddress
 	slotFlag
-	CDCRole      string `help:"Role that streams the outboxes, if it is not the one of --dsn." name:"cdc-role" env:"EBB_CDC_USER" placeholder:"ROLE"`
-	Destinations string `help:"Folder of destination files." default:"${destinations}" type:"path"`
+	CDCRole      string `help:"Database role that streams the outboxes, if different from the role in --dsn." name:"cdc-role" env:"EBB_CDC_USER" placeholder:"ROLE"`
+	Destinations string `help:"Directory of destination files." default:"${destinations}" type:"path"`
 }
 
 func (doctorCmd) Help() string {
-	return `Checks the set-up around Ebb: the database with publication, slot and outboxes, Kafka and its topics, the schema registry, Kafka Connect and the connector's options,
-whether the destination files are in use, and what ebb status reports. It only reads. What has no address is skipped; a check that cannot run is an error. Each finding has an id, a level (ok, warn,
-error, skip) and the fix. Exits with 1 if one is an error.
+	return `Runs read-only checks on the database (publication, replication slot and outboxes), Kafka and its topics, the schema
+registry, Kafka Connect and the connector configuration. Also verifies that the destination files are in use and
+includes the problems reported by "ebb status".
+
+Components without an address are skipped. A check that cannot run is an error. Each finding has an ID, a level (ok,
+warn, error or skip) and a suggested fix. Exits 1 if any finding is an error.
 
 Examples:
 

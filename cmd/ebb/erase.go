@@ -18,14 +18,17 @@ import (
 
 type eraseCmd struct {
 	where
-	Customer string `help:"Id of the customer." required:"" placeholder:"ID" nonempty:""`
+	Customer string `help:"Customer ID." required:"" placeholder:"ID" nonempty:""`
 	confirmFlags
 }
 
 func (eraseCmd) Help() string {
-	return `Ids, amounts and states of the orders stay, so that sums still agree. Orders that are not DELIVERED, CANCELLED or REJECTED, or wait for a person, are left as they
-are: they are listed with the reason, and the command ends with status 5. Records in Kafka cannot be deleted one by one: it prints when the last of them expires.
-Reading them again until then does not bring the data back. Restoring a backup from before does: erase again then. The role needs to own the tables.
+	return `Order IDs, amounts and states are preserved so that totals remain correct. Orders that are not DELIVERED, CANCELLED or
+REJECTED, or that require operator action, are skipped and listed with the reason, and the command exits 5. The database
+role must own the tables.
+
+Kafka records cannot be deleted individually, so the command prints when the last one expires. Reprocessing them does
+not restore the erased data. Restoring an earlier backup does, so rerun the command after a restore.
 
 Examples:
 

@@ -14,13 +14,13 @@ import (
 )
 
 type healthCmd struct {
-	Ops     string        `help:"Address of the role's readiness, as the role itself has it." env:"EBB_OPS" placeholder:"HOST:PORT"`
-	Timeout time.Duration `help:"Longest wait for the answer." default:"4s"`
+	Ops     string        `help:"Address of the service's readiness endpoint, as set by its --ops flag." env:"EBB_OPS" placeholder:"HOST:PORT"`
+	Timeout time.Duration `help:"Maximum time to wait for a response." default:"4s"`
 }
 
 func (healthCmd) Help() string {
-	return `Needs no shell and no other program: a container's health check is the binary itself. Exits with 1 if the role is not ready, with what is not
-well, and with 3 if it does not answer.
+	return `Works as a container health check without a shell or other tools. Prints the check results. Exits 1 if the service is
+not ready and 3 if it does not respond.
 
 Example:
 

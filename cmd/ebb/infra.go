@@ -23,11 +23,11 @@ const database = "ebb"
 
 // infraFlags configures the embedded servers.
 type infraFlags struct {
-	Data     string `help:"Folder of everything that is kept." default:".ebb" env:"EBB_DATA" type:"path"`
-	Postgres string `help:"Use this PostgreSQL (14 or newer, wal_level logical) instead of starting one." placeholder:"DSN" env:"EBB_POSTGRES"`
-	Sync     bool   `help:"Survive a power cut too, at the price of an fsync per commit."`
-	Fresh    bool   `help:"Remove what is kept in the data folder first."`
-	Slot     string `help:"Name of the replication slot; one for each Ebb on a PostgreSQL server." default:"ebb_outbox"`
+	Data     string `help:"Directory for all persistent data." default:".ebb" env:"EBB_DATA" type:"path"`
+	Postgres string `help:"Use an existing PostgreSQL server instead of starting one. Requires version 14 or later and wal_level=logical." placeholder:"DSN" env:"EBB_POSTGRES"`
+	Sync     bool   `help:"Call fsync on every commit so that data survives a power failure."`
+	Fresh    bool   `help:"Delete Ebb's data from the data directory before starting."`
+	Slot     string `help:"Replication slot name. Must be unique for each Ebb installation on a PostgreSQL server." default:"ebb_outbox"`
 }
 
 // infra holds the running embedded servers.

@@ -23,43 +23,43 @@ import (
 )
 
 type cli struct {
-	LogLevel slog.Level `help:"Least level to log: debug, info, warn or error." default:"info" env:"EBB_LOG_LEVEL"`
-	LogJSON  bool       `help:"Log as JSON lines." env:"EBB_LOG_JSON"`
-	JSON     bool       `help:"Print JSON: one document, or one line per item of a list; errors too." name:"json" env:"EBB_JSON"`
-	By       string     `help:"Your name, as it is kept with what you change; by default your login name and the machine." env:"EBB_BY" placeholder:"NAME"`
+	LogLevel slog.Level `help:"Minimum log level: debug, info, warn or error." default:"info" env:"EBB_LOG_LEVEL"`
+	LogJSON  bool       `help:"Write logs as JSON lines." env:"EBB_LOG_JSON"`
+	JSON     bool       `help:"Print output and errors as JSON: one document, or one line per item for lists." name:"json" env:"EBB_JSON"`
+	By       string     `help:"Operator name to record with changes. Defaults to your username and hostname." env:"EBB_BY" placeholder:"NAME"`
 
 	Version kong.VersionFlag `help:"Print the version."`
 
-	Up          upCmd          `cmd:"" group:"Roles" help:"Run the whole pipeline in this process: database, broker, registry, relay and every role."`
-	Producer    producerCmd    `cmd:"" group:"Roles" help:"Run the order service."`
-	Consumer    consumerCmd    `cmd:"" group:"Roles" help:"Run the consumers of all destinations, or of one."`
-	Compensator compensatorCmd `cmd:"" group:"Roles" help:"Undo what was done for orders that were refused or cancelled."`
-	Relay       relayCmd       `cmd:"" group:"Roles" help:"Stream the outboxes from PostgreSQL to Kafka."`
-	Console     consoleCmd     `cmd:"" group:"Roles" help:"Run the console: what is wrong now, and what to press."`
-	Monitor     monitorCmd     `cmd:"" group:"Roles" help:"Watch the replication slot, the connector, an event on its way and what waits for destinations; delete old data."`
-	Simulator   simulatorCmd   `cmd:"" group:"Roles" help:"Run the simulated destinations; show their rates and their ledger."`
+	Up          upCmd          `cmd:"" group:"Services" help:"Run all services in one process, with an embedded database, broker, schema registry and relay."`
+	Producer    producerCmd    `cmd:"" group:"Services" help:"Run the order service."`
+	Consumer    consumerCmd    `cmd:"" group:"Services" help:"Run consumers for one or all destinations."`
+	Compensator compensatorCmd `cmd:"" group:"Services" help:"Run the compensator, which undoes the steps of rejected or canceled orders."`
+	Relay       relayCmd       `cmd:"" group:"Services" help:"Stream outbox events from PostgreSQL to Kafka."`
+	Console     consoleCmd     `cmd:"" group:"Services" help:"Run the web console for diagnosing and resolving problems."`
+	Monitor     monitorCmd     `cmd:"" group:"Services" help:"Monitor the replication slot, connector, event delivery and destination backlogs, and delete expired data."`
+	Simulator   simulatorCmd   `cmd:"" group:"Services" help:"Run simulated destinations and inspect their rates and ledger."`
 
-	Migrate   migrateCmd   `cmd:"" group:"Set-up" help:"Set up the database, the topics and the schemas, or bring them to the newest version."`
-	Config    configCmd    `cmd:"" group:"Set-up" help:"Destination files."`
-	Connector connectorCmd `cmd:"" group:"Set-up" help:"Debezium's connector in Kafka Connect."`
+	Migrate   migrateCmd   `cmd:"" group:"Setup" help:"Create or upgrade the database schema, Kafka topics and event schemas."`
+	Config    configCmd    `cmd:"" group:"Setup" help:"Validate and apply destination files."`
+	Connector connectorCmd `cmd:"" group:"Setup" help:"Manage the Debezium connector in Kafka Connect."`
 
-	Status      statusCmd      `cmd:"" group:"Operation" help:"Say what is wrong now, and what helps: which orders wait, why, and what they are worth."`
-	Why         whyCmd         `cmd:"" group:"Operation" help:"Say in a sentence why an order is as it is; any id leads to it."`
-	Doctor      doctorCmd      `cmd:"" group:"Operation" help:"Check the set-up: database, slot, Kafka, registry, connector, destination files."`
-	Saga        sagaCmd        `cmd:"" group:"Operation" help:"Look at sagas and move those that wait for a person."`
-	Retry       retryCmd       `cmd:"" group:"Operation" help:"Retry parked steps: of one order, or of thousands."`
-	Replay      replayCmd      `cmd:"" group:"Operation" help:"Send a destination the events that it has never got."`
-	Cancel      cancelCmd      `cmd:"" group:"Operation" help:"Cancel orders: one, or thousands. What was done for them is undone."`
-	Operations  operationsCmd  `cmd:"" group:"Operation" help:"Bulk operations: how far they are; pause, resume and stop them."`
-	Destination destinationCmd `cmd:"" group:"Operation" help:"Pause and resume a destination, or compensate what is on hold because of it."`
-	Dlq         dlqCmd         `cmd:"" group:"Operation" help:"Show the records that could not be read: a list, or one with all its bytes."`
-	Redrive     redriveCmd     `cmd:"" group:"Operation" help:"Read dead letters again once their cause is corrected, or dismiss them."`
-	Reconcile   reconcileCmd   `cmd:"" group:"Operation" help:"Compare the outboxes with Kafka, and list what is missing."`
-	Retention   retentionCmd   `cmd:"" group:"Operation" help:"Delete finished orders, outbox rows and other data that is older than the retention."`
-	Erase       eraseCmd       `cmd:"" group:"Operation" help:"Remove a customer's data from all tables."`
-	Recover     recoverCmd     `cmd:"" group:"Operation" help:"Recover after a database restore or failover."`
-	Demo        demoCmd        `cmd:"" group:"Operation" help:"Send orders, some of which are refused, and check how each ends against the simulated destinations."`
-	Health      healthCmd      `cmd:"" group:"Operation" help:"Ask a role whether it is ready; for health checks of containers."`
+	Status      statusCmd      `cmd:"" group:"Operations" help:"Show current problems, the affected orders and their value, and suggested fixes."`
+	Why         whyCmd         `cmd:"" group:"Operations" help:"Explain an order's current state, given any related ID."`
+	Doctor      doctorCmd      `cmd:"" group:"Operations" help:"Check the database, replication slot, Kafka, schema registry, connector and destination files."`
+	Saga        sagaCmd        `cmd:"" group:"Operations" help:"Inspect sagas and resolve those that require operator action."`
+	Retry       retryCmd       `cmd:"" group:"Operations" help:"Retry parked steps for one order or in bulk."`
+	Replay      replayCmd      `cmd:"" group:"Operations" help:"Backfill events that a destination missed."`
+	Cancel      cancelCmd      `cmd:"" group:"Operations" help:"Cancel one or more orders and compensate their sagas."`
+	Operations  operationsCmd  `cmd:"" group:"Operations" help:"Inspect, pause, resume and stop bulk operations."`
+	Destination destinationCmd `cmd:"" group:"Operations" help:"Pause or resume a destination, or compensate its held sagas."`
+	Dlq         dlqCmd         `cmd:"" group:"Operations" help:"List dead letters (unreadable records), or show one in full."`
+	Redrive     redriveCmd     `cmd:"" group:"Operations" help:"Reprocess dead letters after fixing the cause, or dismiss them."`
+	Reconcile   reconcileCmd   `cmd:"" group:"Operations" help:"List outbox events that are missing from Kafka."`
+	Retention   retentionCmd   `cmd:"" group:"Operations" help:"Delete finished orders, outbox rows and other data older than the retention period."`
+	Erase       eraseCmd       `cmd:"" group:"Operations" help:"Erase a customer's data from all tables."`
+	Recover     recoverCmd     `cmd:"" group:"Operations" help:"Recover after a database restore or failover."`
+	Demo        demoCmd        `cmd:"" group:"Operations" help:"Create sample orders, some of which are rejected, and verify their outcomes against the simulator."`
+	Health      healthCmd      `cmd:"" group:"Operations" help:"Check whether a service is ready, for use as a container health check."`
 }
 
 // env holds the dependencies shared by all commands.
@@ -133,7 +133,7 @@ func expected(args []string) []string {
 func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.Kong, error) {
 	return kong.New(c,
 		kong.Name("ebb"),
-		kong.Description("Transactional outbox, Kafka and HTTP sagas with compensation in reverse order."),
+		kong.Description("Run HTTP sagas with reverse-order compensation on a transactional outbox and Kafka."),
 		kong.Writers(stdout, stderr),
 		kong.Exit(exit),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),

@@ -20,15 +20,16 @@ import (
 type migrateCmd struct {
 	where
 	slotFlag
-	Outbox      []string `help:"Publish this outbox too, made by producer/outbox; it must exist." placeholder:"SCHEMA.TABLE"`
-	Aggregate   []string `help:"Create the topic of this aggregate type too, for an outbox of your own." placeholder:"TYPE"`
-	Partitions  int32    `help:"Partitions of new topics; 0 makes 12, or 1 beside ebb up." default:"0"`
-	Replication int16    `help:"Replicas of each partition of new topics; 0 takes the broker's default." default:"0"`
+	Outbox      []string `help:"Additional outbox table to publish. It must already have been created with the producer/outbox package." placeholder:"SCHEMA.TABLE"`
+	Aggregate   []string `help:"Additional aggregate type to create a topic for. Use with a custom outbox." placeholder:"TYPE"`
+	Partitions  int32    `help:"Partition count for new topics. With 0, the count is 12, or 1 when connected to ebb up." default:"0"`
+	Replication int16    `help:"Replication factor for new topics. Use 0 for the broker default." default:"0"`
 }
 
 func (migrateCmd) Help() string {
-	return `Each part is set up whose address is given: the tables, the publication and the slot in the database, the topics in Kafka, the schemas in the registry. It may be run
-again at any time: what is there stays as it is, and differences are printed.
+	return `Sets up each component whose address is provided: the tables, publication and replication slot in PostgreSQL, the topics
+in Kafka, and the schemas in the registry. The command is safe to rerun at any time. It preserves existing resources and
+reports any differences.
 
 Examples:
 

@@ -25,19 +25,24 @@ type monitorCmd struct {
 	keeping
 	connectAddress
 	outboxFlags
-	Frozen time.Duration `help:"Restart a connector whose slot has stood still for so long with WAL to read; above the longest transaction." default:"2m" name:"frozen-after"`
+	Frozen time.Duration `help:"Restart the connector if its slot has unread WAL and does not advance for this long. Must exceed the longest transaction." default:"2m" name:"frozen-after"`
 }
 
 func (monitorCmd) Help() string {
-	return `Reports as metrics, readiness and log lines:
+	return `Reports on the following through metrics, readiness checks and logs:
 
-  - the replication slot, and an event of its own on its way from the outbox to Kafka (the topic outbox.event.canary, which it makes);
-  - what waits for each registered destination, also while no consumer runs;
-  - Debezium's connector, if the address of Kafka Connect is known: a task that has failed, or stands still with WAL to read, is restarted, later and
-    later. The third time with the same error at the same position it is left as it is, and /readyz says what to do.
+  - The replication slot
+  - Delivery of a canary event from the outbox to Kafka
+  - Each registered destination's backlog, even if no consumer is running
+  - The Debezium connector, if the Kafka Connect URL is set
 
-It also deletes what is old every hour, as ebb retention does, for which its role has to own the tables, and exports the traces of finished orders if
-OTEL_EXPORTER_OTLP_ENDPOINT names a collector. Run one; ebb up does without.
+The monitor creates the canary topic, outbox.event.canary. It restarts a connector task with backoff if the task fails
+or stalls with unread WAL. After the third failure with the same error at the same position, restarts stop and /readyz
+reports the required action.
+
+It also deletes expired data every hour, like "ebb retention", so its database role must own the tables. If
+OTEL_EXPORTER_OTLP_ENDPOINT is set, it exports traces of finished orders to that collector. Run a single instance. "ebb
+up" does not need a separate monitor.
 
 Examples:
 

@@ -12,16 +12,16 @@ import (
 )
 
 type operationsCmd struct {
-	List   operationsListCmd   `cmd:"" default:"withargs" help:"List bulk operations, newest first."`
-	Show   operationsShowCmd   `cmd:"" help:"Show how far an operation is, what it waits for, and what failed or was skipped."`
-	Pause  operationsPauseCmd  `cmd:"" help:"Release nothing more for now."`
-	Resume operationsResumeCmd `cmd:"" help:"Continue a paused operation."`
-	Stop   operationsStopCmd   `cmd:"" help:"Release nothing more: what has been released goes on, the rest is skipped."`
+	List   operationsListCmd   `cmd:"" default:"withargs" help:"List bulk operations, most recent first."`
+	Show   operationsShowCmd   `cmd:"" help:"Show an operation's progress, blockers, and failed or skipped items."`
+	Pause  operationsPauseCmd  `cmd:"" help:"Pause an operation. No items are released until it is resumed."`
+	Resume operationsResumeCmd `cmd:"" help:"Resume a paused operation."`
+	Stop   operationsStopCmd   `cmd:"" help:"Stop an operation. Released items continue, and the rest are skipped."`
 }
 
 type operationsListCmd struct {
 	where
-	Limit int `help:"How many." default:"20"`
+	Limit int `help:"Maximum number of operations to list." default:"20"`
 }
 
 func (operationsListCmd) Help() string {
@@ -57,7 +57,7 @@ func printOperations(w io.Writer, all []bulk.Operation) {
 
 type operationsShowCmd struct {
 	where
-	ID int64 `arg:"" help:"Id of the operation."`
+	ID int64 `arg:"" help:"Operation ID."`
 }
 
 func (operationsShowCmd) Help() string {
@@ -98,8 +98,8 @@ func printOperation(w io.Writer, o bulk.Progress) {
 // operationMove holds the arguments of the commands that change an operation.
 type operationMove struct {
 	where
-	ID     int64  `arg:"" help:"Id of the operation."`
-	Reason string `help:"Why; it is kept with the operation." required:"" placeholder:"TEXT"`
+	ID     int64  `arg:"" help:"Operation ID."`
+	Reason string `help:"Reason to record with the operation." required:"" placeholder:"TEXT"`
 }
 
 func (c *operationMove) make(e *env, change func(*pgxpool.Pool, sagastore.Action) error) error {

@@ -30,7 +30,7 @@ type producerCmd struct {
 	served
 	publishing
 	access
-	HTTP string `help:"Address of the order API." default:"127.0.0.1:0" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
+	HTTP string `help:"Listen address for the order API." default:"127.0.0.1:0" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
 }
 
 func (c *producerCmd) Run(e *env) error {

@@ -18,15 +18,15 @@ type reconcileCmd struct {
 	where
 	served
 	slotFlag
-	Since  time.Duration `help:"Compare the rows of so long until now." default:"24h"`
-	Wait   time.Duration `help:"How long the slot may take to confirm the newest rows." default:"1m"`
-	Outbox []string      `help:"Compare this outbox too." placeholder:"SCHEMA.TABLE"`
-	Every  time.Duration `help:"Compare again and again, with metrics; 0: once." default:"0"`
+	Since  time.Duration `help:"Maximum age of the outbox rows to compare." default:"24h"`
+	Wait   time.Duration `help:"Maximum time to wait for the replication slot to confirm the latest rows." default:"1m"`
+	Outbox []string      `help:"Additional outbox table to compare." placeholder:"SCHEMA.TABLE"`
+	Every  time.Duration `help:"Repeat at this interval and export metrics. Use 0 to run once." default:"0"`
 }
 
 func (reconcileCmd) Help() string {
-	return `Every committed row of an outbox must be a record in Kafka. What is missing is listed; ebb recover --since TIME publishes it, under the same ids.
-Exits with 1 if rows are missing.
+	return `Verifies that every committed outbox row has a Kafka record. Lists any missing rows and exits 1, unless Kafka retention
+explains their absence. Run "ebb recover --since TIME" to republish them with their original IDs.
 
 Examples:
 

@@ -23,28 +23,29 @@ type recoverCmd struct {
 	slotFlag
 	DryRun      bool          `help:"Report what was lost without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
-	Since       string        `help:"Publish the events of the outboxes since then again, whatever was found: 72h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME"`
-	NothingLost bool          `help:"The server kept every commit, as after a planned switchover: no step is in doubt. Refused if Kafka shows otherwise." xor:"loss"`
+	Since       string        `help:"Republish outbox events since this time, even if no loss is detected: 72h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME"`
+	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss"`
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume." xor:"loss,dry"`
-	Takeover    bool          `help:"Take Kafka over from another installation or a running copy of this database. Its services exit."`
-	InFlight    time.Duration `help:"How long a request that was sent may still be under way." default:"2m"`
+	Takeover    bool          `help:"Take over Kafka from another installation or a running copy of this database, causing its services to exit."`
+	InFlight    time.Duration `help:"Maximum time that a sent request can remain in flight." default:"2m"`
 
 	recordFlags
 }
 
 func (recoverCmd) Help() string {
-	return `Restores what was lost with the latest database commits, the replication slot, or Kafka topics. It calls no external system.
-Lost commits are rebuilt from Kafka. A step that may have run without leaving a record is looked up, resent with its key, or parked.
-The command is safe to interrupt and rerun.
+	return `Recovers from the loss of recent database commits, the replication slot or Kafka topics without calling any external
+system. Lost commits are rebuilt from Kafka. A step that may have run without leaving a record is looked up, resent with
+its idempotency key, or parked. The command is safe to interrupt and rerun.
 
-Anything that cannot be restored is listed with the affected period, and services remain stopped until you pass --accept-loss.
-A database of another installation, or a copy whose original still has running services, is rejected before anything is written.
+Anything that cannot be restored is listed with the affected period, and services remain stopped until you pass
+--accept-loss. Another installation's database, or a copy whose original still has running services, is rejected before
+anything is written.
 
-If the address of Kafka Connect is set, the connector is stopped and its offsets are deleted. Run "ebb connector restart" afterward.
-Pass --connect= to skip this when the relay is streaming.
+If the Kafka Connect URL is set, the connector is stopped and its offsets are deleted. Run "ebb connector restart"
+afterward. Pass --connect= to skip this when the relay is streaming.
 
-Exits 0 if everything was restored or accepted, 1 if losses are listed, and 5 if the database is rejected, services are still running,
-or Kafka contradicts --nothing-lost. With --dry-run, exits 1 if a recovery is needed.
+Exits 0 if everything was restored or accepted, 1 if losses are listed, and 5 if the database is rejected, services are
+still running, or Kafka contradicts --nothing-lost. With --dry-run, exits 1 if recovery is needed.
 
 Examples:
 

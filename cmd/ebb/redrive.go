@@ -18,18 +18,19 @@ import (
 
 type redriveCmd struct {
 	where
-	ID      *int64 `arg:"" optional:"" help:"Id of one dead letter."`
-	Topic   string `help:"Only records of this topic." placeholder:"TOPIC" nonempty:""`
-	Cause   string `help:"Only records with this text in their reason." placeholder:"TEXT" nonempty:""`
-	Since   string `help:"Only records that were stored since then: 09:00 (today, UTC), 2h (ago), or a time such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
-	Dismiss bool   `help:"Do not read them again: they are settled otherwise, or need nothing."`
+	ID      *int64 `arg:"" optional:"" help:"Dead letter ID."`
+	Topic   string `help:"Filter by topic." placeholder:"TOPIC" nonempty:""`
+	Cause   string `help:"Select records whose reason contains this text." placeholder:"TEXT" nonempty:""`
+	Since   string `help:"Select records stored at or after this time: 09:00 (today, UTC), 2h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
+	Dismiss bool   `help:"Dismiss the records without reprocessing them. Use if they were resolved elsewhere or need no action."`
 	changeFlags
 	recordFlags
 }
 
 func (redriveCmd) Help() string {
-	return `Each record is read once for all destinations that should have got it, with the headers that are named here or by EBB_HEADER_…, as for the
-consumers. What still cannot be read stays a dead letter. Repeating the command sends nothing twice.
+	return `Each record is reprocessed once for all destinations that should have received it. As with consumers, header names come
+from the flags or the EBB_HEADER_* variables. Records that are still unreadable remain dead letters. Rerunning the
+command does not send duplicates.
 
 Examples:
 

@@ -31,7 +31,7 @@ func changesOnceOpen(next http.Handler, check func(context.Context) error, why p
 
 // publishing holds the flags for services that publish events.
 type publishing struct {
-	SchemaFile string `help:"Keep what the schema registry has answered in this file, to start on it while the registry is unavailable." env:"EBB_SCHEMA_FILE" placeholder:"FILE" type:"path"`
+	SchemaFile string `help:"Cache file for schema registry responses. Allows startup while the registry is unavailable." env:"EBB_SCHEMA_FILE" placeholder:"FILE" type:"path"`
 }
 
 // on returns w with the schema cache file set.
@@ -42,12 +42,12 @@ func (p publishing) on(w where) where {
 
 // recordFlags describes the record format of an external outbox.
 type recordFlags struct {
-	HeaderID      string `help:"Header of the event's id." default:"id" env:"EBB_HEADER_ID" placeholder:"NAME"`
-	HeaderType    string `help:"Header of the event's type." default:"eventType" env:"EBB_HEADER_TYPE" placeholder:"NAME"`
-	HeaderVersion string `help:"Header of the aggregate's version; if named, every record must have it, else records without aggregateVersion are in the order of their partition." env:"EBB_HEADER_VERSION" placeholder:"NAME"`
-	HeaderTime    string `help:"Header of the time at which the event was made." env:"EBB_HEADER_TIME" placeholder:"NAME"`
-	HeaderTrace   string `help:"Header of the trace context." default:"traceparent" env:"EBB_HEADER_TRACE" placeholder:"NAME"`
-	EventType     string `help:"Type of records without a type header, for topics of one type." env:"EBB_EVENT_TYPE" placeholder:"TYPE"`
+	HeaderID      string `help:"Header that contains the event ID." default:"id" env:"EBB_HEADER_ID" placeholder:"NAME"`
+	HeaderType    string `help:"Header that contains the event type." default:"eventType" env:"EBB_HEADER_TYPE" placeholder:"NAME"`
+	HeaderVersion string `help:"Header that contains the aggregate version. If set, it is required on every record. Otherwise, records without aggregateVersion use partition order." env:"EBB_HEADER_VERSION" placeholder:"NAME"`
+	HeaderTime    string `help:"Header that contains the event creation time." env:"EBB_HEADER_TIME" placeholder:"NAME"`
+	HeaderTrace   string `help:"Header that contains the trace context." default:"traceparent" env:"EBB_HEADER_TRACE" placeholder:"NAME"`
+	EventType     string `help:"Event type for records without a type header. Use for topics with a single event type." env:"EBB_EVENT_TYPE" placeholder:"TYPE"`
 }
 
 func (f recordFlags) envelope() inbox.Envelope {

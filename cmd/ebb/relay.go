@@ -79,13 +79,14 @@ func addRelay(g *lifecycle.Group, ops *lifecycle.Ops, dsn, slot string, at servi
 
 // takeover holds the flags for switching between the connector and the relay.
 type takeover struct {
-	Takeover bool `help:"Stop Debezium's connector and stream from its slot, with the same ids; --hand-back undoes it." xor:"takeover"`
-	HandBack bool `help:"Let the connector go on from the slot, once the relay has ended; then end." xor:"takeover"`
+	Takeover bool `help:"Stop the Debezium connector and stream from its slot, preserving event IDs. Use --hand-back to switch back." xor:"takeover"`
+	HandBack bool `help:"Resume the connector from the slot's position and exit. Stop the relay first." xor:"takeover"`
 }
 
 func (relayCmd) Help() string {
-	return `With --takeover the relay is the second way for when the connector or Kafka Connect does not work: nothing is missing, what was not confirmed is sent again under the
-same ids. Stop the relay before --hand-back. Both may be killed and repeated.
+	return `Use --takeover to fail over to the relay when the connector or Kafka Connect is down. No events are lost, and
+unconfirmed events are resent with the same IDs. Stop the relay before running --hand-back. Both operations are safe to
+interrupt and rerun.
 
 Examples:
 

@@ -19,7 +19,7 @@ import (
 
 // keeping holds the retention period flag.
 type keeping struct {
-	Keep time.Duration `help:"How long finished orders are kept here, with their events, requests, replies and outbox rows. Later they cannot be undone or replayed any more." default:"2160h"`
+	Keep time.Duration `help:"Retention period for finished orders and their events, requests, responses and outbox rows. Expired orders cannot be compensated or replayed." default:"2160h"`
 }
 
 func (k keeping) config(pool *pgxpool.Pool, slot string, log *slog.Logger, outboxes ...string) retention.Config {
@@ -56,12 +56,13 @@ type retentionCmd struct {
 // outboxFlags names the outboxes and the slot that streams them.
 type outboxFlags struct {
 	slotFlag
-	Outbox []string `help:"Look after this outbox too." placeholder:"SCHEMA.TABLE"`
+	Outbox []string `help:"Additional outbox table to apply retention to." placeholder:"SCHEMA.TABLE"`
 }
 
 func (retentionCmd) Help() string {
-	return `Deletes now what is older than --keep, and prints how much of each table. What is not finished stays, and so do rows of an outbox that the slot has not
-confirmed. ebb up and ebb monitor do this every hour by themselves. The role needs to own the tables.
+	return `Immediately deletes data older than --keep and prints the row count for each table. Unfinished work and outbox rows that
+the replication slot has not confirmed are retained. "ebb up" and "ebb monitor" do this automatically every hour. The
+database role must own the tables.
 
 Examples:
 

@@ -17,14 +17,14 @@ const grace = 10 * time.Second
 
 // served holds the flags for a service's HTTP servers.
 type served struct {
-	Ops string `help:"Address of health, readiness and metrics, for operators." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
+	Ops string `help:"Listen address for the health, readiness and metrics endpoints." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
 	hostsFlag
-	Grace time.Duration `help:"How long requests and calls in flight may go on after the stop." default:"10s" env:"EBB_GRACE"`
+	Grace time.Duration `help:"Shutdown grace period for in-flight requests and calls." default:"10s" env:"EBB_GRACE"`
 }
 
 // hostsFlag lists the host names that a server accepts.
 type hostsFlag struct {
-	Hosts []string `help:"Names by which clients know this server, such as orders.example.com. IP addresses, names without a dot, and the domains internal and svc need none." env:"EBB_HOSTS" placeholder:"NAME"`
+	Hosts []string `help:"Allowed hostnames for this server, such as orders.example.com. IP addresses, single-label names and names under .internal or .svc are always allowed." env:"EBB_HOSTS" placeholder:"NAME"`
 }
 
 // serve adds the service's health and metrics server to g.

@@ -10,7 +10,7 @@ import (
 
 // dataFolder holds the flag that locates the data directory of a running Ebb.
 type dataFolder struct {
-	Data string `help:"Folder of a running ebb up to take missing addresses from; by default also the .ebb of the folders above." default:".ebb" env:"EBB_DATA" type:"path"`
+	Data string `help:"Data directory of a running ebb up instance, used to discover unset addresses. By default, parent directories are also searched for .ebb." default:".ebb" env:"EBB_DATA" type:"path"`
 }
 
 // missing returns the usage error for an unset address, naming both the flag and the environment

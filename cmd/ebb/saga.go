@@ -13,19 +13,19 @@ import (
 )
 
 type sagaCmd struct {
-	List sagaListCmd `cmd:"" help:"List sagas, newest first, with what they wait for."`
-	Show sagaShowCmd `cmd:"" help:"Show one saga, or those of an order: steps, attempts, what they wait for and why."`
+	List sagaListCmd `cmd:"" help:"List sagas and their blockers, most recent first."`
+	Show sagaShowCmd `cmd:"" help:"Show the steps, attempts and blockers of a saga, or of all sagas for an order."`
 
-	Resolve    sagaResolveCmd    `cmd:"" help:"Settle a step that cannot go on by itself: say what you have seen at its destination, or done by hand."`
-	Compensate sagaCompensateCmd `cmd:"" help:"Undo a saga that runs or is completed, and for a create event all later ones of its order."`
-	Keep       sagaKeepCmd       `cmd:"" help:"Keep a saga that a cancel, or a refused create event, would undo past its pivot."`
+	Resolve    sagaResolveCmd    `cmd:"" help:"Resolve a blocked step by recording its outcome at the destination or a manual action."`
+	Compensate sagaCompensateCmd `cmd:"" help:"Compensate a running or completed saga. For a create event, also compensate the order's later sagas."`
+	Keep       sagaKeepCmd       `cmd:"" help:"Keep a saga that is past its pivot instead of compensating it after a cancellation or a rejected create event."`
 }
 
 type sagaListCmd struct {
 	where
-	State     string `help:"Only sagas in this state: RUNNING, FAILING, COMPENSATING or COMPENSATED." enum:",RUNNING,FAILING,COMPENSATING,COMPENSATED" default:""`
-	Attention bool   `help:"Only sagas that wait for a person."`
-	After     string `help:"Id of the last saga of the page before." placeholder:"ID"`
+	State     string `help:"Filter by state: RUNNING, FAILING, COMPENSATING or COMPENSATED." enum:",RUNNING,FAILING,COMPENSATING,COMPENSATED" default:""`
+	Attention bool   `help:"List only sagas that require operator action."`
+	After     string `help:"ID of the last saga on the previous page." placeholder:"ID"`
 	Limit     int    `help:"Page size, 1 to 1000." default:"50"`
 }
 
@@ -88,8 +88,8 @@ func progress(steps []sagastore.StepView) string {
 
 type sagaShowCmd struct {
 	where
-	ID    string `arg:"" help:"Id of a saga, or of an order."`
-	Calls bool   `help:"Show the requests that were sent, and the answers of successes too; masked. --json always has them."`
+	ID    string `arg:"" help:"Order ID or saga ID."`
+	Calls bool   `help:"Include requests and successful responses, with sensitive values masked. Always included with --json."`
 }
 
 func (sagaShowCmd) Help() string {

@@ -16,8 +16,8 @@ import (
 // sagaMove holds the arguments of commands that act on a whole saga.
 type sagaMove struct {
 	where
-	ID     string `arg:"" help:"Id of the saga, or of its order if that names one saga only."`
-	Reason string `help:"Why; it is kept with the move." required:"" placeholder:"TEXT"`
+	ID     string `arg:"" help:"Saga ID, or an order ID that matches exactly one saga."`
+	Reason string `help:"Reason to record with the action." required:"" placeholder:"TEXT"`
 }
 
 // act applies r to the saga identified by c.ID. If c.ID is an order ID, exactly one of the order's
@@ -56,7 +56,7 @@ func (c *sagaMove) make(e *env, action inspect.Action, says string) error {
 type stepMove struct {
 	sagaMove
 	Destination string `arg:"" help:"Destination of the step."`
-	Direction   string `arg:"" help:"do or undo." enum:"do,undo" default:"do" optional:""`
+	Direction   string `arg:"" help:"Step direction: do or undo." enum:"do,undo" default:"do" optional:""`
 }
 
 // in reports whether s contains the selected step.
@@ -74,10 +74,10 @@ type move struct {
 
 // replyFlags supplies a destination response that was obtained outside of Ebb.
 type replyFlags struct {
-	Reply  string `help:"File with the body of the destination's answer, - for standard input: the undo request and later steps are made of it." placeholder:"FILE" type:"existingfile"`
-	Status int    `help:"Status of that answer; 200 by default." placeholder:"CODE"`
+	Reply  string `help:"File containing the destination's response body, or - for standard input. Used to build the undo request and later steps." placeholder:"FILE" type:"existingfile"`
+	Status int    `help:"HTTP status code of the response. Defaults to 200." placeholder:"CODE"`
 
-	WithoutReply bool `help:"There is no such answer: if the saga is undone, the undo has to be done by hand."`
+	WithoutReply bool `help:"Resolve without a response. If the saga is compensated, the step must be undone manually."`
 }
 
 // maxReply is the maximum size of a destination response in bytes.
@@ -105,15 +105,15 @@ func (f replyFlags) read() ([]byte, error) {
 
 type sagaResolveCmd struct {
 	stepMove
-	Happened    bool   `help:"It happened: it counts as done, and is undone if its saga is undone." xor:"verdict" required:""`
-	NotHappened bool   `help:"It did not happen and cannot any more: it is tried again, or given up if its saga is undone." xor:"verdict" required:""`
-	ByHand      string `help:"You have done it outside of Ebb; this is where it is on record, such as a ticket or a booking." xor:"verdict" required:"" placeholder:"TEXT"`
-	Waive       bool   `help:"It is needless: what it should have done, or undone, stays as it is." xor:"verdict" required:""`
+	Happened    bool   `help:"Confirm that the call took effect. The step is marked as done, and is undone if the saga is compensated." xor:"verdict" required:""`
+	NotHappened bool   `help:"Confirm that the call did not take effect and no longer can. The step is retried, or abandoned if the saga is compensated." xor:"verdict" required:""`
+	ByHand      string `help:"Mark the step as completed manually outside Ebb, with a reference such as a ticket or transaction ID." xor:"verdict" required:"" placeholder:"TEXT"`
+	Waive       bool   `help:"Skip the step as unnecessary, leaving the destination unchanged." xor:"verdict" required:""`
 	replyFlags
 }
 
 func (sagaResolveCmd) Help() string {
-	return `Look at the destination first, with the step's Idempotency-Key from ` + "`ebb saga show`" + `.
+	return `Check the outcome at the destination first, using the step's Idempotency-Key from "ebb saga show".
 
 Examples:
 
@@ -174,8 +174,8 @@ type sagaKeepCmd struct {
 }
 
 func (sagaKeepCmd) Help() string {
-	return `A cancel that comes after a saga's pivot undoes nothing by itself: the saga gets attention, and the order stays CANCELLING until a
-person keeps the saga or undoes it with ` + "`ebb saga compensate`" + `.
+	return `A saga that is canceled after its pivot is not compensated automatically. It is flagged for attention, and the order
+remains CANCELLING until an operator keeps the saga or runs "ebb saga compensate".
 
 Example:
 

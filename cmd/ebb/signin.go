@@ -15,8 +15,8 @@ import (
 
 // access holds the access control flags for the order API and the console.
 type access struct {
-	Users       string `help:"File of who may use the order API and the console, and how they sign in." env:"EBB_USERS" placeholder:"FILE" type:"path"`
-	AllowAnyone bool   `help:"Without --users: serve other addresses than loopback, too. Anyone who reaches them may do everything." env:"EBB_ALLOW_ANYONE"`
+	Users       string `help:"File that defines users and authentication for the order API and console." env:"EBB_USERS" placeholder:"FILE" type:"path"`
+	AllowAnyone bool   `help:"Allow listening on non-loopback addresses without --users. Anyone who can connect has full access." env:"EBB_ALLOW_ANYONE"`
 }
 
 // gate returns the authentication gate for addr. Without --users, addr must be a loopback address

@@ -19,16 +19,16 @@ import (
 )
 
 type simulatorCmd struct {
-	Serve  simulatorServeCmd  `cmd:"" default:"withargs" help:"Serve the simulated destinations; ebb simulator does the same."`
-	Rates  simulatorRatesCmd  `cmd:"" help:"Show or change how often calls fail, how often orders are refused, and how long calls take."`
-	Ledger simulatorLedgerCmd `cmd:"" help:"List what the simulated destinations did and undid."`
+	Serve  simulatorServeCmd  `cmd:"" default:"withargs" help:"Serve the simulated destinations (default subcommand)."`
+	Rates  simulatorRatesCmd  `cmd:"" help:"Show or set failure rates, rejection rates and latencies."`
+	Ledger simulatorLedgerCmd `cmd:"" help:"List the actions that the simulated destinations performed and undid."`
 }
 
 type simulatorServeCmd struct {
 	hostsFlag
-	HTTP   string `help:"Address of the simulated destinations." default:"127.0.0.1:8090" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
-	Ledger string `help:"File of the ledger." default:".ebb/simulator.ledger" type:"path" env:"EBB_SIMULATOR_LEDGER"`
-	Quiet  bool   `help:"Refuse and fail nothing by chance."`
+	HTTP   string `help:"Listen address for the simulator." default:"127.0.0.1:8090" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
+	Ledger string `help:"Path to the ledger file." default:".ebb/simulator.ledger" type:"path" env:"EBB_SIMULATOR_LEDGER"`
+	Quiet  bool   `help:"Disable random failures and rejections."`
 }
 
 func (simulatorServeCmd) Help() string {
@@ -68,7 +68,7 @@ func openSimulator(e *env, ledger string, quiet, sync bool) (*simulator.Simulato
 // simulatorAddress holds the flags that locate the simulator.
 type simulatorAddress struct {
 	dataFolder
-	URL string `help:"Simulated destinations, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL" name:"url"`
+	URL string `help:"Simulator URL, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL" name:"url"`
 }
 
 // simulator returns a client for the simulator at the given address, defaulting to the one in the
@@ -91,9 +91,9 @@ func (e *env) simulator(at simulatorAddress) (*simulator.Client, error) {
 
 type simulatorLedgerCmd struct {
 	simulatorAddress
-	Order       string `help:"Only of this order." placeholder:"ID"`
-	Destination string `help:"Only of this destination." placeholder:"NAME"`
-	Check       bool   `help:"List what was done twice or undone wrongly instead; exit with 1 if there is any."`
+	Order       string `help:"Filter by order ID." placeholder:"ID"`
+	Destination string `help:"Filter by destination." placeholder:"NAME"`
+	Check       bool   `help:"List only duplicate actions and incorrect undos. Exits 1 if any are found."`
 }
 
 func (simulatorLedgerCmd) Help() string {
@@ -144,10 +144,10 @@ func printEffects(w io.Writer, effects []simulator.Effect) {
 
 type simulatorRatesCmd struct {
 	simulatorAddress
-	Quiet   bool                     `help:"Set all chances of failures and refusals to 0 first."`
-	Set     []string                 `arg:"" help:"Chances of failure to set, as KEY=DECIMAL, such as billing.charge=0.3; * for all." optional:"" name:"key=rate"`
-	Refuse  map[string]string        `help:"Chances that a destination refuses an order, as NAME=DECIMAL." placeholder:"NAME=DECIMAL"`
-	Latency map[string]time.Duration `help:"How long the calls of a destination take at most, as NAME=DURATION." placeholder:"NAME=DURATION"`
+	Quiet   bool                     `help:"Reset all failure and rejection rates to 0 before applying other changes."`
+	Set     []string                 `arg:"" help:"Failure rates as KEY=DECIMAL, such as billing.charge=0.3. Use * to match all keys." optional:"" name:"key=rate"`
+	Refuse  map[string]string        `help:"Probability that a destination rejects an order." placeholder:"NAME=DECIMAL"`
+	Latency map[string]time.Duration `help:"Maximum call latency for a destination." placeholder:"NAME=DURATION"`
 }
 
 func (simulatorRatesCmd) Help() string {

@@ -46,15 +46,15 @@ func (c *statusFlags) open(e *env) (*reader, inspect.StatusConfig, error) {
 
 type statusCmd struct {
 	statusFlags
-	Prune bool `help:"Stop reporting services that have died and will not be restarted."`
+	Prune bool `help:"Stop reporting dead services that will not be restarted."`
 }
 
 func (statusCmd) Help() string {
-	return `Orders that wait are grouped by destination and cause, with how many there are, since when, what they are worth, and the command that helps. Below are the
-parts of the pipeline, and how long orders take.
+	return `Groups blocked orders by destination and cause, showing their count, age, total value and a suggested command. Pipeline
+component status and order latency follow.
 
-It also reports services that are dead, frozen or not ready, unread records that make no progress, a recovery that is needed or unfinished, and
-anything that it could not check. Exits with 0 if there is no problem, 1 if there is one, and 3 if the database is unreachable.
+Also reports dead, frozen or unready services, stalled consumer backlogs, required or unfinished recoveries, and checks
+that could not run. Exits 0 if there are no problems, 1 if there are any, and 3 if the database is unreachable.
 
 Examples:
 
@@ -131,7 +131,7 @@ func seconds(s float64) time.Duration { return round(time.Duration(s * float64(t
 
 type whyCmd struct {
 	statusFlags
-	ID string `arg:"" help:"Any id: of an order, a customer, an event or a call, the client's Idempotency-Key, or one in what a destination was sent or has answered."`
+	ID string `arg:"" help:"Order, customer, event or call ID, a client's Idempotency-Key, or an ID from a destination request or response."`
 }
 
 func (whyCmd) Help() string {

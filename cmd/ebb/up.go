@@ -33,20 +33,20 @@ type upCmd struct {
 	keeping
 	access
 	hostsFlag
-	Partitions    int32         `help:"Partitions of new topics: how many consumers of a destination can share its work. One process gains nothing from more." default:"1"`
-	Infra         bool          `help:"Run database, broker and registry only, for roles in processes of their own."`
-	HTTP          string        `help:"Address of the console and the API; by default 127.0.0.1:8080, or a free port if that is taken." name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
-	Ops           string        `help:"Address of health, readiness and metrics." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
-	SimulatorHTTP string        `help:"Address of the simulated destinations; by default 127.0.0.1:8090, or a free port if that is taken." name:"simulator-http" placeholder:"HOST:PORT"`
-	Destinations  string        `help:"Folder of destination files; the shipped ones if it is not there." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
-	Ledger        string        `help:"Ledger file of the simulated destinations; by default simulator.ledger in the data directory." name:"simulator-ledger" env:"EBB_SIMULATOR_LEDGER" placeholder:"FILE"`
-	NoSimulator   bool          `help:"Do not simulate the destinations; their addresses come from the environment."`
-	Quiet         bool          `help:"Let the simulated destinations refuse and fail nothing by chance."`
-	Demo          int           `help:"Create this many orders and print how each ends. The log goes to ebb.log in the data folder." placeholder:"N"`
-	Exit          bool          `help:"End after the demo."`
-	Batch         int           `help:"Most claims or results of one transaction." default:"256"`
-	Grace         time.Duration `help:"How long requests and calls in flight may go on after the stop." default:"10s" env:"EBB_GRACE"`
-	Pprof         string        `help:"Serve profiles of this process (net/http/pprof) at this loopback address." name:"pprof" placeholder:"HOST:PORT"`
+	Partitions    int32         `help:"Partition count for new topics, which limits the number of consumers per destination. A single process needs only one." default:"1"`
+	Infra         bool          `help:"Run only the database, broker and schema registry, for use with services in separate processes."`
+	HTTP          string        `help:"Listen address for the console and API. Defaults to 127.0.0.1:8080, or a free port if that one is in use." name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
+	Ops           string        `help:"Listen address for the health, readiness and metrics endpoints." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
+	SimulatorHTTP string        `help:"Listen address for the simulator. Defaults to 127.0.0.1:8090, or a free port if that one is in use." name:"simulator-http" placeholder:"HOST:PORT"`
+	Destinations  string        `help:"Directory of destination files. The built-in files are used if the default directory does not exist." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
+	Ledger        string        `help:"Path to the simulator's ledger file. Defaults to simulator.ledger in the data directory." name:"simulator-ledger" env:"EBB_SIMULATOR_LEDGER" placeholder:"FILE"`
+	NoSimulator   bool          `help:"Disable the simulator and read destination addresses from the environment."`
+	Quiet         bool          `help:"Disable random failures and rejections in the simulator."`
+	Demo          int           `help:"Create N sample orders and print their outcomes. Logs are written to ebb.log in the data directory." placeholder:"N"`
+	Exit          bool          `help:"Exit when the demo finishes."`
+	Batch         int           `help:"Maximum number of step claims or results per transaction." default:"256"`
+	Grace         time.Duration `help:"Shutdown grace period for in-flight requests and calls." default:"10s" env:"EBB_GRACE"`
+	Pprof         string        `help:"Loopback listen address for net/http/pprof profiles." name:"pprof" placeholder:"HOST:PORT"`
 	recordFlags
 }
 
