@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -143,8 +144,9 @@ func (r *Recovery) unknown(ctx context.Context, h *history, since time.Time, rec
 	byID := map[uuid.UUID]*kgo.Record{}
 	ids, keys := make([][16]byte, 0, len(records)), make([]string, 0, len(records))
 	for _, rec := range records {
-		id, err := uuid.ParseBytes(topicread.Header(rec, schemas.HeaderID))
-		if err != nil || rec.Value == nil || id.Version() != 7 || time.Unix(id.Time().UnixTime()).Before(since) || byID[id] != nil {
+		meta, invalid := inbox.Envelope{}.Read(rec) // PostgreSQL would reject a key that is not text
+		id := uuid.UUID(meta.ID)
+		if invalid != "" || rec.Value == nil || id.Version() != 7 || time.Unix(id.Time().UnixTime()).Before(since) || byID[id] != nil {
 			continue
 		}
 		byID[id], ids, keys = rec, append(ids, id), append(keys, string(rec.Key))

@@ -73,6 +73,16 @@ func TestHistory_ErasedEventsAreNotLost(t *testing.T) {
 	require.Empty(t, b.query("SELECT type FROM ebb.outbox WHERE position('c-1 was' in payload) > 0"))
 }
 
+func TestHistory_SkipsRecordsWithBinaryKeys(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	for _, key := range []string{"a\x00b", "\xff"} {
+		record := b.record(schemas.StepEvent{Type: schemas.EventStepSucceeded, SagaID: uuid.New(), Destination: "billing"})
+		record.Key = []byte(key)
+		require.Empty(t, b.compare(record).all)
+	}
+}
+
 func TestRecovery_ErasureDoesNotHideOtherAggregates(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

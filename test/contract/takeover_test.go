@@ -20,6 +20,8 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 // TestG12_TakeoverSurvivesKills has `ebb relay` take over from the connector and hand back. Each
@@ -79,6 +81,7 @@ func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
 	b.write(t, 10) // skipped by the connector
 
 	b.otherServer(t)
+	resetTopics(t)
 	startEbb(t, "", "migrate", "--dsn=").ended(t)
 	recovery := []string{"recover", "--reason", "restored", "--in-flight", "1ms", "--name", "restored", "--slot", "restored"}
 	startEbb(t, "recover.groups=kill", recovery...).killed(t)
@@ -89,6 +92,18 @@ func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
 	b.write(t, 10)
 	b.reader.await(t, b.want, b.connectorSays)
 	b.deleteConnector(t)
+}
+
+// resetTopics removes the events that other tests left in Ebb's topics, which a recovery would
+// report as lost.
+func resetTopics(t *testing.T) {
+	t.Helper()
+	partitions := map[string]int32{}
+	for _, topic := range schemas.Topics() {
+		partitions[topic] = 1
+	}
+	t.Setenv(testkit.BrokersVariable, containers.brokers)
+	testkit.Kafka(t, partitions)
 }
 
 // otherServer makes the database appear to have been accepted on a different server for the rest of
