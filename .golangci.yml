@@ -41,7 +41,7 @@ linters:
         - name: error-naming
     # Imports go down this list only:
     #   cmd, console, ops, compensator, consumers, saga, debezium, producer, kafka, embedded, schemas, internal
-    # Each rule names those that may import a folder. deploy/ and examples/ hold programs, as cmd/ does; test/ may import everything.
+    # Each rule names those that may import a directory. deploy/ and examples/ hold programs, as cmd/ does; test/ may import everything.
     depguard:
       rules:
         cmd:

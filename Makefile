@@ -28,7 +28,7 @@ help: ## List the commands
 
 .PHONY: build
 build: ## Build bin/ebb
-	@mkdir -p bin 2>/dev/null && test -w bin || { echo 'cannot write to bin: remove it if another user made it, else copy the project to a folder of your own' >&2; exit 1; }
+	@mkdir -p bin 2>/dev/null && test -w bin || { echo 'cannot write to bin: remove it if another user made it, else copy the project to a directory of your own' >&2; exit 1; }
 	$(GO) build $(VCS) -o bin/ebb ./cmd/ebb
 
 .PHONY: run
@@ -74,10 +74,10 @@ failure-matrix: ## Fail each stack component under load and record order outcome
 # Test tiers. `make test` runs every package that is not in E2E_PACKAGES. Within E2E_PACKAGES it runs
 # the tests that match FAST_TESTS, and `make test-e2e` skips the same pattern, so each test is in
 # exactly one tier. The model check runs bounded (-short) in the first and exhaustively in the second.
-E2E_PACKAGES := ./test/field ./producer/outcome ./embedded/kafkaserver ./consumers/worker ./cmd/ebb ./debezium/relay \
+E2E_PACKAGES := ./test/e2e ./producer/outcome ./embedded/kafkaserver ./consumers/worker ./cmd/ebb ./debezium/relay \
                 ./embedded/pgserver ./test/harness ./test/chaos
 # End-to-end smoke tests: compensation, kill -9 and replay.
-SMOKE_FILES  := $(patsubst %,test/field/%_test.go,undo_order killed_around_call replay)
+SMOKE_FILES  := $(patsubst %,test/e2e/%_test.go,undo_order killed_around_call replay)
 UNIT_FILES   := $(patsubst %,cmd/ebb/%_test.go,cli configcheck connector health lookup pprof reference registry saga_print) \
                 $(patsubst %,consumers/worker/%_test.go,breaker in_flight semaphore *_internal) \
                 $(patsubst %,debezium/relay/%_test.go,convert decode tracker) \

@@ -75,7 +75,7 @@ services:
     restart: unless-stopped
     stop_grace_period: 60s
     healthcheck:
-      # By TCP: while the data folder is made, the server answers on its socket only. Without a shell: what a shell leaves behind when the
+      # By TCP: while the data directory is made, the server answers on its socket only. Without a shell: what a shell leaves behind when the
       # check takes too long becomes a child of the server, which takes its failure for a crash of one of its own, and restarts.
       test: ["CMD", "pg_isready", "-q", "-h", "127.0.0.1", "-U", "ebb", "-d", "ebb"]
       interval: 5s

@@ -40,7 +40,7 @@ func setup(t *testing.T) *bundle {
 	store, err := sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: b.kafka.Codec})
 	require.NoError(t, err)
 	b.store = store
-	rules := saga.Rules{Idempotency: saga.SameReply, MaxAttempts: 4}
+	rules := saga.Rules{Idempotency: saga.SameResponse, MaxAttempts: 4}
 	after := rules
 	after.After = []string{"stock"}
 	set := []sagastore.Destination{
@@ -135,11 +135,11 @@ func (b *bundle) claim(dest string, dir saga.Direction) sagastore.Claimed {
 }
 
 // end stores the result of an attempt.
-func (b *bundle) end(c sagastore.Claimed, class saga.Class) {
+func (b *bundle) end(c sagastore.Claimed, outcome saga.Outcome) {
 	b.t.Helper()
-	m := sagastore.AttemptResult{Claimed: c, Worker: "w1", Result: saga.Result{Class: class, Reason: "status 422"}, Exchange: sagastore.Exchange{Sent: true, Status: 200}}
-	if class == saga.ClassSucceeded {
-		m.Result.Reason, m.Result.Revert, m.Undo = "", saga.RevertPinned, []byte("undo "+c.Dest)
+	m := sagastore.AttemptResult{Claimed: c, Worker: "w1", Result: saga.Result{Outcome: outcome, Reason: "status 422"}, Exchange: sagastore.Exchange{Sent: true, Status: 200}}
+	if outcome == saga.OutcomeSucceeded {
+		m.Result.Reason, m.Result.UndoMode, m.Undo = "", saga.UndoPinned, []byte("undo "+c.Dest)
 	}
 	errs, err := b.store.Record(b.t.Context(), []sagastore.AttemptResult{m})
 	require.NoError(b.t, err)
@@ -148,18 +148,18 @@ func (b *bundle) end(c sagastore.Claimed, class saga.Class) {
 
 // do claims the next step with the given destination and direction, and records class as its
 // outcome.
-func (b *bundle) do(dest string, dir saga.Direction, class saga.Class) {
+func (b *bundle) do(dest string, dir saga.Direction, outcome saga.Outcome) {
 	b.t.Helper()
-	b.end(b.claim(dest, dir), class)
+	b.end(b.claim(dest, dir), outcome)
 }
 
-// refused creates an order whose stock step succeeded and whose billing step was rejected.
-func (b *bundle) refused(order int64) {
+// rejected creates an order whose stock step succeeded and whose billing step was rejected.
+func (b *bundle) rejected(order int64) {
 	b.t.Helper()
 	b.read("stock", order)
 	b.read("billing", order)
-	b.do("stock", saga.Do, saga.ClassSucceeded)
-	b.do("billing", saga.Do, saga.ClassRefused)
+	b.do("stock", saga.Do, saga.OutcomeSucceeded)
+	b.do("billing", saga.Do, saga.OutcomeRejected)
 	require.Equal(b.t, "FAILING", b.state(order))
 }
 
@@ -168,8 +168,8 @@ func (b *bundle) completed(order int64) {
 	b.t.Helper()
 	b.read("stock", order)
 	b.read("billing", order)
-	b.do("stock", saga.Do, saga.ClassSucceeded)
-	b.do("billing", saga.Do, saga.ClassSucceeded)
+	b.do("stock", saga.Do, saga.OutcomeSucceeded)
+	b.do("billing", saga.Do, saga.OutcomeSucceeded)
 	require.Equal(b.t, "COMPLETED", b.state(order))
 }
 

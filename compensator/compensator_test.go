@@ -27,18 +27,18 @@ func TestNew_ReportsAllConfigErrors(t *testing.T) {
 func TestG11_DuplicateRequestsCompensateOnce(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.refused(1)
+	b.rejected(1)
 	b.start(never)
 	b.start(never)
 	b.relay(6)
 	b.await(1, "COMPENSATING")
 	b.taken()
-	require.Equal(t, []string{"stock do SUCCEEDED", "billing do REFUSED", "stock undo READY"}, b.steps(1))
-	b.do("stock", saga.Undo, saga.ClassSucceeded)
+	require.Equal(t, []string{"stock do SUCCEEDED", "billing do REJECTED", "stock undo READY"}, b.steps(1))
+	b.do("stock", saga.Undo, saga.OutcomeSucceeded)
 	b.await(1, "COMPENSATED")
 	b.relay(4)
 	b.taken()
-	require.Equal(t, []string{"stock do SUCCEEDED", "billing do REFUSED", "stock undo SUCCEEDED"}, b.steps(1))
+	require.Equal(t, []string{"stock do SUCCEEDED", "billing do REJECTED", "stock undo SUCCEEDED"}, b.steps(1))
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.outbox WHERE type = 'SagaCompensated'"))
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.outbox WHERE type = 'StepUndone'"))
 }
@@ -47,10 +47,10 @@ func TestG11_DuplicateRequestsCompensateOnce(t *testing.T) {
 func TestG09_SweeperRecoversLostRequest(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.refused(1)
+	b.rejected(1)
 	b.start(time.Millisecond)
 	b.await(1, "COMPENSATING")
-	b.do("stock", saga.Undo, saga.ClassSucceeded)
+	b.do("stock", saga.Undo, saga.OutcomeSucceeded)
 	b.await(1, "COMPENSATED")
 	b.relay(1) // the message arrives late
 	b.taken()
@@ -62,8 +62,8 @@ func TestG09_SweeperRecoversLostRequest(t *testing.T) {
 func TestSweeper_SkipsRecentFailures(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.refused(1)
-	b.refused(2)
+	b.rejected(1)
+	b.rejected(2)
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.sagas SET failing_since = failing_since - interval '2 hours' WHERE aggregate_id = '2'")
 	require.NoError(t, err)
 	b.start(never)
@@ -77,14 +77,14 @@ func TestG09_CancelBeforeIngest(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.start(never)
-	b.kafka.Cancelled(stream.EventID(101), 1, 2)
+	b.kafka.Canceled(stream.EventID(101), 1, 2)
 	b.taken()
-	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.tombstones WHERE aggregate_id = '1' AND version = 2"))
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.cancel_markers WHERE aggregate_id = '1' AND version = 2"))
 	b.read("stock", 1)
 	b.read("billing", 1)
 	require.Equal(t, "COMPENSATED", b.state(1))
 	require.Equal(t, []string{"billing do ABANDONED", "stock do ABANDONED"}, b.steps(1))
-	require.Equal(t, "cancelled before it was read", b.saga(1).Reason)
+	require.Equal(t, "canceled before it was read", b.saga(1).Reason)
 }
 
 // Canceling a running saga waits for in-flight calls, abandons unstarted steps and undoes completed
@@ -95,19 +95,19 @@ func TestG07_CancelWithCallInFlight(t *testing.T) {
 	b.start(never)
 	b.read("stock", 1)
 	b.read("billing", 1)
-	b.do("stock", saga.Do, saga.ClassSucceeded)
+	b.do("stock", saga.Do, saga.OutcomeSucceeded)
 	out := b.claim("billing", saga.Do)
-	b.kafka.Cancelled(stream.EventID(101), 1, 2)
+	b.kafka.Canceled(stream.EventID(101), 1, 2)
 	b.await(1, "FAILING")
 	b.relay(1)
 	b.await(1, "COMPENSATING")
 	require.Equal(t, []string{"stock do SUCCEEDED", "billing do CALLING", "stock undo WAITING"}, b.steps(1))
-	b.end(out, saga.ClassSucceeded)
+	b.end(out, saga.OutcomeSucceeded)
 	require.Equal(t, []string{"stock do SUCCEEDED", "billing do SUCCEEDED", "billing undo READY", "stock undo WAITING"}, b.steps(1))
-	b.do("billing", saga.Undo, saga.ClassSucceeded)
-	b.do("stock", saga.Undo, saga.ClassSucceeded)
+	b.do("billing", saga.Undo, saga.OutcomeSucceeded)
+	b.do("stock", saga.Undo, saga.OutcomeSucceeded)
 	b.await(1, "COMPENSATED")
-	require.Equal(t, "cancelled by ada: changed their mind", b.saga(1).Reason)
+	require.Equal(t, "canceled by ada: changed their mind", b.saga(1).Reason)
 }
 
 // G11: Canceling a completed order undoes its steps in reverse. Duplicate cancels during or after
@@ -118,17 +118,17 @@ func TestG11_DuplicateCancel(t *testing.T) {
 	b.completed(1)
 	b.start(never)
 	for range 3 {
-		b.kafka.Cancelled(stream.EventID(101), 1, 2)
+		b.kafka.Canceled(stream.EventID(101), 1, 2)
 	}
 	b.await(1, "FAILING")
 	b.relay(2)
 	b.await(1, "COMPENSATING")
-	b.kafka.Cancelled(stream.EventID(101), 1, 2)
+	b.kafka.Canceled(stream.EventID(101), 1, 2)
 	b.taken()
-	b.do("billing", saga.Undo, saga.ClassSucceeded)
-	b.do("stock", saga.Undo, saga.ClassSucceeded)
+	b.do("billing", saga.Undo, saga.OutcomeSucceeded)
+	b.do("stock", saga.Undo, saga.OutcomeSucceeded)
 	b.await(1, "COMPENSATED")
-	b.kafka.Cancelled(stream.EventID(101), 1, 2)
+	b.kafka.Canceled(stream.EventID(101), 1, 2)
 	b.relay(1)
 	b.taken()
 	require.Equal(t, "COMPENSATED", b.state(1))
@@ -142,18 +142,18 @@ func TestG11_DuplicateCancel(t *testing.T) {
 func TestCompensator_PoisonRecordsDoNotBlock(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.refused(1)
+	b.rejected(1)
 	h := stream.Headers(stream.EventID(50), schemas.EventCompensationRequested, 1)
-	cancel := b.kafka.Record(stream.EventID(52), 2, schemas.OrderCancelled{OrderID: 9, Version: 2, At: time.Now().UTC()}, 9)
+	cancel := b.kafka.Record(stream.EventID(52), 2, schemas.OrderCanceled{OrderID: 9, Version: 2, At: time.Now().UTC()}, 9)
 	list := []*kgo.Record{
 		{Topic: schemas.TopicCompensation, Key: []byte("1"), Headers: h},
 		{Topic: schemas.TopicCompensation, Key: []byte("1"), Value: []byte("{"), Headers: h},
 		{Topic: schemas.TopicCompensation, Key: []byte("1"), Value: []byte{0, 0, 0, 0xff, 0xff, 1}, Headers: h},
 		{Topic: schemas.TopicOrder, Key: []byte("1"), Value: []byte("{"), Headers: stream.Headers(stream.EventID(53), schemas.EventOrderCreated, 1)},
-		{Topic: schemas.TopicOrder, Key: []byte("8"), Value: []byte("{"), Headers: stream.Headers(stream.EventID(54), schemas.EventOrderCancelled, 3)}, // a cancel
-		{Topic: schemas.TopicOrder, Key: cancel.Key, Value: cancel.Value, Headers: cancel.Headers[1:]},                                                 // dead letter: no ID
+		{Topic: schemas.TopicOrder, Key: []byte("8"), Value: []byte("{"), Headers: stream.Headers(stream.EventID(54), schemas.EventOrderCanceled, 3)}, // a cancel
+		{Topic: schemas.TopicOrder, Key: cancel.Key, Value: cancel.Value, Headers: cancel.Headers[1:]},                                                // dead letter: no ID
 		b.kafka.Record(stream.EventID(55), 1, schemas.CompensationRequested{ // unknown saga: skipped
-			SagaID: uuid.MustParse(stream.EventID(4000)), AggregateID: "4000", Destination: "billing", Class: "REFUSED", FailedAt: time.Now().UTC(),
+			SagaID: uuid.MustParse(stream.EventID(4000)), AggregateID: "4000", Destination: "billing", Outcome: "REJECTED", FailedAt: time.Now().UTC(),
 		}, 4000),
 	}
 	b.kafka.Write(list...)
@@ -162,8 +162,8 @@ func TestCompensator_PoisonRecordsDoNotBlock(t *testing.T) {
 	b.await(1, "COMPENSATING")
 	b.taken()
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.dead_letters"))
-	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.tombstones WHERE aggregate_id = '8' AND version = 3"))
-	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.tombstones"))
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.cancel_markers WHERE aggregate_id = '8' AND version = 3"))
+	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.cancel_markers"))
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.sagas"))
 }
 
@@ -171,12 +171,12 @@ func TestCompensator_PoisonRecordsDoNotBlock(t *testing.T) {
 func TestG10_CompensatesDuringRegistryOutage(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.refused(1)
+	b.rejected(1)
 	b.completed(2)
 	b.relay(1)
 	b.kafka.Away(503)
 	b.start(time.Millisecond, func(c *compensator.Config) { c.Decoder = b.kafka.NewCodec() })
-	b.kafka.Cancelled(stream.EventID(102), 2, 2)
+	b.kafka.Canceled(stream.EventID(102), 2, 2)
 	b.await(1, "COMPENSATING")
 	b.await(2, "COMPENSATING")
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.dead_letters"))
@@ -186,17 +186,17 @@ func TestG10_CompensatesDuringRegistryOutage(t *testing.T) {
 func TestG11_ReplayIsNoOp(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.refused(1)
+	b.rejected(1)
 	b.completed(2)
-	b.kafka.Cancelled(stream.EventID(102), 2, 2)
+	b.kafka.Canceled(stream.EventID(102), 2, 2)
 	run := b.start(never)
 	b.await(2, "FAILING")
 	b.relay(1)
 	b.await(1, "COMPENSATING")
 	b.await(2, "COMPENSATING")
-	b.do("billing", saga.Undo, saga.ClassSucceeded)
-	b.do("stock", saga.Undo, saga.ClassSucceeded)
-	b.do("stock", saga.Undo, saga.ClassSucceeded)
+	b.do("billing", saga.Undo, saga.OutcomeSucceeded)
+	b.do("stock", saga.Undo, saga.OutcomeSucceeded)
+	b.do("stock", saga.Undo, saga.OutcomeSucceeded)
 	b.taken()
 	run.end()
 	published := b.count("SELECT count(*) FROM ebb.outbox")
@@ -216,7 +216,7 @@ func TestG11_ReplayIsNoOp(t *testing.T) {
 func TestCompensator_FutureTimestampDoesNotBlockPartition(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	request := b.kafka.Record(stream.EventID(101), 1, schemas.CompensationRequested{SagaID: uuid.New(), Class: "REFUSED", FailedAt: time.Now()}, 1)
+	request := b.kafka.Record(stream.EventID(101), 1, schemas.CompensationRequested{SagaID: uuid.New(), Outcome: "REJECTED", FailedAt: time.Now()}, 1)
 	request.Timestamp = time.Now().Add(50 * time.Minute)
 	b.kafka.Write(request)
 	b.start(never)

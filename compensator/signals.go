@@ -44,7 +44,7 @@ func (c *Compensator) passes(r *kgo.Record) bool {
 }
 
 func (c *Compensator) cancels(r *kgo.Record) bool {
-	return r.Topic == schemas.TopicOrder && sagastore.RoleOf(string(topicread.Header(r, schemas.HeaderEventType))) == saga.Cancelling
+	return r.Topic == schemas.TopicOrder && sagastore.RoleOf(string(topicread.Header(r, schemas.HeaderEventType))) == saga.Canceling
 }
 
 // read converts a record to a signal. An undecodable body is tolerated, because the sweeper covers
@@ -72,9 +72,9 @@ func (c *Compensator) read(ctx context.Context, r *kgo.Record) sagastore.Signal 
 		return out
 	}
 	out.Cancel = &sagastore.Cancel{
-		Event: m.ID, Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: m.Key}, Version: m.Version, Reason: "cancelled",
+		Event: m.ID, Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: m.Key}, Version: m.Version, Reason: "canceled",
 	}
-	if body, ok := message.(*schemas.OrderCancelled); ok {
+	if body, ok := message.(*schemas.OrderCanceled); ok {
 		out.Cancel.Reason = body.Why()
 	}
 	return out

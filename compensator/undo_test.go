@@ -77,7 +77,7 @@ func (b *bundle) files(l *ledger, names ...string) []*config.Spec {
 	after := ""
 	for _, name := range names {
 		text := fmt.Sprintf("destination: %[1]s\non: OrderCreated\nafter: [%[2]s]\nbase_url: %[3]s\nidempotent: true\n"+
-			"concurrency: 2\nrequest: { method: POST, url: /%[1]s }\nrevert: { method: DELETE, url: /%[1]s }\n", name, after, server.URL)
+			"concurrency: 2\nrequest: { method: POST, url: /%[1]s }\nundo: { method: DELETE, url: /%[1]s }\n", name, after, server.URL)
 		file, err := config.Parse(name+".yaml", []byte(text))
 		require.NoError(b.t, err)
 		files, set, after = append(files, file), append(set, endpoint.Destination(file)), name
@@ -128,7 +128,7 @@ func TestG07_UndoesInReverseOrder(t *testing.T) {
 			b.consume(p, files)
 			b.kafka.Created(1)
 			b.await(1, "COMPLETED")
-			b.kafka.Cancelled(stream.EventID(101), 1, 2)
+			b.kafka.Canceled(stream.EventID(101), 1, 2)
 			if !together {
 				p = b.process("compensator")
 			}
@@ -159,7 +159,7 @@ func TestUndo_SharesConcurrencyLimit(t *testing.T) {
 	}
 	release := l.hold()
 	for n := range int64(orders) {
-		b.kafka.Cancelled(stream.EventID(101+n), n+1, 2)
+		b.kafka.Canceled(stream.EventID(101+n), n+1, 2)
 		b.kafka.Created(orders + n + 1)
 	}
 	for _, dir := range []string{"do", "undo"} {

@@ -214,7 +214,7 @@ func TestOrderList_PaginatesAndFilters(t *testing.T) {
 	require.Len(t, older, 2)
 	second := b.get(older[1]).text
 	require.Contains(t, second, `href="`+paths[1]+`"`)
-	require.Contains(t, second, `id="newest" href="/orders"`)
+	require.Contains(t, second, `id="latest" href="/orders"`)
 	require.NotContains(t, second, `id="older"`)
 
 	flagged := b.get("/orders?attention=true").text

@@ -17,20 +17,20 @@ import (
 // lettersView lists the dead letters that have not been redriven or dismissed.
 type lettersView struct {
 	Groups []inspect.DeadLetterGroup `json:"groups"`
-	Newest []inspect.DeadLetter      `json:"newest"`
+	Latest []inspect.DeadLetter      `json:"latest"`
 }
 
 func (c *Console) deadLetters(r *http.Request) (v lettersView, err error) {
 	if v.Groups, err = inspect.DeadLetterGroups(r.Context(), c.Pool, ""); err != nil {
 		return v, err
 	}
-	if v.Newest, err = inspect.DeadLetters(r.Context(), c.Pool, "", 0, 50); err != nil {
+	if v.Latest, err = inspect.DeadLetters(r.Context(), c.Pool, "", 0, 50); err != nil {
 		return v, err
 	}
 	redacts, err := inspect.Redacts(r.Context(), c.Store)
 	if redacts {
-		for i := range v.Newest {
-			v.Newest[i].Size, v.Newest[i].Withheld = 0, true
+		for i := range v.Latest {
+			v.Latest[i].Size, v.Latest[i].Withheld = 0, true
 		}
 	}
 	return v, err

@@ -64,21 +64,21 @@ func (c *Console) destinations(r *http.Request) ([]destinationView, error) {
 		return nil, err
 	}
 	out := []destinationView{}
-	for name, newest := range sagastore.Newest(versions) {
+	for name, latest := range sagastore.Latest(versions) {
 		b, err := c.Store.BacklogOf(r.Context(), name)
 		if err != nil {
 			return nil, err
 		}
-		v := destinationView{Name: name, Version: newest.Version, Removed: newest.Removed, Parked: b.Parked, Paused: b.Paused, OnHold: b.OnHold}
+		v := destinationView{Name: name, Version: latest.Version, Removed: latest.Removed, Parked: b.Parked, Paused: b.Paused, OnHold: b.OnHold}
 		for _, cause := range causes {
 			if cause.Destination == name {
 				v.Causes = append(v.Causes, cause)
-				if cause.Kind != inspect.Held && cause.Kind != inspect.Refusing {
+				if cause.Kind != inspect.Held && cause.Kind != inspect.Rejecting {
 					v.Waiting = cause.Orders
 				}
 			}
 		}
-		if file, err := config.Parse(name, newest.Source); err == nil && !newest.Removed {
+		if file, err := config.Parse(name, latest.Source); err == nil && !latest.Removed {
 			v.Concurrency, v.Rate = file.Limits.Concurrency, perSecond(file.Limits.RateEvery)
 		}
 		out = append(out, v)

@@ -31,10 +31,10 @@ var manySagas = map[string]string{
 	"orders.orders": `INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, status, created_event, saga_revision, created_at, updated_at)
 	SELECT 'customer-' || i %% 100000, 10 + i %% 90, 2, 'EUR', 'domestic', CASE WHEN i <= 1000 THEN 'PENDING' WHEN i %% 50 = 0 THEN 'REJECTED' ELSE 'CONFIRMED' END, bench.nth(i), 1,
 		bench.at(i), bench.at(i) FROM generate_series(1, %[1]d::bigint) i`,
-	"ebb.events": `INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, body, sealed, created_at)
+	"ebb.events": `INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, body, encrypted, created_at)
 	SELECT bench.nth(i), 'OrderCreated', 'order', i::text, 1, 1, convert_to('{"orderId":' || i || ',"customerId":"customer-' || i %% 100000 || '","totalAmount":"49.90"}', 'UTF8'), false, bench.at(i)
 	FROM generate_series(1, %[1]d::bigint) i`,
-	"ebb.calls_default": `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, class, status, reply_header, reply_body, started_at, duration_us, recorded_at)
+	"ebb.calls_default": `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, outcome, status, response_header, response_body, started_at, duration_us, recorded_at)
 	SELECT bench.nth(i), 'billing', 'do', 1, 1, 'worker-1', true, true, false, 'SUCCEEDED', 200, 'Content-Type: application/json', convert_to('{"chargeId":"ch_' || i || '"}', 'UTF8'),
 		bench.at(i), 5000, bench.at(i) FROM generate_series(1, %[1]d::bigint) i`,
 	"ebb.sagas": `INSERT INTO ebb.sagas (id, event_type, role, aggregate_type, aggregate_id, aggregate_version, state, revision, cause, attention, lock_key, topic, partition, record_offset, created_at, updated_at)
@@ -52,7 +52,7 @@ CREATE FUNCTION bench.at(n bigint) RETURNS timestamptz LANGUAGE sql STABLE AS $$
 CREATE FUNCTION bench.nth(n bigint) RETURNS uuid LANGUAGE sql STABLE AS
 	$$ SELECT (lpad(to_hex((extract(epoch FROM bench.at(n)) * 1000)::bigint), 12, '0') || '70008' || lpad(to_hex(n), 15, '0'))::uuid $$;
 INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules) VALUES ('billing', 1, 'x',
-	'{ destination: billing, on: OrderCreated, base_url: "http://billing", idempotent: true, request: { url: /charges }, revert: none }',
+	'{ destination: billing, on: OrderCreated, base_url: "http://billing", idempotent: true, request: { url: /charges }, undo: none }',
 	'order', '{OrderCreated}', '{}')`
 
 // BenchmarkManySagas measures on-call queries against ten million finished sagas. Set

@@ -24,13 +24,13 @@ type offer struct {
 	First bool   // most likely fix, shown with its form expanded
 }
 
-// ByHand reports whether the form asks for a reference to the manual work.
-func (m offer) ByHand() bool { return m.Action == inspect.ByHand }
+// Manual reports whether the form asks for a reference to the manual work.
+func (m offer) Manual() bool { return m.Action == inspect.Manual }
 
-// Reply reports whether the form asks for the destination's response, which is needed to build the
+// Response reports whether the form asks for the destination's response, which is needed to build the
 // undo request.
-func (m offer) Reply() bool {
-	return m.Direction == saga.Do.String() && (m.Action == inspect.ByHand || m.Action == inspect.Happened)
+func (m offer) Response() bool {
+	return m.Direction == saga.Do.String() && (m.Action == inspect.Manual || m.Action == inspect.Happened)
 }
 
 // offers returns the actions currently available for an order and its sagas, with the most helpful
@@ -113,7 +113,7 @@ func (c *Console) makeMove(r *http.Request, in moveInput, by sagastore.Action) (
 	}
 	err = resolve.Apply(ctx, c.Store, id, in.Request, by)
 	if errors.Is(err, resolve.ErrUnconfirmed) {
-		err = &inputError{fmt.Errorf("%w; provide the reply, or confirm that there is none (withoutReply)", err)}
+		err = &inputError{fmt.Errorf("%w; provide the response, or confirm that there is none (withoutResponse)", err)}
 	}
 	return d, err
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/console"
-	"github.com/ebbline/ebb/internal/seal"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -25,7 +25,7 @@ const (
   url: "/pay/{event:$.pan}"
   headers: { X-Pin: "{event:$.pin}" }
   body: { card: "{event:$.pan}", currency: "{event:$.currency}", payer: "{event:$.payer}" }
-revert: { url: "/refund/{response:$.token}", method: POST, body: { source: "{request:$.card}" } }
+undo: { url: "/refund/{response:$.token}", method: POST, body: { source: "{request:$.card}" } }
 `
 	payRedact = "redact: { headers: [X-Pin], body: [$.card, $.token, $.payer.pin] }\n"
 )
@@ -40,9 +40,9 @@ func withSecrets(t *testing.T, s secrets, late bool) (b bundle, sagaID string) {
 	b = setup(t)
 	source := payFile
 	if !late {
-		ring, err := seal.Parse(sealKey)
+		keyring, err := keyring.Parse(encryptKey)
 		require.NoError(t, err)
-		b.sagas, err = sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: orders.Encoder{}, Ring: ring})
+		b.sagas, err = sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: orders.Encoder{}, Keyring: keyring})
 		require.NoError(t, err)
 		b.console.Store, source = b.sagas, payFile+payRedact
 	}
@@ -103,7 +103,7 @@ func (b bundle) observe(sagaID string, guesses []string) map[string]string {
 		compare("/pay/{event:$.pan}", "/pay/"+guess)
 		compare("{event:$.pin}", guess)
 		compare("{event:$.pin}", fmt.Sprintf("{event:$[?search(@,'%s')]}", guess))
-		compare("revert:", fmt.Sprintf("failure_when: { any: [{ path: $.token, op: eq, value: %q }, { path: $.echo, op: eq, value: %[1]q }] }\nrevert:", guess))
+		compare("undo:", fmt.Sprintf("failure_when: { any: [{ path: $.token, op: eq, value: %q }, { path: $.echo, op: eq, value: %[1]q }] }\nundo:", guess))
 	}
 	compare(payWhen, "when: { path: $.pan, op: lt, value: 5000000000000000 }\n")
 	compare("{event:$.pin}", "{event:$.pin | number}")
@@ -111,7 +111,7 @@ func (b bundle) observe(sagaID string, guesses []string) map[string]string {
 	for _, reference := range []string{"${env:PAY_SETTING}", "${file:secrets/setting}"} {
 		compare("${env:PAY_URL}", reference)
 		compare("{event:$.pin}", "x"+reference)
-		compare("revert:", `auth: { bearer: "`+reference+"\" }\nrevert:")
+		compare("undo:", `auth: { bearer: "`+reference+"\" }\nundo:")
 	}
 	return seen
 }
@@ -155,7 +155,7 @@ func TestSearchAndCompare_UseVisibleValues(t *testing.T) {
 		{payWhen, "when: { path: $.payer.name, op: eq, value: Kim }\n", "nothing differs"},
 		{payWhen, "when: { path: $.currency, op: eq, value: USD }\n", "no call: when is false"},
 		{payWhen, "when: { path: $.pan, op: exists }\n", "not compared: a condition reads $.pan"},
-		{"revert:", "failure_when: { path: $.id, op: eq, value: ch_1 }\nrevert:", "REFUSED instead of SUCCEEDED"},
+		{"undo:", "failure_when: { path: $.id, op: eq, value: ch_1 }\nundo:", "REJECTED instead of SUCCEEDED"},
 	} {
 		got := b.post("/api/destinations/pay/compare", url.Values{"file": {strings.Replace(payFile, c.from, c.to, 1)}})
 		require.Contains(t, got.text, c.want, c.to)

@@ -19,7 +19,7 @@ paths:
   /api/orders:
     get:
       tags: [orders]
-      summary: List orders, newest first
+      summary: List orders, latest first
       parameters:
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 500, default: 50 } }
         - { name: before, in: query, description: Only orders with a lower id, schema: { type: integer, minimum: 1 } }
@@ -110,7 +110,7 @@ paths:
                     required: [ended, since, medianSeconds, p99Seconds, open]
                     properties:
                       ended: { type: integer }
-                      undone: { type: integer, description: How many of the ended ones were refused or cancelled }
+                      undone: { type: integer, description: How many of the ended ones were rejected or canceled }
                       since: { type: string, format: date-time }
                       medianSeconds: { type: number }
                       p99Seconds: { type: number }
@@ -218,7 +218,7 @@ paths:
       x-role: viewer
       responses:
         "200":
-          description: At most 50, newest first
+          description: At most 50, latest first
           content: { application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Operation" } } } }
         default: { $ref: "#/components/responses/Problem" }
     post:
@@ -275,7 +275,7 @@ paths:
     post:
       tags: [destinations]
       summary: What another file would have done with the latest 1,000 calls
-      description: It renders the requests and reads the stored replies by that file. Nothing is sent.
+      description: It renders the requests and reads the stored responses by that file. Nothing is sent.
       x-role: operator
       parameters: [{ $ref: "#/components/parameters/Name" }]
       requestBody:
@@ -343,15 +343,15 @@ paths:
       x-role: viewer
       responses:
         "200":
-          description: All by topic and reason, and the newest 50
+          description: All by topic and reason, and the latest 50
           content:
             application/json:
               schema:
                 type: object
-                required: [groups, newest]
+                required: [groups, latest]
                 properties:
                   groups: { type: array, items: { type: object, required: [topic, reason, count, firstAt, lastAt] } }
-                  newest: { type: array, items: { $ref: "#/components/schemas/DeadLetter" } }
+                  latest: { type: array, items: { $ref: "#/components/schemas/DeadLetter" } }
         default: { $ref: "#/components/responses/Problem" }
   /api/deadletters/{id}:
     get:
@@ -397,14 +397,14 @@ paths:
   /api/simulator:
     get:
       tags: [simulator]
-      summary: The rates of the simulated destinations, and the newest entries of their ledger
+      summary: The rates of the simulated destinations, and the latest entries of their ledger
       x-role: viewer
       responses:
         "200": { $ref: "#/components/responses/Simulator" }
         default: { $ref: "#/components/responses/Problem" }
     post:
       tags: [simulator]
-      summary: Change how often calls fail and orders are refused
+      summary: Change how often calls fail and orders are rejected
       x-role: admin
       requestBody:
         required: true
@@ -416,7 +416,7 @@ paths:
               additionalProperties: false
               properties:
                 rates: { $ref: "#/components/schemas/Chances" }
-                refusals: { $ref: "#/components/schemas/Chances" }
+                rejections: { $ref: "#/components/schemas/Chances" }
                 reason: { $ref: "#/components/schemas/Reason" }
       responses:
         "200": { $ref: "#/components/responses/Simulator" }
@@ -477,12 +477,12 @@ components:
         application/json:
           schema:
             type: object
-            required: [rates, refusals]
-            properties: { rates: { $ref: "#/components/schemas/Chances" }, refusals: { $ref: "#/components/schemas/Chances" }, effects: { type: [array, "null"], items: { type: object } } }
+            required: [rates, rejections]
+            properties: { rates: { $ref: "#/components/schemas/Chances" }, rejections: { $ref: "#/components/schemas/Chances" }, effects: { type: [array, "null"], items: { type: object } } }
   schemas:
     Reason: { type: string, minLength: 1, maxLength: 500 }
     Chances: { type: object, description: "Decimals from 0 to 1, by operation or destination", additionalProperties: { type: string } }
-    OrderStatus: { enum: [PENDING, CONFIRMED, SHIPPED, DELIVERED, CANCELLING, CANCELLED, REJECTED] }
+    OrderStatus: { enum: [PENDING, CONFIRMED, SHIPPED, DELIVERED, CANCELING, CANCELED, REJECTED] }
     NewOrder:
       type: object
       required: [customerId, totalAmount, currency, shippingType]
@@ -527,7 +527,7 @@ components:
         amounts: { type: object, description: "What the orders are worth, by currency", additionalProperties: { type: string } }
         what: { type: string }
         next: { type: string, description: The command or the change that helps }
-    MoveAction: { enum: [retry, happened, not happened, by hand, waive, keep, compensate, cancel] }
+    MoveAction: { enum: [retry, happened, not happened, by hand, skip, keep, compensate, cancel] }
     Move:
       type: object
       required: [action, saga, reason]
@@ -538,9 +538,9 @@ components:
         destination: { type: string }
         direction: { enum: [do, undo, ""] }
         where: { type: string, description: Where work that was done by hand is on record }
-        reply: { type: string, description: "The body of the destination's reply, if it is known: the undo request is made of it" }
-        status: { type: integer, description: The HTTP status of that reply; 200 by default }
-        withoutReply: { type: boolean, description: Accepts a manual undo; required if the undo request cannot be rendered }
+        response: { type: string, description: "The body of the destination's response, if it is known: the undo request is made of it" }
+        status: { type: integer, description: The HTTP status of that response; 200 by default }
+        withoutResponse: { type: boolean, description: Accepts a manual undo; required if the undo request cannot be rendered }
         reason: { $ref: "#/components/schemas/Reason" }
     OperationAction: { enum: [retry, replay, again, redo, cancel] }
     PlanHeader:

@@ -60,7 +60,7 @@ var choices = []choice{
 	{bulk.Retry, "Retry what is parked"},
 	{bulk.Replay, "Send a destination what it has never got"},
 	{bulk.Again, "Send again what a destination has lost"},
-	{bulk.Redo, "Undo, and do again with the newest file"},
+	{bulk.Redo, "Undo, and do again with the latest file"},
 	{bulk.Cancel, "Cancel orders"},
 }
 
@@ -131,7 +131,7 @@ func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 	if err != nil {
 		return v, err
 	}
-	for name := range sagastore.Newest(versions) {
+	for name := range sagastore.Latest(versions) {
 		v.Destinations = append(v.Destinations, name)
 	}
 	slices.Sort(v.Destinations)

@@ -107,10 +107,10 @@ func TestSimulator_SetRates(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.Contains(t, b.get("/simulator").text, `name="rates[billing.charge]"`)
-	require.Equal(t, 303, b.post("/api/simulator", url.Values{"rates[billing.charge]": {"0.25"}, "refusals[shipping]": {"1"}, "reason": {"a test"}}).status)
+	require.Equal(t, 303, b.post("/api/simulator", url.Values{"rates[billing.charge]": {"0.25"}, "rejections[shipping]": {"1"}, "reason": {"a test"}}).status)
 	now := b.simulator.Settings()
 	require.Equal(t, "0.25", now.Rates["billing.charge"].String())
-	require.Equal(t, "1", now.Refusals["shipping"].String())
+	require.Equal(t, "1", now.Rejections["shipping"].String())
 	require.Equal(t, 400, b.post("/api/simulator", url.Values{"rates[billing.charge]": {"often"}, "reason": {"a test"}}).status)
 	require.Equal(t, 400, b.post("/api/simulator", url.Values{"rates[partner]": {"1"}, "reason": {"a test"}}).status)
 }

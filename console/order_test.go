@@ -59,7 +59,7 @@ func (b bundle) parked(reason string) (page string) {
 	require.NoError(b, err)
 	require.Len(b, got.Claimed, 1)
 	_, err = b.sagas.Record(b.Context(), []sagastore.AttemptResult{{
-		Claimed: got.Claimed[0], Worker: "w", Result: saga.Result{Class: saga.ClassParked, Reason: reason}, Exchange: sagastore.Exchange{Sent: true},
+		Claimed: got.Claimed[0], Worker: "w", Result: saga.Result{Outcome: saga.OutcomeParked, Reason: reason}, Exchange: sagastore.Exchange{Sent: true},
 	}})
 	require.NoError(b, err)
 	return page
@@ -88,27 +88,27 @@ func TestOrderPage_ShowsAndResolvesParkedStep(t *testing.T) {
 	}
 	require.Less(t, strings.Index(text, "Retry inventory"), strings.Index(text, "Cancel the order"), "the cancel comes last")
 
-	byHand := move(t, text, "by hand")
-	require.Equal(t, 400, b.post("/api/moves", byHand).status, "it is not said where it is on record")
-	byHand.Set("where", "ticket 7")
-	for _, reply := range []string{"{}", ""} {
-		byHand.Set("reply", reply)
-		unconfirmed := b.post("/api/moves", byHand)
+	manual := move(t, text, "by hand")
+	require.Equal(t, 400, b.post("/api/moves", manual).status, "it is not said where it is on record")
+	manual.Set("where", "ticket 7")
+	for _, response := range []string{"{}", ""} {
+		manual.Set("response", response)
+		unconfirmed := b.post("/api/moves", manual)
 		require.Equal(t, 400, unconfirmed.status)
-		require.Contains(t, unconfirmed.text, "withoutReply")
+		require.Contains(t, unconfirmed.text, "withoutResponse")
 	}
-	byHand.Set("withoutReply", "on")
-	done := b.post("/api/moves", byHand)
+	manual.Set("withoutResponse", "on")
+	done := b.post("/api/moves", manual)
 	require.Equal(t, 303, done.status, done.text)
 	require.Equal(t, page, done.header.Get("Location"))
 	text = b.get(page).text
 	require.Contains(t, text, "<strong>operator-1</strong> done inventory do by hand, ticket 7: checked with the warehouse")
 	require.Contains(t, text, "inventory do PARKED → SUCCEEDED")
 	require.NotContains(t, text, "Done by hand")
-	require.Equal(t, 409, b.post("/api/moves", byHand).status, "it is settled")
+	require.Equal(t, 409, b.post("/api/moves", manual).status, "it is settled")
 	for _, bad := range []string{"retry it", ""} {
-		byHand.Set("action", bad)
-		require.Equal(t, 400, b.post("/api/moves", byHand).status)
+		manual.Set("action", bad)
+		require.Equal(t, 400, b.post("/api/moves", manual).status)
 	}
 }
 
@@ -155,9 +155,9 @@ func TestCancel(t *testing.T) {
 		require.Equal(t, page, a.header.Get("Location"))
 	}
 	text := b.get(page).text
-	require.Contains(t, text, "CANCELLING")
+	require.Contains(t, text, "CANCELING")
 	require.Equal(t, 1, strings.Count(text, "</strong> cancel: changed my mind"))
-	require.NotContains(t, text, page+"/cancel", "cancelled once is enough")
+	require.NotContains(t, text, page+"/cancel", "canceled once is enough")
 
 	rejected := b.create()
 	b.settle(rejected, order.SagaCompensated)
@@ -212,7 +212,7 @@ func TestConsole_StoreErrors(t *testing.T) {
 		status int
 		text   string
 	}{
-		"down":    {&order.UnavailableError{Err: errors.New("secret-host refused")}, 503, "nothing was changed"},
+		"down":    {&order.UnavailableError{Err: errors.New("secret-host rejected")}, 503, "nothing was changed"},
 		"perhaps": {&order.UnavailableError{InDoubt: true, Err: errors.New("secret-host cut")}, 503, "may have been stored"},
 		"bug":     {errors.New("secret-host: column missing"), 500, "log of the console"},
 	} {

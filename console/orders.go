@@ -23,7 +23,7 @@ type listView struct {
 	Answer   inspect.Answer
 	Orders   []order.Order
 	Older    string // next page path; empty on the last page
-	Newest   string // first page path; empty on the first page
+	Latest   string // first page path; empty on the first page
 }
 
 type filterLink struct {
@@ -55,7 +55,7 @@ func (c *Console) orders(r *http.Request) (v listView, err error) {
 		v.Older = listPath(f, next)
 	}
 	if f.Before > 0 {
-		v.Newest = listPath(f, 0)
+		v.Latest = listPath(f, 0)
 	}
 	return v, nil
 }
@@ -65,7 +65,7 @@ func (c *Console) orders(r *http.Request) (v listView, err error) {
 func mostUrgent(orders []order.Order) order.Order {
 	for _, is := range []func(order.Order) bool{
 		func(o order.Order) bool { return o.Attention != "" },
-		func(o order.Order) bool { return o.Status == order.StatusPending || o.Status == order.StatusCancelling },
+		func(o order.Order) bool { return o.Status == order.StatusPending || o.Status == order.StatusCanceling },
 	} {
 		if i := slices.IndexFunc(orders, is); i >= 0 {
 			return orders[i]

@@ -199,7 +199,7 @@ func (e *inputError) Unwrap() error { return e.error }
 var (
 	errNoPage  = errors.New("there is no such page")
 	errMethod  = errors.New("this address cannot be asked for in that way")
-	errForeign = errors.New("the request came from another site and was refused")
+	errForeign = errors.New("the request came from another site and was rejected")
 )
 
 // problem is an RFC 9457 problem details response.
@@ -256,7 +256,7 @@ func statusOf(err error) int {
 		invalid   *order.InvalidError
 		forbidden *signin.ForbiddenError
 		missing   *order.NotFoundError
-		refused   *order.TransitionError
+		rejected  *order.TransitionError
 		down      *order.UnavailableError
 		tooLarge  *http.MaxBytesError
 		simulated *simulatorError
@@ -274,7 +274,7 @@ func statusOf(err error) int {
 		return http.StatusNotFound
 	case errors.Is(err, errMethod):
 		return http.StatusMethodNotAllowed
-	case errors.As(err, &refused), errors.Is(err, order.ErrKeyReused), bulk.IsRefused(err):
+	case errors.As(err, &rejected), errors.Is(err, order.ErrKeyReused), bulk.IsRejected(err):
 		return http.StatusConflict
 	case errors.As(err, &down), errors.As(err, &unreachable), errors.Is(err, context.DeadlineExceeded):
 		return http.StatusServiceUnavailable

@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	sealKey = "a2tra2tra2tra2tra2tra2tra2tra2tra2tra2tra2s="
-	payHead = "destination: pay\non: OrderCreated\nbase_url: \"${env:PAY_URL}\"\nidempotent: true\n"
+	encryptKey = "a2tra2tra2tra2tra2tra2tra2tra2tra2tra2tra2s="
+	payHead    = "destination: pay\non: OrderCreated\nbase_url: \"${env:PAY_URL}\"\nidempotent: true\n"
 )
 
 func (b bundle) registerFile(source string) *config.Spec {
@@ -45,7 +45,7 @@ func (b bundle) charge(file *config.Spec, event string, status int, response str
 		_, _ = io.WriteString(w, response)
 	}))
 	defer api.Close()
-	env := map[string]string{"PAY_URL": api.URL, "EBB_SEAL_KEY": sealKey, "EBB_ALLOW_PRIVATE": "1"}
+	env := map[string]string{"PAY_URL": api.URL, "EBB_ENCRYPTION_KEY": encryptKey, "EBB_ALLOW_PRIVATE": "1"}
 	lookup := config.Lookup{Env: func(name string) (string, bool) { return env[name], env[name] != "" }}
 	ep, err := endpoint.New(endpoint.Config{Live: file, Store: b.sagas, Lookup: lookup})
 	require.NoError(b, err)
@@ -90,7 +90,7 @@ func TestSearch_MatchesWholeValues(t *testing.T) {
 	_, err := b.pool.Exec(t.Context(), "ALTER TABLE orders.orders ALTER id RESTART 101")
 	require.NoError(t, err)
 	file := b.registerFile(payHead + `request: { url: "/pay/u-{aggregateId}?q=q-{aggregateId}", headers: { X-Ref: "h-{aggregateId}" } }
-revert: none`)
+undo: none`)
 	b.charge(file, `{"ref":"REF-1"}`, 200, `{"id":"ch_250","batch":"b_1","n":9007199254740993,"name":"Zo\u00eb a\/b"}`)
 	b.charge(file, `{}`, 200, `{"id":"ch_2500","items":[{"batch":"b_1"}],"charge":101,"note":"see ch_250"}`)
 	b.charge(file, `{}`, 200, `<id>x-ch_250</id>`)
@@ -126,7 +126,7 @@ revert: none`)
 func TestSearch_PagesThroughCandidates(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	file := b.registerFile(payHead + "request: { url: /pay }\nrevert: none")
+	file := b.registerFile(payHead + "request: { url: /pay }\nundo: none")
 	b.charge(file, `{}`, 200, `{"id":"rare"}`)
 	for i := range 101 {
 		b.charge(file, `{}`, 200, fmt.Sprintf(`{"rare":%d,"currency":"EUR"}`, i))

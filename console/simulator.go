@@ -23,7 +23,7 @@ func (c *Console) simulated(r *http.Request) (v simulatorView, err error) {
 	if v.Settings, err = c.Simulator.Settings(r.Context()); err != nil {
 		return v, &simulatorError{err}
 	}
-	if v.Effects, err = c.Simulator.Effects(r.Context(), simulator.Filter{Newest: 50}); err != nil {
+	if v.Effects, err = c.Simulator.Effects(r.Context(), simulator.Filter{Latest: 50}); err != nil {
 		return v, &simulatorError{err}
 	}
 	slices.Reverse(v.Effects)
@@ -36,11 +36,11 @@ type simulatorError struct{ error }
 func (e *simulatorError) Unwrap() error { return e.error }
 
 // ratesInput holds probabilities as decimals from 0 to 1. Rates are call failure rates by
-// operation, and Refusals are order rejection rates by destination.
+// operation, and Rejections are order rejection rates by destination.
 type ratesInput struct {
 	reasoned
-	Rates    map[string]string `json:"rates"`
-	Refusals map[string]string `json:"refusals"`
+	Rates      map[string]string `json:"rates"`
+	Rejections map[string]string `json:"rejections"`
 }
 
 func (c *Console) changeRates(r *http.Request, in ratesInput, _ sagastore.Action) (done, error) {
@@ -59,13 +59,13 @@ func (c *Console) changeRates(r *http.Request, in ratesInput, _ sagastore.Action
 		}
 		return out
 	}
-	change := simulator.Settings{Rates: parsed(in.Rates), Refusals: parsed(in.Refusals)}
+	change := simulator.Settings{Rates: parsed(in.Rates), Rejections: parsed(in.Rejections)}
 	if len(problems) > 0 {
 		return done{}, &inputError{errors.Join(problems...)}
 	}
 	now, err := c.Simulator.ChangeSettings(r.Context(), change)
-	if refused, ok := errors.AsType[*simulator.APIError](err); ok && refused.Status == http.StatusUnprocessableEntity {
-		return done{}, &inputError{errors.New(refused.Message)}
+	if rejected, ok := errors.AsType[*simulator.APIError](err); ok && rejected.Status == http.StatusUnprocessableEntity {
+		return done{}, &inputError{errors.New(rejected.Message)}
 	}
 	if err != nil {
 		return done{}, &simulatorError{err}

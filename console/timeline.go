@@ -95,7 +95,7 @@ func laneOf(t sagastore.StepView, start time.Time, length time.Duration) lane {
 	if t.StepDetails == nil {
 		t.StepDetails = &sagastore.StepDetails{}
 	}
-	l := lane{StepView: t, Open: t.State == saga.Parked.String() || t.State == saga.Refused.String() || t.Outage}
+	l := lane{StepView: t, Open: t.State == saga.Parked.String() || t.State == saga.Rejected.String() || t.Outage}
 	add := func(kind string, from, to time.Time) {
 		x := min(max(0, int64(from.Sub(start))*axisWidth/int64(length)), axisWidth-leastBar)
 		width := min(max(leastBar, int64(to.Sub(from))*axisWidth/int64(length)), axisWidth-x)
@@ -122,7 +122,7 @@ func laneOf(t sagastore.StepView, start time.Time, length time.Duration) lane {
 	l.StepDetails = &details
 	for _, a := range details.Attempts {
 		kind := "fault"
-		if a.Class == saga.ClassSucceeded.String() {
+		if a.Outcome == saga.OutcomeSucceeded.String() {
 			kind = "call"
 		}
 		add(kind, a.StartedAt, endOf(a))

@@ -44,7 +44,7 @@ var parameters = map[string]string{
 
 	"POST /orders":                             orderParameters + "&key=",
 	"POST /orders/{id}/{action}":               "reason=r",
-	"POST /api/moves":                          "reason=r&action=by+hand&saga={saga}&destination=inventory&direction=do&where=w&reply={}&status=",
+	"POST /api/moves":                          "reason=r&action=by+hand&saga={saga}&destination=inventory&direction=do&where=w&response={}&status=",
 	"POST /api/operations":                     "reason=r&plan=",
 	"POST /api/operations/{id}/{action}":       "reason=r",
 	"POST /api/deadletters/redrive":            "reason=r&plan=",
@@ -52,7 +52,7 @@ var parameters = map[string]string{
 	"POST /api/destinations/{name}/compare":    "file=",
 	"POST /api/destinations/{name}/compensate": "reason=r&plan=",
 	"POST /api/destinations/{name}/{action}":   "reason=r&for=",
-	"POST /api/simulator":                      "reason=r&rates[billing.charge]=&refusals[billing]=&rates[=&rates]=",
+	"POST /api/simulator":                      "reason=r&rates[billing.charge]=&rejections[billing]=&rates[=&rates]=",
 
 	"GET /api/orders":                "limit=&before=&status=&customerId=&attention=",
 	"POST /api/orders":               orderParameters,

@@ -18,7 +18,7 @@ request:
 routes:
   - when: { from: fraudCheck, path: "$.riskScore", op: lt, value: 50 }
     url: /api/billing
-    revert:
+    undo:
       method: POST
       url: /api/billing/{transactionId}/refund
       extract:
@@ -32,7 +32,7 @@ routes:
         reason: order_failed
   - when: { from: fraudCheck, path: "$.riskScore", op: gte, value: 50 }
     url: /api/high-value-processing
-    revert:
+    undo:
       method: POST
       url: /api/high-value-processing/{processingId}/cancel
       extract:
@@ -48,13 +48,12 @@ otherwise: park
 # What may have happened is asked for before anything is undone.
 lookup:
   url: /api/billing/by-key/{idempotencyKey}
-  refused_when: { path: $.status, op: eq, value: refused }
+  rejected_when: { path: $.status, op: eq, value: rejected }
   pending_when: { path: $.status, op: eq, value: in_progress }
-  settle: 10s
-# What a reply means where its status does not say it: a gateway may have sent the request twice, and the answer to the first is on its way;
-# and a refusal counts from the first order on.
+  consistency_delay: 10s
+# What a response means where its status does not say it: a gateway may have sent the request twice, and the answer to the first is on its way;
+# and a rejection counts from the first order on.
 classify:
   - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }
-  - { status: 422, when: { path: $.code, op: eq, value: card_declined }, as: refused }
-retry: { max_attempts: 4, base: 200ms, max: 10s, retry_after: { header: Retry-After, cap: 10s } }
-patience: 15m
+  - { status: 422, when: { path: $.code, op: eq, value: card_declined }, as: rejected }
+retry: { max_attempts: 4, max_elapsed: 15m, base: 200ms, max: 10s, retry_after: { header: Retry-After, cap: 10s } }

@@ -74,11 +74,11 @@
 // retried if the handler is idempotent, and parks otherwise.
 //
 // A rejected retry does not prove that the in-doubt attempt failed, so Ebb calls Find or parks. Set
-// "idempotent: {same_reply: true}" if a retry always returns the result of the first attempt.
+// "idempotent: {same_response: true}" if a retry always returns the result of the first attempt.
 //
 // Each running Do or Undo holds a database lock on its key, even past its timeout, so no replica
 // starts a second attempt or calls Find for it. ErrNotFound counts only after the lock has been
-// free for 30 seconds. Set "find: {settle: 2m}" to the longest time that the external system may
+// free for 30 seconds. Set "find: {consistency_delay: 2m}" to the longest time that the external system may
 // take to apply a request and show it to Find. A process that cannot reach PostgreSQL loses its
 // locks, so honor the context: a Do that ignores it throughout such an outage may be duplicated.
 //
@@ -86,7 +86,7 @@
 //
 //   - Return an output only if the Do with this key took full effect. An empty output is an error.
 //   - Return ErrNotFound only if that Do had no effect and never will. Read from a source that
-//     shows every effect within find.settle: Ebb does not detect a lagging replica or search index.
+//     shows every effect within find.consistency_delay: Ebb does not detect a lagging replica or search index.
 //     A wrong ErrNotFound duplicates the effect, or leaves it in place when the saga is
 //     compensated.
 //   - Accept any key. Ebb trusts an output or a rejection only if Find also returns ErrNotFound for

@@ -46,34 +46,34 @@ type Finder[Out any] interface {
 }
 
 // ErrNotFound is returned by Find when the external system has no record of the key.
-var ErrNotFound error = &gocall.Error{Class: saga.ClassNotFound, Summary: "not found"}
+var ErrNotFound error = &gocall.Error{Outcome: saga.OutcomeNotFound, Summary: "not found"}
 
 // Reject reports that the call had no effect and will never succeed, as with a declined card. A
 // rejected Do compensates the saga. A rejected Undo parks the step. The result is never nil.
-func Reject(err error) error { return classified(saga.ClassRefused, 0, err, "rejected") }
+func Reject(err error) error { return classified(saga.OutcomeRejected, 0, err, "rejected") }
 
 // RetryAfter reports that the call had no effect and should be retried after at least d, as with a
 // rate limit. d is capped by retry.retry_after.cap, 10 minutes by default. The attempt does not
 // count toward retry.max_attempts. The result is never nil.
 func RetryAfter(d time.Duration, err error) error {
-	return classified(saga.ClassRetry, d, err, "retry requested")
+	return classified(saga.OutcomeRetry, d, err, "retry requested")
 }
 
 // Unavailable reports that the request was certainly not sent, as with a failure to connect. The
 // call is retried with backoff, and counts toward the circuit breaker but not toward
 // retry.max_attempts. Do not use it for a connection that broke mid-call. The result is never nil.
-func Unavailable(err error) error { return classified(saga.ClassNotSent, 0, err, "unavailable") }
+func Unavailable(err error) error { return classified(saga.OutcomeNotSent, 0, err, "unavailable") }
 
-func classified(class saga.Class, wait time.Duration, err error, summary string) error {
-	return &gocall.Error{Class: class, RetryAfter: max(wait, 0), Summary: summary, Err: err}
+func classified(outcome saga.Outcome, wait time.Duration, err error, summary string) error {
+	return &gocall.Error{Outcome: outcome, RetryAfter: max(wait, 0), Summary: summary, Err: err}
 }
 
 // codecError reports a failure to convert an input or output. err may quote the value.
-func codecError(class saga.Class, operation string, err error) error {
-	return classified(class, 0, fmt.Errorf("%s: %w", operation, err), "failed to "+operation)
+func codecError(outcome saga.Outcome, operation string, err error) error {
+	return classified(outcome, 0, fmt.Errorf("%s: %w", operation, err), "failed to "+operation)
 }
 
-var errEmptyOutput = &gocall.Error{Class: saga.ClassUnknown, Summary: "empty output; return consumers.ErrNotFound if there is no record"}
+var errEmptyOutput = &gocall.Error{Outcome: saga.OutcomeUnknown, Summary: "empty output; return consumers.ErrNotFound if there is no record"}
 
 // adapt converts a typed handler to one that takes and returns JSON.
 func adapt[In, Out any](h Handler[In, Out]) gocall.Handler {
@@ -92,7 +92,7 @@ func adapt[In, Out any](h Handler[In, Out]) gocall.Handler {
 		}
 		output, err := decodeOutput[Out](c.Output)
 		if err != nil {
-			return nil, codecError(saga.ClassParked, "decode output", err)
+			return nil, codecError(saga.OutcomeParked, "decode output", err)
 		}
 		return nil, h.Undo(ctx, call, output)
 	}
@@ -133,7 +133,7 @@ func newDecoder(data []byte) *json.Decoder {
 func decodeCall[In any](c gocall.Call) (Call[In], error) {
 	call := Call[In]{IdempotencyKey: c.Key}
 	if err := newDecoder(c.Input).Decode(&call.Input); err != nil {
-		return call, codecError(saga.ClassParked, "decode input", err)
+		return call, codecError(saga.OutcomeParked, "decode input", err)
 	}
 	return call, nil
 }
@@ -168,7 +168,7 @@ func encodeOutput[Out any](output Out, err error) ([]byte, error) {
 		err = fmt.Errorf("%d bytes exceed the limit of %d", len(data), gocall.MaxValue)
 	}
 	if err != nil {
-		return nil, codecError(saga.ClassSucceeded, "encode output", err)
+		return nil, codecError(saga.OutcomeSucceeded, "encode output", err)
 	}
 	return data, nil
 }

@@ -78,7 +78,7 @@ func (f *fixture) Idle(string, time.Duration, time.Duration) bool { return f.idl
 func setup(t *testing.T, h Handler[record, record]) *fixture {
 	spec, err := config.Parse("vault.yaml", []byte(file))
 	require.NoError(t, err)
-	env := map[string]string{"EBB_SEAL_KEY": strings.Repeat("A", 43) + "="}
+	env := map[string]string{"EBB_ENCRYPTION_KEY": strings.Repeat("A", 43) + "="}
 	f := &fixture{step: sagastore.Claimed{Dest: "vault", Dir: saga.Do, EventBody: []byte(`{"id":9007199254740993,"pin":"in-secret"}`)}}
 	f.HTTP, err = endpoint.New(endpoint.Config{
 		Live: spec, Store: f, Handler: &gocall.Caller{Handler: adapt(h), Locks: f},
@@ -89,8 +89,8 @@ func setup(t *testing.T, h Handler[record, record]) *fixture {
 	return f
 }
 
-func (f *fixture) undo(t *testing.T, content []byte) saga.Class {
-	return f.Attempt(t.Context(), sagastore.Claimed{Dest: "vault", Dir: saga.Undo, Content: content}).Result.Class
+func (f *fixture) undo(t *testing.T, content []byte) saga.Outcome {
+	return f.Attempt(t.Context(), sagastore.Claimed{Dest: "vault", Dir: saga.Undo, Content: content}).Result.Outcome
 }
 
 func TestDo_ClassifiesAndRedactsErrors(t *testing.T) {
@@ -98,21 +98,21 @@ func TestDo_ClassifiesAndRedactsErrors(t *testing.T) {
 	cause := errors.New("bad pin in-secret, new pin 4711")
 	for name, c := range map[string]struct {
 		do   func() error
-		want saga.Class
+		want saga.Outcome
 	}{
-		"wrapped rejection": {func() error { return fmt.Errorf("charge: %w", Reject(cause)) }, saga.ClassRefused},
-		"nil rejection":     {func() error { return Reject(nil) }, saga.ClassRefused},
-		"retry":             {func() error { return RetryAfter(time.Second, cause) }, saga.ClassRetry},
-		"unavailable":       {func() error { return Unavailable(cause) }, saga.ClassNotSent},
-		"unclassified":      {func() error { return cause }, saga.ClassUnknown},
-		"rejected timeout":  {func() error { return Reject(context.DeadlineExceeded) }, saga.ClassUnknown},
-		"not found":         {func() error { return ErrNotFound }, saga.ClassUnknown},
-		"panic":             {func() error { panic(Reject(cause)) }, saga.ClassUnknown},
-		"goexit":            {func() error { runtime.Goexit(); return nil }, saga.ClassUnknown},
+		"wrapped rejection": {func() error { return fmt.Errorf("charge: %w", Reject(cause)) }, saga.OutcomeRejected},
+		"nil rejection":     {func() error { return Reject(nil) }, saga.OutcomeRejected},
+		"retry":             {func() error { return RetryAfter(time.Second, cause) }, saga.OutcomeRetry},
+		"unavailable":       {func() error { return Unavailable(cause) }, saga.OutcomeNotSent},
+		"unclassified":      {func() error { return cause }, saga.OutcomeUnknown},
+		"rejected timeout":  {func() error { return Reject(context.DeadlineExceeded) }, saga.OutcomeUnknown},
+		"not found":         {func() error { return ErrNotFound }, saga.OutcomeUnknown},
+		"panic":             {func() error { panic(Reject(cause)) }, saga.OutcomeUnknown},
+		"goexit":            {func() error { runtime.Goexit(); return nil }, saga.OutcomeUnknown},
 	} {
 		f := setup(t, &fake{do: func(context.Context) (record, error) { return record{}, c.do() }})
 		got := f.Attempt(t.Context(), f.step)
-		require.Equal(t, c.want, got.Result.Class, name)
+		require.Equal(t, c.want, got.Result.Outcome, name)
 		require.NotRegexp(t, "in-secret|4711", got.Result.Reason+got.Exchange.Err, name)
 	}
 }
@@ -124,7 +124,7 @@ func TestUndo_ReceivesExactUnmaskedValues(t *testing.T) {
 	f := setup(t, h)
 	got := f.Attempt(t.Context(), f.step)
 	require.NotRegexp(t, `in-secret|1\.10`, string(slices.Concat(f.step.Content, got.Undo, got.Exchange.Body)))
-	require.Equal(t, saga.ClassSucceeded, f.undo(t, got.Undo))
+	require.Equal(t, saga.OutcomeSucceeded, f.undo(t, got.Undo))
 	require.Equal(t, []record{{ID: 1<<53 + 1, PIN: "in-secret"}, output}, h.undone)
 }
 
@@ -133,8 +133,8 @@ func TestDo_UnstorableOutputSucceedsWithoutUndo(t *testing.T) {
 	for _, value := range []any{make(chan int), strings.Repeat("x", gocall.MaxValue)} {
 		f := setup(t, &fake{do: func(context.Context) (record, error) { return record{PIN: value}, nil }})
 		got := f.Attempt(t.Context(), f.step)
-		require.Equal(t, saga.ClassSucceeded, got.Result.Class)
-		require.Equal(t, saga.RevertBroken, got.Result.Revert)
+		require.Equal(t, saga.OutcomeSucceeded, got.Result.Outcome)
+		require.Equal(t, saga.UndoBroken, got.Result.UndoMode)
 		require.Contains(t, got.Exchange.Err, "encode output")
 	}
 }
@@ -147,15 +147,15 @@ func TestUndo_RequiresKnownOutput(t *testing.T) {
 	resolve := func(output string) sagastore.Resolution {
 		return f.Resolve(t.Context(), step, &sagastore.Response{Body: []byte(output)})
 	}
-	require.Equal(t, saga.RevertBroken, f.Resolve(t.Context(), step, nil).Revert)
+	require.Equal(t, saga.UndoBroken, f.Resolve(t.Context(), step, nil).UndoMode)
 	for _, output := range []string{"", "null", "done", `{"id":1,"pin":"***"}`} {
-		require.Equal(t, saga.RevertBroken, resolve(output).Revert, output)
+		require.Equal(t, saga.UndoBroken, resolve(output).UndoMode, output)
 	}
 	for _, output := range []string{"{ }", `{"typo":1}`, `{"id":"x"}`} {
-		require.Equal(t, saga.ClassParked, f.undo(t, resolve(output).Undo), output)
+		require.Equal(t, saga.OutcomeParked, f.undo(t, resolve(output).Undo), output)
 	}
 	require.Empty(t, h.undone)
-	require.Equal(t, saga.ClassSucceeded, f.undo(t, resolve(`{"id":1}`).Undo))
+	require.Equal(t, saga.OutcomeSucceeded, f.undo(t, resolve(`{"id":1}`).Undo))
 }
 
 func TestFind_NotFoundRequiresIdleKeyAndWorkingFinder(t *testing.T) {
@@ -213,14 +213,14 @@ func TestFind_ResultRequiresFinishedDoAndMatchingKey(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		own, other, lock error
-		want             saga.Class
+		want             saga.Outcome
 	}{
-		"found":           {other: ErrNotFound, want: saga.ClassSucceeded},
-		"rejected":        {own: Reject(nil), other: ErrNotFound, want: saga.ClassRefused},
-		"finds any key":   {want: saga.ClassUnknown},
-		"rejects any key": {own: Reject(nil), other: Reject(nil), want: saga.ClassUnknown},
-		"check fails":     {other: Unavailable(nil), want: saga.ClassUnknown},
-		"Do is running":   {other: ErrNotFound, lock: gocall.ErrRunning, want: saga.ClassUnknown},
+		"found":           {other: ErrNotFound, want: saga.OutcomeSucceeded},
+		"rejected":        {own: Reject(nil), other: ErrNotFound, want: saga.OutcomeRejected},
+		"finds any key":   {want: saga.OutcomeUnknown},
+		"rejects any key": {own: Reject(nil), other: Reject(nil), want: saga.OutcomeUnknown},
+		"check fails":     {other: Unavailable(nil), want: saga.OutcomeUnknown},
+		"Do is running":   {other: ErrNotFound, lock: gocall.ErrRunning, want: saga.OutcomeUnknown},
 	} {
 		f := setup(t, findFunc[record](func(key string) (record, error) {
 			if key == "own" {
@@ -229,7 +229,7 @@ func TestFind_ResultRequiresFinishedDoAndMatchingKey(t *testing.T) {
 			return record{ID: 1}, c.other
 		}))
 		f.step.Key, f.step.LookingUp, f.knownErr, f.lockErr = "own", true, saga.ErrNoStep, c.lock
-		require.Equal(t, c.want, f.Attempt(t.Context(), f.step).Result.Class, name)
+		require.Equal(t, c.want, f.Attempt(t.Context(), f.step).Result.Outcome, name)
 	}
 }
 
@@ -251,7 +251,7 @@ func TestFind_WaitsForOverdueCall(t *testing.T) {
 			returned = true
 			return 1, nil
 		}))}
-		require.Equal(t, saga.ClassUnknown, caller.Find(t.Context(), gocall.Call{Timeout: time.Second}).Class)
+		require.Equal(t, saga.OutcomeUnknown, caller.Find(t.Context(), gocall.Call{Timeout: time.Second}).Outcome)
 		require.True(t, returned)
 	})
 }
@@ -275,7 +275,7 @@ func TestRun_RejectsInvalidRegistrations(t *testing.T) {
 
 func TestHandlerFile_RejectsHTTPKeys(t *testing.T) {
 	t.Parallel()
-	for _, key := range []string{"base_url: x", "revert: none", "classify: []", "lookup: {}", "redact: { headers: [A] }"} {
+	for _, key := range []string{"base_url: x", "undo: none", "classify: []", "lookup: {}", "redact: { headers: [A] }"} {
 		_, err := config.Parse("a.yaml", []byte("destination: a\non: E\nhandler: go\n"+key))
 		require.ErrorContains(t, err, "does not apply to a Go handler", key)
 	}

@@ -27,7 +27,7 @@ on: OrderCreated
 after: ledger
 handler: go
 timeout: 1s
-find: { settle: 1s }
+find: { consistency_delay: 1s }
 retry: { base: 100ms, max: 250ms }
 breaker: { after: 1000 }
 redact: { body: [$.token] }
@@ -141,7 +141,7 @@ func TestHandler_EndToEnd(t *testing.T) {
 	require.NotContains(t, p.ebb("status"), "no process serves")
 
 	cancel("ada")
-	expect("ada", "CANCELLED", refunded)
+	expect("ada", "CANCELED", refunded)
 	require.Equal(t, "true", p.query(`SELECT (canceled_at > (SELECT max(at) FROM payments WHERE customer = 'ada'))::text
 		FROM accounting.entries WHERE document = $1`, "order-"+ids["ada"]), "steps are undone in reverse order")
 	cancel("nonrefundable")
@@ -154,7 +154,7 @@ func TestHandler_EndToEnd(t *testing.T) {
 	p.serve(os.Args[0])
 	expect("killed", "CONFIRMED", charged)
 	cancel("killed")
-	expect("killed", "CANCELLED", refunded)
+	expect("killed", "CANCELED", refunded)
 
 	// "lost" starts later and is retried after "not found", so "overdue" would have been retried
 	// too.
@@ -167,7 +167,7 @@ func TestHandler_EndToEnd(t *testing.T) {
 	expect("lost", "CONFIRMED", charged)
 	require.Equal(t, "true", p.query("SELECT t.in_doubt::text"+step, ids["overdue"]))
 	p.query("SELECT pg_advisory_unlock(1)::text")
-	expect("overdue", "CANCELLED", refunded)
+	expect("overdue", "CANCELED", refunded)
 
 	require.Equal(t, "0", p.query("SELECT (count(*) - count(DISTINCT key))::text FROM payments"), "Undo has its own key")
 	shown := p.ebb("saga", "show", ids["ada"], "--json")
@@ -183,11 +183,11 @@ type pipeline struct {
 }
 
 func startPipeline(t *testing.T) *pipeline {
-	const sealKey = "EBB_SEAL_KEY=MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
+	const encryptKey = "EBB_ENCRYPTION_KEY=MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 	dir := folder(t)
 	require.NoError(t, os.CopyFS(filepath.Join(dir, "consumers"), os.DirFS("ledger")))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "consumers", "payments.yaml"), []byte(paymentsFile), 0o600))
-	p := &pipeline{script: start(t, dir, sealKey+` ebb up --no-simulator --http 127.0.0.1:0 &
+	p := &pipeline{script: start(t, dir, encryptKey+` ebb up --no-simulator --http 127.0.0.1:0 &
 		until [ -f .ebb/run.json ]; do kill -0 $!; sleep 0.1; done
 		echo ready; read -r; kill $!; wait`)}
 	p.until("ready")
@@ -195,7 +195,7 @@ func startPipeline(t *testing.T) *pipeline {
 	text, err := os.ReadFile(filepath.Join(dir, ".ebb", "run.json"))
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, &p.addr))
-	p.cmd.Env = append(p.cmd.Env, sealKey, "DATABASE_URL="+p.addr.DSN, "PAYMENTS_DSN="+p.addr.DSN)
+	p.cmd.Env = append(p.cmd.Env, encryptKey, "DATABASE_URL="+p.addr.DSN, "PAYMENTS_DSN="+p.addr.DSN)
 	p.db, err = pgx.Connect(t.Context(), p.addr.DSN)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = p.db.Close(context.Background()) })

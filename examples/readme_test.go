@@ -51,7 +51,7 @@ func TestReadme_Commands(t *testing.T) {
 		return n
 	}
 	require.Equal(t, 1, books())
-	require.Equal(t, "INV-1 99.90 EUR t", entry, "in the books, and cancelled")
+	require.Equal(t, "INV-1 99.90 EUR t", entry, "in the books, and canceled")
 	s.finish()
 }
 
@@ -130,7 +130,7 @@ func build(t *testing.T, dir, out, what string) {
 	require.NoError(t, err, string(text))
 }
 
-// folder returns a temporary directory that, unlike t.TempDir, is accessible to the user that runs
+// directory returns a temporary directory that, unlike t.TempDir, is accessible to the user that runs
 // the embedded PostgreSQL.
 func folder(t *testing.T) string {
 	t.Helper()

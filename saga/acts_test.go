@@ -13,7 +13,7 @@ func (w *world) apply(m move) {
 	case moveRead:
 		w.read[e][m.d] = true
 	case moveCancel:
-		w.cancelled = true
+		w.canceled = true
 	case moveBegin:
 		w.msg[e] = noMessage
 	case moveBeginCopy:
@@ -147,7 +147,7 @@ func (w *world) dropWorkers(e, d, dir int) {
 // The old keys have no further effect.
 func (w *world) redone(m move) {
 	e, d := m.e, m.d
-	if w.undid[e][d] == 0 && w.revert(int(e), int(d)) != saga.RevertNone && m.kind != moveByHand {
+	if w.undid[e][d] == 0 && w.undoMode(int(e), int(d)) != saga.UndoNone && m.kind != moveByHand {
 		w.breaks("%s is done again before it was undone", undoUnit{int(e), int(d)})
 	}
 	w.effect[e][d], w.did[e][d], w.undid[e][d], w.excuse[e][d] = unseen, 0, 0, 0
@@ -231,7 +231,7 @@ func (w *world) endCall(m move) {
 	case moveAccepted, moveTimeout, moveReleaseSent:
 		w.faults++
 		*net++
-	case moveUnsure, moveUnproven, moveLoseReply, moveReleaseUnsent:
+	case moveUnsure, moveUnproven, moveLoseResponse, moveReleaseUnsent:
 		w.faults++
 	case movePark:
 		w.parks++

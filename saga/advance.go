@@ -30,8 +30,8 @@ func (a *Aggregate) parkPaused(env Env) bool {
 			if t.FirstAttempt == 0 {
 				t.FirstAttempt = env.Now
 			}
-			if t.outOfPatience(env) && env.paused(t.Dest) {
-				t.park("may have happened, and patience is used up: its destination is paused")
+			if t.maxElapsedExceeded(env) && env.paused(t.Dest) {
+				t.park("may have happened, and retry.max_elapsed exceeded: its destination is paused")
 				moved = true
 			}
 		}
@@ -85,10 +85,10 @@ func (a *Aggregate) makeUndos(s *Saga) bool {
 		if s.LostUntil != 0 {
 			u.markInDoubt(s.LostFrom, s.LostUntil)
 		}
-		switch t.Revert {
-		case RevertNone:
-			u.settle(Skipped, "revert: none")
-		case RevertBroken:
+		switch t.UndoMode {
+		case UndoNone:
+			u.settle(Skipped, "undo: none")
+		case UndoBroken:
 			u.park(NoUndoRequest)
 		}
 		moved = true
@@ -110,7 +110,7 @@ func (s *Saga) makeUndo(t *Step) *Step {
 	return u
 }
 
-// fullyUndone reports whether there is proof, `revert: none` or a waiver for every step (G9).
+// fullyUndone reports whether there is proof, `undo: none` or a waiver for every step (G9).
 func (s *Saga) fullyUndone() bool {
 	for _, t := range s.Steps {
 		if !t.State.Settled() {
@@ -182,12 +182,12 @@ func (t *Step) howToResolve(id ID) string {
 	if !t.InDoubt {
 		return ""
 	}
-	step, reply := t.Dest, " --reply FILE"
+	step, response := t.Dest, " --response FILE"
 	if t.Dir == Undo {
-		step, reply = t.Dest+" undo", ""
+		step, response = t.Dest+" undo", ""
 	}
 	return "; look there by its Idempotency-Key, which `ebb saga show " + id.String() + "` has, then run `ebb saga resolve " + id.String() + " " + step +
-		" --reason TEXT` with --not-happened, or with --happened" + reply
+		" --reason TEXT` with --not-happened, or with --happened" + response
 }
 
 // wantsAttention returns the reasons the saga requires operator action, in plan order.

@@ -47,7 +47,7 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 		return ErrNoStep
 	case s.State != Completed || t.State != Succeeded || s.undoOf(t) != nil:
 		return ErrNotDone
-	case t.Revert == RevertBroken:
+	case t.UndoMode == UndoBroken:
 		return ErrNoUndo
 	case a.isUsed(undoUnit{saga: s, do: t}):
 		return ErrUsed
@@ -56,8 +56,8 @@ func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
 	if !a.Adopt(id, p.Dest, p.SpecVersion, p.Rules) {
 		return ErrUsed
 	}
-	if u := s.makeUndo(&done); t.Revert == RevertNone {
-		u.settle(Succeeded, "revert: none")
+	if u := s.makeUndo(&done); t.UndoMode == UndoNone {
+		u.settle(Succeeded, "undo: none")
 	}
 	a.advance(env)
 	return nil
@@ -104,5 +104,5 @@ func (a *Aggregate) redo(env Env, s *Saga) bool {
 func (t *Step) beginAgain(env Env) {
 	t.restart(env)
 	t.Epoch++
-	t.Since, t.Outcome, t.ParkRefusal = t.Epoch, "", t.Dir == Do
+	t.Since, t.Resolution, t.ParkRejection = t.Epoch, "", t.Dir == Do
 }

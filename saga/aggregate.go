@@ -24,9 +24,9 @@ type Aggregate struct {
 	// SeqBase is greater than every Seq assigned so far. It is read from a database sequence under
 	// the lock, and is zero if all sagas are loaded.
 	SeqBase int64
-	// Tombstone is the version of the latest cancel, or zero. Events with a lower version are
+	// CancelMarker is the version of the latest cancel, or zero. Events with a lower version are
 	// canceled.
-	Tombstone int64
+	CancelMarker int64
 
 	emissions []Emission
 	skip      mutation
@@ -105,9 +105,9 @@ type Step struct {
 	// Superseded marks a parked step whose event arrived after a later event was claimed. It does
 	// not block later events.
 	Superseded bool
-	// ParkRefusal marks a step sent at an operator's request. A rejection parks it instead of
+	// ParkRejection marks a step sent at an operator's request. A rejection parks it instead of
 	// compensating the saga.
-	ParkRefusal bool
+	ParkRejection bool
 	// Held marks a step parked by a rejection under a destination version that has never succeeded.
 	// It should be retried once that version succeeds for another saga or a newer version exists.
 	Held bool
@@ -116,12 +116,12 @@ type Step struct {
 	Outage bool
 	// UndoByKey marks a do step that was abandoned while in doubt and must be undone by key.
 	UndoByKey bool
-	// Revert specifies how to undo a successful do step.
-	Revert Revert
-	// Outcome is a human-readable description of how the step finished. Reason explains why it was
+	// UndoMode specifies how to undo a successful do step.
+	UndoMode UndoMode
+	// Resolution is a human-readable description of how the step finished. Reason explains why it was
 	// parked, rejected or retried.
-	Outcome string
-	Reason  string
+	Resolution string
+	Reason     string
 	// Code classifies Reason. CodeArg is its argument, if the code has one.
 	Code    ReasonCode
 	CodeArg string
@@ -136,7 +136,7 @@ type Idempotency uint8
 const (
 	NotIdempotent Idempotency = iota // may apply the request twice
 	Idempotent                       // applies it once; a rejected resend proves nothing
-	SameReply                        // replays the first response, even a rejection
+	SameResponse                     // replays the first response, even a rejection
 )
 
 // Rules holds the parts of a destination spec that affect transitions.
@@ -146,21 +146,21 @@ type Rules struct {
 	Idempotency Idempotency
 	// Lookup indicates that the destination can report whether a do step took effect. A "not found"
 	// result is definitive once Settle has elapsed since the last attempt's lease expired.
-	Lookup bool
-	Settle time.Duration
-	// UndoLookup and UndoSettle are the equivalents of Lookup and Settle for undo steps.
-	UndoLookup bool          `json:",omitempty"`
-	UndoSettle time.Duration `json:",omitempty"`
-	// Tombstones indicates that an in-doubt step can be undone by key: the undo request can be
+	Lookup           bool
+	ConsistencyDelay time.Duration
+	// UndoLookup and UndoConsistencyDelay are the equivalents of Lookup and Settle for undo steps.
+	UndoLookup           bool          `json:",omitempty"`
+	UndoConsistencyDelay time.Duration `json:",omitempty"`
+	// UndoByKey indicates that an in-doubt step can be undone by key: the undo request can be
 	// rendered without a response, and the destination will not apply the original request after
 	// processing the undo.
-	Tombstones bool `json:",omitempty"`
+	UndoByKey bool `json:",omitempty"`
 	// Pivot indicates that the saga only moves forward once this step has succeeded.
 	Pivot bool `json:",omitempty"`
 	// Window is how long the destination retains a key after the first send. Zero means forever.
 	Window time.Duration
-	// IgnoreRefusals prevents a rejection from triggering compensation.
-	IgnoreRefusals bool `json:",omitempty"`
+	// IgnoreRejections prevents a rejection from triggering compensation.
+	IgnoreRejections bool `json:",omitempty"`
 	// MaxAttempts limits the attempts that get no definitive response while other sagas succeed. It
 	// is at least 1, and is doubled for undo steps.
 	MaxAttempts int
@@ -170,9 +170,9 @@ type Rules struct {
 	// Hold sets the failure threshold at which compensation is put on hold. The store enforces it;
 	// sagas see only whether a hold is active.
 	Hold HoldPolicy `json:",omitzero"`
-	// Patience limits how long a step is retried while the destination is down or throttling,
+	// MaxElapsed limits how long a step is retried while the destination is down or throttling,
 	// measured from the first attempt. Zero means no limit.
-	Patience time.Duration
+	MaxElapsed time.Duration
 }
 
 // Attempts returns the maximum number of attempts without a definitive response for dir.
@@ -185,7 +185,7 @@ func (r *Rules) Attempts(dir Direction) int {
 
 // repeatable reports whether a request can be resent without duplicating its effect.
 func (r *Rules) repeatable(dir Direction) bool {
-	return r.Idempotency != NotIdempotent || dir == Undo && r.Tombstones
+	return r.Idempotency != NotIdempotent || dir == Undo && r.UndoByKey
 }
 
 // resolvable reports whether Ebb can determine the outcome of an in-doubt step in direction dir.
@@ -202,9 +202,9 @@ func (r *Rules) HasLookup(dir Direction) bool {
 // SettlesAfter returns how long a request may still take effect after its lease expires.
 func (r *Rules) SettlesAfter(dir Direction) time.Duration {
 	if dir == Undo {
-		return r.UndoSettle
+		return r.UndoConsistencyDelay
 	}
-	return r.Settle
+	return r.ConsistencyDelay
 }
 
 // Env is the external state that transitions read.

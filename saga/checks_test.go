@@ -171,7 +171,7 @@ func (w *world) landDo(e, d int) {
 func (w *world) landUndo(e, d int) {
 	me := undoUnit{e, d}
 	if w.undid[e][d] > 0 {
-		if !w.remembers(d) && !w.rules[d].Tombstones {
+		if !w.remembers(d) && !w.rules[d].UndoByKey {
 			w.breaks("%s was undone twice", me)
 		}
 		return
@@ -180,14 +180,14 @@ func (w *world) landUndo(e, d int) {
 	if w.keepUndone {
 		w.undone = append(w.undone, me)
 	}
-	if w.effect[e][d] != effected && w.rules[d].Tombstones {
+	if w.effect[e][d] != effected && w.rules[d].UndoByKey {
 		w.effect[e][d] = buried
 	} else if w.effect[e][d] != effected {
 		w.breaks("%s was undone before it was done", me)
 	}
 	own := w.step(e, d, do)
 	w.eachPart(func(p undoUnit, t, u *saga.Step) {
-		stands := w.effect[p.e][p.d] == effected && w.undid[p.e][p.d] == 0 && w.revert(p.e, p.d) != saga.RevertNone && !w.letBe(p.e, p.d)
+		stands := w.effect[p.e][p.d] == effected && w.undid[p.e][p.d] == 0 && w.undoMode(p.e, p.d) != saga.UndoNone && !w.letBe(p.e, p.d)
 		switch {
 		case p == me || !stands || w.excuse[e][d]&p.bit() != 0:
 		case w.dependsOn(p, me):
@@ -272,7 +272,7 @@ func (w *world) checkCertain(s *saga.Saga, e int) {
 		if dir == undo {
 			happened = w.undid[e][d] > 0
 		}
-		answered := dir == do && w.effect[e][d] == denied && t.Rules.Idempotency == saga.SameReply
+		answered := dir == do && w.effect[e][d] == denied && t.Rules.Idempotency == saga.SameResponse
 		if happened || w.net[e][d][dir] > 0 && !answered {
 			w.breaks("G3: %s %s is %s without maybe, and may have happened", undoUnit{e, d}, t.Dir, t.State)
 		}
@@ -288,14 +288,14 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 		switch {
 		case w.past(s) && stands(s):
 			if w.cancels(s) && s.PendingCancelVersion != w.b.cancel {
-				w.breaks("e%d is cancelled after its pivot, and no operator is asked", eventIndex(s)+1)
+				w.breaks("e%d is canceled after its pivot, and no operator is asked", eventIndex(s)+1)
 			}
 		case w.cancels(s) && stands(s):
-			w.breaks("e%d is cancelled and %s", eventIndex(s)+1, s.State)
+			w.breaks("e%d is canceled and %s", eventIndex(s)+1, s.State)
 		case compensatedCreate && stands(s):
 			w.breaks("e%d is %s, its create was compensated", eventIndex(s)+1, s.State)
 		case !compensatedCreate && (s.State.BeingCompensated() || s.State == saga.Compensated) && !w.cancels(s) && !w.reversed[eventIndex(s)] &&
-			(!w.refused(s) || w.b.unproven && !w.proven):
+			(!w.rejected(s) || w.b.unproven && !w.proven):
 			w.breaks("e%d is %s for no reason", eventIndex(s)+1, s.State)
 		}
 		if s.Role == saga.Create && s.CancelVersion == 0 && (s.State.BeingCompensated() || s.State == saga.Compensated) {
@@ -304,12 +304,12 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 	}
 }
 
-func (w *world) cancels(s *saga.Saga) bool { return w.cancelled && s.Version < w.b.cancel }
+func (w *world) cancels(s *saga.Saga) bool { return w.canceled && s.Version < w.b.cancel }
 
-// refused reports whether s has a rejection that triggers compensation.
-func (w *world) refused(s *saga.Saga) bool {
+// rejected reports whether s has a rejection that triggers compensation.
+func (w *world) rejected(s *saga.Saga) bool {
 	for _, t := range s.Steps {
-		if t.Dir == saga.Do && t.State == saga.Refused && !t.Rules.IgnoreRefusals && !w.b.late[destIndex(t.Dest)] {
+		if t.Dir == saga.Do && t.State == saga.Rejected && !t.Rules.IgnoreRejections && !w.b.late[destIndex(t.Dest)] {
 			return true
 		}
 	}
@@ -325,9 +325,9 @@ func (w *world) checkEnd(s *saga.Saga, e int) {
 		}
 		standing := w.effect[e][d] == effected && w.undid[e][d] == 0
 		switch {
-		case s.State == saga.Completed && t.State.Settled() && !w.isRedone(s, d) && !standing && t.State != saga.Skipped && !t.Rules.IgnoreRefusals:
+		case s.State == saga.Completed && t.State.Settled() && !w.isRedone(s, d) && !standing && t.State != saga.Skipped && !t.Rules.IgnoreRejections:
 			w.breaks("G9: e%d is COMPLETED without its effect at %s", e+1, destName(d))
-		case s.State == saga.Compensated && standing && w.revert(e, d) != saga.RevertNone && !w.letBe(e, d):
+		case s.State == saga.Compensated && standing && w.undoMode(e, d) != saga.UndoNone && !w.letBe(e, d):
 			w.breaks("G9: e%d is COMPENSATED, its effect at %s remains", e+1, destName(d))
 		}
 	}
@@ -421,7 +421,7 @@ func resting(s *saga.Saga) bool {
 	found := false
 	for _, t := range s.Steps {
 		due := t.State == saga.Ready || t.State == saga.Resolving
-		if due && t.InDoubt && t.Rules.Patience > 0 {
+		if due && t.InDoubt && t.Rules.MaxElapsed > 0 {
 			return false
 		}
 		found = found || due

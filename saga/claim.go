@@ -129,7 +129,7 @@ func (t *Step) keyForgotten(env Env) bool {
 
 // letsNextStart reports whether the steps after a do step may start.
 func (t *Step) letsNextStart() bool {
-	return t.State == Succeeded || t.State == Skipped || t.State == Refused && t.Rules.IgnoreRefusals
+	return t.State == Succeeded || t.State == Skipped || t.State == Rejected && t.Rules.IgnoreRejections
 }
 
 func (a *Aggregate) lookup(id ID, dest string, dir Direction) (*Saga, *Step) {

@@ -5,7 +5,7 @@ import "slices"
 // Cancel cancels every event of the aggregate below version. It compensates running and completed
 // sagas, and sets Tombstone to cover events that have not been consumed yet. It is idempotent.
 func (a *Aggregate) Cancel(env Env, version int64, reason string) {
-	a.Tombstone = max(a.Tombstone, version)
+	a.CancelMarker = max(a.CancelMarker, version)
 	for _, s := range a.Sagas {
 		a.cancelOne(env, s, version, reason)
 	}
@@ -37,7 +37,7 @@ func (a *Aggregate) Begin(env Env, id ID) {
 
 // failFrom requests compensation of s after step t is rejected. If s is a create, this extends to
 // all later sagas of the aggregate.
-func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Class, reason string) {
+func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string) {
 	cause := *t
 	a.startFailing(env, s, cause, c, reason)
 	if s.Role != Create || a.skip == skipScope {
@@ -47,14 +47,14 @@ func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Class, reason string) 
 		switch {
 		case !before(s, x) || !x.isForward():
 		case a.pastPivot(x):
-			x.askOperator(0, createRefused)
+			x.askOperator(0, createRejected)
 		default:
-			a.startFailing(env, x, cause, c, createRefused)
+			a.startFailing(env, x, cause, c, createRejected)
 		}
 	}
 }
 
-const createRefused = "the create event of its aggregate was refused"
+const createRejected = "the create event of its aggregate was rejected"
 
 // isOnHold reports whether compensation is waiting for an operator to release a hold.
 func (s *Saga) isOnHold() bool { return s.OnHold && s.State == Failing }
@@ -62,7 +62,7 @@ func (s *Saga) isOnHold() bool { return s.OnHold && s.State == Failing }
 // isForward reports whether the saga is running or completed.
 func (s *Saga) isForward() bool { return s.State == Running || s.State == Completed }
 
-func (a *Aggregate) startFailing(env Env, s *Saga, cause Step, c Class, reason string) {
+func (a *Aggregate) startFailing(env Env, s *Saga, cause Step, c Outcome, reason string) {
 	s.State, s.Reason, s.FailingSince, s.Cause, s.PendingDecision = Failing, reason, env.Now, cause.Dest, ""
 	a.fence(env, s)
 	a.emitStep(CompensationRequested, s, &cause, c)

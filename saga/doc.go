@@ -37,12 +37,12 @@
 //	RESOLVING  in doubt, outcome to be determined   Claim → CALLING (lookup or same-key resend);
 //	                                                any success → SUCCEEDED
 //	PARKED     needs an operator; has a reason      Retry; ResolveNotHappened; fence;
-//	                                                Waive → SKIPPED; ResolveHappened,
-//	                                                ResolveByHand, any success → SUCCEEDED
+//	                                                SkipStep → SKIPPED; ResolveHappened,
+//	                                                ResolveManually, any success → SUCCEEDED
 //	SUCCEEDED  done, with receipt and undo request  terminal; compensation adds an undo step;
 //	                                                restarted by Again, or by Redo once undone
-//	SKIPPED    nothing to do, or skipped by Waive   terminal
-//	REFUSED    rejected by the destination          terminal; late success → SUCCEEDED
+//	SKIPPED    nothing to do, or skipped by SkipStep   terminal
+//	REJECTED    rejected by the destination          terminal; late success → SUCCEEDED
 //	ABANDONED  did not and will not take effect     terminal; late success → SUCCEEDED
 //
 // An operator may also resolve a READY or RESOLVING step, skip an EXPECTED step, or compensate a
@@ -60,7 +60,7 @@
 //
 //   - G3: An attempt that may have sent any data and finishes without a definitive response sets
 //     InDoubt. Only a definitive result clears it, either from the destination or from an operator
-//     who has verified it there. A lookup result of "refused" or "not found" is definitive once no
+//     who has verified it there. A lookup result of "rejected" or "not found" is definitive once no
 //     request for the step can still be in flight.
 //   - G5: A result is accepted only from the holder of the step's epoch. The exception is a
 //     success, which is accepted from any worker that has claimed the step since its last restart.
@@ -69,8 +69,8 @@
 //   - G8: A do step is not claimed while an earlier saga of its aggregate is open at the same
 //     destination or is being compensated.
 //   - G9: COMPLETED means that every do step in the plan is done. COMPENSATED means that every do
-//     step is terminal and every effect was undone, has `revert: none`, or was left in place by
-//     Waive. An open saga always has a due step, a call in flight or Attention set, or waits for a
+//     step is terminal and every effect was undone, has `undo: none`, or was left in place by
+//     SkipStep. An open saga always has a due step, a call in flight or Attention set, or waits for a
 //     saga of its aggregate that does. It waits for a later saga only during compensation.
 //   - G10: NOT_SENT, MISCONFIGURED, RETRY and 5xx responses during an outage never count as
 //     attempts and never trigger compensation on their own. During a hold, rejections do not start

@@ -25,10 +25,10 @@ func (k Kind) String() string { return name(kindNames[:], int(k)) }
 // saga-level events. Step is a snapshot of the step that the event describes or was caused by, if
 // any.
 type Emission struct {
-	Kind  Kind
-	Saga  Saga
-	Step  Step
-	Class Class
+	Kind    Kind
+	Saga    Saga
+	Step    Step
+	Outcome Outcome
 }
 
 // Redo reports whether the emission is the result of an undo that [Aggregate.Redo] requested.
@@ -47,10 +47,10 @@ func (a *Aggregate) emitSaga(k Kind, s *Saga) {
 	a.emissions = append(a.emissions, Emission{Kind: k, Saga: s.snapshot()})
 }
 
-func (a *Aggregate) emitStep(k Kind, s *Saga, t *Step, c Class) {
+func (a *Aggregate) emitStep(k Kind, s *Saga, t *Step, c Outcome) {
 	head := *s
 	head.Steps = nil
-	a.emissions = append(a.emissions, Emission{Kind: k, Saga: head, Step: *t, Class: c})
+	a.emissions = append(a.emissions, Emission{Kind: k, Saga: head, Step: *t, Outcome: c})
 }
 
 // snapshot copies the saga with its steps, so that later transitions do not change what was

@@ -11,7 +11,7 @@ import (
 func (w *world) encode(out []byte) []byte {
 	out = binary.LittleEndian.AppendUint32(out, w.at.id)
 	out = append(out,
-		w.faults|w.parks<<3|w.retries<<5|bit(w.cancelled, 7),
+		w.faults|w.parks<<3|w.retries<<5|bit(w.canceled, 7),
 		w.throttles|w.outages<<3|bit(w.overdue, 6)|bit(w.paused, 7),
 		w.looks|w.reversals<<4|w.putOnHold<<6|bit(w.onHold, 7))
 	if w.b.losses > 0 {
@@ -59,7 +59,7 @@ func (w *world) decode(in []byte) {
 	w.outside = outside{now: early}
 	w.enter(w.met.all[binary.LittleEndian.Uint32(in)])
 	in = in[4:]
-	w.faults, w.parks, w.retries, w.cancelled = in[0]&7, in[0]>>3&3, in[0]>>5&3, in[0]>>7 != 0
+	w.faults, w.parks, w.retries, w.canceled = in[0]&7, in[0]>>3&3, in[0]>>5&3, in[0]>>7 != 0
 	w.throttles, w.outages, w.overdue, w.paused = in[1]&7, in[1]>>3&7, in[1]>>6&1 != 0, in[1]>>7 != 0
 	w.looks, w.reversals, w.putOnHold, w.onHold = in[2]&15, in[2]>>4&3, in[2]>>6&1, in[2]>>7 != 0
 	if w.overdue {
@@ -115,7 +115,7 @@ const voided = 11
 // sequence numbers to ranks. Strings, attempts and times are omitted because they affect no
 // transition within the bounds of an exhaustive run.
 func (w *world) encodeStore(out []byte) []byte {
-	out = append(out, bit(w.agg.Tombstone != 0, 0))
+	out = append(out, bit(w.agg.CancelMarker != 0, 0))
 	for e := range w.b.plans {
 		s := w.saga(e)
 		if s == nil {
@@ -150,7 +150,7 @@ func (w *world) encodeStep(out []byte, t *saga.Step) []byte {
 	if t.Outage {
 		bits |= flagOutage
 	}
-	flags := bit(t.Epoch > 0, 0) | bit(t.LookingUp, 1) | bit(t.ParkRefusal, 2) | bit(t.Held, 3) | bit(t.Code == saga.ReasonUndoneByRedo, 4)
+	flags := bit(t.Epoch > 0, 0) | bit(t.LookingUp, 1) | bit(t.ParkRejection, 2) | bit(t.Held, 3) | bit(t.Code == saga.ReasonUndoneByRedo, 4)
 	if w.b.losses > 0 {
 		flags |= byte((t.Since+generation-1)/generation) << 5
 	}
@@ -178,9 +178,9 @@ func (w *world) rank(seq int64) byte {
 }
 
 // decodeJournal decodes the output of encodeStore.
-func (w *world) decodeJournal(in string) (sagas []*saga.Saga, tombstone int64) {
+func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64) {
 	if in[0] != 0 {
-		tombstone = w.b.cancel
+		cancelMarker = w.b.cancel
 	}
 	in = in[1:]
 	for e := range w.b.plans {
@@ -219,7 +219,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, tombstone int64) {
 			sagas = append(sagas, s)
 		}
 	}
-	return sagas, tombstone
+	return sagas, cancelMarker
 }
 
 func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
@@ -227,13 +227,13 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 	t := saga.Step{
 		Dest: destNames[d], Dir: dir, State: saga.StepState(bits & 15), InDoubt: bits&flagMaybe != 0,
 		Superseded: bits&flagSuperseded != 0, Outage: bits&flagOutage != 0,
-		LookingUp: in[1]&flagLookingUp != 0, ParkRefusal: in[1]&flagParks != 0, Held: in[1]&flagHeld != 0, Seq: int64(in[2]), SpecVersion: 1, Rules: &w.rules[d],
+		LookingUp: in[1]&flagLookingUp != 0, ParkRejection: in[1]&flagParks != 0, Held: in[1]&flagHeld != 0, Seq: int64(in[2]), SpecVersion: 1, Rules: &w.rules[d],
 	}
 	if t.State == voided {
 		t.State, t.UndoByKey = saga.Abandoned, true
 	}
 	if dir == saga.Do && (t.State == saga.Succeeded || t.UndoByKey) {
-		t.Revert = w.revert(e, d)
+		t.UndoMode = w.undoMode(e, d)
 	}
 	t.Since = int64(in[1]>>5) * generation
 	if in[1]&flagClaimed != 0 {

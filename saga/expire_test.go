@@ -27,7 +27,7 @@ func TestG09_ExpireParksAfterTimeout(t *testing.T) {
 				if dir == saga.Undo {
 					state = saga.Compensating
 				}
-				a, step := attempt(state, dir, &saga.Rules{Idempotency: saga.SameReply, MaxAttempts: 3, Patience: time.Minute}, false, 1)
+				a, step := attempt(state, dir, &saga.Rules{Idempotency: saga.SameResponse, MaxAttempts: 3, MaxElapsed: time.Minute}, false, 1)
 				step.FirstAttempt, step.Lease = early, early+1
 				require.NoError(t, a.Expire(saga.Env{Now: c.now}, a.Sagas[0].ID, step.Dest, dir))
 				require.Equal(t, c.want, step.State)
@@ -49,7 +49,7 @@ func TestG09_RetryWhilePausedTimesOut(t *testing.T) {
 				state = saga.Compensating
 			}
 			a, step := parked(state, dir, func(step *saga.Step) {
-				step.InDoubt, step.Rules = true, &saga.Rules{Idempotency: saga.SameReply, Patience: time.Minute}
+				step.InDoubt, step.Rules = true, &saga.Rules{Idempotency: saga.SameResponse, MaxElapsed: time.Minute}
 			})
 			env := saga.Env{Now: overdue, Paused: func(string) bool { return true }}
 			require.NoError(t, a.Retry(env, a.Sagas[0].ID, step.Dest, dir))

@@ -5,25 +5,25 @@ type Mutation = mutation
 
 // Rules that can be disabled.
 const (
-	SkipNothing   = skipNothing
-	SkipFence     = skipFence
-	SkipMaybe     = skipInDoubt
-	SkipAdvance   = skipAdvance
-	SkipRecheck   = skipRecheck
-	SkipTombstone = skipTombstone
-	SkipScope     = skipScope
-	SkipExpected  = skipExpected
-	SkipReverse   = skipReverse
-	SkipAwait     = skipAwait
-	SkipSettle    = skipSettle
-	SkipConfirm   = skipConfirm
-	SkipGiveUp    = skipGiveUp
-	SkipPivot     = skipPivot
-	SkipHold      = skipHold
-	SkipProof     = skipProof
-	SkipVoid      = skipUndoByKey
-	SkipDoubt     = skipDoubt
-	SkipLoss      = skipLoss
+	SkipNothing      = skipNothing
+	SkipFence        = skipFence
+	SkipMaybe        = skipInDoubt
+	SkipAdvance      = skipAdvance
+	SkipRecheck      = skipRecheck
+	SkipCancelMarker = skipCancelMarker
+	SkipScope        = skipScope
+	SkipExpected     = skipExpected
+	SkipReverse      = skipReverse
+	SkipAwait        = skipAwait
+	SkipSettle       = skipSettle
+	SkipConfirm      = skipConfirm
+	SkipGiveUp       = skipGiveUp
+	SkipPivot        = skipPivot
+	SkipHold         = skipHold
+	SkipProof        = skipProof
+	SkipVoid         = skipUndoByKey
+	SkipDoubt        = skipDoubt
+	SkipLoss         = skipLoss
 )
 
 // Skip disables a rule in the aggregate's transitions.

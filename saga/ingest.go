@@ -48,10 +48,10 @@ func (a *Aggregate) open(env Env, ev Event, plan []Planned, expectBy Instant) *S
 		s.Steps = append(s.Steps, &Step{Dest: p.Dest, Dir: Do, State: Expected, ExpectBy: expectBy, SpecVersion: p.SpecVersion, Rules: p.Rules})
 	}
 	a.insert(s)
-	if reason := a.cancelledBeforeRead(s); reason != "" {
+	if reason := a.canceledBeforeRead(s); reason != "" {
 		s.Reason = reason
-		if s.Version < a.Tombstone {
-			s.CancelVersion = a.Tombstone
+		if s.Version < a.CancelMarker {
+			s.CancelVersion = a.CancelMarker
 		}
 		a.fence(env, s)
 		s.State = Compensated
@@ -60,15 +60,15 @@ func (a *Aggregate) open(env Env, ev Event, plan []Planned, expectBy Instant) *S
 	return s
 }
 
-// cancelledBeforeRead returns the reason a newly consumed event must not be executed, or "".
-func (a *Aggregate) cancelledBeforeRead(s *Saga) string {
-	if s.Version < a.Tombstone && a.skip != skipTombstone {
-		return "cancelled before it was read"
+// canceledBeforeRead returns the reason a newly consumed event must not be executed, or "".
+func (a *Aggregate) canceledBeforeRead(s *Saga) string {
+	if s.Version < a.CancelMarker && a.skip != skipCancelMarker {
+		return "canceled before it was read"
 	}
 	for _, c := range a.Sagas {
-		refused := c.Role == Create && c.CancelVersion == 0 && (c.State.BeingCompensated() || c.State == Compensated)
-		if refused && before(c, s) && a.skip != skipScope {
-			return "the create event of its aggregate was refused"
+		rejected := c.Role == Create && c.CancelVersion == 0 && (c.State.BeingCompensated() || c.State == Compensated)
+		if rejected && before(c, s) && a.skip != skipScope {
+			return "the create event of its aggregate was rejected"
 		}
 	}
 	return ""
@@ -90,7 +90,7 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 	case !s.isForward():
 		return ErrAlreadyCompensated
 	}
-	t := &Step{Dest: p.Dest, Dir: Do, State: Waiting, ParkRefusal: true, SpecVersion: p.SpecVersion, Rules: p.Rules}
+	t := &Step{Dest: p.Dest, Dir: Do, State: Waiting, ParkRejection: true, SpecVersion: p.SpecVersion, Rules: p.Rules}
 	if a.claimedAfter(s, t) != nil {
 		return ErrSuperseded
 	}
@@ -102,7 +102,7 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 // JoinNew is like Join, but creates the saga for an event that no destination has received.
 func (a *Aggregate) JoinNew(env Env, ev Event, p Planned) error {
 	s := &Saga{ID: ev.ID, EventType: ev.Type, Role: ev.Role, Version: ev.Version, State: Running}
-	if a.cancelledBeforeRead(s) != "" {
+	if a.canceledBeforeRead(s) != "" {
 		return ErrAlreadyCompensated
 	}
 	a.insert(s)

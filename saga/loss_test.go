@@ -123,8 +123,8 @@ func (w *world) endWorkers(e, d int) {
 // known returns the history that the topics hold for the lost period.
 func (w *world) known(knows uint8) saga.PublishedHistory {
 	out := saga.PublishedHistory{From: early, Until: early}
-	if w.cancelled {
-		out.Cancels = append(out.Cancels, saga.PublishedCancel{Version: w.b.cancel, Reason: "cancelled"})
+	if w.canceled {
+		out.Cancels = append(out.Cancels, saga.PublishedCancel{Version: w.b.cancel, Reason: "canceled"})
 	}
 	for _, s := range w.agg.Sagas {
 		for _, t := range s.Steps {
@@ -132,20 +132,20 @@ func (w *world) known(knows uint8) saga.PublishedHistory {
 			if t.Dir == saga.Do && t.Since > 0 && t.Seq != 0 && w.resends > 0 {
 				stale := p // the success that Again invalidated
 				stale.Kind, stale.Since = saga.StepSucceeded, t.Since-generation
-				stale.Seq, stale.Revert = t.Seq, w.revert(eventIndex(s), destIndex(t.Dest))
+				stale.Seq, stale.UndoMode = t.Seq, w.undoMode(eventIndex(s), destIndex(t.Dest))
 				out.Steps = append(out.Steps, stale)
 			}
 			switch {
 			case t.Dir == saga.Undo && t.State == saga.Succeeded && knows == knowsAll:
 				p.Kind, p.Seq, p.Redo = saga.StepUndone, t.Seq, t.Code == saga.ReasonUndoneByRedo
 				if p.Redo { // between two successes
-					done := saga.PublishedStep{Saga: s.ID, Dest: t.Dest, Kind: saga.StepSucceeded, Seq: t.Seq, Revert: w.revert(eventIndex(s), destIndex(t.Dest))}
+					done := saga.PublishedStep{Saga: s.ID, Dest: t.Dest, Kind: saga.StepSucceeded, Seq: t.Seq, UndoMode: w.undoMode(eventIndex(s), destIndex(t.Dest))}
 					out.Steps = append([]saga.PublishedStep{done, p}, out.Steps...)
 					continue
 				}
 			case t.Dir == saga.Do && t.State == saga.Succeeded && knows >= knowsDone:
-				p.Kind, p.Seq, p.Revert = saga.StepSucceeded, t.Seq, w.revert(eventIndex(s), destIndex(t.Dest))
-			case t.Dir == saga.Do && t.State == saga.Refused && knows >= knowsDone:
+				p.Kind, p.Seq, p.UndoMode = saga.StepSucceeded, t.Seq, w.undoMode(eventIndex(s), destIndex(t.Dest))
+			case t.Dir == saga.Do && t.State == saga.Rejected && knows >= knowsDone:
 				p.Kind, p.Reason = saga.StepFailed, "no"
 			default:
 				continue

@@ -63,8 +63,8 @@ func lookup(b *bounds) { b.each(func(r *saga.Rules) { r.Lookup = true }) }
 // undoLookup enables undo lookups at every destination.
 func undoLookup(b *bounds) { b.each(func(r *saga.Rules) { r.UndoLookup = true }) }
 
-// tombstones allows in-doubt steps to be undone by key.
-func tombstones(b *bounds) { b.each(func(r *saga.Rules) { r.Tombstones = true }) }
+// undoByKey allows in-doubt steps to be undone by key.
+func undoByKey(b *bounds) { b.each(func(r *saga.Rules) { r.UndoByKey = true }) }
 
 func pivot(dest int) func(*bounds) { return func(b *bounds) { b.rules[dest].Pivot = true } }
 
@@ -79,8 +79,8 @@ func promises(i saga.Idempotency) func(*bounds) {
 	return func(b *bounds) { b.each(func(r *saga.Rules) { r.Idempotency = i }) }
 }
 
-func ignoreRefusals(dest int) func(*bounds) {
-	return func(b *bounds) { b.rules[dest].IgnoreRefusals = true }
+func ignoreRejections(dest int) func(*bounds) {
+	return func(b *bounds) { b.rules[dest].IgnoreRejections = true }
 }
 
 func unproven(b *bounds) { b.unproven = true }
@@ -126,9 +126,9 @@ func TestG09_FinishesOrRequiresOperator(t *testing.T) {
 		"2 faults, one event, two steps park, are retried": orders(faults(2), parks(2, 2), plans(ab, []int{0, 1})),
 		"1 fault, three events":                            orders(faults(1), plans(ab, []int{0, 1}, []int{0}, []int{0})),
 		"1 fault, cancel of e1 only":                       orders(faults(1), grown, cancelAt(15)),
-		"1 fault, refusals are ignored":                    orders(faults(1), ignoreRefusals(0)),
+		"1 fault, rejections are ignored":                  orders(faults(1), ignoreRejections(0)),
 		"1 fault, B never reads":                           orders(faults(1), func(b *bounds) { b.never[1] = true }),
-		"2 faults, refuses repeats":                        orders(faults(2), promises(saga.Idempotent)),
+		"2 faults, rejects repeats":                        orders(faults(2), promises(saga.Idempotent)),
 	})
 }
 
@@ -166,7 +166,7 @@ func TestG03_LookupResolvesInDoubtStep(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"2 faults, not idempotent":                    orders(faults(2), lookup, promises(saga.NotIdempotent)),
 		"3 faults, not idempotent, one event":         orders(plans(ab, []int{0, 1}), faults(3), lookup, promises(saga.NotIdempotent)),
-		"2 faults, refuses repeats":                   orders(faults(2), lookup, promises(saga.Idempotent)),
+		"2 faults, rejects repeats":                   orders(faults(2), lookup, promises(saga.Idempotent)),
 		"2 faults, one attempt, a step parks, a look": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1, 1), looks(1), lookup),
 		"2 faults, forgotten keys":                    orders(faults(2), lookup, func(b *bounds) { b.forgetful = true }),
 	})
@@ -205,7 +205,7 @@ func TestG10_OutagesAndExhaustedRetries(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"1 fault, 2 outages, patience runs out": orders(faults(1), func(b *bounds) { b.outages, b.impatient = 2, true }),
 		"1 fault, 2 throttled, one attempt":     orders(faults(1), oneAttempt, func(b *bounds) { b.throttles = 2 }),
-		"2 faults, 1 throttled, one attempt, refuses repeats": orders(faults(2), oneAttempt, promises(saga.Idempotent),
+		"2 faults, 1 throttled, one attempt, rejects repeats": orders(faults(2), oneAttempt, promises(saga.Idempotent),
 			func(b *bounds) { b.throttles = 1 }),
 	})
 }
@@ -226,10 +226,10 @@ func TestRecord_HoldsRejectionOfUnprovenVersion(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"1 fault":                             orders(faults(1), unproven),
 		"1 fault, the file is corrected":      orders(faults(1), unproven, parks(0, 1)),
-		"1 fault, refusals not remembered":    orders(faults(1), unproven, promises(saga.Idempotent)),
-		"1 fault, refusals are ignored":       orders(faults(1), unproven, ignoreRefusals(1)),
+		"1 fault, rejections not remembered":  orders(faults(1), unproven, promises(saga.Idempotent)),
+		"1 fault, rejections are ignored":     orders(faults(1), unproven, ignoreRejections(1)),
 		"2 faults, looked up":                 orders(faults(2), unproven, lookup, promises(saga.NotIdempotent)),
-		"three events, the first ones refuse": orders(unproven, plans([]saga.Rules{after(), after("A")}, []int{0, 1}, []int{0}, []int{0})),
+		"three events, the first ones reject": orders(unproven, plans([]saga.Rules{after(), after("A")}, []int{0, 1}, []int{0}, []int{0})),
 	})
 }
 
@@ -263,7 +263,7 @@ func TestG03_LookupResolvesInDoubtUndo(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"2 faults, not idempotent":                    orders(faults(2), lookup, undoLookup, promises(saga.NotIdempotent)),
 		"3 faults, not idempotent, one event":         orders(plans(ab, []int{0, 1}), faults(3), lookup, undoLookup, promises(saga.NotIdempotent)),
-		"2 faults, refuses repeats":                   orders(faults(2), undoLookup, promises(saga.Idempotent)),
+		"2 faults, rejects repeats":                   orders(faults(2), undoLookup, promises(saga.Idempotent)),
 		"2 faults, one attempt, a step parks, a look": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1, 1), looks(1), lookup, undoLookup, promises(saga.NotIdempotent)),
 	})
 }
@@ -289,11 +289,11 @@ func TestG09_UndoByKey(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
-		"2 faults, not idempotent":            orders(faults(2), tombstones, promises(saga.NotIdempotent)),
-		"3 faults, not idempotent, one event": orders(plans(ab, []int{0, 1}), faults(3), tombstones, promises(saga.NotIdempotent)),
+		"2 faults, not idempotent":            orders(faults(2), undoByKey, promises(saga.NotIdempotent)),
+		"3 faults, not idempotent, one event": orders(plans(ab, []int{0, 1}), faults(3), undoByKey, promises(saga.NotIdempotent)),
 		"1 fault, not idempotent, three destinations, a step parks": orders(faults(1),
-			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 1, 2}), tombstones, promises(saga.NotIdempotent), parks(1, 1)),
-		"2 faults, refuses repeats": orders(faults(2), tombstones, promises(saga.Idempotent)),
+			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 1, 2}), undoByKey, promises(saga.NotIdempotent), parks(1, 1)),
+		"2 faults, rejects repeats": orders(faults(2), undoByKey, promises(saga.Idempotent)),
 	})
 }
 
@@ -312,10 +312,10 @@ func TestG12_LostHistory(t *testing.T) {
 		"lookups, one event":            orders(loss, ab, promises(saga.NotIdempotent), lookup, undoLookup),
 		"lookups, 1 fault":              orders(loss, ab, promises(saga.NotIdempotent), lookup, undoLookup, faults(1), cancelAt(0)),
 		"lookups, two events":           orders(loss, plans([]saga.Rules{after()}, []int{0}, []int{0}), promises(saga.NotIdempotent), lookup, undoLookup),
-		"undone by key, not idempotent": orders(loss, ab, promises(saga.NotIdempotent), tombstones),
-		"refuses repeats":               orders(loss, ab, promises(saga.Idempotent)),
+		"undone by key, not idempotent": orders(loss, ab, promises(saga.NotIdempotent), undoByKey),
+		"rejects repeats":               orders(loss, ab, promises(saga.Idempotent)),
 		"side by side, A is the pivot":  orders(loss, independent, pivot(0)),
-		"refusals are ignored":          orders(loss, ab, ignoreRefusals(0)),
+		"rejections are ignored":        orders(loss, ab, ignoreRejections(0)),
 		"a step parks, is retried":      orders(loss, ab, parks(1, 1)),
 	})
 }
@@ -331,8 +331,8 @@ func TestAgain_LeavesOneEffect(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"1 fault, one event":                  orders(ab, resends(2), faults(1)),
 		"two events":                          orders(resends(2)),
-		"1 fault, refuses repeats":            orders(ab, resends(1), faults(1), promises(saga.Idempotent)),
-		"1 fault, refuses repeats, lookups":   orders(ab, resends(1), faults(1), lookup, undoLookup, promises(saga.Idempotent)),
+		"1 fault, rejects repeats":            orders(ab, resends(1), faults(1), promises(saga.Idempotent)),
+		"1 fault, rejects repeats, lookups":   orders(ab, resends(1), faults(1), lookup, undoLookup, promises(saga.Idempotent)),
 		"1 fault, not idempotent, lookups":    orders(ab, resends(1), faults(1), lookup, undoLookup, promises(saga.NotIdempotent)),
 		"a step parks, is retried":            orders(ab, resends(1), parks(1, 1)),
 		"A is the pivot, an operator decides": orders(ab, resends(1), pivot(0), looks(1)),
@@ -375,7 +375,7 @@ func TestModel_DetectsMutations(t *testing.T) {
 		"skipMaybe":     {saga.SkipMaybe, orders(faults(2), grown)},
 		"skipAdvance":   {saga.SkipAdvance, orders(faults(2), grown)},
 		"skipRecheck":   {saga.SkipRecheck, orders(faults(2), grown)},
-		"skipTombstone": {saga.SkipTombstone, orders(faults(2), grown)},
+		"skipTombstone": {saga.SkipCancelMarker, orders(faults(2), grown)},
 		"skipScope":     {saga.SkipScope, orders(faults(2), grown)},
 		"skipExpected":  {saga.SkipExpected, orders(faults(2), grown)},
 		"skipReverse":   {saga.SkipReverse, orders(faults(2), independent)},
@@ -386,7 +386,7 @@ func TestModel_DetectsMutations(t *testing.T) {
 		"skipProof":     {saga.SkipProof, orders(unproven)},
 		"skipHold":      {saga.SkipHold, orders(hold)},
 		"skipDoubt":     {saga.SkipDoubt, orders(loss, plans([]saga.Rules{after()}, []int{0}), promises(saga.NotIdempotent))},
-		"skipVoid":      {saga.SkipVoid, orders(faults(1), tombstones, promises(saga.NotIdempotent))},
+		"skipVoid":      {saga.SkipVoid, orders(faults(1), undoByKey, promises(saga.NotIdempotent))},
 		"skipLoss":      {saga.SkipLoss, orders(plans([]saga.Rules{after()}, []int{0}), resends(1))},
 		"skipSettle":    {saga.SkipSettle, orders(faults(2), lookup, promises(saga.NotIdempotent))},
 	}

@@ -21,7 +21,7 @@ const (
 	moveYes           // the API processes the request
 	moveNo            //
 	moveRecord        // the worker records the response
-	moveLoseReply     // the worker records a missing response
+	moveLoseResponse  // the worker records a missing response
 	moveCrash         // the worker crashes before recording the response
 	moveTimeout       // the worker times out with the request in flight
 	moveCrashSent     // the worker crashes with the request in flight
@@ -63,10 +63,10 @@ const (
 
 var moveNames = [...]string{
 	"", "reads", "cancel", "compensator takes", "compensator takes, message to come again:", "message lost:", "claim", "cannot render",
-	"nothing to send", "API says yes", "API says no", "record", "reply lost", "crash with the reply", "timeout, request under way",
+	"nothing to send", "API says yes", "API says no", "record", "response lost", "crash with the response", "timeout, request under way",
 	"crash, request under way", "crash before send", "shutdown before send", "shutdown after send", "API says later", "no connection",
 	"misconfigured", "lease out", "accepted", "lookup does not tell", "lookup finds nothing", "lookup finds nothing that there may be", "delayed request lands, yes", "delayed request lands, no", "delayed request lost",
-	"held step goes on", "operator retries", "operator sees that it happened", "operator sees that it did not", "operator does by hand", "operator waives",
+	"held step goes on", "operator retries", "operator sees that it happened", "operator sees that it did not", "operator does by hand", "operator skips",
 	"operator compensates", "operator keeps", "too many fail", "deadline passes", "time passes", "operator releases the hold",
 	"operator pauses", "operator resumes",
 	"the store is copied", "the store is set back, known:", "the files succeed", "the file is corrected",
@@ -162,7 +162,7 @@ func (w *world) moves(out []move) []move {
 			}
 		}
 	}
-	if b.cancel != 0 && !w.cancelled {
+	if b.cancel != 0 && !w.canceled {
 		out = append(out, move{kind: moveCancel})
 	}
 	if int(w.putOnHold) < b.holds && !w.onHold {
@@ -306,7 +306,7 @@ func (w *world) stepMoves(out []move, t *saga.Step, m move) []move {
 				add(moveCrash, false)
 			}
 			if fault && !c[i].asks() {
-				add(moveLoseReply, false)
+				add(moveLoseResponse, false)
 			}
 		}
 	}
@@ -367,7 +367,7 @@ func (w *world) lookupMoves(out []move, m move) []move {
 	case effected:
 		add(moveYes)
 	case denied, buried:
-		if !w.mayLand(m) || w.rules[m.d].Idempotency == saga.SameReply {
+		if !w.mayLand(m) || w.rules[m.d].Idempotency == saga.SameResponse {
 			add(moveNo)
 		}
 	default:
@@ -476,19 +476,19 @@ func (w *world) unluckyMoves(out []move, m move, current bool) []move {
 // answers reports whether the API can accept, and whether it can reject, a request for the step.
 func (w *world) answers(m move) (yes, no bool) {
 	no = w.b.answers == yesOrNo
-	sameReply := w.rules[m.d].Idempotency == saga.SameReply
+	sameResponse := w.rules[m.d].Idempotency == saga.SameResponse
 	if m.dir == undo {
-		return true, no && !sameReply && w.undid[m.e][m.d] > 0 // "already refunded"
+		return true, no && !sameResponse && w.undid[m.e][m.d] > 0 // "already refunded"
 	}
 	switch w.effect[m.e][m.d] {
 	case buried:
 		return false, true
 	case effected:
 		if w.remembers(int(m.d)) {
-			return true, no && !sameReply // "duplicate request"
+			return true, no && !sameResponse // "duplicate request"
 		}
 	case denied:
-		if w.remembers(int(m.d)) && sameReply {
+		if w.remembers(int(m.d)) && sameResponse {
 			return false, true
 		}
 	}

@@ -14,11 +14,11 @@ var (
 	ErrSuperseded = errors.New("step is superseded by a later event")
 	// ErrNoUndo is returned by Retry for an undo step that has no request to send.
 	ErrNoUndo = errors.New("undo step has no request to send")
-	// ErrInProgress is returned by ResolveHappened, ResolveByHand, ResolveNotHappened and Waive for
+	// ErrInProgress is returned by ResolveHappened, ResolveManually, ResolveNotHappened and Skip for
 	// a step that is terminal or needs no operator action because it is waiting for its event,
 	// other steps or an in-flight attempt.
 	ErrInProgress = errors.New("step is settled or goes on by itself")
-	// ErrOutOfOrder is returned by ResolveByHand if the step's dependencies, or for an undo its
+	// ErrOutOfOrder is returned by ResolveManually if the step's dependencies, or for an undo its
 	// dependents, have not finished.
 	ErrOutOfOrder = errors.New("what comes before it is not settled")
 	// ErrNotInDoubt is returned by ResolveNotHappened for a step that is known not to have taken
@@ -41,7 +41,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 		return ErrSuperseded
 	case t.InDoubt && !t.Rules.resolvable(dir), t.keyExpired(env) && !t.Rules.HasLookup(dir):
 		return ErrUnresolved
-	case dir == Undo && s.Step(dest, Do).Revert == RevertBroken:
+	case dir == Undo && s.Step(dest, Do).UndoMode == UndoBroken:
 		return ErrNoUndo
 	}
 	t.restart(env)
@@ -57,7 +57,7 @@ func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
 func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) error {
 	err := a.Retry(env, id, dest, dir)
 	if _, t := a.lookup(id, dest, dir); err == nil {
-		t.ParkRefusal = dir == Do
+		t.ParkRejection = dir == Do
 	}
 	return err
 }
@@ -70,19 +70,19 @@ func (t *Step) restart(env Env) {
 }
 
 // ResolveHappened marks a step as succeeded after an operator has verified its effect at the
-// destination. For a do step, revert specifies how to undo it.
-func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, revert Revert) error {
+// destination. For a do step, undo specifies how to undo it.
+func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, undoMode UndoMode) error {
 	_, t := a.lookup(id, dest, dir)
 	if t == nil {
 		return ErrNoStep
 	}
-	return a.resolveHappened(env, id, t, revert, "an operator saw that it happened")
+	return a.resolveHappened(env, id, t, undoMode, "an operator saw that it happened")
 }
 
-// ResolveByHand marks a step as succeeded after an operator has performed it manually, outside Ebb.
+// ResolveManually marks a step as succeeded after an operator has performed it manually, outside Ebb.
 // The reference identifies that work. The step must be next in order, because doing or undoing it
 // early could conflict with calls in flight.
-func (a *Aggregate) ResolveByHand(env Env, id ID, dest string, dir Direction, revert Revert, reference string) error {
+func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, undoMode UndoMode, reference string) error {
 	s, t := a.lookup(id, dest, dir)
 	switch {
 	case t == nil:
@@ -90,15 +90,15 @@ func (a *Aggregate) ResolveByHand(env Env, id ID, dest string, dir Direction, re
 	case (t.State == Ready || dir == Undo) && !a.inTurn(s, t):
 		return ErrOutOfOrder
 	}
-	return a.resolveHappened(env, id, t, revert, "done by hand: "+reference)
+	return a.resolveHappened(env, id, t, undoMode, "done by hand: "+reference)
 }
 
-func (a *Aggregate) resolveHappened(env Env, id ID, t *Step, revert Revert, outcome string) error {
+func (a *Aggregate) resolveHappened(env Env, id ID, t *Step, undoMode UndoMode, outcome string) error {
 	if !t.isIdle() {
 		return ErrInProgress
 	}
-	a.succeed(a.Find(id), t, Result{Class: ClassSucceeded, Revert: revert})
-	t.Outcome = outcome
+	a.succeed(a.Find(id), t, Result{Outcome: OutcomeSucceeded, UndoMode: undoMode})
+	t.Resolution = outcome
 	a.advance(env)
 	return nil
 }
@@ -124,7 +124,7 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	case dir == Do && (t.Superseded || a.claimedAfter(s, t) != nil):
 		t.park("did not happen, and is superseded by a later event")
 		t.Superseded = true
-	case dir == Undo && s.Step(dest, Do).Revert == RevertBroken:
+	case dir == Undo && s.Step(dest, Do).UndoMode == UndoBroken:
 		t.park("did not happen, and has no request to send")
 	default:
 		t.restart(env)
@@ -133,9 +133,9 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	return nil
 }
 
-// Waive skips a do or undo step, leaving the destination unchanged. A late success is still
+// SkipStep skips a do or undo step, leaving the destination unchanged. A late success is still
 // recorded.
-func (a *Aggregate) Waive(env Env, id ID, dest string, dir Direction, reason string) error {
+func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason string) error {
 	s, t := a.lookup(id, dest, dir)
 	switch {
 	case t == nil:
@@ -143,7 +143,7 @@ func (a *Aggregate) Waive(env Env, id ID, dest string, dir Direction, reason str
 	case !t.isIdle() && t.State != Expected:
 		return ErrInProgress
 	}
-	t.settle(Skipped, "waived")
+	t.settle(Skipped, "skipped")
 	t.setReason(reason)
 	if dir == Undo && s.isForward() {
 		t.Seq = 0 // abort the redo; a later cancel still undoes the step
@@ -168,7 +168,7 @@ func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
 	case !s.isForward():
 		return ErrAlreadyCompensated
 	}
-	if s.PendingDecision != "" && s.PendingDecision != createRefused {
+	if s.PendingDecision != "" && s.PendingDecision != createRejected {
 		s.CancelVersion = s.PendingCancelVersion
 		a.startFailing(env, s, Step{}, 0, reason)
 	} else {

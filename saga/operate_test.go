@@ -11,7 +11,7 @@ import (
 
 // parked returns an aggregate with one parked step at destination A.
 func parked(state saga.State, dir saga.Direction, change func(*saga.Step)) (*saga.Aggregate, *saga.Step) {
-	a, step := attempt(state, dir, &saga.Rules{Idempotency: saga.SameReply, MaxAttempts: 3}, false, 3)
+	a, step := attempt(state, dir, &saga.Rules{Idempotency: saga.SameResponse, MaxAttempts: 3}, false, 3)
 	step.State, step.Reason, step.Outage = saga.Parked, "why", true
 	if change != nil {
 		change(step)
@@ -40,8 +40,8 @@ func TestRetry(t *testing.T) {
 		"an undo step":                                         {state: saga.Compensating, dir: saga.Undo, want: saga.Ready},
 		"a step that is not parked": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.State = saga.Waiting },
 			err: saga.ErrNotParked, want: saga.Ready},
-		"a settled step": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.State = saga.Refused },
-			err: saga.ErrNotParked, want: saga.Refused},
+		"a settled step": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.State = saga.Rejected },
+			err: saga.ErrNotParked, want: saga.Rejected},
 		"a superseded step": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Superseded = true },
 			err: saga.ErrSuperseded, want: saga.Parked},
 		"one that may have happened and cannot be repeated": {state: saga.Running, dir: saga.Do,
@@ -51,7 +51,7 @@ func TestRetry(t *testing.T) {
 		"a held step": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Held = true }, want: saga.Ready},
 		"one whose key is forgotten": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) {
 			t.InDoubt, t.FirstSent = true, early
-			t.Rules = &saga.Rules{Idempotency: saga.SameReply, Window: time.Microsecond}
+			t.Rules = &saga.Rules{Idempotency: saga.SameResponse, Window: time.Microsecond}
 		}, err: saga.ErrUnresolved, want: saga.Parked},
 		"one that a later event has passed": {state: saga.Running, dir: saga.Do, change: pass,
 			err: saga.ErrSuperseded, want: saga.Parked},
@@ -99,7 +99,7 @@ func TestRetry_UnknownStep(t *testing.T) {
 func TestRetry_BrokenUndo(t *testing.T) {
 	t.Parallel()
 	a, step := parked(saga.Compensating, saga.Undo, nil)
-	a.Sagas[0].Step("A", saga.Do).Revert = saga.RevertBroken
+	a.Sagas[0].Step("A", saga.Do).UndoMode = saga.UndoBroken
 	require.ErrorIs(t, a.Retry(saga.Env{Now: early}, eventID(0), "A", saga.Undo), saga.ErrNoUndo)
 	require.Equal(t, saga.Parked, step.State)
 }
@@ -133,7 +133,7 @@ func TestG11_CancelIsIdempotent(t *testing.T) {
 	w.agg.Cancel(w.env(), 15, "again")
 	w.agg.Cancel(w.env(), 5, "an older one")
 	require.Empty(t, w.agg.TakeEmissions())
-	require.Equal(t, int64(15), w.agg.Tombstone)
+	require.Equal(t, int64(15), w.agg.CancelMarker)
 	require.Equal(t, "the customer changed their mind", first.Reason)
 
 	w.agg.Begin(w.env(), eventID(0))
@@ -151,7 +151,7 @@ func TestG11_CancelBeforeIngest(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0}}, roles: []saga.Role{saga.Create}, rules: []saga.Rules{after()}}
 	w := newWorld(&b)
-	w.agg.Cancel(w.env(), 15, "cancelled")
+	w.agg.Cancel(w.env(), 15, "canceled")
 	w.ingest(0, 0)
 	w.ingest(0, 0)
 	require.Equal(t, []saga.Kind{saga.SagaCompensated}, kinds(w.agg.TakeEmissions()))
@@ -165,12 +165,12 @@ func TestG11_CancelBeforeIngest(t *testing.T) {
 // undone if the saga was compensated.
 func TestG05_FencedResultsAndLateSuccess(t *testing.T) {
 	t.Parallel()
-	for _, class := range []saga.Class{saga.ClassSkipped, saga.ClassRefused, saga.ClassRetry, saga.ClassNotSent, saga.ClassUnknown,
-		saga.ClassMisconfigured, saga.ClassParked} {
+	for _, outcome := range []saga.Outcome{saga.OutcomeSkipped, saga.OutcomeRejected, saga.OutcomeRetry, saga.OutcomeNotSent, saga.OutcomeUnknown,
+		saga.OutcomeMisconfigured, saga.OutcomeParked} {
 		for _, epoch := range []int64{0, 4, 6} {
-			a, step := attempt(saga.Running, saga.Do, &saga.Rules{Idempotency: saga.SameReply, MaxAttempts: 3}, false, 1)
+			a, step := attempt(saga.Running, saga.Do, &saga.Rules{Idempotency: saga.SameResponse, MaxAttempts: 3}, false, 1)
 			before := *step
-			err := a.Record(saga.Env{Now: early}, eventID(0), "A", saga.Do, epoch, saga.Result{Class: class})
+			err := a.Record(saga.Env{Now: early}, eventID(0), "A", saga.Do, epoch, saga.Result{Outcome: outcome})
 			require.ErrorIs(t, err, saga.ErrFenced)
 			require.Equal(t, before, *step)
 			require.ErrorIs(t, a.Release(saga.Env{Now: early}, eventID(0), "A", saga.Do, epoch, true), saga.ErrFenced)
@@ -182,14 +182,14 @@ func TestG05_FencedResultsAndLateSuccess(t *testing.T) {
 	w := newWorld(&b)
 	w.ingest(0, 0)
 	step := w.step(0, 0, do)
-	step.State = saga.Refused
+	step.State = saga.Rejected
 	w.saga(0).State = saga.Compensated
 	w.agg.TakeEmissions()
-	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do, 0, saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertPinned}))
+	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do, 0, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}))
 	require.Equal(t, saga.Succeeded, step.State)
 	require.Equal(t, saga.Compensating, w.saga(0).State, "the saga is compensated again")
 	require.Equal(t, saga.Ready, w.step(0, 0, undo).State)
-	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do, 0, saga.Result{Class: saga.ClassSucceeded}), "recorded twice")
+	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do, 0, saga.Result{Outcome: saga.OutcomeSucceeded}), "recorded twice")
 	require.Equal(t, []saga.Kind{saga.StepSucceeded}, kinds(w.agg.TakeEmissions()))
 	require.Equal(t, int64(1), step.Seq)
 }
@@ -229,7 +229,7 @@ func TestEmissions_AreSnapshots(t *testing.T) {
 	w.ingest(0, 0)
 	_, err := w.agg.Claim(w.env(), eventID(0), "A", saga.Do, "w", early)
 	require.NoError(t, err)
-	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do, 1, saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertPinned}))
+	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do, 1, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}))
 	done := w.agg.TakeEmissions()
 	require.Equal(t, []saga.Kind{saga.StepSucceeded, saga.SagaCompleted}, kinds(done))
 	require.Equal(t, int64(1), done[0].Step.Seq)
@@ -239,13 +239,13 @@ func TestEmissions_AreSnapshots(t *testing.T) {
 	require.Equal(t, int64(1), done[1].Saga.Revision)
 	require.Empty(t, w.agg.TakeEmissions())
 
-	w.agg.Cancel(w.env(), 99, "cancelled")
+	w.agg.Cancel(w.env(), 99, "canceled")
 	w.agg.Begin(w.env(), eventID(0))
 	require.Equal(t, saga.Completed, done[1].Saga.State)
 	require.Len(t, done[1].Saga.Steps, 1)
 	_, err = w.agg.Claim(w.env(), eventID(0), "A", saga.Undo, "w", early)
 	require.NoError(t, err)
-	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Undo, 1, saga.Result{Class: saga.ClassSucceeded}))
+	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Undo, 1, saga.Result{Outcome: saga.OutcomeSucceeded}))
 	undone := w.agg.TakeEmissions()
 	require.Equal(t, []saga.Kind{saga.CompensationRequested, saga.StepUndone, saga.SagaCompensated}, kinds(undone))
 	require.Equal(t, int64(2), undone[2].Saga.Revision)
@@ -255,7 +255,7 @@ func TestEmissions_AreSnapshots(t *testing.T) {
 type look func(a *saga.Aggregate, dir saga.Direction) error
 
 func proves(a *saga.Aggregate, dir saga.Direction) error {
-	return a.ResolveHappened(saga.Env{Now: overdue}, eventID(0), "A", dir, saga.RevertNone)
+	return a.ResolveHappened(saga.Env{Now: overdue}, eventID(0), "A", dir, saga.UndoNone)
 }
 
 func disproves(a *saga.Aggregate, dir saga.Direction) error {
@@ -263,11 +263,11 @@ func disproves(a *saga.Aggregate, dir saga.Direction) error {
 }
 
 func doesByHand(a *saga.Aggregate, dir saga.Direction) error {
-	return a.ResolveByHand(saga.Env{Now: overdue}, eventID(0), "A", dir, saga.RevertBroken, "ticket 7")
+	return a.ResolveManually(saga.Env{Now: overdue}, eventID(0), "A", dir, saga.UndoBroken, "ticket 7")
 }
 
 func waives(a *saga.Aggregate, dir saga.Direction) error {
-	return a.Waive(saga.Env{Now: overdue}, eventID(0), "A", dir, "the goods are gone")
+	return a.SkipStep(saga.Env{Now: overdue}, eventID(0), "A", dir, "the goods are gone")
 }
 
 func TestResolve_OperatorActions(t *testing.T) {
@@ -288,7 +288,7 @@ func TestResolve_OperatorActions(t *testing.T) {
 		"the undo happened":              {proves, saga.Compensating, saga.Undo, maybe, nil, saga.Succeeded, "an operator saw that it happened"},
 		"it is being resolved":           {proves, saga.Compensating, saga.Do, in(saga.Resolving), nil, saga.Succeeded, "an operator saw that it happened"},
 		"an attempt is out":              {proves, saga.Running, saga.Do, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
-		"it is settled":                  {proves, saga.Running, saga.Do, in(saga.Refused), saga.ErrInProgress, saga.Refused, ""},
+		"it is settled":                  {proves, saga.Running, saga.Do, in(saga.Rejected), saga.ErrInProgress, saga.Rejected, ""},
 
 		"it did not happen":                    {disproves, saga.Running, saga.Do, maybe, nil, saga.Ready, ""},
 		"it did not happen, in a compensation": {disproves, saga.Compensating, saga.Do, maybe, nil, saga.Abandoned, "an operator saw that it did not happen"},
@@ -302,10 +302,10 @@ func TestResolve_OperatorActions(t *testing.T) {
 		"undone by hand":                {doesByHand, saga.Compensating, saga.Undo, nil, nil, saga.Succeeded, "done by hand: ticket 7"},
 		"by hand while an attempt runs": {doesByHand, saga.Running, saga.Do, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
 
-		"waived":                             {waives, saga.Running, saga.Do, maybe, nil, saga.Skipped, "waived"},
-		"a destination that never reads":     {waives, saga.Running, saga.Do, in(saga.Expected), nil, saga.Skipped, "waived"},
-		"the undo is waived":                 {waives, saga.Compensating, saga.Undo, maybe, nil, saga.Skipped, "waived"},
-		"not waived while an attempt is out": {waives, saga.Compensating, saga.Undo, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
+		"skipped":                             {waives, saga.Running, saga.Do, maybe, nil, saga.Skipped, "skipped"},
+		"a destination that never reads":      {waives, saga.Running, saga.Do, in(saga.Expected), nil, saga.Skipped, "skipped"},
+		"the undo is skipped":                 {waives, saga.Compensating, saga.Undo, maybe, nil, saga.Skipped, "skipped"},
+		"not skipped while an attempt is out": {waives, saga.Compensating, saga.Undo, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -313,7 +313,7 @@ func TestResolve_OperatorActions(t *testing.T) {
 			err := c.look(a, c.dir)
 			require.ErrorIs(t, err, c.err)
 			require.Equal(t, c.step, step.State)
-			require.Equal(t, c.says, step.Outcome)
+			require.Equal(t, c.says, step.Resolution)
 			if c.err == nil {
 				require.False(t, step.InDoubt)
 			}
@@ -329,7 +329,7 @@ func TestResolve_OperatorActions(t *testing.T) {
 func TestG07_ManualUndoRespectsOrder(t *testing.T) {
 	t.Parallel()
 	b := bounds{plans: [][]int{{0, 1}}, roles: []saga.Role{saga.Create}, rules: []saga.Rules{after(), after("A")}}
-	b.revert[0][0] = saga.RevertBroken
+	b.undoMode[0][0] = saga.UndoBroken
 	w := newWorld(&b)
 	for d := range 2 {
 		w.ingest(0, d)
@@ -340,9 +340,9 @@ func TestG07_ManualUndoRespectsOrder(t *testing.T) {
 	require.NoError(t, w.agg.Compensate(w.env(), eventID(0), "a wish"))
 	require.ErrorIs(t, w.agg.Compensate(w.env(), eventID(0), "a wish"), saga.ErrAlreadyCompensated)
 	w.agg.Begin(w.env(), eventID(0))
-	require.ErrorIs(t, w.agg.ResolveByHand(w.env(), eventID(0), "A", saga.Undo, 0, "x"), saga.ErrOutOfOrder)
-	require.NoError(t, w.agg.ResolveByHand(w.env(), eventID(0), "B", saga.Undo, 0, "x"))
-	require.NoError(t, w.agg.ResolveByHand(w.env(), eventID(0), "A", saga.Undo, 0, "x"))
+	require.ErrorIs(t, w.agg.ResolveManually(w.env(), eventID(0), "A", saga.Undo, 0, "x"), saga.ErrOutOfOrder)
+	require.NoError(t, w.agg.ResolveManually(w.env(), eventID(0), "B", saga.Undo, 0, "x"))
+	require.NoError(t, w.agg.ResolveManually(w.env(), eventID(0), "A", saga.Undo, 0, "x"))
 	require.Equal(t, saga.Compensated, w.saga(0).State)
 }
 
@@ -354,7 +354,7 @@ func TestRecord_ReasonNamesRejectingDestination(t *testing.T) {
 	w.ingest(0, 0)
 	epoch, err := w.agg.Claim(w.env(), eventID(0), "A", saga.Do, "w", early)
 	require.NoError(t, err)
-	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do, epoch, saga.Result{Class: saga.ClassRefused, Reason: "status 422"}))
+	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do, epoch, saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422"}))
 	require.Equal(t, saga.Failing, w.saga(0).State)
 	require.Equal(t, "A: status 422", w.saga(0).Reason)
 	require.Equal(t, "status 422", w.step(0, 0, do).Reason)

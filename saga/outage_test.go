@@ -13,18 +13,18 @@ import (
 func TestG10_OutageProbesAreNotCounted(t *testing.T) {
 	t.Parallel()
 	for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
-		for _, class := range []saga.Class{saga.ClassRetry, saga.ClassUnknown, saga.ClassNotSent, saga.ClassMisconfigured} {
-			t.Run(dir.String()+" "+class.String(), func(t *testing.T) {
+		for _, outcome := range []saga.Outcome{saga.OutcomeRetry, saga.OutcomeUnknown, saga.OutcomeNotSent, saga.OutcomeMisconfigured} {
+			t.Run(dir.String()+" "+outcome.String(), func(t *testing.T) {
 				t.Parallel()
 				state := saga.Running
 				if dir == saga.Undo {
 					state = saga.Compensating
 				}
-				rules := &saga.Rules{Idempotency: saga.SameReply, MaxAttempts: 2}
+				rules := &saga.Rules{Idempotency: saga.SameResponse, MaxAttempts: 2}
 				a, step := attempt(state, dir, rules, false, 1)
 				env := saga.Env{Now: early}
 				for n := range 10 {
-					require.NoError(t, a.Record(env, a.Sagas[0].ID, step.Dest, dir, step.Epoch, saga.Result{Class: class, Outage: true}))
+					require.NoError(t, a.Record(env, a.Sagas[0].ID, step.Dest, dir, step.Epoch, saga.Result{Outcome: outcome, Outage: true}))
 					require.Equal(t, saga.Ready, step.State, "probe %d", n)
 					require.True(t, step.Outage)
 					require.Zero(t, step.Attempt)
@@ -32,7 +32,7 @@ func TestG10_OutageProbesAreNotCounted(t *testing.T) {
 					_, err := a.Claim(env, a.Sagas[0].ID, step.Dest, dir, "w", env.Now+1)
 					require.NoError(t, err)
 				}
-				require.NoError(t, a.Record(env, a.Sagas[0].ID, step.Dest, dir, step.Epoch, saga.Result{Class: saga.ClassUnknown, Healthy: true}))
+				require.NoError(t, a.Record(env, a.Sagas[0].ID, step.Dest, dir, step.Epoch, saga.Result{Outcome: saga.OutcomeUnknown, Healthy: true}))
 				require.Equal(t, saga.Ready, step.State, "the first attempt after the outage is the first")
 				require.Equal(t, 1, step.Attempt)
 				require.False(t, step.Outage)
@@ -51,13 +51,13 @@ func TestG03_MisconfiguredCallStaysInDoubt(t *testing.T) {
 		maybe       bool
 		want        saga.StepState
 	}{
-		{saga.SameReply, true, saga.Resolving},
+		{saga.SameResponse, true, saga.Resolving},
 		{saga.NotIdempotent, true, saga.Parked},
-		{saga.SameReply, false, saga.Abandoned},
+		{saga.SameResponse, false, saga.Abandoned},
 	} {
 		rules := &saga.Rules{Idempotency: c.idempotency, MaxAttempts: 2}
 		a, step := attempt(saga.Compensating, saga.Do, rules, false, 1)
-		result := saga.Result{Class: saga.ClassMisconfigured, Reason: "status 303", InDoubt: c.maybe}
+		result := saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "status 303", InDoubt: c.maybe}
 		require.NoError(t, a.Record(saga.Env{Now: early}, a.Sagas[0].ID, step.Dest, saga.Do, step.Epoch, result))
 		require.Equal(t, c.want, step.State, "%+v", c)
 		require.Equal(t, c.maybe, step.InDoubt)

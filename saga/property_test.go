@@ -22,21 +22,21 @@ func drawWorld(t *rapid.T) bounds {
 	dests := rapid.IntRange(3, maxDests).Draw(t, "dests")
 	for d := range dests {
 		r := saga.Rules{
-			Idempotency:    saga.Idempotency(rapid.SampledFrom([]int{2, 2, 2, 1, 0}).Draw(t, "idempotency")),
-			IgnoreRefusals: rapid.IntRange(0, 4).Draw(t, "ignoreRefusals") == 0,
-			MaxAttempts:    rapid.IntRange(1, 3).Draw(t, "attempts"),
-			Lookup:         rapid.IntRange(0, 2).Draw(t, "lookup") == 0,
-			UndoLookup:     rapid.IntRange(0, 2).Draw(t, "undoLookup") == 0,
-			Tombstones:     rapid.IntRange(0, 3).Draw(t, "tombstones") == 0,
-			Pivot:          rapid.IntRange(0, 5).Draw(t, "pivot") == 0,
-			BackoffBase:    time.Second,
-			BackoffMax:     30 * time.Second,
+			Idempotency:      saga.Idempotency(rapid.SampledFrom([]int{2, 2, 2, 1, 0}).Draw(t, "idempotency")),
+			IgnoreRejections: rapid.IntRange(0, 4).Draw(t, "ignoreRejections") == 0,
+			MaxAttempts:      rapid.IntRange(1, 3).Draw(t, "attempts"),
+			Lookup:           rapid.IntRange(0, 2).Draw(t, "lookup") == 0,
+			UndoLookup:       rapid.IntRange(0, 2).Draw(t, "undoLookup") == 0,
+			UndoByKey:        rapid.IntRange(0, 3).Draw(t, "tombstones") == 0,
+			Pivot:            rapid.IntRange(0, 5).Draw(t, "pivot") == 0,
+			BackoffBase:      time.Second,
+			BackoffMax:       30 * time.Second,
 		}
 		if coin("window") {
 			r.Window = 5 * time.Minute
 		}
 		if coin("patience") {
-			r.Patience = 3 * time.Minute
+			r.MaxElapsed = 3 * time.Minute
 		}
 		for x := range d {
 			if coin("after") {
@@ -51,7 +51,7 @@ func drawWorld(t *rapid.T) bounds {
 			if coin("planned") {
 				plan = append(plan, d)
 			}
-			b.revert[e][d] = saga.Revert(rapid.SampledFrom([]int{2, 2, 2, 2, 1, 3}).Draw(t, "revert"))
+			b.undoMode[e][d] = saga.UndoMode(rapid.SampledFrom([]int{2, 2, 2, 2, 1, 3}).Draw(t, "undo"))
 			b.skip[e][d] = rapid.IntRange(0, 7).Draw(t, "skip") == 0
 		}
 		if len(plan) == 0 {
@@ -159,7 +159,7 @@ func (h *longHistory) rest() {
 // end runs the history to quiescence, then applies any outstanding cancel and does so again.
 func (h *longHistory) end() {
 	h.rest()
-	if h.b.cancel != 0 && !h.cancelled {
+	if h.b.cancel != 0 && !h.canceled {
 		h.happen(move{kind: moveCancel})
 		h.rest()
 	}
@@ -189,10 +189,10 @@ func TestG07_UndoReversesCompletionOrder(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		b := drawWorld(t)
-		for e := range b.revert {
-			for d := range b.revert[e] {
-				if b.revert[e][d] == saga.RevertBroken {
-					b.revert[e][d] = saga.RevertPinned
+		for e := range b.undoMode {
+			for d := range b.undoMode[e] {
+				if b.undoMode[e][d] == saga.UndoBroken {
+					b.undoMode[e][d] = saga.UndoPinned
 				}
 			}
 		}

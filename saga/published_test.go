@@ -134,8 +134,8 @@ func (w *world) repeats() {
 			w.agg.Begin(w.env(), s.ID)
 		}
 	}
-	if w.agg.Tombstone != 0 {
-		w.agg.Cancel(w.env(), w.agg.Tombstone, "cancelled")
+	if w.agg.CancelMarker != 0 {
+		w.agg.Cancel(w.env(), w.agg.CancelMarker, "canceled")
 	}
 	w.agg.Advance(w.env())
 	if n := len(w.agg.Emissions()); n > 0 {

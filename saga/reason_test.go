@@ -12,22 +12,22 @@ import (
 // result's code, because recovery could not restore it from the step's event.
 func TestRecord_CodeFollowsReason(t *testing.T) {
 	t.Parallel()
-	for class, kept := range map[saga.Class]bool{
-		saga.ClassRetry: true, saga.ClassNotSent: true, saga.ClassUnknown: true, saga.ClassMisconfigured: true, saga.ClassParked: true,
-		saga.ClassSucceeded: false, saga.ClassSkipped: false, saga.ClassRefused: false, saga.ClassPending: false,
+	for outcome, kept := range map[saga.Outcome]bool{
+		saga.OutcomeRetry: true, saga.OutcomeNotSent: true, saga.OutcomeUnknown: true, saga.OutcomeMisconfigured: true, saga.OutcomeParked: true,
+		saga.OutcomeSucceeded: false, saga.OutcomeSkipped: false, saga.OutcomeRejected: false, saga.OutcomePending: false,
 	} {
-		a, s, env := done(t, saga.Rules{Idempotency: saga.SameReply, IgnoreRefusals: true})
+		a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse, IgnoreRejections: true})
 		require.NoError(t, a.Again(env, s.ID, "A", saga.Do))
 		epoch, err := a.Claim(env, s.ID, "A", saga.Do, "w", env.Now)
 		require.NoError(t, err)
 		step := s.Step("A", saga.Do)
 		step.Code, step.CodeArg = saga.ReasonHTTPStatus, "stale"
-		result := saga.Result{Class: class, Reason: "any text", Code: saga.ReasonInvalidEnv, CodeArg: "URL"}
+		result := saga.Result{Outcome: outcome, Reason: "any text", Code: saga.ReasonInvalidEnv, CodeArg: "URL"}
 		require.NoError(t, a.Record(env, s.ID, "A", saga.Do, epoch, result))
 		if !kept {
 			result = saga.Result{}
 		}
-		require.Equal(t, result.Code, step.Code, class)
-		require.Equal(t, result.CodeArg, step.CodeArg, class)
+		require.Equal(t, result.Code, step.Code, outcome)
+		require.Equal(t, result.CodeArg, step.CodeArg, outcome)
 	}
 }

@@ -5,40 +5,40 @@ import (
 	"time"
 )
 
-// Class is the outcome of an attempt.
-type Class uint8
+// Outcome is the outcome of an attempt.
+type Outcome uint8
 
 // Attempt outcomes.
 const (
-	ClassSucceeded     Class = iota + 1
-	ClassSkipped             // not sent because a condition is false
-	ClassRefused             // definitively rejected
-	ClassRetry               // not processed; the destination requested a retry
-	ClassNotSent             // nothing was sent because of an outage
-	ClassUnknown             // may have taken effect
-	ClassMisconfigured       // bad config on either side; no effect unless Result.InDoubt
-	ClassParked              // not sent because rendering failed
-	ClassPending             // accepted but not yet finished
-	ClassNotFound            // a lookup found nothing
+	OutcomeSucceeded     Outcome = iota + 1
+	OutcomeSkipped               // not sent because a condition is false
+	OutcomeRejected              // definitively rejected
+	OutcomeRetry                 // not processed; the destination requested a retry
+	OutcomeNotSent               // nothing was sent because of an outage
+	OutcomeUnknown               // may have taken effect
+	OutcomeMisconfigured         // bad config on either side; no effect unless Result.InDoubt
+	OutcomeParked                // not sent because rendering failed
+	OutcomePending               // accepted but not yet finished
+	OutcomeNotFound              // a lookup found nothing
 )
 
-var classNames = [...]string{
-	"", "SUCCEEDED", "SKIPPED", "REFUSED", "RETRY", "NOT_SENT", "UNKNOWN", "MISCONFIGURED", "PARKED", "PENDING", "NOT_FOUND",
+var outcomeNames = [...]string{
+	"", "SUCCEEDED", "SKIPPED", "REJECTED", "RETRY", "NOT_SENT", "UNKNOWN", "MISCONFIGURED", "PARKED", "PENDING", "NOT_FOUND",
 }
 
-func (c Class) String() string { return name(classNames[:], int(c)) }
+func (c Outcome) String() string { return name(outcomeNames[:], int(c)) }
 
 // Result is the result of an attempt.
 type Result struct {
-	Class  Class
-	Reason string
+	Outcome Outcome
+	Reason  string
 	// Code classifies Reason. CodeArg is its argument, if the code has one.
 	Code    ReasonCode
 	CodeArg string
 	// RetryAfter is the delay requested by the destination, or zero. It is not validated here.
 	RetryAfter time.Duration
-	// Revert specifies how to undo a successful do step (G6).
-	Revert Revert
+	// UndoMode specifies how to undo a successful do step (G6).
+	UndoMode UndoMode
 	// Healthy indicates that the destination has responded normally to another saga since this step
 	// first failed. If so, the failure is attributed to the step rather than the destination.
 	Healthy bool
@@ -63,14 +63,14 @@ func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int
 		return ErrNoStep
 	}
 	mine := t.State == Calling && t.Epoch == epoch || a.skip == skipFence
-	if !mine && (r.Class != ClassSucceeded || epoch < t.Since) {
+	if !mine && (r.Outcome != OutcomeSucceeded || epoch < t.Since) {
 		return ErrFenced
 	}
-	if r.InDoubt && r.Class == ClassMisconfigured {
-		r.Class, r.Outage = ClassUnknown, true
+	if r.InDoubt && r.Outcome == OutcomeMisconfigured {
+		r.Outcome, r.Outage = OutcomeUnknown, true
 	}
 	switch {
-	case r.Class == ClassSucceeded:
+	case r.Outcome == OutcomeSucceeded:
 		a.succeed(s, t, r)
 	case t.LookingUp:
 		a.endLookup(env, s, t, r)
@@ -92,14 +92,14 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 		if s.isForward() {
 			t.markUndoneByRedo()
 		}
-		a.emitStep(StepUndone, s, t, r.Class)
+		a.emitStep(StepUndone, s, t, r.Outcome)
 		return
 	}
 	if t.Seq == 0 {
 		t.Seq = a.nextSeq()
 	}
-	t.UndoByKey, t.Revert = false, r.Revert
-	a.emitStep(StepSucceeded, s, t, r.Class)
+	t.UndoByKey, t.UndoMode = false, r.UndoMode
+	a.emitStep(StepSucceeded, s, t, r.Outcome)
 	switch {
 	case s.State == Compensated:
 		s.State = Compensating
@@ -110,9 +110,9 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 
 // settle moves the step to a terminal state.
 func (t *Step) settle(st StepState, outcome string) {
-	t.State, t.Outcome = st, outcome
+	t.State, t.Resolution = st, outcome
 	t.setReason("")
-	t.InDoubt, t.Outage, t.Superseded, t.ParkRefusal, t.Held = false, false, false, false, false
+	t.InDoubt, t.Outage, t.Superseded, t.ParkRejection, t.Held = false, false, false, false, false
 	t.Worker, t.Lease, t.Due, t.ExpectBy, t.LookingUp = "", 0, 0, 0, false
 }
 
@@ -121,29 +121,29 @@ func (t *Step) settle(st StepState, outcome string) {
 func (a *Aggregate) endCall(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
-	if (r.Class == ClassUnknown || r.Class == ClassPending) && a.skip != skipInDoubt {
+	if (r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending) && a.skip != skipInDoubt {
 		t.InDoubt = true
 	}
-	switch r.Class {
-	case ClassParked:
+	switch r.Outcome {
+	case OutcomeParked:
 		t.Attempt--
 		a.parkOrAbandon(s, t, r)
-	case ClassNotSent, ClassMisconfigured, ClassRetry:
+	case OutcomeNotSent, OutcomeMisconfigured, OutcomeRetry:
 		t.Attempt--
 		a.notDone(env, s, t, r)
-	case ClassPending:
+	case OutcomePending:
 		a.pending(env, t, r)
-	case ClassUnknown:
+	case OutcomeUnknown:
 		a.unanswered(env, s, t, r)
 	default:
 		switch {
-		case t.Dir == Undo && a.refusesRepeat(env, t, r):
+		case t.Dir == Undo && a.rejectsRepeat(env, t, r):
 		case t.Dir == Undo:
-			t.park("undo refused: " + r.Reason)
-		case r.Class == ClassSkipped:
+			t.park("undo rejected: " + r.Reason)
+		case r.Outcome == OutcomeSkipped:
 			t.settle(Skipped, "skipped: "+r.Reason)
 		default:
-			a.refused(env, s, t, r)
+			a.rejected(env, s, t, r)
 		}
 	}
 }
@@ -154,8 +154,8 @@ func (t *Step) release() { t.Worker, t.Lease, t.Outage, t.LookingUp = "", 0, fal
 // pending schedules polling for a step that the destination has accepted but not yet finished.
 func (a *Aggregate) pending(env Env, t *Step, r Result) {
 	switch {
-	case t.outOfPatience(env):
-		t.park("patience is used up: " + r.Reason)
+	case t.maxElapsedExceeded(env):
+		t.park("retry.max_elapsed exceeded: " + r.Reason)
 	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
 	default:
@@ -176,19 +176,19 @@ func (a *Aggregate) endLookup(env Env, s *Saga, t *Step, r Result) {
 	t.setReasonFrom(r)
 	settled := env.Now >= t.settledRemotelyAt() || a.skip == skipSettle
 	switch {
-	case r.Class == ClassRefused && (settled && !r.InDoubt || t.Rules.Idempotency == SameReply):
-		a.refuseFor(env, s, t, r)
-	case r.Class == ClassNotFound && settled && !r.InDoubt:
+	case r.Outcome == OutcomeRejected && (settled && !r.InDoubt || t.Rules.Idempotency == SameResponse):
+		a.rejectFor(env, s, t, r)
+	case r.Outcome == OutcomeNotFound && settled && !r.InDoubt:
 		a.endNotFound(env, s, t)
-	case r.Class == ClassParked:
+	case r.Outcome == OutcomeParked:
 		t.park("may have happened, and cannot be looked up: " + r.Reason)
-	case t.outOfPatience(env):
+	case t.maxElapsedExceeded(env):
 		t.park("may have happened, and its lookup does not tell: " + r.Reason)
-	case r.Class == ClassNotFound && r.InDoubt && t.Rules.repeatable(t.Dir) && (t.Dir == Undo || !s.State.BeingCompensated()):
+	case r.Outcome == OutcomeNotFound && r.InDoubt && t.Rules.repeatable(t.Dir) && (t.Dir == Undo || !s.State.BeingCompensated()):
 		t.State, t.Due = Ready, t.nextAttemptAt(env, r.RetryAfter) // a resend is safe and more conclusive
 	default:
 		t.resolve(env, r)
-		if r.Class == ClassNotFound || r.Class == ClassRefused {
+		if r.Outcome == OutcomeNotFound || r.Outcome == OutcomeRejected {
 			t.Due = max(t.Due, t.settledRemotelyAt())
 		}
 	}
@@ -197,14 +197,14 @@ func (a *Aggregate) endLookup(env Env, s *Saga, t *Step, r Result) {
 // settledRemotelyAt returns the time after which no attempt of the step can take effect.
 func (t *Step) settledRemotelyAt() Instant { return t.SentUntil.Add(t.Rules.SettlesAfter(t.Dir)) }
 
-// refuseFor handles a definitive rejection reported by a lookup.
-func (a *Aggregate) refuseFor(env Env, s *Saga, t *Step, r Result) {
+// rejectFor handles a definitive rejection reported by a lookup.
+func (a *Aggregate) rejectFor(env Env, s *Saga, t *Step, r Result) {
 	if t.Dir == Undo {
 		t.InDoubt = false
-		t.park("undo refused: " + r.Reason)
+		t.park("undo rejected: " + r.Reason)
 		return
 	}
-	a.refuse(env, s, t, r.Class, r.Reason)
+	a.reject(env, s, t, r.Outcome, r.Reason)
 }
 
 // endNotFound retries or gives up on a step that is known not to have taken effect.
@@ -223,7 +223,7 @@ func (a *Aggregate) endNotFound(env Env, s *Saga, t *Step) {
 			t.hold(reason, "")
 			return
 		}
-		a.refuse(env, s, t, ClassRetry, reason)
+		a.reject(env, s, t, OutcomeRetry, reason)
 	}
 }
 
@@ -238,14 +238,14 @@ func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 	t.setReasonFrom(r)
 }
 
-// refused handles a rejected do attempt.
-func (a *Aggregate) refused(env Env, s *Saga, t *Step, r Result) {
+// rejected handles a rejected do attempt.
+func (a *Aggregate) rejected(env Env, s *Saga, t *Step, r Result) {
 	switch {
-	case a.refusesRepeat(env, t, r):
+	case a.rejectsRepeat(env, t, r):
 	case r.Undeclared && a.fileMayBeWrong(env, s, t):
-		t.hold("refused: "+r.Reason, "; if the refusal is right, declare it there under `classify`")
+		t.hold("rejected: "+r.Reason, "; if the rejection is right, declare it there under `classify`")
 	default:
-		a.refuse(env, s, t, r.Class, r.Reason)
+		a.reject(env, s, t, r.Outcome, r.Reason)
 	}
 }
 
@@ -262,37 +262,37 @@ func (t *Step) hold(reason, advice string) {
 		reason, t.SpecVersion, advice))
 }
 
-// refusesRepeat handles a rejection that leaves an earlier attempt in doubt, and reports whether r
+// rejectsRepeat handles a rejection that leaves an earlier attempt in doubt, and reports whether r
 // is such a rejection. Many destinations reject a resend precisely because the first request
 // succeeded.
-func (a *Aggregate) refusesRepeat(env Env, t *Step, r Result) bool {
+func (a *Aggregate) rejectsRepeat(env Env, t *Step, r Result) bool {
 	switch {
-	case !t.InDoubt || t.Rules.Idempotency == SameReply || a.skip == skipConfirm:
+	case !t.InDoubt || t.Rules.Idempotency == SameResponse || a.skip == skipConfirm:
 		return false
 	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
 	default:
-		t.park("refused, but an earlier attempt may have happened: " + r.Reason)
+		t.park("rejected, but an earlier attempt may have happened: " + r.Reason)
 	}
 	return true
 }
 
-// refuse handles the definitive rejection of a do step and its consequences for the saga.
-func (a *Aggregate) refuse(env Env, s *Saga, t *Step, c Class, reason string) {
-	parks := t.ParkRefusal && !t.Rules.IgnoreRefusals
-	pivoted := !t.Rules.IgnoreRefusals && a.pastPivot(s)
+// reject handles the definitive rejection of a do step and its consequences for the saga.
+func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) {
+	parks := t.ParkRejection && !t.Rules.IgnoreRejections
+	pivoted := !t.Rules.IgnoreRejections && a.pastPivot(s)
 	if (parks || pivoted) && s.isForward() {
 		t.InDoubt = false
 		if pivoted && !parks {
 			reason += " (its saga is past its pivot)"
 		}
-		t.park("refused: " + reason)
+		t.park("rejected: " + reason)
 		return
 	}
-	t.settle(Refused, "refused")
+	t.settle(Rejected, "rejected")
 	t.setReason(reason)
 	a.emitStep(StepFailed, s, t, c)
-	if s.State == Running && !t.Rules.IgnoreRefusals {
+	if s.State == Running && !t.Rules.IgnoreRejections {
 		a.failFrom(env, s, t, c, t.reasonForSaga(reason))
 	}
 }
@@ -304,14 +304,14 @@ func (t *Step) reasonForSaga(reason string) string { return t.Dest + ": " + reas
 // is neither counted nor treated as a rejection, so only Rules.Patience limits the retries.
 func (a *Aggregate) notDone(env Env, s *Saga, t *Step, r Result) {
 	switch {
-	case r.Class == ClassMisconfigured && r.Healthy:
+	case r.Outcome == OutcomeMisconfigured && r.Healthy:
 		a.parkOrAbandon(s, t, Result{Reason: "misconfigured, while other sagas pass: " + r.Reason})
 	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt:
 		t.settle(Abandoned, "not done: "+r.Reason)
 	default:
 		t.Outage = true
-		if t.outOfPatience(env) {
-			t.park("patience is used up: " + r.Reason)
+		if t.maxElapsedExceeded(env) {
+			t.park("retry.max_elapsed exceeded: " + r.Reason)
 			return
 		}
 		a.scheduleRetry(env, s, t, r.RetryAfter)
@@ -327,8 +327,8 @@ func (a *Aggregate) unanswered(env Env, s *Saga, t *Step, r Result) {
 		t.resolve(env, r)
 	case !t.Rules.repeatable(t.Dir):
 		t.park("may have happened, and the destination cannot be asked again: " + r.Reason)
-	case t.outOfPatience(env):
-		t.park("patience is used up: " + r.Reason)
+	case t.maxElapsedExceeded(env):
+		t.park("retry.max_elapsed exceeded: " + r.Reason)
 	case r.Outage, used && !r.Healthy:
 		t.Attempt--
 		t.Outage = true
@@ -352,9 +352,9 @@ func (a *Aggregate) scheduleRetry(env Env, s *Saga, t *Step, wait time.Duration)
 	t.Due = t.nextAttemptAt(env, wait)
 }
 
-// outOfPatience reports whether Rules.Patience has elapsed since the first attempt.
-func (t *Step) outOfPatience(env Env) bool {
-	return t.Rules.Patience > 0 && t.FirstAttempt != 0 && env.Now > t.FirstAttempt.Add(t.Rules.Patience)
+// maxElapsedExceeded reports whether Rules.Patience has elapsed since the first attempt.
+func (t *Step) maxElapsedExceeded(env Env) bool {
+	return t.Rules.MaxElapsed > 0 && t.FirstAttempt != 0 && env.Now > t.FirstAttempt.Add(t.Rules.MaxElapsed)
 }
 
 // nextAttemptAt returns when the step is next due. The backoff doubles with every attempt, counted
@@ -406,9 +406,9 @@ func (a *Aggregate) Expire(env Env, id ID, dest string, dir Direction) error {
 		return ErrFenced
 	}
 	a.returnClaim(env, s, t, true, "the lease of the worker ran out")
-	if !t.State.Settled() && t.State != Parked && t.outOfPatience(env) {
+	if !t.State.Settled() && t.State != Parked && t.maxElapsedExceeded(env) {
 		// A step that crashes its worker each time must not be retried forever.
-		t.park("patience is used up: " + t.Reason)
+		t.park("retry.max_elapsed exceeded: " + t.Reason)
 	}
 	a.advance(env)
 	return nil

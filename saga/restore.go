@@ -17,10 +17,10 @@ type PublishedStep struct {
 	Saga ID
 	Dest string
 	Kind Kind
-	// Seq and Revert apply to successful steps.
-	Seq    int64
-	Revert Revert
-	Reason string
+	// Seq and Undo apply to successful steps.
+	Seq      int64
+	UndoMode UndoMode
+	Reason   string
 	// Since is the step's Since at publication. It distinguishes results before and after Again or
 	// Redo.
 	Since int64
@@ -90,14 +90,14 @@ func (a *Aggregate) Restore(env Env, past PublishedHistory) []RestoredStep {
 		}
 	}
 	for _, p := range past.Cancels {
-		a.Tombstone = max(a.Tombstone, p.Version)
+		a.CancelMarker = max(a.CancelMarker, p.Version)
 		for _, s := range a.Sagas {
 			a.cancelOne(env, s, p.Version, p.Reason)
 		}
 	}
 	for _, p := range past.Steps {
 		if p.Kind == StepFailed {
-			a.restoreRefusal(env, p)
+			a.restoreRejection(env, p)
 		}
 	}
 	for _, p := range past.Sagas {
@@ -151,7 +151,7 @@ func (a *Aggregate) restoreStep(env Env, p PublishedStep) *Step {
 		return u
 	case t.State == Succeeded && p.Since <= t.Since:
 	case p.Kind == StepFailed && !t.State.Settled():
-		t.settle(Refused, "refused")
+		t.settle(Rejected, "rejected")
 		t.setReason(p.Reason)
 		return t
 	case p.Kind == StepSucceeded:
@@ -170,7 +170,7 @@ func (s *Saga) isUndone(p PublishedStep) bool {
 func (a *Aggregate) restoreSuccess(s *Saga, t *Step, p PublishedStep) {
 	u := s.undoOf(t)
 	t.settle(Succeeded, "succeeded")
-	t.UndoByKey, t.Seq, t.Revert = false, p.Seq, p.Revert
+	t.UndoByKey, t.Seq, t.UndoMode = false, p.Seq, p.UndoMode
 	if t.Seq == 0 {
 		t.Seq = a.nextSeq()
 	}
@@ -192,19 +192,19 @@ func (a *Aggregate) restoreEnd(p PublishedSaga, as StepState, outcome string) {
 		return
 	}
 	for _, t := range s.Steps {
-		if t.Dir == Do && !t.State.Settled() && (as == Abandoned || !t.ParkRefusal && !slices.Contains(p.Succeeded, t.Dest)) {
+		if t.Dir == Do && !t.State.Settled() && (as == Abandoned || !t.ParkRejection && !slices.Contains(p.Succeeded, t.Dest)) {
 			t.settle(as, outcome)
 		}
 	}
 }
 
-// restoreRefusal compensates the sagas affected by a published rejection. It need not check for
-// ParkRefusal or a pivot, because in those cases a rejection is terminal only if the saga is
+// restoreRejection compensates the sagas affected by a published rejection. It need not check for
+// ParkRejection or a pivot, because in those cases a rejection is terminal only if the saga is
 // already being compensated.
-func (a *Aggregate) restoreRefusal(env Env, p PublishedStep) {
+func (a *Aggregate) restoreRejection(env Env, p PublishedStep) {
 	s, t := a.lookup(p.Saga, p.Dest, Do)
-	if t != nil && t.State == Refused && s.isForward() && !t.Rules.IgnoreRefusals {
-		a.failFrom(env, s, t, ClassRefused, t.reasonForSaga(p.Reason))
+	if t != nil && t.State == Rejected && s.isForward() && !t.Rules.IgnoreRejections {
+		a.failFrom(env, s, t, OutcomeRejected, t.reasonForSaga(p.Reason))
 	}
 }
 
@@ -250,7 +250,7 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 	}
 	if !t.needsUndo() {
 		t.settle(Abandoned, "may have happened: undone by its key")
-		t.UndoByKey, t.Seq, t.Revert = true, a.nextSeq(), RevertPinned
+		t.UndoByKey, t.Seq, t.UndoMode = true, a.nextSeq(), UndoPinned
 	}
 	a.makeUndos(s)
 	u := s.Step(p.Dest, Undo)

@@ -51,9 +51,9 @@ func (t *Step) willPark(env Env) string {
 // undoWillPark is willPark for the undo step that makeUndos would create for t.
 func (s *Saga) undoWillPark(env Env, t *Step) string {
 	switch {
-	case t.Dir != Do || !t.needsUndo() || s.undoOf(t) != nil || t.Revert == RevertNone:
+	case t.Dir != Do || !t.needsUndo() || s.undoOf(t) != nil || t.UndoMode == UndoNone:
 		return ""
-	case t.Revert == RevertBroken:
+	case t.UndoMode == UndoBroken:
 		return NoUndoRequest
 	}
 	undo := Step{Dir: Undo, InDoubt: s.LostUntil != 0, FirstSent: s.LostFrom, Rules: t.Rules}

@@ -1,10 +1,10 @@
 package saga
 
-var idempotencyNames = [...]string{"none", "idempotent", "same_reply"}
+var idempotencyNames = [...]string{"none", "idempotent", "same_response"}
 
 func (i Idempotency) String() string { return name(idempotencyNames[:], int(i)) }
 
-// MarshalText returns `none`, `idempotent` or `same_reply`.
+// MarshalText returns `none`, `idempotent` or `same_response`.
 func (i Idempotency) MarshalText() ([]byte, error) { return []byte(i.String()), nil }
 
 // UnmarshalText parses the text that MarshalText returns.

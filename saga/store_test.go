@@ -5,10 +5,10 @@ import "github.com/ebbline/ebb/saga"
 // store is an aggregate state visited by a search. There are few of them, because most of the state
 // space comes from the environment, so each store's transitions are computed and checked only once.
 type store struct {
-	id        uint32
-	sagas     []*saga.Saga // read-only
-	tombstone int64
-	examined  [16]bool // indexed by circumstances
+	id           uint32
+	sagas        []*saga.Saga // read-only
+	cancelMarker int64
+	examined     [16]bool // indexed by circumstances
 }
 
 // transition is the effect of a move on a store.
@@ -28,13 +28,13 @@ type stores struct {
 
 // enter makes j the world's current store.
 func (w *world) enter(j *store) {
-	w.at, w.agg.Sagas, w.agg.Tombstone = j, j.sagas, j.tombstone
+	w.at, w.agg.Sagas, w.agg.CancelMarker = j, j.sagas, j.cancelMarker
 }
 
 // copyOf loads a mutable copy of j into the world's aggregate. The copy is valid until the next
 // call.
 func (w *world) copyOf(j *store) {
-	w.agg.Sagas, w.agg.Tombstone = w.order[:0], j.tombstone
+	w.agg.Sagas, w.agg.CancelMarker = w.order[:0], j.cancelMarker
 	for i, from := range j.sagas {
 		s, steps := &w.sagas[i], &w.steps[i]
 		*s = *from
@@ -54,7 +54,7 @@ func (w *world) meet() {
 	if j == nil {
 		form := string(w.met.form)
 		j = &store{id: uint32(len(w.met.all))}
-		j.sagas, j.tombstone = w.decodeJournal(form)
+		j.sagas, j.cancelMarker = w.decodeJournal(form)
 		w.met.all, w.met.byForm[form] = append(w.met.all, j), j
 	}
 	w.enter(j)

@@ -15,7 +15,7 @@ func (w *world) transition(m move, ended call) bool {
 	case moveRead:
 		w.ingest(int(m.e), int(m.d))
 	case moveCancel:
-		a.Cancel(env, w.b.cancel, "cancelled")
+		a.Cancel(env, w.b.cancel, "canceled")
 	case moveBegin, moveBeginCopy:
 		a.Begin(env, id)
 	case moveOverdue, moveWait, movePause:
@@ -30,13 +30,13 @@ func (w *world) transition(m move, ended call) bool {
 	case moveTakeUp, moveCorrect:
 		return w.made(a.Retry(env, id, dest, dir))
 	case moveHappened:
-		return w.made(a.ResolveHappened(env, id, dest, dir, w.revert(int(m.e), int(m.d))))
+		return w.made(a.ResolveHappened(env, id, dest, dir, w.undoMode(int(m.e), int(m.d))))
 	case moveNot:
 		return w.made(a.ResolveNotHappened(env, id, dest, dir))
 	case moveByHand:
-		return w.made(a.ResolveByHand(env, id, dest, dir, w.revert(int(m.e), int(m.d)), "by hand"), saga.ErrOutOfOrder)
+		return w.made(a.ResolveManually(env, id, dest, dir, w.undoMode(int(m.e), int(m.d)), "by hand"), saga.ErrOutOfOrder)
 	case moveWaive:
-		return w.made(a.Waive(env, id, dest, dir, "let it be"))
+		return w.made(a.SkipStep(env, id, dest, dir, "let it be"))
 	case moveReverse:
 		return w.made(a.Compensate(env, id, "an operator's wish"))
 	case moveKeep:
@@ -86,33 +86,33 @@ func (w *world) result(m move, ended call) saga.Result {
 	switch m.kind {
 	case moveRecord:
 		if ended.phase() == callNo {
-			return saga.Result{Class: saga.ClassRefused, Reason: "no", Undeclared: w.b.unproven && !ended.asks()}
+			return saga.Result{Outcome: saga.OutcomeRejected, Reason: "no", Undeclared: w.b.unproven && !ended.asks()}
 		}
-		r := saga.Result{Class: saga.ClassSucceeded}
+		r := saga.Result{Outcome: saga.OutcomeSucceeded}
 		if m.dir == do {
-			r.Revert = w.revert(int(m.e), int(m.d))
+			r.UndoMode = w.undoMode(int(m.e), int(m.d))
 		}
 		return r
 	case moveAccepted:
-		return saga.Result{Class: saga.ClassPending, Reason: "status 202"}
+		return saga.Result{Outcome: saga.OutcomePending, Reason: "status 202"}
 	case moveUnsure:
-		return saga.Result{Class: saga.ClassUnknown, Reason: "the lookup failed"}
+		return saga.Result{Outcome: saga.OutcomeUnknown, Reason: "the lookup failed"}
 	case moveUnproven:
-		return saga.Result{Class: saga.ClassNotFound, InDoubt: true, Reason: "not found"}
+		return saga.Result{Outcome: saga.OutcomeNotFound, InDoubt: true, Reason: "not found"}
 	case moveNotFound:
-		return saga.Result{Class: saga.ClassNotFound, Reason: "not found"}
-	case moveTimeout, moveLoseReply:
-		return saga.Result{Class: saga.ClassUnknown, Reason: "no reply", Healthy: m.healthy}
+		return saga.Result{Outcome: saga.OutcomeNotFound, Reason: "not found"}
+	case moveTimeout, moveLoseResponse:
+		return saga.Result{Outcome: saga.OutcomeUnknown, Reason: "no response", Healthy: m.healthy}
 	case movePark:
-		return saga.Result{Class: saga.ClassParked, Reason: "does not render"}
+		return saga.Result{Outcome: saga.OutcomeParked, Reason: "does not render"}
 	case moveSkip:
-		return saga.Result{Class: saga.ClassSkipped, Reason: "condition is false"}
+		return saga.Result{Outcome: saga.OutcomeSkipped, Reason: "condition is false"}
 	case moveThrottle:
-		return saga.Result{Class: saga.ClassRetry, Reason: "429", Healthy: m.healthy}
+		return saga.Result{Outcome: saga.OutcomeRetry, Reason: "429", Healthy: m.healthy}
 	case moveNotSent:
-		return saga.Result{Class: saga.ClassNotSent, Reason: "refused connection"}
+		return saga.Result{Outcome: saga.OutcomeNotSent, Reason: "rejected connection"}
 	case moveMisconfigured:
-		return saga.Result{Class: saga.ClassMisconfigured, Reason: "401", Healthy: m.healthy}
+		return saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "401", Healthy: m.healthy}
 	default:
 		panic("no call ends by " + m.String())
 	}
@@ -126,11 +126,11 @@ func (w *world) record(m move, ended call) error {
 	mine := ended.current() && before.State == saga.Calling
 	switch {
 	case w.b.outcomes:
-	case r.Class == saga.ClassSucceeded && (err != nil || t.State != saga.Succeeded):
+	case r.Outcome == saga.OutcomeSucceeded && (err != nil || t.State != saga.Succeeded):
 		w.breaks("G5: a success of %q did not settle it: %s", m, t.State)
-	case r.Class != saga.ClassSucceeded && (err == nil) != mine:
-		w.breaks("G5: the result %s of %q came from another than the holder: %v", r.Class, m, err)
-	case before.ParkRefusal && was == saga.Running && w.saga(int(m.e)).State.BeingCompensated():
+	case r.Outcome != saga.OutcomeSucceeded && (err == nil) != mine:
+		w.breaks("G5: the result %s of %q came from another than the holder: %v", r.Outcome, m, err)
+	case before.ParkRejection && was == saga.Running && w.saga(int(m.e)).State.BeingCompensated():
 		w.breaks("%q compensated a saga whose step an operator has retried", m)
 	case err != nil && before != *t:
 		w.breaks("G5: the fenced result of %q changed the step", m)

@@ -19,7 +19,7 @@ var update = flag.Bool("update", false, "write the golden files")
 // ending describes one way an attempt can finish.
 type ending struct {
 	name    string
-	class   saga.Class
+	outcome saga.Outcome
 	used    bool // the last allowed attempt
 	healthy bool // other sagas succeed
 	waited  bool // Rules.Patience has elapsed
@@ -28,24 +28,24 @@ type ending struct {
 }
 
 var endings = []ending{
-	{name: "SUCCEEDED", class: saga.ClassSucceeded},
-	{name: "SKIPPED", class: saga.ClassSkipped},
-	{name: "REFUSED", class: saga.ClassRefused},
-	{name: "REFUSED, the file is unproven", class: saga.ClassRefused, unproven: true},
-	{name: "RETRY", class: saga.ClassRetry},
-	{name: "RETRY, used up, others pass", class: saga.ClassRetry, used: true, healthy: true},
-	{name: "RETRY, out of patience", class: saga.ClassRetry, waited: true},
-	{name: "NOT_SENT", class: saga.ClassNotSent},
-	{name: "NOT_SENT, used up, others pass", class: saga.ClassNotSent, used: true, healthy: true},
-	{name: "NOT_SENT, out of patience", class: saga.ClassNotSent, waited: true},
-	{name: "UNKNOWN", class: saga.ClassUnknown},
-	{name: "UNKNOWN, used up, others fail", class: saga.ClassUnknown, used: true},
-	{name: "UNKNOWN, used up, others pass", class: saga.ClassUnknown, used: true, healthy: true},
-	{name: "UNKNOWN, out of patience", class: saga.ClassUnknown, waited: true},
-	{name: "MISCONFIGURED", class: saga.ClassMisconfigured},
-	{name: "MISCONFIGURED, others pass", class: saga.ClassMisconfigured, healthy: true},
-	{name: "MISCONFIGURED, out of patience", class: saga.ClassMisconfigured, waited: true},
-	{name: "PARKED", class: saga.ClassParked},
+	{name: "SUCCEEDED", outcome: saga.OutcomeSucceeded},
+	{name: "SKIPPED", outcome: saga.OutcomeSkipped},
+	{name: "REJECTED", outcome: saga.OutcomeRejected},
+	{name: "REJECTED, the file is unproven", outcome: saga.OutcomeRejected, unproven: true},
+	{name: "RETRY", outcome: saga.OutcomeRetry},
+	{name: "RETRY, used up, others pass", outcome: saga.OutcomeRetry, used: true, healthy: true},
+	{name: "RETRY, out of patience", outcome: saga.OutcomeRetry, waited: true},
+	{name: "NOT_SENT", outcome: saga.OutcomeNotSent},
+	{name: "NOT_SENT, used up, others pass", outcome: saga.OutcomeNotSent, used: true, healthy: true},
+	{name: "NOT_SENT, out of patience", outcome: saga.OutcomeNotSent, waited: true},
+	{name: "UNKNOWN", outcome: saga.OutcomeUnknown},
+	{name: "UNKNOWN, used up, others fail", outcome: saga.OutcomeUnknown, used: true},
+	{name: "UNKNOWN, used up, others pass", outcome: saga.OutcomeUnknown, used: true, healthy: true},
+	{name: "UNKNOWN, out of patience", outcome: saga.OutcomeUnknown, waited: true},
+	{name: "MISCONFIGURED", outcome: saga.OutcomeMisconfigured},
+	{name: "MISCONFIGURED, others pass", outcome: saga.OutcomeMisconfigured, healthy: true},
+	{name: "MISCONFIGURED, out of patience", outcome: saga.OutcomeMisconfigured, waited: true},
+	{name: "PARKED", outcome: saga.OutcomeParked},
 	{name: "shutdown before send"},
 	{name: "shutdown after send"},
 	{name: "lease out"},
@@ -57,16 +57,16 @@ func attempt(state saga.State, dir saga.Direction, r *saga.Rules, maybe bool, at
 	s := &saga.Saga{ID: eventID(0), Role: saga.Create, Version: 10, State: state}
 	other := &saga.Step{Dest: "Z", Dir: saga.Do, State: saga.Expected, Rules: &saga.Rules{}}
 	if state == saga.Completed {
-		other.State, other.Seq, other.Revert = saga.Succeeded, 1, saga.RevertNone
+		other.State, other.Seq, other.UndoMode = saga.Succeeded, 1, saga.UndoNone
 	} else if state.BeingCompensated() {
 		// Z is never resolved, so the saga cannot finish.
 		other.State, other.InDoubt, other.Reason = saga.Parked, true, "kept"
 	}
 	t := &saga.Step{Dest: "A", Dir: dir, State: saga.Calling, InDoubt: maybe, Attempt: attempts, Epoch: 5, Rules: r, FirstAttempt: early}
-	t.ParkRefusal = state == saga.Completed
+	t.ParkRejection = state == saga.Completed
 	if dir == saga.Undo {
 		t.Seq = 2
-		s.Steps = append(s.Steps, &saga.Step{Dest: "A", Dir: saga.Do, State: saga.Succeeded, Seq: 2, Revert: saga.RevertPinned, Rules: r})
+		s.Steps = append(s.Steps, &saga.Step{Dest: "A", Dir: saga.Do, State: saga.Succeeded, Seq: 2, UndoMode: saga.UndoPinned, Rules: r})
 	}
 	s.Steps = append(s.Steps, other, t)
 	return &saga.Aggregate{Sagas: []*saga.Saga{s}}, t
@@ -76,7 +76,7 @@ func attempt(state saga.State, dir saga.Direction, r *saga.Rules, maybe bool, at
 // state.
 func endAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Rules, maybe bool, end ending) string {
 	t.Helper()
-	r.MaxAttempts, r.Patience = 4, 1_000_000_000
+	r.MaxAttempts, r.MaxElapsed = 4, 1_000_000_000
 	attempts := 2
 	if end.used {
 		attempts = r.Attempts(dir)
@@ -84,12 +84,12 @@ func endAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Rules
 	a, step := attempt(state, dir, &r, maybe, attempts)
 	env := saga.Env{Now: early, Proven: func(string, int) bool { return !end.unproven }}
 	if end.waited {
-		env.Now = early.Add(r.Patience) + 1
+		env.Now = early.Add(r.MaxElapsed) + 1
 	}
 	var err error
 	switch {
-	case end.class != 0:
-		err = a.Record(env, eventID(0), "A", dir, 5, saga.Result{Class: end.class, Reason: "why", Healthy: end.healthy, Revert: saga.RevertPinned, Undeclared: end.unproven})
+	case end.outcome != 0:
+		err = a.Record(env, eventID(0), "A", dir, 5, saga.Result{Outcome: end.outcome, Reason: "why", Healthy: end.healthy, UndoMode: saga.UndoPinned, Undeclared: end.unproven})
 	case end.name == "lease out":
 		err = a.Expire(env, eventID(0), "A", dir)
 	default:
@@ -132,10 +132,10 @@ func TestTransitions(t *testing.T) {
 		{"undo COMPENSATING", saga.Undo, saga.Compensating},
 	}
 	for name, r := range map[string]saga.Rules{
-		"same-reply":       {Idempotency: saga.SameReply},
-		"idempotent":       {Idempotency: saga.Idempotent},
-		"not-idempotent":   {Idempotency: saga.NotIdempotent},
-		"refusals-ignored": {Idempotency: saga.SameReply, IgnoreRefusals: true},
+		"same-response":      {Idempotency: saga.SameResponse},
+		"idempotent":         {Idempotency: saga.Idempotent},
+		"not-idempotent":     {Idempotency: saga.NotIdempotent},
+		"rejections-ignored": {Idempotency: saga.SameResponse, IgnoreRejections: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -120,11 +120,11 @@ const (
 	Parked
 	Succeeded
 	Skipped
-	Refused
+	Rejected
 	Abandoned
 )
 
-var stepNames = [...]string{"", "EXPECTED", "WAITING", "READY", "CALLING", "RESOLVING", "PARKED", "SUCCEEDED", "SKIPPED", "REFUSED", "ABANDONED"}
+var stepNames = [...]string{"", "EXPECTED", "WAITING", "READY", "CALLING", "RESOLVING", "PARKED", "SUCCEEDED", "SKIPPED", "REJECTED", "ABANDONED"}
 
 func (s StepState) String() string { return name(stepNames[:], int(s)) }
 
@@ -164,7 +164,7 @@ type Role uint8
 const (
 	Create Role = iota + 1
 	Change
-	Cancelling
+	Canceling
 )
 
 var roleNames = [...]string{"", "create", "change", "cancel"}
@@ -174,28 +174,28 @@ func (r Role) String() string { return name(roleNames[:], int(r)) }
 // ParseRole parses `create`, `change` or `cancel`.
 func ParseRole(s string) (Role, error) { n, err := parse(roleNames[:], s, "role"); return Role(n), err }
 
-// Revert specifies how to undo a successful do step. It is pinned when the success is recorded
+// UndoMode specifies how to undo a successful do step. It is pinned when the success is recorded
 // (G6).
-type Revert uint8
+type UndoMode uint8
 
 // Undo modes.
 const (
-	RevertNone   Revert = iota + 1 // nothing to undo (`revert: none`)
-	RevertPinned                   // the rendered undo request is stored
-	RevertBroken                   // rendering failed; the undo parks on compensation
+	UndoNone   UndoMode = iota + 1 // nothing to undo (`undo: none`)
+	UndoPinned                     // the rendered undo request is stored
+	UndoBroken                     // rendering failed; the undo parks on compensation
 )
 
-var revertNames = [...]string{"", "none", "pinned", "broken"}
+var undoModeNames = [...]string{"", "none", "pinned", "broken"}
 
-func (r Revert) String() string { return name(revertNames[:], int(r)) }
+func (r UndoMode) String() string { return name(undoModeNames[:], int(r)) }
 
-// ParseRevert parses a Revert's name; the empty string is the zero value.
-func ParseRevert(s string) (Revert, error) {
+// ParseUndoMode parses a Undo's name; the empty string is the zero value.
+func ParseUndoMode(s string) (UndoMode, error) {
 	if s == "" {
 		return 0, nil
 	}
-	n, err := parse(revertNames[:], s, "revert")
-	return Revert(n), err
+	n, err := parse(undoModeNames[:], s, "undo")
+	return UndoMode(n), err
 }
 
 func name(names []string, i int) string {

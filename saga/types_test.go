@@ -105,11 +105,11 @@ func TestNames(t *testing.T) {
 	})
 	names(t, saga.ParseStepState, map[string]saga.StepState{
 		"EXPECTED": saga.Expected, "WAITING": saga.Waiting, "READY": saga.Ready, "CALLING": saga.Calling, "RESOLVING": saga.Resolving,
-		"PARKED": saga.Parked, "SUCCEEDED": saga.Succeeded, "SKIPPED": saga.Skipped, "REFUSED": saga.Refused, "ABANDONED": saga.Abandoned,
+		"PARKED": saga.Parked, "SUCCEEDED": saga.Succeeded, "SKIPPED": saga.Skipped, "REJECTED": saga.Rejected, "ABANDONED": saga.Abandoned,
 	})
 	names(t, saga.ParseDirection, map[string]saga.Direction{"do": saga.Do, "undo": saga.Undo})
-	names(t, saga.ParseRole, map[string]saga.Role{"create": saga.Create, "change": saga.Change, "cancel": saga.Cancelling})
-	names(t, saga.ParseRevert, map[string]saga.Revert{"": 0, "none": saga.RevertNone, "pinned": saga.RevertPinned, "broken": saga.RevertBroken})
+	names(t, saga.ParseRole, map[string]saga.Role{"create": saga.Create, "change": saga.Change, "cancel": saga.Canceling})
+	names(t, saga.ParseUndoMode, map[string]saga.UndoMode{"": 0, "none": saga.UndoNone, "pinned": saga.UndoPinned, "broken": saga.UndoBroken})
 	for what, parse := range map[string]func(string) error{
 		"state":      func(s string) error { _, err := saga.ParseState(s); return err },
 		"step state": func(s string) error { _, err := saga.ParseStepState(s); return err },
@@ -119,13 +119,13 @@ func TestNames(t *testing.T) {
 		require.ErrorContains(t, parse(""), "unknown", "the empty text is no "+what)
 	}
 	require.Equal(t, "invalid(99)", saga.State(99).String())
-	require.Equal(t, "MISCONFIGURED", saga.ClassMisconfigured.String())
+	require.Equal(t, "MISCONFIGURED", saga.OutcomeMisconfigured.String())
 	require.Equal(t, "CompensationRequested", saga.CompensationRequested.String())
 }
 
 func TestRulesText(t *testing.T) {
 	t.Parallel()
-	for text, want := range map[string]saga.Idempotency{"none": saga.NotIdempotent, "idempotent": saga.Idempotent, "same_reply": saga.SameReply} {
+	for text, want := range map[string]saga.Idempotency{"none": saga.NotIdempotent, "idempotent": saga.Idempotent, "same_response": saga.SameResponse} {
 		var got saga.Idempotency
 		require.NoError(t, got.UnmarshalText([]byte(text)))
 		require.Equal(t, want, got)
@@ -146,7 +146,7 @@ func TestStatePredicates(t *testing.T) {
 		require.Equal(t, want.compensation, s.BeingCompensated(), s)
 	}
 	for s := saga.Expected; s <= saga.Abandoned; s++ {
-		settled := s == saga.Succeeded || s == saga.Skipped || s == saga.Refused || s == saga.Abandoned
+		settled := s == saga.Succeeded || s == saga.Skipped || s == saga.Rejected || s == saga.Abandoned
 		require.Equal(t, settled, s.Settled(), s)
 	}
 }
@@ -167,7 +167,7 @@ func TestInstant(t *testing.T) {
 func TestBackoff_GrowsWithEveryAttempt(t *testing.T) {
 	t.Parallel()
 	rules := saga.Rules{Idempotency: saga.Idempotent, MaxAttempts: 4, BackoffBase: 2 * time.Second, BackoffMax: 10 * time.Second}
-	for _, c := range []saga.Class{saga.ClassRetry, saga.ClassMisconfigured, saga.ClassNotSent, saga.ClassUnknown} {
+	for _, c := range []saga.Outcome{saga.OutcomeRetry, saga.OutcomeMisconfigured, saga.OutcomeNotSent, saga.OutcomeUnknown} {
 		for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
 			state := saga.Running
 			if dir == saga.Undo {
@@ -186,16 +186,16 @@ func TestBackoff_GrowsWithEveryAttempt(t *testing.T) {
 				return wait
 			}
 			for _, seconds := range []time.Duration{2, 4, 8, 10, 10} {
-				require.Equal(t, seconds*time.Second, again(saga.Result{Class: c}), c)
+				require.Equal(t, seconds*time.Second, again(saga.Result{Outcome: c}), c)
 			}
-			require.Equal(t, time.Minute, again(saga.Result{Class: c, RetryAfter: time.Minute}), "Retry-After is honoured")
-			require.Equal(t, 10*time.Second, again(saga.Result{Class: c, RetryAfter: time.Second}), "a shorter Retry-After does not hurry")
+			require.Equal(t, time.Minute, again(saga.Result{Outcome: c, RetryAfter: time.Minute}), "Retry-After is honoured")
+			require.Equal(t, 10*time.Second, again(saga.Result{Outcome: c, RetryAfter: time.Second}), "a shorter Retry-After does not hurry")
 
-			require.NoError(t, a.Record(env, eventID(0), "A", dir, step.Epoch, saga.Result{Class: saga.ClassParked}))
+			require.NoError(t, a.Record(env, eventID(0), "A", dir, step.Epoch, saga.Result{Outcome: saga.OutcomeParked}))
 			require.NoError(t, a.Retry(env, eventID(0), "A", dir))
 			_, err := a.Claim(env, eventID(0), "A", dir, "w", env.Now)
 			require.NoError(t, err)
-			require.Equal(t, 2*time.Second, again(saga.Result{Class: c}), "an operator's retry starts afresh")
+			require.Equal(t, 2*time.Second, again(saga.Result{Outcome: c}), "an operator's retry starts afresh")
 		}
 	}
 }
@@ -209,7 +209,7 @@ func TestBackoff_BoundsJitter(t *testing.T) {
 		}
 		due := func(jitter func(time.Duration) time.Duration) time.Duration {
 			a, step := attempt(saga.Running, saga.Do, &r, false, 1)
-			require.NoError(t, a.Record(saga.Env{Now: early, Jitter: jitter}, eventID(0), "A", saga.Do, 5, saga.Result{Class: saga.ClassRetry}))
+			require.NoError(t, a.Record(saga.Env{Now: early, Jitter: jitter}, eventID(0), "A", saga.Do, 5, saga.Result{Outcome: saga.OutcomeRetry}))
 			return step.Due.Sub(early)
 		}
 		base := due(nil)

@@ -9,9 +9,9 @@ func (a *Aggregate) undoStuckByKey(s *Saga) bool {
 	}
 	moved := false
 	for _, t := range s.Steps {
-		if t.Dir == Do && t.State == Parked && t.InDoubt && t.Rules.Tombstones {
+		if t.Dir == Do && t.State == Parked && t.InDoubt && t.Rules.UndoByKey {
 			t.settle(Abandoned, "may have happened: undone by its key")
-			t.UndoByKey, t.Seq, t.Revert = a.skip != skipUndoByKey, a.nextSeq(), RevertPinned
+			t.UndoByKey, t.Seq, t.UndoMode = a.skip != skipUndoByKey, a.nextSeq(), UndoPinned
 			moved = true
 		}
 	}

@@ -39,8 +39,8 @@ type bounds struct {
 	roles []saga.Role
 	// rules holds the rules of destinations A, B, C and D.
 	rules []saga.Rules
-	// revert is the undo mode per event and destination. Zero means RevertPinned.
-	revert [maxEvents][maxDests]saga.Revert
+	// undoMode is the undo mode per event and destination. Zero means UndoPinned.
+	undoMode [maxEvents][maxDests]saga.UndoMode
 	// skip marks steps that have nothing to send.
 	skip [maxEvents][maxDests]bool
 	// late marks destinations that are in no plan and are added to sagas by an operator.
@@ -148,7 +148,7 @@ type outside struct {
 	// excuse records, for each undo still in flight, the units that were blocked or not being
 	// compensated when it was claimed (bit e*maxDests+d).
 	excuse [maxEvents][maxDests]uint16
-	// waived marks steps skipped by an operator. reversed marks sagas compensated by an operator or
+	// skipped marks steps skipped by an operator. reversed marks sagas compensated by an operator or
 	// by a rejection found in a lookup.
 	waived   [maxEvents][maxDests][2]bool
 	reversed [maxEvents]bool
@@ -158,9 +158,9 @@ type outside struct {
 	kept uint32
 	loss uint8
 
-	cancelled, overdue, onHold, paused bool
-	proven                             bool // a call has succeeded, possibly outside the model
-	now                                saga.Instant
+	canceled, overdue, onHold, paused bool
+	proven                            bool // a call has succeeded, possibly outside the model
+	now                               saga.Instant
 	// Budgets consumed so far.
 	faults, parks, retries, throttles, outages, waits, looks, reversals, putOnHold, resends, redos uint8
 }
@@ -225,7 +225,7 @@ func newWorld(b *bounds) *world {
 	for d := range b.rules {
 		w.rules[d] = b.rules[d]
 		if b.impatient {
-			w.rules[d].Patience = time.Microsecond
+			w.rules[d].MaxElapsed = time.Microsecond
 		}
 		if b.forgetful {
 			w.rules[d].Window = time.Microsecond
@@ -305,11 +305,11 @@ func (w *world) breaks(format string, args ...any) {
 	}
 }
 
-func (w *world) revert(e, d int) saga.Revert {
-	if r := w.b.revert[e][d]; r != 0 {
+func (w *world) undoMode(e, d int) saga.UndoMode {
+	if r := w.b.undoMode[e][d]; r != 0 {
 		return r
 	}
-	return saga.RevertPinned
+	return saga.UndoPinned
 }
 
 func (w *world) String() string {
@@ -333,7 +333,7 @@ func (w *world) String() string {
 	for e := range w.b.plans {
 		for _, d := range w.b.plans[e] {
 			if w.effect[e][d] != unseen || w.undid[e][d] > 0 {
-				fmt.Fprintf(&b, "API: e%d %s %s, undone %d times\n", e+1, destName(d), [...]string{"unseen", "done", "refused", "buried"}[w.effect[e][d]], w.undid[e][d])
+				fmt.Fprintf(&b, "API: e%d %s %s, undone %d times\n", e+1, destName(d), [...]string{"unseen", "done", "rejected", "buried"}[w.effect[e][d]], w.undid[e][d])
 			}
 		}
 	}
@@ -342,5 +342,5 @@ func (w *world) String() string {
 
 // after returns the rules of an idempotent destination that depends on dests.
 func after(dests ...string) saga.Rules {
-	return saga.Rules{After: dests, Idempotency: saga.SameReply}
+	return saga.Rules{After: dests, Idempotency: saga.SameResponse}
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// maxReply is the maximum size of a registry response, in bytes.
-const maxReply = 4 << 20
+// maxResponse is the maximum size of a registry response, in bytes.
+const maxResponse = 4 << 20
 
 // ClientConfig configures a registry client.
 type ClientConfig struct {
@@ -266,12 +266,12 @@ const (
 )
 
 func notFound(err error, codes ...int) bool {
-	var reply *sr.ResponseError
-	if !errors.As(err, &reply) || reply.StatusCode != http.StatusNotFound {
+	var response *sr.ResponseError
+	if !errors.As(err, &response) || response.StatusCode != http.StatusNotFound {
 		return false
 	}
 	for _, code := range codes {
-		if reply.ErrorCode == code {
+		if response.ErrorCode == code {
 			return true
 		}
 	}
@@ -281,8 +281,8 @@ func notFound(err error, codes ...int) bool {
 // unavailable returns the error for a failed request. It includes the status but omits the body,
 // which could contain anything.
 func unavailable(op string, err error) error {
-	if reply, ok := errors.AsType[*sr.ResponseError](err); ok {
-		return &UnavailableError{Op: op, Status: reply.StatusCode, Err: fmt.Errorf("error code %d", reply.ErrorCode)}
+	if response, ok := errors.AsType[*sr.ResponseError](err); ok {
+		return &UnavailableError{Op: op, Status: response.StatusCode, Err: fmt.Errorf("error code %d", response.ErrorCode)}
 	}
 	return &UnavailableError{Op: op, Err: err}
 }
@@ -293,7 +293,7 @@ type limitedTransport struct{ next *http.Transport }
 func (t limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := t.next.RoundTrip(r)
 	if err == nil {
-		resp.Body = http.MaxBytesReader(nil, resp.Body, maxReply)
+		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponse)
 	}
 	return resp, err
 }

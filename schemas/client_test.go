@@ -17,7 +17,7 @@ import (
 
 func TestRegistryOutage(t *testing.T) {
 	t.Parallel()
-	reply := func(status int, body string) http.HandlerFunc {
+	response := func(status int, body string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(status)
 			_, _ = w.Write([]byte(body))
@@ -27,19 +27,19 @@ func TestRegistryOutage(t *testing.T) {
 		handler http.HandlerFunc
 		status  int
 	}{
-		"401":               {reply(401, `{"error_code":401,"message":"token secret-token"}`), 401},
-		"403":               {reply(403, `{"error_code":40301,"message":"no"}`), 403},
-		"429":               {reply(429, ``), 429},
-		"500":               {reply(500, `{"error_code":50001,"message":"store"}`), 500},
-		"503":               {reply(503, `<html>secret-token</html>`), 503},
-		"redirect":          {reply(302, ``), 302},
-		"404 of a proxy":    {reply(404, `<html>secret-token</html>`), 404},
-		"404 of a path":     {reply(404, `{"error_code":404,"message":"HTTP 404 Not Found"}`), 404},
-		"page instead":      {reply(200, `<html>login</html>`), 0},
-		"cut connection":    {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, 0},
-		"reply too large":   {reply(200, `{"schema":"`+strings.Repeat("a", 5<<20)+`"}`), 0},
-		"id of a lie":       {reply(200, `[]`), 0},
-		"not even a number": {reply(599, `x`), 599},
+		"401":                {response(401, `{"error_code":401,"message":"token secret-token"}`), 401},
+		"403":                {response(403, `{"error_code":40301,"message":"no"}`), 403},
+		"429":                {response(429, ``), 429},
+		"500":                {response(500, `{"error_code":50001,"message":"store"}`), 500},
+		"503":                {response(503, `<html>secret-token</html>`), 503},
+		"redirect":           {response(302, ``), 302},
+		"404 of a proxy":     {response(404, `<html>secret-token</html>`), 404},
+		"404 of a path":      {response(404, `{"error_code":404,"message":"HTTP 404 Not Found"}`), 404},
+		"page instead":       {response(200, `<html>login</html>`), 0},
+		"cut connection":     {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, 0},
+		"response too large": {response(200, `{"schema":"`+strings.Repeat("a", 5<<20)+`"}`), 0},
+		"id of a lie":        {response(200, `[]`), 0},
+		"not even a number":  {response(599, `x`), 599},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -48,10 +48,10 @@ func samples(t *testing.T) map[string]struct {
 	}
 	states := []schemas.DestinationState{
 		{Name: "billing", State: "SUCCEEDED"},
-		{Name: "shipping", State: "REFUSED", Reason: "no \"stock\" <here>"},
+		{Name: "shipping", State: "REJECTED", Reason: "no \"stock\" <here>"},
 	}
 	const sagaJSON = `{"sagaId":"` + sagaText + `","aggregateId":"42","eventType":"OrderCreated","eventRole":"create","revision":3,"reason":null,` +
-		`"destinations":[{"name":"billing","state":"SUCCEEDED","reason":null},{"name":"shipping","state":"REFUSED","reason":"no \"stock\" <here>"}]}`
+		`"destinations":[{"name":"billing","state":"SUCCEEDED","reason":null},{"name":"shipping","state":"REJECTED","reason":"no \"stock\" <here>"}]}`
 	saga := func(eventType string) sample {
 		return sample{schemas.SagaEvent{Type: eventType, SagaID: sagaID, AggregateID: "42", BegunBy: "OrderCreated", EventRole: "create", Revision: 3, Destinations: states}, sagaJSON}
 	}
@@ -67,10 +67,10 @@ func samples(t *testing.T) map[string]struct {
 		"OrderCreated": {orderCreated(t), `{"orderId":9007199254740993,"customerId":"customer-123","totalAmount":12345678.90,"currency":"USD","shippingType":"domestic","createdAt":"2025-08-04T18:00:00.123456Z"}`},
 		"OrderStatusUpdated": {schemas.OrderStatusUpdated{OrderID: 1, OldStatus: "PENDING", NewStatus: "CONFIRMED", At: at},
 			`{"orderId":1,"oldStatus":"PENDING","newStatus":"CONFIRMED","at":"2025-08-04T18:00:00.123456Z"}`},
-		"OrderCancelled": {schemas.OrderCancelled{OrderID: -1, Version: 2, Reason: "changed mind", By: "ada", At: at},
+		"OrderCanceled": {schemas.OrderCanceled{OrderID: -1, Version: 2, Reason: "changed mind", By: "ada", At: at},
 			`{"orderId":-1,"version":2,"reason":"changed mind","by":"ada","at":"2025-08-04T18:00:00.123456Z"}`},
-		"CompensationRequested": {schemas.CompensationRequested{SagaID: sagaID, AggregateID: "42", Destination: "billing", Class: "REFUSED", Reason: "card declined", FailedAt: at},
-			`{"sagaId":"` + sagaText + `","aggregateId":"42","destination":"billing","class":"REFUSED","reason":"card declined","failedAt":"2025-08-04T18:00:00.123456Z"}`},
+		"CompensationRequested": {schemas.CompensationRequested{SagaID: sagaID, AggregateID: "42", Destination: "billing", Outcome: "REJECTED", Reason: "card declined", FailedAt: at},
+			`{"sagaId":"` + sagaText + `","aggregateId":"42","destination":"billing","outcome":"REJECTED","reason":"card declined","failedAt":"2025-08-04T18:00:00.123456Z"}`},
 		"SagaCompleted":   saga("SagaCompleted"),
 		"SagaCompensated": saga("SagaCompensated"),
 		"SagaParked":      saga("SagaParked"),
@@ -114,14 +114,14 @@ func TestRoundTrip(t *testing.T) {
 func TestDecode_OtherSchemaVersions(t *testing.T) {
 	t.Parallel()
 	codec, registry := newCodec(t)
-	newer := strings.Replace(message(t, "OrderCancelled").Schema, `"fields": [`, `"fields": [{"name":"channel","type":"string","default":"web"},`, 1)
+	newer := strings.Replace(message(t, "OrderCanceled").Schema, `"fields": [`, `"fields": [{"name":"channel","type":"string","default":"web"},`, 1)
 	registry.seed(t, 500, newer)
 	body, err := twmb.MustParse(newer).Encode(map[string]any{"channel": "phone", "orderId": 5, "version": 2, "reason": nil, "by": nil, "at": at})
 	require.NoError(t, err)
 
 	got, err := codec.DecodeMessage(t.Context(), wire(500, body))
 	require.NoError(t, err)
-	require.Equal(t, int64(5), got.(*schemas.OrderCancelled).OrderID)
+	require.Equal(t, int64(5), got.(*schemas.OrderCanceled).OrderID)
 
 	generic, err := codec.Decode(t.Context(), wire(500, body))
 	require.NoError(t, err)
@@ -168,8 +168,8 @@ func TestEncode_RejectsInvalidValues(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, err := codec.Encode(t.Context(), v)
-			var refused *schemas.EncodeError
-			require.ErrorAs(t, err, &refused)
+			var rejected *schemas.EncodeError
+			require.ErrorAs(t, err, &rejected)
 		})
 	}
 }

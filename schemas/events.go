@@ -38,8 +38,8 @@ type OrderStatusUpdated struct {
 // EventType implements [Event].
 func (OrderStatusUpdated) EventType() string { return EventOrderStatusUpdated }
 
-// OrderCancelled is published when a customer or an operator cancels an order.
-type OrderCancelled struct {
+// OrderCanceled is published when a customer or an operator cancels an order.
+type OrderCanceled struct {
 	OrderID int64     `avro:"orderId"`
 	Version int64     `avro:"version"` // order version; earlier events are compensated
 	Reason  string    `avro:"reason,omitzero"`
@@ -48,8 +48,8 @@ type OrderCancelled struct {
 }
 
 // Why describes the cancellation, including the actor and reason if known.
-func (e OrderCancelled) Why() string {
-	text := "cancelled"
+func (e OrderCanceled) Why() string {
+	text := "canceled"
 	if e.By != "" {
 		text += " by " + e.By
 	}
@@ -60,7 +60,7 @@ func (e OrderCancelled) Why() string {
 }
 
 // EventType implements [Event].
-func (OrderCancelled) EventType() string { return EventOrderCancelled }
+func (OrderCanceled) EventType() string { return EventOrderCanceled }
 
 // CompensationRequested is published when a saga must be compensated, for example because a
 // destination rejected a call.
@@ -68,7 +68,7 @@ type CompensationRequested struct {
 	SagaID      uuid.UUID `avro:"sagaId"`
 	AggregateID string    `avro:"aggregateId"`
 	Destination string    `avro:"destination"`
-	Class       string    `avro:"class"` // call outcome, for example REFUSED
+	Outcome     string    `avro:"outcome"` // call outcome, for example REJECTED
 	Reason      string    `avro:"reason"`
 	FailedAt    time.Time `avro:"failedAt"`
 }

@@ -73,7 +73,7 @@ var evolutions = []pair{
 	{"default changed", record(`{"name":"a","type":"int","default":1}`), record(`{"name":"a","type":"int","default":2}`), "default changes", true, "data without the field would be read as two values"},
 	{"default taken away", record(`{"name":"a","type":"int","default":1}`), record(`{"name":"a","type":"int"}`), "default changes", true, "data without the field could not be read"},
 	{"scale changed", decimal(2), decimal(3), "precision or scale", false, "12.34 would become 1.234"},
-	{"precision changed", decimal(2), strings.Replace(decimal(2), `:9`, `:12`, 1), "precision or scale", false, "Avro asks for the same; old readers refuse more digits"},
+	{"precision changed", decimal(2), strings.Replace(decimal(2), `:9`, `:12`, 1), "precision or scale", false, "Avro asks for the same; old readers reject more digits"},
 	{"decimal to bytes", decimal(2), typed(`"bytes"`), "meaning changes", true, "an amount would become base64"},
 	{"decimal to text", decimal(2), typed(`"string"`), "meaning changes", true, "an amount would become unreadable text"},
 	{"microseconds to milliseconds", long("timestamp-micros"), long("timestamp-millis"), "meaning changes", true, "times would be off by a factor of 1000"},
@@ -155,7 +155,7 @@ func TestReferenceTable(t *testing.T) {
 }
 
 func pairsTable() string {
-	mark := map[bool]string{true: "passes", false: "refused"}
+	mark := map[bool]string{true: "passes", false: "rejected"}
 	var b strings.Builder
 	b.WriteString("| change | here | resolution rules | why |\n|---|---|---|---|\n")
 	for _, p := range evolutions {

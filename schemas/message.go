@@ -87,7 +87,7 @@ var contract = sync.OnceValue(func() *contractTable {
 			t.byType[m.EventType], t.byName[m.FullName] = m, m
 		}
 	}
-	add(AggregateOrder, OrderCreated{}, OrderStatusUpdated{}, OrderCancelled{})
+	add(AggregateOrder, OrderCreated{}, OrderStatusUpdated{}, OrderCanceled{})
 	add(AggregateCompensation, CompensationRequested{})
 	add(AggregateSaga, SagaEvent{Type: EventSagaCompleted}, SagaEvent{Type: EventSagaCompensated}, SagaEvent{Type: EventSagaParked},
 		SagaEvent{Type: EventSagaResumed}, SagaEvent{Type: EventSagaKept})

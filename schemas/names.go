@@ -34,7 +34,7 @@ const (
 const (
 	EventOrderCreated          = "OrderCreated"
 	EventOrderStatusUpdated    = "OrderStatusUpdated"
-	EventOrderCancelled        = "OrderCancelled"
+	EventOrderCanceled         = "OrderCanceled"
 	EventCompensationRequested = "CompensationRequested"
 	EventSagaCompleted         = "SagaCompleted"
 	EventSagaCompensated       = "SagaCompensated"

@@ -48,7 +48,7 @@ func (c *Client) lookUp(ctx context.Context, m *message) (int, error) {
 		return 0, &NotRegisteredError{Subject: m.Subject}
 	}
 	if err == nil && found.ID <= 0 {
-		err = errors.New("the reply has no schema id")
+		err = errors.New("the response has no schema id")
 	}
 	if err != nil {
 		return 0, unavailable("subject "+m.Subject, err)

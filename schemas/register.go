@@ -115,12 +115,12 @@ func registryError(ctx context.Context, op, subject string, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if reply, ok := errors.AsType[*sr.ResponseError](err); ok {
-		switch reply.StatusCode {
+	if response, ok := errors.AsType[*sr.ResponseError](err); ok {
+		switch response.StatusCode {
 		case http.StatusConflict:
-			return &IncompatibleError{Subject: subject, Detail: reply.Message}
+			return &IncompatibleError{Subject: subject, Detail: response.Message}
 		case http.StatusUnprocessableEntity:
-			return fmt.Errorf("%s: the registry refuses the schema: %s", op, reply.Message)
+			return fmt.Errorf("%s: the registry rejects the schema: %s", op, response.Message)
 		}
 	}
 	return unavailable(op, err)

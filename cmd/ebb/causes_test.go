@@ -21,7 +21,7 @@ import (
 
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/seal"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -53,7 +53,7 @@ func newCauses(t *testing.T) *causes {
 	var err error
 	c.store, err = sagastore.Open(sagastore.Config{Pool: c.pool, Encoder: c.kafka.Codec})
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "reply.json"), []byte("{}"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "response.json"), []byte("{}"), 0o600))
 	c.apply("crm", schemas.EventOrderCreated, "", saga.Rules{})
 	return c
 }
@@ -67,7 +67,7 @@ func (c *causes) exec(sql string, args ...any) {
 // apply registers a destination that subscribes to a single event type.
 func (c *causes) apply(name, eventType, limits string, rules saga.Rules) {
 	c.Helper()
-	source := fmt.Sprintf("destination: %s\non: %s\nbase_url: http://partner.example\nidempotent: true\nrequest: { url: /calls }\nrevert: none\n%s", name, eventType, limits)
+	source := fmt.Sprintf("destination: %s\non: %s\nbase_url: http://partner.example\nidempotent: true\nrequest: { url: /calls }\nundo: none\n%s", name, eventType, limits)
 	if rules.MaxAttempts == 0 {
 		rules.MaxAttempts = 4
 	}
@@ -110,7 +110,7 @@ func (c *causes) call(name string, dir saga.Direction, r saga.Result) {
 	claimed := c.claim(name, dir, sagastore.Prepared{Content: []byte("{}")})
 	require.Len(c, claimed, 1)
 	_, err := c.store.Record(c.Context(), []sagastore.AttemptResult{{
-		Claimed: claimed[0], Worker: "w", Result: r, Undo: []byte("{}"), Exchange: sagastore.Exchange{Sent: r.Class != saga.ClassNotSent, Status: 200, Body: []byte(`{"id":"GIVEN-` + name + `"}`)},
+		Claimed: claimed[0], Worker: "w", Result: r, Undo: []byte("{}"), Exchange: sagastore.Exchange{Sent: r.Outcome != saga.OutcomeNotSent, Status: 200, Body: []byte(`{"id":"GIVEN-` + name + `"}`)},
 	}})
 	require.NoError(c, err)
 }
@@ -150,7 +150,7 @@ func (c *causes) asks(id, says, next string, flags ...string) {
 	}
 	var args []string
 	for _, word := range strings.Fields(found)[1:] {
-		args = append(args, strings.NewReplacer("TEXT", "a test", "WHERE", "ticket 7", "FILE", filepath.Join(c.dir, "reply.json")).Replace(word))
+		args = append(args, strings.NewReplacer("TEXT", "a test", "WHERE", "ticket 7", "FILE", filepath.Join(c.dir, "response.json")).Replace(word))
 	}
 	args = append(args, "--dsn", c.dsn)
 	if strings.HasPrefix(found, "ebb saga") {
@@ -164,8 +164,8 @@ func (c *causes) asks(id, says, next string, flags ...string) {
 	require.Equal(c, exitOK, status, "%s: %s", found, stderr)
 }
 
-func failed(class saga.Class, kind httpcall.Kind) saga.Result {
-	return saga.Result{Class: class, Reason: (&httpcall.Error{Destination: "x", Host: "partner.example:443", Kind: kind}).Error()}
+func failed(outcome saga.Outcome, kind httpcall.Kind) saga.Result {
+	return saga.Result{Outcome: outcome, Reason: (&httpcall.Error{Destination: "x", Host: "partner.example:443", Kind: kind}).Error()}
 }
 
 const at = ` \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
@@ -175,9 +175,9 @@ const at = ` \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
 func TestWhy_Causes(t *testing.T) {
 	t.Parallel()
 	c := newCauses(t)
-	done := saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertPinned}
-	unknown := saga.Result{Class: saga.ClassUnknown, Reason: "no answer"}
-	refused := saga.Result{Class: saga.ClassRefused, Reason: "status 422"}
+	done := saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
+	unknown := saga.Result{Outcome: saga.OutcomeUnknown, Reason: "no answer"}
+	rejected := saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422"}
 	for _, cause := range []struct {
 		name   string
 		limits string // appended to the destination file
@@ -188,22 +188,22 @@ func TestWhy_Causes(t *testing.T) {
 	}{
 		{name: "pause", plant: func(c *causes, name string) { require.NoError(c, c.store.Pause(c.Context(), name, 0, tester)) },
 			says: "waits: %s was paused at" + at + " by kim: it double-books; 1 order waits$", next: "ebb destination resume pause --reason TEXT"},
-		{name: "down", rules: saga.Rules{Idempotency: saga.SameReply}, plant: func(c *causes, name string) {
-			c.call(name, saga.Do, saga.Result{Class: saga.ClassUnknown, Outage: true, Code: saga.ReasonHTTPStatus, Reason: "status 503"})
+		{name: "down", rules: saga.Rules{Idempotency: saga.SameResponse}, plant: func(c *causes, name string) {
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeUnknown, Outage: true, Code: saga.ReasonHTTPStatus, Reason: "status 503"})
 		}, says: "waits: %s has failed since" + at + " with status 503; 1 order waits$", next: "nothing, they go on once it answers"},
-		{name: "refuse", plant: func(c *causes, name string) { c.call(name, saga.Do, failed(saga.ClassNotSent, httpcall.KindConnect)) },
+		{name: "reject", plant: func(c *causes, name string) { c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindConnect)) },
 			says: "waits: %s has failed since.*no connection; check that the destination is up", next: "nothing"},
-		{name: "resolv", plant: func(c *causes, name string) { c.call(name, saga.Do, failed(saga.ClassNotSent, httpcall.KindDNS)) },
+		{name: "resolv", plant: func(c *causes, name string) { c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindDNS)) },
 			says: "waits: %s has failed since.*host name does not resolve; check base_url and DNS", next: "nothing"},
 		{name: "trust", plant: func(c *causes, name string) {
-			c.call(name, saga.Do, failed(saga.ClassMisconfigured, httpcall.KindUntrusted))
+			c.call(name, saga.Do, failed(saga.OutcomeMisconfigured, httpcall.KindUntrusted))
 		}, says: "waits: %s has been misconfigured since.*certificate is not trusted", next: "correct the destination's file or what it refers to"},
 		{name: "login", plant: func(c *causes, name string) {
-			c.call(name, saga.Do, saga.Result{Class: saga.ClassMisconfigured, Code: saga.ReasonUnauthorized, Reason: "status 401"})
-		}, says: "waits: %s has refused Ebb's credentials since.*status 401", next: "correct the credential that `auth`"},
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonUnauthorized, Reason: "status 401"})
+		}, says: "waits: %s has rejected Ebb's credentials since.*status 401", next: "correct the credential that `auth`"},
 		{name: "unset", plant: func(c *causes, name string) {
 			c.call(name, saga.Do, saga.Result{
-				Class: saga.ClassMisconfigured, Code: saga.ReasonInvalidEnv, CodeArg: "UNSET_URL", Reason: "base_url ${env:UNSET_URL} is not set",
+				Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonInvalidEnv, CodeArg: "UNSET_URL", Reason: "base_url ${env:UNSET_URL} is not set",
 			})
 		}, says: `waits: %s has been misconfigured since.*UNSET_URL`, next: "set UNSET_URL and start"},
 		{name: "idle", plant: func(c *causes, name string) { c.exec("DELETE FROM ebb.workers WHERE role = 'do ' || $1", name) },
@@ -224,26 +224,26 @@ func TestWhy_Causes(t *testing.T) {
 		}, says: "waits: %s has 1 calls to answer and gets no more at once.*2 orders wait"},
 		{name: "silent", plant: func(c *causes, name string) { c.claim(name, saga.Do, sagastore.Prepared{Content: []byte("{}")}) },
 			says: "waits: %s has been called and has not answered yet"},
-		{name: "again", rules: saga.Rules{Idempotency: saga.SameReply, BackoffBase: time.Hour}, plant: func(c *causes, name string) { c.call(name, saga.Do, unknown) },
+		{name: "again", rules: saga.Rules{Idempotency: saga.SameResponse, BackoffBase: time.Hour}, plant: func(c *causes, name string) { c.call(name, saga.Do, unknown) },
 			says: "waits: the next attempt at %s is made at .*: no answer"},
 		{name: "lookup", rules: saga.Rules{Lookup: true, BackoffBase: time.Hour}, plant: func(c *causes, name string) { c.call(name, saga.Do, unknown) },
 			says: "waits: %s is asked whether it happened at .*: no answer"},
 		{name: "doubt", plant: func(c *causes, name string) { c.call(name, saga.Do, unknown) },
-			says: "waits: %s needs a decision: may have happened", next: "ebb saga resolve %s doubt --happened --reply FILE --reason TEXT"},
+			says: "waits: %s needs a decision: may have happened", next: "ebb saga resolve %s doubt --happened --response FILE --reason TEXT"},
 		{name: "render", plant: func(c *causes, name string) {
-			c.claim(name, saga.Do, sagastore.Prepared{Class: saga.ClassParked, Reason: "the event has no address"})
+			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
 		}, says: "waits: %s needs a decision: the event has no address", next: "ebb retry %s --destination render --reason TEXT"},
-		{name: "patien", rules: saga.Rules{Patience: time.Nanosecond}, plant: func(c *causes, name string) { c.call(name, saga.Do, failed(saga.ClassNotSent, httpcall.KindConnect)) },
-			says: "waits: %s needs a decision: patience is used up", next: "ebb retry %s"},
+		{name: "patien", rules: saga.Rules{MaxElapsed: time.Nanosecond}, plant: func(c *causes, name string) { c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindConnect)) },
+			says: "waits: %s needs a decision: retry.max_elapsed exceeded", next: "ebb retry %s"},
 		{name: "file", plant: func(c *causes, name string) {
-			c.call(name, saga.Do, saga.Result{Class: saga.ClassRefused, Reason: "status 400", Undeclared: true})
-		}, says: "waits: %s needs a decision: refused: status 400; version 1 of its file has never succeeded", next: "ebb config apply DIR # once the file is corrected"},
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 400", Undeclared: true})
+		}, says: "waits: %s needs a decision: rejected: status 400; version 1 of its file has never succeeded", next: "ebb config apply DIR # once the file is corrected"},
 		{name: "late", plant: func(c *causes, name string) {
 			c.exec("UPDATE ebb.steps SET state = 'PARKED', superseded = true, reason = 'superseded: a later event of the aggregate was sent first' WHERE saga_id = $1", [16]byte(c.id(name)))
 			c.exec("UPDATE ebb.sagas SET attention = 'x' WHERE id = $1", [16]byte(c.id(name)))
-		}, says: "waits: %s needs a decision: superseded", next: "ebb saga resolve %s late --waive --reason TEXT"},
+		}, says: "waits: %s needs a decision: superseded", next: "ebb saga resolve %s late --skip --reason TEXT"},
 		{name: "hold", plant: func(c *causes, name string) {
-			c.call(name, saga.Do, refused)
+			c.call(name, saga.Do, rejected)
 			c.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ($1, true, '60 sagas failed because of hold')", name)
 			c.exec("UPDATE ebb.sagas SET on_hold = true WHERE id = $1", [16]byte(c.id(name)))
 		}, says: "is being undone .hold: status 422. and waits: compensation has been on hold since.*; 1 order waits$", next: "ebb destination compensate hold --reason TEXT"},
@@ -252,23 +252,23 @@ func TestWhy_Causes(t *testing.T) {
 		{name: "undo", plant: func(c *causes, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
 			says: "is being undone .changed my mind. and waits: %s is called next to undo it"},
 		{name: "noundo", plant: func(c *causes, name string) {
-			c.call(name, saga.Do, saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertBroken})
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken})
 			c.cancel(name, 2)
-		}, says: "is being undone.*the undo of %s needs a decision: the undo request could not be rendered", next: "ebb saga resolve %s noundo undo --by-hand WHERE --without-reply --reason TEXT"},
+		}, says: "is being undone.*the undo of %s needs a decision: the undo request could not be rendered", next: "ebb saga resolve %s noundo undo --manual WHERE --without-response --reason TEXT"},
 		{name: "unpaid", plant: func(c *causes, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
-			c.call(name, saga.Undo, refused)
-		}, says: "is being undone.*the undo of %s needs a decision: undo refused: status 422", next: "ebb retry %s --destination unpaid --reason TEXT"},
+			c.call(name, saga.Undo, rejected)
+		}, says: "is being undone.*the undo of %s needs a decision: undo rejected: status 422", next: "ebb retry %s --destination unpaid --reason TEXT"},
 		{name: "noundr", plant: func(c *causes, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 			c.exec("DELETE FROM ebb.workers WHERE role = 'undo ' || $1", name)
 		}, says: "is being undone.*no process undoes anything at %s", next: "ebb compensator # or ebb up"},
-		{name: "undone", plant: func(c *causes, name string) { c.call(name, saga.Do, refused); c.sweep() }, says: "was undone at" + at + " .undone: status 422.$"},
+		{name: "undone", plant: func(c *causes, name string) { c.call(name, saga.Do, rejected); c.sweep() }, says: "was undone at" + at + " .undone: status 422.$"},
 		{name: "early", plant: func(c *causes, name string) { c.cancel(name, 2) }, says: "was undone at" + at + " .changed my mind.$"},
 		{name: "skip", plant: func(c *causes, name string) {
-			c.claim(name, saga.Do, sagastore.Prepared{Class: saga.ClassSkipped, Reason: "when is false"})
+			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeSkipped, Reason: "when is false"})
 		}, says: "was done at" + at + ": nothing had to be sent$"},
 		{name: "done", plant: func(c *causes, name string) { c.call(name, saga.Do, done) }, says: "was done at" + at + " by done$"},
 		{name: "paused", plant: func(c *causes, name string) { c.operation(name); c.change(name, bulk.Pause) },
@@ -298,7 +298,7 @@ func TestWhy_Causes(t *testing.T) {
 	c.read("second", "Chained", "chain", 1)
 	c.asks("chain", "waits: the consumer of first has not read the event yet|waits: no process", "")
 	first := c.read("first", "Chained", "chain", 1)
-	c.claim("first", saga.Do, sagastore.Prepared{Class: saga.ClassParked, Reason: "the event has no address"})
+	c.claim("first", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
 	c.read("second", "Chained", "chain", 2)
 	behind := c.read("first", "Chained", "chain", 2)
 	c.asks(behind.String(), "waits: .*saga "+first.String()+" .version 1. goes first and is PARKED here", "ebb why "+first.String())
@@ -316,12 +316,12 @@ func TestWhy_Causes(t *testing.T) {
 		status, _, stderr := ebb(t, "why", id, "--dsn", c.dsn)
 		require.Equal(t, exitNotFound, status, stderr)
 	}
-	ring, err := seal.Parse(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))))
+	keyring, err := keyring.Parse(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))))
 	require.NoError(t, err)
-	c.store, err = sagastore.Open(sagastore.Config{Pool: c.pool, Encoder: c.kafka.Codec, Ring: ring})
+	c.store, err = sagastore.Open(sagastore.Config{Pool: c.pool, Encoder: c.kafka.Codec, Keyring: keyring})
 	require.NoError(t, err)
-	c.read("first", "Chained", "sealed", 1)
-	status, _, stderr := ebb(t, "why", "REF-sealed", "--dsn", c.dsn)
+	c.read("first", "Chained", "encrypted", 1)
+	status, _, stderr := ebb(t, "why", "REF-encrypted", "--dsn", c.dsn)
 	require.Equal(t, exitNotFound, status)
 	require.Contains(t, stderr, "skips redacted fields and the events that may contain them")
 }
@@ -336,7 +336,7 @@ func (c *causes) id(order string) (id saga.ID) {
 // operation parks the order's step and starts a bulk operation to retry it.
 func (c *causes) operation(name string) {
 	c.Helper()
-	c.claim(name, saga.Do, sagastore.Prepared{Class: saga.ClassParked, Reason: "the event has no address"})
+	c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
 	plan, err := bulk.Preview(c.Context(), c.pool, c.store, bulk.Selection{Action: bulk.Retry, Destination: name}, 0, nil)
 	require.NoError(c, err)
 	_, err = bulk.Start(c.Context(), c.pool, plan.ID, tester)
@@ -384,7 +384,7 @@ func TestWhy_OrderWithoutSaga(t *testing.T) {
 	says(": its record in outbox.event.order is dead letter 1: no header id", "ebb redrive 1 --reason TEXT")
 	c.asks("invoice-7", "^its record in t is dead letter 2: no header id", "ebb redrive 2 --reason TEXT")
 
-	c.asks("kim-2", "^the newest of customer kim-2: order 2 of", "`ebb recover` creates it")
+	c.asks("kim-2", "^the latest of customer kim-2: order 2 of", "`ebb recover` creates it")
 	plan, err := retention.PlanErasure(t.Context(), c.pool, "kim-3")
 	require.NoError(t, err)
 	erased, err := retention.Erase(t.Context(), c.pool, "kim-3", plan, sagastore.Action{Who: "kim", Reason: "asked for it"})

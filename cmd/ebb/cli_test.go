@@ -24,7 +24,7 @@ func TestExitCodes(t *testing.T) {
 		exitUsage:       {&usageError{errors.New("x")}},
 		exitUnreachable: {&unreachableError{errors.New("x")}},
 		exitNotFound:    {sagastore.ErrNoSaga, saga.ErrNoStep, inspect.ErrNoDeadLetter},
-		exitRefused:     {saga.ErrNotParked, saga.ErrUnresolved},
+		exitRejected:    {saga.ErrNotParked, saga.ErrUnresolved},
 	} {
 		for _, err := range errs {
 			require.Equal(t, want, exitOf(fmt.Errorf("doing it: %w", err)), "%T %v", err, err)
@@ -87,23 +87,23 @@ func TestRunFile_FoundFromSubdirectory(t *testing.T) {
 	t.Chdir(below)
 	here, err := os.Getwd()
 	require.NoError(t, err)
-	found, err := dataFolder{filepath.Join(here, ".ebb")}.find()
+	found, err := dataDir{filepath.Join(here, ".ebb")}.find()
 	require.NoError(t, err)
 	require.Equal(t, "http://above", found.HTTP)
 	require.False(t, found.Exited())
 
-	none, err := dataFolder{filepath.Join(here, "other")}.find()
+	none, err := dataDir{filepath.Join(here, "other")}.find()
 	require.NoError(t, err)
-	require.Empty(t, none.HTTP, "a folder that is named is not looked for elsewhere")
+	require.Empty(t, none.HTTP, "a directory that is named is not looked for elsewhere")
 
 	require.NoError(t, os.MkdirAll(filepath.Join(here, ".ebb"), 0o755))
 	require.NoError(t, runfile.File{HTTP: "http://near"}.Write(filepath.Join(here, ".ebb")))
-	near, err := dataFolder{filepath.Join(here, ".ebb")}.find()
+	near, err := dataDir{filepath.Join(here, ".ebb")}.find()
 	require.NoError(t, err)
 	require.Equal(t, "http://near", near.HTTP, "the nearest counts")
 
 	require.NoError(t, os.WriteFile(runfile.Path(filepath.Join(here, ".ebb")), []byte("{"), 0o600))
-	_, err = dataFolder{filepath.Join(here, ".ebb")}.find()
+	_, err = dataDir{filepath.Join(here, ".ebb")}.find()
 	require.ErrorContains(t, err, "remove it and start `ebb up` again")
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/endpoint"
-	"github.com/ebbline/ebb/internal/seal"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -88,12 +88,12 @@ func loadForCheck(dir string) ([]*config.Spec, error) {
 	if err := sagastore.CheckPlans(all, nil); err != nil {
 		return nil, err
 	}
-	ring, err := seal.Load(os.LookupEnv, os.ReadFile)
+	keyring, err := keyring.Load(os.LookupEnv, os.ReadFile)
 	if err != nil {
 		return nil, err
 	}
-	if ring.IsZero() {
-		return set, config.CheckSealed(set)
+	if keyring.IsZero() {
+		return set, config.CheckEncrypted(set)
 	}
 	return set, nil
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// caseFolder returns a directory that contains only the test case at path. A single-file case is
+// caseDir returns a directory that contains only the test case at path. A single-file case is
 // copied to a temporary directory.
-func caseFolder(t *testing.T, path string) string {
+func caseDir(t *testing.T, path string) string {
 	t.Helper()
 	if filepath.Ext(path) != ".yaml" {
 		return path
@@ -26,7 +26,7 @@ func caseFolder(t *testing.T, path string) string {
 // TestConfigCheck_GoldenFiles runs the test cases of package config. An invalid file must produce a
 // position, a message, a suggestion and a nonzero exit code.
 func TestConfigCheck_GoldenFiles(t *testing.T) {
-	t.Setenv("EBB_SEAL_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
+	t.Setenv("EBB_ENCRYPTION_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 	const cases = "../../consumers/config/testdata/"
 	golden, err := filepath.Glob(cases + "broken/*.golden")
 	require.NoError(t, err)
@@ -38,23 +38,23 @@ func TestConfigCheck_GoldenFiles(t *testing.T) {
 		}
 		want, err := os.ReadFile(path)
 		require.NoError(t, err)
-		status, _, stderr := ebb(t, "config", "check", caseFolder(t, cases+"broken/"+name))
+		status, _, stderr := ebb(t, "config", "check", caseDir(t, cases+"broken/"+name))
 		require.Equal(t, exitUsage, status, name)
 		require.Contains(t, strings.ReplaceAll(stderr, "../../consumers/config/", ""), strings.TrimSpace(string(want)), name)
 
-		status, stdout, stderr := ebb(t, "config", "check", caseFolder(t, cases+"mended/"+name))
+		status, stdout, stderr := ebb(t, "config", "check", caseDir(t, cases+"fixed/"+name))
 		require.Equal(t, exitOK, status, "%s: %s", name, stderr)
 		require.Contains(t, stdout, ": ok, on ", name)
 	}
 }
 
 func TestConfigCheck_RedactRequiresKey(t *testing.T) {
-	t.Setenv("EBB_SEAL_KEY", "")
-	dir := caseFolder(t, "../../consumers/config/testdata/mended/62-redacts-nothing.yaml")
+	t.Setenv("EBB_ENCRYPTION_KEY", "")
+	dir := caseDir(t, "../../consumers/config/testdata/fixed/62-redacts-nothing.yaml")
 	status, _, stderr := ebb(t, "config", "check", dir)
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, ".yaml:5:1: redact needs a key")
-	t.Setenv("EBB_SEAL_KEY", "canary")
+	t.Setenv("EBB_ENCRYPTION_KEY", "canary")
 	status, _, stderr = ebb(t, "config", "check", dir)
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, "key 1 is not 32 bytes in base64")
@@ -65,12 +65,12 @@ func TestConfigCheck_RedactRequiresKey(t *testing.T) {
 func TestConfigCheck_WarnsOnUnknownEventType(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	text := "destination: x\non: OrderCreate\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nrevert: none\n"
+	text := "destination: x\non: OrderCreate\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n"
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "x.yaml"), []byte(text), 0o600))
 	status, _, stderr := ebb(t, "config", "check", dir)
-	require.Equal(t, exitUsage, status, "`ebb up` refuses it")
+	require.Equal(t, exitUsage, status, "`ebb up` rejects it")
 	require.Contains(t, stderr, "no destination subscribes to a create event: OrderCreated")
-	text = "destination: y\non: OrderCreated\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nrevert: none\n"
+	text = "destination: y\non: OrderCreated\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n"
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "y.yaml"), []byte(text), 0o600))
 	status, stdout, _ := ebb(t, "config", "check", dir)
 	require.Equal(t, exitOK, status)

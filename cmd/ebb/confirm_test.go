@@ -18,7 +18,7 @@ import (
 func (c *causes) parkOrder(order string) {
 	c.Helper()
 	c.read("crm", schemas.EventOrderCreated, order, 1)
-	c.claim("crm", saga.Do, sagastore.Prepared{Class: saga.ClassParked, Reason: "timeout"})
+	c.claim("crm", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "timeout"})
 }
 
 func (c *causes) requireOperationItems(want int) {

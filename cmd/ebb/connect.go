@@ -18,7 +18,7 @@ type where struct {
 	Brokers  []string `help:"Kafka broker addresses." env:"EBB_BROKERS" placeholder:"HOST:PORT"`
 	Registry []string `help:"Schema registry URLs." env:"EBB_REGISTRY_URL" placeholder:"URL"`
 
-	dataFolder
+	dataDir
 
 	found      runfile.File
 	schemaFile string

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/seal"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
@@ -24,10 +24,10 @@ import (
 // Services wait for unreachable servers. One-shot commands fail fast instead, with an error that
 // names the source of the address.
 
-// patience is how long a one-shot command waits for the database or the registry. It must cover one
-// registry request per event type, which can be slow on a busy machine. A refused connection fails
+// commandTimeout is how long a one-shot command waits for the database or the registry. It must cover one
+// registry request per event type, which can be slow on a busy machine. A rejected connection fails
 // sooner.
-const patience = 30 * time.Second
+const commandTimeout = 30 * time.Second
 
 // reader holds the connections for commands that do not publish events.
 type reader struct {
@@ -45,12 +45,12 @@ func (e *env) read(w where) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	ring, err := seal.Load(os.LookupEnv, os.ReadFile)
+	keyring, err := keyring.Load(os.LookupEnv, os.ReadFile)
 	if err != nil {
 		pool.Close()
 		return nil, &usageError{err}
 	}
-	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: noEncoder{}, Ring: ring, Logger: e.log})
+	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: noEncoder{}, Keyring: keyring, Logger: e.log})
 	if err != nil {
 		pool.Close()
 		return nil, err
@@ -71,7 +71,7 @@ func (e *env) connect(w where, conns int32) (*pgxpool.Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(e.ctx, patience)
+	ctx, cancel := context.WithTimeout(e.ctx, commandTimeout)
 	defer cancel()
 	pool, err := pgxpool.NewWithConfig(ctx, cfg)
 	if err == nil {
@@ -114,7 +114,7 @@ func (e *env) openSoon(w where, conns int32) (*service.Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(e.ctx, patience)
+	ctx, cancel := context.WithTimeout(e.ctx, commandTimeout)
 	defer cancel()
 	if err := s.Registry.Warm(ctx); err != nil {
 		s.Close()

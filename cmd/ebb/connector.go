@@ -133,8 +133,8 @@ func (c *connectorApplyCmd) apply(ctx context.Context, client *connector.Client,
 
 // awaitRunning waits until the connector and its tasks are running. It returns an error as soon as
 // a task fails. A paused task counts as running.
-func awaitRunning(ctx context.Context, client *connector.Client, name string, patience time.Duration) (connector.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func awaitRunning(ctx context.Context, client *connector.Client, name string, timeout time.Duration) (connector.Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for {
 		status, err := client.Status(ctx, name)
@@ -148,7 +148,7 @@ func awaitRunning(ctx context.Context, client *connector.Client, name string, pa
 			return status, &connector.FailedError{Name: name, Cause: connector.Cause(status.Failure())}
 		}
 		if !sleep.For(ctx, 200*time.Millisecond) {
-			return status, fmt.Errorf("connector %s does not run after %s, it says %s; see `ebb doctor`", name, patience, dash(string(status.Says())))
+			return status, fmt.Errorf("connector %s does not run after %s, it says %s; see `ebb doctor`", name, timeout, dash(string(status.Says())))
 		}
 	}
 }

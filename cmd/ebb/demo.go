@@ -15,7 +15,7 @@ import (
 )
 
 type demoCmd struct {
-	dataFolder
+	dataDir
 	URL       string        `help:"Order API URL, such as http://127.0.0.1:8080." env:"EBB_URL" placeholder:"URL" name:"url"`
 	Simulator string        `help:"Simulator URL, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL"`
 	Orders    int           `help:"Number of orders to create." default:"20" placeholder:"N"`
@@ -42,13 +42,13 @@ func (c *demoCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	simulated, err := e.simulator(simulatorAddress{c.dataFolder, c.Simulator})
+	simulated, err := e.simulator(simulatorAddress{c.dataDir, c.Simulator})
 	if err != nil {
 		return err
 	}
 	// A killed service may never respond, so use a short timeout and retry.
 	api := demo.Client{URL: strings.TrimRight(base, "/"), HTTP: &http.Client{Timeout: 10 * time.Second}, Source: from}
-	soon, stop := context.WithTimeout(e.ctx, patience)
+	soon, stop := context.WithTimeout(e.ctx, commandTimeout)
 	defer stop()
 	if _, err := api.Get(soon, 1); isAny[*demo.UnreachableError](err) { // the order need not exist
 		return err

@@ -31,7 +31,7 @@ Examples:
   ebb destination pause billing --reason "the gateway double-books since their release"
   ebb destination pause billing --for 2h --reason "maintenance of the gateway"
   ebb destination resume billing --reason "they have rolled back"
-  ebb destination compensate billing --reason "the refusals are right: cards of a bank that has closed"`
+  ebb destination compensate billing --reason "the rejections are right: cards of a bank that has closed"`
 }
 
 // destinationChange is the output of `ebb destination`.
@@ -98,7 +98,7 @@ func (c *destinationCmd) releaseHold(e *env, r *reader) error {
 // allow the command.
 func (c *destinationCmd) explain(e *env, r *reader, err error) error {
 	versions, listErr := r.store.Versions(e.ctx)
-	names := slices.Collect(maps.Keys(sagastore.Newest(versions)))
+	names := slices.Collect(maps.Keys(sagastore.Latest(versions)))
 	if listErr != nil || slices.Contains(names, c.Name) {
 		return fmt.Errorf("%w; see `ebb status`", err)
 	}

@@ -124,7 +124,7 @@ func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 func (c *doctorCmd) applied(ctx context.Context, e *env) ([]doctor.Finding, error) {
 	files, err := config.ReadDir(c.Destinations)
 	if errors.Is(err, os.ErrNotExist) || c.DSN == "" {
-		return nil, doctor.Skipped("both the folder (--destinations) and a database are needed")
+		return nil, doctor.Skipped("both the directory (--destinations) and a database are needed")
 	}
 	if err != nil {
 		return nil, err
@@ -138,7 +138,7 @@ func (c *doctorCmd) applied(ctx context.Context, e *env) ([]doctor.Finding, erro
 	if err != nil {
 		return nil, err
 	}
-	newest := sagastore.Newest(versions)
+	latest := sagastore.Latest(versions)
 	var out []doctor.Finding
 	report := func(level doctor.Level, fix, what string, args ...any) {
 		out = append(out, doctor.Finding{Level: level, What: fmt.Sprintf(what, args...), Fix: fix + " " + c.Destinations})
@@ -149,8 +149,8 @@ func (c *doctorCmd) applied(ctx context.Context, e *env) ([]doctor.Finding, erro
 		if broken == nil {
 			name = s.Name
 		}
-		v := newest[name]
-		delete(newest, name)
+		v := latest[name]
+		delete(latest, name)
 		switch {
 		case broken != nil && v == nil:
 			report(doctor.Error, "ebb config check", "%s has an error, and no order goes there", f.Path)
@@ -162,7 +162,7 @@ func (c *doctorCmd) applied(ctx context.Context, e *env) ([]doctor.Finding, erro
 			report(doctor.Error, "ebb config apply", "%s was changed and is not in use yet, version %d is", f.Path, v.Version)
 		}
 	}
-	for name, v := range newest {
+	for name, v := range latest {
 		if !v.Removed {
 			report(doctor.Warn, "add its file, or end it with ebb config apply --prune", "%s is registered and has no file here: orders go on to it", name)
 		}

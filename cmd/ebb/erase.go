@@ -23,7 +23,7 @@ type eraseCmd struct {
 }
 
 func (eraseCmd) Help() string {
-	return `Order IDs, amounts and states are preserved so that totals remain correct. Orders that are not DELIVERED, CANCELLED or
+	return `Order IDs, amounts and states are preserved so that totals remain correct. Orders that are not DELIVERED, CANCELED or
 REJECTED, or that require operator action, are skipped and listed with the reason, and the command exits 5. The database
 role must own the tables.
 
@@ -117,7 +117,7 @@ func (c *eraseCmd) longestRetention(e *env) (longest time.Duration, err error) {
 		return 0, err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(e.ctx, patience)
+	ctx, cancel := context.WithTimeout(e.ctx, commandTimeout)
 	defer cancel()
 	var names []string
 	for _, t := range topicSpecs(1, 0) {

@@ -28,9 +28,9 @@ const (
 	exitOK          = 0
 	exitFailed      = 1 // the command failed
 	exitUsage       = 2 // the command line or a file is invalid; nothing was changed
-	exitUnreachable = 3 // a server is unreachable or refuses the connection
+	exitUnreachable = 3 // a server is unreachable or rejects the connection
 	exitNotFound    = 4 // the named object does not exist
-	exitRefused     = 5 // not allowed in the object's current state
+	exitRejected    = 5 // not allowed in the object's current state
 )
 
 // usageError indicates an invalid command line or file.
@@ -56,15 +56,15 @@ func exitOf(err error) int {
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL):
 		return exitUsage
 	case isAny[*unreachableError](err), isAny[*pgconn.ConnectError](err), isAny[*schemas.UnavailableError](err),
-		isAny[*connector.UnreachableError](err), isAny[*auth.RefusedError](err), isAny[*auth.UnreachableError](err),
+		isAny[*connector.UnreachableError](err), isAny[*auth.RejectedError](err), isAny[*auth.UnreachableError](err),
 		errors.Is(err, dbidentity.ErrNotVerified), isAny[*demo.UnreachableError](err):
 		return exitUnreachable
 	case isAny[*unknownError](err), isAny[*connector.UnknownError](err), isAny[*reconcile.NoSlotError](err), bulk.IsMissing(err),
 		isAny[*recovery.NoConnectorError](err):
 		return exitNotFound
-	case bulk.IsRefused(err), isAny[*dbidentity.RefusedError](err), isAny[*dbidentity.BusyError](err), isAny[*streamingError](err),
+	case bulk.IsRejected(err), isAny[*dbidentity.RejectedError](err), isAny[*dbidentity.BusyError](err), isAny[*streamingError](err),
 		errors.Is(err, recovery.ErrContradicted), errors.Is(err, errOldData), errors.Is(err, errKept):
-		return exitRefused
+		return exitRejected
 	}
 	return exitFailed
 }
@@ -77,7 +77,7 @@ func isAny[E error](err error) bool {
 // explained adds a suggested fix to a PostgreSQL or Kafka rejection, unless err already has one.
 func explained(err error) error {
 	switch {
-	case isAny[*auth.RefusedError](err), isAny[*auth.UnreachableError](err):
+	case isAny[*auth.RejectedError](err), isAny[*auth.UnreachableError](err):
 	case isAny[*pgconn.ConnectError](err):
 		return auth.ExplainPostgres(err)
 	case isAny[*kerr.Error](err):

@@ -14,18 +14,18 @@ import (
 func lockDir(dir string) (*os.File, error) {
 	path := filepath.Join(dir, "lock")
 	if info, err := os.Stat(path); err == nil && !runfile.Owned(info) {
-		return nil, &usageError{fmt.Errorf("%s was made by another user: remove it, or choose another folder with --data", dir)}
+		return nil, &usageError{fmt.Errorf("%s was made by another user: remove it, or choose another directory with --data", dir)}
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, &usageError{fmt.Errorf("cannot keep data here: %w; choose another folder with --data", err)}
+		return nil, &usageError{fmt.Errorf("cannot keep data here: %w; choose another directory with --data", err)}
 	}
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
-		return nil, &usageError{fmt.Errorf("cannot keep data here: %w; choose another folder with --data", err)}
+		return nil, &usageError{fmt.Errorf("cannot keep data here: %w; choose another directory with --data", err)}
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		f.Close()
-		return nil, &usageError{fmt.Errorf("another ebb runs in %s%s: stop it, or choose another folder with --data", dir, address(dir))}
+		return nil, &usageError{fmt.Errorf("another ebb runs in %s%s: stop it, or choose another directory with --data", dir, address(dir))}
 	}
 	return f, nil
 }

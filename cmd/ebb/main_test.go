@@ -32,13 +32,13 @@ func TestCLI_UsageErrorHints(t *testing.T) {
 		args []string
 		want string
 	}{
-		"unknown command":           {[]string{"upp"}, "see `ebb --help`"},
-		"file instead of a folder":  {[]string{"config", "check", "../../consumers/billing.yaml"}, "billing.yaml is a file: give its folder, ../../consumers,"},
-		"unknown flag":              {[]string{"up", "--demoo", "3"}, "--demoo"},
-		"exit without demo":         {[]string{"up", "--exit"}, "give --demo N as well"},
-		"bad destination file":      {[]string{"config", "check", bad}, "x.yaml:2:1"},
-		"no address and no ebb up":  {[]string{"migrate", "--data", dir}, "set EBB_DSN"},
-		"log level that is unknown": {[]string{"saga", "list", "--log-level", "loud"}, "log-level"},
+		"unknown command":             {[]string{"upp"}, "see `ebb --help`"},
+		"file instead of a directory": {[]string{"config", "check", "../../consumers/billing.yaml"}, "billing.yaml is a file: give its directory, ../../consumers,"},
+		"unknown flag":                {[]string{"up", "--demoo", "3"}, "--demoo"},
+		"exit without demo":           {[]string{"up", "--exit"}, "give --demo N as well"},
+		"bad destination file":        {[]string{"config", "check", bad}, "x.yaml:2:1"},
+		"no address and no ebb up":    {[]string{"migrate", "--data", dir}, "set EBB_DSN"},
+		"log level that is unknown":   {[]string{"saga", "list", "--log-level", "loud"}, "log-level"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -65,10 +65,10 @@ func TestLoadDestinations_EmbeddedMatchesDirectory(t *testing.T) {
 	shipped, err := loadDestinations(filepath.Join(t.TempDir(), "consumers"))
 	require.NoError(t, err)
 	require.Len(t, shipped, 5)
-	folder, err := loadDestinations(harness.ShippedDestinations(t))
+	dir, err := loadDestinations(harness.ShippedDestinations(t))
 	require.NoError(t, err)
 	hashes := map[string]string{}
-	for _, s := range folder {
+	for _, s := range dir {
 		hashes[s.Name] = s.Hash
 	}
 	for _, s := range shipped {

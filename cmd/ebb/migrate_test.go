@@ -23,7 +23,7 @@ func TestMigrate_RejectsRelease01Data(t *testing.T) {
 	_, err := pool.Exec(t.Context(), oldVersions)
 	require.NoError(t, err)
 	status, _, stderr := ebb(t, "migrate", "--dsn", dsn)
-	require.Equal(t, exitRefused, status, stderr)
+	require.Equal(t, exitRejected, status, stderr)
 	require.Contains(t, stderr, "`docker compose down --volumes`")
 	var changed bool
 	require.NoError(t, pool.QueryRow(t.Context(), "SELECT to_regnamespace('ebb') IS NOT NULL OR to_regnamespace('orders') IS NOT NULL").Scan(&changed))
@@ -41,6 +41,6 @@ func TestUp_RejectsRelease01Data(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, server.Stop(testkit.Within(t)))
 	status, _, stderr := ebb(t, "up", "--data", data, "--http", "127.0.0.1:0", "--simulator-http", "127.0.0.1:0")
-	require.Equal(t, exitRefused, status, stderr)
+	require.Equal(t, exitRejected, status, stderr)
 	require.Contains(t, stderr, " --fresh`")
 }

@@ -27,7 +27,7 @@ func (p *pipeline) runsItsPage(t *testing.T) {
 			continue // `ebb up` has no connector
 		case args[0] == "doctor", args[0] == "status", args[0] == "reconcile", args[0] == "recover":
 			status, _, stderr := ebb(t, append(args, "--data", p.data, "--slot", p.slot)...)
-			require.Contains(t, []int{exitOK, exitFailed, exitRefused}, status, "%s: %s", c[1], stderr)
+			require.Contains(t, []int{exitOK, exitFailed, exitRejected}, status, "%s: %s", c[1], stderr)
 		default:
 			p.ok(args...)
 		}

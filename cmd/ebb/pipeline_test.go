@@ -275,7 +275,7 @@ $`, p.ok("cancel", "1", "--dry-run"))
 		}
 		require.Equal(t, "unchanged", p.lines("config", "apply", "testdata/destinations", "--dry-run")[0]["action"])
 	})
-	t.Run("a folder without a destination's file", func(t *testing.T) {
+	t.Run("a directory without a destination's file", func(t *testing.T) {
 		part := t.TempDir()
 		text, err := os.ReadFile("testdata/destinations/inventory.yaml")
 		require.NoError(t, err)
@@ -324,7 +324,7 @@ func (p *pipeline) waits(t *testing.T) {
 	steps := p.lines("saga", "show", order)[0]["steps"].([]any)
 	for _, s := range steps {
 		if step := s.(map[string]any); step["destination"] == "inventory" {
-			require.Equal(t, "SUCCEEDED", step["attempts"].([]any)[0].(map[string]any)["class"], "every attempt is shown with its class")
+			require.Equal(t, "SUCCEEDED", step["attempts"].([]any)[0].(map[string]any)["outcome"], "every attempt is shown with its outcome")
 		}
 	}
 }
@@ -362,7 +362,7 @@ func (p *pipeline) parks(t *testing.T) {
 	require.Regexp(t, `billing +skip +\d+ +its destination's file has not changed`, p.ok("replay", "billing", "--redo", "--from", "1h", "--dry-run"))
 	p.exits(exitUsage, "replay", "billing", "--yes", "--reason", "asked them")
 	p.exits(exitNotFound, "replay", "nobody", "--from", "1h", "--dry-run")
-	p.exits(exitRefused, "operations", "pause", operation, "--reason", "too late")
+	p.exits(exitRejected, "operations", "pause", operation, "--reason", "too late")
 }
 
 // deadLetters writes a record that cannot be decoded.
@@ -411,7 +411,7 @@ func (p *pipeline) simulator(t *testing.T) {
 	} {
 		p.exits(exitUsage, bad...)
 	}
-	now := p.lines("simulator", "rates", "billing.charge=0.3", "--refuse", "billing=0.1", "--latency", "billing=2ms")[0]
+	now := p.lines("simulator", "rates", "billing.charge=0.3", "--reject", "billing=0.1", "--latency", "billing=2ms")[0]
 	require.Equal(t, "0.3", now["rates"].(map[string]any)["billing.charge"])
 	shown := p.ok("simulator", "rates")
 	p.ok("simulator", "rates", "--quiet", "--latency", "billing=0s") // reset for later subtests

@@ -62,9 +62,9 @@ func (o orderSagas) OrderSagas(ctx context.Context, orderID string) (any, error)
 // measureOrders returns a function that records order outcomes in a histogram.
 func measureOrders(r prometheus.Registerer) func(status order.Status, took time.Duration) {
 	ended := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ebb_order_seconds",
-		Help: "Time from an order to its outcome: confirmed, rejected or cancelled.", Buckets: prometheus.ExponentialBuckets(0.01, 2, 20)}, []string{"outcome"})
+		Help: "Time from an order to its outcome: confirmed, rejected or canceled.", Buckets: prometheus.ExponentialBuckets(0.01, 2, 20)}, []string{"outcome"})
 	r.MustRegister(ended)
-	for _, outcome := range []string{"confirmed", "rejected", "cancelled"} {
+	for _, outcome := range []string{"confirmed", "rejected", "canceled"} {
 		ended.WithLabelValues(outcome) // rate() needs a sample before the first order
 	}
 	return func(status order.Status, took time.Duration) {
@@ -108,7 +108,7 @@ func addProducer(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *
 			},
 		})
 	}))
-	g.Add("cancels", s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Logger: log, Every: time.Second, Cancel: canceller(orders)}).Run))
+	g.Add("cancels", s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Logger: log, Every: time.Second, Cancel: canceler(orders)}).Run))
 	g.Add("maintenance", func(ctx context.Context) error {
 		every(ctx, time.Hour, func() {
 			if err := orders.Maintain(ctx); err != nil && ctx.Err() == nil {
@@ -120,8 +120,8 @@ func addProducer(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *
 	return orders, nil
 }
 
-// canceller returns a function that cancels an order for a bulk operation.
-func canceller(orders *postgres.Store) func(ctx context.Context, id string, by sagastore.Action) (refusal string, err error) {
+// canceler returns a function that cancels an order for a bulk operation.
+func canceler(orders *postgres.Store) func(ctx context.Context, id string, by sagastore.Action) (rejection string, err error) {
 	return func(ctx context.Context, id string, by sagastore.Action) (string, error) {
 		n, err := strconv.ParseInt(id, 10, 64)
 		if err != nil {

@@ -43,7 +43,7 @@ func TestReference_ListsExitCodes(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(reference)
 	require.NoError(t, err)
-	for _, code := range []int{exitOK, exitFailed, exitUsage, exitUnreachable, exitNotFound, exitRefused} {
+	for _, code := range []int{exitOK, exitFailed, exitUsage, exitUnreachable, exitNotFound, exitRejected} {
 		require.Contains(t, string(text), fmt.Sprintf("\n| %d | ", code))
 	}
 }

@@ -28,11 +28,11 @@ func TestRequireSchemas(t *testing.T) {
 		return rec
 	}
 	require.Equal(t, http.StatusTeapot, answer(http.MethodGet).Code)
-	refused := answer(http.MethodPost)
-	require.Equal(t, http.StatusServiceUnavailable, refused.Code)
-	require.Equal(t, "application/problem+json", refused.Header().Get("Content-Type"))
-	require.Equal(t, "1", refused.Header().Get("Retry-After"))
-	require.Contains(t, refused.Body.String(), `"type":"urn:ebb:problem:schemas-unknown"`)
+	rejected := answer(http.MethodPost)
+	require.Equal(t, http.StatusServiceUnavailable, rejected.Code)
+	require.Equal(t, "application/problem+json", rejected.Header().Get("Content-Type"))
+	require.Equal(t, "1", rejected.Header().Get("Retry-After"))
+	require.Contains(t, rejected.Body.String(), `"type":"urn:ebb:problem:schemas-unknown"`)
 
 	err = nil
 	require.Equal(t, http.StatusTeapot, answer(http.MethodPost).Code)

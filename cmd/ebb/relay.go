@@ -117,8 +117,8 @@ func (c *relayCmd) takeOver(e *env, at service.Kafka) error {
 	// other preflight rejection is still an error.
 	cfg := relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: at.Brokers, KafkaOptions: at.Options}
 	err = relay.Preflight(ctx, cfg)
-	var refused *relay.RefusedError
-	if errors.As(err, &refused) && (refused.Refusal == relay.SlotAhead || refused.Refusal == relay.SlotUnknown) {
+	var rejected *relay.RejectedError
+	if errors.As(err, &rejected) && (rejected.Rejection == relay.SlotAhead || rejected.Rejection == relay.SlotUnknown) {
 		err = relay.Accept(ctx, cfg)
 	}
 	if err != nil {

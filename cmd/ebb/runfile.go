@@ -8,17 +8,17 @@ import (
 	"github.com/ebbline/ebb/internal/runfile"
 )
 
-// dataFolder holds the flag that locates the data directory of a running Ebb.
-type dataFolder struct {
+// dataDir holds the flag that locates the data directory of a running Ebb.
+type dataDir struct {
 	Data string `help:"Data directory of a running ebb up instance, used to discover unset addresses. By default, parent directories are also searched for .ebb." default:".ebb" env:"EBB_DATA" type:"path"`
 }
 
 // missing returns the usage error for an unset address, naming both the flag and the environment
 // variable.
-func (p dataFolder) missing(flag, variable string) error {
+func (p dataDir) missing(flag, variable string) error {
 	above := ""
 	if here, err := os.Getwd(); err == nil && p.Data == filepath.Join(here, ".ebb") {
-		above = " or in a folder above"
+		above = " or in a directory above"
 	}
 	return &usageError{fmt.Errorf("no address: no running Ebb is named in %s%s, and %s is not set; start `ebb up`, set %s, or use %s",
 		runfile.Path(p.Data), above, variable, variable, flag)}
@@ -26,7 +26,7 @@ func (p dataFolder) missing(flag, variable string) error {
 
 // resolve returns url if it is set, and the server's URL from the run file otherwise. from
 // describes the source of the URL for error messages.
-func (p dataFolder) resolve(server, url, variable string, in func(runfile.File) string) (base, from string, err error) {
+func (p dataDir) resolve(server, url, variable string, in func(runfile.File) string) (base, from string, err error) {
 	if url != "" {
 		return url, addressFrom(variable, url), nil
 	}
@@ -42,4 +42,4 @@ func (p dataFolder) resolve(server, url, variable string, in func(runfile.File) 
 	return base, r.Hint(), nil
 }
 
-func (p dataFolder) find() (runfile.File, error) { return runfile.Find(p.Data) }
+func (p dataDir) find() (runfile.File, error) { return runfile.Find(p.Data) }

@@ -72,33 +72,33 @@ type move struct {
 	Action      string `json:"action"`
 }
 
-// replyFlags supplies a destination response that was obtained outside of Ebb.
-type replyFlags struct {
-	Reply  string `help:"File containing the destination's response body, or - for standard input. Used to build the undo request and later steps." placeholder:"FILE" type:"existingfile"`
-	Status int    `help:"HTTP status code of the response. Defaults to 200." placeholder:"CODE"`
+// responseFlags supplies a destination response that was obtained outside of Ebb.
+type responseFlags struct {
+	Response string `help:"File containing the destination's response body, or - for standard input. Used to build the undo request and later steps." placeholder:"FILE" type:"existingfile"`
+	Status   int    `help:"HTTP status code of the response. Defaults to 200." placeholder:"CODE"`
 
-	WithoutReply bool `help:"Resolve without a response. If the saga is compensated, the step must be undone manually."`
+	WithoutResponse bool `help:"Resolve without a response. If the saga is compensated, the step must be undone manually."`
 }
 
-// maxReply is the maximum size of a destination response in bytes.
-const maxReply = 1 << 20
+// maxResponse is the maximum size of a destination response in bytes.
+const maxResponse = 1 << 20
 
-func (f replyFlags) read() ([]byte, error) {
+func (f responseFlags) read() ([]byte, error) {
 	in := io.Reader(os.Stdin)
-	if f.Reply != "-" {
-		file, err := os.Open(f.Reply)
+	if f.Response != "-" {
+		file, err := os.Open(f.Response)
 		if err != nil {
-			return nil, fmt.Errorf("--reply: %w", err)
+			return nil, fmt.Errorf("--response: %w", err)
 		}
 		defer file.Close()
 		in = file
 	}
-	body, err := io.ReadAll(io.LimitReader(in, maxReply+1))
+	body, err := io.ReadAll(io.LimitReader(in, maxResponse+1))
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("--reply: %w", err)
-	case len(body) > maxReply:
-		return nil, fmt.Errorf("--reply: longer than %d bytes, which no answer may be", maxReply)
+		return nil, fmt.Errorf("--response: %w", err)
+	case len(body) > maxResponse:
+		return nil, fmt.Errorf("--response: longer than %d bytes, which no answer may be", maxResponse)
 	}
 	return body, nil
 }
@@ -107,9 +107,9 @@ type sagaResolveCmd struct {
 	stepMove
 	Happened    bool   `help:"Confirm that the call took effect. The step is marked as done, and is undone if the saga is compensated." xor:"verdict" required:""`
 	NotHappened bool   `help:"Confirm that the call did not take effect and no longer can. The step is retried, or abandoned if the saga is compensated." xor:"verdict" required:""`
-	ByHand      string `help:"Mark the step as completed manually outside Ebb, with a reference such as a ticket or transaction ID." xor:"verdict" required:"" placeholder:"TEXT"`
-	Waive       bool   `help:"Skip the step as unnecessary, leaving the destination unchanged." xor:"verdict" required:""`
-	replyFlags
+	Manual      string `help:"Mark the step as completed manually outside Ebb, with a reference such as a ticket or transaction ID." xor:"verdict" required:"" placeholder:"TEXT"`
+	Skip        bool   `help:"Skip the step as unnecessary, leaving the destination unchanged." xor:"verdict" required:""`
+	responseFlags
 }
 
 func (sagaResolveCmd) Help() string {
@@ -117,35 +117,35 @@ func (sagaResolveCmd) Help() string {
 
 Examples:
 
-  ebb saga resolve 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001 billing --happened --reply charge.json --reason "seen in the gateway's list"
+  ebb saga resolve 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001 billing --happened --response charge.json --reason "seen in the gateway's list"
   ebb saga resolve 21 billing --not-happened --reason "not in the gateway's list of the day"
-  ebb saga resolve 21 billing undo --by-hand "refund 4711" --reason "the gateway is closed for good"
-  ebb saga resolve 21 shipping undo --waive --reason "the parcel has arrived and is paid for"`
+  ebb saga resolve 21 billing undo --manual "refund 4711" --reason "the gateway is closed for good"
+  ebb saga resolve 21 shipping undo --skip --reason "the parcel has arrived and is paid for"`
 }
 
 func (c *sagaResolveCmd) Run(e *env) error {
-	r := resolve.Request{Destination: c.Destination, Direction: c.Direction, Where: c.ByHand, Status: c.Status, WithoutReply: c.WithoutReply}
+	r := resolve.Request{Destination: c.Destination, Direction: c.Direction, Where: c.Manual, Status: c.Status, WithoutResponse: c.WithoutResponse}
 	var action, says string
 	switch {
 	case c.Happened:
 		r.Action, action, says = inspect.Happened, "resolve as happened", "happened"
 	case c.NotHappened:
 		r.Action, action, says = inspect.NotHappened, "resolve as not happened", "did not happen"
-	case c.Waive:
-		r.Action, action, says = inspect.Waive, "waive", "is waived"
+	case c.Skip:
+		r.Action, action, says = inspect.Skip, "skip", "is skipped"
 	default:
-		r.Action, action, says = inspect.ByHand, "resolve as done by hand", "is done"
+		r.Action, action, says = inspect.Manual, "resolve as done by hand", "is done"
 	}
-	if c.Reply != "" {
+	if c.Response != "" {
 		body, err := c.read()
 		if err != nil {
 			return &usageError{err}
 		}
-		r.Reply = string(body)
+		r.Response = string(body)
 	}
 	id, err := c.act(e, c.in, r)
 	if errors.Is(err, resolve.ErrUnconfirmed) {
-		return &usageError{fmt.Errorf("%w; pass it with --reply FILE, or accept a manual undo with --without-reply", resolve.ErrUnconfirmed)}
+		return &usageError{fmt.Errorf("%w; pass it with --response FILE, or accept a manual undo with --without-response", resolve.ErrUnconfirmed)}
 	}
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ type sagaKeepCmd struct {
 
 func (sagaKeepCmd) Help() string {
 	return `A saga that is canceled after its pivot is not compensated automatically. It is flagged for attention, and the order
-remains CANCELLING until an operator keeps the saga or runs "ebb saga compensate".
+remains CANCELING until an operator keeps the saga or runs "ebb saga compensate".
 
 Example:
 

@@ -46,7 +46,7 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	named := read(4, "OrderCreated", uuidOrder, 1)
 
 	waive := func(args ...string) (int, string) {
-		status, stdout, stderr := ebb(t, append([]string{"saga", "resolve", "--waive", "--reason", "needless", "--dsn", dsn, "--registry", kafka.Registry()}, args...)...)
+		status, stdout, stderr := ebb(t, append([]string{"saga", "resolve", "--skip", "--reason", "needless", "--dsn", dsn, "--registry", kafka.Registry()}, args...)...)
 		return status, stdout + stderr
 	}
 	status, out := waive("42", "mail")
@@ -56,7 +56,7 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	require.Contains(t, out, updated+"  OrderStatusUpdated, version 2  RUNNING")
 	status, out = waive("42", "billing")
 	require.Equal(t, exitOK, status, "only one of them has this step: %s", out)
-	require.Contains(t, out, "saga "+created+": billing do is waived")
+	require.Contains(t, out, "saga "+created+": billing do is skipped")
 	status, out = waive("42", "shipping")
 	require.Equal(t, exitNotFound, status, out)
 	require.Contains(t, out, "none of the 2 sagas of order 42 has it; see `ebb saga show 42`")

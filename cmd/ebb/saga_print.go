@@ -69,8 +69,8 @@ func printStepLine(w io.Writer, all []sagastore.StepView, t sagastore.StepView) 
 	if t.Seq > 0 {
 		line += "  completed " + ordinal(completedBy(all, t))
 	}
-	if t.Outcome != "" && !strings.EqualFold(t.Outcome, t.State) {
-		line += "  outcome " + plain(t.Outcome)
+	if t.Resolution != "" && !strings.EqualFold(t.Resolution, t.State) {
+		line += "  resolution " + plain(t.Resolution)
 	}
 	if t.Reason != "" && !strings.Contains(t.Waits, t.Reason) {
 		line += "  " + plain(t.Reason)
@@ -119,11 +119,11 @@ func printAttempts(w io.Writer, begun time.Time, attempts []sagastore.AttemptVie
 // printAttempt prints an attempt with its offset from the start of the saga. JSON output uses the
 // absolute time.
 func printAttempt(w io.Writer, begun time.Time, a sagastore.AttemptView) {
-	status := "no reply"
+	status := "no response"
 	if a.Status > 0 {
 		status = fmt.Sprintf("status %d", a.Status)
 	}
-	line := fmt.Sprintf("      attempt %d  %s  +%s  %s  %s  took %s", a.Attempt, stamp(a.StartedAt), round(a.StartedAt.Sub(begun)), a.Class, status,
+	line := fmt.Sprintf("      attempt %d  %s  +%s  %s  %s  took %s", a.Attempt, stamp(a.StartedAt), round(a.StartedAt.Sub(begun)), a.Outcome, status,
 		fine(micros(a.Micros)))
 	if !a.Sent {
 		line += "  nothing sent"
@@ -135,8 +135,8 @@ func printAttempt(w io.Writer, begun time.Time, a sagastore.AttemptView) {
 		line += "  " + plain(a.Error)
 	}
 	fmt.Fprintln(w, line)
-	if a.Reply != "" {
-		fmt.Fprintf(w, "        answered: %s\n", plain(a.Reply))
+	if a.Response != "" {
+		fmt.Fprintf(w, "        answered: %s\n", plain(a.Response))
 	}
 }
 

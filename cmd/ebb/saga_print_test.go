@@ -13,11 +13,11 @@ import (
 func TestPrintSagas_ShowsResponses(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", 1000)
-	sagas := []sagastore.SagaView{{Steps: []sagastore.StepView{{Destination: "crm", Direction: "do", State: "REFUSED", StepDetails: &sagastore.StepDetails{
+	sagas := []sagastore.SagaView{{Steps: []sagastore.StepView{{Destination: "crm", Direction: "do", State: "REJECTED", StepDetails: &sagastore.StepDetails{
 		Request: &sagastore.RequestView{Method: "POST", URL: "/vouchers", Headers: map[string]string{"X-Card": "***"}, Body: `{"order":7}`},
 		Attempts: []sagastore.AttemptView{
-			{Class: "UNKNOWN", Status: 500, Reply: long}, {Class: "REFUSED", Status: 422, Reply: "{\"error\":\"no vouchers\x1b[2J\"}"},
-			{Class: "SUCCEEDED", Status: 200, Reply: `{"id":"v-1"}`},
+			{Outcome: "UNKNOWN", Status: 500, Response: long}, {Outcome: "REJECTED", Status: 422, Response: "{\"error\":\"no vouchers\x1b[2J\"}"},
+			{Outcome: "SUCCEEDED", Status: 200, Response: `{"id":"v-1"}`},
 		},
 	}}}}}
 	var out strings.Builder

@@ -71,7 +71,7 @@ func TestAuth_EnforcesRoles(t *testing.T) {
 	require.Equal(t, http.StatusOK, send("a", "POST", "/api/orders/1/cancel", reason))
 	testkit.Eventually(t, func() (bool, string) {
 		text := p.ok("saga", "show", "1")
-		return strings.Contains(text, "cancelled by ada: double bookings"), text
+		return strings.Contains(text, "canceled by ada: double bookings"), text
 	})
 	require.Equal(t, http.StatusOK, send("a", "POST", "/api/destinations/billing/pause", reason))
 	p.ok("destination", "resume", "billing", "--reason", "it is well", "--by", "eve")

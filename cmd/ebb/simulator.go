@@ -67,7 +67,7 @@ func openSimulator(e *env, ledger string, quiet, sync bool) (*simulator.Simulato
 
 // simulatorAddress holds the flags that locate the simulator.
 type simulatorAddress struct {
-	dataFolder
+	dataDir
 	URL string `help:"Simulator URL, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL" name:"url"`
 }
 
@@ -146,7 +146,7 @@ type simulatorRatesCmd struct {
 	simulatorAddress
 	Quiet   bool                     `help:"Reset all failure and rejection rates to 0 before applying other changes."`
 	Set     []string                 `arg:"" help:"Failure rates as KEY=DECIMAL, such as billing.charge=0.3. Use * to match all keys." optional:"" name:"key=rate"`
-	Refuse  map[string]string        `help:"Probability that a destination rejects an order." placeholder:"NAME=DECIMAL"`
+	Reject  map[string]string        `help:"Probability that a destination rejects an order." placeholder:"NAME=DECIMAL"`
 	Latency map[string]time.Duration `help:"Maximum call latency for a destination." placeholder:"NAME=DURATION"`
 }
 
@@ -168,8 +168,8 @@ func (c *simulatorRatesCmd) Run(e *env) error {
 		return err
 	}
 	now, err := client.ChangeSettings(e.ctx, change)
-	if refused, ok := errors.AsType[*simulator.APIError](err); ok && refused.Status == http.StatusUnprocessableEntity {
-		return &usageError{errors.New(refused.Message)}
+	if rejected, ok := errors.AsType[*simulator.APIError](err); ok && rejected.Status == http.StatusUnprocessableEntity {
+		return &usageError{errors.New(rejected.Message)}
 	}
 	if err != nil {
 		return err
@@ -185,16 +185,16 @@ func (c *simulatorRatesCmd) change() (simulator.Settings, error) {
 		problems = append(problems, err)
 		return r
 	}
-	out := simulator.Settings{Rates: map[string]simulator.Rate{}, Refusals: map[string]simulator.Rate{}, Latency: map[string]simulator.Duration{}}
+	out := simulator.Settings{Rates: map[string]simulator.Rate{}, Rejections: map[string]simulator.Rate{}, Latency: map[string]simulator.Duration{}}
 	if c.Quiet {
-		out.Rates["*"], out.Refusals["*"] = 0, 0
+		out.Rates["*"], out.Rejections["*"] = 0, 0
 	}
 	for _, pair := range c.Set {
 		key, text, _ := strings.Cut(pair, "=")
 		out.Rates[key] = rate(text)
 	}
-	for name, text := range c.Refuse {
-		out.Refusals[name] = rate(text)
+	for name, text := range c.Reject {
+		out.Rejections[name] = rate(text)
 	}
 	for name, longest := range c.Latency {
 		out.Latency[name] = simulator.Duration(longest)
@@ -211,7 +211,7 @@ func printSettings(w io.Writer, s simulator.Settings) {
 	fmt.Fprintln(w)
 	rows = nil
 	for _, d := range simulator.Destinations() {
-		rows = append(rows, []string{d, s.Refusals[d].String(), time.Duration(s.Latency[d]).String()})
+		rows = append(rows, []string{d, s.Rejections[d].String(), time.Duration(s.Latency[d]).String()})
 	}
-	table(w, "destinations", []string{"DESTINATION", "REFUSES", "LATENCY"}, rows)
+	table(w, "destinations", []string{"DESTINATION", "REJECTS", "LATENCY"}, rows)
 }

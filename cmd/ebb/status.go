@@ -68,7 +68,7 @@ func (c *statusCmd) Run(e *env) error {
 		return err
 	}
 	defer r.close()
-	ctx, cancel := context.WithTimeout(e.ctx, patience)
+	ctx, cancel := context.WithTimeout(e.ctx, commandTimeout)
 	defer cancel()
 	if c.Prune {
 		if err := heartbeat.Prune(ctx, r.pool); err != nil {
@@ -77,7 +77,7 @@ func (c *statusCmd) Run(e *env) error {
 	}
 	s, err := inspect.ReadStatus(ctx, cfg)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return &unreachableError{fmt.Errorf("the database did not respond within %s: %w", patience, err)}
+		return &unreachableError{fmt.Errorf("the database did not respond within %s: %w", commandTimeout, err)}
 	}
 	if err != nil {
 		return err

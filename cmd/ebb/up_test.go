@@ -67,7 +67,7 @@ func TestUp_ReportsLockHolder(t *testing.T) {
 	require.NoError(t, runfile.File{PID: 1 << 30, HTTP: "http://127.0.0.1:1"}.Write(dir))
 	status, _, stderr := ebb(t, "up", "--data", dir)
 	require.Equal(t, exitUsage, status)
-	require.Equal(t, "ebb: another ebb runs in "+dir+": stop it, or choose another folder with --data\n", stderr, "the file is of a run before")
+	require.Equal(t, "ebb: another ebb runs in "+dir+": stop it, or choose another directory with --data\n", stderr, "the file is of a run before")
 
 	require.NoError(t, runfile.File{PID: os.Getpid(), HTTP: "http://127.0.0.1:1"}.Write(dir))
 	_, _, stderr = ebb(t, "up", "--data", dir)
@@ -86,7 +86,7 @@ func TestUp_RejectsOtherUsersDirectory(t *testing.T) {
 	require.NoError(t, os.Chown(filepath.Join(dir, "lock"), 65534, 65534))
 	status, _, stderr := ebb(t, "up", "--data", dir)
 	require.Equal(t, exitUsage, status)
-	require.Equal(t, "ebb: "+dir+" was made by another user: remove it, or choose another folder with --data\n", stderr)
+	require.Equal(t, "ebb: "+dir+" was made by another user: remove it, or choose another directory with --data\n", stderr)
 }
 
 // Each demo run creates new orders and prints only those.

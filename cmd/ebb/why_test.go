@@ -20,14 +20,14 @@ on: OrderCreated
 base_url: "${env:EBB_TEST_LOYALTY_URL}"
 idempotent: true
 request: { url: /deals, body: { order: "{event:$.orderId}", value: "{event:$.totalAmount}", customer: "{event:$.customerId}" } }
-revert: none
+undo: none
 `
 	partnerFile = `destination: crm
 on: OrderCreated
 base_url: "${env:CRM_URL}"
 idempotent: true
 request: { url: /deals, body: { order: "{event:$.orderId}", value: "{event:$.totalAmount}", customer: "{event:$.customerId}" } }
-revert: none
+undo: none
 compensation_hold: { count: 1, percent: 1 }
 `
 )
@@ -111,7 +111,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 
 	save("crm", partnerFile)
 	ends("COMPLETED", create("g")...)
-	waiting = create("h-refuse-crm", "i-refuse-crm", "j-refuse-crm")
+	waiting = create("h-reject-crm", "i-reject-crm", "j-reject-crm")
 	next = says(waiting[2], `compensation has been on hold`+since+`: .* failed because of crm .*; \d orders? waits?`)
 	does(next + " --yes")
 	ends("COMPENSATED", waiting...)
@@ -145,7 +145,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	effects := p.lines("simulator", "ledger", "--order", order, "--destination", "billing")
 	is := "order " + order + ` was done at .* by .*billing.*\n  event: OrderCreated, committed at `
 	for id, says := range map[string]string{
-		order: "^" + is, done.Saga.ID: "^" + is, done.Saga.Steps[0].Key: "^" + is, "kim": "^the newest of customer kim: " + is,
+		order: "^" + is, done.Saga.ID: "^" + is, done.Saga.Steps[0].Key: "^" + is, "kim": "^the latest of customer kim: " + is,
 		effects[0]["resource"].(string): `^matched \$\S+ in a response from billing: ` + is,
 	} {
 		require.Regexp(t, says, p.ok("why", id), id)

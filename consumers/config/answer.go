@@ -9,13 +9,13 @@ import (
 )
 
 // meanings maps the values of "as" in a classify rule to outcomes.
-var meanings = map[string]saga.Class{
-	"succeeded":     saga.ClassSucceeded,     // took effect
-	"refused":       saga.ClassRefused,       // rejected; had no effect
-	"retry":         saga.ClassRetry,         // not processed; retry later
-	"unknown":       saga.ClassUnknown,       // may have taken effect
-	"pending":       saga.ClassPending,       // accepted; a lookup finds the result
-	"misconfigured": saga.ClassMisconfigured, // invalid destination config
+var meanings = map[string]saga.Outcome{
+	"succeeded":     saga.OutcomeSucceeded,     // took effect
+	"rejected":      saga.OutcomeRejected,      // rejected; had no effect
+	"retry":         saga.OutcomeRetry,         // not processed; retry later
+	"unknown":       saga.OutcomeUnknown,       // may have taken effect
+	"pending":       saga.OutcomePending,       // accepted; a lookup finds the result
+	"misconfigured": saga.OutcomeMisconfigured, // invalid destination config
 }
 
 // Answer configures how the responses to a call are classified. The zero value classifies by status
@@ -37,7 +37,7 @@ type Rule struct {
 	Statuses []StatusRange
 	// When is a condition on the response. A nil condition always matches.
 	When *Condition
-	As   saga.Class
+	As   saga.Outcome
 	Pos  Pos
 }
 
@@ -78,7 +78,7 @@ func (p *fileParser) answer(m *node, base Answer, hasLookup bool, what string) A
 	if n := m.get("classify"); n != nil {
 		base.Classify = p.classify(n, position("classify"))
 		for _, r := range base.Classify {
-			if r.As == saga.ClassPending {
+			if r.As == saga.OutcomePending {
 				p.needsLookup(r.Pos, "as: pending in "+position("classify"), hasLookup)
 			}
 		}
@@ -160,7 +160,7 @@ func (p *fileParser) rule(n *node, what, example string) (Rule, bool) {
 		return r, false
 	}
 	if m.get("status") == nil && m.get("when") == nil {
-		p.add(n.pos, what+" fits every reply", example)
+		p.add(n.pos, what+" fits every response", example)
 	}
 	if status := m.get("status"); status != nil {
 		r.Statuses = p.statuses(status, what+".status")
@@ -170,19 +170,19 @@ func (p *fileParser) rule(n *node, what, example string) (Rule, bool) {
 	}
 	as := m.get("as")
 	if as == nil {
-		p.add(n.pos, what+" has no as", "allowed: succeeded, refused, retry, unknown, pending, misconfigured")
+		p.add(n.pos, what+" has no as", "allowed: succeeded, rejected, retry, unknown, pending, misconfigured")
 		return r, false
 	}
-	r.As = meanings[choice(p.reader, as, what+".as", "succeeded", "refused", "retry", "unknown", "pending", "misconfigured")]
+	r.As = meanings[choice(p.reader, as, what+".as", "succeeded", "rejected", "retry", "unknown", "pending", "misconfigured")]
 	if r.When != nil || !r.Has(500) {
 		return r, len(p.problems) == before
 	}
 	switch r.As {
-	case saga.ClassRefused:
-		p.warn(n.pos, what+" takes a server error for a refusal: work that was done all the same would not be undone", "add a when that holds for a definite no only, or write as: unknown")
-	case saga.ClassRetry:
+	case saga.OutcomeRejected:
+		p.warn(n.pos, what+" takes a server error for a rejection: work that was done all the same would not be undone", "add a when that holds for a definite no only, or write as: unknown")
+	case saga.OutcomeRetry:
 		p.warn(n.pos, what+" takes a server error for \"not processed\": work that was done all the same may be done twice, or not be undone", "write as: unknown")
-	case saga.ClassSucceeded:
+	case saga.OutcomeSucceeded:
 		p.warn(n.pos, what+" takes a server error for a success", "add a when that holds for a success only, or write as: unknown")
 	}
 	return r, len(p.problems) == before

@@ -23,22 +23,22 @@ classify: [ { status: [409, 5xx, "418-420"], when: { path: $.code, op: eq, value
 routes:
   - when: { path: $.a, op: exists }
     url: /a
-    revert: { method: POST, url: /a/undo, classify: [ { status: 410, as: succeeded } ] }
+    undo: { method: POST, url: /a/undo, classify: [ { status: 410, as: succeeded } ] }
   - url: /b
     success_when: { path: $.state, op: eq, value: done }
     classify: [ { status: 409, as: unknown } ]
-    revert: none
+    undo: none
 `))
 	require.NoError(t, err)
 	a, b := s.Routes[0].Call.Answer, s.Routes[1].Call.Answer
-	require.Equal(t, "reply $.ok eq true", a.SuccessWhen.String())
-	require.Equal(t, `reply $.state eq "done"`, b.SuccessWhen.String())
+	require.Equal(t, "response $.ok eq true", a.SuccessWhen.String())
+	require.Equal(t, `response $.state eq "done"`, b.SuccessWhen.String())
 	require.Equal(t, a.FailureWhen, b.FailureWhen, "what a route leaves out is the file's")
-	require.Equal(t, saga.ClassUnknown, b.Classify[0].As)
+	require.Equal(t, saga.OutcomeUnknown, b.Classify[0].As)
 	for status, want := range map[int]bool{409: true, 500: true, 599: true, 418: true, 420: true, 421: false, 408: false, 200: false} {
 		require.Equal(t, want, a.Classify[0].Has(status), status)
 	}
-	undo := s.Routes[0].Revert.Answer
+	undo := s.Routes[0].Undo.Answer
 	require.Nil(t, undo.SuccessWhen, "an undo is another call")
 	require.Len(t, undo.Classify, 1)
 	require.Empty(t, s.Warnings)

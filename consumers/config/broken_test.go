@@ -55,11 +55,11 @@ func TestValidation_Golden(t *testing.T) {
 			require.Equal(t, string(want), got)
 			require.NotEmpty(t, list[0].Suggestion, "every problem says what to do")
 
-			require.NoError(t, loadCase(t, filepath.Join("testdata/mended", entry.Name())))
+			require.NoError(t, loadCase(t, filepath.Join("testdata/fixed", entry.Name())))
 		})
 	}
 	require.GreaterOrEqual(t, rules, 30)
-	mended, err := os.ReadDir("testdata/mended")
+	mended, err := os.ReadDir("testdata/fixed")
 	require.NoError(t, err)
 	require.Len(t, mended, rules)
 }
@@ -71,8 +71,8 @@ func TestRedact_RequiresKey(t *testing.T) {
 	require.NoError(t, err)
 	plain, err := config.Parse("plain.yaml", []byte(valid))
 	require.NoError(t, err)
-	require.EqualError(t, config.CheckSealed([]*config.Spec{plain, s}), "stock.yaml:13:1: redact needs a key: requests are stored before they are sent, "+
-		"and these fields have to be sealed in them (set EBB_SEAL_KEY, for example to the output of: openssl rand -base64 32)")
-	require.NoError(t, config.CheckSealed([]*config.Spec{plain}))
+	require.EqualError(t, config.CheckEncrypted([]*config.Spec{plain, s}), "stock.yaml:13:1: redact needs a key: requests are stored before they are sent, "+
+		"and these fields have to be encrypted in them (set EBB_ENCRYPTION_KEY, for example to the output of: openssl rand -base64 32)")
+	require.NoError(t, config.CheckEncrypted([]*config.Spec{plain}))
 	require.True(t, s.Redact.HasHeader("x-card"))
 }

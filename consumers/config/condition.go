@@ -47,20 +47,20 @@ type Literal struct {
 	Number *big.Rat
 }
 
-// Condition is a test over the event or an earlier reply. Exactly one of All, Any, Not and Op is
+// Condition is a test over the event or an earlier response. Exactly one of All, Any, Not and Op is
 // set.
 type Condition struct {
 	All []Condition
 	Any []Condition
 	Not *Condition
 
-	// From names the destination whose reply is read; "" means the event, or the call's own reply
-	// if Reply is set.
-	From  string
-	Reply bool
-	Path  Path
-	Op    Op
-	Value Literal
+	// From names the destination whose response is read; "" means the event, or the call's own response
+	// if Response is set.
+	From     string
+	Response bool
+	Path     Path
+	Op       Op
+	Value    Literal
 }
 
 // String describes a condition for messages. It has the text of the file, never a value of an
@@ -76,8 +76,8 @@ func (c Condition) String() string {
 	}
 	subject := "event"
 	switch {
-	case c.Reply:
-		subject = "reply"
+	case c.Response:
+		subject = "response"
 	case c.From != "":
 		subject = "from " + c.From
 	}
@@ -109,11 +109,11 @@ func (c *Condition) Paths() []Path {
 	return out
 }
 
-// condition reads a condition over the event or earlier replies, or over the reply to the call
+// condition reads a condition over the event or earlier responses, or over the response to the call
 // itself.
-func (p *fileParser) condition(n *node, what string, reply bool) *Condition {
-	if from := n.get("from"); from != nil && reply {
-		p.add(keyPos(n, "from"), what+" reads the reply to this call", "remove from")
+func (p *fileParser) condition(n *node, what string, response bool) *Condition {
+	if from := n.get("from"); from != nil && response {
+		p.add(keyPos(n, "from"), what+" reads the response to this call", "remove from")
 	}
 	m := p.fields(n, what, "from", "path", "op", "value", "all", "any", "not")
 	if n.kind != kindMap {
@@ -126,7 +126,7 @@ func (p *fileParser) condition(n *node, what string, reply bool) *Condition {
 		}
 	}
 	if len(groups) == 0 {
-		return p.leaf(m, what, reply)
+		return p.leaf(m, what, response)
 	}
 	if len(m.pairs) > 1 {
 		p.add(n.pos, fmt.Sprintf("%s mixes %s with other keys", what, groups[0]), "nest them under all or any")
@@ -134,36 +134,36 @@ func (p *fileParser) condition(n *node, what string, reply bool) *Condition {
 	}
 	val := m.get(groups[0])
 	if groups[0] == "not" {
-		if inner := p.condition(val, what+".not", reply); inner != nil {
+		if inner := p.condition(val, what+".not", response); inner != nil {
 			return &Condition{Not: inner}
 		}
 		return nil
 	}
-	list := p.conditions(val, what+"."+groups[0], reply)
+	list := p.conditions(val, what+"."+groups[0], response)
 	if groups[0] == "all" {
 		return &Condition{All: list}
 	}
 	return &Condition{Any: list}
 }
 
-func (p *fileParser) conditions(n *node, what string, reply bool) []Condition {
+func (p *fileParser) conditions(n *node, what string, response bool) []Condition {
 	if n.kind != kindList || len(n.items) == 0 {
 		p.add(n.pos, what+" must be a list of conditions", "write - { path: $.a, op: eq, value: b }")
 		return nil
 	}
 	list := make([]Condition, 0, len(n.items))
 	for i, item := range n.items {
-		if c := p.condition(item, fmt.Sprintf("%s[%d]", what, i), reply); c != nil {
+		if c := p.condition(item, fmt.Sprintf("%s[%d]", what, i), response); c != nil {
 			list = append(list, *c)
 		}
 	}
 	return list
 }
 
-func (p *fileParser) leaf(m *node, what string, reply bool) *Condition {
+func (p *fileParser) leaf(m *node, what string, response bool) *Condition {
 	p.need(m, m.pos, what, "path", "op")
-	c := &Condition{Reply: reply}
-	if from := m.get("from"); from != nil && !reply {
+	c := &Condition{Response: response}
+	if from := m.get("from"); from != nil && !response {
 		text, ok := p.text(from, what+".from")
 		if ok && !validName(text) {
 			p.add(from.pos, fmt.Sprintf("%s.from %q is not a destination's name", what, clip(text)), "write the name of another file's destination")
@@ -181,7 +181,7 @@ func (p *fileParser) leaf(m *node, what string, reply bool) *Condition {
 		if c.From != "" && message == "" {
 			p.spec.reads = append(p.spec.reads, read{named{c.From, m.get("path").pos}, parsed})
 		}
-		if c.From == "" && !reply && message == "" {
+		if c.From == "" && !response && message == "" {
 			p.spec.eventReads = append(p.spec.eventReads, eventRead{parsed, m.get("path").pos})
 		}
 	}

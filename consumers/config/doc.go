@@ -12,16 +12,16 @@
 //	│   ├── When             condition on the event or an earlier response
 //	│   ├── Call             method, URL, header and body templates
 //	│   │   └── Answer       rules and conditions that classify responses
-//	│   └── Revert           the call that undoes this route, or none
+//	│   └── Undo           the call that undoes this route, or none
 //	└── Timeout, Retry, ...  limits, all with documented defaults
 //
 // A placeholder is enclosed in braces and names the source of its value:
 //
 //	{event:$.orderId}              the event
 //	{from:inventory:$.reservation} an upstream destination's response (implies after)
-//	{request:$.amount}             the original request body   (revert only)
-//	{response:$.id}                the original response       (revert only)
-//	{transactionId}                a name listed under extract (revert only)
+//	{request:$.amount}             the original request body   (undo only)
+//	{response:$.id}                the original response       (undo only)
+//	{transactionId}                a name listed under extract (undo only)
 //	{eventId} {eventType} {aggregateId} {createdAt} {destination}
 //
 // Double a brace to escape it. Paths are RFC 9535 JSONPath. Filters may compare with a string,
@@ -31,7 +31,7 @@
 // # Invariants
 //
 //   - A Spec returned by Parse is complete: every placeholder is defined, every path and operator
-//     is valid, and every route declares an undo or "revert: none".
+//     is valid, and every route declares an undo or "undo: none".
 //   - Unknown and duplicate keys are errors.
 //   - A Spec holds references to credentials, never their values. Resolve reads them on each use,
 //     and its result prints as "[redacted]".

@@ -11,7 +11,7 @@ import (
 // Unknown events are only warnings, because they may come from a user's own outbox.
 func TestEventWarnings(t *testing.T) {
 	t.Parallel()
-	known := map[string][]string{"OrderCreated": {"orderId", "customerId"}, "OrderCancelled": {"orderId", "reason"}}
+	known := map[string][]string{"OrderCreated": {"orderId", "customerId"}, "OrderCanceled": {"orderId", "reason"}}
 	for name, tc := range map[string]struct {
 		on, body string
 		want     []string
@@ -21,12 +21,12 @@ func TestEventWarnings(t *testing.T) {
 		"a type with an error":    {"OrderCreate", "{event:$.customer}", []string{`x.yaml:2:5: Ebb publishes no event "OrderCreate" to destinations (did you mean "OrderCreated"?)`}},
 		"a type of one's own":     {"InvoiceIssued", "{event:$.due}", []string{`x.yaml:2:5: Ebb publishes no event "InvoiceIssued" to destinations (right if an outbox of your own publishes it)`}},
 		"a field with an error":   {"OrderCreated", "{event:$.customer}", []string{`x.yaml:6:32: there is no $.customer in OrderCreated (did you mean "customerId"?)`}},
-		"a field of one of them":  {"[OrderCreated, OrderCancelled]", "{event:$.reason}", nil},
-		"a field of none of them": {"[OrderCreated, OrderCancelled]", "{event:$.x}", []string{`x.yaml:6:32: there is no $.x in OrderCreated, OrderCancelled (allowed: customerId, orderId, reason)`}},
+		"a field of one of them":  {"[OrderCreated, OrderCanceled]", "{event:$.reason}", nil},
+		"a field of none of them": {"[OrderCreated, OrderCanceled]", "{event:$.x}", []string{`x.yaml:6:32: there is no $.x in OrderCreated, OrderCanceled (allowed: customerId, orderId, reason)`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s, err := config.Parse("x.yaml", []byte("destination: x\non: "+tc.on+"\nbase_url: http://h\nidempotent: true\nrevert: none\n"+
+			s, err := config.Parse("x.yaml", []byte("destination: x\non: "+tc.on+"\nbase_url: http://h\nidempotent: true\nundo: none\n"+
 				"request: { url: /a, body: { a: \""+tc.body+"\" } }\n"))
 			require.NoError(t, err)
 			var got []string
@@ -51,6 +51,6 @@ func TestEventWarnings_ChecksConditions(t *testing.T) {
 	s, err := config.Parse("x.yaml", []byte(file("x", "E", "when: { path: $.sort, op: eq, value: a }\nfailure_when: { path: $.other, op: exists }")))
 	require.NoError(t, err)
 	found := s.EventWarnings(map[string][]string{"E": {"kind"}})
-	require.Len(t, found, 1, "a reply is not the event")
+	require.Len(t, found, 1, "a response is not the event")
 	require.Contains(t, found[0].Message, "$.sort")
 }

@@ -17,7 +17,7 @@ func (p *fileParser) handler(root *node) {
 	choice(p.reader, root.get("handler"), "handler", "go")
 	s.Handler, s.Single = true, true
 	const httpOnly = "does not apply to a Go handler"
-	p.forbid(root, httpOnly, "base_url", "auth", "headers", "request", "revert", "routes", "otherwise", "lookup")
+	p.forbid(root, httpOnly, "base_url", "auth", "headers", "request", "undo", "routes", "otherwise", "lookup")
 	p.forbid(root, httpOnly, answerKeys...)
 	p.forbid(root.get("redact"), httpOnly, "headers")
 	p.forbid(root.get("retry").get("retry_after"), httpOnly, "header", "body", "format", "fallback")
@@ -40,12 +40,12 @@ func (p *fileParser) handler(root *node) {
 func (p *fileParser) find(n *node) {
 	var settle *node
 	if n != nil && n.kind == kindMap {
-		settle = p.fields(n, "find", "settle").get("settle")
+		settle = p.fields(n, "find", "consistency_delay").get("consistency_delay")
 	} else if !p.boolean(n, "find") {
 		return
 	}
 	p.spec.Rules.Lookup = true
-	p.spec.Rules.Settle = p.duration(settle, "find.settle", 30*time.Second, time.Second, 24*time.Hour)
+	p.spec.Rules.ConsistencyDelay = p.duration(settle, "find.consistency_delay", 30*time.Second, time.Second, 24*time.Hour)
 }
 
 // forbid reports each of the keys that the mapping contains.

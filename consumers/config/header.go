@@ -10,8 +10,8 @@ import (
 // standardHeaders are set by Ebb or by the HTTP transport.
 var standardHeaders = []string{
 	"idempotency-key", "x-event-id", "x-event-type", "x-aggregate-id", "x-destination",
-	"x-created-at", "traceparent", "x-revert-aggregate-id", "x-revert-event-type",
-	"x-revert-destination", "host", "content-length", "transfer-encoding", "connection",
+	"x-created-at", "traceparent", "x-undo-aggregate-id", "x-undo-event-type",
+	"x-undo-destination", "host", "content-length", "transfer-encoding", "connection",
 	"te", "trailer", "upgrade", "keep-alive", "proxy-connection", "expect", "accept-encoding",
 }
 

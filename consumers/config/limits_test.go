@@ -13,7 +13,7 @@ import (
 
 // Not parallel: it measures the allocations of the process.
 func TestParse_BoundsMemory(t *testing.T) {
-	const head = "destination: a\non: B\nbase_url: http://a\nidempotent: true\nrevert: none\nrequest:\n url: /a\n body:\n  "
+	const head = "destination: a\non: B\nbase_url: http://a\nidempotent: true\nundo: none\nrequest:\n url: /a\n body:\n  "
 	rep := strings.Repeat
 	each := func(n int, part func(i int) string) (out string) {
 		for i := range n {

@@ -10,12 +10,12 @@ import (
 type LookupCall struct {
 	// Call is the lookup request. Its placeholders may refer to the original request.
 	Call Call
-	// Settle is how long a request may still take effect after its attempt's lease ends. Until
+	// ConsistencyDelay is how long a request may still take effect after its attempt's lease ends. Until
 	// then, "not found" is inconclusive.
-	Settle time.Duration
+	ConsistencyDelay time.Duration
 	// The conditions are evaluated against a 2xx response in this order. If none matches, the step
 	// stays in doubt, except that a nil FoundWhen always matches. 404 and 410 mean not found.
-	RefusedWhen  *Condition
+	RejectedWhen *Condition
 	NotFoundWhen *Condition
 	PendingWhen  *Condition
 	FoundWhen    *Condition
@@ -31,7 +31,7 @@ func (p *fileParser) lookup(n *node, what string, common []Header) *LookupCall {
 	if n == nil {
 		return nil
 	}
-	keys := []string{"method", "url", "query", "headers", "settle", "found_when", "refused_when", "not_found_when", "pending_when"}
+	keys := []string{"method", "url", "query", "headers", "consistency_delay", "found_when", "rejected_when", "not_found_when", "pending_when"}
 	if what == "lookup" {
 		keys = append(keys, "map") // undo responses are unused
 	}
@@ -41,9 +41,9 @@ func (p *fileParser) lookup(n *node, what string, common []Header) *LookupCall {
 	}
 	p.need(m, n.pos, what, "url")
 	in := func(key string) scope { return scope{what: what + "." + key, sources: lookupSources} }
-	out := &LookupCall{Settle: p.duration(m.get("settle"), what+".settle", 30*time.Second, 0, 24*time.Hour)}
-	if out.Settle < time.Second {
-		p.warn(keyPos(m, "settle"), fmt.Sprintf("%s.settle is %s: a request that is still under way counts as never made", what, out.Settle), "write at least the longest time that the destination works on a request")
+	out := &LookupCall{ConsistencyDelay: p.duration(m.get("consistency_delay"), what+".consistency_delay", 30*time.Second, 0, 24*time.Hour)}
+	if out.ConsistencyDelay < time.Second {
+		p.warn(keyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: a request that is still under way counts as never made", what, out.ConsistencyDelay), "write at least the longest time that the destination works on a request")
 	}
 	out.Call.Method = p.method(m.get("method"), what+".method", "GET")
 	if method := out.Call.Method; method != "GET" {
@@ -55,10 +55,10 @@ func (p *fileParser) lookup(n *node, what string, common []Header) *LookupCall {
 	p.query(m.get("query"), &out.Call.URL, in("query"))
 	out.Call.Headers = p.headers(m.get("headers"), common, in("headers"))
 	out.FoundWhen = p.conditionAt(m, what, "found_when")
-	out.RefusedWhen = p.conditionAt(m, what, "refused_when")
+	out.RejectedWhen = p.conditionAt(m, what, "rejected_when")
 	out.NotFoundWhen = p.conditionAt(m, what, "not_found_when")
 	out.PendingWhen = p.conditionAt(m, what, "pending_when")
-	out.Map = p.replyMap(m.get("map"), what+".map")
+	out.Map = p.responseMap(m.get("map"), what+".map")
 	return out
 }
 
@@ -70,8 +70,8 @@ func (p *fileParser) conditionAt(m *node, what, key string) *Condition {
 	return nil
 }
 
-// replyMap parses the template for LookupCall.Map. It returns nil if there is none.
-func (p *fileParser) replyMap(n *node, what string) *Value {
+// responseMap parses the template for LookupCall.Map. It returns nil if there is none.
+func (p *fileParser) responseMap(n *node, what string) *Value {
 	if n == nil {
 		return nil
 	}

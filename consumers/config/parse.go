@@ -37,22 +37,22 @@ type fileParser struct {
 	*reader
 	spec *Spec
 	used map[*Ref]bool // extracts referenced by a template
-	// readsReply collects the response placeholders of the call being parsed.
-	readsReply []*Ref
+	// readsResponse collects the response placeholders of the call being parsed.
+	readsResponse []*Ref
 	// unclear is set if a condition failed to parse, which makes route reachability unknown.
 	unclear bool
 }
 
 var topKeys = []string{
-	"destination", "aggregate", "on", "after", "base_url", "auth", "headers", "request", "when", "revert",
+	"destination", "aggregate", "on", "after", "base_url", "auth", "headers", "request", "when", "undo",
 	"routes", "otherwise", "idempotent", "timeout", "concurrency", "rate_limit", "breaker", "retry",
-	"patience", "on_refused",
+	"on_rejected",
 	"success_when", "failure_when", "pending_when", "classify", "lookup", "redact",
 	"pivot", "compensation_hold", "renamed_from", "distinct_from",
 	"handler", "input", "find",
 }
 
-// callKeys are the keys shared by request, route and revert mappings.
+// callKeys are the keys shared by request, route and undo mappings.
 var callKeys = []string{"method", "url", "query", "headers", "content_type", "body"}
 
 func (p *fileParser) document(root *node) {
@@ -75,7 +75,7 @@ func (p *fileParser) document(root *node) {
 	p.rules(root)
 	p.redact(root)
 	p.routes(root)
-	p.reverts()
+	p.checkUndos()
 	p.after(root)
 	p.unreachable()
 }
@@ -113,9 +113,8 @@ func (p *fileParser) name(root *node, key string, rule nameRule, fallback string
 func (p *fileParser) rules(root *node) {
 	r := &p.spec.Rules
 	p.spec.Timeout = p.duration(root.get("timeout"), "timeout", 30*time.Second, 10*time.Millisecond, 10*time.Minute)
-	r.Patience = p.duration(root.get("patience"), "patience", 24*time.Hour, time.Second, 90*24*time.Hour)
-	r.IgnoreRefusals = choice(p.reader, root.get("on_refused"), "on_refused", "compensate", "ignore") == "ignore"
-	p.spec.Otherwise = map[string]saga.Class{"park": saga.ClassParked, "skip": saga.ClassSkipped, "refuse": saga.ClassRefused}[choice(p.reader, root.get("otherwise"), "otherwise", "park", "skip", "refuse")]
+	r.IgnoreRejections = choice(p.reader, root.get("on_rejected"), "on_rejected", "compensate", "ignore") == "ignore"
+	p.spec.Otherwise = map[string]saga.Outcome{"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected}[choice(p.reader, root.get("otherwise"), "otherwise", "park", "skip", "reject")]
 	r.Pivot = p.boolean(root.get("pivot"), "pivot")
 	p.limits(root)
 	p.retry(root.get("retry"))
@@ -161,8 +160,9 @@ func (p *fileParser) compensationHold(n *node) {
 
 func (p *fileParser) retry(n *node) {
 	r := &p.spec.Rules
-	m := p.fields(n, "retry", "max_attempts", "base", "max", "retry_after")
+	m := p.fields(n, "retry", "max_attempts", "max_elapsed", "base", "max", "retry_after")
 	r.MaxAttempts = p.integer(m.get("max_attempts"), "retry.max_attempts", 4, 100)
+	r.MaxElapsed = p.duration(m.get("max_elapsed"), "retry.max_elapsed", 24*time.Hour, time.Second, 90*24*time.Hour)
 	r.BackoffBase = p.duration(m.get("base"), "retry.base", 2*time.Second, time.Millisecond, time.Hour)
 	r.BackoffMax = p.atLeast(m, "retry.max", 5*time.Minute, time.Millisecond, "retry.base", r.BackoffBase)
 	after := p.fields(m.get("retry_after"), "retry.retry_after", "header", "body", "format", "fallback", "cap")
@@ -186,8 +186,8 @@ func (p *fileParser) retry(n *node) {
 func (p *fileParser) idempotent(root *node) {
 	r := &p.spec.Rules
 	n := root.get("idempotent")
-	const waits = "after a lost reply, the order waits for a person: the destination neither takes keys nor can it be asked"
-	remedy, hasLookup := "write idempotent: true if it honours Idempotency-Key, or a lookup", root.get("lookup") != nil
+	const waits = "after a lost response, the order waits for a person: the destination neither takes keys nor can it be asked"
+	remedy, hasLookup := "write idempotent: true if it honors Idempotency-Key, or a lookup", root.get("lookup") != nil
 	if p.spec.Handler {
 		remedy, hasLookup = "set idempotent: true if the handler deduplicates by key, or implement Find and set find: true", r.Lookup
 	}
@@ -204,16 +204,16 @@ func (p *fileParser) idempotent(root *node) {
 		}
 	case n.kind == kindMap && len(n.pairs) > 0:
 		r.Idempotency = saga.Idempotent
-		m := p.fields(n, "idempotent", "same_reply", "window")
-		if p.boolean(m.get("same_reply"), "idempotent.same_reply") {
-			r.Idempotency = saga.SameReply
+		m := p.fields(n, "idempotent", "same_response", "window")
+		if p.boolean(m.get("same_response"), "idempotent.same_response") {
+			r.Idempotency = saga.SameResponse
 		}
 		r.Window = p.duration(m.get("window"), "idempotent.window", 0, time.Second, 365*24*time.Hour)
-		if r.Window > 0 && r.Patience > r.Window {
-			p.warn(n.pos, fmt.Sprintf("patience of %s is longer than the idempotency window of %s", r.Patience, r.Window), "set patience to the window or less")
+		if r.Window > 0 && r.MaxElapsed > r.Window {
+			p.warn(n.pos, fmt.Sprintf("retry.max_elapsed of %s is longer than the idempotency window of %s", r.MaxElapsed, r.Window), "set retry.max_elapsed to the window or less")
 		}
 	default:
-		p.add(n.pos, fmt.Sprintf("idempotent cannot be %s", shape(n)), "allowed: true, false, { same_reply: true }, { window: 24h }")
+		p.add(n.pos, fmt.Sprintf("idempotent cannot be %s", shape(n)), "allowed: true, false, { same_response: true }, { window: 24h }")
 	}
 }
 
@@ -237,12 +237,12 @@ func (p *fileParser) after(root *node) {
 	}
 }
 
-// routes parses either form of a file: a routes list, or request.url with a top-level revert and
+// routes parses either form of a file: a routes list, or request.url with a top-level undo and
 // optional when.
 func (p *fileParser) routes(root *node) {
 	common := p.headers(root.get("headers"), nil, scope{what: "headers", sources: commonSources})
 	if p.spec.Lookup = p.lookup(root.get("lookup"), "lookup", common); p.spec.Lookup != nil {
-		p.spec.Rules.Lookup, p.spec.Rules.Settle = true, p.spec.Lookup.Settle
+		p.spec.Rules.Lookup, p.spec.Rules.ConsistencyDelay = true, p.spec.Lookup.ConsistencyDelay
 	}
 	request := p.fields(root.get("request"), "request", callKeys...)
 	answer := p.answer(root, Answer{}, p.spec.Lookup != nil, "")
@@ -251,7 +251,7 @@ func (p *fileParser) routes(root *node) {
 		p.single(root, request, common, answer)
 		return
 	}
-	for _, key := range []string{"when", "revert"} {
+	for _, key := range []string{"when", "undo"} {
 		if n := root.get(key); n != nil {
 			p.add(keyPos(root, key), key+" at the top does not go with routes", "write it inside each route")
 		}
@@ -286,13 +286,13 @@ func (p *fileParser) single(root, request *node, common []Header, answer Answer)
 	}
 	route.Call = p.call(request, nil, pos, "request", common)
 	route.Call.Answer = answer
-	route.Revert = p.revert(root.get("revert"), root.pos, "revert", common)
+	route.Undo = p.undo(root.get("undo"), root.pos, "undo", common)
 	p.spec.Routes = []Route{route}
 }
 
 func (p *fileParser) route(n *node, i int, request *node, common, shared []Header, answer Answer) Route {
 	what := fmt.Sprintf("routes[%d]", i)
-	m := p.fields(n, what, slices.Concat([]string{"when", "revert"}, callKeys, answerKeys)...)
+	m := p.fields(n, what, slices.Concat([]string{"when", "undo"}, callKeys, answerKeys)...)
 	route := Route{Pos: n.pos}
 	if when := m.get("when"); when != nil {
 		route.When = p.condition(when, what+".when", false)
@@ -300,7 +300,7 @@ func (p *fileParser) route(n *node, i int, request *node, common, shared []Heade
 	}
 	route.Call = p.call(m, request, n.pos, what, shared)
 	route.Call.Answer = p.answer(m, answer, p.spec.Lookup != nil, what)
-	route.Revert = p.revert(m.get("revert"), n.pos, what+".revert", common)
+	route.Undo = p.undo(m.get("undo"), n.pos, what+".undo", common)
 	return route
 }
 

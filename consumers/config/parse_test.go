@@ -26,7 +26,7 @@ request:
   method: POST
   url: /holds
   body: { orderId: "{event:$.orderId}" }
-revert:
+undo:
   method: DELETE
   url: /holds/{hid}
   extract: { hid: "response:$.holdId" }
@@ -45,15 +45,15 @@ func TestParseValid(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"stock", "order", "OrderCreated"}, []string{s.Name, s.Aggregate, s.EventTypes[0]})
 	require.Equal(t, saga.Rules{
-		Idempotency: saga.Idempotent, MaxAttempts: 4, BackoffBase: 2 * time.Second, BackoffMax: 5 * time.Minute, Patience: 24 * time.Hour,
+		Idempotency: saga.Idempotent, MaxAttempts: 4, BackoffBase: 2 * time.Second, BackoffMax: 5 * time.Minute, MaxElapsed: 24 * time.Hour,
 		Hold: saga.HoldPolicy{Count: 50, Window: time.Minute, Percent: 50},
 	}, s.Rules)
 	require.Equal(t, config.Limits{Concurrency: 16, BreakerAfter: 3, ProbeEvery: time.Second, ProbeMax: 30 * time.Second}, s.Limits)
 	require.Equal(t, config.RetryAfter{Header: "Retry-After", Format: config.WaitAuto, Cap: 10 * time.Minute}, s.RetryAfter)
 	require.Equal(t, 30*time.Second, s.Timeout)
-	require.Equal(t, saga.ClassParked, s.Otherwise)
-	require.NotNil(t, s.Revert(0))
-	require.Nil(t, s.Revert(1))
+	require.Equal(t, saga.OutcomeParked, s.Otherwise)
+	require.NotNil(t, s.Undo(0))
+	require.Nil(t, s.Undo(1))
 	require.Equal(t, valid, string(s.Source))
 	require.Len(t, s.Hash, 64)
 	require.Empty(t, s.Warnings)
@@ -67,16 +67,15 @@ on: [OrderCreated, OrderStatusUpdated]
 after: [stock]
 base_url: https://crm.example.com/v2/
 auth: { basic: { user: ebb, password: "${file:/run/secrets/crm}" } }
-idempotent: { same_reply: true, window: 24h }
+idempotent: { same_response: true, window: 24h }
 timeout: 1500ms
 concurrency: 3
 rate_limit: { per_second: 0.5, burst: 2 }
 breaker: { after: 7, probe: 500ms, probe_max: 10s }
 headers: { X-Tenant: "{event:$.tenant}", X-Fixed: 7 }
-on_refused: ignore
-otherwise: refuse
-patience: 12h
-retry: { max_attempts: 9, base: 1s, max: 1m, retry_after: { header: X-Wait, fallback: 30s, cap: 2m } }
+on_rejected: ignore
+otherwise: reject
+retry: { max_attempts: 9, max_elapsed: 12h, base: 1s, max: 1m, retry_after: { header: X-Wait, fallback: 30s, cap: 2m } }
 request:
   method: put
   headers: { X-Tenant: request }
@@ -84,19 +83,19 @@ request:
 routes:
   - when: { any: [ { path: "$.a", op: exists }, { not: { from: fraud, path: "$.b", op: contains, value: c } } ] }
     url: /contacts/{event:$.id}?q={event:$.q}&z=1
-    revert: none
+    undo: none
   - url: /other
     method: PATCH
     body: ["{event:$}"]
     headers: { X-Other: "1" }
-    revert: { method: POST, url: /undo }
+    undo: { method: POST, url: /undo }
 `))
 	require.NoError(t, err)
 	require.Equal(t, []string{"stock", "fraud", "risk"}, s.Rules.After)
-	require.Equal(t, saga.SameReply, s.Rules.Idempotency)
+	require.Equal(t, saga.SameResponse, s.Rules.Idempotency)
 	require.Equal(t, 24*time.Hour, s.Rules.Window)
-	require.True(t, s.Rules.IgnoreRefusals)
-	require.Equal(t, saga.ClassRefused, s.Otherwise)
+	require.True(t, s.Rules.IgnoreRejections)
+	require.Equal(t, saga.OutcomeRejected, s.Otherwise)
 	require.Equal(t, config.Limits{
 		Concurrency: 3, RateEvery: 2 * time.Second, RateBurst: 2, BreakerAfter: 7, ProbeEvery: 500 * time.Millisecond, ProbeMax: 10 * time.Second,
 	}, s.Limits)
@@ -132,14 +131,14 @@ func TestParseProblems(t *testing.T) {
 		"bad integer":                  {"idempotent: true", "concurrency: 1.5", `stock.yaml:4:14: concurrency must be a whole number, not "1.5" (write concurrency: 16)`},
 		"integer range":                {"idempotent: true", "concurrency: 0", `stock.yaml:4:14: concurrency is 0, outside 1 to 10000 (write concurrency: 1)`},
 		"bad rate":                     {"idempotent: true", "rate_limit: { per_second: -1 }", `stock.yaml:4:27: rate_limit.per_second must be a number above 0, not "-1" (write per_second: 50, or 0.5 for one call in two seconds)`},
-		"bad choice":                   {"idempotent: true", "on_refused: compensat", `stock.yaml:4:13: on_refused cannot be "compensat" (did you mean "compensate"?)`},
-		"bad idempotent":               {"idempotent: true", "idempotent: sometimes", `stock.yaml:4:13: idempotent cannot be "sometimes" (allowed: true, false, { same_reply: true }, { window: 24h })`},
+		"bad choice":                   {"idempotent: true", "on_rejected: compensat", `stock.yaml:4:13: on_rejected cannot be "compensat" (did you mean "compensate"?)`},
+		"bad idempotent":               {"idempotent: true", "idempotent: sometimes", `stock.yaml:4:13: idempotent cannot be "sometimes" (allowed: true, false, { same_response: true }, { window: 24h })`},
 		"max below base":               {"idempotent: true", "retry: { base: 5s, max: 1s }", `stock.yaml:4:25: retry.max is 1s, below retry.base of 5s (raise retry.max, or lower retry.base)`},
-		"no revert":                    {valid[strings.Index(valid, "revert:"):], "", `stock.yaml:1:1: revert is missing: how is this call undone? (write revert: none, or revert with method and url)`},
-		"revert of a wrong kind":       {valid[strings.Index(valid, "revert:"):], "revert: nothing\n", `stock.yaml:9:9: revert cannot be "nothing" (write revert: none, or revert with method and url)`},
-		"revert without method":        {"  method: DELETE\n", "", `stock.yaml:10:3: revert has no method (add method:)`},
-		"undefined placeholder":        {"{hid}", "{hod}", `stock.yaml:11:8: placeholder {hod} in revert.url is not defined (did you mean {hid}?)`},
-		"reply in a request":           {"{event:$.orderId}", "{response:$.id}", `stock.yaml:8:20: placeholder {response:$.id} in request.body: there is no "response" here (allowed: event, from)`},
+		"no undo":                      {valid[strings.Index(valid, "undo:"):], "", `stock.yaml:1:1: undo is missing: how is this call undone? (write undo: none, or undo with method and url)`},
+		"undo of a wrong kind":         {valid[strings.Index(valid, "undo:"):], "undo: nothing\n", `stock.yaml:9:9: undo cannot be "nothing" (write undo: none, or undo with method and url)`},
+		"undo without method":          {"  method: DELETE\n", "", `stock.yaml:10:3: undo has no method (add method:)`},
+		"undefined placeholder":        {"{hid}", "{hod}", `stock.yaml:11:8: placeholder {hod} in undo.url is not defined (did you mean {hid}?)`},
+		"response in a request":        {"{event:$.orderId}", "{response:$.id}", `stock.yaml:8:20: placeholder {response:$.id} in request.body: there is no "response" here (allowed: event, from)`},
 		"misspelled source":            {"{event:$.orderId}", "{evnt:$.orderId}", `stock.yaml:8:20: placeholder {evnt:$.orderId} in request.body: there is no "evnt" here (did you mean "event"?)`},
 		"bad path":                     {"$.orderId", "$.order[", `stock.yaml:8:20: placeholder {event:$.order[} in request.body: JSONPath $.order[: unexpected eof at position 9 (write a path of RFC 9535, for example $.lines[0].id)`},
 		"path without dollar":          {"$.orderId", "orderId", `stock.yaml:8:20: placeholder {event:orderId} in request.body: JSONPath must start with $ (write $.orderId)`},
@@ -172,9 +171,9 @@ func TestParseProblems(t *testing.T) {
 		"waits for itself":             {"idempotent: true", "after: stock", `stock.yaml:4:8: stock cannot wait for itself (remove it)`},
 		"unknown alias":                {"idempotent: true", "retry: *retry", `stock.yaml:4:8: an alias has no anchor before it (write & and the name before the value that is meant)`},
 		"YAML tag":                     {"idempotent: true", "timeout: !!str 5s", `stock.yaml:4:10: YAML tags are not supported (quote the value to make it text)`},
-		"meaningful extract":           {"{ hid: \"response:$.holdId\" }", "{ hid: \"response:$.holdId\", eventId: \"event:$.a\" }", `stock.yaml:12:40: revert.extract: {eventId} has a meaning of its own (choose another name)`},
-		"extract without source":       {"response:$.holdId", "$.holdId", `stock.yaml:12:19: revert.extract.hid names no source (write request:$.path, response:$.path or event:$.path)`},
-		"extract of an unknown source": {"response:$.holdId", "reply:$.holdId", `stock.yaml:12:19: placeholder {reply:$.holdId} in revert.extract.hid: there is no "reply" here (allowed: event, request, response)`},
+		"meaningful extract":           {"{ hid: \"response:$.holdId\" }", "{ hid: \"response:$.holdId\", eventId: \"event:$.a\" }", `stock.yaml:12:40: undo.extract: {eventId} has a meaning of its own (choose another name)`},
+		"extract without source":       {"response:$.holdId", "$.holdId", `stock.yaml:12:19: undo.extract.hid names no source (write request:$.path, response:$.path or event:$.path)`},
+		"extract of an unknown source": {"response:$.holdId", "response:$.holdId", `stock.yaml:12:19: placeholder {response:$.holdId} in undo.extract.hid: there is no "response" here (allowed: event, request, response)`},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -199,7 +198,7 @@ func TestParseRouteProblems(t *testing.T) {
 		if when != "" {
 			when = "when: " + when + ", "
 		}
-		return "  - { " + when + "url: /a, revert: none }\n"
+		return "  - { " + when + "url: /a, undo: none }\n"
 	}
 	lt50, lt40 := `{ path: "$.a", op: lt, value: 50 }`, `{ path: "$.a", op: lt, value: 40.0 }`
 	cases := map[string]struct {
@@ -226,9 +225,9 @@ func TestParseRouteProblems(t *testing.T) {
 			require.Equal(t, 8, found[0].Line)
 		})
 	}
-	_, err := config.Parse("d.yaml", []byte(head+"  - { url: /a }\nrevert: none\n"))
-	require.ErrorContains(t, err, "d.yaml:7:7: routes[0].revert is missing")
-	require.ErrorContains(t, err, "d.yaml:8:1: revert at the top does not go with routes")
+	_, err := config.Parse("d.yaml", []byte(head+"  - { url: /a }\nundo: none\n"))
+	require.ErrorContains(t, err, "d.yaml:7:7: routes[0].undo is missing")
+	require.ErrorContains(t, err, "d.yaml:8:1: undo at the top does not go with routes")
 }
 
 // TestGoldenProblems pins the full report for each file to catch accidental changes in positions
@@ -260,14 +259,14 @@ func TestWarnings(t *testing.T) {
 	s, err := config.Parse("stock.yaml", []byte(text))
 	require.NoError(t, err)
 	require.Len(t, s.Warnings, 2)
-	require.Contains(t, s.Warnings[0].Message, "after a lost reply, the order waits for a person")
-	require.Contains(t, s.Warnings[1].Message, "revert.extract.other is not used")
+	require.Contains(t, s.Warnings[0].Message, "after a lost response, the order waits for a person")
+	require.Contains(t, s.Warnings[1].Message, "undo.extract.other is not used")
 
 	for keys, warning := range map[string]string{ // replaces "idempotent: true"
 		"idempotent: { window: 1h }":                                     "longer than the idempotency window",
-		"idempotent: false":                                              "after a lost reply, the order waits for a person",
-		"lookup: { url: /a, settle: 0s }":                                "a request that is still under way counts as never made",
-		"idempotent: true\nclassify: [ { status: 5xx, as: refused } ]":   "takes a server error for a refusal",
+		"idempotent: false":                                              "after a lost response, the order waits for a person",
+		"lookup: { url: /a, consistency_delay: 0s }":                     "a request that is still under way counts as never made",
+		"idempotent: true\nclassify: [ { status: 5xx, as: rejected } ]":  "takes a server error for a rejection",
 		"idempotent: true\nclassify: [ { status: 500, as: retry } ]":     `takes a server error for "not processed"`,
 		"idempotent: true\nclassify: [ { status: 5xx, as: succeeded } ]": "takes a server error for a success",
 	} {

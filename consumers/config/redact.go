@@ -71,15 +71,15 @@ func overlaps(a, b Path) bool {
 	return ok && ok2 && slices.Equal(one[:n], two[:n])
 }
 
-// CheckSealed rejects every file that uses redact. Call it when no encryption key is configured.
+// CheckEncrypted rejects every file that uses redact. Call it when no encryption key is configured.
 // The error is a *Problems.
-func CheckSealed(specs []*Spec) error {
+func CheckEncrypted(specs []*Spec) error {
 	var problems []Problem
 	for _, s := range specs {
 		if !s.Redact.IsZero() {
 			problems = append(problems, Problem{s.File, s.redactPos.Line, s.redactPos.Column,
-				"redact needs a key: requests are stored before they are sent, and these fields have to be sealed in them",
-				"set EBB_SEAL_KEY, for example to the output of: openssl rand -base64 32"})
+				"redact needs a key: requests are stored before they are sent, and these fields have to be encrypted in them",
+				"set EBB_ENCRYPTION_KEY, for example to the output of: openssl rand -base64 32"})
 		}
 	}
 	return asError(problems)

@@ -33,22 +33,22 @@ success_when: { path: $.a, op: exists }
 lookup: { url: /a }
 compensation_hold: {}
 request: { url: /a }
-revert: { url: /a, method: POST, lookup: { url: /a } }
+undo: { url: /a, method: POST, lookup: { url: /a } }
 `, `destination: a
 on: E
 base_url: http://h
 auth: { header: {} }
-routes: [ { url: /a, revert: none } ]
+routes: [ { url: /a, undo: none } ]
 `, `destination: a
 on: E
 base_url: http://h
 auth: { oauth2: {} }
 request: { url: /a }
-revert: none
+undo: none
 `, `destination: a
 on: E
 handler: go
-find: { settle: 1s }
+find: { consistency_delay: 1s }
 `}
 
 // known maps every key in the format to the parser's description of its value, or to "" for a

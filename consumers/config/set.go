@@ -59,7 +59,7 @@ func (c *setChecker) references(s *Spec) {
 		if other == nil || slices.ContainsFunc(s.EventTypes, other.gets) {
 			continue
 		}
-		c.add(s, n.pos, fmt.Sprintf("from names %q, which gets none of the events of %q", n.name, s.Name), "there would never be a reply to read")
+		c.add(s, n.pos, fmt.Sprintf("from names %q, which gets none of the events of %q", n.name, s.Name), "there would never be a response to read")
 	}
 	for _, r := range s.reads {
 		c.redacted(s, r)
@@ -136,8 +136,8 @@ func (c *setChecker) cycles(specs []*Spec) {
 
 func (c *setChecker) cycle(names []string) {
 	first := slices.Index(names, slices.Min(names))
-	ring := append(slices.Clone(names[first:]), names[:first]...)
-	s, next := c.byName[ring[0]], ring[1%len(ring)]
+	cycle := append(slices.Clone(names[first:]), names[:first]...)
+	s, next := c.byName[cycle[0]], cycle[1%len(cycle)]
 	pos := Pos{1, 1}
 	for _, n := range append(slices.Clone(s.after), s.from...) {
 		if n.name == next {
@@ -145,7 +145,7 @@ func (c *setChecker) cycle(names []string) {
 			break
 		}
 	}
-	c.add(s, pos, "destinations wait for each other: "+strings.Join(append(ring, ring[0]), " after "), "remove one of these edges")
+	c.add(s, pos, "destinations wait for each other: "+strings.Join(append(cycle, cycle[0]), " after "), "remove one of these edges")
 }
 
 // File is an unparsed destination file.
@@ -158,11 +158,11 @@ type File struct {
 // often create.
 func ReadDir(dir string) ([]File, error) {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-		return nil, fmt.Errorf("%s is a file: give its folder, %s, since destination files are checked together", dir, filepath.Dir(dir))
+		return nil, fmt.Errorf("%s is a file: give its directory, %s, since destination files are checked together", dir, filepath.Dir(dir))
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return nil, fmt.Errorf("read destination folder: %w", err)
+		return nil, fmt.Errorf("read destination directory: %w", err)
 	}
 	var files []File
 	for _, entry := range entries {

@@ -15,7 +15,7 @@ import (
 
 func file(name, on, extra string) string {
 	return "destination: " + name + "\non: " + on + "\nbase_url: http://h\nidempotent: true\n" + extra +
-		"\nrequest: { method: POST, url: /a }\nrevert: none\n"
+		"\nrequest: { method: POST, url: /a }\nundo: none\n"
 }
 
 func load(t *testing.T, files map[string]string) error {
@@ -48,7 +48,7 @@ func TestCheckSet(t *testing.T) {
 		},
 		"from of other events": {
 			map[string]string{"a.yaml": file("a", "E", `when: { from: b, path: "$.x", op: exists }`), "b.yaml": file("b", "F", "")},
-			[]string{`a.yaml:5:15: from names "b", which gets none of the events of "a" (there would never be a reply to read)`},
+			[]string{`a.yaml:5:15: from names "b", which gets none of the events of "a" (there would never be a response to read)`},
 		},
 		"cycle": {
 			map[string]string{

@@ -38,8 +38,8 @@ type Spec struct {
 	// Single is true if the file uses request.url instead of routes. In that case a false condition
 	// skips the step, and Otherwise does not apply.
 	Single bool
-	// Otherwise is the outcome when no route matches: ClassParked, ClassSkipped or ClassRefused.
-	Otherwise saga.Class
+	// Otherwise is the outcome when no route matches: OutcomeParked, OutcomeSkipped or OutcomeRejected.
+	Otherwise saga.Outcome
 	// Lookup, if non-nil, determines whether a forward call took effect.
 	Lookup *LookupCall
 	// Redact lists the fields that are encrypted at rest and masked for display.
@@ -85,8 +85,8 @@ type Route struct {
 	// When is nil for a route that always matches.
 	When *Condition
 	Call Call
-	// Revert is nil for revert: none.
-	Revert *Call
+	// Undo is nil for undo: none.
+	Undo *Call
 	// Pos is the route's position in the file.
 	Pos Pos
 }
@@ -107,11 +107,11 @@ type Call struct {
 	// Lookup, if non-nil, determines whether an undo took effect. Forward calls use Spec.Lookup
 	// instead.
 	Lookup *LookupCall
-	// ReadsReply lists the placeholders of an undo that refer to the forward call's response.
-	ReadsReply []*Ref
-	// Tombstones indicates that the undo can be rendered without a response, and that the
+	// ReadsResponse lists the placeholders of an undo that refer to the forward call's response.
+	ReadsResponse []*Ref
+	// ByKey indicates that the undo can be rendered without a response, and that the
 	// destination will not apply the forward call once it has received the undo.
-	Tombstones bool
+	ByKey bool
 }
 
 // Header is an HTTP header with a templated value.
@@ -151,12 +151,12 @@ const (
 	WaitISO8601      WaitFormat = "iso8601"
 )
 
-// Revert returns the undo call of a route, or nil if there is none.
-func (s *Spec) Revert(route int) *Call {
+// Undo returns the undo call of a route, or nil if there is none.
+func (s *Spec) Undo(route int) *Call {
 	if route < 0 || route >= len(s.Routes) {
 		return nil
 	}
-	return s.Routes[route].Revert
+	return s.Routes[route].Undo
 }
 
 func hashOf(data []byte) string {

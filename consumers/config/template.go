@@ -13,9 +13,9 @@ type Source uint8
 // The sources.
 const (
 	SourceEvent    Source = iota + 1 // the event
-	SourceFrom                       // an earlier destination's reply
+	SourceFrom                       // an earlier destination's response
 	SourceRequest                    // the body that was sent
-	SourceResponse                   // the reply that was received
+	SourceResponse                   // the response that was received
 	SourceMeta                       // a property of the event's record
 )
 
@@ -27,7 +27,7 @@ type Ref struct {
 	// From names the destination for SourceFrom, the property for SourceMeta.
 	From string
 	Path Path
-	// Header names a header field of the reply, for SourceResponse; then there is no Path.
+	// Header names a header field of the response, for SourceResponse; then there is no Path.
 	Header string
 	// As lists what is made of the value, in this order.
 	As []Form
@@ -115,7 +115,7 @@ type scope struct {
 
 var (
 	forwardSources = []string{"event", "from"}
-	revertSources  = []string{"event", "request", "response"}
+	undoSources    = []string{"event", "request", "response"}
 	commonSources  = []string{"event"}
 )
 
@@ -151,7 +151,7 @@ func (p *fileParser) template(n *node, in scope) Template {
 		if ref := p.ref(rest[i+1:i+end], n.pos, in); ref != nil {
 			t.Parts = append(t.Parts, Part{Ref: ref})
 			if ref.Source == SourceResponse {
-				p.readsReply = append(p.readsReply, ref)
+				p.readsResponse = append(p.readsResponse, ref)
 			}
 		}
 		rest = rest[i+end+1:]

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// The EbbRoleDown alert depends on this. Otherwise, failing to collect a metric would silently
+// The EbbServiceDown alert depends on this. Otherwise, failing to collect a metric would silently
 // resolve that metric's alert.
 func TestBacklog_OmitsSagasOnQueryError(t *testing.T) {
 	t.Parallel()

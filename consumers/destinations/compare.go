@@ -23,8 +23,8 @@ func historyOf(versions []*sagastore.Version) history {
 	return out
 }
 
-// folder holds the successfully parsed files of a directory.
-type folder struct {
+// dir holds the successfully parsed files of a directory.
+type dir struct {
 	files map[string]*config.Spec // by destination
 	// names lists the destinations defined in the directory.
 	names []string
@@ -35,14 +35,14 @@ type folder struct {
 
 // parse parses files and returns their problems. sealable indicates that an encryption key is
 // available for redacted fields.
-func parse(files []config.File, sealable bool) (folder, []config.Problem) {
-	f := folder{files: map[string]*config.Spec{}}
+func parse(files []config.File, canEncrypt bool) (dir, []config.Problem) {
+	f := dir{files: map[string]*config.Spec{}}
 	var all []*config.Spec
 	var problems []config.Problem
 	for _, file := range files {
 		s, err := config.Parse(file.Path, file.Data)
-		if err == nil && !sealable {
-			err = config.CheckSealed([]*config.Spec{s})
+		if err == nil && !canEncrypt {
+			err = config.CheckEncrypted([]*config.Spec{s})
 		}
 		if err != nil {
 			f.broken, problems = true, append(problems, problemsOf(err)...)
@@ -80,7 +80,7 @@ type fileState struct {
 
 // compare returns the versions to register for f and the new state of its files. seen is nil at
 // startup. alone indicates that no other process is registering files.
-func compare(f folder, registered history, seen map[string]fileState, alone bool) ([]*sagastore.Version, map[string]fileState) {
+func compare(f dir, registered history, seen map[string]fileState, alone bool) ([]*sagastore.Version, map[string]fileState) {
 	var next []*sagastore.Version
 	now := map[string]fileState{}
 	for name, versions := range registered {
@@ -119,7 +119,7 @@ func compare(f folder, registered history, seen map[string]fileState, alone bool
 			state(ended, sagastore.Destination{Name: name}, false)
 		}
 	}
-	next = withReverted(next, f, registered)
+	next = withUndone(next, f, registered)
 	slices.SortFunc(next, func(a, b *sagastore.Version) int { return cmp.Compare(a.Name, b.Name) })
 	return next, now
 }
@@ -147,7 +147,7 @@ func last(versions []*sagastore.Version, wanted func(*sagastore.Version) bool) i
 
 // fitting drops versions that would make the set of destinations inconsistent, such as the removal
 // of one that others depend on, and returns the reasons.
-func fitting(next []*sagastore.Version, f folder, registered history) ([]*sagastore.Version, []config.Problem) {
+func fitting(next []*sagastore.Version, f dir, registered history) ([]*sagastore.Version, []config.Problem) {
 	var problems []config.Problem
 	before, latest, files := registered.inForce(), registered.latest(), slices.Collect(maps.Values(f.files))
 	for len(next) > 0 {
@@ -185,7 +185,7 @@ func fitting(next []*sagastore.Version, f folder, registered history) ([]*sagast
 }
 
 // together returns the specs that will be active once next is registered.
-func together(next []*sagastore.Version, f folder, registered history) []*config.Spec {
+func together(next []*sagastore.Version, f dir, registered history) []*config.Spec {
 	set := slices.DeleteFunc(registered.inForce(), func(s *config.Spec) bool {
 		return slices.ContainsFunc(next, func(n *sagastore.Version) bool { return n.Name == s.Name })
 	})
@@ -203,8 +203,8 @@ func together(next []*sagastore.Version, f folder, registered history) []*config
 func (h history) inForce() []*config.Spec {
 	var set []*config.Spec
 	for _, versions := range h {
-		newest := versions[len(versions)-1]
-		if s, err := readVersion(newest); err == nil && !newest.Removed {
+		latest := versions[len(versions)-1]
+		if s, err := readVersion(latest); err == nil && !latest.Removed {
 			set = append(set, s)
 		}
 	}

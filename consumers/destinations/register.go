@@ -29,10 +29,10 @@ const (
 	heartbeatTimeout  = 10 * time.Second
 )
 
-// Folder watches a directory and registers its destination files. Create one with NewFolder, then
+// Dir watches a directory and registers its destination files. Create one with NewDir, then
 // call Run once.
-type Folder struct {
-	cfg FolderConfig
+type Dir struct {
+	cfg DirConfig
 	// heartbeat is the time of the last heartbeat. alone is set if it found no other process.
 	heartbeat time.Time
 	alone     bool
@@ -50,8 +50,8 @@ type Folder struct {
 	reads, registers logonce.Failure
 }
 
-// FolderConfig configures a Folder.
-type FolderConfig struct {
+// DirConfig configures a Directory.
+type DirConfig struct {
 	// Dir is the directory of destination files. Required.
 	Dir string
 	// Only, if set, names the single destination that the process runs, which must exist. All files
@@ -60,32 +60,32 @@ type FolderConfig struct {
 	Only string
 	// Store holds the registered versions. Required.
 	Store *sagastore.Store
-	// Sealable indicates that an encryption key is configured. Without one, files that use redact
+	// CanEncrypt indicates that an encryption key is configured. Without one, files that use redact
 	// are rejected.
-	Sealable bool
+	CanEncrypt bool
 	// Worker uniquely identifies this process. Required.
 	Worker string
 	// Logger logs changes and file problems. Nil disables logging.
 	Logger *slog.Logger
 }
 
-// NewFolder returns a Folder for cfg.Dir.
-func NewFolder(cfg FolderConfig) *Folder {
+// NewDir returns a Directory for cfg.Dir.
+func NewDir(cfg DirConfig) *Dir {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Folder{cfg: cfg, rejected: map[string]*sagastore.Version{}}
+	return &Dir{cfg: cfg, rejected: map[string]*sagastore.Version{}}
 }
 
 // Err returns an error until the files found at startup have been registered or rejected.
-func (f *Folder) Err() error {
+func (f *Dir) Err() error {
 	if !f.loaded.Load() {
 		return errors.New("destination files are not registered yet")
 	}
 	return nil
 }
 
-// UnknownError reports that the destination named by FolderConfig.Only has no file and is not
+// UnknownError reports that the destination named by DirConfig.Only has no file and is not
 // registered.
 type UnknownError struct{ Name, Dir, Suggestion string }
 
@@ -98,7 +98,7 @@ func (e *UnknownError) Error() string {
 }
 
 // Run registers changes until ctx is canceled, then returns nil. Any error is an *UnknownError.
-func (f *Folder) Run(ctx context.Context) error {
+func (f *Dir) Run(ctx context.Context) error {
 	defer f.leave(ctx)
 	for {
 		wait, err := f.look(ctx)
@@ -110,9 +110,9 @@ func (f *Folder) Run(ctx context.Context) error {
 
 // look reads the directory and registers changes once it is stable. It returns the delay until the
 // next poll.
-func (f *Folder) look(ctx context.Context) (time.Duration, error) {
+func (f *Dir) look(ctx context.Context) (time.Duration, error) {
 	files, err := config.ReadDir(f.cfg.Dir)
-	f.reads.Observe(ctx, f.cfg.Logger, err, "destination files cannot be read, and the registered versions stay in force", "folder", f.cfg.Dir)
+	f.reads.Observe(ctx, f.cfg.Logger, err, "destination files cannot be read, and the registered versions stay in force", "directory", f.cfg.Dir)
 	if err != nil {
 		f.loaded.Store(true) // a consumer may run without files
 		return interval, nil
@@ -137,7 +137,7 @@ func (f *Folder) look(ctx context.Context) (time.Duration, error) {
 func sameFile(a, b config.File) bool { return a.Path == b.Path && string(a.Data) == string(b.Data) }
 
 // count sends a heartbeat and checks whether other processes are registering files.
-func (f *Folder) count(ctx context.Context) error {
+func (f *Dir) count(ctx context.Context) error {
 	if time.Since(f.heartbeat) < heartbeatInterval {
 		return nil
 	}
@@ -149,7 +149,7 @@ func (f *Folder) count(ctx context.Context) error {
 }
 
 // leave deregisters this process.
-func (f *Folder) leave(ctx context.Context) {
+func (f *Dir) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	if err := f.cfg.Store.Deregister(ctx, f.cfg.Worker); err != nil {
@@ -158,13 +158,13 @@ func (f *Folder) leave(ctx context.Context) {
 }
 
 // take registers new and changed files. It logs file problems; a returned error is transient.
-func (f *Folder) take(ctx context.Context, files []config.File) error {
+func (f *Dir) take(ctx context.Context, files []config.File) error {
 	list, err := f.cfg.Store.Versions(ctx)
 	if err != nil || len(list) == f.versions && slices.EqualFunc(files, f.taken, sameFile) {
 		return err
 	}
 	registered := historyOf(list)
-	found, problems := parse(files, f.cfg.Sealable)
+	found, problems := parse(files, f.cfg.CanEncrypt)
 	if err := f.known(found, registered); err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func (f *Folder) take(ctx context.Context, files []config.File) error {
 }
 
 // track records which of the proposed versions were registered.
-func (f *Folder) track(proposed, accepted []*sagastore.Version, seen map[string]fileState) {
+func (f *Dir) track(proposed, accepted []*sagastore.Version, seen map[string]fileState) {
 	for _, v := range proposed {
 		switch {
 		case changeOf(accepted, v.Name) != nil:
@@ -218,13 +218,13 @@ func (f *Folder) track(proposed, accepted []*sagastore.Version, seen map[string]
 }
 
 // superseded reports whether another replica has registered a correction of a rejected file.
-func (f *Folder) superseded(v *sagastore.Version) bool {
+func (f *Dir) superseded(v *sagastore.Version) bool {
 	old := f.rejected[v.Name]
 	return old != nil && old.Hash == v.Hash && old.Version < v.Version
 }
 
 // known rejects cfg.Only as a likely typo if it is neither in the directory nor registered.
-func (f *Folder) known(found folder, registered history) error {
+func (f *Dir) known(found dir, registered history) error {
 	only := f.cfg.Only
 	if only == "" || found.broken || found.files[only] != nil || registered[only] != nil {
 		return nil
@@ -233,7 +233,7 @@ func (f *Folder) known(found folder, registered history) error {
 }
 
 // report logs new problems.
-func (f *Folder) report(ctx context.Context, problems []config.Problem) {
+func (f *Dir) report(ctx context.Context, problems []config.Problem) {
 	var texts []string
 	for _, p := range problems {
 		texts = append(texts, p.String())
@@ -246,17 +246,17 @@ func (f *Folder) report(ctx context.Context, problems []config.Problem) {
 
 // reportOld logs differences between the directory and the active versions, at startup and after a
 // change.
-func (f *Folder) reportOld(ctx context.Context, registered history, seen map[string]fileState) {
+func (f *Dir) reportOld(ctx context.Context, registered history, seen map[string]fileState) {
 	for name, versions := range registered {
-		newest, file := versions[len(versions)-1], seen[name]
+		latest, file := versions[len(versions)-1], seen[name]
 		if was, known := f.seen[name]; known && was == file || !Serves(registered.latest(), f.cfg.Only, name) {
 			continue
 		}
 		switch {
-		case file.present && file.version < newest.Version:
+		case file.present && file.version < latest.Version:
 			f.cfg.Logger.WarnContext(ctx, "a destination file is older than the version in force, which stays", "name", name,
-				"file", file.version, "inForce", newest.Version, "next", "change the file while this process runs, or run `ebb config apply "+f.cfg.Dir+"`")
-		case !file.present && !newest.Removed:
+				"file", file.version, "inForce", latest.Version, "next", "change the file while this process runs, or run `ebb config apply "+f.cfg.Dir+"`")
+		case !file.present && !latest.Removed:
 			f.cfg.Logger.WarnContext(ctx, "a destination has no file here, and goes on", "name", name,
 				"next", "to end it, run `ebb config apply --prune "+f.cfg.Dir+"`")
 		}

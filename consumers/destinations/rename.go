@@ -12,13 +12,13 @@ import (
 )
 
 // Apply registers the files like [sagastore.Store.Apply], with the same rules for renames as a
-// [Folder]. If a call could be made twice, it registers nothing and returns a *config.Problems.
+// [Directory]. If a call could be made twice, it registers nothing and returns a *config.Problems.
 func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mode sagastore.Mode) ([]sagastore.Change, error) {
 	versions, err := store.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	before, latest := InForce(versions), sagastore.Newest(versions)
+	before, latest := InForce(versions), sagastore.Latest(versions)
 	after := extend(before, files)
 	if mode != sagastore.Extend {
 		after = files
@@ -37,7 +37,7 @@ func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mo
 // Ambiguous reports whether a file may be an undeclared rename or copy of a registered destination.
 func Ambiguous(files []*config.Spec, registered []*sagastore.Version) bool {
 	before := InForce(registered)
-	return len(duplicates(before, extend(before, files), files, sagastore.Newest(registered))) > 0
+	return len(duplicates(before, extend(before, files), files, sagastore.Latest(registered))) > 0
 }
 
 // extend returns the files and the active destinations that they neither update nor rename.
@@ -129,7 +129,7 @@ func formerNames(file *config.Spec, before, after []*config.Spec, latest map[str
 
 // latest returns the latest version of each destination.
 func (h history) latest() map[string]*sagastore.Version {
-	return sagastore.Newest(slices.Concat(slices.Collect(maps.Values(h))...))
+	return sagastore.Latest(slices.Concat(slices.Collect(maps.Values(h))...))
 }
 
 // active reports whether a destination is registered and not removed.
@@ -149,7 +149,7 @@ func changeOf(next []*sagastore.Version, name string) *sagastore.Version {
 }
 
 // withRemovals returns next and the removal of every destination that its files rename.
-func withRemovals(next []*sagastore.Version, f folder, registered history) []*sagastore.Version {
+func withRemovals(next []*sagastore.Version, f dir, registered history) []*sagastore.Version {
 	out := slices.Clone(next)
 	for _, n := range next {
 		if n.Removed {
@@ -164,10 +164,10 @@ func withRemovals(next []*sagastore.Version, f folder, registered history) []*sa
 	return out
 }
 
-// withReverted extends next with the files that restore a former name of a destination being
+// withUndone extends next with the files that restore a former name of a destination being
 // removed. Such a file matches an old version, so compare may mistake it for an outdated replica's
 // file.
-func withReverted(next []*sagastore.Version, f folder, registered history) []*sagastore.Version {
+func withUndone(next []*sagastore.Version, f dir, registered history) []*sagastore.Version {
 	for _, n := range next {
 		if !n.Removed {
 			continue

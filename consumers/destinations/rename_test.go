@@ -12,10 +12,10 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func TestFolder_RenameKeepsOneDestinationActive(t *testing.T) {
+func TestDir_RenameKeepsOneDestinationActive(t *testing.T) {
 	t.Parallel()
 	yaml := func(name, base, path, extra string) config.File {
-		const text = "destination: %s\non: OrderCreated\nbase_url: %s\nidempotent: true\nrequest: { url: %s }\nrevert: none\n%s\n"
+		const text = "destination: %s\non: OrderCreated\nbase_url: %s\nidempotent: true\nrequest: { url: %s }\nundo: none\n%s\n"
 		return config.File{Path: name + ".yaml", Data: fmt.Appendf(nil, text, name, base, path, extra)}
 	}
 	charge := func(name, extra string) config.File { return yaml(name, "http://psp", "/v1/charges", extra) }
@@ -41,7 +41,7 @@ func TestFolder_RenameKeepsOneDestinationActive(t *testing.T) {
 		"copy, then delete": {{"first", files{pay, payments}, "pay", true}, {"first", files{payments}, "payments", false}},
 		"old file kept":     {{"new", files{pay, declared}, "pay", true}},
 		"invalid new file":  {{"first", files{charge("payments", "after: typo")}, "pay", true}, {"first", files{payments}, "payments", false}},
-		"reverted":          {{"new", files{declared}, "payments", false}, {"new", files{pay}, "pay", false}},
+		"undone":            {{"new", files{declared}, "payments", false}, {"new", files{pay}, "pay", false}},
 		"renamed back":      {{"new", files{declared}, "payments", false}, {"back", files{charge("pay", "renamed_from: payments")}, "pay", false}},
 		"two successors":    {{"first", files{declared, yaml("psp", "http://psp", "/intents", "renamed_from: pay")}, "pay", true}},
 		"split":             {{"first", files{declared, charge("psp", "renamed_from: pay\ndistinct_from: payments")}, "payments psp", false}},
@@ -63,11 +63,11 @@ func TestFolder_RenameKeepsOneDestinationActive(t *testing.T) {
 			t.Parallel()
 			store, err := sagastore.Open(sagastore.Config{Pool: testkit.Pool(t, testkit.DB(t, sagastore.Migrate)), Encoder: noEncoder{}})
 			require.NoError(t, err)
-			processes := map[string]*Folder{}
+			processes := map[string]*Dir{}
 			for i, s := range append([]step{{"first", files{pay}, "pay", false}}, steps...) {
 				f := processes[s.process]
 				if f == nil {
-					f = NewFolder(FolderConfig{Store: store, Worker: s.process, Only: "mail"})
+					f = NewDir(DirConfig{Store: store, Worker: s.process, Only: "mail"})
 					processes[s.process], f.alone = f, s.process == "alone"
 					require.Error(t, f.Err())
 				}
@@ -89,7 +89,7 @@ func TestFolder_RenameKeepsOneDestinationActive(t *testing.T) {
 func TestApply_CarriesLineagePauseAndHold(t *testing.T) {
 	t.Parallel()
 	spec := func(name, path, extra string) []*config.Spec {
-		const text = "destination: %s\non: OrderCreated\nbase_url: http://psp\nidempotent: true\nrequest: { url: %s }\nrevert: none\n%s\n"
+		const text = "destination: %s\non: OrderCreated\nbase_url: http://psp\nidempotent: true\nrequest: { url: %s }\nundo: none\n%s\n"
 		s, err := config.Parse(name+".yaml", fmt.Appendf(nil, text, name, path, extra))
 		require.NoError(t, err)
 		return []*config.Spec{s}
@@ -101,7 +101,7 @@ func TestApply_CarriesLineagePauseAndHold(t *testing.T) {
 		former string // of the last file
 	}{
 		"renamed":       {steps{moved}, "pay"},
-		"reverted":      {steps{moved, pay}, "payments"},
+		"undone":        {steps{moved, pay}, "payments"},
 		"deleted first": {steps{nil, spec("payments", "/charges", "")}, "pay"},
 		"second rename": {steps{moved, spec("psp", "/psp", "renamed_from: pay")}, "pay payments"},
 		"distinct":      {steps{nil, spec("payments", "/charges", "distinct_from: pay")}, ""},
@@ -122,7 +122,7 @@ func TestApply_CarriesLineagePauseAndHold(t *testing.T) {
 			}
 			versions, err := store.Versions(ctx)
 			require.NoError(t, err)
-			latest, current, inherits := sagastore.Newest(versions), c.steps[len(c.steps)-1][0].Name, c.former != ""
+			latest, current, inherits := sagastore.Latest(versions), c.steps[len(c.steps)-1][0].Name, c.former != ""
 			require.Equal(t, c.former, strings.Join(latest[current].FormerNames, " "))
 			require.Equal(t, inherits, Serves(latest, "pay", current))
 			expect := func(paused bool) {

@@ -87,7 +87,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		versions, err := r.cfg.Versions.Versions(ctx)
 		r.reads.Observe(ctx, r.cfg.Logger, err, "destinations cannot be read from the database")
 		if err == nil {
-			r.update(ctx, sagastore.Newest(versions))
+			r.update(ctx, sagastore.Latest(versions))
 		}
 		if !sleep.For(ctx, interval) {
 			break

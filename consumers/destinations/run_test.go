@@ -48,11 +48,11 @@ func start(t *testing.T, names ...string) *process {
 	}
 	log := slog.New(slog.NewTextHandler(p.logs, nil))
 	p.runs = New(Config{Versions: store, Run: p.run, Logger: log})
-	folder := NewFolder(FolderConfig{Dir: p.dir, Store: store, Worker: t.Name(), Logger: log})
+	dir := NewDir(DirConfig{Dir: p.dir, Store: store, Worker: t.Name(), Logger: log})
 	ctx, stop := context.WithCancel(t.Context())
 	var both sync.WaitGroup
 	both.Go(func() { require.NoError(t, p.runs.Run(ctx)) })
-	both.Go(func() { require.NoError(t, folder.Run(ctx)) })
+	both.Go(func() { require.NoError(t, dir.Run(ctx)) })
 	t.Cleanup(func() {
 		stop()
 		testkit.Ended(t, &both, "an orderly end")
@@ -100,7 +100,7 @@ func (p *process) logged(text string) {
 }
 
 // Saving a file adds a destination without a restart and without affecting the others.
-func TestFolder_ReloadsWhileRunning(t *testing.T) {
+func TestDir_ReloadsWhileRunning(t *testing.T) {
 	t.Parallel()
 	p := start(t, "billing")
 	p.eventually("billing", "http://v0 1 false")
@@ -130,12 +130,12 @@ func TestFolder_ReloadsWhileRunning(t *testing.T) {
 }
 
 // A failed mount or an editor rewriting the directory must not remove every destination.
-func TestFolder_EmptyDirectoryRemovesNothing(t *testing.T) {
+func TestDir_EmptyDirectoryRemovesNothing(t *testing.T) {
 	t.Parallel()
 	p := start(t, "billing", "crm")
 	p.eventually("crm", "http://v0 1 false")
 	require.NoError(t, os.Rename(p.dir, p.dir+"-away"))
-	p.logged("read destination folder")
+	p.logged("read destination directory")
 	require.NoError(t, os.Mkdir(p.dir, 0o700))
 	p.save("billing", 1)
 	p.eventually("billing", "http://v1 2 false")

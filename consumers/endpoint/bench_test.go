@@ -22,7 +22,7 @@ import (
 // to store. It covers an order's destinations and one that uses redaction, response conditions and
 // authentication. The server does not allocate, so all allocations are the client's.
 func BenchmarkStep(b *testing.B) {
-	for _, c := range []struct{ name, reply string }{
+	for _, c := range []struct{ name, response string }{
 		{"inventory", `{"reservationId":"RES-1","status":"reserved","warehouse":"central","quantity":1}`},
 		{"fraudCheck", `{"checkId":"FRC-1","riskScore":12,"decision":"approve"}`},
 		{"shipping", `{"shipmentId":"SHP-1","trackingNumber":"TRK-1","carrier":"post","status":"booked"}`},
@@ -36,7 +36,7 @@ func BenchmarkStep(b *testing.B) {
 				text, err = consumers.Files.ReadFile(c.name + ".yaml")
 				require.NoError(b, err)
 			}
-			benchmarkStep(b, text, answering(b, c.reply))
+			benchmarkStep(b, text, answering(b, c.response))
 		})
 	}
 }
@@ -46,11 +46,11 @@ func benchmarkStep(b *testing.B, text []byte, address string) {
 	require.NoError(b, err)
 	lookup := config.Lookup{Env: func(name string) (string, bool) {
 		switch name {
-		case "EBB_SEAL_KEY":
+		case "EBB_ENCRYPTION_KEY":
 			return keyA, true
 		case "TOKEN":
 			return "a-token-of-the-vault", true
-		case "EBB_ALLOW_PRIVATE", "EBB_SEAL_KEY_FILE":
+		case "EBB_ALLOW_PRIVATE", "EBB_ENCRYPTION_KEY_FILE":
 			return "", false
 		}
 		return address, true
@@ -64,15 +64,15 @@ func benchmarkStep(b *testing.B, text []byte, address string) {
 			`"createdAt":"2026-05-01T08:00:00.123456Z","card":"` + card + `","amount":49.90}`),
 		EventTime: time.Now(), TraceParent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
 	}
-	replies := map[string]sagastore.Response{"fraudCheck": {Status: 200, Body: []byte(`{"checkId":"FRC-1","riskScore":12,"decision":"approve"}`)}}
+	responses := map[string]sagastore.Response{"fraudCheck": {Status: 200, Body: []byte(`{"checkId":"FRC-1","riskScore":12,"decision":"approve"}`)}}
 	b.ReportAllocs()
 	for b.Loop() {
-		p := h.Prepare(b.Context(), c, replies)
+		p := h.Prepare(b.Context(), c, responses)
 		m := c
 		m.Dir, m.Attempt, m.Route, m.Content, m.Key, m.Rendered = saga.Do, 1, p.Route, p.Content, saga.Key(c.Saga, c.Dest, saga.Do, 1), p.Rendered
 		m.Deadline = time.Now().Add(time.Minute)
 		end := h.Attempt(b.Context(), m)
-		if end.Result.Class != saga.ClassSucceeded || end.Result.Revert == saga.RevertBroken {
+		if end.Result.Outcome != saga.OutcomeSucceeded || end.Result.UndoMode == saga.UndoBroken {
 			b.Fatal(p.Reason, end.Result.Reason, end.Exchange.Err)
 		}
 	}
@@ -84,7 +84,7 @@ func answering(b *testing.B, body string) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(b, err)
 	b.Cleanup(func() { _ = listener.Close() })
-	reply := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nDate: Fri, 01 May 2026 08:00:00 GMT\r\nContent-Length: %d\r\n\r\n%s",
+	response := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nDate: Fri, 01 May 2026 08:00:00 GMT\r\nContent-Length: %d\r\n\r\n%s",
 		len(body), body)
 	go func() {
 		for {
@@ -95,7 +95,7 @@ func answering(b *testing.B, body string) string {
 			go func() {
 				defer func() { _ = conn.Close() }()
 				for r := bufio.NewReader(conn); skipRequest(r) == nil; {
-					if _, err := conn.Write(reply); err != nil {
+					if _, err := conn.Write(response); err != nil {
 						return
 					}
 				}

@@ -14,47 +14,47 @@ import (
 )
 
 // Difference describes how the spec now would handle a step differently from the spec was, such as
-// "another body", or returns "" if they agree. replies holds each destination's latest response.
+// "another body", or returns "" if they agree. responses holds each destination's latest response.
 // Both specs read the same stored responses, so masked fields do not show up as differences.
-func Difference(was, now *config.Spec, c sagastore.Claimed, replies map[string]sagastore.Response) string {
-	in := inputWith(c, replies)
-	return difference(was, now, render.Do(was, in), render.Do(now, in), replies)
+func Difference(was, now *config.Spec, c sagastore.Claimed, responses map[string]sagastore.Response) string {
+	in := inputWith(c, responses)
+	return difference(was, now, render.Do(was, in), render.Do(now, in), responses)
 }
 
 // MaskedDifference is Difference for a step whose event the caller may not read. It uses the masked
 // request instead of c.EventBody; see render.DoMasked. sent is nil if that request is unavailable.
-func MaskedDifference(was, now *config.Spec, c sagastore.Claimed, sent *render.Request, replies map[string]sagastore.Response) string {
+func MaskedDifference(was, now *config.Spec, c sagastore.Claimed, sent *render.Request, responses map[string]sagastore.Response) string {
 	if sent == nil {
 		return "not compared: the stored request cannot be masked"
 	}
-	in := inputWith(c, replies)
+	in := inputWith(c, responses)
 	before, _ := render.DoMasked(was, was, *sent, in)
 	after, hidden := render.DoMasked(now, was, *sent, in)
 	switch {
-	case before.Class != 0:
+	case before.Outcome != 0:
 		return "not compared: " + before.Reason
 	case hidden != "":
 		return "not compared: a condition reads " + hidden + ", which the masked request body does not show"
 	}
-	return difference(was, now, before, after, replies)
+	return difference(was, now, before, after, responses)
 }
 
-func inputWith(c sagastore.Claimed, replies map[string]sagastore.Response) render.Input {
+func inputWith(c sagastore.Claimed, responses map[string]sagastore.Response) render.Input {
 	in := input(c)
-	in.Replies = make(map[string]render.Reply, len(replies))
-	for name, r := range replies {
-		in.Replies[name] = render.NewReply(nil, r.Body)
+	in.Responses = make(map[string]render.Response, len(responses))
+	for name, r := range responses {
+		in.Responses[name] = render.NewResponse(nil, r.Body)
 	}
 	return in
 }
 
-func difference(was, now *config.Spec, before, after render.Rendered, replies map[string]sagastore.Response) string {
+func difference(was, now *config.Spec, before, after render.Rendered, responses map[string]sagastore.Response) string {
 	switch {
-	case after.Class != 0 && after.Class != before.Class:
+	case after.Outcome != 0 && after.Outcome != before.Outcome:
 		return "no call: " + after.Reason
-	case before.Class != 0 && after.Class == 0:
+	case before.Outcome != 0 && after.Outcome == 0:
 		return "a call where there was none"
-	case after.Class != 0:
+	case after.Outcome != 0:
 		return ""
 	}
 	var other []string
@@ -74,16 +74,16 @@ func difference(was, now *config.Spec, before, after render.Rendered, replies ma
 	if len(other) > 0 {
 		return "another " + strings.Join(other, " and ")
 	}
-	reply, ok := replies[was.Name]
+	response, ok := responses[was.Name]
 	if !ok {
 		return ""
 	}
-	read := func(s *config.Spec, r render.Request) saga.Class {
-		x := httpcall.Exchange{Sent: true, Complete: true, Status: reply.Status, Reply: render.NewReply(nil, reply.Body)}
-		return httpcall.Classify(httpcall.Attempt{Request: r, Answer: s.Routes[r.Route].Call.Answer}, x).Class
+	read := func(s *config.Spec, r render.Request) saga.Outcome {
+		x := httpcall.Exchange{Sent: true, Complete: true, Status: response.Status, Response: render.NewResponse(nil, response.Body)}
+		return httpcall.Classify(httpcall.Attempt{Request: r, Answer: s.Routes[r.Route].Call.Answer}, x).Outcome
 	}
 	if a, b := read(was, before.Request), read(now, after.Request); a != b {
-		return fmt.Sprintf("its reply with status %d means %s instead of %s", reply.Status, b, a)
+		return fmt.Sprintf("its response with status %d means %s instead of %s", response.Status, b, a)
 	}
 	return ""
 }

@@ -16,7 +16,7 @@ on: OrderCreated
 base_url: http://billing.example
 idempotent: true
 request: { method: POST, url: /charges, body: { amount: "{event:$.totalAmount}" } }
-revert: none
+undo: none
 `
 
 func TestDifference(t *testing.T) {
@@ -28,16 +28,16 @@ func TestDifference(t *testing.T) {
 	}
 	was := parse(compared)
 	c := sagastore.Claimed{Saga: id, Dest: "billing", EventType: "OrderCreated", EventBody: []byte(`{"totalAmount":9.90,"currency":"USD"}`)}
-	replies := map[string]sagastore.Response{"billing": {Status: 200, Body: []byte(`{"status":"new"}`)}}
+	responses := map[string]sagastore.Response{"billing": {Status: 200, Body: []byte(`{"status":"new"}`)}}
 	for change, want := range map[string]string{
 		"":                       "",
 		"POST → PUT":             "another method",
 		"/charges → /payments":   "another address",
 		"totalAmount → currency": "another body",
-		"revert: none → success_when: { path: $.status, op: eq, value: ok }\nrevert: none": "its reply with status 200 means REFUSED instead of SUCCEEDED",
-		"request: → when: { path: $.currency, op: eq, value: EUR }\nrequest:":              "no call: when is false",
+		"undo: none → success_when: { path: $.status, op: eq, value: ok }\nundo: none": "its response with status 200 means REJECTED instead of SUCCEEDED",
+		"request: → when: { path: $.currency, op: eq, value: EUR }\nrequest:":          "no call: when is false",
 	} {
 		from, to, _ := strings.Cut(change, " → ")
-		require.Contains(t, endpoint.Difference(was, parse(strings.Replace(compared, from, to, 1)), c, replies), want, change)
+		require.Contains(t, endpoint.Difference(was, parse(strings.Replace(compared, from, to, 1)), c, responses), want, change)
 	}
 }

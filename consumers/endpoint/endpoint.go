@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
 	"github.com/ebbline/ebb/consumers/worker"
-	"github.com/ebbline/ebb/internal/seal"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/tracecontext"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -51,10 +51,10 @@ const leaseMargin = 3 * time.Second
 
 // HTTP is the endpoint of one destination file.
 type HTTP struct {
-	cfg    Config
-	sender *httpcall.Sender
-	ring   seal.Ring
-	traced bool // tracing is enabled
+	cfg     Config
+	sender  *httpcall.Sender
+	keyring keyring.Keyring
+	traced  bool // tracing is enabled
 
 	mu    sync.Mutex
 	specs map[int]*config.Spec
@@ -74,7 +74,7 @@ func New(cfg Config) (*HTTP, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	ring, err := ringFor(cfg)
+	keyring, err := keyringFor(cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func New(cfg Config) (*HTTP, error) {
 		return nil, err
 	}
 	traced := tracecontext.Collector(func(name string) string { return setting(cfg.Lookup, name) }) != ""
-	return &HTTP{cfg: cfg, sender: httpcall.NewSender(c), ring: ring, traced: traced, specs: map[int]*config.Spec{}}, nil
+	return &HTTP{cfg: cfg, sender: httpcall.NewSender(c), keyring: keyring, traced: traced, specs: map[int]*config.Spec{}}, nil
 }
 
 // setting returns an optional environment variable, or "" if it is unset.
@@ -136,30 +136,30 @@ func (h *HTTP) version(ctx context.Context, n int) (*config.Spec, error) {
 }
 
 // Prepare renders the request of a first attempt.
-func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, replies map[string]sagastore.Response) sagastore.Prepared {
+func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[string]sagastore.Response) sagastore.Prepared {
 	s, err := h.version(ctx, c.SpecVersion)
 	if err != nil {
-		return sagastore.Prepared{Class: saga.ClassParked, Reason: err.Error()}
+		return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: err.Error()}
 	}
 	in := input(c)
-	in.Replies = make(map[string]render.Reply, len(replies))
-	for name, r := range replies {
-		in.Replies[name] = render.NewReply(nil, r.Body)
+	in.Responses = make(map[string]render.Response, len(responses))
+	for name, r := range responses {
+		in.Responses[name] = render.NewResponse(nil, r.Body)
 	}
 	r := render.Do(s, in)
-	if r.Class != 0 {
-		return sagastore.Prepared{Class: r.Class, Reason: r.Reason}
+	if r.Outcome != 0 {
+		return sagastore.Prepared{Outcome: r.Outcome, Reason: r.Reason}
 	}
 	hide := h.redactor(s)
 	content, err := h.encodeRequest(r.Request, hide, c, saga.Do)
 	if err != nil {
-		return sagastore.Prepared{Class: saga.ClassParked, Reason: "the request cannot be stored: " + err.Error()}
+		return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the request cannot be stored: " + err.Error()}
 	}
 	out := sagastore.Prepared{Content: content, Rendered: renderedRequest(r.Request), Route: r.Request.Route}
-	if s.Rules.Tombstones {
+	if s.Rules.UndoByKey {
 		var why string
-		if _, out.Undo, why = h.undo(ctx, s, c, r.Request, render.Reply{}, hide); out.Undo == nil {
-			return sagastore.Prepared{Class: saga.ClassParked, Reason: "revert.tombstones: " + why}
+		if _, out.Undo, why = h.undo(ctx, s, c, r.Request, render.Response{}, hide); out.Undo == nil {
+			return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "undo.by_key: " + why}
 		}
 	}
 	return out
@@ -225,8 +225,8 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Direction: c.Dir, Deadline: c.Deadline, InDoubt: c.InDoubt, Answer: answerOf(s, c),
 		// A destination that replays responses returns 409 only while the first call is in
 		// progress.
-		LastAttempt: c.Attempt >= s.Rules.MaxAttempts && s.Rules.Idempotency != saga.SameReply,
-		Early:       c.Epoch < int64(s.Rules.Attempts(c.Dir)) && !s.Rules.Tombstones, // with tombstones, the undo may arrive first
+		LastAttempt: c.Attempt >= s.Rules.MaxAttempts && s.Rules.Idempotency != saga.SameResponse,
+		Early:       c.Epoch < int64(s.Rules.Attempts(c.Dir)) && !s.Rules.UndoByKey, // with tombstones, the undo may arrive first
 	})
 	return h.result(ctx, s, c, request, x)
 }
@@ -234,7 +234,7 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 // withoutSpec returns the result of an attempt that was skipped because its spec failed to load.
 func withoutSpec(err error) sagastore.AttemptResult {
 	if _, unreadable := errors.AsType[*config.Problems](err); unreadable {
-		return sagastore.AttemptResult{Result: saga.Result{Class: saga.ClassParked, Reason: err.Error()}}
+		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: err.Error()}}
 	}
 	return sagastore.AttemptResult{GivenBack: true}
 }
@@ -242,20 +242,20 @@ func withoutSpec(err error) sagastore.AttemptResult {
 // withoutRequest returns the result of an attempt whose stored request could not be decoded. A
 // missing encryption key is treated as a configuration error.
 func withoutRequest(err error) sagastore.AttemptResult {
-	if _, missing := errors.AsType[*seal.KeyError](err); missing {
-		return sagastore.AttemptResult{Result: saga.Result{Class: saga.ClassMisconfigured, Reason: "the stored request: " + err.Error()}, Fault: true}
+	if _, missing := errors.AsType[*keyring.KeyError](err); missing {
+		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "the stored request: " + err.Error()}, Fault: true}
 	}
-	return sagastore.AttemptResult{Result: saga.Result{Class: saga.ClassParked, Reason: "the stored request cannot be read: " + err.Error()}}
+	return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: "the stored request cannot be read: " + err.Error()}}
 }
 
 // answerOf returns the response classification rules for c.
 func answerOf(s *config.Spec, c sagastore.Claimed) config.Answer {
-	revert := s.Revert(c.Route)
+	undo := s.Undo(c.Route)
 	switch {
 	case c.Dir == saga.Do && c.Route < len(s.Routes):
 		return s.Routes[c.Route].Call.Answer
-	case c.Dir == saga.Undo && revert != nil:
-		return revert.Answer
+	case c.Dir == saga.Undo && undo != nil:
+		return undo.Answer
 	}
 	return config.Answer{}
 }
@@ -264,26 +264,26 @@ func answerOf(s *config.Spec, c sagastore.Claimed) config.Answer {
 func (h *HTTP) result(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange) sagastore.AttemptResult {
 	hide := h.redactor(s)
 	hide.Learn(request)
-	done := x.Class == saga.ClassSucceeded && c.Dir == saga.Do
+	done := x.Outcome == saga.OutcomeSucceeded && c.Dir == saga.Do
 	if done {
-		if what := h.unreadable(ctx, s, c.Route, x.Reply); what != "" {
-			done, x.Class, x.InDoubt = false, saga.ClassUnknown, true
+		if what := h.unreadable(ctx, s, c.Route, x.Response); what != "" {
+			done, x.Outcome, x.InDoubt = false, saga.OutcomeUnknown, true
 			x.Code = saga.ReasonHTTPStatus
-			x.Reason = fmt.Sprintf("status %d: the reply cannot be read, and is needed for %s", x.Status, what)
+			x.Reason = fmt.Sprintf("status %d: the response cannot be read, and is needed for %s", x.Status, what)
 		}
 	}
-	if x.Class == saga.ClassUnknown && x.Err == nil && x.Status < 300 && c.Attempt >= s.Rules.MaxAttempts {
-		x.Class = saga.ClassPending // still inconclusive; needs a lookup or an operator
+	if x.Outcome == saga.OutcomeUnknown && x.Err == nil && x.Status < 300 && c.Attempt >= s.Rules.MaxAttempts {
+		x.Outcome = saga.OutcomePending // still inconclusive; needs a lookup or an operator
 	}
 	out := sagastore.AttemptResult{
 		SpecHash: s.Hash, Result: x.Result, GivenBack: heldBack(x),
-		Fault: x.Class == saga.ClassNotSent || x.Class == saga.ClassMisconfigured || x.Status >= 500 && x.Class != saga.ClassRefused,
+		Fault: x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured || x.Status >= 500 && x.Outcome != saga.OutcomeRejected,
 	}
-	x.Header, x.Body = hide.Reply(x.Header, x.Body)
+	x.Header, x.Body = hide.Response(x.Header, x.Body)
 	out.Exchange = exchange(x)
 	if done {
 		var why string
-		out.Result.Revert, out.Undo, why = h.undo(ctx, s, c, request, x.Reply, hide)
+		out.Result.UndoMode, out.Undo, why = h.undo(ctx, s, c, request, x.Response, hide)
 		out.Exchange.Err = notes(out.Exchange.Err, why)
 	}
 	return out
@@ -296,16 +296,16 @@ func notes(list ...string) string {
 
 // unreadable describes a value that the undo or a later step needs but that cannot be read from the
 // response. It returns "" if there is none.
-func (h *HTTP) unreadable(ctx context.Context, s *config.Spec, route int, reply render.Reply) string {
-	if revert := s.Revert(route); revert != nil {
-		if what := reply.Unreadable(revert.ReadsReply); what != "" {
+func (h *HTTP) unreadable(ctx context.Context, s *config.Spec, route int, response render.Response) string {
+	if undo := s.Undo(route); undo != nil {
+		if what := response.Unreadable(undo.ReadsResponse); what != "" {
 			return "{" + what + "} of the undo"
 		}
 	}
-	if reply.IsWhole() {
+	if response.IsWhole() {
 		return ""
 	}
-	return reply.Unreadable(h.readers(ctx))
+	return response.Unreadable(h.readers(ctx))
 }
 
 // readers returns the values that other destinations, at their latest versions, read from this
@@ -323,7 +323,7 @@ func (h *HTTP) readers(ctx context.Context) []*config.Ref {
 		return h.readBy
 	}
 	h.readBy = nil
-	for _, v := range sagastore.Newest(list) {
+	for _, v := range sagastore.Latest(list) {
 		if other, err := config.Parse(v.Name, v.Source); err == nil {
 			h.readBy = append(h.readBy, other.ReadFrom(h.cfg.Live.Name)...)
 		}
@@ -335,17 +335,17 @@ func (h *HTTP) readers(ctx context.Context) []*config.Ref {
 // fails, why holds the reason. It is only recorded in the exchange, because the step has succeeded
 // and the request is not needed unless the saga is compensated.
 func (h *HTTP) undo(
-	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, reply render.Reply, hide *httpcall.Redactor,
-) (revert saga.Revert, content []byte, why string) {
+	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, response render.Response, hide *httpcall.Redactor,
+) (undo saga.UndoMode, content []byte, why string) {
 	in := input(c)
 	in.Key = c.UndoKey
-	switch out := renderUndo(s, in, request, reply); out.Class {
-	case saga.ClassSkipped:
-		return saga.RevertNone, nil, ""
+	switch out := renderUndo(s, in, request, response); out.Outcome {
+	case saga.OutcomeSkipped:
+		return saga.UndoNone, nil, ""
 	case 0:
 		var err error
 		if content, err = h.encodeRequest(out.Request, hide, c, saga.Undo); err == nil {
-			return saga.RevertPinned, content, ""
+			return saga.UndoPinned, content, ""
 		}
 		why = err.Error()
 	default:
@@ -353,7 +353,7 @@ func (h *HTTP) undo(
 	}
 	why = "the undo cannot be built: " + why
 	h.cfg.Logger.WarnContext(ctx, "endpoint: undo is broken", slog.String("destination", c.Dest), slog.String("key", c.Key), slog.String("reason", why))
-	return saga.RevertBroken, nil, why
+	return saga.UndoBroken, nil, why
 }
 
 func exchange(x httpcall.Exchange) sagastore.Exchange {
@@ -380,7 +380,7 @@ func Destination(s *config.Spec) sagastore.Destination {
 
 // ResolutionOf is like HTTP.Resolve, but uses only the step's pinned version and needs no live
 // endpoint.
-func ResolutionOf(ctx context.Context, store Store, step sagastore.OpenStep, reply *sagastore.Response) (sagastore.Resolution, error) {
+func ResolutionOf(ctx context.Context, store Store, step sagastore.OpenStep, response *sagastore.Response) (sagastore.Resolution, error) {
 	v, err := store.VersionOf(ctx, step.Dest, step.SpecVersion)
 	if err != nil {
 		return sagastore.Resolution{}, err
@@ -394,15 +394,15 @@ func ResolutionOf(ctx context.Context, store Store, step sagastore.OpenStep, rep
 		return sagastore.Resolution{}, err
 	}
 	defer h.Close()
-	return h.Resolve(ctx, step, reply), nil
+	return h.Resolve(ctx, step, response), nil
 }
 
-// Resolve renders a step's undo request from an operator-supplied response. If reply is nil,
+// Resolve renders a step's undo request from an operator-supplied response. If response is nil,
 // rendering succeeds only if the undo does not read the response.
-func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, reply *sagastore.Response) sagastore.Resolution {
-	out := sagastore.Resolution{Reply: reply, Revert: saga.RevertBroken, Route: step.Route}
+func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, response *sagastore.Response) sagastore.Resolution {
+	out := sagastore.Resolution{Response: response, UndoMode: saga.UndoBroken, Route: step.Route}
 	if step.Dir == saga.Undo {
-		out.Revert = 0
+		out.UndoMode = 0
 		return out
 	}
 	s, err := h.version(ctx, step.SpecVersion)
@@ -417,14 +417,14 @@ func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, reply *saga
 	}
 	hide := h.redactor(s)
 	hide.Learn(request)
-	var full render.Reply
-	if reply != nil {
-		if !s.Handler || usableOutput(reply.Body) {
-			full = render.NewReply(nil, reply.Body)
+	var full render.Response
+	if response != nil {
+		if !s.Handler || usableOutput(response.Body) {
+			full = render.NewResponse(nil, response.Body)
 		}
-		_, masked := hide.Reply(nil, reply.Body)
-		out.Reply = &sagastore.Response{Status: reply.Status, Body: masked}
+		_, masked := hide.Response(nil, response.Body)
+		out.Response = &sagastore.Response{Status: response.Status, Body: masked}
 	}
-	out.Revert, out.Undo, _ = h.undo(ctx, s, step.Claimed, request, full, hide)
+	out.UndoMode, out.Undo, _ = h.undo(ctx, s, step.Claimed, request, full, hide)
 	return out
 }

@@ -36,7 +36,7 @@ request:
   body: { card: "{event:$.card}", amount: "{event:$.amount}" }
 success_when: { path: $.ok, op: eq, value: true }
 classify: [ { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown } ]
-revert:
+undo:
   method: POST
   url: /cards/{ref}/void
   extract: { ref: "response:$.ref", pan: "request:$.card" }
@@ -57,9 +57,9 @@ type bundle struct {
 	t   *testing.T
 	env map[string]string
 
-	mu    sync.Mutex
-	seen  []string
-	reply func(w http.ResponseWriter, r *http.Request)
+	mu       sync.Mutex
+	seen     []string
+	response func(w http.ResponseWriter, r *http.Request)
 }
 
 type versions struct {
@@ -92,13 +92,13 @@ func (versions) KnownDone(context.Context, string, saga.Direction, time.Duration
 
 func setup(t *testing.T) *bundle {
 	t.Helper()
-	b := &bundle{t: t, env: map[string]string{"EBB_SEAL_KEY": keyA}}
+	b := &bundle{t: t, env: map[string]string{"EBB_ENCRYPTION_KEY": keyA}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.seen = append(b.seen, r.Method+" "+r.URL.Path+" "+r.Header.Get("X-Card")+" "+string(body))
-		b.reply(w, r)
+		b.response(w, r)
 	}))
 	t.Cleanup(server.Close)
 	b.env["VAULT_URL"] = server.URL
@@ -123,7 +123,7 @@ func (b *bundle) lookup() config.Lookup {
 }
 
 func (b *bundle) answer(status int, body string) {
-	b.reply = func(w http.ResponseWriter, r *http.Request) {
+	b.response = func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Card", r.Header.Get("X-Card"))
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, body)
@@ -169,17 +169,17 @@ func TestRedact_StoresEncryptedAndSendsOriginal(t *testing.T) {
 	require.NotContains(t, string(content), card)
 	var view struct {
 		render.Request
-		Sealed string
+		Encrypted string
 	}
 	require.NoError(t, json.Unmarshal(content, &view))
 	require.Equal(t, `{"card":"***","amount":12345678.90}`, string(view.Body))
-	require.NotEmpty(t, view.Sealed)
+	require.NotEmpty(t, view.Encrypted)
 
 	b.answer(200, `{"ok":true,"receipt":"r","ref":"ref/1","card":"`+card+`","note":"charged `+card+`"}`)
 	end := h.Attempt(t.Context(), attempt(saga.Do, content))
-	require.Equal(t, saga.ClassSucceeded, end.Result.Class, end.Result.Reason)
+	require.Equal(t, saga.OutcomeSucceeded, end.Result.Outcome, end.Result.Reason)
 	require.Equal(t, `POST /cards/7 `+card+` {"card":"`+card+`","amount":12345678.90}`, b.seen[0])
-	require.Equal(t, saga.RevertPinned, end.Result.Revert)
+	require.Equal(t, saga.UndoPinned, end.Result.UndoMode)
 	for _, kept := range [][]byte{end.Exchange.Body, end.Exchange.Header, end.Undo, []byte(end.Exchange.Err), []byte(end.Result.Reason)} {
 		require.NotContains(t, string(kept), card)
 	}
@@ -188,12 +188,12 @@ func TestRedact_StoresEncryptedAndSendsOriginal(t *testing.T) {
 	b.answer(410, `{}`)
 	again := b.endpoint(versions{text: vault}) // another process
 	undo := again.Attempt(t.Context(), attempt(saga.Undo, end.Undo))
-	require.Equal(t, saga.ClassSucceeded, undo.Result.Class, "classify of the revert: %s", undo.Result.Reason)
+	require.Equal(t, saga.OutcomeSucceeded, undo.Result.Outcome, "classify of the undo: %s", undo.Result.Reason)
 	require.Equal(t, `POST /cards/ref/1/void  {"pan":"`+card+`"}`, b.seen[1])
 
 	wrong := attempt(saga.Do, end.Undo)
 	end = again.Attempt(t.Context(), wrong)
-	require.Equal(t, saga.ClassParked, end.Result.Class, "sealed for the undo, so it is not sent as anything else")
+	require.Equal(t, saga.OutcomeParked, end.Result.Outcome, "encrypted for the undo, so it is not sent as anything else")
 	require.Len(t, b.seen, 2)
 }
 
@@ -203,7 +203,7 @@ func TestG04_RetrySendsIdenticalRequest(t *testing.T) {
 	b := setup(t)
 	h := b.endpoint(versions{text: vault})
 	var sent []http.Header
-	b.reply = func(_ http.ResponseWriter, r *http.Request) { sent = append(sent, r.Header) }
+	b.response = func(_ http.ResponseWriter, r *http.Request) { sent = append(sent, r.Header) }
 	for _, aggregate := range []string{"7", "é <&>", "\xff is not UTF-8"} {
 		p := b.preparedOf(h, aggregate)
 		first := attempt(saga.Do, p.Content)
@@ -222,18 +222,18 @@ func TestG04_RetrySendsIdenticalRequest(t *testing.T) {
 func TestRedact_EncryptsUndoByKey(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	head, tail, ok := strings.Cut(vault, "revert:\n")
+	head, tail, ok := strings.Cut(vault, "undo:\n")
 	require.True(t, ok)
 	_, tail, ok = strings.Cut(tail, "redact:")
 	require.True(t, ok)
-	text := head + `revert: { method: POST, url: /cards/void, body: { pan: "{request:$.card}" }, tombstones: true }` + "\nredact:" + tail
+	text := head + `undo: { method: POST, url: /cards/void, body: { pan: "{request:$.card}" }, by_key: true }` + "\nredact:" + tail
 	h := b.endpoint(versions{text: text})
 	p := b.prepared(h)
 	require.NotEmpty(t, p.Undo)
 	require.NotContains(t, string(p.Undo), card)
 	b.answer(200, `{}`)
 	undo := h.Attempt(t.Context(), attempt(saga.Undo, p.Undo))
-	require.Equal(t, saga.ClassSucceeded, undo.Result.Class, undo.Result.Reason)
+	require.Equal(t, saga.OutcomeSucceeded, undo.Result.Outcome, undo.Result.Reason)
 	require.Equal(t, `POST /cards/void  {"pan":"`+card+`"}`, b.seen[0])
 }
 
@@ -241,25 +241,25 @@ func TestKeyring_MissingAndRotatedKeys(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	content := b.prepare(b.endpoint(versions{text: vault}))
-	b.env["EBB_SEAL_KEY"] = keyB
+	b.env["EBB_ENCRYPTION_KEY"] = keyB
 	end := b.endpoint(versions{text: vault}).Attempt(t.Context(), attempt(saga.Do, content))
-	require.Equal(t, saga.ClassMisconfigured, end.Result.Class, "a key that is missing is our set-up, and costs no attempt")
+	require.Equal(t, saga.OutcomeMisconfigured, end.Result.Outcome, "a key that is missing is our set-up, and costs no attempt")
 	require.True(t, end.Fault)
-	require.Contains(t, end.Result.Reason, "EBB_SEAL_KEY")
+	require.Contains(t, end.Result.Reason, "EBB_ENCRYPTION_KEY")
 	require.Empty(t, b.seen)
 
-	b.env["EBB_SEAL_KEY"] = keyB + "," + keyA
+	b.env["EBB_ENCRYPTION_KEY"] = keyB + "," + keyA
 	b.answer(200, `{"ok":true,"receipt":"r","ref":"x"}`)
 	end = b.endpoint(versions{text: vault}).Attempt(t.Context(), attempt(saga.Do, content))
-	require.Equal(t, saga.ClassSucceeded, end.Result.Class, end.Result.Reason)
+	require.Equal(t, saga.OutcomeSucceeded, end.Result.Outcome, end.Result.Reason)
 
-	delete(b.env, "EBB_SEAL_KEY")
+	delete(b.env, "EBB_ENCRYPTION_KEY")
 	live, err := config.Parse("vault.yaml", []byte(vault))
 	require.NoError(t, err)
 	_, err = endpoint.New(endpoint.Config{Live: live, Store: versions{}, Lookup: b.lookup()})
 	require.ErrorContains(t, err, "destination vault redacts fields of its requests: no key to seal with")
 	b.env["EBB_ALLOW_PRIVATE"] = "yes"
-	b.env["EBB_SEAL_KEY"] = keyA
+	b.env["EBB_ENCRYPTION_KEY"] = keyA
 	_, err = endpoint.New(endpoint.Config{Live: live, Store: versions{}, Lookup: b.lookup()})
 	require.ErrorContains(t, err, "EBB_ALLOW_PRIVATE")
 }
@@ -271,28 +271,28 @@ func TestAttempt_ClassifiesByPinnedSpec(t *testing.T) {
 	h := b.endpoint(versions{text: vault})
 	content := b.prepare(h)
 	for _, c := range []struct {
-		status int
-		body   string
-		class  saga.Class
-		revert saga.Revert
-		note   string
+		status  int
+		body    string
+		outcome saga.Outcome
+		undo    saga.UndoMode
+		note    string
 	}{
-		{200, `{"ok":true,"ref":"x"}`, saga.ClassSucceeded, saga.RevertPinned, ""},
-		{200, `{"ok":true}`, saga.ClassSucceeded, saga.RevertBroken, "the undo cannot be built: url: placeholder {ref}: value is absent"},
-		{200, `{"ok":true,"ref":"x","card":`, saga.ClassSucceeded, saga.RevertPinned, ""},
-		{200, `{"ok":true,"ref":`, saga.ClassUnknown, 0, ""},
-		{200, `{"error":"try later"}`, saga.ClassUnknown, 0, ""},
-		{200, `null`, saga.ClassUnknown, 0, ""},
-		{200, `{"ok":false}`, saga.ClassRefused, 0, ""},
-		{200, `<html>`, saga.ClassUnknown, 0, ""},
-		{409, `{"code":"in_progress"}`, saga.ClassUnknown, 0, ""},
-		{409, `{"code":"declined"}`, saga.ClassRefused, 0, ""},
-		{410, `{}`, saga.ClassRefused, 0, ""},
+		{200, `{"ok":true,"ref":"x"}`, saga.OutcomeSucceeded, saga.UndoPinned, ""},
+		{200, `{"ok":true}`, saga.OutcomeSucceeded, saga.UndoBroken, "the undo cannot be built: url: placeholder {ref}: value is absent"},
+		{200, `{"ok":true,"ref":"x","card":`, saga.OutcomeSucceeded, saga.UndoPinned, ""},
+		{200, `{"ok":true,"ref":`, saga.OutcomeUnknown, 0, ""},
+		{200, `{"error":"try later"}`, saga.OutcomeUnknown, 0, ""},
+		{200, `null`, saga.OutcomeUnknown, 0, ""},
+		{200, `{"ok":false}`, saga.OutcomeRejected, 0, ""},
+		{200, `<html>`, saga.OutcomeUnknown, 0, ""},
+		{409, `{"code":"in_progress"}`, saga.OutcomeUnknown, 0, ""},
+		{409, `{"code":"declined"}`, saga.OutcomeRejected, 0, ""},
+		{410, `{}`, saga.OutcomeRejected, 0, ""},
 	} {
 		b.answer(c.status, c.body)
 		end := h.Attempt(t.Context(), attempt(saga.Do, content))
-		require.Equal(t, c.class, end.Result.Class, c.body)
-		require.Equal(t, c.revert, end.Result.Revert, c.body)
+		require.Equal(t, c.outcome, end.Result.Outcome, c.body)
+		require.Equal(t, c.undo, end.Result.UndoMode, c.body)
 		require.Equal(t, c.note, end.Exchange.Err, c.body)
 	}
 }
@@ -305,7 +305,7 @@ func TestAttempt_SendsNothingWithoutSpec(t *testing.T) {
 	end := b.endpoint(versions{err: errors.New("connection refused")}).Attempt(t.Context(), attempt(saga.Do, content))
 	require.True(t, end.GivenBack)
 	end = b.endpoint(versions{text: strings.Replace(vault, "redact:", "redacts:", 1)}).Attempt(t.Context(), attempt(saga.Do, content))
-	require.Equal(t, saga.ClassParked, end.Result.Class)
+	require.Equal(t, saga.OutcomeParked, end.Result.Outcome)
 	require.Contains(t, end.Result.Reason, "vault version 1 cannot be read by this release")
 	require.Empty(t, b.seen)
 }

@@ -31,12 +31,12 @@ func (h *HTTP) attemptHandler(ctx context.Context, s *config.Spec, c sagastore.C
 	if r.Stack != nil {
 		h.cfg.Logger.ErrorContext(ctx, "handler panicked", "destination", c.Dest, "key", c.Key, "error", r.Reason, "stack", string(r.Stack))
 	}
-	x.Result, x.Sent, x.Ended = r.Result, r.Class != saga.ClassNotSent && r.Class != saga.ClassParked, time.Now()
+	x.Result, x.Sent, x.Ended = r.Result, r.Outcome != saga.OutcomeNotSent && r.Outcome != saga.OutcomeParked, time.Now()
 	if r.Reason != "" {
 		x.Err = errors.New(r.Reason)
 	}
-	if r.Class == saga.ClassSucceeded {
-		x.Status, x.Body, x.Reply = http.StatusOK, r.Output, render.NewReply(nil, r.Output)
+	if r.Outcome == saga.OutcomeSucceeded {
+		x.Status, x.Body, x.Response = http.StatusOK, r.Output, render.NewResponse(nil, r.Output)
 	}
 	out := h.result(ctx, s, c, request, x)
 	out.Fault = out.Fault || r.Fault
@@ -72,7 +72,7 @@ const maxFinds = 3
 func (h *HTTP) find(ctx context.Context, s *config.Spec, c sagastore.Claimed, call gocall.Call) gocall.Result {
 	var doubt string
 	switch {
-	case !h.cfg.Handler.Locks.Idle(c.Key, c.SinceSent, max(s.Rules.Settle, h.cfg.Live.Rules.Settle)):
+	case !h.cfg.Handler.Locks.Idle(c.Key, c.SinceSent, max(s.Rules.ConsistencyDelay, h.cfg.Live.Rules.ConsistencyDelay)):
 		doubt = "Do may still be running or taking effect"
 	case !h.findsKnownCall(ctx, c, call):
 		doubt = "Find also failed for a call that is known to have succeeded"
@@ -84,27 +84,27 @@ func (h *HTTP) find(ctx context.Context, s *config.Spec, c sagastore.Claimed, ca
 	}
 	release()
 	r := h.cfg.Handler.Find(ctx, call)
-	if r.Class == saga.ClassSucceeded || r.Class == saga.ClassRefused {
+	if r.Outcome == saga.OutcomeSucceeded || r.Outcome == saga.OutcomeRejected {
 		// A Find that ignores its key reports another order's result. Comparing outputs would not
 		// show that: they may be constant or masked, and the first order has nothing to compare
 		// with.
 		unused := c.Saga
 		_, _ = rand.Read(unused[9:]) // keeps the UUID version and variant
 		call.Key = saga.Key(unused, c.Dest, saga.Do, 1)
-		if control := h.cfg.Handler.Find(ctx, call); control.Class != saga.ClassNotFound {
+		if control := h.cfg.Handler.Find(ctx, call); control.Outcome != saga.OutcomeNotFound {
 			got := inconclusive("Find must return ErrNotFound for an unused key, got: " + cmp.Or(control.Reason, "a record"))
 			got.RetryAfter, got.Stack = control.RetryAfter, control.Stack
 			return got
 		}
 	}
-	if doubt != "" && (r.Class == saga.ClassNotFound || r.Class == saga.ClassRefused) {
+	if doubt != "" && (r.Outcome == saga.OutcomeNotFound || r.Outcome == saga.OutcomeRejected) {
 		r.InDoubt, r.Reason = true, r.Reason+", but "+doubt
 	}
 	return r
 }
 
 func inconclusive(reason string) gocall.Result {
-	return gocall.Result{Result: saga.Result{Class: saga.ClassUnknown, InDoubt: true, Reason: "lookup: " + reason}}
+	return gocall.Result{Result: saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true, Reason: "lookup: " + reason}}
 }
 
 // findsKnownCall detects a Find that never finds anything, for example because Do does not pass the
@@ -115,18 +115,18 @@ func (h *HTTP) findsKnownCall(ctx context.Context, c sagastore.Claimed, call goc
 		return errors.Is(err, saga.ErrNoStep)
 	}
 	call.Key = known.Key
-	return h.cfg.Handler.Find(ctx, call).Class == saga.ClassSucceeded
+	return h.cfg.Handler.Find(ctx, call).Outcome == saga.OutcomeSucceeded
 }
 
 // renderUndo builds the undo request. For a handler, it holds the original input and the output.
-func renderUndo(s *config.Spec, in render.Input, do render.Request, reply render.Reply) render.Rendered {
+func renderUndo(s *config.Spec, in render.Input, do render.Request, response render.Response) render.Rendered {
 	if !s.Handler {
-		return render.Undo(s, in, do, reply)
+		return render.Undo(s, in, do, response)
 	}
-	if !render.IsJSON(do.Body) || !render.IsJSON(reply.Body()) {
-		return render.Rendered{Class: saga.ClassParked, Reason: "the input or output of Do is unknown"}
+	if !render.IsJSON(do.Body) || !render.IsJSON(response.Body()) {
+		return render.Rendered{Outcome: saga.OutcomeParked, Reason: "the input or output of Do is unknown"}
 	}
-	do.Method, do.Body = config.MethodUndo, render.UndoBody(do.Body, reply.Body())
+	do.Method, do.Body = config.MethodUndo, render.UndoBody(do.Body, response.Body())
 	return render.Rendered{Request: do}
 }
 

@@ -22,9 +22,9 @@ func (h *HTTP) lookup(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 	x, result := h.ask(ctx, s, c, c, request)
 	early := c.SinceSent < s.Rules.SettlesAfter(c.Dir) // the response may be stale when it arrives
 	switch {
-	case result.Class == saga.ClassRefused:
+	case result.Outcome == saga.OutcomeRejected:
 		result.InDoubt = early
-	case result.Class != saga.ClassNotFound:
+	case result.Outcome != saga.OutcomeNotFound:
 	case early || !h.believes(ctx, s, c):
 		result.InDoubt = true
 		result.Reason += "; this counts once the lookup finds a call that is known to be done, made later or long ago"
@@ -33,18 +33,18 @@ func (h *HTTP) lookup(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 	}
 	end := sagastore.AttemptResult{
 		Result: result, GivenBack: heldBack(x), SpecHash: s.Hash,
-		Fault: x.Class == saga.ClassNotSent || x.Class == saga.ClassMisconfigured && !isGone(x.Status) || x.Status >= 500,
+		Fault: x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured && !isGone(x.Status) || x.Status >= 500,
 	}
 	hide := h.redactor(s)
 	hide.Learn(request)
 	full, note := x.Body, ""
-	if result.Class == saga.ClassSucceeded && c.Dir == saga.Do {
-		full, note = h.replyFound(ctx, s, c, request, x, hide, &end)
-		if why := h.mistaken(ctx, s, c, request, render.NewReply(x.Header, full)); why != "" {
-			end.Undo, end.Result = nil, saga.Result{Class: saga.ClassUnknown, InDoubt: true, Reason: "lookup: " + why}
+	if result.Outcome == saga.OutcomeSucceeded && c.Dir == saga.Do {
+		full, note = h.responseFound(ctx, s, c, request, x, hide, &end)
+		if why := h.mistaken(ctx, s, c, request, render.NewResponse(x.Header, full)); why != "" {
+			end.Undo, end.Result = nil, saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true, Reason: "lookup: " + why}
 		}
 	}
-	x.Header, x.Body = hide.Reply(x.Header, full)
+	x.Header, x.Body = hide.Response(x.Header, full)
 	end.Exchange = exchange(x)
 	if note != "" {
 		end.Exchange.Err = note
@@ -53,21 +53,21 @@ func (h *HTTP) lookup(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 }
 
 // ask looks up the request of c, using the deadline and trace of attempt. The outcome is
-// ClassParked if the lookup cannot be rendered.
+// OutcomeParked if the lookup cannot be rendered.
 func (h *HTTP) ask(ctx context.Context, s *config.Spec, attempt, c sagastore.Claimed, request render.Request) (httpcall.Exchange, saga.Result) {
 	file, how := h.withLookup(s), h.withLookup(s).Lookup
 	if c.Dir == saga.Undo {
 		file, how = s, nil
-		if revert := s.Revert(request.Route); revert != nil {
-			how = revert.Lookup
+		if undo := s.Undo(request.Route); undo != nil {
+			how = undo.Lookup
 		}
 	}
 	if how == nil {
-		return httpcall.Exchange{}, saga.Result{Class: saga.ClassParked, Reason: "the destination file has no lookup"}
+		return httpcall.Exchange{}, saga.Result{Outcome: saga.OutcomeParked, Reason: "the destination file has no lookup"}
 	}
 	out := render.Lookup(file, how, input(c), request, c.Dir == saga.Undo)
-	if out.Class != 0 {
-		return httpcall.Exchange{}, saga.Result{Class: out.Class, Reason: out.Reason}
+	if out.Outcome != 0 {
+		return httpcall.Exchange{}, saga.Result{Outcome: out.Outcome, Reason: out.Reason}
 	}
 	out.Request.Header = append(out.Request.Header, render.Header{Name: "Cache-Control", Value: "no-cache"})
 	x := h.sender.Send(ctx, httpcall.Attempt{
@@ -108,41 +108,41 @@ func (h *HTTP) findKnown(ctx context.Context, s *config.Spec, c sagastore.Claime
 		return request, x, false
 	}
 	x, result := h.ask(ctx, s, c, known.Claimed, request)
-	return request, x, result.Class == saga.ClassSucceeded
+	return request, x, result.Outcome == saga.OutcomeSucceeded
 }
 
 // mistaken returns a reason to suspect that the lookup found the wrong record, or "". Some APIs
 // respond to an unrecognized query with all records or none. The record must therefore contain the
 // ID that the undo reads, and looking up another call with a known ID must return that ID rather
 // than this record's.
-func (h *HTTP) mistaken(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, found render.Reply) string {
-	revert := s.Revert(request.Route)
-	if revert == nil || len(revert.ReadsReply) == 0 {
+func (h *HTTP) mistaken(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, found render.Response) string {
+	undo := s.Undo(request.Route)
+	if undo == nil || len(undo.ReadsResponse) == 0 {
 		return ""
 	}
-	id := revert.ReadsReply[0]
+	id := undo.ReadsResponse[0]
 	own := found.Value(id)
 	if own == "" && h.withLookup(s).Lookup.FoundWhen == nil {
-		return "the reply lacks {" + id.Name + "} of the undo; declare found_when, or map"
+		return "the response lacks {" + id.Name + "} of the undo; declare found_when, or map"
 	}
 	known, _, err := h.cfg.Store.KnownDone(ctx, c.Dest, c.Dir, c.SinceSent)
 	if err != nil && !errors.Is(err, saga.ErrNoStep) {
 		return "what it finds cannot be checked: " + err.Error()
 	}
-	want := render.NewReply(nil, known.Reply).Value(id)
+	want := render.NewResponse(nil, known.Response).Value(id)
 	if want == "" || want == render.Mask {
 		return ""
 	}
 	c.Deadline = time.Time{} // may have passed; this lookup is safe after the lease
 	request, x, isFound := h.findKnown(ctx, s, c, known)
 	switch {
-	case x.Class != 0 && unanswered(x) != "": // Class is 0 if rendering failed
+	case x.Outcome != 0 && unanswered(x) != "": // Class is 0 if rendering failed
 		return "for another call, it gives no answer, so what it finds cannot be checked: " + unanswered(x)
 	case !isFound:
 		return ""
 	}
-	reply, _ := h.mapped(s, known.Claimed, request, x)
-	if got := render.NewReply(x.Header, reply).Value(id); got != want || got == own {
+	response, _ := h.mapped(s, known.Claimed, request, x)
+	if got := render.NewResponse(x.Header, response).Value(id); got != want || got == own {
 		return "for another call, it finds a wrong record, or the same; check its url and query"
 	}
 	return ""
@@ -150,27 +150,27 @@ func (h *HTTP) mistaken(ctx context.Context, s *config.Spec, c sagastore.Claimed
 
 // mapped converts a lookup response into the original call's response. If that fails, it returns
 // the lookup response unchanged, with the reason in note.
-func (h *HTTP) mapped(s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange) (reply []byte, note string) {
+func (h *HTTP) mapped(s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange) (response []byte, note string) {
 	file := h.withLookup(s)
 	if file.Lookup.Map == nil {
 		return x.Body, ""
 	}
-	if reply, note = render.LookupReply(file, input(c), request, x.Reply); note != "" {
+	if response, note = render.LookupResponse(file, input(c), request, x.Response); note != "" {
 		return x.Body, note
 	}
-	return reply, ""
+	return response, ""
 }
 
-// replyFound reconstructs the original call's response and sets the undo in end. The call took
+// responseFound reconstructs the original call's response and sets the undo in end. The call took
 // effect, so a rendering failure is only recorded in note, and surfaces when the missing part is
 // needed.
-func (h *HTTP) replyFound(
+func (h *HTTP) responseFound(
 	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange, hide *httpcall.Redactor, end *sagastore.AttemptResult,
-) (reply []byte, note string) {
-	reply, note = h.mapped(s, c, request, x)
+) (response []byte, note string) {
+	response, note = h.mapped(s, c, request, x)
 	var broken string
-	end.Result.Revert, end.Undo, broken = h.undo(ctx, s, c, request, render.NewReply(x.Header, reply), hide)
-	return reply, notes(note, broken)
+	end.Result.UndoMode, end.Undo, broken = h.undo(ctx, s, c, request, render.NewResponse(x.Header, response), hide)
+	return response, notes(note, broken)
 }
 
 func isGone(status int) bool { return status == http.StatusNotFound || status == http.StatusGone }
@@ -181,10 +181,10 @@ func unanswered(x httpcall.Exchange) string {
 	switch {
 	case x.Err != nil || !ok && !isGone(x.Status):
 		return cmp.Or(x.Reason, status)
-	case x.Reply.IsPage():
+	case x.Response.IsPage():
 		return status + " with a web page"
-	case ok && !x.Reply.IsWhole():
-		return status + ", and the reply cannot be read"
+	case ok && !x.Response.IsWhole():
+		return status + ", and the response cannot be read"
 	}
 	return ""
 }
@@ -192,35 +192,35 @@ func unanswered(x httpcall.Exchange) string {
 // lookupResult classifies a lookup response. An ambiguous response leaves the step in doubt.
 func lookupResult(l *config.LookupCall, x httpcall.Exchange) saga.Result {
 	gone := isGone(x.Status)
-	holds := func(c *config.Condition) bool { return c != nil && x.Reply.Decides(c) && x.Reply.Matches(c) }
-	result := func(class saga.Class, why string) saga.Result {
-		return saga.Result{Class: class, Reason: "lookup: " + why, RetryAfter: x.RetryAfter}
+	holds := func(c *config.Condition) bool { return c != nil && x.Response.Decides(c) && x.Response.Matches(c) }
+	result := func(outcome saga.Outcome, why string) saga.Result {
+		return saga.Result{Outcome: outcome, Reason: "lookup: " + why, RetryAfter: x.RetryAfter}
 	}
 	status := fmt.Sprintf("status %d", x.Status)
 	undeclared := l.FoundWhen == nil
 	switch {
 	case unanswered(x) != "":
-		return result(saga.ClassUnknown, unanswered(x))
-	case !gone && holds(l.RefusedWhen):
-		return result(saga.ClassRefused, "refused_when holds")
+		return result(saga.OutcomeUnknown, unanswered(x))
+	case !gone && holds(l.RejectedWhen):
+		return result(saga.OutcomeRejected, "rejected_when holds")
 	case (gone || holds(l.NotFoundWhen)) && strings.Trim(x.Header.Get("Age"), "0") != "":
-		return result(saga.ClassUnknown, status+" from a cache")
+		return result(saga.OutcomeUnknown, status+" from a cache")
 	case holds(l.NotFoundWhen):
-		return result(saga.ClassNotFound, "not_found_when holds")
+		return result(saga.OutcomeNotFound, "not_found_when holds")
 	case gone && l.NotFoundWhen == nil:
-		return result(saga.ClassNotFound, status)
+		return result(saga.OutcomeNotFound, status)
 	case gone:
-		return result(saga.ClassUnknown, status+", and not_found_when does not hold")
+		return result(saga.OutcomeUnknown, status+", and not_found_when does not hold")
 	case holds(l.PendingWhen):
-		return result(saga.ClassUnknown, "pending_when holds")
-	case undeclared && x.Reply.IsBlank():
-		return result(saga.ClassUnknown, "there is nothing in the reply; if that means not found, declare not_found_when")
-	case undeclared && x.Reply.Denial() != "":
-		return result(saga.ClassUnknown, "its field "+x.Reply.Denial()+" says that it failed; if that is a refusal, declare refused_when")
-	case undeclared && l.PendingWhen == nil && x.Reply.Unfinished() != "":
-		return result(saga.ClassUnknown, "its field "+x.Reply.Unfinished()+" says that it is not finished; if it is, declare found_when")
+		return result(saga.OutcomeUnknown, "pending_when holds")
+	case undeclared && x.Response.IsBlank():
+		return result(saga.OutcomeUnknown, "there is nothing in the response; if that means not found, declare not_found_when")
+	case undeclared && x.Response.Denial() != "":
+		return result(saga.OutcomeUnknown, "its field "+x.Response.Denial()+" says that it failed; if that is a rejection, declare rejected_when")
+	case undeclared && l.PendingWhen == nil && x.Response.Unfinished() != "":
+		return result(saga.OutcomeUnknown, "its field "+x.Response.Unfinished()+" says that it is not finished; if it is, declare found_when")
 	case undeclared || holds(l.FoundWhen):
-		return saga.Result{Class: saga.ClassSucceeded}
+		return saga.Result{Outcome: saga.OutcomeSucceeded}
 	}
-	return result(saga.ClassUnknown, "no condition holds")
+	return result(saga.OutcomeUnknown, "no condition holds")
 }

@@ -10,16 +10,16 @@ import (
 
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
-	"github.com/ebbline/ebb/internal/seal"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // stored is the persisted form of a request. If anything is redacted, Request is a masked view for
-// display and Sealed holds the encrypted original.
+// display and Encrypted holds the encrypted original.
 type stored struct {
 	render.Request
-	Sealed string `json:",omitempty"`
+	Encrypted string `json:",omitempty"`
 }
 
 // renderedRequest returns r for use by the first attempt, or nil if it would differ from what
@@ -51,7 +51,7 @@ func (h *HTTP) encodeRequest(r render.Request, hide *httpcall.Redactor, c sagast
 	out := stored{Request: r}
 	if view, hidden := hide.Request(r); hidden {
 		var err error
-		if out.Sealed, err = h.ring.Seal(appendStored(nil, out), saga.Key(c.Saga, c.Dest, dir, 1)); err != nil {
+		if out.Encrypted, err = h.keyring.Encrypt(appendStored(nil, out), saga.Key(c.Saga, c.Dest, dir, 1)); err != nil {
 			return nil, fmt.Errorf("the request has redacted fields: %w", err)
 		}
 		out.Request = view
@@ -61,7 +61,7 @@ func (h *HTTP) encodeRequest(r render.Request, hide *httpcall.Redactor, c sagast
 
 // size estimates the encoded length of s.
 func size(s stored) int {
-	n := 128 + len(s.Base) + len(s.URL) + len(s.Body) + len(s.Sealed)
+	n := 128 + len(s.Base) + len(s.URL) + len(s.Body) + len(s.Encrypted)
 	for _, h := range s.Header {
 		n += 8 + len(h.Name) + len(h.Value)
 	}
@@ -71,10 +71,10 @@ func size(s stored) int {
 // decodeRequest decodes the stored request, decrypting it if necessary.
 func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
 	var in stored
-	if err := json.Unmarshal(c.Content, &in); err != nil || in.Sealed == "" {
+	if err := json.Unmarshal(c.Content, &in); err != nil || in.Encrypted == "" {
 		return in.Request, err
 	}
-	plain, err := h.ring.Open(in.Sealed, saga.Key(c.Saga, c.Dest, c.Dir, 1))
+	plain, err := h.keyring.Decrypt(in.Encrypted, saga.Key(c.Saga, c.Dest, c.Dir, 1))
 	if err != nil {
 		return render.Request{}, err
 	}
@@ -83,13 +83,13 @@ func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
 	return r, err
 }
 
-// ringFor loads the keyring. It fails if the latest spec uses redact and there is no key.
-func ringFor(cfg Config) (seal.Ring, error) {
-	ring, err := seal.Load(func(name string) (string, bool) { return setting(cfg.Lookup, name), true }, cfg.Lookup.File)
-	if err == nil && ring.IsZero() && !cfg.Live.Redact.IsZero() {
-		err = fmt.Errorf("destination %s redacts fields of its requests: %w", cfg.Live.Name, seal.ErrNoKey)
+// keyringFor loads the keyring. It fails if the latest spec uses redact and there is no key.
+func keyringFor(cfg Config) (keyring.Keyring, error) {
+	keys, err := keyring.Load(func(name string) (string, bool) { return setting(cfg.Lookup, name), true }, cfg.Lookup.File)
+	if err == nil && keys.IsZero() && !cfg.Live.Redact.IsZero() {
+		err = fmt.Errorf("destination %s redacts fields of its requests: %w", cfg.Live.Name, keyring.ErrNoKey)
 	}
-	return ring, err
+	return keys, err
 }
 
 // These encoders are handwritten because they run on every call and encoding/json takes twice as
@@ -105,8 +105,8 @@ func appendStored(out []byte, s stored) []byte {
 		out = append(append(out, `,"Body":`...), s.Body...) // verbatim, so retries send the same bytes (G4)
 	}
 	out = strconv.AppendInt(append(out, `,"Route":`...), int64(s.Route), 10)
-	if s.Sealed != "" {
-		out = render.AppendText(append(out, `,"Sealed":`...), s.Sealed)
+	if s.Encrypted != "" {
+		out = render.AppendText(append(out, `,"Encrypted":`...), s.Encrypted)
 	}
 	return append(out, '}')
 }
@@ -150,9 +150,9 @@ func appendList[T any](out []byte, items []T, one func([]byte, T) []byte) []byte
 }
 
 // MaskedRequest returns a step's stored request masked for display, or nil if there is none, and
-// masks replies in place. Both were already masked when they were stored; hide adds the fields that
+// masks responses in place. Both were already masked when they were stored; hide adds the fields that
 // newer versions redact.
-func MaskedRequest(content []byte, replies [][]byte, hide *httpcall.Redactor) (*render.Request, error) {
+func MaskedRequest(content []byte, responses [][]byte, hide *httpcall.Redactor) (*render.Request, error) {
 	var out *render.Request
 	if content != nil {
 		var in stored
@@ -162,9 +162,9 @@ func MaskedRequest(content []byte, replies [][]byte, hide *httpcall.Redactor) (*
 		view, _ := hide.Request(in.Request) // also learns the values to mask in responses
 		out = &view
 	}
-	for i, body := range replies {
+	for i, body := range responses {
 		if len(body) > 0 {
-			_, replies[i] = hide.Reply(nil, body)
+			_, responses[i] = hide.Response(nil, body)
 		}
 	}
 	return out, nil

@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/httpcall"
 	"github.com/ebbline/ebb/consumers/render"
-	"github.com/ebbline/ebb/internal/seal"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
@@ -25,9 +25,9 @@ func FuzzStored(f *testing.F) {
 		f.Add("GET", "http://a", "/a", seed, seed, []byte(nil), 0, false)
 		f.Add(seed, seed, "/a", "X-A", "1", []byte(seed), -1, true)
 	}
-	ring, err := seal.Parse("MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
+	keyring, err := keyring.Parse("MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
 	require.NoError(f, err)
-	h := &HTTP{ring: ring}
+	h := &HTTP{keyring: keyring}
 	f.Fuzz(func(t *testing.T, method, base, url, name, value string, body []byte, route int, fields bool) {
 		if body != nil && !json.Valid(body) {
 			return // the renderer only produces JSON
@@ -63,7 +63,7 @@ func FuzzJSON(f *testing.F) {
 		body = bytes.TrimSpace(body)
 		for _, s := range []stored{
 			{},
-			{Sealed: a, Request: render.Request{Method: a, Base: b, URL: a + b, Header: []render.Header{{Name: a, Value: b}, {Name: b}}, Body: body, Route: 7}},
+			{Encrypted: a, Request: render.Request{Method: a, Base: b, URL: a + b, Header: []render.Header{{Name: a, Value: b}, {Name: b}}, Body: body, Route: 7}},
 			{Request: render.Request{Header: []render.Header{}, Route: -1}},
 		} {
 			var got stored

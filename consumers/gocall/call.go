@@ -63,7 +63,7 @@ var stackArguments = regexp.MustCompile(`(?m)\([^()\n]+\)$`)
 
 // Error is an error with a known outcome.
 type Error struct {
-	Class      saga.Class
+	Outcome    saga.Outcome
 	RetryAfter time.Duration
 	// Summary is a fixed text without input or output values. It is the message if Err is nil.
 	Summary string
@@ -91,12 +91,12 @@ type Result struct {
 	Stack []byte
 }
 
-func outcome(class saga.Class, reason string) Result {
-	return Result{Result: saga.Result{Class: class, Reason: reason, InDoubt: class == saga.ClassUnknown}}
+func outcome(outcome saga.Outcome, reason string) Result {
+	return Result{Result: saga.Result{Outcome: outcome, Reason: reason, InDoubt: outcome == saga.OutcomeUnknown}}
 }
 
 // Park returns the result of a call that cannot be made without operator action.
-func Park(reason string) Result { return outcome(saga.ClassParked, reason) }
+func Park(reason string) Result { return outcome(saga.OutcomeParked, reason) }
 
 // Locker tracks running calls across processes. See [Locks].
 type Locker interface {
@@ -132,11 +132,11 @@ func (c *Caller) exclusive(ctx context.Context, f Func, call Call) Result {
 	release, err := c.Locks.Acquire(call.Key)
 	switch {
 	case errors.Is(err, ErrRunning) && !call.InDoubt:
-		return outcome(saga.ClassUnknown, err.Error())
+		return outcome(saga.OutcomeUnknown, err.Error())
 	case errors.Is(err, ErrRunning):
-		return outcome(saga.ClassRetry, err.Error())
+		return outcome(saga.OutcomeRetry, err.Error())
 	case err != nil:
-		return outcome(saga.ClassNotSent, err.Error())
+		return outcome(saga.OutcomeNotSent, err.Error())
 	}
 	// Checked under the lock, so that no call starts after another process has seen the key idle.
 	if ctx.Err() != nil || !call.StartBy.IsZero() && time.Now().After(call.StartBy) {
@@ -144,8 +144,8 @@ func (c *Caller) exclusive(ctx context.Context, f Func, call Call) Result {
 		return Result{Skipped: true}
 	}
 	r := c.invoke(ctx, f, call, release)
-	if r.Class == saga.ClassNotFound { // meaningful only from Find
-		return outcome(saga.ClassUnknown, r.Reason)
+	if r.Outcome == saga.OutcomeNotFound { // meaningful only from Find
+		return outcome(saga.OutcomeUnknown, r.Reason)
 	}
 	return r
 }
@@ -174,7 +174,7 @@ func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) 
 	done := make(chan Result, 1)
 	go func() {
 		ctx, cancel := context.WithTimeout(ctx, call.Timeout)
-		r := outcome(saga.ClassUnknown, "handler called runtime.Goexit")
+		r := outcome(saga.OutcomeUnknown, "handler called runtime.Goexit")
 		defer func() {
 			if p := recover(); p != nil {
 				r.Reason, r.Fault = "panic: "+call.describe(p), true
@@ -194,24 +194,24 @@ func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) 
 	case <-ctx.Done():
 	case <-c.Abandon:
 	}
-	return outcome(saga.ClassUnknown, "handler did not return in time")
+	return outcome(saga.OutcomeUnknown, "handler did not return in time")
 }
 
 func classify(ctx context.Context, call Call, err error) Result {
 	known, classified := errors.AsType[*Error](err)
 	switch {
 	case err == nil:
-		return outcome(saga.ClassSucceeded, "")
-	case classified && known.Class == saga.ClassSucceeded: // only the output is unusable
+		return outcome(saga.OutcomeSucceeded, "")
+	case classified && known.Outcome == saga.OutcomeSucceeded: // only the output is unusable
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		// An interrupted call cannot know its outcome, however the handler has wrapped the error.
-		return outcome(saga.ClassUnknown, "timed out or canceled: "+call.describe(err))
+		return outcome(saga.OutcomeUnknown, "timed out or canceled: "+call.describe(err))
 	case !classified:
-		r := outcome(saga.ClassUnknown, call.describe(err))
+		r := outcome(saga.OutcomeUnknown, call.describe(err))
 		r.Fault = true
 		return r
 	}
-	r := outcome(known.Class, call.describe(err))
+	r := outcome(known.Outcome, call.describe(err))
 	r.RetryAfter = known.RetryAfter
 	return r
 }

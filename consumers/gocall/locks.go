@@ -21,7 +21,7 @@ const (
 	relockInterval = 250 * time.Millisecond
 	// minIdle gives other processes time to reacquire their locks after a database restart.
 	minIdle = 3 * time.Second
-	// maxIdle bounds how long observations are kept. It exceeds the maximum of find.settle.
+	// maxIdle bounds how long observations are kept. It exceeds the maximum of find.consistency_delay.
 	maxIdle      = 48 * time.Hour
 	queryTimeout = 10 * time.Second
 

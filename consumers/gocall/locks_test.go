@@ -27,8 +27,8 @@ func TestLocks_HeldUntilAbandonedCallReturns(t *testing.T) {
 		return nil, nil
 	}}}
 	call := Call{Key: "k", Timeout: time.Hour, InDoubt: true}
-	require.Equal(t, saga.ClassUnknown, caller.Do(ctx, call).Class)
-	require.Equal(t, saga.ClassRetry, caller.Do(t.Context(), call).Class)
+	require.Equal(t, saga.OutcomeUnknown, caller.Do(ctx, call).Outcome)
+	require.Equal(t, saga.OutcomeRetry, caller.Do(t.Context(), call).Outcome)
 	own.Close()
 
 	const holder = " FROM pg_locks JOIN pg_database d ON d.oid = database WHERE locktype = 'advisory' AND datname = current_database()"

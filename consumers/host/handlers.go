@@ -36,7 +36,7 @@ func (h *host) checkRegistered(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	latest := sagastore.Newest(versions)
+	latest := sagastore.Latest(versions)
 	for _, name := range slices.Sorted(maps.Keys(h.Handlers)) {
 		if v := latest[name]; v == nil || !destinations.IsHandler(v) {
 			err = errors.Join(err, fmt.Errorf("no destination file with `destination: %s` and `handler: go` is registered", name))
@@ -54,7 +54,7 @@ func (h *host) handlerFor(ctx context.Context, d destinations.Destination) (*goc
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range destinations.HandlerNames(sagastore.Newest(versions), d.File.Name) {
+	for _, name := range destinations.HandlerNames(sagastore.Latest(versions), d.File.Name) {
 		handler, ok := h.Handlers[name]
 		switch {
 		case !ok:

@@ -56,11 +56,11 @@ func Run(ctx context.Context, svc service.Service, cfg Config) error {
 // Add adds the consumers to an existing service.
 func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, cfg Config, log *slog.Logger) {
 	if cfg.Dir != "" {
-		folder := destinations.NewFolder(destinations.FolderConfig{
-			Dir: cfg.Dir, Only: cfg.Only, Store: s.Store, Sealable: !s.Ring.IsZero(), Worker: cfg.Worker, Logger: log,
+		dir := destinations.NewDir(destinations.DirConfig{
+			Dir: cfg.Dir, Only: cfg.Only, Store: s.Store, CanEncrypt: !s.Keyring.IsZero(), Worker: cfg.Worker, Logger: log,
 		})
-		ops.Check("destination files", func(context.Context) error { return folder.Err() })
-		g.Add("destination files", s.Ready(folder.Run))
+		ops.Check("destination files", func(context.Context) error { return dir.Err() })
+		g.Add("destination files", s.Ready(dir.Run))
 	}
 	h := &host{Config: cfg, session: s, process: p, ops: ops, log: log}
 	runner := destinations.New(destinations.Config{Versions: s.Store, Only: cfg.Only, Logger: log, Run: h.consume})
@@ -95,7 +95,7 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 		return nil
 	}
 	s := h.session
-	if err := sealable(ctx, s); err != nil {
+	if err := canEncrypt(ctx, s); err != nil {
 		return err
 	}
 	ep, err := endpoint.New(endpoint.Config{Live: d.File, Store: s.Store, Handler: handler, Lookup: h.Lookup, Logger: h.log})
@@ -140,17 +140,17 @@ func ProcessName() string {
 	return fmt.Sprintf("%s/%d", host, os.Getpid())
 }
 
-// sealable returns an error if any destination redacts fields and this process has no encryption
+// canEncrypt returns an error if any destination redacts fields and this process has no encryption
 // key, because each consumer stores events for all destinations.
-func sealable(ctx context.Context, s *service.Session) error {
-	if !s.Ring.IsZero() {
+func canEncrypt(ctx context.Context, s *service.Session) error {
+	if !s.Keyring.IsZero() {
 		return nil
 	}
 	versions, err := s.Store.Versions(ctx)
 	if err != nil {
 		return err
 	}
-	return config.CheckSealed(destinations.InForce(versions))
+	return config.CheckEncrypted(destinations.InForce(versions))
 }
 
 // Callable returns a check that fails while a destination's file has an unresolved reference. Until
@@ -159,7 +159,7 @@ func Callable(store *sagastore.Store, from config.Lookup, only string) func(ctx 
 	return func(ctx context.Context) error {
 		versions, err := store.Versions(ctx)
 		for _, file := range destinations.InForce(versions) {
-			if _, missing := file.Resolve(from); missing != nil && destinations.Serves(sagastore.Newest(versions), only, file.Name) {
+			if _, missing := file.Resolve(from); missing != nil && destinations.Serves(sagastore.Latest(versions), only, file.Name) {
 				err = errors.Join(err, missing)
 			}
 		}

@@ -14,7 +14,7 @@ import (
 // After a restart, a missing variable is reported immediately, before it blocks any orders.
 func TestPrintUnresolved_WarnsOnMissingVariable(t *testing.T) {
 	t.Parallel()
-	file, err := config.Parse("files/loyalty.yaml", []byte("destination: loyalty\non: OrderCreated\nbase_url: ${env:LOYALTY_URL}\nidempotent: true\nrequest: { url: /a }\nrevert: none\n"))
+	file, err := config.Parse("files/loyalty.yaml", []byte("destination: loyalty\non: OrderCreated\nbase_url: ${env:LOYALTY_URL}\nidempotent: true\nrequest: { url: /a }\nundo: none\n"))
 	require.NoError(t, err)
 	logs := &testkit.Log{}
 	set := map[string]string{}

@@ -34,7 +34,7 @@ import (
 // environment.
 func resolver(t *testing.T, auth string, env *sync.Map) func() (*config.Connection, error) {
 	t.Helper()
-	s, err := config.Parse("t.yaml", []byte("destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\nauth: "+auth+"\nrequest: { url: /a }\nrevert: none\n"))
+	s, err := config.Parse("t.yaml", []byte("destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\nauth: "+auth+"\nrequest: { url: /a }\nundo: none\n"))
 	require.NoError(t, err)
 	return func() (*config.Connection, error) {
 		return s.Resolve(config.Lookup{File: os.ReadFile, Env: func(name string) (string, bool) {
@@ -49,12 +49,12 @@ const oauth2 = `{ oauth2: { token_url: "${env:TOKEN_URL}", client_id: "ebb:1", c
 
 // tokenWorld is a token endpoint and a destination that accepts only its latest token.
 type tokenWorld struct {
-	env    sync.Map
-	asked  atomic.Int32
-	called atomic.Int32
-	form   atomic.Value // last token request
-	reply  atomic.Value // func(w) that overrides the token response
-	newest atomic.Value
+	env      sync.Map
+	asked    atomic.Int32
+	called   atomic.Int32
+	form     atomic.Value // last token request
+	response atomic.Value // func(w) that overrides the token response
+	latest   atomic.Value
 }
 
 func startTokenWorld(t *testing.T) *tokenWorld {
@@ -65,19 +65,19 @@ func startTokenWorld(t *testing.T) *tokenWorld {
 		_ = r.ParseForm()
 		user, password, _ := r.BasicAuth()
 		w.form.Store(fmt.Sprintf("%s|%s|%s|%s", user, password, r.PostForm.Encode(), r.Header.Get("Content-Type")))
-		if f, ok := w.reply.Load().(func(http.ResponseWriter)); ok && f != nil {
+		if f, ok := w.response.Load().(func(http.ResponseWriter)); ok && f != nil {
 			f(rw)
 			return
 		}
 		token := fmt.Sprintf("canary-token-%d", n)
-		w.newest.Store(token)
+		w.latest.Store(token)
 		rw.Header().Set("Content-Type", "application/json")
 		_, _ = fmt.Fprintf(rw, `{"access_token":%q,"token_type":"Bearer","expires_in":3600}`, token)
 	})
 	api := serve(t, func(rw http.ResponseWriter, r *http.Request) {
 		w.called.Add(1)
-		newest, _ := w.newest.Load().(string)
-		if r.Header.Get("Authorization") != "Bearer "+newest {
+		latest, _ := w.latest.Load().(string)
+		if r.Header.Get("Authorization") != "Bearer "+latest {
 			rw.WriteHeader(http.StatusUnauthorized)
 		}
 		_, _ = fmt.Fprintf(rw, `{"echo":%q}`, r.Header.Get("Authorization"))
@@ -100,23 +100,23 @@ func TestOAuth2(t *testing.T) {
 	ended := make([]httpcall.Exchange, 8)
 	testkit.AtOnce(t, len(ended), func(i int) { ended[i] = s.Send(t.Context(), attempt("POST", "/a", `{}`)) })
 	for _, x := range ended {
-		require.Equal(t, saga.ClassSucceeded, x.Class, x.Err)
+		require.Equal(t, saga.OutcomeSucceeded, x.Outcome, x.Err)
 		require.NotContains(t, string(x.Body), "canary", "the token is a credential too")
 	}
 	require.EqualValues(t, 1, w.asked.Load(), "one token for all")
 	require.Equal(t, "ebb%3A1|canary-secret%261|audience=billing&grant_type=client_credentials&scope=orders+refunds|application/x-www-form-urlencoded", w.form.Load())
 
-	w.newest.Store("revoked")
-	require.Equal(t, saga.ClassMisconfigured, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Class)
-	require.Equal(t, saga.ClassSucceeded, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Class, "a token that is not accepted is dropped")
+	w.latest.Store("revoked")
+	require.Equal(t, saga.OutcomeMisconfigured, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
+	require.Equal(t, saga.OutcomeSucceeded, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome, "a token that is not accepted is dropped")
 	require.EqualValues(t, 2, w.asked.Load())
 
 	w.env.Store("SECRET", "rotated")
-	require.Equal(t, saga.ClassSucceeded, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Class)
+	require.Equal(t, saga.OutcomeSucceeded, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
 	require.EqualValues(t, 3, w.asked.Load(), "a token belongs to the credentials that it was given for")
 
 	body := w.sender(t, ", send: body")
-	require.Equal(t, saga.ClassSucceeded, body.Send(t.Context(), attempt("POST", "/a", `{}`)).Class)
+	require.Equal(t, saga.OutcomeSucceeded, body.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
 	require.Equal(t, "||audience=billing&client_id=ebb%3A1&client_secret=rotated&grant_type=client_credentials&scope=orders+refunds|application/x-www-form-urlencoded", w.form.Load())
 }
 
@@ -130,28 +130,28 @@ func TestOAuth2Failures(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct {
-		reply func(http.ResponseWriter)
-		class saga.Class
-		kind  httpcall.Kind
-		want  string
+		response func(http.ResponseWriter)
+		outcome  saga.Outcome
+		kind     httpcall.Kind
+		want     string
 	}{
-		"wrong secret":      {answer(401, `{"error":"invalid_client","error_description":"canary-secret"}`), saga.ClassMisconfigured, httpcall.KindSetup, "status 401 invalid_client"},
-		"unknown error":     {answer(400, `{"error":"canary-secret"}`), saga.ClassMisconfigured, httpcall.KindSetup, "status 400"},
-		"redirect":          {answer(302, ""), saga.ClassMisconfigured, httpcall.KindSetup, "status 302"},
-		"down":              {answer(503, "canary-secret"), saga.ClassNotSent, httpcall.KindToken, "status 503"},
-		"too many":          {answer(429, ""), saga.ClassNotSent, httpcall.KindToken, "status 429"},
-		"not JSON":          {answer(200, "canary-secret"), saga.ClassMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"no token":          {answer(200, "{}"), saga.ClassMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"token of two rows": {answer(200, `{"access_token":"a\r\nX: y"}`), saga.ClassMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"not a bearer":      {answer(200, `{"access_token":"x","token_type":"mac"}`), saga.ClassMisconfigured, httpcall.KindSetup, "not a bearer"},
-		"cut":               {func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, saga.ClassNotSent, httpcall.KindCut, "no access token"},
+		"wrong secret":      {answer(401, `{"error":"invalid_client","error_description":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 401 invalid_client"},
+		"unknown error":     {answer(400, `{"error":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 400"},
+		"redirect":          {answer(302, ""), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 302"},
+		"down":              {answer(503, "canary-secret"), saga.OutcomeNotSent, httpcall.KindToken, "status 503"},
+		"too many":          {answer(429, ""), saga.OutcomeNotSent, httpcall.KindToken, "status 429"},
+		"not JSON":          {answer(200, "canary-secret"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"no token":          {answer(200, "{}"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"token of two rows": {answer(200, `{"access_token":"a\r\nX: y"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"not a bearer":      {answer(200, `{"access_token":"x","token_type":"mac"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "not a bearer"},
+		"cut":               {func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, saga.OutcomeNotSent, httpcall.KindCut, "no access token"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := startTokenWorld(t)
-			w.reply.Store(c.reply)
+			w.response.Store(c.response)
 			x := w.sender(t, "").Send(t.Context(), attempt("POST", "/a", `{}`))
-			require.Equal(t, c.class, x.Class, x.Err)
+			require.Equal(t, c.outcome, x.Outcome, x.Err)
 			require.Equal(t, c.kind, kindOf(t, x.Err))
 			require.ErrorContains(t, x.Err, c.want)
 			require.NotContains(t, x.Err.Error(), "canary")
@@ -162,11 +162,11 @@ func TestOAuth2Failures(t *testing.T) {
 	w := startTokenWorld(t)
 	w.env.Store("TOKEN_URL", "https://169.254.169.254/token")
 	x := w.sender(t, "").Send(t.Context(), attempt("POST", "/a", `{}`))
-	require.Equal(t, saga.ClassMisconfigured, x.Class)
+	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
 	require.Equal(t, httpcall.KindAddress, kindOf(t, x.Err), "the guard stands before the token endpoint too")
 	w.env.Delete("SECRET")
 	x = w.sender(t, "").Send(t.Context(), attempt("POST", "/a", `{}`))
-	require.Equal(t, saga.ClassMisconfigured, x.Class)
+	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
 	require.ErrorContains(t, x.Err, "auth.oauth2.client_secret ${env:SECRET} is not set")
 }
 
@@ -243,18 +243,18 @@ func TestMutualTLS(t *testing.T) {
 
 	show(other, "stranger", time.Now().Add(time.Hour))
 	x := send()
-	require.Equal(t, saga.ClassMisconfigured, x.Class, x.Err)
+	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, x.Err)
 	require.Equal(t, httpcall.KindRejected, kindOf(t, x.Err))
-	require.False(t, x.InDoubt, "the handshake was refused, so the request was not read")
+	require.False(t, x.InDoubt, "the handshake was rejected, so the request was not read")
 
 	show(ours, "old", time.Now().Add(-time.Minute))
 	x = send()
-	require.Equal(t, saga.ClassMisconfigured, x.Class)
+	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
 	require.ErrorContains(t, x.Err, "auth.mtls.cert has expired on ")
 
 	write("tls.key", []byte("canary"))
 	x = send()
-	require.Equal(t, saga.ClassMisconfigured, x.Class)
+	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
 	require.ErrorContains(t, x.Err, "do not belong together")
 	require.NotContains(t, x.Err.Error(), "canary")
 	require.NoError(t, os.Remove(filepath.Join(dir, "tls.key")))
@@ -265,7 +265,7 @@ func TestMutualTLS(t *testing.T) {
 	x = send()
 	require.Equal(t, httpcall.KindUntrusted, kindOf(t, x.Err), "only the named authorities are trusted")
 	write("ca.crt", theirs.pem)
-	require.Equal(t, saga.ClassSucceeded, send().Class)
+	require.Equal(t, saga.OutcomeSucceeded, send().Outcome)
 
 	env.Store("URL", "http://127.0.0.1:1")
 	require.ErrorContains(t, send().Err, "must begin with https://, because auth has mtls")

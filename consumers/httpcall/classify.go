@@ -11,14 +11,14 @@ import (
 
 // unknown returns an in-doubt result.
 func unknown(why string) saga.Result {
-	return saga.Result{Class: saga.ClassUnknown, InDoubt: true, Reason: why}
+	return saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true, Reason: why}
 }
 
 // Classify returns the outcome of an attempt. It is a pure function.
 func Classify(a Attempt, x Exchange) saga.Result {
 	r := classify(a, x)
 	switch {
-	case r.Class == saga.ClassSucceeded:
+	case r.Outcome == saga.OutcomeSucceeded:
 		r.Reason = ""
 	case x.Err != nil:
 		r.Reason = x.Err.Error()
@@ -45,18 +45,18 @@ func classify(a Attempt, x Exchange) saga.Result {
 	failure, _ := errors.AsType[*Error](x.Err)
 	switch {
 	case !x.Sent && failure != nil && failure.ours():
-		return saga.Result{Class: saga.ClassMisconfigured}
+		return saga.Result{Outcome: saga.OutcomeMisconfigured}
 	case !x.Sent:
-		return saga.Result{Class: saga.ClassNotSent}
+		return saga.Result{Outcome: saga.OutcomeNotSent}
 	case x.Status == 0 || !x.Complete:
 		// The response was truncated, timed out or was unreadable, so the call may have taken
 		// effect.
 		return unknown("")
 	}
 	for _, rule := range a.Answer.Classify {
-		if rule.Has(x.Status) && x.Reply.Matches(rule.When) {
-			open := rule.As == saga.ClassUnknown || rule.As == saga.ClassPending || rule.As == saga.ClassRetry && a.InDoubt
-			return saga.Result{Class: rule.As, InDoubt: open}
+		if rule.Has(x.Status) && x.Response.Matches(rule.When) {
+			open := rule.As == saga.OutcomeUnknown || rule.As == saga.OutcomePending || rule.As == saga.OutcomeRetry && a.InDoubt
+			return saga.Result{Outcome: rule.As, InDoubt: open}
 		}
 	}
 	if x.Status >= 200 && x.Status <= 299 {
@@ -65,92 +65,92 @@ func classify(a Attempt, x Exchange) saga.Result {
 	return byStatus(a, x)
 }
 
-const page = "the reply is a web page"
+const page = "the response is a web page"
 
 // byBody classifies a 2xx response. If it lacks the fields that the conditions read, it is neither
 // a success nor a rejection, because the call may have taken effect.
 func byBody(answer config.Answer, x Exchange) saga.Result {
 	success, failure, pending := answer.SuccessWhen, answer.FailureWhen, answer.PendingWhen
-	if x.Reply.IsPage() {
+	if x.Response.IsPage() {
 		return unknown(page)
 	}
 	for _, c := range []*config.Condition{pending, failure, success} {
-		if c != nil && !x.Reply.Decides(c) {
-			return unknown("the reply cannot be read, and the file has conditions on it")
+		if c != nil && !x.Response.Decides(c) {
+			return unknown("the response cannot be read, and the file has conditions on it")
 		}
 	}
 	switch {
-	case pending != nil && x.Reply.Matches(pending):
-		return saga.Result{Class: saga.ClassPending, InDoubt: true, Reason: "pending_when holds"}
-	case failure != nil && x.Reply.Matches(failure):
-		return saga.Result{Class: saga.ClassRefused, Reason: "failure_when holds"}
-	case success != nil && x.Reply.Matches(success):
-		return saga.Result{Class: saga.ClassSucceeded}
-	case success != nil && x.Reply.Unfinished() != "":
-		return saga.Result{Class: saga.ClassPending, InDoubt: true, Reason: "its field " + x.Reply.Unfinished() + " says that it is not finished"}
-	case success != nil && x.Reply.Mentions(success):
-		return saga.Result{Class: saga.ClassRefused, Reason: "success_when does not hold"}
+	case pending != nil && x.Response.Matches(pending):
+		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "pending_when holds"}
+	case failure != nil && x.Response.Matches(failure):
+		return saga.Result{Outcome: saga.OutcomeRejected, Reason: "failure_when holds"}
+	case success != nil && x.Response.Matches(success):
+		return saga.Result{Outcome: saga.OutcomeSucceeded}
+	case success != nil && x.Response.Unfinished() != "":
+		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "its field " + x.Response.Unfinished() + " says that it is not finished"}
+	case success != nil && x.Response.Mentions(success):
+		return saga.Result{Outcome: saga.OutcomeRejected, Reason: "success_when does not hold"}
 	case success != nil:
-		return unknown("the reply has nothing that success_when reads")
+		return unknown("the response has nothing that success_when reads")
 	case x.Status == http.StatusAccepted:
-		return saga.Result{Class: saga.ClassPending, InDoubt: true, Reason: "accepted, not done"}
+		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "accepted, not done"}
 	case x.Status == http.StatusMultiStatus && failure == nil:
 		return unknown("a part may have failed; declare success_when or failure_when")
 	}
-	if field := x.Reply.Denial(); field != "" && failure == nil {
-		return unknown("its field " + field + " says that it failed, wholly or in part; if that is a refusal, declare it with failure_when")
+	if field := x.Response.Denial(); field != "" && failure == nil {
+		return unknown("its field " + field + " says that it failed, wholly or in part; if that is a rejection, declare it with failure_when")
 	}
-	return saga.Result{Class: saga.ClassSucceeded}
+	return saga.Result{Outcome: saga.OutcomeSucceeded}
 }
 
 // byStatus classifies a complete non-2xx response that matches no classify rule.
 func byStatus(a Attempt, x Exchange) saga.Result {
-	isPage := x.Reply.IsPage()
+	isPage := x.Response.IsPage()
 	switch status := x.Status; status {
 	case http.StatusConflict:
 		if a.InDoubt && !a.LastAttempt {
 			return unknown("") // may conflict with our own earlier request
 		}
 	case http.StatusNotFound, http.StatusGone:
-		if a.Early && status == http.StatusNotFound && x.Reply.IsWhole() {
-			return saga.Result{Class: saga.ClassRetry, Reason: "not found, or not yet"}
+		if a.Early && status == http.StatusNotFound && x.Response.IsWhole() {
+			return saga.Result{Outcome: saga.OutcomeRetry, Reason: "not found, or not yet"}
 		}
 		// A missing resource needs no undo, but the response must come from the API, because a
 		// gateway without the route also returns 404.
-		if a.Direction == saga.Undo && a.Request.Method == http.MethodDelete && !isPage && (status == http.StatusGone || x.Reply.IsWhole()) {
-			return saga.Result{Class: saga.ClassSucceeded}
+		if a.Direction == saga.Undo && a.Request.Method == http.MethodDelete && !isPage && (status == http.StatusGone || x.Response.IsWhole()) {
+			return saga.Result{Outcome: saga.OutcomeSucceeded}
 		}
 	case http.StatusFound, http.StatusSeeOther:
 		// This is a configuration error, but many servers send 302 or 303 after processing a
 		// request. Other redirects ask the client to resend it elsewhere.
-		return saga.Result{Class: saga.ClassMisconfigured, InDoubt: a.Request.Method != http.MethodGet}
+		return saga.Result{Outcome: saga.OutcomeMisconfigured, InDoubt: a.Request.Method != http.MethodGet}
 	case 423, 425, 429: // locked, too early, too many requests: explicitly not processed
-		return saga.Result{Class: saga.ClassRetry}
+		return saga.Result{Outcome: saga.OutcomeRetry}
 	case 408, 499: // the server or a proxy stopped waiting
 		return unknown("")
 	case http.StatusServiceUnavailable:
 		// An API that sends a retry delay has not processed the request. A proxy that sends one may
 		// have timed out waiting for the API.
 		if x.AsksToWait && !isPage {
-			return saga.Result{Class: saga.ClassRetry}
+			return saga.Result{Outcome: saga.OutcomeRetry}
 		}
 	case http.StatusNotImplemented:
-		return saga.Result{Class: saga.ClassMisconfigured}
+		return saga.Result{Outcome: saga.OutcomeMisconfigured}
 	}
 	switch status := x.Status; {
 	case status < 300 || status > 499:
 		// Other 5xx and nonstandard statuses do not indicate whether the call took effect.
 		return unknown("")
 	case isPage:
-		return saga.Result{Class: saga.ClassMisconfigured, Reason: page}
+		return saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: page}
 	}
 	switch x.Status {
 	case 402, 409: // understood, but declined or in conflict
-		return saga.Result{Class: saga.ClassRefused}
+		return saga.Result{Outcome: saga.OutcomeRejected}
 	case 400, 404, 410, 422:
-		return saga.Result{Class: saga.ClassRefused, Undeclared: true}
+		return saga.Result{Outcome: saga.OutcomeRejected, Undeclared: true}
 	}
 	// Redirects, authentication failures and other client errors are not the customer's fault
 	// (G10).
-	return saga.Result{Class: saga.ClassMisconfigured}
+	return saga.Result{Outcome: saga.OutcomeMisconfigured}
 }

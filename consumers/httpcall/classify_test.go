@@ -11,32 +11,32 @@ import (
 )
 
 // statuses mirrors the full status table in the reference documentation, for a forward POST.
-var statuses = map[saga.Class][]int{
-	saga.ClassSucceeded:     {200, 201, 204, 206, 299},
-	saga.ClassPending:       {202},
-	saga.ClassRefused:       {400, 402, 404, 409, 410, 422},
-	saga.ClassRetry:         {423, 425, 429},
-	saga.ClassUnknown:       {100, 101, 207, 408, 499, 500, 502, 503, 504, 505, 507, 520, 599, 600, 999},
-	saga.ClassMisconfigured: {300, 301, 302, 303, 304, 307, 308, 401, 403, 405, 406, 407, 411, 412, 413, 414, 415, 418, 421, 426, 428, 431, 451, 501},
+var statuses = map[saga.Outcome][]int{
+	saga.OutcomeSucceeded:     {200, 201, 204, 206, 299},
+	saga.OutcomePending:       {202},
+	saga.OutcomeRejected:      {400, 402, 404, 409, 410, 422},
+	saga.OutcomeRetry:         {423, 425, 429},
+	saga.OutcomeUnknown:       {100, 101, 207, 408, 499, 500, 502, 503, 504, 505, 507, 520, 599, 600, 999},
+	saga.OutcomeMisconfigured: {300, 301, 302, 303, 304, 307, 308, 401, 403, 405, 406, 407, 411, 412, 413, 414, 415, 418, 421, 426, 428, 431, 451, 501},
 }
 
-func isOpen(class saga.Class, status int) bool {
-	return class == saga.ClassUnknown || class == saga.ClassPending || status == 302 || status == 303
+func isOpen(outcome saga.Outcome, status int) bool {
+	return outcome == saga.OutcomeUnknown || outcome == saga.OutcomePending || status == 302 || status == 303
 }
 
 func TestClassifyStatus(t *testing.T) {
 	t.Parallel()
-	for class, list := range statuses {
+	for outcome, list := range statuses {
 		for _, status := range list {
 			for _, direction := range []saga.Direction{saga.Do, saga.Undo} {
 				a, x := attemptBy(direction, "POST"), replied(status, "")
 				got := httpcall.Classify(a, x)
-				require.Equal(t, class, got.Class, "%s %d", direction, status)
-				require.Equal(t, isOpen(class, status), got.InDoubt, "%s %d", direction, status)
+				require.Equal(t, outcome, got.Outcome, "%s %d", direction, status)
+				require.Equal(t, isOpen(outcome, status), got.InDoubt, "%s %d", direction, status)
 
 				x.Complete = false
 				got = httpcall.Classify(a, x)
-				require.Equal(t, saga.ClassUnknown, got.Class, "a reply that is cut says nothing: %d", status)
+				require.Equal(t, saga.OutcomeUnknown, got.Outcome, "a response that is cut says nothing: %d", status)
 				require.True(t, got.InDoubt)
 			}
 		}
@@ -47,9 +47,9 @@ func attemptBy(direction saga.Direction, method string) httpcall.Attempt {
 	return httpcall.Attempt{Direction: direction, Request: render.Request{Method: method}}
 }
 
-// replied returns an Exchange with a complete response.
+// responded returns an Exchange with a complete response.
 func replied(status int, body string) httpcall.Exchange {
-	return httpcall.Exchange{Sent: true, Status: status, Complete: true, Reply: render.NewReply(nil, []byte(body))}
+	return httpcall.Exchange{Sent: true, Status: status, Complete: true, Response: render.NewResponse(nil, []byte(body))}
 }
 
 func TestClassify_SpecialCases(t *testing.T) {
@@ -64,10 +64,10 @@ func TestClassify_SpecialCases(t *testing.T) {
 		}
 	}
 	body := func(text string) change {
-		return func(_ *httpcall.Attempt, x *httpcall.Exchange) { x.Reply = render.NewReply(nil, []byte(text)) }
+		return func(_ *httpcall.Attempt, x *httpcall.Exchange) { x.Response = render.NewResponse(nil, []byte(text)) }
 	}
 	early := func(a *httpcall.Attempt, x *httpcall.Exchange) {
-		a.Early, x.Reply = true, render.NewReply(nil, []byte(`{"code":"not_found"}`))
+		a.Early, x.Response = true, render.NewResponse(nil, []byte(`{"code":"not_found"}`))
 	}
 	const page, problem = "<!doctype html><title>Not found</title>", `{"code":"not_found"}`
 	for _, c := range []struct {
@@ -76,53 +76,53 @@ func TestClassify_SpecialCases(t *testing.T) {
 		method string
 		status int
 		change change
-		want   saga.Class
+		want   saga.Outcome
 	}{
-		{"nothing sent", saga.Do, "POST", 0, failed(httpcall.KindConnect, false), saga.ClassNotSent},
-		{"nothing sent, set-up", saga.Do, "POST", 0, failed(httpcall.KindSetup, false), saga.ClassMisconfigured},
-		{"sent, no reply", saga.Do, "POST", 0, nil, saga.ClassUnknown},
-		{"sent, no reply, set-up", saga.Do, "POST", 0, failed(httpcall.KindAddress, true), saga.ClassUnknown},
-		{"the API has nothing to delete", saga.Undo, "DELETE", 404, body(problem), saga.ClassSucceeded},
-		{"a copy of the API does not have it yet", saga.Undo, "DELETE", 404, early, saga.ClassRetry},
-		{"a copy of the API does not have it to refund yet", saga.Undo, "POST", 404, early, saga.ClassRetry},
-		{"a copy of the API does not have the customer yet", saga.Do, "POST", 404, early, saga.ClassRetry},
-		{"it is gone", saga.Undo, "DELETE", 410, nil, saga.ClassSucceeded},
-		{"a page says that it is gone", saga.Undo, "DELETE", 410, body(page), saga.ClassMisconfigured},
-		{"a gateway has no route to delete it", saga.Undo, "DELETE", 404, body(page), saga.ClassMisconfigured},
-		{"nothing says who has not found it", saga.Undo, "DELETE", 404, nil, saga.ClassRefused},
-		{"409 on DELETE undo", saga.Undo, "DELETE", 409, body(problem), saga.ClassRefused},
-		{"404 on POST undo", saga.Undo, "POST", 404, body(problem), saga.ClassRefused},
-		{"404 on DELETE do", saga.Do, "DELETE", 404, body(problem), saga.ClassRefused},
-		{"a gateway has no route", saga.Do, "POST", 404, body(page), saga.ClassMisconfigured},
-		{"409 in doubt", saga.Do, "POST", 409, inDoubt, saga.ClassUnknown},
-		{"409 in doubt, once more", saga.Do, "POST", 409, last, saga.ClassRefused},
-		{"422 in doubt", saga.Do, "POST", 422, inDoubt, saga.ClassRefused},
-		{"503 with a wait", saga.Do, "POST", 503, wait, saga.ClassRetry},
-		{"500 with a wait", saga.Do, "POST", 500, wait, saga.ClassUnknown},
-		{"a login page", saga.Do, "POST", 200, body(page), saga.ClassUnknown},
-		{"a login page to an undo", saga.Undo, "POST", 200, body(page), saga.ClassUnknown},
-		{"an error with status 200", saga.Do, "POST", 200, body(`{"error":{"code":"declined"}}`), saga.ClassUnknown},
-		{"no success with status 200", saga.Do, "POST", 200, body(`{"id":"7","success":false}`), saga.ClassUnknown},
-		{"an undo that failed with status 200", saga.Undo, "POST", 200, body(`{"id":"7","status":"FAILED"}`), saga.ClassUnknown},
-		{"an envelope with an error", saga.Do, "POST", 200, body(`{"payment":{"id":"7","status":"failure"}}`), saga.ClassUnknown},
-		{"a refusal by its code", saga.Do, "POST", 200, body(`{"pspReference":"7","resultCode":"Refused"}`), saga.ClassUnknown},
-		{"a refusal in a form", saga.Do, "POST", 200, body("response=2&responsetext=DECLINED"), saga.ClassUnknown},
-		{"XML without an error", saga.Do, "POST", 200, body("<reply><id>7</id><errors/></reply>"), saga.ClassSucceeded},
-		{"a part of a refund", saga.Undo, "POST", 200, body(`{"status":"partially_refunded","refunded":"0.40"}`), saga.ClassUnknown},
-		{"a refusal by an error code", saga.Do, "POST", 200, body(`{"errcode":40013,"errmsg":"invalid"}`), saga.ClassUnknown},
-		{"a refusal by a result code", saga.Do, "POST", 200, body(`{"return_code":"SUCCESS","result_code":"FAIL"}`), saga.ClassUnknown},
-		{"an error code that is none", saga.Do, "POST", 200, body(`{"error_code":"0000","id":"7"}`), saga.ClassSucceeded},
-		{"no error", saga.Do, "POST", 200, body(`{"id":"7","status":"paid","error":null,"errors":[],"success":true}`), saga.ClassSucceeded},
-		{"a proxy asks to come back", saga.Do, "POST", 503, func(a *httpcall.Attempt, x *httpcall.Exchange) { wait(a, x); body(page)(a, x) }, saga.ClassUnknown},
-		{"text that nothing reads", saga.Do, "POST", 200, body("OK"), saga.ClassSucceeded},
-		{"200 in doubt", saga.Do, "POST", 200, inDoubt, saga.ClassSucceeded},
+		{"nothing sent", saga.Do, "POST", 0, failed(httpcall.KindConnect, false), saga.OutcomeNotSent},
+		{"nothing sent, set-up", saga.Do, "POST", 0, failed(httpcall.KindSetup, false), saga.OutcomeMisconfigured},
+		{"sent, no response", saga.Do, "POST", 0, nil, saga.OutcomeUnknown},
+		{"sent, no response, set-up", saga.Do, "POST", 0, failed(httpcall.KindAddress, true), saga.OutcomeUnknown},
+		{"the API has nothing to delete", saga.Undo, "DELETE", 404, body(problem), saga.OutcomeSucceeded},
+		{"a copy of the API does not have it yet", saga.Undo, "DELETE", 404, early, saga.OutcomeRetry},
+		{"a copy of the API does not have it to refund yet", saga.Undo, "POST", 404, early, saga.OutcomeRetry},
+		{"a copy of the API does not have the customer yet", saga.Do, "POST", 404, early, saga.OutcomeRetry},
+		{"it is gone", saga.Undo, "DELETE", 410, nil, saga.OutcomeSucceeded},
+		{"a page says that it is gone", saga.Undo, "DELETE", 410, body(page), saga.OutcomeMisconfigured},
+		{"a gateway has no route to delete it", saga.Undo, "DELETE", 404, body(page), saga.OutcomeMisconfigured},
+		{"nothing says who has not found it", saga.Undo, "DELETE", 404, nil, saga.OutcomeRejected},
+		{"409 on DELETE undo", saga.Undo, "DELETE", 409, body(problem), saga.OutcomeRejected},
+		{"404 on POST undo", saga.Undo, "POST", 404, body(problem), saga.OutcomeRejected},
+		{"404 on DELETE do", saga.Do, "DELETE", 404, body(problem), saga.OutcomeRejected},
+		{"a gateway has no route", saga.Do, "POST", 404, body(page), saga.OutcomeMisconfigured},
+		{"409 in doubt", saga.Do, "POST", 409, inDoubt, saga.OutcomeUnknown},
+		{"409 in doubt, once more", saga.Do, "POST", 409, last, saga.OutcomeRejected},
+		{"422 in doubt", saga.Do, "POST", 422, inDoubt, saga.OutcomeRejected},
+		{"503 with a wait", saga.Do, "POST", 503, wait, saga.OutcomeRetry},
+		{"500 with a wait", saga.Do, "POST", 500, wait, saga.OutcomeUnknown},
+		{"a login page", saga.Do, "POST", 200, body(page), saga.OutcomeUnknown},
+		{"a login page to an undo", saga.Undo, "POST", 200, body(page), saga.OutcomeUnknown},
+		{"an error with status 200", saga.Do, "POST", 200, body(`{"error":{"code":"declined"}}`), saga.OutcomeUnknown},
+		{"no success with status 200", saga.Do, "POST", 200, body(`{"id":"7","success":false}`), saga.OutcomeUnknown},
+		{"an undo that failed with status 200", saga.Undo, "POST", 200, body(`{"id":"7","status":"FAILED"}`), saga.OutcomeUnknown},
+		{"an envelope with an error", saga.Do, "POST", 200, body(`{"payment":{"id":"7","status":"failure"}}`), saga.OutcomeUnknown},
+		{"a rejection by its code", saga.Do, "POST", 200, body(`{"pspReference":"7","resultCode":"Refused"}`), saga.OutcomeUnknown},
+		{"a rejection in a form", saga.Do, "POST", 200, body("response=2&responsetext=DECLINED"), saga.OutcomeUnknown},
+		{"XML without an error", saga.Do, "POST", 200, body("<response><id>7</id><errors/></response>"), saga.OutcomeSucceeded},
+		{"a part of a refund", saga.Undo, "POST", 200, body(`{"status":"partially_refunded","refunded":"0.40"}`), saga.OutcomeUnknown},
+		{"a rejection by an error code", saga.Do, "POST", 200, body(`{"errcode":40013,"errmsg":"invalid"}`), saga.OutcomeUnknown},
+		{"a rejection by a result code", saga.Do, "POST", 200, body(`{"return_code":"SUCCESS","result_code":"FAIL"}`), saga.OutcomeUnknown},
+		{"an error code that is none", saga.Do, "POST", 200, body(`{"error_code":"0000","id":"7"}`), saga.OutcomeSucceeded},
+		{"no error", saga.Do, "POST", 200, body(`{"id":"7","status":"paid","error":null,"errors":[],"success":true}`), saga.OutcomeSucceeded},
+		{"a proxy asks to come back", saga.Do, "POST", 503, func(a *httpcall.Attempt, x *httpcall.Exchange) { wait(a, x); body(page)(a, x) }, saga.OutcomeUnknown},
+		{"text that nothing reads", saga.Do, "POST", 200, body("OK"), saga.OutcomeSucceeded},
+		{"200 in doubt", saga.Do, "POST", 200, inDoubt, saga.OutcomeSucceeded},
 	} {
 		a, x := attemptBy(c.dir, c.method), replied(c.status, "")
 		if c.change != nil {
 			c.change(&a, &x)
 		}
 		got := httpcall.Classify(a, x)
-		require.Equal(t, c.want, got.Class, c.name)
+		require.Equal(t, c.want, got.Outcome, c.name)
 		require.Equal(t, isOpen(c.want, c.status), got.InDoubt, c.name)
 	}
 }
@@ -136,9 +136,9 @@ func TestClassify_CoversAllStatuses(t *testing.T) {
 			a, x := attemptBy([]saga.Direction{saga.Do, saga.Undo}[bits&1], []string{"POST", "DELETE"}[bits>>1&1]), replied(status, "")
 			x.AsksToWait, a.InDoubt = bits>>2&1 == 1, bits>>3&1 == 1
 			got := httpcall.Classify(a, x)
-			require.NotEmpty(t, got.Class)
-			if got.Class != saga.ClassRetry {
-				require.Equal(t, isOpen(got.Class, status), got.InDoubt, "%d %d", status, bits)
+			require.NotEmpty(t, got.Outcome)
+			if got.Outcome != saga.OutcomeRetry {
+				require.Equal(t, isOpen(got.Outcome, status), got.InDoubt, "%d %d", status, bits)
 			}
 		}
 	}

@@ -17,22 +17,22 @@ type sendGuard struct {
 	deadline time.Time
 	reused   atomic.Bool // the connection served an earlier request
 
-	mu      sync.Mutex // held during socket writes
-	refusal error
-	written int64
+	mu        sync.Mutex // held during socket writes
+	rejection error
+	written   int64
 }
 
-var errSealed = errors.New("attempt is over")
+var errEncrypted = errors.New("attempt is over")
 
-// write writes p to conn unless the guard is sealed or the deadline passed before the first byte.
+// write writes p to conn unless the guard is encrypted or the deadline passed before the first byte.
 func (g *sendGuard) write(conn net.Conn, p []byte) (int, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.written == 0 && g.refusal == nil && !g.deadline.IsZero() && sleep.Passed(g.deadline) {
-		g.refusal = errDeadline
+	if g.written == 0 && g.rejection == nil && !g.deadline.IsZero() && sleep.Passed(g.deadline) {
+		g.rejection = errDeadline
 	}
-	if g.refusal != nil {
-		return 0, g.refusal
+	if g.rejection != nil {
+		return 0, g.rejection
 	}
 	n, err := conn.Write(p)
 	g.written += int64(n)
@@ -47,15 +47,15 @@ func (g *sendGuard) assumeSent() {
 	g.written++
 }
 
-// seal blocks further writes and reports whether any byte was sent. refusal is the error with which
+// seal blocks further writes and reports whether any byte was sent. rejection is the error with which
 // the guard rejected a write, if any. net/http may notice the closed connection first and report
 // that instead.
-func (g *sendGuard) seal() (sent bool, refusal error) {
+func (g *sendGuard) seal() (sent bool, rejection error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	refusal = g.refusal
-	g.refusal = errSealed
-	return g.written > 0, refusal
+	rejection = g.rejection
+	g.rejection = errEncrypted
+	return g.written > 0, rejection
 }
 
 // countingConn is a connection that writes through the current request's sendGuard.

@@ -74,15 +74,15 @@ func ParseAllowPrivate(value string) ([]netip.Prefix, error) {
 	return out, nil
 }
 
-// refusedAddress is the error for an address that the egress policy rejects. Its message includes
+// rejectedAddress is the error for an address that the egress policy rejects. Its message includes
 // the address, which is not secret.
-type refusedAddress struct {
+type rejectedAddress struct {
 	addr netip.Addr
 	what string
 	hint string
 }
 
-func (e *refusedAddress) Error() string {
+func (e *rejectedAddress) Error() string {
 	text := "the host's address " + e.addr.String() + " is " + e.what
 	if e.hint != "" {
 		text += "; " + e.hint
@@ -97,7 +97,7 @@ type egressPolicy struct{ allow []netip.Prefix }
 // inClear is the context key that marks a request as carrying credentials without TLS.
 type inClear struct{}
 
-// check returns a *refusedAddress for an address that is not allowed. host is the host of base_url;
+// check returns a *rejectedAddress for an address that is not allowed. host is the host of base_url;
 // clear means that credentials would be sent without TLS.
 func (g egressPolicy) check(host, address string, clear bool) error {
 	ap, err := netip.ParseAddrPort(address)
@@ -108,14 +108,14 @@ func (g egressPolicy) check(host, address string, clear bool) error {
 	for _, a := range withEmbedded(addr) {
 		for _, f := range forbidden {
 			if in(f.ranges, a) {
-				return &refusedAddress{addr, f.what, "check base_url"}
+				return &rejectedAddress{addr, f.what, "check base_url"}
 			}
 		}
 		if in(internalRanges, a) && !in(g.allow, a) && !written(host, a) {
-			return &refusedAddress{addr, "in a loopback or private network", "set " + EnvAllowPrivate + " if the destination lies there, or write the address itself in base_url"}
+			return &rejectedAddress{addr, "in a loopback or private network", "set " + EnvAllowPrivate + " if the destination lies there, or write the address itself in base_url"}
 		}
 		if clear && !in(internalRanges, a) {
-			return &refusedAddress{addr, "public, and credentials go there over TLS only", "write https:// in base_url"}
+			return &rejectedAddress{addr, "public, and credentials go there over TLS only", "write https:// in base_url"}
 		}
 	}
 	return nil

@@ -58,7 +58,7 @@ func names(t *testing.T, addrs ...string) *net.Resolver {
 func TestEgress_ChecksResolvedAddress(t *testing.T) {
 	t.Parallel()
 	w := serveWire(t, func(_ int, conn net.Conn) bool {
-		reply(conn, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\n{}")
+		response(conn, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\n{}")
 		return false
 	})
 	_, port, err := net.SplitHostPort(w.listener.Addr().String())
@@ -68,14 +68,14 @@ func TestEgress_ChecksResolvedAddress(t *testing.T) {
 	require.NoError(t, err)
 
 	open := newSender(t, httpcall.Config{Resolve: live(t, base, ""), AllowPrivate: loopback, Resolver: names(t, "127.0.0.1", "127.0.0.2")})
-	require.Equal(t, saga.ClassSucceeded, open.Send(t.Context(), attempt("POST", "/a", `{}`)).Class)
+	require.Equal(t, saga.OutcomeSucceeded, open.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
 	x := open.Send(t.Context(), attempt("POST", "/a", `{}`))
-	require.Equal(t, saga.ClassMisconfigured, x.Class, "the same name, another address: %v", x.Err)
+	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, "the same name, another address: %v", x.Err)
 	require.False(t, x.Sent)
 	require.Equal(t, httpcall.KindAddress, kindOf(t, x.Err))
 
 	x = newSender(t, httpcall.Config{Resolve: live(t, base, ""), Resolver: names(t, "127.0.0.1")}).Send(t.Context(), attempt("POST", "/a", `{}`))
-	require.Equal(t, saga.ClassMisconfigured, x.Class)
+	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
 	require.EqualError(t, x.Err, "call billing at api.example.test:"+port+": address is not allowed: the host's address 127.0.0.1 is in a loopback or private network; "+
 		"set EBB_ALLOW_PRIVATE if the destination lies there, or write the address itself in base_url")
 	require.Len(t, w.seen(), 1)
@@ -90,7 +90,7 @@ func TestEgress_RejectsCleartextCredentials(t *testing.T) {
 	for base, want := range map[string]string{"http://api.example.test": "credentials go over TLS only", "http://billing": "credentials go there over TLS only"} {
 		x := newSender(t, httpcall.Config{Resolve: live(t, base, `auth: { bearer: "${env:TOKEN}" }`), AllowPrivate: all, Resolver: names(t, "203.0.113.7")}).
 			Send(t.Context(), attempt("POST", "/a", `{}`))
-		require.Equal(t, saga.ClassMisconfigured, x.Class, base)
+		require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, base)
 		require.ErrorContains(t, x.Err, want)
 		require.False(t, x.Sent)
 	}
@@ -107,7 +107,7 @@ func TestEgress_RejectsForbiddenAddresses(t *testing.T) {
 		"http://0.0.0.0:80":                    "unspecified",
 	} {
 		x := newSender(t, httpcall.Config{Resolve: live(t, base, ""), AllowPrivate: all}).Send(t.Context(), attempt("GET", "/latest/meta-data", ""))
-		require.Equal(t, saga.ClassMisconfigured, x.Class, "%s: %v", base, x.Err)
+		require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, "%s: %v", base, x.Err)
 		require.ErrorContains(t, x.Err, want)
 		require.False(t, x.Sent)
 	}

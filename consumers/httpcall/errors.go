@@ -21,10 +21,10 @@ const (
 	KindConnect    Kind = "no connection; check that the destination is up and base_url is right"
 	KindTLS        Kind = "TLS handshake failed"
 	KindUntrusted  Kind = "certificate is not trusted; check base_url and the trusted roots"
-	KindTimeout    Kind = "no complete reply within the timeout"
-	KindCut        Kind = "connection was cut, or the reply is not HTTP"
-	KindTooLarge   Kind = "reply is larger than 1 MiB"
-	KindUnreadable Kind = "reply is not readable" // does not match its headers
+	KindTimeout    Kind = "no complete response within the timeout"
+	KindCut        Kind = "connection was cut, or the response is not HTTP"
+	KindTooLarge   Kind = "response is larger than 1 MiB"
+	KindUnreadable Kind = "response is not readable" // does not match its headers
 	KindToken      Kind = "the token endpoint gives no access token"
 	KindRejected   Kind = "the destination does not accept our certificate; check auth.mtls"
 	KindAddress    Kind = "address is not allowed" // blocked by the egress policy
@@ -71,8 +71,8 @@ var errDeadline = errors.New("deadline passed")
 // diagnose converts a round-trip error to an *Error.
 func diagnose(ctx context.Context, host string, err error) *Error {
 	e := &Error{Host: host}
-	if refused, ok := errors.AsType[*refusedAddress](err); ok {
-		e.Detail = refused.Error()
+	if rejected, ok := errors.AsType[*rejectedAddress](err); ok {
+		e.Detail = rejected.Error()
 	}
 	e.Kind = kindOf(ctx, err)
 	switch e.Kind {
@@ -90,7 +90,7 @@ func kindOf(ctx context.Context, err error) Kind {
 	switch {
 	case errors.Is(err, errDeadline):
 		return KindDeadline
-	case is[*refusedAddress](err):
+	case is[*rejectedAddress](err):
 		return KindAddress
 	case errors.Is(context.Cause(ctx), errAttemptTimeout):
 		return KindTimeout

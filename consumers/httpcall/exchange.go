@@ -53,7 +53,7 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 		ctx = context.WithValue(ctx, inClear{}, true)
 	}
 	host := request.URL.Host
-	reply, sent, err := roundTrip(ctx, transport, request, a)
+	response, sent, err := roundTrip(ctx, transport, request, a)
 	if x.Sent = sent; err != nil {
 		failure := diagnose(ctx, host, err)
 		// A server that aborts the handshake does not read the request, although with TLS 1.3 it
@@ -61,12 +61,12 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 		x.Sent = sent && failure.Kind != KindRejected
 		return failure
 	}
-	if failure = s.receive(ctx, reply, newScrubber(live.Secrets), a, x); failure != nil {
+	if failure = s.receive(ctx, response, newScrubber(live.Secrets), a, x); failure != nil {
 		failure.Host = host
 	}
 	// Drop the token on 403 too, because an existing token does not gain scopes that are granted
 	// later.
-	forbidden := x.Status == http.StatusForbidden && Classify(a, *x).Class == saga.ClassMisconfigured
+	forbidden := x.Status == http.StatusForbidden && Classify(a, *x).Outcome == saga.OutcomeMisconfigured
 	if token != "" && (x.Status == http.StatusUnauthorized || forbidden) {
 		s.tokens.drop(token)
 	}
@@ -86,13 +86,13 @@ func roundTrip(ctx context.Context, transport *http.Transport, request *http.Req
 				g.assumeSent()
 			}
 		}}
-		reply, err := transport.RoundTrip(fresh(httptrace.WithClientTrace(ctx, trace), request, a.Request.Body))
+		response, err := transport.RoundTrip(fresh(httptrace.WithClientTrace(ctx, trace), request, a.Request.Body))
 		if err == nil {
-			return reply, true, nil
+			return response, true, nil
 		}
-		sent, refusal := g.seal()
-		if refusal != nil {
-			err = refusal
+		sent, rejection := g.seal()
+		if rejection != nil {
+			err = rejection
 		}
 		if sent || !g.reused.Load() || try == maxFreshConns || ctx.Err() != nil || errors.Is(err, errDeadline) {
 			return nil, sent, err
@@ -190,15 +190,15 @@ func fresh(ctx context.Context, request *http.Request, body []byte) *http.Reques
 }
 
 // receive reads the entire response.
-func (s *Sender) receive(ctx context.Context, reply *http.Response, clean scrubber, a Attempt, x *Exchange) *Error {
-	defer func() { _ = reply.Body.Close() }()
-	x.Status = reply.StatusCode
-	x.Header = Mask(reply.Header)
+func (s *Sender) receive(ctx context.Context, response *http.Response, clean scrubber, a Attempt, x *Exchange) *Error {
+	defer func() { _ = response.Body.Close() }()
+	x.Status = response.StatusCode
+	x.Header = Mask(response.Header)
 	clean.header(x.Header)
-	if reply.StatusCode == http.StatusSwitchingProtocols {
+	if response.StatusCode == http.StatusSwitchingProtocols {
 		return &Error{Kind: KindUnreadable}
 	}
-	body, err := io.ReadAll(io.LimitReader(reply.Body, MaxBody+1))
+	body, err := io.ReadAll(io.LimitReader(response.Body, MaxBody+1))
 	x.Body = clean.bytes(body)
 	if err != nil {
 		failure := diagnose(ctx, "", err)
@@ -213,9 +213,9 @@ func (s *Sender) receive(ctx context.Context, reply *http.Response, clean scrubb
 		// be enough.
 		x.Body = x.Body[:min(len(x.Body), MaxBody)]
 	}
-	x.Complete, x.Reply = true, render.NewReply(x.Header, x.Body)
+	x.Complete, x.Response = true, render.NewResponse(x.Header, x.Body)
 	if x.Status < 200 || x.Status > 299 || len(a.Answer.Classify) > 0 { // other responses cannot request a retry
-		hint := readRetryHint(reply.Header, x.Reply, s.cfg.RetryAfter, time.Now())
+		hint := readRetryHint(response.Header, x.Response, s.cfg.RetryAfter, time.Now())
 		x.AsksToWait, x.RetryAfter = hint.asked, hint.bounded(s.cfg.RetryAfter)
 	}
 	if tooLarge {

@@ -82,8 +82,8 @@ func (r *Redactor) requestBody(in render.Request) ([]byte, bool) {
 	return render.UndoBody(input, output), inputMasked || outputMasked
 }
 
-// Reply returns a response's header and body masked for storage.
-func (r *Redactor) Reply(header http.Header, body []byte) (http.Header, []byte) {
+// Response returns a response's header and body masked for storage.
+func (r *Redactor) Response(header http.Header, body []byte) (http.Header, []byte) {
 	if r.rule.IsZero() {
 		return header, body
 	}

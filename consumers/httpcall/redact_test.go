@@ -13,7 +13,7 @@ import (
 
 func redact(t *testing.T, text string) config.Redact {
 	t.Helper()
-	s, err := config.Parse("t.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nrevert: none\nredact: "+text+"\n"))
+	s, err := config.Parse("t.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\nredact: "+text+"\n"))
 	require.NoError(t, err)
 	return s.Redact
 }
@@ -33,7 +33,7 @@ func TestRedactor(t *testing.T) {
 	}, view)
 	require.Contains(t, string(do.Body), "4111", "what is sent stays as it is")
 
-	header, body := r.Reply(http.Header{"X-Card": {"canary-reply"}, "Echo": {"canary-header"}, "Etag": {"v"}}, []byte(`{"id":7,"token":"tok-12345","echo":"4111 1111 1111"}`))
+	header, body := r.Response(http.Header{"X-Card": {"canary-response"}, "Echo": {"canary-header"}, "Etag": {"v"}}, []byte(`{"id":7,"token":"tok-12345","echo":"4111 1111 1111"}`))
 	require.Equal(t, http.Header{"X-Card": {"***"}, "Echo": {"***"}, "Etag": {"v"}}, header)
 	require.Equal(t, `{"id":7,"token":"***","echo":"***"}`, string(body))
 
@@ -42,7 +42,7 @@ func TestRedactor(t *testing.T) {
 	require.Equal(t, `{"pan":"***","id":7}`, string(undo.Body))
 	require.Equal(t, "/refund/***", undo.URL)
 
-	_, body = r.Reply(nil, []byte("card=4111"))
+	_, body = r.Response(nil, []byte("card=4111"))
 	require.Equal(t, `"***"`, string(body), "where the place cannot be found, nothing is kept")
 	_, hidden = r.Request(render.Request{Method: "POST", URL: "/a", Body: []byte(`{"n":1}`)})
 	require.False(t, hidden)
@@ -52,6 +52,6 @@ func TestRedactor(t *testing.T) {
 	require.False(t, hidden)
 	headers := httpcall.NewRedactor(redact(t, "{ headers: [X-Card] }"))
 	_, _ = headers.Request(do)
-	_, body = headers.Reply(nil, []byte("got canary-header here"))
+	_, body = headers.Response(nil, []byte("got canary-header here"))
 	require.Equal(t, "got *** here", string(body))
 }

@@ -21,7 +21,7 @@ type retryHint struct {
 
 // readRetryHint reads the delay from the header or, if the header is absent, from the body. now is
 // used if the response has no valid Date header.
-func readRetryHint(h http.Header, body render.Reply, rule config.RetryAfter, now time.Time) retryHint {
+func readRetryHint(h http.Header, body render.Response, rule config.RetryAfter, now time.Time) retryHint {
 	if date, err := http.ParseTime(h.Get("Date")); err == nil {
 		now = date // use the server's clock
 	}

@@ -12,7 +12,7 @@ import (
 
 func answer(t *testing.T, keys string) config.Answer {
 	t.Helper()
-	s, err := config.Parse("t.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nrevert: none\n"+keys))
+	s, err := config.Parse("t.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n"+keys))
 	require.NoError(t, err)
 	return s.Routes[0].Call.Answer
 }
@@ -28,62 +28,62 @@ classify:
   - { status: 409, when: { path: $.code, op: eq, value: already_done }, as: succeeded }
   - { status: ["418", "520-529"], as: retry }
   - { status: 404, as: misconfigured }
-  - { when: { path: $.fatal, op: eq, value: true }, as: refused }
-  - { status: 5xx, when: { path: $.stage, op: eq, value: validation }, as: refused }
+  - { when: { path: $.fatal, op: eq, value: true }, as: rejected }
+  - { status: 5xx, when: { path: $.stage, op: eq, value: validation }, as: rejected }
 `)
 	for _, c := range []struct {
 		status int
 		body   string
-		want   saga.Class
+		want   saga.Outcome
 	}{
-		{409, `{"code":"in_progress"}`, saga.ClassUnknown},
-		{409, `{"code":"already_done"}`, saga.ClassSucceeded},
-		{409, `{"code":"insufficient_stock"}`, saga.ClassRefused},
-		{409, `no JSON`, saga.ClassRefused},
-		{418, ``, saga.ClassRetry},
-		{520, ``, saga.ClassRetry},
-		{529, ``, saga.ClassRetry},
-		{530, ``, saga.ClassUnknown},
-		{404, ``, saga.ClassMisconfigured},
-		{400, ``, saga.ClassRefused},
-		{200, `{"ok":true}`, saga.ClassSucceeded},
-		{200, `{"ok":false}`, saga.ClassRefused},
-		{200, `{}`, saga.ClassUnknown},
-		{201, `{"ok":true,"error":null}`, saga.ClassRefused},
-		{200, `{"ok":true,"fatal":true}`, saga.ClassRefused},
-		{200, `<html>`, saga.ClassUnknown},
-		{204, ``, saga.ClassUnknown},
-		{500, `{"stage":"validation"}`, saga.ClassRefused},
-		{500, `{"stage":"capture"}`, saga.ClassUnknown},
-		{503, ``, saga.ClassUnknown},
-		{429, ``, saga.ClassRetry},
-		{307, ``, saga.ClassMisconfigured},
+		{409, `{"code":"in_progress"}`, saga.OutcomeUnknown},
+		{409, `{"code":"already_done"}`, saga.OutcomeSucceeded},
+		{409, `{"code":"insufficient_stock"}`, saga.OutcomeRejected},
+		{409, `no JSON`, saga.OutcomeRejected},
+		{418, ``, saga.OutcomeRetry},
+		{520, ``, saga.OutcomeRetry},
+		{529, ``, saga.OutcomeRetry},
+		{530, ``, saga.OutcomeUnknown},
+		{404, ``, saga.OutcomeMisconfigured},
+		{400, ``, saga.OutcomeRejected},
+		{200, `{"ok":true}`, saga.OutcomeSucceeded},
+		{200, `{"ok":false}`, saga.OutcomeRejected},
+		{200, `{}`, saga.OutcomeUnknown},
+		{201, `{"ok":true,"error":null}`, saga.OutcomeRejected},
+		{200, `{"ok":true,"fatal":true}`, saga.OutcomeRejected},
+		{200, `<html>`, saga.OutcomeUnknown},
+		{204, ``, saga.OutcomeUnknown},
+		{500, `{"stage":"validation"}`, saga.OutcomeRejected},
+		{500, `{"stage":"capture"}`, saga.OutcomeUnknown},
+		{503, ``, saga.OutcomeUnknown},
+		{429, ``, saga.OutcomeRetry},
+		{307, ``, saga.OutcomeMisconfigured},
 	} {
 		a, x := attemptBy(saga.Do, "POST"), replied(c.status, c.body)
 		a.Answer = rules
 		got := httpcall.Classify(a, x)
-		require.Equal(t, c.want, got.Class, "%d %s", c.status, c.body)
-		require.Equal(t, c.want == saga.ClassUnknown, got.InDoubt)
+		require.Equal(t, c.want, got.Outcome, "%d %s", c.status, c.body)
+		require.Equal(t, c.want == saga.OutcomeUnknown, got.InDoubt)
 
 		x.Complete = false
-		require.Equal(t, saga.ClassUnknown, httpcall.Classify(a, x).Class, "no rule reads half a reply")
+		require.Equal(t, saga.OutcomeUnknown, httpcall.Classify(a, x).Outcome, "no rule reads half a response")
 		x.Sent = false
-		require.Equal(t, saga.ClassNotSent, httpcall.Classify(a, x).Class)
+		require.Equal(t, saga.OutcomeNotSent, httpcall.Classify(a, x).Outcome)
 	}
 
 	a := attemptBy(saga.Do, "POST")
 	a.Answer, a.InDoubt = rules, true
-	require.Equal(t, saga.Result{Class: saga.ClassRetry, InDoubt: true, Code: saga.ReasonHTTPStatus, Reason: "status 418"}, httpcall.Classify(a, replied(418, "")),
+	require.Equal(t, saga.Result{Outcome: saga.OutcomeRetry, InDoubt: true, Code: saga.ReasonHTTPStatus, Reason: "status 418"}, httpcall.Classify(a, replied(418, "")),
 		"what may have happened before stays open")
 
 	a = attemptBy(saga.Do, "POST")
 	a.Answer = answer(t, "failure_when: { path: $.error, op: exists }")
-	require.Equal(t, saga.ClassSucceeded, httpcall.Classify(a, replied(200, `{}`)).Class)
+	require.Equal(t, saga.OutcomeSucceeded, httpcall.Classify(a, replied(200, `{}`)).Outcome)
 
 	gone := attemptBy(saga.Undo, "DELETE")
-	require.Equal(t, saga.ClassSucceeded, httpcall.Classify(gone, replied(404, `{}`)).Class)
-	gone.Answer = answer(t, "classify: [ { status: 404, as: refused } ]")
-	require.Equal(t, saga.ClassRefused, httpcall.Classify(gone, replied(404, `{}`)).Class, "a rule of the undo comes before the default of a DELETE")
+	require.Equal(t, saga.OutcomeSucceeded, httpcall.Classify(gone, replied(404, `{}`)).Outcome)
+	gone.Answer = answer(t, "classify: [ { status: 404, as: rejected } ]")
+	require.Equal(t, saga.OutcomeRejected, httpcall.Classify(gone, replied(404, `{}`)).Outcome, "a rule of the undo comes before the default of a DELETE")
 }
 
 func TestPendingRules(t *testing.T) {
@@ -96,20 +96,20 @@ classify: [ { status: 409, when: { path: $.code, op: eq, value: in_progress }, a
 	for _, c := range []struct {
 		status int
 		body   string
-		want   saga.Class
+		want   saga.Outcome
 	}{
-		{200, `{"status":"accepted"}`, saga.ClassPending},
-		{200, `{"status":"captured"}`, saga.ClassSucceeded},
-		{202, `{}`, saga.ClassPending},
-		{409, `{"code":"in_progress"}`, saga.ClassPending},
-		{409, `{}`, saga.ClassRefused},
-		{200, `<html>`, saga.ClassUnknown},
+		{200, `{"status":"accepted"}`, saga.OutcomePending},
+		{200, `{"status":"captured"}`, saga.OutcomeSucceeded},
+		{202, `{}`, saga.OutcomePending},
+		{409, `{"code":"in_progress"}`, saga.OutcomePending},
+		{409, `{}`, saga.OutcomeRejected},
+		{200, `<html>`, saga.OutcomeUnknown},
 	} {
 		a := attemptBy(saga.Do, "POST")
 		a.Answer = rules
 		got := httpcall.Classify(a, replied(c.status, c.body))
-		require.Equal(t, c.want, got.Class, "%d %s", c.status, c.body)
-		require.Equal(t, c.want == saga.ClassPending || c.want == saga.ClassUnknown, got.InDoubt)
+		require.Equal(t, c.want, got.Outcome, "%d %s", c.status, c.body)
+		require.Equal(t, c.want == saga.OutcomePending || c.want == saga.OutcomeUnknown, got.InDoubt)
 	}
 }
 

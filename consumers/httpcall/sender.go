@@ -117,7 +117,7 @@ type Attempt struct {
 
 // Exchange is the record of an attempt. It contains no credentials.
 type Exchange struct {
-	// Result is the outcome of the attempt. Revert, Healthy and Outage are not set.
+	// Result is the outcome of the attempt. Undo, Healthy and Outage are not set.
 	saga.Result
 	// Sent is true when any byte of the request reached the socket.
 	Sent bool
@@ -129,9 +129,9 @@ type Exchange struct {
 	Body []byte
 	// Complete is true if the response was read to EOF or to MaxBody.
 	Complete bool
-	// Reply exposes Header and Body to placeholders and conditions. It is zero if the response is
+	// Response exposes Header and Body to placeholders and conditions. It is zero if the response is
 	// incomplete.
-	Reply render.Reply
+	Response render.Response
 	// AsksToWait is true if the response specifies a retry delay, even an invalid one.
 	AsksToWait bool
 	// Err is nil if the entire response was read, and an *Error otherwise.
@@ -150,10 +150,10 @@ func (s *Sender) Send(ctx context.Context, a Attempt) Exchange {
 	}
 	x.Ended = time.Now()
 	wait := x.RetryAfter
-	if x.Result = Classify(a, x); x.Class == saga.ClassRetry {
+	if x.Result = Classify(a, x); x.Outcome == saga.OutcomeRetry {
 		x.RetryAfter = wait
 	}
-	if x.Status >= 500 || x.Status == http.StatusNotFound || x.Status == http.StatusGone || x.Class == saga.ClassMisconfigured {
+	if x.Status >= 500 || x.Status == http.StatusNotFound || x.Status == http.StatusGone || x.Outcome == saga.OutcomeMisconfigured {
 		s.mu.Lock()
 		s.suspect = true
 		s.mu.Unlock()
@@ -161,7 +161,7 @@ func (s *Sender) Send(ctx context.Context, a Attempt) Exchange {
 	s.cfg.Logger.LogAttrs(ctx, slog.LevelDebug, "httpcall: attempt ended",
 		slog.String("destination", s.cfg.Destination),
 		slog.String("key", a.Key),
-		slog.String("class", x.Class.String()),
+		slog.String("outcome", x.Outcome.String()),
 		slog.Int("status", x.Status),
 		slog.Bool("sent", x.Sent),
 		slog.Duration("took", x.Ended.Sub(x.Started)),

@@ -50,37 +50,37 @@ func TestSend_Responses(t *testing.T) {
 		return b.String()
 	}
 	cases := map[string]struct {
-		reply string
-		class saga.Class
-		kind  httpcall.Kind // "" for a complete response
-		size  int
+		response string
+		outcome  saga.Outcome
+		kind     httpcall.Kind // "" for a complete response
+		size     int
 	}{
-		"success":             {okReply, saga.ClassSucceeded, "", 2},
-		"largest":             {"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big[1:], saga.ClassSucceeded, "", httpcall.MaxBody},
-		"too large success":   {"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big, saga.ClassSucceeded, httpcall.KindTooLarge, httpcall.MaxBody},
-		"too large refusal":   {"HTTP/1.1 422 No\r\nConnection: close\r\n\r\n" + big, saga.ClassRefused, httpcall.KindTooLarge, httpcall.MaxBody},
-		"gzip":                {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello"), saga.ClassSucceeded, "", 5},
-		"gzip bomb":           {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip(strings.Repeat(big, 8)), saga.ClassSucceeded, httpcall.KindTooLarge, httpcall.MaxBody},
-		"not gzip":            {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 20\r\n\r\nhello, hello, hello!", saga.ClassUnknown, httpcall.KindUnreadable, 0},
-		"gzip cut":            {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello")[:20], saga.ClassUnknown, httpcall.KindCut, -1},
-		"shorter than said":   {"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhello", saga.ClassUnknown, httpcall.KindCut, 5},
-		"refusal cut":         {"HTTP/1.1 422 No\r\nContent-Length: 9\r\n\r\nhello", saga.ClassUnknown, httpcall.KindCut, 5},
-		"chunks cut":          {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", saga.ClassUnknown, httpcall.KindCut, 5},
-		"not HTTP":            {"SSH-2.0-canary\r\n\r\n", saga.ClassUnknown, httpcall.KindCut, 0},
-		"header cut":          {"HTTP/1.1 200 OK\r\nContent-Le", saga.ClassUnknown, httpcall.KindCut, 0},
-		"header too large":    {"HTTP/1.1 200 OK\r\nX: " + big + "\r\n\r\n", saga.ClassUnknown, httpcall.KindCut, 0},
-		"switching protocols": {"HTTP/1.1 101 Switching Protocols\r\nUpgrade: canary\r\nConnection: Upgrade\r\n\r\n", saga.ClassUnknown, httpcall.KindUnreadable, 0},
-		"early hints first":   {"HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n" + okReply, saga.ClassSucceeded, "", 2},
-		"redirect":            {"HTTP/1.1 302 Found\r\nLocation: http://canary.invalid/\r\nContent-Length: 0\r\n\r\n", saga.ClassMisconfigured, "", 0},
-		"unauthorized":        {"HTTP/1.1 401 No\r\nContent-Length: 0\r\n\r\n", saga.ClassMisconfigured, "", 0},
+		"success":             {okResponse, saga.OutcomeSucceeded, "", 2},
+		"largest":             {"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big[1:], saga.OutcomeSucceeded, "", httpcall.MaxBody},
+		"too large success":   {"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big, saga.OutcomeSucceeded, httpcall.KindTooLarge, httpcall.MaxBody},
+		"too large rejection": {"HTTP/1.1 422 No\r\nConnection: close\r\n\r\n" + big, saga.OutcomeRejected, httpcall.KindTooLarge, httpcall.MaxBody},
+		"gzip":                {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello"), saga.OutcomeSucceeded, "", 5},
+		"gzip bomb":           {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip(strings.Repeat(big, 8)), saga.OutcomeSucceeded, httpcall.KindTooLarge, httpcall.MaxBody},
+		"not gzip":            {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 20\r\n\r\nhello, hello, hello!", saga.OutcomeUnknown, httpcall.KindUnreadable, 0},
+		"gzip cut":            {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello")[:20], saga.OutcomeUnknown, httpcall.KindCut, -1},
+		"shorter than said":   {"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindCut, 5},
+		"rejection cut":       {"HTTP/1.1 422 No\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindCut, 5},
+		"chunks cut":          {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", saga.OutcomeUnknown, httpcall.KindCut, 5},
+		"not HTTP":            {"SSH-2.0-canary\r\n\r\n", saga.OutcomeUnknown, httpcall.KindCut, 0},
+		"header cut":          {"HTTP/1.1 200 OK\r\nContent-Le", saga.OutcomeUnknown, httpcall.KindCut, 0},
+		"header too large":    {"HTTP/1.1 200 OK\r\nX: " + big + "\r\n\r\n", saga.OutcomeUnknown, httpcall.KindCut, 0},
+		"switching protocols": {"HTTP/1.1 101 Switching Protocols\r\nUpgrade: canary\r\nConnection: Upgrade\r\n\r\n", saga.OutcomeUnknown, httpcall.KindUnreadable, 0},
+		"early hints first":   {"HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n" + okResponse, saga.OutcomeSucceeded, "", 2},
+		"redirect":            {"HTTP/1.1 302 Found\r\nLocation: http://canary.invalid/\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0},
+		"unauthorized":        {"HTTP/1.1 401 No\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := serveWire(t, func(_ int, conn net.Conn) bool { reply(conn, c.reply); return false })
+			w := serveWire(t, func(_ int, conn net.Conn) bool { response(conn, c.response); return false })
 			s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
 			x := s.Send(t.Context(), attempt("POST", "/a", `{}`))
-			require.Equal(t, c.class, x.Class, x.Err)
+			require.Equal(t, c.outcome, x.Outcome, x.Err)
 			require.True(t, x.Sent)
 			require.False(t, x.Ended.Before(x.Started))
 			if c.size >= 0 {
@@ -101,7 +101,7 @@ func TestSend_Responses(t *testing.T) {
 func TestTimeouts(t *testing.T) {
 	t.Parallel()
 	for name, sent := range map[string]string{
-		"no reply":     "",
+		"no response":  "",
 		"half a head":  "HTTP/1.1 200 OK\r\nCont",
 		"stalled body": "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhello",
 	} {
@@ -109,13 +109,13 @@ func TestTimeouts(t *testing.T) {
 			t.Parallel()
 			release := make(chan struct{})
 			w := serveWire(t, func(_ int, conn net.Conn) bool {
-				reply(conn, sent)
+				response(conn, sent)
 				<-release
 				return false
 			})
 			defer close(release)
 			x := sendInVain(t, httpcall.Config{Resolve: live(t, w.url(), "")}, attempt("POST", "/a", `{}`))
-			require.Equal(t, saga.ClassUnknown, x.Class)
+			require.Equal(t, saga.OutcomeUnknown, x.Outcome)
 			require.True(t, x.InDoubt)
 			require.Equal(t, httpcall.KindTimeout, kindOf(t, x.Err), x.Err)
 			require.ErrorIs(t, x.Err, context.DeadlineExceeded)
@@ -129,7 +129,7 @@ func sendInVain(t *testing.T, cfg httpcall.Config, a httpcall.Attempt) httpcall.
 	t.Helper()
 	for cfg.Timeout = 50 * time.Millisecond; ; cfg.Timeout *= 2 {
 		x := newSender(t, cfg).Send(t.Context(), a)
-		if x.Sent || cfg.Timeout > testkit.Patience {
+		if x.Sent || cfg.Timeout > testkit.Timeout {
 			return x
 		}
 	}
@@ -147,7 +147,7 @@ func TestCanceledWhileWaiting(t *testing.T) {
 	})
 	s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
 	x := s.Send(ctx, attempt("POST", "/a", `{}`))
-	require.Equal(t, saga.ClassUnknown, x.Class)
+	require.Equal(t, saga.OutcomeUnknown, x.Outcome)
 	require.Equal(t, httpcall.KindCanceled, kindOf(t, x.Err))
 	require.ErrorIs(t, x.Err, context.Canceled)
 }
@@ -161,7 +161,7 @@ func TestHandshakeHang(t *testing.T) {
 	defer func() { _ = listener.Close() }()
 	s := newSender(t, httpcall.Config{Resolve: live(t, "https://"+listener.Addr().String(), ""), Timeout: 100 * time.Millisecond})
 	x := s.Send(t.Context(), attempt("POST", "/a", `{}`))
-	require.Equal(t, saga.ClassNotSent, x.Class, x.Err)
+	require.Equal(t, saga.OutcomeNotSent, x.Outcome, x.Err)
 	require.Equal(t, httpcall.KindTimeout, kindOf(t, x.Err))
 }
 
@@ -182,7 +182,7 @@ func TestTLS(t *testing.T) {
 
 	unknown := newSender(t, httpcall.Config{Resolve: live(t, server.URL, "")})
 	x := unknown.Send(t.Context(), attempt("POST", "/a", `{}`))
-	require.Equal(t, saga.ClassMisconfigured, x.Class, "a certificate that is not trusted is a matter of set-up")
+	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, "a certificate that is not trusted is a matter of set-up")
 	require.Equal(t, httpcall.KindUntrusted, kindOf(t, x.Err))
 	require.False(t, x.Sent)
 	require.Zero(t, seen)
@@ -192,20 +192,20 @@ func TestTLS(t *testing.T) {
 	trusting := newSender(t, httpcall.Config{Resolve: live(t, server.URL, ""), TLS: &tls.Config{RootCAs: roots}})
 	for range 2 {
 		x = trusting.Send(t.Context(), attempt("POST", "/a", `{}`))
-		require.Equal(t, saga.ClassSucceeded, x.Class, x.Err)
+		require.Equal(t, saga.OutcomeSucceeded, x.Outcome, x.Err)
 		require.Equal(t, "HTTP/1.1", string(x.Body))
 	}
 	a := attempt("POST", "/a", `{}`)
 	a.Deadline = time.Now()
-	require.Equal(t, saga.ClassNotSent, trusting.Send(t.Context(), a).Class, "bytes are counted below TLS too")
+	require.Equal(t, saga.OutcomeNotSent, trusting.Send(t.Context(), a).Outcome, "bytes are counted below TLS too")
 	require.Equal(t, 2, seen)
 	x = trusting.Send(t.Context(), attempt("POST", "/cut", `{}`))
-	require.Equal(t, saga.ClassUnknown, x.Class)
+	require.Equal(t, saga.OutcomeUnknown, x.Outcome)
 	require.True(t, x.Sent)
 
 	old := newSender(t, httpcall.Config{Resolve: live(t, server.URL, ""), TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10}})
 	x = old.Send(t.Context(), attempt("POST", "/a", `{}`))
-	require.Equal(t, saga.ClassNotSent, x.Class)
+	require.Equal(t, saga.OutcomeNotSent, x.Outcome)
 	require.Equal(t, httpcall.KindTLS, kindOf(t, x.Err), x.Err)
 }
 
@@ -214,30 +214,30 @@ func TestRetryAfter(t *testing.T) {
 	t.Parallel()
 	rule := config.RetryAfter{Header: "Retry-After", Fallback: 30 * time.Second, Cap: 10 * time.Minute}
 	cases := map[string]struct {
-		status int
-		values []string
-		rule   config.RetryAfter
-		class  saga.Class
-		want   time.Duration
+		status  int
+		values  []string
+		rule    config.RetryAfter
+		outcome saga.Outcome
+		want    time.Duration
 	}{
-		"429 seconds":        {429, []string{"2"}, rule, saga.ClassRetry, 2 * time.Second},
-		"503 seconds":        {503, []string{" 2 "}, rule, saga.ClassRetry, 2 * time.Second},
-		"503 bare":           {503, nil, rule, saga.ClassUnknown, 0},
-		"429 bare":           {429, nil, rule, saga.ClassRetry, 30 * time.Second},
-		"429 bare, no rule":  {429, nil, config.RetryAfter{}, saga.ClassRetry, 0},
-		"zero":               {429, []string{"0"}, rule, saga.ClassRetry, 30 * time.Second},
-		"negative":           {429, []string{"-5"}, rule, saga.ClassRetry, 30 * time.Second},
-		"fraction":           {429, []string{"1.5"}, rule, saga.ClassRetry, 2 * time.Second},
-		"empty":              {503, []string{""}, rule, saga.ClassUnknown, 0},
-		"word":               {503, []string{"soon"}, rule, saga.ClassRetry, 30 * time.Second},
-		"a day":              {429, []string{"86400"}, rule, saga.ClassRetry, 10 * time.Minute},
-		"a Unix time":        {429, []string{"1790000000"}, rule, saga.ClassRetry, 10 * time.Minute},
-		"beyond all numbers": {429, []string{"99999999999999999999999"}, rule, saga.ClassRetry, 10 * time.Minute},
-		"twice":              {429, []string{"2", "5"}, rule, saga.ClassRetry, 5 * time.Second},
-		"not for a success":  {200, []string{"5"}, rule, saga.ClassSucceeded, 0},
-		"not for a refusal":  {422, []string{"5"}, rule, saga.ClassRefused, 0},
-		"default cap":        {429, []string{"86400"}, config.RetryAfter{}, saga.ClassRetry, 10 * time.Minute},
-		"fallback under cap": {429, nil, config.RetryAfter{Fallback: time.Hour, Cap: time.Minute}, saga.ClassRetry, time.Minute},
+		"429 seconds":         {429, []string{"2"}, rule, saga.OutcomeRetry, 2 * time.Second},
+		"503 seconds":         {503, []string{" 2 "}, rule, saga.OutcomeRetry, 2 * time.Second},
+		"503 bare":            {503, nil, rule, saga.OutcomeUnknown, 0},
+		"429 bare":            {429, nil, rule, saga.OutcomeRetry, 30 * time.Second},
+		"429 bare, no rule":   {429, nil, config.RetryAfter{}, saga.OutcomeRetry, 0},
+		"zero":                {429, []string{"0"}, rule, saga.OutcomeRetry, 30 * time.Second},
+		"negative":            {429, []string{"-5"}, rule, saga.OutcomeRetry, 30 * time.Second},
+		"fraction":            {429, []string{"1.5"}, rule, saga.OutcomeRetry, 2 * time.Second},
+		"empty":               {503, []string{""}, rule, saga.OutcomeUnknown, 0},
+		"word":                {503, []string{"soon"}, rule, saga.OutcomeRetry, 30 * time.Second},
+		"a day":               {429, []string{"86400"}, rule, saga.OutcomeRetry, 10 * time.Minute},
+		"a Unix time":         {429, []string{"1790000000"}, rule, saga.OutcomeRetry, 10 * time.Minute},
+		"beyond all numbers":  {429, []string{"99999999999999999999999"}, rule, saga.OutcomeRetry, 10 * time.Minute},
+		"twice":               {429, []string{"2", "5"}, rule, saga.OutcomeRetry, 5 * time.Second},
+		"not for a success":   {200, []string{"5"}, rule, saga.OutcomeSucceeded, 0},
+		"not for a rejection": {422, []string{"5"}, rule, saga.OutcomeRejected, 0},
+		"default cap":         {429, []string{"86400"}, config.RetryAfter{}, saga.OutcomeRetry, 10 * time.Minute},
+		"fallback under cap":  {429, nil, config.RetryAfter{Fallback: time.Hour, Cap: time.Minute}, saga.OutcomeRetry, time.Minute},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -248,7 +248,7 @@ func TestRetryAfter(t *testing.T) {
 			})
 			s := newSender(t, httpcall.Config{Resolve: live(t, server.URL, ""), RetryAfter: c.rule})
 			x := s.Send(t.Context(), attempt("POST", "/a", `{}`))
-			require.Equal(t, c.class, x.Class)
+			require.Equal(t, c.outcome, x.Outcome)
 			require.Equal(t, c.want, x.RetryAfter)
 		})
 	}
@@ -269,17 +269,17 @@ func TestSend_DoesNotLeakSecrets(t *testing.T) {
 	logger := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	s := newSender(t, httpcall.Config{Resolve: live(t, server.URL, `auth: { bearer: "${env:TOKEN}" }`), Logger: logger})
 	x := s.Send(t.Context(), attempt("POST", "/a?api_key=canary", `{}`))
-	require.Equal(t, saga.ClassMisconfigured, x.Class)
+	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
 	require.NotContains(t, fmt.Sprintf("%+v %s", x, x.Body), "canary")
 	require.Contains(t, string(x.Body), `"note":"kept"`)
 	require.Equal(t, "v1", x.Header.Get("ETag"))
 
 	dead := newSender(t, httpcall.Config{Resolve: live(t, "https://nowhere.invalid", `auth: { bearer: "${env:TOKEN}" }`), Logger: logger, Resolver: names(t)})
 	x = dead.Send(t.Context(), attempt("POST", "/a?api_key=canary", `{"card":"canary"}`))
-	require.Equal(t, saga.ClassNotSent, x.Class)
+	require.Equal(t, saga.OutcomeNotSent, x.Outcome)
 	require.ErrorContains(t, x.Err, "nowhere.invalid")
 	require.NotContains(t, fmt.Sprintf("%+v", x), "canary")
-	require.Contains(t, log.String(), "class=NOT_SENT")
+	require.Contains(t, log.String(), "outcome=NOT_SENT")
 	require.NotContains(t, log.String(), "canary")
 }
 
@@ -301,7 +301,7 @@ func TestFromSpec(t *testing.T) {
 		user, password, _ := r.BasicAuth()
 		_, _ = io.WriteString(w, user+" "+fmt.Sprint(len(password)))
 	})
-	s, err := config.Parse("t.yaml", []byte("destination: crm\non: E\nbase_url: \"${env:URL}\"\nauth: { basic: { user: ebb, password: \"${file:/p}\" } }\nrequest: { url: /a }\nrevert: none\n"))
+	s, err := config.Parse("t.yaml", []byte("destination: crm\non: E\nbase_url: \"${env:URL}\"\nauth: { basic: { user: ebb, password: \"${file:/p}\" } }\nrequest: { url: /a }\nundo: none\n"))
 	require.NoError(t, err)
 	sender := httpcall.NewSender(httpcall.FromSpec(s, config.Lookup{
 		Env:  func(string) (string, bool) { return server.URL, true },
@@ -321,8 +321,8 @@ func TestConcurrent(t *testing.T) {
 		for j := range 20 {
 			body := fmt.Sprintf(`{"i":%d,"j":%d}`, i, j)
 			x := s.Send(t.Context(), attempt("POST", "/a", body))
-			if x.Class != saga.ClassSucceeded || string(x.Body) != body {
-				t.Errorf("%s: %s %s", x.Class, x.Body, x.Err)
+			if x.Outcome != saga.OutcomeSucceeded || string(x.Body) != body {
+				t.Errorf("%s: %s %s", x.Outcome, x.Body, x.Err)
 			}
 		}
 	})
@@ -331,13 +331,13 @@ func TestConcurrent(t *testing.T) {
 func BenchmarkSend(b *testing.B) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") }))
 	defer server.Close()
-	s, err := config.Parse("t.yaml", []byte("destination: crm\non: E\nbase_url: \""+server.URL+"\"\nrequest: { url: /a }\nrevert: none\n"))
+	s, err := config.Parse("t.yaml", []byte("destination: crm\non: E\nbase_url: \""+server.URL+"\"\nrequest: { url: /a }\nundo: none\n"))
 	require.NoError(b, err)
 	sender := httpcall.NewSender(httpcall.FromSpec(s, config.OSLookup(), slog.New(slog.DiscardHandler)))
 	defer sender.Close()
 	b.ReportAllocs()
 	for b.Loop() {
-		if x := sender.Send(b.Context(), attempt("POST", "/a", `{}`)); x.Class != saga.ClassSucceeded {
+		if x := sender.Send(b.Context(), attempt("POST", "/a", `{}`)); x.Outcome != saga.OutcomeSucceeded {
 			b.Fatal(x.Err)
 		}
 	}

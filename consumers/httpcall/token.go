@@ -97,11 +97,11 @@ func (t *tokens) fetch(ctx context.Context, c *clientcredentials.Config) (*oauth
 	}
 	token, err := c.Token(context.WithValue(ctx, oauth2.HTTPClient, t.client))
 	ours := &Error{Host: host(c), Detail: "no access token; check auth.oauth2: "}
-	refused, isReply := errors.AsType[*oauth2.RetrieveError](err)
+	rejected, isResponse := errors.AsType[*oauth2.RetrieveError](err)
 	switch {
-	case isReply:
-		status := refused.Response.StatusCode
-		text := fmt.Sprintf("status %d%s", status, errorCode(refused))
+	case isResponse:
+		status := rejected.Response.StatusCode
+		text := fmt.Sprintf("status %d%s", status, errorCode(rejected))
 		if status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout {
 			return nil, &Error{Kind: KindToken, Host: host(c), Detail: text}
 		}
@@ -111,7 +111,7 @@ func (t *tokens) fetch(ctx context.Context, c *clientcredentials.Config) (*oauth
 		failure.Detail = strings.TrimPrefix(failure.Detail+"; no access token", "; ")
 		return nil, failure
 	case err != nil || !printable(token.AccessToken):
-		ours.Detail += "the reply has no usable access_token"
+		ours.Detail += "the response has no usable access_token"
 	case token.Type() != "Bearer":
 		ours.Detail += "the token is not a bearer token"
 	default:

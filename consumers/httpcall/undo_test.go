@@ -17,44 +17,44 @@ import (
 func TestSend_UndoUsesSameRules(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		method, reply string // the server hangs if reply is empty
-		do, undo      saga.Class
-		wait          time.Duration
+		method, response string // the server hangs if response is empty
+		do, undo         saga.Outcome
+		wait             time.Duration
 	}{
-		"hangs":               {"POST", "", saga.ClassUnknown, saga.ClassUnknown, 0},
-		"is asked to wait":    {"POST", "HTTP/1.1 429 Slow\r\nRetry-After: 7\r\nContent-Length: 0\r\n\r\n", saga.ClassRetry, saga.ClassRetry, 7 * time.Second},
-		"gets no time":        {"POST", "HTTP/1.1 429 Slow\r\nContent-Length: 0\r\n\r\n", saga.ClassRetry, saga.ClassRetry, 30 * time.Second},
-		"finds nothing":       {"POST", "HTTP/1.1 404 Gone\r\nContent-Length: 0\r\n\r\n", saga.ClassRefused, saga.ClassRefused, 0},
-		"deletes nothing":     {"DELETE", "HTTP/1.1 404 Gone\r\nContent-Length: 2\r\n\r\n{}", saga.ClassRefused, saga.ClassSucceeded, 0},
-		"deletes what is not": {"DELETE", "HTTP/1.1 410 Gone\r\nContent-Length: 0\r\n\r\n", saga.ClassRefused, saga.ClassSucceeded, 0},
+		"hangs":               {"POST", "", saga.OutcomeUnknown, saga.OutcomeUnknown, 0},
+		"is asked to wait":    {"POST", "HTTP/1.1 429 Slow\r\nRetry-After: 7\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRetry, saga.OutcomeRetry, 7 * time.Second},
+		"gets no time":        {"POST", "HTTP/1.1 429 Slow\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRetry, saga.OutcomeRetry, 30 * time.Second},
+		"finds nothing":       {"POST", "HTTP/1.1 404 Gone\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRejected, saga.OutcomeRejected, 0},
+		"deletes nothing":     {"DELETE", "HTTP/1.1 404 Gone\r\nContent-Length: 2\r\n\r\n{}", saga.OutcomeRejected, saga.OutcomeSucceeded, 0},
+		"deletes what is not": {"DELETE", "HTTP/1.1 410 Gone\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRejected, saga.OutcomeSucceeded, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			release := make(chan struct{})
 			w := serveWire(t, func(_ int, conn net.Conn) bool {
-				if c.reply == "" {
+				if c.response == "" {
 					<-release
 					return false
 				}
-				reply(conn, c.reply)
+				response(conn, c.response)
 				return true
 			})
 			defer close(release)
 			cfg := httpcall.Config{
 				Resolve: live(t, w.url(), ""), RetryAfter: config.RetryAfter{Header: "Retry-After", Fallback: 30 * time.Second, Cap: time.Minute},
 			}
-			for direction, want := range map[saga.Direction]saga.Class{saga.Do: c.do, saga.Undo: c.undo} {
+			for direction, want := range map[saga.Direction]saga.Outcome{saga.Do: c.do, saga.Undo: c.undo} {
 				a := attempt(c.method, "/a", "")
 				a.Direction = direction
 				var x httpcall.Exchange
-				if c.reply == "" {
+				if c.response == "" {
 					x = sendInVain(t, cfg, a)
 				} else {
 					x = newSender(t, cfg).Send(t.Context(), a)
 				}
-				require.Equal(t, want, x.Class, "%s: %v", direction, x.Err)
+				require.Equal(t, want, x.Outcome, "%s: %v", direction, x.Err)
 				require.Equal(t, c.wait, x.RetryAfter, direction)
-				require.Equal(t, want == saga.ClassUnknown, x.InDoubt, direction)
+				require.Equal(t, want == saga.OutcomeUnknown, x.InDoubt, direction)
 			}
 		})
 	}

@@ -85,7 +85,7 @@ func (w *wire) url() string { return "http://" + w.listener.Addr().String() }
 // live returns a function that resolves a spec with the given base URL and auth.
 func live(t *testing.T, base, auth string) func() (*config.Connection, error) {
 	t.Helper()
-	text := "destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\n" + auth + "\nrequest: { url: /a }\nrevert: none\n"
+	text := "destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\n" + auth + "\nrequest: { url: /a }\nundo: none\n"
 	s, err := config.Parse("t.yaml", []byte(text))
 	require.NoError(t, err)
 	return func() (*config.Connection, error) {
@@ -100,7 +100,7 @@ func newSender(t *testing.T, cfg httpcall.Config) *httpcall.Sender {
 	t.Helper()
 	cfg.Destination = "billing"
 	if cfg.Timeout == 0 {
-		cfg.Timeout = testkit.Patience
+		cfg.Timeout = testkit.Timeout
 	}
 	cfg.Concurrency = 16
 	cfg.RetryAfter.Header = cmp.Or(cfg.RetryAfter.Header, "Retry-After")
@@ -122,11 +122,11 @@ func attempt(method, url, body string) httpcall.Attempt {
 	return httpcall.Attempt{Request: r, Key: "e1:billing:do", Direction: saga.Do}
 }
 
-func reply(conn net.Conn, text string) {
+func response(conn net.Conn, text string) {
 	_, _ = io.WriteString(conn, text)
 }
 
-const okReply = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"
+const okResponse = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"
 
 var wireMethods = []struct{ method, body string }{
 	{"GET", ""}, {"HEAD", ""}, {"POST", `{"a":1}`}, {"POST", ""}, {"PUT", `{"a":1}`}, {"PUT", ""},
@@ -143,14 +143,14 @@ func TestG04_SendsOneRequestPerAttempt(t *testing.T) {
 				if n > 1 {
 					return false // close without responding
 				}
-				reply(conn, "HTTP/1.1 204 No Content\r\n\r\n")
+				response(conn, "HTTP/1.1 204 No Content\r\n\r\n")
 				return true
 			})
 			s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
 			first := s.Send(t.Context(), attempt(m.method, "/a", m.body))
-			require.Equal(t, saga.ClassSucceeded, first.Class, first.Err)
+			require.Equal(t, saga.OutcomeSucceeded, first.Outcome, first.Err)
 			second := s.Send(t.Context(), attempt(m.method, "/a", m.body))
-			require.Equal(t, saga.ClassUnknown, second.Class)
+			require.Equal(t, saga.OutcomeUnknown, second.Outcome)
 			require.True(t, second.Sent)
 			require.True(t, second.InDoubt)
 			require.Len(t, w.seen(), 2, "one request per attempt")
@@ -171,7 +171,7 @@ func TestTransport_ResendsByDefault(t *testing.T) {
 			if _, reused := used.LoadOrStore(conn, true); reused {
 				return false
 			}
-			reply(conn, "HTTP/1.1 204 No Content\r\n\r\n")
+			response(conn, "HTTP/1.1 204 No Content\r\n\r\n")
 			return true
 		})
 		transport, sent := &http.Transport{}, 0
@@ -194,13 +194,13 @@ func TestRequestBytes(t *testing.T) {
 	t.Parallel()
 	for _, m := range wireMethods {
 		w := serveWire(t, func(_ int, conn net.Conn) bool {
-			reply(conn, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
+			response(conn, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
 			return false
 		})
 		s := newSender(t, httpcall.Config{Resolve: live(t, w.url()+"/v1/", `auth: { bearer: "${env:TOKEN}" }`)})
 		a := attempt(m.method, "/a%2Fb?q=x%20y&z=1", m.body)
 		x := s.Send(t.Context(), a)
-		require.Equal(t, saga.ClassSucceeded, x.Class, x.Err)
+		require.Equal(t, saga.OutcomeSucceeded, x.Outcome, x.Err)
 		require.Len(t, w.seen(), 1)
 		raw := w.seen()[0]
 		require.True(t, strings.HasPrefix(raw, m.method+" /v1/a%2Fb?q=x%20y&z=1 HTTP/1.1\r\nHost: "+w.listener.Addr().String()+"\r\n"), raw)
@@ -231,18 +231,18 @@ func TestRequestBytes(t *testing.T) {
 // at most one request.
 func TestSend_ReplacesStaleConnection(t *testing.T) {
 	t.Parallel()
-	w := serveWire(t, func(_ int, conn net.Conn) bool { reply(conn, okReply); return false })
+	w := serveWire(t, func(_ int, conn net.Conn) bool { response(conn, okResponse); return false })
 	s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
 	attempts := 0
 	for range 5 {
 		testkit.Eventually(t, func() (bool, string) {
 			attempts++
 			x := s.Send(t.Context(), attempt("POST", "/a", `{}`))
-			if x.Class == saga.ClassUnknown {
+			if x.Outcome == saga.OutcomeUnknown {
 				require.True(t, x.Sent, "the close was still under way when the request went out")
 				return false, x.Err.Error()
 			}
-			require.Equal(t, saga.ClassSucceeded, x.Class, x.Err)
+			require.Equal(t, saga.OutcomeSucceeded, x.Outcome, x.Err)
 			return true, ""
 		})
 	}
@@ -260,12 +260,12 @@ func TestReuse(t *testing.T) {
 		requests[conn]++
 		most = max(most, requests[conn])
 		mu.Unlock()
-		reply(conn, okReply)
+		response(conn, okResponse)
 		return true
 	})
 	s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
 	testkit.Eventually(t, func() (bool, string) {
-		require.Equal(t, saga.ClassSucceeded, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Class)
+		require.Equal(t, saga.OutcomeSucceeded, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
 		mu.Lock()
 		defer mu.Unlock()
 		return most >= 20, "no connection has carried 20 requests"
@@ -274,29 +274,29 @@ func TestReuse(t *testing.T) {
 
 func TestSend_FailsBeforeSending(t *testing.T) {
 	t.Parallel()
-	w := serveWire(t, func(_ int, conn net.Conn) bool { reply(conn, okReply); return true })
+	w := serveWire(t, func(_ int, conn net.Conn) bool { response(conn, okResponse); return true })
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	cases := map[string]struct {
-		base   string
-		change func(*httpcall.Attempt)
-		ctx    context.Context
-		kind   httpcall.Kind
-		class  saga.Class
-		cause  error
+		base    string
+		change  func(*httpcall.Attempt)
+		ctx     context.Context
+		kind    httpcall.Kind
+		outcome saga.Outcome
+		cause   error
 	}{
-		"refused":           {base: "http://127.0.0.1:1", kind: httpcall.KindConnect, class: saga.ClassNotSent},
-		"no such name":      {base: "http://billing.invalid", kind: httpcall.KindDNS, class: saga.ClassNotSent},
-		"no TLS there":      {base: strings.Replace(w.url(), "http:", "https:", 1), kind: httpcall.KindCut, class: saga.ClassNotSent},
-		"canceled":          {base: w.url(), ctx: canceled, kind: httpcall.KindCanceled, class: saga.ClassNotSent, cause: context.Canceled},
-		"deadline passed":   {base: w.url(), change: func(a *httpcall.Attempt) { a.Deadline = time.Now().Add(-time.Millisecond) }, kind: httpcall.KindDeadline, class: saga.ClassNotSent},
-		"wall-clock time":   {base: w.url(), change: func(a *httpcall.Attempt) { a.Deadline = time.Now().Add(time.Hour).Round(0) }, kind: httpcall.KindSetup, class: saga.ClassMisconfigured},
-		"no key":            {base: w.url(), change: func(a *httpcall.Attempt) { a.Key = "" }, kind: httpcall.KindSetup, class: saga.ClassMisconfigured},
-		"bad key":           {base: w.url(), change: func(a *httpcall.Attempt) { a.Key = "a\r\nb" }, kind: httpcall.KindSetup, class: saga.ClassMisconfigured},
-		"address not set":   {base: "", kind: httpcall.KindSetup, class: saga.ClassMisconfigured},
-		"leaves the base":   {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.URL = "@evil.example/x" }, kind: httpcall.KindSetup, class: saga.ClassMisconfigured},
-		"fragment":          {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.URL = "/x#y" }, kind: httpcall.KindSetup, class: saga.ClassMisconfigured},
-		"invalid in header": {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.Header[0].Value = "a\nb" }, kind: httpcall.KindCut, class: saga.ClassNotSent},
+		"rejected":          {base: "http://127.0.0.1:1", kind: httpcall.KindConnect, outcome: saga.OutcomeNotSent},
+		"no such name":      {base: "http://billing.invalid", kind: httpcall.KindDNS, outcome: saga.OutcomeNotSent},
+		"no TLS there":      {base: strings.Replace(w.url(), "http:", "https:", 1), kind: httpcall.KindCut, outcome: saga.OutcomeNotSent},
+		"canceled":          {base: w.url(), ctx: canceled, kind: httpcall.KindCanceled, outcome: saga.OutcomeNotSent, cause: context.Canceled},
+		"deadline passed":   {base: w.url(), change: func(a *httpcall.Attempt) { a.Deadline = time.Now().Add(-time.Millisecond) }, kind: httpcall.KindDeadline, outcome: saga.OutcomeNotSent},
+		"wall-clock time":   {base: w.url(), change: func(a *httpcall.Attempt) { a.Deadline = time.Now().Add(time.Hour).Round(0) }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"no key":            {base: w.url(), change: func(a *httpcall.Attempt) { a.Key = "" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"bad key":           {base: w.url(), change: func(a *httpcall.Attempt) { a.Key = "a\r\nb" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"address not set":   {base: "", kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"leaves the base":   {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.URL = "@evil.example/x" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"fragment":          {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.URL = "/x#y" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"invalid in header": {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.Header[0].Value = "a\nb" }, kind: httpcall.KindCut, outcome: saga.OutcomeNotSent},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -310,7 +310,7 @@ func TestSend_FailsBeforeSending(t *testing.T) {
 				ctx = t.Context()
 			}
 			x := s.Send(ctx, a)
-			require.Equal(t, c.class, x.Class, x.Err)
+			require.Equal(t, c.outcome, x.Outcome, x.Err)
 			require.False(t, x.Sent)
 			require.False(t, x.InDoubt)
 			require.Zero(t, x.Status)
@@ -331,12 +331,12 @@ func TestSend_FailsBeforeSending(t *testing.T) {
 // The deadline also applies to a connection that is already open.
 func TestDeadlineOnReusedConnection(t *testing.T) {
 	t.Parallel()
-	w := serveWire(t, func(_ int, conn net.Conn) bool { reply(conn, okReply); return true })
+	w := serveWire(t, func(_ int, conn net.Conn) bool { response(conn, okResponse); return true })
 	s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
 	a := attempt("POST", "/a", strings.Repeat(" ", 100_000))
 	a.Deadline = time.Now().Add(time.Hour)
-	require.Equal(t, saga.ClassSucceeded, s.Send(t.Context(), a).Class)
+	require.Equal(t, saga.OutcomeSucceeded, s.Send(t.Context(), a).Outcome)
 	a.Deadline = time.Now()
-	require.Equal(t, saga.ClassNotSent, s.Send(t.Context(), a).Class)
+	require.Equal(t, saga.OutcomeNotSent, s.Send(t.Context(), a).Outcome)
 	require.Len(t, w.seen(), 1)
 }

@@ -7,9 +7,9 @@
 //	Do ──┬─ a route matches ──┬─ everything renders ──▶ Request
 //	     │                    └─ a value is unfit ────▶ Park (names the placeholder)
 //	     ├─ the single when is false ─────────────────▶ Skip
-//	     └─ no route matches ── otherwise ────────────▶ Park | Skip | Refuse
+//	     └─ no route matches ── otherwise ────────────▶ Park | Skip | Reject
 //
-//	Undo ─┬─ revert: none ────────────────────────────▶ None
+//	Undo ─┬─ undo: none ────────────────────────────▶ None
 //	      ├─ everything renders ──────────────────────▶ Request
 //	      └─ a value is unfit ────────────────────────▶ Broken (names the placeholder)
 //
@@ -50,7 +50,7 @@
 //	contains other         false   false  false       false   false       false   an element is eq  false
 //
 // all is true when every part is, any when one is, and not inverts its part: not (ne x) is
-// therefore true for an absent value. An earlier destination that has no reply, or one that is not
+// therefore true for an absent value. An earlier destination that has no response, or one that is not
 // JSON, counts as absent. The first route that matches wins.
 //
 // # Invariants

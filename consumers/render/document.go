@@ -75,9 +75,9 @@ func parseDocument(data []byte) *node {
 	return nil
 }
 
-// parseReply parses a reply as far as it can be read: one that is cut off, or has values that are
+// parseResponse parses a response as far as it can be read: one that is cut off, or has values that are
 // not JSON, still has its other fields. It returns nil where there are none.
-func parseReply(data []byte) *node {
+func parseResponse(data []byte) *node {
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	n := parse(scanner{data: data, checkUTF8: !utf8.Valid(data)})
 	if n.broken && len(n.members)+len(n.items) == 0 {

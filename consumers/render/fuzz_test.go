@@ -25,14 +25,14 @@ request:
   url: /holds/{event:$.v}/items?q={event:$.v}&z=1
   headers: { X-Value: "{event:$.v}" }
   body: { whole: "{event:$.v}", text: "<{event:$.v}>" }
-revert: none
+undo: none
 `)
 	f.Fuzz(func(t *testing.T, value string) {
 		event, err := json.Marshal(map[string]string{"v": value, "cid": "leak"})
 		require.NoError(t, err)
 		r := render.Do(s, input(string(event)))
-		if r.Class != 0 {
-			require.Equal(t, saga.ClassParked, r.Class)
+		if r.Outcome != 0 {
+			require.Equal(t, saga.OutcomeParked, r.Outcome)
 			return
 		}
 		if !utf8.ValidString(value) {
@@ -65,16 +65,16 @@ request:
   url: /a
   body: { v: "{event:$.v}", all: "{event:$}", w: "{from:b:$..k}" }
 when: { any: [ { path: "$.v", op: gt, value: 0.5 }, { path: "$.v[?@.k == 'x'].k", op: contains, value: x }, { path: "$.v", op: exists } ] }
-revert: none
+undo: none
 `)
-	f.Fuzz(func(t *testing.T, event, reply []byte) {
+	f.Fuzz(func(t *testing.T, event, response []byte) {
 		in := input("")
 		in.Event = event
-		in.Replies = map[string]render.Reply{"b": render.NewReply(nil, reply)}
+		in.Responses = map[string]render.Response{"b": render.NewResponse(nil, response)}
 		r := render.Do(s, in)
 		again := render.Do(s, in)
 		require.Equal(t, r, again, "the same input gives the same bytes")
-		if r.Class == 0 {
+		if r.Outcome == 0 {
 			require.True(t, json.Valid(r.Request.Body))
 		}
 	})

@@ -12,15 +12,15 @@ import (
 // Names of the headers that every call carries. Idempotency-Key and traceparent
 // are added at send: a repeated call keeps them and an edited one does not.
 const (
-	HeaderEventID           = "X-Event-Id"
-	HeaderEventType         = "X-Event-Type"
-	HeaderAggregateID       = "X-Aggregate-Id"
-	HeaderDestination       = "X-Destination"
-	HeaderCreatedAt         = "X-Created-At"
-	HeaderRevertAggregateID = "X-Revert-Aggregate-Id"
-	HeaderRevertEventType   = "X-Revert-Event-Type"
-	HeaderRevertDestination = "X-Revert-Destination"
-	headerContentType       = "Content-Type"
+	HeaderEventID         = "X-Event-Id"
+	HeaderEventType       = "X-Event-Type"
+	HeaderAggregateID     = "X-Aggregate-Id"
+	HeaderDestination     = "X-Destination"
+	HeaderCreatedAt       = "X-Created-At"
+	HeaderUndoAggregateID = "X-Undo-Aggregate-Id"
+	HeaderUndoEventType   = "X-Undo-Event-Type"
+	HeaderUndoDestination = "X-Undo-Destination"
+	headerContentType     = "Content-Type"
 )
 
 // maxHeaderValue is below what common servers accept for one field.
@@ -39,9 +39,9 @@ func (s *sources) headers(call *config.Call, hasBody bool) ([]Header, *renderErr
 		Header{HeaderCreatedAt, s.createdAt()})
 	if s.undo {
 		out = append(out,
-			Header{HeaderRevertAggregateID, s.in.AggregateID},
-			Header{HeaderRevertEventType, s.in.EventType},
-			Header{HeaderRevertDestination, s.destination})
+			Header{HeaderUndoAggregateID, s.in.AggregateID},
+			Header{HeaderUndoEventType, s.in.EventType},
+			Header{HeaderUndoDestination, s.destination})
 	}
 	for _, h := range call.Headers {
 		value, bad := s.expandHeader(h.Value)

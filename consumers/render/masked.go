@@ -36,9 +36,9 @@ func DoMasked(s, sentBy *config.Spec, sent Request, in Input) (out Rendered, hid
 		}
 	}
 	if s.Single {
-		return Rendered{Class: saga.ClassSkipped, Reason: "when is false"}, src.masked.hidden
+		return Rendered{Outcome: saga.OutcomeSkipped, Reason: "when is false"}, src.masked.hidden
 	}
-	return Rendered{Class: s.Otherwise, Reason: "no route matches"}, src.masked.hidden
+	return Rendered{Outcome: s.Otherwise, Reason: "no route matches"}, src.masked.hidden
 }
 
 // maskedEvent holds the values of an event that a masked request reveals.

@@ -49,21 +49,21 @@ type Input struct {
 	// Key is the Idempotency-Key of the call, in a lookup that of the call that is looked up.
 	Key       string
 	CreatedAt time.Time
-	// Replies holds those of earlier destinations that succeeded, by name.
-	Replies map[string]Reply
+	// Responses holds those of earlier destinations that succeeded, by name.
+	Responses map[string]Response
 }
 
 // Rendered is a rendered request, or why there is none.
 type Rendered struct {
 	Request Request
-	// Class says why there is no request: ClassSkipped, ClassRefused or ClassParked. Zero if there
+	// Outcome says why there is no request: OutcomeSkipped, OutcomeRejected or OutcomeParked. Zero if there
 	// is one.
-	Class saga.Class
+	Outcome saga.Outcome
 	// Reason goes with Class. It holds no values.
 	Reason string
 }
 
-func parked(reason string) Rendered { return Rendered{Class: saga.ClassParked, Reason: reason} }
+func parked(reason string) Rendered { return Rendered{Outcome: saga.OutcomeParked, Reason: reason} }
 
 // Do chooses the route and renders the call.
 func Do(s *config.Spec, in Input) Rendered {
@@ -81,32 +81,32 @@ func Do(s *config.Spec, in Input) Rendered {
 
 func (s *sources) noRoute(file *config.Spec) Rendered {
 	if file.Single {
-		return Rendered{Class: saga.ClassSkipped, Reason: "when is false: " + s.explain(file.Routes[0].When)}
+		return Rendered{Outcome: saga.OutcomeSkipped, Reason: "when is false: " + s.explain(file.Routes[0].When)}
 	}
 	reasons := make([]string, len(file.Routes))
 	for i := range file.Routes {
 		reasons[i] = fmt.Sprintf("routes[%d] %s", i, s.explain(file.Routes[i].When))
 	}
-	return Rendered{Class: file.Otherwise, Reason: "no route matches: " + strings.Join(reasons, "; ")}
+	return Rendered{Outcome: file.Otherwise, Reason: "no route matches: " + strings.Join(reasons, "; ")}
 }
 
-// Undo renders the call that undoes a successful one, from the request that was sent, the reply to
-// it, and the event. The class is ClassSkipped where there is nothing to undo.
-func Undo(s *config.Spec, in Input, do Request, reply Reply) Rendered {
-	revert := s.Revert(do.Route)
-	if revert == nil {
-		return Rendered{Class: saga.ClassSkipped, Reason: "revert: none"}
+// Undo renders the call that undoes a successful one, from the request that was sent, the response to
+// it, and the event. The class is OutcomeSkipped where there is nothing to undo.
+func Undo(s *config.Spec, in Input, do Request, response Response) Rendered {
+	undo := s.Undo(do.Route)
+	if undo == nil {
+		return Rendered{Outcome: saga.OutcomeSkipped, Reason: "undo: none"}
 	}
 	src := newSources(s.Name, in)
 	src.undo = true
-	src.exchanged(do, reply)
-	return src.request(s, revert, do.Route)
+	src.exchanged(do, response)
+	return src.request(s, undo, do.Route)
 }
 
-// exchanged sets the request that was sent and the reply to it.
-func (s *sources) exchanged(sent Request, reply Reply) {
+// exchanged sets the request that was sent and the response to it.
+func (s *sources) exchanged(sent Request, response Response) {
 	s.sent = document{data: sent.Body, parse: parseDocument}
-	s.response = reply
+	s.response = response
 }
 
 // renderError says why a request cannot be built.
@@ -140,19 +140,19 @@ func (s *sources) request(file *config.Spec, call *config.Call, route int) Rende
 func Lookup(s *config.Spec, how *config.LookupCall, in Input, sent Request, undo bool) Rendered {
 	src := newSources(s.Name, in)
 	src.undo = undo
-	src.exchanged(sent, Reply{})
+	src.exchanged(sent, Response{})
 	out := src.request(s, &how.Call, sent.Route)
-	if out.Class != 0 {
+	if out.Outcome != 0 {
 		out.Reason = "lookup." + out.Reason
 	}
 	return out
 }
 
-// LookupReply returns the reply that the forward call would have had, made from that of a lookup,
+// LookupResponse returns the response that the forward call would have had, made from that of a lookup,
 // or why it cannot be made.
-func LookupReply(s *config.Spec, in Input, do Request, reply Reply) (body []byte, bad string) {
+func LookupResponse(s *config.Spec, in Input, do Request, response Response) (body []byte, bad string) {
 	src := newSources(s.Name, in)
-	src.exchanged(do, reply)
+	src.exchanged(do, response)
 	body, unfit := src.body(*s.Lookup.Map)
 	if unfit != nil {
 		return nil, "lookup.map: " + unfit.String()

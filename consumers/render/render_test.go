@@ -47,7 +47,7 @@ request:
   headers: { X-Order: "{event:$.orderId}" }
   body: { id: "{event:$.orderId}", amount: "{event:$.amount}", jpy: "{event:$.jpy}", kwd: "{event:$.kwd}", fixed: 1.10, text: "order {event:$.orderId}: {event:$.amount}" }
 when: { not: { path: "$.orderId", op: eq, value: 9007199254740992 } }
-revert:
+undo:
   method: POST
   url: /charges/{id}/refunds
   extract: { id: "response:$.charge.id", amount: "request:$.amount" }
@@ -55,14 +55,14 @@ revert:
 `)
 	in := input(`{"orderId":9007199254740993,"amount":12345678.90,"jpy":5800,"kwd":1.234,"currency":"USD"}`)
 	r := render.Do(s, in)
-	require.Zero(t, r.Class, r.Reason)
+	require.Zero(t, r.Outcome, r.Reason)
 	require.Equal(t, "/orders/9007199254740993/charges?amount=12345678.90", r.Request.URL)
 	require.Equal(t, "9007199254740993", header(r.Request, "X-Order"))
 	require.Equal(t, `{"id":9007199254740993,"amount":12345678.90,"jpy":5800,"kwd":1.234,"fixed":1.10,"text":"order 9007199254740993: 12345678.90"}`, string(r.Request.Body))
 	require.Equal(t, "${env:URL}", r.Request.Base, "the address stays a reference")
 
-	undo := render.Undo(s, in, r.Request, render.NewReply(nil, []byte(`{"charge":{"id":634866135153775564}}`)))
-	require.Zero(t, undo.Class, undo.Reason)
+	undo := render.Undo(s, in, r.Request, render.NewResponse(nil, []byte(`{"charge":{"id":634866135153775564}}`)))
+	require.Zero(t, undo.Outcome, undo.Reason)
 	require.Equal(t, "/charges/634866135153775564/refunds", undo.Request.URL)
 	require.Equal(t, `{"charge":634866135153775564,"amount":12345678.90,"currency":"USD"}`, string(undo.Request.Body))
 }
@@ -71,7 +71,7 @@ func TestURLPlaceholders(t *testing.T) {
 	t.Parallel()
 	s := parse(t, `
 request: { method: DELETE, url: "/stock/holds/{event:$.hid}?reason={event:$.why}" }
-revert: none
+undo: none
 `)
 	cases := map[string]struct{ event, url, reason string }{
 		"text":            {`{"hid":"h-1","why":"x"}`, "/stock/holds/h-1?reason=x", ""},
@@ -102,11 +102,11 @@ revert: none
 			t.Parallel()
 			r := render.Do(s, input(c.event))
 			if c.reason != "" {
-				require.Equal(t, saga.ClassParked, r.Class)
+				require.Equal(t, saga.OutcomeParked, r.Outcome)
 				require.Equal(t, c.reason, r.Reason)
 				return
 			}
-			require.Zero(t, r.Class, r.Reason)
+			require.Zero(t, r.Outcome, r.Reason)
 			require.Equal(t, c.url, r.Request.URL)
 		})
 	}
@@ -114,10 +114,10 @@ revert: none
 
 func TestURLPartsOfASegment(t *testing.T) {
 	t.Parallel()
-	s := parse(t, "request: { method: GET, url: \"/a/.{event:$.x}/ORD-{event:$.y}\" }\nrevert: none\n")
+	s := parse(t, "request: { method: GET, url: \"/a/.{event:$.x}/ORD-{event:$.y}\" }\nundo: none\n")
 	require.Equal(t, "/a/.z/ORD-7", render.Do(s, input(`{"x":"z","y":7}`)).Request.URL)
 	r := render.Do(s, input(`{"x":"%2e","y":7}`))
-	require.Equal(t, saga.ClassParked, r.Class)
+	require.Equal(t, saga.OutcomeParked, r.Outcome)
 }
 
 func TestInjection(t *testing.T) {
@@ -127,13 +127,13 @@ request:
   method: POST
   url: /customers
   body: { name: "{event:$.name}", greeting: "Dear {event:$.name}!", braces: "{{x}}" }
-revert: none
+undo: none
 `)
 	name := "Ann \"A\" \\ \n {cid} ${TOKEN} {{.Env}} <&>"
 	event, err := json.Marshal(map[string]string{"name": name, "cid": "leak"})
 	require.NoError(t, err)
 	r := render.Do(s, input(string(event)))
-	require.Zero(t, r.Class, r.Reason)
+	require.Zero(t, r.Outcome, r.Reason)
 	var body map[string]string
 	require.NoError(t, json.Unmarshal(r.Request.Body, &body))
 	require.Equal(t, map[string]string{"name": name, "greeting": "Dear " + name + "!", "braces": "{x}"}, body)
@@ -141,11 +141,11 @@ revert: none
 	s = parse(t, `
 headers: { X-Customer: "{event:$.name}" }
 request: { method: POST, url: /customers }
-revert: none
+undo: none
 `)
 	for _, value := range []string{`a\r\nX-Admin: canary`, `a\u0000`, `a\u0085`, ``, `  `} {
 		r := render.Do(s, input(`{"name":"`+value+`"}`))
-		require.Equal(t, saga.ClassParked, r.Class, value)
+		require.Equal(t, saga.OutcomeParked, r.Outcome, value)
 		require.Contains(t, r.Reason, "header X-Customer: ")
 		require.NotContains(t, r.Reason, "canary")
 	}
@@ -157,7 +157,7 @@ func TestBodyValues(t *testing.T) {
 	t.Parallel()
 	s := parse(t, `
 request: { method: POST, url: /a, body: { v: "{event:$.v}" } }
-revert: none
+undo: none
 `)
 	for event, want := range map[string]string{
 		`{"v": null}`:              `{"v":null}`,
@@ -173,21 +173,21 @@ revert: none
 		``:                         "event is not JSON in UTF-8",
 	} {
 		r := render.Do(s, input(event))
-		if r.Class == 0 {
+		if r.Outcome == 0 {
 			require.Equal(t, want, string(r.Request.Body), event)
 		} else {
-			require.Equal(t, saga.ClassParked, r.Class)
+			require.Equal(t, saga.OutcomeParked, r.Outcome)
 			require.Equal(t, want, r.Reason, event)
 		}
 	}
-	s = parse(t, "request: { method: POST, url: /a, body: \"{event:$}\" }\nrevert: none\n")
+	s = parse(t, "request: { method: POST, url: /a, body: \"{event:$}\" }\nundo: none\n")
 	require.Equal(t, `{"z":1, "a":2}`, string(render.Do(s, input(` {"z":1, "a":2} `)).Request.Body), "a whole event keeps its key order")
 
-	s = parse(t, "request: { method: POST, url: /a, body: { l: [\"{event:$.i[-1]}\", \"no {event:$.o}\"] } }\nrevert: none\n")
+	s = parse(t, "request: { method: POST, url: /a, body: { l: [\"{event:$.i[-1]}\", \"no {event:$.o}\"] } }\nundo: none\n")
 	require.Equal(t, `{"l":[2,"no x"]}`, string(render.Do(s, input(`{"i":[1,2],"o":"x"}`)).Request.Body))
 	require.Equal(t, "body.l[1]: placeholder {event:$.o}: value is null", render.Do(s, input(`{"i":[1],"o":null}`)).Reason)
 
-	s = parse(t, "request: { method: POST, url: /a, body: { s: \"{event:$.items[?@.sku=='B'].qty}\" } }\nrevert: none\n")
+	s = parse(t, "request: { method: POST, url: /a, body: { s: \"{event:$.items[?@.sku=='B'].qty}\" } }\nundo: none\n")
 	require.Equal(t, `{"s":2.50}`, string(render.Do(s, input(`{"items":[{"sku":"A","qty":1},{"sku":"B","qty":2.50}]}`)).Request.Body))
 	require.Equal(t, "body.s: placeholder {event:$.items[?@.sku=='B'].qty}: path selects 2 values",
 		render.Do(s, input(`{"items":[{"sku":"B","qty":1},{"sku":"B","qty":2}]}`)).Reason)
@@ -199,7 +199,7 @@ func TestStandardHeaders(t *testing.T) {
 	s := parse(t, `
 headers: { X-Tenant: acme }
 request: { method: POST, url: /a, body: {} , headers: { content-type: application/vnd.api+json } }
-revert: { method: POST, url: /undo }
+undo: { method: POST, url: /undo }
 `)
 	in := input(`{}`)
 	r := render.Do(s, in)
@@ -212,11 +212,11 @@ revert: { method: POST, url: /undo }
 		{Name: "X-Tenant", Value: "acme"},
 		{Name: "content-type", Value: "application/vnd.api+json"},
 	}, r.Request.Header)
-	undo := render.Undo(s, in, r.Request, render.Reply{})
-	require.Equal(t, "17", header(undo.Request, "X-Revert-Aggregate-Id"))
-	require.Equal(t, "OrderCreated", header(undo.Request, "X-Revert-Event-Type"))
-	require.Equal(t, "billing", header(undo.Request, "X-Revert-Destination"))
-	require.Equal(t, "acme", header(undo.Request, "X-Tenant"), "a revert inherits the common headers")
+	undo := render.Undo(s, in, r.Request, render.Response{})
+	require.Equal(t, "17", header(undo.Request, "X-Undo-Aggregate-Id"))
+	require.Equal(t, "OrderCreated", header(undo.Request, "X-Undo-Event-Type"))
+	require.Equal(t, "billing", header(undo.Request, "X-Undo-Destination"))
+	require.Equal(t, "acme", header(undo.Request, "X-Tenant"), "a undo inherits the common headers")
 	require.Empty(t, header(undo.Request, "Content-Type"), "no body, no content type")
 
 	in.AggregateID = "17\r\nX-Admin: 1"
@@ -230,16 +230,16 @@ request: { method: POST }
 routes:
   - when: { from: fraudCheck, path: "$.riskScore", op: lt, value: 70 }
     url: /low
-    revert: none
+    undo: none
   - when: { from: fraudCheck, path: "$.riskScore", op: gte, value: 70 }
     url: /high
-    revert: { method: POST, url: /undo }
+    undo: { method: POST, url: /undo }
   - when: { from: fraudCheck, path: "$.always", op: eq, value: true }
     url: /third
-    revert: none
+    undo: none
 `
 	s := parse(t, routes)
-	for reply, want := range map[string]string{
+	for response, want := range map[string]string{
 		`{"riskScore":70}`:                 "/high",
 		`{"riskScore":7E1}`:                "/high",
 		`{"riskScore":69.999999999999999}`: "/low",
@@ -255,27 +255,27 @@ routes:
 		`{"riskScore":[]}`:                 "value is an array",
 		`{"riskScore":{}}`:                 "value is an object",
 		`{"riskScore":true}`:               "value is true/false",
-		`not json`:                         "the reply of fraudCheck is not JSON",
-		``:                                 "the reply of fraudCheck is not JSON",
+		`not json`:                         "the response of fraudCheck is not JSON",
+		``:                                 "the response of fraudCheck is not JSON",
 	} {
 		in := input(`{}`)
-		in.Replies = map[string]render.Reply{"fraudCheck": render.NewReply(nil, []byte(reply))}
+		in.Responses = map[string]render.Response{"fraudCheck": render.NewResponse(nil, []byte(response))}
 		r := render.Do(s, in)
 		if strings.HasPrefix(want, "/") {
-			require.Equal(t, want, r.Request.URL, reply)
+			require.Equal(t, want, r.Request.URL, response)
 			continue
 		}
-		require.Equal(t, saga.ClassParked, r.Class, reply)
+		require.Equal(t, saga.OutcomeParked, r.Outcome, response)
 		require.Contains(t, r.Reason, "no route matches: routes[0] from fraudCheck $.riskScore lt 70: "+want)
 	}
-	require.Contains(t, render.Do(s, input(`{}`)).Reason, "no reply of fraudCheck is recorded")
-	for otherwise, want := range map[string]saga.Class{"park": saga.ClassParked, "skip": saga.ClassSkipped, "refuse": saga.ClassRefused} {
-		require.Equal(t, want, render.Do(parse(t, routes+"otherwise: "+otherwise+"\n"), input(`{}`)).Class)
+	require.Contains(t, render.Do(s, input(`{}`)).Reason, "no response of fraudCheck is recorded")
+	for otherwise, want := range map[string]saga.Outcome{"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected} {
+		require.Equal(t, want, render.Do(parse(t, routes+"otherwise: "+otherwise+"\n"), input(`{}`)).Outcome)
 	}
 
-	single := parse(t, "when: { path: \"$.a\", op: eq, value: b }\nrequest: { method: POST, url: /a }\nrevert: none\n")
+	single := parse(t, "when: { path: \"$.a\", op: eq, value: b }\nrequest: { method: POST, url: /a }\nundo: none\n")
 	r := render.Do(single, input(`{"a":"canary"}`))
-	require.Equal(t, saga.ClassSkipped, r.Class)
+	require.Equal(t, saga.OutcomeSkipped, r.Outcome)
 	require.Equal(t, `when is false: event $.a eq "b": value is text`, r.Reason)
 }
 
@@ -319,8 +319,8 @@ func TestTruthTable(t *testing.T) {
 				if negate {
 					leaf, want = "{ not: "+leaf+" }", !want
 				}
-				s := parse(t, "when: "+leaf+"\nrequest: { method: POST, url: /a }\nrevert: none\n")
-				got := render.Do(s, input(event)).Class == 0
+				s := parse(t, "when: "+leaf+"\nrequest: { method: POST, url: /a }\nundo: none\n")
+				got := render.Do(s, input(event)).Outcome == 0
 				require.Equal(t, want, got, "%s on %s", leaf, column)
 			}
 		}
@@ -337,7 +337,7 @@ func TestGroups(t *testing.T) {
 		"{ any: [" + no + ", " + no + "] }":   "when is false: event $.b exists: value is absent, event $.b exists: value is absent",
 		"{ not: " + yes + " }":                "when is false: not (event $.a exists) is false",
 	} {
-		s := parse(t, "when: "+condition+"\nrequest: { method: POST, url: /a }\nrevert: none\n")
+		s := parse(t, "when: "+condition+"\nrequest: { method: POST, url: /a }\nundo: none\n")
 		require.Equal(t, want, render.Do(s, input(`{"a":1}`)).Reason)
 	}
 }
@@ -349,10 +349,10 @@ request: { method: POST }
 routes:
   - when: { path: "$.kind", op: eq, value: a }
     url: /a
-    revert: none
+    undo: none
   - url: /b
     body: { amount: 5 }
-    revert:
+    undo:
       method: DELETE
       url: /b/{id}
       extract: { id: "response:$.id", amount: "request:$.amount" }
@@ -360,26 +360,26 @@ routes:
 `)
 	in := input(`{}`)
 	first := render.Do(s, input(`{"kind":"a"}`)).Request
-	none := render.Undo(s, in, first, render.Reply{})
-	require.Equal(t, saga.ClassSkipped, none.Class)
+	none := render.Undo(s, in, first, render.Response{})
+	require.Equal(t, saga.OutcomeSkipped, none.Outcome)
 
 	second := render.Do(s, in).Request
 	require.Equal(t, 1, second.Route)
 	for body, want := range map[string]string{
-		``:                   "url: placeholder {id}: the reply is not JSON",
-		`<html>`:             "url: placeholder {id}: the reply is not JSON",
+		``:                   "url: placeholder {id}: the response is not JSON",
+		`<html>`:             "url: placeholder {id}: the response is not JSON",
 		`{}`:                 "url: placeholder {id}: value is absent",
 		`{"id":null}`:        "url: placeholder {id}: value is null",
 		`{"id":"../canary"}`: "url: placeholder {id}: value has a . or .. segment",
 		`{"id":"x"}`:         "",
 	} {
-		r := render.Undo(s, in, second, render.NewReply(nil, []byte(body)))
+		r := render.Undo(s, in, second, render.NewResponse(nil, []byte(body)))
 		require.Equal(t, want, r.Reason)
 		if want == "" {
 			require.Equal(t, 1, r.Request.Route)
 			require.Equal(t, `{"amount":5,"at":"2026-05-01T08:00:00.005Z"}`, string(r.Request.Body))
 		} else {
-			require.Equal(t, saga.ClassParked, r.Class)
+			require.Equal(t, saga.OutcomeParked, r.Outcome)
 		}
 	}
 }
@@ -396,7 +396,7 @@ func TestShippedFiles(t *testing.T) {
 	}
 	order := `{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR","shippingType":"domestic","createdAt":"2026-05-01T08:00:00Z"}`
 	abroad := strings.Replace(order, "domestic", "international", 1)
-	cases := []struct{ name, event, risk, reply, url, body, undoURL, undoBody string }{
+	cases := []struct{ name, event, risk, response, url, body, undoURL, undoBody string }{
 		{"inventory", order, "", `{"reservationId":"RES-17-1"}`, "/api/inventory/reserve", order, "/api/inventory/RES-17-1/release", ""},
 		{"fraudCheck", order, "", `{}`, "/api/fraud/check", `{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR"}`, "", ""},
 		{"shipping", order, "", `{"shipmentId":"SHIP-1"}`, "/api/domestic-shipping", `{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR","shippingType":"domestic"}`,
@@ -414,37 +414,37 @@ func TestShippedFiles(t *testing.T) {
 	for _, c := range cases {
 		s := load(c.name)
 		in := input(c.event)
-		in.Replies = map[string]render.Reply{"fraudCheck": render.NewReply(nil, []byte(c.risk))}
+		in.Responses = map[string]render.Response{"fraudCheck": render.NewResponse(nil, []byte(c.risk))}
 		r := render.Do(s, in)
-		require.Zero(t, r.Class, r.Reason)
+		require.Zero(t, r.Outcome, r.Reason)
 		require.Equal(t, "POST", r.Request.Method)
 		require.Equal(t, c.url, r.Request.URL)
 		require.Equal(t, c.body, string(r.Request.Body))
-		undo := render.Undo(s, in, r.Request, render.NewReply(nil, []byte(c.reply)))
+		undo := render.Undo(s, in, r.Request, render.NewResponse(nil, []byte(c.response)))
 		if c.undoURL == "" {
-			require.Equal(t, saga.ClassSkipped, undo.Class)
+			require.Equal(t, saga.OutcomeSkipped, undo.Outcome)
 			continue
 		}
-		require.Zero(t, undo.Class, undo.Reason)
+		require.Zero(t, undo.Outcome, undo.Reason)
 		require.Equal(t, c.undoURL, undo.Request.URL)
 		require.Equal(t, c.undoBody, string(undo.Request.Body))
 	}
 	lost := render.Do(load("shipping"), input(strings.Replace(order, "domestic", "pigeon", 1)))
-	require.Equal(t, saga.ClassParked, lost.Class, "an order that nobody ships must not go on to billing")
+	require.Equal(t, saga.OutcomeParked, lost.Outcome, "an order that nobody ships must not go on to billing")
 	empty := render.Do(load("notifications"), input(`{"newStatus":""}`))
-	require.Equal(t, saga.ClassParked, empty.Class)
+	require.Equal(t, saga.OutcomeParked, empty.Outcome)
 }
 
 func BenchmarkDo(b *testing.B) {
 	s := parse(b, `
 request: { method: POST, url: "/orders/{event:$.orderId}", body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}", currency: "{event:$.currency}" } }
 when: { path: "$.shippingType", op: eq, value: domestic }
-revert: none
+undo: none
 `)
 	in := input(`{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR","shippingType":"domestic","createdAt":"2026-05-01T08:00:00Z"}`)
 	b.ReportAllocs()
 	for b.Loop() {
-		if r := render.Do(s, in); r.Class != 0 {
+		if r := render.Do(s, in); r.Outcome != 0 {
 			b.Fatal(r.Reason)
 		}
 	}

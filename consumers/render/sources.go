@@ -17,7 +17,7 @@ type sources struct {
 	undo        bool
 	event       document
 	sent        document
-	response    Reply
+	response    Response
 	masked      *maskedEvent // replaces event in DoMasked
 }
 
@@ -25,16 +25,16 @@ func newSources(destination string, in Input) *sources {
 	return &sources{in: in, destination: destination, event: document{data: in.Event, parse: parseDocument}}
 }
 
-// reply returns the parsed reply of an earlier destination, or nil.
-func (s *sources) reply(name string) *node { return s.in.Replies[name].root() }
+// response returns the parsed response of an earlier destination, or nil.
+func (s *sources) reply(name string) *node { return s.in.Responses[name].root() }
 
-// missing says why there is no reply to read, or "".
+// missing says why there is no response to read, or "".
 func (s *sources) missing(name string) string {
-	if _, known := s.in.Replies[name]; !known {
-		return "no reply of " + name + " is recorded"
+	if _, known := s.in.Responses[name]; !known {
+		return "no response of " + name + " is recorded"
 	}
 	if s.reply(name) == nil {
-		return "the reply of " + name + " is not JSON"
+		return "the response of " + name + " is not JSON"
 	}
 	return ""
 }
@@ -53,7 +53,7 @@ func (s *sources) lookup(ref *config.Ref) (*node, string) {
 	case config.SourceRequest:
 		document, absent = s.sent.node(), "the request body is not JSON"
 	case config.SourceResponse:
-		document, absent = s.response.root(), "the reply is not JSON"
+		document, absent = s.response.root(), "the response is not JSON"
 	case config.SourceFrom:
 		document, absent = s.reply(ref.From), s.missing(ref.From)
 	}
@@ -122,7 +122,7 @@ func (s *sources) plainText(ref *config.Ref) (text, bad string) {
 		return s.meta(ref.From), ""
 	case ref.Header != "":
 		if text = s.response.header.Get(ref.Header); text == "" {
-			bad = fmt.Sprintf("placeholder {%s}: the reply has no such header", ref.Name)
+			bad = fmt.Sprintf("placeholder {%s}: the response has no such header", ref.Name)
 		}
 		return text, bad
 	}

@@ -26,7 +26,7 @@ func claimedAhead(t *testing.T, change func(*settings)) (*bundle, *running) {
 	b.world.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
 		if b.world.held(ctx) != nil {
 			return sagastore.AttemptResult{
-				Result:   saga.Result{Class: saga.ClassUnknown, Reason: "cut off"},
+				Result:   saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut off"},
 				Exchange: sagastore.Exchange{Sent: true},
 			}
 		}

@@ -82,7 +82,7 @@ func healthSignalOf(e *sagastore.AttemptResult) healthSignal {
 	switch {
 	case e.Fault:
 		return signFault
-	case e.Result.Class == saga.ClassUnknown && e.Exchange.Status == 0, e.Result.Class == saga.ClassParked:
+	case e.Result.Outcome == saga.OutcomeUnknown && e.Exchange.Status == 0, e.Result.Outcome == saga.OutcomeParked:
 		return signSilence
 	default:
 		return signAnswer

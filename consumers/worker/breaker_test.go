@@ -111,13 +111,13 @@ func TestBreaker_HalvesSlotsBeforeReopening(t *testing.T) {
 
 func TestHealthSignalOf(t *testing.T) {
 	t.Parallel()
-	of := func(c saga.Class, fault bool, status int) sagastore.AttemptResult {
-		return sagastore.AttemptResult{Result: saga.Result{Class: c}, Fault: fault, Exchange: sagastore.Exchange{Status: status}}
+	of := func(c saga.Outcome, fault bool, status int) sagastore.AttemptResult {
+		return sagastore.AttemptResult{Result: saga.Result{Outcome: c}, Fault: fault, Exchange: sagastore.Exchange{Status: status}}
 	}
 	for want, ends := range map[healthSignal][]sagastore.AttemptResult{
-		signAnswer:  {of(saga.ClassSucceeded, false, 200), of(saga.ClassRefused, false, 422), of(saga.ClassRetry, false, 429), of(saga.ClassUnknown, false, 408)},
-		signFault:   {of(saga.ClassMisconfigured, true, 401), of(saga.ClassNotSent, true, 0)},
-		signSilence: {of(saga.ClassUnknown, false, 0), of(saga.ClassParked, false, 0)},
+		signAnswer:  {of(saga.OutcomeSucceeded, false, 200), of(saga.OutcomeRejected, false, 422), of(saga.OutcomeRetry, false, 429), of(saga.OutcomeUnknown, false, 408)},
+		signFault:   {of(saga.OutcomeMisconfigured, true, 401), of(saga.OutcomeNotSent, true, 0)},
+		signSilence: {of(saga.OutcomeUnknown, false, 0), of(saga.OutcomeParked, false, 0)},
 	} {
 		for i := range ends {
 			require.Equal(t, want, healthSignalOf(&ends[i]), "%+v", ends[i])
@@ -143,7 +143,7 @@ func TestHealth_CountsResponsesAfterFirstFailure(t *testing.T) {
 	h.answered(b, tick())
 	require.True(t, h.faulted(a, tick()))
 	h.answered(stepID{id(1), saga.Undo}, tick())
-	require.True(t, h.faulted(a, tick()), "the newest answer was to the same saga, the one before was not")
+	require.True(t, h.faulted(a, tick()), "the latest answer was to the same saga, the one before was not")
 	h.answered(a, tick())
 	require.False(t, h.faulted(a, tick()), "an answer ends its faults")
 }

@@ -53,8 +53,8 @@ func setupOn(t *testing.T, partitions int32, change ...func(*sagastore.Destinati
 	d := sagastore.Destination{
 		Name: destination, Hash: "v1", Source: []byte("destination: billing"), Aggregate: "order", EventTypes: []string{schemas.EventOrderCreated},
 		Rules: saga.Rules{
-			Idempotency: saga.SameReply, MaxAttempts: 4,
-			BackoffBase: 5 * time.Millisecond, BackoffMax: 20 * time.Millisecond, Patience: time.Hour,
+			Idempotency: saga.SameResponse, MaxAttempts: 4,
+			BackoffBase: 5 * time.Millisecond, BackoffMax: 20 * time.Millisecond, MaxElapsed: time.Hour,
 		},
 	}
 	for _, f := range change {
@@ -256,7 +256,7 @@ func (w *world) yes(c sagastore.Claimed) sagastore.AttemptResult {
 	defer w.mu.Unlock()
 	w.effects[c.Key] = 1
 	return sagastore.AttemptResult{
-		Result: saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertPinned},
+		Result: saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned},
 		Undo:   []byte("refund " + c.Aggregate.ID), Exchange: sagastore.Exchange{Sent: true, Status: 200, Body: []byte(`{"id":"ch-` + c.Aggregate.ID + `"}`)},
 	}
 }
@@ -313,7 +313,7 @@ func (w *world) done() int {
 // rather than by an order.
 func misconfigured() sagastore.AttemptResult {
 	return sagastore.AttemptResult{
-		Result: saga.Result{Class: saga.ClassMisconfigured, Reason: "status 401"},
+		Result: saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "status 401"},
 		Fault:  true, Exchange: sagastore.Exchange{Sent: true, Status: 401},
 	}
 }

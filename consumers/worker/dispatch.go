@@ -153,7 +153,7 @@ func (c *caller) attempt(ctx context.Context, m sagastore.Claimed, from cause) {
 	if c.acquireSlot(m.Deadline) {
 		end = c.call(ctx, m)
 		c.slots.release()
-		interrupted := ctx.Err() != nil && !answered(end.Result.Class)
+		interrupted := ctx.Err() != nil && !answered(end.Result.Outcome)
 		if end.GivenBack = end.GivenBack || interrupted; end.GivenBack {
 			logLost(ctx, c.log, &m, "given back")
 		}
@@ -195,18 +195,18 @@ func (c *caller) awaitSlot(deadline time.Time) bool {
 		return true
 	default:
 	}
-	patience := time.Until(deadline) / 2
-	if patience <= 0 { // a slow claim is not destination latency
+	timeout := time.Until(deadline) / 2
+	if timeout <= 0 { // a slow claim is not destination latency
 		return c.releaseLate(in)
 	}
-	t := time.NewTimer(patience)
+	t := time.NewTimer(timeout)
 	defer t.Stop()
 	select {
 	case <-in:
 	case <-c.stopping:
 		return c.releaseLate(in)
 	case <-t.C:
-		c.latency.observe(patience) // latency was underestimated
+		c.latency.observe(timeout) // latency was underestimated
 		return c.releaseLate(in)
 	}
 	if !c.breaker.closed() {
@@ -233,13 +233,13 @@ func (c *caller) call(ctx context.Context, m sagastore.Claimed) sagastore.Attemp
 	started := time.Now()
 	end := c.dest.Endpoint.Attempt(ctx, m)
 	c.latency.observe(time.Since(started))
-	end.GivenBack = end.GivenBack || failpoint.HitIn("worker.after-reply", m.Dest) != nil
+	end.GivenBack = end.GivenBack || failpoint.HitIn("worker.after-response", m.Dest) != nil
 	return end
 }
 
 // answered reports whether the destination has processed the call or the lookup.
-func answered(c saga.Class) bool {
-	return c == saga.ClassSucceeded || c == saga.ClassRefused || c == saga.ClassPending || c == saga.ClassNotFound
+func answered(c saga.Outcome) bool {
+	return c == saga.OutcomeSucceeded || c == saga.OutcomeRejected || c == saga.OutcomePending || c == saga.OutcomeNotFound
 }
 
 // reportHealth feeds the result to the breaker and health tracker, and marks a failure as
@@ -247,7 +247,7 @@ func answered(c saga.Class) bool {
 func (c *caller) reportHealth(ctx context.Context, end *sagastore.AttemptResult) {
 	now, id := time.Now(), stepID{end.Saga, end.Dir}
 	healthy := false
-	if answered(end.Result.Class) {
+	if answered(end.Result.Outcome) {
 		c.health.answered(id, now)
 	} else {
 		healthy = c.health.faulted(id, now)

@@ -19,7 +19,7 @@ import (
 func TestRecorder_KeepsResultsAcrossDatabaseFreeze(t *testing.T) {
 	t.Parallel()
 	b := setup(t, func(d *sagastore.Destination) {
-		d.Rules.Idempotency, d.Rules.IgnoreRefusals = saga.NotIdempotent, true
+		d.Rules.Idempotency, d.Rules.IgnoreRejections = saga.NotIdempotent, true
 	})
 	gate, through := newGate(t, b.pool.Config().ConnString())
 	store, err := sagastore.Open(sagastore.Config{Pool: testkit.Pool(t, through), Encoder: b.kafka.Codec})
@@ -44,7 +44,7 @@ END $$; CREATE TRIGGER prolong BEFORE INSERT OR UPDATE ON ebb.steps FOR EACH ROW
 		<-answered[n+1]
 		defer close(answered[n])
 		return sagastore.AttemptResult{
-			Result:   saga.Result{Class: saga.ClassRefused, Reason: "status 422"},
+			Result:   saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422"},
 			Exchange: sagastore.Exchange{Sent: true, Status: 422},
 		}
 	})
@@ -70,6 +70,6 @@ END $$; CREATE TRIGGER prolong BEFORE INSERT OR UPDATE ON ebb.steps FOR EACH ROW
 		n := b.count("SELECT count(*) FROM ebb.steps WHERE state <> 'CALLING'")
 		return n == orders, fmt.Sprintf("%d have ended", n)
 	})
-	require.Equal(t, orders, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'REFUSED'"), "%+v", b.step(1))
+	require.Equal(t, orders, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'REJECTED'"), "%+v", b.step(1))
 	require.Equal(t, orders, b.world.count())
 }

@@ -11,7 +11,7 @@ import (
 
 // logEnd logs the stored result of an attempt that did not succeed.
 func logEnd(ctx context.Context, log *slog.Logger, m *sagastore.AttemptResult, left sagastore.StepAfter, err error) {
-	if m.GivenBack || m.Result.Class == saga.ClassSucceeded || err != nil && !errors.Is(err, saga.ErrFenced) {
+	if m.GivenBack || m.Result.Outcome == saga.OutcomeSucceeded || err != nil && !errors.Is(err, saga.ErrFenced) {
 		return // storage errors are logged by onStored
 	}
 	logAttempt(ctx, log.With("destination", m.Dest), m, left)
@@ -20,24 +20,24 @@ func logEnd(ctx context.Context, log *slog.Logger, m *sagastore.AttemptResult, l
 // logLost logs an attempt that was not made or whose result is unknown to this process. The step
 // resumes afterward.
 func logLost(ctx context.Context, log *slog.Logger, m *sagastore.Claimed, why string) {
-	logAttempt(ctx, log, &sagastore.AttemptResult{Claimed: *m, Result: saga.Result{Class: saga.ClassUnknown, Reason: why}}, sagastore.StepAfter{})
+	logAttempt(ctx, log, &sagastore.AttemptResult{Claimed: *m, Result: saga.Result{Outcome: saga.OutcomeUnknown, Reason: why}}, sagastore.StepAfter{})
 }
 
 // logAttempt logs an attempt. It omits the request and response, which are available, masked, in
 // the saga store. log must already have the destination attribute.
 func logAttempt(ctx context.Context, log *slog.Logger, m *sagastore.AttemptResult, left sagastore.StepAfter) {
-	log.Log(ctx, levelOf(m.Result.Class, left.State), "attempt ended", "saga", m.Saga.String(), "aggregate", m.Aggregate.ID, "direction", m.Dir.String(),
-		"attempt", m.Epoch, "lookup", m.LookingUp, "class", m.Result.Class.String(), "status", m.Exchange.Status, "state", left.State.String(),
+	log.Log(ctx, levelOf(m.Result.Outcome, left.State), "attempt ended", "saga", m.Saga.String(), "aggregate", m.Aggregate.ID, "direction", m.Dir.String(),
+		"attempt", m.Epoch, "lookup", m.LookingUp, "outcome", m.Result.Outcome.String(), "status", m.Exchange.Status, "state", left.State.String(),
 		"wait", left.Wait, "reason", m.Result.Reason)
 }
 
 // levelOf returns Error if operator action is required, Warn for a possibly transient failure, and
 // Info for a normal response.
-func levelOf(c saga.Class, left saga.StepState) slog.Level {
+func levelOf(c saga.Outcome, left saga.StepState) slog.Level {
 	switch {
 	case left == saga.Parked:
 		return slog.LevelError
-	case c == saga.ClassRefused, c == saga.ClassSkipped, c == saga.ClassPending:
+	case c == saga.OutcomeRejected, c == saga.OutcomeSkipped, c == saga.OutcomePending:
 		return slog.LevelInfo
 	}
 	return slog.LevelWarn

@@ -11,9 +11,9 @@ import (
 
 func TestLevelOf(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, slog.LevelError, levelOf(saga.ClassUnknown, saga.Parked))
-	require.Equal(t, slog.LevelWarn, levelOf(saga.ClassNotSent, saga.Ready))
-	require.Equal(t, slog.LevelWarn, levelOf(saga.ClassMisconfigured, saga.Ready))
-	require.Equal(t, slog.LevelInfo, levelOf(saga.ClassRefused, saga.Refused), "a no is an answer")
-	require.Equal(t, slog.LevelInfo, levelOf(saga.ClassPending, saga.Resolving))
+	require.Equal(t, slog.LevelError, levelOf(saga.OutcomeUnknown, saga.Parked))
+	require.Equal(t, slog.LevelWarn, levelOf(saga.OutcomeNotSent, saga.Ready))
+	require.Equal(t, slog.LevelWarn, levelOf(saga.OutcomeMisconfigured, saga.Ready))
+	require.Equal(t, slog.LevelInfo, levelOf(saga.OutcomeRejected, saga.Rejected), "a no is an answer")
+	require.Equal(t, slog.LevelInfo, levelOf(saga.OutcomePending, saga.Resolving))
 }

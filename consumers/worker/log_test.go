@@ -34,9 +34,9 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 	t.Parallel()
 	const canary = "canary-4711"
 	b := setup(t)
-	no := func(class saga.Class, status int) sagastore.AttemptResult {
+	no := func(outcome saga.Outcome, status int) sagastore.AttemptResult {
 		return sagastore.AttemptResult{
-			Result: saga.Result{Class: class, Reason: "status", Undeclared: true},
+			Result: saga.Result{Outcome: outcome, Reason: "status", Undeclared: true},
 			Exchange: sagastore.Exchange{
 				Sent: true, Status: status, Header: []byte(`{"X":"` + canary + `"}`), Body: []byte(canary),
 			},
@@ -47,11 +47,11 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 		case c.Aggregate.ID == "2":
 			return b.world.yes(c)
 		case nth == 1:
-			return no(saga.ClassRetry, 429)
+			return no(saga.OutcomeRetry, 429)
 		case nth == 2:
-			return no(saga.ClassUnknown, 500)
+			return no(saga.OutcomeUnknown, 500)
 		}
-		return no(saga.ClassRefused, 422)
+		return no(saga.OutcomeRejected, 422)
 	})
 	b.start(func(cfg *settings) {
 		cfg.Logger = slog.New(slog.NewJSONHandler(b.logs, nil))
@@ -62,9 +62,9 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 	b.create(2, 2)
 	b.awaitCompleted(1)
 	for i, want := range []map[string]any{
-		{"level": "WARN", "class": "RETRY", "status": 429., "state": "READY"},
-		{"level": "WARN", "class": "UNKNOWN", "status": 500., "state": "READY"},
-		{"level": "ERROR", "class": "REFUSED", "status": 422., "state": "PARKED", "wait": 0.},
+		{"level": "WARN", "outcome": "RETRY", "status": 429., "state": "READY"},
+		{"level": "WARN", "outcome": "UNKNOWN", "status": 500., "state": "READY"},
+		{"level": "ERROR", "outcome": "REJECTED", "status": 422., "state": "PARKED", "wait": 0.},
 	} {
 		got := b.ended()[i]
 		if want["wait"] == nil {

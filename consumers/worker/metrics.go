@@ -18,7 +18,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{
 		calls: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ebb_call_seconds",
 			Help: "Duration of calls, by direction (do, undo) and by what their result means.", Buckets: prometheus.ExponentialBuckets(0.005, 2, 14)},
-			[]string{"destination", "direction", "class"}),
+			[]string{"destination", "direction", "outcome"}),
 		records: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "ebb_records_total", Help: "Records read from Kafka, by what became of them."},
 			[]string{"destination", "result"}),
 	}
@@ -28,7 +28,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 
 func (m *Metrics) called(r *sagastore.AttemptResult) {
 	if m != nil {
-		m.calls.WithLabelValues(r.Dest, r.Dir.String(), r.Result.Class.String()).Observe(r.Exchange.Duration.Seconds())
+		m.calls.WithLabelValues(r.Dest, r.Dir.String(), r.Result.Outcome.String()).Observe(r.Exchange.Duration.Seconds())
 	}
 }
 

@@ -17,19 +17,19 @@ var outages = map[string]func() sagastore.AttemptResult{
 	"credential expired": misconfigured,
 	"connection refused": func() sagastore.AttemptResult {
 		return sagastore.AttemptResult{
-			Result: saga.Result{Class: saga.ClassNotSent, Reason: "connection refused"},
+			Result: saga.Result{Outcome: saga.OutcomeNotSent, Reason: "connection refused"},
 			Fault:  true,
 		}
 	},
 	"status 503": func() sagastore.AttemptResult {
 		return sagastore.AttemptResult{
-			Result: saga.Result{Class: saga.ClassUnknown, Reason: "status 503"},
+			Result: saga.Result{Outcome: saga.OutcomeUnknown, Reason: "status 503"},
 			Fault:  true, Exchange: sagastore.Exchange{Sent: true, Status: 503},
 		}
 	},
 	"status 503, come back later": func() sagastore.AttemptResult {
 		return sagastore.AttemptResult{
-			Result: saga.Result{Class: saga.ClassRetry, Reason: "status 503", RetryAfter: time.Millisecond},
+			Result: saga.Result{Outcome: saga.OutcomeRetry, Reason: "status 503", RetryAfter: time.Millisecond},
 			Fault:  true, Exchange: sagastore.Exchange{Sent: true, Status: 503},
 		}
 	},
@@ -60,7 +60,7 @@ func TestG10_OutageDoesNotFailSagas(t *testing.T) {
 			b.awaitCompleted(orders)
 			run.end()
 			require.Equal(t, orders, b.world.done())
-			require.Zero(t, b.count("SELECT count(*) FROM ebb.steps WHERE state IN ('PARKED', 'REFUSED')"))
+			require.Zero(t, b.count("SELECT count(*) FROM ebb.steps WHERE state IN ('PARKED', 'REJECTED')"))
 			require.Zero(t, b.count("SELECT count(*) FROM ebb.outbox WHERE type IN ('CompensationRequested', 'SagaParked', 'StepFailed')"))
 			require.Equal(t, orders+during, b.world.count())
 			require.Equal(t, 1, b.logged("the destination fails, trying again"), "that it flaps is not logged each time")

@@ -83,7 +83,7 @@ func TestConsumer_StoresPoisonRecordsAndContinues(t *testing.T) {
 	write := b.largeWriter()
 	for i, p := range list {
 		order := int64(100 + i)
-		r := b.kafka.Record(stream.EventID(order), 1, schemas.OrderCancelled{OrderID: order, Version: 1, At: time.Now().UTC()}, order)
+		r := b.kafka.Record(stream.EventID(order), 1, schemas.OrderCanceled{OrderID: order, Version: 1, At: time.Now().UTC()}, order)
 		r.Headers[1].Value = []byte(schemas.EventOrderCreated)
 		p.change(r)
 		write(r)

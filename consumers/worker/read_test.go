@@ -24,7 +24,7 @@ func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 	const orders = 40
 	b.world.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
 		if c.Aggregate.ID == "5" && b.world.held(ctx) != nil {
-			return sagastore.AttemptResult{Result: saga.Result{Class: saga.ClassUnknown, Reason: "interrupted"}}
+			return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeUnknown, Reason: "interrupted"}}
 		}
 		return b.world.yes(c)
 	})

@@ -58,7 +58,7 @@ func TestG05_CallsSurviveRebalance(t *testing.T) {
 			b.world.open()
 			b.awaitCompleted(30)
 			b.until(func() (bool, string) {
-				n := b.count("SELECT count(*) FROM ebb.calls WHERE class = 'SUCCEEDED'")
+				n := b.count("SELECT count(*) FROM ebb.calls WHERE outcome = 'SUCCEEDED'")
 				return n == 32, fmt.Sprintf("%d results", n)
 			})
 			a.end()

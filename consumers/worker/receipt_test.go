@@ -28,7 +28,7 @@ func TestRecorder_StoresArbitraryResponses(t *testing.T) {
 		if c.Attempt == 1 {
 			reason := texts[n%len(texts)]
 			return sagastore.AttemptResult{
-				Result:   saga.Result{Class: saga.ClassUnknown, Reason: reason},
+				Result:   saga.Result{Outcome: saga.OutcomeUnknown, Reason: reason},
 				Exchange: sagastore.Exchange{Sent: true, Status: 500, Err: reason, Body: []byte(bodies[n])},
 			}
 		}
@@ -43,7 +43,7 @@ func TestRecorder_StoresArbitraryResponses(t *testing.T) {
 	run.end()
 	for n, body := range bodies {
 		var kept []byte
-		require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT reply_body FROM ebb.calls WHERE saga_id = $1 AND settled", stream.EventID(int64(n))).Scan(&kept))
+		require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT response_body FROM ebb.calls WHERE saga_id = $1 AND settled", stream.EventID(int64(n))).Scan(&kept))
 		require.Equal(t, body, string(kept), "body %d", n)
 	}
 	require.NotContains(t, b.logs.String(), "could not be stored")
@@ -56,7 +56,7 @@ func TestRecorder_FallsBackToMinimalSuccess(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const orders, odd = 12, 5
-	_, err := b.pool.Exec(t.Context(), `ALTER TABLE ebb.calls ADD CHECK (position('ch-5"' IN encode(reply_body, 'escape')) = 0)`)
+	_, err := b.pool.Exec(t.Context(), `ALTER TABLE ebb.calls ADD CHECK (position('ch-5"' IN encode(response_body, 'escape')) = 0)`)
 	require.NoError(t, err)
 	run := b.start()
 	b.create(1, orders)
@@ -65,7 +65,7 @@ func TestRecorder_FallsBackToMinimalSuccess(t *testing.T) {
 	require.Equal(t, step{State: "SUCCEEDED", Attempt: 1, Epoch: 1}, b.step(odd))
 	note := ""
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT error FROM ebb.calls WHERE saga_id = $1", stream.EventID(odd)).Scan(&note))
-	require.Contains(t, note, "stored without its reply: status 200")
+	require.Contains(t, note, "stored without its response: status 200")
 	require.Equal(t, orders-1, b.count("SELECT count(*) FROM ebb.requests WHERE direction = 'undo'"), "the others have theirs")
 
 	require.NoError(t, b.store.Compensate(t.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{

@@ -125,7 +125,7 @@ func (r *recorder) run(ctx, hard context.Context) {
 // recordMinimal stores a minimal form of a success whose full result the database rejected. The
 // call took effect, so it must be recorded.
 func (r *recorder) recordMinimal(ctx context.Context, m sagastore.AttemptResult, cause error) error {
-	if m.Result.Class != saga.ClassSucceeded {
+	if m.Result.Outcome != saga.OutcomeSucceeded {
 		return cause
 	}
 	r.log.ErrorContext(ctx, "a success could not be stored as it is", "destination", m.Dest, "saga", m.Saga.String(), "error", cause)

@@ -32,13 +32,13 @@ func TestG10_ShutsDownGracefully(t *testing.T) {
 		case "2": // interrupted after sending
 			<-ctx.Done()
 			return sagastore.AttemptResult{
-				Result:   saga.Result{Class: saga.ClassUnknown, Reason: ctx.Err().Error()},
+				Result:   saga.Result{Outcome: saga.OutcomeUnknown, Reason: ctx.Err().Error()},
 				Exchange: sagastore.Exchange{Sent: true},
 			}
 		default: // interrupted before sending
 			<-ctx.Done()
 		}
-		return sagastore.AttemptResult{Result: saga.Result{Class: saga.ClassNotSent, Reason: ctx.Err().Error()}, Fault: true}
+		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeNotSent, Reason: ctx.Err().Error()}, Fault: true}
 	})
 	run := b.start(func(c *settings) { c.Grace = 5 * time.Second })
 	b.create(1, 3)
@@ -77,7 +77,7 @@ func TestShutdown_DoesNotWaitForRetries(t *testing.T) {
 	b := setup(t)
 	b.world.on(func(context.Context, sagastore.Claimed, int) sagastore.AttemptResult {
 		return sagastore.AttemptResult{
-			Result:   saga.Result{Class: saga.ClassRetry, Reason: "status 429", RetryAfter: 300 * time.Hour},
+			Result:   saga.Result{Outcome: saga.OutcomeRetry, Reason: "status 429", RetryAfter: 300 * time.Hour},
 			Exchange: sagastore.Exchange{Sent: true, Status: 429},
 		}
 	})

@@ -24,7 +24,7 @@ func TestDispatcher_WakesForDueRetry(t *testing.T) {
 	b.world.on(func(_ context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
 		if c.Epoch < 4 {
 			return sagastore.AttemptResult{
-				Result:   saga.Result{Class: saga.ClassRetry, Reason: "status 429", RetryAfter: 30 * time.Millisecond},
+				Result:   saga.Result{Outcome: saga.OutcomeRetry, Reason: "status 429", RetryAfter: 30 * time.Millisecond},
 				Exchange: sagastore.Exchange{Sent: true, Status: 429},
 			}
 		}
@@ -64,7 +64,7 @@ func TestDispatcher_FindsWorkFromOtherProcesses(t *testing.T) {
 			}
 			b.world.on(func(context.Context, sagastore.Claimed, int) sagastore.AttemptResult {
 				return sagastore.AttemptResult{
-					Result:   saga.Result{Class: saga.ClassRefused, Reason: "status 422", Undeclared: true},
+					Result:   saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422", Undeclared: true},
 					Exchange: sagastore.Exchange{Sent: true, Status: 422},
 				}
 			})

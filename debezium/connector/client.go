@@ -16,8 +16,8 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// maxReply is the maximum response size, several times that of a response describing every option.
-const maxReply = 8 << 20
+// maxResponse is the maximum response size, several times that of a response describing every option.
+const maxResponse = 8 << 20
 
 // Client is a Kafka Connect REST API client. Use NewClient to create one. It is safe for concurrent
 // use.
@@ -42,7 +42,7 @@ func NewClient(base string, client *http.Client) (*Client, error) {
 func (c *Client) Validate(ctx context.Context, name string, config map[string]string) error {
 	body := maps.Clone(config)
 	body["name"] = name // only this endpoint requires it
-	var reply struct {
+	var response struct {
 		Configs []struct {
 			Value struct {
 				Name   string   `json:"name"`
@@ -51,16 +51,16 @@ func (c *Client) Validate(ctx context.Context, name string, config map[string]st
 		} `json:"configs"`
 	}
 	class := config["connector.class"]
-	_, err := c.do(ctx, http.MethodPut, "/connector-plugins/"+url.PathEscape(class)+"/config/validate", body, &reply)
-	var refused *APIError
-	if errors.As(err, &refused) && strings.Contains(refused.Message, "Failed to find any class") {
+	_, err := c.do(ctx, http.MethodPut, "/connector-plugins/"+url.PathEscape(class)+"/config/validate", body, &response)
+	var rejected *APIError
+	if errors.As(err, &rejected) && strings.Contains(rejected.Message, "Failed to find any class") {
 		return &MissingPluginError{URL: c.base, Class: class}
 	}
 	if err != nil {
 		return err
 	}
 	var invalid InvalidError
-	for _, o := range reply.Configs {
+	for _, o := range response.Configs {
 		for _, text := range o.Value.Errors {
 			invalid.Problems = append(invalid.Problems, Problem{Key: o.Value.Name, Message: text})
 		}
@@ -137,8 +137,8 @@ func path(name string) string { return "/connectors/" + url.PathEscape(name) }
 // exist.
 func (c *Client) connector(ctx context.Context, method, name, rest string, into any) error {
 	_, err := c.do(ctx, method, path(name)+rest, nil, into)
-	var refused *APIError
-	if errors.As(err, &refused) && refused.Status == http.StatusNotFound {
+	var rejected *APIError
+	if errors.As(err, &rejected) && rejected.Status == http.StatusNotFound {
 		return &UnknownError{Name: name}
 	}
 	return err
@@ -176,28 +176,28 @@ func (c *Client) once(ctx context.Context, method, path string, body, into any) 
 		return 0, &UnreachableError{URL: c.base, Err: errors.Unwrap(err)} // the wrapper repeats the method and URL
 	}
 	defer resp.Body.Close()
-	reply, err := io.ReadAll(io.LimitReader(resp.Body, maxReply))
+	response, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 	if err != nil {
 		return 0, &UnreachableError{URL: c.base, Err: err}
 	}
 	if resp.StatusCode >= http.StatusMultipleChoices {
-		return resp.StatusCode, refusal(method+" "+path, resp.StatusCode, reply)
+		return resp.StatusCode, rejection(method+" "+path, resp.StatusCode, response)
 	}
 	if into == nil {
 		return resp.StatusCode, nil
 	}
-	if err := json.Unmarshal(reply, into); err != nil {
+	if err := json.Unmarshal(response, into); err != nil {
 		return resp.StatusCode, &APIError{Op: method + " " + path, Status: resp.StatusCode, Message: "the answer is not that of Kafka Connect"}
 	}
 	return resp.StatusCode, nil
 }
 
-// refusal parses a Connect error response. A body in any other format is omitted from the error.
-func refusal(op string, status int, reply []byte) error {
+// rejection parses a Connect error response. A body in any other format is omitted from the error.
+func rejection(op string, status int, response []byte) error {
 	var said struct {
 		Message string `json:"message"`
 	}
-	if err := json.Unmarshal(reply, &said); err != nil || said.Message == "" {
+	if err := json.Unmarshal(response, &said); err != nil || said.Message == "" {
 		said.Message = http.StatusText(status)
 	}
 	return &APIError{Op: op, Status: status, Message: said.Message}

@@ -120,13 +120,13 @@ func TestClient_NonConnectResponses(t *testing.T) {
 	}))
 	defer page.Close()
 	c := client(t, page.URL)
-	var refused *connector.APIError
+	var rejected *connector.APIError
 	_, err := c.Status(t.Context(), "x")
-	require.ErrorAs(t, err, &refused)
+	require.ErrorAs(t, err, &rejected)
 	require.NotContains(t, err.Error(), "secret")
 	err = c.Stop(t.Context(), "x")
-	require.ErrorAs(t, err, &refused)
-	require.Equal(t, http.StatusBadGateway, refused.Status)
+	require.ErrorAs(t, err, &rejected)
+	require.Equal(t, http.StatusBadGateway, rejected.Status)
 	require.NotContains(t, err.Error(), "secret")
 }
 

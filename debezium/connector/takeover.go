@@ -105,8 +105,8 @@ func (c *Client) forgetStopped(ctx context.Context, name string) error {
 			return nil
 		}
 		err = fmt.Errorf("delete the offsets of the connector: %w; run the same command again", err)
-		var refused *APIError
-		if !errors.As(err, &refused) || refused.Status != http.StatusBadRequest {
+		var rejected *APIError
+		if !errors.As(err, &rejected) || rejected.Status != http.StatusBadRequest {
 			return err
 		}
 		if !sleep.For(ctx, c.pause) {

@@ -166,7 +166,7 @@ func (w *Watchdog) frozen(o Observation) Decision {
 		o.At.Sub(w.movedAt).Round(time.Second), o.Slot.LagBytes())
 	w.note(o, "frozen")
 	if w.failing.count >= w.rules.Poison {
-		return Decision{Hold, why + fmt.Sprintf(", after %d restarts: check the worker's log for a topic that is missing or refuses records, "+
+		return Decision{Hold, why + fmt.Sprintf(", after %d restarts: check the worker's log for a topic that is missing or rejects records, "+
 			"and at Kafka's health; then `ebb connector restart`", w.failing.count-1)}
 	}
 	return Decision{Restart, why} // no backoff; FrozenAfter has already elapsed

@@ -48,7 +48,7 @@ func tell(t *testing.T, story []step) (last connector.Decision) {
 const (
 	tooLarge = "org.apache.kafka.connect.errors.ConnectException: Unrecoverable exception from producer send callback\n\tat a.B(C.java:1)\n" +
 		"Caused by: org.apache.kafka.common.errors.RecordTooLargeException: The message is 5000000 bytes\n\tat d.E(F.java:2)"
-	refused = "org.postgresql.util.PSQLException: Connection to db:5432 refused. Check that the hostname and port are correct"
+	rejected = "org.postgresql.util.PSQLException: Connection to db:5432 rejected. Check that the hostname and port are correct"
 )
 
 func TestWatchdog(t *testing.T) {
@@ -80,8 +80,8 @@ func TestWatchdog(t *testing.T) {
 			fail(0, "a", 100, wait), fail(5*s, "a", 100, restart), fail(s, "a", 100, wait), fail(10*s, "a", 100, restart), fail(s, "a", 100, hold),
 			run(s, 100, 200, leave), run(s, 180, 200, leave), fail(s, "a", 180, wait)},
 		"an outage of the database is no poison, however long": {
-			fail(0, refused, 0, wait), fail(5*s, refused, 0, restart), fail(s, refused, 100, wait), fail(10*s, refused, 100, restart), fail(s, refused, 100, wait),
-			fail(20*s, refused, 100, restart), fail(s, refused, 100, wait), fail(20*s, refused, 100, restart), fail(s, refused, 0, wait), fail(20*s, refused, 0, restart)},
+			fail(0, rejected, 0, wait), fail(5*s, rejected, 0, restart), fail(s, rejected, 100, wait), fail(10*s, rejected, 100, restart), fail(s, rejected, 100, wait),
+			fail(20*s, rejected, 100, restart), fail(s, rejected, 100, wait), fail(20*s, rejected, 100, restart), fail(s, rejected, 0, wait), fail(20*s, rejected, 0, restart)},
 		"RUNNING with a slot that stands still is frozen": {
 			run(0, 100, 200, leave), run(59*s, 100, 300, leave), run(s, 100, 300, restart), run(59*s, 100, 300, leave), run(s, 100, 300, restart), run(60*s, 100, 300, hold),
 			run(s, 110, 300, leave)},

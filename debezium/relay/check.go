@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Preflight returns the refusal, if any, that would currently prevent Run from starting. Any other
+// Preflight returns the rejection, if any, that would currently prevent Run from starting. Any other
 // error means that the check itself failed. Preflight is read-only and safe to call while a relay
 // is streaming.
 func Preflight(ctx context.Context, cfg Config) error {

@@ -64,12 +64,12 @@ func (s *stream) listen(q *silence) error {
 }
 
 // sendStatus reports the stored position to the server as written, flushed and applied.
-func (s *stream) sendStatus(wantReply bool) error {
+func (s *stream) sendStatus(wantResponse bool) error {
 	if err := failpoint.Hit("relay.before-confirm"); err != nil {
 		return err
 	}
 	now := time.Now()
-	message, err := statusUpdate(s.engine.stored.Load(), now, wantReply)
+	message, err := statusUpdate(s.engine.stored.Load(), now, wantResponse)
 	if err != nil {
 		return fmt.Errorf("confirm to PostgreSQL: %w", err)
 	}
@@ -89,17 +89,17 @@ func (s *stream) sendStatus(wantReply bool) error {
 var y2k = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // statusUpdate encodes a streaming replication "Standby status update" message.
-func statusUpdate(position uint64, now time.Time, wantReply bool) ([]byte, error) {
+func statusUpdate(position uint64, now time.Time, wantResponse bool) ([]byte, error) {
 	data := []byte{pglogrepl.StandbyStatusUpdateByteID}
 	for range 3 { // written, flushed, applied
 		data = binary.BigEndian.AppendUint64(data, position)
 	}
 	data = binary.BigEndian.AppendUint64(data, uint64(now.Sub(y2k).Microseconds())) //nolint:gosec // later than 2000
-	reply := byte(0)
-	if wantReply {
-		reply = 1
+	response := byte(0)
+	if wantResponse {
+		response = 1
 	}
-	return (&pgproto3.CopyData{Data: append(data, reply)}).Encode(nil)
+	return (&pgproto3.CopyData{Data: append(data, response)}).Encode(nil)
 }
 
 func (s *stream) report() {

@@ -93,7 +93,7 @@ func (b *bundle) child(t *testing.T, fault string) syscall.Signal {
 func (b *bundle) checkDelivered(t *testing.T, topic string, total, rows int) {
 	t.Helper()
 	seen := map[string]string{}
-	newest := map[string]string{} // by key
+	latest := map[string]string{} // by key
 	for _, r := range b.read(t, topic, total) {
 		id := string(r.Headers[0].Value)
 		body := fmt.Sprintf("%s %s %v", r.Key, r.Value, r.Headers)
@@ -102,8 +102,8 @@ func (b *bundle) checkDelivered(t *testing.T, topic string, total, rows int) {
 			continue
 		}
 		seen[id] = body
-		require.Greater(t, id, newest[string(r.Key)], "order of key %s", r.Key)
-		newest[string(r.Key)] = id
+		require.Greater(t, id, latest[string(r.Key)], "order of key %s", r.Key)
+		latest[string(r.Key)] = id
 	}
 	require.Len(t, seen, rows)
 }

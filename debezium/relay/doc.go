@@ -20,7 +20,7 @@
 // resumes after the last transaction read, without sending duplicates.
 //
 //	connecting ─admitted─▶ streaming ─connection lost, slot in use─▶ waiting ─▶ connecting
-//	                          │ ctx canceled                        │ Refusal
+//	                          │ ctx canceled                        │ Rejection
 //	                          ▼                                     ▼
 //	                       draining ─▶ return nil                return an error
 //
@@ -40,7 +40,7 @@
 //
 // Before each stream, the relay checks the slot and the server against the state topic, because
 // PostgreSQL would otherwise fast-forward silently. The state is kept in Kafka so that a database
-// restore does not roll it back. Run exits on any [Refusal], or if the database is not the one
+// restore does not roll it back. Run exits on any [Rejection], or if the database is not the one
 // paired with the Kafka cluster (Config.Admit). On first start, when the state topic is empty, the
 // slot is accepted as is. [Accept] does the same once Kafka has been reconciled with the outbox.
 // All other failures (lost connections, restarts on either side, a slot in use, a topic that does

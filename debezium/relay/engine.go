@@ -174,7 +174,7 @@ func (e *engine) recordFailed(record *kgo.Record, c commit, err error) {
 	if e.life.Err() != nil || errors.Is(err, kgo.ErrClientClosed) {
 		return
 	}
-	err = fmt.Errorf("topic %s refuses the record: %w", record.Topic, err)
+	err = fmt.Errorf("topic %s rejects the record: %w", record.Topic, err)
 	for _, own := range []error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidTopicException, kerr.InvalidRecord, kerr.InvalidTimestamp} {
 		if errors.Is(err, own) {
 			err = &RowError{Table: "an outbox", ID: string(record.Headers[0].Value), LSN: c.lsn, Err: err, fix: "change the topic or its limits (max.message.bytes)"}

@@ -7,39 +7,39 @@ import (
 	"github.com/jackc/pglogrepl"
 )
 
-// Refusal identifies a condition that prevents the relay from streaming.
-type Refusal string
+// Rejection identifies a condition that prevents the relay from streaming.
+type Rejection string
 
-// Refusal values. In most of these cases, streaming would silently lose events.
+// Rejection values. In most of these cases, streaming would silently lose events.
 const (
-	SlotMissing      Refusal = "slot missing"   // rows written since the drop were not captured
-	SlotLost         Refusal = "slot lost"      // the server has removed WAL that the slot needs
-	SlotForeign      Refusal = "slot foreign"   // slot belongs to another plugin or database
-	SlotAhead        Refusal = "slot ahead"     // confirmed past the position stored in Kafka
-	SlotUnknown      Refusal = "slot unknown"   // the state topic has other slots but not this one
-	SystemChanged    Refusal = "system changed" // different server or timeline; positions are invalid
-	WALBehind        Refusal = "WAL behind"     // WAL ends before the stored position (restored server)
-	NoPublication    Refusal = "no publication"
-	PublicationYoung Refusal = "publication young" // publication is newer than the slot's pending rows
+	SlotMissing      Rejection = "slot missing"   // rows written since the drop were not captured
+	SlotLost         Rejection = "slot lost"      // the server has removed WAL that the slot needs
+	SlotForeign      Rejection = "slot foreign"   // slot belongs to another plugin or database
+	SlotAhead        Rejection = "slot ahead"     // confirmed past the position stored in Kafka
+	SlotUnknown      Rejection = "slot unknown"   // the state topic has other slots but not this one
+	SystemChanged    Rejection = "system changed" // different server or timeline; positions are invalid
+	WALBehind        Rejection = "WAL behind"     // WAL ends before the stored position (restored server)
+	NoPublication    Rejection = "no publication"
+	PublicationYoung Rejection = "publication young" // publication is newer than the slot's pending rows
 )
 
-// RefusedError is a non-retryable error that causes Run to exit.
-type RefusedError struct {
-	Refusal Refusal
-	message string
+// RejectedError is a non-retryable error that causes Run to exit.
+type RejectedError struct {
+	Rejection Rejection
+	message   string
 }
 
-func (e *RefusedError) Error() string { return e.message }
+func (e *RejectedError) Error() string { return e.message }
 
-func refuse(r Refusal, format string, args ...any) error {
-	return &RefusedError{r, fmt.Sprintf(format, args...)}
+func reject(r Rejection, format string, args ...any) error {
+	return &RejectedError{r, fmt.Sprintf(format, args...)}
 }
 
-// Refused reports whether an error from Run or Preflight is non-retryable.
-func Refused(err error) bool {
-	var own *RefusedError
-	var admit interface{ Refused() bool } // returned by Config.Admit
-	return errors.As(err, &own) || errors.As(err, &admit) && admit.Refused()
+// Rejected reports whether an error from Run or Preflight is non-retryable.
+func Rejected(err error) bool {
+	var own *RejectedError
+	var admit interface{ Rejected() bool } // returned by Config.Admit
+	return errors.As(err, &own) || errors.As(err, &admit) && admit.Rejected()
 }
 
 // RowError indicates that a published row cannot be converted to a record. Later rows are blocked,

@@ -54,7 +54,7 @@ func Run(ctx context.Context, cfg Config) error {
 	return r.Run(ctx)
 }
 
-// Run streams until ctx is canceled or a RefusedError occurs. On cancellation, it waits up to
+// Run streams until ctx is canceled or a RejectedError occurs. On cancellation, it waits up to
 // Config.Grace for acknowledgments, confirms them and returns nil. All other errors are retried
 // indefinitely and reported by Healthy. Run may be called again after it returns.
 func (r *Relay) Run(ctx context.Context) error {
@@ -62,12 +62,12 @@ func (r *Relay) Run(ctx context.Context) error {
 	for {
 		began := time.Now()
 		err := r.runEngine(ctx, &wait)
-		if ctx.Err() != nil && !Refused(err) {
+		if ctx.Err() != nil && !Rejected(err) {
 			r.setDown(errors.New("stopped"))
 			return nil
 		}
 		r.setDown(err)
-		if Refused(err) {
+		if Rejected(err) {
 			return err
 		}
 		r.retry(ctx, &wait, began, err)
@@ -89,7 +89,7 @@ func (r *Relay) runEngine(ctx context.Context, wait *time.Duration) error {
 		if failed := e.failure(); failed != nil {
 			return failed
 		}
-		if ctx.Err() != nil || Refused(err) {
+		if ctx.Err() != nil || Rejected(err) {
 			return err
 		}
 		r.setDown(err)

@@ -52,7 +52,7 @@ func setup(t testing.TB, ddl string, topics map[string]int32, opts ...kfake.Opt)
 		Brokers:        b.cluster.ListenAddrs(),
 		KafkaOptions:   []kgo.Opt{kgo.MetadataMinAge(10 * time.Millisecond)},
 		StatusInterval: 20 * time.Millisecond,
-		Grace:          testkit.Patience / 2,
+		Grace:          testkit.Timeout / 2,
 		Logger:         slog.New(slog.DiscardHandler),
 	}
 	conn, err := pgx.Connect(ctx, b.dsn)
@@ -101,7 +101,7 @@ func (b *bundle) runToError(t testing.TB) error {
 	t.Helper()
 	ctx := testkit.Within(t)
 	err := relay.Run(ctx, b.cfg)
-	require.NoError(t, ctx.Err(), "the relay went on instead of refusing")
+	require.NoError(t, ctx.Err(), "the relay went on instead of rejecting")
 	return err
 }
 

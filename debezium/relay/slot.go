@@ -45,7 +45,7 @@ type slotState struct {
 	end       pglogrepl.LSN // end of the server's WAL
 }
 
-// readSlot returns the server's identity and the slot's state. It returns a RefusedError if the
+// readSlot returns the server's identity and the slot's state. It returns a RejectedError if the
 // slot is unusable.
 func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, s slotState, err error) {
 	id, err := pglogrepl.IdentifySystem(ctx, conn.PgConn())
@@ -63,13 +63,13 @@ func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, 
 		Scan(&plugin, &database, &lost, &s.holder, &s.confirmed, &s.end)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		err = refuse(SlotMissing, "replication slot %q does not exist: events since it was dropped were not streamed; `ebb recover` creates it and publishes them", name)
+		err = reject(SlotMissing, "replication slot %q does not exist: events since it was dropped were not streamed; `ebb recover` creates it and publishes them", name)
 	case err != nil:
 		err = fmt.Errorf("read slot %q: %w", name, err)
 	case plugin != "pgoutput" || database != system.Database:
-		err = refuse(SlotForeign, "replication slot %q has plugin %q and database %q: name the slot that was made for this database", name, plugin, database)
+		err = reject(SlotForeign, "replication slot %q has plugin %q and database %q: name the slot that was made for this database", name, plugin, database)
 	case lost != "":
-		err = refuse(SlotLost, "replication slot %q is lost (%s): events in the removed WAL were not streamed (see max_slot_wal_keep_size); "+
+		err = reject(SlotLost, "replication slot %q is lost (%s): events in the removed WAL were not streamed (see max_slot_wal_keep_size); "+
 			"`ebb recover` makes the slot anew and publishes them", name, lost)
 	}
 	return system, s, err
@@ -80,21 +80,21 @@ func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, 
 func judge(cfg Config, system System, slot slotState, stored *Position, known []string) error {
 	switch {
 	case stored == nil && len(known) > 0:
-		return refuse(SlotUnknown, "state topic %q has positions of %s and none of slot %q: check the slot's name; if it "+
+		return reject(SlotUnknown, "state topic %q has positions of %s and none of slot %q: check the slot's name; if it "+
 			"is new, `ebb recover` publishes what was not streamed and accepts it", cfg.StateTopic, strings.Join(known, ", "), cfg.Slot)
 	case stored == nil:
 		return nil // accept the slot on first start
 	case stored.System != system:
-		return refuse(SystemChanged, "slot %q was streamed from %s, this server is %s: it was restored, failed over or "+
+		return reject(SystemChanged, "slot %q was streamed from %s, this server is %s: it was restored, failed over or "+
 			"replaced; `ebb recover` compares it with Kafka and accepts it", cfg.Slot, stored.System, system)
 	case slot.confirmed > stored.LSN:
 		// The position is written before the slot is confirmed, so the slot can be behind but never
 		// ahead.
-		return refuse(SlotAhead, "replication slot %q stands at %s, but Kafka has acknowledged only up to %s: events between may be "+
+		return reject(SlotAhead, "replication slot %q stands at %s, but Kafka has acknowledged only up to %s: events between may be "+
 			"missing; `ebb recover` publishes them", cfg.Slot, slot.confirmed, stored.LSN)
 	case slot.end < stored.LSN:
 		// Rows written below the stored position would be skipped.
-		return refuse(WALBehind, "the server's WAL ends at %s, and Kafka has what was in it up to %s: the database was restored; `ebb recover` "+
+		return reject(WALBehind, "the server's WAL ends at %s, and Kafka has what was in it up to %s: the database was restored; `ebb recover` "+
 			"compares it with Kafka and accepts slot %q", slot.end, stored.LSN, cfg.Slot)
 	}
 	return nil
@@ -107,7 +107,7 @@ func checkPublication(ctx context.Context, conn *pgx.Conn, publication string) e
 		return fmt.Errorf("look for publication %q: %w", publication, err)
 	}
 	if !exists {
-		return refuse(NoPublication, "publication %q does not exist: `ebb migrate` creates it, and then the slot", publication)
+		return reject(NoPublication, "publication %q does not exist: `ebb migrate` creates it, and then the slot", publication)
 	}
 	return nil
 }

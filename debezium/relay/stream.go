@@ -238,7 +238,7 @@ func (s *stream) notice(msg *pgproto3.NoticeResponse) error {
 
 func (s *stream) youngPublication() error {
 	cfg := s.engine.relay.cfg
-	return refuse(PublicationYoung, "publication %q is younger than WAL that slot %q has still to decode; `ebb recover` makes the slot anew and "+
+	return reject(PublicationYoung, "publication %q is younger than WAL that slot %q has still to decode; `ebb recover` makes the slot anew and "+
 		"publishes the rows between", cfg.Publication, cfg.Slot)
 }
 

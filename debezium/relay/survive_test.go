@@ -227,5 +227,5 @@ func TestLostSlot(t *testing.T) {
 		err := b.pool.QueryRow(context.Background(), "SELECT wal_status FROM pg_replication_slots").Scan(&status)
 		return err == nil && status == "lost", status
 	})
-	requireRefusal(t, b.runToError(t), relay.SlotLost)
+	requireRejection(t, b.runToError(t), relay.SlotLost)
 }

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Makes the databases and the roles that log in, when the data folder is made. What each may do is in the migrations.
+# Makes the databases and the roles that log in, when the data directory is made. What each may do is in the migrations.
 # A password is in its variable, or in the file that the variable with _FILE at its end names.
 set -euo pipefail
 for name in {EBB,PRODUCER,PIPELINE,CONSOLE,CDC,REGISTRY}_DB_PASSWORD; do

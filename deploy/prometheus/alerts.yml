@@ -4,7 +4,7 @@ groups:
     rules:
       # A role has no series when it does not answer, and when no container of it is left. The monitor has no ebb_sagas either while it
       # cannot read the database: then the alerts below would be silent.
-      - alert: EbbRoleDown
+      - alert: EbbServiceDown
         expr: >-
           absent(ebb_ready{job="ebb", service="producer"}) or absent(ebb_ready{job="ebb", service="consumers"})
           or absent(ebb_ready{job="ebb", service="compensator"}) or absent(ebb_sagas{job="ebb", service="monitor"})
@@ -12,7 +12,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.service }} does not report: start it. `ebb status` says what waits"
-          runbook: docs/operations/alerts.md#ebbroledown
+          runbook: docs/operations/alerts.md#ebbservicedown
       - alert: EbbNotReady
         expr: min by (service, check) (ebb_ready) == 0
         for: 2m

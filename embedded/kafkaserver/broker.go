@@ -38,7 +38,7 @@ type BrokerConfig struct {
 	// Logger receives log output. If nil, logging is disabled.
 	Logger *slog.Logger
 
-	flush func(folders []string) error // for tests
+	flush func(dirs []string) error // for tests
 }
 
 func (c BrokerConfig) withDefaults() BrokerConfig {
@@ -49,7 +49,7 @@ func (c BrokerConfig) withDefaults() BrokerConfig {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	if c.flush == nil {
-		c.flush = flushFolders
+		c.flush = flushDirs
 	}
 	return c
 }

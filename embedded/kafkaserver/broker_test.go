@@ -72,9 +72,9 @@ func endOffsets(t *testing.T, addr, topic string) int64 {
 	return n
 }
 
-// folderWithPort returns a data directory with a saved port that no other process will take while
+// dirWithPort returns a data directory with a saved port that no other process will take while
 // the broker is stopped.
-func folderWithPort(t *testing.T) string {
+func dirWithPort(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "port"), fmt.Append(nil, testkit.Port(t)), 0o600))
@@ -83,7 +83,7 @@ func folderWithPort(t *testing.T) string {
 
 func TestBroker_SurvivesRestart(t *testing.T) {
 	t.Parallel()
-	dir := folderWithPort(t)
+	dir := dirWithPort(t)
 	first, err := kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: dir, Sync: true, Logger: testLog(t)})
 	require.NoError(t, err)
 	ensure(t, first.Addr(), topics.Spec{Name: "a", Partitions: 3})
@@ -105,7 +105,7 @@ func TestBroker_SurvivesRestart(t *testing.T) {
 
 func TestBroker_SurvivesKill(t *testing.T) {
 	t.Parallel()
-	dir := folderWithPort(t)
+	dir := dirWithPort(t)
 	running := startChild(t, "broker", dir)
 	ensure(t, running.addr, topics.Spec{Name: "a", Partitions: 4})
 

@@ -26,7 +26,7 @@ func (r *Registry) schemaIn(w http.ResponseWriter, req *http.Request) (s sr.Sche
 		err = schemas.Validate(source)
 	}
 	if err != nil {
-		reply(w, http.StatusUnprocessableEntity, refusal{42201, "invalid schema: " + err.Error()})
+		response(w, http.StatusUnprocessableEntity, rejection{42201, "invalid schema: " + err.Error()})
 	}
 	return s, err == nil
 }

@@ -74,16 +74,16 @@ func namedTopics() *kversion.Versions {
 
 // writes returns the directories that a request may write to without an fsync, and reports whether
 // its response must wait for a flush.
-func (f *flusher) writes(req kmsg.Request) (folders []string, urgent bool) {
+func (f *flusher) writes(req kmsg.Request) (dirs []string, urgent bool) {
 	switch req := req.(type) {
 	case *kmsg.ProduceRequest:
 		for _, t := range req.Topics {
 			urgent = urgent || f.cfg.Resent == nil || !f.cfg.Resent(t.Topic)
 			for _, p := range t.Partitions {
-				folders = append(folders, filepath.Join(f.data, "partitions", url.PathEscape(t.Topic)+"-"+strconv.Itoa(int(p.Partition))))
+				dirs = append(dirs, filepath.Join(f.data, "partitions", url.PathEscape(t.Topic)+"-"+strconv.Itoa(int(p.Partition))))
 			}
 		}
-		return folders, urgent
+		return dirs, urgent
 	case *kmsg.ListOffsetsRequest:
 		return nil, true // an end offset that clients have seen must not be reused for other records
 	case *kmsg.FetchRequest, *kmsg.HeartbeatRequest, *kmsg.MetadataRequest, *kmsg.OffsetFetchRequest, *kmsg.ApiVersionsRequest:
@@ -94,15 +94,15 @@ func (f *flusher) writes(req kmsg.Request) (folders []string, urgent bool) {
 	}
 }
 
-func (f *flusher) note(folders []string, urgent bool) {
+func (f *flusher) note(dirs []string, urgent bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.seen++
 	if urgent {
 		f.urgent = f.seen
 	}
-	for _, folder := range folders {
-		f.written[folder] = f.seen
+	for _, dir := range dirs {
+		f.written[dir] = f.seen
 	}
 }
 
@@ -136,17 +136,17 @@ func (f *flusher) run() {
 			f.mu.Unlock()
 			return
 		}
-		seen, folders := f.seen, slices.Collect(maps.Keys(f.written))
+		seen, dirs := f.seen, slices.Collect(maps.Keys(f.written))
 		f.mu.Unlock()
-		err := f.cfg.flush(folders)
+		err := f.cfg.flush(dirs)
 		f.mu.Lock()
 		if err != nil && f.err == nil {
 			f.err = fmt.Errorf("records are not on disk, and never may be: %w", err)
 			f.cfg.Logger.Error("kafkaserver: broker stops answering; start it again when its disk is well", "error", f.err)
 		}
-		for folder, request := range f.written {
+		for dir, request := range f.written {
 			if request < seen {
-				delete(f.written, folder) // the latest request may still be writing
+				delete(f.written, dir) // the latest request may still be writing
 			}
 		}
 		if f.urgent < seen {
@@ -166,29 +166,29 @@ func flushData(data string) error {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	folders := []string{data}
+	dirs := []string{data}
 	for _, e := range entries {
-		folders = append(folders, filepath.Join(partitions, e.Name()))
+		dirs = append(dirs, filepath.Join(partitions, e.Name()))
 	}
-	return flushFolders(folders)
+	return flushDirs(dirs)
 }
 
-// flushFolders flushes the directories and their files. It ignores missing directories, which
+// flushDirs flushes the directories and their files. It ignores missing directories, which
 // result from rejected requests and deleted topics.
-func flushFolders(folders []string) error {
+func flushDirs(dirs []string) error {
 	paths := map[string]bool{} // directories may share parents
-	for _, folder := range folders {
-		entries, err := os.ReadDir(folder)
+	for _, dir := range dirs {
+		entries, err := os.ReadDir(dir)
 		if errors.Is(err, os.ErrNotExist) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		paths[folder], paths[filepath.Dir(folder)] = true, true
+		paths[dir], paths[filepath.Dir(dir)] = true, true
 		for _, e := range entries {
 			if e.Type().IsRegular() {
-				paths[filepath.Join(folder, e.Name())] = true
+				paths[filepath.Join(dir, e.Name())] = true
 			}
 		}
 	}
@@ -225,9 +225,9 @@ type flushedConn struct {
 }
 
 // Write sends a response after any required flush.
-func (c flushedConn) Write(reply []byte) (int, error) {
+func (c flushedConn) Write(response []byte) (int, error) {
 	if err := c.flusher.wait(); err != nil {
 		return 0, err
 	}
-	return c.Conn.Write(reply)
+	return c.Conn.Write(response)
 }

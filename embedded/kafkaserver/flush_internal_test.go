@@ -25,7 +25,7 @@ type disk struct {
 	flushed []string
 }
 
-func (d *disk) flush(folders []string) error {
+func (d *disk) flush(dirs []string) error {
 	d.mu.Lock()
 	stopped := d.stopped
 	d.mu.Unlock()
@@ -34,8 +34,8 @@ func (d *disk) flush(folders []string) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, folder := range folders {
-		d.flushed = append(d.flushed, filepath.Base(folder))
+	for _, dir := range dirs {
+		d.flushed = append(d.flushed, filepath.Base(dir))
 	}
 	return d.broken
 }
@@ -133,8 +133,8 @@ func TestFlusher_BatchesFlushes(t *testing.T) {
 	goOn()
 	require.NoError(t, testkit.Receive(t, done, "the acknowledgement"))
 	flushes := 0
-	for _, folder := range d.list() {
-		if folder == "again-0" {
+	for _, dir := range d.list() {
+		if dir == "again-0" {
 			flushes++
 		}
 	}

@@ -70,7 +70,7 @@ func TestReaper_KeepsFollowerOfDeadLeader(t *testing.T) {
 	awaitGroup(t, addr, 2, "PreparingRebalance")
 	_, err = first.RequestWith(ctx, leader)
 	require.NoError(t, err)
-	resp := testkit.Receive(t, joined, "the reply to the follower's join")
+	resp := testkit.Receive(t, joined, "the response to the follower's join")
 	require.NotNil(t, resp)
 	require.Equal(t, first.MemberID, resp.LeaderID)
 	leader.Close()

@@ -124,7 +124,7 @@ func (r *Registry) handler() http.Handler {
 	mux.HandleFunc("POST /subjects/{subject}/versions", r.register)
 	mux.HandleFunc("PUT /config/{subject}", r.level)
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		reply(w, http.StatusMethodNotAllowed, refusal{405, "the embedded registry registers and finds schemas, and keeps every one"})
+		response(w, http.StatusMethodNotAllowed, rejection{405, "the embedded registry registers and finds schemas, and keeps every one"})
 	})
 	return http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(mux, maxRequest))
 }
@@ -141,7 +141,7 @@ func (r *Registry) read(w http.ResponseWriter, req *http.Request) {
 // 503.
 func (r *Registry) ready(w http.ResponseWriter) bool {
 	if r.broken != nil {
-		reply(w, http.StatusServiceUnavailable, refusal{50001, "the registry file cannot be written; free disk space and restart"})
+		response(w, http.StatusServiceUnavailable, rejection{50001, "the registry file cannot be written; free disk space and restart"})
 	}
 	return r.broken == nil
 }
@@ -156,18 +156,18 @@ func (r *Registry) register(w http.ResponseWriter, req *http.Request) {
 	subject := req.PathValue("subject")
 	before := r.versions(subject)
 	if conflict := r.conflict(subject, before, schema); conflict != "" {
-		reply(w, http.StatusConflict, refusal{409, conflict})
+		response(w, http.StatusConflict, rejection{409, conflict})
 		return
 	}
 	id, version, err := r.memory.RegisterSchema(subject, schema)
 	if err != nil {
-		reply(w, http.StatusUnprocessableEntity, refusal{42201, err.Error()})
+		response(w, http.StatusUnprocessableEntity, rejection{42201, err.Error()})
 		return
 	}
 	if version > len(before) && !r.write(w, change{Subject: subject, ID: id, Schema: schema}) {
 		return
 	}
-	reply(w, http.StatusOK, map[string]int{"id": id, "version": version})
+	response(w, http.StatusOK, map[string]int{"id": id, "version": version})
 }
 
 // level handles a request to set a subject's compatibility level. Only FULL_TRANSITIVE is accepted.
@@ -176,10 +176,10 @@ func (r *Registry) level(w http.ResponseWriter, req *http.Request) {
 		Level sr.CompatibilityLevel `json:"compatibility"`
 	}
 	if err := json.NewDecoder(req.Body).Decode(&want); err != nil || want.Level != sr.CompatFullTransitive {
-		reply(w, http.StatusUnprocessableEntity, refusal{42203, "the embedded registry has the level FULL_TRANSITIVE for every subject"})
+		response(w, http.StatusUnprocessableEntity, rejection{42203, "the embedded registry has the level FULL_TRANSITIVE for every subject"})
 		return
 	}
-	reply(w, http.StatusOK, want)
+	response(w, http.StatusOK, want)
 }
 
 // write appends a change to the file. A failure disables the registry, because a client could
@@ -201,13 +201,13 @@ func (r *Registry) replay(c change) error {
 	return err
 }
 
-// refusal is the body of a registry error response.
-type refusal struct {
+// rejection is the body of a registry error response.
+type rejection struct {
 	Code    int    `json:"error_code"`
 	Message string `json:"message"`
 }
 
-func reply(w http.ResponseWriter, status int, v any) {
+func response(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/vnd.schemaregistry.v1+json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(v) // the client may have disconnected

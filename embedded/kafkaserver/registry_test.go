@@ -56,9 +56,9 @@ const (
 
 func status(t *testing.T, err error) int {
 	t.Helper()
-	var reply *sr.ResponseError
-	require.ErrorAs(t, err, &reply)
-	return reply.StatusCode
+	var response *sr.ResponseError
+	require.ErrorAs(t, err, &response)
+	return response.StatusCode
 }
 
 func TestRegistry_PersistsIDs(t *testing.T) {
@@ -167,7 +167,7 @@ func TestRegistryCompatibility(t *testing.T) {
 				return
 			}
 			require.Equal(t, c.status, status(t, err), err)
-			require.Equal(t, size, fileSize(t, path), "a refusal leaves no trace")
+			require.Equal(t, size, fileSize(t, path), "a rejection leaves no trace")
 		})
 	}
 }

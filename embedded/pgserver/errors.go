@@ -16,7 +16,7 @@ type InUseError struct {
 }
 
 func (e *InUseError) Error() string {
-	return fmt.Sprintf("data folder %s is in use by process %d: stop it, or choose another data folder", e.DataDir, e.PID)
+	return fmt.Sprintf("data directory %s is in use by process %d: stop it, or choose another data directory", e.DataDir, e.PID)
 }
 
 // NotFoundError means that no usable server is installed.
@@ -29,7 +29,7 @@ type NotFoundError struct {
 func (e *NotFoundError) Error() string {
 	release, debian, homebrew := fmt.Sprintf("%d or newer", MinMajor), "postgresql", "postgresql@18"
 	if e.Major > 0 {
-		release = fmt.Sprintf("%d, which made the data folder,", e.Major)
+		release = fmt.Sprintf("%d, which made the data directory,", e.Major)
 		debian, homebrew = fmt.Sprintf("postgresql-%d", e.Major), fmt.Sprintf("postgresql@%d", e.Major)
 	}
 	fetch := ""

@@ -26,7 +26,7 @@ func cacheDir(who account) (string, error) {
 	}
 	base, err := os.UserCacheDir()
 	if err != nil {
-		return "", fmt.Errorf("user cache folder: %w", err)
+		return "", fmt.Errorf("user cache directory: %w", err)
 	}
 	return filepath.Join(base, "ebb"), nil
 }
@@ -48,11 +48,11 @@ func fetch(ctx context.Context, cfg Config, who account, major int) (installatio
 	}
 	cfg.OnFetch(string(version))
 	if err := os.MkdirAll(base, 0o755); err != nil {
-		return installation{}, fmt.Errorf("make the cache folder: %w", err)
+		return installation{}, fmt.Errorf("make the cache directory: %w", err)
 	}
 	tmp, err := os.MkdirTemp(base, "unpack-")
 	if err != nil {
-		return installation{}, fmt.Errorf("make the cache folder: %w", err)
+		return installation{}, fmt.Errorf("make the cache directory: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(tmp) }()
 	if err := unpack(ctx, tmp, version); err != nil {

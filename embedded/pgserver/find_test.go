@@ -62,7 +62,7 @@ func TestDataDir_AvoidsInaccessiblePaths(t *testing.T) {
 	asked := filepath.Join(closed, "clone", ".ebb", "postgres")
 	got, leftover := other.dataDir(asked)
 	require.Equal(t, systemState, filepath.Dir(got))
-	require.True(t, leftover, "nothing there belongs to a folder that does not exist")
+	require.True(t, leftover, "nothing there belongs to a directory that does not exist")
 	again, _ := other.dataDir(asked)
 	require.Equal(t, got, again)
 	elsewhere, _ := other.dataDir(asked + "2")
@@ -74,7 +74,7 @@ func TestDataDir_AvoidsInaccessiblePaths(t *testing.T) {
 	require.Equal(t, got, again, "the link leads to the database wherever it is moved")
 	require.False(t, leftover)
 	path, _ := other.dataDir("/nowhere/yet")
-	require.Equal(t, "/nowhere/yet", path, "folders to be made can be entered")
+	require.Equal(t, "/nowhere/yet", path, "directories to be made can be entered")
 	path, _ = account{uid: 54321}.dataDir(asked)
 	require.Equal(t, asked, path, "who does not change users uses what was asked for")
 }

@@ -83,11 +83,11 @@ func (f folder) clearPrevious(ctx context.Context, cfg Config) (unclean bool, er
 
 func (f folder) endOrphan(ctx context.Context, pid int) error {
 	for _, s := range []struct {
-		signal   syscall.Signal
-		patience time.Duration
+		signal  syscall.Signal
+		timeout time.Duration
 	}{{syscall.SIGINT, fastFor}, {syscall.SIGQUIT, quitFor}, {syscall.SIGKILL, quitFor}} {
 		_ = syscall.Kill(pid, s.signal) // it may have exited already
-		gone, err := waitUntil(ctx, s.patience, func() bool { return !f.runs(ctx, pid) })
+		gone, err := waitUntil(ctx, s.timeout, func() bool { return !f.runs(ctx, pid) })
 		if err != nil {
 			return fmt.Errorf("previous server, process %d, on %s has not ended: %w", pid, f.path, err)
 		}
@@ -100,8 +100,8 @@ func (f folder) endOrphan(ctx context.Context, pid int) error {
 
 // waitUntil polls cond until it is true or the timeout expires. It is for conditions in other
 // processes, which offer no notification.
-func waitUntil(ctx context.Context, patience time.Duration, cond func() bool) (bool, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, errPatience)
+func waitUntil(ctx context.Context, timeout time.Duration, cond func() bool) (bool, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errTimeout)
 	defer cancel()
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
@@ -112,7 +112,7 @@ func waitUntil(ctx context.Context, patience time.Duration, cond func() bool) (b
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			if errors.Is(context.Cause(ctx), errPatience) {
+			if errors.Is(context.Cause(ctx), errTimeout) {
 				return false, nil
 			}
 			return false, ctx.Err()
@@ -120,4 +120,4 @@ func waitUntil(ctx context.Context, patience time.Duration, cond func() bool) (b
 	}
 }
 
-var errPatience = errors.New("out of patience")
+var errTimeout = errors.New("out of patience")

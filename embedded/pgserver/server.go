@@ -26,7 +26,7 @@ const (
 
 // Server is a running PostgreSQL server. Its methods are safe for concurrent use.
 type Server struct {
-	folder   folder
+	dir      folder
 	port     int
 	password string
 	major    int
@@ -140,7 +140,7 @@ func run(ctx context.Context, cfg Config, f folder, inst installation) (*Server,
 	if err := errors.Join(rotateLog(f.log()), f.configure(cfg, port), f.write("port", strconv.Itoa(port)+"\n")); err != nil {
 		return nil, err
 	}
-	s := &Server{folder: f, port: port, password: password, major: inst.major, stopping: make(chan struct{}),
+	s := &Server{dir: f, port: port, password: password, major: inst.major, stopping: make(chan struct{}),
 		ended: make(chan struct{}), done: make(chan struct{})}
 	if err := s.launch(cfg, inst); err != nil {
 		return nil, err
@@ -215,7 +215,7 @@ func (s *Server) launch(cfg Config, inst installation) error {
 	if err != nil {
 		return fmt.Errorf("find our own executable: %w", err)
 	}
-	log, err := os.OpenFile(s.folder.log(), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+	log, err := os.OpenFile(s.dir.log(), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return fmt.Errorf("open the server's log: %w", err)
 	}
@@ -249,12 +249,12 @@ func (s *Server) launch(cfg Config, inst installation) error {
 	go s.watch(cmd)
 
 	o := order{
-		Postgres: inst.tool("postgres"), PGData: s.folder.realPGData(), Log: s.folder.log(),
-		Drop: s.folder.who.drop, UID: s.folder.who.uid, GID: s.folder.who.gid,
+		Postgres: inst.tool("postgres"), PGData: s.dir.realPGData(), Log: s.dir.log(),
+		Drop: s.dir.who.drop, UID: s.dir.who.uid, GID: s.dir.who.gid,
 		FastFor: fastFor, QuitFor: quitFor, Immediate: cfg.Ephemeral,
 	}
 	if cfg.Ephemeral {
-		o.Remove = s.folder.path
+		o.Remove = s.dir.path
 	}
 	var st started
 	err = json.NewEncoder(lifeline).Encode(o)
@@ -277,8 +277,8 @@ func (s *Server) watch(cmd *exec.Cmd) {
 	waitErr := cmd.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), fastFor+2*quitFor)
 	defer cancel()
-	if pid, _ := s.folder.postmasterState(); s.folder.runs(ctx, pid) {
-		_ = s.folder.endOrphan(ctx, pid)
+	if pid, _ := s.dir.postmasterState(); s.dir.runs(ctx, pid) {
+		_ = s.dir.endOrphan(ctx, pid)
 	}
 	select {
 	case <-s.stopping:
@@ -292,8 +292,8 @@ func (s *Server) watch(cmd *exec.Cmd) {
 }
 
 func (s *Server) exitError(op string, cmd *exec.Cmd) error {
-	text, _ := os.ReadFile(s.folder.log())
-	return &ExitError{Op: op, Status: cmd.ProcessState.String(), Log: s.folder.log(), Tail: tail(string(text), 15)}
+	text, _ := os.ReadFile(s.dir.log())
+	return &ExitError{Op: op, Status: cmd.ProcessState.String(), Log: s.dir.log(), Tail: tail(string(text), 15)}
 }
 
 // awaitReady waits until the server has finished any crash recovery and accepts a connection.
@@ -304,12 +304,12 @@ func (s *Server) awaitReady(ctx context.Context) error {
 			case <-s.ended:
 				return true
 			default:
-				_, status := s.folder.postmasterState()
+				_, status := s.dir.postmasterState()
 				return status == "ready"
 			}
 		})
 		if err != nil {
-			return fmt.Errorf("server on port %d is not ready: %w (see %s)", s.port, err, s.folder.log())
+			return fmt.Errorf("server on port %d is not ready: %w (see %s)", s.port, err, s.dir.log())
 		}
 		if ready {
 			break
@@ -358,7 +358,7 @@ func (s *Server) DSN(database string) string {
 
 // DataDir returns the location of the server's files, which is either the requested directory or
 // the system fallback.
-func (s *Server) DataDir() string { return s.folder.path }
+func (s *Server) DataDir() string { return s.dir.path }
 
 // Port returns the TCP port on 127.0.0.1.
 func (s *Server) Port() int { return s.port }
@@ -388,7 +388,7 @@ func (s *Server) Stop(ctx context.Context) error {
 	case <-s.done:
 		return s.err
 	case <-ctx.Done():
-		return fmt.Errorf("postgres on %s is still shutting down: %w", s.folder.path, ctx.Err())
+		return fmt.Errorf("postgres on %s is still shutting down: %w", s.dir.path, ctx.Err())
 	}
 }
 

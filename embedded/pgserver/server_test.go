@@ -107,7 +107,7 @@ func TestServer_ReportsUnexpectedExit(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
 	s := mustStart(t, config(dir))
-	pid, _ := s.folder.postmasterState()
+	pid, _ := s.dir.postmasterState()
 	require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
 	select {
 	case <-s.Done():

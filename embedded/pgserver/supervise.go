@@ -97,7 +97,7 @@ func supervise(lifeline io.Reader, report io.Writer) error {
 	}
 	if o.Remove != "" {
 		if err := os.RemoveAll(o.Remove); err != nil {
-			return errors.Join(result, fmt.Errorf("remove the data folder: %w", err))
+			return errors.Join(result, fmt.Errorf("remove the data directory: %w", err))
 		}
 	}
 	return result
@@ -130,8 +130,8 @@ func serverEnv() []string {
 // recovery on the next start. Neither loses commits.
 func shutDown(p *os.Process, o order, ended <-chan error) error {
 	steps := []struct {
-		signal   os.Signal
-		patience time.Duration
+		signal  os.Signal
+		timeout time.Duration
 	}{
 		{syscall.SIGINT, o.FastFor},
 		{syscall.SIGQUIT, o.QuitFor},
@@ -142,7 +142,7 @@ func shutDown(p *os.Process, o order, ended <-chan error) error {
 	}
 	for _, s := range steps {
 		_ = p.Signal(s.signal) // if it has already exited, the select below handles it
-		timer := time.NewTimer(s.patience)
+		timer := time.NewTimer(s.timeout)
 		select {
 		case err := <-ended:
 			timer.Stop()

@@ -14,7 +14,7 @@ import (
 
 // Handler serves the simulated destination APIs. It also serves the ledger as NDJSON at
 // /simulator/calls and /simulator/effects, filtered by the query parameters order, destination,
-// direction and newest, and the settings at /simulator/rates (GET and PUT).
+// direction and latest, and the settings at /simulator/rates (GET and PUT).
 func (s *Simulator) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /simulator/rates", func(w http.ResponseWriter, _ *http.Request) { writeRows(w, []Settings{s.Settings()}) })
@@ -34,8 +34,8 @@ func (s *Simulator) Handler() http.Handler {
 
 func filterOf(r *http.Request) Filter {
 	q := r.URL.Query()
-	newest, _ := strconv.Atoi(q.Get("newest"))
-	return Filter{Aggregate: q.Get("order"), Destination: q.Get("destination"), Direction: Direction(q.Get("direction")), Newest: newest}
+	latest, _ := strconv.Atoi(q.Get("latest"))
+	return Filter{Aggregate: q.Get("order"), Destination: q.Get("destination"), Direction: Direction(q.Get("direction")), Latest: latest}
 }
 
 func writeRows[T any](w http.ResponseWriter, rows []T) {
@@ -110,7 +110,7 @@ func (c *Client) Calls(ctx context.Context, f Filter) ([]Call, error) {
 }
 
 func (f Filter) query() string {
-	return url.Values{"order": {f.Aggregate}, "destination": {f.Destination}, "direction": {string(f.Direction)}, "newest": {strconv.Itoa(f.Newest)}}.Encode()
+	return url.Values{"order": {f.Aggregate}, "destination": {f.Destination}, "direction": {string(f.Direction)}, "latest": {strconv.Itoa(f.Latest)}}.Encode()
 }
 
 func one(rows []Settings, err error) (Settings, error) {

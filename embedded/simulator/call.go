@@ -68,8 +68,8 @@ func (x *exchange) run() {
 		return
 	}
 	switch {
-	case x.f.is(ReplyWith):
-		x.finish(&x.call, Reply{Status: x.f.Status, Fault: x.f.Action})
+	case x.f.is(ResponseWith):
+		x.finish(&x.call, Response{Status: x.f.Status, Fault: x.f.Action})
 		maps.Copy(x.w.Header(), x.f.Header)
 		x.send(x.f.Status, x.f.Body)
 	case x.call.Direction == Lookup:
@@ -142,9 +142,9 @@ func (x *exchange) claim() bool {
 	case busy:
 		x.answer(http.StatusConflict, problem{"in_progress", "a call under this Idempotency-Key is being processed"}, 0)
 	default:
-		reply := x.reply(before.Status)
-		reply.Replayed = true
-		x.finish(&x.call, reply)
+		response := x.response(before.Status)
+		response.Replayed = true
+		x.finish(&x.call, response)
 		x.w.Header().Set("Idempotent-Replayed", "true")
 		x.deliver(before)
 	}
@@ -162,7 +162,7 @@ func (x *exchange) durably() *answer {
 		x.cut()
 		return nil
 	}
-	a, upTo, err := x.work(&x.req, x.reply(0))
+	a, upTo, err := x.work(&x.req, x.response(0))
 	if err == nil {
 		err = x.ledger.sync(upTo)
 	}
@@ -191,21 +191,21 @@ func (x *exchange) lookup() {
 		_ = json.Unmarshal(known.Body, &body) // encoded by this package
 		body["status"] = "done"
 		if known.Status >= 400 {
-			body["status"] = "refused"
+			body["status"] = "rejected"
 		}
 	}
 	x.answer(http.StatusOK, body, 0)
 }
 
-// reply returns the outcome that the client observes for the given status.
-func (x *exchange) reply(status int) Reply {
+// response returns the outcome that the client observes for the given status.
+func (x *exchange) response(status int) Response {
 	if x.f == nil {
-		return Reply{Status: status}
+		return Response{Status: status}
 	}
 	if x.f.lost() {
 		status = 0
 	}
-	return Reply{Status: status, Fault: x.f.Action}
+	return Response{Status: status, Fault: x.f.Action}
 }
 
 // answer sends a response without storing it or causing an effect.
@@ -213,7 +213,7 @@ func (x *exchange) answer(status int, body any, retryAfter int) {
 	if retryAfter > 0 {
 		x.w.Header().Set("Retry-After", strconv.Itoa(retryAfter))
 	}
-	x.finish(&x.call, x.reply(status))
+	x.finish(&x.call, x.response(status))
 	x.deliver(&answer{Status: status, Body: encode(body)})
 }
 

@@ -65,7 +65,7 @@ func TestIdempotency_RetryGetsLostResponse(t *testing.T) {
 		require.Len(t, w.Effects(Filter{}), 1)
 		calls, err := w.Calls(Filter{})
 		require.NoError(t, err)
-		require.Equal(t, Reply{Fault: action, Effect: 1}, *calls[0].Reply)
+		require.Equal(t, Response{Fault: action, Effect: 1}, *calls[0].Response)
 	}
 }
 
@@ -109,8 +109,8 @@ func TestFault_MatchesConditions(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	w.AddFaults(
-		Fault{ID: "a", Destination: Billing, Direction: Do, Aggregate: "7", Next: 1, Action: ReplyWith, Status: 418, Header: http.Header{"X-A": {"b"}}, Body: []byte("tea")},
-		Fault{ID: "b", Direction: Lookup, Action: ReplyWith, Status: 503},
+		Fault{ID: "a", Destination: Billing, Direction: Do, Aggregate: "7", Next: 1, Action: ResponseWith, Status: 418, Header: http.Header{"X-A": {"b"}}, Body: []byte("tea")},
+		Fault{ID: "b", Direction: Lookup, Action: ResponseWith, Status: 503},
 	)
 	require.Equal(t, 200, w.charge(t, "8", "8").status)
 	r := w.charge(t, "7", "7")
@@ -123,11 +123,11 @@ func TestFault_MatchesConditions(t *testing.T) {
 
 func TestSimulator_RejectsOrders(t *testing.T) {
 	t.Parallel()
-	w := setup(t, Settings{Refuse: map[string][]string{Billing: {"8"}}})
-	require.Equal(t, 200, w.call(t, "POST", "/api/inventory/reserve", "s", "7", `{"customerId":"ann-refuse-billing"}`).status)
-	for _, order := range []string{"7", "8", "refuse-billing-9"} {
+	w := setup(t, Settings{Reject: map[string][]string{Billing: {"8"}}})
+	require.Equal(t, 200, w.call(t, "POST", "/api/inventory/reserve", "s", "7", `{"customerId":"ann-reject-billing"}`).status)
+	for _, order := range []string{"7", "8", "reject-billing-9"} {
 		require.Equal(t, "card_declined", w.charge(t, order, order).at(t, "code"))
-		require.Equal(t, "refused", w.call(t, "GET", "/api/billing/by-key/"+order, "", "", "").at(t, "status"))
+		require.Equal(t, "rejected", w.call(t, "GET", "/api/billing/by-key/"+order, "", "", "").at(t, "status"))
 	}
 	require.Equal(t, 200, w.charge(t, "10", "10").status)
 	require.NoError(t, w.Close())

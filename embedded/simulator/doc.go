@@ -15,12 +15,12 @@
 // replays it with the Idempotent-Replayed header. Reusing a key for a different request returns
 // 422. A retry while the first call is being processed returns 409 with the code in_progress. An
 // "unavailable" response is not stored, and calls without a key are never deduplicated. GET
-// /api/NAME/by-key/KEY returns the stored response with the status "done", "refused" or
+// /api/NAME/by-key/KEY returns the stored response with the status "done", "rejected" or
 // "in_progress", or 404.
 //
 // # Rejections
 //
 // A destination rejects an order with 422 if [Settings] lists the order for it. Destination NAME
-// also rejects an order if the body of any of the order's calls contains "refuse-NAME", for example
+// also rejects an order if the body of any of the order's calls contains "reject-NAME", for example
 // in the customer ID.
 package simulator

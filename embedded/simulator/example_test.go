@@ -38,7 +38,7 @@ func Example() {
 		req.Header.Set("X-Aggregate-Id", "7")
 		resp, err := server.Client().Do(req)
 		if err != nil {
-			fmt.Println("no reply")
+			fmt.Println("no response")
 			return
 		}
 		_ = resp.Body.Close()
@@ -53,7 +53,7 @@ func Example() {
 	}
 	fmt.Println("violations:", len(simulator.Check(effects)))
 	// Output:
-	// no reply
+	// no response
 	// 200 replayed: true
 	// charge CHARGE-7-1 10.50 USD
 	// violations: 0

@@ -17,8 +17,8 @@ const (
 	// Hang blocks for Duration, or until the client disconnects or the fault is removed. See
 	// [Fault.At].
 	Hang Action = "hang"
-	// ReplyWith sends Status, Header and Body and does not process the call.
-	ReplyWith Action = "reply"
+	// ResponseWith sends Status, Header and Body and does not process the call.
+	ResponseWith Action = "response"
 	// StallBody processes the call and sends half of the response body. It closes the connection
 	// after Duration, or when the client disconnects.
 	StallBody Action = "stall-body"
@@ -52,7 +52,7 @@ type Fault struct {
 	Action   Action
 	Duration time.Duration // for Hang and StallBody; 0 waits for the client to disconnect
 	At       string        // for Hang
-	Status   int           // for ReplyWith
+	Status   int           // for ResponseWith
 	Header   http.Header
 	Body     []byte
 

@@ -76,12 +76,12 @@ type Call struct {
 	// Attempt numbers the calls with the same key, starting at 1. It is 0 for lookups and calls
 	// without a key.
 	Attempt int `json:"attempt,omitempty"`
-	// Reply is nil while the call is being processed.
-	Reply *Reply `json:"reply,omitempty"`
+	// Response is nil while the call is being processed.
+	Response *Response `json:"response,omitempty"`
 }
 
-// Reply is the outcome of a call.
-type Reply struct {
+// Response is the outcome of a call.
+type Response struct {
 	Status   int    `json:"status"`             // 0 if the response was lost or incomplete
 	Fault    Action `json:"fault,omitempty"`    // scripted fault, if any
 	Replayed bool   `json:"replayed,omitempty"` // the stored response was replayed
@@ -126,10 +126,10 @@ type line struct {
 // end records a call's effect and stored response in one line, so that they are persisted
 // atomically.
 type end struct {
-	Call   int64   `json:"call"`
-	Reply  Reply   `json:"reply"`
-	Effect *Effect `json:"effect,omitempty"`
-	Answer *answer `json:"answer,omitempty"`
+	Call     int64    `json:"call"`
+	Response Response `json:"response"`
+	Effect   *Effect  `json:"effect,omitempty"`
+	Answer   *answer  `json:"answer,omitempty"`
 }
 
 // ledger is the append-only ledger file. A write or fsync error is permanent, because it leaves the
@@ -245,7 +245,7 @@ func (l *ledger) calls(f Filter) ([]Call, error) {
 		}
 		if e := next.End; e != nil {
 			if i, ok := at[e.Call]; ok {
-				out[i].Reply = &e.Reply
+				out[i].Response = &e.Response
 			}
 		}
 	})

@@ -44,7 +44,7 @@ func TestLedger_SurvivesKill(t *testing.T) {
 	require.NoError(t, err)
 
 	w := &world{url: "http://" + strings.TrimSpace(addr), http: &http.Client{Transport: &http.Transport{}}}
-	var replies sync.Map
+	var responses sync.Map
 	enough := make(chan struct{})
 	var all sync.WaitGroup
 	for client := range 8 {
@@ -54,14 +54,14 @@ func TestLedger_SurvivesKill(t *testing.T) {
 				if err != nil {
 					return
 				}
-				replies.Store(i, r)
+				responses.Store(i, r)
 				if i == 200 {
 					close(enough)
 				}
 			}
 		})
 	}
-	testkit.Receive(t, enough, "the reply to call 200")
+	testkit.Receive(t, enough, "the response to call 200")
 	require.NoError(t, child.Process.Kill())
 	testkit.Ended(t, &all, "the clients of a killed simulator")
 	_ = child.Wait()
@@ -69,7 +69,7 @@ func TestLedger_SurvivesKill(t *testing.T) {
 
 	w = reopen(t, path)
 	before := len(w.Effects(Filter{}))
-	replies.Range(func(i, first any) bool {
+	responses.Range(func(i, first any) bool {
 		again := w.charge(t, fmt.Sprint("k", i), fmt.Sprint(i))
 		require.Equal(t, first.(answered).body, again.body)
 		require.Equal(t, "true", again.header.Get("Idempotent-Replayed"))
@@ -94,7 +94,7 @@ func TestLedger_TruncatesTornLineAndRejectsCorruption(t *testing.T) {
 	require.Len(t, again.Effects(Filter{}), 2)
 	calls, err := again.Calls(Filter{Aggregate: "2"})
 	require.NoError(t, err)
-	require.Nil(t, calls[0].Reply)
+	require.Nil(t, calls[0].Response)
 	require.Equal(t, 2, calls[1].Attempt)
 
 	text[0] = 'x'

@@ -20,7 +20,7 @@ type operation struct {
 	kind         Kind // effect produced, if any
 	undoes       Kind // effect undone; empty for a forward call
 	needs        []string
-	reply        func(r *request, id string) any
+	response     func(r *request, id string) any
 }
 
 type object = map[string]any
@@ -28,24 +28,24 @@ type object = map[string]any
 var operations = []operation{
 	{
 		name: "inventory.reserve", rate: 500, retryAfter: 4, method: "POST", path: "/api/inventory/reserve", destination: Inventory, kind: StockHold,
-		reply: func(_ *request, id string) any { return object{"status": "reserved", "reservationId": id} },
+		response: func(_ *request, id string) any { return object{"status": "reserved", "reservationId": id} },
 	},
 	{name: "inventory.release", rate: 1000, retryAfter: 4, method: "DELETE", path: "/api/inventory/{id}/release", destination: Inventory, kind: StockRelease, undoes: StockHold},
-	{name: "fraudCheck.check", rate: 500, retryAfter: 10, method: "POST", path: "/api/fraud/check", destination: FraudCheck, reply: riskOf},
-	{name: "shipping.domestic.create", rate: 500, retryAfter: 3, method: "POST", path: "/api/domestic-shipping", destination: Shipping, kind: Shipment, reply: shipped},
+	{name: "fraudCheck.check", rate: 500, retryAfter: 10, method: "POST", path: "/api/fraud/check", destination: FraudCheck, response: riskOf},
+	{name: "shipping.domestic.create", rate: 500, retryAfter: 3, method: "POST", path: "/api/domestic-shipping", destination: Shipping, kind: Shipment, response: shipped},
 	{name: "shipping.domestic.cancel", rate: 1000, retryAfter: 2, method: "POST", path: "/api/domestic-shipping/{id}/cancel", destination: Shipping, kind: ShipmentCancel, undoes: Shipment},
-	{name: "shipping.international.create", rate: 1000, retryAfter: 3, method: "POST", path: "/api/international-shipping", destination: Shipping, kind: Shipment, reply: shipped},
+	{name: "shipping.international.create", rate: 1000, retryAfter: 3, method: "POST", path: "/api/international-shipping", destination: Shipping, kind: Shipment, response: shipped},
 	{name: "shipping.international.cancel", rate: 1000, retryAfter: 3, method: "POST", path: "/api/international-shipping/{id}/cancel", destination: Shipping, kind: ShipmentCancel, undoes: Shipment},
 	{
 		name: "billing.charge", rate: 3000, retryAfter: 5, method: "POST", path: "/api/billing", destination: Billing, kind: Charge, needs: []string{"amount"},
-		reply: func(r *request, id string) any {
+		response: func(r *request, id string) any {
 			return object{"status": "success", "transaction": object{"id": id, "amount": r.fields["amount"]}}
 		},
 	},
 	{name: "billing.refund", rate: 1000, retryAfter: 5, method: "POST", path: "/api/billing/{id}/refund", destination: Billing, kind: Refund, undoes: Charge},
 	{
 		name: "highValue.process", rate: 2000, retryAfter: 5, method: "POST", path: "/api/high-value-processing", destination: Billing, kind: HighValue, needs: []string{"amount"},
-		reply: func(r *request, id string) any {
+		response: func(r *request, id string) any {
 			return object{"status": "success", "processingId": id, "amount": r.fields["amount"]}
 		},
 	},
@@ -53,7 +53,7 @@ var operations = []operation{
 	notification("shipping-confirmation"), notification("review-request"), notification("status-update"),
 	{
 		name: "crm.create", retryAfter: 2, method: "POST", path: "/deals", destination: CRM, kind: Deal, needs: []string{"order", "value"},
-		reply: func(r *request, id string) any {
+		response: func(r *request, id string) any {
 			return object{"id": id, "order": r.fields["order"], "value": r.fields["value"]}
 		},
 	},
@@ -63,8 +63,8 @@ var operations = []operation{
 func notification(topic string) operation {
 	return operation{
 		name: "notifications.send", retryAfter: 5, method: "POST", path: "/api/notifications/" + topic, destination: Notifications, kind: Notification,
-		needs: []string{"orderId", "oldStatus", "newStatus"},
-		reply: func(_ *request, id string) any { return object{"status": "sent", "notificationId": id} },
+		needs:    []string{"orderId", "oldStatus", "newStatus"},
+		response: func(_ *request, id string) any { return object{"status": "sent", "notificationId": id} },
 	}
 }
 
@@ -123,7 +123,7 @@ func (s *state) process(r *request) (status int, body any, effect *Effect) {
 		}
 	}
 	if r.op.kind == "" {
-		return http.StatusOK, r.op.reply(r, ""), nil
+		return http.StatusOK, r.op.response(r, ""), nil
 	}
 	c := r.call
 	effect = &Effect{
@@ -140,7 +140,7 @@ func (s *state) process(r *request) (status int, body any, effect *Effect) {
 		return http.StatusUnprocessableEntity, problem{"invalid_amount", "the amount is not a decimal above zero"}, nil
 	}
 	effect.Resource = fmt.Sprintf("%s-%s-%d", strings.ToUpper(string(r.op.kind)), c.Aggregate, effect.Seq)
-	return http.StatusOK, r.op.reply(r, effect.Resource), effect
+	return http.StatusOK, r.op.response(r, effect.Resource), effect
 }
 
 // undo undoes the resource in the path at most once. If the body has no amount, it refunds the full

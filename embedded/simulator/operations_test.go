@@ -77,5 +77,5 @@ func TestLedger_RecordsUnknownPaths(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "/api/nobody?a=%20b", calls[0].Target)
 	require.Equal(t, RawBody("\xff"), calls[0].Body)
-	require.Equal(t, 404, calls[0].Reply.Status)
+	require.Equal(t, 404, calls[0].Response.Status)
 }

@@ -36,40 +36,40 @@ type Settings struct {
 	// Rates is the probability that a call fails with 503 (429 for the fraud check) without being
 	// processed. It is keyed by operation, such as "billing.charge".
 	Rates map[string]Rate `json:"rates,omitempty"`
-	// Refusals is the probability that an order is rejected, by destination.
-	Refusals map[string]Rate `json:"refusals,omitempty"`
+	// Rejections is the probability that an order is rejected, by destination.
+	Rejections map[string]Rate `json:"rejections,omitempty"`
 	// Latency is the maximum call latency, by destination. The minimum is half that value. Changing
 	// the settings interrupts delays in progress.
 	Latency map[string]Duration `json:"latency,omitempty"`
-	// Refuse lists the orders to reject, by destination.
-	Refuse map[string][]string `json:"refuse,omitempty"`
+	// Reject lists the orders to reject, by destination.
+	Reject map[string][]string `json:"reject,omitempty"`
 }
 
 // DefaultSettings returns the demo settings, in which calls occasionally fail and succeed on retry.
 // No order is rejected at random.
 func DefaultSettings() Settings {
-	s := Settings{Rates: map[string]Rate{}, Refusals: map[string]Rate{}, Latency: map[string]Duration{}, Refuse: map[string][]string{}}
+	s := Settings{Rates: map[string]Rate{}, Rejections: map[string]Rate{}, Latency: map[string]Duration{}, Reject: map[string][]string{}}
 	for i := range operations {
 		s.Rates[operations[i].name] = operations[i].rate
 	}
 	for _, d := range Destinations() {
-		s.Refusals[d], s.Latency[d], s.Refuse[d] = 0, 0, []string{}
+		s.Rejections[d], s.Latency[d], s.Reject[d] = 0, 0, []string{}
 	}
 	return s
 }
 
 // Quiet returns settings that disable random failures and rejections.
 func Quiet() Settings {
-	return Settings{Rates: map[string]Rate{all: 0}, Refusals: map[string]Rate{all: 0}}
+	return Settings{Rates: map[string]Rate{all: 0}, Rejections: map[string]Rate{all: 0}}
 }
 
 // merged returns a copy of s with change applied.
 func (s Settings) merged(change Settings) Settings {
 	return Settings{
-		Rates:    mergeMap(s.Rates, change.Rates),
-		Refusals: mergeMap(s.Refusals, change.Refusals),
-		Latency:  mergeMap(s.Latency, change.Latency),
-		Refuse:   mergeMap(s.Refuse, change.Refuse),
+		Rates:      mergeMap(s.Rates, change.Rates),
+		Rejections: mergeMap(s.Rejections, change.Rejections),
+		Latency:    mergeMap(s.Latency, change.Latency),
+		Reject:     mergeMap(s.Reject, change.Reject),
 	}
 }
 
@@ -91,8 +91,8 @@ func mergeMap[V any](base, change map[string]V) map[string]V {
 func (s Settings) validate() error {
 	known := DefaultSettings()
 	return errors.Join(
-		checkKeys("rates", s.Rates, known.Rates), checkKeys("refusals", s.Refusals, known.Refusals),
-		checkKeys("latency", s.Latency, known.Latency), checkKeys("refuse", s.Refuse, known.Refuse),
+		checkKeys("rates", s.Rates, known.Rates), checkKeys("rejections", s.Rejections, known.Rejections),
+		checkKeys("latency", s.Latency, known.Latency), checkKeys("reject", s.Reject, known.Reject),
 	)
 }
 

@@ -61,16 +61,16 @@ func TestClient_SettingsAndLedger(t *testing.T) {
 	})
 	require.NoError(t, err)
 	require.Equal(t, Rate(1), now.Rates["crm.create"])
-	require.Zero(t, now.Refusals[Billing])
+	require.Zero(t, now.Rejections[Billing])
 	require.Equal(t, w.Settings(), now)
 	got, err := client.Settings(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, now, got)
 	_, err = client.ChangeSettings(t.Context(), Settings{Rates: map[string]Rate{"nobody": 1}})
-	var refused *APIError
-	require.ErrorAs(t, err, &refused)
-	require.Equal(t, 422, refused.Status)
-	require.Contains(t, refused.Message, `unknown key "nobody"`)
+	var rejected *APIError
+	require.ErrorAs(t, err, &rejected)
+	require.Equal(t, 422, rejected.Status)
+	require.Contains(t, rejected.Message, `unknown key "nobody"`)
 
 	w.charge(t, "1", "1")
 	w.charge(t, "2", "2")

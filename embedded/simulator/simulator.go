@@ -111,8 +111,8 @@ type Filter struct {
 	Aggregate   string
 	Destination string
 	Direction   Direction
-	// Newest limits the result to this many of the latest effects. Zero means no limit.
-	Newest int
+	// Latest limits the result to this many of the latest effects. Zero means no limit.
+	Latest int
 }
 
 func (f Filter) selects(aggregate, destination string, direction Direction) bool {
@@ -128,7 +128,7 @@ func (s *Simulator) Effects(f Filter) []Effect {
 	var out []Effect
 	for _, e := range slices.Backward(effects) {
 		if f.selects(e.Aggregate, e.Destination, e.Direction) {
-			if out = append(out, e); len(out) == f.Newest {
+			if out = append(out, e); len(out) == f.Latest {
 				break
 			}
 		}
@@ -150,35 +150,35 @@ func (s *Simulator) arrive(c *Call) error {
 }
 
 // finish records the outcome of a call that was not processed.
-func (s *Simulator) finish(c *Call, reply Reply) {
-	if _, err := s.ledger.append(line{End: &end{Call: c.Seq, Reply: reply}}); err != nil && s.closed.Err() == nil {
+func (s *Simulator) finish(c *Call, response Response) {
+	if _, err := s.ledger.append(line{End: &end{Call: c.Seq, Response: response}}); err != nil && s.closed.Err() == nil {
 		s.logger.Error("simulator: ledger", "error", err)
 	}
 }
 
 // work processes a request and records its outcome. It returns the response and the offset up to
 // which the ledger must be synced before the response is sent.
-func (s *Simulator) work(r *request, reply Reply) (*answer, int64, error) {
+func (s *Simulator) work(r *request, response Response) (*answer, int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var body any
 	var effect *Effect
-	if s.refuses(r) {
-		reply.Status, body = http.StatusUnprocessableEntity, problem{refusals[r.call.Destination], r.call.Destination + " refuses this order"}
+	if s.rejects(r) {
+		response.Status, body = http.StatusUnprocessableEntity, problem{rejections[r.call.Destination], r.call.Destination + " rejects this order"}
 	} else {
-		reply.Status, body, effect = s.state.process(r)
+		response.Status, body, effect = s.state.process(r)
 	}
 	if effect != nil {
 		effect.At = time.Now().UTC()
-		reply.Effect = effect.Seq
+		response.Effect = effect.Seq
 	}
-	a := &answer{ID: answerID(r.call.Destination, r.call.Key), Request: hashOf(r.call), Status: reply.Status, Body: encode(body)}
-	next := line{End: &end{Call: r.call.Seq, Reply: reply, Effect: effect}}
+	a := &answer{ID: answerID(r.call.Destination, r.call.Key), Request: hashOf(r.call), Status: response.Status, Body: encode(body)}
+	next := line{End: &end{Call: r.call.Seq, Response: response, Effect: effect}}
 	if r.call.Key != "" && a.Status != http.StatusBadRequest { // a malformed request was not processed
 		next.End.Answer = a
 	}
-	if (Fault{Action: reply.Fault}).lost() {
-		next.End.Reply.Status = 0
+	if (Fault{Action: response.Fault}).lost() {
+		next.End.Response.Status = 0
 	}
 	upTo, err := s.ledger.append(next)
 	if err == nil {
@@ -187,16 +187,16 @@ func (s *Simulator) work(r *request, reply Reply) (*answer, int64, error) {
 	return a, upTo, err
 }
 
-// refusals maps each destination to its rejection code.
-var refusals = map[string]string{
+// rejections maps each destination to its rejection code.
+var rejections = map[string]string{
 	Inventory: "out_of_stock", FraudCheck: "fraud_declined", Shipping: "address_undeliverable", Billing: "card_declined",
 	Notifications: "recipient_unsubscribed", CRM: "customer_unknown",
 }
 
-// refuses reports whether the destination rejects the order. Random rejection depends on the order
+// rejects reports whether the destination rejects the order. Random rejection depends on the order
 // and event type, so every attempt gets the same response.
-func (s *Simulator) refuses(r *request) bool {
+func (s *Simulator) rejects(r *request) bool {
 	d, order := r.call.Destination, r.call.Aggregate
-	return r.call.Direction == Do && (slices.Contains(s.settings.Refuse[d], order) || slices.Contains(s.state.refused[order], d) ||
-		s.settings.Refusals[d].hits(s.seed, "refuse", d, order, r.call.Header.Get("X-Event-Type")))
+	return r.call.Direction == Do && (slices.Contains(s.settings.Reject[d], order) || slices.Contains(s.state.rejected[order], d) ||
+		s.settings.Rejections[d].hits(s.seed, "reject", d, order, r.call.Header.Get("X-Event-Type")))
 }

@@ -35,11 +35,11 @@ type state struct {
 	resources map[string]*resource
 	answers   map[string]*answer
 	attempts  map[string]int
-	refused   map[string][]string // destinations named by "refuse-NAME", by order
+	rejected  map[string][]string // destinations named by "reject-NAME", by order
 }
 
 func newState() state {
-	return state{resources: map[string]*resource{}, answers: map[string]*answer{}, attempts: map[string]int{}, refused: map[string][]string{}}
+	return state{resources: map[string]*resource{}, answers: map[string]*answer{}, attempts: map[string]int{}, rejected: map[string][]string{}}
 }
 
 func (s *state) apply(next line) {
@@ -64,7 +64,7 @@ func (s *state) apply(next line) {
 	}
 }
 
-// arrive assigns the call's sequence and attempt numbers. A "refuse-NAME" marker applies to the
+// arrive assigns the call's sequence and attempt numbers. A "reject-NAME" marker applies to the
 // whole order, because not every destination receives the customer ID.
 func (s *state) arrive(c *Call) {
 	s.calls++
@@ -74,13 +74,13 @@ func (s *state) arrive(c *Call) {
 		s.attempts[id]++
 		c.Attempt = s.attempts[id]
 	}
-	const text = "refuse-"
+	const text = "reject-"
 	if !bytes.Contains(c.Body, []byte(text)) && !strings.Contains(c.Aggregate, text) {
 		return
 	}
 	for _, d := range Destinations() {
 		if bytes.Contains(c.Body, []byte(text+d)) || strings.Contains(c.Aggregate, text+d) {
-			s.refused[c.Aggregate] = append(s.refused[c.Aggregate], d)
+			s.rejected[c.Aggregate] = append(s.rejected[c.Aggregate], d)
 		}
 	}
 }

@@ -3,6 +3,6 @@ destination: ledger
 aggregate: invoice
 on: InvoiceIssued
 handler: go
-idempotent: { same_reply: true } # a retry has the same result as the first attempt
+idempotent: { same_response: true } # a retry has the same result as the first attempt
 timeout: 5s
 input: { document: "{event:$.invoiceId}", amount: "{event:$.total}", currency: "{event:$.currency}" }

@@ -2,6 +2,6 @@
 destination: ledger
 on: OrderCreated
 handler: go
-idempotent: { same_reply: true } # a retry has the same result as the first attempt
+idempotent: { same_response: true } # a retry has the same result as the first attempt
 timeout: 5s
 input: { document: "order-{event:$.orderId}", amount: "{event:$.totalAmount}", currency: "{event:$.currency}" }

@@ -19,7 +19,7 @@
 //	error   makes Hit return an *Error.
 //
 // A failpoint shared by several destinations or groups also has a scoped name, such as
-// worker.after-reply.billing; see HitIn.
+// worker.after-response.billing; see HitIn.
 //
 // Before running the action, Hit writes the line "failpoint NAME: ACTION" to standard error, so
 // that the parent can wait for it instead of sleeping.

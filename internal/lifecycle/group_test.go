@@ -32,7 +32,7 @@ func TestGroup_FirstExitStopsAll(t *testing.T) {
 	}{
 		"without an error":        {nil, ""},
 		"with an error":           {broken, "first: broken"},
-		"cancelled by a context":  {fmt.Errorf("a call of its own: %w", context.Canceled), "first: a call of its own: context canceled"},
+		"canceled by a context":   {fmt.Errorf("a call of its own: %w", context.Canceled), "first: a call of its own: context canceled"},
 		"with the end of its ctx": {context.DeadlineExceeded, "first: context deadline exceeded"},
 	} {
 		t.Run(name, func(t *testing.T) {

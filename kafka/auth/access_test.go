@@ -113,9 +113,9 @@ func checkSettings(t *testing.T, brokers []string, pairs ...string) error {
 	return auth.Check(t.Context(), brokers, opts)
 }
 
-// refusal retries checkSettings until it returns an error, because Check returns nil if it times
+// rejection retries checkSettings until it returns an error, because Check returns nil if it times
 // out on a busy machine.
-func refusal(t *testing.T, brokers []string, pairs ...string) (err error) {
+func rejection(t *testing.T, brokers []string, pairs ...string) (err error) {
 	t.Helper()
 	testkit.Eventually(t, func() (bool, string) {
 		err = checkSettings(t, brokers, pairs...)
@@ -178,15 +178,15 @@ func TestCheck_ExplainsRejection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			refuses(t, refusal(t, cluster(t, c.opts...), c.env...), c.fix)
+			rejects(t, rejection(t, cluster(t, c.opts...), c.env...), c.fix)
 		})
 	}
 }
 
-func refuses(t *testing.T, err error, fix string) {
+func rejects(t *testing.T, err error, fix string) {
 	t.Helper()
-	var refused *auth.RefusedError
-	require.ErrorAs(t, err, &refused)
+	var rejected *auth.RejectedError
+	require.ErrorAs(t, err, &rejected)
 	require.ErrorContains(t, err, fix)
 }
 
@@ -199,12 +199,12 @@ func TestCheck_WrongPassword(t *testing.T) {
 	t.Cleanup(c.Close)
 	c.ControlKey(kmsg.SASLAuthenticate.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		reply := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
-		reply.ErrorCode = kerr.SaslAuthenticationFailed.Code
-		return reply, nil, true
+		response := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
+		response.ErrorCode = kerr.SaslAuthenticationFailed.Code
+		return response, nil, true
 	})
-	err = refusal(t, c.ListenAddrs(), auth.KafkaUser, "ebb", auth.KafkaPassword, write(t, "password", []byte("let them in")))
-	refuses(t, err, "check EBB_KAFKA_USER and the file that EBB_KAFKA_PASSWORD_FILE names")
+	err = rejection(t, c.ListenAddrs(), auth.KafkaUser, "ebb", auth.KafkaPassword, write(t, "password", []byte("let them in")))
+	rejects(t, err, "check EBB_KAFKA_USER and the file that EBB_KAFKA_PASSWORD_FILE names")
 	require.NotContains(t, err.Error(), "let them in")
 }
 
@@ -234,14 +234,14 @@ func answering(t *testing.T, answer string) []string {
 func TestCheck_TLSToPlaintextListener(t *testing.T) {
 	t.Parallel()
 	for _, answer := range []string{"", "HTTP/1.1 400 Bad Request\r\n\r\n"} {
-		refuses(t, refusal(t, answering(t, answer), auth.KafkaTLS, "true"), "unset EBB_KAFKA_TLS, EBB_KAFKA_CA and EBB_KAFKA_CERT")
+		rejects(t, rejection(t, answering(t, answer), auth.KafkaTLS, "true"), "unset EBB_KAFKA_TLS, EBB_KAFKA_CA and EBB_KAFKA_CERT")
 	}
 }
 
 // A Kafka TLS listener responds to plaintext with a TLS alert.
 func TestCheck_PlaintextToTLSListener(t *testing.T) {
 	t.Parallel()
-	refuses(t, refusal(t, answering(t, "\x15\x03\x03\x00\x02\x02\x50")), "set EBB_KAFKA_TLS=true and EBB_KAFKA_CA")
+	rejects(t, rejection(t, answering(t, "\x15\x03\x03\x00\x02\x02\x50")), "set EBB_KAFKA_TLS=true and EBB_KAFKA_CA")
 }
 
 // Check does not fail on unreachable brokers, because services wait for them.

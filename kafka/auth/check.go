@@ -16,8 +16,8 @@ import (
 	"github.com/ebbline/ebb/internal/kafkaclient"
 )
 
-// RefusedError indicates that a server rejected the client, or vice versa. Retrying does not help.
-type RefusedError struct {
+// RejectedError indicates that a server rejected the client, or vice versa. Retrying does not help.
+type RejectedError struct {
 	// Server is the kind of server.
 	Server string
 	// Fix is the suggested remedy.
@@ -25,15 +25,15 @@ type RefusedError struct {
 	Err error
 }
 
-func (e *RefusedError) Error() string {
-	return e.Server + " refuses the connection: " + e.Err.Error() + "; " + e.Fix
+func (e *RejectedError) Error() string {
+	return e.Server + " rejects the connection: " + e.Err.Error() + "; " + e.Fix
 }
-func (e *RefusedError) Unwrap() error { return e.Err }
+func (e *RejectedError) Unwrap() error { return e.Err }
 
 // checkTimeout bounds Check. It allows for a handshake on a busy machine.
 const checkTimeout = 5 * time.Second
 
-// Check connects to the brokers and returns a *RefusedError if they reject the client. It returns
+// Check connects to the brokers and returns a *RejectedError if they reject the client. It returns
 // nil if they are unreachable.
 func Check(ctx context.Context, brokers []string, opts []kgo.Opt) error {
 	client, err := kafkaclient.New(brokers, opts,
@@ -45,23 +45,23 @@ func Check(ctx context.Context, brokers []string, opts []kgo.Opt) error {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	var refused *RefusedError
-	if errors.As(ExplainKafka(client.Ping(ctx)), &refused) {
-		return refused
+	var rejected *RejectedError
+	if errors.As(ExplainKafka(client.Ping(ctx)), &rejected) {
+		return rejected
 	}
 	return nil
 }
 
-// ExplainKafka wraps a Kafka client error in a *RefusedError if the brokers rejected the client.
+// ExplainKafka wraps a Kafka client error in a *RejectedError if the brokers rejected the client.
 // Other errors are returned unchanged.
 func ExplainKafka(err error) error { return explained("Kafka", brokerFix(err), err) }
 
-// explained returns err as a *RefusedError, or unchanged if no fix is known.
+// explained returns err as a *RejectedError, or unchanged if no fix is known.
 func explained(server, fix string, err error) error {
 	if fix == "" {
 		return err
 	}
-	return &RefusedError{Server: server, Fix: fix, Err: err}
+	return &RejectedError{Server: server, Fix: fix, Err: err}
 }
 
 func brokerFix(err error) string {
@@ -110,7 +110,7 @@ func certificateFix(err error, authority, name, ours string) string {
 	return ""
 }
 
-// ExplainPostgres wraps a PostgreSQL connection error in a *RefusedError or *UnreachableError as
+// ExplainPostgres wraps a PostgreSQL connection error in a *RejectedError or *UnreachableError as
 // appropriate. Other errors are returned unchanged.
 func ExplainPostgres(err error) error {
 	fix := postgresFix(err)
@@ -122,13 +122,13 @@ func ExplainPostgres(err error) error {
 }
 
 func postgresFix(err error) string {
-	var refused *pgconn.PgError
+	var rejected *pgconn.PgError
 	switch {
 	case err == nil:
 		return ""
-	case errors.As(err, &refused):
-		return serverFix(refused)
-	case strings.Contains(err.Error(), "server refused TLS connection"):
+	case errors.As(err, &rejected):
+		return serverFix(rejected)
+	case strings.Contains(err.Error(), "server rejected TLS connection"):
 		return "the server has no TLS: turn it on (ssl = on), or say sslmode=disable in EBB_DSN"
 	}
 	return certificateFix(err, "name the authority that signed the server's certificate in EBB_DSN: sslmode=verify-full&sslrootcert=FILE",
@@ -136,12 +136,12 @@ func postgresFix(err error) string {
 }
 
 // serverFix returns the fix for an error that the server returns at login.
-func serverFix(refused *pgconn.PgError) string {
-	switch refused.Code {
+func serverFix(rejected *pgconn.PgError) string {
+	switch rejected.Code {
 	case "28P01":
 		return "role or password is wrong: check EBB_DSN, or the file that its passfile names"
 	case "28000":
-		if strings.Contains(refused.Message, "no encryption") {
+		if strings.Contains(rejected.Message, "no encryption") {
 			return "the server takes TLS only: say sslmode=verify-full&sslrootcert=FILE in EBB_DSN"
 		}
 		return "the role may not log in from here: see pg_hba.conf, and the role in EBB_DSN"

@@ -10,6 +10,6 @@
 //     rotated without a restart.
 //   - An invalid setting fails at startup with a *SettingError that names the variable and the fix.
 //   - Check distinguishes an unreachable broker, which services wait for, from one that rejects the
-//     client (*RefusedError), for which waiting does not help.
+//     client (*RejectedError), for which waiting does not help.
 //   - PostgreSQL is configured by its connection string. ExplainPostgres only explains its errors.
 package auth

@@ -34,11 +34,11 @@ func accepting(t *testing.T, opts ...kfake.Opt) (brokers []string, sent *atomic.
 		c.KeepControl()
 		text := string(req.(*kmsg.SASLAuthenticateRequest).SASLAuthBytes)
 		sent.Store(text)
-		reply := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
+		response := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
 		if strings.HasPrefix(text, "{") {
-			reply.SASLAuthBytes = []byte("{}")
+			response.SASLAuthBytes = []byte("{}")
 		}
-		return reply, nil, true
+		return response, nil, true
 	})
 	return c.ListenAddrs(), sent
 }
@@ -91,7 +91,7 @@ func TestSASL_TokenEndpoint(t *testing.T) {
 		connect(t, brokers, opts)
 		require.Equal(t, "n,,\x01auth=Bearer token-1\x01\x01", sent.Load(), "a token is used until it expires")
 	}
-	refuses(t, refusal(t, brokers, env("wrong")...), "the endpoint of EBB_KAFKA_TOKEN_URL issues no token")
+	rejects(t, rejection(t, brokers, env("wrong")...), "the endpoint of EBB_KAFKA_TOKEN_URL issues no token")
 }
 
 // This test modifies the environment, so it cannot run in parallel.

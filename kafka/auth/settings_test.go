@@ -103,12 +103,12 @@ func TestExplainPostgres(t *testing.T) {
 		"say sslmode=verify-full&sslrootcert": &pgconn.PgError{Code: "28000", Message: `no pg_hba.conf entry for host "10.0.0.1", user "ebb", database "ebb", no encryption`},
 		"see pg_hba.conf":                     &pgconn.PgError{Code: "28000", Message: `role "ebb" is not permitted to log in`},
 		"no such database":                    &pgconn.PgError{Code: "3D000", Message: `database "ebb" does not exist`},
-		"turn it on (ssl = on)":               errors.New("server refused TLS connection"),
+		"turn it on (ssl = on)":               errors.New("server rejected TLS connection"),
 		"sslmode=verify-full&sslrootcert":     x509.UnknownAuthorityError{},
 		"the host in EBB_DSN":                 x509.HostnameError{Certificate: &x509.Certificate{}, Host: "postgres"},
 		"renew the server's certificate":      x509.CertificateInvalidError{Reason: x509.Expired},
 	} {
-		refuses(t, auth.ExplainPostgres(err), want)
+		rejects(t, auth.ExplainPostgres(err), want)
 	}
 	away := errors.New("connection refused")
 	require.Equal(t, away, auth.ExplainPostgres(away))

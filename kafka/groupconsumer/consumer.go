@@ -134,7 +134,7 @@ func New(cfg Config) (*Consumer, error) {
 		return nil, err
 	}
 	r := &Consumer{cfg: cfg.withDefaults(), ids: map[string][16]byte{},
-		skipped: skippedRecords{newest: map[TopicPartition]*kgo.Record{}}}
+		skipped: skippedRecords{latest: map[TopicPartition]*kgo.Record{}}}
 	if err := kgo.ValidateOpts(append(append(r.options(), kgo.SeedBrokers(cfg.Brokers...)), cfg.Options...)...); err != nil {
 		return nil, fmt.Errorf("kafka client of %s: %w", r.cfg.Group, err)
 	}
@@ -231,7 +231,7 @@ func (c *Consumer) join() error {
 		return fmt.Errorf("kafka client of %s: %w", c.cfg.Group, err)
 	}
 	c.client, c.admin = client, kadm.NewClient(client)
-	clear(c.skipped.newest)
+	clear(c.skipped.latest)
 	return nil
 }
 

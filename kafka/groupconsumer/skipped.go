@@ -12,7 +12,7 @@ import (
 // poll. Their offsets are stored with the next relevant record, or after skipFlushAfter to keep
 // consumer lag accurate.
 type skippedRecords struct {
-	newest map[TopicPartition]*kgo.Record
+	latest map[TopicPartition]*kgo.Record
 	until  time.Time
 }
 
@@ -29,21 +29,21 @@ func (c *Consumer) deferSkipped(records []*kgo.Record, now time.Time) []*kgo.Rec
 	defer c.mu.Unlock()
 	p := &c.skipped
 	if !slices.ContainsFunc(records, func(rec *kgo.Record) bool { return !c.cfg.Skip(rec) }) {
-		if len(p.newest) == 0 {
+		if len(p.latest) == 0 {
 			p.until = now.Add(skipFlushAfter)
 		}
 		for _, rec := range records {
-			p.newest[TopicPartition{rec.Topic, rec.Partition}] = rec
+			p.latest[TopicPartition{rec.Topic, rec.Partition}] = rec
 		}
 		if records = nil; now.Before(p.until) {
 			return nil
 		}
 	}
-	out := make([]*kgo.Record, 0, len(p.newest)+len(records))
-	for _, rec := range p.newest {
+	out := make([]*kgo.Record, 0, len(p.latest)+len(records))
+	for _, rec := range p.latest {
 		out = append(out, rec)
 	}
-	clear(p.newest)
+	clear(p.latest)
 	return append(out, records...)
 }
 
@@ -54,7 +54,7 @@ func (c *Consumer) forgetSkipped(assigned map[string]map[int32]kgo.Offset) {
 	defer c.mu.Unlock()
 	for topic, partitions := range assigned {
 		for n := range partitions {
-			delete(c.skipped.newest, TopicPartition{topic, n})
+			delete(c.skipped.latest, TopicPartition{topic, n})
 		}
 	}
 }
@@ -78,5 +78,5 @@ func (c *Consumer) fetch(ctx context.Context) kgo.Fetches {
 func (c *Consumer) nextDue() (at time.Time, waits bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.skipped.until, len(c.skipped.newest) > 0
+	return c.skipped.until, len(c.skipped.latest) > 0
 }

@@ -56,11 +56,11 @@ func TestAll_RetriesDuringBrokerStartup(t *testing.T) {
 			if asked.Add(1) != nth+1 {
 				return nil, nil, false
 			}
-			reply := r.ResponseKind().(*kmsg.ListOffsetsResponse)
+			response := r.ResponseKind().(*kmsg.ListOffsetsResponse)
 			partition := kmsg.NewListOffsetsResponseTopicPartition()
 			partition.ErrorCode = kerr.UnknownTopicOrPartition.Code
-			reply.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{partition}}}
-			return reply, nil, true
+			response.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{partition}}}
+			return response, nil, true
 		})
 		got, err := topicread.All(testkit.Within(t), c, topic)
 		require.NoError(t, err)

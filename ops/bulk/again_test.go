@@ -16,19 +16,19 @@ import (
 // partner is a fake destination that repeats its response for a known idempotency key. Its ledger
 // records the key of every effect.
 type partner struct {
-	mu      sync.Mutex
-	replies map[string]string // transaction ID by key
-	ledger  []string
+	mu        sync.Mutex
+	responses map[string]string // transaction ID by key
+	ledger    []string
 }
 
 func (p *partner) answer(c sagastore.Claimed) (saga.Result, []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.replies[c.Key] == "" {
+	if p.responses[c.Key] == "" {
 		p.ledger = append(p.ledger, c.Key)
-		p.replies[c.Key] = fmt.Sprintf("TXN-%d", len(p.ledger))
+		p.responses[c.Key] = fmt.Sprintf("TXN-%d", len(p.ledger))
 	}
-	return saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertPinned}, refund(p.replies[c.Key])
+	return saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}, refund(p.responses[c.Key])
 }
 
 // effects returns the number of effects per key.
@@ -45,7 +45,7 @@ func (p *partner) effects() map[string]int {
 // charged creates orders 1 to n and waits until the partner has charged them.
 func (b *bundle) charged(n int) *partner {
 	b.Helper()
-	p := &partner{replies: map[string]string{}}
+	p := &partner{responses: map[string]string{}}
 	b.answer(p.answer)
 	b.read("billing", 1, n+1)
 	b.awaitCompleted(n)
@@ -57,12 +57,12 @@ func (b *bundle) charged(n int) *partner {
 func TestAgain_RepeatsOnlyLostCharges(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.repeatsReplies()
+	b.repeatsResponses()
 	const n, lost = 30, 10
 	p := b.charged(n)
 	p.mu.Lock()
 	for i := 1; i <= lost; i++ {
-		delete(p.replies, saga.Key(eventID(i), "billing", saga.Do, 1))
+		delete(p.responses, saga.Key(eventID(i), "billing", saga.Do, 1))
 	}
 	p.mu.Unlock()
 
@@ -85,7 +85,7 @@ func TestAgain_RepeatsOnlyLostCharges(t *testing.T) {
 		require.Equal(t, want, effects[saga.Key(eventID(i), "billing", saga.Do, 1)], "order %d", i)
 	}
 	undone := b.plan(Selection{Action: Cancel, ID: "1"}).Undone
-	require.Equal(t, fmt.Sprintf("refund 9.90 USD (%s)", p.replies[saga.Key(eventID(1), "billing", saga.Do, 1)]), undone[0].What[0])
+	require.Equal(t, fmt.Sprintf("refund 9.90 USD (%s)", p.responses[saga.Key(eventID(1), "billing", saga.Do, 1)]), undone[0].What[0])
 }
 
 // After a wrong request was sent for 20 orders, each is refunded once and charged once more using
@@ -93,7 +93,7 @@ func TestAgain_RepeatsOnlyLostCharges(t *testing.T) {
 func TestRedo_RefundsAndChargesOnce(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.repeatsReplies()
+	b.repeatsResponses()
 	const n = 20
 	p := b.charged(n)
 	s := Selection{Action: Redo, Destination: "billing", From: time.Now().Add(-time.Hour)}
@@ -140,8 +140,8 @@ func TestPreview_ListsCallsBeforeRenameAsSkipped(t *testing.T) {
 	}
 }
 
-func (b *bundle) repeatsReplies() {
-	b.idempotency = saga.SameReply
+func (b *bundle) repeatsResponses() {
+	b.idempotency = saga.SameResponse
 	b.applyVersion("0", "billing")
 }
 

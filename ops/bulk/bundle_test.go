@@ -89,7 +89,7 @@ on: OrderCreated
 base_url: http://partner.example
 idempotent: true
 request: { method: POST, url: /calls, body: { orderId: "{event:$.orderId}" } }
-revert: none
+undo: none
 rate_limit: { per_second: 10 }
 `
 
@@ -104,7 +104,7 @@ func (b *bundle) parked(n int) {
 	b.Helper()
 	for first := 1; first <= n; first += 500 {
 		b.read("billing", first, min(first+500, n+1))
-		for b.claim("billing", saga.Do, sagastore.Prepared{Class: saga.ClassParked, Reason: "Timeout of the gateway"}).Settled > 0 {
+		for b.claim("billing", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "Timeout of the gateway"}).Settled > 0 {
 		}
 	}
 	require.Equal(b, n, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'PARKED'"))
@@ -187,9 +187,11 @@ func (b *bundle) answer(answer func(sagastore.Claimed) (saga.Result, []byte)) {
 	})
 }
 
-func yes(int) saga.Result { return saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertPinned} }
+func yes(int) saga.Result {
+	return saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
+}
 
-func no(int) saga.Result { return saga.Result{Class: saga.ClassRefused, Reason: "status 422"} }
+func no(int) saga.Result { return saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422"} }
 
 // cancelIn returns a fake of the order service's cancel function. It rejects order 3 and delivers
 // all other cancels to the compensator immediately.

@@ -36,8 +36,8 @@ FROM (
 	LEFT JOIN ebb.sagas s ON s.id = i.saga_id
 	LEFT JOIN orders.orders unread ON s.id IS NULL AND unread.created_event = i.saga_id AND unread.saga_revision = 0
 	LEFT JOIN LATERAL (
-		SELECT class || CASE WHEN status > 0 THEN ' ' || status ELSE '' END AS answer FROM ebb.calls
-		WHERE saga_id = i.saga_id AND direction = 'undo' AND class <> 'NOT_FOUND' ORDER BY recorded_at LIMIT 1
+		SELECT outcome || CASE WHEN status > 0 THEN ' ' || status ELSE '' END AS answer FROM ebb.calls
+		WHERE saga_id = i.saga_id AND direction = 'undo' AND outcome <> 'NOT_FOUND' ORDER BY recorded_at LIMIT 1
 	) AS c ON true
 	WHERE i.operation = $1 AND i.state = 'RELEASED' AND i.answer <> ''
 ) AS x
@@ -71,14 +71,14 @@ func (r *Runner) observeCancels(ctx context.Context, o operation) error {
 		return err
 	}
 	for _, i := range list {
-		refusal, err := r.cfg.Cancel(ctx, i.Order, o.by)
+		rejection, err := r.cfg.Cancel(ctx, i.Order, o.by)
 		if err != nil {
 			return fmt.Errorf("cancel order %s: %w", i.Order, err)
 		}
 		if err := failpoint.Hit("bulk.cancel.sent"); err != nil {
 			return err
 		}
-		if _, err := r.cfg.Pool.Exec(ctx, sentSQL, o.id, i.Number, refusal); err != nil {
+		if _, err := r.cfg.Pool.Exec(ctx, sentSQL, o.id, i.Number, rejection); err != nil {
 			return err
 		}
 	}
@@ -106,7 +106,7 @@ func (p *planner) addUnreadOrders(ctx context.Context, steps []sagastore.Selecte
 
 // cancelChanges maps each status in which the order service accepts a cancel to whether the cancel
 // changes the order.
-var cancelChanges = map[string]bool{"PENDING": true, "CONFIRMED": true, "CANCELLING": false, "CANCELLED": false}
+var cancelChanges = map[string]bool{"PENDING": true, "CONFIRMED": true, "CANCELING": false, "CANCELED": false}
 
 // simulateCancels returns what canceling the orders would undo. It skips those that the order
 // service would not cancel.

@@ -62,7 +62,7 @@ func TestCancel_StopsWhenUndoIsRejected(t *testing.T) {
 	o := b.await(id, ended)
 	require.Equal(t, Stopped, o.State)
 	require.Equal(t, []int{3, 37}, []int{o.Failed, o.Skipped})
-	require.Contains(t, o.Note, "undo refused: status 422")
+	require.Contains(t, o.Note, "undo rejected: status 422")
 }
 
 func TestCancel_IncludesUnreadOrders(t *testing.T) {

@@ -16,9 +16,9 @@ func IsMissing(err error) bool {
 		ErrNoPlan, ErrNoDestination)
 }
 
-// IsRefused reports whether err, returned by an operator action, means that the object's state does
+// IsRejected reports whether err, returned by an operator action, means that the object's state does
 // not allow the action.
-func IsRefused(err error) bool {
+func IsRejected(err error) bool {
 	return isOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrSuperseded, saga.ErrNoUndo, saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt,
 		saga.ErrAlreadyCompensated, saga.ErrNoPendingDecision, ErrBlocked, ErrNothing, ErrState, ErrStale)
 }

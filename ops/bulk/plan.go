@@ -113,7 +113,7 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if err != nil {
 		return err
 	}
-	p.latest = sagastore.Newest(versions)
+	p.latest = sagastore.Latest(versions)
 	rows, err := p.pool.Query(ctx, selections[p.action]+" ORDER BY number", args)
 	if err != nil {
 		return err
@@ -338,7 +338,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	newest, calls := sagastore.Newest(versions), map[string]int{}
+	latest, calls := sagastore.Latest(versions), map[string]int{}
 	for _, what := range p.plan.Steps {
 		switch what.Effect {
 		case Call, Undo, InDoubt:
@@ -349,7 +349,7 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 		}
 	}
 	for name, n := range calls {
-		if file, err := config.Parse(name, newest[name].Source); err == nil {
+		if file, err := config.Parse(name, latest[name].Source); err == nil {
 			least = max(least, time.Duration(n)*file.Limits.RateEvery)
 		}
 	}

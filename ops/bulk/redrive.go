@@ -205,7 +205,7 @@ func (r Redriver) redrive(ctx context.Context, id int64, record *kgo.Record, dry
 	switch {
 	case fault != "":
 		return "", skipped(fault)
-	case sagastore.RoleOf(event.Type) == saga.Cancelling:
+	case sagastore.RoleOf(event.Type) == saga.Canceling:
 		return "", skipped("it is a cancel: run `ebb cancel " + event.Aggregate.ID + " --reason TEXT`, then dismiss it")
 	}
 	destinations, err := r.Store.DestinationsOf(ctx, event)

@@ -33,7 +33,7 @@ type Config struct {
 	Store *sagastore.Store
 	// Cancel, if set, enables the Cancel action. It cancels an order or returns the reason for
 	// rejecting the request. It is retried after an error and must be idempotent.
-	Cancel func(ctx context.Context, order string, by sagastore.Action) (refusal string, err error)
+	Cancel func(ctx context.Context, order string, by sagastore.Action) (rejection string, err error)
 }
 
 // Runner executes bulk operations.

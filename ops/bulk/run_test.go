@@ -39,9 +39,9 @@ func TestRetry_ManySteps(t *testing.T) {
 func TestRetry_StopsAfterThreeFailures(t *testing.T) {
 	t.Parallel()
 	for name, answer := range map[string]func(int) saga.Result{
-		"refused":     no,
-		"unavailable": func(int) saga.Result { return saga.Result{Class: saga.ClassNotSent, Reason: "connection refused"} },
-		"unclear":     func(int) saga.Result { return saga.Result{Class: saga.ClassUnknown, Reason: "status 500"} },
+		"rejected":    no,
+		"unavailable": func(int) saga.Result { return saga.Result{Outcome: saga.OutcomeNotSent, Reason: "connection refused"} },
+		"unclear":     func(int) saga.Result { return saga.Result{Outcome: saga.OutcomeUnknown, Reason: "status 500"} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -217,7 +217,7 @@ func TestStart_NoMatches(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(3)
-	for _, s := range []Selection{{Destination: "shipping"}, {Cause: "refused"}, {From: time.Now().Add(time.Hour)}} {
+	for _, s := range []Selection{{Destination: "shipping"}, {Cause: "rejected"}, {From: time.Now().Add(time.Hour)}} {
 		s.Action = Retry
 		_, err := b.start(s, 0)
 		require.ErrorIs(t, err, ErrNothing, s)

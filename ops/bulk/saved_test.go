@@ -41,11 +41,11 @@ func (b *bundle) exec(sql string) {
 // matches all of them.
 func (b *bundle) eligible(action Action, n int) (Selection, *partner) {
 	b.Helper()
-	b.repeatsReplies()
+	b.repeatsResponses()
 	s := Selection{Action: action, From: time.Unix(1, 0)}
 	if action == Retry {
 		b.parked(n)
-		p := &partner{replies: map[string]string{}}
+		p := &partner{responses: map[string]string{}}
 		b.answer(p.answer)
 		return s, p
 	}
@@ -113,7 +113,7 @@ func TestPreview_CancelSelectsByParkedStep(t *testing.T) {
 	b := setup(t)
 	b.parked(2)
 	b.read("billing", 3, 4)
-	b.claim("billing", saga.Do, sagastore.Prepared{Class: saga.ClassParked, Reason: "no address"})
+	b.claim("billing", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "no address"})
 	b.read("billing", 4, 9)
 	require.Equal(t, "Cancel 3 orders", b.preview(Selection{Action: Cancel, Destination: "billing"}).Summary)
 	plan := b.preview(Selection{Action: Cancel, Destination: "billing", Cause: "timeout"})
@@ -148,7 +148,7 @@ func TestStart_AffectsOnlyPreviewedItems(t *testing.T) {
 			require.NoError(t, err)
 			b.awaitSagas("state = 'COMPENSATED'", 1)
 			p.mu.Lock()
-			p.replies, p.ledger = map[string]string{}, nil // from now on, any call has an effect
+			p.responses, p.ledger = map[string]string{}, nil // from now on, any call has an effect
 			p.mu.Unlock()
 
 			var submits errgroup.Group
@@ -224,7 +224,7 @@ func (b *bundle) hold() *partner {
 	b.Helper()
 	b.apply("billing", "shipping")
 	b.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('shipping', true, 'too many failures')")
-	p := &partner{replies: map[string]string{}}
+	p := &partner{responses: map[string]string{}}
 	b.answer(func(c sagastore.Claimed) (saga.Result, []byte) {
 		if c.Dest == "shipping" {
 			return no(0), nil

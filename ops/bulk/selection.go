@@ -267,7 +267,7 @@ WHERE ` + parkedStep + ` AND t.updated_at >= @from AND t.updated_at < @until AND
 	// A step that both succeeded and was undone within the period has no net effect.
 	Again: `WITH done AS MATERIALIZED (
 	SELECT c.saga_id, c.direction FROM ebb.calls c JOIN ebb.steps t USING (saga_id, destination, direction)
-	WHERE c.destination = @destination AND c.class = 'SUCCEEDED' AND c.settled AND c.epoch >= t.since_epoch
+	WHERE c.destination = @destination AND c.outcome = 'SUCCEEDED' AND c.settled AND c.epoch >= t.since_epoch
 		AND c.recorded_at >= @from AND c.recorded_at < @until
 ), orders AS MATERIALIZED (
 	SELECT s.aggregate_type, s.aggregate_id, min(s.aggregate_version) AS first FROM done JOIN ebb.sagas s ON s.id = done.saga_id

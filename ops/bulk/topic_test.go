@@ -79,7 +79,7 @@ func TestReplay_ReadsUnsubscribedEventsFromTopic(t *testing.T) {
 func BenchmarkReplay(t *testing.B) {
 	b := setup(t)
 	const n = 10_000
-	p := &partner{replies: map[string]string{}}
+	p := &partner{responses: map[string]string{}}
 	b.answer(p.answer)
 	for first := 1; first <= n; first += 500 {
 		b.read("billing", first, first+500)

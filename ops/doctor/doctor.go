@@ -109,12 +109,12 @@ func failed(err error) Finding {
 	if skipped, ok := errors.AsType[*skipError](err); ok {
 		return Finding{Level: Skip, What: skipped.why}
 	}
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok {
-		switch refused.Code {
+	if rejected, ok := errors.AsType[*pgconn.PgError](err); ok {
+		switch rejected.Code {
 		case "42P01", "42703", "3F000": // undefined table, column or schema
 			return Finding{Level: Skip, What: "not checked: the database is not migrated", Fix: "ebb migrate"}
 		case "42501":
-			return Finding{Level: Error, What: "could not be checked: " + refused.Message, Fix: "run ebb doctor as a role that may read it, such as that of ebb migrate"}
+			return Finding{Level: Error, What: "could not be checked: " + rejected.Message, Fix: "run ebb doctor as a role that may read it, such as that of ebb migrate"}
 		}
 	}
 	return Finding{Level: Error, What: err.Error()}
@@ -145,7 +145,7 @@ type Config struct {
 	Topics map[string]time.Duration
 
 	// Identity checks whether services may use the database. If not, it returns an error whose
-	// Refused method returns true. Nil disables the check.
+	// Rejected method returns true. Nil disables the check.
 	Identity func(ctx context.Context) error
 
 	// Registry configures the schema registry client.

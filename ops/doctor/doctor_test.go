@@ -135,7 +135,7 @@ func TestRun_DetectsProblems(t *testing.T) {
 			}, "connect.reachable", doctor.Error, "not that of Kafka Connect"},
 		},
 		{
-			"a relay that would be refused": {func(b *bundle) {
+			"a relay that would be rejected": {func(b *bundle) {
 				b.cfg.Connect = ""
 				_, err := b.kafka.Admin.CreateTopic(b.t.Context(), 1, 1, nil, relay.DefaultStateTopic)
 				require.NoError(b.t, err)

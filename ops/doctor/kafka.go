@@ -92,11 +92,11 @@ func (d *Doctor) identity(ctx context.Context) ([]Finding, error) {
 		return nil, nil
 	}
 	err := d.cfg.Identity(ctx)
-	refused, ok := errors.AsType[*dbidentity.RefusedError](err)
+	rejected, ok := errors.AsType[*dbidentity.RejectedError](err)
 	if !ok {
 		return nil, err
 	}
-	return []Finding{{Level: Error, What: refused.What, Fix: refused.Fix()}}, nil
+	return []Finding{{Level: Error, What: rejected.What, Fix: rejected.Fix()}}, nil
 }
 
 // recoverDatabase is the fix when the database does not match Kafka, or Kafka has lost records.
@@ -194,8 +194,8 @@ func (o readOffset) compare(k keptRecords) Finding {
 	return Finding{}
 }
 
-// newest is the number of records per partition sampled for event types.
-const newest = 100
+// latest is the number of records per partition sampled for event types.
+const latest = 100
 
 // unsubscribed reports topics whose events have no subscriber. This often means that a destination
 // file misspells an event type or aggregate.
@@ -204,7 +204,7 @@ func (d *Doctor) unsubscribed(ctx context.Context) ([]Finding, error) {
 		return nil, Skipped("a database is needed too")
 	}
 	rows, err := d.conn.Query(ctx, `SELECT aggregate || ' ' || unnest(event_types) FROM (
-		SELECT DISTINCT ON (name) aggregate, event_types, removed FROM ebb.destinations ORDER BY name, version DESC) newest WHERE NOT removed`)
+		SELECT DISTINCT ON (name) aggregate, event_types, removed FROM ebb.destinations ORDER BY name, version DESC) latest WHERE NOT removed`)
 	if err != nil {
 		return nil, err
 	}
@@ -239,7 +239,7 @@ func (d *Doctor) unsubscribed(ctx context.Context) ([]Finding, error) {
 // types returns the event types of the topic's latest records.
 func (d *Doctor) types(ctx context.Context, topic string) ([]string, error) {
 	types := map[string]bool{}
-	from := func(_ string, _ int32, start, end int64) int64 { return max(start, end-newest) }
+	from := func(_ string, _ int32, start, end int64) int64 { return max(start, end-latest) }
 	err := topicread.Each(ctx, d.kafka, from, func(r *kgo.Record) {
 		if t := string(topicread.Header(r, schemas.HeaderEventType)); t != "" {
 			types[t] = true

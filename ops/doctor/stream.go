@@ -134,7 +134,7 @@ func (d *Doctor) relay(ctx context.Context) ([]Finding, error) {
 		return nil, Skipped("no relay is used here")
 	}
 	err := relay.Preflight(ctx, relay.Config{DSN: d.cfg.DSN, Slot: d.cfg.Slot, Brokers: d.cfg.Brokers, KafkaOptions: d.cfg.KafkaOptions})
-	if relay.Refused(err) {
+	if relay.Rejected(err) {
 		return []Finding{{Level: Error, What: err.Error(), Fix: "what it says; ebb relay ends with the same"}}, nil
 	}
 	return nil, err

@@ -26,7 +26,7 @@ const (
 	Unattended    Kind = "unattended"    // no process serves the destination
 	Busy          Kind = "busy"          // calls are queued behind others
 	Held          Kind = "held"          // compensation is on hold after too many failures
-	Refusing      Kind = "refusing"      // all recent orders were rejected
+	Rejecting     Kind = "rejecting"     // all recent orders were rejected
 	Decision      Kind = "decision"      // an operator must decide
 	Stream        Kind = "stream"        // events do not arrive, or are about to be lost
 	Unreadable    Kind = "unreadable"    // unreadable records were dead-lettered
@@ -90,7 +90,7 @@ const causesSQL = `WITH waiting AS MATERIALIZED ( -- one part for each partial i
 )
 SELECT n.name, p.paused_at, coalesce(p.who, '') || coalesce(to_char(p.until AT TIME ZONE 'UTC', '" until "YYYY-MM-DD HH24:MI:SS"Z"'), ''), coalesce(p.reason, ''), h.changed_at, coalesce(h.reason, ''),
 	CASE WHEN h.active THEN (SELECT count(*) FROM ebb.sagas WHERE state = 'FAILING' AND cause = n.name AND on_hold) ELSE 0 END,
-	w.steps, w.calling, w.since, w.late, w.idle, n.spec, failed.since, coalesce(failed.reason, ''), coalesce(failed.class = 'MISCONFIGURED', false),
+	w.steps, w.calling, w.since, w.late, w.idle, n.spec, failed.since, coalesce(failed.reason, ''), coalesce(failed.outcome = 'MISCONFIGURED', false),
 	coalesce(failed.reason_code, ''), coalesce(failed.reason_arg, '')
 FROM (SELECT DISTINCT ON (name) name, spec FROM ebb.destinations ORDER BY name, version DESC) n
 LEFT JOIN ebb.paused_destinations p ON p.name = n.name
@@ -103,29 +103,29 @@ CROSS JOIN LATERAL (
 	FROM waiting WHERE destination = n.name
 ) w
 LEFT JOIN LATERAL (
-	SELECT greatest(f.began, f.success) AS since, f.reason, f.reason_code, f.reason_arg, f.class FROM (
+	SELECT greatest(f.began, f.success) AS since, f.reason, f.reason_code, f.reason_arg, f.outcome FROM (
 		SELECT coalesce(t.first_attempt_at, t.created_at) AS began, t.reason, t.reason_code, t.reason_arg,
 			(SELECT max(updated_at) FROM waiting WHERE destination = n.name AND outage) AS failure,
-			(SELECT recorded_at FROM ebb.calls WHERE destination = n.name AND direction = 'do' AND class = 'SUCCEEDED' AND settled
+			(SELECT recorded_at FROM ebb.calls WHERE destination = n.name AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled
 				ORDER BY recorded_at DESC LIMIT 1) AS success,
-			(SELECT class FROM ebb.calls c WHERE c.saga_id = t.saga_id AND c.destination = t.destination AND c.direction = t.direction
-				ORDER BY epoch DESC, recorded_at DESC LIMIT 1) AS class
+			(SELECT outcome FROM ebb.calls c WHERE c.saga_id = t.saga_id AND c.destination = t.destination AND c.direction = t.direction
+				ORDER BY epoch DESC, recorded_at DESC LIMIT 1) AS outcome
 		FROM waiting t WHERE t.destination = n.name AND t.outage ORDER BY 1 LIMIT 1
 	) f WHERE f.success IS NULL OR f.failure > f.success
 ) failed ON true
 WHERE p.name IS NOT NULL OR h.active OR w.steps > 0 ORDER BY n.name`
 
-// refusingSQL returns the destinations that have rejected at least $1 orders since they last
+// rejectingSQL returns the destinations that have rejected at least $1 orders since they last
 // accepted one. Rejections older than an hour are ignored as stale.
-const refusingSQL = `WITH accepted AS MATERIALIZED (
+const rejectingSQL = `WITH accepted AS MATERIALIZED (
 	SELECT name, greatest(statement_timestamp() - interval '1 hour',
-		(SELECT max(recorded_at) FROM ebb.calls WHERE destination = name AND direction = 'do' AND class = 'SUCCEEDED' AND settled)) AS at
+		(SELECT max(recorded_at) FROM ebb.calls WHERE destination = name AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled)) AS at
 	FROM (SELECT DISTINCT name FROM ebb.destinations) d WHERE NOT EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = name AND active)
 )
-SELECT name, refused.* FROM accepted CROSS JOIN LATERAL ( -- an index scan for each
+SELECT name, rejected.* FROM accepted CROSS JOIN LATERAL ( -- an index scan for each
 	SELECT count(*), min(failing_since), (array_agg(reason ORDER BY failing_since DESC))[1] FROM ebb.sagas
 	WHERE cause = name AND cause <> '' AND failing_since > at
-) refused WHERE refused.count >= $1 ORDER BY name`
+) rejected WHERE rejected.count >= $1 ORDER BY name`
 
 const (
 	// suspicious is the number of consecutive rejections at which a systemic failure is more likely
@@ -165,8 +165,8 @@ func Causes(ctx context.Context, db Database) ([]Cause, error) {
 	if err != nil {
 		return nil, err
 	}
-	refusing, err := refusals(ctx, db)
-	return append(out, refusing...), err
+	rejecting, err := rejections(ctx, db)
+	return append(out, rejecting...), err
 }
 
 // waits returns the reasons why orders are waiting for each destination.
@@ -194,23 +194,23 @@ func waits(ctx context.Context, db Database) ([]Cause, error) {
 	return out, nil
 }
 
-// refusals returns the destinations that are rejecting every order.
-func refusals(ctx context.Context, db Database) (out []Cause, err error) {
-	rows, err := db.Query(ctx, refusingSQL, suspicious)
+// rejections returns the destinations that are rejecting every order.
+func rejections(ctx context.Context, db Database) (out []Cause, err error) {
+	rows, err := db.Query(ctx, rejectingSQL, suspicious)
 	if err != nil {
-		return nil, fmt.Errorf("read who refuses orders: %w", err)
+		return nil, fmt.Errorf("read who rejects orders: %w", err)
 	}
-	c := Cause{Kind: Refusing}
+	c := Cause{Kind: Rejecting}
 	_, err = pgx.ForEachRow(rows, []any{&c.Destination, &c.Orders, &c.Since, &c.Reason}, func() error {
 		c.Since, c.Reason = c.Since.UTC(), strings.TrimPrefix(c.Reason, c.Destination+": ")
-		why := fmt.Sprintf("%s has refused every order since %s: %s", c.Destination, stamp(&c.Since), c.Reason)
+		why := fmt.Sprintf("%s has rejected every order since %s: %s", c.Destination, stamp(&c.Since), c.Reason)
 		c.describe(why, fmt.Sprintf("%d orders", c.Orders))
 		c.Next = "if it should accept them, `ebb destination pause " + c.Destination + " --reason TEXT` lets new orders wait"
 		out = append(out, c)
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read who refuses orders: %w", err)
+		return nil, fmt.Errorf("read who rejects orders: %w", err)
 	}
 	return out, nil
 }
@@ -228,7 +228,7 @@ func (w *waiting) cause() Cause {
 		return says(Paused, w.paused, "ebb destination resume "+w.name+" --reason TEXT", "%s was paused at %s by %s: %s", w.name, stamp(w.paused), w.who, w.why)
 	case w.failing != nil && w.isMisconfigured && w.code == saga.ReasonUnauthorized:
 		return says(Misconfigured, w.failing, "correct the credential that `auth` in the destination's file refers to: it is read at each call, and the orders go on",
-			"%s has refused Ebb's credentials since %s: %s", w.name, stamp(w.failing), w.reason)
+			"%s has rejected Ebb's credentials since %s: %s", w.name, stamp(w.failing), w.reason)
 	case w.failing != nil && w.isMisconfigured:
 		return says(Misconfigured, w.failing, w.correction(), "%s has been misconfigured since %s: %s", w.name, stamp(w.failing), w.reason)
 	case w.failing != nil && w.code == saga.ReasonUnreadableEvent:

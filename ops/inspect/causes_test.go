@@ -33,9 +33,9 @@ func TestCauses(t *testing.T) {
 				uuid.Must(uuid.NewV7()), name, direction, state, outage, reason)
 		}
 	}
-	called := func(name, direction, class, ago string) {
-		exec(`INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, class, started_at, duration_us, recorded_at)
-			SELECT saga_id, destination, $2, 1, 1, 'w', true, $3 = 'SUCCEEDED', false, $3, now(), 1, now() - $4::interval FROM ebb.steps WHERE destination = $1`, name, direction, class, ago)
+	called := func(name, direction, outcome, ago string) {
+		exec(`INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, outcome, started_at, duration_us, recorded_at)
+			SELECT saga_id, destination, $2, 1, 1, 'w', true, $3 = 'SUCCEEDED', false, $3, now(), 1, now() - $4::interval FROM ebb.steps WHERE destination = $1`, name, direction, outcome, ago)
 	}
 	plant("quiet", 0, "", "", false, "")
 	plant("crm", 3, "READY", "do", false, "")
@@ -50,7 +50,7 @@ func TestCauses(t *testing.T) {
 	plant("stamps", 1, "EXPECTED", "do", false, "")
 	plant("gifts", 2, "READY", "undo", false, "")
 	exec("UPDATE ebb.workers SET seen_at = now() - interval '1 min' WHERE role IN ('do stamps', 'undo gifts')")
-	plant("tax", 2, "PARKED", "do", false, "refused: status 422")
+	plant("tax", 2, "PARKED", "do", false, "rejected: status 422")
 	plant("loyalty", 2, "READY", "undo", true, "base_url ${env:LOYALTY_URL} is not set")
 	exec("UPDATE ebb.steps SET reason_code = 'invalid_env', reason_arg = 'LOYALTY_URL' WHERE destination = 'loyalty'")
 	called("loyalty", "undo", "MISCONFIGURED", "0 s")
@@ -81,7 +81,7 @@ func TestCauses(t *testing.T) {
 		"gifts":   {inspect.Unattended, `^no process undoes anything at gifts`, "ebb compensator"},
 		"loyalty": {inspect.Misconfigured, `^loyalty has been misconfigured ` + since + `: base_url \$\{env:LOYALTY_URL\} is not set; 2 orders wait$`, "set LOYALTY_URL"},
 		"bank":    {inspect.Held, `^compensation has been on hold ` + since + `: 9 sagas failed because of bank; no order waits$`, "ebb destination compensate bank --reason TEXT"},
-		"picky":   {inspect.Refusing, `^picky has refused every order ` + since + `: status 422; 5 orders$`, "ebb destination pause picky"},
+		"picky":   {inspect.Rejecting, `^picky has rejected every order ` + since + `: status 422; 5 orders$`, "ebb destination pause picky"},
 	}
 	require.Len(t, list, len(want))
 	for _, c := range list {

@@ -35,12 +35,12 @@ const (
 	// compared is the maximum number of calls to compare.
 	compared = 1000
 
-	latestStepsSQL = `SELECT e.id, e.aggregate_id, e.type, e.created_at, t.spec_version, e.sealed,
+	latestStepsSQL = `SELECT e.id, e.aggregate_id, e.type, e.created_at, t.spec_version, e.encrypted,
 	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = e.id AND r.destination = $1 AND r.direction = 'do')
 FROM (SELECT * FROM ebb.events ORDER BY created_at DESC LIMIT 10 * $2::int) e
 JOIN ebb.steps t ON t.saga_id = e.id AND t.destination = $1 AND t.direction = 'do' WHERE t.first_sent_at IS NOT NULL ORDER BY e.created_at DESC LIMIT $2`
 
-	latestRepliesSQL = `SELECT DISTINCT ON (destination) destination, status, reply_body FROM ebb.calls
+	latestResponsesSQL = `SELECT DISTINCT ON (destination) destination, status, response_body FROM ebb.calls
 WHERE saga_id = $1 AND direction = 'do' AND status > 0 ORDER BY destination, epoch DESC, recorded_at DESC`
 )
 
@@ -71,7 +71,7 @@ func Compare(ctx context.Context, db Database, store *sagastore.Store, file *con
 			versions[step.SpecVersion] = was
 		}
 		compare := c.plain
-		if redacts || step.sealed {
+		if redacts || step.encrypted {
 			compare = c.masked
 		}
 		what, err := compare(ctx, was, step.Claimed)
@@ -90,7 +90,7 @@ func Compare(ctx context.Context, db Database, store *sagastore.Store, file *con
 // comparedStep is a forward step without the body of its event.
 type comparedStep struct {
 	sagastore.Claimed
-	sealed bool
+	encrypted bool
 }
 
 func latestSteps(ctx context.Context, db Database, destination string) ([]comparedStep, error) {
@@ -100,7 +100,7 @@ func latestSteps(ctx context.Context, db Database, destination string) ([]compar
 	}
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (s comparedStep, err error) {
 		var requests int
-		err = row.Scan((*[16]byte)(&s.Saga), &s.Aggregate.ID, &s.EventType, &s.EventTime, &s.SpecVersion, &s.sealed, &requests)
+		err = row.Scan((*[16]byte)(&s.Saga), &s.Aggregate.ID, &s.EventType, &s.EventTime, &s.SpecVersion, &s.encrypted, &requests)
 		s.Dest, s.Key = destination, saga.Key(s.Saga, destination, saga.Do, requests)
 		return s, err
 	})
@@ -119,11 +119,11 @@ func (c comparer) plain(ctx context.Context, was *config.Spec, step sagastore.Cl
 	if err != nil {
 		return "", err
 	}
-	replies, err := latestReplies(ctx, c.db, step.Saga)
+	responses, err := latestResponses(ctx, c.db, step.Saga)
 	if err != nil {
 		return "", err
 	}
-	return endpoint.Difference(was, c.draft, opened.Claimed, replies), nil
+	return endpoint.Difference(was, c.draft, opened.Claimed, responses), nil
 }
 
 func (c comparer) masked(ctx context.Context, was *config.Spec, step sagastore.Claimed) (string, error) {
@@ -147,10 +147,10 @@ func (c comparer) masked(ctx context.Context, was *config.Spec, step sagastore.C
 	return endpoint.MaskedDifference(was, c.draft, step, sent, responses), nil
 }
 
-func latestReplies(ctx context.Context, db Database, id saga.ID) (map[string]sagastore.Response, error) {
-	rows, err := db.Query(ctx, latestRepliesSQL, [16]byte(id))
+func latestResponses(ctx context.Context, db Database, id saga.ID) (map[string]sagastore.Response, error) {
+	rows, err := db.Query(ctx, latestResponsesSQL, [16]byte(id))
 	if err != nil {
-		return nil, fmt.Errorf("read replies: %w", err)
+		return nil, fmt.Errorf("read responses: %w", err)
 	}
 	out := map[string]sagastore.Response{}
 	var name string

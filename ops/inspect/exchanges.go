@@ -68,9 +68,9 @@ type stepKey struct {
 	dest, dir string
 }
 
-const attemptsSQL = `SELECT saga_id, destination, direction, epoch, attempt, class, status, sent, fenced, settled, error, worker,
+const attemptsSQL = `SELECT saga_id, destination, direction, epoch, attempt, outcome, status, sent, fenced, settled, error, worker,
 	recorded_at - duration_us * interval '1 microsecond', duration_us, -- by the database's clock, as all other times
-	CASE WHEN nth <= $2 AND length(reply_body) <= $3 THEN reply_body END, CASE WHEN nth <= $2 THEN coalesce(length(reply_body), 0) ELSE 0 END
+	CASE WHEN nth <= $2 AND length(response_body) <= $3 THEN response_body END, CASE WHEN nth <= $2 THEN coalesce(length(response_body), 0) ELSE 0 END
 FROM (
 	SELECT *, row_number() OVER (PARTITION BY saga_id, destination, direction ORDER BY epoch DESC, recorded_at DESC) AS nth
 	FROM ebb.calls WHERE saga_id = ANY ($1::uuid[])
@@ -95,7 +95,7 @@ func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey
 	var b body
 	rows, err := db.Query(ctx, attemptsSQL, ids, answers, readable)
 	if err == nil {
-		_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &dest, &dir, &a.Epoch, &a.Attempt, &a.Class, &a.Status, &a.Sent, &a.Fenced, &a.Settled,
+		_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &dest, &dir, &a.Epoch, &a.Attempt, &a.Outcome, &a.Status, &a.Sent, &a.Fenced, &a.Settled,
 			&a.Error, &a.Worker, &a.StartedAt, &a.Micros, &b.content, &b.size}, func() error {
 			a.StartedAt = a.StartedAt.UTC()
 			x := of()
@@ -128,17 +128,17 @@ func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey
 	return out, nil
 }
 
-// shortReply is the length to which shorten truncates a failure response.
-const shortReply = 500
+// shortResponse is the length to which shorten truncates a failure response.
+const shortResponse = 500
 
 // shorten removes the request and successful responses, and truncates all other responses.
 func shorten(d *sagastore.StepDetails) {
 	d.Request = nil
 	for i := range d.Attempts {
 		a := &d.Attempts[i]
-		a.Reply = cut(a.Reply, shortReply)
-		if a.Class == saga.ClassSucceeded.String() {
-			a.Reply = ""
+		a.Response = cut(a.Response, shortResponse)
+		if a.Outcome == saga.OutcomeSucceeded.String() {
+			a.Response = ""
 		}
 	}
 }

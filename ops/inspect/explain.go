@@ -187,7 +187,7 @@ func toUndo(t sagastore.StepView) string {
 // cause returns the reason why calls to the step's destination are delayed, or nil if they are not.
 func (x *explainer) cause(t sagastore.StepView) *Cause {
 	for i, c := range x.causes {
-		if c.Destination == t.Destination && c.Kind != Held && c.Kind != Refusing && (c.Kind != Unattended || c.direction == t.Direction) {
+		if c.Destination == t.Destination && c.Kind != Held && c.Kind != Rejecting && (c.Kind != Unattended || c.direction == t.Direction) {
 			return &x.causes[i]
 		}
 	}
@@ -215,12 +215,12 @@ func (x *explainer) parked(t sagastore.StepView) string {
 		return "ebb config apply DIR # once the file is corrected: the step goes on by itself"
 	}
 	best := x.bestMove(t)
-	byHand := x.first(func(m Move) bool {
-		return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == ByHand
+	manual := x.first(func(m Move) bool {
+		return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == Manual
 	}).Command
 	switch {
-	case best.Action == Retry && t.Direction == saga.Undo.String() && byHand != "":
-		return best.Command + corrected + "; if it is undone already: " + byHand
+	case best.Action == Retry && t.Direction == saga.Undo.String() && manual != "":
+		return best.Command + corrected + "; if it is undone already: " + manual
 	case best.Action == Retry:
 		return best.Command + corrected
 	case best.Action == Happened:
@@ -329,7 +329,7 @@ type ahead struct {
 
 // aheadSQL returns the nearest unfinished sagas before each of the given ones.
 const aheadSQL = `SELECT v.id::text, s.id::text, s.aggregate_version, s.state, s.attention, coalesce((SELECT jsonb_object_agg(t.destination, t.state)
-	FROM ebb.steps t WHERE t.saga_id = s.id AND t.direction = 'do' AND t.state NOT IN ('SUCCEEDED', 'SKIPPED', 'REFUSED', 'ABANDONED')), '{}')
+	FROM ebb.steps t WHERE t.saga_id = s.id AND t.direction = 'do' AND t.state NOT IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')), '{}')
 FROM ebb.sagas v CROSS JOIN LATERAL (
 	SELECT * FROM ebb.sagas s
 	WHERE s.aggregate_type = v.aggregate_type AND s.aggregate_id = v.aggregate_id AND s.aggregate_version < v.aggregate_version

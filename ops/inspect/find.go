@@ -62,7 +62,7 @@ func Sagas(ctx context.Context, store *sagastore.Store, id string) ([]sagastore.
 // each step are recognized.
 func ofKey(ctx context.Context, store *sagastore.Store, key saga.ID, versions []*sagastore.Version) (sagastore.SagaView, error) {
 	var ids []saga.ID
-	for name := range sagastore.Newest(versions) {
+	for name := range sagastore.Latest(versions) {
 		for n := range 3 {
 			for _, dir := range []saga.Direction{saga.Do, saga.Undo} {
 				id, err := saga.ParseID(saga.Key(key, name, dir, n+1))
@@ -115,7 +115,7 @@ func Why(ctx context.Context, cfg StatusConfig, id string) (Answer, error) {
 	switch first := s.matches[0]; {
 	case first.Kind == MatchID:
 	case list.Only(MatchCustomer):
-		prefix, id = "the newest of customer "+id+": ", first.Order
+		prefix, id = "the latest of customer "+id+": ", first.Order
 	case len(s.matches) == 1:
 		prefix, id = "matched "+first.Where()+": ", first.Order
 	default:
@@ -240,7 +240,7 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Answer, erro
 	var status string
 	var erased, forgotten, reads bool
 	err := cfg.Pool.QueryRow(ctx, `SELECT o.created_at, o.status, o.created_at < r.remembers_since,
-			EXISTS (SELECT FROM ebb.tombstones WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND version = $2),
+			EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND version = $2),
 			EXISTS (SELECT FROM ebb.workers WHERE role LIKE 'do %' AND seen_at > statement_timestamp() - $3::interval)
 		FROM orders.orders o, ebb.retention r WHERE o.id = $1::text::bigint`, id, int64(sagastore.ErasedVersion), gone).Scan(&created, &status, &forgotten, &erased, &reads)
 	if err != nil {

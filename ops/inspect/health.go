@@ -73,7 +73,7 @@ func identityProblems(ctx context.Context, cfg StatusConfig, kafka kafkaState) (
 		return nil, nil
 	}
 	err = cfg.Identity(ctx)
-	if rejected, ok := errors.AsType[*dbidentity.RefusedError](err); ok {
+	if rejected, ok := errors.AsType[*dbidentity.RejectedError](err); ok {
 		return []Cause{{Kind: Recovery, What: "the database does not match Kafka: " + rejected.What, Next: rejected.Fix()}}, nil
 	}
 	if err != nil {
@@ -115,8 +115,8 @@ func services(ctx context.Context, cfg StatusConfig) (part Part, problems []Caus
 	}
 	problems = append(problems, cancels...)
 	versions, err := cfg.Store.Versions(ctx)
-	problems = append(problems, missingHandlers(sagastore.Newest(versions), instances)...)
-	problems = append(problems, missingServices(sagastore.Newest(versions), started)...)
+	problems = append(problems, missingHandlers(sagastore.Latest(versions), instances)...)
+	problems = append(problems, missingServices(sagastore.Latest(versions), started)...)
 	return Part{Name: "services", State: state, Wrong: len(problems) > 0}, problems, err
 }
 
@@ -228,7 +228,7 @@ func stalls(ctx context.Context, cfg StatusConfig, lags []health.Lag) (problems 
 // counts.
 func drainingBacklog(ctx context.Context, cfg StatusConfig, destination string) (bool, error) {
 	var succeeding bool
-	err := cfg.Pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM ebb.calls WHERE destination = $1 AND direction = 'do' AND class = 'SUCCEEDED'
+	err := cfg.Pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM ebb.calls WHERE destination = $1 AND direction = 'do' AND outcome = 'SUCCEEDED'
 		AND settled AND recorded_at > statement_timestamp() - $2::interval)`, destination, health.StallTimeout).Scan(&succeeding)
 	if err != nil || !succeeding {
 		return false, err

@@ -210,7 +210,7 @@ func TestStatus_IgnoresBackpressureWhileCallsSucceed(t *testing.T) {
 	f := newHealthFixture(t)
 	f.produce(schemas.TopicOrder, 0)
 	f.elapse()
-	f.exec(`INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, class, started_at, duration_us)
+	f.exec(`INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, outcome, started_at, duration_us)
 		VALUES (ebb.uuid7(), 'billing', 'do', 1, 1, 'w', true, true, false, 'SUCCEEDED', now(), 1)`)
 	require.Contains(t, f.problems(inspect.Stalled), "billing", "calls for other partitions do not excuse a stall")
 	f.exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version, state, next_attempt_at)
@@ -229,7 +229,7 @@ func TestStatus_ReportsRecovery(t *testing.T) {
 	f.exec("INSERT INTO ebb.slot_watch (slot, confirmed, system_id, timeline, gap) VALUES ('none', '0/0', '1', 1, 'the slot was gone')")
 	require.Contains(t, f.problems(inspect.Recovery), "the slot was gone")
 	f.Identity = func(context.Context) error {
-		return &dbidentity.RefusedError{Code: dbidentity.SetBack, What: "it was restored"}
+		return &dbidentity.RejectedError{Code: dbidentity.SetBack, What: "it was restored"}
 	}
 	require.Contains(t, f.problems(inspect.Recovery), "it was restored")
 }

@@ -42,7 +42,7 @@ func (m masks) steps(ctx context.Context, db Database, versions Versions, ids []
 	}
 	out := map[saga.ID][]maskedStep{}
 	for _, c := range calls {
-		files := []*sagastore.Version{m.newest[c.Destination]}
+		files := []*sagastore.Version{m.latest[c.Destination]}
 		for _, n := range c.Versions {
 			pinned, err := versions.VersionOf(ctx, c.Destination, n)
 			if err != nil && !errors.Is(err, sagastore.ErrUnknownVersion) { // apply rejects a nil version

@@ -28,13 +28,13 @@ const (
 // masks holds the redaction rules of the destination files.
 type masks struct {
 	all    []*sagastore.Version
-	newest map[string]*sagastore.Version
+	latest map[string]*sagastore.Version
 	rules  map[*sagastore.Version]config.Redact
 }
 
 func masksOf(ctx context.Context, from Versions) (masks, error) {
 	list, err := from.Versions(ctx)
-	return masks{list, sagastore.Newest(list), map[*sagastore.Version]config.Redact{}}, err
+	return masks{list, sagastore.Latest(list), map[*sagastore.Version]config.Redact{}}, err
 }
 
 // redact returns a version's redaction rules.
@@ -58,12 +58,12 @@ func (m masks) show(x *exchanged, destination string, pinned *sagastore.Version)
 		return out
 	}
 	out.Attempts = append(out.Attempts, x.attempts...)
-	request, err := m.mask(x, pinned, m.newest[destination])
-	for i, reply := range x.replies {
+	request, err := m.mask(x, pinned, m.latest[destination])
+	for i, response := range x.replies {
 		if err == nil {
-			out.Attempts[i].Reply = text(reply)
-		} else if reply.size > 0 {
-			out.Attempts[i].Reply = "not shown: " + err.Error()
+			out.Attempts[i].Response = text(response)
+		} else if response.size > 0 {
+			out.Attempts[i].Response = "not shown: " + err.Error()
 		}
 	}
 	out.Request = request
@@ -115,13 +115,13 @@ func (x *exchanged) maskWith(hide *httpcall.Redactor) (*render.Request, error) {
 			return nil, err
 		}
 	}
-	replies := make([][]byte, len(x.replies))
+	responses := make([][]byte, len(x.replies))
 	for i, r := range x.replies {
-		replies[i] = r.content
+		responses[i] = r.content
 	}
-	request, err := endpoint.MaskedRequest(x.request.content, replies, hide)
-	for i := range replies {
-		x.replies[i].content = replies[i]
+	request, err := endpoint.MaskedRequest(x.request.content, responses, hide)
+	for i := range responses {
+		x.replies[i].content = responses[i]
 	}
 	return request, err
 }

@@ -16,34 +16,34 @@ on: OrderCreated
 base_url: http://crm
 idempotent: true
 request: { url: /deals, headers: { X-Card: "{event:$.card}" }, body: { card: "{event:$.card}" } }
-revert: none
+undo: none
 `
 
 // tried returns the stored request and response of a step with one attempt.
-func tried(t *testing.T, reply string) *exchanged {
+func tried(t *testing.T, response string) *exchanged {
 	t.Helper()
 	content, err := json.Marshal(render.Request{Method: "POST", URL: "/deals", Header: []render.Header{{Name: "X-Card", Value: "card-4111"}}, Body: []byte(`{"card":"card-4111"}`)})
 	require.NoError(t, err)
-	return &exchanged{request: body{content, len(content)}, attempts: []sagastore.AttemptView{{Status: 422}}, replies: []body{{[]byte(reply), len(reply)}}}
+	return &exchanged{request: body{content, len(content)}, attempts: []sagastore.AttemptView{{Status: 422}}, replies: []body{{[]byte(response), len(response)}}}
 }
 
 // Redaction rules in a newer file also apply to older requests and responses (G13).
 func TestMasks_AppliesLatestRules(t *testing.T) {
 	t.Parallel()
-	const reply = `{"error":"card-4111 is not ours","token":"t-9f3e77","code":"no vouchers"}`
+	const response = `{"error":"card-4111 is not ours","token":"t-9f3e77","code":"no vouchers"}`
 	old := &sagastore.Version{Version: 1, Destination: sagastore.Destination{Name: "crm", Source: []byte(crmFile)}}
-	newest := &sagastore.Version{Version: 2, Destination: sagastore.Destination{Name: "crm", Source: []byte(crmFile + "redact: { headers: [X-Card], body: [ $.card, $.token ] }\n")}}
+	latest := &sagastore.Version{Version: 2, Destination: sagastore.Destination{Name: "crm", Source: []byte(crmFile + "redact: { headers: [X-Card], body: [ $.card, $.token ] }\n")}}
 
-	got := maskedBy(t, old).show(tried(t, reply), "crm", old)
-	require.Equal(t, reply, got.Attempts[0].Reply)
+	got := maskedBy(t, old).show(tried(t, response), "crm", old)
+	require.Equal(t, response, got.Attempts[0].Response)
 	require.Equal(t, &sagastore.RequestView{Method: "POST", URL: "/deals", Headers: map[string]string{"X-Card": "card-4111"}, Body: `{"card":"card-4111"}`}, got.Request)
 
-	got = maskedBy(t, old, newest).show(tried(t, reply), "crm", old)
+	got = maskedBy(t, old, latest).show(tried(t, response), "crm", old)
 	text, err := json.Marshal(got)
 	require.NoError(t, err)
 	require.NotContains(t, string(text), "4111")
 	require.NotContains(t, string(text), "9f3e77")
-	require.Contains(t, got.Attempts[0].Reply, "no vouchers", "what is no secret can be read")
+	require.Contains(t, got.Attempts[0].Response, "no vouchers", "what is no secret can be read")
 }
 
 func maskedBy(t *testing.T, list ...*sagastore.Version) masks {
@@ -60,8 +60,8 @@ func TestMasks_WithholdsWhenRulesAreUnknown(t *testing.T) {
 	for _, pinned := range []*sagastore.Version{nil, future} {
 		got := maskedBy(t, future).show(tried(t, `{"card":"card-4111"}`), "crm", pinned)
 		require.Nil(t, got.Request)
-		require.Contains(t, got.Attempts[0].Reply, "not shown: ")
-		require.NotContains(t, got.Attempts[0].Reply, "4111")
+		require.Contains(t, got.Attempts[0].Response, "not shown: ")
+		require.NotContains(t, got.Attempts[0].Response, "4111")
 	}
 }
 

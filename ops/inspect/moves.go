@@ -20,8 +20,8 @@ const (
 	Retry       Action = "retry"
 	Happened    Action = "happened"
 	NotHappened Action = "not happened"
-	ByHand      Action = "by hand"
-	Waive       Action = "waive"
+	Manual      Action = "by hand"
+	Skip        Action = "skip"
 	Keep        Action = "keep"
 	Compensate  Action = "compensate"
 	Cancel      Action = "cancel"
@@ -59,18 +59,18 @@ func Moves(ctx context.Context, db Database, store *sagastore.Store, id saga.ID)
 	if s.Role != saga.Create || s.State != saga.Running && s.State != saga.Completed || a.Type != schemas.AggregateOrder {
 		return moves, nil
 	}
-	may, err := cancellable(ctx, db, a.Key)
+	may, err := cancelable(ctx, db, a.Key)
 	if may {
 		moves = append(moves, Move{
-			Action: Cancel, Saga: id.String(), Title: "Cancel the order", Does: "The order is cancelled, and all that was done for it is undone, last first.",
+			Action: Cancel, Saga: id.String(), Title: "Cancel the order", Does: "The order is canceled, and all that was done for it is undone, last first.",
 			Command: "ebb cancel " + a.Key + " --reason TEXT",
 		})
 	}
 	return moves, err
 }
 
-// cancellable reports whether the order service would cancel the order.
-func cancellable(ctx context.Context, db Database, id string) (bool, error) {
+// cancelable reports whether the order service would cancel the order.
+func cancelable(ctx context.Context, db Database, id string) (bool, error) {
 	rows, err := db.Query(ctx, `SELECT EXISTS (SELECT FROM orders.orders WHERE id = CASE WHEN $1 ~ '^[0-9]{1,18}$' THEN $1::bigint END
 		AND deleted_at IS NULL AND status IN ('PENDING', 'CONFIRMED'))`, id)
 	if err != nil {
@@ -97,7 +97,7 @@ func movesOf(a *saga.Aggregate, env saga.Env, id saga.ID) []Move {
 		}
 		return []Move{{Action: action, Saga: id.String(), Title: title, Does: does, Command: command + " " + id.String() + " --reason TEXT"}}
 	}
-	keep := whole(Keep, "Keep it", "What was done stays, and the cancel or refusal has no effect here.", "ebb saga keep", a.Clone().Keep(env, id))
+	keep := whole(Keep, "Keep it", "What was done stays, and the cancel or rejection has no effect here.", "ebb saga keep", a.Clone().Keep(env, id))
 	undo := whole(Compensate, "Undo it", "What was done is undone, last first.", "ebb saga compensate", a.Clone().Compensate(env, id, ""))
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, parked, others)
@@ -108,11 +108,11 @@ func movesOf(a *saga.Aggregate, env saga.Env, id saga.ID) []Move {
 // stepMoves returns the actions that a step allows, most useful first.
 func stepMoves(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []Move {
 	step := s.ID.String() + " " + t.Dest
-	reply, name, again := " --reply FILE", t.Dest, "Correct the cause first. Then it is sent again; if it is refused again, it parks again."
-	happened, not, byHand := "It happened at ", "It did not happen at ", "Done by hand at "
+	response, name, again := " --response FILE", t.Dest, "Correct the cause first. Then it is sent again; if it is rejected again, it parks again."
+	happened, not, manual := "It happened at ", "It did not happen at ", "Done by hand at "
 	if t.Dir == saga.Undo {
-		step, reply, name = step+" undo", "", "the undo of "+t.Dest
-		happened, not, byHand = "It was undone at ", "It was not undone at ", "Undone by hand at "
+		step, response, name = step+" undo", "", "the undo of "+t.Dest
+		happened, not, manual = "It was undone at ", "It was not undone at ", "Undone by hand at "
 	} else if s.State.BeingCompensated() {
 		again = "It is found out whether it happened, and then it is undone."
 	}
@@ -124,15 +124,15 @@ func stepMoves(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []Mo
 	}
 	add(Retry, "Retry "+name, again, "ebb retry "+s.ID.String()+" --destination "+t.Dest, a.Clone().RetryAndPark(env, s.ID, t.Dest, t.Dir))
 	if t.InDoubt { // otherwise it definitely had no effect
-		add(Happened, happened+t.Dest, "It counts as done, as you have seen at "+t.Dest+".", "ebb saga resolve "+step+" --happened"+reply,
-			a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.RevertBroken))
+		add(Happened, happened+t.Dest, "It counts as done, as you have seen at "+t.Dest+".", "ebb saga resolve "+step+" --happened"+response,
+			a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
 		add(NotHappened, not+t.Dest, "You have seen at "+t.Dest+" that it did not and cannot any more: it is sent, or given up if the order is undone.",
 			"ebb saga resolve "+step+" --not-happened", a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))
 	}
-	add(ByHand, byHand+t.Dest, "You have done it outside of Ebb: it counts as done.", "ebb saga resolve "+step+" --by-hand WHERE --without-reply",
-		a.Clone().ResolveByHand(env, s.ID, t.Dest, t.Dir, saga.RevertBroken, ""))
-	add(Waive, "Skip "+name, "It is not needed: nothing is sent, and the order goes on.", "ebb saga resolve "+step+" --waive",
-		a.Clone().Waive(env, s.ID, t.Dest, t.Dir, ""))
+	add(Manual, manual+t.Dest, "You have done it outside of Ebb: it counts as done.", "ebb saga resolve "+step+" --manual WHERE --without-response",
+		a.Clone().ResolveManually(env, s.ID, t.Dest, t.Dir, saga.UndoBroken, ""))
+	add(Skip, "Skip "+name, "It is not needed: nothing is sent, and the order goes on.", "ebb saga resolve "+step+" --skip",
+		a.Clone().SkipStep(env, s.ID, t.Dest, t.Dir, ""))
 	if t.Superseded && !t.InDoubt { // a newer event was sent, so this one is probably obsolete
 		slices.Reverse(out)
 	}

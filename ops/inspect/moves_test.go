@@ -44,13 +44,13 @@ func makeMove(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, i
 		}
 		return store.RetryAll(ctx, []sagastore.SelectedStep{step}, 1, by, func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error { return r[0].Err })
 	case inspect.Happened:
-		return store.ResolveHappened(ctx, id, m.Destination, dir, sagastore.Resolution{Revert: saga.RevertPinned, Undo: []byte("undo")}, by)
+		return store.ResolveHappened(ctx, id, m.Destination, dir, sagastore.Resolution{UndoMode: saga.UndoPinned, Undo: []byte("undo")}, by)
 	case inspect.NotHappened:
 		return store.ResolveNotHappened(ctx, id, m.Destination, dir, by)
-	case inspect.ByHand:
-		return store.ResolveByHand(ctx, id, m.Destination, dir, "ticket 7", sagastore.Resolution{Revert: saga.RevertBroken}, by)
-	case inspect.Waive:
-		return store.Waive(ctx, id, m.Destination, dir, by)
+	case inspect.Manual:
+		return store.ResolveManually(ctx, id, m.Destination, dir, "ticket 7", sagastore.Resolution{UndoMode: saga.UndoBroken}, by)
+	case inspect.Skip:
+		return store.Skip(ctx, id, m.Destination, dir, by)
 	case inspect.Keep:
 		return store.KeepPastPivot(ctx, id, by)
 	default:
@@ -75,12 +75,12 @@ func (h *history) key() sagastore.Key {
 var destinations = []string{"pivot", "once", "twice"}
 
 var results = []saga.Result{
-	{Class: saga.ClassSucceeded, Revert: saga.RevertPinned},
-	{Class: saga.ClassSucceeded, Revert: saga.RevertPinned},
-	{Class: saga.ClassSucceeded, Revert: saga.RevertPinned},
-	{Class: saga.ClassSucceeded, Revert: saga.RevertBroken},
-	{Class: saga.ClassUnknown, Reason: "no answer"},
-	{Class: saga.ClassParked, Reason: "no address"},
+	{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned},
+	{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned},
+	{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned},
+	{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken},
+	{Outcome: saga.OutcomeUnknown, Reason: "no answer"},
+	{Outcome: saga.OutcomeParked, Reason: "no address"},
 }
 
 // happen applies a random event to the current order.
@@ -158,7 +158,7 @@ func newHistory(t *testing.T) *history {
 		return sagastore.Destination{Name: name, Hash: name, Source: []byte(name), Aggregate: "order", EventTypes: types, Rules: rules}
 	}
 	_, err = h.store.Apply(t.Context(), []sagastore.Destination{
-		dest("once", saga.Rules{Idempotency: saga.SameReply}), dest("twice", saga.Rules{After: []string{"once"}}), dest("pivot", saga.Rules{Pivot: true, Idempotency: saga.Idempotent}),
+		dest("once", saga.Rules{Idempotency: saga.SameResponse}), dest("twice", saga.Rules{After: []string{"once"}}), dest("pivot", saga.Rules{Pivot: true, Idempotency: saga.Idempotent}),
 	}, sagastore.Replace)
 	require.NoError(t, err)
 	return h
@@ -181,7 +181,7 @@ func TestMoves_ListsCancelLast(t *testing.T) {
 		require.Equal(t, offered, last.Action == inspect.Cancel, "%s: %+v", status, moves)
 		require.Equal(t, offered, last.Command == "ebb cancel 1 --reason TEXT")
 	}
-	_, err := h.pool.Exec(t.Context(), "INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, sealed) VALUES ($1, 'Other', 'order', '1', 9, 1, false)",
+	_, err := h.pool.Exec(t.Context(), "INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, encrypted) VALUES ($1, 'Other', 'order', '1', 9, 1, false)",
 		[16]byte(eventID(19)))
 	require.NoError(t, err)
 	_, err = inspect.Moves(t.Context(), h.pool, h.store, eventID(19))
@@ -214,7 +214,7 @@ func TestMoves_MatchesStore(t *testing.T) {
 }
 
 var (
-	ofSteps = []inspect.Action{inspect.Retry, inspect.Happened, inspect.NotHappened, inspect.ByHand, inspect.Waive}
+	ofSteps = []inspect.Action{inspect.Retry, inspect.Happened, inspect.NotHappened, inspect.Manual, inspect.Skip}
 	ofSagas = []inspect.Action{inspect.Keep, inspect.Compensate}
 )
 

@@ -112,7 +112,7 @@ func (s *search) orders(ctx context.Context) error {
 			AND NOT EXISTS (SELECT FROM orders.orders WHERE id = order_id AND customer_id = $1 AND deleted_at IS NULL)
 		UNION ALL (SELECT id::text, 'customer' FROM (
 			SELECT id, status FROM orders.orders WHERE customer_id = $1 AND deleted_at IS NULL ORDER BY id DESC LIMIT 100
-		) o ORDER BY status IN ('PENDING', 'CANCELLING') DESC, o.id DESC)`, s.value)
+		) o ORDER BY status IN ('PENDING', 'CANCELING') DESC, o.id DESC)`, s.value)
 	if err != nil {
 		return err
 	}
@@ -177,8 +177,8 @@ func (s *search) candidates(ctx context.Context, deadline time.Time, events bool
 	pattern := fmt.Sprintf("(^|%s)(%s)($|%[1]s)", delimiter, strings.Join(forms, "|"))
 	var scans []string
 	for _, source := range []string{
-		"id, coalesce(body, payload) FROM ebb.events WHERE $5::boolean AND NOT sealed",
-		"saga_id, reply_body FROM ebb.calls",
+		"id, coalesce(body, payload) FROM ebb.events WHERE $5::boolean AND NOT encrypted",
+		"saga_id, response_body FROM ebb.calls",
 		"saga_id, content FROM ebb.requests",
 	} {
 		scans = append(scans, `(SELECT DISTINCT id FROM (SELECT `+source+`) t (id, data) WHERE id >= $1::uuid AND id < $2::uuid
@@ -216,7 +216,7 @@ func (s *search) verify(ctx context.Context, m masks, ids []pgtype.UUID) error {
 	if err != nil {
 		return err
 	}
-	rows, err := s.Pool.Query(ctx, `SELECT id, s.aggregate_id, CASE WHEN $2 AND NOT e.sealed THEN coalesce(e.body, e.payload) END
+	rows, err := s.Pool.Query(ctx, `SELECT id, s.aggregate_id, CASE WHEN $2 AND NOT e.encrypted THEN coalesce(e.body, e.payload) END
 		FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE id = ANY ($1::uuid[]) ORDER BY id DESC`, ids, !m.redacts())
 	if err != nil {
 		return err

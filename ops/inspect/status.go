@@ -57,7 +57,7 @@ type StatusConfig struct {
 	// Kafka is the broker client. If it is nil, Kafka is not checked, which ReadStatus reports as a
 	// problem.
 	Kafka *kgo.Client
-	// Identity compares the database with Kafka, and returns a *dbidentity.RefusedError if services
+	// Identity compares the database with Kafka, and returns a *dbidentity.RejectedError if services
 	// would reject it. It is optional.
 	Identity func(ctx context.Context) error
 }
@@ -154,7 +154,7 @@ func failedOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 	if err != nil || c.Orders == 0 {
 		return nil, err
 	}
-	c.describe(fmt.Sprintf("no compensator runs, and what was refused or cancelled since %s is not undone", stamp(&c.Since)), OrdersWait(c.Orders))
+	c.describe(fmt.Sprintf("no compensator runs, and what was rejected or canceled since %s is not undone", stamp(&c.Since)), OrdersWait(c.Orders))
 	return []Cause{c}, nil
 }
 
@@ -172,7 +172,7 @@ func waitingOrders(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []C
 		switch c.Kind {
 		case Held:
 			sagas = "SELECT id FROM ebb.sagas WHERE state = 'FAILING' AND cause = $1 AND on_hold"
-		case Refusing:
+		case Rejecting:
 			sagas, args = "SELECT id FROM ebb.sagas WHERE cause = $1 AND cause <> '' AND failing_since >= $2", append(args, c.Since)
 		}
 		if causes[i].Amounts, err = amounts(ctx, cfg.Pool, sagas, args...); err != nil {
@@ -268,8 +268,8 @@ func amounts(ctx context.Context, pool *pgxpool.Pool, sagas string, args ...any)
 // unlessMissing returns err, or nil if it means that the order service's tables do not exist or the
 // database role may not read them.
 func unlessMissing(err error) error {
-	var refused interface{ SQLState() string }
-	if errors.As(err, &refused) && slices.Contains([]string{"42P01", "3F000", "42501"}, refused.SQLState()) {
+	var rejected interface{ SQLState() string }
+	if errors.As(err, &rejected) && slices.Contains([]string{"42P01", "3F000", "42501"}, rejected.SQLState()) {
 		return nil
 	}
 	return err
@@ -291,7 +291,7 @@ func destinationParts(ctx context.Context, cfg StatusConfig, causes []Cause) ([]
 		return nil, err
 	}
 	parts := map[string]*Part{}
-	for name := range sagastore.Newest(versions) {
+	for name := range sagastore.Latest(versions) {
 		parts[name] = &Part{Name: name, State: stateOK}
 	}
 	for _, c := range causes {
@@ -302,8 +302,8 @@ func destinationParts(ctx context.Context, cfg StatusConfig, causes []Cause) ([]
 		switch c.Kind {
 		case Held:
 			p.addState("compensation on hold")
-		case Refusing:
-			p.addState("refuses every order")
+		case Rejecting:
+			p.addState("rejects every order")
 		default:
 			p.State, p.Waiting = string(c.Kind), c.Orders
 		}
@@ -324,7 +324,7 @@ func destinationParts(ctx context.Context, cfg StatusConfig, causes []Cause) ([]
 		return nil, fmt.Errorf("count parked steps: %w", err)
 	}
 	out := []Part{}
-	for name, v := range sagastore.Newest(versions) {
+	for name, v := range sagastore.Latest(versions) {
 		if p := parts[name]; !v.Removed || p.Waiting+p.Parked > 0 {
 			out = append(out, *p)
 		}

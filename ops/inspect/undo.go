@@ -61,7 +61,7 @@ func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID)
 			return nil, err
 		}
 		forward := stored[stepKey{r.Saga.String(), r.Destination, saga.Do.String()}]
-		shown, err := masked.mask(&exchanged{request: r.body, forward: forward}, version, masked.newest[r.Destination])
+		shown, err := masked.mask(&exchanged{request: r.body, forward: forward}, version, masked.latest[r.Destination])
 		switch {
 		case err != nil:
 			out[r.Call] = "not shown: " + err.Error()

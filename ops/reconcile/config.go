@@ -56,7 +56,7 @@ type BehindError struct {
 }
 
 func (e *BehindError) Error() string {
-	return fmt.Sprintf("slot %s has not confirmed the newest rows within %s: they may be on their way to Kafka; start its reader and try again; ebb doctor says how the slot is", e.Slot, e.Waited)
+	return fmt.Sprintf("slot %s has not confirmed the latest rows within %s: they may be on their way to Kafka; start its reader and try again; ebb doctor says how the slot is", e.Slot, e.Waited)
 }
 
 // NoSlotError means that the slot does not exist.

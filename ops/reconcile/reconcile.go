@@ -104,9 +104,9 @@ func (c Config) read(ctx context.Context, from time.Time) (*window, error) {
 		}
 		return tx.QueryRow(ctx, "SELECT clock_timestamp(), pg_current_wal_insert_lsn()::text").Scan(&w.to, &w.behind)
 	})
-	var refused *pgconn.PgError
-	if errors.As(err, &refused) && refused.Code == "42501" { // insufficient_privilege
-		return nil, fmt.Errorf("read the outboxes: %s: run it as a role that may read all of them, as ebb producer and ebb migrate may", refused.Message)
+	var rejected *pgconn.PgError
+	if errors.As(err, &rejected) && rejected.Code == "42501" { // insufficient_privilege
+		return nil, fmt.Errorf("read the outboxes: %s: run it as a role that may read all of them, as ebb producer and ebb migrate may", rejected.Message)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the outboxes: %w", err)

@@ -203,9 +203,9 @@ func (b *testBundle) call() bool {
 func (b *testBundle) respond(c sagastore.Claimed) {
 	result, ok := b.results[fmt.Sprintf("%s %s v%d", c.Dest, c.Dir, c.SpecVersion)]
 	if !ok {
-		result = saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertPinned}
+		result = saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
 	}
-	if result.Class != saga.ClassRefused && b.responses[c.Key] == "" {
+	if result.Outcome != saga.OutcomeRejected && b.responses[c.Key] == "" {
 		b.responses[c.Key] = fmt.Sprint("#", len(b.ledger))
 		b.ledger = append(b.ledger, fmt.Sprintf("%s: %s, route %d, key %s", c.Dest, c.Content, c.Route, c.Key))
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // orderEvents are the event types that change the orders table.
-var orderEvents = []string{schemas.EventOrderCreated, schemas.EventOrderStatusUpdated, schemas.EventOrderCancelled}
+var orderEvents = []string{schemas.EventOrderCreated, schemas.EventOrderStatusUpdated, schemas.EventOrderCanceled}
 
 // learn adds a record that is in no outbox. If it cannot be decoded, it is marked as unapplied.
 func (r *Recovery) learn(ctx context.Context, h *history, rec *kgo.Record) error {
@@ -88,7 +88,7 @@ func (h *history) addOrder(e *lostEvent, message schemas.Event, version int64) {
 	switch m := message.(type) {
 	case *schemas.OrderCreated:
 		h.created = append(h.created, uuid.UUID(e.id))
-	case *schemas.OrderCancelled:
+	case *schemas.OrderCanceled:
 		k := sagastore.Key{Type: schemas.AggregateOrder, ID: e.key}
 		h.cancels[k] = append(h.cancels[k], sagastore.Cancel{Event: e.id, Aggregate: k, Version: version, Reason: m.Why()})
 	}
@@ -108,7 +108,7 @@ func (h *history) addStep(e *lostEvent, m *schemas.StepEvent) {
 		Event: e.id, SpecHash: m.SpecHash, Route: int(m.Route), Attempt: int(m.Attempt), Request: m.Request, Undo: m.UndoRequest,
 	}
 	if m.ResponseStatus != 0 || m.Response != nil {
-		step.Reply = &sagastore.Response{Status: int(m.ResponseStatus), Body: m.Response}
+		step.Response = &sagastore.Response{Status: int(m.ResponseStatus), Body: m.Response}
 	}
 	h.steps[step.Saga], h.seq = append(h.steps[step.Saga], step), max(h.seq, m.Seq)
 }

@@ -152,7 +152,7 @@ func (r *Recovery) unknown(ctx context.Context, h *history, since time.Time, rec
 		byID[id], ids, keys = rec, append(ids, id), append(keys, string(rec.Key))
 	}
 	rows, _ := r.cfg.Pool.Query(ctx, `SELECT id,
-			EXISTS (SELECT FROM ebb.tombstones WHERE aggregate_type = $3 AND aggregate_id = key AND version = $4)
+			EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = $3 AND aggregate_id = key AND version = $4)
 		FROM unnest($1::uuid[], $2::text[]) WITH ORDINALITY AS i (id, key, n)
 		WHERE NOT EXISTS (SELECT FROM orders.outbox o WHERE o.id = i.id) AND NOT EXISTS (SELECT FROM ebb.outbox o WHERE o.id = i.id)
 			AND NOT EXISTS (SELECT FROM ebb.erased_events e WHERE e.id = i.id) ORDER BY n`,

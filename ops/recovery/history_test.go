@@ -50,7 +50,7 @@ func (b *testBundle) erase() {
 func TestHistory_OnlyOwnOrderEventsIndicateARestore(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	cancel := schemas.OrderCancelled{OrderID: 1, Version: 2, At: time.Now()}
+	cancel := schemas.OrderCanceled{OrderID: 1, Version: 2, At: time.Now()}
 	require.True(t, b.compare(b.record(cancel)).hasOwnEvents())
 
 	otherSchema, otherType, noHeaders := b.record(cancel), b.record(cancel), b.record(cancel)

@@ -134,7 +134,7 @@ func (r *Recovery) Close() {
 	r.identity.Close()
 }
 
-// CheckOwner returns a [*dbidentity.RefusedError] if recovering this database would take Kafka away
+// CheckOwner returns a [*dbidentity.RejectedError] if recovering this database would take Kafka away
 // from another installation or from a running copy, unless Config.Takeover is set. Call it before
 // anything else. It changes nothing.
 func (r *Recovery) CheckOwner(ctx context.Context) error {
@@ -142,8 +142,8 @@ func (r *Recovery) CheckOwner(ctx context.Context) error {
 	if err != nil || r.cfg.Takeover {
 		return err
 	}
-	if state.Refused != nil && state.Refused.Code == dbidentity.OtherDatabase {
-		return state.Refused
+	if state.Rejected != nil && state.Rejected.Code == dbidentity.OtherDatabase {
+		return state.Rejected
 	}
 	return r.identity.AwaitOthers(ctx, state.Server)
 }
@@ -155,15 +155,15 @@ func (r *Recovery) Look(ctx context.Context) (*Report, error) {
 		return nil, err
 	}
 	out := &Report{state: state, Server: state.Server.String(), Events: map[string]int{}, Losses: []Loss{}}
-	if state.Newest == 0 {
+	if state.Latest == 0 {
 		return out, nil // no service has ever run
 	}
 	if out.lost, err = r.lost(ctx); err != nil {
 		return nil, err
 	}
 	switch {
-	case state.Refused != nil:
-		out.Reason = state.Refused.What
+	case state.Rejected != nil:
+		out.Reason = state.Rejected.What
 	case out.lost.hasOwnEvents(): // no service has read them, or the committed offsets are gone
 		out.Reason = "Kafka has events that are missing from this database"
 	case r.cfg.Takeover: // an up-to-date copy is indistinguishable from its original

@@ -31,7 +31,7 @@ func (r *Recovery) sagas(ctx context.Context, _ *Report, _ *dbidentity.Identity)
 		return err
 	}
 	byTopic := map[string][]reader{}
-	for name, v := range sagastore.Newest(versions) {
+	for name, v := range sagastore.Latest(versions) {
 		d := reader{destination: name}
 		if d.stored, err = r.cfg.Store.Offsets(ctx, d.group()); err != nil {
 			return err
@@ -169,10 +169,10 @@ func (r *Recovery) proven(ctx context.Context, p sagastore.LostStep) sagastore.L
 	if p.Kind != saga.StepSucceeded {
 		return p
 	}
-	if p.Revert = saga.RevertPinned; p.Undo != nil {
+	if p.UndoMode = saga.UndoPinned; p.Undo != nil {
 		return p
 	}
-	p.Revert = saga.RevertBroken
+	p.UndoMode = saga.UndoBroken
 	step, err := r.cfg.Store.OpenStep(ctx, p.Saga, p.Dest, saga.Do)
 	if err != nil {
 		return p
@@ -180,10 +180,10 @@ func (r *Recovery) proven(ctx context.Context, p sagastore.LostStep) sagastore.L
 	if p.Request != nil { // not stored yet; its route determines the undo
 		step.Sent, step.Content, step.Route = true, p.Request, p.Route
 	}
-	proof, err := endpoint.ResolutionOf(ctx, r.cfg.Store, step, p.Reply)
+	proof, err := endpoint.ResolutionOf(ctx, r.cfg.Store, step, p.Response)
 	if err != nil {
 		return p // an operator has to undo the step
 	}
-	p.Revert, p.Undo = proof.Revert, proof.Undo
+	p.UndoMode, p.Undo = proof.UndoMode, proof.Undo
 	return p
 }

@@ -30,9 +30,9 @@ func (b *testBundle) perform(action string) error {
 	}
 	switch v1 := "billing " + dir.String() + " v1"; action {
 	case "billing", "crm":
-		b.register(action, saga.Rules{Idempotency: saga.SameReply})
+		b.register(action, saga.Rules{Idempotency: saga.SameResponse})
 	case "pivot":
-		b.register("billing", saga.Rules{Idempotency: saga.SameReply, Pivot: true})
+		b.register("billing", saga.Rules{Idempotency: saga.SameResponse, Pivot: true})
 	case "create":
 		b.create()
 	case "call":
@@ -40,10 +40,10 @@ func (b *testBundle) perform(action string) error {
 	case "cancel":
 		b.cancel()
 	case "rejected":
-		b.results[v1] = saga.Result{Class: saga.ClassRefused, Undeclared: true}
+		b.results[v1] = saga.Result{Outcome: saga.OutcomeRejected, Undeclared: true}
 		return b.perform("call")
 	case "unknown":
-		b.results[v1] = saga.Result{Class: saga.ClassPending}
+		b.results[v1] = saga.Result{Outcome: saga.OutcomePending}
 		return b.perform("call")
 	default:
 		return b.operate(action, dir)
@@ -53,7 +53,7 @@ func (b *testBundle) perform(action string) error {
 
 func (b *testBundle) operate(action string, dir saga.Direction) error {
 	ctx, id := b.t.Context(), b.order.ID
-	resolution := sagastore.Resolution{Revert: saga.RevertPinned, Undo: []byte("refund resolved")}
+	resolution := sagastore.Resolution{UndoMode: saga.UndoPinned, Undo: []byte("refund resolved")}
 	clear(b.results) // a request that the decision should have prevented would now take effect
 	switch action {
 	case "replay":
@@ -70,9 +70,9 @@ func (b *testBundle) operate(action string, dir saga.Direction) error {
 	case "not-happened":
 		return b.store.ResolveNotHappened(ctx, id, "billing", dir, by)
 	case "by-hand":
-		return b.store.ResolveByHand(ctx, id, "billing", dir, "ticket 1", resolution, by)
-	case "waive":
-		return b.store.Waive(ctx, id, "billing", dir, by)
+		return b.store.ResolveManually(ctx, id, "billing", dir, "ticket 1", resolution, by)
+	case "skip":
+		return b.store.Skip(ctx, id, "billing", dir, by)
 	case "keep":
 		return b.store.KeepPastPivot(ctx, id, by)
 	case "compensate":
@@ -108,11 +108,11 @@ func TestRecovery_PreservesLedgerAcrossOperatorActions(t *testing.T) {
 		"billing create call billing redo cancel call",
 		"billing create call cancel call again call",
 		"billing create rejected billing retry call",
-		"billing create rejected waive",
+		"billing create rejected skip",
 		"billing create rejected by-hand",
 		"billing create unknown happened",
 		"billing create unknown not-happened call",
-		"billing create call cancel rejected waive",
+		"billing create call cancel rejected skip",
 		"billing create call cancel rejected by-hand",
 		"billing create call cancel rejected retry call",
 		"billing create call compensate call",
@@ -157,7 +157,7 @@ func TestRecovery_RestoresReasonCodes(t *testing.T) {
 		b := setup(t)
 		b.run("billing create")
 		backup := b.snapshot()
-		b.results["billing do v1"] = saga.Result{Class: saga.ClassParked, Code: saga.ReasonInvalidEnv, CodeArg: "URL"}
+		b.results["billing do v1"] = saga.Result{Outcome: saga.OutcomeParked, Code: saga.ReasonInvalidEnv, CodeArg: "URL"}
 		b.run("call")
 		b.query("SELECT '' FROM ebb.sagas, ebb.checkpoint(id)")
 		b.recover(b.restore(backup, b.snapshot()))
@@ -272,7 +272,7 @@ func TestRecovery_RestoresHolds(t *testing.T) {
 	b.run("billing crm")
 	backup := b.snapshot()
 	b.query("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('crm', true, 'too many failures')")
-	b.results["crm do v1"] = saga.Result{Class: saga.ClassRefused}
+	b.results["crm do v1"] = saga.Result{Outcome: saga.OutcomeRejected}
 	b.create()
 	b.drain()
 	held := b.snapshot()

@@ -84,20 +84,20 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 	if ahead {
 		l.Reasons = append(l.Reasons, "the slot is ahead of the connector's offsets")
 	}
-	var refused *relay.RefusedError
+	var rejected *relay.RejectedError
 	err = relay.Preflight(ctx, cfg.Relay)
 	switch {
-	case !errors.As(err, &refused):
+	case !errors.As(err, &rejected):
 		if err != nil {
 			return l, err
 		}
-	case refused.Refusal == relay.SystemChanged, refused.Refusal == relay.WALBehind:
+	case rejected.Rejection == relay.SystemChanged, rejected.Rejection == relay.WALBehind:
 		// The slot moved with the database, so it still holds the unpublished rows.
-	case refused.Refusal == relay.SlotAhead && cfg.ConnectorLSN != 0:
+	case rejected.Rejection == relay.SlotAhead && cfg.ConnectorLSN != 0:
 		// The connector does not update the relay's position. The connector's position was checked
 		// above.
 	case unusable == "":
-		l.Reasons = append(l.Reasons, string(refused.Refusal))
+		l.Reasons = append(l.Reasons, string(rejected.Rejection))
 	}
 	if !cfg.Since.IsZero() {
 		if len(l.Reasons) == 0 || cfg.Since.Before(l.Since) {

@@ -20,7 +20,7 @@ import (
 var (
 	ErrInvalid = errors.New("invalid request")
 	// ErrUnconfirmed means that the step could not be undone automatically afterward, and
-	// Request.WithoutReply is not set.
+	// Request.WithoutResponse is not set.
 	ErrUnconfirmed = errors.New("nothing was changed: the undo request needs the destination's response, which is missing or unusable")
 )
 
@@ -31,29 +31,29 @@ type Request struct {
 	// to the whole saga and take neither.
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
-	// Where refers to the record of manual work, such as a ticket. ByHand requires it.
+	// Where refers to the record of manual work, such as a ticket. Manual requires it.
 	Where string `json:"where"`
-	// Reply and Status (200 by default) are the destination's response, for Happened and ByHand.
-	Reply  string `json:"reply"`
-	Status int    `json:"status,omitempty"`
-	// WithoutReply confirms that the step may have to be undone manually.
-	WithoutReply bool `json:"withoutReply,omitempty"`
+	// Response and Status (200 by default) are the destination's response, for Happened and Manual.
+	Response string `json:"response"`
+	Status   int    `json:"status,omitempty"`
+	// WithoutResponse confirms that the step may have to be undone manually.
+	WithoutResponse bool `json:"withoutResponse,omitempty"`
 }
 
 // Validate returns ErrInvalid if the request lacks a field, or has one that its action ignores.
 func (r Request) Validate() error {
 	var problem string
-	switch succeeded := r.Action == inspect.Happened || r.Action == inspect.ByHand; {
+	switch succeeded := r.Action == inspect.Happened || r.Action == inspect.Manual; {
 	case (r.Action == inspect.Keep || r.Action == inspect.Compensate) && r.Destination+r.Direction != "":
 		problem = string(r.Action) + " applies to the whole saga and takes no destination or direction"
-	case r.Action == inspect.ByHand && strings.TrimSpace(r.Where) == "":
+	case r.Action == inspect.Manual && strings.TrimSpace(r.Where) == "":
 		problem = "specify where the manual work is recorded, such as a ticket"
-	case r.Action != inspect.ByHand && r.Where != "":
+	case r.Action != inspect.Manual && r.Where != "":
 		problem = "where applies only to a step that was done by hand"
-	case !succeeded && (r.Reply != "" || r.WithoutReply):
-		problem = "the reply options apply only to a step that happened or was done by hand"
-	case r.Status != 0 && (r.Reply == "" || r.Status < 100 || r.Status > 599):
-		problem = "status must be an HTTP status code and requires a reply"
+	case !succeeded && (r.Response != "" || r.WithoutResponse):
+		problem = "the response options apply only to a step that happened or was done by hand"
+	case r.Status != 0 && (r.Response == "" || r.Status < 100 || r.Status > 599):
+		problem = "status must be an HTTP status code and requires a response"
 	default:
 		return nil
 	}
@@ -77,9 +77,9 @@ func Apply(ctx context.Context, store *sagastore.Store, id saga.ID, r Request, b
 		return store.CompensateSaga(ctx, id, by)
 	case inspect.NotHappened:
 		return store.ResolveNotHappened(ctx, id, r.Destination, dir, by)
-	case inspect.Waive:
-		return store.Waive(ctx, id, r.Destination, dir, by)
-	case inspect.Happened, inspect.ByHand:
+	case inspect.Skip:
+		return store.Skip(ctx, id, r.Destination, dir, by)
+	case inspect.Happened, inspect.Manual:
 		return markSucceeded(ctx, store, id, dir, r, by)
 	default:
 		return fmt.Errorf("%w: unsupported action %q", ErrInvalid, r.Action)
@@ -91,18 +91,18 @@ func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir 
 	if err != nil {
 		return err
 	}
-	var reply *sagastore.Response
-	if r.Reply != "" {
-		reply = &sagastore.Response{Status: cmp.Or(r.Status, http.StatusOK), Body: []byte(r.Reply)}
+	var response *sagastore.Response
+	if r.Response != "" {
+		response = &sagastore.Response{Status: cmp.Or(r.Status, http.StatusOK), Body: []byte(r.Response)}
 	}
-	resolution, err := endpoint.ResolutionOf(ctx, store, step, reply)
+	resolution, err := endpoint.ResolutionOf(ctx, store, step, response)
 	switch {
 	case err != nil:
 		return err
-	case resolution.Revert == saga.RevertBroken && !r.WithoutReply:
+	case resolution.UndoMode == saga.UndoBroken && !r.WithoutResponse:
 		return ErrUnconfirmed
-	case r.Action == inspect.ByHand:
-		return store.ResolveByHand(ctx, id, r.Destination, dir, r.Where, resolution, by)
+	case r.Action == inspect.Manual:
+		return store.ResolveManually(ctx, id, r.Destination, dir, r.Where, resolution, by)
 	}
 	return store.ResolveHappened(ctx, id, r.Destination, dir, resolution, by)
 }

@@ -31,7 +31,7 @@ var ErrNamesCustomer = errors.New("the reason names the customer, and it is kept
 // finished their calls. An unread event from the past hour is considered in flight.
 var ordersSQL = fmt.Sprintf(`SELECT o.id, CASE
 	WHEN o.attention IS NOT NULL THEN 'it waits for a person: ' || o.attention
-	WHEN o.status NOT IN ('DELIVERED', 'CANCELLED', 'REJECTED') THEN 'it is ' || o.status || ': it has to be delivered or cancelled first'
+	WHEN o.status NOT IN ('DELIVERED', 'CANCELED', 'REJECTED') THEN 'it is ' || o.status || ': it has to be delivered or canceled first'
 	WHEN s.open THEN 'its calls have not all ended: see ebb saga show ' || o.id
 	WHEN EXISTS (SELECT FROM orders.outbox e WHERE e.id >= %s AND e.aggregateid = o.id::text
 		AND EXISTS (SELECT FROM ebb.destinations d WHERE d.aggregate = 'order' AND e.type = ANY (d.event_types) AND d.applied_at <= e.created_at)
@@ -191,7 +191,7 @@ func RestoreErasure(ctx context.Context, pool *pgxpool.Pool, order int64) (found
 	var created time.Time
 	var erased bool
 	err = pool.QueryRow(ctx, `SELECT customer_id, created_event::text, created_at,
-		EXISTS (SELECT FROM ebb.tombstones WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND version = $2)
+		EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND version = $2)
 		FROM orders.orders o WHERE id = $1`, order, sagastore.ErasedVersion).Scan(&customer, &first, &created, &erased)
 	if err != nil || erased {
 		return true, err

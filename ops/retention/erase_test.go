@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// An erasure that is killed between orders resumes on the next run. test/field checks all tables.
+// An erasure that is killed between orders resumes on the next run. test/e2e checks all tables.
 func TestErase_ResumesAfterKill(t *testing.T) {
 	t.Parallel()
 	b := setup(t)

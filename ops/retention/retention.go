@@ -50,7 +50,7 @@ type Outcome struct {
 func (c *Cleaner) Run(ctx context.Context) (out []Outcome, err error) {
 	var problems []error
 	add := func(o Outcome, err error) {
-		if refused, ok := errors.AsType[*pgconn.PgError](err); ok && refused.Code == "42501" { // insufficient_privilege
+		if rejected, ok := errors.AsType[*pgconn.PgError](err); ok && rejected.Code == "42501" { // insufficient_privilege
 			err = fmt.Errorf("%w; run it as the role that owns the tables, that of ebb migrate", err)
 		}
 		if err != nil {
@@ -173,7 +173,7 @@ func (c *Cleaner) passed(ctx context.Context, p partition) (closed, passed bool,
 // written to the partition, so all of its rows precede the recorded WAL position.
 func (c *Cleaner) close(ctx context.Context, p partition) (Action, string, error) {
 	err := c.locked(ctx, func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, "CREATE OR REPLACE TRIGGER closed BEFORE INSERT ON "+quote(p.name)+" FOR EACH ROW EXECUTE FUNCTION ebb.refuse_closed()")
+		_, err := tx.Exec(ctx, "CREATE OR REPLACE TRIGGER closed BEFORE INSERT ON "+quote(p.name)+" FOR EACH ROW EXECUTE FUNCTION ebb.reject_closed()")
 		if err != nil {
 			return err
 		}
@@ -243,8 +243,8 @@ func (c *Cleaner) locked(ctx context.Context, f func(tx pgx.Tx) error) error {
 
 // inUse reports whether err is a lock timeout or a deadlock.
 func inUse(err error) bool {
-	var refused *pgconn.PgError
-	return errors.As(err, &refused) && (refused.Code == "55P03" || refused.Code == "40P01") // lock_not_available, deadlock_detected
+	var rejected *pgconn.PgError
+	return errors.As(err, &rejected) && (rejected.Code == "55P03" || rejected.Code == "40P01") // lock_not_available, deadlock_detected
 }
 
 // busy maps a lock timeout to Held, which leaves the partition for the next run.

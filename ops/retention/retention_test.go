@@ -183,9 +183,9 @@ func TestCleaner_LateRowIsConfirmedOrRejected(t *testing.T) {
 		b.cfg.Slot).Scan(&before))
 	require.True(t, before)
 
-	var refused *pgconn.PgError
-	require.ErrorAs(t, b.insert(sagas, 8), &refused)
-	require.Equal(t, "23001", refused.Code)
+	var rejected *pgconn.PgError
+	require.ErrorAs(t, b.insert(sagas, 8), &rejected)
+	require.Equal(t, "23001", rejected.Code)
 	require.Equal(t, retention.Held, b.run()[old].Action)
 	b.confirm()
 	require.Equal(t, retention.Dropped, b.run()[old].Action)
@@ -353,7 +353,7 @@ func TestCleaner_ContinuesAfterTableError(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	first, second := b.day("orders.outbox", 8), b.day("ebb.outbox", 8)
-	b.exec("DROP FUNCTION ebb.refuse_closed() CASCADE")
+	b.exec("DROP FUNCTION ebb.reject_closed() CASCADE")
 	j, err := retention.New(b.cfg)
 	require.NoError(t, err)
 	_, err = j.Run(context.Background())

@@ -34,7 +34,7 @@ func (b *bundle) openStore() *sagastore.Store {
 	store, err := sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: encoder{}})
 	require.NoError(b.t, err)
 	b.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, applied_at)
-		VALUES ('billing', 1, '', '', 'order', '{OrderCreated,OrderStatusUpdated}', '{"Idempotency":"same_reply"}', 'epoch') ON CONFLICT DO NOTHING`)
+		VALUES ('billing', 1, '', '', 'order', '{OrderCreated,OrderStatusUpdated}', '{"Idempotency":"same_response"}', 'epoch') ON CONFLICT DO NOTHING`)
 	return store
 }
 
@@ -69,7 +69,7 @@ func (b *bundle) read(store *sagastore.Store, events ...*sagastore.Event) int {
 	require.NoError(b.t, err)
 	var results []sagastore.AttemptResult
 	for _, c := range got[0].Claimed {
-		results = append(results, sagastore.AttemptResult{Claimed: c, Result: saga.Result{Class: saga.ClassSucceeded}, Exchange: sagastore.Exchange{Sent: true, Status: 200}})
+		results = append(results, sagastore.AttemptResult{Claimed: c, Result: saga.Result{Outcome: saga.OutcomeSucceeded}, Exchange: sagastore.Exchange{Sent: true, Status: 200}})
 	}
 	_, err = store.Record(b.t.Context(), results)
 	require.NoError(b.t, err)
@@ -185,7 +185,7 @@ func TestCleaner_KeepsOrdersBeingCanceled(t *testing.T) {
 	require.Equal(t, 1, b.read(store, created))
 	b.age("1", 20)
 	b.exec(`INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, status, created_event)
-		VALUES ('c', 1, 0, 'JPY', 'domestic', 'CANCELLING', $1)`, uuid.UUID(created.ID))
+		VALUES ('c', 1, 0, 'JPY', 'domestic', 'CANCELING', $1)`, uuid.UUID(created.ID))
 	forgotten := func() (gone bool) {
 		require.NoError(t, pgx.BeginFunc(t.Context(), b.pool, func(tx pgx.Tx) (err error) {
 			gone, err = sagastore.Forgotten(t.Context(), tx, created.ID.String(), created.CreatedAt)
@@ -224,9 +224,9 @@ func TestCleaner_DeletesOtherExpiredRows(t *testing.T) {
 	b.exec(`INSERT INTO ebb.operations (action, selection, who, reason, rate, ended_at) VALUES ('retry', '', '', '', 0, now() - interval '8 days'),
 		('retry', '', '', '', 0, now()), ('retry', '', '', '', 0, NULL)`)
 	b.exec("INSERT INTO ebb.operation_items (operation, number, saga_id, destination, direction, epoch) SELECT id, 1, gen_random_uuid(), '', '', 0 FROM ebb.operations")
-	b.exec("INSERT INTO ebb.tombstones (aggregate_type, aggregate_id, version, cancel_event, created_at) VALUES ('order', '1', 2, gen_random_uuid(), now() - interval '8 days')")
+	b.exec("INSERT INTO ebb.cancel_markers (aggregate_type, aggregate_id, version, cancel_event, created_at) VALUES ('order', '1', 2, gen_random_uuid(), now() - interval '8 days')")
 	b.run()
 	require.Equal(t, []string{"young"}, b.texts("SELECT reason FROM ebb.operator_actions"))
 	require.Equal(t, []string{"2 1", "3 1"}, b.texts("SELECT o.id || ' ' || i.number FROM ebb.operations o JOIN ebb.operation_items i ON i.operation = o.id ORDER BY 1"))
-	require.Empty(t, b.texts("SELECT aggregate_id FROM ebb.tombstones"))
+	require.Empty(t, b.texts("SELECT aggregate_id FROM ebb.cancel_markers"))
 }

@@ -90,20 +90,20 @@ func (c *Collector) send(ctx context.Context, spans []*tracepb.Span, log *slog.L
 		if err != nil {
 			return fmt.Errorf("encode spans: %w", err)
 		}
-		status, reply, err := c.post(ctx, body)
+		status, response, err := c.post(ctx, body)
 		switch {
 		case err != nil:
 			return fmt.Errorf("send spans: %w", err)
 		case status == http.StatusBadRequest:
-			log.ErrorContext(ctx, "the collector refuses spans as invalid; they are lost", "spans", len(part), "reply", reply)
+			log.ErrorContext(ctx, "the collector rejects spans as invalid; they are lost", "spans", len(part), "response", response)
 		case status < 200 || status > 299:
-			return fmt.Errorf("send spans: the collector answers with status %d: %s", status, reply)
+			return fmt.Errorf("send spans: the collector answers with status %d: %s", status, response)
 		}
 	}
 	return nil
 }
 
-func (c *Collector) post(ctx context.Context, body []byte) (status int, reply string, err error) {
+func (c *Collector) post(ctx context.Context, body []byte) (status int, response string, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url, bytes.NewReader(body))
 	if err != nil {
 		return 0, "", err

@@ -26,7 +26,7 @@ FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE s.id = ANY ($1::uuid[])`
 // content has a different idempotency key.
 const callsSQL = `SELECT c.*, (SELECT count(*) FROM ebb.requests r WHERE r.saga_id = c.saga_id AND r.destination = c.destination
 	AND r.direction = c.direction AND r.created_at <= c.started) AS request
-FROM (SELECT saga_id, destination, direction, class, status, error, recorded_at - duration_us * interval '1 microsecond' AS started, recorded_at
+FROM (SELECT saga_id, destination, direction, outcome, status, error, recorded_at - duration_us * interval '1 microsecond' AS started, recorded_at
 	FROM ebb.calls WHERE saga_id = ANY ($1::uuid[]) AND saga_id BETWEEN $2 AND $3) c
 ORDER BY saga_id, destination, direction, request, recorded_at`
 
@@ -115,7 +115,7 @@ type call struct {
 	saga           saga.ID
 	destination    string
 	direction      string
-	class          string
+	outcome        string
 	status         int
 	problem        string
 	started, ended time.Time
@@ -131,7 +131,7 @@ func addCalls(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID, traces m
 	}
 	var c call
 	_, err = pgx.ForEachRow(rows, []any{
-		(*[16]byte)(&c.saga), &c.destination, &c.direction, &c.class, &c.status, &c.problem, &c.started, &c.ended, &c.request,
+		(*[16]byte)(&c.saga), &c.destination, &c.direction, &c.outcome, &c.status, &c.problem, &c.started, &c.ended, &c.request,
 	}, func() error {
 		t := traces[c.saga]
 		if t == nil {
@@ -157,12 +157,12 @@ func (t *trace) call(c call, key string) {
 	}
 	t.step.attempts++
 	s := t.add(t.context.With([8]byte(t.step.span.SpanId)), fmt.Sprint(key, " ", c.ended.UnixMicro()), fmt.Sprint("attempt ", t.step.attempts), c.started, c.ended)
-	s.Attributes = []*commonpb.KeyValue{text("ebb.class", c.class)}
+	s.Attributes = []*commonpb.KeyValue{text("ebb.outcome", c.outcome)}
 	if c.status != 0 {
 		s.Attributes = append(s.Attributes, number("http.response.status_code", c.status))
 	}
-	done := c.class == saga.ClassSucceeded.String()
-	if !done && c.class != saga.ClassPending.String() {
+	done := c.outcome == saga.OutcomeSucceeded.String()
+	if !done && c.outcome != saga.OutcomePending.String() {
 		s.Status = failed(c.problem)
 	}
 	if !t.step.done { // resending after a success must not change the exported span

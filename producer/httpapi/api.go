@@ -162,7 +162,7 @@ func (a *API) newOrder(b *body) (order.New, error) {
 		scale = order.MaxScale // still validate the rest of the amount
 	}
 	n.Amount = b.amount("totalAmount", scale)
-	b.refuseOthers("customerId", "totalAmount", "currency", "shippingType")
+	b.rejectOthers("customerId", "totalAmount", "currency", "shippingType")
 	b.merge(n.Validate())
 	return n, b.err(true)
 }
@@ -177,7 +177,7 @@ func (a *API) updateStatus(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	to := order.Status(b.text("status"))
-	b.refuseOthers("status")
+	b.rejectOthers("status")
 	if _, err := order.CommandFor(to); err != nil {
 		b.merge(err)
 	}
@@ -196,7 +196,7 @@ func (a *API) updateStatus(w http.ResponseWriter, r *http.Request) error {
 }
 
 // defaultReason is used when a cancel request does not specify a reason.
-const defaultReason = "cancelled by request"
+const defaultReason = "canceled by request"
 
 func (a *API) cancel(w http.ResponseWriter, r *http.Request) error {
 	id, err := pathID(r)
@@ -212,7 +212,7 @@ func (a *API) cancel(w http.ResponseWriter, r *http.Request) error {
 		reason = b.text("reason")
 		b.merge(order.CheckReason(reason))
 	}
-	b.refuseOthers("reason")
+	b.rejectOthers("reason")
 	if err := b.err(true); err != nil {
 		return err
 	}

@@ -220,7 +220,7 @@ func TestCancel(t *testing.T) {
 	b.call("POST", "/api/orders/999/cancel", "").problem(t, 404)
 	first := b.call("POST", path+"/cancel", `{"reason":"changed my mind"}`)
 	require.Equal(t, 200, first.status, first.text)
-	require.Equal(t, "CANCELLING", first.decode(t)["status"])
+	require.Equal(t, "CANCELING", first.decode(t)["status"])
 	again := b.call("DELETE", path+"/cancel", "")
 	require.Equal(t, 200, again.status)
 	require.Equal(t, first.text, again.text)
@@ -328,7 +328,7 @@ func TestAPI_ServerErrors(t *testing.T) {
 		status int
 		detail string
 	}{
-		"down":    {&order.UnavailableError{Err: errors.New("secret-host refused")}, 503, "nothing was changed"},
+		"down":    {&order.UnavailableError{Err: errors.New("secret-host rejected")}, 503, "nothing was changed"},
 		"perhaps": {&order.UnavailableError{InDoubt: true, Err: errors.New("secret-host cut")}, 503, "may have been stored"},
 		"bug":     {errors.New("secret-host: column missing"), 500, "log of the order service"},
 	} {

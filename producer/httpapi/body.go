@@ -223,8 +223,8 @@ func (b *body) amount(field string, scale int) order.Amount {
 	return amount
 }
 
-// refuseOthers reports every unknown field.
-func (b *body) refuseOthers(known ...string) {
+// rejectOthers reports every unknown field.
+func (b *body) rejectOthers(known ...string) {
 	var unknown []string
 	for field := range b.fields {
 		if !slices.Contains(known, field) {

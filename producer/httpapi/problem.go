@@ -134,12 +134,12 @@ func newInstance() string {
 // nil if the client has disconnected.
 func (a *API) problemOf(ctx context.Context, err error, instance string) *problem {
 	var (
-		own     *problem
-		bad     *order.InvalidError
-		missing *order.NotFoundError
-		refused *order.TransitionError
-		open    *order.OpenError
-		down    *order.UnavailableError
+		own      *problem
+		bad      *order.InvalidError
+		missing  *order.NotFoundError
+		rejected *order.TransitionError
+		open     *order.OpenError
+		down     *order.UnavailableError
 	)
 	switch {
 	case errors.As(err, &own):
@@ -148,8 +148,8 @@ func (a *API) problemOf(ctx context.Context, err error, instance string) *proble
 		return invalid(true, bad.Problems)
 	case errors.As(err, &missing):
 		return notFound.problem("%s", missing)
-	case errors.As(err, &refused):
-		return statusForbids.problem("%s", refused)
+	case errors.As(err, &rejected):
+		return statusForbids.problem("%s", rejected)
 	case errors.As(err, &open):
 		return orderOpen.problem("%s", open)
 	case errors.Is(err, order.ErrKeyReused):

@@ -8,29 +8,29 @@
 // keeps the status and flags the order for an operator, and "-" is rejected.
 //
 //	status      Ship     Deliver    Cancel      SagaCompleted  SagaCompensated  SagaKept
-//	PENDING     -        -          CANCELLING  CONFIRMED      REJECTED         =
-//	CONFIRMED   SHIPPED  -          CANCELLING  =              REJECTED         =
+//	PENDING     -        -          CANCELING  CONFIRMED      REJECTED         =
+//	CONFIRMED   SHIPPED  -          CANCELING  =              REJECTED         =
 //	SHIPPED     =        DELIVERED  -           =              !                =
 //	DELIVERED   -        =          -           =              !                =
-//	CANCELLING  -        -          =           =              CANCELLED        PENDING
-//	CANCELLED   -        -          =           !              =                !
+//	CANCELING  -        -          =           =              CANCELED        PENDING
+//	CANCELED   -        -          =           !              =                !
 //	REJECTED    -        -          -           !              =                !
 //
 // Some transitions need explanation:
 //
-//   - Commands are idempotent. A no-op (Ship in SHIPPED, Cancel in CANCELLING or CANCELLED)
+//   - Commands are idempotent. A no-op (Ship in SHIPPED, Cancel in CANCELING or CANCELED)
 //     succeeds without a new event, so that a client can retry after a lost response.
 //   - A PENDING order cannot be shipped, because its saga may still be compensated.
-//   - SagaCompleted in CANCELLING: the saga finished before the cancellation reached it. It is now
+//   - SagaCompleted in CANCELING: the saga finished before the cancellation reached it. It is now
 //     being compensated, and the order waits for SagaCompensated.
 //   - SagaCompensated in CONFIRMED: an operator compensated a completed saga.
 //   - SagaCompensated in SHIPPED or DELIVERED: as above, but the goods have already shipped. A
 //     status change cannot reverse that, so an operator must decide.
-//   - SagaCompensated in CANCELLED or REJECTED: the saga was reopened because a step turned out to
+//   - SagaCompensated in CANCELED or REJECTED: the saga was reopened because a step turned out to
 //     have taken effect, and that step has now been undone too.
-//   - SagaKept in CANCELLING: the cancellation arrived after the saga's pivot, and an operator
+//   - SagaKept in CANCELING: the cancellation arrived after the saga's pivot, and an operator
 //     rejected it. SagaCompleted follows if the saga is completed.
-//   - SagaCompleted and SagaKept in CANCELLED or REJECTED contradict an earlier outcome.
+//   - SagaCompleted and SagaKept in CANCELED or REJECTED contradict an earlier outcome.
 //
 // SagaParked and SagaResumed never change the status. They only set and clear the order's Attention
 // field.

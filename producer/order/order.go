@@ -145,7 +145,7 @@ func CommandFor(to Status) (Trigger, error) {
 	}
 	return "", &InvalidError{Problems: []Problem{{
 		Field:  "status",
-		Detail: fmt.Sprintf("must be %s or %s; the other statuses follow from the saga, or from cancelling the order", StatusShipped, StatusDelivered),
+		Detail: fmt.Sprintf("must be %s or %s; the other statuses follow from the saga, or from canceling the order", StatusShipped, StatusDelivered),
 	}}}
 }
 
@@ -160,7 +160,7 @@ func (e *OpenError) Error() string {
 	if e.Attention != "" {
 		return fmt.Sprintf("order %d needs attention (%s): settle that before it is deleted", e.OrderID, e.Attention)
 	}
-	return fmt.Sprintf("order %d is %s and something is still to come: only DELIVERED, CANCELLED and REJECTED orders can be deleted", e.OrderID, e.Status)
+	return fmt.Sprintf("order %d is %s and something is still to come: only DELIVERED, CANCELED and REJECTED orders can be deleted", e.OrderID, e.Status)
 }
 
 // Deletable returns an *OpenError if the order could still trigger calls or requires operator

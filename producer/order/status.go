@@ -11,16 +11,16 @@ type Status string
 
 // Order statuses.
 const (
-	StatusPending    Status = "PENDING"    // created; saga in progress
-	StatusConfirmed  Status = "CONFIRMED"  // saga completed
-	StatusShipped    Status = "SHIPPED"    // goods dispatched
-	StatusDelivered  Status = "DELIVERED"  // goods received; final
-	StatusCancelling Status = "CANCELLING" // canceled; compensation in progress
-	StatusCancelled  Status = "CANCELLED"  // canceled and compensated; final
-	StatusRejected   Status = "REJECTED"   // rejected by a destination and compensated; final
+	StatusPending   Status = "PENDING"   // created; saga in progress
+	StatusConfirmed Status = "CONFIRMED" // saga completed
+	StatusShipped   Status = "SHIPPED"   // goods dispatched
+	StatusDelivered Status = "DELIVERED" // goods received; final
+	StatusCanceling Status = "CANCELING" // canceled; compensation in progress
+	StatusCanceled  Status = "CANCELED"  // canceled and compensated; final
+	StatusRejected  Status = "REJECTED"  // rejected by a destination and compensated; final
 )
 
-var statuses = []Status{StatusPending, StatusConfirmed, StatusShipped, StatusDelivered, StatusCancelling, StatusCancelled, StatusRejected}
+var statuses = []Status{StatusPending, StatusConfirmed, StatusShipped, StatusDelivered, StatusCanceling, StatusCanceled, StatusRejected}
 
 // Statuses returns all statuses in lifecycle order.
 func Statuses() []Status { return slices.Clone(statuses) }
@@ -35,7 +35,7 @@ func ParseStatus(s string) (Status, error) {
 
 // Final reports whether s is a terminal status.
 func (s Status) Final() bool {
-	return s == StatusDelivered || s == StatusCancelled || s == StatusRejected
+	return s == StatusDelivered || s == StatusCanceled || s == StatusRejected
 }
 
 // Trigger is a command or an outcome that may change an order's status.
@@ -57,7 +57,7 @@ const (
 type verdict uint8
 
 const (
-	refuse    verdict = iota // not allowed in this status
+	reject    verdict = iota // not allowed in this status
 	move                     // transition to another status
 	keep                     // no change
 	attention                // no change, but flag the order for an operator
@@ -68,18 +68,18 @@ type cell struct {
 	to      Status
 }
 
-// machine is the transition table. Missing entries default to refuse. See the package documentation
+// machine is the transition table. Missing entries default to reject. See the package documentation
 // for the full table.
 var machine = map[Status]map[Trigger]cell{
 	StatusPending: {
-		Cancel:          {move, StatusCancelling},
+		Cancel:          {move, StatusCanceling},
 		SagaCompleted:   {move, StatusConfirmed},
 		SagaCompensated: {move, StatusRejected},
 		SagaKept:        {keep, StatusPending},
 	},
 	StatusConfirmed: {
 		Ship:            {move, StatusShipped},
-		Cancel:          {move, StatusCancelling},
+		Cancel:          {move, StatusCanceling},
 		SagaCompleted:   {keep, StatusConfirmed},
 		SagaCompensated: {move, StatusRejected},
 		SagaKept:        {keep, StatusConfirmed},
@@ -97,17 +97,17 @@ var machine = map[Status]map[Trigger]cell{
 		SagaCompensated: {attention, StatusDelivered},
 		SagaKept:        {keep, StatusDelivered},
 	},
-	StatusCancelling: {
-		Cancel:          {keep, StatusCancelling},
-		SagaCompleted:   {keep, StatusCancelling},
+	StatusCanceling: {
+		Cancel:          {keep, StatusCanceling},
+		SagaCompleted:   {keep, StatusCanceling},
 		SagaKept:        {move, StatusPending},
-		SagaCompensated: {move, StatusCancelled},
+		SagaCompensated: {move, StatusCanceled},
 	},
-	StatusCancelled: {
-		Cancel:          {keep, StatusCancelled},
-		SagaCompleted:   {attention, StatusCancelled},
-		SagaCompensated: {keep, StatusCancelled},
-		SagaKept:        {attention, StatusCancelled},
+	StatusCanceled: {
+		Cancel:          {keep, StatusCanceled},
+		SagaCompleted:   {attention, StatusCanceled},
+		SagaCompensated: {keep, StatusCanceled},
+		SagaKept:        {attention, StatusCanceled},
 	},
 	StatusRejected: {
 		SagaCompleted:   {attention, StatusRejected},

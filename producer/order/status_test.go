@@ -75,9 +75,9 @@ func checkCommand(t *testing.T, status order.Status, trigger order.Trigger, want
 	after, changed, err := before.Command(trigger)
 	switch want {
 	case "-":
-		var refused *order.TransitionError
-		require.ErrorAs(t, err, &refused)
-		require.Equal(t, order.TransitionError{OrderID: 7, Status: status, Trigger: trigger}, *refused)
+		var rejected *order.TransitionError
+		require.ErrorAs(t, err, &rejected)
+		require.Equal(t, order.TransitionError{OrderID: 7, Status: status, Trigger: trigger}, *rejected)
 		require.False(t, changed)
 		require.Equal(t, before, after)
 	case "=":

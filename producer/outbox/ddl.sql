@@ -85,7 +85,7 @@ CREATE TABLE IF NOT EXISTS "{schema}"."{table}_default" PARTITION OF "{schema}".
 COMMENT ON TABLE "{schema}"."{table}_default" IS
 	'Rows whose id belongs to no day that has a partition. Should be empty: call {schema}.{table}_make_partitions.';
 
-CREATE OR REPLACE FUNCTION "{schema}"."{table}_refuse_update"() RETURNS trigger
+CREATE OR REPLACE FUNCTION "{schema}"."{table}_reject_update"() RETURNS trigger
 LANGUAGE plpgsql
 AS $ebb$
 BEGIN
@@ -95,8 +95,8 @@ BEGIN
 END
 $ebb$;
 
-CREATE OR REPLACE TRIGGER "{table}_refuse_update" BEFORE UPDATE ON "{schema}"."{table}"
-	FOR EACH ROW EXECUTE FUNCTION "{schema}"."{table}_refuse_update"();
+CREATE OR REPLACE TRIGGER "{table}_reject_update" BEFORE UPDATE ON "{schema}"."{table}"
+	FOR EACH ROW EXECUTE FUNCTION "{schema}"."{table}_reject_update"();
 
 REVOKE UPDATE, TRUNCATE ON "{schema}"."{table}" FROM PUBLIC;
 -- The owner has every right by default; this takes the one that breaks the

@@ -397,7 +397,7 @@ func TestLeastPrivilegeWriter(t *testing.T) {
 		requireCode(t, err, "42501", "update")
 		return nil
 	})
-	require.ErrorIs(t, err, pgx.ErrTxCommitRollback, "the refused update aborted it")
+	require.ErrorIs(t, err, pgx.ErrTxCommitRollback, "the rejected update aborted it")
 }
 
 func TestPlaceOrder_Atomic(t *testing.T) {

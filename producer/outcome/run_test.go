@@ -100,11 +100,11 @@ func TestRun_DeadLettersPoisonRecord(t *testing.T) {
 	o := b.create()
 	poison := b.produce(o.Number(), "SagaCompleted", []byte("not JSON"))
 	b.send(o, order.SagaCompleted, 1)
-	refusals := 0
+	rejections := 0
 	cfg := b.config()
 	store := cfg.DeadLetter
 	cfg.DeadLetter = func(ctx context.Context, r *kgo.Record, err error) error {
-		if refusals++; refusals <= 2 {
+		if rejections++; rejections <= 2 {
 			return errors.New("dead letters are down")
 		}
 		return store(ctx, r, err)
@@ -159,7 +159,7 @@ func TestRun_IsolatesUnstorableOutcome(t *testing.T) {
 	b.store.failWith(func(outcomes []order.Outcome) error {
 		for _, o := range outcomes {
 			if o.OrderID == bad.ID {
-				return &order.UnstorableError{Err: errors.New("refused")}
+				return &order.UnstorableError{Err: errors.New("rejected")}
 			}
 		}
 		return nil
@@ -177,7 +177,7 @@ func TestRun_IsolatesUnstorableOutcome(t *testing.T) {
 	require.Equal(t, order.StatusPending, b.status(bad.ID))
 	letters := b.deadLetters()
 	require.Len(t, letters, 1)
-	require.ErrorContains(t, letters[0].err, "refused")
+	require.ErrorContains(t, letters[0].err, "rejected")
 	require.Equal(t, bad.Number(), string(letters[0].record.Key))
 }
 

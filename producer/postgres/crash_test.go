@@ -114,7 +114,7 @@ func checkCrash(t *testing.T, b bundle, o order.Order, what string, done bool) {
 		require.Equal(t, 1+n, b.count(t, "orders.outbox"))
 		require.Equal(t, n, b.count(t, "orders.request_keys"))
 	case "cancel":
-		require.Equal(t, done, after.Status == order.StatusCancelling)
+		require.Equal(t, done, after.Status == order.StatusCanceling)
 		require.Equal(t, 1+n, b.count(t, "orders.outbox"))
 		require.Equal(t, n, b.count(t, "orders.request_keys"))
 	case "outcome":

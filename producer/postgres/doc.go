@@ -10,7 +10,7 @@
 //	method          transaction
 //	Create          claim key, insert order, insert OrderCreated, store response
 //	UpdateStatus    claim key, lock order, update, insert OrderStatusUpdated, store response
-//	Cancel          claim key, lock order, update, insert OrderCancelled, store response
+//	Cancel          claim key, lock order, update, insert OrderCanceled, store response
 //	SoftDelete      lock order, update
 //	ApplyOutcomes   lock orders by ascending ID, update
 //

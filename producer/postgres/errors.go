@@ -55,9 +55,9 @@ func unavailable(err error) bool {
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// refusedValue reports whether err is a data exception or constraint violation, which indicates
+// rejectedValue reports whether err is a data exception or constraint violation, which indicates
 // invalid values rather than a database failure.
-func refusedValue(err error) bool {
+func rejectedValue(err error) bool {
 	var pg *pgconn.PgError
 	return errors.As(err, &pg) && (strings.HasPrefix(pg.Code, "22") || strings.HasPrefix(pg.Code, "23"))
 }

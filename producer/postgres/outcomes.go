@@ -91,7 +91,7 @@ func (s *Store) applyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]
 		}
 		return err
 	})
-	if refusedValue(err) {
+	if rejectedValue(err) {
 		return nil, &order.UnstorableError{Err: err}
 	}
 	if err != nil {

@@ -26,9 +26,9 @@ func TestApplyOutcomes_Batch(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	first, second, third := b.create(t), b.create(t), b.create(t)
-	cancelled, err := b.store.Cancel(t.Context(), third.ID, "x", order.Request{})
+	canceled, err := b.store.Cancel(t.Context(), third.ID, "x", order.Request{})
 	require.NoError(t, err)
-	require.True(t, cancelled.Changed)
+	require.True(t, canceled.Changed)
 	batch := []order.Outcome{
 		outcomeOf(second, order.SagaParked, 1),
 		outcomeOf(first, order.SagaCompleted, 1),
@@ -57,7 +57,7 @@ func TestApplyOutcomes_Batch(t *testing.T) {
 	want := map[int64]order.Order{
 		first.ID:  {Status: order.StatusConfirmed, SagaRevision: 1},
 		second.ID: {Status: order.StatusRejected, SagaRevision: 3},
-		third.ID:  {Status: order.StatusCancelled, SagaRevision: 4, Attention: "because"},
+		third.ID:  {Status: order.StatusCanceled, SagaRevision: 4, Attention: "because"},
 	}
 	for id, w := range want {
 		got, err := b.store.Get(t.Context(), id)
@@ -70,7 +70,7 @@ func TestApplyOutcomes_Batch(t *testing.T) {
 
 	again, err := store.ApplyOutcomes(t.Context(), batch)
 	require.NoError(t, err)
-	require.ElementsMatch(t, []order.Status{order.StatusConfirmed, order.StatusRejected, order.StatusCancelled}, ended, "each end is reported once")
+	require.ElementsMatch(t, []order.Status{order.StatusConfirmed, order.StatusRejected, order.StatusCanceled}, ended, "each end is reported once")
 	for i, effect := range again {
 		require.NotEqual(t, order.Applied, effect, "outcome %d", i)
 	}

@@ -37,8 +37,8 @@ func (s *Store) Rebuild(ctx context.Context, lost []LostEvent) (Rebuilt, error) 
 			err = s.writeAgain(ctx, e, m, &out)
 		case *schemas.OrderStatusUpdated:
 			err = s.moveAgain(ctx, m.OrderID, e.Version, order.Status(m.NewStatus), m.At, &out)
-		case *schemas.OrderCancelled:
-			err = s.moveAgain(ctx, m.OrderID, e.Version, order.StatusCancelling, m.At, &out)
+		case *schemas.OrderCanceled:
+			err = s.moveAgain(ctx, m.OrderID, e.Version, order.StatusCanceling, m.At, &out)
 		}
 		if err != nil {
 			return out, classify(err)

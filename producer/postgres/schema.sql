@@ -16,10 +16,10 @@ DECLARE
 		WHEN amount_scale NOT BETWEEN 0 AND 4 OR total_amount <> round(total_amount, amount_scale) THEN 'total_amount_in_scale'
 		WHEN currency !~ '^[A-Z][A-Z][A-Z]$' THEN 'currency_code'
 		WHEN shipping_type NOT IN ('domestic', 'international') THEN 'shipping_type_known'
-		WHEN status NOT IN ('PENDING', 'CONFIRMED', 'SHIPPED', 'DELIVERED', 'CANCELLING', 'CANCELLED', 'REJECTED') THEN 'status_known'
+		WHEN status NOT IN ('PENDING', 'CONFIRMED', 'SHIPPED', 'DELIVERED', 'CANCELING', 'CANCELED', 'REJECTED') THEN 'status_known'
 		WHEN attention = '' THEN 'attention_not_empty'
 		WHEN version < 1 THEN 'version_positive'
-		WHEN deleted_at IS NOT NULL AND status NOT IN ('DELIVERED', 'CANCELLED', 'REJECTED') THEN 'deleted_is_final'
+		WHEN deleted_at IS NOT NULL AND status NOT IN ('DELIVERED', 'CANCELED', 'REJECTED') THEN 'deleted_is_final'
 	END;
 BEGIN
 	IF broken IS NULL THEN
@@ -59,7 +59,7 @@ CREATE INDEX orders_needing_attention ON orders.orders (id DESC) WHERE attention
 
 CREATE TABLE orders.request_keys (
 	key             text        PRIMARY KEY,
-	request_hash    bytea       NOT NULL, -- SHA-256 of method, path and body: another request under the same key is refused
+	request_hash    bytea       NOT NULL, -- SHA-256 of method, path and body: another request under the same key is rejected
 	order_id        bigint,
 	response_status int,
 	response_body   bytea,

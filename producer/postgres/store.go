@@ -277,8 +277,8 @@ func (s *Store) UpdateStatus(ctx context.Context, id int64, to order.Status, r o
 	}))
 }
 
-// Cancel sets an order's status to CANCELLING and writes an OrderCancelled event. It is a no-op if
-// the order is already CANCELLING or CANCELLED.
+// Cancel sets an order's status to CANCELING and writes an OrderCanceled event. It is a no-op if
+// the order is already CANCELING or CANCELED.
 //
 // It returns an *order.InvalidError for an invalid reason, and otherwise the same errors as
 // UpdateStatus.
@@ -287,7 +287,7 @@ func (s *Store) Cancel(ctx context.Context, id int64, reason string, r order.Req
 		return order.Result{}, err
 	}
 	return s.call(ctx, cancelStep, r, s.command(id, order.Cancel, r, func(_, after order.Order) schemas.Event {
-		return schemas.OrderCancelled{OrderID: id, Version: after.Version, Reason: reason, By: r.By, At: after.UpdatedAt}
+		return schemas.OrderCanceled{OrderID: id, Version: after.Version, Reason: reason, By: r.By, At: after.UpdatedAt}
 	}))
 }
 

@@ -146,7 +146,7 @@ func TestG01_EncodeErrorRollsBack(t *testing.T) {
 	_, err = failing.Create(t.Context(), newOrder(t), order.Request{Key: "k"})
 	require.ErrorContains(t, err, "encode OrderCreated: no schema")
 	_, err = failing.Cancel(t.Context(), o.ID, "no", order.Request{Key: "k2"})
-	require.ErrorContains(t, err, "encode OrderCancelled: no schema")
+	require.ErrorContains(t, err, "encode OrderCanceled: no schema")
 
 	require.Equal(t, 1, b.count(t, "orders.orders"))
 	require.Equal(t, 1, b.count(t, "orders.outbox"))
@@ -161,8 +161,8 @@ func TestStore_OrderLifecycle(t *testing.T) {
 	b := setup(t)
 	o := b.create(t)
 	_, err := b.store.UpdateStatus(t.Context(), o.ID, order.StatusShipped, order.Request{})
-	var refused *order.TransitionError
-	require.ErrorAs(t, err, &refused)
+	var rejected *order.TransitionError
+	require.ErrorAs(t, err, &rejected)
 
 	require.Equal(t, order.StatusConfirmed, b.settle(t, o.ID, order.SagaCompleted).Status)
 	for _, to := range []order.Status{order.StatusShipped, order.StatusDelivered} {
@@ -176,7 +176,7 @@ func TestStore_OrderLifecycle(t *testing.T) {
 		require.Equal(t, result.Order, again.Order)
 	}
 	_, err = b.store.Cancel(t.Context(), o.ID, "too late", order.Request{})
-	require.ErrorAs(t, err, &refused)
+	require.ErrorAs(t, err, &rejected)
 
 	rows := b.outbox(t)
 	require.Len(t, rows, 3)
@@ -196,7 +196,7 @@ func TestCancel(t *testing.T) {
 	result, err := b.store.Cancel(t.Context(), o.ID, "changed my mind", order.Request{})
 	require.NoError(t, err)
 	require.True(t, result.Changed)
-	require.Equal(t, order.StatusCancelling, result.Order.Status)
+	require.Equal(t, order.StatusCanceling, result.Order.Status)
 	again, err := b.store.Cancel(t.Context(), o.ID, "again", order.Request{})
 	require.NoError(t, err)
 	require.False(t, again.Changed)
@@ -204,11 +204,11 @@ func TestCancel(t *testing.T) {
 
 	rows := b.outbox(t)
 	require.Len(t, rows, 2)
-	require.Equal(t, "OrderCancelled", rows[1].Type)
+	require.Equal(t, "OrderCanceled", rows[1].Type)
 	require.Equal(t, int64(2), rows[1].Version)
 	require.EqualValues(t, 2, rows[1].Payload["Version"])
 	require.Equal(t, "changed my mind", rows[1].Payload["Reason"])
-	require.Equal(t, order.StatusCancelled, b.settle(t, o.ID, order.SagaCompensated).Status)
+	require.Equal(t, order.StatusCanceled, b.settle(t, o.ID, order.SagaCompensated).Status)
 
 	_, err = b.store.Cancel(t.Context(), 4711, "x", order.Request{})
 	var missing *order.NotFoundError
@@ -220,7 +220,7 @@ func TestCancel(t *testing.T) {
 	require.ErrorAs(t, err, &invalid)
 }
 
-// Canceling an order whose charge history has been purged would leave it CANCELLING forever.
+// Canceling an order whose charge history has been purged would leave it CANCELING forever.
 func TestCancel_RejectedAfterSagaPurge(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
@@ -230,8 +230,8 @@ func TestCancel_RejectedAfterSagaPurge(t *testing.T) {
 	}})
 	require.NoError(t, err)
 	_, err = store.Cancel(t.Context(), o.ID, "no longer wanted", order.Request{})
-	var refused *order.TransitionError
-	require.ErrorAs(t, err, &refused)
+	var rejected *order.TransitionError
+	require.ErrorAs(t, err, &rejected)
 	require.ErrorContains(t, err, "older than the retention")
 	now, err := store.Get(t.Context(), o.ID)
 	require.NoError(t, err)
@@ -286,10 +286,10 @@ func TestList_Pagination(t *testing.T) {
 			f.Before = next
 		}
 	}
-	newest := []int64{ids[6], ids[5], ids[4], ids[3], ids[2], ids[1], ids[0]}
-	require.Equal(t, newest, list(order.Filter{Limit: 3}))
-	require.Equal(t, newest, list(order.Filter{Limit: 7}))
-	require.Equal(t, newest, list(order.Filter{}))
+	latest := []int64{ids[6], ids[5], ids[4], ids[3], ids[2], ids[1], ids[0]}
+	require.Equal(t, latest, list(order.Filter{Limit: 3}))
+	require.Equal(t, latest, list(order.Filter{Limit: 7}))
+	require.Equal(t, latest, list(order.Filter{}))
 	require.Equal(t, []int64{ids[5], ids[3], ids[1]}, list(order.Filter{Limit: 2, CustomerID: "customer-1"}))
 
 	b.settle(t, ids[2], order.SagaParked)
@@ -381,7 +381,7 @@ type cuttingEncoder struct {
 }
 
 func (e cuttingEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, error) {
-	if _, is := v.(schemas.OrderCancelled); !is {
+	if _, is := v.(schemas.OrderCanceled); !is {
 		return e.Encoder.Encode(ctx, v)
 	}
 	_, err := e.pool.Exec(ctx, `SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid() AND state = 'idle in transaction'`)
@@ -399,7 +399,7 @@ type frozenEncoder struct {
 }
 
 func (e frozenEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, error) {
-	if _, is := v.(schemas.OrderCancelled); !is {
+	if _, is := v.(schemas.OrderCanceled); !is {
 		return e.Encoder.Encode(ctx, v)
 	}
 	testkit.Eventually(e.t, func() (bool, string) {

@@ -146,8 +146,8 @@ func (c *Checker) Start(ctx context.Context) error {
 	c.started = true
 	c.mu.Unlock()
 	err := c.verify(ctx)
-	var refused *RefusedError
-	if errors.As(err, &refused) {
+	var rejected *RejectedError
+	if errors.As(err, &rejected) {
 		return err
 	}
 	return nil
@@ -177,11 +177,11 @@ func (c *Checker) Run(ctx context.Context) error {
 		case <-retry.C:
 		}
 		err := c.verify(ctx)
-		var refused *RefusedError
+		var rejected *RejectedError
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case errors.As(err, &refused):
+		case errors.As(err, &rejected):
 			return err
 		}
 		blind.Observe(ctx, c.cfg.Logger, err, "the database cannot be compared with Kafka")
@@ -239,7 +239,7 @@ func (c *Checker) verify(ctx context.Context) error {
 	server, id, err := c.compareAll(ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var refused *RefusedError
+	var rejected *RejectedError
 	switch {
 	case err == nil:
 		if id != nil && c.number == 0 {
@@ -254,7 +254,7 @@ func (c *Checker) verify(ctx context.Context) error {
 		default:
 			close(c.firstVerified)
 		}
-	case errors.As(err, &refused), c.conn == nil:
+	case errors.As(err, &rejected), c.conn == nil:
 		c.verified, c.last = nil, err
 	default:
 		c.last = err // an admitted server stays admitted
@@ -338,7 +338,7 @@ func (c *Checker) readBoth(ctx context.Context) (id *Identity, known *published,
 func (c *Checker) readKafka(ctx context.Context) (*published, uuid.UUID, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	known, err := c.kafka.newest(ctx)
+	known, err := c.kafka.latest(ctx)
 	if err != nil {
 		return nil, uuid.Nil, err
 	}
@@ -350,24 +350,24 @@ func (c *Checker) readKafka(ctx context.Context) (*published, uuid.UUID, error) 
 func (c *Checker) compare(server Server, id *Identity, known *published, topic uuid.UUID) error {
 	switch {
 	case id == nil:
-		return refuse(OtherDatabase, "Kafka belongs to installation %s, and this database has never been in use", known.Installation)
+		return reject(OtherDatabase, "Kafka belongs to installation %s, and this database has never been in use", known.Installation)
 	case known != nil && known.Installation != id.Installation:
-		return refuse(OtherDatabase, "Kafka belongs to installation %s, and this database to installation %s", known.Installation, id.Installation)
+		return reject(OtherDatabase, "Kafka belongs to installation %s, and this database to installation %s", known.Installation, id.Installation)
 	case !id.Done:
-		return refuse(Unfinished, "a recovery is unfinished (database identity %d)", id.Number)
+		return reject(Unfinished, "a recovery is unfinished (database identity %d)", id.Number)
 	case c.number != 0 && (id.Number != c.number || id.Token != c.token):
-		return refuse(Recovered, "the database was recovered while this process ran: its identity is %d, and not %d", id.Number, c.number)
+		return reject(Recovered, "the database was recovered while this process ran: its identity is %d, and not %d", id.Number, c.number)
 	case !id.Server.same(server):
-		return refuse(ServerChanged, "the saga store was accepted on %s, and this is %s: it was restored, failed over or copied", id.Server, server)
+		return reject(ServerChanged, "the saga store was accepted on %s, and this is %s: it was restored, failed over or copied", id.Server, server)
 	case id.Kafka != topic:
-		return refuse(OtherKafka, "the saga store belongs to another Kafka, or topic %s was deleted: is this a copy of the database?", c.cfg.Topic)
+		return reject(OtherKafka, "the saga store belongs to another Kafka, or topic %s was deleted: is this a copy of the database?", c.cfg.Topic)
 	case known == nil:
 		return nil // the first service exited before publishing the identity
 	case known.Number > id.Number || known.Number == id.Number && known.Token != id.Token:
-		return refuse(Superseded, "Kafka knows database identity %d, and this is %d: it was restored from before a recovery, or is a copy of it",
+		return reject(Superseded, "Kafka knows database identity %d, and this is %d: it was restored from before a recovery, or is a copy of it",
 			known.Number, id.Number)
 	case known.Number < id.Number:
-		return refuse(OtherKafka, "this is database identity %d, and Kafka only knows %d: Kafka was restored to an older state", id.Number, known.Number)
+		return reject(OtherKafka, "this is database identity %d, and Kafka only knows %d: Kafka was restored to an older state", id.Number, known.Number)
 	}
 	return nil
 }

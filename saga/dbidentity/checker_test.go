@@ -50,17 +50,17 @@ func (b *bundle) guard(change ...func(*dbidentity.Config)) *dbidentity.Checker {
 	return g
 }
 
-// refused asserts that a new service would reject the database with the given code.
-func (b *bundle) refused(code dbidentity.Code) {
+// rejected asserts that a new service would reject the database with the given code.
+func (b *bundle) rejected(code dbidentity.Code) {
 	b.t.Helper()
-	refusedWith(b.t, b.guard().Verify(b.t.Context()), code)
+	rejectedWith(b.t, b.guard().Verify(b.t.Context()), code)
 }
 
-func refusedWith(t *testing.T, err error, code dbidentity.Code) {
+func rejectedWith(t *testing.T, err error, code dbidentity.Code) {
 	t.Helper()
-	var refused *dbidentity.RefusedError
-	require.ErrorAs(t, err, &refused)
-	require.Equal(t, code, refused.Code)
+	var rejected *dbidentity.RejectedError
+	require.ErrorAs(t, err, &rejected)
+	require.Equal(t, code, rejected.Code)
 }
 
 func (b *bundle) exec(sql string, args ...any) {
@@ -163,7 +163,7 @@ func TestG12_RejectsMismatchedDatabase(t *testing.T) {
 			b := setup(t)
 			require.NoError(t, b.guard().Verify(t.Context()))
 			change(b)
-			b.refused(code)
+			b.rejected(code)
 		})
 	}
 }
@@ -180,7 +180,7 @@ func TestChecker_IgnoresForeignRecordsAndOffsets(t *testing.T) {
 	b.commit(7, groupconsumer.Metadata([16]byte{1}))
 	require.NoError(t, b.guard().Verify(t.Context()))
 	b.commit(7, groupconsumer.Metadata(b.topicID()))
-	b.refused(dbidentity.SetBack)
+	b.rejected(dbidentity.SetBack)
 	b.exec("INSERT INTO ebb.offsets (reader, topic, topic_id, partition, next_offset) VALUES ('ebb.compensator', $1, $2, 1, 7)", eventTopic, pgtype.UUID{Bytes: b.topicID(), Valid: true})
 	require.NoError(t, b.guard().Verify(t.Context()))
 }
@@ -199,7 +199,7 @@ func TestG12_PoolIsFenced(t *testing.T) {
 	require.NoError(t, pool.Ping(t.Context()), "open until it is started")
 
 	b.exec("INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, done_at) VALUES (1, gen_random_uuid(), '17', 1, gen_random_uuid(), now())")
-	refusedWith(t, g.Start(t.Context()), dbidentity.ServerChanged)
+	rejectedWith(t, g.Start(t.Context()), dbidentity.ServerChanged)
 	pool.Reset()
 	err = pool.Ping(t.Context())
 	require.ErrorIs(t, err, dbidentity.ErrNotVerified)
@@ -234,13 +234,13 @@ func TestG12_RecoveryExcludesServices(t *testing.T) {
 	b.commit(7, groupconsumer.Metadata(b.topicID()))
 	state, err := r.Look(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, dbidentity.SetBack, state.Refused.Code)
+	require.Equal(t, dbidentity.SetBack, state.Rejected.Code)
 	id, err := r.Begin(t.Context(), state, dbidentity.Plan{From: time.Now()})
 	require.NoError(t, err)
 	require.Equal(t, 2, id.Number)
 	again, err := r.Look(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, dbidentity.Unfinished, again.Refused.Code)
+	require.Equal(t, dbidentity.Unfinished, again.Rejected.Code)
 	same, err := r.Begin(t.Context(), again, dbidentity.Plan{From: time.Now()})
 	require.NoError(t, err)
 	require.Equal(t, id.Token, same.Token, "one that was begun is gone on with")
@@ -261,6 +261,6 @@ func TestG12_ServiceExitsAfterRecovery(t *testing.T) {
 	go func() { ran <- role.Run(t.Context()) }()
 	b.exec(`INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, installation, done_at)
 		SELECT 2, gen_random_uuid(), system_id, timeline, kafka, installation, now() FROM ebb.database_identities`)
-	refusedWith(t, testkit.Receive(t, ran, "the end of the role"), dbidentity.Recovered)
+	rejectedWith(t, testkit.Receive(t, ran, "the end of the role"), dbidentity.Recovered)
 	require.NoError(t, context.Cause(t.Context()))
 }

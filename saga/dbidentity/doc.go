@@ -14,7 +14,7 @@
 //
 // A [Checker] compares these at startup, every few seconds, and whenever its service connects to a
 // new server instance, such as after a restart. It either admits the database or rejects it with a
-// [RefusedError], which stops the service. Inconclusive checks are retried. Arbitrary records are
+// [RejectedError], which stops the service. Inconclusive checks are retried. Arbitrary records are
 // not treated as evidence, because any producer can write them. The exception is the latest step
 // and journal events, which are compared with the outbox after a restart.
 //

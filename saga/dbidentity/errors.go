@@ -36,19 +36,19 @@ const (
 	Recovered Code = "recovered meanwhile"
 )
 
-// RefusedError reports that using the database could duplicate calls or lose events. The condition
+// RejectedError reports that using the database could duplicate calls or lose events. The condition
 // is not transient.
-type RefusedError struct {
+type RejectedError struct {
 	Code Code
 	What string
 }
 
-func (e *RefusedError) Error() string {
+func (e *RejectedError) Error() string {
 	return e.What + "; " + e.Fix()
 }
 
 // Fix tells the operator how to proceed.
-func (e *RefusedError) Fix() string {
+func (e *RejectedError) Fix() string {
 	switch e.Code {
 	case Recovered:
 		return "start this process again"
@@ -60,11 +60,11 @@ func (e *RefusedError) Fix() string {
 	return "services cannot use this database until `ebb recover` has finished"
 }
 
-// Refused returns true to mark the error as permanent.
-func (e *RefusedError) Refused() bool { return true }
+// Rejected returns true to mark the error as permanent.
+func (e *RejectedError) Rejected() bool { return true }
 
-func refuse(code Code, format string, args ...any) error {
-	return &RefusedError{code, fmt.Sprintf(format, args...)}
+func reject(code Code, format string, args ...any) error {
+	return &RejectedError{code, fmt.Sprintf(format, args...)}
 }
 
 // ErrNotVerified is returned for connections to a server that has not been admitted. It implements

@@ -60,7 +60,7 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 			if o.Metadata != groupconsumer.Metadata(id) {
 				continue // set by another tool, or for an earlier topic with this name
 			}
-			return refuse(SetBack, "consumer group %s has read %s partition %d up to offset %d, and this database knows of %d: it was restored to an "+
+			return reject(SetBack, "consumer group %s has read %s partition %d up to offset %d, and this database knows of %d: it was restored to an "+
 				"earlier state, or is a copy", group, o.Topic, o.Partition, o.At, at.next)
 		}
 	}

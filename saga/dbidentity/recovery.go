@@ -30,10 +30,10 @@ func (e *BusyError) Error() string {
 type State struct {
 	Server   Server
 	Identity *Identity // nil if the database was never used
-	// Newest is the highest identity number in the database or Kafka, or 0 if there is none.
-	Newest int
-	// Refused is the reason a service would reject the database, or nil.
-	Refused *RefusedError
+	// Latest is the highest identity number in the database or Kafka, or 0 if there is none.
+	Latest int
+	// Rejected is the reason a service would reject the database, or nil.
+	Rejected *RejectedError
 	// Behind reports whether Kafka has a later identity, committed offsets or events than the
 	// database.
 	Behind  bool
@@ -49,10 +49,10 @@ func (s State) Unfinished() bool { return s.Identity != nil && !s.Identity.Done 
 // only Kafka was lost, or an unfinished recovery had established that, and the server has not
 // restarted since.
 func (s State) Intact() bool {
-	if s.Refused == nil || s.Behind || s.History.Restarted {
+	if s.Rejected == nil || s.Behind || s.History.Restarted {
 		return false
 	}
-	return s.Refused.Code == OtherKafka || s.Refused.Code == Unfinished && s.Identity.From.IsZero()
+	return s.Rejected.Code == OtherKafka || s.Rejected.Code == Unfinished && s.Identity.From.IsZero()
 }
 
 // superseded reports whether Kafka has an identity that the database has never had.
@@ -95,10 +95,10 @@ func (r *Recovery) Look(ctx context.Context) (s State, err error) {
 		return s, err
 	}
 	if known != nil {
-		s.Newest = known.Number
+		s.Latest = known.Number
 	}
 	if s.Identity != nil {
-		s.Newest = max(s.Newest, s.Identity.Number)
+		s.Latest = max(s.Latest, s.Identity.Number)
 	}
 	if s.History, err = c.readHistory(ctx, s.Server); err != nil {
 		return s, err
@@ -107,17 +107,17 @@ func (r *Recovery) Look(ctx context.Context) (s State, err error) {
 	if setBack == nil {
 		setBack = c.checkTail(ctx, s.History)
 	}
-	if setBack != nil && !errors.As(setBack, &s.Refused) {
+	if setBack != nil && !errors.As(setBack, &s.Rejected) {
 		return s, setBack
 	}
 	s.published = known
 	s.Behind = setBack != nil || s.superseded()
-	s.Refused, _ = errors.AsType[*RefusedError](cmp.Or(c.compare(s.Server, s.Identity, known, topic), setBack, s.History.check()))
+	s.Rejected, _ = errors.AsType[*RejectedError](cmp.Or(c.compare(s.Server, s.Identity, known, topic), setBack, s.History.check()))
 	return s, nil
 }
 
 // AwaitOthers waits until no service is running on another copy of the database. After an ordinary
-// restore, services exit on their own. It returns a [*RefusedError] with the code [InUse] if some
+// restore, services exit on their own. It returns a [*RejectedError] with the code [InUse] if some
 // are still running after Config.StopTimeout.
 func (r *Recovery) AwaitOthers(ctx context.Context, server Server) error {
 	cfg := r.checker.cfg
@@ -127,7 +127,7 @@ func (r *Recovery) AwaitOthers(ctx context.Context, server Server) error {
 			return err
 		}
 		if time.Since(start) > cfg.StopTimeout {
-			return refuse(InUse, "services are running on another copy of this database (%s)", strings.Join(services, ", "))
+			return reject(InUse, "services are running on another copy of this database (%s)", strings.Join(services, ", "))
 		}
 		if first {
 			cfg.Logger.InfoContext(ctx, "waiting for services to exit", "services", services, "timeout", cfg.StopTimeout)
@@ -141,12 +141,12 @@ func (r *Recovery) AwaitOthers(ctx context.Context, server Server) error {
 // Lock acquires exclusive access to the database. It returns a [*BusyError] if services are still
 // using it.
 func (r *Recovery) Lock(ctx context.Context) error {
-	conn, patience := r.checker.conn, r.checker.cfg.StopTimeout
-	if _, err := conn.Exec(ctx, fmt.Sprintf("SET lock_timeout = %d", patience.Milliseconds())); err != nil {
+	conn, timeout := r.checker.conn, r.checker.cfg.StopTimeout
+	if _, err := conn.Exec(ctx, fmt.Sprintf("SET lock_timeout = %d", timeout.Milliseconds())); err != nil {
 		return err
 	}
-	var refused *pgconn.PgError
-	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock($1)", int64(lockKey)); errors.As(err, &refused) && refused.Code == "55P03" { // lock_not_available
+	var rejected *pgconn.PgError
+	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock($1)", int64(lockKey)); errors.As(err, &rejected) && rejected.Code == "55P03" { // lock_not_available
 		return &BusyError{}
 	} else if err != nil {
 		return fmt.Errorf("lock the database: %w", err)
@@ -158,7 +158,7 @@ func (r *Recovery) Lock(ctx context.Context) error {
 		switch {
 		case err != nil || sessions == 0:
 			return err
-		case time.Since(begun) > patience:
+		case time.Since(begun) > timeout:
 			return &BusyError{sessions}
 		case !sleep.For(ctx, 100*time.Millisecond):
 			return ctx.Err()
@@ -183,7 +183,7 @@ func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error
 	if err != nil {
 		return nil, err
 	}
-	number, installation := s.Newest+1, uuid.New()
+	number, installation := s.Latest+1, uuid.New()
 	if s.Identity != nil {
 		installation = s.Identity.Installation
 	}

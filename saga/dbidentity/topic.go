@@ -79,8 +79,8 @@ func (k *kafka) id(ctx context.Context, topic string) (uuid.UUID, error) {
 	return id, err
 }
 
-// newest returns the latest published identity, or nil if there is none.
-func (k *kafka) newest(ctx context.Context) (*published, error) {
+// latest returns the latest published identity, or nil if there is none.
+func (k *kafka) latest(ctx context.Context) (*published, error) {
 	records, err := topicread.All(ctx, k.client, k.topic)
 	if err != nil {
 		return nil, err

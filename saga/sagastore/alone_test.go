@@ -35,7 +35,7 @@ func TestTransitions_UseOneConnection(t *testing.T) {
 	for _, step := range []struct {
 		dest   string
 		result saga.Result
-	}{{"a", yes}, {"b", saga.Result{Class: saga.ClassRefused, Reason: "no"}}} {
+	}{{"a", yes}, {"b", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"}}} {
 		claimed := b.newcomer().claim(step.dest)
 		require.Len(t, claimed, 1)
 		require.NoError(t, b.newcomer().end(claimed[0], step.result))
@@ -48,6 +48,6 @@ func TestTransitions_UseOneConnection(t *testing.T) {
 	errs, err := b.newcomer().Record(t.Context(), []AttemptResult{{Claimed: undo[0], Worker: "w1", GivenBack: true}})
 	require.NoError(t, err)
 	require.NoError(t, errs[0])
-	b.newcomer().do("a", saga.Result{Class: saga.ClassSucceeded})
+	b.newcomer().do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
 }

@@ -64,10 +64,10 @@ const configLock = 0x6562622d636f6e66 // "ebb-conf"
 // Apply is idempotent.
 func (s *Store) Apply(ctx context.Context, set []Destination, mode Mode) ([]Change, error) {
 	var unchanged []Change
-	changes, err := s.register(ctx, mode == DryRun, func(newest map[string]*Version) ([]*Version, error) {
+	changes, err := s.register(ctx, mode == DryRun, func(latest map[string]*Version) ([]*Version, error) {
 		var next []*Version
 		for _, d := range set {
-			switch v := newest[d.Name]; {
+			switch v := latest[d.Name]; {
 			case v == nil:
 				next = append(next, &Version{Destination: d, Version: 1})
 			case v.Same(d):
@@ -76,7 +76,7 @@ func (s *Store) Apply(ctx context.Context, set []Destination, mode Mode) ([]Chan
 				next = append(next, &Version{Destination: d, Version: v.Version + 1})
 			}
 		}
-		for name, v := range newest {
+		for name, v := range latest {
 			renamed := slices.ContainsFunc(set, func(d Destination) bool { return slices.Contains(d.FormerNames, name) })
 			if (mode != Extend || renamed) && !v.Removed && !slices.ContainsFunc(set, func(d Destination) bool { return d.Name == name }) {
 				next = append(next, &Version{Destination: v.Destination, Version: v.Version + 1, Removed: true})
@@ -96,10 +96,10 @@ func (s *Store) Apply(ctx context.Context, set []Destination, mode Mode) ([]Chan
 // one greater than the latest that the caller read. For a removal, only the name and number are
 // used. Other destinations are unchanged.
 func (s *Store) Register(ctx context.Context, next []*Version) ([]Change, error) {
-	return s.register(ctx, false, func(newest map[string]*Version) ([]*Version, error) {
+	return s.register(ctx, false, func(latest map[string]*Version) ([]*Version, error) {
 		for _, n := range next {
 			known := 0
-			if v := newest[n.Name]; v != nil {
+			if v := latest[n.Name]; v != nil {
 				if known = v.Version; n.Removed {
 					n.Destination = v.Destination
 				}
@@ -113,7 +113,7 @@ func (s *Store) Register(ctx context.Context, next []*Version) ([]Change, error)
 }
 
 // register calls decide with the latest versions and writes the versions it returns.
-func (s *Store) register(ctx context.Context, dry bool, decide func(newest map[string]*Version) ([]*Version, error)) ([]Change, error) {
+func (s *Store) register(ctx context.Context, dry bool, decide func(latest map[string]*Version) ([]*Version, error)) ([]Change, error) {
 	var changes []Change
 	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
 		var at time.Time // shared by all changes
@@ -129,13 +129,13 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(newest map[s
 				at = v.AppliedAt.Add(time.Microsecond)
 			}
 		}
-		newest := Newest(known)
-		next, err := decide(newest)
+		latest := Latest(known)
+		next, err := decide(latest)
 		if err != nil {
 			return err
 		}
-		changes = changesOf(next, newest)
-		if err := CheckPlans(inForceAfter(next, newest), newest); err != nil || dry {
+		changes = changesOf(next, latest)
+		if err := CheckPlans(inForceAfter(next, latest), latest); err != nil || dry {
 			return err
 		}
 		marks := s.watermarks(ctx, next)
@@ -147,9 +147,9 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(newest map[s
 			_, err = tx.Exec(ctx, `INSERT INTO ebb.destinations
 	(name, version, hash, spec, aggregate, event_types, rules, removed, applied_at, former_names, watermark)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
-				v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, rules, v.Removed, at, allFormerNames(v, newest), marks[v.Aggregate])
+				v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, rules, v.Removed, at, allFormerNames(v, latest), marks[v.Aggregate])
 			if err == nil {
-				err = inherit(ctx, tx, v, newest[v.Name])
+				err = inherit(ctx, tx, v, latest[v.Name])
 			}
 			if err != nil {
 				return fmt.Errorf("%s: %w", v.Name, err)
@@ -164,10 +164,10 @@ VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
 }
 
 // allFormerNames returns a version's former names, including those from earlier renames.
-func allFormerNames(v *Version, newest map[string]*Version) []string {
+func allFormerNames(v *Version, latest map[string]*Version) []string {
 	names := append([]string{v.Name}, v.FormerNames...)
 	for _, name := range names {
-		if old := newest[name]; old != nil {
+		if old := latest[name]; old != nil {
 			names = append(names, old.FormerNames...)
 		}
 	}
@@ -175,11 +175,11 @@ func allFormerNames(v *Version, newest map[string]*Version) []string {
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == v.Name })
 }
 
-func changesOf(next []*Version, newest map[string]*Version) []Change {
+func changesOf(next []*Version, latest map[string]*Version) []Change {
 	changes := make([]Change, len(next))
 	for i, v := range next {
 		changes[i] = Change{v.Name, Changed, v.Version}
-		switch was := newest[v.Name]; {
+		switch was := latest[v.Name]; {
 		case v.Removed:
 			changes[i].Action = Removed
 		case was == nil || was.Removed:
@@ -190,8 +190,8 @@ func changesOf(next []*Version, newest map[string]*Version) []Change {
 }
 
 // inForceAfter returns the destinations that will be active once next is registered.
-func inForceAfter(next []*Version, newest map[string]*Version) []Destination {
-	after := maps.Clone(newest)
+func inForceAfter(next []*Version, latest map[string]*Version) []Destination {
+	after := maps.Clone(latest)
 	for _, v := range next {
 		after[v.Name] = v
 	}

@@ -59,7 +59,7 @@ func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, atMost int, b
 		} else if err := u.learned(ctx, a, &ev); err != nil {
 			return err
 		}
-		v := u.store.catalog.newest(p.Dest, ev.Type)
+		v := u.store.catalog.latest(p.Dest, ev.Type)
 		if v == nil {
 			return fmt.Errorf("%w: %s does not subscribe to %s", ErrUnknownVersion, p.Dest, ev.Type)
 		}

@@ -61,7 +61,7 @@ func (b *testBundle) versionOf(name string, version int) *Version {
 func dest(name string, after ...string) Destination {
 	return Destination{
 		Name: name, Hash: name + "-v1", Source: []byte("destination: " + name), Aggregate: "order", EventTypes: []string{"OrderCreated"},
-		Rules: saga.Rules{After: after, Idempotency: saga.SameReply, MaxAttempts: 4},
+		Rules: saga.Rules{After: after, Idempotency: saga.SameResponse, MaxAttempts: 4},
 	}
 }
 
@@ -115,8 +115,8 @@ func (b *testBundle) claim(dest string) []Claimed {
 // end records the result of one claim.
 func (b *testBundle) end(c Claimed, r saga.Result) error {
 	b.t.Helper()
-	m := AttemptResult{Claimed: c, Worker: "w1", Result: r, Exchange: Exchange{Sent: true, Status: 200, Body: []byte("reply of " + c.Dest), Started: time.Now()}}
-	if r.Revert == saga.RevertPinned {
+	m := AttemptResult{Claimed: c, Worker: "w1", Result: r, Exchange: Exchange{Sent: true, Status: 200, Body: []byte("response of " + c.Dest), Started: time.Now()}}
+	if r.UndoMode == saga.UndoPinned {
 		m.Undo = []byte("undo " + c.Dest)
 	}
 	errs, err := b.Record(b.t.Context(), []AttemptResult{m})
@@ -124,7 +124,7 @@ func (b *testBundle) end(c Claimed, r saga.Result) error {
 	return errs[0]
 }
 
-var yes = saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertPinned}
+var yes = saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
 
 // do claims one step and records its result.
 func (b *testBundle) do(dest string, r saga.Result) Claimed {

@@ -104,9 +104,9 @@ func (c *catalog) refresh(ctx context.Context, from querier, stale int64) error 
 	return nil
 }
 
-// Newest returns the latest version of each destination, keyed by name. The input must be in
+// Latest returns the latest version of each destination, keyed by name. The input must be in
 // ascending order, as returned by [Store.Versions].
-func Newest(versions []*Version) map[string]*Version {
+func Latest(versions []*Version) map[string]*Version {
 	out := map[string]*Version{}
 	for _, v := range versions {
 		out[v.Name] = v
@@ -184,9 +184,9 @@ func (c *catalog) find(name string, version int) *Version {
 	return all[version-1]
 }
 
-// newest returns the latest version, which steps adopt until they may have taken effect. It returns
+// latest returns the latest version, which steps adopt until they may have taken effect. It returns
 // nil if the destination was removed or no longer subscribes to eventType.
-func (c *catalog) newest(name, eventType string) *Version {
+func (c *catalog) latest(name, eventType string) *Version {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	all := c.versions[name]

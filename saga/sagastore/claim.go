@@ -35,7 +35,7 @@ type ClaimRequest struct {
 	// Prepare renders the request for a step's first attempt from the event and the responses to
 	// the saga's finished do steps, keyed by destination. It runs with the aggregate locked, so it
 	// must be fast and must not block on other systems.
-	Prepare func(ctx context.Context, c Claimed, replies map[string]Response) Prepared
+	Prepare func(ctx context.Context, c Claimed, responses map[string]Response) Prepared
 }
 
 // Response is a destination's response to a call.
@@ -57,9 +57,9 @@ type Prepared struct {
 	Undo []byte
 	// Route is the index of the route in the destination file.
 	Route int
-	// Class is the outcome if no request was rendered: ClassSkipped, ClassRefused or ClassParked.
+	// Outcome is the outcome if no request was rendered: OutcomeSkipped, OutcomeRejected or OutcomeParked.
 	// Otherwise it is zero.
-	Class saga.Class
+	Outcome saga.Outcome
 	// Reason explains Class.
 	Reason string
 }
@@ -129,7 +129,7 @@ WHERE destination = $1 AND direction = $2 AND state IN ('READY', 'RESOLVING') AN
 ORDER BY next_attempt_at LIMIT 1`
 
 	// An event has either a body or a payload that has not been decoded yet.
-	materialEventsSQL = `SELECT id, coalesce(body, payload), body IS NULL, sealed, created_at, traceparent FROM ebb.events WHERE id = ANY ($1::uuid[])`
+	materialEventsSQL = `SELECT id, coalesce(body, payload), body IS NULL, encrypted, created_at, traceparent FROM ebb.events WHERE id = ANY ($1::uuid[])`
 
 	// For a do step, this also selects the undo requests so that they can be counted.
 	materialRequestsSQL = `SELECT saga_id, direction <> $3, since_epoch, spec_version, route, content FROM ebb.requests
@@ -137,7 +137,7 @@ WHERE saga_id = ANY ($1::uuid[]) AND destination = $2 AND direction IN ($3, 'und
 ORDER BY since_epoch, spec_version`
 
 	// The bounds let the planner prune partitions, which it does not do for a list.
-	materialResponsesSQL = `SELECT saga_id, destination, status, reply_body FROM ebb.calls
+	materialResponsesSQL = `SELECT saga_id, destination, status, response_body FROM ebb.calls
 WHERE saga_id = ANY ($1::uuid[]) AND saga_id BETWEEN $2 AND $3 AND direction = 'do' AND settled ORDER BY epoch`
 )
 
@@ -271,13 +271,13 @@ func (s *Store) queueMaterials(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID
 		for rows.Next() {
 			var sagaID saga.ID
 			var m requestInput
-			var isSealed bool
-			if err := rows.Scan((*[16]byte)(&sagaID), &m.body, &m.unread, &isSealed, &m.at, &m.traceparent); err != nil {
+			var isEncrypted bool
+			if err := rows.Scan((*[16]byte)(&sagaID), &m.body, &m.unread, &isEncrypted, &m.at, &m.traceparent); err != nil {
 				return err
 			}
 			at := materials[sagaID]
 			at.at, at.traceparent, at.unread = m.at.UTC(), m.traceparent, m.unread
-			at.body, at.err = s.opened(m.body, isSealed, sagaID)
+			at.body, at.err = s.opened(m.body, isEncrypted, sagaID)
 		}
 		return rows.Err()
 	})
@@ -353,7 +353,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	}
 	if m.err != nil { // this process is misconfigured; retry the step later
 		out.Settled++
-		_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, saga.Result{Class: saga.ClassMisconfigured, Reason: m.err.Error(), Outage: true})
+		_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: m.err.Error(), Outage: true})
 		return
 	}
 	claimed := Claimed{
@@ -367,9 +367,9 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	claimed.Key, claimed.UndoKey = saga.Key(c.saga, t.Dest, t.Dir, m.requests), saga.Key(c.saga, t.Dest, saga.Undo, m.undos+1)
 	if stored == nil {
 		p := u.prepare(ctx, req, claimed, m.responses)
-		if p.Class != 0 {
+		if p.Outcome != 0 {
 			out.Settled++
-			_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, saga.Result{Class: p.Class, Reason: p.Reason})
+			_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, saga.Result{Outcome: p.Outcome, Reason: p.Reason})
 			return
 		}
 		stored, claimed.Rendered = &request{t.Since, t.SpecVersion, p.Route, p.Content}, p.Rendered
@@ -386,18 +386,18 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 }
 
 // prepare renders the request for a first attempt. An undo step always has a stored request (G6).
-func (u *unitOfWork) prepare(ctx context.Context, req ClaimRequest, c Claimed, replies map[string]Response) Prepared {
+func (u *unitOfWork) prepare(ctx context.Context, req ClaimRequest, c Claimed, responses map[string]Response) Prepared {
 	if c.Dir == saga.Undo {
-		return Prepared{Class: saga.ClassParked, Reason: "its undo request is not in ebb.requests"}
+		return Prepared{Outcome: saga.OutcomeParked, Reason: "its undo request is not in ebb.requests"}
 	}
 	if err := failpoint.Hit("sagastore.claim.prepare"); err != nil {
-		return Prepared{Class: saga.ClassParked, Reason: err.Error()}
+		return Prepared{Outcome: saga.OutcomeParked, Reason: err.Error()}
 	}
 	begun := time.Now()
-	p := req.Prepare(ctx, c, replies)
+	p := req.Prepare(ctx, c, responses)
 	u.rendering += time.Since(begun)
-	if p.Class == 0 && p.Content == nil {
-		return Prepared{Class: saga.ClassParked, Reason: "the destination rendered no request"}
+	if p.Outcome == 0 && p.Content == nil {
+		return Prepared{Outcome: saga.OutcomeParked, Reason: "the destination rendered no request"}
 	}
 	return p
 }

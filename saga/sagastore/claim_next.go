@@ -45,7 +45,7 @@ func (s *Store) RecordAndClaimNext(ctx context.Context, members []AttemptResult,
 	if err != nil {
 		return RecordResult{}, err
 	}
-	s.replies.keep(u.settled)
+	s.responses.keep(u.settled)
 	out.Errs = errs
 	return out, nil
 }
@@ -120,10 +120,10 @@ func (u *unitOfWork) requestInputOf(events map[saga.ID]eventText, s *saga.Saga, 
 		if d == nil || d.State != saga.Succeeded {
 			continue // no response
 		}
-		k := replyKey{s.ID, dest, d.Since}
+		k := responseKey{s.ID, dest, d.Since}
 		r, ok := u.settled[k]
 		if !ok {
-			r, ok = u.store.replies.find(k)
+			r, ok = u.store.responses.find(k)
 		}
 		if !ok {
 			return nil, false
@@ -167,8 +167,8 @@ type eventText struct {
 
 func (e eventText) size() int { return len(e.body) + len(e.traceparent) }
 
-// replyKey identifies the response that resolved a step.
-type replyKey struct {
+// responseKey identifies the response that resolved a step.
+type responseKey struct {
 	saga  saga.ID
 	dest  string
 	since int64 // see saga.Step.Since

@@ -13,18 +13,18 @@ import (
 // offering offers the given number of slots at each destination, and records which requests were
 // rendered.
 type offering struct {
-	places   int
-	rendered []Claimed
-	replies  []map[string]Response
-	answer   Prepared
+	places    int
+	rendered  []Claimed
+	responses []map[string]Response
+	answer    Prepared
 }
 
 func (o *offering) offer(dest string, n int) ClaimRequest {
 	return ClaimRequest{
 		Destination: dest, Direction: saga.Do, Worker: "w2", Limit: min(n, o.places), Lease: time.Minute,
-		Prepare: func(_ context.Context, c Claimed, replies map[string]Response) Prepared {
-			o.rendered, o.replies = append(o.rendered, c), append(o.replies, replies)
-			if o.answer.Class != 0 {
+		Prepare: func(_ context.Context, c Claimed, responses map[string]Response) Prepared {
+			o.rendered, o.responses = append(o.rendered, c), append(o.responses, responses)
+			if o.answer.Outcome != 0 {
 				return o.answer
 			}
 			return Prepared{Content: []byte("call " + c.Dest)}
@@ -34,7 +34,7 @@ func (o *offering) offer(dest string, n int) ClaimRequest {
 
 func success(c Claimed) AttemptResult {
 	return AttemptResult{Claimed: c, Worker: "w1", Result: yes, Undo: []byte("undo " + c.Dest),
-		Exchange: Exchange{Sent: true, Status: 200, Body: []byte("reply of " + c.Dest), Started: time.Now()}}
+		Exchange: Exchange{Sent: true, Status: 200, Body: []byte("response of " + c.Dest), Started: time.Now()}}
 }
 
 func (b *testBundle) onward(o *offering, members ...AttemptResult) []Claimed {
@@ -69,7 +69,7 @@ func TestG03_RecordClaimsUnblockedSteps(t *testing.T) {
 	d := b.onward(o, success(c[0]))
 	require.Len(t, d, 1)
 	require.Equal(t, "call d", string(d[0].Content))
-	require.Equal(t, map[string]Response{"b": {200, []byte("reply of b")}, "c": {200, []byte("reply of c")}}, o.replies[1])
+	require.Equal(t, map[string]Response{"b": {200, []byte("response of b")}, "c": {200, []byte("response of c")}}, o.responses[1])
 
 	// The result matches Claim's, and the request is stored before it can be sent.
 	var stored string
@@ -94,11 +94,11 @@ func TestRecordAndClaimNext_MatchesClaim(t *testing.T) {
 	require.Len(t, b.onward(o, success(starts[0])), 1)
 	require.NoError(t, b.end(starts[1], yes))
 	var byClaim []Claimed
-	var replies map[string]Response
+	var responses map[string]Response
 	_, err := b.Claim(t.Context(), ClaimRequest{
 		Destination: "c", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute,
 		Prepare: func(_ context.Context, c Claimed, of map[string]Response) Prepared {
-			byClaim, replies = append(byClaim, c), of
+			byClaim, responses = append(byClaim, c), of
 			return Prepared{Content: []byte("call c")}
 		},
 	})
@@ -106,8 +106,8 @@ func TestRecordAndClaimNext_MatchesClaim(t *testing.T) {
 	require.Len(t, byClaim, 1)
 	want, got := byClaim[0], o.rendered[0]
 	// c depends only on a, but Claim also loads b's response.
-	delete(replies, "b")
-	require.Equal(t, replies, o.replies[0])
+	delete(responses, "b")
+	require.Equal(t, responses, o.responses[0])
 	require.Equal(t, starts[0].Saga, got.Saga)
 	require.Equal(t, starts[1].Saga, want.Saga)
 	want.Saga, want.Aggregate, want.EventBody, want.EventTime, want.SinceSent = got.Saga, got.Aggregate, got.EventBody, got.EventTime, got.SinceSent
@@ -121,7 +121,7 @@ func TestRecordAndClaimNext_SkipsStepOnCacheMiss(t *testing.T) {
 	o := &offering{places: 1}
 	require.NoError(t, b.end(b.claim("b")[0], yes)) // by another process
 	c := b.onward(o, success(b.claim("a")[0]))
-	require.Empty(t, b.onward(o, success(c[0])), "the reply of b is not at hand")
+	require.Empty(t, b.onward(o, success(c[0])), "the response of b is not at hand")
 	require.Equal(t, "READY", b.saga(1).state("d", "do"))
 	require.Len(t, b.claim("d"), 1)
 }
@@ -142,7 +142,7 @@ func TestRecordAndClaimNext_BatchesResultsOfOneSaga(t *testing.T) {
 	o := &offering{places: 5}
 	got := b.onward(o, success(b.claim("a")[0]), success(b.claim("b")[0]))
 	require.Len(t, got, 1, "c is claimed once")
-	require.Len(t, o.replies[0], 2)
+	require.Len(t, o.responses[0], 2)
 	s := b.saga(1)
 	require.Equal(t, []string{"SUCCEEDED", "SUCCEEDED", "CALLING"}, []string{s.state("a", "do"), s.state("b", "do"), s.state("c", "do")})
 	require.Equal(t, []string{"StepSucceeded", "StepSucceeded"}, b.published())
@@ -151,7 +151,7 @@ func TestRecordAndClaimNext_BatchesResultsOfOneSaga(t *testing.T) {
 func TestRecordAndClaimNext_ResolvesSkippedStep(t *testing.T) {
 	t.Parallel()
 	b := chained(t)
-	o := &offering{places: 1, answer: Prepared{Class: saga.ClassSkipped, Reason: "not for this order"}}
+	o := &offering{places: 1, answer: Prepared{Outcome: saga.OutcomeSkipped, Reason: "not for this order"}}
 	require.Empty(t, b.onward(o, success(b.claim("a")[0])))
 	require.Equal(t, "SKIPPED", b.saga(1).state("c", "do"))
 	require.Len(t, b.claim("b"), 1)
@@ -175,10 +175,10 @@ func TestG08_RecordClaimsNextEvent(t *testing.T) {
 
 func TestRecentCache_EvictsByCountAndSize(t *testing.T) {
 	t.Parallel()
-	r := newRecent[replyKey, Response]()
-	key := func(n int) replyKey { return replyKey{saga: eventID(n), dest: "a"} }
+	r := newRecent[responseKey, Response]()
+	key := func(n int) responseKey { return responseKey{saga: eventID(n), dest: "a"} }
 	for i := range maxRecent + 3 {
-		r.keep(map[replyKey]Response{key(i): {Body: []byte("x")}})
+		r.keep(map[responseKey]Response{key(i): {Body: []byte("x")}})
 	}
 	_, ok := r.find(key(2))
 	require.False(t, ok)
@@ -187,11 +187,11 @@ func TestRecentCache_EvictsByCountAndSize(t *testing.T) {
 	require.Len(t, r.order, maxRecent)
 	big := make([]byte, maxRecentLength)
 	for i := range maxRecentBytes/maxRecentLength + 1 {
-		r.keep(map[replyKey]Response{key(100_000 + i): {Body: big}})
+		r.keep(map[responseKey]Response{key(100_000 + i): {Body: big}})
 	}
 	require.LessOrEqual(t, r.bytes, maxRecentBytes)
 	require.Len(t, r.known, len(r.order))
-	r.keep(map[replyKey]Response{key(-1): {Body: append(big, 'x')}})
+	r.keep(map[responseKey]Response{key(-1): {Body: append(big, 'x')}})
 	_, ok = r.find(key(-1))
 	require.False(t, ok)
 }

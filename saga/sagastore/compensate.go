@@ -101,7 +101,7 @@ func (u *unitOfWork) signal(ctx context.Context, sig Signal, owners map[saga.ID]
 		}
 		u.addScope("cancel")
 		l.agg.Cancel(u.env, c.Version, c.Reason)
-		u.saveTombstone(c)
+		u.saveCancelMarker(c)
 	case sig.Begin != nil:
 		key, known := owners[sig.Begin.Saga]
 		if !known && sig.Begin.Fresh {
@@ -123,19 +123,19 @@ func (u *unitOfWork) signal(ctx context.Context, sig Signal, owners map[saga.ID]
 	return nil
 }
 
-// saveTombstone keeps only the latest cancel per aggregate, because one statement cannot upsert a
+// saveCancelMarker keeps only the latest cancel per aggregate, because one statement cannot upsert a
 // row twice.
-func (u *unitOfWork) saveTombstone(c *Cancel) {
-	if u.tombstones == nil {
-		u.tombstones = map[Key]*Cancel{}
+func (u *unitOfWork) saveCancelMarker(c *Cancel) {
+	if u.cancelMarkers == nil {
+		u.cancelMarkers = map[Key]*Cancel{}
 	}
-	if had := u.tombstones[c.Aggregate]; had == nil || had.Version < c.Version {
-		u.tombstones[c.Aggregate] = c
+	if had := u.cancelMarkers[c.Aggregate]; had == nil || had.Version < c.Version {
+		u.cancelMarkers[c.Aggregate] = c
 	}
 }
 
-func (r *rows) tombstone(c *Cancel) {
-	w := r.tombstones.row(newTombstone)
+func (r *rows) cancelMarker(c *Cancel) {
+	w := r.cancelMarkers.row(newCancelMarker)
 	w.name(c.Aggregate.Type)
 	w.name(c.Aggregate.ID)
 	w.int64(c.Version)
@@ -182,8 +182,8 @@ ORDER BY failing_since LIMIT $2`
 WHERE t.state = 'EXPECTED' AND t.expect_by < statement_timestamp() AND s.attention = '' LIMIT $1)
 UNION (SELECT t.saga_id FROM ebb.destinations d JOIN ebb.steps t ON t.destination = d.name AND t.spec_version = d.version
 WHERE t.state IN ('READY', 'RESOLVING') AND t.in_doubt AND t.next_attempt_at < statement_timestamp()
-	AND EXISTS (SELECT FROM ebb.paused_destinations WHERE name = d.name) AND (d.rules->>'Patience')::bigint > 0
-	AND t.first_attempt_at + make_interval(secs => (d.rules->>'Patience')::bigint / 1e9) < statement_timestamp() LIMIT $1)
+	AND EXISTS (SELECT FROM ebb.paused_destinations WHERE name = d.name) AND (d.rules->>'MaxElapsed')::bigint > 0
+	AND t.first_attempt_at + make_interval(secs => (d.rules->>'MaxElapsed')::bigint / 1e9) < statement_timestamp() LIMIT $1)
 UNION (SELECT t.saga_id FROM ebb.steps t WHERE t.held AND (
 	EXISTS (SELECT FROM ebb.proven_versions p WHERE p.name = t.destination AND p.version = t.spec_version)
 	OR EXISTS (SELECT FROM ebb.destinations d WHERE d.name = t.destination AND d.version > t.spec_version)) LIMIT $1)`

@@ -21,7 +21,7 @@ const (
 	statement_timestamp() - $2::interval, (SELECT changed_at FROM ebb.compensation_holds WHERE destination = $1))`
 
 	// successesSQL counts successes within the window, up to $3.
-	successesSQL = `SELECT count(*) FROM (SELECT FROM ebb.calls WHERE destination = $1 AND direction = 'do' AND class = 'SUCCEEDED' AND settled
+	successesSQL = `SELECT count(*) FROM (SELECT FROM ebb.calls WHERE destination = $1 AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled
 	AND recorded_at > statement_timestamp() - $2::interval LIMIT $3) AS c`
 
 	holdSQL = `INSERT INTO ebb.compensation_holds AS b (destination, active, reason) VALUES ($1, true, $2)

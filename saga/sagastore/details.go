@@ -26,16 +26,16 @@ type AttemptView struct {
 	// limit when it finished.
 	Epoch   int64  `json:"epoch"`
 	Attempt int    `json:"attempt"`
-	Class   string `json:"class"`            // SUCCEEDED, REFUSED, RETRY, UNKNOWN …
+	Outcome string `json:"outcome"`          // SUCCEEDED, REJECTED, RETRY, UNKNOWN …
 	Status  int    `json:"status,omitempty"` // HTTP status, or 0 if no response
 	Sent    bool   `json:"sent"`             // bytes may have been sent
 	// Fenced reports whether the result arrived too late to be applied.
 	Fenced  bool   `json:"fenced,omitempty"`
 	Settled bool   `json:"settled,omitempty"` // this attempt resolved the step
 	Error   string `json:"error,omitempty"`
-	// Reply is the response body, masked and truncated. It is omitted for older attempts of a step
+	// Response is the response body, masked and truncated. It is omitted for older attempts of a step
 	// that has many.
-	Reply     string    `json:"reply,omitempty"`
+	Response  string    `json:"response,omitempty"`
 	Worker    string    `json:"worker"`
 	StartedAt time.Time `json:"startedAt"`
 	// Micros is the duration in microseconds.

@@ -32,7 +32,7 @@
 //   - Begin (compensator) moves a saga to COMPENSATING on CompensationRequested.
 //   - Sweep (compensator) handles late messages, deadlines and in-doubt steps at paused
 //     destinations.
-//   - RetryAll, ResolveHappened, ResolveByHand, ResolveNotHappened, Waive and CompensateSaga
+//   - RetryAll, ResolveHappened, ResolveManually, ResolveNotHappened, Skip and CompensateSaga
 //     (operators) resume or resolve a stuck step, or compensate a saga.
 //
 // # Invariants

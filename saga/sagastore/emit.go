@@ -41,7 +41,7 @@ func (u *unitOfWork) event(ctx context.Context, k Key, e saga.Emission) (outbox.
 		body = u.stepEvent(k, e)
 	case saga.CompensationRequested:
 		body = schemas.CompensationRequested{
-			SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, Destination: e.Step.Dest, Class: e.Class.String(),
+			SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, Destination: e.Step.Dest, Outcome: e.Outcome.String(),
 			Reason: clean(e.Saga.Reason), FailedAt: u.env.Now.Time(),
 		}
 	default:

@@ -20,7 +20,7 @@ import (
 func QueueEraseOrder(b *pgx.Batch, id, first string, created, last time.Time) {
 	b.Queue(forgetOrderSQL, id, first, last)
 	b.Queue("DELETE FROM ebb.events WHERE created_at BETWEEN $1 AND $2 AND aggregate_type = 'order' AND aggregate_id = $3", created, last, id) // events without a saga
-	b.Queue(`INSERT INTO ebb.tombstones AS t (aggregate_type, aggregate_id, version, cancel_event) VALUES ('order', $1, $2, '00000000-0000-0000-0000-000000000000')
+	b.Queue(`INSERT INTO ebb.cancel_markers AS t (aggregate_type, aggregate_id, version, cancel_event) VALUES ('order', $1, $2, '00000000-0000-0000-0000-000000000000')
 			ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE SET version = excluded.version, cancel_event = excluded.cancel_event, reason = '', created_at = clock_timestamp()`,
 		id, ErasedVersion)
 }

@@ -14,7 +14,7 @@ import (
 // LeastRetention is the minimum retention period for finished sagas.
 const LeastRetention = 24 * time.Hour
 
-// ErasedVersion is the ebb.tombstones version that marks an order whose customer data was erased.
+// ErasedVersion is the ebb.cancel_markers version that marks an order whose customer data was erased.
 const ErasedVersion = math.MaxInt64
 
 // forgotten reports whether an unknown event may belong to a deleted saga, either because its
@@ -24,7 +24,7 @@ const ErasedVersion = math.MaxInt64
 // A concurrent purge cannot make an old event look new, because retention advances the horizon
 // before deleting anything and takes the same aggregate lock as this transaction.
 func (u *unitOfWork) forgotten(ctx context.Context, agg *saga.Aggregate, at saga.Instant) (bool, error) {
-	if agg.Tombstone == ErasedVersion {
+	if agg.CancelMarker == ErasedVersion {
 		return true, nil
 	}
 	if at <= 0 || at > u.env.Now.Add(-LeastRetention) { // a missing timestamp reads as 1970
@@ -51,12 +51,12 @@ func (s *Store) erased(ctx context.Context, events []*Event) (map[Key]bool, erro
 		keys[i] = e.Aggregate
 	}
 	types, ids := columnsOf(keys)
-	rows, err := s.pool.Query(ctx, tombstonesSQL, types, ids)
+	rows, err := s.pool.Query(ctx, cancelMarkersSQL, types, ids)
 	if err != nil {
 		return nil, fmt.Errorf("look for erased orders: %w", err)
 	}
 	out := map[Key]bool{}
-	var t loadedTombstone
+	var t loadedCancelMarker
 	if _, err = pgx.ForEachRow(rows, []any{&t.key.Type, &t.key.ID, &t.version}, func() error {
 		out[t.key] = t.version == ErasedVersion
 		return nil

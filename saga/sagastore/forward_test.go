@@ -49,9 +49,9 @@ func TestG09_CancelAfterPivotRequiresDecision(t *testing.T) {
 	v := b.saga(1)
 	require.Equal(t, "RUNNING", v.State)
 	require.Contains(t, v.Attention, "changed their mind, after its pivot")
-	b.do("bill", saga.Result{Class: saga.ClassRefused, Reason: "card declined"})
+	b.do("bill", saga.Result{Outcome: saga.OutcomeRejected, Reason: "card declined"})
 	v = b.saga(1)
-	require.Equal(t, "RUNNING", v.State, "a refusal after the pivot parks")
+	require.Equal(t, "RUNNING", v.State, "a rejection after the pivot parks")
 	require.Equal(t, "PARKED", v.state("bill", "do"))
 	require.NoError(t, b.Retry(t.Context(), eventID(1), "bill", saga.Do, by))
 	b.do("bill", yes)
@@ -78,7 +78,7 @@ func TestG09_OperatorCompensatesPastPivot(t *testing.T) {
 	require.NotEmpty(t, b.saga(1).Attention)
 	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), by))
 	b.beginAll(1)
-	b.do("ship", saga.Result{Class: saga.ClassSucceeded})
+	b.do("ship", saga.Result{Outcome: saga.OutcomeSucceeded})
 	v := b.saga(1)
 	require.Equal(t, "COMPENSATED", v.State)
 	require.Empty(t, v.Attention)
@@ -95,11 +95,11 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 		b.read("a", event(n, "OrderCreated", order, 1))
 		b.read("b", event(n, "OrderCreated", order, 1))
 		for _, c := range b.claim("a") { // includes undo steps of earlier sagas
-			require.NoError(t, b.end(c, saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertNone}))
+			require.NoError(t, b.end(c, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoNone}))
 		}
 		b.do("b", r)
 	}
-	no := saga.Result{Class: saga.ClassRefused, Reason: "no"}
+	no := saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"}
 	for n := 1; n <= 3; n++ {
 		fails(n, no)
 	}
@@ -128,7 +128,7 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 	b.cancelBelow("o-5", 2)
 	b.beginAll(5)
 	require.Equal(t, "COMPENSATING", b.saga(5).State, "a customer's cancel goes on")
-	b.do("b", saga.Result{Class: saga.ClassSucceeded})
+	b.do("b", saga.Result{Outcome: saga.OutcomeSucceeded})
 	var holds string
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT string_agg(destination, ',') FROM ebb.compensation_holds WHERE active").Scan(&holds))
 	require.Equal(t, "b", holds)
@@ -159,20 +159,20 @@ func TestG03_LooksUpInDoubtUndo(t *testing.T) {
 		b.read(d, event(1, "OrderCreated", "o-1", 1))
 	}
 	b.do("a", yes)
-	b.do("b", saga.Result{Class: saga.ClassRefused, Reason: "no"})
+	b.do("b", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"})
 	b.beginAll(1)
-	b.do("a", saga.Result{Class: saga.ClassUnknown, Reason: "cut"})
+	b.do("a", saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"})
 	require.Equal(t, "RESOLVING", b.saga(1).state("a", "undo"))
 	asked := b.claim("a")
 	require.Len(t, asked, 1)
 	require.True(t, asked[0].LookingUp)
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET sent_until = clock_timestamp() - interval '1 second'")
 	require.NoError(t, err)
-	require.NoError(t, b.end(asked[0], saga.Result{Class: saga.ClassNotFound}))
+	require.NoError(t, b.end(asked[0], saga.Result{Outcome: saga.OutcomeNotFound}))
 	again := b.claim("a")
 	require.Len(t, again, 1)
 	require.False(t, again[0].LookingUp, "it certainly did not happen: it is sent again")
-	require.NoError(t, b.end(again[0], saga.Result{Class: saga.ClassSucceeded}))
+	require.NoError(t, b.end(again[0], saga.Result{Outcome: saga.OutcomeSucceeded}))
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
 }
 
@@ -180,19 +180,19 @@ func TestG03_LooksUpInDoubtUndo(t *testing.T) {
 // the saga is compensated.
 func TestG09_UndoByKey(t *testing.T) {
 	t.Parallel()
-	b := setup(t, with(dest("a"), func(r *saga.Rules) { r.Idempotency, r.Tombstones = saga.NotIdempotent, true }))
+	b := setup(t, with(dest("a"), func(r *saga.Rules) { r.Idempotency, r.UndoByKey = saga.NotIdempotent, true }))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	got, err := b.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
 		Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
 			return Prepared{Content: []byte("call a"), Undo: []byte("undo a by key")}
 		}})
 	require.NoError(t, err)
-	require.NoError(t, b.end(got.Claimed[0], saga.Result{Class: saga.ClassUnknown, Reason: "cut"}))
+	require.NoError(t, b.end(got.Claimed[0], saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"}))
 	require.Equal(t, "PARKED", b.saga(1).state("a", "do"), "while its saga runs it is not given up")
 	b.cancelBelow("o-1", 2)
 	require.Equal(t, "ABANDONED", b.saga(1).state("a", "do"))
 	b.beginAll(1)
-	undo := b.do("a", saga.Result{Class: saga.ClassSucceeded})
+	undo := b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
 	require.Equal(t, saga.Undo, undo.Dir)
 	require.Equal(t, "undo a by key", string(undo.Content))
 	require.Equal(t, "COMPENSATED", b.saga(1).State)

@@ -29,7 +29,7 @@ BEGIN
 		LOOP
 			EXECUTE format('GRANT UPDATE, DELETE ON %s TO ebb_pipeline', t);
 		END LOOP;
-		GRANT UPDATE (payload, body, sealed, schema_id) ON ebb.events TO ebb_pipeline; -- of events that could not be read at first
+		GRANT UPDATE (payload, body, encrypted, schema_id) ON ebb.events TO ebb_pipeline; -- of events that could not be read at first
 	END IF;
 	-- The order service shows sagas and cannot write them. It stores outcomes that it cannot read as dead letters, cancels the orders of bulk
 	-- operations, and, as every role, checks that this is the database that Kafka knows.

@@ -40,7 +40,7 @@ func shape(t *testing.T, b *testBundle) string {
 	for _, v := range list {
 		out += fmt.Sprintf("%d %s %q %q\n", v.Version, v.State, v.Attention, v.Reason)
 		for _, s := range v.Steps {
-			out += fmt.Sprintf("    %s %s %s maybe %t attempt %d %q %q\n", s.Destination, s.Direction, s.State, s.InDoubt, s.Attempt, s.Outcome, s.Reason)
+			out += fmt.Sprintf("    %s %s %s maybe %t attempt %d %q %q\n", s.Destination, s.Direction, s.State, s.InDoubt, s.Attempt, s.Resolution, s.Reason)
 		}
 	}
 	return out
@@ -66,7 +66,7 @@ func TestG08G09_PartialLoadMatchesFullLoad(t *testing.T) {
 }
 
 var ends = []saga.Result{
-	yes, yes, yes, {Class: saga.ClassRefused, Reason: "no"}, {Class: saga.ClassUnknown, Reason: "cut"}, {Class: saga.ClassParked, Reason: "odd"},
+	yes, yes, yes, {Outcome: saga.OutcomeRejected, Reason: "no"}, {Outcome: saga.OutcomeUnknown, Reason: "cut"}, {Outcome: saga.OutcomeParked, Reason: "odd"},
 }
 
 // move applies one random action to both stores.
@@ -166,7 +166,7 @@ func TestRecord_RejectedCreateCompensatesLaterSagas(t *testing.T) {
 	b.read("c", event(2, "OrderStatusUpdated", "o-1", 2))
 	b.do("c", yes)
 	require.Equal(t, "COMPLETED", b.saga(2).State)
-	b.do("a", saga.Result{Class: saga.ClassRefused, Reason: "no"})
+	b.do("a", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"})
 	require.Equal(t, "FAILING", b.saga(2).State)
 }
 
@@ -183,6 +183,6 @@ func TestG07_CompletionOrderSpansUnloadedSagas(t *testing.T) {
 	_, err := b.Sweep(t.Context(), -time.Minute, 10)
 	require.NoError(t, err)
 	require.Empty(t, b.claim("a"), "what was done last is undone first, whatever was loaded when it was done")
-	b.do("c", saga.Result{Class: saga.ClassSucceeded})
-	b.do("a", saga.Result{Class: saga.ClassSucceeded})
+	b.do("c", saga.Result{Outcome: saga.OutcomeSucceeded})
+	b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
 }

@@ -14,9 +14,9 @@ func TestDestinationVersions_Immutable(t *testing.T) {
 	b := setup(t, dest("a"))
 	for _, sql := range []string{"UPDATE ebb.destinations SET hash = 'x'", "DELETE FROM ebb.destinations", "TRUNCATE ebb.destinations CASCADE"} {
 		_, err := b.pool.Exec(t.Context(), sql)
-		var refused *pgconn.PgError
-		require.ErrorAs(t, err, &refused, sql)
-		require.Equal(t, "23001", refused.Code, sql)
-		require.Contains(t, refused.Hint, "ebb config apply")
+		var rejected *pgconn.PgError
+		require.ErrorAs(t, err, &rejected, sql)
+		require.Equal(t, "23001", rejected.Code, sql)
+		require.Contains(t, rejected.Hint, "ebb config apply")
 	}
 }

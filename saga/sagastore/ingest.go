@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/internal/seal"
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -234,7 +234,7 @@ func (u *unitOfWork) take(ctx context.Context, dest string, rec Record, plan []s
 		if forgotten, err := u.forgotten(ctx, agg, u.madeAt(e)); forgotten || err != nil {
 			return err
 		}
-		u.rows.event(e, u.madeAt(e), u.store.cfg.Ring)
+		u.rows.event(e, u.madeAt(e), u.store.cfg.Keyring)
 		if u.rows.positions == nil {
 			u.rows.positions = map[saga.ID]Position{}
 		}
@@ -253,7 +253,7 @@ func (u *unitOfWork) madeAt(e *Event) saga.Instant {
 	return saga.At(e.CreatedAt)
 }
 
-func (r *rows) event(e *Event, at saga.Instant, ring seal.Ring) {
+func (r *rows) event(e *Event, at saga.Instant, keyring keyring.Keyring) {
 	payload := e.Payload
 	if e.Body != nil {
 		payload = nil
@@ -265,9 +265,9 @@ func (r *rows) event(e *Event, at saga.Instant, ring seal.Ring) {
 	w.name(e.Aggregate.ID)
 	w.int64(e.Version)
 	w.int32(int32(e.SchemaID)) //nolint:gosec // 32 bits on the wire
-	w.bytes(sealed(ring, payload, e.ID))
-	w.bytes(sealed(ring, e.Body, e.ID))
-	w.bool(!ring.IsZero())
+	w.bytes(encrypted(keyring, payload, e.ID))
+	w.bytes(encrypted(keyring, e.Body, e.ID))
+	w.bool(!keyring.IsZero())
 	w.text(e.TraceParent)
 	w.time(at)
 }

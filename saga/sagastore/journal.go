@@ -158,11 +158,11 @@ var restorers = map[EntryKind]restorer{
 			`INSERT INTO ebb.events SELECT * FROM ` + checkpointRows("events") + ` ON CONFLICT DO NOTHING`,
 			`INSERT INTO ebb.requests SELECT * FROM ` + checkpointRows("requests") + ` ON CONFLICT DO NOTHING`,
 			`INSERT INTO ebb.calls SELECT * FROM ` + checkpointRows("calls") + ` WHERE NOT EXISTS (SELECT FROM ebb.calls c
-				WHERE (c.saga_id, c.destination, c.direction, c.epoch, c.class) = (j.saga_id, j.destination, j.direction, j.epoch, j.class))`,
+				WHERE (c.saga_id, c.destination, c.direction, c.epoch, c.outcome) = (j.saga_id, j.destination, j.direction, j.epoch, j.outcome))`,
 		},
 		verify: `SELECT format('%s version %s is not registered', destination, spec_version) FROM ` + checkpointRows("steps") + `
 				WHERE NOT EXISTS (SELECT FROM ebb.destinations d WHERE (d.name, d.version) = (j.destination, j.spec_version))
-			UNION ALL SELECT 'the order was erased' FROM ebb.tombstones WHERE version = ` + strconv.FormatInt(ErasedVersion, 10) + `
+			UNION ALL SELECT 'the order was erased' FROM ebb.cancel_markers WHERE version = ` + strconv.FormatInt(ErasedVersion, 10) + `
 				AND aggregate_type = $1::jsonb #>> '{saga,aggregate_type}' AND aggregate_id = $1::jsonb #>> '{saga,aggregate_id}'
 			UNION ALL SELECT 'the event that started the saga is missing'
 				WHERE NOT EXISTS (SELECT FROM ebb.events WHERE id = ($1::jsonb #>> '{saga,id}')::uuid)`,

@@ -37,8 +37,8 @@ AS $ebb$
 		'steps', ARRAY(SELECT to_jsonb(t) FROM ebb.steps t WHERE t.saga_id = saga),
 		'requests', ARRAY(SELECT to_jsonb(r) FROM ebb.requests r WHERE r.saga_id = saga),
 		'events', ARRAY(SELECT to_jsonb(e) FROM ebb.events e WHERE e.id = saga AND octet_length(coalesce(e.body, e.payload)) <= 65536),
-		'calls', ARRAY(SELECT to_jsonb(c) - 'reply_header' - CASE WHEN octet_length(c.reply_body) > 65536 THEN 'reply_body' ELSE '' END
-			FROM ebb.calls c WHERE c.saga_id = saga AND (c.settled OR c.class = 'REFUSED'))
+		'calls', ARRAY(SELECT to_jsonb(c) - 'response_header' - CASE WHEN octet_length(c.response_body) > 65536 THEN 'response_body' ELSE '' END
+			FROM ebb.calls c WHERE c.saga_id = saga AND (c.settled OR c.outcome = 'REJECTED'))
 	), s.aggregate_id)
 	FROM ebb.sagas s WHERE s.id = saga
 $ebb$;
@@ -93,7 +93,7 @@ CREATE TRIGGER journal AFTER INSERT ON ebb.hold_releases FOR EACH ROW EXECUTE FU
 CREATE TRIGGER journal AFTER INSERT ON ebb.revoked_sessions FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('SessionRevoked');
 CREATE TRIGGER journal AFTER UPDATE OF ended ON ebb.dead_letters FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DeadLetterClosed');
 CREATE TRIGGER journal AFTER INSERT ON ebb.operator_actions FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('ActionRecorded');
-CREATE TRIGGER journal AFTER INSERT OR UPDATE ON ebb.tombstones
+CREATE TRIGGER journal AFTER INSERT OR UPDATE ON ebb.cancel_markers
 	FOR EACH ROW WHEN (NEW.version = 9223372036854775807) EXECUTE FUNCTION ebb.journal_row('OrderErased'); -- ErasedVersion
 -- Deferred so that it sees the items that the same transaction writes.
 CREATE CONSTRAINT TRIGGER journal AFTER INSERT OR UPDATE OF state, batch ON ebb.operations INITIALLY DEFERRED

@@ -48,7 +48,7 @@ func (s *Store) Learn(ctx context.Context, events []*Event) error {
 	}
 	var r rows
 	for _, e := range events {
-		r.event(e, saga.At(e.CreatedAt), s.cfg.Ring)
+		r.event(e, saga.At(e.CreatedAt), s.cfg.Keyring)
 	}
 	conn, err := s.acquire(ctx)
 	if err == nil {

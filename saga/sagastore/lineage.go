@@ -8,7 +8,7 @@ import (
 )
 
 // Lineage returns a destination's name and its names before and after renames, sorted. latest is
-// the result of [Newest]. Two active names are always different destinations.
+// the result of [Latest]. Two active names are always different destinations.
 func Lineage(latest map[string]*Version, name string) []string {
 	names := []string{name}
 	for _, v := range latest {
@@ -23,7 +23,7 @@ func Lineage(latest map[string]*Version, name string) []string {
 
 func (s *Store) lineage(ctx context.Context, name string) ([]string, error) {
 	versions, err := s.Versions(ctx)
-	return Lineage(Newest(versions), name), err
+	return Lineage(Latest(versions), name), err
 }
 
 const inheritSQL = `WITH paused AS (

@@ -36,13 +36,13 @@ func about(k Key, id saga.ID) need { return need{k, id, noHistory} }
 
 // load holds the raw results of a unit of work's load statements.
 type load struct {
-	now        pgtype.Timestamptz
-	seq        int64
-	revision   int64
-	paused     []string
-	rows       []loadedRow // unordered; sorting here is cheaper than sorting 50-column rows in PostgreSQL
-	sagas      map[saga.ID]loadedRow
-	tombstones []loadedTombstone
+	now           pgtype.Timestamptz
+	seq           int64
+	revision      int64
+	paused        []string
+	rows          []loadedRow // unordered; sorting here is cheaper than sorting 50-column rows in PostgreSQL
+	sagas         map[saga.ID]loadedRow
+	cancelMarkers []loadedCancelMarker
 	// few tracks the sagas returned for each aggregate that was queried with a limit.
 	few map[Key]map[saga.ID]bool
 }
@@ -55,7 +55,7 @@ type loadedRow struct {
 	place int16 // index of the step in its saga
 }
 
-type loadedTombstone struct {
+type loadedCancelMarker struct {
 	key     Key
 	version int64
 }
@@ -76,8 +76,8 @@ const (
 	s.lost_from, s.lost_until`
 
 	stepColumns = `t.destination, t.direction, t.state, t.in_doubt, t.attempt, t.epoch, t.worker, t.lease_until, t.next_attempt_at,
-	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch, t.superseded, t.held, t.outage, t.revert, t.outcome, t.reason,
-	t.reason_code, t.reason_arg, t.looking_up, t.sent_until, t.undo_by_key, t.park_refusal, t.plan_position`
+	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch, t.superseded, t.held, t.outage, t.undo_mode, t.resolution, t.reason,
+	t.reason_code, t.reason_arg, t.looking_up, t.sent_until, t.undo_by_key, t.park_rejection, t.plan_position`
 
 	// fewSQL selects each aggregate's latest longHistory+1 sagas.
 	fewSQL = `SELECT ` + sagaColumns + `, ` + stepColumns + `
@@ -117,9 +117,9 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 SELECT ` + sagaColumns + `, ` + stepColumns + `
 FROM chosen c JOIN ebb.sagas s ON s.id = c.id JOIN ebb.steps t ON t.saga_id = s.id`
 
-	tombstonesSQL = `SELECT d.aggregate_type, d.aggregate_id, d.version
+	cancelMarkersSQL = `SELECT d.aggregate_type, d.aggregate_id, d.version
 FROM unnest($1::text[], $2::text[]) AS k (t, i)
-JOIN ebb.tombstones d ON d.aggregate_type = k.t AND d.aggregate_id = k.i`
+JOIN ebb.cancel_markers d ON d.aggregate_type = k.t AND d.aggregate_id = k.i`
 )
 
 // queueLoad queues the statements that load the unit's aggregates. Histories known to be long are
@@ -145,8 +145,8 @@ func (u *unitOfWork) queueLoad(b *pgx.Batch, now string) *load {
 	}
 	u.queueChosen(b, l, long)
 	types, ids := columnsOf(u.keys)
-	b.Queue(tombstonesSQL, types, ids).Query(func(rows pgx.Rows) (err error) {
-		l.tombstones, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (t loadedTombstone, err error) {
+	b.Queue(cancelMarkersSQL, types, ids).Query(func(rows pgx.Rows) (err error) {
+		l.cancelMarkers, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (t loadedCancelMarker, err error) {
 			return t, row.Scan(&t.key.Type, &t.key.ID, &t.version)
 		})
 		return err
@@ -264,9 +264,9 @@ func readStep(r *record) *saga.Step {
 	return &saga.Step{
 		Dest: r.text(), Dir: named(r, saga.ParseDirection), State: named(r, saga.ParseStepState), InDoubt: r.bool(), Attempt: r.int32(), Epoch: r.int64(),
 		Worker: r.text(), Lease: r.time(), Due: r.time(), FirstAttempt: r.time(), FirstSent: r.time(), ExpectBy: r.time(), Seq: r.int64(),
-		SpecVersion: r.int32(), Since: r.int64(), Superseded: r.bool(), Held: r.bool(), Outage: r.bool(), Revert: named(r, saga.ParseRevert),
-		Outcome: r.text(), Reason: r.text(), Code: saga.ReasonCode(r.text()), CodeArg: r.text(),
-		LookingUp: r.bool(), SentUntil: r.time(), UndoByKey: r.bool(), ParkRefusal: r.bool(),
+		SpecVersion: r.int32(), Since: r.int64(), Superseded: r.bool(), Held: r.bool(), Outage: r.bool(), UndoMode: named(r, saga.ParseUndoMode),
+		Resolution: r.text(), Reason: r.text(), Code: saga.ReasonCode(r.text()), CodeArg: r.text(),
+		LookingUp: r.bool(), SentUntil: r.time(), UndoByKey: r.bool(), ParkRejection: r.bool(),
 	}
 }
 
@@ -294,8 +294,8 @@ func (u *unitOfWork) assemble(l *load) {
 		}
 		row.saga.Steps = append(row.saga.Steps, row.step)
 	}
-	for _, row := range l.tombstones {
-		u.aggs[row.key].agg.Tombstone = row.version
+	for _, row := range l.cancelMarkers {
+		u.aggs[row.key].agg.CancelMarker = row.version
 	}
 	for _, a := range u.aggs {
 		a.agg.SeqBase = l.seq

@@ -16,7 +16,7 @@ func TestG03_LooksUpInDoubtStep(t *testing.T) {
 	asked.Rules.Idempotency, asked.Rules.Lookup = saga.NotIdempotent, true
 	b := setup(t, asked)
 	b.read("a", event(1, "OrderCreated", "7", 1))
-	require.False(t, b.do("a", saga.Result{Class: saga.ClassUnknown, Reason: "no answer"}).LookingUp)
+	require.False(t, b.do("a", saga.Result{Outcome: saga.OutcomeUnknown, Reason: "no answer"}).LookingUp)
 	require.Equal(t, "RESOLVING", b.saga(1).state("a", "do"))
 
 	look := b.claim("a")
@@ -24,7 +24,7 @@ func TestG03_LooksUpInDoubtStep(t *testing.T) {
 	require.True(t, look[0].LookingUp)
 	require.Equal(t, 1, look[0].Attempt, "a lookup is not charged")
 	require.Equal(t, "call a", string(look[0].Content))
-	nothing := saga.Result{Class: saga.ClassNotFound, Reason: "status 404"}
+	nothing := saga.Result{Outcome: saga.OutcomeNotFound, Reason: "status 404"}
 	require.NoError(t, b.end(look[0], nothing))
 	require.Equal(t, "RESOLVING", b.saga(1).state("a", "do"), "the request may still land")
 	require.Empty(t, b.claim("a"), "it is asked again when that is over")
@@ -40,7 +40,7 @@ func TestG03_LooksUpInDoubtStep(t *testing.T) {
 
 	// The request is accepted and completes asynchronously. The lookup supplies the response and
 	// the undo request.
-	require.NoError(t, b.end(again[0], saga.Result{Class: saga.ClassPending, Reason: "status 202"}))
+	require.NoError(t, b.end(again[0], saga.Result{Outcome: saga.OutcomePending, Reason: "status 202"}))
 	poll := b.claim("a")
 	require.True(t, poll[0].LookingUp)
 	require.NoError(t, b.end(poll[0], yes))

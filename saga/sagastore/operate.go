@@ -34,7 +34,7 @@ func (u *unitOfWork) pin(a *saga.Aggregate, s *saga.Saga, t *saga.Step) bool {
 
 // newer returns the version that the step would adopt, or nil if there is no newer one.
 func (u *unitOfWork) newer(eventType string, t *saga.Step) *Version {
-	if v := u.store.catalog.newest(t.Dest, eventType); v != nil && v.Version > t.SpecVersion {
+	if v := u.store.catalog.latest(t.Dest, eventType); v != nil && v.Version > t.SpecVersion {
 		return v
 	}
 	return nil

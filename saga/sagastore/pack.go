@@ -31,16 +31,16 @@ type table struct {
 // Composite type names. A release that changes the columns must create a new type, because the
 // previous release still uses the old one.
 const (
-	newSaga       = "new_saga"
-	sagaChange    = "saga_change"
-	newStep       = "new_step"
-	stepChange    = "step_change"
-	newEvent      = "new_event"
-	newRequest    = "new_request"
-	newCall       = "new_call"
-	newOffset     = "new_offset"
-	newDeadLetter = "new_dead_letter"
-	newTombstone  = "new_tombstone"
+	newSaga         = "new_saga"
+	sagaChange      = "saga_change"
+	newStep         = "new_step"
+	stepChange      = "step_change"
+	newEvent        = "new_event"
+	newRequest      = "new_request"
+	newCall         = "new_call"
+	newOffset       = "new_offset"
+	newDeadLetter   = "new_dead_letter"
+	newCancelMarker = "new_cancel_marker"
 )
 
 // empty returns an empty table that reuses t's buffer.
@@ -147,7 +147,7 @@ func clean(s string) string {
 // typesSQL selects the composite types and their array types.
 const typesSQL = `SELECT typname, oid, typarray FROM pg_type WHERE typnamespace = 'ebb'::regnamespace AND typtype = 'c' AND typname = ANY ($1::text[])`
 
-var types = []string{newSaga, sagaChange, newStep, stepChange, newEvent, newRequest, newCall, newOffset, newDeadLetter, newTombstone}
+var types = []string{newSaga, sagaChange, newStep, stepChange, newEvent, newRequest, newCall, newOffset, newDeadLetter, newCancelMarker}
 
 // registerTypes registers the codecs that let conn accept a table as an argument.
 func registerTypes(ctx context.Context, conn *pgx.Conn) error {

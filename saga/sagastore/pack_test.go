@@ -22,7 +22,7 @@ func TestTable_RoundTrip(t *testing.T) {
 		Attempt               int32
 		Worker                string
 		Sent, Settled, Fenced bool
-		Class                 string
+		Outcome               string
 		Status                int32
 		Header, Body          []byte
 		Err                   string
@@ -54,7 +54,7 @@ func TestTable_RoundTrip(t *testing.T) {
 		w.bool(v.Sent)
 		w.bool(v.Settled)
 		w.bool(v.Fenced)
-		w.name(v.Class)
+		w.name(v.Outcome)
 		w.int32(v.Status)
 		w.bytes(v.Header)
 		w.bytes(v.Body)

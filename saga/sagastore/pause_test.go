@@ -81,13 +81,13 @@ func TestG09_ParksInDoubtStepWhilePaused(t *testing.T) {
 		parked int
 		state  string
 	}{
-		"accepted, to be looked up":   {true, &saga.Result{Class: saga.ClassPending, Reason: "status 202"}, 1, "PARKED"},
-		"no answer, to be sent again": {false, &saga.Result{Class: saga.ClassUnknown, Reason: "cut"}, 1, "PARKED"},
+		"accepted, to be looked up":   {true, &saga.Result{Outcome: saga.OutcomePending, Reason: "status 202"}, 1, "PARKED"},
+		"no answer, to be sent again": {false, &saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"}, 1, "PARKED"},
 		"never sent":                  {false, nil, 0, "READY"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := setup(t, with(dest("a"), func(r *saga.Rules) { r.Lookup, r.Patience = tc.lookup, time.Hour }))
+			b := setup(t, with(dest("a"), func(r *saga.Rules) { r.Lookup, r.MaxElapsed = tc.lookup, time.Hour }))
 			b.read("a", event(1, "OrderCreated", "7", 1))
 			if tc.end != nil {
 				b.do("a", *tc.end)

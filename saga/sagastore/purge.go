@@ -60,7 +60,7 @@ LEFT JOIN ebb.sagas s ON s.id = e.id ORDER BY e.created_at, e.id`
 	SELECT o.id FROM candidate c JOIN ebb.sagas o ON o.aggregate_type = c.aggregate_type AND o.aggregate_id = c.aggregate_id
 	WHERE c.whole AND NOT EXISTS (SELECT FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id
 		WHERE s.aggregate_type = c.aggregate_type AND s.aggregate_id = c.aggregate_id AND NOT ` + purgeable + `)
-		AND NOT EXISTS (SELECT FROM orders.orders p WHERE p.status = 'CANCELLING' -- its cancel is on the way
+		AND NOT EXISTS (SELECT FROM orders.orders p WHERE p.status = 'CANCELING' -- its cancel is on the way
 			AND p.id = CASE WHEN c.aggregate_type = 'order' AND c.aggregate_id ~ '^[0-9]{1,18}$' THEN c.aggregate_id::bigint END)
 ), steps AS (DELETE FROM ebb.steps t USING old WHERE t.saga_id = old.id
 ), requests AS (DELETE FROM ebb.requests r USING old WHERE r.saga_id = old.id
@@ -121,7 +121,7 @@ var byAge = []struct{ table, old string }{
 	{"ebb.operations", "ended_at < $1"},
 	{"ebb.plans", "created_at < $1"},
 	{"ebb.hold_releases", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.saga_id AND s.state = 'FAILING')"},
-	{"ebb.tombstones", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))"},
+	{"ebb.cancel_markers", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))"},
 }
 
 // DeleteExpired deletes the rows older than since that belong to no saga, such as dead letters and

@@ -43,13 +43,13 @@ type StepView struct {
 	// destination.
 	Key string `json:"key"`
 	// InDoubt reports whether an attempt may have taken effect without a response confirming it.
-	InDoubt bool       `json:"inDoubt,omitempty"`
-	Attempt int        `json:"attempt"`
-	Seq     int64      `json:"seq,omitempty"`
-	Version int        `json:"specVersion"`
-	Outcome string     `json:"outcome,omitempty"`
-	Reason  string     `json:"reason,omitempty"`
-	DueAt   *time.Time `json:"dueAt,omitempty"`
+	InDoubt    bool       `json:"inDoubt,omitempty"`
+	Attempt    int        `json:"attempt"`
+	Seq        int64      `json:"seq,omitempty"`
+	Version    int        `json:"specVersion"`
+	Resolution string     `json:"resolution,omitempty"`
+	Reason     string     `json:"reason,omitempty"`
+	DueAt      *time.Time `json:"dueAt,omitempty"`
 	// Outage reports whether the last attempt failed during a destination outage and was not
 	// counted.
 	Outage    bool      `json:"outage,omitempty"`
@@ -66,7 +66,7 @@ type StepView struct {
 
 const (
 	viewSagas = `SELECT id, event_type, aggregate_type, aggregate_id, aggregate_version, state, attention, reason, cause, created_at, updated_at FROM ebb.sagas `
-	viewSteps = `SELECT saga_id, destination, direction, state, in_doubt, attempt, CASE direction WHEN 'do' THEN seq ELSE 0 END, spec_version, outcome, reason,
+	viewSteps = `SELECT saga_id, destination, direction, state, in_doubt, attempt, CASE direction WHEN 'do' THEN seq ELSE 0 END, spec_version, resolution, reason,
 	next_attempt_at, outage, updated_at,
 	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = t.saga_id AND r.destination = t.destination AND r.direction = t.direction)
 FROM ebb.steps t WHERE saga_id = ANY ($1::uuid[]) ORDER BY saga_id, plan_position`
@@ -148,7 +148,7 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	var t StepView
 	var requests int
 	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &t.Destination, &t.Direction, &t.State, &t.InDoubt, &t.Attempt, &t.Seq, &t.Version,
-		&t.Outcome, &t.Reason, &t.DueAt, &t.Outage, &t.UpdatedAt, &requests}, func() error {
+		&t.Resolution, &t.Reason, &t.DueAt, &t.Outage, &t.UpdatedAt, &requests}, func() error {
 		dir, err := saga.ParseDirection(t.Direction)
 		if err != nil {
 			return err

@@ -18,7 +18,7 @@ type AttemptResult struct {
 	SpecHash string
 	Result   saga.Result
 	Exchange Exchange
-	// Undo is the rendered undo request for a successful attempt (G6). If it is nil, Result.Revert
+	// Undo is the rendered undo request for a successful attempt (G6). If it is nil, Result.Undo
 	// gives the reason.
 	Undo []byte
 	// Fault reports whether the process's circuit breaker should count the result as a destination
@@ -43,18 +43,18 @@ type Exchange struct {
 	Duration time.Duration
 }
 
-// maxRepeatedReply limits the stored size of unsuccessful responses after the first attempt,
+// maxRepeatedResponse limits the stored size of unsuccessful responses after the first attempt,
 // because every retry may return the same large page.
-const maxRepeatedReply = 4 << 10
+const maxRepeatedResponse = 4 << 10
 
 // Shorten truncates the response body of an unsuccessful retry.
 func (m *AttemptResult) Shorten() {
 	body := m.Exchange.Body
-	if m.Epoch == 1 || m.Result.Class == saga.ClassSucceeded || len(body) <= maxRepeatedReply {
+	if m.Epoch == 1 || m.Result.Outcome == saga.OutcomeSucceeded || len(body) <= maxRepeatedResponse {
 		return
 	}
-	note := fmt.Sprintf("the reply of %d bytes, sha256 %x, is stored up to %d bytes", len(body), sha256.Sum256(body), maxRepeatedReply)
-	m.Exchange.Body = slices.Clone(body[:maxRepeatedReply]) // copy so the rest can be freed
+	note := fmt.Sprintf("the response of %d bytes, sha256 %x, is stored up to %d bytes", len(body), sha256.Sum256(body), maxRepeatedResponse)
+	m.Exchange.Body = slices.Clone(body[:maxRepeatedResponse]) // copy so the rest can be freed
 	if m.Exchange.Err != "" {
 		note = m.Exchange.Err + "; " + note
 	}
@@ -132,8 +132,8 @@ func (u *unitOfWork) keepEnd(m *AttemptResult, t *saga.Step, was saga.StepState,
 	if !u.isProven(m.Dest, t.SpecVersion) {
 		u.proven = append(u.proven, versionKey{m.Dest, t.SpecVersion})
 	}
-	u.settled[replyKey{m.Saga, m.Dest, t.Since}] = Response{m.Exchange.Status, m.Exchange.Body}
-	if m.Result.Revert == saga.RevertPinned && !t.Rules.Tombstones { // an undo by key was stored with the first attempt
+	u.settled[responseKey{m.Saga, m.Dest, t.Since}] = Response{m.Exchange.Status, m.Exchange.Body}
+	if m.Result.UndoMode == saga.UndoPinned && !t.Rules.UndoByKey { // an undo by key was stored with the first attempt
 		u.rows.request(m.Saga, t, saga.Undo, m.Route, m.Undo)
 	}
 }
@@ -161,7 +161,7 @@ func (r *rows) call(env saga.Env, m *AttemptResult, settled, fenced bool) {
 	w.bool(x.Sent)
 	w.bool(settled)
 	w.bool(fenced)
-	w.name(m.Result.Class.String())
+	w.name(m.Result.Outcome.String())
 	w.int32(int32(x.Status)) //nolint:gosec // three digits
 	w.bytes(x.Header)
 	w.bytes(x.Body)
@@ -174,12 +174,12 @@ func (r *rows) call(env saga.Env, m *AttemptResult, settled, fenced bool) {
 // the undo request. A success must be recorded even without them. Its saga is parked if it later
 // needs compensation.
 func (m AttemptResult) Minimal() AttemptResult {
-	note := fmt.Sprintf("stored without its reply: status %d, %d bytes, sha256 %x", m.Exchange.Status, len(m.Exchange.Body), sha256.Sum256(m.Exchange.Body))
+	note := fmt.Sprintf("stored without its response: status %d, %d bytes, sha256 %x", m.Exchange.Status, len(m.Exchange.Body), sha256.Sum256(m.Exchange.Body))
 	m.Exchange.Body, m.Exchange.Header, m.Exchange.Err = nil, nil, note
 	m.Result.Reason, m.Result.Code, m.Result.CodeArg = "", "", ""
 	m.Undo = nil
-	if m.Result.Revert == saga.RevertPinned {
-		m.Result.Revert = saga.RevertBroken
+	if m.Result.UndoMode == saga.UndoPinned {
+		m.Result.UndoMode = saga.UndoBroken
 	}
 	return m
 }
@@ -195,6 +195,6 @@ func (u *unitOfWork) giveBack(m *AttemptResult) error {
 // recordUnanswered stores the exchange of an attempt that received no response.
 func (u *unitOfWork) recordUnanswered(c Claimed, worker, why string) {
 	u.rows.call(u.env, &AttemptResult{
-		Claimed: c, Worker: worker, Result: saga.Result{Class: saga.ClassUnknown}, Exchange: Exchange{Sent: true, Err: why},
+		Claimed: c, Worker: worker, Result: saga.Result{Outcome: saga.OutcomeUnknown}, Exchange: Exchange{Sent: true, Err: why},
 	}, false, false)
 }

@@ -21,7 +21,7 @@ func TestRegister_RequiresNextVersion(t *testing.T) {
 	require.ErrorIs(t, err, ErrEmptyPlan)
 	versions, err := b.Versions(t.Context())
 	require.NoError(t, err)
-	require.Len(t, versions, 3, "nothing of what was refused is written")
+	require.Len(t, versions, 3, "nothing of what was rejected is written")
 
 	changes, err = b.Register(t.Context(), []*Version{{Destination: Destination{Name: "b"}, Version: 2, Removed: true}})
 	require.NoError(t, err)

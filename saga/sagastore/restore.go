@@ -36,11 +36,11 @@ type LostStep struct {
 	SpecHash string
 	Route    int
 	Attempt  int
-	// Request and Reply come from the attempt that resolved the step. Undo is the undo request for
+	// Request and Response come from the attempt that resolved the step. Undo is the undo request for
 	// a success (G6).
-	Request []byte
-	Reply   *Response
-	Undo    []byte
+	Request  []byte
+	Response *Response
+	Undo     []byte
 }
 
 // Loss is the period for which data was lost. A request sent during that period may take effect as
@@ -88,7 +88,7 @@ func (u *unitOfWork) restore(loss Loss, l *Lost, a *saga.Aggregate) {
 	past := saga.PublishedHistory{From: saga.At(loss.From), Until: saga.At(loss.Until)}
 	for _, c := range l.Cancels {
 		past.Cancels = append(past.Cancels, saga.PublishedCancel{Version: c.Version, Reason: c.Reason})
-		u.saveTombstone(&c)
+		u.saveCancelMarker(&c)
 	}
 	for _, p := range l.Steps {
 		past.Steps = append(past.Steps, p.PublishedStep)
@@ -116,16 +116,16 @@ const recoveredWorker = "recovered"
 // keepRestored stores a restored step's response, which is needed to render later steps and its
 // undo.
 func (u *unitOfWork) keepRestored(p LostStep, t *saga.Step) {
-	class := saga.ClassSucceeded
-	if t.State == saga.Refused {
-		class = saga.ClassRefused
+	outcome := saga.OutcomeSucceeded
+	if t.State == saga.Rejected {
+		outcome = saga.OutcomeRejected
 	}
 	m := AttemptResult{
 		Claimed: Claimed{Saga: p.Saga, Dest: p.Dest, Dir: t.Dir, Epoch: t.Epoch, Attempt: p.Attempt}, Worker: recoveredWorker,
-		Result: saga.Result{Class: class}, Exchange: Exchange{Sent: true, Err: "taken over from the topic of steps"},
+		Result: saga.Result{Outcome: outcome}, Exchange: Exchange{Sent: true, Err: "taken over from the topic of steps"},
 	}
-	if p.Reply != nil {
-		m.Exchange.Status, m.Exchange.Body = p.Reply.Status, p.Reply.Body
+	if p.Response != nil {
+		m.Exchange.Status, m.Exchange.Body = p.Response.Status, p.Response.Body
 	}
 	env := u.env
 	if id := uuid.UUID(p.Event); id.Version() == 7 {
@@ -147,7 +147,7 @@ func (u *unitOfWork) restoreRequests(a *saga.Aggregate, p LostStep, r saga.Resto
 	if p.Request != nil && !r.Resent {
 		u.rows.request(p.Saga, t, saga.Do, p.Route, p.Request)
 	}
-	if t.Revert == saga.RevertPinned && p.Undo != nil && (!r.Resent || !t.Rules.Tombstones) {
+	if t.UndoMode == saga.UndoPinned && p.Undo != nil && (!r.Resent || !t.Rules.UndoByKey) {
 		u.rows.request(p.Saga, t, saga.Undo, p.Route, p.Undo)
 	}
 }

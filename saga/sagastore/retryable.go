@@ -38,7 +38,7 @@ func Retryable(err error) bool {
 	}
 	var pg *pgconn.PgError
 	if errors.As(err, &pg) {
-		switch class := pg.Code[:min(2, len(pg.Code))]; class {
+		switch outcome := pg.Code[:min(2, len(pg.Code))]; outcome {
 		case "08", "53", "57", "58": // connection, resources, operator intervention, system error
 			return true
 		case "40", "55": // serialization failure, deadlock; lock not available

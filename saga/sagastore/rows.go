@@ -12,16 +12,16 @@ import (
 
 // rows holds a unit of work's pending writes, grouped by statement.
 type rows struct {
-	sagaInsert  table
-	sagaUpdate  table
-	stepInsert  table
-	stepUpdate  table
-	events      table
-	requests    table
-	calls       table
-	offsets     table
-	deadLetters table
-	tombstones  table
+	sagaInsert    table
+	sagaUpdate    table
+	stepInsert    table
+	stepUpdate    table
+	events        table
+	requests      table
+	calls         table
+	offsets       table
+	deadLetters   table
+	cancelMarkers table
 
 	outboxSQL  string
 	outboxArgs []any
@@ -38,7 +38,7 @@ func (r *rows) release() {
 	*r = rows{
 		sagaInsert: r.sagaInsert.empty(), sagaUpdate: r.sagaUpdate.empty(), stepInsert: r.stepInsert.empty(), stepUpdate: r.stepUpdate.empty(),
 		events: r.events.empty(), requests: r.requests.empty(), calls: r.calls.empty(), offsets: r.offsets.empty(),
-		deadLetters: r.deadLetters.empty(), tombstones: r.tombstones.empty(),
+		deadLetters: r.deadLetters.empty(), cancelMarkers: r.cancelMarkers.empty(),
 	}
 	writtenRows.Put(r)
 }
@@ -118,15 +118,15 @@ func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
 	w.bool(t.Superseded)
 	w.bool(t.Held)
 	w.bool(t.Outage)
-	w.name(t.Revert.String())
-	w.text(t.Outcome)
+	w.name(t.UndoMode.String())
+	w.text(t.Resolution)
 	w.text(t.Reason)
 	w.name(string(t.Code))
 	w.text(t.CodeArg)
 	w.bool(t.LookingUp)
 	w.time(t.SentUntil)
 	w.bool(t.UndoByKey)
-	w.bool(t.ParkRefusal)
+	w.bool(t.ParkRejection)
 	w.int32(int32(t.SpecVersion)) //nolint:gosec // versions are counted from 1
 	w.int64(t.Since)
 }
@@ -158,20 +158,20 @@ FROM unnest($1::ebb.saga_change[]) AS u
 WHERE s.id = u.id`
 
 	insertSteps = `INSERT INTO ebb.steps (saga_id, destination, direction, state, in_doubt, attempt, epoch, worker, lease_until, next_attempt_at,
-	first_attempt_at, expect_by, first_sent_at, seq, superseded, held, outage, revert, outcome, reason, reason_code, reason_arg,
-	looking_up, sent_until, undo_by_key, park_refusal, spec_version, since_epoch, plan_position)
+	first_attempt_at, expect_by, first_sent_at, seq, superseded, held, outage, undo_mode, resolution, reason, reason_code, reason_arg,
+	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, plan_position)
 SELECT * FROM unnest($1::ebb.new_step[])`
 
 	updateSteps = `UPDATE ebb.steps t SET state = u.state, in_doubt = u.in_doubt, attempt = u.attempt, epoch = u.epoch, worker = u.worker,
 	lease_until = u.lease_until, next_attempt_at = u.next_attempt_at, first_attempt_at = u.first_attempt_at, expect_by = u.expect_by,
-	first_sent_at = u.first_sent_at, seq = u.seq, superseded = u.superseded, held = u.held, outage = u.outage, revert = u.revert, outcome = u.outcome,
+	first_sent_at = u.first_sent_at, seq = u.seq, superseded = u.superseded, held = u.held, outage = u.outage, undo_mode = u.undo_mode, resolution = u.resolution,
 	reason = u.reason, reason_code = u.reason_code, reason_arg = u.reason_arg,
 	looking_up = u.looking_up, sent_until = u.sent_until, undo_by_key = u.undo_by_key,
-	park_refusal = u.park_refusal, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp()
+	park_rejection = u.park_rejection, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp()
 FROM unnest($1::ebb.step_change[]) AS u
 WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`
 
-	insertEvents = `INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, payload, body, sealed,
+	insertEvents = `INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, payload, body, encrypted,
 	traceparent, created_at)
 SELECT * FROM unnest($1::ebb.new_event[])
 ON CONFLICT (id) DO NOTHING`
@@ -180,8 +180,8 @@ ON CONFLICT (id) DO NOTHING`
 SELECT * FROM unnest($1::ebb.new_request[])
 ON CONFLICT (saga_id, destination, direction, since_epoch, spec_version) DO NOTHING`
 
-	insertCalls = `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, class, status,
-	reply_header, reply_body, error, started_at, duration_us, recorded_at)
+	insertCalls = `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, outcome, status,
+	response_header, response_body, error, started_at, duration_us, recorded_at)
 SELECT *, CASE worker WHEN '` + recoveredWorker + `' THEN started_at ELSE clock_timestamp() END FROM unnest($1::ebb.new_call[])`
 
 	upsertOffsets = `INSERT INTO ebb.offsets AS o (reader, topic, topic_id, partition, next_offset)
@@ -194,8 +194,8 @@ ON CONFLICT (reader, topic, partition) DO UPDATE
 SELECT * FROM unnest($1::ebb.new_dead_letter[])
 ON CONFLICT DO NOTHING`
 
-	upsertTombstones = `INSERT INTO ebb.tombstones AS d (aggregate_type, aggregate_id, version, cancel_event, reason)
-SELECT * FROM unnest($1::ebb.new_tombstone[])
+	upsertCancelMarkers = `INSERT INTO ebb.cancel_markers AS d (aggregate_type, aggregate_id, version, cancel_event, reason)
+SELECT * FROM unnest($1::ebb.new_cancel_marker[])
 ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE
 	SET version = excluded.version, cancel_event = excluded.cancel_event, reason = excluded.reason WHERE d.version < excluded.version`
 )
@@ -207,7 +207,7 @@ func (r *rows) queue(b *pgx.Batch) {
 		rows *table
 	}{
 		{insertEvents, &r.events}, {insertSagas, &r.sagaInsert}, {updateSagas, &r.sagaUpdate}, {insertSteps, &r.stepInsert},
-		{updateSteps, &r.stepUpdate}, {insertRequests, &r.requests}, {insertCalls, &r.calls}, {upsertTombstones, &r.tombstones},
+		{updateSteps, &r.stepUpdate}, {insertRequests, &r.requests}, {insertCalls, &r.calls}, {upsertCancelMarkers, &r.cancelMarkers},
 		{insertDeadLetters, &r.deadLetters}, {upsertOffsets, &r.offsets},
 	} {
 		if w.rows.n > 0 {

@@ -1,4 +1,4 @@
--- Schema ebb: the state of all sagas, the requests and replies of their steps, and what the consumers know of Kafka.
+-- Schema ebb: the state of all sagas, the requests and responses of their steps, and what the consumers know of Kafka.
 -- The outbox ebb.outbox is there before this runs: package producer/outbox makes it.
 --
 -- These tables have no CHECK constraints: PostgreSQL parses the text of every CHECK again for each statement that writes, which cost a tenth
@@ -20,7 +20,7 @@ CREATE TABLE ebb.sagas (
 	revision               bigint      NOT NULL, -- counts the events published about the saga
 	attention              text        NOT NULL DEFAULT '', -- why an operator is needed
 	reason                 text        NOT NULL DEFAULT '', -- why it is compensated
-	cause                  text        NOT NULL DEFAULT '', -- the destination whose refusal compensates it
+	cause                  text        NOT NULL DEFAULT '', -- the destination whose rejection compensates it
 	failing_since          timestamptz,
 	on_hold                boolean     NOT NULL DEFAULT false, -- stays FAILING: too many sagas fail because of its cause
 	cancel_version         bigint      NOT NULL DEFAULT 0, -- of the cancel that compensates it
@@ -55,7 +55,7 @@ CREATE TABLE ebb.steps (
 	direction        text        NOT NULL, -- do, undo
 	plan_position    smallint    NOT NULL, -- among the steps of the saga
 	spec_version     int         NOT NULL, -- of the destination's file
-	state            text        NOT NULL, -- EXPECTED, WAITING, READY, CALLING, RESOLVING, PARKED, SUCCEEDED, SKIPPED, REFUSED, ABANDONED
+	state            text        NOT NULL, -- EXPECTED, WAITING, READY, CALLING, RESOLVING, PARKED, SUCCEEDED, SKIPPED, REJECTED, ABANDONED
 	in_doubt         boolean     NOT NULL DEFAULT false, -- the request may have had its effect; only a definite answer clears this (G3)
 	attempt          int         NOT NULL DEFAULT 0, -- attempts that count against the limit
 	epoch            bigint      NOT NULL DEFAULT 0, -- counts claims: a failure counts under the current epoch only, a success always (G5)
@@ -69,14 +69,14 @@ CREATE TABLE ebb.steps (
 	expect_by        timestamptz, -- when an EXPECTED step needs attention
 	since_epoch      bigint      NOT NULL DEFAULT 0, -- a result under an epoch below is about a success that was undone, or may be lost
 	seq              bigint      NOT NULL DEFAULT 0, -- order of the successes of an aggregate; they are undone in reverse (G7), and an undo has that of its success
-	revert           text        NOT NULL DEFAULT '', -- what undoing the step takes
+	undo_mode        text        NOT NULL DEFAULT '', -- what undoing the step takes
 	undo_by_key      boolean     NOT NULL DEFAULT false, -- given up although it may have happened: undone by its idempotency key
-	park_refusal     boolean     NOT NULL DEFAULT false, -- an operator wants it sent: a refusal parks it
+	park_rejection     boolean     NOT NULL DEFAULT false, -- an operator wants it sent: a rejection parks it
 	superseded       boolean     NOT NULL DEFAULT false, -- a later event went first: nothing waits for this step
-	held             boolean     NOT NULL DEFAULT false, -- refused by a request of a file that has never succeeded and may be wrong
+	held             boolean     NOT NULL DEFAULT false, -- rejected by a request of a file that has never succeeded and may be wrong
 	outage           boolean     NOT NULL DEFAULT false, -- the last attempt decided nothing and is not charged
-	outcome          text        NOT NULL DEFAULT '', -- how it settled, for people
-	reason           text        NOT NULL DEFAULT '', -- why it is parked, refused or retried
+	resolution       text        NOT NULL DEFAULT '', -- how the step finished, for display
+	reason           text        NOT NULL DEFAULT '', -- why it is parked, rejected or retried
 	reason_code      text        NOT NULL DEFAULT '', -- saga.ReasonCode; match on this, never on reason
 	reason_arg       text        NOT NULL DEFAULT '', -- argument of reason_code
 	created_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
@@ -104,7 +104,7 @@ CREATE TABLE ebb.events (
 	schema_id         int         NOT NULL,
 	payload           bytea, -- as read from Kafka, until it could be read; null where there is a body
 	body              bytea, -- as JSON with exact numbers, for templates
-	sealed            boolean     NOT NULL, -- payload and body are encrypted under a key of EBB_SEAL_KEY
+	encrypted            boolean     NOT NULL, -- payload and body are encrypted under a key of EBB_ENCRYPTION_KEY
 	traceparent       text        NOT NULL DEFAULT '',
 	created_at        timestamptz NOT NULL DEFAULT clock_timestamp()
 );
@@ -124,7 +124,7 @@ INSERT INTO ebb.retention DEFAULT VALUES;
 
 -- A request is stored before its first byte is sent (G3), and every attempt sends the same bytes (G4). Only a step that certainly did not
 -- happen, or was undone, gets another request, under another key: that of a newer version of its destination's file. An undo request is stored
--- with the success that it undoes (G6). The newest counts.
+-- with the success that it undoes (G6). The latest counts.
 CREATE TABLE ebb.requests (
 	saga_id      uuid        NOT NULL,
 	destination  text        NOT NULL,
@@ -147,23 +147,23 @@ CREATE TABLE ebb.calls (
 	attempt      int         NOT NULL,
 	worker       text        NOT NULL,
 	sent         boolean     NOT NULL, -- a byte of the request may have left
-	settled      boolean     NOT NULL, -- the reply settled the step
-	fenced       boolean     NOT NULL, -- the reply came after the lease had been lost
-	class        text        NOT NULL, -- what the reply means
+	settled      boolean     NOT NULL, -- the response settled the step
+	fenced       boolean     NOT NULL, -- the response came after the lease had been lost
+	outcome        text        NOT NULL, -- what the response means
 	status       int         NOT NULL DEFAULT 0,
-	reply_header bytea,
-	reply_body   bytea,
+	response_header bytea,
+	response_body   bytea,
 	error        text        NOT NULL DEFAULT '',
 	started_at   timestamptz NOT NULL,
 	duration_us  bigint      NOT NULL,
 	recorded_at  timestamptz NOT NULL DEFAULT clock_timestamp()
 ) PARTITION BY RANGE (saga_id);
-COMMENT ON TABLE ebb.calls IS 'One row per ended attempt, with the reply; insert only.';
+COMMENT ON TABLE ebb.calls IS 'One row per ended attempt, with the response; insert only.';
 CREATE INDEX calls_step ON ebb.calls (saga_id, destination, direction, epoch);
--- After every refusal it is asked how many calls of the destination succeeded in the last minute. A BRIN index would be read whole for that.
-CREATE INDEX calls_succeeded ON ebb.calls (destination, recorded_at) WHERE direction = 'do' AND class = 'SUCCEEDED' AND settled;
+-- After every rejection it is asked how many calls of the destination succeeded in the last minute. A BRIN index would be read whole for that.
+CREATE INDEX calls_succeeded ON ebb.calls (destination, recorded_at) WHERE direction = 'do' AND outcome = 'SUCCEEDED' AND settled;
 -- Before a lookup's "not found" counts, the lookup has to find a call that is known to be done.
-CREATE INDEX calls_undone ON ebb.calls (destination, recorded_at) WHERE direction = 'undo' AND class = 'SUCCEEDED' AND settled;
+CREATE INDEX calls_undone ON ebb.calls (destination, recorded_at) WHERE direction = 'undo' AND outcome = 'SUCCEEDED' AND settled;
 CREATE TABLE ebb.calls_default PARTITION OF ebb.calls DEFAULT;
 
 CREATE FUNCTION ebb.calls_make_partitions(days integer DEFAULT 14) RETURNS integer
@@ -228,7 +228,7 @@ $ebb$;
 CREATE TRIGGER immutable BEFORE UPDATE OR DELETE OR TRUNCATE ON ebb.destinations
 	FOR EACH STATEMENT EXECUTE FUNCTION ebb.destinations_immutable();
 
--- A refusal that the file does not declare counts only once the version has succeeded for some saga.
+-- A rejection that the file does not declare counts only once the version has succeeded for some saga.
 CREATE TABLE ebb.proven_versions (
 	name      text        NOT NULL,
 	version   int         NOT NULL,
@@ -298,7 +298,7 @@ CREATE TABLE ebb.revoked_sessions (
 );
 COMMENT ON TABLE ebb.revoked_sessions IS 'Sessions of the console and the order API that were signed out.';
 
-CREATE TABLE ebb.tombstones (
+CREATE TABLE ebb.cancel_markers (
 	aggregate_type text        NOT NULL,
 	aggregate_id   text        NOT NULL,
 	version        bigint      NOT NULL,
@@ -307,7 +307,7 @@ CREATE TABLE ebb.tombstones (
 	created_at     timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (aggregate_type, aggregate_id)
 );
-COMMENT ON TABLE ebb.tombstones IS 'The latest cancel of an aggregate: events of lower versions that arrive after it start nothing. The highest version
+COMMENT ON TABLE ebb.cancel_markers IS 'The latest cancel of an aggregate: events of lower versions that arrive after it start nothing. The highest version
 there is means that the customer of an order was erased.';
 
 -- ----------------------------------------------------------------------------------------------------------------------------- operations
@@ -388,7 +388,7 @@ CREATE TABLE ebb.operation_items (
 	epoch       bigint NOT NULL, -- of the step when it was selected
 	state       text   NOT NULL DEFAULT 'PENDING', -- PENDING, RELEASED, then SUCCEEDED, FAILED or SKIPPED
 	batch       int    NOT NULL DEFAULT 0, -- in which it was released
-	answer      text   NOT NULL DEFAULT '', -- class and status of the first answer since
+	answer      text   NOT NULL DEFAULT '', -- outcome and status of the first answer since
 	reason      text   NOT NULL DEFAULT '', -- why it failed or was skipped
 	PRIMARY KEY (operation, number)
 );
@@ -416,7 +416,7 @@ CREATE TABLE ebb.closed_partitions (
 COMMENT ON TABLE ebb.closed_partitions IS 'Days of the outboxes that take no more rows; dropped once the replication slot has confirmed lsn.';
 
 -- The trigger function of closed partitions.
-CREATE FUNCTION ebb.refuse_closed() RETURNS trigger
+CREATE FUNCTION ebb.reject_closed() RETURNS trigger
 LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp
 AS $ebb$
@@ -483,17 +483,17 @@ CREATE TYPE ebb.saga_change AS (
 CREATE TYPE ebb.new_step AS (
 	saga_id uuid, destination text, direction text, state text, in_doubt boolean, attempt int, epoch bigint, worker text,
 	lease_until timestamptz, next_attempt_at timestamptz, first_attempt_at timestamptz, expect_by timestamptz, first_sent_at timestamptz,
-	seq bigint, superseded boolean, held boolean, outage boolean, revert text, outcome text, reason text, reason_code text, reason_arg text,
-	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_refusal boolean, spec_version int, since_epoch bigint, plan_position smallint
+	seq bigint, superseded boolean, held boolean, outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
+	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint, plan_position smallint
 );
 CREATE TYPE ebb.step_change AS (
 	saga_id uuid, destination text, direction text, state text, in_doubt boolean, attempt int, epoch bigint, worker text,
 	lease_until timestamptz, next_attempt_at timestamptz, first_attempt_at timestamptz, expect_by timestamptz, first_sent_at timestamptz,
-	seq bigint, superseded boolean, held boolean, outage boolean, revert text, outcome text, reason text, reason_code text, reason_arg text,
-	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_refusal boolean, spec_version int, since_epoch bigint
+	seq bigint, superseded boolean, held boolean, outage boolean, undo_mode text, resolution text, reason text, reason_code text, reason_arg text,
+	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint
 );
 CREATE TYPE ebb.new_event AS (
-	id uuid, type text, aggregate_type text, aggregate_id text, aggregate_version bigint, schema_id int, payload bytea, body bytea, sealed boolean,
+	id uuid, type text, aggregate_type text, aggregate_id text, aggregate_version bigint, schema_id int, payload bytea, body bytea, encrypted boolean,
 	traceparent text, created_at timestamptz
 );
 CREATE TYPE ebb.new_request AS (
@@ -501,7 +501,7 @@ CREATE TYPE ebb.new_request AS (
 );
 CREATE TYPE ebb.new_call AS (
 	saga_id uuid, destination text, direction text, epoch bigint, attempt int, worker text, sent boolean, settled boolean, fenced boolean,
-	class text, status int, reply_header bytea, reply_body bytea, error text, started_at timestamptz, duration_us bigint
+	outcome text, status int, response_header bytea, response_body bytea, error text, started_at timestamptz, duration_us bigint
 );
 CREATE TYPE ebb.new_offset AS (
 	reader text, topic text, topic_id uuid, partition int, next_offset bigint
@@ -509,6 +509,6 @@ CREATE TYPE ebb.new_offset AS (
 CREATE TYPE ebb.new_dead_letter AS (
 	topic text, partition int, record_offset bigint, reason text, key bytea, headers bytea, value bytea, record_time timestamptz
 );
-CREATE TYPE ebb.new_tombstone AS (
+CREATE TYPE ebb.new_cancel_marker AS (
 	aggregate_type text, aggregate_id text, version bigint, cancel_event uuid, reason text
 );

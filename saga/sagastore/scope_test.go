@@ -47,9 +47,9 @@ func TestRecord_RejectedChangeCompensatesOnlyItself(t *testing.T) {
 	b.read("a", event(2, "OrderStatusUpdated", "o-1", 2))
 	b.read("b", event(2, "OrderStatusUpdated", "o-1", 2))
 	b.do("a", yes)
-	b.do("b", saga.Result{Class: saga.ClassRefused, Reason: "no"})
+	b.do("b", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"})
 	b.compensate()
-	undo := b.do("a", saga.Result{Class: saga.ClassSucceeded})
+	undo := b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
 	require.Equal(t, eventID(2), undo.Saga)
 	require.Equal(t, saga.Undo, undo.Dir)
 	b.compensate()
@@ -68,7 +68,7 @@ func TestG11_CancelDuringCompensationUndoesOnce(t *testing.T) {
 	}
 	b.do("a", yes)
 	b.do("b", yes)
-	b.do("c", saga.Result{Class: saga.ClassRefused, Reason: "no"})
+	b.do("c", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"})
 	b.compensate()
 	cancel := func() {
 		require.NoError(t, b.Compensate(t.Context(), Reader{Name: "ebb.compensator"}, []Signal{{
@@ -82,8 +82,8 @@ func TestG11_CancelDuringCompensationUndoesOnce(t *testing.T) {
 	cancel()
 	require.Empty(t, b.claim("b"))
 	require.Empty(t, b.claim("a"))
-	require.NoError(t, b.end(flying[0], saga.Result{Class: saga.ClassSucceeded}))
-	b.do("a", saga.Result{Class: saga.ClassSucceeded})
+	require.NoError(t, b.end(flying[0], saga.Result{Outcome: saga.OutcomeSucceeded}))
+	b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
 	cancel()
 	require.Empty(t, append(b.claim("a"), b.claim("b")...))

@@ -14,13 +14,13 @@ import (
 // Resolution holds the details that an operator supplies for a step that took effect or was
 // performed manually.
 type Resolution struct {
-	// Reply is the destination's response or an equivalent, or nil if unknown. Later steps are
+	// Response is the destination's response or an equivalent, or nil if unknown. Later steps are
 	// rendered from it.
-	Reply *Response
-	// Revert and Undo specify how to undo the step; see AttemptResult. Without a response to render
-	// the undo request from, a do step has RevertBroken, or RevertNone if there is nothing to undo.
-	Revert saga.Revert
-	Undo   []byte
+	Response *Response
+	// UndoMode and Undo specify how to undo the step; see AttemptResult. Without a response to render
+	// the undo request from, a do step has UndoBroken, or UndoNone if there is nothing to undo.
+	UndoMode saga.UndoMode
+	Undo     []byte
 	// Route is the route index of the original request.
 	Route int
 }
@@ -31,8 +31,8 @@ type OpenStep struct {
 	Claimed
 	// Sent reports whether the step has a stored request. If not, Content is empty.
 	Sent bool
-	// Reply is the response body that resolved the step. Only KnownDone sets it.
-	Reply []byte
+	// Response is the response body that resolved the step. Only KnownDone sets it.
+	Response []byte
 }
 
 // OpenStep loads a step for an operator action. It returns saga.ErrNoStep if the saga or step does
@@ -41,15 +41,15 @@ func (s *Store) OpenStep(ctx context.Context, id saga.ID, dest string, dir saga.
 	out := OpenStep{Claimed: Claimed{Saga: id, Dest: dest, Dir: dir}}
 	var route *int
 	var requests, undos int
-	var isSealed bool
-	err := s.pool.QueryRow(ctx, `SELECT s.aggregate_type, s.aggregate_id, s.event_type, e.body, e.sealed, e.created_at, e.traceparent,
+	var isEncrypted bool
+	err := s.pool.QueryRow(ctx, `SELECT s.aggregate_type, s.aggregate_id, s.event_type, e.body, e.encrypted, e.created_at, e.traceparent,
 	t.spec_version, t.epoch, t.attempt, t.in_doubt, r.route, r.content, count(r) OVER (),
 	(SELECT count(*) FROM ebb.requests WHERE saga_id = s.id AND destination = $2 AND direction = 'undo')
 FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id
 JOIN ebb.steps t ON t.saga_id = s.id AND t.destination = $2 AND t.direction = $3
 LEFT JOIN ebb.requests r ON r.saga_id = s.id AND r.destination = $2 AND r.direction = $3
 WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC LIMIT 1`, [16]byte(id), dest, dir.String()).Scan(&out.Aggregate.Type, &out.Aggregate.ID,
-		&out.EventType, &out.EventBody, &isSealed, &out.EventTime, &out.TraceParent, &out.SpecVersion, &out.Epoch, &out.Attempt, &out.InDoubt, &route,
+		&out.EventType, &out.EventBody, &isEncrypted, &out.EventTime, &out.TraceParent, &out.SpecVersion, &out.Epoch, &out.Attempt, &out.InDoubt, &route,
 		&out.Content, &requests, &undos)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
@@ -61,7 +61,7 @@ WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC LIMIT 1`, [16]b
 	if out.Sent = route != nil; out.Sent {
 		out.Route = *route
 	}
-	out.EventBody, err = s.opened(out.EventBody, isSealed, id)
+	out.EventBody, err = s.opened(out.EventBody, isEncrypted, id)
 	return out, err
 }
 
@@ -71,13 +71,13 @@ WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC LIMIT 1`, [16]b
 func (s *Store) KnownDone(ctx context.Context, dest string, dir saga.Direction, period time.Duration) (step OpenStep, later bool, err error) {
 	// The direction is inlined so that the planner can use the per-direction index.
 	from := `FROM ebb.calls c JOIN ebb.steps t USING (saga_id, destination, direction)
-	WHERE destination = $1 AND direction = '` + dir.String() + `' AND c.class = 'SUCCEEDED' AND c.settled AND t.state = 'SUCCEEDED' AND t.first_sent_at IS NOT NULL
+	WHERE destination = $1 AND direction = '` + dir.String() + `' AND c.outcome = 'SUCCEEDED' AND c.settled AND t.state = 'SUCCEEDED' AND t.first_sent_at IS NOT NULL
 	AND (direction = 'undo' OR NOT EXISTS (SELECT FROM ebb.steps u WHERE u.saga_id = c.saga_id AND u.destination = $1 AND u.direction = 'undo'))`
 	var id saga.ID
-	var reply []byte
-	err = s.pool.QueryRow(ctx, `(SELECT saga_id, c.reply_body, true AS later `+from+` AND c.recorded_at > statement_timestamp() - $2::interval
+	var response []byte
+	err = s.pool.QueryRow(ctx, `(SELECT saga_id, c.response_body, true AS later `+from+` AND c.recorded_at > statement_timestamp() - $2::interval
 	AND t.first_sent_at > statement_timestamp() - $2::interval ORDER BY c.recorded_at LIMIT 1)
-UNION ALL (SELECT saga_id, c.reply_body, false `+from+` ORDER BY c.recorded_at DESC LIMIT 1) ORDER BY later DESC LIMIT 1`, dest, period).Scan((*[16]byte)(&id), &reply, &later)
+UNION ALL (SELECT saga_id, c.response_body, false `+from+` ORDER BY c.recorded_at DESC LIMIT 1) ORDER BY later DESC LIMIT 1`, dest, period).Scan((*[16]byte)(&id), &response, &later)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return OpenStep{}, false, saga.ErrNoStep
@@ -85,7 +85,7 @@ UNION ALL (SELECT saga_id, c.reply_body, false `+from+` ORDER BY c.recorded_at D
 		return OpenStep{}, false, fmt.Errorf("read a call of %s that is done: %w", dest, err)
 	}
 	step, err = s.OpenStep(ctx, id, dest, dir)
-	step.Reply = reply
+	step.Response = response
 	return step, later, err
 }
 
@@ -95,16 +95,16 @@ UNION ALL (SELECT saga_id, c.reply_body, false `+from+` ORDER BY c.recorded_at D
 func (s *Store) ResolveHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, p Resolution, by Action) error {
 	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as happened", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		u.evidenceOf(a, id, dest, dir, p, by)
-		return a.ResolveHappened(u.env, id, dest, dir, p.Revert)
+		return a.ResolveHappened(u.env, id, dest, dir, p.UndoMode)
 	})
 }
 
-// ResolveByHand resolves a step that an operator performed manually, outside Ebb. reference
+// ResolveManually resolves a step that an operator performed manually, outside Ebb. reference
 // identifies where that work is recorded.
-func (s *Store) ResolveByHand(ctx context.Context, id saga.ID, dest string, dir saga.Direction, reference string, p Resolution, by Action) error {
+func (s *Store) ResolveManually(ctx context.Context, id saga.ID, dest string, dir saga.Direction, reference string, p Resolution, by Action) error {
 	return s.operate(ctx, id, "done "+dest+" "+dir.String()+" by hand, "+reference, by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		u.evidenceOf(a, id, dest, dir, p, by)
-		return a.ResolveByHand(u.env, id, dest, dir, p.Revert, reference)
+		return a.ResolveManually(u.env, id, dest, dir, p.UndoMode, reference)
 	})
 }
 
@@ -115,10 +115,10 @@ func (s *Store) ResolveNotHappened(ctx context.Context, id saga.ID, dest string,
 	})
 }
 
-// Waive skips a step as unnecessary, without doing or undoing anything at the destination.
-func (s *Store) Waive(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
-	return s.operate(ctx, id, "waive "+dest+" "+dir.String(), by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
-		return a.Waive(u.env, id, dest, dir, by.Reason)
+// Skip skips a step as unnecessary, without doing or undoing anything at the destination.
+func (s *Store) Skip(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
+	return s.operate(ctx, id, "skip "+dest+" "+dir.String(), by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+		return a.SkipStep(u.env, id, dest, dir, by.Reason)
 	})
 }
 
@@ -144,16 +144,16 @@ func (u *unitOfWork) evidenceOf(a *saga.Aggregate, id saga.ID, dest string, dir 
 	if t == nil {
 		return
 	}
-	if dir == saga.Do && p.Revert == saga.RevertPinned {
+	if dir == saga.Do && p.UndoMode == saga.UndoPinned {
 		u.rows.request(id, t, saga.Undo, p.Route, p.Undo)
 	}
 	ev := evidence{undo: p.Undo, route: p.Route}
-	if p.Reply != nil {
-		ev.status, ev.response = p.Reply.Status, p.Reply.Body
+	if p.Response != nil {
+		ev.status, ev.response = p.Response.Status, p.Response.Body
 		u.rows.call(u.env, &AttemptResult{
 			Claimed: Claimed{Saga: id, Dest: dest, Dir: dir, Epoch: t.Epoch, Attempt: t.Attempt}, Worker: "operator " + by.Who,
-			Result:   saga.Result{Class: saga.ClassSucceeded},
-			Exchange: Exchange{Status: p.Reply.Status, Body: p.Reply.Body, Err: "brought by an operator: " + by.Reason},
+			Result:   saga.Result{Outcome: saga.OutcomeSucceeded},
+			Exchange: Exchange{Status: p.Response.Status, Body: p.Response.Body, Err: "brought by an operator: " + by.Reason},
 		}, true, false)
 	}
 	u.evidence[stepKey{id, dest, dir}] = ev

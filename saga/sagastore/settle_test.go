@@ -20,7 +20,7 @@ func lostAt(t *testing.T, name string) *testBundle {
 	b := setup(t, once, dest("z", name))
 	b.read(name, event(1, "OrderCreated", "7", 1))
 	b.read("z", event(1, "OrderCreated", "7", 1))
-	b.do(name, saga.Result{Class: saga.ClassUnknown, Reason: "no answer"})
+	b.do(name, saga.Result{Outcome: saga.OutcomeUnknown, Reason: "no answer"})
 	require.Equal(t, "PARKED", b.saga(1).state(name, "do"))
 	return b
 }
@@ -42,7 +42,7 @@ func TestResolveHappened_UsesSuppliedResponse(t *testing.T) {
 	require.Equal(t, "call a", string(u.Content))
 	require.Equal(t, int64(1), u.Epoch)
 
-	proof := Resolution{Reply: &Response{Status: 201, Body: []byte("what it made")}, Revert: saga.RevertPinned, Undo: []byte("undo a")}
+	proof := Resolution{Response: &Response{Status: 201, Body: []byte("what it made")}, UndoMode: saga.UndoPinned, Undo: []byte("undo a")}
 	require.NoError(t, b.ResolveHappened(t.Context(), eventID(1), "a", saga.Do, proof, by))
 	require.Equal(t, []string{"operator: resolve a do as happened: seen at the destination"}, b.actions())
 	require.Contains(t, b.published(), "StepSucceeded")
@@ -50,9 +50,9 @@ func TestResolveHappened_UsesSuppliedResponse(t *testing.T) {
 	got, err := b.Claim(t.Context(), o.offer("z", 1))
 	require.NoError(t, err)
 	require.Len(t, got.Claimed, 1)
-	require.Equal(t, map[string]Response{"a": *proof.Reply}, o.replies[0])
+	require.Equal(t, map[string]Response{"a": *proof.Response}, o.responses[0])
 
-	require.NoError(t, b.end(got.Claimed[0], saga.Result{Class: saga.ClassRefused, Reason: "no"}))
+	require.NoError(t, b.end(got.Claimed[0], saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"}))
 	b.compensator(1)
 	undo := b.claim("a")
 	require.Len(t, undo, 1)
@@ -68,19 +68,19 @@ func TestResolveNotHappened_ResendsStep(t *testing.T) {
 	require.Equal(t, 1, again[0].Attempt)
 	require.Equal(t, int64(2), again[0].Epoch)
 	require.ErrorIs(t, b.ResolveNotHappened(t.Context(), eventID(1), "a", saga.Do, by), saga.ErrInProgress)
-	require.Len(t, b.actions(), 1, "a move that was refused is none")
+	require.Len(t, b.actions(), 1, "a move that was rejected is none")
 }
 
 func TestResolveByHand_ParksUndoWithoutRequest(t *testing.T) {
 	t.Parallel()
 	b := lostAt(t, "a")
-	require.NoError(t, b.ResolveByHand(t.Context(), eventID(1), "a", saga.Do, "ticket 7", Resolution{Revert: saga.RevertBroken}, by))
+	require.NoError(t, b.ResolveManually(t.Context(), eventID(1), "a", saga.Do, "ticket 7", Resolution{UndoMode: saga.UndoBroken}, by))
 	require.Equal(t, "SUCCEEDED", b.saga(1).state("a", "do"))
 	require.NoError(t, b.CompensateSaga(t.Context(), eventID(1), by))
 	require.ErrorIs(t, b.CompensateSaga(t.Context(), eventID(1), by), saga.ErrAlreadyCompensated)
 	b.compensator(1)
 	require.Equal(t, "PARKED", b.saga(1).state("a", "undo"))
-	require.NoError(t, b.ResolveByHand(t.Context(), eventID(1), "a", saga.Undo, "ticket 8", Resolution{}, by))
+	require.NoError(t, b.ResolveManually(t.Context(), eventID(1), "a", saga.Undo, "ticket 8", Resolution{}, by))
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
 	require.Equal(t, "operator: done a undo by hand, ticket 8: seen at the destination", b.actions()[2])
 }
@@ -88,7 +88,7 @@ func TestResolveByHand_ParksUndoWithoutRequest(t *testing.T) {
 func TestWaive_UnblocksDependents(t *testing.T) {
 	t.Parallel()
 	b := lostAt(t, "a")
-	require.NoError(t, b.Waive(t.Context(), eventID(1), "a", saga.Do, by))
+	require.NoError(t, b.Skip(t.Context(), eventID(1), "a", saga.Do, by))
 	require.Equal(t, "SKIPPED", b.saga(1).state("a", "do"))
 	b.do("z", yes)
 	require.Equal(t, "COMPLETED", b.saga(1).State)
@@ -97,9 +97,9 @@ func TestWaive_UnblocksDependents(t *testing.T) {
 func TestOperatorActions_ValidateInput(t *testing.T) {
 	t.Parallel()
 	b := lostAt(t, "a")
-	require.ErrorIs(t, b.Waive(t.Context(), eventID(1), "a", saga.Do, Action{Who: "operator"}), ErrNoReason)
-	require.ErrorIs(t, b.Waive(t.Context(), eventID(9), "a", saga.Do, by), ErrNoSaga)
-	require.ErrorIs(t, b.Waive(t.Context(), eventID(1), "x", saga.Do, by), saga.ErrNoStep)
+	require.ErrorIs(t, b.Skip(t.Context(), eventID(1), "a", saga.Do, Action{Who: "operator"}), ErrNoReason)
+	require.ErrorIs(t, b.Skip(t.Context(), eventID(9), "a", saga.Do, by), ErrNoSaga)
+	require.ErrorIs(t, b.Skip(t.Context(), eventID(1), "x", saga.Do, by), saga.ErrNoStep)
 	_, err := b.OpenStep(t.Context(), eventID(1), "x", saga.Do)
 	require.ErrorIs(t, err, saga.ErrNoStep)
 }
@@ -120,7 +120,7 @@ func TestSagaOf_OrdersSteps(t *testing.T) {
 		return out
 	}
 	require.Equal(t, []string{"c do", "a do", "b do"}, shown())
-	b.do("b", saga.Result{Class: saga.ClassRefused, Reason: "no"})
+	b.do("b", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"})
 	b.compensator(1)
 	require.Equal(t, []string{"c do", "a do", "b do", "a undo", "c undo"}, shown())
 }
@@ -134,7 +134,7 @@ func TestKnownDone(t *testing.T) {
 	require.ErrorIs(t, err, saga.ErrNoStep)
 	for n := 1; n <= 2; n++ {
 		b.read("a", event(n, "OrderCreated", strconv.Itoa(n), 1))
-		b.do("a", saga.Result{Class: saga.ClassSucceeded, Revert: saga.RevertPinned})
+		b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned})
 	}
 	step, later, err := b.KnownDone(t.Context(), "a", saga.Do, time.Hour)
 	require.NoError(t, err)
@@ -144,7 +144,7 @@ func TestKnownDone(t *testing.T) {
 	step, later, err = b.KnownDone(t.Context(), "a", saga.Do, 0)
 	require.NoError(t, err)
 	require.False(t, later)
-	require.Equal(t, eventID(2), step.Saga, "the newest")
+	require.Equal(t, eventID(2), step.Saga, "the latest")
 	_, _, err = b.KnownDone(t.Context(), "a", saga.Undo, time.Hour)
 	require.ErrorIs(t, err, saga.ErrNoStep)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/logonce"
-	"github.com/ebbline/ebb/internal/seal"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/schemas"
@@ -31,9 +31,9 @@ type Config struct {
 	Pool *pgxpool.Pool
 	// Encoder encodes published events. Required.
 	Encoder Encoder
-	// Ring is the keyring that encrypts stored events. If it is empty, events are stored
+	// Keyring is the keyring that encrypts stored events. If it is empty, events are stored
 	// unencrypted.
-	Ring seal.Ring
+	Keyring keyring.Keyring
 	// Watermark returns a topic's current end offsets. If nil, timestamps alone determine whether
 	// an event precedes a destination version.
 	Watermark func(ctx context.Context, topic string) (*Watermark, error)
@@ -66,7 +66,7 @@ func Prepare(cfg *pgxpool.Config) {
 var roles = map[string]saga.Role{
 	schemas.EventOrderCreated:       saga.Create,
 	schemas.EventOrderStatusUpdated: saga.Change,
-	schemas.EventOrderCancelled:     saga.Cancelling,
+	schemas.EventOrderCanceled:      saga.Canceling,
 }
 
 func (c Config) withDefaults() Config {
@@ -103,9 +103,9 @@ type Store struct {
 	listenFailures logonce.Failure // Listen's connection failures
 	// histories caches which aggregates are loaded partially.
 	histories *longHistories
-	// replies and texts cache the data needed to render requests for later steps.
-	replies *recentCache[replyKey, Response]
-	texts   *recentCache[saga.ID, eventText]
+	// responses and texts cache the data needed to render requests for later steps.
+	responses *recentCache[responseKey, Response]
+	texts     *recentCache[saga.ID, eventText]
 }
 
 // Open returns a store for a migrated database; it does not connect.
@@ -116,7 +116,7 @@ func Open(cfg Config) (*Store, error) {
 	cfg = cfg.withDefaults()
 	return &Store{
 		cfg: cfg, pool: cfg.Pool, log: cfg.Logger, catalog: newCatalog(), hub: newHub(), histories: newHistories(),
-		replies: newRecent[replyKey, Response](), texts: newRecent[saga.ID, eventText](),
+		responses: newRecent[responseKey, Response](), texts: newRecent[saga.ID, eventText](),
 	}, nil
 }
 

@@ -26,7 +26,7 @@ func TestForwardAndCompensate(t *testing.T) {
 	require.Empty(t, b.claim("b"), "b comes after a")
 	b.do("a", yes)
 	b.do("b", yes)
-	b.do("c", saga.Result{Class: saga.ClassRefused, Reason: "no such street"})
+	b.do("c", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no such street"})
 	require.Equal(t, "FAILING", b.saga(1).State)
 
 	require.NoError(t, b.Compensate(t.Context(), Reader{Name: "ebb.compensator"}, []Signal{
@@ -34,10 +34,10 @@ func TestForwardAndCompensate(t *testing.T) {
 		{Position: Position{"comp", 0, 1}, Begin: &Begin{Saga: eventID(1)}},
 	}))
 	require.Empty(t, b.claim("a"), "a is undone after b")
-	undo := b.do("b", saga.Result{Class: saga.ClassSucceeded})
+	undo := b.do("b", saga.Result{Outcome: saga.OutcomeSucceeded})
 	require.Equal(t, "undo b", string(undo.Content))
 	require.Equal(t, "COMPENSATING", b.saga(1).State)
-	b.do("a", saga.Result{Class: saga.ClassSucceeded})
+	b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
 	require.Equal(t, []string{"StepSucceeded", "StepSucceeded", "StepFailed", "CompensationRequested", "StepUndone", "StepUndone", "SagaCompensated"}, b.published())
 	offsets, err := b.Offsets(t.Context(), "ebb.compensator")
@@ -62,7 +62,7 @@ func TestG04_RetrySendsStoredRequest(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
-	first := b.do("a", saga.Result{Class: saga.ClassUnknown, Reason: "cut"})
+	first := b.do("a", saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"})
 	got, err := b.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w2", Limit: 1, Lease: time.Minute,
 		Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
 			t.Error("a second attempt must not be rendered again")
@@ -89,7 +89,7 @@ func TestClaim_SetsRenderedOnFirstClaimOnly(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, got.Claimed, 1)
 		require.Equal(t, memo, got.Claimed[0].Rendered)
-		require.NoError(t, b.end(got.Claimed[0], saga.Result{Class: saga.ClassUnknown, Reason: "cut"}))
+		require.NoError(t, b.end(got.Claimed[0], saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"}))
 	}
 }
 
@@ -105,9 +105,9 @@ func TestG05_LateResults(t *testing.T) {
 	require.Len(t, lost, 1)
 	again := b.claim("a")
 	require.Len(t, again, 1)
-	require.ErrorIs(t, b.end(got[0], saga.Result{Class: saga.ClassRefused}), saga.ErrFenced, "a refusal under an old epoch says nothing")
+	require.ErrorIs(t, b.end(got[0], saga.Result{Outcome: saga.OutcomeRejected}), saga.ErrFenced, "a rejection under an old epoch says nothing")
 	require.NoError(t, b.end(got[0], yes), "a success is proof")
-	require.ErrorIs(t, b.end(again[0], saga.Result{Class: saga.ClassUnknown}), saga.ErrFenced)
+	require.ErrorIs(t, b.end(again[0], saga.Result{Outcome: saga.OutcomeUnknown}), saga.ErrFenced)
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 	var calls int
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT count(*) FROM ebb.calls").Scan(&calls))
@@ -117,21 +117,21 @@ func TestG05_LateResults(t *testing.T) {
 func TestClaim_ResolvesStepsWithoutRequest(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
-		class saga.Class
-		saga  string
-		step  string
+		outcome saga.Outcome
+		saga    string
+		step    string
 	}{
-		{saga.ClassSkipped, "COMPLETED", "SKIPPED"},
-		{saga.ClassRefused, "FAILING", "REFUSED"},
-		{saga.ClassParked, "RUNNING", "PARKED"},
+		{saga.OutcomeSkipped, "COMPLETED", "SKIPPED"},
+		{saga.OutcomeRejected, "FAILING", "REJECTED"},
+		{saga.OutcomeParked, "RUNNING", "PARKED"},
 	} {
-		t.Run(tc.class.String(), func(t *testing.T) {
+		t.Run(tc.outcome.String(), func(t *testing.T) {
 			t.Parallel()
 			b := setup(t, dest("a"))
 			b.read("a", event(1, "OrderCreated", "o-1", 1))
 			got, err := b.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
 				Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
-					return Prepared{Class: tc.class, Reason: "because"}
+					return Prepared{Outcome: tc.outcome, Reason: "because"}
 				}})
 			require.NoError(t, err)
 			require.Empty(t, got.Claimed)
@@ -170,7 +170,7 @@ func TestCancel_BeforeDuringAndAfterCall(t *testing.T) {
 		cancel(b, "o-1")
 		require.Equal(t, "COMPENSATING", b.saga(1).State)
 		require.NoError(t, b.end(flying[0], yes))
-		b.do("a", saga.Result{Class: saga.ClassSucceeded})
+		b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
 		require.Equal(t, "COMPENSATED", b.saga(1).State)
 		require.Equal(t, "ABANDONED", b.saga(1).state("b", "do"))
 	})
@@ -181,7 +181,7 @@ func TestCancel_BeforeDuringAndAfterCall(t *testing.T) {
 		b.do("a", yes)
 		cancel(b, "o-1")
 		cancel(b, "o-1")
-		b.do("a", saga.Result{Class: saga.ClassSucceeded})
+		b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
 		require.Equal(t, "COMPENSATED", b.saga(1).State)
 		require.Empty(t, b.claim("a"))
 	})
@@ -211,7 +211,7 @@ func TestRetry_PinsUnsentStepToLatestVersion(t *testing.T) {
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	_, err := b.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: "w1", Limit: 1, Lease: time.Minute,
 		Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
-			return Prepared{Class: saga.ClassParked, Reason: "bad template"}
+			return Prepared{Outcome: saga.OutcomeParked, Reason: "bad template"}
 		}})
 	require.NoError(t, err)
 	v2 := dest("a")
@@ -356,7 +356,7 @@ func TestIngest_ClaimsDueSteps(t *testing.T) {
 			Destination: d, Worker: "w1", Limit: limit, Lease: time.Minute,
 			Prepare: func(_ context.Context, c Claimed, _ map[string]Response) Prepared {
 				if c.Aggregate.ID == "o-2" {
-					return Prepared{Class: saga.ClassSkipped, Reason: "no need"}
+					return Prepared{Outcome: saga.OutcomeSkipped, Reason: "no need"}
 				}
 				return Prepared{Content: c.EventBody}
 			},
@@ -368,7 +368,7 @@ func TestIngest_ClaimsDueSteps(t *testing.T) {
 	require.Len(t, got.Claimed, 2, "as far as the limit goes")
 	require.Equal(t, 1, got.Settled)
 	require.Equal(t, `{"orderId":"o-1"}`, string(got.Claimed[0].Content))
-	require.Empty(t, ingest("b", 10, 1, 2, 3, 4).Claimed, "b comes after a, and loads its reply when it is claimed")
+	require.Empty(t, ingest("b", 10, 1, 2, 3, 4).Claimed, "b comes after a, and loads its response when it is claimed")
 	require.Empty(t, ingest("a", 10, 1).Claimed, "reading again claims nothing")
 	require.Len(t, b.claim("a"), 1, "the rest is left to Claim")
 	for _, c := range got.Claimed {
@@ -499,7 +499,7 @@ func TestBacklog_CountsDueAndBlockedSteps(t *testing.T) {
 	require.Equal(t, [2]int{2, 2}, backlog(9), "three wait at one aggregate, so two are queued")
 	require.Equal(t, [2]int{1, 2}, backlog(1))
 	for _, c := range b.claim("a") {
-		require.NoError(t, b.end(c, saga.Result{Class: saga.ClassRefused, Reason: "no"}))
+		require.NoError(t, b.end(c, saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"}))
 	}
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.sagas SET attention = 'look' WHERE id = $1", [16]byte(eventID(1)))
 	require.NoError(t, err)

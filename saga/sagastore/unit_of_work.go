@@ -46,10 +46,10 @@ type unitOfWork struct {
 	emitted int64
 	// rendering is the time spent rendering requests while holding the locks.
 	rendering time.Duration
-	// tombstones holds the cancel markers to store.
-	tombstones map[Key]*Cancel
+	// cancelMarkers holds the cancel markers to store.
+	cancelMarkers map[Key]*Cancel
 	// settled holds the responses to the do steps that this transaction resolves.
-	settled map[replyKey]Response
+	settled map[responseKey]Response
 	// waiting holds the events ingested by this transaction whose steps are WAITING.
 	waiting map[saga.ID]eventText
 	// remembersSince is the retention horizon, loaded lazily. ignored counts the records that
@@ -181,7 +181,7 @@ func (s *Store) transact(ctx context.Context, name string, needs []need, decide 
 }
 
 func (s *Store) newUnitOfWork() *unitOfWork {
-	return &unitOfWork{store: s, rows: writtenRows.Get().(*rows), aggs: map[Key]*loaded{}, evidence: map[stepKey]evidence{}, settled: map[replyKey]Response{}, waiting: map[saga.ID]eventText{}, ready: map[queue]bool{}, paused: map[string]bool{}}
+	return &unitOfWork{store: s, rows: writtenRows.Get().(*rows), aggs: map[Key]*loaded{}, evidence: map[stepKey]evidence{}, settled: map[responseKey]Response{}, waiting: map[saga.ID]eventText{}, ready: map[queue]bool{}, paused: map[string]bool{}}
 }
 
 // lockKeys records the aggregates to be loaded and returns their locks in order.
@@ -283,8 +283,8 @@ func (u *unitOfWork) collect(ctx context.Context) error {
 	for _, k := range u.keys {
 		l := u.aggs[k]
 		u.diff(k, l)
-		if c := u.tombstones[k]; c != nil {
-			u.rows.tombstone(c)
+		if c := u.cancelMarkers[k]; c != nil {
+			u.rows.cancelMarker(c)
 		}
 		for _, e := range l.agg.TakeEmissions() {
 			event, err := u.event(ctx, k, e)

@@ -55,8 +55,8 @@ func (s *Store) StoreRead(ctx context.Context, list []Unread) error {
 				u.postpone(r)
 				continue
 			}
-			if _, err := u.tx.Exec(ctx, "UPDATE ebb.events SET body = $2, sealed = $3, schema_id = $4, payload = NULL WHERE id = $1 AND body IS NULL",
-				pgtype.UUID{Bytes: r.Saga, Valid: true}, sealed(s.cfg.Ring, r.Body, r.Saga), !s.cfg.Ring.IsZero(), r.SchemaID); err != nil {
+			if _, err := u.tx.Exec(ctx, "UPDATE ebb.events SET body = $2, encrypted = $3, schema_id = $4, payload = NULL WHERE id = $1 AND body IS NULL",
+				pgtype.UUID{Bytes: r.Saga, Valid: true}, encrypted(s.cfg.Keyring, r.Body, r.Saga), !s.cfg.Keyring.IsZero(), r.SchemaID); err != nil {
 				return err
 			}
 		}
@@ -75,10 +75,10 @@ func (u *unitOfWork) postpone(r Unread) {
 		return // changed by another process, or not ready
 	}
 	t := step(l.agg, r.Saga, r.Dest, saga.Do)
-	class := saga.ClassNotSent
-	if r.Fault == BodyFaulty || r.Fault == SchemaMissing && (t.ParkRefusal || u.env.Now.Sub(t.FirstAttempt) >= schemaWait) {
-		class = saga.ClassParked
+	outcome := saga.OutcomeNotSent
+	if r.Fault == BodyFaulty || r.Fault == SchemaMissing && (t.ParkRejection || u.env.Now.Sub(t.FirstAttempt) >= schemaWait) {
+		outcome = saga.OutcomeParked
 	}
-	result := saga.Result{Class: class, Code: saga.ReasonUnreadableEvent, Reason: "its event cannot be read: " + r.Reason}
+	result := saga.Result{Outcome: outcome, Code: saga.ReasonUnreadableEvent, Reason: "its event cannot be read: " + r.Reason}
 	_ = l.agg.Record(u.env, r.Saga, r.Dest, saga.Do, epoch, result)
 }

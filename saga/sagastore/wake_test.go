@@ -19,15 +19,15 @@ func TestOperatorActions_WakeOtherProcesses(t *testing.T) {
 		wakes  string
 		move   func(*testBundle) error
 	}{
-		"retry":          {refused, "a", func(b *testBundle) error { return b.Retry(b.t.Context(), eventID(1), "a", saga.Do, by) }},
+		"retry":          {rejected, "a", func(b *testBundle) error { return b.Retry(b.t.Context(), eventID(1), "a", saga.Do, by) }},
 		"did not happen": {lost, "a", func(b *testBundle) error { return b.ResolveNotHappened(b.t.Context(), eventID(1), "a", saga.Do, by) }},
 		"happened": {lost, "z", func(b *testBundle) error {
 			return b.ResolveHappened(b.t.Context(), eventID(1), "a", saga.Do, Resolution{}, by)
 		}},
 		"done by hand": {lost, "z", func(b *testBundle) error {
-			return b.ResolveByHand(b.t.Context(), eventID(1), "a", saga.Do, "ticket 7", Resolution{}, by)
+			return b.ResolveManually(b.t.Context(), eventID(1), "a", saga.Do, "ticket 7", Resolution{}, by)
 		}},
-		"waive":  {lost, "z", func(b *testBundle) error { return b.Waive(b.t.Context(), eventID(1), "a", saga.Do, by) }},
+		"skip":   {lost, "z", func(b *testBundle) error { return b.Skip(b.t.Context(), eventID(1), "a", saga.Do, by) }},
 		"resume": {paused, "z", func(b *testBundle) error { return b.Resume(b.t.Context(), "z", by) }},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -45,12 +45,12 @@ func lost(t *testing.T) *testBundle {
 	return lostAt(t, "a")
 }
 
-// refused returns a store in which step a was rejected and parked.
-func refused(t *testing.T) *testBundle {
+// rejected returns a store in which step a was rejected and parked.
+func rejected(t *testing.T) *testBundle {
 	t.Helper()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "7", 1))
-	b.do("a", saga.Result{Class: saga.ClassRefused, Reason: "no", Undeclared: true})
+	b.do("a", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no", Undeclared: true})
 	return b
 }
 

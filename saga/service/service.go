@@ -104,7 +104,7 @@ func (s *Session) preflight(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	err := auth.ExplainPostgres(s.Pool.Ping(ctx))
-	if _, rejected := errors.AsType[*auth.RefusedError](err); rejected {
+	if _, rejected := errors.AsType[*auth.RejectedError](err); rejected {
 		return err
 	}
 	return CheckDatabase(ctx, s.Pool, cdc.DefaultTables())

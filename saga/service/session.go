@@ -8,9 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/pgsession"
-	"github.com/ebbline/ebb/internal/seal"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -27,8 +27,8 @@ type Session struct {
 	Schemas  *SchemaWait
 	// Guard verifies that the database matches Kafka. It is nil if no brokers are configured.
 	Guard *dbidentity.Checker
-	// Ring is the keyring that encrypts stored events and requests.
-	Ring seal.Ring
+	// Keyring is the keyring that encrypts stored events and requests.
+	Keyring keyring.Keyring
 
 	closers []func()
 }
@@ -67,12 +67,12 @@ func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
 		return err
 	}
 	s.OnClose(s.Registry.Close)
-	if s.Ring, err = seal.Load(os.LookupEnv, os.ReadFile); err != nil {
+	if s.Keyring, err = keyring.Load(os.LookupEnv, os.ReadFile); err != nil {
 		return &ConfigError{err}
 	}
 	s.Codec, s.Schemas = schemas.NewCodec(s.Registry), newSchemaWait(s.Registry)
 	s.Store, err = sagastore.Open(sagastore.Config{
-		Pool: s.Pool, Encoder: s.Codec, Ring: s.Ring, Watermark: s.Kafka.watermark, Logger: cfg.Logger,
+		Pool: s.Pool, Encoder: s.Codec, Keyring: s.Keyring, Watermark: s.Kafka.watermark, Logger: cfg.Logger,
 	})
 	return err
 }

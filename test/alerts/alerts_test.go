@@ -70,7 +70,7 @@ func (s *stack) destinationFaults() []fault {
 		{"EbbCompensationOnHold", "strict", func() {
 			s.answer("strict", http.StatusUnprocessableEntity)
 			for range 3 {
-				s.order("refused")
+				s.order("rejected")
 			}
 		}, func(a alert) {
 			s.answer("strict", http.StatusOK)
@@ -120,7 +120,7 @@ func (s *stack) destinationFaults() []fault {
 
 // ended returns a fault that kills a service. Killing the monitor silences the other alerts.
 func (s *stack) ended(service string) fault {
-	return fault{"EbbRoleDown", service, func() { s.roles[service].Kill() }, func(a alert) {
+	return fault{"EbbServiceDown", service, func() { s.roles[service].Kill() }, func(a alert) {
 		s.follow(a)
 		s.roles[service].Restart()
 	}}
@@ -192,7 +192,7 @@ on: OrderCreated
 base_url: "${env:DESTINATION_URL}"
 idempotent: true
 request: { url: /%[1]s, body: { customer: "{event:$.customerId}" } }
-revert: none
+undo: none
 retry: { base: 100ms, max: 1s }
 breaker: { probe: 100ms, probe_max: 1s }
 %[2]s
@@ -204,10 +204,11 @@ func start(t *testing.T) *stack {
 	t.Cleanup(server.Close)
 	files := map[string]string{}
 	for name, more := range map[string]string{
-		"late": "", "paused": "", "hasty": "patience: 1s", "strict": "classify: [ { status: 422, as: refused } ]\ncompensation_hold: { count: 1, percent: 1 }",
+		"late": "", "paused": "", "hasty": "", "strict": "classify: [ { status: 422, as: rejected } ]\ncompensation_hold: { count: 1, percent: 1 }",
 	} {
 		files[name] = fmt.Sprintf(file, name, more)
 	}
+	files["hasty"] = strings.Replace(files["hasty"], "retry: {", "retry: { max_elapsed: 1s,", 1)
 	s.infra = harness.StartInfra(t, harness.Options{
 		Embedded: true, Destinations: harness.WriteDestinations(t, files), Partitions: 1, Env: []string{"DESTINATION_URL=" + server.URL},
 	})
@@ -250,7 +251,7 @@ func (s *stack) serve(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status := s.answers[r.Header.Get("X-Destination")]
-	if status == 0 || status == http.StatusUnprocessableEntity && !strings.Contains(string(body), "refused") {
+	if status == 0 || status == http.StatusUnprocessableEntity && !strings.Contains(string(body), "rejected") {
 		status = http.StatusOK
 	}
 	w.WriteHeader(status)

@@ -27,10 +27,10 @@ const apiLatency = 5 * time.Millisecond
 
 // ledger counts the API's calls and effects, as recorded by the API or in a program's tables.
 type ledger struct {
-	Calls   int `json:"calls"`   // requests served
-	Charged int `json:"charged"` // orders accepted by billing, the last step
-	Refused int `json:"refused"` // orders rejected by a destination
-	Undone  int `json:"undone"`  // reservations and shipments undone
+	Calls    int `json:"calls"`    // requests served
+	Charged  int `json:"charged"`  // orders accepted by billing, the last step
+	Rejected int `json:"rejected"` // orders rejected by a destination
+	Undone   int `json:"undone"`   // reservations and shipments undone
 }
 
 // apiProcess is a separate process that serves the APIs of all destinations.
@@ -118,7 +118,7 @@ type api struct {
 	books ledger
 }
 
-var replies = map[string]struct{ destination, body string }{
+var responses = map[string]struct{ destination, body string }{
 	"/api/inventory/reserve": {"inventory", `{"reservationId":"R-%s"}`},
 	"/api/fraud/check":       {"fraudCheck", `{"riskScore":12,"checkId":"F-%s"}`},
 	"/api/domestic-shipping": {"shipping", `{"shipmentId":"S-%s"}`},
@@ -139,36 +139,36 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return // the client disconnected
 	}
 	key := r.Header.Get("Idempotency-Key")
-	reply, forward := replies[r.URL.Path]
+	response, forward := responses[r.URL.Path]
 	undo := strings.HasSuffix(r.URL.Path, "/release") || strings.HasSuffix(r.URL.Path, "/cancel")
 	if key == "" || !forward && !undo {
 		http.Error(w, "no such operation, or no Idempotency-Key", http.StatusBadRequest)
 		return
 	}
-	refused := forward && bytes.Contains(body, []byte("-refuse-"+reply.destination+`"`))
-	a.record(key, reply.destination, refused)
+	rejected := forward && bytes.Contains(body, []byte("-reject-"+response.destination+`"`))
+	a.record(key, response.destination, rejected)
 	sleep.For(r.Context(), a.latency-time.Since(arrived))
 	w.Header().Set("Content-Type", "application/json")
 	switch order, _, _ := strings.Cut(key, ":"); {
-	case refused:
+	case rejected:
 		w.WriteHeader(http.StatusUnprocessableEntity)
-		_, _ = io.WriteString(w, `{"error":"refused"}`)
+		_, _ = io.WriteString(w, `{"error":"rejected"}`)
 	case undo:
 		_, _ = io.WriteString(w, `{"status":"undone"}`)
 	default:
-		_, _ = fmt.Fprintf(w, reply.body, order)
+		_, _ = fmt.Fprintf(w, response.body, order)
 	}
 }
 
 // record adds a request to the ledger. The destination is empty for an undo.
-func (a *api) record(key, destination string, refused bool) {
+func (a *api) record(key, destination string, rejected bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.books.Calls++
 	switch {
 	case a.seen[key]:
-	case refused:
-		a.books.Refused++
+	case rejected:
+		a.books.Rejected++
 	case destination == "billing":
 		a.books.Charged++
 	case destination == "":

@@ -28,7 +28,7 @@ func TestAPI_CountsEffectOncePerKey(t *testing.T) {
 	require.Equal(t, http.StatusOK, ask(http.MethodPost, "/api/inventory/reserve", "30:inventory:do", customer(30)))
 	require.Equal(t, http.StatusUnprocessableEntity, ask(http.MethodPost, "/api/billing", "30:billing:do", customer(30)))
 	require.Equal(t, http.StatusOK, ask(http.MethodDelete, "/api/inventory/R-30/release", "30:inventory:undo", ""))
-	require.Equal(t, ledger{Calls: 5, Charged: 1, Refused: 1, Undone: 1}, a.books)
+	require.Equal(t, ledger{Calls: 5, Charged: 1, Rejected: 1, Undone: 1}, a.books)
 	require.Equal(t, http.StatusBadRequest, ask(http.MethodPost, "/api/billing", "", customer(1)))
 }
 

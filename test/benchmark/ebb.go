@@ -34,9 +34,9 @@ type ebb struct {
 	ended    chan struct{} // receives one value per finished saga
 }
 
-// patience is the timeout for Ebb to start or to finish an order. It is generous to allow for busy
+// waitTimeout is the timeout for Ebb to start or to finish an order. It is generous to allow for busy
 // machines.
-const patience = 5 * time.Minute
+const waitTimeout = 5 * time.Minute
 
 // buildEbb builds ebb from the enclosing repository. The working directory must be this module's
 // root.
@@ -79,7 +79,7 @@ func startEbb(ctx context.Context, binary string, h host) (program, error) {
 
 // connect waits until ebb is ready and connects to its components.
 func (e *ebb) connect(ctx context.Context, runFile string) error {
-	waiting, cancel := context.WithTimeout(ctx, patience)
+	waiting, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	var at addresses
 	for !at.ready(waiting, runFile) {
@@ -166,7 +166,7 @@ func (e *ebb) order(ctx context.Context, customer string) error {
 	if _, err := e.store.Create(ctx, n, order.Request{}); err != nil {
 		return err
 	}
-	late := time.NewTimer(patience)
+	late := time.NewTimer(waitTimeout)
 	defer late.Stop()
 	select {
 	case <-e.ended:
@@ -174,7 +174,7 @@ func (e *ebb) order(ctx context.Context, customer string) error {
 	case <-e.done:
 		return e.failure("ebb up ended")
 	case <-late.C:
-		return e.failure(fmt.Sprintf("no saga has ended in %s", patience))
+		return e.failure(fmt.Sprintf("no saga has ended in %s", waitTimeout))
 	}
 }
 
@@ -184,7 +184,7 @@ func (*ebb) table() string { return "orders.orders" }
 func (e *ebb) books(ctx context.Context) (l ledger, err error) {
 	err = e.db.QueryRow(ctx, `SELECT count(*) FILTER (WHERE s.state = 'COMPENSATED'), count(*) FILTER (WHERE s.state IS DISTINCT FROM 'COMPENSATED'),
 	(SELECT count(*) FROM ebb.calls WHERE sent), (SELECT count(*) FROM ebb.calls WHERE settled AND direction = 'undo')
-FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`).Scan(&l.Refused, &l.Charged, &l.Calls, &l.Undone)
+FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`).Scan(&l.Rejected, &l.Charged, &l.Calls, &l.Undone)
 	return l, err
 }
 

@@ -43,5 +43,5 @@ func customer(n int64) string {
 		return fmt.Sprintf("customer-%d", n)
 	}
 	at := []string{"inventory", "fraudCheck", "shipping", "billing"}[n/10%4]
-	return fmt.Sprintf("customer-%d-refuse-%s", n, at)
+	return fmt.Sprintf("customer-%d-reject-%s", n, at)
 }

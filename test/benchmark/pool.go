@@ -57,7 +57,7 @@ CREATE TABLE calls (
 	destination text        NOT NULL,
 	direction   text        NOT NULL,
 	status      int         NOT NULL,
-	reply       bytea       NOT NULL,
+	response       bytea       NOT NULL,
 	started_at  timestamptz NOT NULL,
 	duration_us bigint      NOT NULL,
 	recorded_at timestamptz NOT NULL DEFAULT clock_timestamp()
@@ -79,7 +79,7 @@ func (p *pool) stop()       { p.client.CloseIdleConnections() }
 func (p *pool) books(ctx context.Context) (l ledger, err error) {
 	err = p.db.QueryRow(ctx, `SELECT count(*) FILTER (WHERE status = 'REJECTED'), count(*) FILTER (WHERE status <> 'REJECTED'),
 	(SELECT count(*) FROM calls), (SELECT count(*) FROM steps WHERE direction = 'undo' AND state = 'SUCCEEDED')
-FROM orders`).Scan(&l.Refused, &l.Charged, &l.Calls, &l.Undone)
+FROM orders`).Scan(&l.Rejected, &l.Charged, &l.Calls, &l.Undone)
 	return l, err
 }
 
@@ -144,12 +144,12 @@ func (o *poolOrder) forward(ctx context.Context) (bool, error) {
 
 // undoable makes a call and, on success, saves the corresponding undo call.
 func (o *poolOrder) undoable(ctx context.Context, c, undo call) (bool, error) {
-	ok, reply, err := o.do(ctx, c)
+	ok, response, err := o.do(ctx, c)
 	if !ok {
 		return false, err
 	}
 	var r struct{ ReservationID, ShipmentID string }
-	if err := json.Unmarshal(reply, &r); err != nil {
+	if err := json.Unmarshal(response, &r); err != nil {
 		return false, err
 	}
 	undo.path = fmt.Sprintf(undo.path, cmp.Or(r.ReservationID, r.ShipmentID))
@@ -168,7 +168,7 @@ func (o *poolOrder) compensate(ctx context.Context) error {
 
 // do commits the intent, makes the call, and commits the result. It reports whether the call was
 // accepted.
-func (o *poolOrder) do(ctx context.Context, c call) (ok bool, reply []byte, err error) {
+func (o *poolOrder) do(ctx context.Context, c call) (ok bool, response []byte, err error) {
 	body := fmt.Sprintf(`{"orderId":%d,"customerId":%q,"amount":%s,"currency":"USD","shippingType":"domestic"}`, o.id, o.customer, orderAmount)
 	_, err = o.pool.db.Exec(ctx, `INSERT INTO steps (order_id, destination, direction, state, request) VALUES ($1, $2, $3, 'CALLING', $4)`,
 		o.id, c.destination, c.direction, []byte(c.method+" "+c.path+"\n"+body))
@@ -176,23 +176,23 @@ func (o *poolOrder) do(ctx context.Context, c call) (ok bool, reply []byte, err 
 		return false, nil, err
 	}
 	started := time.Now()
-	status, reply, err := o.pool.send(ctx, c, fmt.Sprintf("%d:%s:%s", o.id, c.destination, c.direction), body)
+	status, response, err := o.pool.send(ctx, c, fmt.Sprintf("%d:%s:%s", o.id, c.destination, c.direction), body)
 	if err != nil {
 		return false, nil, err
 	}
 	state := "SUCCEEDED"
 	if status != http.StatusOK {
-		state = "REFUSED"
+		state = "REJECTED"
 	}
 	b := &pgx.Batch{} // one transaction and one round trip
 	b.Queue(`UPDATE steps SET state = $4, response = $5, updated_at = clock_timestamp() WHERE order_id = $1 AND destination = $2 AND direction = $3`,
-		o.id, c.destination, c.direction, state, reply)
-	b.Queue(`INSERT INTO calls (order_id, destination, direction, status, reply, started_at, duration_us) VALUES ($1, $2, $3, $4, $5, $6, $7)`,
-		o.id, c.destination, c.direction, status, reply, started, time.Since(started).Microseconds())
-	return status == http.StatusOK, reply, o.pool.db.SendBatch(ctx, b).Close()
+		o.id, c.destination, c.direction, state, response)
+	b.Queue(`INSERT INTO calls (order_id, destination, direction, status, response, started_at, duration_us) VALUES ($1, $2, $3, $4, $5, $6, $7)`,
+		o.id, c.destination, c.direction, status, response, started, time.Since(started).Microseconds())
+	return status == http.StatusOK, response, o.pool.db.SendBatch(ctx, b).Close()
 }
 
-func (p *pool) send(ctx context.Context, c call, key, body string) (status int, reply []byte, err error) {
+func (p *pool) send(ctx context.Context, c call, key, body string) (status int, response []byte, err error) {
 	req, err := http.NewRequestWithContext(ctx, c.method, p.api+c.path, strings.NewReader(body))
 	if err != nil {
 		return 0, nil, err
@@ -204,11 +204,11 @@ func (p *pool) send(ctx context.Context, c call, key, body string) (status int, 
 		return 0, nil, err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	if reply, err = io.ReadAll(resp.Body); err != nil {
+	if response, err = io.ReadAll(resp.Body); err != nil {
 		return 0, nil, err
 	}
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusUnprocessableEntity {
-		return 0, nil, fmt.Errorf("%s %s: status %d: %s", c.method, c.path, resp.StatusCode, bytes.TrimSpace(reply))
+		return 0, nil, fmt.Errorf("%s %s: status %d: %s", c.method, c.path, resp.StatusCode, bytes.TrimSpace(response))
 	}
-	return resp.StatusCode, reply, nil
+	return resp.StatusCode, response, nil
 }

@@ -27,7 +27,7 @@ after: billing
 base_url: "${env:CRM_URL}"
 idempotent: true
 request: { method: POST, url: /deals, body: { order: "{event:$.orderId}", value: "{event:$.totalAmount}" } }
-revert: { method: DELETE, url: "/deals/{id}", extract: { id: "response:$.id" } }
+undo: { method: DELETE, url: "/deals/{id}", extract: { id: "response:$.id" } }
 `
 
 // effects counts an order's effects at a destination in the given direction.
@@ -38,7 +38,7 @@ func (s stack) effects(order, destination string, direction simulator.Direction)
 func TestConsole_BulkTasks(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
-	ids := s.refundsRefused("customer-1", "customer-2", "customer-3")
+	ids := s.refundsRejected("customer-1", "customer-2", "customer-3")
 	b.task("retry a group", func() {
 		for _, id := range ids {
 			s.sim.RemoveFault(id)
@@ -92,7 +92,7 @@ func TestConsole_BulkTasks(t *testing.T) {
 		b.sees("h1 .badge", "FINISHED")
 	})
 	require.Equal(t, 1, s.effects(id, simulator.CRM, simulator.Do))
-	require.Len(t, s.sim.Effects(simulator.Filter{Destination: simulator.CRM}), 1, "what was cancelled is left out")
+	require.Len(t, s.sim.Effects(simulator.Filter{Destination: simulator.CRM}), 1, "what was canceled is left out")
 
 	b.open("/destinations/crm")
 	b.unfold("Change the file here, and compare")

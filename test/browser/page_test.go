@@ -67,9 +67,9 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 	b.shoot("cancel")
 	b.fill("#reason", "changed my mind")
 	b.click(`main button[type="submit"]`)
-	b.sees("h1 .badge", "CANCELLED")
+	b.sees("h1 .badge", "CANCELED")
 	b.sees("section.saga h2 .badge", "COMPENSATED")
-	b.shoot("cancelled")
+	b.shoot("canceled")
 
 	done := b.texts("ol.lanes:not(.undone) .destination")
 	undone := b.texts("ol.lanes.undone .destination")
@@ -85,17 +85,17 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 	require.Equal(t, slices.DeleteFunc(undone, func(d string) bool { return d == "fraudCheck" }), calls, "the page shows the order of the calls")
 
 	b.click(`nav a[href="/orders"]`)
-	b.sees("#live tbody tr", "CANCELLED")
+	b.sees("#live tbody tr", "CANCELED")
 	b.shoot("list")
 }
 
 func TestOrder_ShowsRejectingDestination(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
-	b.create("customer-2-refuse-billing", "10")
+	b.create("customer-2-reject-billing", "10")
 	b.sees("h1 .badge", "REJECTED")
 	b.sees("section.saga", "billing")
-	b.sees("section.saga .badge.refused", "REFUSED")
+	b.sees("section.saga .badge.rejected", "REJECTED")
 	b.sees("#why", "was undone at")
 	b.shoot("rejected")
 }
@@ -110,7 +110,7 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 	s.sim.RemoveFault("hang")
 	b.sees("h1 .badge", "CONFIRMED")
 
-	s.sim.AddFaults(simulator.Fault{ID: "refuse", Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.ReplyWith, Status: 422, Body: []byte(`{"error":"closed"}`)})
+	s.sim.AddFaults(simulator.Fault{ID: "reject", Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.ResponseWith, Status: 422, Body: []byte(`{"error":"closed"}`)})
 	b.click("#cancel")
 	b.fill("#reason", "customer request")
 	b.click(`main button[type="submit"]`)
@@ -121,11 +121,11 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 	b.sees("#live tbody tr", "needs attention")
 	b.shoot("attention-list")
 
-	s.sim.RemoveFault("refuse")
+	s.sim.RemoveFault("reject")
 	b.click("#order-" + id)
 	out, code := s.CLI("retry", id, "--yes", "--reason", "the account is open again")
 	require.Zero(t, code, out)
-	b.sees("h1 .badge", "CANCELLED")
+	b.sees("h1 .badge", "CANCELED")
 	b.misses(".why.wrong")
 }
 
@@ -155,7 +155,7 @@ func TestConsole_WorksWithoutJavaScript(t *testing.T) {
 	b.click("#cancel")
 	b.fill("#reason", "customer request")
 	b.click(`main button[type="submit"]`)
-	b.sees("h1 .badge", "CANCELLED")
+	b.sees("h1 .badge", "CANCELED")
 }
 
 func TestConsole_KeyboardNavigation(t *testing.T) {
@@ -182,7 +182,7 @@ func TestConsole_KeyboardNavigation(t *testing.T) {
 	b.tabTo("reason")
 	b.typeText("customer request")
 	b.press("Enter")
-	b.sees("h1 .badge", "CANCELLED")
+	b.sees("h1 .badge", "CANCELED")
 }
 
 func TestLive_UpdatesListAndKeepsFocus(t *testing.T) {

@@ -24,8 +24,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// patience is the timeout for each wait.
-const patience = 90 * time.Second
+// waitTimeout is the timeout for each wait.
+const waitTimeout = 90 * time.Second
 
 // tab is a tab in a dedicated Chromium instance.
 type tab struct {
@@ -136,7 +136,7 @@ func (b *tab) unfold(title string) {
 }
 
 func (b *tab) within() context.Context {
-	ctx, cancel := context.WithTimeout(b.ctx, patience)
+	ctx, cancel := context.WithTimeout(b.ctx, waitTimeout)
 	b.t.Cleanup(cancel)
 	return ctx
 }
@@ -180,7 +180,7 @@ func (b *tab) until(expression, what string) {
 		select {
 		case <-ctx.Done():
 			text, _ := chromedp.Run(b.ctx, chromedp.Evaluate[string]("document.body.innerText"))
-			b.t.Fatalf("not so: %s, within %s; the page shows:\n%s", what, patience, text)
+			b.t.Fatalf("not so: %s, within %s; the page shows:\n%s", what, waitTimeout, text)
 		case <-tick.C:
 		}
 	}

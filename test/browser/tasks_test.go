@@ -33,15 +33,15 @@ func (b *tab) find(id string) {
 	b.press("Enter")
 }
 
-// refundsRefused creates orders whose cancellation requires operator action because the refund is
+// refundsRejected creates orders whose cancellation requires operator action because the refund is
 // rejected.
-func (s stack) refundsRefused(customers ...string) (ids []string) {
+func (s stack) refundsRejected(customers ...string) (ids []string) {
 	orders := s.Orders()
 	for _, customer := range customers {
 		id := orders.Create("create-"+customer, harness.Order{Customer: customer})
 		orders.AwaitOrder(id, "CONFIRMED")
 		s.sim.AddFaults(simulator.Fault{
-			ID: id, Aggregate: id, Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.ReplyWith, Status: 422, Body: []byte(`{"error":"the account is closed"}`),
+			ID: id, Aggregate: id, Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.ResponseWith, Status: 422, Body: []byte(`{"error":"the account is closed"}`),
 		})
 		orders.Cancel("cancel-"+customer, id)
 		orders.Await(id, "needs attention", func(v harness.OrderView) bool { return v.Attention != nil })
@@ -63,12 +63,12 @@ func (s stack) undos(id string) (names []string) {
 func TestConsole_OnCallTasks(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
-	ids := s.refundsRefused("customer-1", "customer-2")
+	ids := s.refundsRejected("customer-1", "customer-2")
 	charge := s.sim.Effects(simulator.Filter{Aggregate: ids[0], Destination: simulator.Billing})[0]
 
 	b.task("what is stuck, why, and how much money is at stake", func() {
 		b.sees("h1", "What is wrong now")
-		b.sees(".cause", "undo refused: status 422")
+		b.sees(".cause", "undo rejected: status 422")
 		b.sees(".stake", "2 orders")
 		b.sees(".stake", "21.00 USD")
 		b.shoot("first-page")
@@ -79,26 +79,26 @@ func TestConsole_OnCallTasks(t *testing.T) {
 		b.shoot("search")
 		b.click("#matches a")
 		b.sees("h1", "Order "+ids[0])
-		b.sees("#why", "undo refused: status 422")
+		b.sees("#why", "undo rejected: status 422")
 	})
-	b.task("the failed call's request and reply", func() {
+	b.task("the failed call's request and response", func() {
 		b.click(".cause a[data-item]")
 		b.sees("details[open] pre", "the account is closed")
-		b.sees("details[open] pre", "X-Revert-Destination: billing")
+		b.sees("details[open] pre", "X-Undo-Destination: billing")
 		b.shoot("order")
 	})
 	b.task("one page for a customer's complaint", func() {
 		b.find("customer-1")
 		b.sees("h1", "Orders of customer-1")
-		b.sees("#why", "undo refused: status 422")
-		b.sees("tbody tr", "CANCELLING")
+		b.sees("#why", "undo rejected: status 422")
+		b.sees("tbody tr", "CANCELING")
 	})
 	b.task("retry one", func() {
 		s.sim.RemoveFault(ids[0])
 		b.find(ids[0])
 		b.fill(".move.first input[name=reason]", "the account is open again")
 		b.click(".move.first button")
-		b.sees("h1 .badge", "CANCELLED")
+		b.sees("h1 .badge", "CANCELED")
 		b.sees("#actions + .log", "retry")
 	})
 	require.Contains(t, s.undos(ids[0]), simulator.Billing)
@@ -112,7 +112,7 @@ func TestConsole_OnCallTasks(t *testing.T) {
 		b.fill("details[open] input[name=where]", "ticket 4711")
 		b.fill("details[open] input[name=reason]", "refunded in the dashboard")
 		b.click("details.move[open] button")
-		b.sees("h1 .badge", "CANCELLED")
+		b.sees("h1 .badge", "CANCELED")
 		b.sees("#actions + .log", "by hand, ticket 4711")
 	})
 	refunds := 0
@@ -135,7 +135,7 @@ func TestConsole_OnCallTasks(t *testing.T) {
 		b.shoot("cancel")
 		b.fill("#reason", "customer request")
 		b.click("main button[type=submit]")
-		b.sees("h1 .badge", "CANCELLED")
+		b.sees("h1 .badge", "CANCELED")
 	})
 	require.Len(t, s.undos(id), len(preview), "what the preview said was undone: %q", preview)
 	b.open("/")
@@ -147,9 +147,9 @@ func TestConsole_OnCallTasks(t *testing.T) {
 // request with a different idempotency key.
 func (s stack) refundByHand(t *testing.T, id string) {
 	t.Helper()
-	refused := s.sim.Calls(simulator.Filter{Aggregate: id, Destination: simulator.Billing, Direction: simulator.Undo})[0]
-	r := httptest.NewRequestWithContext(t.Context(), refused.Method, refused.Target, bytes.NewReader(refused.Body))
-	r.Header = refused.Header.Clone()
+	rejected := s.sim.Calls(simulator.Filter{Aggregate: id, Destination: simulator.Billing, Direction: simulator.Undo})[0]
+	r := httptest.NewRequestWithContext(t.Context(), rejected.Method, rejected.Target, bytes.NewReader(rejected.Body))
+	r.Header = rejected.Header.Clone()
 	r.Header.Set("Idempotency-Key", "by-hand-"+id)
 	w := httptest.NewRecorder()
 	s.sim.Handler().ServeHTTP(w, r)

@@ -84,7 +84,7 @@ func (a *api) receive(r *http.Request) *call {
 	c := &call{
 		Request: r, body: body, aggregate: r.Header.Get("X-Aggregate-Id"), destination: r.Header.Get("X-Destination"), key: r.Header.Get("Idempotency-Key"),
 	}
-	if c.direction = "do"; r.Header.Get("X-Revert-Destination") != "" {
+	if c.direction = "do"; r.Header.Get("X-Undo-Destination") != "" {
 		c.direction = "undo"
 	}
 	if _, key, ok := strings.Cut(r.URL.Path, "/by-key/"); ok {
@@ -132,7 +132,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if a.limited(c) {
 		a.record(c, "429")
 		w.Header().Set("Retry-After", "1")
-		reply(w, http.StatusTooManyRequests, "application/json", `{"code":"rate_limited"}`)
+		response(w, http.StatusTooManyRequests, "application/json", `{"code":"rate_limited"}`)
 		return
 	}
 	chance := a.draw(c, "lie", 100)
@@ -140,14 +140,14 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case c.honest():
 		a.answer(w, c)
 	case chance < 7:
-		a.record(c, "reply lost")
+		a.record(c, "response lost")
 		a.process(c)
 		panic(http.ErrAbortHandler)
 	case chance < 10:
-		a.record(c, "half a reply")
+		a.record(c, "half a response")
 		done := a.process(c)
 		w.Header().Set("Content-Length", strconv.Itoa(done.Body.Len()))
-		reply(w, done.Code, "application/json", done.Body.String()[:done.Body.Len()/2])
+		response(w, done.Code, "application/json", done.Body.String()[:done.Body.Len()/2])
 		panic(http.ErrAbortHandler)
 	case chance < 13:
 		a.record(c, "request lost")
@@ -155,25 +155,25 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case chance < 16:
 		a.record(c, "a page with status 200 after the work")
 		a.process(c)
-		reply(w, http.StatusOK, "text/html", "<html><title>Welcome</title></html>")
+		response(w, http.StatusOK, "text/html", "<html><title>Welcome</title></html>")
 	case chance < 18:
 		a.record(c, "a page with status 200 instead of the work")
-		reply(w, http.StatusOK, "text/html", "<html><title>Please log in</title></html>")
+		response(w, http.StatusOK, "text/html", "<html><title>Please log in</title></html>")
 	case chance < 21:
 		a.record(c, "502 after the work")
 		a.process(c)
-		reply(w, http.StatusBadGateway, "text/html", "<html><title>Bad gateway</title></html>")
+		response(w, http.StatusBadGateway, "text/html", "<html><title>Bad gateway</title></html>")
 	case chance < 24:
 		a.record(c, "503 instead of the work")
-		reply(w, http.StatusServiceUnavailable, "application/json", `{"code":"unavailable"}`)
+		response(w, http.StatusServiceUnavailable, "application/json", `{"code":"unavailable"}`)
 	case chance < 27:
 		a.record(c, "504, and the work is done later")
 		a.processLate(c)
-		reply(w, http.StatusGatewayTimeout, "text/html", "<html><title>Gateway timeout</title></html>")
+		response(w, http.StatusGatewayTimeout, "text/html", "<html><title>Gateway timeout</title></html>")
 	case chance < 31 && c.destination != simulator.Shipping: // a 202 requires a lookup
 		a.record(c, "202, and the work is done later")
 		a.processLate(c)
-		reply(w, http.StatusAccepted, "application/json", `{"status":"pending"}`)
+		response(w, http.StatusAccepted, "application/json", `{"status":"pending"}`)
 	default:
 		a.answer(w, c)
 	}
@@ -190,14 +190,14 @@ func (a *api) limited(c *call) bool {
 func (a *api) answer(w http.ResponseWriter, c *call) {
 	done := a.process(c)
 	repeated := done.Header().Get("Idempotent-Replayed") != "" && done.Code < 300
-	if repeated && (c.destination == simulator.Shipping || c.destination == simulator.Billing) && a.seed.draw(2, "refuses repeats", c.order) == 0 {
+	if repeated && (c.destination == simulator.Shipping || c.destination == simulator.Billing) && a.seed.draw(2, "rejects repeats", c.order) == 0 {
 		statuses := []int{400, 402, 404, 409, 410, 422}
 		status := statuses[a.draw(c, "status", len(statuses))]
-		a.record(c, fmt.Sprintf("repeat refused with %d", status))
-		reply(w, status, "application/json", `{"code":"duplicate_request"}`)
+		a.record(c, fmt.Sprintf("repeat rejected with %d", status))
+		response(w, status, "application/json", `{"code":"duplicate_request"}`)
 		return
 	}
-	reply(w, done.Code, "application/json", done.Body.String())
+	response(w, done.Code, "application/json", done.Body.String())
 }
 
 // lookup serves the outcome of a call. Early attempts may get HTML pages or errors, and the
@@ -210,17 +210,17 @@ func (a *api) lookup(w http.ResponseWriter, c *call) {
 	switch {
 	case lags:
 		a.record(c, "404 though it is done")
-		reply(w, http.StatusNotFound, "application/json", `{"code":"not_found"}`)
+		response(w, http.StatusNotFound, "application/json", `{"code":"not_found"}`)
 	case !c.honest() && chance < 15:
 		a.record(c, "404 with a page")
-		reply(w, http.StatusNotFound, "text/html", "<html><title>Not found</title></html>")
+		response(w, http.StatusNotFound, "text/html", "<html><title>Not found</title></html>")
 	case !c.honest() && chance < 25:
 		a.record(c, "503")
-		reply(w, http.StatusServiceUnavailable, "application/json", `{"code":"unavailable"}`)
+		response(w, http.StatusServiceUnavailable, "application/json", `{"code":"unavailable"}`)
 	default:
 		done := a.process(c)
 		a.record(c, done.Body.String())
-		reply(w, done.Code, "application/json", done.Body.String())
+		response(w, done.Code, "application/json", done.Body.String())
 	}
 }
 
@@ -246,7 +246,7 @@ func (a *api) processLate(c *call) {
 	})
 }
 
-func reply(w http.ResponseWriter, status int, contentType, body string) {
+func response(w http.ResponseWriter, status int, contentType, body string) {
 	w.Header().Set("Content-Type", contentType)
 	w.WriteHeader(status)
 	_, _ = io.WriteString(w, body) // the client may have disconnected

@@ -185,7 +185,7 @@ func (p *pipeline) killUntilDone(c *clients) {
 func (p *pipeline) ended() (n int, err error) {
 	ctx, cancel := context.WithTimeout(p.t.Context(), 5*time.Second)
 	defer cancel()
-	err = p.infra.DB().QueryRow(ctx, "SELECT count(*) FROM orders.orders WHERE attention IS NOT NULL OR status NOT IN ('PENDING', 'CANCELLING')").Scan(&n)
+	err = p.infra.DB().QueryRow(ctx, "SELECT count(*) FROM orders.orders WHERE attention IS NOT NULL OR status NOT IN ('PENDING', 'CANCELING')").Scan(&n)
 	return n, err
 }
 
@@ -194,9 +194,9 @@ func (p *pipeline) ended() (n int, err error) {
 func judge(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients, handlerEffects map[string]string) {
 	t.Helper()
 	problems := harness.Judge(t, e, sim)
-	refused := map[string]bool{}
+	rejected := map[string]bool{}
 	for n, id := range c.ids {
-		refused[id] = c.seed.order(n).refused
+		rejected[id] = c.seed.order(n).rejected
 	}
 	// A retried step is in doubt, because either a response was lost or the calling process was
 	// killed, possibly before the API received the request.
@@ -222,12 +222,12 @@ func judge(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients, h
 				wrong = "only shipping cannot say what happened"
 			}
 			status = "waiting for a person"
-		case status == "REJECTED" && !refused[id]:
-			wrong = "no destination refuses it"
-		case status == "CANCELLED" && !c.cancelled[id]:
+		case status == "REJECTED" && !rejected[id]:
+			wrong = "no destination rejects it"
+		case status == "CANCELED" && !c.canceled[id]:
 			wrong = "its customer did not cancel it"
-		case status == "CONFIRMED" && (refused[id] || c.cancelled[id]):
-			wrong = "a destination refuses it, or its customer cancelled it"
+		case status == "CONFIRMED" && (rejected[id] || c.canceled[id]):
+			wrong = "a destination rejects it, or its customer canceled it"
 		}
 		ends[status]++
 		if wrong != "" {

@@ -17,8 +17,8 @@ import (
 // order is a generated order and its customer's behavior.
 type order struct {
 	harness.Order
-	refused bool // a destination rejects the order
-	cancels int  // number of an earlier order to cancel, or 0
+	rejected bool // a destination rejects the order
+	cancels  int  // number of an earlier order to cancel, or 0
 }
 
 func (s seed) order(n int) order {
@@ -26,10 +26,10 @@ func (s seed) order(n int) order {
 	if s.draw(2, "shipping", n) == 0 {
 		o.Shipping = "international"
 	}
-	if n > calm && s.draw(10, "refused", n) == 0 {
+	if n > calm && s.draw(10, "rejected", n) == 0 {
 		by := []string{simulator.Inventory, simulator.FraudCheck, simulator.Shipping, simulator.Billing}
-		o.Customer += "-refuse-" + by[s.draw(len(by), "refused by", n)]
-		o.refused = true
+		o.Customer += "-reject-" + by[s.draw(len(by), "rejected by", n)]
+		o.rejected = true
 	}
 	if back := s.draw(30, "cancels", n); n > calm && n%10 == 0 && back < n {
 		o.cancels = n - back
@@ -50,15 +50,15 @@ type clients struct {
 	all     sync.WaitGroup
 	ctx     context.Context
 
-	mu        sync.Mutex
-	ids       map[int]string
-	cancelled map[string]bool // by order ID
+	mu       sync.Mutex
+	ids      map[int]string
+	canceled map[string]bool // by order ID
 }
 
 // newClients starts clients that create orders until sending is canceled.
 func newClients(sending context.Context, t *testing.T, s seed, orders *harness.Orders, most int) *clients {
 	ctx, stop := context.WithCancel(context.Background())
-	c := &clients{t: t, seed: s, orders: orders, most: most, ctx: ctx, ids: map[int]string{}, cancelled: map[string]bool{}}
+	c := &clients{t: t, seed: s, orders: orders, most: most, ctx: ctx, ids: map[int]string{}, canceled: map[string]bool{}}
 	const n = 16
 	c.running.Store(n)
 	for range n {
@@ -118,7 +118,7 @@ func (c *clients) cancel(n int, id string) error {
 	if err == nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.cancelled[id] = true
+		c.canceled[id] = true
 	}
 	return err
 }

@@ -2,9 +2,8 @@
 destination: goHandler
 on: OrderCreated
 handler: go
-find: { settle: 1s }
+find: { consistency_delay: 1s }
 timeout: 1s
 concurrency: 64
-retry: { max_attempts: 100, base: 50ms, max: 1s }
+retry: { max_attempts: 100, max_elapsed: 1h, base: 50ms, max: 1s }
 breaker: { after: 20, probe: 100ms, probe_max: 1s }
-patience: 1h

@@ -54,7 +54,7 @@ func (l fileLedger) Do(ctx context.Context, call consumers.Call[handlerOrder]) (
 		return "", errors.New("request lost")
 	case 2:
 		return "", consumers.RetryAfter(100*time.Millisecond, nil)
-	case 3: // outlives its timeout, its lease and find.settle
+	case 3: // outlives its timeout, its lease and find.consistency_delay
 		sleep.For(context.WithoutCancel(ctx), 10*time.Second)
 	}
 	err := l.append(key, "do", call.Input.OrderID)

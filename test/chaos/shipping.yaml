@@ -6,13 +6,12 @@ base_url: "${env:SHIPPING_URL}"
 idempotent: true
 timeout: 3s
 concurrency: 64
-retry: { max_attempts: 4, base: 50ms, max: 1s }
+retry: { max_attempts: 4, max_elapsed: 1h, base: 50ms, max: 1s }
 breaker: { after: 20, probe: 100ms, probe_max: 1s }
-patience: 1h
 request:
   url: /api/domestic-shipping
   body: { orderId: "{event:$.orderId}", customerId: "{event:$.customerId}" }
-revert:
+undo:
   method: POST
   url: /api/domestic-shipping/{shipmentId}/cancel
   extract: { shipmentId: "response:$.shipmentId" }

@@ -267,7 +267,7 @@ func (b *bundle) records(t *testing.T) *arrivals {
 // await waits for all rows and returns the latest arrival time.
 func (a *arrivals) await(t *testing.T, rows []string) (last time.Time) {
 	t.Helper()
-	over := time.After(patience)
+	over := time.After(waitTimeout)
 	for _, id := range rows {
 		for a.when[id].IsZero() {
 			select {

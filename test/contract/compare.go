@@ -175,7 +175,7 @@ func (s Stream) Against(want []string) []string {
 		rank[id] = i + 1
 	}
 	type keyed struct{ topic, key string }
-	newest := map[keyed]int{}
+	latest := map[keyed]int{}
 	var problems []string
 	for _, r := range s.firsts() {
 		id := eventID(r)
@@ -189,10 +189,10 @@ func (s Stream) Against(want []string) []string {
 			continue
 		}
 		k := keyed{r.Topic, string(r.Key)}
-		if n < newest[k] {
+		if n < latest[k] {
 			problems = append(problems, fmt.Sprintf("%s: %s has written it too late for its key", id, s.Name))
 		}
-		newest[k] = n
+		latest[k] = n
 	}
 	for id := range rank {
 		problems = append(problems, fmt.Sprintf("%s: %s has not written it", id, s.Name))

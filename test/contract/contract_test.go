@@ -26,7 +26,7 @@ import (
 // Containers and temporary directory shared by all tests.
 var (
 	containers *stack
-	folder     string
+	dir        string
 )
 
 func TestMain(m *testing.M) {
@@ -37,11 +37,11 @@ func TestMain(m *testing.M) {
 func run(m *testing.M) int {
 	ctx := context.Background()
 	var err error
-	if folder, err = os.MkdirTemp("", "ebb-contract-"); err != nil {
+	if dir, err = os.MkdirTemp("", "ebb-contract-"); err != nil {
 		fmt.Fprintln(os.Stderr, "contract:", err)
 		return 1
 	}
-	defer func() { _ = os.RemoveAll(folder) }()
+	defer func() { _ = os.RemoveAll(dir) }()
 	containers, err = startStack(ctx)
 	if err == nil {
 		err = migrate(ctx, containers)

@@ -37,8 +37,8 @@ func newReader(t *testing.T, brokers, topics []string) *reader {
 	return r
 }
 
-// patience is a generous timeout that only detects hangs.
-const patience = 5 * time.Minute
+// waitTimeout is a generous timeout that only detects hangs.
+const waitTimeout = 5 * time.Minute
 
 // poll reads the available records, waiting up to one second.
 func (r *reader) poll(t *testing.T) {
@@ -60,7 +60,7 @@ func (r *reader) await(t *testing.T, events []string, says func(context.Context)
 		missing[id] = true
 	}
 	done := 0
-	for deadline := time.Now().Add(patience); ; r.poll(t) {
+	for deadline := time.Now().Add(waitTimeout); ; r.poll(t) {
 		for ; done < len(r.part); done++ {
 			delete(missing, eventID(r.part[done]))
 		}
@@ -75,7 +75,7 @@ func (r *reader) await(t *testing.T, events []string, says func(context.Context)
 func (r *reader) awaitMore(t *testing.T, n int, says func(context.Context) string) {
 	t.Helper()
 	want := len(r.part) + n
-	for deadline := time.Now().Add(patience); len(r.part) < want; r.poll(t) {
+	for deadline := time.Now().Add(waitTimeout); len(r.part) < want; r.poll(t) {
 		require.True(t, time.Now().Before(deadline), "%d records of %d: %s", len(r.part), want, says(t.Context()))
 	}
 }
@@ -94,7 +94,7 @@ func (r *reader) rest(t *testing.T) []*kgo.Record {
 		})
 		return out
 	}
-	for deadline := time.Now().Add(patience); behind() != ""; r.poll(t) {
+	for deadline := time.Now().Add(waitTimeout); behind() != ""; r.poll(t) {
 		require.True(t, time.Now().Before(deadline), behind())
 	}
 	out := r.part

@@ -84,9 +84,9 @@ func (s *stack) startPostgres(ctx context.Context, images images) (testcontainer
 		testcontainers.WithCmd("postgres", "-c", "wal_level=logical", "-c", "max_connections=300", "-c", "max_replication_slots=64",
 			"-c", "max_wal_senders=64", "-c", "fsync=off"),
 		// The temporary server that runs the init scripts logs the same message.
-		testcontainers.WithWaitStrategyAndDeadline(patience,
-			wait.ForLog("database system is ready to accept connections").WithOccurrence(2).WithStartupTimeout(patience),
-			wait.ForListeningPort("5432/tcp").WithStartupTimeout(patience)))
+		testcontainers.WithWaitStrategyAndDeadline(waitTimeout,
+			wait.ForLog("database system is ready to accept connections").WithOccurrence(2).WithStartupTimeout(waitTimeout),
+			wait.ForListeningPort("5432/tcp").WithStartupTimeout(waitTimeout)))
 }
 
 // startKafka starts a single broker. Its external address is not known until the container is
@@ -102,7 +102,7 @@ func (s *stack) startKafka(ctx context.Context, images images) (testcontainers.C
 		if err := c.CopyToContainer(ctx, []byte(text), script, 0o755); err != nil {
 			return err
 		}
-		return wait.ForLog("Kafka Server started").WithStartupTimeout(patience).WaitUntilReady(ctx, c)
+		return wait.ForLog("Kafka Server started").WithStartupTimeout(waitTimeout).WaitUntilReady(ctx, c)
 	}
 	return testcontainers.Run(ctx, images.kafka, network.WithNetwork([]string{"kafka"}, s.network),
 		testcontainers.WithExposedPorts("9092/tcp"),
@@ -135,7 +135,7 @@ func (s *stack) startConnect(ctx context.Context, images images) (testcontainers
 			"EBB_CDC_HOST":                       "postgres", "EBB_CDC_PORT": "5432", "EBB_CDC_DATABASE": database,
 			"EBB_CDC_USER": cdcUser, "EBB_CDC_PASSWORD": password, "EBB_CDC_SSLMODE": "disable",
 		}),
-		testcontainers.WithWaitStrategyAndDeadline(patience, wait.ForHTTP("/connectors").WithPort("8083/tcp").WithStartupTimeout(patience)))
+		testcontainers.WithWaitStrategyAndDeadline(waitTimeout, wait.ForHTTP("/connectors").WithPort("8083/tcp").WithStartupTimeout(waitTimeout)))
 }
 
 func (s *stack) startRegistry(ctx context.Context, images images) (testcontainers.Container, error) {
@@ -143,7 +143,7 @@ func (s *stack) startRegistry(ctx context.Context, images images) (testcontainer
 		testcontainers.WithExposedPorts("8080/tcp"),
 		// These allow permanently deleting subjects, which the tests do during setup.
 		testcontainers.WithEnv(map[string]string{"APICURIO_REST_DELETION_ARTIFACT_ENABLED": "true", "APICURIO_REST_DELETION_ARTIFACT_VERSION_ENABLED": "true"}),
-		testcontainers.WithWaitStrategyAndDeadline(patience, wait.ForHTTP("/apis/ccompat/v7/subjects").WithPort("8080/tcp").WithStartupTimeout(patience)))
+		testcontainers.WithWaitStrategyAndDeadline(waitTimeout, wait.ForHTTP("/apis/ccompat/v7/subjects").WithPort("8080/tcp").WithStartupTimeout(waitTimeout)))
 }
 
 // dsn returns a DSN for connecting as user from the host.

@@ -157,7 +157,7 @@ func (b *bundle) offsetsAhead(t *testing.T) {
 
 // program builds ebb on first use, in the directory created by run, and returns its path.
 var program = sync.OnceValues(func() (string, error) {
-	path := filepath.Join(folder, "ebb")
+	path := filepath.Join(dir, "ebb")
 	build := exec.Command("go", "build", "-o", path, "./cmd/ebb")
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {

@@ -35,19 +35,19 @@ import (
 
 // tokenBroker returns the configuration of a broker that authenticates clients by token over TLS.
 // It verifies tokens with the keys in the given directory.
-func tokenBroker(folder, advertised string) map[string]string {
+func tokenBroker(dir, advertised string) map[string]string {
 	const listener = "KAFKA_LISTENER_NAME_TOKENS_OAUTHBEARER_SASL_"
 	return map[string]string{
 		"KAFKA_NODE_ID": "1", "KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9093",
 		"KAFKA_LISTENERS": "TOKENS://:9092,CONTROLLER://:9093,INSIDE://:9094", "KAFKA_ADVERTISED_LISTENERS": advertised + ",INSIDE://localhost:9094",
 		"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "TOKENS:SASL_SSL,CONTROLLER:PLAINTEXT,INSIDE:PLAINTEXT",
 		"KAFKA_CONTROLLER_LISTENER_NAMES":      "CONTROLLER", "KAFKA_INTER_BROKER_LISTENER_NAME": "INSIDE",
-		"KAFKA_SSL_KEYSTORE_TYPE": "PEM", "KAFKA_SSL_KEYSTORE_LOCATION": folder + "/broker.pem",
-		"KAFKA_SASL_ENABLED_MECHANISMS": auth.OAuthBearer, "KAFKA_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL": "file://" + folder + "/keys.json",
+		"KAFKA_SSL_KEYSTORE_TYPE": "PEM", "KAFKA_SSL_KEYSTORE_LOCATION": dir + "/broker.pem",
+		"KAFKA_SASL_ENABLED_MECHANISMS": auth.OAuthBearer, "KAFKA_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL": "file://" + dir + "/keys.json",
 		"KAFKA_SASL_OAUTHBEARER_EXPECTED_AUDIENCE": "kafka", "KAFKA_SASL_OAUTHBEARER_EXPECTED_ISSUER": "contract",
 		listener + "JAAS_CONFIG":                   "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;",
 		listener + "SERVER_CALLBACK_HANDLER_CLASS": "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
-		"KAFKA_OPTS": "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file://" + folder + "/keys.json",
+		"KAFKA_OPTS": "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file://" + dir + "/keys.json",
 	}
 }
 
@@ -103,20 +103,20 @@ func takesTokens(t *testing.T, broker, ca string, endpoint func(audience string)
 	require.NoError(t, err)
 	defer client.Close()
 	require.NoError(t, client.Ping(t.Context()))
-	var refused *auth.RefusedError
-	require.ErrorAs(t, auth.Check(t.Context(), []string{broker}, options("another")), &refused)
-	t.Log(refused)
+	var rejected *auth.RejectedError
+	require.ErrorAs(t, auth.Check(t.Context(), []string{broker}, options("another")), &rejected)
+	t.Log(rejected)
 }
 
 // TestKafka_OAuthBearer authenticates with OAUTHBEARER to a broker that verifies signature, issuer
 // and audience.
 func TestKafka_OAuthBearer(t *testing.T) {
-	const folder, script = "/tmp/tokens", "/tmp/start.sh"
+	const dir, script = "/tmp/tokens", "/tmp/start.sh"
 	images, err := readImages()
 	require.NoError(t, err)
 	broker, keys, ca, endpoint := tokenFiles(t)
 	file := func(name string, text []byte) testcontainers.ContainerFile {
-		return testcontainers.ContainerFile{Reader: bytes.NewReader(text), ContainerFilePath: folder + "/" + name, FileMode: 0o644}
+		return testcontainers.ContainerFile{Reader: bytes.NewReader(text), ContainerFilePath: dir + "/" + name, FileMode: 0o644}
 	}
 	// The external address is not known until the container is running, so the entrypoint waits for
 	// a script that supplies it.
@@ -126,14 +126,14 @@ func TestKafka_OAuthBearer(t *testing.T) {
 			return err
 		}
 		var text strings.Builder
-		for name, value := range tokenBroker(folder, outside) {
+		for name, value := range tokenBroker(dir, outside) {
 			fmt.Fprintf(&text, "export %s='%s'\n", name, value)
 		}
 		text.WriteString("exec /etc/kafka/docker/run\n")
 		if err := c.CopyToContainer(ctx, []byte(text.String()), script, 0o755); err != nil {
 			return err
 		}
-		return wait.ForLog("Kafka Server started").WithStartupTimeout(patience).WaitUntilReady(ctx, c)
+		return wait.ForLog("Kafka Server started").WithStartupTimeout(waitTimeout).WaitUntilReady(ctx, c)
 	}
 	kafka, err := testcontainers.Run(t.Context(), images.kafka, testcontainers.WithExposedPorts("9092/tcp"),
 		testcontainers.WithFiles(file("broker.pem", broker), file("keys.json", keys)),

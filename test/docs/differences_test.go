@@ -35,10 +35,10 @@ func rows(t *testing.T, text, name string) (out [][]string) {
 
 var namedTest = regexp.MustCompile("`([a-z0-9/]+)\\.(Test[A-Za-z0-9_]+)`")
 
-// folderHasTest reports whether the directory contains the named test function.
-func folderHasTest(t *testing.T, folder, name string) bool {
+// dirHasTest reports whether the directory contains the named test function.
+func dirHasTest(t *testing.T, dir, name string) bool {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(root, folder, "*_test.go"))
+	files, err := filepath.Glob(filepath.Join(root, dir, "*_test.go"))
 	require.NoError(t, err)
 	for _, file := range files {
 		text, err := os.ReadFile(file)
@@ -62,9 +62,9 @@ func TestDifferences_ReferencedTestsExist(t *testing.T) {
 	for _, cells := range lines {
 		named := namedTest.FindAllStringSubmatch(cells[len(cells)-1], -1)
 		require.NotEmpty(t, named, "%s: no test is named", cells[0])
-		require.Equal(t, strings.Count(cells[len(cells)-1], "`"), 2*len(named), "%s: something else than `folder.TestName`", cells[0])
+		require.Equal(t, strings.Count(cells[len(cells)-1], "`"), 2*len(named), "%s: something else than `directory.TestName`", cells[0])
 		for _, n := range named {
-			if !folderHasTest(t, n[1], n[2]) {
+			if !dirHasTest(t, n[1], n[2]) {
 				missing = append(missing, n[0]+" of "+cells[0])
 			}
 		}

@@ -80,7 +80,7 @@ func moduleRoot() (string, error) {
 		}
 		parent := filepath.Dir(dir)
 		if parent == dir {
-			err = errors.New("no go.mod above the working folder: run the tests with go test")
+			err = errors.New("no go.mod above the working directory: run the tests with go test")
 		}
 		dir = parent
 	}

@@ -57,7 +57,7 @@ SELECT what || ' without a step' FROM passed p CROSS JOIN LATERAL (
 WHERE NOT removed AND type = ANY (event_types) AND NOT EXISTS (SELECT FROM ebb.steps t WHERE saga_id::text = id AND destination = d.name)
 UNION ALL
 SELECT what || ' without a tombstone' FROM passed
-WHERE reader = 'ebb.compensator' AND type = 'OrderCancelled' AND NOT EXISTS (SELECT FROM ebb.tombstones WHERE aggregate_id = key)`
+WHERE reader = 'ebb.compensator' AND type = 'OrderCanceled' AND NOT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_id = key)`
 
 // offsets checks I3, and that every outbox row is in Kafka (G1).
 func (j *judge) offsets(e *Ebb) {

@@ -229,7 +229,7 @@ func ready(c *http.Client, base string) (bool, string) {
 func client(t testing.TB) *http.Client {
 	transport := &http.Transport{MaxIdleConnsPerHost: 16}
 	t.Cleanup(transport.CloseIdleConnections)
-	return &http.Client{Transport: transport, Timeout: testkit.Patience}
+	return &http.Client{Transport: transport, Timeout: testkit.Timeout}
 }
 
 // DSN returns the connection string of the pipeline's database.

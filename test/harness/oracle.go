@@ -63,7 +63,7 @@ type orderRow struct {
 type stepRow struct {
 	order, key       string
 	destination, dir string
-	state, revert    string
+	state, undoMode  string
 	sagaState        string
 	attention        string
 	seq, epoch       int64
@@ -82,7 +82,7 @@ func (j *judge) stepsOf(order string) string {
 	text := ""
 	for _, key := range sortedKeys(j.steps) {
 		if s := j.steps[key]; s.order == order {
-			text += fmt.Sprintf("  step %s %s, key %s: %s, revert %q, seq %d, saga %s\n", s.destination, s.dir, key, s.state, s.revert, s.seq, s.sagaState)
+			text += fmt.Sprintf("  step %s %s, key %s: %s, undo %q, seq %d, saga %s\n", s.destination, s.dir, key, s.state, s.undoMode, s.seq, s.sagaState)
 		}
 	}
 	return text
@@ -91,7 +91,7 @@ func (j *judge) stepsOf(order string) string {
 const (
 	oracleOrders = `SELECT o.id::text, o.status, trim_scale(o.total_amount)::text, coalesce(o.attention, ''), coalesce(s.state, ''), coalesce(s.attention, '')
 FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`
-	oracleSteps = `SELECT s.aggregate_id, t.saga_id, t.destination, t.direction, t.state, t.revert,
+	oracleSteps = `SELECT s.aggregate_id, t.saga_id, t.destination, t.direction, t.state, t.undo_mode,
 	s.state, s.attention, t.seq, t.epoch
 FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id`
 )
@@ -111,7 +111,7 @@ func (j *judge) load() {
 	require.NoError(j.t, err)
 	var s stepRow
 	var id saga.ID
-	_, err = pgx.ForEachRow(rows, []any{&s.order, (*[16]byte)(&id), &s.destination, &s.dir, &s.state, &s.revert, &s.sagaState, &s.attention, &s.seq, &s.epoch}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&s.order, (*[16]byte)(&id), &s.destination, &s.dir, &s.state, &s.undoMode, &s.sagaState, &s.attention, &s.seq, &s.epoch}, func() error {
 		dir, err := saga.ParseDirection(s.dir)
 		s.key = saga.Key(id, s.destination, dir, 1)
 		j.steps[s.key] = s
@@ -140,7 +140,7 @@ func (j *judge) money() {
 // ends checks that each order has one outcome and that its status matches its saga's state (I2).
 func (j *judge) ends() {
 	fits := map[string][]string{
-		"COMPLETED": {"CONFIRMED", "SHIPPED", "DELIVERED"}, "COMPENSATED": {"CANCELLED", "REJECTED"},
+		"COMPLETED": {"CONFIRMED", "SHIPPED", "DELIVERED"}, "COMPENSATED": {"CANCELED", "REJECTED"},
 	}
 	for _, id := range sortedKeys(j.orders) {
 		o := j.orders[id]
@@ -177,7 +177,7 @@ func (j *judge) effectsOfSteps() {
 		switch {
 		case s.state == "SUCCEEDED" && !has && s.destination != simulator.FraudCheck && s.destination != HandlerDestination:
 			j.about(s.order, "I2: step %s %s has succeeded without an effect: something was lost, or never done", s.destination, s.dir)
-		case s.dir == "do" && has && s.state == "SUCCEEDED" && s.sagaState == "COMPENSATED" && s.revert != "none":
+		case s.dir == "do" && has && s.state == "SUCCEEDED" && s.sagaState == "COMPENSATED" && s.undoMode != "none":
 			if _, gone := undone[e.Resource]; !gone {
 				j.about(s.order, "I2: the saga is COMPENSATED, but %s %s stands", e.Kind, e.Resource)
 			}

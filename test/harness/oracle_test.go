@@ -23,7 +23,7 @@ func TestOracle_ReportsViolations(t *testing.T) {
 	e := harness.Start(t, harness.Options{Sim: s, Partitions: 1})
 	orders := e.Orders()
 	good := orders.Create("good", harness.Order{})
-	bad := orders.Create("bad", harness.Order{Customer: "refuse-billing"})
+	bad := orders.Create("bad", harness.Order{Customer: "reject-billing"})
 	orders.AwaitAllEnded(2)
 	harness.AwaitCaughtUp(t, e)
 	harness.Oracle(t, e, s)
@@ -65,7 +65,7 @@ func TestOracle_ReportsViolations(t *testing.T) {
 			step("state = 'SUCCEEDED'", good, "shipping", "do"), "has happened, but its step is ABANDONED",
 		},
 		{
-			"a success without an effect", step("state = 'SUCCEEDED'", bad, "billing", "do"), step("state = 'REFUSED'", bad, "billing", "do"),
+			"a success without an effect", step("state = 'SUCCEEDED'", bad, "billing", "do"), step("state = 'REJECTED'", bad, "billing", "do"),
 			"has succeeded without an effect",
 		},
 		{

@@ -214,7 +214,7 @@ func (o *Orders) Await(id, what string, wanted func(OrderView) bool) OrderView {
 }
 
 // AwaitAllEnded waits until there are n orders, and every order and saga has either finished or
-// needs attention. An order has finished if it is CONFIRMED or later, REJECTED or CANCELLED. The
+// needs attention. An order has finished if it is CONFIRMED or later, REJECTED or CANCELED. The
 // wait does not time out as long as orders keep finishing. Any meanwhile functions are called
 // before each check.
 func (o *Orders) AwaitAllEnded(n int, meanwhile ...func()) {
@@ -235,10 +235,10 @@ func (o *Orders) AwaitAllEnded(n int, meanwhile ...func()) {
 }
 
 const endedSQL = `SELECT count(*),
-	count(*) FILTER (WHERE attention IS NULL AND status IN ('PENDING', 'CANCELLING')),
+	count(*) FILTER (WHERE attention IS NULL AND status IN ('PENDING', 'CANCELING')),
 	(SELECT count(*) FROM ebb.sagas WHERE attention = '' AND state IN ('RUNNING', 'FAILING', 'COMPENSATING')),
 	coalesce((SELECT string_agg(o.id || ' ' || o.status, ', ') FROM (SELECT id, status FROM orders.orders
-		WHERE attention IS NULL AND status IN ('PENDING', 'CANCELLING') ORDER BY id LIMIT 5) o), ''),
+		WHERE attention IS NULL AND status IN ('PENDING', 'CANCELING') ORDER BY id LIMIT 5) o), ''),
 	coalesce((SELECT string_agg(t.what, ', ') FROM (SELECT count(*) || ' ' || destination || ' ' || direction || ' ' || state AS what FROM ebb.steps
 		WHERE state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING') GROUP BY destination, direction, state ORDER BY 1) t), 'none')
 FROM orders.orders`
@@ -265,7 +265,7 @@ func (v OrderView) String() string {
 	for _, s := range v.Sagas {
 		fmt.Fprintf(&b, "\n  %s v%d %s %s %s", s.EventType, s.Version, s.State, s.Attention, s.Reason)
 		for _, t := range s.Steps {
-			fmt.Fprintf(&b, "\n    %s %s %s attempt %d seq %d maybe %t %s %s", t.Destination, t.Direction, t.State, t.Attempt, t.Seq, t.InDoubt, t.Outcome, t.Reason)
+			fmt.Fprintf(&b, "\n    %s %s %s attempt %d seq %d maybe %t %s %s", t.Destination, t.Direction, t.State, t.Attempt, t.Seq, t.InDoubt, t.Resolution, t.Reason)
 			if t.DueAt != nil {
 				b.WriteString(" due " + t.DueAt.UTC().Format("15:04:05.000"))
 			}

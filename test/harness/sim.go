@@ -49,7 +49,7 @@ func StartSim(t testing.TB) *Sim {
 	return s
 }
 
-// Stop closes the listener of a destination, so that connections to it are refused.
+// Stop closes the listener of a destination, so that connections to it are rejected.
 func (s *Sim) Stop(destination string) {
 	s.servers[destination].CloseClientConnections()
 	s.servers[destination].Close()
@@ -106,8 +106,8 @@ func history(calls []simulator.Call) string {
 	var b strings.Builder
 	for _, c := range calls {
 		end := "in flight"
-		if c.Reply != nil {
-			end = fmt.Sprintf("status %d, effect %d, replayed %t, fault %q", c.Reply.Status, c.Reply.Effect, c.Reply.Replayed, c.Reply.Fault)
+		if c.Response != nil {
+			end = fmt.Sprintf("status %d, effect %d, replayed %t, fault %q", c.Response.Status, c.Response.Effect, c.Response.Replayed, c.Response.Fault)
 		}
 		fmt.Fprintf(&b, "  call %d at %s: %s %s attempt %d, %s %s: %s\n", c.Seq, c.At.Format("15:04:05.000"), c.Destination, c.Direction, c.Attempt,
 			c.Method, c.Target, end)

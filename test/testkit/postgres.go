@@ -60,7 +60,7 @@ func serverDSN() (string, error) {
 func StartServer(ctx context.Context) (*pgserver.Server, error) {
 	dir, err := os.MkdirTemp("", "ebb-test-pg-")
 	if err != nil {
-		return nil, fmt.Errorf("make a folder for the test server: %w", err)
+		return nil, fmt.Errorf("make a directory for the test server: %w", err)
 	}
 	return pgserver.Start(ctx, pgserver.Config{
 		DataDir:   dir,
@@ -71,7 +71,7 @@ func StartServer(ctx context.Context) (*pgserver.Server, error) {
 			"max_wal_senders":       "64",
 			"max_wal_size":          "256MB",
 			"shared_buffers":        "128MB",
-			"statement_timeout":     strconv.FormatInt(Patience.Milliseconds(), 10), // fail at the blocked statement instead of hanging
+			"statement_timeout":     strconv.FormatInt(Timeout.Milliseconds(), 10), // fail at the blocked statement instead of hanging
 		},
 		Logger: slog.New(slog.DiscardHandler),
 	})

@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// Patience is the timeout for every wait in a test. It exists to detect hangs, not to assert on
+// Timeout is the timeout for every wait in a test. It exists to detect hangs, not to assert on
 // timing.
-const Patience = time.Minute
+const Timeout = time.Minute
 
 // Eventually polls cond until it returns true. After [Patience], it fails the test with cond's last
 // message. A slow cond, such as one that runs a command, is polled less often because it competes
 // for CPU with the code under test.
 func Eventually(t testing.TB, cond func() (bool, string)) {
 	t.Helper()
-	deadline := time.NewTimer(Patience)
+	deadline := time.NewTimer(Timeout)
 	defer deadline.Stop()
 	pause := time.Millisecond
 	for {
@@ -28,7 +28,7 @@ func Eventually(t testing.TB, cond func() (bool, string)) {
 		}
 		select {
 		case <-deadline.C:
-			t.Fatalf("condition not met within %s: %s", Patience, message)
+			t.Fatalf("condition not met within %s: %s", Timeout, message)
 		case <-time.After(min(pause+2*time.Since(began), 500*time.Millisecond)):
 			pause = min(2*pause, 50*time.Millisecond)
 		}
@@ -39,13 +39,13 @@ func Eventually(t testing.TB, cond func() (bool, string)) {
 // the value in the timeout message.
 func Receive[T any](t testing.TB, from <-chan T, what string) T {
 	t.Helper()
-	deadline := time.NewTimer(Patience)
+	deadline := time.NewTimer(Timeout)
 	defer deadline.Stop()
 	select {
 	case v := <-from:
 		return v
 	case <-deadline.C:
-		t.Fatalf("waited %s in vain for %s", Patience, what)
+		t.Fatalf("waited %s in vain for %s", Timeout, what)
 		panic("unreachable")
 	}
 }
@@ -82,7 +82,7 @@ func Ended(t testing.TB, all *sync.WaitGroup, what string) {
 // so cleanup functions can also use it.
 func Within(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeoutCause(context.Background(), Patience, fmt.Errorf("no answer within %s", Patience))
+	ctx, cancel := context.WithTimeoutCause(context.Background(), Timeout, fmt.Errorf("no answer within %s", Timeout))
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -94,6 +94,6 @@ func SameDay(t testing.TB) {
 	day := func(at time.Time) time.Time { return at.UTC().Truncate(24 * time.Hour) }
 	Eventually(t, func() (bool, string) {
 		now := time.Now()
-		return day(now).Equal(day(now.Add(Patience - 5*time.Second))), "it is not midnight yet"
+		return day(now).Equal(day(now.Add(Timeout - 5*time.Second))), "it is not midnight yet"
 	})
 }

@@ -83,7 +83,7 @@ func demoOrder(n int) NewOrder {
 		o.ShippingType = "international"
 	}
 	if n%5 == 0 { // rejected by each destination in turn
-		o.CustomerID += "-refuse-" + []string{"inventory", "fraudCheck", "shipping", "billing"}[(n/5-1)%4]
+		o.CustomerID += "-reject-" + []string{"inventory", "fraudCheck", "shipping", "billing"}[(n/5-1)%4]
 	}
 	return o
 }

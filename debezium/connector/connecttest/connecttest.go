@@ -70,7 +70,7 @@ func Start(t testing.TB) *Server {
 	}))
 	mux.HandleFunc("DELETE /connectors/{name}/offsets", s.known(func(w http.ResponseWriter, _ *http.Request, name string) {
 		if s.Statuses[name].Connector.State != connector.Stopped {
-			refuse(w, http.StatusBadRequest, "Connectors must be in the STOPPED state before their offsets can be modified")
+			reject(w, http.StatusBadRequest, "Connectors must be in the STOPPED state before their offsets can be modified")
 			return
 		}
 		answer(w, http.StatusOK, map[string]string{"message": "The offsets for this connector have been reset successfully"})
@@ -116,7 +116,7 @@ func (s *Server) first(next http.Handler) http.Handler {
 		s.Calls = append(s.Calls, r.Method+" "+r.URL.RequestURI())
 		if s.Rebalancing > 0 {
 			s.Rebalancing--
-			refuse(w, http.StatusConflict, "Cannot complete request momentarily due to stale configuration (typically caused by a concurrent config change)")
+			reject(w, http.StatusConflict, "Cannot complete request momentarily due to stale configuration (typically caused by a concurrent config change)")
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -127,7 +127,7 @@ func (s *Server) known(f func(w http.ResponseWriter, r *http.Request, name strin
 	return func(w http.ResponseWriter, r *http.Request) {
 		name := r.PathValue("name")
 		if _, ok := s.Configs[name]; !ok {
-			refuse(w, http.StatusNotFound, "Connector "+name+" not found")
+			reject(w, http.StatusNotFound, "Connector "+name+" not found")
 			return
 		}
 		f(w, r, name)
@@ -152,9 +152,9 @@ func (s *Server) validate(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !ok:
 	case s.NoPlugin:
-		refuse(w, http.StatusInternalServerError, "Failed to find any class that implements Connector and which name matches "+r.PathValue("class"))
+		reject(w, http.StatusInternalServerError, "Failed to find any class that implements Connector and which name matches "+r.PathValue("class"))
 	case config["name"] == "":
-		refuse(w, http.StatusBadRequest, "Connector config {} contains no connector name")
+		reject(w, http.StatusBadRequest, "Connector config {} contains no connector name")
 	default:
 		type value struct {
 			Name   string   `json:"name"`
@@ -163,7 +163,7 @@ func (s *Server) validate(w http.ResponseWriter, r *http.Request) {
 		type option struct {
 			Value value `json:"value"`
 		}
-		reply := struct {
+		response := struct {
 			Configs []option `json:"configs"`
 		}{}
 		for _, key := range slices.Sorted(maps.Keys(config)) {
@@ -171,9 +171,9 @@ func (s *Server) validate(w http.ResponseWriter, r *http.Request) {
 			if text, bad := s.Invalid[key]; bad {
 				v.Errors = append(v.Errors, text)
 			}
-			reply.Configs = append(reply.Configs, option{v})
+			response.Configs = append(response.Configs, option{v})
 		}
-		answer(w, http.StatusOK, reply)
+		answer(w, http.StatusOK, response)
 	}
 }
 
@@ -199,7 +199,7 @@ func (s *Server) create(w http.ResponseWriter, r *http.Request) {
 		State  connector.State   `json:"initial_state"`
 	}
 	if err := json.NewDecoder(r.Body).Decode(&req); err != nil || req.State != connector.Stopped {
-		refuse(w, http.StatusBadRequest, "the fake only supports initial_state STOPPED")
+		reject(w, http.StatusBadRequest, "the fake only supports initial_state STOPPED")
 		return
 	}
 	req.Config["name"] = req.Name
@@ -224,7 +224,7 @@ func tasks(state connector.State, trace string) []connector.Task {
 func (s *Server) status(w http.ResponseWriter, _ *http.Request, name string) {
 	if s.Unborn > 0 {
 		s.Unborn--
-		refuse(w, http.StatusNotFound, "No status found for connector "+name)
+		reject(w, http.StatusNotFound, "No status found for connector "+name)
 		return
 	}
 	if s.Late > 0 {
@@ -253,13 +253,13 @@ func (s *Server) move(to connector.State) func(http.ResponseWriter, *http.Reques
 func body(w http.ResponseWriter, r *http.Request) (map[string]string, bool) {
 	var config map[string]string
 	if err := json.NewDecoder(r.Body).Decode(&config); err != nil {
-		refuse(w, http.StatusBadRequest, err.Error())
+		reject(w, http.StatusBadRequest, err.Error())
 		return nil, false
 	}
 	return config, true
 }
 
-func refuse(w http.ResponseWriter, code int, message string) {
+func reject(w http.ResponseWriter, code int, message string) {
 	answer(w, code, map[string]any{"error_code": code, "message": message})
 }
 

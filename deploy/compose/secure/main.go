@@ -40,7 +40,7 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	if flags.NArg() != 1 {
-		return errors.New("one folder is needed: that of the secrets, or that of the administrator's certificate")
+		return errors.New("one directory is needed: that of the secrets, or that of the administrator's certificate")
 	}
 	switch args[0] {
 	case "secrets":

@@ -93,10 +93,10 @@ func TestSecrets_CertificatesMatchHosts(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	require.NoError(t, run(t.Context(), []string{"secrets", root}))
-	folders, err := filepath.Glob(root + "/*")
+	dirs, err := filepath.Glob(root + "/*")
 	require.NoError(t, err)
-	for _, folder := range folders {
-		require.FileExists(t, folder+"/ca.pem")
+	for _, dir := range dirs {
+		require.FileExists(t, dir+"/ca.pem")
 	}
 	roots := x509.NewCertPool()
 	require.True(t, roots.AppendCertsFromPEM([]byte(content(t, root, "pipeline/ca.pem"))))
@@ -118,7 +118,7 @@ func TestSecrets_CertificatesMatchHosts(t *testing.T) {
 func TestCommandLine(t *testing.T) {
 	t.Parallel()
 	require.ErrorContains(t, run(t.Context(), nil), "secrets or grants")
-	require.ErrorContains(t, run(t.Context(), []string{"secrets"}), "one folder")
+	require.ErrorContains(t, run(t.Context(), []string{"secrets"}), "one directory")
 	require.ErrorContains(t, run(t.Context(), []string{"grant", "x"}), "neither secrets nor grants")
 	require.ErrorContains(t, run(t.Context(), []string{"grants", t.TempDir()}), "EBB_KAFKA_CA", "there is no certificate")
 }

@@ -18,7 +18,7 @@ spec:
           args: [console]
           envFrom:
             - configMapRef: { name: ebb }
-            - secretRef: { name: ebb-destinations, optional: true } # for EBB_SEAL_KEY
+            - secretRef: { name: ebb-destinations, optional: true } # for EBB_ENCRYPTION_KEY
           env:
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: console-dsn } }

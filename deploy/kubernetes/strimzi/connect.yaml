@@ -5,7 +5,7 @@ metadata:
   name: ebb-connect
   annotations: { strimzi.io/use-connector-resources: "true" }
 spec:
-  version: 4.3.1 # the newest that Strimzi 1.2 runs; Debezium 3.7 works on it
+  version: 4.3.1 # the latest that Strimzi 1.2 runs; Debezium 3.7 works on it
   replicas: 2
   bootstrapServers: kafka-kafka-bootstrap:9092
   groupId: ebb-connect

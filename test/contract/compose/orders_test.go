@@ -21,7 +21,7 @@ const (
 	amount = "99.90"
 
 	confirmed = "CONFIRMED"
-	canceled  = "CANCELLED"
+	canceled  = "CANCELED"
 	// lost marks a confirmed order that is no longer in the database. Its effects remain.
 	lost = ""
 )
@@ -40,7 +40,7 @@ func (s *stack) simulator(t *testing.T) *simulator.Client {
 // post sends one request to the order API and returns the response body.
 func (s *shop) post(t *testing.T, path, body string) []byte {
 	t.Helper()
-	// The simulator reverts to random failures whenever it restarts.
+	// The simulator undos to random failures whenever it restarts.
 	_, err := s.simulator(t).ChangeSettings(testkit.Within(t), simulator.Quiet())
 	require.NoError(t, err)
 

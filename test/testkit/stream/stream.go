@@ -117,10 +117,10 @@ func (s *Stream) Created(order int64) {
 	}, order)
 }
 
-// Cancelled writes an OrderCancelled event for the order.
-func (s *Stream) Cancelled(id string, order, version int64) {
+// Canceled writes an OrderCanceled event for the order.
+func (s *Stream) Canceled(id string, order, version int64) {
 	s.t.Helper()
-	s.Event(id, version, schemas.OrderCancelled{OrderID: order, Version: version, Reason: "changed their mind", By: "ada", At: s.created}, order)
+	s.Event(id, version, schemas.OrderCanceled{OrderID: order, Version: version, Reason: "changed their mind", By: "ada", At: s.created}, order)
 }
 
 // Event writes an order event as the outbox EventRouter would.

@@ -9,7 +9,7 @@ request:
 routes:
   - when: { path: $.customerId, op: ne, value: c-5 }
     url: /api/billing
-    revert:
+    undo:
       method: POST
       url: /api/billing/{transactionId}/refund
       extract: { transactionId: "response:$.transaction.id" }

@@ -6,7 +6,7 @@ request:
   method: POST
   url: /api/inventory/reserve
   body: { orderId: "{event:$.orderId}", shippingType: "{event:$.shippingType}" }
-revert:
+undo:
   method: DELETE
   url: /api/inventory/{reservationId}/release
   extract: { reservationId: "response:$.reservationId" }

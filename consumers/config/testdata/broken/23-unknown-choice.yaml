@@ -2,12 +2,12 @@ destination: billing
 on: OrderCreated
 base_url: "${env:BILLING_URL}"
 idempotent: true
-on_refused: compensat
+on_rejected: compensat
 request:
   method: POST
   url: /charges
   body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}" }
-revert:
+undo:
   method: POST
   url: /charges/{chargeId}/refunds
   extract: { chargeId: "response:$.charge.id" }

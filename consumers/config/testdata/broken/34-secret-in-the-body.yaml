@@ -7,7 +7,7 @@ request:
   method: POST
   url: /charges
   body: { orderId: "{event:$.orderId}", token: "${env:BILLING_TOKEN}" }
-revert:
+undo:
   method: POST
   url: /charges/{chargeId}/refunds
   extract: { chargeId: "response:$.charge.id" }

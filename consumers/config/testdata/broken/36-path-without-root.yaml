@@ -7,7 +7,7 @@ request:
   method: POST
   url: /charges
   body: { orderId: "{event:orderId}", amount: "{event:$.totalAmount}" }
-revert:
+undo:
   method: POST
   url: /charges/{chargeId}/refunds
   extract: { chargeId: "response:$.charge.id" }

@@ -8,7 +8,7 @@ request:
   url: /charges
   content_type: text/xml
   body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}" }
-revert:
+undo:
   method: POST
   url: /charges/{chargeId}/refunds
   extract: { chargeId: "response:$.charge.id" }

@@ -7,7 +7,7 @@ request:
 routes:
   - when: { path: "$.totalAmount", op: lt, value: "100" }
     url: /charges
-    revert: none
+    undo: none
   - when: { path: "$.totalAmount", op: gte, value: 100 }
     url: /reviewed-charges
-    revert: none
+    undo: none

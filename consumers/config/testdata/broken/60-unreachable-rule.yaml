@@ -2,12 +2,12 @@ destination: billing
 on: OrderCreated
 base_url: "${env:BILLING_URL}"
 idempotent: true
-classify: [ { status: 4xx, as: refused }, { status: 409, as: unknown } ]
+classify: [ { status: 4xx, as: rejected }, { status: 409, as: unknown } ]
 request:
   method: POST
   url: /charges
   body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}" }
-revert:
+undo:
   method: POST
   url: /charges/{chargeId}/refunds
   extract: { chargeId: "response:$.charge.id" }

@@ -19,14 +19,14 @@ request:
 routes:
   - when: { from: fraudCheck, path: "$.riskScore", op: less, value: 50 }
     url: "/api/billing"
-    revert: &refund
+    undo: &refund
       url: "/api/billing/{txn}/refund"
       extract: { transactionId: "response:$.transaction.id" }
   - when: { path: "amount", op: lt, value: "50" }
     url: "/x/../y"
-    revert: *refund
+    undo: *refund
   - url: "/last"
   - url: "/never"
-    revert: none
+    undo: none
 retry: { max_attempts: 0, retry_after: { format: hours } }
-on_refused: retry
+on_rejected: retry

@@ -10,7 +10,7 @@ spec:
           envFrom:
             - configMapRef: { name: ebb }
             - configMapRef: { name: ebb-destination-urls }
-            - secretRef: { name: ebb-destinations, optional: true } # for EBB_SEAL_KEY
+            - secretRef: { name: ebb-destinations, optional: true } # for EBB_ENCRYPTION_KEY
           env:
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: pipeline-dsn } }

@@ -1,0 +1,13 @@
+destination: billing
+on: OrderCreated
+base_url: "${env:BILLING_URL}"
+idempotent: true
+auth: { oauth2: { token_url: https://login.example.com/token, client_id: ebb, client_secret: "${env:SECRET}" } }
+request:
+  method: POST
+  url: /charges
+  body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}" }
+undo:
+  method: POST
+  url: /charges/{chargeId}/refunds
+  extract: { chargeId: "response:$.charge.id" }

@@ -1,0 +1,13 @@
+destination: billing
+on: OrderCreated
+base_url: "${env:BILLING_URL}"
+idempotent: { same_response: true }
+timeout: 5s
+request:
+  method: POST
+  url: /charges
+  body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}" }
+undo:
+  method: POST
+  url: /charges/{chargeId}/refunds
+  extract: { chargeId: "response:$.charge.id" }

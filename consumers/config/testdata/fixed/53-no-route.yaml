@@ -1,0 +1,9 @@
+destination: billing
+on: OrderCreated
+base_url: "${env:BILLING_URL}"
+idempotent: true
+request:
+  body: { orderId: "{event:$.orderId}" }
+routes:
+  - url: /charges
+    undo: none

@@ -1,0 +1,13 @@
+destination: billing
+on: OrderCreated
+base_url: "${env:BILLING_URL}"
+idempotent: true
+breaker: { after: 5, probe: 2s, probe_max: 1m }
+request:
+  method: POST
+  url: /charges
+  body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}" }
+undo:
+  method: POST
+  url: /charges/{chargeId}/refunds
+  extract: { chargeId: "response:$.charge.id" }

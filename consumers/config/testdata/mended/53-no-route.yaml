@@ -1,9 +1,0 @@
-destination: billing
-on: OrderCreated
-base_url: "${env:BILLING_URL}"
-idempotent: true
-request:
-  body: { orderId: "{event:$.orderId}" }
-routes:
-  - url: /charges
-    revert: none

@@ -1,0 +1,125 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// undo parses a call's undo. The key is required because accidentally omitting an undo would be
+// costly.
+func (p *fileParser) undo(n *node, pos Pos, what string, common []Header) *Call {
+	const how = "write undo: none, or undo with method and url"
+	if n == nil {
+		p.add(pos, what+" is missing: how is this call undone?", how)
+		return nil
+	}
+	if n.kind == kindString && n.text == "none" {
+		return nil
+	}
+	if n.kind != kindMap {
+		p.add(n.pos, fmt.Sprintf("%s cannot be %s", what, shape(n)), how)
+		return nil
+	}
+	m := p.fields(n, what, slices.Concat([]string{"extract", "lookup", "by_key"}, callKeys, answerKeys)...)
+	p.need(m, n.pos, what, "method", "url")
+	extract := p.extract(m.get("extract"), what+".extract")
+	in := func(key string) scope {
+		return scope{what: what + "." + key, sources: undoSources, extract: extract, unclear: extract == nil}
+	}
+	c := &Call{Method: p.method(m.get("method"), what+".method", "DELETE")}
+	p.readsResponse = nil
+	if m.get("url") != nil {
+		c.URL = p.url(m.get("url"), in("url"))
+	}
+	p.query(m.get("query"), &c.URL, in("query"))
+	c.Headers = p.headers(m.get("headers"), common, in("headers"))
+	c.ContentType = p.contentType(m.get("content_type"), c.Headers, what+".content_type")
+	c.Body = p.body(m.get("body"), c.Method, in("body"))
+	c.ReadsResponse = p.readsResponse
+	if c.ByKey = p.boolean(m.get("by_key"), what+".by_key"); c.ByKey {
+		p.needsNoResponse(keyPos(m, "by_key"), *c, what)
+	}
+	c.Lookup = p.lookup(m.get("lookup"), what+".lookup", common)
+	c.Answer = p.answer(m, Answer{}, c.Lookup != nil, what)
+	for _, entry := range m.get("extract").entries() {
+		if ref := extract[entry.key]; ref != nil && !p.used[ref] {
+			p.warn(entry.pos, fmt.Sprintf("%s.extract.%s is not used", what, entry.key), "remove it, or name it in url, headers or body")
+		}
+	}
+	return c
+}
+
+func (p *fileParser) extract(n *node, what string) map[string]*Ref {
+	out := map[string]*Ref{}
+	if n == nil {
+		return out
+	}
+	if n.kind != kindMap {
+		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", what, n.kind), `write name: "response:$.id"`)
+		return nil
+	}
+	for _, entry := range n.pairs {
+		out[entry.key] = nil // defined but invalid
+		switch {
+		case !validName(entry.key):
+			p.add(entry.pos, fmt.Sprintf("%s: %q is not a name", what, clip(entry.key)), "letters, digits, - and _, starting with a letter")
+			continue
+		case slices.Contains(metaNames, entry.key):
+			p.add(entry.pos, fmt.Sprintf("%s: {%s} has a meaning of its own", what, entry.key), "choose another name")
+			continue
+		}
+		text, ok := p.text(entry.val, what+"."+entry.key)
+		if !ok {
+			continue
+		}
+		if !strings.Contains(text, ":") {
+			p.add(entry.val.pos, fmt.Sprintf("%s.%s names no source", what, entry.key), "write request:$.path, response:$.path or event:$.path")
+			continue
+		}
+		if ref := p.ref(text, entry.val.pos, scope{what: what + "." + entry.key, sources: undoSources}); ref != nil {
+			ref.Name = entry.key
+			out[entry.key] = ref
+		}
+	}
+	return out
+}
+
+// checkUndos checks that all routes agree on lookup and by_key, because a step's rules do not
+// depend on its route.
+func (p *fileParser) checkUndos() {
+	r := &p.spec.Rules
+	var with *Route
+	for i := range p.spec.Routes {
+		route := &p.spec.Routes[i]
+		if c := route.Undo; c != nil && with == nil && (c.Lookup != nil || c.ByKey) {
+			with = route
+		}
+	}
+	if with == nil {
+		return
+	}
+	r.UndoByKey, r.UndoLookup = with.Undo.ByKey, with.Undo.Lookup != nil
+	for i := range p.spec.Routes {
+		route := &p.spec.Routes[i]
+		if route.Undo == nil && !r.UndoByKey {
+			continue
+		}
+		if route.Undo == nil || (route.Undo.Lookup != nil) != r.UndoLookup || route.Undo.ByKey != r.UndoByKey {
+			p.add(route.Pos, "the undos of the routes differ in lookup or by_key", "write both in every undo, or in none")
+			return
+		}
+		if l := route.Undo.Lookup; l != nil {
+			r.UndoConsistencyDelay = max(r.UndoConsistencyDelay, l.ConsistencyDelay)
+		}
+	}
+}
+
+// needsNoResponse rejects an undo by key that reads the response, because it runs when no response is
+// available.
+func (p *fileParser) needsNoResponse(pos Pos, c Call, what string) {
+	if len(c.ReadsResponse) > 0 {
+		p.add(pos, fmt.Sprintf("%s.by_key: the undo reads {%s} of the response, and is needed where there is none", what, c.ReadsResponse[0].Name),
+			"read request:, event: or {idempotencyKey} only")
+	}
+}

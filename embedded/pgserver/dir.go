@@ -1,0 +1,235 @@
+package pgserver
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sort"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+// directory is a data directory and the account that uses it.
+type folder struct {
+	path string
+	who  account
+}
+
+func (f folder) pgdata() string       { return filepath.Join(f.path, "data") }
+func (f folder) log() string          { return filepath.Join(f.path, "server.log") }
+func (f folder) file(n string) string { return filepath.Join(f.path, n) }
+
+// prepare creates the directory, accessible only to the server's user.
+func (f folder) prepare() error {
+	if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
+		return fmt.Errorf("make the data directory: %w", err)
+	}
+	if err := os.MkdirAll(f.path, 0o700); err != nil {
+		return fmt.Errorf("make the data directory: %w", err)
+	}
+	return f.who.own(f.path)
+}
+
+// linkFrom makes the requested path a symlink to this directory if they differ. Without the
+// symlink, the next run starts with an empty database.
+func (f folder) linkFrom(asked string) error {
+	if target, err := os.Readlink(asked); asked == f.path || err == nil && target == f.path {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(asked), 0o755); err != nil {
+		return fmt.Errorf("make the data directory: %w", err)
+	}
+	_ = os.Remove(asked) // if the directory is not empty, Symlink fails below
+	if err := os.Symlink(f.path, asked); err != nil {
+		return fmt.Errorf("link the data directory: %w", err)
+	}
+	return nil
+}
+
+// lockOwner acquires the owner lock, which the kernel releases when this process exits for any
+// reason.
+func (f folder) lockOwner() (*os.File, error) {
+	file, err := os.OpenFile(f.file("owner.lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("open the owner lock: %w", err)
+	}
+	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		defer func() { _ = file.Close() }()
+		if !errors.Is(err, syscall.EWOULDBLOCK) {
+			return nil, fmt.Errorf("take the owner lock: %w", err)
+		}
+		text, _ := os.ReadFile(f.file("owner.lock"))
+		pid, _ := strconv.Atoi(strings.TrimSpace(string(text))) // 0 if it has not been written yet
+		return nil, &InUseError{DataDir: f.path, PID: pid}
+	}
+	if err := file.Truncate(0); err != nil {
+		_ = file.Close()
+		return nil, fmt.Errorf("write the owner lock: %w", err)
+	}
+	if _, err := file.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0); err != nil {
+		_ = file.Close()
+		return nil, fmt.Errorf("write the owner lock: %w", err)
+	}
+	return file, nil
+}
+
+// major returns the major version that created the data directory, or 0 if it is new.
+func (f folder) major() (int, error) {
+	text, err := os.ReadFile(filepath.Join(f.pgdata(), "PG_VERSION"))
+	if errors.Is(err, os.ErrNotExist) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, fmt.Errorf("read the release of the data directory: %w", err)
+	}
+	n, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	if err != nil {
+		return 0, fmt.Errorf("%s/PG_VERSION has %d bytes and is no release number", f.pgdata(), len(text))
+	}
+	return n, nil
+}
+
+// password returns the role's password, generating one for a new directory.
+func (f folder) password() (string, error) {
+	text, err := os.ReadFile(f.file("password"))
+	if err == nil {
+		return strings.TrimSpace(string(text)), nil
+	}
+	if !errors.Is(err, os.ErrNotExist) {
+		return "", fmt.Errorf("read the password: %w", err)
+	}
+	if n, err := f.major(); err != nil || n != 0 {
+		return "", fmt.Errorf("%s is missing beside a made data directory: restore the file, or remove %s to start anew",
+			f.file("password"), f.path)
+	}
+	secret := rand.Text()
+	if err := f.write("password", secret+"\n"); err != nil {
+		return "", err
+	}
+	return secret, nil
+}
+
+// write replaces a small file in the directory. Only the server's user can read it.
+func (f folder) write(name, content string) error {
+	return f.replace(f.file(name), content)
+}
+
+func (f folder) replace(path, content string) error {
+	tmp := path + ".tmp"
+	if err := os.WriteFile(tmp, []byte(content), 0o600); err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	if err := f.who.own(tmp); err != nil {
+		return err
+	}
+	if err := os.Rename(tmp, path); err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return nil
+}
+
+// initdb creates the cluster in a temporary directory and renames it on success, so that an
+// interrupted run leaves no partial cluster.
+func (f folder) initdb(ctx context.Context, inst installation, sync bool) error {
+	half := f.pgdata() + ".making"
+	if err := os.RemoveAll(half); err != nil {
+		return fmt.Errorf("clear an interrupted initdb: %w", err)
+	}
+	args := []string{
+		"-D", half, "-U", Role, "-E", "UTF8", "--no-locale", "--pwfile", f.file("password"),
+		"--auth-local=scram-sha-256", "--auth-host=scram-sha-256",
+	}
+	if !sync {
+		args = append(args, "--no-sync")
+	}
+	cmd := exec.CommandContext(ctx, inst.tool("initdb"), args...)
+	cmd.Dir = f.path
+	cmd.Env = serverEnv()
+	cmd.SysProcAttr = initAttr(f.who)
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("initdb of %s: %w\n%s", inst.bin, err, tail(out.String(), 10))
+	}
+	if err := os.Rename(half, f.pgdata()); err != nil {
+		return fmt.Errorf("move the made cluster into place: %w", err)
+	}
+	return nil
+}
+
+// configure rewrites postgresql.conf, so that no settings carry over from an earlier run.
+func (f folder) configure(cfg Config, port int) error {
+	settings := map[string]string{
+		"max_connections":                     "200",
+		"shared_buffers":                      "256MB",
+		"max_locks_per_transaction":           "512", // group commit takes one advisory lock per aggregate
+		"max_wal_senders":                     "16",
+		"max_replication_slots":               "16",
+		"max_slot_wal_keep_size":              "8GB", // keeps an abandoned slot from filling the disk
+		"min_wal_size":                        "256MB",
+		"max_wal_size":                        "2GB",
+		"checkpoint_timeout":                  "15min",
+		"checkpoint_completion_target":        "0.9",
+		"jit":                                 "off", // short statements only
+		"timezone":                            "UTC",
+		"log_timezone":                        "UTC",
+		"log_min_messages":                    "warning",
+		"log_line_prefix":                     "%m [%p] %q%a ",
+		"idle_in_transaction_session_timeout": "5min",
+		"max_logical_replication_workers":     "0",
+		"autovacuum_naptime":                  "15s",
+	}
+	for name, value := range cfg.Settings {
+		settings[name] = value
+	}
+	// The package guarantees these settings, so they are written last and take precedence.
+	fixed := map[string]string{
+		"listen_addresses":        "127.0.0.1",
+		"port":                    strconv.Itoa(port),
+		"unix_socket_directories": "", // TCP works on any system and with any path
+		"password_encryption":     "scram-sha-256",
+		"wal_level":               "logical",
+		"synchronous_commit":      "on",
+		"full_page_writes":        "on",
+		"fsync":                   onOff(cfg.Sync),
+	}
+	var b strings.Builder
+	b.WriteString("# Written at every start of the embedded server; change it through its settings.\n")
+	writeSettings(&b, settings)
+	writeSettings(&b, fixed)
+	return f.replace(filepath.Join(f.pgdata(), "postgresql.conf"), b.String())
+}
+
+func writeSettings(b *strings.Builder, settings map[string]string) {
+	names := make([]string, 0, len(settings))
+	for name := range settings {
+		names = append(names, name)
+	}
+	sort.Strings(names)
+	quote := strings.NewReplacer(`'`, `''`, `\`, `\\`, "\n", " ")
+	for _, name := range names {
+		fmt.Fprintf(b, "%s = '%s'\n", name, quote.Replace(settings[name]))
+	}
+}
+
+func onOff(b bool) string {
+	if b {
+		return "on"
+	}
+	return "off"
+}
+
+// tail returns the last n lines of text.
+func tail(text string, n int) string {
+	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
+	if len(lines) > n {
+		lines = lines[len(lines)-n:]
+	}
+	return strings.Join(lines, "\n")
+}

@@ -1,0 +1,183 @@
+package keyring
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Env is the environment variable that holds the keyring. FileEnv holds the path of a keyring file
+// instead.
+const (
+	Env     = "EBB_ENCRYPTION_KEY"
+	FileEnv = "EBB_ENCRYPTION_KEY_FILE"
+)
+
+const keyBytes = 32
+
+// Errors returned by Seal and Open. See also KeyError.
+var (
+	ErrNoKey  = errors.New("no key to seal with; set " + Env + ", or write a file and name it in " + FileEnv + ": 32 random bytes in base64")
+	ErrBroken = errors.New("encrypted text is damaged, or was encrypted for another row")
+)
+
+// KeyError indicates that data was encrypted with a key that is not in the keyring.
+type KeyError struct{ ID string }
+
+func (e *KeyError) Error() string {
+	return fmt.Sprintf("encrypted under key %s, which is not in %s; append that key", e.ID, Env)
+}
+
+// Keyring is a keyring. It encrypts with the first key and decrypts with any key. The zero value has
+// no keys.
+type Keyring struct {
+	keys []key
+	file *keyFile // nil unless the keys came from a file
+}
+
+// keyFile caches the keys of a file that may be rotated while the process runs.
+type keyFile struct {
+	read func() ([]byte, error)
+
+	mu     sync.Mutex
+	keys   []key
+	readAt time.Time
+}
+
+// current returns the keys, rereading the key file at most once a second. The last valid keys stay
+// in use while the file is missing or invalid.
+func (r Keyring) current() []key {
+	f := r.file
+	if f == nil {
+		return r.keys
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.readAt) > time.Second {
+		f.readAt = time.Now()
+		data, readErr := f.read()
+		if latest, err := Parse(string(data)); readErr == nil && err == nil && !latest.IsZero() {
+			f.keys = latest.keys
+		}
+	}
+	return f.keys
+}
+
+type key struct {
+	id   string
+	aead cipher.AEAD
+}
+
+func (Keyring) String() string { return "[redacted]" }
+
+// GoString hides the keys.
+func (Keyring) GoString() string { return "[redacted]" }
+
+// LogValue keeps the keys out of logs.
+func (Keyring) LogValue() slog.Value { return slog.StringValue("[redacted]") }
+
+// IsZero reports whether the keyring is empty.
+func (r Keyring) IsZero() bool { return len(r.keys) == 0 }
+
+// Load reads the keyring from Env or from the file named by FileEnv. It returns the zero Ring if
+// neither is set.
+func Load(env func(name string) (string, bool), readFile func(path string) ([]byte, error)) (Keyring, error) {
+	text, _ := env(Env)
+	path, _ := env(FileEnv)
+	if path == "" {
+		return Parse(text)
+	}
+	if text != "" {
+		return Keyring{}, fmt.Errorf("%s and %s are both set: unset one", Env, FileEnv)
+	}
+	data, err := readFile(path)
+	if err != nil {
+		return Keyring{}, fmt.Errorf("%s: %w", FileEnv, err)
+	}
+	if len(strings.TrimSpace(string(data))) == 0 {
+		return Keyring{}, fmt.Errorf("%s: %s is empty; write a key into it with: openssl rand -base64 %d", FileEnv, path, keyBytes)
+	}
+	r, err := Parse(string(data))
+	if err == nil {
+		r.file = &keyFile{read: func() ([]byte, error) { return readFile(path) }, keys: r.keys}
+	}
+	return r, err
+}
+
+// Parse parses base64 keys separated by commas or newlines. Empty text yields the zero Ring. Errors
+// identify an invalid key by position.
+func Parse(text string) (Keyring, error) {
+	var r Keyring
+	if strings.TrimSpace(text) == "" {
+		return r, nil
+	}
+	for i, entry := range strings.Split(strings.ReplaceAll(strings.TrimSpace(text), "\n", ","), ",") {
+		raw, err := decode(strings.TrimSpace(entry))
+		if err != nil || len(raw) != keyBytes {
+			return Keyring{}, fmt.Errorf("%s: key %d is not %d bytes in base64; make one with: openssl rand -base64 %d", Env, i+1, keyBytes, keyBytes)
+		}
+		block, err := aes.NewCipher(raw)
+		if err != nil {
+			return Keyring{}, fmt.Errorf("%s: key %d cannot be used", Env, i+1)
+		}
+		aead, err := cipher.NewGCM(block)
+		if err != nil {
+			return Keyring{}, fmt.Errorf("%s: key %d cannot be used", Env, i+1)
+		}
+		sum := sha256.Sum256(raw)
+		r.keys = append(r.keys, key{hex.EncodeToString(sum[:4]), aead})
+	}
+	return r, nil
+}
+
+func decode(text string) ([]byte, error) {
+	text = strings.TrimRight(text, "=")
+	if strings.ContainsAny(text, "-_") {
+		return base64.RawURLEncoding.DecodeString(text)
+	}
+	return base64.RawStdEncoding.DecodeString(text)
+}
+
+// Encrypt encrypts plain. Open requires the same key and row to decrypt it.
+func (r Keyring) Encrypt(plain []byte, row string) (string, error) {
+	if r.IsZero() {
+		return "", ErrNoKey
+	}
+	k := r.current()[0]
+	nonce := make([]byte, k.aead.NonceSize(), k.aead.NonceSize()+len(plain)+k.aead.Overhead())
+	_, _ = rand.Read(nonce) // never fails
+	return k.id + ":" + base64.StdEncoding.EncodeToString(k.aead.Seal(nonce, nonce, plain, []byte(row))), nil
+}
+
+// Decrypt decrypts text that was encrypted for row.
+func (r Keyring) Decrypt(text, row string) ([]byte, error) {
+	id, encrypted, _ := strings.Cut(text, ":")
+	raw, err := base64.StdEncoding.DecodeString(encrypted)
+	if err != nil || id == "" {
+		return nil, ErrBroken
+	}
+	for _, k := range r.current() {
+		if k.id != id {
+			continue
+		}
+		n := k.aead.NonceSize()
+		if len(raw) < n {
+			return nil, ErrBroken
+		}
+		plain, err := k.aead.Open(nil, raw[:n], raw[n:], []byte(row))
+		if err != nil {
+			return nil, ErrBroken
+		}
+		return plain, nil
+	}
+	return nil, &KeyError{id}
+}

@@ -1,0 +1,101 @@
+package e2e
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// TestCancel_RacesForwardCalls checks that an order has a single outcome when a cancellation races
+// the forward path (G9), and that a duplicate cancellation has no effect (G11).
+func TestCancel_RacesForwardCalls(t *testing.T) {
+	t.Parallel()
+	done := []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.HighValue}
+	undone := append(done[:3:3], simulator.HighValueCancel, simulator.ShipmentCancel, simulator.StockRelease)
+
+	t.Run("a while billing is in flight", func(t *testing.T) {
+		t.Parallel()
+		s := start(t, chain(), failpoints("worker.after-response.billing=pause@1"))
+		id := s.create()
+		s.ebb.WaitLine("failpoint worker.after-response.billing: pause") // Ebb still considers the call in flight
+		s.cancel(id)
+		s.until(func() (bool, string) { return s.saga(id).State == "COMPENSATING", s.saga(id).State })
+		require.Equal(t, "CALLING", s.step(id, simulator.Billing, "do").State, "the cancel must come in the middle of the call")
+		require.Empty(t, s.calls(id, "", simulator.Undo), "nothing is undone before the call has ended")
+		resume(s.ebb)
+		s.await(id, "CANCELED")
+		require.Equal(t, undone, s.kinds(id))
+		for _, d := range []string{simulator.Billing, simulator.Shipping, simulator.Inventory} {
+			s.sameCalls(id, d, simulator.Do, 1)
+			s.sameCalls(id, d, simulator.Undo, 1)
+		}
+		s.oracle()
+	})
+
+	t.Run("b before anybody has read the order", func(t *testing.T) {
+		t.Parallel()
+		s := start(t, chain(), failpoints(
+			"groupconsumer.before-handle.ebb.inventory=pause@1", "groupconsumer.before-handle.ebb.fraudCheck=pause@1",
+			"groupconsumer.before-handle.ebb.shipping=pause@1", "groupconsumer.before-handle.ebb.billing=pause@1"))
+		id := s.create()
+		s.cancel(id)
+		s.until(func() (bool, string) {
+			return s.text(`SELECT count(*)::text FROM ebb.cancel_markers`) == "1", "no tombstone"
+		})
+		require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.sagas`))
+		for _, d := range []string{"inventory", "fraudCheck", "shipping", "billing"} {
+			s.ebb.WaitLine("failpoint groupconsumer.before-handle.ebb." + d + ": pause")
+		}
+		resume(s.ebb)
+		s.await(id, "CANCELED")
+		after := s.create()
+		s.completed(after, 1)
+		require.Empty(t, s.calls(id, "", ""), "the order that is read late is not carried out")
+		require.Equal(t, "COMPENSATED", s.saga(id).State)
+		s.oracle()
+	})
+
+	t.Run("b before shipping has read the order", func(t *testing.T) {
+		t.Parallel()
+		s := start(t, flat(), failpoints("groupconsumer.before-handle.ebb.shipping=pause@1"))
+		id := s.create()
+		s.until(func() (bool, string) { return len(s.effects(id, "", simulator.Do)) == 2, "the others are not done" })
+		s.cancel(id)
+		s.await(id, "CANCELED")
+		resume(s.ebb)
+		s.read("ebb.shipping")
+		after := s.create()
+		s.completed(after, 1)
+		require.Empty(t, s.calls(id, simulator.Shipping, ""))
+		require.Len(t, s.effects(id, "", simulator.Undo), 2)
+		s.oracle()
+	})
+
+	t.Run("c after completion, d twice", func(t *testing.T) {
+		t.Parallel()
+		s := start(t, chain(), "")
+		id := s.create()
+		s.await(id, "CONFIRMED")
+		require.Equal(t, done, s.kinds(id))
+		s.cancel(id)
+		s.cancel(id)
+		s.repeat(schemas.TopicOrder, schemas.EventOrderCanceled, 2) // during compensation
+		s.await(id, "CANCELED")
+		s.repeat(schemas.TopicOrder, schemas.EventOrderCanceled, 2) // after compensation
+		s.cancel(id)
+		s.read("ebb.compensator")
+		after := s.create()
+		s.completed(after, 1)
+		require.Equal(t, undone, s.kinds(id))
+		for _, d := range []string{simulator.Billing, simulator.Shipping, simulator.Inventory} {
+			s.sameCalls(id, d, simulator.Undo, 1)
+		}
+		require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.outbox WHERE type = 'SagaCompensated'`))
+		require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.cancel_markers`))
+		s.oracle()
+		s.rerun()
+	})
+}

@@ -1,0 +1,60 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// TestUndo_SurvivesDefinitionChange changes a destination's definition between a step and its undo.
+// The undo is unaffected because it is prepared when the step succeeds (G6).
+func TestUndo_SurvivesDefinitionChange(t *testing.T) {
+	t.Parallel()
+	s := start(t, chain(), "")
+	id := s.create()
+	s.completed(id, 1)
+	done := s.kinds(id)
+	require.Len(t, done, 3)
+
+	// Version 2 changes the refund path and the names in extract, and removes shipping.
+	require.Zero(t, s.ebb.Stop())
+	files := chain().with(simulator.Billing, func(d *file) { d.after = "[fraudCheck]" }).texts()
+	delete(files, "shipping.yaml")
+	v2 := strings.NewReplacer("/refund", "/reversal", "high-value-processing/{cid}/cancel", "high-value-processing/{chargeNumber}/reversal", "cid", "chargeNumber")
+	files["billing.yaml"] = v2.Replace(files["billing.yaml"])
+	require.Contains(t, files["billing.yaml"], "{chargeNumber}/reversal")
+	harness.RewriteDestinations(t, s.dir, files)
+	s.ebb.Restart()
+	require.Equal(t, "true", s.text(`SELECT removed::text FROM ebb.destinations WHERE name = 'shipping' ORDER BY version DESC LIMIT 1`))
+
+	s.cancel(id)
+	s.await(id, "CANCELED")
+	undo := map[simulator.Kind]simulator.Kind{simulator.HighValue: simulator.HighValueCancel, simulator.Charge: simulator.Refund}[done[2]]
+	require.Equal(t, append(done, undo, simulator.ShipmentCancel, simulator.StockRelease), s.kinds(id))
+	refund := s.sameCalls(id, simulator.Billing, simulator.Undo, 1)[0]
+	require.NotContains(t, refund.Target, "reversal")
+	s.sameCalls(id, simulator.Shipping, simulator.Undo, 1) // undone even though it was removed
+	s.sameCalls(id, simulator.Inventory, simulator.Undo, 1)
+
+	// New orders use the new plan.
+	after := s.create()
+	s.await(after, "CONFIRMED")
+	require.Equal(t, map[string]string{"inventory do": "SUCCEEDED", "fraudCheck do": "SUCCEEDED", "billing do": "SUCCEEDED"}, s.states(after))
+
+	// A dedicated consumer is valid for a removed destination, but not for one that never existed.
+	s.second(simulator.Shipping)
+	out, code := s.run("consumer", "--destination", "warehouse", "--destinations", s.dir)
+	require.Equal(t, 2, code)
+	require.Contains(t, out, "no file in")
+
+	// A version cannot go missing, because the database retains the versions that steps are pinned
+	// to.
+	_, err := s.ebb.DB().Exec(testkit.Within(t), `DELETE FROM ebb.destinations WHERE name = 'shipping'`)
+	require.ErrorContains(t, err, "immutable")
+	s.oracle()
+}

@@ -1,0 +1,64 @@
+package e2e
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/test/harness"
+)
+
+// An erased customer appears in no table, even after every topic is consumed again.
+func TestErase_SurvivesRedelivery(t *testing.T) {
+	t.Parallel()
+	const customer = "jane-doe-7"
+	s := start(t, flat(), failpoints())
+	order := func(key, customer string) string {
+		t.Helper()
+		return s.orders.Create(key, harness.Order{Customer: customer})
+	}
+	delivered, canceled, open, other := order("k1", customer), order("k2", customer), order("k3", customer), order("k4", "john-roe")
+	for _, id := range []string{delivered, canceled, open, other} {
+		s.await(id, "CONFIRMED")
+	}
+	out, code := s.run("cancel", canceled, "--customer", customer, "--yes", "--reason", "changed her mind")
+	require.Zero(t, code, out)
+	s.await(canceled, "CANCELED")
+	s.orders.SetStatus("", delivered, "SHIPPED")
+	s.orders.SetStatus("", delivered, "DELIVERED")
+	harness.AwaitCaughtUp(t, s.ebb)
+	out, code = s.run("erase", "--customer", customer, "--reason", "request 114")
+	require.Equal(t, 2, code, out)
+	require.Contains(t, out, "add --yes")
+	out, code = s.run("erase", "--customer", customer, "--dry-run")
+	require.Zero(t, code, out)
+	require.Contains(t, out, "order "+delivered+": would be erased")
+	require.Contains(t, out, "order "+open+": stays as it is: it is CONFIRMED: it has to be delivered or canceled first")
+	require.NotEmpty(t, harness.TablesWith(t, s.ebb, customer))
+	out, code = s.run("erase", "--customer", customer, "--yes", "--reason", "asked by "+customer)
+	require.Equal(t, 2, code, out)
+	out, code = s.run("erase", "--customer", customer, "--yes", "--reason", "request 114")
+	require.Equal(t, 5, code, out)
+	require.Contains(t, out, "order "+canceled+": erased")
+	require.Contains(t, out, "expires by "+time.Now().AddDate(0, 0, 30).UTC().Format("2006-01"))
+
+	s.cancel(open)
+	s.await(open, "CANCELED")
+	out, code = s.run("erase", "--customer", customer, "--yes", "--reason", "request 114")
+	require.Zero(t, code, out)
+	left := func() string {
+		return s.text("SELECT string_agg(concat_ws(' ', id, customer_id, status, total_amount), ', ' ORDER BY id) FROM orders.orders")
+	}
+	const want = "1 erased DELIVERED 10.5000, 2 erased CANCELED 10.5000, 3 erased CANCELED 10.5000, 4 john-roe CONFIRMED 10.5000"
+	require.Equal(t, want, left())
+	require.Empty(t, harness.TablesWith(t, s.ebb, customer))
+
+	before := len(s.calls("", "", simulator.Do))
+	harness.Rerun(t, s.ebb, s.sim)
+	require.Equal(t, want, left())
+	require.Len(t, s.calls("", "", simulator.Do), before)
+	require.Empty(t, harness.TablesWith(t, s.ebb, customer))
+	require.Equal(t, "COMPLETED", s.text("SELECT state FROM ebb.sagas WHERE aggregate_id = $1", other), "another customer's order is as it was")
+}

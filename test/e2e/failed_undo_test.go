@@ -1,0 +1,148 @@
+package e2e
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+)
+
+// wrongPlaceholder refers to a field that no response contains.
+const wrongPlaceholder = `undo:
+  method: POST
+  url: /api/domestic-shipping/{shipmentId}/cancel
+  extract: { shipmentId: "response:$.shipmentNumber" }
+success_when: { path: $.status, op: eq, value: confirmed }`
+
+// TestUndo_FailsOrIsMissing checks that a saga is not reported as compensated when an undo fails or
+// is undefined. The undo is prepared when the step succeeds (G6), a stuck undo blocks only the
+// steps that its step depended on (G7), and COMPENSATED requires proof for every step (G9).
+func TestUndo_FailsOrIsMissing(t *testing.T) {
+	t.Parallel()
+	impatient := func(d *file) { d.maxElapsed = "1s" }
+
+	t.Run("shipping cannot be canceled, stock depends on it", func(t *testing.T) {
+		t.Parallel()
+		s := start(t, chain().with(simulator.Shipping, impatient), "")
+		s.faults(simulator.Fault{Destination: simulator.Shipping, Direction: simulator.Undo, Action: simulator.ResponseWith, Status: 500})
+		s.reject(simulator.Billing, "1")
+		id := s.create()
+		s.awaitAttention(id, "shipping undo parked")
+		require.Equal(t, "COMPENSATING", s.saga(id).State)
+		require.Equal(t, "PENDING", s.order(id).Status)
+		require.Equal(t, map[string]string{
+			"inventory do": "SUCCEEDED", "fraudCheck do": "SUCCEEDED", "shipping do": "SUCCEEDED", "billing do": "REJECTED",
+			"inventory undo": "WAITING", "fraudCheck undo": "SKIPPED", "shipping undo": "PARKED",
+		}, s.states(id))
+		out, code := s.run("saga", "list", "--attention")
+		require.Zero(t, code, out)
+		require.Contains(t, out, s.sagaID(id))
+		require.Contains(t, out, "the undo of shipping needs a decision: ")
+		require.Contains(t, s.metrics(), `ebb_steps{destination="shipping",state="parked"} 1`)
+		tries := len(s.calls(id, simulator.Shipping, simulator.Undo))
+
+		s.heal()
+		out, code = s.run("retry", s.sagaID(id), "--yes", "--reason", "the carrier is back")
+		require.Zero(t, code, out)
+		s.await(id, "REJECTED")
+		require.Empty(t, s.order(id).Attention)
+		require.Equal(t, []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease}, s.kinds(id))
+		s.sameCalls(id, simulator.Shipping, simulator.Undo, tries+1)
+		s.sameCalls(id, simulator.Inventory, simulator.Undo, 1)
+		require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.operator_actions`))
+		s.oracle()
+	})
+
+	t.Run("shipping cannot be canceled, stock does not depend on it", func(t *testing.T) {
+		t.Parallel()
+		s := start(t, flat().with(simulator.Shipping, impatient).with(simulator.Billing, func(d *file) { d.after = "[inventory, shipping]" }), "")
+		s.faults(simulator.Fault{Destination: simulator.Shipping, Direction: simulator.Undo, Action: simulator.ResponseWith, Status: 500})
+		s.reject(simulator.Billing, "1")
+		id := s.create()
+		s.awaitAttention(id, "shipping undo parked")
+		s.until(func() (bool, string) { return s.states(id)["inventory undo"] == "SUCCEEDED", "stock is held" })
+		require.Equal(t, "COMPENSATING", s.saga(id).State)
+		tries := len(s.calls(id, simulator.Shipping, simulator.Undo))
+		s.heal()
+		out, code := s.run("retry", s.sagaID(id), "--yes", "--reason", "the carrier is back")
+		require.Zero(t, code, out)
+		s.await(id, "REJECTED")
+		s.sameCalls(id, simulator.Shipping, simulator.Undo, tries+1)
+		s.sameCalls(id, simulator.Inventory, simulator.Undo, 1)
+		require.Len(t, s.effects(id, "", simulator.Undo), 2)
+		s.oracle()
+	})
+
+	t.Run("the undo is removed from the file", func(t *testing.T) {
+		t.Parallel()
+		s := start(t, chain(), "")
+		id := s.create()
+		s.await(id, "CONFIRMED")
+		require.Zero(t, s.ebb.Stop())
+		s.rewrite(chain().with(simulator.Shipping, func(d *file) { d.undo = "#" }))
+		s.ebb.Launch()
+		require.Equal(t, 2, s.ebb.Wait(), "a file that does not say how to undo is rejected")
+		require.Contains(t, s.ebb.Output(), "shipping.yaml")
+		require.Contains(t, s.ebb.Output(), "undo is missing")
+		s.rewrite(chain().with(simulator.Shipping, func(d *file) { d.undo = "undo: none" }))
+		s.restart()
+		s.cancel(id)
+		s.await(id, "CANCELED")
+		require.Equal(t, []simulator.Kind{
+			simulator.StockHold, simulator.Shipment, simulator.HighValue, simulator.HighValueCancel, simulator.ShipmentCancel, simulator.StockRelease,
+		}, s.kinds(id))
+		s.oracle()
+	})
+
+	t.Run("a placeholder that cannot be resolved", func(t *testing.T) {
+		t.Parallel()
+		s := start(t, chain().with(simulator.Shipping, func(d *file) { d.undo = wrongPlaceholder }), "")
+		id := s.create()
+		s.await(id, "CONFIRMED") // success_when applies even if the undo cannot be rendered
+		s.cancel(id)
+		s.awaitAttention(id, "shipping undo parked")
+		s.until(func() (bool, string) { return s.states(id)["billing undo"] == "SUCCEEDED", "not refunded" })
+		out, code := s.run("retry", s.sagaID(id), "--dry-run")
+		require.Zero(t, code, out)
+		require.Contains(t, out, "no request to send")
+		after := s.create()
+		s.completed(after, 1)
+		require.Equal(t, "COMPENSATING", s.saga(id).State)
+		require.Equal(t, "CANCELING", s.order(id).Status)
+		require.Empty(t, s.calls(id, simulator.Shipping, simulator.Undo), "no call without the id that it needs")
+		require.Equal(t, "WAITING", s.states(id)["inventory undo"])
+		s.oracle()
+	})
+
+	for _, kills := range []struct {
+		begin, between string
+		cancellations  int
+	}{
+		{"sagastore.compensate.before-commit.begin", "worker.after-response.shipping", 2},
+		{"sagastore.compensate.after-commit.begin", "sagastore.record.after-commit.shipping", 1},
+	} {
+		t.Run("killed at the begin and between two undos, "+kills.between, func(t *testing.T) {
+			t.Parallel()
+			// After the commit, shipping may claim its undo before the signal arrives. Pause its
+			// second call so that the undo is not sent.
+			s := start(t, chain().with(simulator.Shipping, leased),
+				failpoints(kills.begin+"=kill@1", "worker.before-send.shipping=pause@2"))
+			s.reject(simulator.Billing, "1")
+			id := s.create()
+			s.killed(kills.begin)
+			require.Empty(t, s.calls(id, "", simulator.Undo))
+			// Shipping's first call is now its undo, with the stock still held. The call may happen
+			// before the pipeline reports that it is ready.
+			s.ebb.Launch("EBB_FAILPOINTS=" + kills.between + "=kill@1")
+			s.killed(kills.between)
+			require.Equal(t, simulator.ShipmentCancel, s.effects(id, "", simulator.Undo)[0].Kind)
+			s.restart()
+			s.await(id, "REJECTED")
+			require.Equal(t, []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease}, s.kinds(id))
+			s.sameCalls(id, simulator.Shipping, simulator.Undo, kills.cancellations)
+			s.sameCalls(id, simulator.Inventory, simulator.Undo, -1)
+			s.oracle()
+		})
+	}
+}

@@ -1,0 +1,138 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// A cancellation after the pivot does not trigger compensation automatically. An operator must keep
+// or compensate the order.
+func TestCancel_AfterPivot(t *testing.T) {
+	t.Parallel()
+	w := startWorld(t, func(seen) answer { return says(200, `{}`) })
+	s := w.pipeline(t, map[string]string{
+		"parcel": head("parcel", "OrderCreated", "pivot: true\nrequest: { url: /parcels }\nundo: { method: POST, url: /parcels/back }\n"),
+	})
+	kept, undone := s.create(), s.create()
+	for _, id := range []string{kept, undone} {
+		s.await(id, "CONFIRMED")
+		s.cancel(id)
+		s.awaitAttention(id, "after its pivot")
+		require.Equal(t, "CANCELING", s.order(id).Status)
+	}
+	out, code := s.run("saga", "keep", s.sagaID(kept), "--reason", "it has left the house")
+	require.Zero(t, code, out)
+	s.await(kept, "CONFIRMED")
+	s.until(func() (bool, string) { return s.order(kept).Attention == nil, "attention stays" })
+	out, code = s.run("saga", "keep", s.sagaID(kept), "--reason", "again")
+	require.Equal(t, rejected, code, out)
+	require.Contains(t, out, "not held back")
+	out, code = s.run("saga", "compensate", s.sagaID(undone), "--reason", "it came back")
+	require.Zero(t, code, out)
+	s.await(undone, "CANCELED")
+	require.Equal(t, []string{"POST /parcels"}, w.targets(kept, "parcel"))
+	require.Equal(t, []string{"POST /parcels", "POST /parcels/back"}, w.targets(undone, "parcel"))
+}
+
+// An undo that is in doubt at a non-idempotent destination is resolved by a lookup (G3).
+func TestUndo_LookedUpWhenInDoubt(t *testing.T) {
+	t.Parallel()
+	w := startWorld(t, func(c seen) answer {
+		switch {
+		case c.Destination == "last":
+			return says(422, `{}`)
+		case c.Method == http.MethodGet && c.Aggregate == "lost":
+			return says(404, `{}`)
+		case strings.HasPrefix(c.Target, "/refunds") && c.Method == http.MethodPost && c.Nth == 1 && c.Aggregate != "later":
+			return says(500, `{}`)
+		}
+		return says(200, `{"status":"done"}`)
+	})
+	s := w.pipeline(t, map[string]string{
+		"charge": strings.Replace(head("charge", "Charged", `request: { url: /charges }
+undo:
+  method: POST
+  url: /refunds
+  lookup: { url: "/refunds/by-key/{idempotencyKey}", consistency_delay: 0s, found_when: { path: $.status, op: eq, value: done } }
+`), "idempotent: true", "idempotent: false", 1),
+		"last": head("last", "Charged", "after: charge\nrequest: { url: /last }\nundo: none\n"),
+	})
+	done, lost := s.event("done", "Charged", `{}`), s.event("lost", "Charged", `{}`)
+	s.comesTo(done, "COMPENSATED")
+	s.until(func() (bool, string) { return len(w.calls("lost", "charge")) > 2, "not looked up" })
+	s.comesTo(s.event("later", "Charged", `{}`), "COMPENSATED") // finding this one proves that the lookup works
+	s.comesTo(lost, "COMPENSATED")
+	key := keyOf(done, "charge", saga.Undo, 1)
+	require.Equal(t, []string{"POST /charges", "POST /refunds", "GET /refunds/by-key/" + key}, w.targets("done", "charge"), "what was undone is not undone again")
+	targets := w.targets("lost", "charge")
+	require.Equal(t, "POST /refunds", targets[len(targets)-1], "what was certainly not undone is sent again")
+}
+
+// A step that is in doubt and has no lookup is undone by key, provided that the undo also prevents
+// it from taking effect later.
+func TestUndo_ByKey(t *testing.T) {
+	t.Parallel()
+	w := startWorld(t, func(c seen) answer {
+		if c.Method == http.MethodPost && c.Target == "/charges" {
+			return says(500, `{}`)
+		}
+		return says(200, `{}`)
+	})
+	s := w.pipeline(t, map[string]string{
+		"charge": strings.Replace(head("charge", "Charged", `request: { url: /charges, body: { ref: "{eventId}" } }
+undo: { method: DELETE, url: "/charges/{eventId}", by_key: true }
+`), "idempotent: true", "idempotent: false", 1),
+	})
+	id := s.event("a", "Charged", `{}`)
+	s.comesTo(id, "RUNNING", "may have happened")
+	out, code := s.run("saga", "compensate", id, "--reason", "they are gone")
+	require.Zero(t, code, out)
+	s.comesTo(id, "COMPENSATED")
+	require.Equal(t, []string{"POST /charges", "DELETE /charges/" + id}, w.targets("a", "charge"))
+}
+
+// A burst of failures puts compensation on hold until an operator reviews it (G10).
+func TestCompensationHold(t *testing.T) {
+	t.Parallel()
+	w := startWorld(t, func(c seen) answer {
+		if c.Destination == "charge" && c.Aggregate != "first" {
+			return says(422, `{}`)
+		}
+		return says(200, `{}`)
+	})
+	s := w.pipeline(t, map[string]string{
+		"stock":  head("stock", "Charged", "request: { url: /stock }\nundo: { method: DELETE, url: /stock }\n"),
+		"charge": head("charge", "Charged", "after: stock\ncompensation_hold: { count: 2, window: 1h }\nrequest: { url: /charges }\nundo: none\n"),
+	})
+	s.comesTo(s.event("first", "Charged", `{}`), "COMPLETED") // a version that has never succeeded would be paused
+	var ids []string
+	for n := range 6 {
+		ids = append(ids, s.event(fmt.Sprint("o", n), "Charged", `{}`))
+	}
+	s.until(func() (bool, string) {
+		out, _ := s.run("status")
+		return strings.Contains(out, "charge") && strings.Contains(out, "sagas failed because of charge"), out
+	})
+	waiting := s.text(`SELECT string_agg(id::text, ',') FROM ebb.sagas WHERE state = 'FAILING'`)
+	require.NotEmpty(t, waiting)
+	first, _, _ := strings.Cut(waiting, ",")
+	s.comesTo(first, "FAILING", "compensation on hold: too many sagas fail because of charge")
+	out, code := s.run("destination", "compensate", "stock", "--yes", "--reason", "wrong name")
+	require.Zero(t, code, out)
+	require.Contains(t, out, "Nothing to do")
+	s.until(func() (bool, string) { // a saga that fails after the preview would stay on hold
+		failed := s.text(`SELECT count(*)::text FROM ebb.sagas WHERE cause = 'charge'`)
+		return failed == "6", failed + " sagas have failed"
+	})
+	out, code = s.run("destination", "compensate", "charge", "--yes", "--reason", "they are right")
+	require.Zero(t, code, out)
+	for _, id := range ids {
+		s.comesTo(id, "COMPENSATED")
+	}
+}

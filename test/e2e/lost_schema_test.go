@@ -1,0 +1,91 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// TestRegistry_LosesSchemasUnderLoad makes the registry lose all schemas during a deployment, while
+// a producer and a consumer of the next release write events with schemas that the other processes
+// have not seen. Orders are created throughout. Once the schemas are restored, every order finishes
+// without operator action.
+func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
+	t.Parallel()
+	registry := testkit.NewFront(t)
+	s := startBehind(t, chain(), registry)
+	for _, r := range s.all() {
+		r.AwaitReady()
+	}
+	s.completed(s.create(), 1)
+
+	next := s.nextRelease(registry)
+	registry.Away(http.StatusNotFound)
+	require.Zero(t, s.consumers[simulator.Billing][0].Stop())
+	s.role("consumer", "--destination", simulator.Billing, "--registry", next).AwaitReady()
+	producer := s.role("producer", "--registry", next)
+	producer.AwaitReady()
+
+	producers := []*harness.Orders{s.orders, harness.OrdersAt(s.ebb, producer)}
+	customers := []string{"", "", "", "reject-fraudCheck"}
+	create := func() {
+		s.n++
+		producers[s.n%2].Create(harness.ClientKey("order", s.n), harness.Order{Customer: customers[s.n/2%4]})
+	}
+	asked := registry.Asked()
+	s.until(func() (bool, string) {
+		create()
+		var steps, orders int
+		require.NoError(t, s.ebb.DB().QueryRow(testkit.Within(t), `SELECT
+			(SELECT count(*) FROM ebb.steps WHERE reason LIKE 'its event cannot be read: schema id%' AND epoch > 1),
+			(SELECT count(*) FROM orders.orders o JOIN ebb.sagas s ON s.id = o.created_event WHERE o.status = 'PENDING' AND s.state IN ('COMPLETED', 'COMPENSATED'))`).
+			Scan(&steps, &orders))
+		requests := registry.Asked() - asked
+		return steps >= 20 && orders >= 20 && requests >= 50,
+			fmt.Sprintf("%d steps have no event, %d orders no outcome, and the registry got %d requests", steps, orders, requests)
+	})
+	registry.Back()
+	for range 20 {
+		create()
+	}
+	s.oracle()
+	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.dead_letters`))
+	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM orders.orders WHERE attention IS NOT NULL`))
+}
+
+// nextRelease registers schemas with the same fields but different text, so that they get new IDs.
+// It returns the URL of a registry whose clients write with those schemas.
+func (s *stack) nextRelease(front *testkit.Front) string {
+	s.t.Helper()
+	for _, m := range schemas.Messages() {
+		s.register(m.Subject, strings.Replace(m.Schema, "{", `{"release": 2,`, 1))
+	}
+	behind, err := url.Parse(front.URL)
+	require.NoError(s.t, err)
+	registry, mux := s.registry(), http.NewServeMux()
+	mux.Handle("/", httputil.NewSingleHostReverseProxy(behind))
+	mux.HandleFunc("POST /subjects/{subject}", func(w http.ResponseWriter, r *http.Request) {
+		const latest = -1
+		found, err := registry.SchemaByVersion(r.Context(), r.PathValue("subject"), latest)
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(found)
+	})
+	server := httptest.NewServer(mux)
+	s.t.Cleanup(server.Close)
+	return server.URL
+}

@@ -1,0 +1,42 @@
+// Package field tests that Ebb correctly handles failures that systems of this kind encounter in
+// production.
+//
+// # Model
+//
+// Each file covers one failure and is named after it, with one subtest per variant. A test runs the
+// real binary in child processes, kills or freezes them at failpoints, and then checks what the
+// simulated destinations recorded. Durations are scaled proportionally to at most a tenth of their
+// real values.
+//
+// # Rules
+//
+// Tests never sleep or assert on elapsed time. To show that something does not happen, a test waits
+// for a later operation to complete. Every test finishes by running the oracle.
+package e2e
+
+import (
+	"flag"
+	"os"
+	"testing"
+
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// atOnce is the default test parallelism. The tests mostly wait for leases to expire and processes
+// to start.
+const atOnce = "8"
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if f := flag.Lookup("test.parallel"); f.Value.String() == f.DefValue {
+		_ = f.Value.Set(atOnce)
+	}
+	// Use a dedicated server. These tests freeze processes mid-transaction, and creating a
+	// replication slot waits for every open transaction on the server, so they would block tests in
+	// other packages.
+	_ = os.Unsetenv(testkit.DSNVariable)
+	code := harness.Run(m)
+	_ = os.RemoveAll(serverTemplate.dir)
+	os.Exit(code)
+}

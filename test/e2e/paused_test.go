@@ -1,0 +1,34 @@
+package e2e
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+)
+
+// TestDestination_PauseAndResume checks that pausing a destination stops calls from all processes
+// and loses nothing (G10).
+func TestDestination_PauseAndResume(t *testing.T) {
+	t.Parallel()
+	s := start(t, chain(), "")
+	out, code := s.run("destination", "pause", "billing", "--for", "1h", "--reason", "maintenance")
+	require.Zero(t, code, out)
+	out, code = s.run("destination", "pause", "billing", "--reason", "it double-books")
+	require.Zero(t, code, out)
+	id := s.create()
+	s.until(func() (bool, string) { return s.states(id)["billing do"] == "READY", "billing is not due" })
+	s.kill()
+	s.restart() // the pause is in the database
+	out, _ = s.run("status")
+	require.Regexp(t, `billing was paused at .* by .*: it double-books; 1 order waits`, out)
+	other := s.create()
+	s.until(func() (bool, string) { return s.states(other)["billing do"] == "READY", "billing is not due" })
+	require.Empty(t, s.calls("", simulator.Billing, ""))
+	out, code = s.run("destination", "resume", "billing", "--reason", "they have rolled back")
+	require.Zero(t, code, out)
+	s.completed(id, 1)
+	s.completed(other, 1)
+	s.oracle()
+}

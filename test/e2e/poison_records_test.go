@@ -1,0 +1,88 @@
+package e2e
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/stream"
+)
+
+// TestTombstonesAndPoisonRecords checks that an unreadable record blocks at most its own order,
+// never its partition. An offset is committed only after its record is durable (G2).
+func TestTombstonesAndPoisonRecords(t *testing.T) {
+	t.Parallel()
+	s := start(t, chain(), "")
+	values := []struct {
+		what, value string
+		tombstone   bool
+	}{
+		{what: "null", tombstone: true}, {what: "empty"}, {what: "half", value: `{"orderId":`}, {what: "list", value: `[]`},
+		{what: "schema id zero", value: "\x00\x00\x00\x00\x00\x01"}, {what: "wrong magic byte", value: "\x01\x00\x00\x00\x01\x02"},
+		{what: "no JSON and no Avro", value: "hello"}, {what: "member twice", value: `{"orderId":1,"orderId":2}`},
+	}
+	poison := func(topic, eventType string) (list []*kgo.Record) {
+		for i, v := range values {
+			r := &kgo.Record{Topic: topic, Key: []byte("240" + strconv.Itoa(i)), Value: []byte(v.value), Headers: headersOf(stream.EventID(int64(2400+i)), eventType)}
+			if v.tombstone {
+				r.Value = nil
+			}
+			list = append(list, r)
+		}
+		return list
+	}
+	nameless := &kgo.Record{Topic: schemas.TopicOrder, Key: []byte("24"), Value: []byte(`{"orderId":24}`), Headers: headersOf("", schemas.EventOrderCreated)[1:]}
+	saga := poison(schemas.TopicSaga, schemas.EventSagaCompleted)
+	s.write(append(poison(schemas.TopicOrder, schemas.EventOrderCreated), nameless)...)
+	s.write(saga...)
+	s.write(poison(schemas.TopicCompensation, schemas.EventCompensationRequested)...)
+
+	s.completed(s.create(), 1)
+	s.reject(simulator.Billing, "2") // the compensation topic is not blocked either
+	rejected := s.create()
+	s.await(rejected, "REJECTED")
+
+	for _, destination := range []string{simulator.Inventory, simulator.FraudCheck, simulator.Shipping, simulator.Billing} {
+		require.Contains(t, s.metrics(), fmt.Sprintf("ebb_records_total{destination=%q,result=\"null\"} 1\n", destination))
+	}
+	s.keptAsTheyCame(schemas.TopicOrder, nameless)
+	s.keptAsTheyCame(schemas.TopicSaga, saga[1:]...)
+	s.keptAsTheyCame(schemas.TopicCompensation)
+	unread := strconv.Itoa(len(values) - 1)
+	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE aggregate_id LIKE '240_' AND body IS NULL`))
+	require.Contains(t, s.text(`SELECT attention FROM ebb.sagas WHERE aggregate_id = '2401'`), "its event cannot be read: cannot decode payload: empty payload")
+	require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.outbox WHERE type = 'CompensationRequested'`))
+	for i := range values {
+		require.Empty(t, s.calls("240"+strconv.Itoa(i), "", ""))
+	}
+	s.oracle()
+	s.rerun()
+	s.keptAsTheyCame(schemas.TopicOrder, nameless)
+	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE body IS NULL`), "reading them again adds nothing")
+}
+
+// keptAsTheyCame checks that the topic's dead letters match records byte for byte.
+func (s *stack) keptAsTheyCame(topic string, records ...*kgo.Record) {
+	s.t.Helper()
+	require.Equal(s.t, strconv.Itoa(len(records)), s.deadLetters(topic), topic)
+	for _, r := range records {
+		var key, value, column []byte
+		what := fmt.Sprintf("%s/%d: %q", r.Topic, r.Offset, r.Value)
+		require.NoError(s.t, s.ebb.DB().QueryRow(testkit.Within(s.t), `SELECT key, value, headers FROM ebb.dead_letters
+			WHERE topic = $1 AND partition = $2 AND record_offset = $3`, r.Topic, r.Partition, r.Offset).Scan(&key, &value, &column), what)
+		require.Equal(s.t, string(r.Key), string(key), what)
+		require.Equal(s.t, string(r.Value), string(value), what)
+		headers, err := sagastore.DecodeHeaders(column)
+		require.NoError(s.t, err, what)
+		for i, h := range r.Headers {
+			require.Equal(s.t, sagastore.Header{Name: h.Key, Value: h.Value}, headers[i], what)
+		}
+	}
+}

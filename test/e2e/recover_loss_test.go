@@ -1,0 +1,192 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/harness"
+)
+
+const affectedPeriod = `between 20\d\d-.+ and 20\d\d-`
+
+// A restore combined with any loss in Kafka must never end in an all-clear.
+func TestRecover_ReportsMissingHistory(t *testing.T) {
+	t.Parallel()
+	deleteTopics := func(names ...string) func(*stack) {
+		return func(s *stack) { s.withKafka(func(admin *kadm.Client) { s.delete(admin, names...) }) }
+	}
+	for name, c := range map[string]struct {
+		dump, emptyBackup bool
+		damage            func(*stack)
+	}{
+		"order topic deleted":               {damage: deleteTopics(schemas.TopicOrder)},
+		"order topic deleted, empty backup": {emptyBackup: true, damage: deleteTopics(schemas.TopicOrder)},
+		"step topic deleted":                {damage: deleteTopics(schemas.TopicStep)},
+		"journal deleted":                   {damage: deleteTopics(schemas.TopicJournal)},
+		"all event topics deleted":          {damage: deleteTopics(schemas.Topics()...)},
+		"Kafka lost, files restored":        {damage: (*stack).loseKafka},
+		"Kafka lost, dump restored":         {dump: true, damage: (*stack).loseKafka},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := startServer(t)
+			s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
+			if !c.emptyBackup {
+				s.await(s.create(), "CONFIRMED")
+			}
+			backUp, restore := server.Copy, server.Restore
+			if c.dump {
+				backUp, restore = server.Dump, server.Load
+			}
+			backup := backUp()
+			s.ready()
+			s.await(s.create(), "CONFIRMED")
+			require.Zero(t, s.ebb.Stop())
+			c.damage(s)
+			restore(backup)
+
+			for range 2 { // the first run must not destroy the evidence
+				out := s.exits(exitFailed, "recover", "--in-flight", "1ms")
+				require.Regexp(t, affectedPeriod, out)
+				require.NotContains(t, out, "orders lost 0")
+				s.ebb.Launch()
+				require.NotZero(t, s.ebb.Wait(), "services stay stopped")
+			}
+			s.exits(0, "recover", "--accept-loss", "--in-flight", "1ms", "--reason", "reconciled")
+			require.Contains(t, s.exits(0, "recover"), "has lost nothing")
+			s.ebb.Restart()
+			require.Equal(t, "reconciled", s.text("SELECT accepted_loss->>'reason' FROM ebb.database_identities WHERE number = 2"))
+			s.goesOn()
+			require.Len(t, s.sim.Effects(simulator.Filter{Destination: simulator.Billing}), s.n+1)
+			s.judgedNothingTwice()
+		})
+	}
+}
+
+func TestRecover_ReportsExpiredRecords(t *testing.T) {
+	t.Parallel()
+	s, server, backup := startWithBackup(t)
+	require.Zero(t, s.ebb.Stop())
+	server.Restore(backup)
+	s.withKafka(func(admin *kadm.Client) {
+		ends, err := admin.ListEndOffsets(t.Context(), schemas.TopicOrder)
+		require.NoError(t, err)
+		_, err = admin.DeleteRecords(t.Context(), ends.Offsets())
+		require.NoError(t, err)
+		for range 2 {
+			require.Contains(t, s.exits(exitFailed, "recover"), "no longer has offsets")
+		}
+		s.exits(rejected, "recover", "--nothing-lost")
+	})
+}
+
+func TestRecover_DetectsRestoreWithoutCommittedOffsets(t *testing.T) {
+	t.Parallel()
+	s, server, backup := startWithBackup(t)
+	require.Zero(t, s.ebb.Stop())
+	server.Restore(backup)
+	s.withKafka(func(admin *kadm.Client) {
+		groups, err := admin.ListGroups(t.Context())
+		require.NoError(t, err)
+		_, err = admin.DeleteGroups(t.Context(), groups.Groups()...)
+		require.NoError(t, err)
+		require.Contains(t, s.exits(0, "recover", "--in-flight", "1ms"), "orders lost 1")
+	})
+	s.ebb.Restart()
+	s.await("2", "CONFIRMED")
+	require.Len(t, s.calls("2", simulator.Billing, simulator.Do), 1)
+}
+
+func TestRecover_RequiresConfirmationAfterRestart(t *testing.T) {
+	t.Parallel()
+	s, server, _ := startWithBackup(t)
+	require.Zero(t, s.ebb.Stop())
+	s.loseKafka()
+	server.Copy() // restarts the server
+	require.Contains(t, s.exits(exitFailed, "recover"), "`ebb recover --nothing-lost`")
+	s.exits(0, "recover", "--nothing-lost")
+	s.ebb.Restart()
+	s.await(s.create(), "CONFIRMED")
+	require.Len(t, s.sim.Calls(simulator.Filter{Destination: simulator.Billing}), s.n)
+}
+
+func TestRecover_RejectsAnotherInstallation(t *testing.T) {
+	t.Parallel()
+	s := start(t, chain(), "")
+	s.await(s.create(), "CONFIRMED")
+	other := start(t, chain(), "")
+	require.Zero(t, other.ebb.Stop())
+	foreign := []string{other.ebb.DSN(), startServer(t).DSN()} // used with another Kafka, and never used
+	rejectAll := func() {
+		for _, dsn := range foreign {
+			require.NotContains(t, s.exits(rejected, "compensator", "--dsn", dsn), "ebb recover")
+			for _, flag := range []string{"--reason=x", "--dry-run", "--accept-loss", "--nothing-lost", "--since=1h"} {
+				require.Contains(t, s.exits(rejected, "recover", "--dsn", dsn, flag), "Kafka belongs to installation")
+			}
+		}
+	}
+	rejectAll()
+	require.Zero(t, s.ebb.Stop())
+	s.withKafka(func(*kadm.Client) { rejectAll() })
+	s.ebb.Restart()
+	s.await(s.create(), "CONFIRMED")
+	s.oracle()
+}
+
+// A lone relay is the hardest case because it belongs to no consumer group that reads events.
+func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
+	t.Parallel()
+	s, server, backup := startWithBackup(t)
+	require.Zero(t, s.ebb.Stop())
+	copied := server.Beside(backup)
+	s.ebb.Infrastructure(func(infra *harness.Ebb) {
+		relay := harness.StartRole(t, infra, "relay")
+		require.Contains(t, s.exits(rejected, "recover", "--dsn", copied), "running on another copy")
+		s.exits(0, "recover", "--dry-run") // the original still owns Kafka
+
+		require.Contains(t, s.exits(0, "recover", "--dsn", copied, "--takeover"), "orders lost 1")
+		require.Equal(t, rejected, relay.Wait())
+	})
+	s.judgedNothingTwice()
+}
+
+// startWithBackup returns a pipeline that confirmed order 1 before the backup and order 2 after it.
+func startWithBackup(t *testing.T) (*stack, *databaseServer, databaseFiles) {
+	t.Helper()
+	server := startServer(t)
+	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
+	s.await(s.create(), "CONFIRMED")
+	backup := server.Copy()
+	s.ready()
+	s.await(s.create(), "CONFIRMED")
+	return s, server, backup
+}
+
+// exits runs a command, requires its exit code and returns its output.
+func (s *stack) exits(want int, args ...string) string {
+	s.t.Helper()
+	out, code := s.ebb.CLI(args...)
+	require.Equal(s.t, want, code, out)
+	return out
+}
+
+// withKafka calls f while only the infrastructure of a stopped pipeline is running.
+func (s *stack) withKafka(f func(*kadm.Client)) {
+	s.t.Helper()
+	s.ebb.Infrastructure(func(infra *harness.Ebb) {
+		_, admin := infra.Kafka()
+		f(admin)
+	})
+}
+
+// loseKafka deletes a stopped pipeline's broker data.
+func (s *stack) loseKafka() {
+	s.t.Helper()
+	require.NoError(s.t, os.RemoveAll(filepath.Join(s.ebb.Data(), "kafka")))
+}

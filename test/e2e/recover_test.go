@@ -1,0 +1,319 @@
+package e2e
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/harness"
+)
+
+// exitFailed is the exit code of a command that found a problem.
+const exitFailed = 1
+
+// losses lists the ways in which a database can lose its latest commits.
+var losses = map[string]struct {
+	keep func(*databaseServer) databaseFiles
+	lose func(*databaseServer, databaseFiles)
+}{
+	"restored copy, the same timeline": {(*databaseServer).Copy, (*databaseServer).Restore},
+	"asynchronous standby, a new one":  {(*databaseServer).Standby, (*databaseServer).FailOver},
+	"dump, into the same server":       {(*databaseServer).Dump, (*databaseServer).Load},
+}
+
+// TestRecover covers a database that loses its latest commits after calls were made and records
+// were consumed. No records are processed and no calls are made until `ebb recover` has reconciled
+// it with Kafka. Afterward, nothing is duplicated or lost (G3, G9, G11, G12).
+func TestRecover(t *testing.T) {
+	t.Parallel()
+	for name, loss := range losses {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := startServer(t)
+			s := startWith(t, patient(), harness.Options{DSN: server.DSN(), Partitions: 1})
+			for range 2 {
+				s.await(s.create(), "CONFIRMED")
+			}
+			late, canceled := s.halfDone(), s.halfDone()
+			backup := loss.keep(server)
+			s.ready()
+			s.heal()
+			s.await(late, "CONFIRMED")
+			s.cancel(canceled)
+			s.await(canceled, "CANCELED")
+			s.cancel("1")
+			s.await("1", "CANCELED")
+			s.reject(simulator.Billing, strconv.Itoa(s.n+1))
+			s.await(s.create(), "REJECTED")
+			s.await(s.create(), "CONFIRMED")
+			withdrawn := s.create()
+			s.await(withdrawn, "CONFIRMED")
+			s.cancel(withdrawn)
+			s.await(withdrawn, "CANCELED")
+			want, before := s.statuses(), s.sim.Stats()
+
+			loss.lose(server, backup)
+			s.rejectedToWork()
+			s.until(func() (bool, string) { // recovery must not rely on timestamps; stale connections fail once
+				_, err := s.ebb.DB().Exec(t.Context(), "UPDATE ebb.offsets SET updated_at = clock_timestamp()")
+				return err == nil, fmt.Sprint(err)
+			})
+			s.recover(true)
+			s.ebb.Restart()
+			s.asBefore(want)
+			require.Equal(t, before.Effects, s.sim.Stats().Effects, "nothing is done again")
+			require.Equal(t, before.Calls, s.sim.Stats().Calls, "what Kafka knows is not asked for")
+			s.goesOn()
+			s.judged()
+		})
+	}
+}
+
+// TestRecover_UnrecordedCall covers a call that is recorded in neither the database nor Kafka. The
+// outcome depends on the destination's guarantees.
+func TestRecover_UnrecordedCall(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		billing func(*file)
+		sim     simulator.Settings
+		status  string // empty if operator action is required
+		calls   int
+	}{
+		"repeated under its key":                {func(*file) {}, simulator.Settings{}, "CONFIRMED", 2},
+		"looked up":                             {asked, simulator.Settings{}, "CONFIRMED", 1},
+		"cannot be asked, and is never doubled": {func(d *file) { d.idempotent = "false" }, simulator.Settings{}, "", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := startServer(t)
+			s := startWith(t, chain().with(simulator.Billing, c.billing), harness.Options{DSN: server.DSN(), Partitions: 1})
+			s.await(s.create(), "CONFIRMED")
+			backup := server.Copy()
+			s.ready()
+			s.await(s.create(), "CONFIRMED")
+			s.read(harness.Group(simulator.Billing)) // the committed offset reveals the restore
+			s.kill()
+			s.restart("worker.after-response.billing=kill@1")
+			id := s.create()
+			s.killed("worker.after-response.billing")
+			require.Len(t, s.effects(id, simulator.Billing, simulator.Do), 1)
+
+			server.Restore(backup)
+			s.ebb.Launch()
+			s.rejectedToWork()
+			s.recover(false)
+			s.ebb.Restart()
+			if c.status == "" {
+				s.awaitAttention(id, "billing do parked: may have happened before its history was lost")
+			} else {
+				s.await(id, c.status)
+			}
+			require.Len(t, s.calls(id, simulator.Billing, simulator.Do), c.calls)
+			require.Len(t, s.effects(id, simulator.Billing, simulator.Do), 1)
+			s.judged()
+		})
+	}
+}
+
+// TestRecover_ResumesAfterKill kills recovery at each of its failpoints and checks that a rerun
+// reaches the same result.
+func TestRecover_ResumesAfterKill(t *testing.T) {
+	t.Parallel()
+	server := startServer(t)
+	s := startWith(t, patient(), harness.Options{DSN: server.DSN(), Partitions: 1})
+	half := s.halfDone()
+	backup := server.Standby()
+	s.heal()
+	s.await(half, "CONFIRMED")
+	s.await(s.create(), "CONFIRMED")
+	want, before := s.statuses(), s.sim.Stats()
+	server.FailOver(backup)
+	s.rejectedToWork()
+	s.ebb.Infrastructure(func(infra *harness.Ebb) {
+		for _, place := range []string{"begun", "stream", "ids", "orders", "destinations", "sagas", "decisions", "results", "groups"} {
+			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover." + place + "=kill@1"}, "recover", "--reason", "failed over", "--in-flight", "1ms")
+			require.Equal(t, -1, code, "at %s: %s", place, out)
+			out, code = infra.CLI("compensator")
+			require.Equal(t, rejected, code, "no role works before the recovery has ended, at %s: %s", place, out)
+		}
+	})
+	s.recover(false)
+	s.ebb.Restart()
+	s.asBefore(want)
+	require.Equal(t, before.Effects, s.sim.Stats().Effects)
+	s.goesOn()
+	s.judged()
+}
+
+// TestRecover_FencesStaleCopy runs a copy of the database, with the same identity, against the same
+// Kafka. The copy is rejected while the original keeps working. Once the copy is recovered, the
+// original is the stale one.
+func TestRecover_FencesStaleCopy(t *testing.T) {
+	t.Parallel()
+	server := startServer(t)
+	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
+	s.await(s.create(), "CONFIRMED")
+	backup := server.Copy()
+	s.ready()
+	s.await(s.create(), "CONFIRMED")
+	copied := server.Beside(backup)
+	for _, role := range [][]string{{"compensator"}, {"consumer", "--destination", "billing", "--destinations", s.dir}, {"producer"}, {"relay"}} {
+		out, code := s.run(append(role, "--dsn", copied)...)
+		require.Equal(t, rejected, code, "%s: %s", role[0], out)
+		require.Contains(t, out, "ebb recover")
+	}
+	s.await(s.create(), "CONFIRMED")
+
+	require.Zero(t, s.ebb.Stop())
+	s.ebb.Infrastructure(func(infra *harness.Ebb) {
+		out, code := infra.CLI("recover", "--dsn", copied, "--reason", "the copy takes over", "--in-flight", "1ms")
+		require.Zero(t, code, out)
+	})
+	s.ebb.Launch()
+	s.rejectedToWork()
+	require.Contains(t, s.ebb.Output(), "Kafka knows database identity 2, and this is 1")
+	s.judgedNothingTwice()
+}
+
+// TestRecover_PlannedSwitchover covers a switchover to a server that has all the data.
+func TestRecover_PlannedSwitchover(t *testing.T) {
+	t.Parallel()
+	server := startServer(t)
+	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
+	s.await(s.create(), "CONFIRMED")
+	require.Zero(t, s.ebb.Stop())
+	server.FailOver(server.Standby())
+	s.ebb.Launch()
+	s.rejectedToWork()
+	s.ebb.Infrastructure(func(infra *harness.Ebb) {
+		out, code := infra.CLI("recover", "--nothing-lost", "--reason", "switchover")
+		require.Zero(t, code, out)
+		out, code = infra.CLI("recover", "--reason", "again")
+		require.Zero(t, code, out)
+		require.Contains(t, out, "has lost nothing")
+	})
+	s.ebb.Restart()
+	s.await(s.create(), "CONFIRMED")
+	s.judged()
+}
+
+// TestRecover_IgnoresForeignRecord writes a record with an unknown ID to the order topic. It
+// becomes a dead letter, and processing continues.
+func TestRecover_IgnoresForeignRecord(t *testing.T) {
+	t.Parallel()
+	s := start(t, chain(), "")
+	s.await(s.create(), "CONFIRMED")
+	client, _ := s.ebb.Kafka()
+	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: schemas.TopicOrder, Key: []byte("9"), Value: []byte("x")}).FirstErr())
+	s.until(func() (bool, string) {
+		return s.text("SELECT count(*)::text FROM ebb.dead_letters") != "0", "the record is not a dead letter"
+	})
+	require.Zero(t, s.ebb.Stop())
+	s.ebb.Launch()
+	s.ebb.AwaitReady()
+	s.await(s.create(), "CONFIRMED")
+	out, code := s.run("recover", "--dry-run")
+	require.Zero(t, code, out)
+	s.judgedNothingTwice()
+}
+
+// patient returns a fixture in which billing effectively never runs out of attempts.
+func patient() *fixture { return chain().with(simulator.Billing, func(d *file) { d.attempts = 100 }) }
+
+// halfDone creates an order whose charge stays pending because billing responds with 429.
+func (s *stack) halfDone() string {
+	s.t.Helper()
+	s.faults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Aggregate: strconv.Itoa(s.n + 1), Action: simulator.ResponseWith, Status: 429})
+	id := s.create()
+	s.awaitCall(id, simulator.Billing)
+	return id
+}
+
+// ready waits until the pipeline is ready again after a database outage.
+func (s *stack) ready() {
+	s.t.Helper()
+	s.ebb.AwaitReady()
+}
+
+func (s *stack) statuses() map[string]string {
+	out := map[string]string{}
+	for i := range s.n {
+		id := strconv.Itoa(i + 1)
+		out[id] = s.text("SELECT coalesce((SELECT status FROM orders.orders WHERE id = $1::bigint), 'none')", id)
+	}
+	return out
+}
+
+// asBefore waits until the orders have the given statuses and every step is terminal.
+func (s *stack) asBefore(want map[string]string) {
+	s.t.Helper()
+	s.until(func() (bool, string) {
+		open := s.text("SELECT count(*) FROM ebb.steps WHERE state NOT IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')")
+		return open == "0" && maps.Equal(want, s.statuses()), "orders are not as they were, or go on: " + open + " open steps"
+	})
+}
+
+// rejectedToWork waits until the pipeline rejects its database and exits, suggesting `ebb recover`.
+func (s *stack) rejectedToWork() {
+	s.t.Helper()
+	s.ebb.WaitLine("ebb recover")
+	require.Equal(s.t, rejected, s.ebb.Wait())
+}
+
+// recover performs a dry run and then a recovery, with only the infrastructure running.
+func (s *stack) recover(known bool) {
+	s.t.Helper()
+	s.ebb.Infrastructure(func(infra *harness.Ebb) {
+		out, code := infra.CLI("recover", "--dry-run")
+		require.Equal(s.t, exitFailed, code, out)
+		require.Contains(s.t, out, "why")
+		if known {
+			require.Contains(s.t, out, "orders lost 3")
+		}
+		out, code = infra.CLI("recover", "--reason", "the disk was lost", "--in-flight", "1ms")
+		require.Zero(s.t, code, out)
+		s.t.Log(out)
+	})
+}
+
+// goesOn checks that a new order completes and does not reuse an ID.
+func (s *stack) goesOn() {
+	s.t.Helper()
+	id := s.orders.Create(harness.ClientKey("order", s.n+1), harness.Order{})
+	n, err := strconv.Atoi(id)
+	require.NoError(s.t, err)
+	require.Greater(s.t, n, s.n, "ids of lost orders are not given again")
+	s.await(id, "CONFIRMED")
+}
+
+// judged runs the oracle on a database that has lost part of its history.
+func (s *stack) judged() {
+	s.t.Helper()
+	s.until(func() (bool, string) {
+		found := slices.DeleteFunc(harness.Judge(s.t, s.ebb, s.sim), func(breach string) bool {
+			return strings.Contains(breach, " claims of ") // from the lost period
+		})
+		return len(found) == 0, strings.Join(found, "\n")
+	})
+	s.judgedNothingTwice()
+}
+
+// judgedNothingTwice checks, using only the destinations' ledger, that no step had more than one
+// effect.
+func (s *stack) judgedNothingTwice() {
+	s.t.Helper()
+	seen := map[string]int{}
+	for _, e := range s.sim.Effects(simulator.Filter{}) {
+		key := e.Aggregate + " " + e.Destination + " " + string(e.Direction)
+		seen[key]++
+		require.Equal(s.t, 1, seen[key], "%s has happened twice:\n%s", key, s.sim.History(e.Aggregate))
+	}
+}

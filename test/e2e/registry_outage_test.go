@@ -1,0 +1,90 @@
+package e2e
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/stream"
+)
+
+func contains(text, part string) bool { return strings.Contains(text, part) }
+
+// TestRegistryOutage checks that nothing is parked or skipped because the schema registry is
+// unavailable or rejects the credentials (G10). A service that starts during the outage waits and
+// reports why, cached schemas keep working, and no restart is needed afterward.
+func TestRegistryOutage(t *testing.T) {
+	t.Parallel()
+	for name, status := range map[string]int{"no answer": 0, "503": http.StatusServiceUnavailable, "401": http.StatusUnauthorized} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			registry := testkit.NewFront(t)
+			registry.Away(status)
+			s := startBehind(t, chain(), registry)
+
+			// Outage during a cold start.
+			for _, r := range s.all() {
+				if r != s.relay { // the relay needs no schemas
+					s.awaitReadiness(r, http.StatusServiceUnavailable, "waiting for the schema registry")
+				}
+			}
+			_, err := s.orders.CreateOnce(t.Context(), harness.ClientKey("order", 1), harness.Order{})
+			var rejected *harness.APIError
+			require.True(t, errors.As(err, &rejected), "%v", err)
+			require.Equal(t, http.StatusServiceUnavailable, rejected.Status)
+			require.Contains(t, rejected.Body, "The schema registry is not available")
+			require.Equal(t, "0", s.text(`SELECT count(*)::text FROM orders.orders`))
+			registry.Back()
+			for _, r := range s.all() {
+				s.awaitReadiness(r, http.StatusOK, "")
+			}
+			s.completed(s.create(), 1)
+
+			// Outage with all schema IDs cached.
+			registry.Away(status)
+			s.completed(s.create(), 1)
+
+			// An unknown schema ID blocks nothing.
+			id := s.register("someone", `{"type":"record","name":"Noted","namespace":"someone","fields":[{"name":"note","type":"string"}]}`)
+			for i, schema := range []int{id, 65535} {
+				s.write(&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("0"), Value: framed(schema, []byte("\x04hi")), Headers: headersOf(stream.EventID(int64(47+i)), "Noted")})
+			}
+			s.completed(s.create(), 1)
+			registry.Back()
+			s.completed(s.create(), 1)
+			require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.dead_letters`))
+			require.Empty(t, s.effects("0", "", simulator.Do))
+			s.oracle()
+		})
+	}
+}
+
+// A producer with a schema cache file starts and accepts orders without the registry.
+func TestProducer_StartsWithCachedSchemas(t *testing.T) {
+	t.Parallel()
+	registry := testkit.NewFront(t)
+	s := startBehind(t, chain(), registry)
+	for _, r := range s.all() {
+		r.AwaitReady()
+	}
+	file := t.TempDir() + "/schemas.json"
+	args := []string{"--registry", registry.URL, "--schema-file", file}
+	require.Zero(t, s.producer.Stop())
+	s.producer = s.role("producer", args...)
+	s.producer.AwaitReady()
+	require.Zero(t, s.producer.Stop())
+	registry.Away(0)
+	s.producer = s.role("producer", args...)
+	s.producer.AwaitReady()
+	s.orders = harness.OrdersAt(s.ebb, s.producer)
+	s.completed(s.create(), 1)
+	s.oracle()
+}

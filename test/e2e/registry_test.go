@@ -1,0 +1,113 @@
+package e2e
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// registry returns a client for the pipeline's schema registry.
+func (s *stack) registry() *sr.Client {
+	s.t.Helper()
+	a, ok := s.ebb.Addresses()
+	require.True(s.t, ok)
+	c, err := sr.NewClient(sr.URLs(a.Registry...))
+	require.NoError(s.t, err)
+	return c
+}
+
+// register registers a schema under the given subject and returns its ID.
+func (s *stack) register(subject, schema string) int {
+	s.t.Helper()
+	created, err := s.registry().CreateSchema(testkit.Within(s.t), subject, sr.Schema{Schema: schema})
+	require.NoError(s.t, err)
+	return created.ID
+}
+
+// framed prepends the wire format header to body.
+func framed(id int, body []byte) []byte {
+	return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), body...)
+}
+
+// varints returns the body of an Avro record of integers.
+func varints(values ...int) (body []byte) {
+	for _, v := range values {
+		body = binary.AppendVarint(body, int64(v))
+	}
+	return body
+}
+
+// write produces records to partition 0 in order and returns the offset of the first.
+func (s *stack) write(records ...*kgo.Record) int64 {
+	s.t.Helper()
+	client, _ := s.ebb.Kafka(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	for _, r := range records {
+		require.NoError(s.t, client.ProduceSync(testkit.Within(s.t), r).FirstErr())
+	}
+	return records[0].Offset
+}
+
+// headersOf returns the headers that the CDC contract specifies.
+func headersOf(id, eventType string) []kgo.RecordHeader {
+	return []kgo.RecordHeader{
+		{Key: schemas.HeaderID, Value: []byte(id)}, {Key: schemas.HeaderEventType, Value: []byte(eventType)},
+		{Key: schemas.HeaderAggregateVersion, Value: []byte("1")},
+	}
+}
+
+// startBehind is like startApart but puts the registry behind a proxy, which may be unavailable
+// when the services start.
+func startBehind(t *testing.T, f *fixture, before *testkit.Front) *apart {
+	t.Helper()
+	s := &stack{t: t, dir: f.write(t), sim: harness.StartSim(t)}
+	s.ebb = harness.StartInfra(t, harness.Options{
+		Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary},
+	})
+	addresses, ok := s.ebb.Addresses()
+	require.True(t, ok)
+	before.Pass(addresses.Registry[0])
+	a := &apart{stack: s, consumers: map[string][]*harness.Role{}}
+	a.producer, a.relay = a.role("producer", "--registry", before.URL), a.role("relay")
+	a.compensator = a.role("compensator", "--registry", before.URL)
+	for name := range f.files {
+		a.consumers[name] = append(a.consumers[name], a.role("consumer", "--destination", name, "--registry", before.URL))
+	}
+	a.orders = harness.OrdersAt(s.ebb, a.producer)
+	return a
+}
+
+// awaitReadiness waits until a service's /readyz returns the given status and a body containing
+// text.
+func (s *stack) awaitReadiness(r *harness.Role, status int, text string) {
+	s.t.Helper()
+	s.until(func() (bool, string) {
+		if r.Ops() == "" {
+			return false, r.Name() + " does not listen yet"
+		}
+		resp, err := http.Get(r.Ops() + "/readyz")
+		if err != nil {
+			return false, err.Error()
+		}
+		defer resp.Body.Close()
+		body, err := io.ReadAll(resp.Body)
+		require.NoError(s.t, err)
+		got := string(body)
+		return resp.StatusCode == status && (text == "" || contains(got, text)), fmt.Sprintf("%s: %d %s", r.Name(), resp.StatusCode, got)
+	})
+}
+
+// deadLetters counts the dead letters of a topic.
+func (s *stack) deadLetters(topic string) string {
+	s.t.Helper()
+	return s.text(`SELECT count(*)::text FROM ebb.dead_letters WHERE topic = $1`, topic)
+}

@@ -1,0 +1,107 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// ledger is an idempotent API that replays its response for a repeated key. It records the request
+// behind each effect.
+type ledger struct {
+	mu        sync.Mutex
+	responses map[string]string // by key
+	effects   map[string][]string
+}
+
+func (l *ledger) answer(c seen) answer {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c.Header.Get("X-Request-Key") != c.Key {
+		return says(400, `{"error":"two keys"}`)
+	}
+	if l.responses[c.Key] == "" {
+		l.responses[c.Key] = fmt.Sprintf(`{"id":"CH-%d"}`, len(l.responses)+1)
+		l.effects[c.Aggregate] = append(l.effects[c.Aggregate], c.Target+" "+c.Body)
+	}
+	return says(200, l.responses[c.Key])
+}
+
+func (l *ledger) of(order string) []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.effects[order]
+}
+
+// operation runs a command that starts an operation, kills and restarts the pipeline once underWay
+// returns true, and waits for the operation to finish.
+func (s *stack) operation(underWay func() bool, args ...string) {
+	s.t.Helper()
+	out, code := s.run(args...)
+	require.Zero(s.t, code, out)
+	s.until(func() (bool, string) { return underWay(), "nothing is called" })
+	s.kill()
+	s.restart()
+	s.until(func() (bool, string) {
+		out, _ := s.run("operations", "list")
+		return strings.Count(out, "FINISHED") == strings.Count(out, "\n")-1, out
+	})
+}
+
+// With --redo, a charge made by an incorrect file is refunded once and made once more. With
+// --again, only the charges that the partner lost take effect again, under their original keys.
+// Both survive a kill -9 midway.
+func TestReplay_RedoAndResend(t *testing.T) {
+	t.Parallel()
+	const n, lost = 6, 3
+	api := &ledger{responses: map[string]string{}, effects: map[string][]string{}}
+	w := startWorld(t, api.answer)
+	file := func(amount string) string {
+		return head("charge", "Charged", "headers: { X-Request-Key: \"{idempotencyKey}\" }\nrequest: { url: /charges, body: { amount: "+amount+" } }\n"+
+			"undo: { method: POST, url: \"/charges/{id}/refund\", extract: { id: \"response:$.id\" } }\n")
+	}
+	s := w.pipeline(t, map[string]string{"charge": file("100")})
+	ids, orders := []string{}, []string{}
+	for i := range n {
+		orders = append(orders, fmt.Sprint("order-", i))
+		ids = append(ids, s.event(orders[i], "Charged", `{}`))
+	}
+	for i, id := range ids {
+		s.comesTo(id, "COMPLETED")
+		require.Len(t, api.of(orders[i]), 1)
+	}
+
+	save(t, s.dir, "charge", file("1"))
+	s.until(func() (bool, string) {
+		out, _ := s.run("replay", "charge", "--redo", "--from", "1h", "--dry-run")
+		return strings.Contains(out, fmt.Sprintf("undo, then call  %d", n)) && strings.Count(out, ": refund CH-") == n, out
+	})
+	s.operation(func() bool { return len(api.of(orders[1])) > 1 }, "replay", "charge", "--redo", "--from", "1h", "--yes", "--reason", "wrong amount")
+	for _, order := range orders {
+		got := api.of(order)
+		require.Len(t, got, 3, "%s: %v", order, got)
+		require.Equal(t, `/charges {"amount":100}`, got[0])
+		require.Regexp(t, `^/charges/CH-\d+/refund`, got[1])
+		require.Equal(t, `/charges {"amount":1}`, got[2])
+	}
+
+	api.mu.Lock()
+	for _, id := range ids[:lost] {
+		delete(api.responses, keyOf(id, "charge", saga.Do, 2))
+	}
+	api.mu.Unlock()
+	s.operation(func() bool { return len(api.of(orders[1])) > 3 }, "replay", "charge", "--again", "--from", "1h", "--yes", "--reason", "restored from a backup")
+	for i, order := range orders {
+		want := 3
+		if i < lost {
+			want = 4
+		}
+		require.Len(t, api.of(order), want, order)
+		require.Equal(t, `/charges {"amount":1}`, api.of(order)[want-1])
+	}
+}

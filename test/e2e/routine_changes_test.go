@@ -1,0 +1,159 @@
+package e2e
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit/stream"
+)
+
+// renameBilling rewrites the fixture's billing file with a different destination name.
+func (s *stack) renameBilling(name, extra string) {
+	s.t.Helper()
+	text := strings.Replace(chain().texts()["billing.yaml"], "destination: billing", "destination: "+name+"\n"+extra, 1)
+	save(s.t, s.dir, "billing", text)
+}
+
+// chargedOnceBy checks that the order was charged exactly once, by the named destination.
+func (s *stack) chargedOnceBy(id, name string) {
+	s.t.Helper()
+	s.await(id, "CONFIRMED")
+	require.Len(s.t, s.effects(id, simulator.Billing, simulator.Do), 1)
+	require.Equal(s.t, "SUCCEEDED", s.states(id)[name+" do"])
+}
+
+func TestRename_AcrossConsumerRestart(t *testing.T) {
+	t.Parallel()
+	a := startApart(t, chain(), 1)
+	a.chargedOnceBy(a.create(), "billing")
+	for _, list := range a.consumers {
+		require.Zero(t, list[0].Stop())
+	}
+	a.renameBilling("payments", "")
+	all := a.role("consumer")
+	all.AwaitReady()
+	a.chargedOnceBy(a.create(), "billing")
+	out, _ := a.run("status")
+	require.Contains(t, out, "renamed_from: billing")
+	out, code := a.run("config", "apply", a.dir)
+	require.Equal(t, usage, code, out)
+
+	// An order that is published before the rename is finished by the consumer of the new name.
+	require.Zero(t, all.Stop())
+	waiting := a.create()
+	a.until(func() (bool, string) { return a.behind(harness.Group("billing")) > 0, "the order is not in Kafka" })
+	a.renameBilling("payments", "renamed_from: billing")
+	for _, name := range []string{"payments", "inventory", "fraudCheck", "shipping"} {
+		a.consumer(name).AwaitReady()
+	}
+	a.chargedOnceBy(waiting, "billing")
+	a.chargedOnceBy(a.create(), "payments")
+
+	out, code = a.run("replay", "payments", "--from", "2020-01-01T00:00:00Z", "--reason", "backfill", "--yes")
+	require.Zero(t, code, out)
+	require.Equal(t, "0", a.text("SELECT count(*)::text FROM ebb.operation_items"))
+	a.confirmed(3)
+}
+
+func TestRename_AcrossUpRestart(t *testing.T) {
+	t.Parallel()
+	s := start(t, chain(), "")
+	for _, step := range []struct{ name, extra, want string }{
+		{"payments", "", "billing"},
+		{"payments", "renamed_from: billing", "payments"},
+		{"billing", "renamed_from: payments", "billing"},
+	} {
+		require.Zero(t, s.ebb.Stop())
+		s.renameBilling(step.name, step.extra)
+		s.restart()
+		s.chargedOnceBy(s.create(), step.want)
+	}
+}
+
+func TestClockSkew_NewDestinationGetsOnlyLaterEvents(t *testing.T) {
+	t.Parallel()
+	api := startWorld(t, func(seen) answer { return says(200, "{}") })
+	s := &stack{t: t, dir: harness.WriteDestinations(t, map[string]string{"ground": head("ground", "OrderCreated", ground)})}
+	s.ebb = harness.StartInfra(t, harness.Options{Destinations: s.dir, Partitions: 1, Env: []string{"FIELD_TOKEN=" + canary, "WORLD_URL=" + api.url}})
+	client, _ := s.ebb.Kafka()
+	publish := func(key string, skew time.Duration) string {
+		id := uuid.NewString()
+		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
+			Topic: schemas.TopicOrder, Key: []byte(key), Value: []byte("{}"), Headers: stream.Headers(id, "OrderCreated", 1), Timestamp: time.Now().Add(skew),
+		}).FirstErr())
+		return id
+	}
+	add := func(name string) {
+		save(t, s.dir, name, head(name, "OrderCreated", "request: { url: /"+name+" }\nundo: none\n"))
+		s.ebb.ApplyDestinations()
+	}
+	add("pay")
+	behind, ahead := publish("behind", -3*time.Hour), publish("ahead", 30*time.Minute)
+	add("late")
+	harness.StartRole(t, s.ebb, "consumer")
+	for key, id := range map[string]string{"behind": behind, "ahead": ahead} {
+		s.comesTo(id, "COMPLETED")
+		require.Len(t, api.calls(key, "pay"), 1, key)
+		require.Empty(t, api.calls(key, "late"), key)
+	}
+}
+
+// An operator who searches the API for the wrong key finds nothing, and resends a successful call.
+func TestRunbook_IdempotencyKeyMatchesLedger(t *testing.T) {
+	t.Parallel()
+	runbook, err := os.ReadFile("../../docs/operations/README.md")
+	require.NoError(t, err)
+	advice := regexp.MustCompile("`ebb ([a-z ]+) ID` prints it as `([^`]+)<uuid>`").FindStringSubmatch(string(runbook))
+	require.NotNil(t, advice, "the runbook does not say where to find the key")
+
+	s := start(t, chain().with(simulator.Billing, func(d *file) { d.idempotent = "false" }), "")
+	s.faults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Next: 1, Action: simulator.Lose})
+	id := s.create()
+	s.awaitAttention(id, "may have happened")
+	charges := s.effects(id, simulator.Billing, simulator.Do)
+	require.Len(t, charges, 1)
+	require.NoError(t, uuid.Validate(charges[0].Key))
+	out, _ := s.run(append(strings.Fields(advice[1]), id)...)
+	require.Contains(t, out, advice[2]+charges[0].Key)
+}
+
+func TestReadOnlyDatabase_NotReadyUntilWritable(t *testing.T) {
+	t.Parallel()
+	s := start(t, chain(), "")
+	s.chargedOnceBy(s.create(), "billing")
+	admin, err := s.ebb.DB().Acquire(t.Context())
+	require.NoError(t, err)
+	defer admin.Release()
+	exec := func(sql string) {
+		_, err := admin.Exec(t.Context(), sql)
+		require.NoError(t, err)
+	}
+	setReadOnly := "ALTER DATABASE " + pgx.Identifier{admin.Conn().Config().Database}.Sanitize() + " SET default_transaction_read_only = "
+
+	exec(setReadOnly + "on")
+	exec("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'ebb'")
+	s.until(func() (bool, string) {
+		resp, err := http.Get(s.ebb.Ops() + "/readyz")
+		require.NoError(t, err)
+		defer resp.Body.Close()
+		body, _ := io.ReadAll(resp.Body)
+		return resp.StatusCode == http.StatusServiceUnavailable && strings.Contains(string(body), pgsession.ErrReadOnly.Error()), string(body)
+	})
+	exec(setReadOnly + "off")
+	s.ebb.AwaitReady()
+	s.chargedOnceBy(s.create(), "billing")
+}

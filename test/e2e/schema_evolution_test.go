@@ -1,0 +1,127 @@
+package e2e
+
+import (
+	"encoding/binary"
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/stream"
+)
+
+// pricing is a separate destination for another service's events.
+const pricing = `destination: pricing
+on: Priced
+base_url: "${env:FRAUDCHECK_URL}"
+auth: { bearer: "${env:FIELD_TOKEN}" }
+idempotent: true
+timeout: 5s
+request:
+  method: POST
+  url: /api/fraud/check
+  body: { orderId: "{event:$.orderId}", totalAmount: "{event:$.amount}", state: "{event:$.state}" }
+undo: none
+`
+
+const (
+	pricedV1 = `{"type":"record","name":"Priced","namespace":"shop","fields":[{"name":"orderId","type":"long"},
+		{"name":"amount","type":{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}},
+		{"name":"state","type":{"type":"enum","name":"State","symbols":["NEW","PAID"]}}]}`
+	pricedV2 = `{"type":"record","name":"Priced","namespace":"shop","fields":[{"name":"orderId","type":"long"},
+		{"name":"amount","type":{"type":"bytes","logicalType":"decimal","precision":9,"scale":3}},
+		{"name":"state","type":{"type":"enum","name":"State","symbols":["NEW","PAID","REFUNDED"]}}]}`
+	canceledInMillis = `{"type":"record","name":"OrderCanceled","namespace":"ebb","fields":[{"name":"orderId","type":"long"},
+		{"name":"version","type":"long"},{"name":"reason","type":["null","string"],"default":null},
+		{"name":"at","type":{"type":"long","logicalType":"timestamp-millis"}}]}`
+	parkedWithText = `{"type":"record","name":"SagaParked","namespace":"ebb","fields":[{"name":"sagaId","type":"string"},{"name":"revision","type":"string"}]}`
+)
+
+// written registers schema under a new subject and manually encodes an Avro payload for it. Longs
+// and enums are varints; strings and bytes are length-prefixed.
+func (s *stack) written(subject, schema string, values ...any) (payload []byte, id int) {
+	s.t.Helper()
+	var body []byte
+	for _, v := range values {
+		switch v := v.(type) {
+		case int:
+			body = append(body, varints(v)...)
+		case string:
+			body = append(binary.AppendVarint(body, int64(len(v))), v...)
+		}
+	}
+	id = s.register(subject, schema)
+	return framed(id, body), id
+}
+
+// TestSchemaEvolution covers records written with incompatible Avro schemas. They are either
+// decoded as the writer intended or parked with their schema ID, but never misread. Package schemas
+// has the table of changes that must not be released.
+func TestSchemaEvolution(t *testing.T) {
+	t.Parallel()
+	f := chain()
+	s := &stack{t: t, sim: harness.StartSim(t)}
+	files := f.texts()
+	files["pricing.yaml"] = pricing
+	s.dir = harness.WriteDestinations(t, files)
+	s.ebb = harness.Start(t, harness.Options{
+		Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary},
+	})
+	s.orders = s.ebb.Orders()
+	id := s.create()
+	s.completed(id, 1)
+
+	// The registry rejects the incompatible schema under the same subject.
+	registry := s.registry()
+	for _, r := range registry.SetCompatibility(testkit.Within(t), sr.SetCompatibility{Level: sr.CompatFullTransitive}, "prices") {
+		require.NoError(t, r.Err)
+	}
+	v1, _ := s.written("prices", pricedV1, 4601, "\x04\xd2", 1) // 1234 at scale 2, PAID
+	_, err := registry.CreateSchema(testkit.Within(t), "prices", sr.Schema{Schema: pricedV2})
+	var rejected *sr.ResponseError
+	require.ErrorAs(t, err, &rejected)
+	require.Equal(t, http.StatusConflict, rejected.StatusCode)
+
+	// Bypass the check by using a different subject.
+	v2, _ := s.written("other-prices", pricedV2, 4602, "\x30\x34", 2)     // 12340 at scale 3, REFUNDED
+	cancel, _ := s.written("other-cancels", canceledInMillis, 1, 2, 0, 1) // no reason
+	parked, parkedID := s.written("other-sagas", parkedWithText, s.sagaID(id), "9")
+	s.write(
+		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("4601"), Value: v1, Headers: headersOf(stream.EventID(4601), "Priced")},
+		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("4602"), Value: v2, Headers: headersOf(stream.EventID(4602), "Priced")},
+		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte(id), Value: cancel, Headers: headersOf(stream.EventID(4603), schemas.EventOrderCanceled)},
+		&kgo.Record{Topic: schemas.TopicSaga, Key: []byte(id), Value: parked, Headers: headersOf(stream.EventID(4604), schemas.EventSagaParked)},
+	)
+	s.completed(s.create(), 1)
+	for _, group := range []string{"ebb.pricing", harness.CompensatorGroup} {
+		s.read(group)
+	}
+
+	s.until(func() (bool, string) {
+		return len(s.calls("4601", simulator.FraudCheck, "")) > 0 && len(s.calls("4602", simulator.FraudCheck, "")) > 0, "the prices were not sent"
+	})
+	require.JSONEq(t, `{"orderId":4601,"totalAmount":12.34,"state":"PAID"}`, string(s.calls("4601", simulator.FraudCheck, "")[0].Body))
+	require.Equal(t, `{"orderId":4602,"totalAmount":12.340,"state":"REFUNDED"}`, string(s.calls("4602", simulator.FraudCheck, "")[0].Body), "digit for digit")
+
+	require.Equal(t, "canceled", s.text(`SELECT reason FROM ebb.cancel_markers WHERE aggregate_id = $1 AND version = 1`, id),
+		"the headers of a cancel are enough; there is nothing before version 1")
+	s.until(func() (bool, string) {
+		got := s.text(`SELECT coalesce((SELECT reason FROM ebb.dead_letters WHERE topic = $1), '')`, schemas.TopicSaga)
+		return contains(got, fmt.Sprintf("schema id %d", parkedID)), got
+	})
+	require.Equal(t, "CONFIRMED", s.order(id).Status, "not parked by what cannot be read")
+	require.Nil(t, s.order(id).Attention)
+	require.Equal(t, "0", s.deadLetters(schemas.TopicOrder))
+	s.orders.AwaitAllEnded(s.n)
+	for _, found := range harness.Judge(t, s.ebb, s.sim) { // a pricing request has no external effect
+		require.Contains(t, found, "pricing do has succeeded without an effect")
+	}
+	harness.Canary(t, s.ebb, canary)
+}

@@ -1,0 +1,423 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// stack is a test's pipeline. It consists of `ebb up` in a child process, in-process destinations,
+// and optionally additional service instances.
+type stack struct {
+	t      *testing.T
+	dir    string
+	sim    *harness.Sim
+	ebb    *harness.Ebb
+	orders *harness.Orders
+	n      int // number of orders created, and the latest order's ID
+	others []*harness.Process
+}
+
+// canary is the credential sent with every call. It must not appear anywhere else (I4).
+const canary = "canary-c41d7e"
+
+// failpoints joins list into a value for EBB_FAILPOINTS.
+func failpoints(list ...string) string { return strings.Join(list, ",") }
+
+// start starts a pipeline with debug logging and one partition per topic, so that the first
+// instance consumes every record.
+func start(t *testing.T, f *fixture, firstRun string) *stack {
+	t.Helper()
+	return startOn(t, f, firstRun, 1)
+}
+
+func startOn(t *testing.T, f *fixture, firstRun string, partitions int) *stack {
+	t.Helper()
+	return startWith(t, f, harness.Options{Partitions: partitions, Failpoints: firstRun})
+}
+
+// startWith starts a pipeline with the given options.
+func startWith(t *testing.T, f *fixture, o harness.Options) *stack {
+	t.Helper()
+	s := &stack{t: t, dir: f.write(t), sim: harness.StartSim(t)}
+	o.Sim, o.Destinations, o.Env = s.sim, s.dir, append(o.Env, "EBB_LOG_LEVEL=debug", "FIELD_TOKEN="+canary)
+	s.ebb = harness.Start(t, o)
+	s.orders = s.ebb.Orders()
+	return s
+}
+
+// second starts another instance of a destination's consumer and waits until both are in the group.
+func (s *stack) second(destination string) *harness.Role {
+	s.t.Helper()
+	return s.role("ebb."+destination, failpoints(), "consumer", "--destination", destination)
+}
+
+func (s *stack) role(group, firstRun, name string, args ...string) *harness.Role {
+	s.t.Helper()
+	r := harness.NewRole(s.t, s.ebb, name, args...)
+	s.others = append(s.others, r.Process)
+	r.Restart("EBB_FAILPOINTS=" + firstRun)
+	admin := s.admin()
+	s.until(func() (bool, string) {
+		groups, err := admin.DescribeGroups(testkit.Within(s.t), group)
+		if err != nil {
+			return false, err.Error()
+		}
+		g := groups[group]
+		return g.State == "Stable" && len(g.Members) == 2, fmt.Sprintf("group %s is %s with %d members", group, g.State, len(g.Members))
+	})
+	return r
+}
+
+// resume releases everything in p that is paused at a failpoint.
+func resume(p interface{ Signal(sig syscall.Signal) }) { p.Signal(syscall.SIGUSR1) }
+
+// until waits for a condition.
+func (s *stack) until(cond func() (bool, string)) {
+	s.t.Helper()
+	testkit.Eventually(s.t, cond)
+}
+
+// create creates an order and returns its ID. IDs start at 1.
+func (s *stack) create() string {
+	s.t.Helper()
+	s.n++
+	id := s.orders.Create(harness.ClientKey("order", s.n), harness.Order{})
+	require.Equal(s.t, fmt.Sprint(s.n), id)
+	return id
+}
+
+// cancel cancels an order without an idempotency key, so each call is a new request.
+func (s *stack) cancel(id string) {
+	s.t.Helper()
+	s.orders.Cancel("", id)
+}
+
+// await waits until the order has the given status.
+func (s *stack) await(id, status string) {
+	s.t.Helper()
+	s.orders.AwaitOrder(id, status)
+}
+
+// awaitCall waits until a forward call for the order has reached the destination.
+func (s *stack) awaitCall(id, destination string) {
+	s.t.Helper()
+	s.until(func() (bool, string) {
+		return len(s.calls(id, destination, simulator.Do)) > 0, destination + " is not called for order " + id
+	})
+}
+
+// awaitAttention waits until the order requires operator attention, with a message that contains
+// reason.
+func (s *stack) awaitAttention(id, reason string) {
+	s.t.Helper()
+	s.orders.Await(id, "parked: "+reason, func(v harness.OrderView) bool {
+		return v.Attention != nil && strings.Contains(*v.Attention, reason) && strings.Contains(v.Saga().Attention, reason)
+	})
+}
+
+func (s *stack) order(id string) harness.OrderView { return s.orders.Get(id) }
+
+func (s *stack) saga(id string) sagastore.SagaView { return s.orders.Get(id).Saga() }
+
+func (s *stack) sagaID(id string) string { return s.orders.Get(id).Event }
+
+// states returns the states of the saga's steps, with keys such as "billing do".
+func (s *stack) states(id string) map[string]string {
+	out := map[string]string{}
+	for _, t := range s.saga(id).Steps {
+		out[t.Destination+" "+t.Direction] = t.State
+	}
+	return out
+}
+
+// stepRow holds the step fields that tests compare.
+type stepRow struct {
+	State   string
+	Maybe   bool
+	Attempt int
+	Epoch   int64
+}
+
+// step reads a step directly from the store, so it works while the pipeline is down. It returns the
+// zero value if the step does not exist.
+func (s *stack) step(id, destination, direction string) stepRow {
+	s.t.Helper()
+	var r stepRow
+	err := s.ebb.DB().QueryRow(testkit.Within(s.t), `SELECT t.state, t.in_doubt, t.attempt, t.epoch FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
+		WHERE s.role = 'create' AND s.aggregate_id = $1 AND t.destination = $2 AND t.direction = $3`, id, destination, direction).
+		Scan(&r.State, &r.Maybe, &r.Attempt, &r.Epoch)
+	if !errors.Is(err, pgx.ErrNoRows) {
+		require.NoError(s.t, err)
+	}
+	return r
+}
+
+// text runs a query that returns a single text value.
+func (s *stack) text(sql string, args ...any) string {
+	s.t.Helper()
+	var out string
+	require.NoError(s.t, s.ebb.DB().QueryRow(testkit.Within(s.t), sql, args...).Scan(&out))
+	return out
+}
+
+// lease returns the time at which a forward step's lease expires.
+func (s *stack) lease(id, destination string) time.Time {
+	s.t.Helper()
+	var at time.Time
+	require.NoError(s.t, s.ebb.DB().QueryRow(testkit.Within(s.t), `SELECT t.lease_until FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
+		WHERE s.aggregate_id = $1 AND t.destination = $2 AND t.direction = 'do'`, id, destination).Scan(&at))
+	return at
+}
+
+func (s *stack) calls(id, destination string, dir simulator.Direction) []simulator.Call {
+	s.t.Helper()
+	return s.sim.Calls(simulator.Filter{Aggregate: id, Destination: destination, Direction: dir})
+}
+
+func (s *stack) effects(id, destination string, dir simulator.Direction) []simulator.Effect {
+	return s.sim.Effects(simulator.Filter{Aggregate: id, Destination: destination, Direction: dir})
+}
+
+// kinds returns the kinds of the order's external effects.
+func (s *stack) kinds(id string) []simulator.Kind {
+	var out []simulator.Kind
+	for _, e := range s.effects(id, "", "") {
+		out = append(out, e.Kind)
+	}
+	return out
+}
+
+// sameCalls checks that every call of a step sent the same request with the step's key (G4). n is
+// the expected number of calls, or -1 for any.
+func (s *stack) sameCalls(id, destination string, dir simulator.Direction, n int) []simulator.Call {
+	s.t.Helper()
+	calls := s.calls(id, destination, dir)
+	if n >= 0 {
+		require.Len(s.t, calls, n, "calls of %s %s for order %s:\n%s", destination, dir, id, s.sim.History(id))
+	}
+	require.NotEmpty(s.t, calls)
+	direction, err := saga.ParseDirection(string(dir))
+	require.NoError(s.t, err)
+	key := keyOf(s.sagaID(id), destination, direction, 1)
+	for _, c := range calls {
+		require.Equal(s.t, key, c.Key)
+		require.Equal(s.t, []string{c.Key}, c.Header.Values("Idempotency-Key"))
+		require.Equal(s.t, calls[0].Method+" "+calls[0].Target+"\n"+string(calls[0].Body), c.Method+" "+c.Target+"\n"+string(c.Body))
+	}
+	return calls
+}
+
+// keyOf returns the Idempotency-Key of a step's nth request.
+func keyOf(id, destination string, dir saga.Direction, n int) string {
+	parsed, _ := saga.ParseID(id)
+	return saga.Key(parsed, destination, dir, n)
+}
+
+// firstResponseIsKept checks that the stored billing response refers to the charge that actually took
+// effect.
+func (s *stack) firstResponseIsKept(id string) {
+	s.t.Helper()
+	effects := s.effects(id, simulator.Billing, simulator.Do)
+	require.Len(s.t, effects, 1)
+	response := s.text(`SELECT convert_from(response_body, 'UTF8') FROM ebb.calls
+		WHERE saga_id = $1::uuid AND destination = 'billing' AND direction = 'do' AND settled`, s.sagaID(id))
+	require.Contains(s.t, response, effects[0].Resource)
+}
+
+// completed waits until the order is confirmed. It checks that the order was charged once, with the
+// given number of calls and a single billing step.
+func (s *stack) completed(id string, billingCalls int) {
+	s.t.Helper()
+	s.await(id, "CONFIRMED")
+	s.sameCalls(id, simulator.Billing, simulator.Do, billingCalls)
+	require.Len(s.t, s.effects(id, simulator.Billing, ""), 1)
+	require.Equal(s.t, "1", s.text(`SELECT count(*)::text FROM ebb.steps WHERE saga_id = $1::uuid AND destination = 'billing'`, s.sagaID(id)))
+	want := map[string]string{"inventory do": "SUCCEEDED", "fraudCheck do": "SUCCEEDED", "shipping do": "SUCCEEDED", "billing do": "SUCCEEDED"}
+	s.until(func() (bool, string) { // a commit may reach Kafka before other sessions see it
+		got := s.states(id)
+		return maps.Equal(want, got), fmt.Sprint(got)
+	})
+}
+
+func (s *stack) faults(list ...simulator.Fault) { s.sim.AddFaults(list...) }
+
+func (s *stack) remove(id string) { s.sim.RemoveFault(id) }
+
+func (s *stack) heal() { s.sim.ClearFaults() }
+
+// reject makes a destination reject exactly the given orders.
+func (s *stack) reject(destination string, ids ...string) {
+	s.t.Helper()
+	s.sim.Change(simulator.Settings{Reject: map[string][]string{destination: ids}})
+}
+
+// killed waits until the first instance is killed at the failpoint.
+func (s *stack) killed(place string) {
+	s.t.Helper()
+	s.ebb.WaitLine("failpoint " + place + ": kill")
+	require.Equal(s.t, -1, s.ebb.Wait())
+}
+
+func (s *stack) kill() { s.ebb.Kill() }
+
+// restart restarts the first instance with the given failpoints.
+func (s *stack) restart(list ...string) {
+	s.t.Helper()
+	s.ebb.Restart("EBB_FAILPOINTS=" + failpoints(list...))
+}
+
+// rejected is the exit code of a command that is not allowed in its target's current state.
+const rejected = 5
+
+// usage is the exit code for a usage error.
+const usage = 2
+
+// run runs a CLI command to completion.
+func (s *stack) run(args ...string) (out string, code int) {
+	s.t.Helper()
+	return s.ebb.CLI(args...)
+}
+
+// metrics returns the metrics of the first instance.
+func (s *stack) metrics() string {
+	s.t.Helper()
+	resp, err := http.Get(s.ebb.Ops() + "/metrics")
+	require.NoError(s.t, err)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	require.NoError(s.t, err)
+	return string(text)
+}
+
+// rewrite replaces the destination files.
+func (s *stack) rewrite(f *fixture) {
+	s.t.Helper()
+	harness.RewriteDestinations(s.t, s.dir, f.texts())
+}
+
+func (s *stack) admin() *kadm.Client {
+	s.t.Helper()
+	_, admin := s.ebb.Kafka()
+	return admin
+}
+
+// lag returns the group's total lag across its topics, in records.
+func (s *stack) lag(admin *kadm.Client, group string) (int64, error) {
+	topics := []string{schemas.TopicOrder}
+	if group == "ebb.compensator" {
+		topics = append(topics, schemas.TopicCompensation)
+	}
+	ends, err := admin.ListEndOffsets(testkit.Within(s.t), topics...)
+	if err != nil {
+		return 0, err
+	}
+	committed, err := admin.FetchOffsets(testkit.Within(s.t), group)
+	if err != nil {
+		return 0, err
+	}
+	var lag int64
+	ends.Each(func(o kadm.ListedOffset) {
+		at := int64(0)
+		if c, ok := committed.Lookup(o.Topic, o.Partition); ok {
+			at = max(c.At, 0)
+		}
+		lag += o.Offset - at
+	})
+	return lag, nil
+}
+
+// behind returns the group's current lag.
+func (s *stack) behind(group string) int64 {
+	s.t.Helper()
+	lag, err := s.lag(s.admin(), group)
+	require.NoError(s.t, err)
+	return lag
+}
+
+// read waits until the group's committed offsets reach the end offsets.
+func (s *stack) read(group string) {
+	s.t.Helper()
+	admin := s.admin()
+	s.until(func() (bool, string) {
+		lag, err := s.lag(admin, group)
+		return err == nil && lag == 0, fmt.Sprintf("%s is %d behind: %v", group, lag, err)
+	})
+}
+
+// repeat waits for a record of the given event type and produces the given number of identical
+// copies, round-robin across partitions.
+func (s *stack) repeat(topic, eventType string, times int) {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
+	defer cancel()
+	c, admin := s.ebb.Kafka(kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	is := func(r *kgo.Record) bool {
+		return slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
+			return h.Key == schemas.HeaderEventType && string(h.Value) == eventType
+		})
+	}
+	topics, err := admin.ListTopics(ctx, topic)
+	require.NoError(s.t, err)
+	partitions := int32(len(topics[topic].Partitions))
+	for {
+		fetches := c.PollFetches(ctx)
+		require.NoError(s.t, fetches.Err0())
+		records := fetches.Records()
+		i := slices.IndexFunc(records, is)
+		if i < 0 {
+			continue
+		}
+		for n := range times {
+			r := &kgo.Record{Topic: topic, Key: records[i].Key, Value: records[i].Value, Headers: records[i].Headers}
+			r.Partition = (records[i].Partition + int32(n) + 1) % partitions
+			require.NoError(s.t, c.ProduceSync(ctx, r).FirstErr())
+		}
+		return
+	}
+}
+
+// oracle checks all invariants once the pipeline is idle, waiting for in-flight events to reach
+// Kafka.
+func (s *stack) oracle() {
+	s.t.Helper()
+	s.orders.AwaitAllEnded(s.n)
+	s.until(func() (bool, string) {
+		found := harness.Judge(s.t, s.ebb, s.sim)
+		return len(found) == 0, strings.Join(found, "\n")
+	})
+	for _, c := range s.sim.Calls(simulator.Filter{}) {
+		require.Equal(s.t, "Bearer "+canary, c.Header.Get("Authorization"))
+	}
+	harness.Canary(s.t, s.ebb, canary, s.others...)
+}
+
+// rerun has the first instance alone consume every topic again, and checks that this has no effect
+// (I5).
+func (s *stack) rerun() {
+	s.t.Helper()
+	for _, p := range s.others {
+		require.Zero(s.t, p.Stop(), p.Name())
+	}
+	harness.Rerun(s.t, s.ebb, s.sim)
+}

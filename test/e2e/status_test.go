@@ -1,0 +1,78 @@
+package e2e
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+)
+
+// awaitStatus waits until `ebb status` exits with the code and its output matches the pattern.
+func (s *stack) awaitStatus(code int, pattern string) {
+	s.t.Helper()
+	want := regexp.MustCompile(pattern)
+	s.until(func() (bool, string) {
+		out, got := s.run("status")
+		return got == code && want.MatchString(out), out
+	})
+}
+
+func TestStatus_SeparateServices(t *testing.T) {
+	t.Parallel()
+	f := flat()
+	delete(f.files, "inventory")
+	delete(f.files, "shipping")
+	a := startApart(t, f, 1)
+	monitor, replica := a.role("monitor"), a.consumer(simulator.Billing)
+	a.await(a.create(), "CONFIRMED")
+	a.awaitStatus(0, `services +7 of 7 ready`)
+
+	require.Zero(t, replica.Stop())
+	out, code := a.run("status")
+	require.Zero(t, code, "a clean scale-down: %s", out)
+
+	a.relay.Pause()
+	monitor.Kill()
+	a.producer.Kill()
+	a.awaitStatus(1, `(?s)ebb monitor \([^)]+\) has died.*ebb producer \([^)]+\) has died.*ebb relay \([^)]+\) is not responding`)
+	a.relay.Continue()
+	a.producer.Restart()
+	a.awaitStatus(1, `services +5 of 6 ready`)
+	out, code = a.run("status", "--prune")
+	require.Zero(t, code, out)
+
+	a.text("UPDATE ebb.database_identities SET timeline = timeline + 1 RETURNING ''")
+	a.awaitStatus(1, "the database does not match Kafka")
+	a.text("UPDATE ebb.database_identities SET done_at = NULL RETURNING ''")
+	a.awaitStatus(1, "a recovery is unfinished")
+}
+
+// Billing's consumer is in an error loop, which its readiness check reports. The compensator's
+// consumer hangs, which no readiness check reports.
+func TestStatus_StuckConsumers(t *testing.T) {
+	t.Parallel()
+	s := start(t, flat(), "groupconsumer.before-handle.ebb.compensator=pause@1")
+	exec := func(sql string) {
+		_, err := s.ebb.DB().Exec(t.Context(), sql)
+		require.NoError(t, err)
+	}
+	s.awaitStatus(0, "nothing is wrong")
+	exec("ALTER TABLE ebb.offsets ADD CONSTRAINT broken CHECK (reader <> 'ebb.billing') NOT VALID")
+	id := s.create()
+	s.awaitStatus(1, `ebb up .* is not ready: .*records for billing: .*"broken"`)
+	s.until(func() (bool, string) {
+		return s.text("SELECT count(*)::text FROM ebb.consumer_lag WHERE reader = 'ebb.compensator'") == "1", "the lag was not sampled"
+	})
+	exec("UPDATE ebb.consumer_lag SET since = since - interval '1 min'")
+	s.awaitStatus(1, "consumer group ebb.compensator has made no progress")
+	out, code := s.run("doctor", "--destinations", s.dir)
+	require.Equal(t, 1, code, out)
+	require.Regexp(t, `(?s)error +status.service.*error +status.stalled`, out)
+
+	exec("ALTER TABLE ebb.offsets DROP CONSTRAINT broken")
+	resume(s.ebb)
+	s.await(id, "CONFIRMED")
+	s.awaitStatus(0, `kafka +0 records to read`)
+}

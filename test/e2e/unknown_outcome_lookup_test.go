@@ -1,0 +1,105 @@
+package e2e
+
+import (
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+)
+
+// asked configures billing as a non-idempotent destination with a lookup.
+func asked(d *file) {
+	d.idempotent = "false"
+	d.lookup = `lookup: { url: "/api/billing/by-key/{idempotencyKey}", consistency_delay: 3s,
+  rejected_when: { path: "$.status", op: eq, value: rejected }, pending_when: { path: "$.status", op: eq, value: in_progress },
+  found_when: { path: "$.status", op: eq, value: done } }`
+}
+
+// askedSoon is like asked but with a short timeout, because "not found" counts only after the
+// timeout has elapsed.
+func askedSoon(d *file) {
+	asked(d)
+	d.timeout = "3s"
+}
+
+// lookups returns the number of inconclusive lookups.
+func lookups(s *stack) int {
+	n, err := strconv.Atoi(s.text(`SELECT count(*)::text FROM ebb.calls WHERE destination = 'billing' AND status = 503`))
+	require.NoError(s.t, err)
+	return n
+}
+
+// lookedUp reports whether the period in which the order's billing call could still take effect has
+// passed.
+func lookedUp(s *stack, id string) bool {
+	return s.text(`SELECT count(*)::text FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
+		WHERE s.aggregate_id = $1 AND t.destination = 'billing' AND t.direction = 'do' AND t.sent_until < clock_timestamp()`, id) == "1"
+}
+
+// TestInDoubt_ResolvedByLookup covers an unknown outcome at a destination that is unsafe to retry
+// but supports lookups (G3).
+func TestInDoubt_ResolvedByLookup(t *testing.T) {
+	t.Parallel()
+
+	t.Run("done, and the response is lost", func(t *testing.T) {
+		t.Parallel()
+		s := start(t, chain().with(simulator.Billing, asked), "")
+		s.faults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Lose})
+		id := s.create()
+		s.await(id, "CONFIRMED")
+		s.sameCalls(id, simulator.Billing, simulator.Do, 1)
+		s.firstResponseIsKept(id)
+		s.heal()
+		s.cancel(id) // the lookup response is sufficient for the undo
+		s.await(id, "CANCELED")
+		s.sameCalls(id, simulator.Billing, simulator.Undo, 1)
+		s.oracle()
+	})
+
+	for name, c := range map[string]struct {
+		fault simulator.Fault
+		calls int
+	}{
+		"it lands after all":       {simulator.Fault{Action: simulator.Hang, At: simulator.HangBefore, Duration: 4 * time.Second}, 1},
+		"it was never done":        {simulator.Fault{Action: simulator.ResponseWith, Status: 500, Next: 1}, 2},
+		"accepted, and never done": {simulator.Fault{Action: simulator.ResponseWith, Status: 202, Next: 1}, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := start(t, chain().with(simulator.Billing, askedSoon), "")
+			c.fault.Destination, c.fault.Direction = simulator.Billing, simulator.Do
+			s.faults(c.fault)
+			id := s.create()
+			s.until(func() (bool, string) { return lookedUp(s, id), "not looked up" })
+			s.await(s.create(), "CONFIRMED") // finding a later call proves that the lookup works
+			s.await(id, "CONFIRMED")
+			s.sameCalls(id, simulator.Billing, simulator.Do, c.calls)
+			require.Len(t, s.effects(id, simulator.Billing, ""), 1)
+			s.oracle()
+		})
+	}
+
+	t.Run("the saga is compensated meanwhile", func(t *testing.T) {
+		t.Parallel()
+		s := start(t, chain().with(simulator.Billing, asked), "")
+		s.faults(
+			simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Lose},
+			simulator.Fault{ID: "blind", Destination: simulator.Billing, Direction: simulator.Lookup, Action: simulator.ResponseWith, Status: 503},
+		)
+		id := s.create()
+		s.until(func() (bool, string) { return lookups(s) > 0, "not looked up" })
+		s.cancel(id)
+		s.until(func() (bool, string) { return s.saga(id).State == "COMPENSATING", s.saga(id).State })
+		before := lookups(s)
+		s.until(func() (bool, string) { return lookups(s) > before, "not looked up again" })
+		require.Empty(t, s.effects(id, simulator.Shipping, simulator.Undo), "what the charge depended on stays until the charge is known")
+		s.remove("blind")
+		s.await(id, "CANCELED")
+		s.sameCalls(id, simulator.Billing, simulator.Do, 1)
+		s.sameCalls(id, simulator.Billing, simulator.Undo, 1)
+		s.oracle()
+	})
+}
