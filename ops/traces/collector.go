@@ -37,7 +37,7 @@ func NewCollector(getenv func(name string) string) (*Collector, error) {
 		return nil, nil //nolint:nilnil // as documented
 	}
 	if u, err := url.Parse(c.url); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_ENDPOINT is not an http or https URL, such as http://tempo:4318")
+		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_ENDPOINT must be an http or https URL, such as http://tempo:4318")
 	}
 	service := cmp.Or(getenv("OTEL_SERVICE_NAME"), "ebb")
 	err := eachPair(getenv, "OTEL_RESOURCE_ATTRIBUTES", func(name, value string) {
@@ -69,7 +69,7 @@ func eachPair(getenv func(name string) string, variable string, f func(name, val
 		switch {
 		case !ok && name == "":
 		case !ok || name == "" || err != nil:
-			return fmt.Errorf("%s is not a list such as a=1,b=two%%20words", variable)
+			return fmt.Errorf("%s must be a list of key=value pairs, such as a=1,b=two%%20words", variable)
 		default:
 			f(name, value)
 		}
@@ -95,9 +95,9 @@ func (c *Collector) send(ctx context.Context, spans []*tracepb.Span, log *slog.L
 		case err != nil:
 			return fmt.Errorf("send spans: %w", err)
 		case status == http.StatusBadRequest:
-			log.ErrorContext(ctx, "the collector rejects spans as invalid; they are lost", "spans", len(part), "response", response)
+			log.ErrorContext(ctx, "dropped spans that the collector rejected as invalid", "spans", len(part), "response", response)
 		case status < 200 || status > 299:
-			return fmt.Errorf("send spans: the collector answers with status %d: %s", status, response)
+			return fmt.Errorf("send spans: collector returned status %d: %s", status, response)
 		}
 	}
 	return nil

@@ -59,8 +59,8 @@ func TestCollector_DropsInvalidSpans(t *testing.T) {
 		spans[i] = &tracepb.Span{}
 	}
 	require.NoError(t, c.send(t.Context(), spans, slog.New(slog.DiscardHandler)))
-	require.Equal(t, 2, requests, "the spans go in parts")
+	require.Equal(t, 2, requests, "spans are sent in batches")
 	for _, status = range []int{http.StatusUnauthorized, http.StatusTooManyRequests, http.StatusBadGateway} {
-		require.ErrorContains(t, c.send(t.Context(), spans, slog.New(slog.DiscardHandler)), "answers with status")
+		require.ErrorContains(t, c.send(t.Context(), spans, slog.New(slog.DiscardHandler)), "returned status")
 	}
 }

@@ -48,9 +48,12 @@ type step struct {
 
 // read returns the spans of the sagas that are still stored and whose traces are sampled.
 func read(ctx context.Context, pool *pgxpool.Pool, ends []end) ([]*tracepb.Span, error) {
-	ids := make([]uuid.UUID, len(ends))
+	ids, revisions := make([]uuid.UUID, len(ends)), make([]int64, len(ends))
 	for i, e := range ends {
-		ids[i] = e.SagaID
+		ids[i], revisions[i] = e.SagaID, e.Revision
+	}
+	if err := awaitVisible(ctx, pool, ids, revisions); err != nil {
+		return nil, err
 	}
 	traces, err := begin(ctx, pool, ids)
 	if err != nil {

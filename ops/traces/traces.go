@@ -92,7 +92,7 @@ func (c Config) export(ctx context.Context, records []*kgo.Record) error {
 		}
 		event, ok := message.(*schemas.SagaEvent)
 		if !ok {
-			c.Logger.WarnContext(ctx, "a saga has no trace: its last event cannot be read", "partition", r.Partition, "offset", r.Offset, "error", err)
+			c.Logger.WarnContext(ctx, "skipped trace: failed to decode the saga's final event", "partition", r.Partition, "offset", r.Offset, "error", err)
 			continue
 		}
 		ends = append(ends, end{event, committedAt(r)})
