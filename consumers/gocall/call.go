@@ -110,6 +110,8 @@ type Caller struct {
 	Locks   Locker
 	// Abandon is closed when the process stops waiting for running calls.
 	Abandon <-chan struct{}
+	// Hung, if set, counts the calls that ignore their timeout.
+	Hung *Hung
 }
 
 // Do invokes the handler's Do.
@@ -173,6 +175,7 @@ func (c *Caller) Find(ctx context.Context, call Call) Result {
 func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) Result {
 	done := make(chan Result, 1)
 	go func() {
+		defer c.Hung.watch(call.Timeout)()
 		ctx, cancel := context.WithTimeout(ctx, call.Timeout)
 		r := outcome(saga.OutcomeUnknown, "handler called runtime.Goexit")
 		defer func() {
@@ -198,7 +201,8 @@ func (c *Caller) invoke(ctx context.Context, f Func, call Call, release func()) 
 }
 
 func classify(ctx context.Context, call Call, err error) Result {
-	known, classified := errors.AsType[*Error](err)
+	known := classification(err)
+	classified := known != nil
 	switch {
 	case err == nil:
 		return outcome(saga.OutcomeSucceeded, "")
@@ -214,4 +218,28 @@ func classify(ctx context.Context, call Call, err error) Result {
 	r := outcome(known.Outcome, call.describe(err))
 	r.RetryAfter = known.RetryAfter
 	return r
+}
+
+// classification returns the Error that err wraps, or nil if there is none. Joined errors must all
+// have the same outcome: one request that was not sent says nothing about another that failed.
+func classification(err error) *Error {
+	switch err := err.(type) { //nolint:errorlint // errors.As would stop at the first branch
+	case *Error:
+		return err
+	case interface{ Unwrap() error }:
+		return classification(err.Unwrap())
+	case interface{ Unwrap() []error }:
+		var common *Error
+		for _, branch := range err.Unwrap() {
+			known := classification(branch)
+			if known == nil || common != nil && known.Outcome != common.Outcome {
+				return nil
+			}
+			if common == nil || known.RetryAfter > common.RetryAfter {
+				common = known
+			}
+		}
+		return common
+	}
+	return nil
 }

@@ -19,6 +19,7 @@ func (h *host) addHandlers(g *lifecycle.Group) {
 	h.locks, h.abandon = gocall.NewLocks(h.session.Pool.Config().ConnString()), make(chan struct{})
 	h.session.OnClose(h.locks.Close)
 	h.ops.Check("handlers", h.checkRegistered)
+	h.ops.Check("handler calls", func(context.Context) error { return h.hung.Err() })
 	g.Add("handlers", func(ctx context.Context) error {
 		if err := h.checkRegistered(ctx); err != nil && h.Dir == "" {
 			h.log.WarnContext(ctx, "waiting for destination files", "error", err)
@@ -65,7 +66,7 @@ func (h *host) handlerFor(ctx context.Context, d destinations.Destination) (*goc
 		case handler.Find == nil && d.File.Rules.Lookup:
 			return nil, errors.New("the destination file sets `find`, but the handler does not implement consumers.Finder")
 		}
-		return &gocall.Caller{Handler: handler, Locks: h.locks, Abandon: h.abandon}, nil
+		return &gocall.Caller{Handler: handler, Locks: h.locks, Abandon: h.abandon, Hung: &h.hung}, nil
 	}
 	return nil, nil
 }

@@ -58,6 +58,7 @@ func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.P
 	if cfg.Dir != "" {
 		dir := destinations.NewDir(destinations.DirConfig{
 			Dir: cfg.Dir, Only: cfg.Only, Store: s.Store, CanEncrypt: !s.Keyring.IsZero(), Worker: cfg.Worker, Logger: log,
+			ServesAll: cfg.Only == "" && len(cfg.Handlers) == 0,
 		})
 		ops.Check("destination files", func(context.Context) error { return dir.Err() })
 		g.Add("destination files", s.Ready(dir.Run))
@@ -81,6 +82,7 @@ type host struct {
 	log     *slog.Logger
 
 	locks   *gocall.Locks
+	hung    gocall.Hung
 	abandon chan struct{} // closed when the grace period is over
 }
 
@@ -174,10 +176,10 @@ func printUnresolved(log *slog.Logger, file *config.Spec, from config.Lookup) {
 	if _, err := file.Resolve(from); !errors.As(err, &missing) {
 		return
 	}
-	next := "write the file: it is read at each call"
+	next := "create the file; no restart is required"
 	if strings.HasPrefix(missing.Reference, "${env:") {
-		next = "start this process again once it is set, or refer to a file as ${file:secrets/NAME}, which is read at each call"
+		next = "set the variable and restart this process, or use ${file:secrets/NAME}, which is read on every call"
 	}
-	log.Warn("the destination "+missing.Destination+" cannot be called, and its orders wait: "+missing.Reference+" "+missing.Reason,
+	log.Warn("calls to destination "+missing.Destination+" are blocked: "+missing.Reference+" "+missing.Reason,
 		"file", file.File, "key", missing.Field, "next", next)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // After a restart, a missing variable is reported immediately, before it blocks any orders.
-func TestPrintUnresolved_WarnsOnMissingVariable(t *testing.T) {
+func TestWarnUnresolved_WarnsOnMissingVariable(t *testing.T) {
 	t.Parallel()
 	file, err := config.Parse("files/loyalty.yaml", []byte("destination: loyalty\non: OrderCreated\nbase_url: ${env:LOYALTY_URL}\nidempotent: true\nrequest: { url: /a }\nundo: none\n"))
 	require.NoError(t, err)
@@ -24,7 +24,7 @@ func TestPrintUnresolved_WarnsOnMissingVariable(t *testing.T) {
 	}
 	start()
 	require.Equal(t, 1, strings.Count(logs.String(), "\n"))
-	for _, want := range []string{"destination loyalty cannot be called", "set the environment variable LOYALTY_URL", "files/loyalty.yaml", "start this process again"} {
+	for _, want := range []string{"calls to destination loyalty are blocked", "set the environment variable LOYALTY_URL", "files/loyalty.yaml", "restart this process"} {
 		require.Contains(t, logs.String(), want)
 	}
 
