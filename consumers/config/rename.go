@@ -14,7 +14,7 @@ func (p *fileParser) renames(root *node) {
 	read := func(key string) (names []string) {
 		for _, n := range p.names(root.get(key), key, nameLike("billing")) {
 			if slices.Contains(listed, n.name) {
-				p.add(n.pos, fmt.Sprintf("%s cannot name %q", key, n.name), "use a name in only one of destination, renamed_from and distinct_from")
+				p.add(n.pos, fmt.Sprintf("%s cannot include %q", key, n.name), "use a name in only one of destination, renamed_from and distinct_from")
 			}
 			names = append(names, n.name)
 		}
@@ -44,12 +44,14 @@ func (s *Spec) Duplicates(other *Spec) bool {
 	return s.matchesRoute(other, func(a, b Route) bool { return reflect.DeepEqual(request(s, a), request(other, b)) })
 }
 
+// Overlaps reports whether two destinations receive a common event and are not declared distinct.
+func (s *Spec) Overlaps(other *Spec) bool {
+	return s.Aggregate == other.Aggregate && slices.ContainsFunc(s.EventTypes, other.gets) &&
+		!slices.Contains(s.DistinctFrom, other.Name) && !slices.Contains(other.DistinctFrom, s.Name)
+}
+
 func (s *Spec) matchesRoute(other *Spec, match func(a, b Route) bool) bool {
-	if s.Aggregate != other.Aggregate || !slices.ContainsFunc(s.EventTypes, other.gets) ||
-		slices.Contains(s.DistinctFrom, other.Name) || slices.Contains(other.DistinctFrom, s.Name) {
-		return false
-	}
-	return slices.ContainsFunc(s.Routes, func(a Route) bool {
+	return s.Overlaps(other) && slices.ContainsFunc(s.Routes, func(a Route) bool {
 		return slices.ContainsFunc(other.Routes, func(b Route) bool { return a.Call.Method == b.Call.Method && match(a, b) })
 	})
 }

@@ -28,12 +28,12 @@ var (
 	perDestination = []string{"destination"}
 
 	oldestDesc  = prometheus.NewDesc("ebb_oldest_step_seconds", "Age of the oldest step that is due, in flight or being looked up.", perDestination, nil)
-	stepsDesc   = prometheus.NewDesc("ebb_steps", "Steps that are due (ready), in flight (calling), or wait for a person (parked).", []string{"destination", "state"}, nil)
-	pausedDesc  = prometheus.NewDesc("ebb_destination_paused", "1 while an operator has paused the destination.", perDestination, nil)
-	onHoldDesc  = prometheus.NewDesc("ebb_destination_on_hold", "1 while sagas are not compensated, because too many failed at the destination.", perDestination, nil)
-	unreadDesc  = prometheus.NewDesc("ebb_unread_records", "Records that Kafka has had for ten seconds, and the destination's consumers have not read.", perDestination, nil)
-	lettersDesc = prometheus.NewDesc("ebb_dead_letters", "Records that could not be read, and were neither redriven nor dismissed.", nil, nil)
-	sagasDesc   = prometheus.NewDesc("ebb_sagas", "Sagas that go on by themselves (open), or wait for a person (attention).", []string{"state"}, nil)
+	stepsDesc   = prometheus.NewDesc("ebb_steps", "Number of steps that are due (ready), in flight (calling) or require operator action (parked).", []string{"destination", "state"}, nil)
+	pausedDesc  = prometheus.NewDesc("ebb_destination_paused", "Whether an operator has paused the destination (1) or not (0).", perDestination, nil)
+	onHoldDesc  = prometheus.NewDesc("ebb_destination_on_hold", "Whether compensation is on hold because too many sagas failed at the destination (1) or not (0).", perDestination, nil)
+	unreadDesc  = prometheus.NewDesc("ebb_unread_records", "Consumer lag of the destination, counting only records older than ten seconds.", perDestination, nil)
+	lettersDesc = prometheus.NewDesc("ebb_dead_letters", "Number of dead letters that have not been redriven or dismissed.", nil, nil)
+	sagasDesc   = prometheus.NewDesc("ebb_sagas", "Number of sagas that are in progress (open) or require operator action (attention).", []string{"state"}, nil)
 )
 
 // Describe implements prometheus.Collector.

@@ -31,9 +31,11 @@ type dir struct {
 	// broken is set if any file is invalid. That file may belong to a destination that appears to
 	// have none.
 	broken bool
+	// orphans lists the active destinations whose files are expected here but missing.
+	orphans []string
 }
 
-// parse parses files and returns their problems. sealable indicates that an encryption key is
+// parse parses files and returns their problems. canEncrypt indicates that an encryption key is
 // available for redacted fields.
 func parse(files []config.File, canEncrypt bool) (dir, []config.Problem) {
 	f := dir{files: map[string]*config.Spec{}}
@@ -55,7 +57,7 @@ func parse(files []config.File, canEncrypt bool) (dir, []config.Problem) {
 		first := f.files[s.Name]
 		switch {
 		case first != nil:
-			problems = append(problems, config.Problem{File: s.File, Line: 1, Column: 1, Message: fmt.Sprintf("destination %q is defined in %s too", s.Name, first.File)})
+			problems = append(problems, config.Problem{File: s.File, Line: 1, Column: 1, Message: fmt.Sprintf("destination %q is already defined in %s", s.Name, first.File)})
 		default:
 			f.files[s.Name] = s
 		}
@@ -153,7 +155,7 @@ func fitting(next []*sagastore.Version, f dir, registered history) ([]*sagastore
 	for len(next) > 0 {
 		complete := withRemovals(next, f, registered)
 		after := together(complete, f, registered)
-		found := append(duplicates(before, after, files, latest), problemsOf(config.CheckSet(after))...)
+		found := append(duplicates(before, after, files, latest, f.orphans), problemsOf(config.CheckSet(after))...)
 		if len(found) == 0 {
 			for _, n := range next {
 				if !n.Removed {

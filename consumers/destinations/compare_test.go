@@ -173,7 +173,7 @@ func TestCompare_LaggingReplicasRegisterOnce(t *testing.T) {
 }
 
 // A file that conflicts with the others is skipped, and the rest are registered.
-func TestFitting_SkipsConflictingFiles(t *testing.T) {
+func TestDropConflicts_SkipsConflictingFiles(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
 	(&replica{registry: reg}).look(true, file(t, "billing", 0), file(t, "shipping", 0, "billing"))
@@ -182,17 +182,17 @@ func TestFitting_SkipsConflictingFiles(t *testing.T) {
 		want  []string
 		why   string
 	}{
-		"a new file after an unknown one": {
+		"new file with an unknown dependency": {
 			[]config.File{file(t, "billing", 0), file(t, "shipping", 0, "billing"), file(t, "crm", 0, "nobody"), file(t, "loyalty", 0)},
-			[]string{"loyalty"}, `crm.yaml:7:8: after names an unknown destination "nobody"`,
+			[]string{"loyalty"}, `crm.yaml:7:8: after refers to unknown destination "nobody"`,
 		},
-		"the end of one that another comes after": {
+		"removal of a dependency": {
 			[]config.File{file(t, "shipping", 0, "billing"), file(t, "loyalty", 0)},
-			[]string{"loyalty"}, `shipping version 1:7:8: after names an unknown destination "billing"`,
+			[]string{"loyalty"}, `shipping version 1:7:8: after refers to unknown destination "billing"`,
 		},
 		"a circle": {
 			[]config.File{file(t, "billing", 1, "shipping"), file(t, "shipping", 0, "billing"), file(t, "loyalty", 0)},
-			[]string{"loyalty"}, "destinations wait for each other",
+			[]string{"loyalty"}, "dependency cycle",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

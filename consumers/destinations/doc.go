@@ -1,9 +1,9 @@
 // Package destinations registers destination files and keeps each process in sync with them.
 //
-//	directory ── Directory ──▶ versions in PostgreSQL ── Run ──▶ one function per destination
+//	directory ── Dir ──▶ versions in PostgreSQL ── Run ──▶ one function per destination
 //
 // PostgreSQL stores the registered versions of all destinations. Every process runs the latest
-// version of each, regardless of its local files. A Directory registers files as they are added,
+// version of each, regardless of its local files. A Dir registers files as they are added,
 // changed or removed. Run starts, restarts and stops the process's work for each destination. A
 // process that does not register destinations, such as the compensator, only calls Run and needs no
 // directory.

@@ -50,7 +50,7 @@ type Dir struct {
 	reads, registers logonce.Failure
 }
 
-// DirConfig configures a Directory.
+// DirConfig configures a Dir.
 type DirConfig struct {
 	// Dir is the directory of destination files. Required.
 	Dir string
@@ -58,6 +58,9 @@ type DirConfig struct {
 	// are still registered, because orders would otherwise skip a destination whose consumer starts
 	// later.
 	Only string
+	// ServesAll indicates that the process calls every HTTP destination, even one without a file in
+	// Dir. A new file is then a suspected rename of any such destination that gets the same events.
+	ServesAll bool
 	// Store holds the registered versions. Required.
 	Store *sagastore.Store
 	// CanEncrypt indicates that an encryption key is configured. Without one, files that use redact
@@ -69,7 +72,7 @@ type DirConfig struct {
 	Logger *slog.Logger
 }
 
-// NewDir returns a Directory for cfg.Dir.
+// NewDir returns a Dir for cfg.Dir.
 func NewDir(cfg DirConfig) *Dir {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -90,7 +93,7 @@ func (f *Dir) Err() error {
 type UnknownError struct{ Name, Dir, Suggestion string }
 
 func (e *UnknownError) Error() string {
-	text := fmt.Sprintf("no file in %s is for a destination %s, and none is registered", e.Dir, e.Name)
+	text := fmt.Sprintf("destination %s is not registered and has no file in %s", e.Name, e.Dir)
 	if e.Suggestion != "" {
 		text += "; did you mean " + e.Suggestion + "?"
 	}
@@ -112,7 +115,7 @@ func (f *Dir) Run(ctx context.Context) error {
 // next poll.
 func (f *Dir) look(ctx context.Context) (time.Duration, error) {
 	files, err := config.ReadDir(f.cfg.Dir)
-	f.reads.Observe(ctx, f.cfg.Logger, err, "destination files cannot be read, and the registered versions stay in force", "directory", f.cfg.Dir)
+	f.reads.Observe(ctx, f.cfg.Logger, err, "failed to read destination files; keeping the registered versions", "directory", f.cfg.Dir)
 	if err != nil {
 		f.loaded.Store(true) // a consumer may run without files
 		return interval, nil
@@ -130,7 +133,7 @@ func (f *Dir) look(ctx context.Context) (time.Duration, error) {
 	if errors.Is(err, sagastore.ErrOutdated) { // lost a race; the next poll sees the new versions
 		return settle, nil
 	}
-	f.registers.Observe(ctx, f.cfg.Logger, err, "destination files cannot be registered")
+	f.registers.Observe(ctx, f.cfg.Logger, err, "failed to register destination files")
 	return interval, nil
 }
 
@@ -153,7 +156,7 @@ func (f *Dir) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	if err := f.cfg.Store.Deregister(ctx, f.cfg.Worker); err != nil {
-		f.cfg.Logger.DebugContext(ctx, "the others will miss this process by themselves", "error", err)
+		f.cfg.Logger.DebugContext(ctx, "failed to deregister process; its heartbeat will expire", "error", err)
 	}
 }
 
@@ -168,6 +171,7 @@ func (f *Dir) take(ctx context.Context, files []config.File) error {
 	if err := f.known(found, registered); err != nil {
 		return err
 	}
+	found.orphans = f.orphans(found, registered)
 	proposed, seen := compare(found, registered, f.seen, f.alone)
 	proposed = slices.DeleteFunc(proposed, f.superseded)
 	next, unfit := fitting(slices.Clone(proposed), found, registered)
@@ -179,18 +183,18 @@ func (f *Dir) take(ctx context.Context, files []config.File) error {
 	if len(next) > 0 {
 		changes, err = f.cfg.Store.Register(ctx, next)
 		if errors.Is(err, sagastore.ErrEmptyPlan) {
-			f.cfg.Logger.ErrorContext(ctx, "destination files are not taken", "problem", err)
+			f.cfg.Logger.ErrorContext(ctx, "destination files rejected", "problem", err)
 			next = nil
 		} else if err != nil {
 			return err
 		}
 	}
 	for _, c := range changes {
-		f.cfg.Logger.InfoContext(ctx, "destination", "name", c.Name, "change", string(c.Action), "version", c.Version)
+		f.cfg.Logger.InfoContext(ctx, "destination changed", "name", c.Name, "change", string(c.Action), "version", c.Version)
 		delete(registered, c.Name) // reportOld covers only unchanged destinations
 		if file := found.files[c.Name]; file != nil {
 			for _, w := range Warnings(file) {
-				f.cfg.Logger.WarnContext(ctx, "destination file", "problem", w.String())
+				f.cfg.Logger.WarnContext(ctx, "destination file has a warning", "problem", w.String())
 			}
 		}
 	}
@@ -199,6 +203,19 @@ func (f *Dir) take(ctx context.Context, files []config.File) error {
 	f.seen, f.taken, f.versions = seen, files, len(list)+len(changes)
 	f.loaded.Store(true)
 	return nil
+}
+
+// orphans returns the active destinations that this process calls but has never had a file for.
+func (f *Dir) orphans(found dir, registered history) (names []string) {
+	if !f.cfg.ServesAll {
+		return nil
+	}
+	for _, s := range registered.inForce() {
+		if !s.Handler && found.files[s.Name] == nil && !f.seen[s.Name].present {
+			names = append(names, s.Name)
+		}
+	}
+	return names
 }
 
 // track records which of the proposed versions were registered.
@@ -238,7 +255,7 @@ func (f *Dir) report(ctx context.Context, problems []config.Problem) {
 	for _, p := range problems {
 		texts = append(texts, p.String())
 		if !slices.Contains(f.problems, p.String()) {
-			f.cfg.Logger.ErrorContext(ctx, "a destination file is not taken, and its last good version stays in force", "problem", p.String())
+			f.cfg.Logger.ErrorContext(ctx, "destination file rejected; keeping the last valid version", "problem", p.String())
 		}
 	}
 	f.problems = texts
@@ -254,11 +271,11 @@ func (f *Dir) reportOld(ctx context.Context, registered history, seen map[string
 		}
 		switch {
 		case file.present && file.version < latest.Version:
-			f.cfg.Logger.WarnContext(ctx, "a destination file is older than the version in force, which stays", "name", name,
-				"file", file.version, "inForce", latest.Version, "next", "change the file while this process runs, or run `ebb config apply "+f.cfg.Dir+"`")
+			f.cfg.Logger.WarnContext(ctx, "ignoring outdated destination file", "name", name,
+				"file", file.version, "active", latest.Version, "next", "edit the file while this process is running, or run `ebb config apply "+f.cfg.Dir+"`")
 		case !file.present && !latest.Removed:
-			f.cfg.Logger.WarnContext(ctx, "a destination has no file here, and goes on", "name", name,
-				"next", "to end it, run `ebb config apply --prune "+f.cfg.Dir+"`")
+			f.cfg.Logger.WarnContext(ctx, "destination has no local file but remains active", "name", name,
+				"next", "to remove it, run `ebb config apply --prune "+f.cfg.Dir+"`")
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Apply registers the files like [sagastore.Store.Apply], with the same rules for renames as a
-// [Directory]. If a call could be made twice, it registers nothing and returns a *config.Problems.
+// [Dir]. If a call could be made twice, it registers nothing and returns a *config.Problems.
 func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mode sagastore.Mode) ([]sagastore.Change, error) {
 	versions, err := store.Versions(ctx)
 	if err != nil {
@@ -23,7 +23,7 @@ func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mo
 	if mode != sagastore.Extend {
 		after = files
 	}
-	if problems := duplicates(before, after, files, latest); len(problems) > 0 {
+	if problems := duplicates(before, after, files, latest, nil); len(problems) > 0 {
 		return nil, &config.Problems{List: problems}
 	}
 	set := make([]sagastore.Destination, len(files))
@@ -37,7 +37,7 @@ func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mo
 // Ambiguous reports whether a file may be an undeclared rename or copy of a registered destination.
 func Ambiguous(files []*config.Spec, registered []*sagastore.Version) bool {
 	before := InForce(registered)
-	return len(duplicates(before, extend(before, files), files, sagastore.Latest(registered))) > 0
+	return len(duplicates(before, extend(before, files), files, sagastore.Latest(registered), nil)) > 0
 }
 
 // extend returns the files and the active destinations that they neither update nor rename.
@@ -59,7 +59,7 @@ func specNamed(specs []*config.Spec, name string) *config.Spec {
 
 // duplicates reports the files that would start repeating the call of a destination that stays
 // active. The two would use different idempotency keys, so the API could not deduplicate them.
-func duplicates(before, after, files []*config.Spec, latest map[string]*sagastore.Version) []config.Problem {
+func duplicates(before, after, files []*config.Spec, latest map[string]*sagastore.Version, orphans []string) []config.Problem {
 	var problems []config.Problem
 	for _, s := range after {
 		previous := specNamed(before, s.Name)
@@ -80,6 +80,8 @@ func duplicates(before, after, files []*config.Spec, latest map[string]*sagastor
 			switch {
 			case old != nil && introduces(same):
 				message = fmt.Sprintf("%q appears to make the same call as %q, which is still active", s.Name, other.Name)
+			case previous == nil && slices.Contains(orphans, other.Name) && s.Overlaps(other):
+				message = fmt.Sprintf("%q may be a rename of %q, which is still active but has no file", s.Name, other.Name)
 			case introduces(func(a, b *config.Spec) bool { return related(a, b, latest) }):
 				message = fmt.Sprintf("%q and %q are names of the same renamed destination, and both would be active", s.Name, other.Name)
 			default:

@@ -85,7 +85,7 @@ func New(cfg Config) *Runner {
 func (r *Runner) Run(ctx context.Context) error {
 	for {
 		versions, err := r.cfg.Versions.Versions(ctx)
-		r.reads.Observe(ctx, r.cfg.Logger, err, "destinations cannot be read from the database")
+		r.reads.Observe(ctx, r.cfg.Logger, err, "failed to load destinations")
 		if err == nil {
 			r.update(ctx, sagastore.Latest(versions))
 		}
@@ -130,8 +130,8 @@ func (r *Runner) keepRunning(ctx context.Context, d *running, v *sagastore.Versi
 	file, err := readVersion(v)
 	if err != nil {
 		// A newer release registered this version, so leave it to that release's replicas.
-		err = fmt.Errorf("%s version %d cannot be read by this release, and is left to others: %w", v.Name, v.Version, err)
-		r.cfg.Logger.ErrorContext(ctx, "destination does not run here", "destination", v.Name, "error", err)
+		err = fmt.Errorf("this release cannot parse %s version %d: %w", v.Name, v.Version, err)
+		r.cfg.Logger.ErrorContext(ctx, "skipping destination", "destination", v.Name, "error", err)
 		r.setError(d, err)
 		return
 	}
@@ -141,10 +141,10 @@ func (r *Runner) keepRunning(ctx context.Context, d *running, v *sagastore.Versi
 			return
 		}
 		if err == nil {
-			err = errors.New("ended without an error")
+			err = errors.New("exited unexpectedly")
 		}
 		r.setError(d, fmt.Errorf("%s: %w", v.Name, err))
-		r.cfg.Logger.ErrorContext(ctx, "destination has stopped, and starts again soon", "destination", v.Name, "error", err)
+		r.cfg.Logger.ErrorContext(ctx, "destination stopped; restarting", "destination", v.Name, "error", err)
 		if !sleep.For(ctx, restartAfter) {
 			return
 		}

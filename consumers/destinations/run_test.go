@@ -34,7 +34,7 @@ type process struct {
 type noEncoder struct{}
 
 func (noEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
-	return nil, errors.New("nothing is published")
+	return nil, errors.New("unexpected Encode call")
 }
 
 func start(t *testing.T, names ...string) *process {
@@ -55,7 +55,7 @@ func start(t *testing.T, names ...string) *process {
 	both.Go(func() { require.NoError(t, dir.Run(ctx)) })
 	t.Cleanup(func() {
 		stop()
-		testkit.Ended(t, &both, "an orderly end")
+		testkit.Ended(t, &both, "graceful shutdown")
 	})
 	return p
 }
@@ -90,7 +90,7 @@ func (p *process) eventually(name, want string) {
 	testkit.Eventually(p.t, func() (bool, string) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		return p.now[name] == want, fmt.Sprintf("%s: %q, not %q", name, p.now[name], want)
+		return p.now[name] == want, fmt.Sprintf("%s: got %q, want %q", name, p.now[name], want)
 	})
 }
 
@@ -126,7 +126,7 @@ func TestDir_ReloadsWhileRunning(t *testing.T) {
 	p.eventually("billing", "http://v0 1 false")
 	p.save("billing", 1)
 	p.eventually("billing", "http://v1 2 false")
-	require.NotContains(t, p.logs.String(), "has no file here", "its file ended it")
+	require.NotContains(t, p.logs.String(), "has no local file", "deleting the file removes the destination")
 }
 
 // A failed mount or an editor rewriting the directory must not remove every destination.
@@ -146,11 +146,11 @@ func TestDir_EmptyDirectoryRemovesNothing(t *testing.T) {
 func TestRunner_RestartsFailedDestination(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	p.err = errors.New("its topic was made anew")
+	p.err = errors.New("topic was recreated")
 	p.save("billing", 0)
 	testkit.Eventually(t, func() (bool, string) {
 		err := p.runs.Err()
-		return err != nil && strings.Contains(err.Error(), "billing: its topic was made anew"), fmt.Sprint(err)
+		return err != nil && strings.Contains(err.Error(), "billing: topic was recreated"), fmt.Sprint(err)
 	})
 	p.mu.Lock()
 	p.err = nil
