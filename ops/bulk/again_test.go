@@ -152,3 +152,42 @@ func (b *bundle) awaitCompleted(n int) {
 		return done == n, fmt.Sprintf("%d of %d are completed", done, n)
 	})
 }
+
+func TestRedo_PlanWarnsAboutCallsWithoutUndo(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.answer(func(sagastore.Claimed) (saga.Result, []byte) {
+		return saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoNone}, nil
+	})
+	b.read("billing", 1, 3)
+	b.awaitCompleted(2)
+	b.applyVersion("2", "billing")
+	plan := b.plan(Selection{Action: Redo, Destination: "billing", From: time.Now().Add(-time.Hour)})
+	require.Equal(t, []Planned{{Destination: "billing", Effect: Repeat, Steps: 2}}, plan.Steps)
+	require.Contains(t, plan.Summary, "2 cannot be undone and will take effect twice")
+}
+
+// A restore would lose calls that were made while nothing was streaming to Kafka.
+func TestAgain_WaitsForChangeStream(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.repeatsResponses()
+	b.charged(1)
+	_, err := b.pool.Exec(t.Context(), "SELECT pg_create_logical_replication_slot(current_database(), 'pgoutput')")
+	require.NoError(t, err)
+	id, err := b.start(Selection{Action: Again, Destination: "billing", From: time.Now().Add(-time.Hour)}, 0)
+	require.NoError(t, err)
+
+	advanced, err := New(Config{Pool: b.pool, Store: b.store}).round(t.Context())
+	require.NoError(t, err)
+	require.False(t, advanced)
+	progress, err := ProgressOf(t.Context(), b.pool, b.store, id)
+	require.NoError(t, err)
+	require.Equal(t, 1, progress.Pending)
+	require.Contains(t, progress.Waits, "change stream")
+
+	_, err = b.pool.Exec(t.Context(), "SELECT pg_drop_replication_slot(current_database())")
+	require.NoError(t, err)
+	b.run()
+	require.Equal(t, 1, b.await(id, ended).Succeeded)
+}

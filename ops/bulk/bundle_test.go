@@ -218,7 +218,7 @@ func (b *bundle) run() (stop func()) {
 	go func() { done <- runner.Run(ctx) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
-		require.NoError(b, testkit.Receive(b, done, "the runner's end"))
+		require.NoError(b, testkit.Receive(b, done, "the runner to exit"))
 	})
 	b.Cleanup(stop)
 	return stop
@@ -254,7 +254,7 @@ func (b *bundle) operation(id int64) Operation {
 	b.Helper()
 	o, err := Get(context.WithoutCancel(b.Context()), b.pool, id)
 	require.NoError(b, err)
-	require.Equal(b, o.Items, o.Pending+o.Released+o.Succeeded+o.Failed+o.Skipped, "the sums agree at any moment")
+	require.Equal(b, o.Items, o.Pending+o.Released+o.Succeeded+o.Failed+o.Skipped, "item counts must always add up")
 	return o
 }
 

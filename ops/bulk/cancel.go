@@ -18,16 +18,16 @@ WHERE operation = $1 AND number IN (SELECT number FROM ebb.operation_items WHERE
 
 	unsentSQL = `SELECT i.number, coalesce(s.aggregate_id, o.id::text, '') FROM ebb.operation_items i
 LEFT JOIN ebb.sagas s ON s.id = i.saga_id LEFT JOIN orders.orders o ON o.created_event = i.saga_id
-WHERE i.operation = $1 AND i.state = 'RELEASED' AND i.answer = '' ORDER BY i.number`
+WHERE i.operation = $1 AND i.state = 'RELEASED' AND i.response = '' ORDER BY i.number`
 
-	sentSQL = `UPDATE ebb.operation_items SET answer = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END, reason = $3
-WHERE operation = $1 AND number = $2 AND state = 'RELEASED' AND answer = ''`
+	sentSQL = `UPDATE ebb.operation_items SET response = 'ACCEPTED', state = CASE WHEN $3 = '' THEN state ELSE 'SKIPPED' END, reason = $3
+WHERE operation = $1 AND number = $2 AND state = 'RELEASED' AND response = ''`
 
 	// A cancel's response is the first response to one of its undo calls. An order with nothing to
 	// undo has none.
-	observeCancelsSQL = `UPDATE ebb.operation_items i SET answer = x.answer, state = x.state, reason = x.reason
+	observeCancelsSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason
 FROM (
-	SELECT i.number, CASE WHEN i.answer = 'ACCEPTED' THEN coalesce(c.answer, i.answer) ELSE i.answer END AS answer,
+	SELECT i.number, CASE WHEN i.response = 'ACCEPTED' THEN coalesce(c.response, i.response) ELSE i.response END AS response,
 		CASE WHEN s.state = 'COMPENSATED' OR unread.id IS NOT NULL THEN 'SUCCEEDED' WHEN s.state IS NULL THEN 'SKIPPED'
 			WHEN s.pending_decision <> '' OR s.state IN ('FAILING', 'COMPENSATING') AND s.attention <> '' THEN 'FAILED' ELSE 'RELEASED' END AS state,
 		CASE WHEN s.state IS NULL AND unread.id IS NULL THEN 'its saga has been deleted'
@@ -36,12 +36,12 @@ FROM (
 	LEFT JOIN ebb.sagas s ON s.id = i.saga_id
 	LEFT JOIN orders.orders unread ON s.id IS NULL AND unread.created_event = i.saga_id AND unread.saga_revision = 0
 	LEFT JOIN LATERAL (
-		SELECT outcome || CASE WHEN status > 0 THEN ' ' || status ELSE '' END AS answer FROM ebb.calls
+		SELECT outcome || CASE WHEN status > 0 THEN ' ' || status ELSE '' END AS response FROM ebb.calls
 		WHERE saga_id = i.saga_id AND direction = 'undo' AND outcome <> 'NOT_FOUND' ORDER BY recorded_at LIMIT 1
 	) AS c ON true
-	WHERE i.operation = $1 AND i.state = 'RELEASED' AND i.answer <> ''
+	WHERE i.operation = $1 AND i.state = 'RELEASED' AND i.response <> ''
 ) AS x
-WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED' AND (i.answer, i.state) IS DISTINCT FROM (x.answer, x.state)`
+WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED' AND (i.response, i.state) IS DISTINCT FROM (x.response, x.state)`
 )
 
 // releaseCancels only marks items as released, so that a stop can tell which orders may have been
@@ -129,7 +129,7 @@ LEFT JOIN orders.orders o ON o.id = CASE WHEN x.id ~ '^[0-9]{1,18}$' THEN x.id::
 		changed, accepted := cancelChanges[statuses[i]]
 		switch {
 		case statuses[i] == "":
-			p.count(Planned{Effect: Impossible, Reason: "the order service has no such order"}, 1)
+			p.count(Planned{Effect: Impossible, Reason: "order not found in the order service"}, 1)
 		case !accepted:
 			p.count(Planned{Effect: Impossible, Reason: "the order is " + statuses[i]}, 1)
 		case !changed:

@@ -54,7 +54,7 @@ type Item struct {
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
 	State       string `json:"state"`
-	Answer      string `json:"answer,omitempty"`
+	Answer      string `json:"response,omitempty"`
 	Reason      string `json:"reason,omitempty"`
 }
 
@@ -68,16 +68,16 @@ var (
 	// ErrStale is returned for a plan that was previewed with an older version of a destination.
 	ErrStale = errors.New("the destination has changed since the preview; preview the action again")
 	// ErrNoPlan is returned for an unknown or expired plan ID.
-	ErrNoPlan = errors.New("the plan does not exist or has expired; preview the action again")
+	ErrNoPlan = errors.New("plan not found or expired; preview the action again")
 	// ErrNoDestination is returned for a destination that was never registered.
 	ErrNoDestination = errors.New("no such destination")
 	// ErrBlocked is returned by Plan.Blocked.
-	ErrBlocked = errors.New("the action is not possible")
+	ErrBlocked = errors.New("action not allowed")
 	// ErrState is returned when the operation's state does not allow the command.
-	ErrState = errors.New("the operation's state does not allow it")
+	ErrState = errors.New("not allowed in this state")
 )
 
-const operationsSQL = `SELECT o.id, o.action, o.selection, o.state, o.note, o.who, o.reason, o.created_at, o.ended_at,
+const operationsSQL = `SELECT o.id, o.action, o.selection, o.state, o.note, o.who, o.reason, o.created_at, o.finished_at,
 	i.items, i.pending, i.released, i.succeeded, i.failed, i.skipped
 FROM ebb.operations o CROSS JOIN LATERAL (
 	SELECT count(*) AS items, count(*) FILTER (WHERE state = 'PENDING') AS pending, count(*) FILTER (WHERE state = 'RELEASED') AS released,
@@ -136,13 +136,19 @@ func ProgressOf(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 		}
 		p.Examples = append(p.Examples, found...)
 	}
+	if p.State == Running && p.Pending > 0 {
+		if down, err := awaitsStream(ctx, pool, Action(p.Action)); down || err != nil {
+			p.Waits = "for the change stream: start the relay or the connector"
+			return p, err
+		}
+	}
 	p.Waits, err = waitsFor(ctx, pool, store, id)
 	return p, err
 }
 
 // waitsFor explains why a released item has no response yet. It returns "" if no item is waiting.
 func waitsFor(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, operation int64) (string, error) {
-	list, err := items(ctx, pool, itemsSQL+"AND i.answer = '' ORDER BY i.number DESC LIMIT 1", operation, "RELEASED")
+	list, err := items(ctx, pool, itemsSQL+"AND i.response = '' ORDER BY i.number DESC LIMIT 1", operation, "RELEASED")
 	if err != nil || len(list) == 0 {
 		return "", err
 	}
@@ -168,7 +174,7 @@ func waitsFor(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, o
 }
 
 const itemsSQL = `SELECT i.saga_id::text, coalesce(s.aggregate_id, (SELECT id::text FROM orders.orders WHERE created_event = i.saga_id), ''),
-	i.destination, i.direction, i.state, i.answer, i.reason
+	i.destination, i.direction, i.state, i.response, i.reason
 FROM ebb.operation_items i LEFT JOIN ebb.sagas s ON s.id = i.saga_id
 WHERE i.operation = $1 AND i.state = $2 `
 

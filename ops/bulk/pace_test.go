@@ -16,7 +16,7 @@ func play(t *testing.T, items int, answer func(n int) (succeeded, failed bool)) 
 		if stop {
 			return released, true
 		}
-		require.Positive(t, n, "nothing is awaited")
+		require.Positive(t, n, "no responses are pending")
 		if nextBatch != batch {
 			batch, a = nextBatch, answers{}
 		}

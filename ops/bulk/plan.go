@@ -24,12 +24,13 @@ type Effect string
 
 // Effect values.
 const (
-	Done       Effect = "done already"
+	Done       Effect = "already done"
 	Call       Effect = "call"
 	Undo       Effect = "undo"
 	UndoAndDo  Effect = "undo, then call"
-	InDoubt    Effect = "in doubt"          // looked up, or resent under the same key
-	Manual     Effect = "needs an operator" // the order is affected, but this part is not undone automatically
+	Repeat     Effect = "call, without undo" // the earlier call stays in effect
+	InDoubt    Effect = "in doubt"           // looked up, or resent under the same key
+	Manual     Effect = "manual"             // the order is affected, but this part is not undone automatically
 	Impossible Effect = "skip"
 )
 
@@ -64,7 +65,7 @@ type Plan struct {
 	Steps  []Planned `json:"steps"`
 	Undone []Undone  `json:"undone,omitempty"`
 	// Worth totals the affected orders by currency.
-	Worth []Worth `json:"worth"`
+	Worth []Worth `json:"totals"`
 	// Seconds is the minimum duration under the operation's and the destinations' rate limits, or 0
 	// if there are no limits.
 	Seconds int64 `json:"seconds,omitempty"`
@@ -85,7 +86,7 @@ func (p Plan) Blocked() error {
 }
 
 // errPlanned rolls back the planning transaction.
-var errPlanned = errors.New("only planned")
+var errPlanned = errors.New("dry run")
 
 // PlanOf returns the plan for the given selection and rate, which it computes by applying the
 // transitions and rolling them back. Unlike Preview, it does not save the plan.
@@ -207,6 +208,9 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 		Cancel:     "Cancel " + plural(len(orders), "order"),
 		Compensate: "Release the hold and compensate " + plural(len(orders), "order"),
 	}[p.action]
+	if at, ok := p.counts[Planned{Destination: p.plan.target, Effect: Repeat}]; ok {
+		p.plan.Summary += fmt.Sprintf(" (%d cannot be undone and will take effect twice)", p.plan.Steps[at].Steps)
+	}
 	if p.plan.Worth, err = worthOf(ctx, p.pool, sagas); err != nil {
 		return err
 	}
@@ -324,6 +328,8 @@ func (p *planner) effect(r sagastore.Released) Effect {
 		return Undo
 	case r.State == saga.Succeeded: // until it is undone
 		return UndoAndDo
+	case p.action == Redo: // "undo: none"
+		return Repeat
 	}
 	return Call
 }
@@ -366,11 +372,11 @@ GROUP BY o.currency ORDER BY o.currency`
 func worthOf(ctx context.Context, pool *pgxpool.Pool, sagas []pgtype.UUID) ([]Worth, error) {
 	rows, err := pool.Query(ctx, worthSQL, sagas)
 	if err != nil {
-		return nil, fmt.Errorf("sum up orders: %w", err)
+		return nil, fmt.Errorf("sum order totals: %w", err)
 	}
 	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Worth])
 	if err != nil {
-		return nil, fmt.Errorf("sum up orders: %w", err)
+		return nil, fmt.Errorf("sum order totals: %w", err)
 	}
 	return list, nil
 }

@@ -56,10 +56,10 @@ type Redriven struct {
 }
 
 const (
-	lettersSQL = `SELECT id FROM ebb.dead_letters WHERE ended = '' AND ($1::bigint IS NULL OR id = $1) AND ($2 = '' OR topic = $2)
+	lettersSQL = `SELECT id FROM ebb.dead_letters WHERE resolution = '' AND ($1::bigint IS NULL OR id = $1) AND ($2 = '' OR topic = $2)
 	AND strpos(lower(reason), lower($3)) > 0 AND ($4::timestamptz IS NULL OR created_at >= $4) ORDER BY topic, partition, record_offset, id`
 
-	letterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time FROM ebb.dead_letters WHERE id = $1 AND ended = ''`
+	letterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
 )
 
 // LetterPlan describes what Redrive or Dismiss would do.
@@ -206,14 +206,14 @@ func (r Redriver) redrive(ctx context.Context, id int64, record *kgo.Record, dry
 	case fault != "":
 		return "", skipped(fault)
 	case sagastore.RoleOf(event.Type) == saga.Canceling:
-		return "", skipped("it is a cancel: run `ebb cancel " + event.Aggregate.ID + " --reason TEXT`, then dismiss it")
+		return "", skipped("cancel events cannot be redriven; run `ebb cancel " + event.Aggregate.ID + " --reason TEXT`, then dismiss it")
 	}
 	destinations, err := r.Store.DestinationsOf(ctx, event)
 	switch {
 	case err != nil:
 		return "", err
 	case len(destinations) == 0:
-		return "", skipped("no destination gets events of type " + event.Type)
+		return "", skipped("no destination subscribes to event type " + event.Type)
 	case !dryRun:
 		err = r.Store.Redrive(ctx, id, inbox.PositionOf(record), event, by)
 	}

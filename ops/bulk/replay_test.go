@@ -37,7 +37,7 @@ func TestReplay_BackfillsMissedEvents(t *testing.T) {
 	b.mu.Unlock()
 
 	_, err = b.start(missed, 0)
-	require.ErrorIs(t, err, ErrNothing, "what is finished is not sent again")
+	require.ErrorIs(t, err, ErrNothing, "finished steps must not be resent")
 	_, err = b.start(Selection{Action: Replay, Destination: "shipping", Until: time.Now().Add(-time.Hour)}, 0)
 	require.ErrorIs(t, err, ErrNothing)
 }

@@ -70,7 +70,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	var failing logonce.Failure
 	for ctx.Err() == nil {
 		moved, err := r.round(ctx)
-		failing.Observe(ctx, r.cfg.Logger, err, "bulk operations do not go on")
+		failing.Observe(ctx, r.cfg.Logger, err, "failed to advance bulk operations")
 		if err != nil || !moved {
 			sleep.For(ctx, r.cfg.Every)
 		}
@@ -97,7 +97,7 @@ type operation struct {
 const openSQL = `SELECT id, action, state, revision, batch, unreleased, rate, who, reason,
 	release_at <= statement_timestamp() OR release_at > (SELECT clock_timestamp()) + interval '2 seconds',
 	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING')
-FROM ebb.operations o WHERE ended_at IS NULL AND action = ANY ($1) ORDER BY id`
+FROM ebb.operations o WHERE finished_at IS NULL AND action = ANY ($1) ORDER BY id`
 
 // round advances every open operation once and reports whether any made progress.
 func (r *Runner) round(ctx context.Context) (moved bool, err error) {
@@ -123,7 +123,7 @@ func (r *Runner) round(ctx context.Context) (moved bool, err error) {
 }
 
 // errOvertaken means that another process or command modified the operation concurrently.
-var errOvertaken = errors.New("the operation was changed meanwhile")
+var errOvertaken = errors.New("operation was modified concurrently")
 
 // advance makes an operation's next transition, if any.
 func (r *Runner) advance(ctx context.Context, o operation) (moved bool, err error) {
@@ -137,6 +137,9 @@ func (r *Runner) advance(ctx context.Context, o operation) (moved bool, err erro
 	if o.state != Running || !o.due {
 		return false, nil
 	}
+	if down, err := awaitsStream(ctx, r.cfg.Pool, o.action); down || err != nil {
+		return false, err
+	}
 	if o.unreleased == 0 {
 		var a answers
 		var example string
@@ -146,7 +149,7 @@ func (r *Runner) advance(ctx context.Context, o operation) (moved bool, err erro
 		batch, items, stop := next(o.batch, a)
 		switch {
 		case stop:
-			return true, r.stop(ctx, o, fmt.Sprintf("it does not help: the latest %d tries failed, such as %s", a.failed, example))
+			return true, r.stop(ctx, o, fmt.Sprintf("the last %d attempts failed (example: %s)", a.failed, example))
 		case items == 0:
 			return false, nil
 		}
@@ -155,9 +158,21 @@ func (r *Runner) advance(ctx context.Context, o operation) (moved bool, err erro
 	return true, r.actions[o.action].release(ctx, o)
 }
 
+// awaitsStream reports whether an action must wait because nothing is reading the database's
+// replication slots. Calls for finished orders need no incoming event, so they could otherwise be
+// made without any record in Kafka, and a restore would lose them unnoticed.
+func awaitsStream(ctx context.Context, pool *pgxpool.Pool, a Action) (down bool, err error) {
+	if a != Replay && a != Again && a != Redo {
+		return false, nil
+	}
+	err = pool.QueryRow(ctx, `SELECT coalesce(NOT bool_or(active), false) FROM pg_replication_slots
+		WHERE database = current_database()`).Scan(&down)
+	return down, err
+}
+
 const (
-	finishSQL = `UPDATE ebb.operations SET ended_at = clock_timestamp(), revision = revision + 1, state = CASE state WHEN 'STOPPED' THEN state ELSE 'FINISHED' END
-WHERE id = $1 AND ended_at IS NULL AND NOT EXISTS (SELECT FROM ebb.operation_items WHERE operation = $1 AND state IN ('PENDING', 'RELEASED'))`
+	finishSQL = `UPDATE ebb.operations SET finished_at = clock_timestamp(), revision = revision + 1, state = CASE state WHEN 'STOPPED' THEN state ELSE 'FINISHED' END
+WHERE id = $1 AND finished_at IS NULL AND NOT EXISTS (SELECT FROM ebb.operation_items WHERE operation = $1 AND state IN ('PENDING', 'RELEASED'))`
 
 	// answersSQL returns a batch's response counts and an example failure. A call that the
 	// destination has accepted but not completed counts as a success. Skipped items are not
@@ -165,12 +180,12 @@ WHERE id = $1 AND ended_at IS NULL AND NOT EXISTS (SELECT FROM ebb.operation_ite
 	answersSQL = `SELECT count(*) FILTER (WHERE succeeded), count(*) FILTER (WHERE failed), count(*) FILTER (WHERE awaited),
 	coalesce((array_agg(text ORDER BY number DESC) FILTER (WHERE failed))[1], '')
 FROM (
-	SELECT number, text, succeeded, NOT succeeded AND (answered AND state = 'RELEASED' OR state = 'FAILED') AS failed,
-		NOT answered AND state = 'RELEASED' AND NOT waits AS awaited
+	SELECT number, text, succeeded, NOT succeeded AND (responded AND state = 'RELEASED' OR state = 'FAILED') AS failed,
+		NOT responded AND state = 'RELEASED' AND NOT waits AS awaited
 	FROM (
-		SELECT i.number, i.state, i.answer NOT IN ('', 'ACCEPTED') AS answered, i.state = 'SUCCEEDED' OR i.answer ~ '^(SUCCEEDED|PENDING)' AS succeeded,
+		SELECT i.number, i.state, i.response NOT IN ('', 'ACCEPTED') AS responded, i.state = 'SUCCEEDED' OR i.response ~ '^(SUCCEEDED|PENDING)' AS succeeded,
 			coalesce(t.state = 'WAITING', false) AS waits,
-			concat_ws(': ', nullif(i.destination, ''), nullif(i.answer, ''), coalesce(nullif(t.reason, ''), nullif(i.reason, ''))) AS text
+			concat_ws(': ', nullif(i.destination, ''), nullif(i.response, ''), coalesce(nullif(t.reason, ''), nullif(i.reason, ''))) AS text
 		FROM ebb.operation_items i LEFT JOIN ebb.steps t ON t.saga_id = i.saga_id AND t.destination = i.destination AND t.direction = i.direction
 		WHERE i.operation = $1 AND i.batch = $2 AND i.batch > 0
 	) AS b

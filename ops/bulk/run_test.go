@@ -102,7 +102,7 @@ func TestRetry_SurvivesKilledWorkers(t *testing.T) {
 		testkit.Eventually(t, func() (bool, string) {
 			ended, err := b.store.Expire(t.Context(), "billing", saga.Do, 1, time.Minute)
 			require.NoError(t, err)
-			return len(ended) == 1, "no lease has run out"
+			return len(ended) == 1, "no lease has expired"
 		})
 		_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET next_attempt_at = clock_timestamp() WHERE state = 'READY'")
 		require.NoError(t, err)
@@ -197,7 +197,7 @@ func TestStop_SkipsPendingItems(t *testing.T) {
 	require.Equal(t, []int{1, 29}, []int{o.Released, o.Skipped})
 	b.serve(yes)
 	o = b.await(id, ended)
-	require.Equal(t, []any{Stopped, 1}, []any{o.State, o.Succeeded}, "what was released goes on")
+	require.Equal(t, []any{Stopped, 1}, []any{o.State, o.Succeeded}, "released items continue")
 }
 
 // A rate limit splits a batch into several releases.

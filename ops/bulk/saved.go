@@ -64,7 +64,7 @@ INSERT INTO ebb.plans (action, target, selection, summary, rate, items) VALUES (
 func load(ctx context.Context, pool *pgxpool.Pool, id string) (h Header, items []byte, err error) {
 	var key pgtype.UUID
 	if err := key.Scan(id); err != nil {
-		return h, nil, fmt.Errorf("%w: plan must be the id that a preview returned", ErrInvalid)
+		return h, nil, fmt.Errorf("%w: plan must be an ID returned by a preview", ErrInvalid)
 	}
 	err = pool.QueryRow(ctx, `SELECT id::text, action, target, selection, summary, rate, json_array_length(items), items::text
 FROM ebb.plans WHERE id = $1 AND created_at >= statement_timestamp() - $2::interval`, key, planTTL).

@@ -309,7 +309,7 @@ func TestRedriver_AffectsOnlyPreviewedLetters(t *testing.T) {
 		for range 2 {
 			_, err = r.Execute(t.Context(), action, plan.ID, by)
 			require.NoError(t, err)
-			require.Equal(t, 3, b.count("SELECT min(id) FROM ebb.dead_letters WHERE ended = ''"))
+			require.Equal(t, 3, b.count("SELECT min(id) FROM ebb.dead_letters WHERE resolution = ''"))
 			require.Equal(t, map[Action]int{Redrive: 1}[action], b.count("SELECT count(*) FROM ebb.sagas"))
 		}
 	}

@@ -112,7 +112,7 @@ func (s Selection) Validate() error {
 	case !s.Until.IsZero() && !s.From.Before(s.Until):
 		return fmt.Errorf("%w: the start time %s is not before the end time %s", ErrInvalid, clock(s.From), clock(s.Until))
 	case !s.HasFilters() && s.Action != Compensate:
-		return fmt.Errorf("%w: this selects everything; specify an order or a filter, such as a customer or a time", ErrInvalid)
+		return fmt.Errorf("%w: the selection matches everything; specify an order or a filter, such as a customer or time range", ErrInvalid)
 	}
 	return nil
 }
@@ -182,7 +182,7 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 	}
 	at, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		return at, fmt.Errorf("%q is no time such as 09:00, 2h or 2026-01-31T09:00:00Z", text)
+		return at, fmt.Errorf("invalid time %q: use a format such as 09:00, 2h or 2026-01-31T09:00:00Z", text)
 	}
 	if at.IsZero() { // callers would treat it as no bound
 		return at, fmt.Errorf("%q is out of range", text)
@@ -192,7 +192,7 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 
 func (s Selection) String() string {
 	what := map[Action]string{
-		Retry: "parked steps", Replay: "events that " + s.Destination + " has not got", Again: "what succeeded", Redo: "finished orders", Cancel: "orders",
+		Retry: "parked steps", Replay: "events missed by " + s.Destination, Again: "successful calls", Redo: "completed orders", Cancel: "orders",
 		Compensate: "orders on hold",
 	}[s.Action]
 	if s.Action == Cancel && s.Destination+s.Cause != "" {
@@ -200,7 +200,7 @@ func (s Selection) String() string {
 	}
 	for _, part := range []struct{ text, value string }{
 		{" of ", s.ID}, {" of" + sagastore.CustomerLabel, s.Customer}, {" at ", s.Destination},
-		{" because of ", s.Cause}, {" from ", clock(s.From)}, {" until ", clock(s.Until)},
+		{" with cause ", s.Cause}, {" from ", clock(s.From)}, {" until ", clock(s.Until)},
 	} {
 		if part.value != "" && !(s.Action == Replay && part.text == " at ") {
 			what += part.text + part.value
@@ -292,14 +292,14 @@ WHERE t.destination = @destination AND t.direction = 'do' AND t.state = 'SUCCEED
 	// saga ID. Such orders come last, because canceling them does not show whether undo calls work.
 	Cancel: `SELECT row_number() OVER (ORDER BY unread, created_at, id) AS number, id AS saga_id, '', 'undo', 0 FROM (
 SELECT false AS unread, e.created_at, s.id FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
-WHERE s.aggregate_type = 'order' AND s.role = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s") + `
+WHERE s.aggregate_type = 'order' AND s.kind = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s") + `
 	AND (@destination = '' AND @cause = '' OR s.aggregate_id IN (
 		SELECT p.aggregate_id FROM ebb.steps t JOIN ebb.sagas p ON p.id = t.saga_id WHERE p.aggregate_type = 'order' AND ` + parkedStep + `))
 UNION ALL
 SELECT true, o.created_at, o.created_event FROM orders.orders o
 WHERE (@id = '' AND o.status = 'PENDING' OR ` + namedOrder + `) AND (@customer = '' OR o.customer_id = @customer)
 	AND @destination = '' AND @cause = '' AND o.created_at >= @from AND o.created_at < @until AND o.deleted_at IS NULL
-	AND NOT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND role = 'create')
+	AND NOT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND kind = 'create')
 ) AS selected`,
 
 	Compensate: `SELECT row_number() OVER (ORDER BY s.failing_since, s.id) AS number, s.id AS saga_id, '', 'undo', 0

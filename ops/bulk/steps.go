@@ -35,9 +35,9 @@ const (
 	// lookup and a call interrupted by a worker's death (which has no duration) do not count as
 	// responses, because another call follows. A step being redone stays SUCCEEDED until its undo u
 	// succeeds.
-	observeSQL = `UPDATE ebb.operation_items i SET answer = x.answer, state = x.state, reason = x.reason
+	observeSQL = `UPDATE ebb.operation_items i SET response = x.response, state = x.state, reason = x.reason
 FROM (
-	SELECT i.number, coalesce(nullif(i.answer, ''), c.answer, '') AS answer,
+	SELECT i.number, coalesce(nullif(i.response, ''), c.response, '') AS response,
 		CASE WHEN u.state = 'PARKED' THEN 'FAILED' WHEN u.state = 'SKIPPED' THEN 'SKIPPED' WHEN u.state IS NOT NULL THEN 'RELEASED'
 			WHEN t.state = 'SUCCEEDED' THEN 'SUCCEEDED' WHEN t.state IN ('PARKED', 'REJECTED') THEN 'FAILED'
 			WHEN t.state IN ('SKIPPED', 'ABANDONED') OR t.state IS NULL THEN 'SKIPPED' ELSE 'RELEASED' END AS state,
@@ -47,13 +47,13 @@ FROM (
 	LEFT JOIN ebb.steps t ON t.saga_id = i.saga_id AND t.destination = i.destination AND t.direction = i.direction
 	LEFT JOIN ebb.steps u ON $2 AND u.saga_id = i.saga_id AND u.destination = i.destination AND u.direction = 'undo' AND t.epoch = i.epoch
 	LEFT JOIN LATERAL (
-		SELECT outcome || CASE WHEN status > 0 THEN ' ' || status ELSE '' END AS answer FROM ebb.calls
+		SELECT outcome || CASE WHEN status > 0 THEN ' ' || status ELSE '' END AS response FROM ebb.calls
 		WHERE saga_id = i.saga_id AND destination = i.destination AND direction = i.direction AND epoch > i.epoch AND outcome <> 'NOT_FOUND' AND duration_us > 0
 		ORDER BY epoch LIMIT 1
 	) AS c ON true
 	WHERE i.operation = $1 AND i.state = 'RELEASED'
 ) AS x
-WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED' AND (i.answer, i.state) IS DISTINCT FROM (x.answer, x.state)`
+WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED' AND (i.response, i.state) IS DISTINCT FROM (x.response, x.state)`
 
 	releaseSQL = `UPDATE ebb.operation_items i SET state = x.state, reason = x.reason, batch = CASE x.state WHEN 'RELEASED' THEN $2 ELSE 0 END
 FROM unnest($3::int[], $4::text[], $5::text[]) AS x (number, state, reason) WHERE i.operation = $1 AND i.number = x.number`
