@@ -31,3 +31,16 @@ func TestRecord_CodeFollowsReason(t *testing.T) {
 		require.Equal(t, result.CodeArg, step.CodeArg, outcome)
 	}
 }
+
+// The step may have been retried in the lost period, so its earlier reason no longer applies.
+func TestRestore_ReplacesReasonOfParkedStep(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{Idempotency: saga.NotIdempotent})
+	step := s.Step("A", saga.Do)
+	s.State, step.State, step.Seq, step.Held, step.Reason = saga.Running, saga.Parked, 0, true, "rejected: status 400"
+	a.Restore(env, saga.PublishedHistory{From: env.Now, Until: env.Now})
+	require.Equal(t, saga.Parked, step.State)
+	require.Contains(t, step.Reason, "in doubt")
+	require.Contains(t, s.Attention, "in doubt")
+	require.False(t, step.Held, "correcting the destination file must not resend it")
+}

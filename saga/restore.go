@@ -17,7 +17,7 @@ type PublishedStep struct {
 	Saga ID
 	Dest string
 	Kind Kind
-	// Seq and Undo apply to successful steps.
+	// Seq and UndoMode apply to successful steps.
 	Seq      int64
 	UndoMode UndoMode
 	Reason   string
@@ -78,9 +78,9 @@ func (a *Aggregate) Restore(env Env, past PublishedHistory) []RestoredStep {
 	for _, p := range past.Sagas {
 		switch p.Kind {
 		case SagaCompleted:
-			a.restoreEnd(p, Skipped, "nothing was sent before its saga was completed")
+			a.restoreEnd(p, Skipped, "saga completed without sending this step")
 		case SagaCompensated:
-			a.restoreEnd(p, Abandoned, "its saga was compensated before its history was lost")
+			a.restoreEnd(p, Abandoned, "saga was compensated before the data loss")
 		}
 	}
 	// Mark in-doubt steps first, because fencing the compensated sagas below depends on it.
@@ -244,12 +244,12 @@ func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
 	if t == nil || p.Kind != StepUndone || p.Redo {
 		return nil
 	}
-	a.compensateAgain(env, s, "", "it was compensated before its history was lost")
+	a.compensateAgain(env, s, "", "compensated before the data loss")
 	if s.State == Failing {
 		s.State = Compensating
 	}
 	if !t.needsUndo() {
-		t.settle(Abandoned, "may have happened: undone by its key")
+		t.settle(Abandoned, "in doubt: undone by idempotency key")
 		t.UndoByKey, t.Seq, t.UndoMode = true, a.nextSeq(), UndoPinned
 	}
 	a.makeUndos(s)
@@ -268,8 +268,13 @@ func (s *Saga) markInDoubt(env Env, past PublishedHistory) {
 		if t.State.Settled() {
 			continue
 		}
+		wasInDoubt := t.InDoubt
 		t.markInDoubt(past.From, past.Until)
 		switch {
+		case t.State == Parked && !t.Rules.resolvable(t.Dir) && !wasInDoubt:
+			// The old reason implies that the step had no effect and can be retried.
+			t.Held = false
+			t.park(reasonHistoryLost)
 		case t.State == Expected || t.State == Resolving || t.State == Parked:
 		case t.Dir == Undo || !s.State.BeingCompensated():
 			t.release()
@@ -294,7 +299,7 @@ func (t *Step) markInDoubt(from, until Instant) {
 }
 
 // reasonHistoryLost is the reason for parking a step that may have been sent in the lost period.
-const reasonHistoryLost = "may have happened before its history was lost, and the destination cannot be asked"
+const reasonHistoryLost = "in doubt after a restore, and the request is not safe to resend"
 
 // resume makes an unblocked step READY. An in-doubt step that is unsafe to resend is looked up or
 // parked instead.
