@@ -1,4 +1,4 @@
-# One image for every role: the command line says which one it is.
+# All services share one image. The subcommand selects the service.
 FROM golang:1.26.8 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
@@ -9,7 +9,7 @@ RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache
     CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.release=${VERSION}" -o /out/ebb ./cmd/ebb \
  && mkdir -p /out/data
 
-# What makes the secrets of deploy/compose/secure.yml.
+# The secret generator for deploy/compose/secure.yml.
 FROM build AS build-secure
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
     CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/secure ./deploy/compose/secure
@@ -29,9 +29,11 @@ ENTRYPOINT ["/usr/local/bin/ledger"]
 
 FROM gcr.io/distroless/static-debian12:nonroot
 COPY --from=build /out/ebb /usr/local/bin/ebb
-# The only place that a role ever writes to: the ledger of the simulated destinations, and schemas that are kept for a start without the registry.
+# The only writable directory. It holds the simulator's ledger and the schema cache, which lets
+# services start while the registry is down.
 COPY --from=build --chown=65532:65532 /out/data /var/lib/ebb
-# Destination files are mounted at consumers, and what they refer to as ${file:secrets/NAME} at secrets: here they mean the same as in a checkout.
+# Destination files are mounted at consumers and ${file:secrets/NAME} files at secrets, so relative
+# paths resolve as they do in a checkout.
 WORKDIR /etc/ebb
 USER 65532:65532
 ENTRYPOINT ["/usr/local/bin/ebb"]

@@ -1,10 +1,11 @@
-# The real stack: PostgreSQL, Kafka, Kafka Connect with Debezium, a schema registry, and one container per role of Ebb.
-# Images, ports and passwords are in .env; README.md, section "Docker compose", says how to use it.
+# The full stack: PostgreSQL, Kafka, Kafka Connect with Debezium, a schema registry, and one
+# container per Ebb service. Images, ports and passwords are set in .env. For usage, see "Docker
+# compose" in README.md.
 name: ebb
 
 x-ebb: &ebb
   image: ${EBB_IMAGE}
-  pull_policy: never # it is built here, by migrate
+  pull_policy: never # built locally by the migrate service
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -15,18 +16,18 @@ x-env: &env
   EBB_REGISTRY_URL: http://registry:8080/apis/ccompat/v7
   EBB_CONNECT_URL: http://connect:8083
   EBB_OPS: 0.0.0.0:8081 # health, readiness and metrics; not published
-  OTEL_EXPORTER_OTLP_ENDPOINT: # as in your environment, for traces
+  OTEL_EXPORTER_OTLP_ENDPOINT: # passed through from the host, for tracing
   OTEL_EXPORTER_OTLP_HEADERS:
-  # For commands that are run in a role's container: `docker compose exec producer ebb saga list`.
+  # Used by CLI commands run in a container, such as `docker compose exec producer ebb saga list`.
   EBB_URL: http://producer:8080
   EBB_SIMULATOR_URL: http://simulator:8090
 
-x-once: &once
+x-job: &job
   <<: *ebb
   environment: *env
   restart: on-failure:3
 
-x-role: &role
+x-service: &service
   <<: *ebb
   environment: *env
   restart: unless-stopped
@@ -39,19 +40,20 @@ x-role: &role
     start_period: 240s
     start_interval: 500ms
 
-# What calls external systems: their addresses may stand in their files, and secrets are files in ./secrets.
+# Settings for services that call destinations. URLs can also be set in the destination files.
+# Secrets are read from ./secrets.
 x-caller: &caller
-  <<: *role
+  <<: *service
   environment:
     <<: *env
-    # The simulated destinations; point a variable at the real API to leave them, one by one.
+    # These default to the simulator. Override a variable to use the real API for that destination.
     INVENTORY_URL: http://simulator:8090
     FRAUDCHECK_URL: http://simulator:8090
     SHIPPING_URL: http://simulator:8090
     BILLING_URL: http://simulator:8090
     NOTIFICATIONS_URL: http://simulator:8090
     CRM_URL: http://simulator:8090
-    EBB_ALLOW_PRIVATE: "1" # they are in this network
+    EBB_ALLOW_PRIVATE: "1" # the simulator is on the compose network
   depends_on: &set-up
     migrate: { condition: service_completed_successfully }
 
@@ -75,8 +77,9 @@ services:
     restart: unless-stopped
     stop_grace_period: 60s
     healthcheck:
-      # By TCP: while the data directory is made, the server answers on its socket only. Without a shell: what a shell leaves behind when the
-      # check takes too long becomes a child of the server, which takes its failure for a crash of one of its own, and restarts.
+      # Check over TCP, because the server listens only on its Unix socket during initialization.
+      # Avoid a shell: if the check times out, the postmaster adopts the orphaned process, mistakes
+      # its exit for a backend crash and restarts.
       test: ["CMD", "pg_isready", "-q", "-h", "127.0.0.1", "-U", "ebb", "-d", "ebb"]
       interval: 5s
       timeout: 3s
@@ -97,23 +100,24 @@ services:
       KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
       KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
       KAFKA_LOG_DIRS: /var/lib/kafka/data
-      # One broker: one copy. A cluster has three, and min.insync.replicas 2.
+      # A single broker allows only one replica. In a cluster, use three with min.insync.replicas=2.
       KAFKA_DEFAULT_REPLICATION_FACTOR: 1
       KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 1
       KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: 1
       KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: 1
       KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: 0
-      # A lone broker is fenced by itself when it has not heard itself for so long, 9 s by default: then no partition has a leader, on a
-      # starved machine again and again. The price is that a broker that was killed waits as long until it may register again.
+      # A single broker fences itself when it misses its own heartbeats for this long (default 9s),
+      # which leaves every partition leaderless. That happens often on an overloaded machine. The
+      # tradeoff is that a killed broker waits this long before it can register again.
       KAFKA_BROKER_SESSION_TIMEOUT_MS: 20000
-      KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false" # a mistyped name must not become a topic
+      KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false" # a typo must not create a topic
       KAFKA_HEAP_OPTS: -Xms256m -Xmx512m
     volumes: ["kafka:/var/lib/kafka/data"]
     ports: ["127.0.0.1:${KAFKA_PORT}:9094"]
     restart: unless-stopped
     stop_grace_period: 60s
     healthcheck:
-      # The broker listens when it has begun to serve; asking more would start a Java process each time.
+      # The port opens once the broker is serving. A deeper check would start a JVM each time.
       test: ["CMD", "bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/9092"]
       interval: 5s
       timeout: 3s
@@ -152,10 +156,11 @@ services:
       CONNECT_CONFIG_STORAGE_REPLICATION_FACTOR: 1
       CONNECT_OFFSET_STORAGE_REPLICATION_FACTOR: 1
       CONNECT_STATUS_STORAGE_REPLICATION_FACTOR: 1
-      OFFSET_FLUSH_INTERVAL_MS: 5000 # what may be sent twice after a crash, and what the slot holds back meanwhile
-      # A worker that has lost Kafka for a while gets its connector back after this, by default after five minutes.
+      OFFSET_FLUSH_INTERVAL_MS: 5000 # bounds duplicates after a crash and WAL retained by the slot
+      # How long a worker waits to get its connector back after losing Kafka (default 5 minutes).
       CONNECT_SCHEDULED_REBALANCE_MAX_DELAY_MS: 5000
-      # The connector's references ${env:EBB_CDC_…} are resolved here; the password is nowhere else.
+      # These resolve the connector's ${env:EBB_CDC_…} references, which keeps the password out of
+      # its configuration.
       CONNECT_CONFIG_PROVIDERS: env
       CONNECT_CONFIG_PROVIDERS_ENV_CLASS: org.apache.kafka.common.config.provider.EnvVarConfigProvider
       EBB_CDC_HOST: postgres
@@ -163,7 +168,7 @@ services:
       EBB_CDC_DATABASE: ebb
       EBB_CDC_USER: cdc
       EBB_CDC_PASSWORD: ${CDC_DB_PASSWORD}
-      EBB_CDC_SSLMODE: disable # inside this network; verify-full elsewhere
+      EBB_CDC_SSLMODE: disable # compose network only; use verify-full elsewhere
       CONNECT_PLUGIN_DISCOVERY: service_load # skips the classpath scan that dominates startup time
       HEAP_OPTS: -Xms256m -Xmx768m
     depends_on:
@@ -179,9 +184,9 @@ services:
       start_period: 240s
       start_interval: 1s
 
-  # What sets the stack up: each runs once per `up`, changes nothing where all is right, and ends.
+  # Setup jobs. Each is idempotent and runs once per `up`.
   migrate:
-    <<: *once
+    <<: *job
     build:
       context: .
       args: { VERSION: "${VERSION:-}" }
@@ -194,35 +199,35 @@ services:
       kafka: { condition: service_healthy }
       registry: { condition: service_healthy }
   connector:
-    <<: *once
+    <<: *job
     command: [connector, apply]
     depends_on:
       migrate: { condition: service_completed_successfully }
       connect: { condition: service_healthy }
 
-  # The roles.
+  # Services.
   producer:
-    <<: *role
+    <<: *service
     command: [producer]
     environment:
       <<: *env
       EBB_HTTP: 0.0.0.0:8080
-      EBB_ALLOW_ANYONE: "true" # the port is published on this machine's loopback address only
+      EBB_ALLOW_ANYONE: "true" # the port is published on loopback only
       EBB_DSN: postgres://producer:${PRODUCER_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
     depends_on: *set-up
     ports: ["127.0.0.1:${EBB_PORT}:8080"]
-  # What is wrong now, and what to press: for people, in a browser.
+  # The web console for operators.
   console:
-    <<: *role
+    <<: *service
     command: [console]
     environment:
       <<: *env
       EBB_HTTP: 0.0.0.0:8080
-      EBB_ALLOW_ANYONE: "true" # the port is published on this machine's loopback address only
+      EBB_ALLOW_ANYONE: "true" # the port is published on loopback only
       EBB_DSN: postgres://console:${CONSOLE_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
     depends_on: *set-up
     ports: ["127.0.0.1:${CONSOLE_PORT}:8080"]
-  # Calls every external system that has a file in ./consumers. To add one, save its file there.
+  # Calls every destination defined in ./consumers. To add a destination, save its file there.
   consumers:
     <<: *caller
     command: [consumer]
@@ -233,30 +238,31 @@ services:
     <<: *caller
     command: [compensator]
     volumes: ["./secrets:/etc/ebb/secrets:ro"]
-  # Watches the slot, the connector and what waits, from outside; and deletes old data, which the owner of the tables may and no other role.
+  # Monitors the slot, the connector and the backlog. It also purges old data, which requires
+  # connecting as the table owner.
   monitor:
-    <<: *role
+    <<: *service
     command: [monitor]
     environment:
       <<: *env
-      EBB_BY: ${USER:-} # for commands in this container: who starts the stack also operates it; others say --by NAME
+      EBB_BY: ${USER:-} # default operator name for CLI commands; override with --by NAME
       EBB_DSN: postgres://ebb:${EBB_DB_PASSWORD}@postgres:5432/ebb?sslmode=disable
     volumes: ["./consumers:/etc/ebb/consumers:ro"] # for `docker compose exec monitor ebb doctor`
     depends_on:
       connector: { condition: service_completed_successfully }
 
-  # The simulated destinations, with a ledger of their own.
+  # The simulated destinations, which keep their own ledger.
   simulator:
-    <<: *role
+    <<: *service
     command: [simulator]
     environment:
       EBB_HTTP: 0.0.0.0:8090
-      EBB_OPS: 0.0.0.0:8090 # one address for all
+      EBB_OPS: 0.0.0.0:8090 # one port serves both the API and health checks
       EBB_SIMULATOR_LEDGER: /var/lib/ebb/simulator.ledger
     volumes: ["simulator:/var/lib/ebb"]
     ports: ["127.0.0.1:${SIMULATOR_PORT}:8090"]
     depends_on:
-      migrate: { condition: service_completed_successfully } # which builds the image
+      migrate: { condition: service_completed_successfully } # migrate builds the image
 
   # `docker compose run --rm demo --orders 100`
   demo:

@@ -76,7 +76,7 @@ func (b *bundle) start(failingFor time.Duration, change ...func(*compensator.Con
 	}()
 	b.t.Cleanup(func() {
 		cancel()
-		_ = testkit.Receive(b.t, run.done, "the compensator's end")
+		_ = testkit.Receive(b.t, run.done, "the compensator to exit")
 	})
 	return run
 }
@@ -90,7 +90,7 @@ type running struct {
 func (r *running) end() {
 	r.t.Helper()
 	r.stop()
-	require.NoError(r.t, testkit.Receive(r.t, r.done, "the compensator's end"))
+	require.NoError(r.t, testkit.Receive(r.t, r.done, "the compensator to exit"))
 }
 
 // read ingests an order's create event, as the destination's consumer does.
@@ -129,7 +129,7 @@ func (b *bundle) claim(dest string, dir saga.Direction) sagastore.Claimed {
 		if len(batch.Claimed) > 0 {
 			got = batch.Claimed[0]
 		}
-		return len(batch.Claimed) > 0, "nothing is due at " + dest
+		return len(batch.Claimed) > 0, "no step is due for " + dest
 	})
 	return got
 }
@@ -219,7 +219,7 @@ func (b *bundle) await(order int64, state string) {
 	b.t.Helper()
 	testkit.Eventually(b.t, func() (bool, string) {
 		v := b.saga(order)
-		return v.State == state, fmt.Sprintf("order %d is %s, not %s", order, v.State, state)
+		return v.State == state, fmt.Sprintf("order %d is %s, want %s", order, v.State, state)
 	})
 }
 

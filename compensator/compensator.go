@@ -141,9 +141,9 @@ func (c *Compensator) sweep(ctx context.Context) {
 		case <-tick.C:
 		}
 		got, err := c.cfg.Store.Sweep(ctx, c.cfg.FailingFor, 256)
-		failing.Observe(ctx, c.cfg.Logger, err, "sweeps fail")
+		failing.Observe(ctx, c.cfg.Logger, err, "failed to sweep sagas")
 		if got.Begun > 0 || got.Aged > 0 {
-			c.cfg.Logger.InfoContext(ctx, "sweeper resumed stalled sagas", "begun", got.Begun, "aged", got.Aged)
+			c.cfg.Logger.InfoContext(ctx, "sweeper resumed stalled sagas", "started", got.Begun, "aged", got.Aged)
 		}
 	}
 }

@@ -84,7 +84,7 @@ func TestG09_CancelBeforeIngest(t *testing.T) {
 	b.read("billing", 1)
 	require.Equal(t, "COMPENSATED", b.state(1))
 	require.Equal(t, []string{"billing do ABANDONED", "stock do ABANDONED"}, b.steps(1))
-	require.Equal(t, "canceled before it was read", b.saga(1).Reason)
+	require.Equal(t, "canceled before the event was consumed", b.saga(1).Reason)
 }
 
 // Canceling a running saga waits for in-flight calls, abandons unstarted steps and undoes completed
@@ -203,7 +203,7 @@ func TestG11_ReplayIsNoOp(t *testing.T) {
 
 	_, err := b.kafka.Admin.DeleteGroups(t.Context(), group)
 	require.NoError(t, err)
-	_, err = b.pool.Exec(t.Context(), "DELETE FROM ebb.offsets WHERE reader = $1", group)
+	_, err = b.pool.Exec(t.Context(), "DELETE FROM ebb.offsets WHERE consumer_group = $1", group)
 	require.NoError(t, err)
 	run = b.start(never)
 	b.taken()

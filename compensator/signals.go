@@ -57,7 +57,7 @@ func (c *Compensator) read(ctx context.Context, r *kgo.Record) sagastore.Signal 
 	}
 	message, err := c.cfg.Decoder.DecodeMessage(ctx, r.Value)
 	if err != nil {
-		c.cfg.Logger.WarnContext(ctx, "the body of a record cannot be read", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "error", err)
+		c.cfg.Logger.WarnContext(ctx, "failed to decode record", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "error", err)
 	}
 	if !c.cancels(r) {
 		if m, ok := message.(*schemas.CompensationRequested); ok {

@@ -20,7 +20,7 @@ func (c *Compensator) undo(ctx context.Context, d destinations.Destination) erro
 	}
 	defer ep.Close()
 	if _, err := d.File.Resolve(c.cfg.Lookup); err != nil {
-		c.cfg.Logger.WarnContext(ctx, "nothing is undone at a destination until its set-up is mended", "destination", d.File.Name, "reason", err)
+		c.cfg.Logger.WarnContext(ctx, "compensation blocked: invalid destination config", "destination", d.File.Name, "reason", err)
 	}
 	return c.cfg.Process.Undo(ctx, ep.Calls())
 }

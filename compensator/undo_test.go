@@ -119,7 +119,7 @@ func (b *bundle) consume(p *worker.Process, files []*config.Spec) {
 // G7: Steps are undone in reverse order and only by the compensator, even if it shares a process
 // with the consumers.
 func TestG07_UndoesInReverseOrder(t *testing.T) {
-	for name, together := range map[string]bool{"in the consumers' process": true, "in a process of its own": false} {
+	for name, together := range map[string]bool{"shared process": true, "separate process": false} {
 		t.Run(name, func(t *testing.T) {
 			b := setup(t)
 			var l ledger
@@ -168,7 +168,7 @@ func TestUndo_SharesConcurrencyLimit(t *testing.T) {
 			return n == orders, fmt.Sprintf("%d steps in direction %s", n, dir)
 		})
 	}
-	testkit.Eventually(t, func() (bool, string) { return l.atOnce() == 2, "two calls are not made at the same time" })
+	testkit.Eventually(t, func() (bool, string) { return l.atOnce() == 2, "concurrency has not reached 2" })
 	release()
 	for n := range int64(orders) {
 		b.await(n+1, "COMPENSATED")

@@ -57,7 +57,7 @@ type Console struct {
 // New checks the configuration and returns a Console that handles all paths.
 func New(cfg Config) (*Console, error) {
 	if cfg.Pool == nil || cfg.Store == nil || cfg.Orders == nil || cfg.CurrencyScale == nil || cfg.Learn == nil || cfg.Outcome == nil {
-		return nil, errors.New("console: Config needs Pool, Store, Orders, CurrencyScale, Learn and Outcome")
+		return nil, errors.New("console: Config requires Pool, Store, Orders, CurrencyScale, Learn and Outcome")
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)

@@ -110,7 +110,7 @@ func (a answer) safe(t *testing.T) {
 	require.Equal(t, "no-store", a.header.Get("Cache-Control"))
 	require.NotRegexp(t, inlineScript, a.text)
 	for _, m := range reference.FindAllStringSubmatch(a.text, -1) {
-		require.Regexp(t, `^(/($|[^/])|#)`, m[1], "a reference out of this site")
+		require.Regexp(t, `^(/($|[^/])|#)`, m[1], "reference to an external host")
 	}
 	require.NotContains(t, a.text, "ZgotmplZ")
 	if !strings.Contains(a.text, `action="/api/simulator"`) { // the simulator has no audit log
@@ -155,14 +155,14 @@ func (b bundle) settle(path string, kind order.Trigger) {
 func TestOrderForm_CreatesOrder(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	require.Contains(t, b.get("/orders").text, "No orders here yet")
+	require.Contains(t, b.get("/orders").text, "No orders found")
 	blank := b.get("/orders/new")
 	require.Equal(t, 200, blank.status)
 	key := regexp.MustCompile(`name="key" value="(page-[A-Z0-9]+)"`).FindStringSubmatch(blank.text)
 	require.Len(t, key, 2)
 
 	path := b.create("key", key[1], "customerId", " customer-7 ", "totalAmount", "0012.5", "currency", "eur")
-	require.Equal(t, path, b.create("key", key[1], "customerId", "customer-7", "totalAmount", "12.50"), "sent twice, created once")
+	require.Equal(t, path, b.create("key", key[1], "customerId", "customer-7", "totalAmount", "12.50"), "resubmitting the form must not create a duplicate")
 	shown := b.get(path)
 	require.Equal(t, 200, shown.status)
 	require.Contains(t, shown.text, "customer-7")
@@ -172,9 +172,9 @@ func TestOrderForm_CreatesOrder(t *testing.T) {
 
 	again := b.post("/orders", form("key", key[1], "totalAmount", "13"))
 	require.Equal(t, 409, again.status)
-	require.Contains(t, again.text, "created an order already")
+	require.Contains(t, again.text, "already used to create an order")
 	require.NotContains(t, again.text, key[1], "the form has a new key")
-	require.NotEqual(t, path, b.create("key", "no key of ours"))
+	require.NotEqual(t, path, b.create("key", "invalid key"))
 	list := b.get("/orders").text
 	require.Equal(t, 2, strings.Count(list, `id="order-`))
 }
@@ -190,13 +190,13 @@ func TestOrderForm_ReportsInvalidFields(t *testing.T) {
 	} {
 		require.Contains(t, a.text, text)
 	}
-	for amount, problem := range map[string]string{"0.001": "3 digits behind the point, 2 are allowed", "-1": "negative", "0": "above 0", "": "not a decimal"} {
+	for amount, problem := range map[string]string{"0.001": "3 decimal places, the limit is 2", "-1": "negative", "0": "greater than 0", "": "not a decimal"} {
 		require.Contains(t, b.post("/orders", form("totalAmount", amount)).text, problem, amount)
 	}
-	require.Contains(t, b.post("/orders", form("totalAmount", "1.5", "currency", "JPY")).text, "0 are allowed")
+	require.Contains(t, b.post("/orders", form("totalAmount", "1.5", "currency", "JPY")).text, "the limit is 0")
 	require.Equal(t, 413, b.post("/orders", form("customerId", strings.Repeat("x", 70_000))).status)
-	require.Equal(t, 400, call(t, b.console, "POST", "/orders", nil).status, "no form at all")
-	require.Contains(t, b.get("/orders").text, "No orders here yet")
+	require.Equal(t, 400, call(t, b.console, "POST", "/orders", nil).status, "empty body")
+	require.Contains(t, b.get("/orders").text, "No orders found")
 }
 
 func TestOrderList_PaginatesAndFilters(t *testing.T) {
@@ -221,7 +221,7 @@ func TestOrderList_PaginatesAndFilters(t *testing.T) {
 	require.Contains(t, flagged, `href="`+paths[0]+`"`)
 	require.Contains(t, flagged, "needs attention")
 	require.NotContains(t, flagged, `href="`+paths[1]+`"`)
-	require.Contains(t, b.get("/orders?status=SHIPPED").text, "No orders here yet")
+	require.Contains(t, b.get("/orders?status=SHIPPED").text, "No orders found")
 	for _, bad := range []string{"/orders?status=open", "/orders?before=x", "/orders?before=-1", "/orders?status=%zz"} {
 		require.Equal(t, 400, b.get(bad).status, bad)
 	}
@@ -243,9 +243,9 @@ func TestRoutes_CheckPathMethodAndOrigin(t *testing.T) {
 	for _, headers := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Origin", "https://elsewhere.example"}, {"Origin", "null"}} {
 		a := call(t, b.console, "POST", "/orders", form(), headers...)
 		require.Equal(t, 403, a.status)
-		require.Contains(t, a.text, "from another site")
+		require.Contains(t, a.text, "cross-origin request rejected")
 	}
-	require.Contains(t, b.get("/orders").text, "No orders here yet")
+	require.Contains(t, b.get("/orders").text, "No orders found")
 	require.Equal(t, 303, call(t, b.console, "POST", "/orders", form(), "Sec-Fetch-Site", "same-origin").status)
 }
 
@@ -258,7 +258,7 @@ func TestAssets_Immutable(t *testing.T) {
 		a := b.get(m[1])
 		require.Equal(t, 200, a.status)
 		require.Contains(t, a.header.Get("Cache-Control"), "immutable")
-		require.NotRegexp(t, `(?i)https?://[^w]|@import|url\(`, a.text, "nothing from elsewhere")
+		require.NotRegexp(t, `(?i)https?://[^w]|@import|url\(`, a.text, "asset references an external resource")
 		types[m[2]] = a.header.Get("Content-Type")
 	}
 	require.Equal(t, map[string]string{"css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8", "svg": "image/svg+xml"}, types)

@@ -66,7 +66,7 @@ func (c *Console) create(w http.ResponseWriter, r *http.Request) error {
 	var down *order.UnavailableError
 	switch {
 	case errors.Is(err, order.ErrKeyReused):
-		v.Key, v.Problem = newKey(), "This form has created an order already. Send it again to create another one."
+		v.Key, v.Problem = newKey(), "This form was already used to create an order. Submit it again to create another."
 		return c.render(w, r, http.StatusConflict, "new", frame{View: v})
 	case errors.As(err, &down):
 		// Keep the key so that resubmitting the form cannot create a duplicate order.

@@ -152,7 +152,7 @@ func (c *Console) compare(w http.ResponseWriter, r *http.Request) error {
 	v.Draft = in.File
 	file, err := config.Parse(v.Name+".yaml", []byte(in.File))
 	if err == nil && file.Name != v.Name {
-		err = fmt.Errorf("it is the file of %s", file.Name)
+		err = fmt.Errorf("the file is for a different destination: %s", file.Name)
 	}
 	switch {
 	case err != nil && !isForm:
@@ -181,7 +181,7 @@ type destinationInput struct {
 func (c *Console) changeDestination(r *http.Request, in destinationInput, by sagastore.Action) (done, error) {
 	name, action := r.PathValue("name"), r.PathValue("action")
 	if in.For != "" && action != "pause" {
-		return done{}, &inputError{errors.New("for applies only to pause")}
+		return done{}, &inputError{errors.New(`"for" applies only to pause`)}
 	}
 	_, err := c.Store.VersionOf(r.Context(), name, 1)
 	if err != nil {
@@ -192,7 +192,7 @@ func (c *Console) changeDestination(r *http.Request, in destinationInput, by sag
 		var during time.Duration
 		if in.For != "" {
 			if during, err = time.ParseDuration(in.For); err != nil || during <= 0 {
-				return done{}, &inputError{errors.New("for is a duration such as 30m or 2h")}
+				return done{}, &inputError{errors.New(`"for" must be a positive duration, such as 30m or 2h`)}
 			}
 		}
 		err = c.Store.Pause(r.Context(), name, during, by)

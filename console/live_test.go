@@ -17,7 +17,7 @@ func (b bundle) poll(path string) answer {
 func TestPoll_ReturnsCurrentContent(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	require.Contains(t, b.poll("/orders").text, "No orders here yet")
+	require.Contains(t, b.poll("/orders").text, "No orders found")
 	b.create("customerId", "customer-news")
 	got := b.poll("/orders")
 	require.Contains(t, got.text, "customer-news")

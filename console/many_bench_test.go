@@ -37,7 +37,7 @@ var manySagas = map[string]string{
 	"ebb.calls_default": `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, outcome, status, response_header, response_body, started_at, duration_us, recorded_at)
 	SELECT bench.nth(i), 'billing', 'do', 1, 1, 'worker-1', true, true, false, 'SUCCEEDED', 200, 'Content-Type: application/json', convert_to('{"chargeId":"ch_' || i || '"}', 'UTF8'),
 		bench.at(i), 5000, bench.at(i) FROM generate_series(1, %[1]d::bigint) i`,
-	"ebb.sagas": `INSERT INTO ebb.sagas (id, event_type, role, aggregate_type, aggregate_id, aggregate_version, state, revision, cause, attention, lock_key, topic, partition, record_offset, created_at, updated_at)
+	"ebb.sagas": `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, cause, attention, lock_key, topic, partition, record_offset, created_at, updated_at)
 	SELECT bench.nth(i), 'OrderCreated', 'create', 'order', i::text, 1,
 		CASE WHEN i > 1000 THEN CASE WHEN i %% 50 = 0 THEN 'COMPENSATED' ELSE 'COMPLETED' END WHEN i %% 10 = 1 THEN 'FAILING' WHEN i %% 10 = 2 THEN 'COMPENSATING' ELSE 'RUNNING' END, 1,
 		CASE WHEN i %% 50 = 0 THEN 'billing' ELSE '' END, CASE WHEN i %% 100 = 3 AND i < 1000 THEN 'billing do parked: status 422' ELSE '' END, i, 'outbox.event.order', 0, i, bench.at(i), bench.at(i)
@@ -97,8 +97,8 @@ func BenchmarkManySagas(b *testing.B) {
 	handler := newConsole(b, console.Config{StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}, Orders: store, CurrencyScale: orders.Scale})
 	viewer := signin.WithUser(b.Context(), signin.User{Role: signin.Viewer})
 	for name, path := range map[string]string{
-		"first page": "/", "ebb status": "/api/status", "ebb why": "/api/why/" + strconv.Itoa(n/2), "ebb why of a customer": "/api/why/customer-77",
-		"ebb why of an id that a destination gave today": "/api/why/ch_" + strconv.Itoa(n-n/100), "ebb why of an old one": "/api/why/ch_" + strconv.Itoa(n/2), "orders": "/orders",
+		"status page": "/", "ebb status": "/api/status", "ebb why": "/api/why/" + strconv.Itoa(n/2), "ebb why by customer": "/api/why/customer-77",
+		"ebb why by recent external ID": "/api/why/ch_" + strconv.Itoa(n-n/100), "ebb why by old external ID": "/api/why/ch_" + strconv.Itoa(n/2), "orders": "/orders",
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

@@ -51,17 +51,17 @@ func (c *Console) offers(ctx context.Context, o *order.Order, sagas []sagastore.
 		if err != nil {
 			return nil, err
 		}
-		moves, err := inspect.Moves(ctx, c.Pool, c.Store, id)
+		actions, err := inspect.Moves(ctx, c.Pool, c.Store, id)
 		if err != nil && !errors.Is(err, sagastore.ErrNoSaga) {
 			return nil, err
 		}
-		decision := slices.ContainsFunc(moves, func(m inspect.Move) bool { return m.Action == inspect.Keep })
-		for j, m := range moves {
+		decision := slices.ContainsFunc(actions, func(m inspect.Move) bool { return m.Action == inspect.Keep })
+		for j, m := range actions {
 			if m.Action == inspect.Cancel || m.Action == inspect.Compensate && may(order.Cancel) && !decision {
 				continue
 			}
 			first := j == 0 && v.Attention != "" && (m.Action == inspect.Retry || m.Action == inspect.Keep)
-			out = append(out, offer{Move: m, Path: "/api/moves", First: first})
+			out = append(out, offer{Move: m, Path: "/api/actions", First: first})
 		}
 	}
 	if o == nil {
@@ -69,13 +69,13 @@ func (c *Console) offers(ctx context.Context, o *order.Order, sagas []sagastore.
 	}
 	page := "/orders/" + o.Number()
 	if may(order.Ship) {
-		out = append(out, offer{Move: inspect.Move{Title: "Ship", Does: "The goods have left: the destinations that want to know it are told."}, Path: page + "/ship"})
+		out = append(out, offer{Move: inspect.Move{Title: "Mark as shipped", Does: "Updates the order and notifies subscribed destinations."}, Path: page + "/ship"})
 	}
 	if may(order.Deliver) {
-		out = append(out, offer{Move: inspect.Move{Title: "Deliver", Does: "The goods have arrived: the destinations that want to know it are told."}, Path: page + "/deliver"})
+		out = append(out, offer{Move: inspect.Move{Title: "Mark as delivered", Does: "Updates the order and notifies subscribed destinations."}, Path: page + "/deliver"})
 	}
 	if may(order.Cancel) {
-		out = append(out, offer{Move: inspect.Move{Action: inspect.Cancel, Title: "Cancel the order…"}, Path: page + "/cancel"})
+		out = append(out, offer{Move: inspect.Move{Action: inspect.Cancel, Title: "Cancel order…"}, Path: page + "/cancel"})
 	}
 	return out, nil
 }

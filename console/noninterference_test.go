@@ -148,11 +148,11 @@ func TestSearchAndCompare_UseVisibleValues(t *testing.T) {
 	require.Len(t, b.search("ch_1").Matches, 3)
 	require.Len(t, b.search("Kim").Matches, 3)
 	for _, c := range []struct{ from, to, want string }{
-		{"", "", "(3): nothing differs"},
-		{"{event:$.currency}", "EUR", "nothing differs"},
-		{"{event:$.currency}", "USD", "another body"},
-		{"{event:$.pin}", "{event:$.cvv}", "another header"},
-		{payWhen, "when: { path: $.payer.name, op: eq, value: Kim }\n", "nothing differs"},
+		{"", "", "(3): no differences"},
+		{"{event:$.currency}", "EUR", "no differences"},
+		{"{event:$.currency}", "USD", "different body"},
+		{"{event:$.pin}", "{event:$.cvv}", "different header"},
+		{payWhen, "when: { path: $.payer.name, op: eq, value: Kim }\n", "no differences"},
 		{payWhen, "when: { path: $.currency, op: eq, value: USD }\n", "no call: when is false"},
 		{payWhen, "when: { path: $.pan, op: exists }\n", "not compared: a condition reads $.pan"},
 		{"undo:", "failure_when: { path: $.id, op: eq, value: ch_1 }\nundo:", "REJECTED instead of SUCCEEDED"},

@@ -3,17 +3,17 @@ info:
   title: Ebb
   version: "0.1"
   description: |
-    The order API, which `ebb producer`, `ebb console` and `ebb up` serve, and the API of the console, which the last two serve.
-    docs/reference/order-api.md has the order API with examples. Every button of the console is a call of this API; `x-role` is the least role that may make it.
-    Each change gives a reason, which is kept with the caller's name.
+    The order API is served by `ebb producer`, `ebb console` and `ebb up`. The console API is served by `ebb console` and `ebb up`.
+    See docs/reference/order-api.md for order API examples. The console uses this API for its actions. `x-role` is the minimum required role.
+    Every change requires a reason, which is recorded with the caller's name.
 security: [{}, { token: [] }]
 tags:
   - { name: orders, description: The order service }
-  - { name: status, description: "What is wrong now, and why an order is as it is" }
-  - { name: operations, description: Changes of many orders at once }
+  - { name: status, description: "Current problems, order diagnostics and operator actions" }
+  - { name: operations, description: Bulk operations on orders }
   - { name: destinations }
   - { name: deadletters, description: Records that could not be read }
-  - { name: simulator, description: "The simulated destinations; 404 where there are none" }
+  - { name: simulator, description: "Simulated destinations; returns 404 if the simulator is disabled" }
 
 paths:
   /api/orders:
@@ -22,13 +22,13 @@ paths:
       summary: List orders, latest first
       parameters:
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 500, default: 50 } }
-        - { name: before, in: query, description: Only orders with a lower id, schema: { type: integer, minimum: 1 } }
+        - { name: before, in: query, description: Only orders with a lower ID, schema: { type: integer, minimum: 1 } }
         - { name: status, in: query, schema: { $ref: "#/components/schemas/OrderStatus" } }
         - { name: customerId, in: query, schema: { type: string, minLength: 1 } }
-        - { name: attention, in: query, description: Only orders that need a person's decision, schema: { type: boolean } }
+        - { name: attention, in: query, description: Only orders that require operator action, schema: { type: boolean } }
       responses:
         "200":
-          description: A page of orders; `next` leads to the following one
+          description: A page of orders; `next` links to the next page
           content: { application/json: { schema: { $ref: "#/components/schemas/OrderPage" } } }
         default: { $ref: "#/components/responses/Problem" }
     post:
@@ -48,21 +48,21 @@ paths:
     parameters: [{ $ref: "#/components/parameters/OrderID" }]
     get:
       tags: [orders]
-      summary: One order with its sagas
+      summary: Retrieve an order and its sagas
       responses:
         "200": { $ref: "#/components/responses/Order" }
         default: { $ref: "#/components/responses/Problem" }
     delete:
       tags: [orders]
-      summary: Hide an order that has ended
+      summary: Soft-delete a finished order
       responses:
-        "204": { description: It is hidden }
+        "204": { description: The order was deleted }
         default: { $ref: "#/components/responses/Problem" }
   /api/orders/{id}/status:
     parameters: [{ $ref: "#/components/parameters/OrderID" }]
     put:
       tags: [orders]
-      summary: Ship or deliver
+      summary: Mark an order as shipped or delivered
       parameters: [{ $ref: "#/components/parameters/IdempotencyKey" }, { $ref: "#/components/parameters/TraceParent" }]
       requestBody:
         required: true
@@ -76,7 +76,7 @@ paths:
     parameters: [{ $ref: "#/components/parameters/OrderID" }]
     post: &cancel
       tags: [orders]
-      summary: Cancel an order; what was done for it is undone
+      summary: Cancel an order and undo its completed steps
       parameters: [{ $ref: "#/components/parameters/IdempotencyKey" }, { $ref: "#/components/parameters/TraceParent" }]
       requestBody:
         content:
@@ -90,27 +90,27 @@ paths:
   /api/status:
     get:
       tags: [status]
-      summary: What is wrong now, by cause, and what helps
+      summary: List current problems by cause, with suggested fixes
       x-role: viewer
       responses:
         "200":
-          description: The problems, the largest first; none if nothing is wrong
+          description: The status; `problems` is empty if the system is healthy
           content:
             application/json:
               schema:
                 type: object
                 required: [checkedAt, problems, pipeline, destinations, orders]
                 properties:
-                  checkedAt: { type: string, format: date-time, description: By the database's clock }
-                  pipeline: { type: array, items: { type: object, required: [name, state], properties: { name: { type: string }, state: { type: string }, wrong: { type: boolean } } } }
+                  checkedAt: { type: string, format: date-time, description: Database time of the check }
+                  pipeline: { type: array, items: { type: object, required: [name, state], properties: { name: { type: string }, state: { type: string }, unhealthy: { type: boolean } } } }
                   problems: { type: array, items: { $ref: "#/components/schemas/Cause" } }
                   destinations: { type: array, items: { type: object, required: [name], properties: { name: { type: string }, waiting: { type: integer }, parked: { type: integer } } } }
                   orders:
                     type: object
-                    required: [ended, since, medianSeconds, p99Seconds, open]
+                    required: [finished, since, medianSeconds, p99Seconds, open]
                     properties:
-                      ended: { type: integer }
-                      undone: { type: integer, description: How many of the ended ones were rejected or canceled }
+                      finished: { type: integer }
+                      compensated: { type: integer, description: The number of finished orders that were rejected or canceled }
                       since: { type: string, format: date-time }
                       medianSeconds: { type: number }
                       p99Seconds: { type: number }
@@ -119,13 +119,13 @@ paths:
   /api/why/{id}:
     get:
       tags: [status]
-      summary: Why an order is as it is
-      description: Any id leads to it, of an order, a customer, an event or a call, a client's key, or one that a destination gave.
+      summary: Explain the state of an order
+      description: Accepts an order, customer, event or call ID, a client's idempotency key, or an ID returned by a destination.
       x-role: viewer
       parameters: [{ name: id, in: path, required: true, schema: { type: string } }]
       responses:
         "200":
-          description: A sentence, and the command that helps
+          description: An explanation and a suggested command
           content:
             application/json:
               schema:
@@ -139,7 +139,7 @@ paths:
                   incomplete: { type: boolean, description: The search reached its time or result limit }
                   matches:
                     type: array
-                    description: The orders that have the whole value. Redacted fields never match.
+                    description: The orders that contain the exact value. Redacted fields never match.
                     maxItems: 50
                     items:
                       type: object
@@ -150,43 +150,43 @@ paths:
                         destination: { type: string }
                         field: { type: string }
         default: { $ref: "#/components/responses/Problem" }
-  /api/moves/{saga}:
+  /api/actions/{saga}:
     get:
       tags: [status]
-      summary: The moves that are allowed now for a saga and its steps, the most helpful first
+      summary: List the actions available for a saga and its steps, most useful first
       x-role: viewer
       parameters: [{ name: saga, in: path, required: true, schema: { type: string, format: uuid } }]
       responses:
         "200":
-          description: The moves
+          description: The available actions
           content:
             application/json:
               schema:
                 type: [array, "null"]
                 items:
                   type: object
-                  required: [action, saga, title, does, command]
+                  required: [action, saga, title, description, command]
                   properties:
-                    action: { $ref: "#/components/schemas/MoveAction" }
+                    action: { $ref: "#/components/schemas/ActionType" }
                     saga: { type: string }
                     destination: { type: string }
                     direction: { enum: [do, undo] }
                     title: { type: string }
-                    does: { type: string }
+                    description: { type: string }
                     command: { type: string }
         default: { $ref: "#/components/responses/Problem" }
-  /api/moves:
+  /api/actions:
     post:
       tags: [status]
-      summary: Make one of the moves of a saga
+      summary: Perform an action on a saga
       x-role: operator
       requestBody:
         required: true
-        content: { application/json: { schema: { $ref: "#/components/schemas/Move" } } }
+        content: { application/json: { schema: { $ref: "#/components/schemas/Action" } } }
       responses:
         "200":
-          description: It is made
-          content: { application/json: { schema: { $ref: "#/components/schemas/Move" } } }
+          description: The action was performed
+          content: { application/json: { schema: { $ref: "#/components/schemas/Action" } } }
         default: { $ref: "#/components/responses/Problem" }
 
   /api/plan:
@@ -199,13 +199,13 @@ paths:
       x-role: operator
       parameters:
         - { name: action, in: query, required: true, schema: { $ref: "#/components/schemas/OperationAction" } }
-        - { name: id, in: query, description: Of an order or a saga, schema: { type: string } }
+        - { name: id, in: query, description: An order or saga ID, schema: { type: string } }
         - { name: destination, in: query, schema: { type: string } }
-        - { name: cause, in: query, description: A part of the reason why steps are parked, schema: { type: string } }
+        - { name: cause, in: query, description: A substring of the reason that steps are parked, schema: { type: string } }
         - { name: customer, in: query, schema: { type: string } }
-        - { name: from, in: query, description: "09:00 (today, UTC), 2h (ago) or a time as in RFC 3339", schema: { type: string } }
+        - { name: from, in: query, description: "09:00 (today, UTC), 2h (ago) or an RFC 3339 timestamp", schema: { type: string } }
         - { name: to, in: query, schema: { type: string } }
-        - { name: rate, in: query, description: Most items per second, schema: { type: integer, minimum: 0 } }
+        - { name: rate, in: query, description: Maximum items per second, schema: { type: integer, minimum: 0 } }
       responses:
         "200":
           description: The plan
@@ -214,11 +214,11 @@ paths:
   /api/operations:
     get:
       tags: [operations]
-      summary: The latest operations
+      summary: List recent operations
       x-role: viewer
       responses:
         "200":
-          description: At most 50, latest first
+          description: Up to 50 operations, latest first
           content: { application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Operation" } } } }
         default: { $ref: "#/components/responses/Problem" }
     post:
@@ -233,7 +233,7 @@ paths:
   /api/operations/{id}:
     get:
       tags: [operations]
-      summary: An operation with its progress
+      summary: Retrieve an operation and its progress
       x-role: viewer
       parameters: [{ $ref: "#/components/parameters/Number" }]
       responses:
@@ -253,17 +253,17 @@ paths:
   /api/destinations:
     get:
       tags: [destinations]
-      summary: All destinations with what waits for them
+      summary: List destinations and their backlogs
       x-role: viewer
       responses:
         "200":
-          description: By name
+          description: The destinations, sorted by name
           content: { application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Destination" } } } }
         default: { $ref: "#/components/responses/Problem" }
   /api/destinations/{name}:
     get:
       tags: [destinations]
-      summary: A destination with all versions of its file
+      summary: Retrieve a destination and all versions of its file
       x-role: viewer
       parameters: [{ $ref: "#/components/parameters/Name" }]
       responses:
@@ -274,8 +274,8 @@ paths:
   /api/destinations/{name}/compare:
     post:
       tags: [destinations]
-      summary: What another file would have done with the latest 1,000 calls
-      description: It renders the requests and reads the stored responses by that file. Nothing is sent.
+      summary: Compare a draft file with the latest 1,000 calls
+      description: Uses the draft to render the requests and classify the stored responses. No requests are sent.
       x-role: operator
       parameters: [{ $ref: "#/components/parameters/Name" }]
       requestBody:
@@ -283,7 +283,7 @@ paths:
         content: { application/json: { schema: { type: object, required: [file], additionalProperties: false, properties: { file: { type: string } } } } }
       responses:
         "200":
-          description: The differences, the most frequent first
+          description: The differences, most frequent first
           content:
             application/json:
               schema:
@@ -329,21 +329,21 @@ paths:
               type: object
               required: [reason]
               additionalProperties: false
-              properties: { reason: { $ref: "#/components/schemas/Reason" }, for: { type: string, description: "How long a pause lasts, such as 2h; until it is resumed, if left out" } }
+              properties: { reason: { $ref: "#/components/schemas/Reason" }, for: { type: string, description: "Pause duration, such as 2h. If omitted, the pause lasts until the destination is resumed." } }
       responses:
         "200":
-          description: It is done
+          description: The destination was paused or resumed
           content: { application/json: { schema: { type: object, required: [destination, action] } } }
         default: { $ref: "#/components/responses/Problem" }
 
   /api/deadletters:
     get:
       tags: [deadletters]
-      summary: Dead letters that are neither redriven nor dismissed
+      summary: List dead letters that have not been redriven or dismissed
       x-role: viewer
       responses:
         "200":
-          description: All by topic and reason, and the latest 50
+          description: Counts by topic and reason, and the latest 50 dead letters
           content:
             application/json:
               schema:
@@ -356,7 +356,7 @@ paths:
   /api/deadletters/{id}:
     get:
       tags: [deadletters]
-      summary: A dead letter with its whole record
+      summary: Retrieve a dead letter and its full record
       x-role: viewer
       parameters: [{ $ref: "#/components/parameters/Number" }]
       responses:
@@ -372,7 +372,7 @@ paths:
       parameters:
         - { name: id, in: query, schema: { type: integer } }
         - { name: topic, in: query, schema: { type: string } }
-        - { name: cause, in: query, description: A part of their reason, schema: { type: string } }
+        - { name: cause, in: query, description: A substring of the failure reason, schema: { type: string } }
         - { name: since, in: query, schema: { type: string } }
       responses:
         "200":
@@ -381,13 +381,13 @@ paths:
         default: { $ref: "#/components/responses/Problem" }
     post: &letters
       tags: [deadletters]
-      summary: Read dead letters again, or dismiss them
-      description: Affects only the previewed records. What still cannot be read stays a dead letter.
+      summary: Redrive or dismiss dead letters
+      description: Affects only the previewed records. A redrive leaves records that are still unreadable in place.
       x-role: admin
       requestBody: { $ref: "#/components/requestBodies/Plan" }
       responses:
         "200":
-          description: How many records have which end
+          description: Record counts by result
           content: { application/json: { schema: { type: [array, "null"], items: { type: object, required: [topic, action, result, records] } } } }
         default: { $ref: "#/components/responses/Problem" }
   /api/deadletters/dismiss:
@@ -397,14 +397,14 @@ paths:
   /api/simulator:
     get:
       tags: [simulator]
-      summary: The rates of the simulated destinations, and the latest entries of their ledger
+      summary: Retrieve the simulator's rates and latest ledger entries
       x-role: viewer
       responses:
         "200": { $ref: "#/components/responses/Simulator" }
         default: { $ref: "#/components/responses/Problem" }
     post:
       tags: [simulator]
-      summary: Change how often calls fail and orders are rejected
+      summary: Update failure and rejection rates
       x-role: admin
       requestBody:
         required: true
@@ -415,8 +415,8 @@ paths:
               required: [reason]
               additionalProperties: false
               properties:
-                rates: { $ref: "#/components/schemas/Chances" }
-                rejections: { $ref: "#/components/schemas/Chances" }
+                rates: { $ref: "#/components/schemas/Rates" }
+                rejections: { $ref: "#/components/schemas/Rates" }
                 reason: { $ref: "#/components/schemas/Reason" }
       responses:
         "200": { $ref: "#/components/responses/Simulator" }
@@ -425,19 +425,19 @@ paths:
   /api/openapi.yaml:
     get:
       tags: [status]
-      summary: This document
+      summary: Retrieve this OpenAPI document
       x-role: viewer
       responses:
         "200": { description: OpenAPI 3.1, content: { application/yaml: { schema: { type: string } } } }
 
 components:
   securitySchemes:
-    token: { type: http, scheme: bearer, description: "Needed where users are configured (`--users`)" }
+    token: { type: http, scheme: bearer, description: "Required if a users file is configured (`--users`)" }
   parameters:
     OrderID: { name: id, in: path, required: true, schema: { type: integer, minimum: 1 } }
     Number: { name: id, in: path, required: true, schema: { type: integer, minimum: 1 } }
     Name: { name: name, in: path, required: true, schema: { type: string } }
-    IdempotencyKey: { name: Idempotency-Key, in: header, description: The same key with the same request gives the first answer again, schema: { type: string, minLength: 1, maxLength: 255 } }
+    IdempotencyKey: { name: Idempotency-Key, in: header, description: Repeating a request with the same key returns the original response, schema: { type: string, minLength: 1, maxLength: 255 } }
     TraceParent: { name: traceparent, in: header, schema: { type: string } }
   requestBodies:
     Plan:
@@ -449,7 +449,7 @@ components:
             required: [plan, reason]
             additionalProperties: false
             properties:
-              plan: { type: string, format: uuid, description: The id that the preview returned }
+              plan: { type: string, format: uuid, description: The plan ID returned by the preview }
               reason: { $ref: "#/components/schemas/Reason" }
     Reason:
       required: true
@@ -458,7 +458,7 @@ components:
           schema: { type: object, required: [reason], additionalProperties: false, properties: { reason: { $ref: "#/components/schemas/Reason" } } }
   responses:
     Problem:
-      description: RFC 9457
+      description: RFC 9457 problem details
       content:
         application/problem+json:
           schema:
@@ -472,16 +472,16 @@ components:
       description: The operation
       content: { application/json: { schema: { $ref: "#/components/schemas/Operation" } } }
     Simulator:
-      description: The settings and, if asked for, the ledger
+      description: The settings and, for GET requests, the latest ledger entries
       content:
         application/json:
           schema:
             type: object
             required: [rates, rejections]
-            properties: { rates: { $ref: "#/components/schemas/Chances" }, rejections: { $ref: "#/components/schemas/Chances" }, effects: { type: [array, "null"], items: { type: object } } }
+            properties: { rates: { $ref: "#/components/schemas/Rates" }, rejections: { $ref: "#/components/schemas/Rates" }, effects: { type: [array, "null"], items: { type: object } } }
   schemas:
     Reason: { type: string, minLength: 1, maxLength: 500 }
-    Chances: { type: object, description: "Decimals from 0 to 1, by operation or destination", additionalProperties: { type: string } }
+    Rates: { type: object, description: "Decimals from 0 to 1, by operation or destination", additionalProperties: { type: string } }
     OrderStatus: { enum: [PENDING, CONFIRMED, SHIPPED, DELIVERED, CANCELING, CANCELED, REJECTED] }
     NewOrder:
       type: object
@@ -489,7 +489,7 @@ components:
       additionalProperties: false
       properties:
         customerId: { type: string, minLength: 1, maxLength: 255 }
-        totalAmount: { type: [number, string], description: A number or its digits; never rounded }
+        totalAmount: { type: [number, string], description: A number or a decimal string; never rounded }
         currency: { type: string, description: ISO 4217 }
         shippingType: { enum: [domestic, international] }
     Order:
@@ -502,7 +502,7 @@ components:
         currency: { type: string }
         shippingType: { enum: [domestic, international] }
         status: { $ref: "#/components/schemas/OrderStatus" }
-        attention: { type: [string, "null"], description: Why it needs a person's decision }
+        attention: { type: [string, "null"], description: Why the order requires operator action }
         version: { type: integer }
         createdEvent: { type: string }
         createdAt: { type: string, format: date-time }
@@ -524,21 +524,21 @@ components:
         destination: { type: string }
         since: { type: string, format: date-time }
         orders: { type: integer }
-        amounts: { type: object, description: "What the orders are worth, by currency", additionalProperties: { type: string } }
+        amounts: { type: object, description: "Total order value by currency", additionalProperties: { type: string } }
         what: { type: string }
-        next: { type: string, description: The command or the change that helps }
-    MoveAction: { enum: [retry, happened, not happened, by hand, skip, keep, compensate, cancel] }
-    Move:
+        next: { type: string, description: The suggested command or fix }
+    ActionType: { enum: [retry, happened, not happened, manual, skip, keep, compensate, cancel] }
+    Action:
       type: object
       required: [action, saga, reason]
       additionalProperties: false
       properties:
-        action: { $ref: "#/components/schemas/MoveAction" }
+        action: { $ref: "#/components/schemas/ActionType" }
         saga: { type: string }
         destination: { type: string }
         direction: { enum: [do, undo, ""] }
-        where: { type: string, description: Where work that was done by hand is on record }
-        response: { type: string, description: "The body of the destination's response, if it is known: the undo request is made of it" }
+        reference: { type: string, description: "A reference to the manual work, such as a ticket number" }
+        response: { type: string, description: "The destination's response body, if known. It is used to build the undo request." }
         status: { type: integer, description: The HTTP status of that response; 200 by default }
         withoutResponse: { type: boolean, description: Accepts a manual undo; required if the undo request cannot be rendered }
         reason: { $ref: "#/components/schemas/Reason" }
@@ -547,22 +547,22 @@ components:
       type: object
       required: [action, summary, items]
       properties:
-        plan: { type: string, format: uuid, description: Executes the plan; absent if there is nothing to do }
+        plan: { type: string, format: uuid, description: The ID with which to execute the plan; absent if there is nothing to do }
         action: { type: string }
         selection: { type: string }
-        summary: { type: string, description: "The action with its size, such as Cancel 351 orders" }
+        summary: { type: string, description: "The action and item count, such as Cancel 351 orders" }
         items: { type: integer }
     Plan:
       allOf: [{ $ref: "#/components/schemas/PlanHeader" }]
       type: object
-      required: [steps, worth]
+      required: [steps, totals]
       properties:
         steps:
           type: [array, "null"]
           items: { type: object, required: [effect, steps], properties: { destination: { type: string }, effect: { type: string }, reason: { type: string }, steps: { type: integer } } }
         undone: { type: array, items: { type: object, required: [order, what] } }
-        worth: { type: array, items: { type: object, required: [orders], properties: { orders: { type: integer }, currency: { type: string }, amount: { type: string } } } }
-        seconds: { type: integer, description: The least time that it takes under the rate limits }
+        totals: { type: array, items: { type: object, required: [orders], properties: { orders: { type: integer }, currency: { type: string }, amount: { type: string } } } }
+        seconds: { type: integer, description: Minimum duration at the current rate limits }
     Operation:
       type: object
       required: [id, action, selection, state, who, reason, createdAt, items, pending, released, succeeded, failed, skipped]

@@ -45,18 +45,18 @@ func TestAPI_AcceptsJSON(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for range 2 {
-		b.parked("Timeout of the gateway")
+		b.parked("Gateway timeout")
 	}
 	plan := planIn(t, b.get("/api/plan?action=retry&destination=inventory").text)
 	b.parked("parked after the preview")
 	for _, c := range []struct {
-		path, body, says string
+		path, body, want string
 		status           int
 	}{
 		{"/api/destinations/inventory/pause", `{"reason":"maintenance","for":"2h"}`, `"action":"pause"`, 200},
 		{"/api/destinations/inventory/pause", `{"reason":"maintenance"}`, `"action":"pause"`, 200},
-		{"/api/destinations/inventory/resume", `{"reason":"it is over"}`, `"action":"resume"`, 200},
-		{"/api/destinations/inventory/resume", `{"why":"it is over"}`, `unknown field`, 400},
+		{"/api/destinations/inventory/resume", `{"reason":"maintenance finished"}`, `"action":"resume"`, 200},
+		{"/api/destinations/inventory/resume", `{"why":"maintenance finished"}`, `unknown field`, 400},
 		{"/api/operations", `{"plan":"` + plan + `","reason":"the gateway is back"}`, `"items":2`, 200},
 		{"/api/operations/1/pause", `{"reason":"too fast"}`, `"state":"PAUSED"`, 200},
 		{"/api/operations", `{"action":"retry","reason":"everything"}`, `unknown field`, 400},
@@ -68,7 +68,7 @@ func TestAPI_AcceptsJSON(t *testing.T) {
 		w := httptest.NewRecorder()
 		b.console.ServeHTTP(w, r)
 		require.Equal(t, c.status, w.Code, "%s %s", c.path, w.Body)
-		require.Contains(t, w.Body.String(), c.says, c.path)
+		require.Contains(t, w.Body.String(), c.want, c.path)
 		document.Check(t, r, c.body, w)
 	}
 	for _, path := range []string{

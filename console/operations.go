@@ -57,10 +57,10 @@ type choice struct {
 }
 
 var choices = []choice{
-	{bulk.Retry, "Retry what is parked"},
-	{bulk.Replay, "Send a destination what it has never got"},
-	{bulk.Again, "Send again what a destination has lost"},
-	{bulk.Redo, "Undo, and do again with the latest file"},
+	{bulk.Retry, "Retry parked steps"},
+	{bulk.Replay, "Backfill missed events"},
+	{bulk.Again, "Resend events that a destination lost"},
+	{bulk.Redo, "Undo and redo with the latest destination file"},
 	{bulk.Cancel, "Cancel orders"},
 }
 
@@ -69,7 +69,7 @@ var choices = []choice{
 func (in *selected) selection() (s bulk.Selection, err error) {
 	s = bulk.Selection{Action: in.Action, ID: in.ID, Destination: in.Destination, Cause: in.Cause, Customer: in.Customer}
 	if !slices.ContainsFunc(choices, func(c choice) bool { return c.Action == in.Action }) {
-		return s, &inputError{errors.New("action is retry, replay, again, redo or cancel")}
+		return s, &inputError{errors.New("action must be retry, replay, again, redo or cancel")}
 	}
 	now := time.Now()
 	for _, t := range []struct {

@@ -19,65 +19,65 @@ func TestOperation_Lifecycle(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for range 3 {
-		b.parked("Timeout of the gateway")
+		b.parked("Gateway timeout")
 	}
 	require.Contains(t, b.get("/destinations").text, "Retry 3")
 	shown := b.get("/operations/new?action=retry&destination=inventory&cause=timeout").text
-	require.Contains(t, shown, "This would be done")
+	require.Contains(t, shown, "Planned changes")
 	require.Contains(t, shown, "3 orders, 299.70 EUR")
-	require.Contains(t, b.get("/operations/new?action=retry").text, "this selects everything")
+	require.Contains(t, b.get("/operations/new?action=retry").text, "the selection matches everything")
 	require.Contains(t, b.get("/operations/new?action=replay&destination=partner&from=2h").text, "partner")
 	require.Equal(t, 400, b.get("/api/plan?action=retry&destination=inventory&from=noon").status)
 	require.Contains(t, b.get("/api/plan?action=retry&destination=inventory").text, `"steps":3`)
 
-	why := url.Values{"reason": {"the gateway is back"}}
-	begun := b.post("/api/operations", url.Values{"plan": {planIn(t, shown)}, "reason": why["reason"]})
-	require.Equal(t, 303, begun.status, begun.text)
-	path := begun.header.Get("Location")
-	require.Contains(t, b.get(path).text, "0 of 3 done")
+	form := url.Values{"reason": {"the gateway is back"}}
+	started := b.post("/api/operations", url.Values{"plan": {planIn(t, shown)}, "reason": form["reason"]})
+	require.Equal(t, 303, started.status, started.text)
+	path := started.header.Get("Location")
+	require.Contains(t, b.get(path).text, "0 of 3 succeeded")
 	for _, step := range [][2]string{{"pause", "PAUSED"}, {"resume", "RUNNING"}} {
-		require.Equal(t, 303, b.post("/api"+path+"/"+step[0], why).status)
+		require.Equal(t, 303, b.post("/api"+path+"/"+step[0], form).status)
 		require.Contains(t, b.get("/api"+path).text, `"state":"`+step[1]+`"`)
 	}
-	require.Equal(t, 303, b.post("/api"+path+"/stop", why).status)
+	require.Equal(t, 303, b.post("/api"+path+"/stop", form).status)
 	require.Contains(t, b.get(path).text, "the gateway is back (operator-1)")
 	require.Contains(t, b.get("/api"+path).text, `"state":"STOPPED"`)
 	require.Contains(t, b.get("/operations").text, "STOPPED")
-	require.Equal(t, 409, b.post("/api"+path+"/resume", why).status, "it was stopped")
+	require.Equal(t, 409, b.post("/api"+path+"/resume", form).status, "a stopped operation cannot be resumed")
 	require.Equal(t, 404, b.get("/operations/99").status)
 	require.Equal(t, 400, b.post("/api/operations", url.Values{"plan": {planIn(t, shown)}}).status, "without a reason")
-	require.Contains(t, b.get("/operations/new?action=retry&destination=inventory&cause=none").text, "There is nothing to do")
+	require.Contains(t, b.get("/operations/new?action=retry&destination=inventory&cause=none").text, "Nothing to do")
 }
 
 func TestDestination_TimedPause(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	page := b.parked("Timeout of the gateway")
-	why := url.Values{"reason": {"maintenance"}, "for": {"1h"}}
-	require.Equal(t, 303, b.post("/api/destinations/inventory/pause", why).status)
+	page := b.parked("Gateway timeout")
+	form := url.Values{"reason": {"maintenance"}, "for": {"1h"}}
+	require.Equal(t, 303, b.post("/api/destinations/inventory/pause", form).status)
 	shown := b.get("/destinations/inventory").text
 	require.Contains(t, shown, "by operator-1 until 20")
 	require.Contains(t, shown, "destination: inventory")
-	require.Equal(t, 303, b.post("/api/destinations/inventory/pause", why).status)
-	require.Equal(t, 303, b.post("/api/moves", move(t, b.get(page).text, "retry")).status)
+	require.Equal(t, 303, b.post("/api/destinations/inventory/pause", form).status)
+	require.Equal(t, 303, b.post("/api/actions", move(t, b.get(page).text, "retry")).status)
 	require.Contains(t, b.get("/").text, `href="/destinations/inventory">Resume inventory`)
-	require.Equal(t, 400, b.post("/api/destinations/inventory/resume", why).status, "for applies only to pause")
-	why.Del("for")
-	require.Equal(t, 303, b.post("/api/destinations/inventory/resume", why).status)
+	require.Equal(t, 400, b.post("/api/destinations/inventory/resume", form).status, "for applies only to pause")
+	form.Del("for")
+	require.Equal(t, 303, b.post("/api/destinations/inventory/resume", form).status)
 	require.NotContains(t, b.get("/destinations").text, "paused")
-	require.Equal(t, 404, b.post("/api/destinations/partner/pause", why).status)
+	require.Equal(t, 404, b.post("/api/destinations/partner/pause", form).status)
 	require.Equal(t, 400, b.post("/api/destinations/inventory/pause", url.Values{"reason": {"x"}, "for": {"soon"}}).status)
 }
 
 func TestCompare_DoesNotApplyDraft(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.parked("Timeout of the gateway")
+	b.parked("Gateway timeout")
 	source, err := os.ReadFile("../consumers/inventory.yaml")
 	require.NoError(t, err)
 	a := b.post("/api/destinations/inventory/compare", url.Values{"file": {string(source)}})
 	require.Equal(t, 200, a.status)
-	require.Contains(t, a.text, "latest calls (1): nothing differs")
+	require.Contains(t, a.text, "latest calls (1): no differences")
 	a = b.post("/api/destinations/inventory/compare", url.Values{"file": {"destination: <b>"}})
 	require.Equal(t, 400, a.status)
 	require.Contains(t, a.text, "inventory.yaml:1")
@@ -96,10 +96,10 @@ func TestDeadLetters_ShowAndDismiss(t *testing.T) {
 	require.Contains(t, list, "no header id")
 	require.Contains(t, list, `href="/deadletters/redrive?topic=outbox.event.order&amp;cause=no%20header%20id"`)
 	require.Contains(t, b.get("/deadletters/1").text, "00 01 3c 73 63 72 69 70")
-	require.Contains(t, b.get("/deadletters/redrive?cause=no+header").text, "These still cannot be read")
+	require.Contains(t, b.get("/deadletters/redrive?cause=no+header").text, "These records are still unreadable")
 	ended := b.post("/api/deadletters/dismiss", url.Values{"plan": {planIn(t, b.get("/deadletters/redrive?cause=no+header").text)}, "reason": {"a test"}})
 	require.Equal(t, 303, ended.status, ended.text)
-	require.Contains(t, b.get("/deadletters").text, "There are none")
+	require.Contains(t, b.get("/deadletters").text, "No dead letters")
 	require.Contains(t, b.get("/api/deadletters/dismiss").text, `"items":0`)
 }
 

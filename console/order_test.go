@@ -83,32 +83,32 @@ func TestOrderPage_ShowsAndResolvesParkedStep(t *testing.T) {
 	b := setup(t)
 	page := b.parked("status 409: no such article")
 	text := b.get(page).text
-	for _, want := range []string{"inventory needs a decision: status 409: no such article", "ebb retry ", "PARKED", "<rect", "Idempotency-Key"} {
+	for _, want := range []string{"inventory requires operator action: status 409: no such article", "ebb retry ", "PARKED", "<rect", "Idempotency-Key"} {
 		require.Contains(t, text, want)
 	}
-	require.Less(t, strings.Index(text, "Retry inventory"), strings.Index(text, "Cancel the order"), "the cancel comes last")
+	require.Less(t, strings.Index(text, "Retry inventory"), strings.Index(text, "Cancel order"), "cancel is listed last")
 
-	manual := move(t, text, "by hand")
-	require.Equal(t, 400, b.post("/api/moves", manual).status, "it is not said where it is on record")
-	manual.Set("where", "ticket 7")
+	manual := move(t, text, "manual")
+	require.Equal(t, 400, b.post("/api/actions", manual).status, "missing reference")
+	manual.Set("reference", "ticket 7")
 	for _, response := range []string{"{}", ""} {
 		manual.Set("response", response)
-		unconfirmed := b.post("/api/moves", manual)
+		unconfirmed := b.post("/api/actions", manual)
 		require.Equal(t, 400, unconfirmed.status)
 		require.Contains(t, unconfirmed.text, "withoutResponse")
 	}
 	manual.Set("withoutResponse", "on")
-	done := b.post("/api/moves", manual)
+	done := b.post("/api/actions", manual)
 	require.Equal(t, 303, done.status, done.text)
 	require.Equal(t, page, done.header.Get("Location"))
 	text = b.get(page).text
-	require.Contains(t, text, "<strong>operator-1</strong> done inventory do by hand, ticket 7: checked with the warehouse")
+	require.Contains(t, text, "<strong>operator-1</strong> complete inventory do manually, ticket 7: checked with the warehouse")
 	require.Contains(t, text, "inventory do PARKED → SUCCEEDED")
-	require.NotContains(t, text, "Done by hand")
-	require.Equal(t, 409, b.post("/api/moves", manual).status, "it is settled")
+	require.NotContains(t, text, "Mark as completed manually")
+	require.Equal(t, 409, b.post("/api/actions", manual).status, "the step is already resolved")
 	for _, bad := range []string{"retry it", ""} {
 		manual.Set("action", bad)
-		require.Equal(t, 400, b.post("/api/moves", manual).status)
+		require.Equal(t, 400, b.post("/api/actions", manual).status)
 	}
 }
 
@@ -133,7 +133,7 @@ func TestOrderPage_DisablesForbiddenActions(t *testing.T) {
 	w := httptest.NewRecorder()
 	b.console.ServeHTTP(w, httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Name: "v", Role: signin.Viewer}), "GET", page, nil))
 	require.Contains(t, w.Body.String(), "<fieldset disabled>")
-	require.Contains(t, w.Body.String(), "Changes need the role operator")
+	require.Contains(t, w.Body.String(), "You need the operator role")
 	require.NotContains(t, b.get(page).text, "<fieldset disabled>")
 }
 
@@ -142,26 +142,26 @@ func TestCancel(t *testing.T) {
 	b := setup(t)
 	page := b.create()
 	require.Contains(t, b.get(page).text, `action="`+page+`/cancel"`)
-	require.Contains(t, b.get(page+"/cancel").text, "Nothing has been done yet")
+	require.Contains(t, b.get(page+"/cancel").text, "no completed steps to undo")
 	require.Contains(t, b.get(page).text, "PENDING", "the preview changes nothing")
 	require.Equal(t, 400, b.post(page+"/cancel", url.Values{"reason": {strings.Repeat("x", 501)}}).status)
 	require.Equal(t, 400, b.post(page+"/cancel", url.Values{}).status, "no reason")
 	require.Equal(t, 409, b.post(page+"/ship", url.Values{"reason": {"why"}}).status, "not confirmed yet")
 
-	why := url.Values{"reason": {"changed my mind"}}
+	reason := url.Values{"reason": {"changed my mind"}}
 	for range 2 { // duplicate submission
-		a := b.post(page+"/cancel", why)
+		a := b.post(page+"/cancel", reason)
 		require.Equal(t, 303, a.status)
 		require.Equal(t, page, a.header.Get("Location"))
 	}
 	text := b.get(page).text
 	require.Contains(t, text, "CANCELING")
 	require.Equal(t, 1, strings.Count(text, "</strong> cancel: changed my mind"))
-	require.NotContains(t, text, page+"/cancel", "canceled once is enough")
+	require.NotContains(t, text, page+"/cancel", "cancel is no longer offered")
 
 	rejected := b.create()
 	b.settle(rejected, order.SagaCompensated)
-	for _, a := range []answer{b.get(rejected + "/cancel"), b.post(rejected+"/cancel", why)} {
+	for _, a := range []answer{b.get(rejected + "/cancel"), b.post(rejected+"/cancel", reason)} {
 		require.Equal(t, 409, a.status)
 		require.Contains(t, a.text, "REJECTED")
 	}
@@ -178,7 +178,7 @@ func TestFind_RedirectsByID(t *testing.T) {
 	}
 	unknown := b.get("/find?id=unknown")
 	require.Equal(t, 404, unknown.status)
-	require.Contains(t, unknown.text, "Nothing was found for unknown")
+	require.Contains(t, unknown.text, "No results for unknown")
 	require.Contains(t, b.get("/orders?customer=customer-9").text, "no consumer has read its event yet")
 }
 
@@ -212,9 +212,9 @@ func TestConsole_StoreErrors(t *testing.T) {
 		status int
 		text   string
 	}{
-		"down":    {&order.UnavailableError{Err: errors.New("secret-host rejected")}, 503, "nothing was changed"},
-		"perhaps": {&order.UnavailableError{InDoubt: true, Err: errors.New("secret-host cut")}, 503, "may have been stored"},
-		"bug":     {errors.New("secret-host: column missing"), 500, "log of the console"},
+		"down":     {&order.UnavailableError{Err: errors.New("secret-host rejected")}, 503, "nothing was changed"},
+		"in doubt": {&order.UnavailableError{InDoubt: true, Err: errors.New("secret-host cut")}, 503, "may have been saved"},
+		"bug":      {errors.New("secret-host: column missing"), 500, "see the console log"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -224,7 +224,7 @@ func TestConsole_StoreErrors(t *testing.T) {
 			cfg.Orders, cfg.Logger = failing{tt.err}, slog.New(slog.NewTextHandler(&log, nil))
 			b.console = newConsole(t, cfg)
 			sent := b.post("/orders", form("key", "page-KEPT"))
-			require.Equal(t, tt.status == 503, strings.Contains(sent.text, `value="page-KEPT"`), "the form can be sent again under its key")
+			require.Equal(t, tt.status == 503, strings.Contains(sent.text, `value="page-KEPT"`), "the form keeps its idempotency key")
 			for _, a := range []answer{b.get("/orders"), sent} {
 				require.Equal(t, tt.status, a.status)
 				require.Contains(t, a.text, tt.text)

@@ -85,7 +85,7 @@ func filterOf(query url.Values) (f order.Filter, err error) {
 	}
 	if before := query.Get("before"); before != "" {
 		if f.Before, err = strconv.ParseInt(before, 10, 64); err != nil || f.Before < 1 {
-			return f, &inputError{errors.New("before is the number of an order")}
+			return f, &inputError{errors.New(`"before" must be an order ID`)}
 		}
 	}
 	return f, nil

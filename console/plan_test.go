@@ -49,11 +49,11 @@ func TestConsole_RejectsFieldsItWouldIgnore(t *testing.T) {
 		require.Equal(t, 400, b.get(path).status, path)
 	}
 	require.Equal(t, 400, b.post("/orders", form("discount", "5")).status)
-	for action, field := range map[string]string{"skip": "response", "retry": "where", "compensate": "destination"} {
+	for action, field := range map[string]string{"skip": "response", "retry": "reference", "compensate": "destination"} {
 		fields := move(t, b.get(page).text, "skip")
 		fields.Set("action", action)
 		fields.Set(field, "inventory")
-		require.Equal(t, 400, b.post("/api/moves", fields).status, action)
+		require.Equal(t, 400, b.post("/api/actions", fields).status, action)
 	}
 }
 

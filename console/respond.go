@@ -152,7 +152,7 @@ func readInput(r *http.Request, in any) (isForm bool, err error) {
 		return false, err
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return false, errors.New("more than one JSON value")
+		return false, errors.New("request body must contain a single JSON value")
 	}
 	return false, nil
 }
@@ -197,9 +197,9 @@ type inputError struct{ error }
 func (e *inputError) Unwrap() error { return e.error }
 
 var (
-	errNoPage  = errors.New("there is no such page")
-	errMethod  = errors.New("this address cannot be asked for in that way")
-	errForeign = errors.New("the request came from another site and was rejected")
+	errNoPage  = errors.New("page not found")
+	errMethod  = errors.New("method not allowed")
+	errForeign = errors.New("cross-origin request rejected")
 )
 
 // problem is an RFC 9457 problem details response.
@@ -220,7 +220,7 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 	switch p.Status {
 	case http.StatusInternalServerError:
 		c.Logger.ErrorContext(r.Context(), "console: request failed", slog.String("path", r.URL.Path), slog.Any("error", err))
-		p.Detail = "the request could not be served; the reason is in the log of the console"
+		p.Detail = "internal error; see the console log for details"
 	case http.StatusServiceUnavailable:
 		c.Logger.WarnContext(r.Context(), "console: database unavailable", slog.String("path", r.URL.Path), slog.Any("error", err))
 		w.Header().Set("Retry-After", "1")
@@ -244,9 +244,9 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 func unavailable(err error) string {
 	var down *order.UnavailableError
 	if errors.As(err, &down) && down.InDoubt {
-		return "The connection to the database was lost, and the change may have been stored. Sending the same form again is safe."
+		return "The database connection was lost, and your change may have been saved. You can safely resubmit the form."
 	}
-	return "The database is not available now, and nothing was changed. Try again."
+	return "The database is unavailable, so nothing was changed. Try again."
 }
 
 // statusOf returns the HTTP status for an error.

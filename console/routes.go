@@ -28,8 +28,8 @@ var table = []route{
 
 	{"GET", "/api/status", signin.Viewer, query(live((*Console).status))},
 	{"GET", "/api/why/{id}", signin.Viewer, query((*Console).why)},
-	{"GET", "/api/moves/{saga}", signin.Viewer, query((*Console).moves)},
-	{"POST", "/api/moves", signin.Operator, move((*Console).makeMove)},
+	{"GET", "/api/actions/{saga}", signin.Viewer, query((*Console).moves)},
+	{"POST", "/api/actions", signin.Operator, move((*Console).makeMove)},
 
 	{"GET", "/operations", signin.Viewer, page("operations", (*Console).operations)},
 	{"GET", "/operations/new", signin.Operator, still("plan", (*Console).newOperation)},

@@ -27,7 +27,7 @@ func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
 	v.Answer, err = inspect.Why(r.Context(), c.StatusConfig, v.Value)
 	switch {
 	case errors.Is(err, sagastore.ErrNoSaga):
-		return c.render(w, r, http.StatusNotFound, "message", frame{View: problem{Title: "Nothing was found for " + v.Value, Detail: err.Error()}})
+		return c.render(w, r, http.StatusNotFound, "message", frame{View: problem{Title: "No results for " + v.Value, Detail: err.Error()}})
 	case err != nil:
 		return err
 	case len(v.Matches) == 0:

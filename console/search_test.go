@@ -103,7 +103,7 @@ undo: none`)
 		"Zoë a/b":          {"101 $.name" + response},
 		"x-ch_250":         {"103 body" + response},
 		"b_1":              {"102 $.items[0].batch" + response, "101 $.batch" + response},
-		"101":              {"101 its own id", "102 $.charge" + response},
+		"101":              {"101 ID", "102 $.charge" + response},
 		"REF-1":            {"101 $.ref in an event"},
 		"u-102":            {"102 URL in a request to pay"},
 		"q-102":            {"102 URL in a request to pay"},

@@ -26,9 +26,9 @@ func remedyOf(c inspect.Cause) *remedy {
 	case c.Kind == inspect.Paused:
 		return &remedy{"Resume " + c.Destination + "…", at}
 	case c.Kind == inspect.Held:
-		return &remedy{"Undo these orders…", at + "/compensate"}
+		return &remedy{"Compensate orders…", at + "/compensate"}
 	case c.Kind == inspect.Unreadable:
-		return &remedy{Title: "Look at them…", Path: "/deadletters"}
+		return &remedy{Title: "View dead letters", Path: "/deadletters"}
 	case c.BulkRetry:
 		selection := url.Values{"action": {string(bulk.Retry)}, "destination": {c.Destination}, "cause": {c.Reason}}
 		return &remedy{Title: "Retry all…", Path: "/operations/new?" + selection.Encode()}

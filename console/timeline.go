@@ -34,7 +34,7 @@ type lane struct {
 // bar is an interval on the time axis, scaled so that the axis is axisWidth units wide.
 type bar struct {
 	X, Width int64
-	Kind     string // "call", "fault", "wait", or "person" (awaiting an operator)
+	Kind     string // "call", "failure", "wait", or "parked" (requires operator action)
 }
 
 const (
@@ -103,7 +103,7 @@ func laneOf(t sagastore.StepView, start time.Time, length time.Duration) lane {
 	}
 	waits := "wait"
 	if t.State == saga.Parked.String() {
-		waits = "person"
+		waits = "parked"
 	}
 	axisEnd := start.Add(length)
 	if n := len(t.Attempts); n > 0 {
@@ -121,7 +121,7 @@ func laneOf(t sagastore.StepView, start time.Time, length time.Duration) lane {
 	details.Attempts = details.Attempts[l.Omitted:]
 	l.StepDetails = &details
 	for _, a := range details.Attempts {
-		kind := "fault"
+		kind := "failure"
 		if a.Outcome == saga.OutcomeSucceeded.String() {
 			kind = "call"
 		}

@@ -44,7 +44,7 @@ var parameters = map[string]string{
 
 	"POST /orders":                             orderParameters + "&key=",
 	"POST /orders/{id}/{action}":               "reason=r",
-	"POST /api/moves":                          "reason=r&action=by+hand&saga={saga}&destination=inventory&direction=do&where=w&response={}&status=",
+	"POST /api/actions":                        "reason=r&action=manual&saga={saga}&destination=inventory&direction=do&reference=w&response={}&status=",
 	"POST /api/operations":                     "reason=r&plan=",
 	"POST /api/operations/{id}/{action}":       "reason=r",
 	"POST /api/deadletters/redrive":            "reason=r&plan=",
@@ -104,7 +104,7 @@ func (p *prober) send(method, pattern, kind, body string, reject bool) {
 	// Restore the state, so that a conflict does not hide what the next value would do.
 	switch {
 	case w.Code >= 400:
-	case r.URL.Path == "/api/moves":
+	case r.URL.Path == "/api/actions":
 		p.park()
 	case r.URL.Path == "/api/destinations/inventory/pause":
 		p.post("/api/destinations/inventory/resume", url.Values{"reason": {"r"}})

@@ -1,6 +1,6 @@
-# Charges the order last, when its risk is known and its shipment is booked.
-# Orders with a high risk score take the careful way. Both ways are undone
-# with the amount that was really charged, digit for digit.
+# Charges the order after the fraud check has passed and the shipment is booked.
+# High-risk orders use a separate route. The undo of either route sends
+# the exact amount that was charged.
 destination: billing
 on: OrderCreated
 after: [fraudCheck, shipping]
@@ -45,14 +45,14 @@ routes:
         currency: "{currency}"
         reason: order_failed
 otherwise: park
-# What may have happened is asked for before anything is undone.
+# Resolves in-doubt calls before anything is undone.
 lookup:
   url: /api/billing/by-key/{idempotencyKey}
   rejected_when: { path: $.status, op: eq, value: rejected }
   pending_when: { path: $.status, op: eq, value: in_progress }
   consistency_delay: 10s
-# What a response means where its status does not say it: a gateway may have sent the request twice, and the answer to the first is on its way;
-# and a rejection counts from the first order on.
+# The 409 means that a duplicate of this request is still in progress. Declaring the 422 makes it
+# count as a rejection even before any call has succeeded.
 classify:
   - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }
   - { status: 422, when: { path: $.code, op: eq, value: card_declined }, as: rejected }

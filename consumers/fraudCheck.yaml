@@ -1,9 +1,9 @@
-# Scores the risk of an order; runs beside inventory. It only reads, so there
+# Scores an order's risk, in parallel with inventory. It is read-only, so there
 # is nothing to undo.
 destination: fraudCheck
 on: OrderCreated
 base_url: "${env:FRAUDCHECK_URL}"
-idempotent: { same_response: true } # it only reads: each response is the result
+idempotent: { same_response: true } # read-only, so any response is final
 timeout: 5s
 concurrency: 64
 request:
@@ -15,8 +15,8 @@ request:
     totalAmount: "{event:$.totalAmount}"
     currency: "{event:$.currency}"
 undo: none
-# What a response means where its status does not say it: a gateway may have sent the request twice, and the answer to the first is on its way;
-# and a rejection counts from the first order on.
+# The 409 means that a duplicate of this request is still in progress. Declaring the 422 makes it
+# count as a rejection even before any call has succeeded.
 classify:
   - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }
   - { status: 422, when: { path: $.code, op: eq, value: fraud_declined }, as: rejected }

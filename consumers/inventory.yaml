@@ -1,9 +1,9 @@
-# Reserves stock for an order; runs beside fraudCheck.
+# Reserves stock for an order, in parallel with fraudCheck.
 #
-# The address comes from the environment: every destination has a variable of
-# its own, NAME_URL in capitals, so that one of them can be pointed at its real
+# Each destination reads its base URL from its own environment variable,
+# NAME_URL, so that you can point one destination at its real
 # API while the others stay simulated. There is no default: a missing variable
-# stops the calls instead of sending orders to a wrong place.
+# blocks calls instead of sending orders to the wrong host.
 destination: inventory
 on: OrderCreated
 base_url: "${env:INVENTORY_URL}"
@@ -25,14 +25,14 @@ undo:
   url: /api/inventory/{reservationId}/release
   extract:
     reservationId: "response:$.reservationId"
-# What may have happened is asked for before anything is undone.
+# Resolves in-doubt calls before anything is undone.
 lookup:
   url: /api/inventory/by-key/{idempotencyKey}
   rejected_when: { path: $.status, op: eq, value: rejected }
   pending_when: { path: $.status, op: eq, value: in_progress }
   consistency_delay: 10s
-# What a response means where its status does not say it: a gateway may have sent the request twice, and the answer to the first is on its way;
-# and a rejection counts from the first order on.
+# The 409 means that a duplicate of this request is still in progress. Declaring the 422 makes it
+# count as a rejection even before any call has succeeded.
 classify:
   - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }
   - { status: 422, when: { path: $.code, op: eq, value: out_of_stock }, as: rejected }

@@ -1,5 +1,5 @@
-# Informs the customer about a new order status. A message that was sent cannot
-# be taken back, and one that is rejected must not undo an order.
+# Notifies the customer of an order status change. A sent message cannot
+# be undone, and a rejected one must not compensate the order.
 destination: notifications
 on: OrderStatusUpdated
 base_url: "${env:NOTIFICATIONS_URL}"
@@ -25,14 +25,14 @@ routes:
     undo: none
 otherwise: park
 on_rejected: ignore
-# What may have happened is asked for before anything is undone.
+# Resolves in-doubt calls before anything is undone.
 lookup:
   url: /api/notifications/by-key/{idempotencyKey}
   rejected_when: { path: $.status, op: eq, value: rejected }
   pending_when: { path: $.status, op: eq, value: in_progress }
   consistency_delay: 10s
-# What a response means where its status does not say it: a gateway may have sent the request twice, and the answer to the first is on its way;
-# and a rejection counts from the first order on.
+# The 409 means that a duplicate of this request is still in progress. Declaring the 422 makes it
+# count as a rejection even before any call has succeeded.
 classify:
   - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }
   - { status: 422, when: { path: $.code, op: eq, value: recipient_unsubscribed }, as: rejected }

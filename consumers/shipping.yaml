@@ -1,5 +1,5 @@
-# Books a shipment once the stock is reserved. An order with a shipping type
-# that no route knows parks: it must not be billed without being shipped.
+# Books a shipment once the stock is reserved. An order whose shipping type
+# matches no route is parked, so that it is not billed without being shipped.
 destination: shipping
 on: OrderCreated
 after: inventory
@@ -38,14 +38,14 @@ routes:
       extract: *shipment
       body: *cancellation
 otherwise: park
-# What may have happened is asked for before anything is undone.
+# Resolves in-doubt calls before anything is undone.
 lookup:
   url: /api/shipping/by-key/{idempotencyKey}
   rejected_when: { path: $.status, op: eq, value: rejected }
   pending_when: { path: $.status, op: eq, value: in_progress }
   consistency_delay: 10s
-# What a response means where its status does not say it: a gateway may have sent the request twice, and the answer to the first is on its way;
-# and a rejection counts from the first order on.
+# The 409 means that a duplicate of this request is still in progress. Declaring the 422 makes it
+# count as a rejection even before any call has succeeded.
 classify:
   - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }
   - { status: 422, when: { path: $.code, op: eq, value: address_undeliverable }, as: rejected }

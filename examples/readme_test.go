@@ -35,8 +35,8 @@ func TestReadme_Commands(t *testing.T) {
 
 	dir := folder(t)
 	require.NoError(t, os.CopyFS(filepath.Join(dir, "invoices"), os.DirFS("invoices")))
-	s := start(t, dir, commands[:end]+"echo all is done; read -r\n"+commands[end:]+"\nwait || true\n")
-	output := s.until("all is done")
+	s := start(t, dir, commands[:end]+"echo finished-all-commands; read -r\n"+commands[end:]+"\nwait || true\n")
+	output := s.until("finished-all-commands")
 	require.Contains(t, output, "INV-1\n")
 
 	runs, err := os.ReadFile(filepath.Join(dir, ".ebb", "run.json"))
@@ -51,7 +51,7 @@ func TestReadme_Commands(t *testing.T) {
 		return n
 	}
 	require.Equal(t, 1, books())
-	require.Equal(t, "INV-1 99.90 EUR t", entry, "in the books, and canceled")
+	require.Equal(t, "INV-1 99.90 EUR t", entry, "the entry must be booked and canceled")
 	s.finish()
 }
 
@@ -105,7 +105,7 @@ func (s *script) until(line string) string {
 	for {
 		got, err := s.out.ReadString('\n')
 		output.WriteString(got)
-		require.NoError(s.t, err, "the commands ended, or took longer than %s, before %q:\n%s", limit, line, &output)
+		require.NoError(s.t, err, "the commands exited or timed out after %s before printing %q:\n%s", limit, line, &output)
 		if got == line+"\n" {
 			return output.String()
 		}

@@ -148,7 +148,7 @@ func (w *world) dropWorkers(e, d, dir int) {
 func (w *world) redone(m move) {
 	e, d := m.e, m.d
 	if w.undid[e][d] == 0 && w.undoMode(int(e), int(d)) != saga.UndoNone && m.kind != moveByHand {
-		w.breaks("%s is done again before it was undone", undoUnit{int(e), int(d)})
+		w.breaks("%s was rerun before it was undone", undoUnit{int(e), int(d)})
 	}
 	w.effect[e][d], w.did[e][d], w.undid[e][d], w.excuse[e][d] = unseen, 0, 0, 0
 	w.net[e][d], w.calls[e][d], w.waived[e][d] = [2]uint8{}, [2][2]call{}, [2]bool{}
@@ -173,7 +173,7 @@ func (w *world) operate(m move) {
 		w.effect[e][d], w.did[e][d] = effected, 1
 	}
 	if t := w.step(e, d, int(m.dir)); t.State != saga.Succeeded {
-		w.breaks("G5: %s %s was proven and is %s", undoUnit{e, d}, t.Dir, t.State)
+		w.breaks("G5: %s %s succeeded but is %s", undoUnit{e, d}, t.Dir, t.State)
 	}
 }
 

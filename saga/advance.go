@@ -14,7 +14,7 @@ func (a *Aggregate) advance(env Env) {
 	a.setAttention(env)
 }
 
-// parkPaused parks in-doubt steps that have exceeded Rules.Patience at a paused destination (G9).
+// parkPaused parks in-doubt steps that have exceeded Rules.MaxElapsed at a paused destination (G9).
 // No lookups run during a pause, and an outage would have the same result. It also starts the
 // timeout of due steps if necessary, because a pause prevents the claim that normally starts it.
 func (a *Aggregate) parkPaused(env Env) bool {
@@ -31,7 +31,7 @@ func (a *Aggregate) parkPaused(env Env) bool {
 				t.FirstAttempt = env.Now
 			}
 			if t.maxElapsedExceeded(env) && env.paused(t.Dest) {
-				t.park("may have happened, and retry.max_elapsed exceeded: its destination is paused")
+				t.park("in doubt, and retry.max_elapsed exceeded: destination is paused")
 				moved = true
 			}
 		}
@@ -72,7 +72,7 @@ func (a *Aggregate) compensate(env Env) bool {
 }
 
 // NoUndoRequest is the Reason of an undo step that has no request to send.
-const NoUndoRequest = "the undo request could not be rendered when the step succeeded"
+const NoUndoRequest = "failed to render the undo request when the step succeeded"
 
 // makeUndos creates an undo step for every successful step that lacks one.
 func (a *Aggregate) makeUndos(s *Saga) bool {
@@ -110,7 +110,7 @@ func (s *Saga) makeUndo(t *Step) *Step {
 	return u
 }
 
-// fullyUndone reports whether there is proof, `undo: none` or a waiver for every step (G9).
+// fullyUndone reports whether there is proof, `undo: none` or an operator skip for every step (G9).
 func (s *Saga) fullyUndone() bool {
 	for _, t := range s.Steps {
 		if !t.State.Settled() {
@@ -186,7 +186,7 @@ func (t *Step) howToResolve(id ID) string {
 	if t.Dir == Undo {
 		step, response = t.Dest+" undo", ""
 	}
-	return "; look there by its Idempotency-Key, which `ebb saga show " + id.String() + "` has, then run `ebb saga resolve " + id.String() + " " + step +
+	return "; search the destination for the Idempotency-Key shown by `ebb saga show " + id.String() + "`, then run `ebb saga resolve " + id.String() + " " + step +
 		" --reason TEXT` with --not-happened, or with --happened" + response
 }
 
@@ -194,17 +194,17 @@ func (t *Step) howToResolve(id ID) string {
 func (s *Saga) wantsAttention(env Env) string {
 	var why []string
 	if s.PendingDecision != "" {
-		why = append(why, s.PendingDecision+", after its pivot")
+		why = append(why, s.PendingDecision+", after the pivot")
 	}
 	if s.isOnHold() {
-		why = append(why, "compensation on hold: too many sagas fail because of "+s.Cause)
+		why = append(why, "compensation on hold: too many sagas failed because of "+s.Cause)
 	}
 	for _, t := range s.Steps {
 		switch {
 		case t.State == Parked:
 			why = append(why, t.Dest+" "+t.Dir.String()+" parked: "+t.Reason+t.howToResolve(s.ID))
 		case t.State == Expected && t.ExpectBy != 0 && t.ExpectBy <= env.Now:
-			why = append(why, t.Dest+" has not read this event")
+			why = append(why, t.Dest+" has not consumed this event")
 		}
 	}
 	return strings.Join(why, "; ")

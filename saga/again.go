@@ -6,7 +6,7 @@ import "errors"
 var (
 	// ErrNotDone is returned for a step that has not succeeded or is being undone. Redo also
 	// returns it if the saga is not completed.
-	ErrNotDone = errors.New("step has not succeeded, or its order is not finished")
+	ErrNotDone = errors.New("step has not succeeded or its order has not finished")
 	// ErrUsed is returned by Redo if a later step or a step of a later event depends on the step.
 	ErrUsed = errors.New("other steps depend on it")
 )

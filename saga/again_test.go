@@ -38,14 +38,14 @@ func TestAgain_IgnoresEarlierResponses(t *testing.T) {
 	require.ErrorIs(t, a.Record(env, s.ID, "A", saga.Do, 1, late), saga.ErrFenced)
 	require.Equal(t, saga.Ready, s.Steps[0].State)
 	claimAndRecord(t, a, env, saga.Do, saga.OutcomeSucceeded)
-	require.Equal(t, seq, s.Steps[0].Seq, "the order of undo stays")
+	require.Equal(t, seq, s.Steps[0].Seq, "undo order is unchanged")
 }
 
 func TestAgain_RejectsUnsafeResend(t *testing.T) {
 	t.Parallel()
 	for name, r := range map[string]saga.Rules{
-		"not idempotent":            {},
-		"has forgotten the request": {Idempotency: saga.SameResponse, Window: time.Microsecond},
+		"not idempotent":          {},
+		"idempotency key expired": {Idempotency: saga.SameResponse, Window: time.Microsecond},
 	} {
 		a, s, env := done(t, r)
 		env.Now += 10
@@ -60,7 +60,7 @@ func TestRedo_CancelUndoesLatestSuccess(t *testing.T) {
 	a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse})
 	next := saga.Planned{Dest: "A", SpecVersion: 2, Rules: s.Steps[0].Rules}
 	require.NoError(t, a.Redo(env, s.ID, next))
-	require.ErrorIs(t, a.Redo(env, s.ID, next), saga.ErrNotDone, "it is under way")
+	require.ErrorIs(t, a.Redo(env, s.ID, next), saga.ErrNotDone, "already in progress")
 	claimAndRecord(t, a, env, saga.Undo, saga.OutcomeSucceeded)
 	claimAndRecord(t, a, env, saga.Do, saga.OutcomeRejected)
 	require.Equal(t, []any{saga.Completed, saga.Parked}, []any{s.State, s.Steps[0].State})

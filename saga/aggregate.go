@@ -90,7 +90,7 @@ type Step struct {
 	SentUntil Instant
 	// Due is when the step may next be claimed.
 	Due Instant
-	// FirstAttempt is the time from which Rules.Patience is counted.
+	// FirstAttempt is the time from which Rules.MaxElapsed is counted.
 	FirstAttempt Instant
 	// FirstSent is the earliest time any part of a request may have been sent with the step's
 	// current key. It is never reset for that key.
@@ -145,10 +145,10 @@ type Rules struct {
 	After       []string
 	Idempotency Idempotency
 	// Lookup indicates that the destination can report whether a do step took effect. A "not found"
-	// result is definitive once Settle has elapsed since the last attempt's lease expired.
+	// result is definitive once ConsistencyDelay has elapsed since the last attempt's lease expired.
 	Lookup           bool
 	ConsistencyDelay time.Duration
-	// UndoLookup and UndoConsistencyDelay are the equivalents of Lookup and Settle for undo steps.
+	// UndoLookup and UndoConsistencyDelay are the equivalents of Lookup and ConsistencyDelay for undo steps.
 	UndoLookup           bool          `json:",omitempty"`
 	UndoConsistencyDelay time.Duration `json:",omitempty"`
 	// UndoByKey indicates that an in-doubt step can be undone by key: the undo request can be

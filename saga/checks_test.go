@@ -100,7 +100,7 @@ func (w *world) claimAllowed(e, d, dir int) (why string, excuse uint16) {
 		case w.held(p, pt, pu):
 			excuse |= p.bit()
 		default:
-			why = "G7: " + me.String() + " undo is claimed before " + p.String() + ", which was done later and can go on"
+			why = "G7: " + me.String() + " undo is claimed before " + p.String() + ", which completed later and is not blocked"
 		}
 	})
 	// Other sagas may start compensating before the request arrives.
@@ -191,9 +191,9 @@ func (w *world) landUndo(e, d int) {
 		switch {
 		case p == me || !stands || w.excuse[e][d]&p.bit() != 0:
 		case w.dependsOn(p, me):
-			w.breaks("G7: %s was undone while %s stood, which depended on it", me, p)
+			w.breaks("G7: %s was undone before its dependent %s", me, p)
 		case t.Seq > own.Seq && !w.held(p, t, u):
-			w.breaks("G7: %s was undone before %s, which was done later and could go on", me, p)
+			w.breaks("G7: %s was undone before %s, which completed later and was not blocked", me, p)
 		}
 	})
 	w.excuse[e][d] = 0
@@ -255,7 +255,7 @@ func (w *world) checkReleased(s *saga.Saga, e int) {
 			continue
 		}
 		if why, _ := w.claimAllowed(e, destIndex(u.Dest), undo); why == "" {
-			w.breaks("G7: %s undo is WAITING for nothing", undoUnit{e, destIndex(u.Dest)})
+			w.breaks("G7: %s undo is WAITING but not blocked", undoUnit{e, destIndex(u.Dest)})
 		}
 	}
 }
@@ -274,7 +274,7 @@ func (w *world) checkCertain(s *saga.Saga, e int) {
 		}
 		answered := dir == do && w.effect[e][d] == denied && t.Rules.Idempotency == saga.SameResponse
 		if happened || w.net[e][d][dir] > 0 && !answered {
-			w.breaks("G3: %s %s is %s without maybe, and may have happened", undoUnit{e, d}, t.Dir, t.State)
+			w.breaks("G3: %s %s is %s and not in doubt, but may have taken effect", undoUnit{e, d}, t.Dir, t.State)
 		}
 	}
 }
@@ -288,7 +288,7 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 		switch {
 		case w.past(s) && stands(s):
 			if w.cancels(s) && s.PendingCancelVersion != w.b.cancel {
-				w.breaks("e%d is canceled after its pivot, and no operator is asked", eventIndex(s)+1)
+				w.breaks("e%d was canceled after its pivot but has no pending decision", eventIndex(s)+1)
 			}
 		case w.cancels(s) && stands(s):
 			w.breaks("e%d is canceled and %s", eventIndex(s)+1, s.State)
@@ -386,11 +386,11 @@ func (w *world) stuck() string {
 	for _, s := range w.agg.Sagas {
 		w.checkEnd(s, eventIndex(s))
 		if s.State.Open() && !w.excused(s, 0) {
-			w.breaks("G9: nothing is left to happen, and e%d is %s without attention", eventIndex(s)+1, s.State)
+			w.breaks("G9: no actions remain, but e%d is %s without attention", eventIndex(s)+1, s.State)
 		}
 		for _, t := range s.Steps {
 			if s.State == saga.Completed && !t.State.Settled() && s.Attention == "" && !w.excused(s, 0) {
-				w.breaks("G9: nothing is left to happen, and %s %s is %s without attention", undoUnit{eventIndex(s), destIndex(t.Dest)}, t.Dir, t.State)
+				w.breaks("G9: no actions remain, but %s %s is %s without attention", undoUnit{eventIndex(s), destIndex(t.Dest)}, t.Dir, t.State)
 			}
 		}
 		if s.State == saga.Compensating && !w.paused { // a pause blocks only temporarily
@@ -436,7 +436,7 @@ func (w *world) checkHeld(s *saga.Saga) {
 	for _, u := range s.Steps {
 		d := destIndex(u.Dest)
 		if u.Dir == saga.Undo && u.State == saga.Waiting && !w.held(undoUnit{e, d}, stepOf(s, d, do), u) {
-			w.breaks("G7: %s undo is held back by what did not depend on it", undoUnit{e, d})
+			w.breaks("G7: %s undo is blocked by an independent step", undoUnit{e, d})
 		}
 	}
 }

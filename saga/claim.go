@@ -10,7 +10,7 @@ var (
 	// changed its state.
 	ErrNotClaimable = errors.New("step is not claimable")
 	// ErrFenced is returned for an unsuccessful result with a stale epoch (G5).
-	ErrFenced = errors.New("the step has moved on")
+	ErrFenced = errors.New("claim is stale")
 )
 
 // Claim marks the step CALLING, assigns it to worker until lease, and returns its new epoch. It
@@ -29,7 +29,7 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 	}
 	asks := t.State == Resolving && t.Rules.HasLookup(dir)
 	if !asks && t.keyExpired(env) {
-		t.park("may have happened, and the destination no longer remembers the key")
+		t.park("in doubt, and the idempotency key has expired")
 		a.advance(env)
 		return 0, ErrNotClaimable
 	}

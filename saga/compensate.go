@@ -3,7 +3,7 @@ package saga
 import "slices"
 
 // Cancel cancels every event of the aggregate below version. It compensates running and completed
-// sagas, and sets Tombstone to cover events that have not been consumed yet. It is idempotent.
+// sagas, and sets CancelMarker to cover events that have not been consumed yet. It is idempotent.
 func (a *Aggregate) Cancel(env Env, version int64, reason string) {
 	a.CancelMarker = max(a.CancelMarker, version)
 	for _, s := range a.Sagas {
@@ -54,7 +54,7 @@ func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string
 	}
 }
 
-const createRejected = "the create event of its aggregate was rejected"
+const createRejected = "the aggregate's create event was rejected"
 
 // isOnHold reports whether compensation is waiting for an operator to release a hold.
 func (s *Saga) isOnHold() bool { return s.OnHold && s.State == Failing }
@@ -79,12 +79,12 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 		case Expected, Waiting, Ready, Parked:
 			switch {
 			case !t.InDoubt || a.skip == skipInDoubt:
-				t.settle(Abandoned, "the saga was stopped")
+				t.settle(Abandoned, "saga was aborted")
 			case t.Rules.resolvable(Do):
 				t.State = Resolving
 				t.Due = max(t.Due, env.Now)
 			case t.State != Parked:
-				t.park("may have happened, and the destination cannot be asked again")
+				t.park("in doubt, and the request is not safe to resend")
 			}
 		}
 	}

@@ -53,7 +53,7 @@
 // saga reopened by Redo has an undo step without being compensated.
 //
 // During compensation, a do step that is PARKED and in doubt becomes ABANDONED with UndoByKey set,
-// provided that Rules.Tombstones is true. It is then undone by key as if it had been the last step
+// provided that Rules.UndoByKey is true. It is then undone by key as if it had been the last step
 // to succeed.
 //
 // # Invariants

@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// Rules.Patience also applies to expired leases, so that a step that always crashes its worker is
+// Rules.MaxElapsed also applies to expired leases, so that a step that always crashes its worker is
 // not resent forever.
 func TestG09_ExpireParksAfterTimeout(t *testing.T) {
 	t.Parallel()
@@ -18,8 +18,8 @@ func TestG09_ExpireParksAfterTimeout(t *testing.T) {
 			now  saga.Instant
 			want saga.StepState
 		}{
-			"within patience": {early + 10, saga.Ready},
-			"beyond patience": {early.Add(time.Hour), saga.Parked},
+			"within max_elapsed":   {early + 10, saga.Ready},
+			"max_elapsed exceeded": {early.Add(time.Hour), saga.Parked},
 		} {
 			t.Run(dir.String()+" "+name, func(t *testing.T) {
 				t.Parallel()
@@ -55,7 +55,7 @@ func TestG09_RetryWhilePausedTimesOut(t *testing.T) {
 			require.NoError(t, a.Retry(env, a.Sagas[0].ID, step.Dest, dir))
 			env.Now = overdue.Add(time.Minute)
 			a.Advance(env)
-			require.Equal(t, saga.Ready, step.State, "within patience")
+			require.Equal(t, saga.Ready, step.State, "within max_elapsed")
 			env.Now++
 			a.Advance(env)
 			require.Equal(t, saga.Parked, step.State)

@@ -25,7 +25,7 @@ type Planned struct {
 // destinations, which only Join can extend. A step requires attention if its group has not read the
 // event by expectBy. Ingest is idempotent (G11).
 //
-// A saga below Tombstone, or after a rejected create, starts as COMPENSATED and makes no calls.
+// A saga below CancelMarker, or after a rejected create, starts as COMPENSATED and makes no calls.
 func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expectBy Instant) {
 	s := a.Find(ev.ID)
 	if s == nil {
@@ -34,7 +34,7 @@ func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expec
 	if t := s.Step(dest, Do); t != nil && t.State == Expected {
 		t.State, t.ExpectBy = Waiting, 0
 		if later := a.claimedAfter(s, t); later != nil {
-			t.park("superseded: a later event of the aggregate was sent first")
+			t.park("superseded: a later event for the aggregate was sent first")
 			t.Superseded = true
 		}
 	}
@@ -63,19 +63,19 @@ func (a *Aggregate) open(env Env, ev Event, plan []Planned, expectBy Instant) *S
 // canceledBeforeRead returns the reason a newly consumed event must not be executed, or "".
 func (a *Aggregate) canceledBeforeRead(s *Saga) string {
 	if s.Version < a.CancelMarker && a.skip != skipCancelMarker {
-		return "canceled before it was read"
+		return "canceled before the event was consumed"
 	}
 	for _, c := range a.Sagas {
 		rejected := c.Role == Create && c.CancelVersion == 0 && (c.State.BeingCompensated() || c.State == Compensated)
 		if rejected && before(c, s) && a.skip != skipScope {
-			return "the create event of its aggregate was rejected"
+			return createRejected
 		}
 	}
 	return ""
 }
 
 // ErrInPlan is returned by Join if the destination is already in the saga's plan.
-var ErrInPlan = errors.New("the destination gets the event already")
+var ErrInPlan = errors.New("destination is already in the saga's plan")
 
 // Join adds a destination to the plan of a running or completed saga. No response from that
 // destination triggers compensation. Join may return ErrNoStep, ErrInPlan, ErrAlreadyCompensated

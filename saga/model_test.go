@@ -106,7 +106,7 @@ func check(t *testing.T, b bounds) {
 	out := explore(&b, limit)
 	t.Log(out)
 	require.Empty(t, out.why)
-	require.Equal(t, testing.Short() && out.states > limit, out.stopped, "the run is larger than its limit")
+	require.Equal(t, testing.Short() && out.states > limit, out.stopped, "state limit exceeded")
 }
 
 func checkAll(t *testing.T, runs map[string]bounds) {
@@ -120,25 +120,25 @@ func TestG09_FinishesOrRequiresOperator(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
-		"3 faults":                  orders(faults(3)),
-		"2 faults, messages":        orders(faults(2), messages),
-		"2 faults, both at A and B": orders(faults(2), plans(ab, []int{0, 1}, []int{0, 1})),
-		"2 faults, one event, two steps park, are retried": orders(faults(2), parks(2, 2), plans(ab, []int{0, 1})),
-		"1 fault, three events":                            orders(faults(1), plans(ab, []int{0, 1}, []int{0}, []int{0})),
-		"1 fault, cancel of e1 only":                       orders(faults(1), grown, cancelAt(15)),
-		"1 fault, rejections are ignored":                  orders(faults(1), ignoreRejections(0)),
-		"1 fault, B never reads":                           orders(faults(1), func(b *bounds) { b.never[1] = true }),
-		"2 faults, rejects repeats":                        orders(faults(2), promises(saga.Idempotent)),
+		"3 faults":                            orders(faults(3)),
+		"2 faults, messages":                  orders(faults(2), messages),
+		"2 faults, both at A and B":           orders(faults(2), plans(ab, []int{0, 1}, []int{0, 1})),
+		"2 faults, one event, 2 parks, retry": orders(faults(2), parks(2, 2), plans(ab, []int{0, 1})),
+		"1 fault, three events":               orders(faults(1), plans(ab, []int{0, 1}, []int{0}, []int{0})),
+		"1 fault, cancel of e1 only":          orders(faults(1), grown, cancelAt(15)),
+		"1 fault, rejections are ignored":     orders(faults(1), ignoreRejections(0)),
+		"1 fault, B never consumes":           orders(faults(1), func(b *bounds) { b.never[1] = true }),
+		"2 faults, rejects resends":           orders(faults(2), promises(saga.Idempotent)),
 	})
 }
 
 func TestG08_DeliversEventsInOrder(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"2 faults, grown, a step parks, is retried": orders(faults(2), grown, parks(1, 1)),
-		"1 fault, grown, both at A and B, a step parks, is retried": orders(faults(1), grown, parks(1, 1),
+		"2 faults, repartitioned, 1 park, retry": orders(faults(2), grown, parks(1, 1)),
+		"1 fault, repartitioned, both at A and B, 1 park, retry": orders(faults(1), grown, parks(1, 1),
 			plans([]saga.Rules{after(), after("A")}, []int{0, 1}, []int{0, 1})),
-		"a late step parks, is retried": orders(parks(2, 2),
+		"late step, 1 park, retry": orders(parks(2, 2),
 			plans([]saga.Rules{after(), after(), after("A")}, []int{0, 2}, []int{0, 2}),
 			func(b *bounds) { b.late[2] = true }),
 	})
@@ -147,13 +147,13 @@ func TestG08_DeliversEventsInOrder(t *testing.T) {
 func TestG07_UndoRunsInReverse(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"1 fault, three destinations, two independent, a step parks": orders(faults(1), parks(1, 1),
+		"1 fault, three destinations, two independent, 1 park": orders(faults(1), parks(1, 1),
 			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 1, 2})),
-		"1 fault, e2 comes after e1 at another destination, a step parks": orders(faults(1), parks(1, 0),
+		"1 fault, e2 comes after e1 at another destination, 1 park": orders(faults(1), parks(1, 0),
 			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 2}, []int{1})),
-		"a chain over three events, and one beside it, a step parks": orders(parks(1, 0), func(b *bounds) { b.answers = onlyYes },
+		"a chain over three events, and an independent one, 1 park": orders(parks(1, 0), func(b *bounds) { b.answers = onlyYes },
 			plans([]saga.Rules{after(), after("A"), after("B"), after()}, []int{0, 3}, []int{0, 1}, []int{2})),
-		"2 faults, side by side": orders(faults(2), independent),
+		"2 faults, in parallel": orders(faults(2), independent),
 		"three events over three destinations": orders(
 			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 1}, []int{0, 2}, []int{1, 2})),
 	})
@@ -166,9 +166,9 @@ func TestG03_LookupResolvesInDoubtStep(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"2 faults, not idempotent":                    orders(faults(2), lookup, promises(saga.NotIdempotent)),
 		"3 faults, not idempotent, one event":         orders(plans(ab, []int{0, 1}), faults(3), lookup, promises(saga.NotIdempotent)),
-		"2 faults, rejects repeats":                   orders(faults(2), lookup, promises(saga.Idempotent)),
-		"2 faults, one attempt, a step parks, a look": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1, 1), looks(1), lookup),
-		"2 faults, forgotten keys":                    orders(faults(2), lookup, func(b *bounds) { b.forgetful = true }),
+		"2 faults, rejects resends":                   orders(faults(2), lookup, promises(saga.Idempotent)),
+		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1, 1), looks(1), lookup),
+		"2 faults, expired keys":                      orders(faults(2), lookup, func(b *bounds) { b.forgetful = true }),
 	})
 }
 
@@ -178,13 +178,13 @@ func TestG09_OperatorResolvesStuckSteps(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
-		"2 faults, one look":                          orders(faults(2), looks(1)),
-		"1 fault, a step parks, two looks":            orders(faults(1), parks(1, 1), looks(2), plans(ab, []int{0, 1})),
-		"2 faults, not idempotent, two looks":         orders(plans(ab, []int{0, 1}), faults(2), looks(2), promises(saga.NotIdempotent)),
-		"1 fault, grown, a step parks, a look":        orders(faults(1), grown, parks(1, 0), looks(1)),
-		"B never reads, a look":                       orders(looks(1), func(b *bounds) { b.never[1] = true }),
-		"1 fault, an operator compensates, a look":    orders(faults(1), looks(1), plans(ab, []int{0, 1}), func(b *bounds) { b.reversals = 1 }),
-		"an operator compensates, two events, a look": orders(looks(1), func(b *bounds) { b.reversals = 2 }),
+		"2 faults, 1 resolution":                            orders(faults(2), looks(1)),
+		"1 fault, 1 park, 2 resolutions":                    orders(faults(1), parks(1, 1), looks(2), plans(ab, []int{0, 1})),
+		"2 faults, not idempotent, 2 resolutions":           orders(plans(ab, []int{0, 1}), faults(2), looks(2), promises(saga.NotIdempotent)),
+		"1 fault, repartitioned, 1 park, 1 resolution":      orders(faults(1), grown, parks(1, 0), looks(1)),
+		"B never consumes, 1 resolution":                    orders(looks(1), func(b *bounds) { b.never[1] = true }),
+		"1 fault, an operator compensates, 1 resolution":    orders(faults(1), looks(1), plans(ab, []int{0, 1}), func(b *bounds) { b.reversals = 1 }),
+		"an operator compensates, two events, 1 resolution": orders(looks(1), func(b *bounds) { b.reversals = 2 }),
 	})
 }
 
@@ -203,9 +203,9 @@ func TestG03_NoResendAfterKeyExpiry(t *testing.T) {
 func TestG10_OutagesAndExhaustedRetries(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"1 fault, 2 outages, patience runs out": orders(faults(1), func(b *bounds) { b.outages, b.impatient = 2, true }),
-		"1 fault, 2 throttled, one attempt":     orders(faults(1), oneAttempt, func(b *bounds) { b.throttles = 2 }),
-		"2 faults, 1 throttled, one attempt, rejects repeats": orders(faults(2), oneAttempt, promises(saga.Idempotent),
+		"1 fault, 2 outages, max_elapsed exceeded": orders(faults(1), func(b *bounds) { b.outages, b.impatient = 2, true }),
+		"1 fault, 2 throttled, one attempt":        orders(faults(1), oneAttempt, func(b *bounds) { b.throttles = 2 }),
+		"2 faults, 1 throttled, one attempt, rejects resends": orders(faults(2), oneAttempt, promises(saga.Idempotent),
 			func(b *bounds) { b.throttles = 1 }),
 	})
 }
@@ -226,7 +226,7 @@ func TestRecord_HoldsRejectionOfUnprovenVersion(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"1 fault":                             orders(faults(1), unproven),
 		"1 fault, the file is corrected":      orders(faults(1), unproven, parks(0, 1)),
-		"1 fault, rejections not remembered":  orders(faults(1), unproven, promises(saga.Idempotent)),
+		"1 fault, rejections not replayed":    orders(faults(1), unproven, promises(saga.Idempotent)),
 		"1 fault, rejections are ignored":     orders(faults(1), unproven, ignoreRejections(1)),
 		"2 faults, looked up":                 orders(faults(2), unproven, lookup, promises(saga.NotIdempotent)),
 		"three events, the first ones reject": orders(unproven, plans([]saga.Rules{after(), after("A")}, []int{0, 1}, []int{0}, []int{0})),
@@ -237,11 +237,11 @@ func TestRecord_HoldsRejectionOfUnprovenVersion(t *testing.T) {
 func TestG09_NoCompensationPastPivot(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"1 fault, A is the pivot, an operator keeps":       orders(faults(1), pivot(0), looks(1)),
-		"1 fault, A is the pivot, an operator compensates": orders(faults(1), pivot(0), func(b *bounds) { b.reversals = 1 }),
-		"1 fault, B is the pivot of e1, retried, cancel":   orders(faults(1), pivot(1), parks(0, 1), cancelAt(15)),
-		"2 faults, A and B side by side, A is the pivot":   orders(faults(2), independent, pivot(0), looks(1)),
-		"not idempotent, lookups, A is the pivot, 2 looks": orders(faults(1), pivot(0), lookup, promises(saga.NotIdempotent), looks(2)),
+		"1 fault, A is the pivot, an operator keeps":             orders(faults(1), pivot(0), looks(1)),
+		"1 fault, A is the pivot, an operator compensates":       orders(faults(1), pivot(0), func(b *bounds) { b.reversals = 1 }),
+		"1 fault, B is the pivot of e1, retried, cancel":         orders(faults(1), pivot(1), parks(0, 1), cancelAt(15)),
+		"2 faults, A and B in parallel, A is the pivot":          orders(faults(2), independent, pivot(0), looks(1)),
+		"not idempotent, lookups, A is the pivot, 2 resolutions": orders(faults(1), pivot(0), lookup, promises(saga.NotIdempotent), looks(2)),
 	})
 }
 
@@ -263,8 +263,8 @@ func TestG03_LookupResolvesInDoubtUndo(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"2 faults, not idempotent":                    orders(faults(2), lookup, undoLookup, promises(saga.NotIdempotent)),
 		"3 faults, not idempotent, one event":         orders(plans(ab, []int{0, 1}), faults(3), lookup, undoLookup, promises(saga.NotIdempotent)),
-		"2 faults, rejects repeats":                   orders(faults(2), undoLookup, promises(saga.Idempotent)),
-		"2 faults, one attempt, a step parks, a look": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1, 1), looks(1), lookup, undoLookup, promises(saga.NotIdempotent)),
+		"2 faults, rejects resends":                   orders(faults(2), undoLookup, promises(saga.Idempotent)),
+		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1, 1), looks(1), lookup, undoLookup, promises(saga.NotIdempotent)),
 	})
 }
 
@@ -272,7 +272,7 @@ func impatient(b *bounds) { b.impatient = true }
 
 func pausable(b *bounds) { b.pausable = true }
 
-// An in-doubt step requires operator action after Rules.Patience, even if its destination is
+// An in-doubt step requires operator action after Rules.MaxElapsed, even if its destination is
 // paused.
 func TestG09_PausedInDoubtStepsPark(t *testing.T) {
 	t.Parallel()
@@ -291,9 +291,9 @@ func TestG09_UndoByKey(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"2 faults, not idempotent":            orders(faults(2), undoByKey, promises(saga.NotIdempotent)),
 		"3 faults, not idempotent, one event": orders(plans(ab, []int{0, 1}), faults(3), undoByKey, promises(saga.NotIdempotent)),
-		"1 fault, not idempotent, three destinations, a step parks": orders(faults(1),
+		"1 fault, not idempotent, three destinations, 1 park": orders(faults(1),
 			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 1, 2}), undoByKey, promises(saga.NotIdempotent), parks(1, 1)),
-		"2 faults, rejects repeats": orders(faults(2), undoByKey, promises(saga.Idempotent)),
+		"2 faults, rejects resends": orders(faults(2), undoByKey, promises(saga.Idempotent)),
 	})
 }
 
@@ -313,10 +313,10 @@ func TestG12_LostHistory(t *testing.T) {
 		"lookups, 1 fault":              orders(loss, ab, promises(saga.NotIdempotent), lookup, undoLookup, faults(1), cancelAt(0)),
 		"lookups, two events":           orders(loss, plans([]saga.Rules{after()}, []int{0}, []int{0}), promises(saga.NotIdempotent), lookup, undoLookup),
 		"undone by key, not idempotent": orders(loss, ab, promises(saga.NotIdempotent), undoByKey),
-		"rejects repeats":               orders(loss, ab, promises(saga.Idempotent)),
-		"side by side, A is the pivot":  orders(loss, independent, pivot(0)),
+		"rejects resends":               orders(loss, ab, promises(saga.Idempotent)),
+		"in parallel, A is the pivot":   orders(loss, independent, pivot(0)),
 		"rejections are ignored":        orders(loss, ab, ignoreRejections(0)),
-		"a step parks, is retried":      orders(loss, ab, parks(1, 1)),
+		"1 park, retry":                 orders(loss, ab, parks(1, 1)),
 	})
 }
 
@@ -331,13 +331,13 @@ func TestAgain_LeavesOneEffect(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"1 fault, one event":                  orders(ab, resends(2), faults(1)),
 		"two events":                          orders(resends(2)),
-		"1 fault, rejects repeats":            orders(ab, resends(1), faults(1), promises(saga.Idempotent)),
-		"1 fault, rejects repeats, lookups":   orders(ab, resends(1), faults(1), lookup, undoLookup, promises(saga.Idempotent)),
+		"1 fault, rejects resends":            orders(ab, resends(1), faults(1), promises(saga.Idempotent)),
+		"1 fault, rejects resends, lookups":   orders(ab, resends(1), faults(1), lookup, undoLookup, promises(saga.Idempotent)),
 		"1 fault, not idempotent, lookups":    orders(ab, resends(1), faults(1), lookup, undoLookup, promises(saga.NotIdempotent)),
-		"a step parks, is retried":            orders(ab, resends(1), parks(1, 1)),
+		"1 park, retry":                       orders(ab, resends(1), parks(1, 1)),
 		"A is the pivot, an operator decides": orders(ab, resends(1), pivot(0), looks(1)),
-		"its history is lost":                 orders(ab, resends(2), loss, cancelAt(0)),
-		"its history is lost, a cancel":       orders(ab, resends(1), loss),
+		"data loss":                           orders(ab, resends(2), loss, cancelAt(0)),
+		"data loss, a cancel":                 orders(ab, resends(1), loss),
 	})
 }
 
@@ -347,16 +347,16 @@ func TestRedo_LeavesOneEffect(t *testing.T) {
 	one := func(b *bounds) { plans([]saga.Rules{after()}, []int{0})(b) }
 	ab := func(b *bounds) { plans([]saga.Rules{after(), after("A")}, []int{0, 1})(b) }
 	checkAll(t, map[string]bounds{
-		"2 faults, one step, redone twice":    orders(one, redos(2), faults(2)),
-		"1 fault, one event":                  orders(ab, redos(1), faults(1)),
-		"two events":                          orders(redos(1)),
-		"1 fault, side by side":               orders(independent, redos(1), faults(1)),
-		"1 fault, not idempotent, lookups":    orders(ab, redos(1), faults(1), lookup, undoLookup, promises(saga.NotIdempotent)),
-		"a step parks, is retried, or let be": orders(one, redos(1), parks(1, 1), looks(1)),
-		"its history is lost":                 orders(one, redos(1), loss, cancelAt(0)),
-		"its history is lost, two steps":      orders(ab, redos(1), loss, cancelAt(0)),
-		"its history is lost, a cancel":       orders(one, redos(1), loss),
-		"sent again, too":                     orders(one, redos(1), resends(1), faults(1)),
+		"2 faults, one step, redone twice": orders(one, redos(2), faults(2)),
+		"1 fault, one event":               orders(ab, redos(1), faults(1)),
+		"two events":                       orders(redos(1)),
+		"1 fault, in parallel":             orders(independent, redos(1), faults(1)),
+		"1 fault, not idempotent, lookups": orders(ab, redos(1), faults(1), lookup, undoLookup, promises(saga.NotIdempotent)),
+		"1 park, retry or skip":            orders(one, redos(1), parks(1, 1), looks(1)),
+		"data loss":                        orders(one, redos(1), loss, cancelAt(0)),
+		"data loss, two steps":             orders(ab, redos(1), loss, cancelAt(0)),
+		"data loss, a cancel":              orders(one, redos(1), loss),
+		"with resend":                      orders(one, redos(1), resends(1), faults(1)),
 	})
 }
 
@@ -371,24 +371,24 @@ func TestModel_DetectsMutations(t *testing.T) {
 		mutation saga.Mutation
 		world    bounds
 	}{
-		"skipFence":     {saga.SkipFence, orders(faults(2), grown)},
-		"skipMaybe":     {saga.SkipMaybe, orders(faults(2), grown)},
-		"skipAdvance":   {saga.SkipAdvance, orders(faults(2), grown)},
-		"skipRecheck":   {saga.SkipRecheck, orders(faults(2), grown)},
-		"skipTombstone": {saga.SkipCancelMarker, orders(faults(2), grown)},
-		"skipScope":     {saga.SkipScope, orders(faults(2), grown)},
-		"skipExpected":  {saga.SkipExpected, orders(faults(2), grown)},
-		"skipReverse":   {saga.SkipReverse, orders(faults(2), independent)},
-		"skipAwait":     {saga.SkipAwait, orders(faults(2), grown)},
-		"skipConfirm":   {saga.SkipConfirm, orders(faults(2), promises(saga.Idempotent))},
-		"skipGiveUp":    {saga.SkipGiveUp, orders(faults(1), impatient, pausable)},
-		"skipPivot":     {saga.SkipPivot, orders(pivot(0))},
-		"skipProof":     {saga.SkipProof, orders(unproven)},
-		"skipHold":      {saga.SkipHold, orders(hold)},
-		"skipDoubt":     {saga.SkipDoubt, orders(loss, plans([]saga.Rules{after()}, []int{0}), promises(saga.NotIdempotent))},
-		"skipVoid":      {saga.SkipVoid, orders(faults(1), undoByKey, promises(saga.NotIdempotent))},
-		"skipLoss":      {saga.SkipLoss, orders(plans([]saga.Rules{after()}, []int{0}), resends(1))},
-		"skipSettle":    {saga.SkipSettle, orders(faults(2), lookup, promises(saga.NotIdempotent))},
+		"skipFence":            {saga.SkipFence, orders(faults(2), grown)},
+		"skipInDoubt":          {saga.SkipMaybe, orders(faults(2), grown)},
+		"skipAdvance":          {saga.SkipAdvance, orders(faults(2), grown)},
+		"skipRecheck":          {saga.SkipRecheck, orders(faults(2), grown)},
+		"skipCancelMarker":     {saga.SkipCancelMarker, orders(faults(2), grown)},
+		"skipScope":            {saga.SkipScope, orders(faults(2), grown)},
+		"skipExpected":         {saga.SkipExpected, orders(faults(2), grown)},
+		"skipReverse":          {saga.SkipReverse, orders(faults(2), independent)},
+		"skipAwait":            {saga.SkipAwait, orders(faults(2), grown)},
+		"skipConfirm":          {saga.SkipConfirm, orders(faults(2), promises(saga.Idempotent))},
+		"skipPauseTimeout":     {saga.SkipGiveUp, orders(faults(1), impatient, pausable)},
+		"skipPivot":            {saga.SkipPivot, orders(pivot(0))},
+		"skipProof":            {saga.SkipProof, orders(unproven)},
+		"skipHold":             {saga.SkipHold, orders(hold)},
+		"skipDoubt":            {saga.SkipDoubt, orders(loss, plans([]saga.Rules{after()}, []int{0}), promises(saga.NotIdempotent))},
+		"skipUndoByKey":        {saga.SkipVoid, orders(faults(1), undoByKey, promises(saga.NotIdempotent))},
+		"skipLoss":             {saga.SkipLoss, orders(plans([]saga.Rules{after()}, []int{0}), resends(1))},
+		"skipConsistencyDelay": {saga.SkipSettle, orders(faults(2), lookup, promises(saga.NotIdempotent))},
 	}
 	for name, m := range worlds {
 		t.Run(name, func(t *testing.T) {
@@ -398,7 +398,7 @@ func TestModel_DetectsMutations(t *testing.T) {
 			b.mutation = m.mutation
 			out := explore(&b, stateLimit)
 			t.Log(out)
-			require.NotEmpty(t, out.why, "the model does not notice that the rule is gone")
+			require.NotEmpty(t, out.why, "the model did not detect the mutation")
 		})
 	}
 }

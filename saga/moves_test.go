@@ -62,15 +62,15 @@ const (
 )
 
 var moveNames = [...]string{
-	"", "reads", "cancel", "compensator takes", "compensator takes, message to come again:", "message lost:", "claim", "cannot render",
-	"nothing to send", "API says yes", "API says no", "record", "response lost", "crash with the response", "timeout, request under way",
-	"crash, request under way", "crash before send", "shutdown before send", "shutdown after send", "API says later", "no connection",
-	"misconfigured", "lease out", "accepted", "lookup does not tell", "lookup finds nothing", "lookup finds nothing that there may be", "delayed request lands, yes", "delayed request lands, no", "delayed request lost",
-	"held step goes on", "operator retries", "operator sees that it happened", "operator sees that it did not", "operator does by hand", "operator skips",
-	"operator compensates", "operator keeps", "too many fail", "deadline passes", "time passes", "operator releases the hold",
+	"", "reads", "cancel", "start compensation", "start compensation, with redelivery:", "message lost:", "claim", "cannot render",
+	"nothing to send", "API succeeds", "API rejects", "record", "response lost", "crash after response", "timeout, request in flight",
+	"crash, request in flight", "crash before send", "shutdown before send", "shutdown after send", "API throttles", "no connection",
+	"misconfigured", "lease expires", "accepted", "lookup is inconclusive", "lookup finds nothing", "lookup finds nothing, unreliably", "delayed request succeeds", "delayed request rejected", "delayed request lost",
+	"held step resumes", "operator retries", "operator confirms effect", "operator confirms no effect", "operator completes manually", "operator skips",
+	"operator compensates", "operator keeps", "too many sagas fail", "deadline passes", "time passes", "operator releases the hold",
 	"operator pauses", "operator resumes",
-	"the store is copied", "the store is set back, known:", "the files succeed", "the file is corrected",
-	"sent again", "redone",
+	"backup", "restore, published:", "the files succeed", "the file is corrected",
+	"resent", "redone",
 }
 
 // move is one external input. The indexes select a step's call slot, if applicable, and healthy
@@ -84,13 +84,13 @@ type move struct {
 func (m move) String() string {
 	what := moveNames[m.kind]
 	if m.healthy {
-		what += " (others pass)"
+		what += " (healthy)"
 	}
 	switch m.kind {
 	case moveCancel, moveOverdue, moveWait, moveHold, moveReleaseHold, movePause, moveResume, moveBackup, moveProve:
 		return what
 	case moveRestore:
-		return what + [...]string{" nothing", " what was done", " everything"}[m.i]
+		return what + [...]string{" nothing", " successes", " everything"}[m.i]
 	case moveRead:
 		return fmt.Sprintf("%s reads e%d", destName(int(m.d)), m.e+1)
 	case moveBegin, moveBeginCopy, moveLoseMessage, moveReverse, moveKeep:

@@ -8,7 +8,7 @@ var (
 	ErrNotParked = errors.New("step is not parked")
 	// ErrUnresolved is returned by Retry and Again if a resend could duplicate the effect, because
 	// the step may have taken effect and its destination does not guarantee idempotency.
-	ErrUnresolved = errors.New("step may have happened and its destination is not idempotent")
+	ErrUnresolved = errors.New("step is in doubt and its destination is not idempotent")
 	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
 	// destination.
 	ErrSuperseded = errors.New("step is superseded by a later event")
@@ -17,16 +17,16 @@ var (
 	// ErrInProgress is returned by ResolveHappened, ResolveManually, ResolveNotHappened and Skip for
 	// a step that is terminal or needs no operator action because it is waiting for its event,
 	// other steps or an in-flight attempt.
-	ErrInProgress = errors.New("step is settled or goes on by itself")
+	ErrInProgress = errors.New("step has finished or is still in progress")
 	// ErrOutOfOrder is returned by ResolveManually if the step's dependencies, or for an undo its
 	// dependents, have not finished.
-	ErrOutOfOrder = errors.New("what comes before it is not settled")
+	ErrOutOfOrder = errors.New("preceding steps have not finished")
 	// ErrNotInDoubt is returned by ResolveNotHappened for a step that is known not to have taken
 	// effect.
-	ErrNotInDoubt = errors.New("step is known not to have happened")
+	ErrNotInDoubt = errors.New("step is not in doubt")
 	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
 	// has finished.
-	ErrAlreadyCompensated = errors.New("saga is compensated, or is being compensated")
+	ErrAlreadyCompensated = errors.New("saga is already compensating or compensated")
 )
 
 // Retry restarts a parked step, resetting its attempt count and retry timeout.
@@ -76,7 +76,7 @@ func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, 
 	if t == nil {
 		return ErrNoStep
 	}
-	return a.resolveHappened(env, id, t, undoMode, "an operator saw that it happened")
+	return a.resolveHappened(env, id, t, undoMode, "an operator confirmed that it took effect")
 }
 
 // ResolveManually marks a step as succeeded after an operator has performed it manually, outside Ebb.
@@ -90,7 +90,7 @@ func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, 
 	case (t.State == Ready || dir == Undo) && !a.inTurn(s, t):
 		return ErrOutOfOrder
 	}
-	return a.resolveHappened(env, id, t, undoMode, "done by hand: "+reference)
+	return a.resolveHappened(env, id, t, undoMode, "completed manually: "+reference)
 }
 
 func (a *Aggregate) resolveHappened(env Env, id ID, t *Step, undoMode UndoMode, outcome string) error {
@@ -120,12 +120,12 @@ func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Directio
 	t.InDoubt = false
 	switch {
 	case dir == Do && s.State.BeingCompensated():
-		t.settle(Abandoned, "an operator saw that it did not happen")
+		t.settle(Abandoned, "an operator confirmed that it had no effect")
 	case dir == Do && (t.Superseded || a.claimedAfter(s, t) != nil):
-		t.park("did not happen, and is superseded by a later event")
+		t.park("had no effect and is superseded by a later event")
 		t.Superseded = true
 	case dir == Undo && s.Step(dest, Do).UndoMode == UndoBroken:
-		t.park("did not happen, and has no request to send")
+		t.park("had no effect and has no request to send")
 	default:
 		t.restart(env)
 	}

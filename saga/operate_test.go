@@ -23,7 +23,7 @@ func parked(state saga.State, dir saga.Direction, change func(*saga.Step)) (*sag
 
 func TestRetry(t *testing.T) {
 	t.Parallel()
-	const passed = "a later event has passed it"
+	const passed = "superseded by a later event"
 	pass := func(t *saga.Step) { t.Reason = passed }
 	notIdempotent := &saga.Rules{Idempotency: saga.NotIdempotent, MaxAttempts: 3}
 	for name, c := range map[string]struct {
@@ -33,31 +33,31 @@ func TestRetry(t *testing.T) {
 		err    error
 		want   saga.StepState
 	}{
-		"a parked step goes on":                                {state: saga.Running, dir: saga.Do, want: saga.Ready},
-		"one that may have happened, too":                      {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.InDoubt = true }, want: saga.Ready},
-		"of a saga that is being compensated, it is found out": {state: saga.Compensating, dir: saga.Do, change: func(t *saga.Step) { t.InDoubt = true }, want: saga.Resolving},
-		"a late step of a completed saga":                      {state: saga.Completed, dir: saga.Do, want: saga.Ready},
-		"an undo step":                                         {state: saga.Compensating, dir: saga.Undo, want: saga.Ready},
-		"a step that is not parked": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.State = saga.Waiting },
+		"parked step":                   {state: saga.Running, dir: saga.Do, want: saga.Ready},
+		"in doubt":                      {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.InDoubt = true }, want: saga.Ready},
+		"resolved during compensation":  {state: saga.Compensating, dir: saga.Do, change: func(t *saga.Step) { t.InDoubt = true }, want: saga.Resolving},
+		"late step of a completed saga": {state: saga.Completed, dir: saga.Do, want: saga.Ready},
+		"undo step":                     {state: saga.Compensating, dir: saga.Undo, want: saga.Ready},
+		"not parked": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.State = saga.Waiting },
 			err: saga.ErrNotParked, want: saga.Ready},
-		"a settled step": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.State = saga.Rejected },
+		"terminal step": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.State = saga.Rejected },
 			err: saga.ErrNotParked, want: saga.Rejected},
-		"a superseded step": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Superseded = true },
+		"superseded step": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Superseded = true },
 			err: saga.ErrSuperseded, want: saga.Parked},
-		"one that may have happened and cannot be repeated": {state: saga.Running, dir: saga.Do,
+		"in doubt, not idempotent": {state: saga.Running, dir: saga.Do,
 			change: func(t *saga.Step) { t.InDoubt, t.Rules = true, notIdempotent }, err: saga.ErrUnresolved, want: saga.Parked},
-		"an undo that may have happened and cannot be repeated": {state: saga.Compensating, dir: saga.Undo,
+		"undo in doubt, not idempotent": {state: saga.Compensating, dir: saga.Undo,
 			change: func(t *saga.Step) { t.InDoubt, t.Rules = true, notIdempotent }, err: saga.ErrUnresolved, want: saga.Parked},
-		"a held step": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Held = true }, want: saga.Ready},
-		"one whose key is forgotten": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) {
+		"held step": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.Held = true }, want: saga.Ready},
+		"idempotency key expired": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) {
 			t.InDoubt, t.FirstSent = true, early
 			t.Rules = &saga.Rules{Idempotency: saga.SameResponse, Window: time.Microsecond}
 		}, err: saga.ErrUnresolved, want: saga.Parked},
-		"one that a later event has passed": {state: saga.Running, dir: saga.Do, change: pass,
+		"later event already sent": {state: saga.Running, dir: saga.Do, change: pass,
 			err: saga.ErrSuperseded, want: saga.Parked},
-		"a late one that a later event has passed": {state: saga.Completed, dir: saga.Do, change: pass,
+		"late step, later event already sent": {state: saga.Completed, dir: saga.Do, change: pass,
 			err: saga.ErrSuperseded, want: saga.Parked},
-		"one that cannot be repeated, but certainly did not happen": {state: saga.Running, dir: saga.Do,
+		"not idempotent, not in doubt": {state: saga.Running, dir: saga.Do,
 			change: func(t *saga.Step) { t.Rules = notIdempotent }, want: saga.Ready},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -74,11 +74,11 @@ func TestRetry(t *testing.T) {
 				return
 			}
 			require.NoError(t, err)
-			require.Zero(t, step.Attempt, "fresh attempts")
+			require.Zero(t, step.Attempt, "the attempt count is reset")
 			if step.InDoubt { // the timeout starts immediately
-				require.Equal(t, overdue, step.FirstAttempt, "fresh patience")
+				require.Equal(t, overdue, step.FirstAttempt, "the retry timeout is reset")
 			} else {
-				require.Zero(t, step.FirstAttempt, "fresh patience")
+				require.Zero(t, step.FirstAttempt, "the retry timeout is reset")
 			}
 			require.False(t, step.Outage || step.Held)
 			require.Equal(t, int64(5), step.Epoch, "the epoch still fences the earlier attempts")
@@ -127,7 +127,7 @@ func TestG11_CancelIsIdempotent(t *testing.T) {
 	require.Equal(t, saga.Failing, first.State)
 	require.Equal(t, int64(15), first.CancelVersion)
 	require.Equal(t, "the customer changed their mind", first.Reason)
-	require.Equal(t, saga.Running, second.State, "it is above the cancel")
+	require.Equal(t, saga.Running, second.State, "its version is higher than the cancel's")
 	require.Equal(t, saga.Waiting, w.step(1, 0, do).State, "and waits until the earlier one is compensated")
 
 	w.agg.Cancel(w.env(), 15, "again")
@@ -212,8 +212,8 @@ func TestClaim_RespectsDueTimeAndLease(t *testing.T) {
 	require.Equal(t, overdue, step.FirstAttempt)
 
 	_, err = w.agg.Claim(saga.Env{Now: lease}, eventID(0), "A", saga.Do, "v", lease)
-	require.ErrorIs(t, err, saga.ErrNotClaimable, "it is out")
-	require.ErrorIs(t, w.agg.Expire(saga.Env{Now: lease - 1}, eventID(0), "A", saga.Do), saga.ErrFenced, "its lease has not run out")
+	require.ErrorIs(t, err, saga.ErrNotClaimable, "the attempt is in flight")
+	require.ErrorIs(t, w.agg.Expire(saga.Env{Now: lease - 1}, eventID(0), "A", saga.Do), saga.ErrFenced, "the lease has not expired")
 	require.NoError(t, w.agg.Expire(saga.Env{Now: lease}, eventID(0), "A", saga.Do))
 	require.True(t, step.InDoubt)
 	require.ErrorIs(t, w.agg.Expire(saga.Env{Now: lease}, eventID(0), "A", saga.Do), saga.ErrFenced)
@@ -283,29 +283,29 @@ func TestResolve_OperatorActions(t *testing.T) {
 		step   saga.StepState
 		says   string
 	}{
-		"it happened":                    {proves, saga.Running, saga.Do, maybe, nil, saga.Succeeded, "an operator saw that it happened"},
-		"it happened, in a compensation": {proves, saga.Compensating, saga.Do, maybe, nil, saga.Succeeded, "an operator saw that it happened"},
-		"the undo happened":              {proves, saga.Compensating, saga.Undo, maybe, nil, saga.Succeeded, "an operator saw that it happened"},
-		"it is being resolved":           {proves, saga.Compensating, saga.Do, in(saga.Resolving), nil, saga.Succeeded, "an operator saw that it happened"},
-		"an attempt is out":              {proves, saga.Running, saga.Do, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
-		"it is settled":                  {proves, saga.Running, saga.Do, in(saga.Rejected), saga.ErrInProgress, saga.Rejected, ""},
+		"happened":                      {proves, saga.Running, saga.Do, maybe, nil, saga.Succeeded, "an operator confirmed that it took effect"},
+		"happened, during compensation": {proves, saga.Compensating, saga.Do, maybe, nil, saga.Succeeded, "an operator confirmed that it took effect"},
+		"undo happened":                 {proves, saga.Compensating, saga.Undo, maybe, nil, saga.Succeeded, "an operator confirmed that it took effect"},
+		"resolving":                     {proves, saga.Compensating, saga.Do, in(saga.Resolving), nil, saga.Succeeded, "an operator confirmed that it took effect"},
+		"attempt in flight":             {proves, saga.Running, saga.Do, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
+		"already terminal":              {proves, saga.Running, saga.Do, in(saga.Rejected), saga.ErrInProgress, saga.Rejected, ""},
 
-		"it did not happen":                    {disproves, saga.Running, saga.Do, maybe, nil, saga.Ready, ""},
-		"it did not happen, in a compensation": {disproves, saga.Compensating, saga.Do, maybe, nil, saga.Abandoned, "an operator saw that it did not happen"},
-		"the undo did not happen":              {disproves, saga.Compensating, saga.Undo, maybe, nil, saga.Ready, ""},
-		"it certainly did not happen":          {disproves, saga.Running, saga.Do, nil, saga.ErrNotInDoubt, saga.Parked, ""},
-		"it did not happen, and is late": {disproves, saga.Running, saga.Do, func(t *saga.Step) { t.InDoubt, t.Superseded = true, true },
+		"not happened":                      {disproves, saga.Running, saga.Do, maybe, nil, saga.Ready, ""},
+		"not happened, during compensation": {disproves, saga.Compensating, saga.Do, maybe, nil, saga.Abandoned, "an operator confirmed that it had no effect"},
+		"undo not happened":                 {disproves, saga.Compensating, saga.Undo, maybe, nil, saga.Ready, ""},
+		"not happened, not in doubt":        {disproves, saga.Running, saga.Do, nil, saga.ErrNotInDoubt, saga.Parked, ""},
+		"not happened, superseded": {disproves, saga.Running, saga.Do, func(t *saga.Step) { t.InDoubt, t.Superseded = true, true },
 			nil, saga.Parked, ""},
-		"not while an attempt is out": {disproves, saga.Running, saga.Do, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
+		"not happened, attempt in flight": {disproves, saga.Running, saga.Do, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
 
-		"done by hand":                  {doesByHand, saga.Running, saga.Do, nil, nil, saga.Succeeded, "done by hand: ticket 7"},
-		"undone by hand":                {doesByHand, saga.Compensating, saga.Undo, nil, nil, saga.Succeeded, "done by hand: ticket 7"},
-		"by hand while an attempt runs": {doesByHand, saga.Running, saga.Do, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
+		"completed manually":        {doesByHand, saga.Running, saga.Do, nil, nil, saga.Succeeded, "completed manually: ticket 7"},
+		"undone manually":           {doesByHand, saga.Compensating, saga.Undo, nil, nil, saga.Succeeded, "completed manually: ticket 7"},
+		"manual, attempt in flight": {doesByHand, saga.Running, saga.Do, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
 
-		"skipped":                             {waives, saga.Running, saga.Do, maybe, nil, saga.Skipped, "skipped"},
-		"a destination that never reads":      {waives, saga.Running, saga.Do, in(saga.Expected), nil, saga.Skipped, "skipped"},
-		"the undo is skipped":                 {waives, saga.Compensating, saga.Undo, maybe, nil, saga.Skipped, "skipped"},
-		"not skipped while an attempt is out": {waives, saga.Compensating, saga.Undo, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
+		"skipped":                 {waives, saga.Running, saga.Do, maybe, nil, saga.Skipped, "skipped"},
+		"event never consumed":    {waives, saga.Running, saga.Do, in(saga.Expected), nil, saga.Skipped, "skipped"},
+		"undo skipped":            {waives, saga.Compensating, saga.Undo, maybe, nil, saga.Skipped, "skipped"},
+		"skip, attempt in flight": {waives, saga.Compensating, saga.Undo, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -33,7 +33,7 @@ func TestG10_OutageProbesAreNotCounted(t *testing.T) {
 					require.NoError(t, err)
 				}
 				require.NoError(t, a.Record(env, a.Sagas[0].ID, step.Dest, dir, step.Epoch, saga.Result{Outcome: saga.OutcomeUnknown, Healthy: true}))
-				require.Equal(t, saga.Ready, step.State, "the first attempt after the outage is the first")
+				require.Equal(t, saga.Ready, step.State, "attempts during the outage are not counted")
 				require.Equal(t, 1, step.Attempt)
 				require.False(t, step.Outage)
 			})

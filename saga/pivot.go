@@ -3,7 +3,7 @@ package saga
 import "errors"
 
 // ErrNoPendingDecision is returned by Keep for a saga without a pending decision.
-var ErrNoPendingDecision = errors.New("saga is not held back from being compensated")
+var ErrNoPendingDecision = errors.New("saga has no pending compensation decision")
 
 // pastPivot reports whether a pivot step of the saga has succeeded, so that only an operator can
 // compensate it. A pivot that succeeds while its saga is being compensated is undone like any other

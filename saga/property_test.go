@@ -27,7 +27,7 @@ func drawWorld(t *rapid.T) bounds {
 			MaxAttempts:      rapid.IntRange(1, 3).Draw(t, "attempts"),
 			Lookup:           rapid.IntRange(0, 2).Draw(t, "lookup") == 0,
 			UndoLookup:       rapid.IntRange(0, 2).Draw(t, "undoLookup") == 0,
-			UndoByKey:        rapid.IntRange(0, 3).Draw(t, "tombstones") == 0,
+			UndoByKey:        rapid.IntRange(0, 3).Draw(t, "undoByKey") == 0,
 			Pivot:            rapid.IntRange(0, 5).Draw(t, "pivot") == 0,
 			BackoffBase:      time.Second,
 			BackoffMax:       30 * time.Second,
@@ -129,7 +129,7 @@ func (h *longHistory) repeat() {
 	before := h.encodeStore(nil)
 	h.repeats()
 	if !bytes.Equal(before, h.encodeStore(nil)) {
-		h.breaks("G11: a repeat changed something")
+		h.breaks("G11: a duplicate changed the state")
 	}
 	h.check(h.bad)
 }
@@ -150,7 +150,7 @@ func (h *longHistory) rest() {
 		idle = 0
 		h.happen(h.moved[rapid.IntRange(0, len(h.moved)-1).Draw(h.t, "move")])
 		if len(h.log) > 5000 {
-			h.check("the history does not come to rest")
+			h.check("the history does not terminate")
 		}
 	}
 	h.check(h.stuck())

@@ -51,7 +51,7 @@ func (w *world) checkMove(m move) (requested uint8) {
 				w.breaks("G9: %s %s is %s and never due", undoUnit{e, destIndex(t.Dest)}, t.Dir, t.State)
 			}
 			if was.maybe&maybeBit(t) != 0 && !t.InDoubt && m.kind != moveRecord && m.kind != moveSkip && m.kind != moveNotFound && !m.lookedAt(e, t) && !t.UndoByKey {
-				w.breaks("G3: %s %s may have happened, and %q made that forgotten", undoUnit{e, destIndex(t.Dest)}, t.Dir, m)
+				w.breaks("G3: %s %s was in doubt, but %q cleared the flag", undoUnit{e, destIndex(t.Dest)}, t.Dir, m)
 			}
 		}
 		if m.decidesNothing() && was.state != saga.Failing && s.State == saga.Failing {
@@ -139,6 +139,6 @@ func (w *world) repeats() {
 	}
 	w.agg.Advance(w.env())
 	if n := len(w.agg.Emissions()); n > 0 {
-		w.breaks("G11: a repeat published %d events", n)
+		w.breaks("G11: a duplicate published %d events", n)
 	}
 }

@@ -27,5 +27,5 @@ func (t *Step) setReason(text string) { t.setReasonFrom(Result{Reason: text}) }
 func (t *Step) setReasonFrom(r Result) { t.Reason, t.Code, t.CodeArg = r.Reason, r.Code, r.CodeArg }
 
 func (t *Step) markUndoneByRedo() {
-	t.setReasonFrom(Result{Code: ReasonUndoneByRedo, Reason: "undone, to be done again"})
+	t.setReasonFrom(Result{Code: ReasonUndoneByRedo, Reason: "undone for a redo"})
 }

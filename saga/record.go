@@ -159,7 +159,7 @@ func (a *Aggregate) pending(env Env, t *Step, r Result) {
 	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
 	default:
-		t.park("may have happened, and there is no lookup to find out: " + r.Reason)
+		t.park("in doubt, and no lookup is configured: " + r.Reason)
 	}
 }
 
@@ -181,9 +181,9 @@ func (a *Aggregate) endLookup(env Env, s *Saga, t *Step, r Result) {
 	case r.Outcome == OutcomeNotFound && settled && !r.InDoubt:
 		a.endNotFound(env, s, t)
 	case r.Outcome == OutcomeParked:
-		t.park("may have happened, and cannot be looked up: " + r.Reason)
+		t.park("in doubt, and the lookup cannot be sent: " + r.Reason)
 	case t.maxElapsedExceeded(env):
-		t.park("may have happened, and its lookup does not tell: " + r.Reason)
+		t.park("in doubt, and the lookup is inconclusive: " + r.Reason)
 	case r.Outcome == OutcomeNotFound && r.InDoubt && t.Rules.repeatable(t.Dir) && (t.Dir == Undo || !s.State.BeingCompensated()):
 		t.State, t.Due = Ready, t.nextAttemptAt(env, r.RetryAfter) // a resend is safe and more conclusive
 	default:
@@ -212,13 +212,13 @@ func (a *Aggregate) endNotFound(env Env, s *Saga, t *Step) {
 	t.InDoubt = false
 	switch {
 	case t.Dir == Do && s.State.BeingCompensated():
-		t.settle(Abandoned, "not found at its destination")
+		t.settle(Abandoned, "not found at the destination")
 	case t.Attempt < t.Rules.Attempts(t.Dir):
 		a.scheduleRetry(env, s, t, 0)
 	case t.Dir == Undo:
-		t.park(fmt.Sprintf("undo retries exhausted after %d attempts: not found at its destination", t.Attempt))
+		t.park(fmt.Sprintf("undo retries exhausted after %d attempts: not found at the destination", t.Attempt))
 	default:
-		reason := fmt.Sprintf("retries exhausted after %d attempts: not found at its destination", t.Attempt)
+		reason := fmt.Sprintf("retries exhausted after %d attempts: not found at the destination", t.Attempt)
 		if a.fileMayBeWrong(env, s, t) {
 			t.hold(reason, "")
 			return
@@ -243,7 +243,7 @@ func (a *Aggregate) rejected(env Env, s *Saga, t *Step, r Result) {
 	switch {
 	case a.rejectsRepeat(env, t, r):
 	case r.Undeclared && a.fileMayBeWrong(env, s, t):
-		t.hold("rejected: "+r.Reason, "; if the rejection is right, declare it there under `classify`")
+		t.hold("rejected: "+r.Reason, "; if the rejection is expected, declare it under `classify`")
 	default:
 		a.reject(env, s, t, r.Outcome, r.Reason)
 	}
@@ -258,7 +258,7 @@ func (a *Aggregate) fileMayBeWrong(env Env, s *Saga, t *Step) bool {
 // hold parks a step until its destination file succeeds for another saga or is corrected.
 func (t *Step) hold(reason, advice string) {
 	t.InDoubt, t.Held = false, true
-	t.park(fmt.Sprintf("%s; version %d of its file has never succeeded and may be wrong. Correct it, and the request is sent again%s",
+	t.park(fmt.Sprintf("%s; version %d of the destination file has never succeeded and may be wrong. Fix the file to resend the request%s",
 		reason, t.SpecVersion, advice))
 }
 
@@ -272,7 +272,7 @@ func (a *Aggregate) rejectsRepeat(env Env, t *Step, r Result) bool {
 	case t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
 	default:
-		t.park("rejected, but an earlier attempt may have happened: " + r.Reason)
+		t.park("rejected, but an earlier attempt is in doubt: " + r.Reason)
 	}
 	return true
 }
@@ -284,7 +284,7 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 	if (parks || pivoted) && s.isForward() {
 		t.InDoubt = false
 		if pivoted && !parks {
-			reason += " (its saga is past its pivot)"
+			reason += " (saga is past its pivot)"
 		}
 		t.park("rejected: " + reason)
 		return
@@ -301,13 +301,13 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 func (t *Step) reasonForSaga(reason string) string { return t.Dest + ": " + reason }
 
 // notDone handles a destination that is unreachable, misconfigured or throttling (G10). The attempt
-// is neither counted nor treated as a rejection, so only Rules.Patience limits the retries.
+// is neither counted nor treated as a rejection, so only Rules.MaxElapsed limits the retries.
 func (a *Aggregate) notDone(env Env, s *Saga, t *Step, r Result) {
 	switch {
 	case r.Outcome == OutcomeMisconfigured && r.Healthy:
-		a.parkOrAbandon(s, t, Result{Reason: "misconfigured, while other sagas pass: " + r.Reason})
+		a.parkOrAbandon(s, t, Result{Reason: "misconfigured, although other sagas succeed: " + r.Reason})
 	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt:
-		t.settle(Abandoned, "not done: "+r.Reason)
+		t.settle(Abandoned, "not processed: "+r.Reason)
 	default:
 		t.Outage = true
 		if t.maxElapsedExceeded(env) {
@@ -326,7 +326,7 @@ func (a *Aggregate) unanswered(env Env, s *Saga, t *Step, r Result) {
 	case !t.Rules.repeatable(t.Dir) && t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
 	case !t.Rules.repeatable(t.Dir):
-		t.park("may have happened, and the destination cannot be asked again: " + r.Reason)
+		t.park("in doubt, and the request is not safe to resend: " + r.Reason)
 	case t.maxElapsedExceeded(env):
 		t.park("retry.max_elapsed exceeded: " + r.Reason)
 	case r.Outage, used && !r.Healthy:
@@ -352,7 +352,7 @@ func (a *Aggregate) scheduleRetry(env Env, s *Saga, t *Step, wait time.Duration)
 	t.Due = t.nextAttemptAt(env, wait)
 }
 
-// maxElapsedExceeded reports whether Rules.Patience has elapsed since the first attempt.
+// maxElapsedExceeded reports whether Rules.MaxElapsed has elapsed since the first attempt.
 func (t *Step) maxElapsedExceeded(env Env) bool {
 	return t.Rules.MaxElapsed > 0 && t.FirstAttempt != 0 && env.Now > t.FirstAttempt.Add(t.Rules.MaxElapsed)
 }
@@ -405,7 +405,7 @@ func (a *Aggregate) Expire(env Env, id ID, dest string, dir Direction) error {
 	if t.State != Calling || t.Lease > env.Now {
 		return ErrFenced
 	}
-	a.returnClaim(env, s, t, true, "the lease of the worker ran out")
+	a.returnClaim(env, s, t, true, "worker lease expired")
 	if !t.State.Settled() && t.State != Parked && t.maxElapsedExceeded(env) {
 		// A step that crashes its worker each time must not be retried forever.
 		t.park("retry.max_elapsed exceeded: " + t.Reason)
@@ -426,7 +426,7 @@ func (a *Aggregate) returnClaim(env Env, s *Saga, t *Step, sent bool, reason str
 	case asked, t.InDoubt && !t.Rules.repeatable(t.Dir) && t.Rules.HasLookup(t.Dir):
 		t.State, t.Due = Resolving, env.Now
 	case t.InDoubt && !t.Rules.repeatable(t.Dir):
-		t.park("may have happened, and the destination cannot be asked again: " + reason)
+		t.park("in doubt, and the request is not safe to resend: " + reason)
 	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt:
 		t.settle(Abandoned, "not sent: "+reason)
 	case t.Dir == Do && s.State.BeingCompensated():

@@ -31,7 +31,7 @@ type outcome struct {
 
 func (o outcome) String() string {
 	if o.why == "" {
-		return fmt.Sprintf("%d states, %d moves, no violation", o.states, o.moves)
+		return fmt.Sprintf("%d states, %d actions, no violation", o.states, o.moves)
 	}
 	return fmt.Sprintf("%s, after %d steps (%d states seen):\n  %s", o.why, len(o.trace)-1, o.states, strings.Join(o.trace, "\n  "))
 }
@@ -130,7 +130,7 @@ func (s *search) append(key []byte, from, by uint32) int {
 func (s *search) fail(w *world, out outcome, i int, why string) outcome {
 	out.why, out.states = why, len(s.from)
 	w.decode(s.key(i))
-	out.trace = append(out.trace, "in the end: "+strings.ReplaceAll(strings.TrimSpace(w.String()), "\n", "\n    "))
+	out.trace = append(out.trace, "final state: "+strings.ReplaceAll(strings.TrimSpace(w.String()), "\n", "\n    "))
 	for i != 0 {
 		out.trace = append(out.trace, unpack(s.by[i]).String())
 		i = int(s.from[i])

@@ -125,7 +125,7 @@ func (w *world) examine() {
 	w.copyOf(at)
 	w.repeats()
 	if w.meet(); w.at != at {
-		w.breaks("G11: a repeat changed something")
+		w.breaks("G11: a duplicate changed the state")
 	}
 	w.enter(at)
 }

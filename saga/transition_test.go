@@ -34,11 +34,11 @@ func (w *world) transition(m move, ended call) bool {
 	case moveNot:
 		return w.made(a.ResolveNotHappened(env, id, dest, dir))
 	case moveByHand:
-		return w.made(a.ResolveManually(env, id, dest, dir, w.undoMode(int(m.e), int(m.d)), "by hand"), saga.ErrOutOfOrder)
+		return w.made(a.ResolveManually(env, id, dest, dir, w.undoMode(int(m.e), int(m.d)), "manual"), saga.ErrOutOfOrder)
 	case moveWaive:
-		return w.made(a.SkipStep(env, id, dest, dir, "let it be"))
+		return w.made(a.SkipStep(env, id, dest, dir, "not needed"))
 	case moveReverse:
-		return w.made(a.Compensate(env, id, "an operator's wish"))
+		return w.made(a.Compensate(env, id, "operator request"))
 	case moveKeep:
 		return w.made(a.Keep(env, id))
 	case moveClaim:
@@ -104,17 +104,17 @@ func (w *world) result(m move, ended call) saga.Result {
 	case moveTimeout, moveLoseResponse:
 		return saga.Result{Outcome: saga.OutcomeUnknown, Reason: "no response", Healthy: m.healthy}
 	case movePark:
-		return saga.Result{Outcome: saga.OutcomeParked, Reason: "does not render"}
+		return saga.Result{Outcome: saga.OutcomeParked, Reason: "render failed"}
 	case moveSkip:
 		return saga.Result{Outcome: saga.OutcomeSkipped, Reason: "condition is false"}
 	case moveThrottle:
 		return saga.Result{Outcome: saga.OutcomeRetry, Reason: "429", Healthy: m.healthy}
 	case moveNotSent:
-		return saga.Result{Outcome: saga.OutcomeNotSent, Reason: "rejected connection"}
+		return saga.Result{Outcome: saga.OutcomeNotSent, Reason: "connection refused"}
 	case moveMisconfigured:
 		return saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "401", Healthy: m.healthy}
 	default:
-		panic("no call ends by " + m.String())
+		panic("action does not finish a call: " + m.String())
 	}
 }
 
@@ -127,9 +127,9 @@ func (w *world) record(m move, ended call) error {
 	switch {
 	case w.b.outcomes:
 	case r.Outcome == saga.OutcomeSucceeded && (err != nil || t.State != saga.Succeeded):
-		w.breaks("G5: a success of %q did not settle it: %s", m, t.State)
+		w.breaks("G5: a success from %q did not finish the step: %s", m, t.State)
 	case r.Outcome != saga.OutcomeSucceeded && (err == nil) != mine:
-		w.breaks("G5: the result %s of %q came from another than the holder: %v", r.Outcome, m, err)
+		w.breaks("G5: result %s of %q was not from the lease holder: %v", r.Outcome, m, err)
 	case before.ParkRejection && was == saga.Running && w.saga(int(m.e)).State.BeingCompensated():
 		w.breaks("%q compensated a saga whose step an operator has retried", m)
 	case err != nil && before != *t:

@@ -14,7 +14,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-var update = flag.Bool("update", false, "write the golden files")
+var update = flag.Bool("update", false, "update the golden files")
 
 // ending describes one way an attempt can finish.
 type ending struct {
@@ -22,7 +22,7 @@ type ending struct {
 	outcome saga.Outcome
 	used    bool // the last allowed attempt
 	healthy bool // other sagas succeed
-	waited  bool // Rules.Patience has elapsed
+	waited  bool // Rules.MaxElapsed has elapsed
 	// unproven marks an undeclared rejection under a file that has never succeeded.
 	unproven bool
 }
@@ -31,24 +31,24 @@ var endings = []ending{
 	{name: "SUCCEEDED", outcome: saga.OutcomeSucceeded},
 	{name: "SKIPPED", outcome: saga.OutcomeSkipped},
 	{name: "REJECTED", outcome: saga.OutcomeRejected},
-	{name: "REJECTED, the file is unproven", outcome: saga.OutcomeRejected, unproven: true},
+	{name: "REJECTED, unproven version", outcome: saga.OutcomeRejected, unproven: true},
 	{name: "RETRY", outcome: saga.OutcomeRetry},
-	{name: "RETRY, used up, others pass", outcome: saga.OutcomeRetry, used: true, healthy: true},
-	{name: "RETRY, out of patience", outcome: saga.OutcomeRetry, waited: true},
+	{name: "RETRY, exhausted, healthy", outcome: saga.OutcomeRetry, used: true, healthy: true},
+	{name: "RETRY, max_elapsed exceeded", outcome: saga.OutcomeRetry, waited: true},
 	{name: "NOT_SENT", outcome: saga.OutcomeNotSent},
-	{name: "NOT_SENT, used up, others pass", outcome: saga.OutcomeNotSent, used: true, healthy: true},
-	{name: "NOT_SENT, out of patience", outcome: saga.OutcomeNotSent, waited: true},
+	{name: "NOT_SENT, exhausted, healthy", outcome: saga.OutcomeNotSent, used: true, healthy: true},
+	{name: "NOT_SENT, max_elapsed exceeded", outcome: saga.OutcomeNotSent, waited: true},
 	{name: "UNKNOWN", outcome: saga.OutcomeUnknown},
-	{name: "UNKNOWN, used up, others fail", outcome: saga.OutcomeUnknown, used: true},
-	{name: "UNKNOWN, used up, others pass", outcome: saga.OutcomeUnknown, used: true, healthy: true},
-	{name: "UNKNOWN, out of patience", outcome: saga.OutcomeUnknown, waited: true},
+	{name: "UNKNOWN, exhausted, unhealthy", outcome: saga.OutcomeUnknown, used: true},
+	{name: "UNKNOWN, exhausted, healthy", outcome: saga.OutcomeUnknown, used: true, healthy: true},
+	{name: "UNKNOWN, max_elapsed exceeded", outcome: saga.OutcomeUnknown, waited: true},
 	{name: "MISCONFIGURED", outcome: saga.OutcomeMisconfigured},
-	{name: "MISCONFIGURED, others pass", outcome: saga.OutcomeMisconfigured, healthy: true},
-	{name: "MISCONFIGURED, out of patience", outcome: saga.OutcomeMisconfigured, waited: true},
+	{name: "MISCONFIGURED, healthy", outcome: saga.OutcomeMisconfigured, healthy: true},
+	{name: "MISCONFIGURED, max_elapsed exceeded", outcome: saga.OutcomeMisconfigured, waited: true},
 	{name: "PARKED", outcome: saga.OutcomeParked},
 	{name: "shutdown before send"},
 	{name: "shutdown after send"},
-	{name: "lease out"},
+	{name: "lease expired"},
 }
 
 // attempt returns an aggregate with an attempt in flight. A second destination, Z, keeps the saga
@@ -90,7 +90,7 @@ func endAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Rules
 	switch {
 	case end.outcome != 0:
 		err = a.Record(env, eventID(0), "A", dir, 5, saga.Result{Outcome: end.outcome, Reason: "why", Healthy: end.healthy, UndoMode: saga.UndoPinned, Undeclared: end.unproven})
-	case end.name == "lease out":
+	case end.name == "lease expired":
 		err = a.Expire(env, eventID(0), "A", dir)
 	default:
 		err = a.Release(env, eventID(0), "A", dir, 5, end.name == "shutdown after send")
@@ -98,10 +98,10 @@ func endAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Rules
 	require.NoError(t, err)
 	out := step.State.String()
 	if step.InDoubt {
-		out += " maybe"
+		out += " in-doubt"
 	}
 	if step.Attempt != attempts {
-		out += " free"
+		out += " uncounted"
 	}
 	if step.Outage {
 		out += " outage"
@@ -116,7 +116,7 @@ func endAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Rules
 }
 
 // TestTransitions compares the effect of every attempt outcome with the golden tables. There,
-// `free` means that the attempt was not counted, `outage` that it was inconclusive, `held` that the
+// `uncounted` means that the attempt was not counted, `outage` that it was inconclusive, `held` that the
 // file may be wrong, and an arrow that the saga changed state.
 func TestTransitions(t *testing.T) {
 	t.Parallel()
@@ -141,7 +141,7 @@ func TestTransitions(t *testing.T) {
 			t.Parallel()
 			var b strings.Builder
 			table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-			fmt.Fprint(table, "end of the attempt")
+			fmt.Fprint(table, "attempt result")
 			for _, c := range columns {
 				fmt.Fprint(table, "\t", c.name)
 			}
@@ -153,7 +153,7 @@ func TestTransitions(t *testing.T) {
 				for _, end := range endings {
 					what := end.name
 					if maybe {
-						what = "maybe: " + what
+						what = "in doubt: " + what
 					}
 					fmt.Fprint(table, what)
 					for _, c := range columns {
@@ -185,5 +185,5 @@ func golden(t *testing.T, name, got string) {
 	}
 	want, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.Equal(t, string(want), got, "if the change is meant: go test ./saga -run TestTransitions -update")
+	require.Equal(t, string(want), got, "to accept this change, run: go test ./saga -run TestTransitions -update")
 }

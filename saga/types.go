@@ -27,7 +27,7 @@ func (id ID) String() string {
 func (id ID) IsZero() bool { return id == ID{} }
 
 // ErrID is returned by ParseID if the input is not a 36-character UUID.
-var ErrID = errors.New("not a UUID of 36 characters")
+var ErrID = errors.New("not a 36-character UUID")
 
 // ParseID parses the canonical text form.
 func ParseID(s string) (ID, error) {
@@ -172,7 +172,10 @@ var roleNames = [...]string{"", "create", "change", "cancel"}
 func (r Role) String() string { return name(roleNames[:], int(r)) }
 
 // ParseRole parses `create`, `change` or `cancel`.
-func ParseRole(s string) (Role, error) { n, err := parse(roleNames[:], s, "role"); return Role(n), err }
+func ParseRole(s string) (Role, error) {
+	n, err := parse(roleNames[:], s, "event kind")
+	return Role(n), err
+}
 
 // UndoMode specifies how to undo a successful do step. It is pinned when the success is recorded
 // (G6).
@@ -189,7 +192,7 @@ var undoModeNames = [...]string{"", "none", "pinned", "broken"}
 
 func (r UndoMode) String() string { return name(undoModeNames[:], int(r)) }
 
-// ParseUndoMode parses a Undo's name; the empty string is the zero value.
+// ParseUndoMode parses an undo mode's name; the empty string is the zero value.
 func ParseUndoMode(s string) (UndoMode, error) {
 	if s == "" {
 		return 0, nil

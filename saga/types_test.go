@@ -24,19 +24,19 @@ func TestParseID(t *testing.T) {
 	require.Equal(t, id, upper)
 
 	for name, bad := range map[string]string{
-		"empty":             "",
-		"short":             text[:35],
-		"long":              text + "0",
-		"no hyphens":        strings.ReplaceAll(text, "-", "0"),
-		"hyphen elsewhere":  "0198c2f47-a3b-7c11-9d2e-0a1b2c3d4e5f",
-		"not hexadecimal":   "g" + text[1:],
-		"a hyphen too many": text[:35] + "-",
-		"braces":            "{" + text[1:35] + "}",
-		"multi-byte":        text[:33] + "é" + "f",
+		"empty":            "",
+		"short":            text[:35],
+		"long":             text + "0",
+		"no hyphens":       strings.ReplaceAll(text, "-", "0"),
+		"misplaced hyphen": "0198c2f47-a3b-7c11-9d2e-0a1b2c3d4e5f",
+		"not hexadecimal":  "g" + text[1:],
+		"extra hyphen":     text[:35] + "-",
+		"braces":           "{" + text[1:35] + "}",
+		"multi-byte":       text[:33] + "é" + "f",
 	} {
 		_, err := saga.ParseID(bad)
 		require.ErrorIs(t, err, saga.ErrID, name)
-		require.NotContains(t, err.Error(), text[:8], "the error shows the shape, not the value")
+		require.NotContains(t, err.Error(), text[:8], "the error must not include the input")
 	}
 }
 
@@ -89,7 +89,7 @@ func TestKey_UniqueAndReversible(t *testing.T) {
 				key := saga.Key(id, dest, dir, n)
 				same, err := saga.ParseID(key)
 				require.NoError(t, err)
-				require.Equal(t, id.String(), saga.Key(same, dest, dir, n), "the saga is found by its key")
+				require.Equal(t, id.String(), saga.Key(same, dest, dir, n), "the saga ID can be derived from the key")
 				require.False(t, seen[key])
 				seen[key] = true
 			}
@@ -114,9 +114,9 @@ func TestNames(t *testing.T) {
 		"state":      func(s string) error { _, err := saga.ParseState(s); return err },
 		"step state": func(s string) error { _, err := saga.ParseStepState(s); return err },
 		"direction":  func(s string) error { _, err := saga.ParseDirection(s); return err },
-		"role":       func(s string) error { _, err := saga.ParseRole(s); return err },
+		"event kind": func(s string) error { _, err := saga.ParseRole(s); return err },
 	} {
-		require.ErrorContains(t, parse(""), "unknown", "the empty text is no "+what)
+		require.ErrorContains(t, parse(""), "unknown", "the empty string is not a valid "+what)
 	}
 	require.Equal(t, "invalid(99)", saga.State(99).String())
 	require.Equal(t, "MISCONFIGURED", saga.OutcomeMisconfigured.String())
@@ -188,14 +188,14 @@ func TestBackoff_GrowsWithEveryAttempt(t *testing.T) {
 			for _, seconds := range []time.Duration{2, 4, 8, 10, 10} {
 				require.Equal(t, seconds*time.Second, again(saga.Result{Outcome: c}), c)
 			}
-			require.Equal(t, time.Minute, again(saga.Result{Outcome: c, RetryAfter: time.Minute}), "Retry-After is honoured")
-			require.Equal(t, 10*time.Second, again(saga.Result{Outcome: c, RetryAfter: time.Second}), "a shorter Retry-After does not hurry")
+			require.Equal(t, time.Minute, again(saga.Result{Outcome: c, RetryAfter: time.Minute}), "Retry-After is honored")
+			require.Equal(t, 10*time.Second, again(saga.Result{Outcome: c, RetryAfter: time.Second}), "Retry-After does not shorten the backoff")
 
 			require.NoError(t, a.Record(env, eventID(0), "A", dir, step.Epoch, saga.Result{Outcome: saga.OutcomeParked}))
 			require.NoError(t, a.Retry(env, eventID(0), "A", dir))
 			_, err := a.Claim(env, eventID(0), "A", dir, "w", env.Now)
 			require.NoError(t, err)
-			require.Equal(t, 2*time.Second, again(saga.Result{Outcome: c}), "an operator's retry starts afresh")
+			require.Equal(t, 2*time.Second, again(saga.Result{Outcome: c}), "an operator retry resets the backoff")
 		}
 	}
 }

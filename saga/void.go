@@ -10,7 +10,7 @@ func (a *Aggregate) undoStuckByKey(s *Saga) bool {
 	moved := false
 	for _, t := range s.Steps {
 		if t.Dir == Do && t.State == Parked && t.InDoubt && t.Rules.UndoByKey {
-			t.settle(Abandoned, "may have happened: undone by its key")
+			t.settle(Abandoned, "in doubt: undone by idempotency key")
 			t.UndoByKey, t.Seq, t.UndoMode = a.skip != skipUndoByKey, a.nextSeq(), UndoPinned
 			moved = true
 		}

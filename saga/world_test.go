@@ -66,7 +66,7 @@ type bounds struct {
 	// throttles limits RETRY results, outages limits NOT_SENT and MISCONFIGURED results, and waits
 	// limits clock advances.
 	throttles, outages, waits int
-	// impatient lets Rules.Patience expire for all destinations at any time.
+	// impatient lets Rules.MaxElapsed expire for all destinations at any time.
 	impatient bool
 	// pausable lets an operator pause all destinations, possibly forever.
 	pausable bool

@@ -71,22 +71,22 @@ func (c ClientConfig) withDefaults() ClientConfig {
 func (c ClientConfig) validate() error {
 	var errs []error
 	if len(c.URLs) == 0 {
-		errs = append(errs, errors.New("URLs: at least one is needed, for example http://127.0.0.1:8081"))
+		errs = append(errs, errors.New("URLs: at least one is required, such as http://127.0.0.1:8081"))
 	}
 	for i, raw := range c.URLs {
 		u, err := url.Parse(raw)
 		switch {
 		case err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https"):
-			errs = append(errs, fmt.Errorf("URLs[%d]: it is not an http or https URL with a host", i))
+			errs = append(errs, fmt.Errorf("URLs[%d]: must be an http or https URL with a host", i))
 		case u.User != nil:
-			errs = append(errs, fmt.Errorf("URLs[%d]: it holds credentials; use Username and Password", i))
+			errs = append(errs, fmt.Errorf("URLs[%d]: must not contain credentials; use Username and Password", i))
 		}
 	}
 	if c.Username == "" && c.Password != nil {
-		errs = append(errs, errors.New("setting Username is missing, and Password is set"))
+		errs = append(errs, errors.New("missing Username: required when Password is set"))
 	}
 	if c.Timeout < 0 {
-		errs = append(errs, fmt.Errorf("setting Timeout is negative: %v", c.Timeout))
+		errs = append(errs, fmt.Errorf("invalid Timeout %v: must not be negative", c.Timeout))
 	}
 	return errors.Join(errs...)
 }
@@ -225,7 +225,7 @@ func (c *Client) knownID(ctx context.Context, m *message, away error) (any, erro
 	if !ok {
 		return nil, away
 	}
-	c.log.WarnContext(ctx, "schemas: the registry is unavailable, going on with the id that it gave before", "subject", m.Subject, "schema_id", id, "error", away)
+	c.log.WarnContext(ctx, "schemas: registry unavailable, using cached schema ID", "subject", m.Subject, "schema_id", id, "error", away)
 	c.learn(m, id)
 	return id, nil
 }

@@ -33,13 +33,13 @@ func TestRegistryOutage(t *testing.T) {
 		"500":                {response(500, `{"error_code":50001,"message":"store"}`), 500},
 		"503":                {response(503, `<html>secret-token</html>`), 503},
 		"redirect":           {response(302, ``), 302},
-		"404 of a proxy":     {response(404, `<html>secret-token</html>`), 404},
-		"404 of a path":      {response(404, `{"error_code":404,"message":"HTTP 404 Not Found"}`), 404},
-		"page instead":       {response(200, `<html>login</html>`), 0},
-		"cut connection":     {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, 0},
+		"404 from a proxy":   {response(404, `<html>secret-token</html>`), 404},
+		"404 for the path":   {response(404, `{"error_code":404,"message":"HTTP 404 Not Found"}`), 404},
+		"HTML page":          {response(200, `<html>login</html>`), 0},
+		"dropped connection": {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, 0},
 		"response too large": {response(200, `{"schema":"`+strings.Repeat("a", 5<<20)+`"}`), 0},
-		"id of a lie":        {response(200, `[]`), 0},
-		"not even a number":  {response(599, `x`), 599},
+		"bogus ID":           {response(200, `[]`), 0},
+		"non-numeric ID":     {response(599, `x`), 599},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -50,7 +50,7 @@ func TestRegistryOutage(t *testing.T) {
 			registry.failWith(c.handler)
 
 			_, err = codec.Decode(t.Context(), known)
-			require.NoError(t, err, "a known id needs no registry")
+			require.NoError(t, err, "a cached ID needs no registry")
 			_, err = codec.Encode(t.Context(), orderCreated(t))
 			require.NoError(t, err)
 
@@ -98,7 +98,7 @@ func TestAwait(t *testing.T) {
 	c := newClient(t, registry.url)
 
 	ctx, stop := context.WithCancel(t.Context())
-	require.ErrorIs(t, c.Await(ctx, func(error) { stop() }), context.Canceled, "a stop ends the wait")
+	require.ErrorIs(t, c.Await(ctx, func(error) { stop() }), context.Canceled, "cancellation stops the wait")
 
 	var seen []error
 	err := c.Await(t.Context(), func(err error) {
@@ -106,7 +106,7 @@ func TestAwait(t *testing.T) {
 		registry.heal()
 	})
 	var missing *schemas.NotRegisteredError
-	require.ErrorAs(t, err, &missing, "waiting would not help")
+	require.ErrorAs(t, err, &missing, "the error is not retryable")
 	require.Len(t, seen, 2)
 	var down *schemas.UnavailableError
 	require.ErrorAs(t, seen[0], &down)
@@ -154,7 +154,7 @@ func TestClient_RetriesUnknownID(t *testing.T) {
 	require.ErrorAs(t, err, &unknown)
 	registry.seed(t, 410, listSchema)
 	_, err = codec.Decode(t.Context(), wire(410, []byte{0, 0}))
-	require.NoError(t, err, "a registry that lagged has learnt it")
+	require.NoError(t, err, "a lagging registry has caught up")
 }
 
 func TestClient_CachesUnknownID(t *testing.T) {
@@ -189,16 +189,16 @@ func TestClient_CoalescesRequests(t *testing.T) {
 	impatient, giveUp := context.WithCancel(t.Context())
 	first := make(chan error, 1)
 	go func() { _, err := codec.Decode(impatient, wire(1, []byte{0, 0})); first <- err }()
-	testkit.Receive(t, arrived, "the first question")
+	testkit.Receive(t, arrived, "the first request")
 	results := make(chan error, 20)
 	for range cap(results) {
 		go func() { _, err := codec.Decode(t.Context(), wire(1, []byte{0, 0})); results <- err }()
 	}
 	giveUp()
-	require.ErrorIs(t, testkit.Receive(t, first, "the one who asked first"), context.Canceled, "the one who asked first may leave")
+	require.ErrorIs(t, testkit.Receive(t, first, "the first caller"), context.Canceled, "the first caller may cancel")
 	letGo()
 	for range cap(results) {
-		require.NoError(t, testkit.Receive(t, results, "the others"))
+		require.NoError(t, testkit.Receive(t, results, "the other callers"))
 	}
 	require.EqualValues(t, 1, registry.asked.Load())
 }

@@ -76,7 +76,7 @@ func (c *Codec) decode(ctx context.Context, payload []byte, wraps int) (Decoded,
 		return Decoded{}, err
 	}
 	if wraps > maxWraps {
-		return Decoded{}, &DecodeError{Reason: ReasonNotObject, Offset: -1, Detail: "it is wrapped too often"}
+		return Decoded{}, &DecodeError{Reason: ReasonNotObject, Offset: -1, Detail: "too many nested envelopes"}
 	}
 	if payload[0] != 0 {
 		return c.decodeJSON(ctx, payload, wraps)
@@ -113,7 +113,7 @@ func (c *Codec) DecodeMessage(ctx context.Context, payload []byte) (Event, error
 	}
 	m := contract().byName[w.root.name]
 	if m == nil {
-		return nil, &DecodeError{Reason: ReasonIncompatible, SchemaID: w.id, Offset: -1, Detail: "the writer's record type is not known here"}
+		return nil, &DecodeError{Reason: ReasonIncompatible, SchemaID: w.id, Offset: -1, Detail: "unknown record type in writer schema"}
 	}
 	schema, err := c.resolve(w, m)
 	if err != nil {
@@ -158,14 +158,14 @@ func (c *Codec) writerOf(ctx context.Context, payload []byte) (*writer, []byte, 
 		return nil, nil, err
 	}
 	if payload[0] != 0 {
-		return nil, nil, &DecodeError{Reason: ReasonFormat, Offset: 0, Detail: "an Avro payload begins with a zero byte"}
+		return nil, nil, &DecodeError{Reason: ReasonFormat, Offset: 0, Detail: "an Avro payload must start with a zero byte"}
 	}
 	if len(payload) < headerLen {
-		return nil, nil, &DecodeError{Reason: ReasonTruncated, Offset: len(payload), Detail: "the schema id takes 4 bytes"}
+		return nil, nil, &DecodeError{Reason: ReasonTruncated, Offset: len(payload), Detail: "the schema ID requires 4 bytes"}
 	}
 	id := binary.BigEndian.Uint32(payload[1:headerLen])
 	if id == 0 || id > 1<<31-1 {
-		return nil, nil, &DecodeError{Reason: ReasonFormat, Offset: 1, Detail: "schema ids are between 1 and 2147483647"}
+		return nil, nil, &DecodeError{Reason: ReasonFormat, Offset: 1, Detail: "schema ID must be between 1 and 2147483647"}
 	}
 	w, err := c.client.writerByID(ctx, int(id))
 	if err != nil {
@@ -179,7 +179,7 @@ func checkSize(payload []byte) error {
 		return &DecodeError{Reason: ReasonEmpty, Offset: -1}
 	}
 	if len(payload) > MaxPayload {
-		return &DecodeError{Reason: ReasonTooLarge, Offset: -1, Detail: "a payload may have 1048576 bytes"}
+		return &DecodeError{Reason: ReasonTooLarge, Offset: -1, Detail: "payload exceeds 1048576 bytes"}
 	}
 	return nil
 }

@@ -206,8 +206,8 @@ func TestExactNumbers(t *testing.T) {
 		"unknown currency":       {"1.5", "QQQ", "1.5000", ""},
 		"gold has no minor unit": {"1.5", "XAU", "1.5000", ""},
 		"largest":                {"999999999999999.9999", nil, "999999999999999.9999", ""},
-		"jpy would lose":         {"58.5", "JPY", "", schemas.ReasonPrecision},
-		"usd would lose":         {"1.001", "USD", "", schemas.ReasonPrecision},
+		"jpy loses precision":    {"58.5", "JPY", "", schemas.ReasonPrecision},
+		"usd loses precision":    {"1.001", "USD", "", schemas.ReasonPrecision},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -229,7 +229,7 @@ func TestExactNumbers(t *testing.T) {
 			require.NoError(t, json.Unmarshal(got.JSON, &fields))
 			require.Equal(t, c.want, string(fields["amount"]))
 			require.Equal(t, "634866135153775564", string(fields["id"]))
-			require.Equal(t, "1.2345", string(fields["weight"]), "a decimal that is no money keeps its scale")
+			require.Equal(t, "1.2345", string(fields["weight"]), "a non-money decimal keeps its scale")
 			price, _, _ := strings.Cut(strings.TrimPrefix(string(fields["lines"]), `[{"price":`), "}")
 			require.Equal(t, rat(t, "3").FloatString(scaleOf(c.want)), price, "lines follow the event's currency")
 		})

@@ -94,13 +94,13 @@ func (m *meaning) sameHere(reader, writer *node, path string) error {
 		return sameOrder(reader, writer, path)
 	}
 	if a, b := unit(reader), unit(writer); a != b {
-		return fmt.Errorf("%s: the meaning changes from %q to %q", path, b, a)
+		return fmt.Errorf("%s: logical type changed from %q to %q", path, b, a)
 	}
 	if reader.money != writer.money {
-		return fmt.Errorf("%s: ebb.money changes, so that the same amount would be shown with other digits", path)
+		return fmt.Errorf("%s: ebb.money changed, which alters how amounts are formatted", path)
 	}
 	if (reader.kind == "string" || reader.kind == "bytes") && reader.kind != writer.kind {
-		return fmt.Errorf("%s: %s becomes %s: text and base64 are not the same value in JSON", path, writer.kind, reader.kind)
+		return fmt.Errorf("%s: %s changed to %s: text and base64 have different JSON representations", path, writer.kind, reader.kind)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func sameOrder(reader, writer *node, path string) error {
 		return out
 	}
 	if a, b := shared(reader, writer), shared(writer, reader); !slices.Equal(a, b) {
-		return fmt.Errorf("%s: the branches of the union change places", path)
+		return fmt.Errorf("%s: union branches were reordered", path)
 	}
 	return nil
 }
@@ -195,7 +195,7 @@ func lint(s *twmb.SchemaNode, path string) error {
 			at = path + "." + f.Name
 		}
 		if text, ok := f.Default.(string); ok && text == "null" && f.Type.Type == "union" {
-			return fmt.Errorf(`field %s: the default is the text "null"; write null, and put "null" first in the union`, at)
+			return fmt.Errorf(`field %s: default is the string "null"; use null, and put "null" first in the union`, at)
 		}
 		if err := lint(&f.Type, at); err != nil {
 			return err

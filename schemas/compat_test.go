@@ -76,14 +76,14 @@ func TestValidate(t *testing.T) {
 		source schemas.Source
 		ok     bool
 	}{
-		"fine":                  {schemas.Source{Text: record(`{"name":"a","type":"string"}`)}, true},
-		"default null":          {schemas.Source{Text: record(`{"name":"a","type":["null","string"],"default":null}`)}, true},
-		"default text null":     {schemas.Source{Text: record(`{"name":"a","type":["null","string"],"default":"null"}`)}, false},
-		"default text null too": {schemas.Source{Text: record(`{"name":"a","type":["string","null"],"default":"null"}`)}, false},
-		"nested text null":      {schemas.Source{Text: record(`{"name":"r","type":{"type":"array","items":` + `{"type":"record","name":"I","fields":[{"name":"a","type":["string","null"],"default":"null"}]}` + `}}`)}, false},
-		"reference":             {schemas.Source{Text: record(`{"name":"a","type":"t.Ref"}`), References: []string{ref}}, true},
-		"reference missing":     {schemas.Source{Text: record(`{"name":"a","type":"t.Ref"}`)}, false},
-		"reference broken":      {schemas.Source{Text: record(`{"name":"a","type":"t.Ref"}`), References: []string{"{"}}, false},
+		"fine":                         {schemas.Source{Text: record(`{"name":"a","type":"string"}`)}, true},
+		"default null":                 {schemas.Source{Text: record(`{"name":"a","type":["null","string"],"default":null}`)}, true},
+		"default string null":          {schemas.Source{Text: record(`{"name":"a","type":["null","string"],"default":"null"}`)}, false},
+		"default string null, variant": {schemas.Source{Text: record(`{"name":"a","type":["string","null"],"default":"null"}`)}, false},
+		"nested string null":           {schemas.Source{Text: record(`{"name":"r","type":{"type":"array","items":` + `{"type":"record","name":"I","fields":[{"name":"a","type":["string","null"],"default":"null"}]}` + `}}`)}, false},
+		"reference":                    {schemas.Source{Text: record(`{"name":"a","type":"t.Ref"}`), References: []string{ref}}, true},
+		"reference missing":            {schemas.Source{Text: record(`{"name":"a","type":"t.Ref"}`)}, false},
+		"reference broken":             {schemas.Source{Text: record(`{"name":"a","type":"t.Ref"}`), References: []string{"{"}}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -51,7 +51,7 @@ func FormatDecimal(r *big.Rat, scale int) (string, error) {
 		return "", fmt.Errorf("decimal is nil")
 	}
 	if !fitsScale(r, scale) {
-		return "", fmt.Errorf("decimal needs more than %d fraction digits", scale)
+		return "", fmt.Errorf("decimal has more than %d fraction digits", scale)
 	}
 	return r.FloatString(scale), nil
 }
@@ -61,12 +61,12 @@ func checkDecimal(r *big.Rat, precision, scale int) error {
 		return fmt.Errorf("decimal is nil")
 	}
 	if !fitsScale(r, scale) {
-		return fmt.Errorf("decimal needs more than %d fraction digits", scale)
+		return fmt.Errorf("decimal has more than %d fraction digits", scale)
 	}
 	unscaled := new(big.Int).Mul(r.Num(), pow10(scale))
 	unscaled.Quo(unscaled, r.Denom())
 	if unscaled.CmpAbs(pow10(precision)) >= 0 {
-		return fmt.Errorf("decimal needs more than %d digits", precision)
+		return fmt.Errorf("decimal has more than %d digits", precision)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ var encoder = hamba.Config{DisableBlockSizeHeader: true}.Freeze()
 func (c *Codec) Encode(ctx context.Context, e Event) ([]byte, error) {
 	m := contract().byType[e.EventType()]
 	if m == nil {
-		return nil, &EncodeError{Type: fmt.Sprintf("%T", e), Detail: fmt.Sprintf("it has the unknown event type %q", e.EventType())}
+		return nil, &EncodeError{Type: fmt.Sprintf("%T", e), Detail: fmt.Sprintf("unknown event type %q", e.EventType())}
 	}
 	value := reflect.Indirect(reflect.ValueOf(e))
 	if value.Type() != m.goType {
@@ -47,7 +47,7 @@ func (c *Codec) Encode(ctx context.Context, e Event) ([]byte, error) {
 	}
 	size := headerLen + len(body)
 	if size > MaxPayload {
-		return nil, &EncodeError{Type: m.EventType, Detail: fmt.Sprintf("%d bytes, at most %d may be sent", size, MaxPayload)}
+		return nil, &EncodeError{Type: m.EventType, Detail: fmt.Sprintf("payload of %d bytes exceeds the limit of %d", size, MaxPayload)}
 	}
 	header := binary.BigEndian.AppendUint32(make([]byte, 1, size), uint32(id))
 	return append(header, body...), nil
@@ -102,7 +102,7 @@ func checkScalar(schema hamba.Schema, v any) error {
 	switch v := v.(type) {
 	case string:
 		if !utf8.ValidString(v) {
-			return fmt.Errorf("text of %d bytes is not valid UTF-8", len(v))
+			return fmt.Errorf("string of %d bytes is not valid UTF-8", len(v))
 		}
 	case time.Time:
 		if y := v.UTC().Year(); v.IsZero() || y < 1 || y > 9999 {

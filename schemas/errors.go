@@ -11,7 +11,7 @@ import (
 // out or rejected the credentials, or another service responded. The record is not the cause, so
 // callers should back off and retry.
 type UnavailableError struct {
-	Op     string // what was requested, for example "schema id 7"
+	Op     string // what was requested, for example "schema ID 7"
 	Status int    // HTTP status, or 0 if there was no response
 	Err    error  // cause; never includes credentials or response bodies
 }
@@ -29,13 +29,13 @@ func (e *UnavailableError) Error() string {
 	case 401, 403:
 		b.WriteString("; check the registry credentials")
 	case 404:
-		b.WriteString("; check the registry URL, its path included")
+		b.WriteString("; check the registry URL, including its path")
 	case 0:
 		if _, unknown := errors.AsType[x509.UnknownAuthorityError](e.Err); unknown {
-			b.WriteString("; configure the authority that signed its certificate (EBB_REGISTRY_CA)")
+			b.WriteString("; set EBB_REGISTRY_CA to the CA for its certificate")
 			break
 		}
-		b.WriteString("; check that the registry runs at the configured URL")
+		b.WriteString("; check that the registry is running at the configured URL")
 	}
 	return b.String()
 }
@@ -49,7 +49,7 @@ type UnknownSchemaError struct {
 }
 
 func (e *UnknownSchemaError) Error() string {
-	return fmt.Sprintf("schema id %d is not in the registry; register it there, or check that this is the registry of the record's producer", e.ID)
+	return fmt.Sprintf("schema ID %d is not in the registry; register it, or check that the producer uses the same registry", e.ID)
 }
 
 // Reason classifies a DecodeError. Values are constant and safe to group by.
@@ -65,10 +65,10 @@ const (
 	ReasonInvalid      Reason = "invalid value"
 	ReasonJSON         Reason = "invalid JSON"
 	ReasonNotObject    Reason = "not an object"
-	ReasonDuplicate    Reason = "a member of an object is there twice"
+	ReasonDuplicate    Reason = "duplicate object key"
 	ReasonSchema       Reason = "unusable schema"
 	ReasonIncompatible Reason = "schema cannot be read as the expected type"
-	ReasonPrecision    Reason = "digits would be lost"
+	ReasonPrecision    Reason = "loss of precision"
 )
 
 // DecodeError reports that a payload is permanently undecodable. It never includes payload data.
@@ -85,7 +85,7 @@ func (e *DecodeError) Error() string {
 	b.WriteString("cannot decode payload: ")
 	b.WriteString(string(e.Reason))
 	if e.SchemaID != 0 {
-		fmt.Fprintf(&b, ", schema id %d", e.SchemaID)
+		fmt.Fprintf(&b, ", schema ID %d", e.SchemaID)
 	}
 	if e.Path != "" {
 		fmt.Fprintf(&b, ", field %s", e.Path)
@@ -106,7 +106,7 @@ type NotRegisteredError struct {
 }
 
 func (e *NotRegisteredError) Error() string {
-	return fmt.Sprintf("subject %s does not have this program's schema; run `ebb migrate`", e.Subject)
+	return fmt.Sprintf("the current schema is not registered under subject %s; run `ebb migrate`", e.Subject)
 }
 
 // IncompatibleError means that a schema is not compatible with an earlier

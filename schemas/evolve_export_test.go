@@ -64,15 +64,15 @@ func (e *evolution) here(o, n *node, path string) error {
 		return nil
 	}
 	if o.name != n.name {
-		return fmt.Errorf("%s: the type was called %s; records are distinguished by full name", path, o.name)
+		return fmt.Errorf("%s: record was renamed from %s; records are identified by full name", path, o.name)
 	}
 	for _, symbol := range o.symbols {
 		if !slices.Contains(n.symbols, symbol) {
-			return fmt.Errorf("%s: symbol %s is dropped, and would be read as the default %s", path, symbol, n.fallback)
+			return fmt.Errorf("%s: symbol %s was removed and would be read as the default %s", path, symbol, n.fallback)
 		}
 	}
 	if o.fallback != "" && o.fallback != n.fallback {
-		return fmt.Errorf("%s: the default symbol changes from %s to %q, so that the same bytes would be read as either", path, o.fallback, n.fallback)
+		return fmt.Errorf("%s: default symbol changed from %s to %q, so the same data would decode differently", path, o.fallback, n.fallback)
 	}
 	return nil
 }
@@ -83,13 +83,13 @@ func (e *evolution) field(f fieldOf, n *node, path string) error {
 	if !ok {
 		for _, other := range n.fields {
 			if slices.Contains(other.aliases, f.name) {
-				return fmt.Errorf("%s: it is renamed to %s; the old schema does not know the alias and would read its default instead of the value", path, other.name)
+				return fmt.Errorf("%s: field was renamed to %s; the old schema lacks the alias and would read the default instead of the value", path, other.name)
 			}
 		}
-		return fmt.Errorf("%s: it is dropped or renamed; the old schema would read its default instead of a value", path)
+		return fmt.Errorf("%s: field was removed or renamed; the old schema would read the default instead of a value", path)
 	}
 	if f.hasDef && (!g.hasDef || !reflect.DeepEqual(f.def, g.def)) {
-		return fmt.Errorf("%s: its default changes, so that the same bytes would be read as two values", path)
+		return fmt.Errorf("%s: default changed, so the same data would decode differently", path)
 	}
 	return e.from(f.node, g.node, path)
 }

@@ -41,48 +41,48 @@ type pair struct {
 
 // evolutions is the source of the table in docs/reference/schemas.md.
 var evolutions = []pair{
-	{"doc changed", record(fieldA), record(`{"name":"a","type":"string","doc":"x"}`), "", true, "still a new version: registries store it as another schema"},
+	{"doc changed", record(fieldA), record(`{"name":"a","type":"string","doc":"x"}`), "", true, "registries still store it as a new version"},
 	{"field with default added", record(fieldA), record(fieldA + "," + optional), "", true, "old readers skip it, new ones use the default"},
-	{"default given to a field", record(fieldA), record(`{"name":"a","type":"string","default":""}`), "", true, "not used: every version writes the field"},
-	{"field moved", record(fieldA + "," + optional), record(optional + "," + fieldA), "", true, "fields are found by name"},
+	{"default added to a field", record(fieldA), record(`{"name":"a","type":"string","default":""}`), "", true, "not used: every version writes the field"},
+	{"field moved", record(fieldA + "," + optional), record(optional + "," + fieldA), "", true, "fields are matched by name"},
 	{"symbol added, with a default symbol", enum(`"symbols":["NEW","PAID"],"default":"NEW"`), enum(`"symbols":["NEW","PAID","REFUNDED"],"default":"NEW"`), "", true, "old readers use the default symbol, as the schema defines"},
-	{"uuid to string", typed(`{"type":"string","logicalType":"uuid"}`), typed(`"string"`), "", true, "text with or without its logical type"},
+	{"uuid to string", typed(`{"type":"string","logicalType":"uuid"}`), typed(`"string"`), "", true, "both are strings"},
 
 	{"field without default added", record(fieldA), record(fieldA + `,{"name":"b","type":"string"}`), "b: reader field has no default", false, "old data does not have it"},
 	{"required field dropped", record(fieldA + `,{"name":"b","type":"string"}`), record(fieldA), "b: reader field has no default", false, "old readers need it"},
-	{"optional field dropped", record(fieldA + "," + optional), record(fieldA), "dropped or renamed", true, "old readers would take the default for a value; keep it and say so in its doc"},
+	{"optional field dropped", record(fieldA + "," + optional), record(fieldA), "removed or renamed", true, "old readers would mistake the default for a value; keep the field and deprecate it in its doc"},
 	{"field renamed without alias", record(fieldA), record(`{"name":"b","type":"string"}`), "reader field has no default", false, "old readers need the old name"},
-	{"optional field renamed without alias", record(optional), record(`{"name":"c","type":["null","string"],"default":null}`), "dropped or renamed", true, "each version would read its default instead of the other's value"},
+	{"optional field renamed without alias", record(optional), record(`{"name":"c","type":["null","string"],"default":null}`), "removed or renamed", true, "each version would read its default instead of the other's value"},
 	{"field renamed with alias", record(fieldA), record(`{"name":"b","type":"string","aliases":["a"]}`), "reader field has no default", false, "old readers do not know the alias"},
-	{"optional field renamed with alias", record(optional), record(`{"name":"c","type":["null","string"],"default":null,"aliases":["b"]}`), "renamed to c", true, "old readers do not know the alias and would take their default"},
-	{"record renamed", record(fieldA), strings.Replace(record(fieldA), `"R"`, `"S"`, 1), "names do not match", false, "another type"},
-	{"namespace changed", record(fieldA), strings.Replace(record(fieldA), `"t"`, `"u"`, 1), "was called t.R", true, "records are identified by full name"},
-	{"symbol added", enum(`"symbols":["NEW","PAID"]`), enum(`"symbols":["NEW","PAID","REFUNDED"]`), `"REFUNDED" not in reader`, false, "old readers stop at the new symbol, often long after the release"},
-	{"symbol dropped", enum(`"symbols":["NEW","PAID"]`), enum(`"symbols":["NEW"]`), `"PAID" not in reader`, false, "old data has it"},
-	{"symbol dropped, with a default symbol", enum(`"symbols":["NEW","PAID"],"default":"NEW"`), enum(`"symbols":["NEW"],"default":"NEW"`), "PAID is dropped", true, "old data would be read as the default symbol"},
-	{"default symbol changed", enum(`"symbols":["NEW","PAID"],"default":"NEW"`), enum(`"symbols":["NEW","PAID"],"default":"PAID"`), "default symbol changes", true, "an unknown symbol would be read as either"},
-	{"int to long", typed(`"int"`), typed(`"long"`), "int", false, "old readers cannot hold it"},
+	{"optional field renamed with alias", record(optional), record(`{"name":"c","type":["null","string"],"default":null,"aliases":["b"]}`), "renamed to c", true, "old readers do not know the alias and would use their default"},
+	{"record renamed", record(fieldA), strings.Replace(record(fieldA), `"R"`, `"S"`, 1), "names do not match", false, "different type"},
+	{"namespace changed", record(fieldA), strings.Replace(record(fieldA), `"t"`, `"u"`, 1), "renamed from t.R", true, "records are identified by full name"},
+	{"symbol added", enum(`"symbols":["NEW","PAID"]`), enum(`"symbols":["NEW","PAID","REFUNDED"]`), `"REFUNDED" not in reader`, false, "old readers fail on the new symbol, often long after the release"},
+	{"symbol dropped", enum(`"symbols":["NEW","PAID"]`), enum(`"symbols":["NEW"]`), `"PAID" not in reader`, false, "old data contains it"},
+	{"symbol dropped, with a default symbol", enum(`"symbols":["NEW","PAID"],"default":"NEW"`), enum(`"symbols":["NEW"],"default":"NEW"`), "PAID was removed", true, "old data would be read as the default symbol"},
+	{"default symbol changed", enum(`"symbols":["NEW","PAID"],"default":"NEW"`), enum(`"symbols":["NEW","PAID"],"default":"PAID"`), "default symbol changed", true, "an unknown symbol would decode differently"},
+	{"int to long", typed(`"int"`), typed(`"long"`), "int", false, "values may overflow in old readers"},
 	{"long to int", typed(`"long"`), typed(`"int"`), "long", false, "old data does not fit"},
-	{"long to double", typed(`"long"`), typed(`"double"`), "double", false, "digits would be lost"},
+	{"long to double", typed(`"long"`), typed(`"double"`), "double", false, "loses precision"},
 	{"string to bytes", typed(`"string"`), typed(`"bytes"`), "base64", true, "text would become base64 in JSON"},
-	{"null allowed", typed(`"string"`), typed(`["null","string"]`), "null", false, "old readers cannot take null"},
-	{"null forbidden", typed(`["null","string"]`), typed(`"string"`), "null", false, "old data has it"},
-	{"branch added", typed(`["null","string"]`), typed(`["null","string","long"]`), "branch", false, "old readers cannot take it"},
-	{"branches change places", typed(`["null","string"]`), typed(`["string","null"]`), "change places", true, "the default of a field is a value of the first branch"},
-	{"branches of a number change places", typed(`["float","double"]`), typed(`["double","float"]`), "change places", true, "a number may go to another branch and lose digits"},
-	{"default changed", record(`{"name":"a","type":"int","default":1}`), record(`{"name":"a","type":"int","default":2}`), "default changes", true, "data without the field would be read as two values"},
-	{"default taken away", record(`{"name":"a","type":"int","default":1}`), record(`{"name":"a","type":"int"}`), "default changes", true, "data without the field could not be read"},
+	{"null allowed", typed(`"string"`), typed(`["null","string"]`), "null", false, "old readers cannot read null"},
+	{"null forbidden", typed(`["null","string"]`), typed(`"string"`), "null", false, "old data contains null"},
+	{"branch added", typed(`["null","string"]`), typed(`["null","string","long"]`), "branch", false, "old readers cannot read the new branch"},
+	{"branches reordered", typed(`["null","string"]`), typed(`["string","null"]`), "were reordered", true, "a field's default must match the first branch"},
+	{"numeric branches reordered", typed(`["float","double"]`), typed(`["double","float"]`), "were reordered", true, "a number may resolve to a different branch and lose precision"},
+	{"default changed", record(`{"name":"a","type":"int","default":1}`), record(`{"name":"a","type":"int","default":2}`), "default changed", true, "data without the field would decode differently"},
+	{"default removed", record(`{"name":"a","type":"int","default":1}`), record(`{"name":"a","type":"int"}`), "default changed", true, "data without the field could not be read"},
 	{"scale changed", decimal(2), decimal(3), "precision or scale", false, "12.34 would become 1.234"},
-	{"precision changed", decimal(2), strings.Replace(decimal(2), `:9`, `:12`, 1), "precision or scale", false, "Avro asks for the same; old readers reject more digits"},
-	{"decimal to bytes", decimal(2), typed(`"bytes"`), "meaning changes", true, "an amount would become base64"},
-	{"decimal to text", decimal(2), typed(`"string"`), "meaning changes", true, "an amount would become unreadable text"},
-	{"microseconds to milliseconds", long("timestamp-micros"), long("timestamp-millis"), "meaning changes", true, "times would be off by a factor of 1000"},
-	{"instant to local time", long("timestamp-micros"), long("local-timestamp-micros"), "meaning changes", true, "times would be off by a time zone"},
-	{"instant to number", long("timestamp-micros"), typed(`"long"`), "meaning changes", true, "a time would become a number in JSON"},
+	{"precision changed", decimal(2), strings.Replace(decimal(2), `:9`, `:12`, 1), "precision or scale", false, "Avro requires equal precision; old readers reject more digits"},
+	{"decimal to bytes", decimal(2), typed(`"bytes"`), "logical type changed", true, "an amount would become base64"},
+	{"decimal to text", decimal(2), typed(`"string"`), "logical type changed", true, "an amount would become unreadable text"},
+	{"microseconds to milliseconds", long("timestamp-micros"), long("timestamp-millis"), "logical type changed", true, "times would be off by a factor of 1000"},
+	{"instant to local time", long("timestamp-micros"), long("local-timestamp-micros"), "logical type changed", true, "times would be off by a time zone"},
+	{"instant to number", long("timestamp-micros"), typed(`"long"`), "logical type changed", true, "a time would become a number in JSON"},
 	{"amount to plain decimal", decimal(2), strings.Replace(decimal(2), `"scale"`, `"ebb.money":false,"scale"`, 1), "ebb.money", true, "12.30 would become 12.3000"},
-	{"fixed of another size", typed(`{"type":"fixed","name":"F","size":4}`), typed(`{"type":"fixed","name":"F","size":5}`), "size", false, "the bytes after it would be read wrongly"},
-	{"array to map", typed(`{"type":"array","items":"int"}`), typed(`{"type":"map","values":"int"}`), "array", false, "another type"},
-	{"default null as text", record(fieldA), record(fieldA + `,{"name":"b","type":["string","null"],"default":"null"}`), `the text "null"`, true, "text, where null was meant"},
+	{"fixed size changed", typed(`{"type":"fixed","name":"F","size":4}`), typed(`{"type":"fixed","name":"F","size":5}`), "size", false, "subsequent bytes would be misread"},
+	{"array to map", typed(`{"type":"array","items":"int"}`), typed(`{"type":"map","values":"int"}`), "array", false, "different type"},
+	{"null default as a string", record(fieldA), record(fieldA + `,{"name":"b","type":["string","null"],"default":"null"}`), `the string "null"`, true, "the default is a string instead of null"},
 }
 
 // Unsafe changes are rejected even if Avro's resolution rules allow them.
@@ -130,7 +130,7 @@ func readsBack(t *testing.T, writer, reader string) {
 	})
 }
 
-var update = flag.Bool("update", false, "write the released schemas, and the table of docs/reference/schemas.md")
+var update = flag.Bool("update", false, "regenerate the released schemas and the table in docs/reference/schemas.md")
 
 const (
 	referenceFile = "../docs/reference/schemas.md"
@@ -151,7 +151,7 @@ func TestReferenceTable(t *testing.T) {
 		require.NoError(t, os.WriteFile(referenceFile, []byte(before+tableBegins+pairsTable()+tableEnds+after), 0o600))
 		return
 	}
-	require.Equal(t, pairsTable(), table, "go test ./schemas -run ReferenceTable -update writes it")
+	require.Equal(t, pairsTable(), table, "run go test ./schemas -run ReferenceTable -update to regenerate it")
 }
 
 func pairsTable() string {
@@ -175,7 +175,7 @@ func TestReleased(t *testing.T) {
 	require.NoError(t, schemas.CheckReleased())
 	for _, m := range schemas.Messages() {
 		all := schemas.Releases(m.Subject)
-		require.LessOrEqual(t, len(all), schemas.Version, "a release that changes a schema has its own number")
+		require.LessOrEqual(t, len(all), schemas.Version, "a schema change requires a new version")
 		for i, later := range all {
 			for _, earlier := range all[:i] {
 				require.NoError(t, schemas.Evolves(earlier.Schema, later.Schema))
@@ -195,7 +195,7 @@ func TestCheckReleases_RequiresRelease(t *testing.T) {
 	err := schemas.CheckReleases(m.Subject, released, changed)
 	require.ErrorContains(t, err, "go test ./schemas -run Released -update")
 	require.ErrorContains(t, err, "schemas/released/outbox.event.order-ebb.OrderCreated/v2.avsc")
-	require.NoError(t, schemas.CheckReleases(m.Subject, released, strings.ReplaceAll(m.Schema, "\n", "\n ")), "white space is no change")
+	require.NoError(t, schemas.CheckReleases(m.Subject, released, strings.ReplaceAll(m.Schema, "\n", "\n ")), "whitespace is not a change")
 	require.Error(t, schemas.CheckReleases(m.Subject, nil, m.Schema))
 }
 
@@ -218,7 +218,7 @@ func TestWriteReleases(t *testing.T) {
 	require.Len(t, written, len(schemas.Messages()))
 	written, err = schemas.WriteReleases(dir)
 	require.NoError(t, err)
-	require.Empty(t, written, "it can be repeated")
+	require.Empty(t, written, "the update is idempotent")
 
 	m := message(t, "OrderCreated")
 	first := filepath.Join(dir, m.Subject, "v1.avsc")
@@ -238,11 +238,11 @@ func TestWriteReleases(t *testing.T) {
 	written, err = schemas.WriteReleases(dir)
 	var conflict *schemas.IncompatibleError
 	require.ErrorAs(t, err, &conflict)
-	require.Empty(t, written, "nothing is written beside a conflict")
+	require.Empty(t, written, "nothing is written if there is a conflict")
 
 	require.NoError(t, os.Remove(filepath.Join(dir, m.Subject, "v1.avsc")))
 	_, err = schemas.WriteReleases(dir)
-	require.ErrorContains(t, err, "v1.avsc to v1.avsc", "a gap in the numbers")
+	require.ErrorContains(t, err, "v1.avsc to v1.avsc", "gap in version numbers")
 	_, err = schemas.WriteReleases(filepath.Join(dir, "nowhere"))
 	require.Error(t, err)
 }
@@ -254,8 +254,8 @@ func TestDecodeMessage_RejectsChangedSemantics(t *testing.T) {
 	m := message(t, "OrderCreated")
 	for i, c := range []struct{ name, from, to, reason string }{
 		{"scale", `"scale": 4`, `"scale": 3`, "precision or scale"},
-		{"unit", "timestamp-micros", "timestamp-millis", "meaning changes"},
-		{"amount without logical type", `"logicalType": "decimal",`, ``, "meaning changes"},
+		{"unit", "timestamp-micros", "timestamp-millis", "logical type changed"},
+		{"amount without logical type", `"logicalType": "decimal",`, ``, "logical type changed"},
 		{"text as bytes", `"name": "shippingType",
       "type": "string"`, `"name": "shippingType",
       "type": "bytes"`, "base64"},

@@ -92,7 +92,7 @@ func ambiguous(text []byte) string {
 		top := len(stack) - 1
 		if key, is := token.(string); is && top >= 0 && stack[top].key {
 			if stack[top].keys[key] {
-				return "a member is there twice"
+				return "duplicate object key"
 			}
 			stack[top].keys[key], stack[top].key = true, false
 			continue

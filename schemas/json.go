@@ -37,7 +37,7 @@ func appendRecordJSON(out []byte, n *node, v any) ([]byte, *DecodeError) {
 // currency, or noScale.
 func (w *jsonWriter) value(n *node, v any, scale int) *DecodeError {
 	if len(w.out) > MaxJSON {
-		return &DecodeError{Reason: ReasonTooLarge, Offset: -1, Detail: "the JSON form may have 8388608 bytes"}
+		return &DecodeError{Reason: ReasonTooLarge, Offset: -1, Detail: "JSON output exceeds 8388608 bytes"}
 	}
 	if !n.money {
 		scale = noScale
@@ -134,7 +134,7 @@ func (w *jsonWriter) mapOf(n *node, m map[string]any, scale int) *DecodeError {
 	keys := make([]string, 0, len(m))
 	for k := range m {
 		if !utf8.ValidString(k) {
-			return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: "a map key is not UTF-8"}
+			return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: "map key is not valid UTF-8"}
 		}
 		keys = append(keys, k)
 	}
@@ -165,7 +165,7 @@ func (w *jsonWriter) union(n *node, v any, scale int) *DecodeError {
 	for name, inner := range tagged {
 		branch := n.branches[name]
 		if branch == nil {
-			return &DecodeError{Reason: ReasonSchema, Offset: -1, Detail: "union branch is not known"}
+			return &DecodeError{Reason: ReasonSchema, Offset: -1, Detail: "unknown union branch"}
 		}
 		if err := w.value(branch, inner, scale); err != nil {
 			return err
@@ -176,7 +176,7 @@ func (w *jsonWriter) union(n *node, v any, scale int) *DecodeError {
 
 func (w *jsonWriter) float(f float64, bits int) *DecodeError {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
-		return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: "JSON has no NaN and no infinity"}
+		return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: "NaN and infinity cannot be represented in JSON"}
 	}
 	format := byte('f')
 	if abs := math.Abs(f); abs != 0 && (abs < 1e-6 || abs >= 1e21) {
@@ -189,11 +189,11 @@ func (w *jsonWriter) float(f float64, bits int) *DecodeError {
 func (w *jsonWriter) text(n *node, v any) *DecodeError {
 	s := v.(string)
 	if !utf8.ValidString(s) {
-		return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: "text is not UTF-8"}
+		return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: "string is not valid UTF-8"}
 	}
 	if n.logical == "uuid" {
 		if len(s) != 36 || uuid.Validate(s) != nil {
-			return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: fmt.Sprintf("text of %d characters is not a uuid", len(s))}
+			return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: fmt.Sprintf("invalid UUID (%d characters)", len(s))}
 		}
 		s = strings.ToLower(s)
 	}
@@ -305,7 +305,7 @@ func (w *jsonWriter) decimal(n *node, r *big.Rat, scale int) *DecodeError {
 func (w *jsonWriter) number(r *big.Rat, scale int) *DecodeError {
 	text, err := FormatDecimal(r, scale)
 	if err != nil {
-		return &DecodeError{Reason: ReasonPrecision, Offset: -1, Detail: fmt.Sprintf("the amount has more than the %d fraction digits of its currency", scale)}
+		return &DecodeError{Reason: ReasonPrecision, Offset: -1, Detail: fmt.Sprintf("amount exceeds the %d fraction digits of its currency", scale)}
 	}
 	w.out = append(w.out, text...)
 	return nil
@@ -316,7 +316,7 @@ func (w *jsonWriter) variableScale(v map[string]any, scale int) *DecodeError {
 	exp, okScale := v["scale"].(int32)
 	unscaled, okValue := v["value"].([]byte)
 	if !okScale || !okValue || exp < -maxDecimalText || exp > maxDecimalText || len(unscaled) > maxDecimalText {
-		return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: "not a decimal of Debezium"}
+		return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: "invalid Debezium VariableScaleDecimal"}
 	}
 	r := twmb.RatFromBytes(unscaled, int(exp))
 	if scale == noScale {

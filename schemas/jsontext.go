@@ -23,7 +23,7 @@ func checkJSONObject(payload []byte) *DecodeError {
 	trimmed := bytes.TrimLeft(payload, " \t\r\n")
 	start := len(payload) - len(trimmed)
 	if len(trimmed) == 0 {
-		return &DecodeError{Reason: ReasonEmpty, Offset: -1, Detail: "only white space"}
+		return &DecodeError{Reason: ReasonEmpty, Offset: -1, Detail: "only whitespace"}
 	}
 	if trimmed[0] != '{' {
 		if json.Valid(payload) {
@@ -32,7 +32,7 @@ func checkJSONObject(payload []byte) *DecodeError {
 		return &DecodeError{Reason: ReasonFormat, Offset: start}
 	}
 	if !utf8.Valid(payload) {
-		return &DecodeError{Reason: ReasonJSON, Offset: -1, Detail: "not UTF-8"}
+		return &DecodeError{Reason: ReasonJSON, Offset: -1, Detail: "invalid UTF-8"}
 	}
 	if json.Valid(payload) {
 		return (&jsonWalk{text: payload}).walk()
@@ -97,7 +97,7 @@ func (w *jsonWalk) top() *jsonLevel { return &w.stack[len(w.stack)-1] }
 
 func (w *jsonWalk) open(object bool) *DecodeError {
 	if len(w.stack) == MaxDepth {
-		return &DecodeError{Reason: ReasonTooLarge, Offset: w.at, Detail: fmt.Sprintf("objects and arrays may be nested %d deep", MaxDepth)}
+		return &DecodeError{Reason: ReasonTooLarge, Offset: w.at, Detail: fmt.Sprintf("nesting exceeds the maximum depth of %d", MaxDepth)}
 	}
 	level := jsonLevel{key: object}
 	if object {
@@ -120,7 +120,7 @@ func (w *jsonWalk) string() *DecodeError {
 	w.at++
 	raw := w.text[begin:w.at]
 	if escaped && loneSurrogate(raw) {
-		return &DecodeError{Reason: ReasonJSON, Offset: begin, Detail: "half of a surrogate pair, which is no character"}
+		return &DecodeError{Reason: ReasonJSON, Offset: begin, Detail: "unpaired surrogate"}
 	}
 	level := w.top()
 	if !level.key {
@@ -180,13 +180,13 @@ func (w *jsonWalk) number() *DecodeError {
 		}
 	}
 	if w.at-begin > MaxNumber {
-		return &DecodeError{Reason: ReasonTooLarge, Offset: begin, Detail: fmt.Sprintf("a number may have %d characters", MaxNumber)}
+		return &DecodeError{Reason: ReasonTooLarge, Offset: begin, Detail: fmt.Sprintf("number exceeds %d characters", MaxNumber)}
 	}
 	if exponent < 0 {
 		return nil
 	}
 	if e, err := strconv.Atoi(string(w.text[exponent:w.at])); err != nil || e > MaxExponent || e < -MaxExponent {
-		return &DecodeError{Reason: ReasonTooLarge, Offset: begin, Detail: fmt.Sprintf("an exponent may be between -%d and %d", MaxExponent, MaxExponent)}
+		return &DecodeError{Reason: ReasonTooLarge, Offset: begin, Detail: fmt.Sprintf("exponent must be between -%d and %d", MaxExponent, MaxExponent)}
 	}
 	return nil
 }

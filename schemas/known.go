@@ -57,7 +57,7 @@ func openKnown(ctx context.Context, path string, urls []string, log *slog.Logger
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil || json.Unmarshal(text, &data) != nil:
-		log.WarnContext(ctx, "schemas: file of known schemas cannot be read and will be replaced", "path", path, "error", err)
+		log.WarnContext(ctx, "schemas: replacing unreadable schema cache file", "path", path, "error", err)
 	case data.Registry == registry:
 		maps.Copy(k.data.Subjects, data.Subjects)
 		maps.Copy(k.data.Schemas, data.Schemas)
@@ -112,7 +112,7 @@ func (k *known) change(ctx context.Context, add func(*knownData) bool) {
 		return
 	}
 	if err := k.write(); err != nil {
-		k.log.WarnContext(ctx, "schemas: known schemas were not written down", "path", k.path, "error", err)
+		k.log.WarnContext(ctx, "schemas: failed to write schema cache file", "path", k.path, "error", err)
 	}
 }
 

@@ -21,7 +21,7 @@ func keeping(t *testing.T, url, path string) *schemas.Client {
 }
 
 // A client that starts without the registry uses the responses cached by an earlier run.
-func TestKnownFile_SurvivesRestart(t *testing.T) {
+func TestCacheFile_SurvivesRestart(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
 	registry.seed(t, 700, listSchema)
@@ -41,7 +41,7 @@ func TestKnownFile_SurvivesRestart(t *testing.T) {
 	codec = schemas.NewCodec(second)
 	again, err := codec.Encode(t.Context(), orderCreated(t))
 	require.NoError(t, err)
-	require.Equal(t, payload, again, "under the same id")
+	require.Equal(t, payload, again, "with the same ID")
 	_, err = codec.DecodeMessage(t.Context(), payload)
 	require.NoError(t, err)
 	got, err := codec.Decode(t.Context(), wire(700, []byte{0, 0}))
@@ -50,14 +50,14 @@ func TestKnownFile_SurvivesRestart(t *testing.T) {
 
 	var away *schemas.UnavailableError
 	_, err = codec.Decode(t.Context(), wire(699, []byte{0}))
-	require.ErrorAs(t, err, &away, "a schema that was not requested is not known")
+	require.ErrorAs(t, err, &away, "an unrequested schema is not cached")
 
-	t.Run("of another registry", func(t *testing.T) {
+	t.Run("different registry", func(t *testing.T) {
 		other := newRegistry(t)
 		other.failWith(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
 		require.ErrorAs(t, keeping(t, other.url, path).Warm(t.Context()), &away)
 	})
-	t.Run("of another schema", func(t *testing.T) {
+	t.Run("different schema", func(t *testing.T) {
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
 		changed := filepath.Join(t.TempDir(), "known.json")
@@ -72,16 +72,16 @@ func TestKnownFile_SurvivesRestart(t *testing.T) {
 		require.NoError(t, keeping(t, registry.url, broken).Warm(t.Context()))
 		text, err := os.ReadFile(broken)
 		require.NoError(t, err)
-		require.Contains(t, string(text), "ebb.OrderCreated", "it is replaced")
+		require.Contains(t, string(text), "ebb.OrderCreated", "the file is replaced")
 	})
-	t.Run("an answer of the registry counts, whatever the file says", func(t *testing.T) {
+	t.Run("the registry takes precedence over the file", func(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte(`{"registry":"`+registry.url+`","subjects":{},"schemas":{"999":{"schema":"\"int\""}}}`), 0o600))
 		_, err := schemas.NewCodec(keeping(t, registry.url, path)).Decode(t.Context(), wire(999, []byte{0}))
 		var unknown *schemas.UnknownSchemaError
 		require.ErrorAs(t, err, &unknown)
 	})
-	t.Run("a file that cannot be written", func(t *testing.T) {
-		require.NoError(t, keeping(t, registry.url, filepath.Join(path, "below a file")).Warm(t.Context()))
+	t.Run("unwritable file", func(t *testing.T) {
+		require.NoError(t, keeping(t, registry.url, filepath.Join(path, "parent is a file")).Warm(t.Context()))
 	})
 }
 

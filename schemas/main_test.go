@@ -66,7 +66,7 @@ func (r *testRegistry) forward(t *testing.T, address string) {
 func (r *testRegistry) fake(t *testing.T) *srfake.Registry {
 	t.Helper()
 	if r.outside != nil {
-		t.Skip("the registry outside gives out its own ids")
+		t.Skip("an external registry assigns its own IDs")
 	}
 	return r.own
 }

@@ -60,7 +60,7 @@ func drawValue(t *rapid.T, s *twmb.SchemaNode, label string) any {
 		}
 		return out
 	}
-	panic("no values of " + s.Type + " are drawn")
+	panic("cannot generate " + s.Type + " values")
 }
 
 func drawDecimal(t *rapid.T, precision, scale int, label string) *big.Rat {

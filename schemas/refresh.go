@@ -23,7 +23,7 @@ func (c *Client) Refresh(ctx context.Context) error {
 	if !changed {
 		return nil
 	}
-	c.log.WarnContext(ctx, "schemas: the registry has assigned new ids; reloading schemas")
+	c.log.WarnContext(ctx, "schemas: registry IDs changed, reloading schemas")
 	// Keep Ebb's old IDs readable for in-flight records, unless they were reassigned to another Ebb
 	// type.
 	c.writers.Range(func(id, w any) bool {
@@ -48,7 +48,7 @@ func (c *Client) lookUp(ctx context.Context, m *message) (int, error) {
 		return 0, &NotRegisteredError{Subject: m.Subject}
 	}
 	if err == nil && found.ID <= 0 {
-		err = errors.New("the response has no schema id")
+		err = errors.New("response has no schema ID")
 	}
 	if err != nil {
 		return 0, unavailable("subject "+m.Subject, err)

@@ -66,7 +66,7 @@ func (c *Client) compare(ctx context.Context) ([][]sr.SubjectSchema, error) {
 }
 
 func (c *Client) versions(ctx context.Context, subject string) ([]sr.SubjectSchema, error) {
-	op := "versions of subject " + subject
+	op := "list versions of subject " + subject
 	versions, err := c.sr.Schemas(ctx, subject)
 	switch {
 	case notFound(err, codeSubject, codeVersion):
@@ -120,7 +120,7 @@ func registryError(ctx context.Context, op, subject string, err error) error {
 		case http.StatusConflict:
 			return &IncompatibleError{Subject: subject, Detail: response.Message}
 		case http.StatusUnprocessableEntity:
-			return fmt.Errorf("%s: the registry rejects the schema: %s", op, response.Message)
+			return fmt.Errorf("%s: the registry rejected the schema: %s", op, response.Message)
 		}
 	}
 	return unavailable(op, err)

@@ -50,7 +50,7 @@ func CheckReleased() error {
 	}
 	for subject := range releases() {
 		if !known[subject] {
-			errs = append(errs, fmt.Errorf("subject %s has releases and no event type any more; readers of its records still need it", subject))
+			errs = append(errs, fmt.Errorf("subject %s has released versions but no event type; readers of its records still need it", subject))
 		}
 	}
 	return errors.Join(errs...)
@@ -127,7 +127,7 @@ type UnreleasedError struct {
 }
 
 func (e *UnreleasedError) Error() string {
-	return fmt.Sprintf("schema for subject %s is not released; if the change is meant, run `go test ./schemas -run Released -update` and commit schemas/released/%s/v%d.avsc", e.Subject, e.Subject, e.Version)
+	return fmt.Sprintf("schema for subject %s is not released; if the change is intended, run `go test ./schemas -run Released -update` and commit schemas/released/%s/v%d.avsc", e.Subject, e.Subject, e.Version)
 }
 
 func compact(schema string) (string, error) {

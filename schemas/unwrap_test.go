@@ -17,12 +17,12 @@ func TestStrictJSON(t *testing.T) {
 	codec, _ := newCodec(t)
 	for name, text := range map[string]string{
 		"empty":                     `{}`,
-		"white space":               " \r\n\t{ \"a\" : 1 } \n",
-		"numbers digit for digit":   `{"id":9007199254740993,"amount":12.340,"e":1.5E+10,"z":-0,"n":1e-400}`,
+		"whitespace":                " \r\n\t{ \"a\" : 1 } \n",
+		"exact numbers":             `{"id":9007199254740993,"amount":12.340,"e":1.5E+10,"z":-0,"n":1e-400}`,
 		"long number":               `{"a":` + strings.Repeat("7", 256) + `}`,
 		"same key in other objects": `{"a":{"a":{"a":1}},"b":[{"a":1},{"a":1}]}`,
 		"keys that differ":          `{"a":1,"A":2,"a ":3,"":4}`,
-		"pair of surrogates":        `{"a":"\ud83d\ude00","\ud83d\ude00":1,"b":"\\ud83d"}`,
+		"surrogate pair":            `{"a":"\ud83d\ude00","\ud83d\ude00":1,"b":"\\ud83d"}`,
 		"escapes":                   `{"a\"b":"\\","c":"\u0000\n","d\\":1}`,
 		"depth":                     strings.Repeat(`{"a":`, 100) + "1" + strings.Repeat("}", 100),
 		"text":                      "{\"a\":\"<b>\u2028é\"}",
@@ -90,22 +90,22 @@ func TestDecode_UnwrapsConverterOutput(t *testing.T) {
 	const text, bytes = `{"type":"string","optional":true,"name":"io.debezium.data.Json","version":1}`, `{"type":"bytes","optional":false}`
 	base64 := base64.StdEncoding.EncodeToString
 	for name, c := range map[string]struct{ payload, want string }{
-		"an object":                        {object, object},
-		"a text column":                    {quoted(object), object},
-		"JSON text in a jsonb column":      {quoted(quoted(object)), object},
-		"a text column with its schema":    {with(text, quoted(object)), object},
-		"an expanded object":               {with(`{"type":"struct","fields":[]}`, object), object},
-		"no schema":                        {with(`null`, object), object},
-		"bytes":                            {quoted(base64([]byte(object))), object},
-		"bytes with their schema":          {with(bytes, quoted(base64([]byte(object)))), object},
-		"Avro bytes in JSON":               {quoted(base64(avro)), samples(t)["OrderCreated"].json},
-		"an Avro string":                   {string(wire(320, []byte(avroText(object)))), object},
-		"an optional Avro string":          {string(wire(321, []byte("\x02"+avroText(object)))), object},
-		"Avro bytes":                       {string(wire(322, []byte(avroText(object)))), object},
-		"Avro in Avro":                     {string(wire(322, []byte(avroText(string(avro))))), samples(t)["OrderCreated"].json},
-		"an event with schema and payload": {`{"schema":"v1","payload":{"a":1}}`, `{"schema":"v1","payload":{"a":1}}`},
-		"an event with a payload and more": {`{"schema":null,"payload":{"a":1},"id":7}`, `{"schema":null,"payload":{"a":1},"id":7}`},
-		"an event with a payload alone":    {`{"payload":{"a":1}}`, `{"payload":{"a":1}}`},
+		"an object":                                {object, object},
+		"a text column":                            {quoted(object), object},
+		"JSON text in a jsonb column":              {quoted(quoted(object)), object},
+		"a text column with its schema":            {with(text, quoted(object)), object},
+		"an expanded object":                       {with(`{"type":"struct","fields":[]}`, object), object},
+		"no schema":                                {with(`null`, object), object},
+		"bytes":                                    {quoted(base64([]byte(object))), object},
+		"bytes with their schema":                  {with(bytes, quoted(base64([]byte(object)))), object},
+		"Avro bytes in JSON":                       {quoted(base64(avro)), samples(t)["OrderCreated"].json},
+		"an Avro string":                           {string(wire(320, []byte(avroText(object)))), object},
+		"an optional Avro string":                  {string(wire(321, []byte("\x02"+avroText(object)))), object},
+		"Avro bytes":                               {string(wire(322, []byte(avroText(object)))), object},
+		"Avro in Avro":                             {string(wire(322, []byte(avroText(string(avro))))), samples(t)["OrderCreated"].json},
+		"an event with schema and payload":         {`{"schema":"v1","payload":{"a":1}}`, `{"schema":"v1","payload":{"a":1}}`},
+		"an event with a payload and other fields": {`{"schema":null,"payload":{"a":1},"id":7}`, `{"schema":null,"payload":{"a":1},"id":7}`},
+		"an event with only a payload":             {`{"payload":{"a":1}}`, `{"payload":{"a":1}}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -122,13 +122,13 @@ func TestDecode_UnwrapsConverterOutput(t *testing.T) {
 		payload string
 		reason  schemas.Reason
 	}{
-		"empty text":       {`""`, schemas.ReasonEmpty},
-		"a list in a text": {`"[]"`, schemas.ReasonNotObject},
-		"a cut text":       {quoted(object)[:9], schemas.ReasonFormat},
-		"half a surrogate": {`"{\"a\":\"\ud800\"}"`, schemas.ReasonNotObject},
-		"null":             {with(text, "null"), schemas.ReasonNotObject},
-		"no Avro string":   {string(wire(321, []byte{0})), schemas.ReasonNotObject},
-		"endless wrapping": {deep, schemas.ReasonNotObject},
+		"empty text":         {`""`, schemas.ReasonEmpty},
+		"array in a string":  {`"[]"`, schemas.ReasonNotObject},
+		"truncated string":   {quoted(object)[:9], schemas.ReasonFormat},
+		"unpaired surrogate": {`"{\"a\":\"\ud800\"}"`, schemas.ReasonNotObject},
+		"null":               {with(text, "null"), schemas.ReasonNotObject},
+		"not an Avro string": {string(wire(321, []byte{0})), schemas.ReasonNotObject},
+		"too many envelopes": {deep, schemas.ReasonNotObject},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

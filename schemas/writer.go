@@ -41,7 +41,7 @@ func (c *Client) writerByID(ctx context.Context, id int) (*writer, error) {
 	if c.unknown.has(id) {
 		return nil, &UnknownSchemaError{ID: id}
 	}
-	op := "schema id " + strconv.Itoa(id)
+	op := "schema ID " + strconv.Itoa(id)
 	v, err := c.once(ctx, op, func(ctx context.Context) (any, error) {
 		// A concurrent request may have finished since the check above.
 		if w, ok := c.writers.Load(id); ok {
@@ -66,7 +66,7 @@ func (c *Client) fetch(ctx context.Context, id int, op string) (*writer, error) 
 	source, err := c.sourceOf(ctx, id, op)
 	if away, ok := errors.AsType[*UnavailableError](err); ok {
 		if before, known := c.known.source(id); known {
-			c.log.WarnContext(ctx, "schemas: the registry is unavailable, going on with the schema that it gave before", "schema_id", id, "error", away)
+			c.log.WarnContext(ctx, "schemas: registry unavailable, using cached schema", "schema_id", id, "error", away)
 			return parseWriterSource(id, before)
 		}
 	}
@@ -91,7 +91,7 @@ func (c *Client) sourceOf(ctx context.Context, id int, op string) (Source, error
 		return Source{}, unavailable(op, err)
 	}
 	if fetched.Type != sr.TypeAvro {
-		return Source{}, unusable(id, "it is a "+fetched.Type.String()+" schema, only Avro is read")
+		return Source{}, unusable(id, "unsupported schema type "+fetched.Type.String()+"; only Avro is supported")
 	}
 	source := Source{Text: fetched.Schema}
 	seen := map[string]bool{}
@@ -99,7 +99,7 @@ func (c *Client) sourceOf(ctx context.Context, id int, op string) (Source, error
 		return Source{}, err
 	}
 	if len(seen) > maxReferences {
-		return Source{}, unusable(id, "it has too many references")
+		return Source{}, unusable(id, "too many schema references")
 	}
 	return source, nil
 }

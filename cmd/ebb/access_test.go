@@ -33,7 +33,7 @@ func TestKafkaAuth_FailsFast(t *testing.T) {
 	t.Setenv("EBB_KAFKA_USER", "setup")
 	status, _, stderr := ebb(t, "migrate", "--dsn=")
 	require.Equal(t, exitUsage, status)
-	require.Contains(t, stderr, "EBB_KAFKA_PASSWORD_FILE: it is not set")
+	require.Contains(t, stderr, "EBB_KAFKA_PASSWORD_FILE: required")
 
 	password := filepath.Join(t.TempDir(), "password")
 	require.NoError(t, os.WriteFile(password, []byte("let me in"), 0o600))

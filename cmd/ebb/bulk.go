@@ -4,18 +4,15 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"log/slog"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/dial"
+	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/saga/service"
 )
 
 // bulkFlags holds the flags shared by commands that start a bulk operation.
@@ -27,9 +24,9 @@ type bulkFlags struct {
 }
 
 // approveSelection calls approve with the plan for s. A replay requires learn.
-func (f changeFlags) approveSelection(e *env, r *reader, s bulk.Selection, rate int, learn bulk.Learn) (string, error) {
-	return f.approve(e, r.pool, s.Action, s.Target(), func() (preview, error) {
-		plan, err := bulk.Preview(e.ctx, r.pool, r.store, s, rate, learn)
+func (f changeFlags) approveSelection(e *env, r *dial.Reader, s bulk.Selection, rate int, learn bulk.Learn) (string, error) {
+	return f.approve(e, r.Pool, s.Action, s.Target(), func() (preview, error) {
+		plan, err := bulk.Preview(e.ctx, r.Pool, r.Store, s, rate, learn)
 		if blocked := plan.Blocked(); blocked != nil && !f.DryRun {
 			err = fmt.Errorf("%w; see `ebb why %s`", blocked, plain(s.ID))
 		}
@@ -50,21 +47,21 @@ func (f bulkFlags) run(e *env, s bulk.Selection, learn bulk.Learn) error {
 	if err != nil {
 		return err
 	}
-	defer r.close()
+	defer r.Close()
 	plan, err := f.approveSelection(e, r, s, f.Rate, learn)
 	if err != nil || plan == "" {
 		return err
 	}
-	id, err := bulk.Start(e.ctx, r.pool, plan, e.action(f.Reason))
+	id, err := bulk.Start(e.ctx, r.Pool, plan, e.action(f.Reason))
 	if err != nil {
 		return err
 	}
-	o, err := bulk.Get(e.ctx, r.pool, id)
+	o, err := bulk.Get(e.ctx, r.Pool, id)
 	if err != nil {
 		return err
 	}
 	return one(e, o, func(w io.Writer, o bulk.Operation) {
-		fmt.Fprintf(w, "operation %d: %s %s, %d in all; see `ebb operations show %d`\n", o.ID, o.Action, plain(o.Selection), o.Items, o.ID)
+		fmt.Fprintf(w, "operation %d: %s %s, %d total; see `ebb operations show %d`\n", o.ID, o.Action, plain(o.Selection), o.Items, o.ID)
 	})
 }
 
@@ -73,7 +70,7 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 	for i, p := range plan.Steps {
 		rows[i] = []string{dash(p.Destination), string(p.Effect), strconv.Itoa(p.Steps), dash(plain(p.Reason))}
 	}
-	table(w, "steps are selected", []string{"DESTINATION", "EFFECT", "STEPS", "REASON"}, rows)
+	table(w, "steps selected", []string{"DESTINATION", "EFFECT", "STEPS", "REASON"}, rows)
 	for _, o := range plan.Undone {
 		fmt.Fprintf(w, "order %s: %s\n", plain(o.Order), plain(strings.Join(o.What, ", ")))
 	}
@@ -81,7 +78,7 @@ func printPlan(w io.Writer, plan bulk.Plan) {
 		fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("orders: %d  %s %s", x.Orders, plain(x.Amount), plain(x.Currency))))
 	}
 	if plan.Seconds > 0 {
-		fmt.Fprintf(w, "at least %s under the rate limits\n", time.Duration(plan.Seconds)*time.Second)
+		fmt.Fprintf(w, "estimated duration: at least %s due to rate limits\n", time.Duration(plan.Seconds)*time.Second)
 	}
 }
 
@@ -95,10 +92,10 @@ type period struct {
 func (p period) in(s *bulk.Selection) (err error) {
 	now := time.Now()
 	if s.From, err = bulk.ParseTime(p.From, now); err != nil {
-		return &usageError{fmt.Errorf("--from: %w", err)}
+		return cmderr.Usage(fmt.Errorf("--from: %w", err))
 	}
 	if s.Until, err = bulk.ParseTime(p.To, now); err != nil {
-		return &usageError{fmt.Errorf("--to: %w", err)}
+		return cmderr.Usage(fmt.Errorf("--to: %w", err))
 	}
 	return nil
 }
@@ -119,19 +116,19 @@ that is rejected again is parked again, and its order is not compensated.
 
 Examples:
 
-  ebb retry 21 --reason "the gateway is back"
+  ebb retry 21 --reason "gateway recovered"
   ebb retry --destination billing --cause timeout --since 09:00 --dry-run
-  ebb retry --destination billing --cause timeout --since 09:00 --reason "the gateway is back"`
+  ebb retry --destination billing --cause timeout --since 09:00 --reason "gateway recovered"`
 }
 
 func (c *retryCmd) Run(e *env) error {
 	since, err := bulk.ParseTime(c.Since, time.Now())
 	if err != nil {
-		return &usageError{fmt.Errorf("--since: %w", err)}
+		return cmderr.Usage(fmt.Errorf("--since: %w", err))
 	}
 	until, err := bulk.ParseTime(c.To, time.Now())
 	if err != nil {
-		return &usageError{fmt.Errorf("--to: %w", err)}
+		return cmderr.Usage(fmt.Errorf("--to: %w", err))
 	}
 	return c.run(e, bulk.Selection{Action: bulk.Retry, ID: c.ID, Destination: c.Destination, Cause: c.Cause, From: since, Until: until}, nil)
 }
@@ -160,8 +157,8 @@ are skipped.
 Examples:
 
   ebb replay crm --from 2026-01-01T00:00:00Z --dry-run
-  ebb replay crm --from 2026-01-01T00:00:00Z --rate 50 --reason "the CRM wants the orders of this year"
-  ebb replay billing --again --from 09:00 --to 10:00 --reason "billing was restored from its backup of 09:00"
+  ebb replay crm --from 2026-01-01T00:00:00Z --rate 50 --reason "backfill this year's orders"
+  ebb replay billing --again --from 09:00 --to 10:00 --reason "billing restored from its 09:00 backup"
   ebb replay billing 21 --redo --reason "charged in the wrong currency"`
 }
 
@@ -181,29 +178,13 @@ func (c *replayCmd) Run(e *env) error {
 		if err := w.fill(true, true); err != nil {
 			return err
 		}
-		open, err := e.openSoon(w, 2)
+		open, err := e.dialer(w).Session(e.ctx, 2)
 		if err != nil {
 			return err
 		}
 		defer open.Close()
-		return learner(open, c.envelope(), e.log)(ctx, v, from, until)
+		return services.TopicScanner(open, c.envelope(), e.log)(ctx, v, from, until)
 	})
-}
-
-// learner returns a function that reads the topic for events that had no destination.
-func learner(s *service.Session, envelope inbox.Envelope, log *slog.Logger) bulk.Learn {
-	return func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
-		client, err := kafkaclient.New(s.Kafka.Brokers, s.Kafka.Options, kgo.ClientID("ebb-replay"), kgo.KeepControlRecords())
-		if err != nil {
-			return err
-		}
-		defer client.Close()
-		n, err := bulk.Topic{Client: client, Envelope: envelope, Decoder: s.Codec, Store: s.Store}.Learn(ctx, v, from, until)
-		if n > 0 {
-			log.InfoContext(ctx, "events for which there was no destination were read from the topic", "events", n)
-		}
-		return err
-	}
 }
 
 type cancelCmd struct {
@@ -221,9 +202,9 @@ fail, or an entire later batch fails, the operation stops and skips the rest.
 
 Examples:
 
-  ebb cancel 21 --reason "changed my mind"
+  ebb cancel 21 --reason "customer request"
   ebb cancel --customer c-1 --from 09:00 --to 11:00 --dry-run
-  ebb cancel --customer c-1 --from 09:00 --to 11:00 --reason "a script has ordered"`
+  ebb cancel --customer c-1 --from 09:00 --to 11:00 --reason "orders placed by a bot"`
 }
 
 func (c *cancelCmd) Run(e *env) error {

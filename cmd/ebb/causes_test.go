@@ -44,7 +44,7 @@ type causes struct {
 	n     *atomic.Int64 // number of records consumed
 }
 
-var tester = sagastore.Action{Who: "kim", Reason: "it double-books"}
+var tester = sagastore.Action{Who: "kim", Reason: "duplicate charges"}
 
 func newCauses(t *testing.T) *causes {
 	t.Helper()
@@ -75,7 +75,7 @@ func (c *causes) apply(name, eventType, limits string, rules saga.Rules) {
 		Name: name, Hash: name, Source: []byte(source), Aggregate: schemas.AggregateOrder, EventTypes: []string{eventType}, Rules: rules,
 	}}, sagastore.Extend)
 	require.NoError(c, err)
-	c.exec("INSERT INTO ebb.workers (id, role, host, pid, seen_at) SELECT d || ' ' || $1, d || ' ' || $1, '', 1, now() + interval '1 h' FROM unnest('{do,undo}'::text[]) d", name)
+	c.exec("INSERT INTO ebb.workers (id, worker_group, host, pid, seen_at) SELECT d || ' ' || $1, d || ' ' || $1, '', 1, now() + interval '1 h' FROM unnest('{do,undo}'::text[]) d", name)
 }
 
 // read ingests the order's event with the given version for a destination and returns the saga ID.
@@ -187,93 +187,93 @@ func TestWhy_Causes(t *testing.T) {
 		next   string // %s is the saga ID
 	}{
 		{name: "pause", plant: func(c *causes, name string) { require.NoError(c, c.store.Pause(c.Context(), name, 0, tester)) },
-			says: "waits: %s was paused at" + at + " by kim: it double-books; 1 order waits$", next: "ebb destination resume pause --reason TEXT"},
+			says: "is waiting: %s was paused at" + at + " by kim: duplicate charges; 1 order waiting$", next: "ebb destination resume pause --reason TEXT"},
 		{name: "down", rules: saga.Rules{Idempotency: saga.SameResponse}, plant: func(c *causes, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeUnknown, Outage: true, Code: saga.ReasonHTTPStatus, Reason: "status 503"})
-		}, says: "waits: %s has failed since" + at + " with status 503; 1 order waits$", next: "nothing, they go on once it answers"},
+		}, says: "is waiting: %s has been failing since" + at + " with status 503; 1 order waiting$", next: "wait for the destination to recover"},
 		{name: "reject", plant: func(c *causes, name string) { c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindConnect)) },
-			says: "waits: %s has failed since.*no connection; check that the destination is up", next: "nothing"},
+			says: "is waiting: %s has been failing since.*failed to connect; check that the destination is up", next: "wait for the destination to recover"},
 		{name: "resolv", plant: func(c *causes, name string) { c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindDNS)) },
-			says: "waits: %s has failed since.*host name does not resolve; check base_url and DNS", next: "nothing"},
+			says: "is waiting: %s has been failing since.*failed to resolve host; check base_url and DNS", next: "wait for the destination to recover"},
 		{name: "trust", plant: func(c *causes, name string) {
 			c.call(name, saga.Do, failed(saga.OutcomeMisconfigured, httpcall.KindUntrusted))
-		}, says: "waits: %s has been misconfigured since.*certificate is not trusted", next: "correct the destination's file or what it refers to"},
+		}, says: "is waiting: %s has been misconfigured since.*certificate is not trusted", next: "fix the destination file or the value it references"},
 		{name: "login", plant: func(c *causes, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonUnauthorized, Reason: "status 401"})
-		}, says: "waits: %s has rejected Ebb's credentials since.*status 401", next: "correct the credential that `auth`"},
+		}, says: "is waiting: %s has rejected Ebb's credentials since.*status 401", next: "update the credential that `auth`"},
 		{name: "unset", plant: func(c *causes, name string) {
 			c.call(name, saga.Do, saga.Result{
 				Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonInvalidEnv, CodeArg: "UNSET_URL", Reason: "base_url ${env:UNSET_URL} is not set",
 			})
-		}, says: `waits: %s has been misconfigured since.*UNSET_URL`, next: "set UNSET_URL and start"},
-		{name: "idle", plant: func(c *causes, name string) { c.exec("DELETE FROM ebb.workers WHERE role = 'do ' || $1", name) },
-			says: "waits: no process calls %s, the oldest order has waited since", next: "ebb consumer # or ebb up"},
+		}, says: `is waiting: %s has been misconfigured since.*UNSET_URL`, next: "set UNSET_URL and restart"},
+		{name: "idle", plant: func(c *causes, name string) { c.exec("DELETE FROM ebb.workers WHERE worker_group = 'do ' || $1", name) },
+			says: "is waiting: no consumer is running for %s; the oldest order has been waiting since", next: "ebb consumer # or ebb up"},
 		{name: "schema", plant: func(c *causes, name string) {
 			unread := sagastore.Unread{Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name, Reason: "schema 7 is not registered", Fault: sagastore.SchemaMissing}
 			require.NoError(c, c.store.StoreRead(c.Context(), []sagastore.Unread{unread}))
-		}, says: "waits: %s has not been called since.*its event cannot be read: schema 7 is not registered", next: "start the schema registry, or register the schema"},
+		}, says: "is waiting: %s has been blocked since.*failed to decode event: schema 7 is not registered", next: "start the schema registry, or register the schema"},
 		{name: "body", plant: func(c *causes, name string) {
 			unread := sagastore.Unread{Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name, Reason: "the body ends too early", Fault: sagastore.BodyFaulty}
 			require.NoError(c, c.store.StoreRead(c.Context(), []sagastore.Unread{unread}))
-		}, says: "waits: %s needs a decision: its event cannot be read: the body ends too early", next: "ebb retry %s --destination body --reason TEXT"},
+		}, says: "is waiting: %s requires operator action: failed to decode event: the body ends too early", next: "ebb retry %s --destination body --reason TEXT"},
 		{name: "rate", limits: "rate_limit: { per_second: 10 }", plant: func(c *causes, name string) { c.read(name, name+"ed", "others", 1) },
-			says: "waits: %s gets at most 10 calls per second, the oldest order has waited since"},
+			says: "is waiting: %s is limited to 10 calls per second; the oldest order has been waiting since"},
 		{name: "slots", limits: "concurrency: 1", plant: func(c *causes, name string) {
 			c.read(name, name+"ed", "more", 1)
 			c.exec("UPDATE ebb.steps SET state = 'CALLING' WHERE destination = $1 AND saga_id <> $2", name, [16]byte(c.id(name)))
-		}, says: "waits: %s has 1 calls to answer and gets no more at once.*2 orders wait"},
+		}, says: "is waiting: %s is at its concurrency limit .1 in flight.*2 orders waiting"},
 		{name: "silent", plant: func(c *causes, name string) { c.claim(name, saga.Do, sagastore.Prepared{Content: []byte("{}")}) },
-			says: "waits: %s has been called and has not answered yet"},
+			says: "is waiting: the call to %s is in progress"},
 		{name: "again", rules: saga.Rules{Idempotency: saga.SameResponse, BackoffBase: time.Hour}, plant: func(c *causes, name string) { c.call(name, saga.Do, unknown) },
-			says: "waits: the next attempt at %s is made at .*: no answer"},
+			says: "is waiting: the call to %s will be retried at .*: no answer"},
 		{name: "lookup", rules: saga.Rules{Lookup: true, BackoffBase: time.Hour}, plant: func(c *causes, name string) { c.call(name, saga.Do, unknown) },
-			says: "waits: %s is asked whether it happened at .*: no answer"},
+			says: "is waiting: the call to %s is in doubt and will be looked up at .*: no answer"},
 		{name: "doubt", plant: func(c *causes, name string) { c.call(name, saga.Do, unknown) },
-			says: "waits: %s needs a decision: may have happened", next: "ebb saga resolve %s doubt --happened --response FILE --reason TEXT"},
+			says: "is waiting: %s requires operator action: in doubt", next: "ebb saga resolve %s doubt --happened --response FILE --reason TEXT"},
 		{name: "render", plant: func(c *causes, name string) {
 			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
-		}, says: "waits: %s needs a decision: the event has no address", next: "ebb retry %s --destination render --reason TEXT"},
+		}, says: "is waiting: %s requires operator action: the event has no address", next: "ebb retry %s --destination render --reason TEXT"},
 		{name: "patien", rules: saga.Rules{MaxElapsed: time.Nanosecond}, plant: func(c *causes, name string) { c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindConnect)) },
-			says: "waits: %s needs a decision: retry.max_elapsed exceeded", next: "ebb retry %s"},
+			says: "is waiting: %s requires operator action: retry.max_elapsed exceeded", next: "ebb retry %s"},
 		{name: "file", plant: func(c *causes, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 400", Undeclared: true})
-		}, says: "waits: %s needs a decision: rejected: status 400; version 1 of its file has never succeeded", next: "ebb config apply DIR # once the file is corrected"},
+		}, says: "is waiting: %s requires operator action: rejected: status 400; version 1 of the destination file has never succeeded", next: "ebb config apply DIR # after fixing the file"},
 		{name: "late", plant: func(c *causes, name string) {
-			c.exec("UPDATE ebb.steps SET state = 'PARKED', superseded = true, reason = 'superseded: a later event of the aggregate was sent first' WHERE saga_id = $1", [16]byte(c.id(name)))
+			c.exec("UPDATE ebb.steps SET state = 'PARKED', superseded = true, reason = 'superseded: a later event for the aggregate was sent first' WHERE saga_id = $1", [16]byte(c.id(name)))
 			c.exec("UPDATE ebb.sagas SET attention = 'x' WHERE id = $1", [16]byte(c.id(name)))
-		}, says: "waits: %s needs a decision: superseded", next: "ebb saga resolve %s late --skip --reason TEXT"},
+		}, says: "is waiting: %s requires operator action: superseded", next: "ebb saga resolve %s late --skip --reason TEXT"},
 		{name: "hold", plant: func(c *causes, name string) {
 			c.call(name, saga.Do, rejected)
 			c.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ($1, true, '60 sagas failed because of hold')", name)
 			c.exec("UPDATE ebb.sagas SET on_hold = true WHERE id = $1", [16]byte(c.id(name)))
-		}, says: "is being undone .hold: status 422. and waits: compensation has been on hold since.*; 1 order waits$", next: "ebb destination compensate hold --reason TEXT"},
+		}, says: "is being compensated .hold: status 422. and is waiting: compensation has been on hold since.*; 1 order waiting$", next: "ebb destination compensate hold --reason TEXT"},
 		{name: "pivot", rules: saga.Rules{Pivot: true}, plant: func(c *causes, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
-			says: "waits: a decision is needed: changed my mind, after its pivot", next: "ebb saga keep %s --reason TEXT"},
+			says: "is waiting: operator action required: changed my mind, after the pivot", next: "ebb saga keep %s --reason TEXT"},
 		{name: "undo", plant: func(c *causes, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
-			says: "is being undone .changed my mind. and waits: %s is called next to undo it"},
+			says: "is being compensated .changed my mind. and is waiting: the undo call to %s is queued"},
 		{name: "noundo", plant: func(c *causes, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken})
 			c.cancel(name, 2)
-		}, says: "is being undone.*the undo of %s needs a decision: the undo request could not be rendered", next: "ebb saga resolve %s noundo undo --manual WHERE --without-response --reason TEXT"},
+		}, says: "is being compensated.*the undo of %s requires operator action: failed to render the undo request", next: "ebb saga resolve %s noundo undo --manual WHERE --without-response --reason TEXT"},
 		{name: "unpaid", plant: func(c *causes, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 			c.call(name, saga.Undo, rejected)
-		}, says: "is being undone.*the undo of %s needs a decision: undo rejected: status 422", next: "ebb retry %s --destination unpaid --reason TEXT"},
+		}, says: "is being compensated.*the undo of %s requires operator action: undo rejected: status 422", next: "ebb retry %s --destination unpaid --reason TEXT"},
 		{name: "noundr", plant: func(c *causes, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
-			c.exec("DELETE FROM ebb.workers WHERE role = 'undo ' || $1", name)
-		}, says: "is being undone.*no process undoes anything at %s", next: "ebb compensator # or ebb up"},
-		{name: "undone", plant: func(c *causes, name string) { c.call(name, saga.Do, rejected); c.sweep() }, says: "was undone at" + at + " .undone: status 422.$"},
-		{name: "early", plant: func(c *causes, name string) { c.cancel(name, 2) }, says: "was undone at" + at + " .changed my mind.$"},
+			c.exec("DELETE FROM ebb.workers WHERE worker_group = 'undo ' || $1", name)
+		}, says: "is being compensated.*no compensator is running for %s", next: "ebb compensator # or ebb up"},
+		{name: "undone", plant: func(c *causes, name string) { c.call(name, saga.Do, rejected); c.sweep() }, says: "was compensated at" + at + " .undone: status 422.$"},
+		{name: "early", plant: func(c *causes, name string) { c.cancel(name, 2) }, says: "was compensated at" + at + " .changed my mind.$"},
 		{name: "skip", plant: func(c *causes, name string) {
 			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeSkipped, Reason: "when is false"})
-		}, says: "was done at" + at + ": nothing had to be sent$"},
-		{name: "done", plant: func(c *causes, name string) { c.call(name, saga.Do, done) }, says: "was done at" + at + " by done$"},
+		}, says: "completed at" + at + ": no calls were needed$"},
+		{name: "done", plant: func(c *causes, name string) { c.call(name, saga.Do, done) }, says: "completed at" + at + " .done.$"},
 		{name: "paused", plant: func(c *causes, name string) { c.operation(name); c.change(name, bulk.Pause) },
-			says: "operation %%d .retry. comes to it once it is resumed, and is paused: it double-books", next: "ebb operations resume "},
-		{name: "running", plant: func(c *causes, name string) { c.operation(name) }, says: "operation %%d .retry. comes to it$", next: "ebb operations show "},
+			says: "queued in operation %%d .retry., which is paused: duplicate charges", next: "ebb operations resume "},
+		{name: "running", plant: func(c *causes, name string) { c.operation(name) }, says: "queued in operation %%d .retry.$", next: "ebb operations show "},
 	} {
 		t.Run(cause.name, func(t *testing.T) {
 			c := *c
@@ -284,7 +284,7 @@ func TestWhy_Causes(t *testing.T) {
 				cause.plant(&c, cause.name)
 			}
 			says := strings.ReplaceAll(strings.ReplaceAll(cause.says, "%%d", `\d+`), "%s", cause.name)
-			if !strings.HasPrefix(says, "operation") {
+			if !strings.HasPrefix(says, "queued in operation") {
 				says = "^order " + cause.name + " " + says
 			}
 			c.asks(cause.name, says, strings.ReplaceAll(cause.next, "%s", id.String()))
@@ -296,17 +296,17 @@ func TestWhy_Causes(t *testing.T) {
 	c.apply("first", "Chained", "", saga.Rules{})
 	c.apply("second", "Chained", "", saga.Rules{After: []string{"first"}})
 	c.read("second", "Chained", "chain", 1)
-	c.asks("chain", "waits: the consumer of first has not read the event yet|waits: no process", "")
+	c.asks("chain", "is waiting: the first consumer has not read the event yet|is waiting: no consumer is running", "")
 	first := c.read("first", "Chained", "chain", 1)
 	c.claim("first", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
 	c.read("second", "Chained", "chain", 2)
 	behind := c.read("first", "Chained", "chain", 2)
-	c.asks(behind.String(), "waits: .*saga "+first.String()+" .version 1. goes first and is PARKED here", "ebb why "+first.String())
+	c.asks(behind.String(), "is waiting: .*saga "+first.String()+" .version 1. must finish first, and its step is PARKED", "ebb why "+first.String())
 
 	// Look up orders by other kinds of ID.
-	c.asks(saga.Key(c.id("done"), "done", saga.Do, 1), "^order done was done at", "")
-	c.asks("GIVEN-done", `^matched \$.id in a response from done: order done was`, "")
-	c.asks("REF-done", `^matched \$.shopRef in an event: order done was`, "")
+	c.asks(saga.Key(c.id("done"), "done", saga.Do, 1), "^order done completed at", "")
+	c.asks("GIVEN-done", `^matched \$.id in a response from done: order done completed`, "")
+	c.asks("REF-done", `^matched \$.shopRef in an event: order done completed`, "")
 	c.exec(`UPDATE ebb.events SET body = '{"copy":"GIVEN-done"}' WHERE aggregate_id = 'chain'`)
 	_, out, _ := ebb(t, "why", "GIVEN-done", "--dsn", c.dsn)
 	require.ElementsMatch(t, []string{
@@ -359,40 +359,40 @@ func TestWhy_OrderWithoutSaga(t *testing.T) {
 	slot := testkit.Name(t, "slot")
 	says := func(says, next string, flags ...string) {
 		t.Helper()
-		c.asks("1", "^order 1 of"+at+" is PENDING, and no consumer has read its event yet"+says, next, append(flags, "--slot", slot)...)
+		c.asks("1", "^order 1 .created"+at+". is PENDING, and no consumer has read its event yet"+says, next, append(flags, "--slot", slot)...)
 	}
-	says(": publication ebb_outbox_pub does not exist", "ebb migrate")
+	says(": publication ebb_outbox_pub does not exist", "run ebb migrate")
 	conn, err := c.pool.Acquire(t.Context())
 	require.NoError(t, err)
 	_, err = cdc.Setup(t.Context(), conn.Conn(), cdc.Config{Slot: slot})
 	require.NoError(t, err)
 	conn.Release()
-	c.asks("1", "replication slot none does not exist", "`ebb recover` creates it")
+	c.asks("1", "replication slot none does not exist", "run `ebb recover` to create the slot")
 	says(": replication slot .* has no reader", "start the relay")
 	c.exec("ALTER PUBLICATION ebb_outbox_pub DROP TABLE orders.outbox")
-	says(": publication ebb_outbox_pub leaves out orders.outbox", "ebb migrate; then ebb recover")
+	says(": publication ebb_outbox_pub does not include orders.outbox", "run ebb migrate, then ebb recover")
 	c.exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE orders.outbox")
 	c.stream(slot)
-	says(": no event reaches the destinations", "start Kafka", "--brokers", "127.0.0.1:1")
+	says(": events are not reaching destinations", "start Kafka", "--brokers", "127.0.0.1:1")
 	empty := testkit.KafkaCluster(t, nil).ListenAddrs()[0]
 	says(": topic .* is missing", "ebb migrate", "--brokers", empty)
 	c.exec("DELETE FROM ebb.workers")
-	says(": no process reads events", "ebb consumer # or ebb up")
-	c.exec("INSERT INTO ebb.workers (id, role, host, pid, seen_at) VALUES ('w', 'do x', '', 1, now() + interval '1 h')")
+	says(": no consumer is running", "ebb consumer # or ebb up")
+	c.exec("INSERT INTO ebb.workers (id, worker_group, host, pid, seen_at) VALUES ('w', 'do x', '', 1, now() + interval '1 h')")
 	says("$", "ebb status", "--brokers", c.kafka.Brokers[0])
 	c.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers) VALUES ('outbox.event.order', 0, 7, 'no header id', '1', '[]'), ('t', 0, 1, 'no header id', 'invoice-7', '[]')")
 	says(": its record in outbox.event.order is dead letter 1: no header id", "ebb redrive 1 --reason TEXT")
 	c.asks("invoice-7", "^its record in t is dead letter 2: no header id", "ebb redrive 2 --reason TEXT")
 
-	c.asks("kim-2", "^the latest of customer kim-2: order 2 of", "`ebb recover` creates it")
+	c.asks("kim-2", "^latest order for customer kim-2: order 2 .created", "run `ebb recover` to create the slot")
 	plan, err := retention.PlanErasure(t.Context(), c.pool, "kim-3")
 	require.NoError(t, err)
 	erased, err := retention.Erase(t.Context(), c.pool, "kim-3", plan, sagastore.Action{Who: "kim", Reason: "asked for it"})
 	require.NoError(t, err)
 	require.Empty(t, erased[0].Kept)
-	c.asks("3", "is DELIVERED, and what was done for it has been deleted: its customer was erased$", "")
-	c.exec("UPDATE ebb.retention SET remembers_since = now() + interval '1 h'")
-	c.asks("4", "is DELIVERED, and what was done for it has been deleted: it is older than the retention$", "")
+	c.asks("3", "is DELIVERED, and its history was deleted: the customer's data was erased$", "")
+	c.exec("UPDATE ebb.retention SET horizon = now() + interval '1 h'")
+	c.asks("4", "is DELIVERED, and its history was deleted: the retention period has expired$", "")
 }
 
 // stream attaches to the slot like the relay and holds it until the test finishes.

@@ -23,7 +23,7 @@ import (
 func TestBinary_SubdirectoryAndTimeZone(t *testing.T) {
 	t.Parallel()
 	if _, err := time.LoadLocation("Asia/Tokyo"); err != nil {
-		t.Skip("no time zones here")
+		t.Skip("time zone data is not installed")
 	}
 	root := t.TempDir()
 	below := filepath.Join(root, "some", "where")
@@ -54,11 +54,11 @@ func TestBinary_SubdirectoryAndTimeZone(t *testing.T) {
 	require.NoError(t, sim.Process.Signal(syscall.SIGTERM))
 	for lines.Scan() { // drain the output
 	}
-	require.NoError(t, sim.Wait(), "an orderly end")
+	require.NoError(t, sim.Wait(), "clean shutdown")
 
 	gone := child(below, "simulator", "ledger", "--check")
 	out, err = gone.CombinedOutput()
 	require.Error(t, err)
 	require.Equal(t, exitUnreachable, gone.ProcessState.ExitCode(), string(out))
-	require.Contains(t, string(out), "has ended: start `ebb up` again")
+	require.Contains(t, string(out), "has exited; restart `ebb up`")
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
@@ -21,8 +22,8 @@ func TestExitCodes(t *testing.T) {
 	t.Parallel()
 	for want, errs := range map[int][]error{
 		exitFailed:      {errors.New("anything")},
-		exitUsage:       {&usageError{errors.New("x")}},
-		exitUnreachable: {&unreachableError{errors.New("x")}},
+		exitUsage:       {cmderr.Usage(errors.New("x"))},
+		exitUnreachable: {cmderr.Unreachable(errors.New("x"))},
 		exitNotFound:    {sagastore.ErrNoSaga, saga.ErrNoStep, inspect.ErrNoDeadLetter},
 		exitRejected:    {saga.ErrNotParked, saga.ErrUnresolved},
 	} {
@@ -51,7 +52,7 @@ func TestCLI_UnreachableAddress(t *testing.T) {
 		require.Empty(t, stdout)
 		require.NotContains(t, stderr, "secret")
 		if args[len(args)-1] != "http://"+noServer {
-			require.Contains(t, stderr, runfile.Path(data)+", whose process 1073741824 has ended: start `ebb up` again", args)
+			require.Contains(t, stderr, runfile.Path(data)+", but process 1073741824 has exited; restart `ebb up`", args)
 		}
 	}
 }
@@ -94,23 +95,23 @@ func TestRunFile_FoundFromSubdirectory(t *testing.T) {
 
 	none, err := dataDir{filepath.Join(here, "other")}.find()
 	require.NoError(t, err)
-	require.Empty(t, none.HTTP, "a directory that is named is not looked for elsewhere")
+	require.Empty(t, none.HTTP, "an explicit directory disables the parent search")
 
 	require.NoError(t, os.MkdirAll(filepath.Join(here, ".ebb"), 0o755))
 	require.NoError(t, runfile.File{HTTP: "http://near"}.Write(filepath.Join(here, ".ebb")))
 	near, err := dataDir{filepath.Join(here, ".ebb")}.find()
 	require.NoError(t, err)
-	require.Equal(t, "http://near", near.HTTP, "the nearest counts")
+	require.Equal(t, "http://near", near.HTTP, "the nearest directory wins")
 
 	require.NoError(t, os.WriteFile(runfile.Path(filepath.Join(here, ".ebb")), []byte("{"), 0o600))
 	_, err = dataDir{filepath.Join(here, ".ebb")}.find()
-	require.ErrorContains(t, err, "remove it and start `ebb up` again")
+	require.ErrorContains(t, err, "remove it and restart `ebb up`")
 }
 
 func TestRunFile_ChecksOwner(t *testing.T) {
 	t.Parallel()
 	if os.Getuid() != 0 {
-		t.Skip("only root can give a file away")
+		t.Skip("changing file ownership requires root")
 	}
 	path := filepath.Join(t.TempDir(), "run.json")
 	require.NoError(t, os.WriteFile(path, []byte("{}"), 0o600))
@@ -140,7 +141,7 @@ func TestPrintAttempts_Truncates(t *testing.T) {
 	}
 	var out strings.Builder
 	printAttempts(&out, attempts[0].StartedAt, attempts)
-	require.Contains(t, out.String(), "… 7 attempts before these; --json has all\n      attempt 8 ")
+	require.Contains(t, out.String(), "… 7 earlier attempts omitted; use --json to show all\n      attempt 8 ")
 	require.Equal(t, shownAttempts+1, strings.Count(out.String(), "\n"))
 }
 
@@ -160,7 +161,7 @@ func TestConfigCheck_JSON(t *testing.T) {
 	status, stdout, stderr := ebb(t, "config", "check", dir, "--json")
 	require.Equal(t, exitUsage, status)
 	docs := documents(t, stdout)
-	require.Greater(t, len(docs), 1, "every problem is a document")
+	require.Greater(t, len(docs), 1, "each problem is a separate JSON document")
 	for _, d := range docs {
 		require.Equal(t, path, d["file"])
 		require.NotEmpty(t, d["message"])

@@ -1,18 +1,12 @@
 package main
 
 import (
-	"context"
-	"log/slog"
-	"time"
-
-	"github.com/ebbline/ebb/compensator"
+	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -36,25 +30,6 @@ func (c *compensatorCmd) Run(e *env) error {
 		p := host.NewProcess(g, s, worker.ProcessConfig{
 			Worker: host.ProcessName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: e.log,
 		})
-		return addCompensator(g, ops, s, p, config.OSLookup(), e.log)
+		return services.AddCompensator(g, ops, s, p, config.OSLookup(), e.log)
 	})
-}
-
-// addCompensator adds the compensator and its background tasks to g.
-func addCompensator(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, from config.Lookup, log *slog.Logger) error {
-	c, err := compensator.New(compensator.Config{
-		Store: s.Store, Process: p, Lookup: from, Decoder: s.Codec, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: log,
-	})
-	if err != nil {
-		return err
-	}
-	ops.Check("undo calls", func(context.Context) error { return c.Err() })
-	ops.Check("destination settings", host.Callable(s.Store, from, ""))
-	g.Add("lag tracking", s.Ready(trackLag(ops, s.Pool, s.Kafka)))
-	g.Add("compensator", s.Ready(c.Run))
-	g.Add("ends of topics", s.Ready(func(ctx context.Context) error {
-		return recovery.KeepEnds(ctx, s.Store, s.Kafka.Brokers, s.Kafka.Options, log)
-	}))
-	g.Add("bulk operations", s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Store: s.Store, Logger: log, Every: time.Second}).Run))
-	return nil
 }

@@ -4,12 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/consumers/destinations"
-	"github.com/ebbline/ebb/consumers/endpoint"
-	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -32,7 +30,7 @@ Example:
 }
 
 func (c *configCheckCmd) Run(e *env) error {
-	set, err := loadForCheck(c.Dir)
+	set, err := destinations.Check(c.Dir)
 	if err != nil {
 		return e.problems(err)
 	}
@@ -64,38 +62,14 @@ type checkedFile struct {
 func (e *env) problems(err error) error {
 	var found *config.Problems
 	if !e.json || !errors.As(err, &found) {
-		return &usageError{err}
+		return cmderr.Usage(err)
 	}
 	for _, p := range found.List {
 		if err := e.line(p); err != nil {
 			return err
 		}
 	}
-	return &usageError{fmt.Errorf("%d problems in the destination files", len(found.List))}
-}
-
-// loadForCheck loads the destination files in dir and also runs the checks that depend on the
-// environment.
-func loadForCheck(dir string) ([]*config.Spec, error) {
-	set, err := config.LoadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	all := make([]sagastore.Destination, len(set))
-	for i, file := range set {
-		all[i] = endpoint.Destination(file)
-	}
-	if err := sagastore.CheckPlans(all, nil); err != nil {
-		return nil, err
-	}
-	keyring, err := keyring.Load(os.LookupEnv, os.ReadFile)
-	if err != nil {
-		return nil, err
-	}
-	if keyring.IsZero() {
-		return set, config.CheckEncrypted(set)
-	}
-	return set, nil
+	return cmderr.Usage(fmt.Errorf("%d problems in the destination files", len(found.List)))
 }
 
 type configApplyCmd struct {
@@ -112,7 +86,7 @@ func (c *configApplyCmd) Run(e *env) error {
 	if _, err := e.checkKafka(c.where); err != nil {
 		return err
 	}
-	s, err := e.openSoon(c.where, 2)
+	s, err := e.dialer(c.where).Session(e.ctx, 2)
 	if err != nil {
 		return err
 	}
@@ -128,7 +102,7 @@ func (c *configApplyCmd) Run(e *env) error {
 		return e.problems(err)
 	}
 	changes, err := destinations.Apply(e.ctx, s.Store, set, c.mode())
-	if isAny[*config.Problems](err) {
+	if cmderr.Is[*config.Problems](err) {
 		return e.problems(err)
 	}
 	printErr := list(e, appliedChanges(changes, set), func(w io.Writer, changes []appliedChange) {
@@ -144,9 +118,9 @@ func (c *configApplyCmd) Run(e *env) error {
 		}
 	})
 	if errors.Is(err, sagastore.ErrEmptyPlan) {
-		return &usageError{err}
+		return cmderr.Usage(err)
 	}
-	return errors.Join(c.kafkaAway(err), printErr)
+	return errors.Join(e.dialer(c.where).KafkaError(err), printErr)
 }
 
 func (c *configApplyCmd) mode() sagastore.Mode {
@@ -174,7 +148,7 @@ func appliedChanges(changes []sagastore.Change, set []*config.Spec) []appliedCha
 	for i, ch := range changes {
 		out[i] = appliedChange{Name: ch.Name, Action: string(ch.Action), Version: ch.Version}
 		if ch.Action == sagastore.Added && ch.Version > 1 {
-			out[i].Note = "it was removed before, and begins with the next event"
+			out[i].Note = "previously removed; starts with the next event"
 		}
 		for _, s := range set {
 			if s.Name == ch.Name {

@@ -53,11 +53,11 @@ func TestConfigCheck_RedactRequiresKey(t *testing.T) {
 	dir := caseDir(t, "../../consumers/config/testdata/fixed/62-redacts-nothing.yaml")
 	status, _, stderr := ebb(t, "config", "check", dir)
 	require.Equal(t, exitUsage, status)
-	require.Contains(t, stderr, ".yaml:5:1: redact needs a key")
+	require.Contains(t, stderr, ".yaml:5:1: redact requires an encryption key")
 	t.Setenv("EBB_ENCRYPTION_KEY", "canary")
 	status, _, stderr = ebb(t, "config", "check", dir)
 	require.Equal(t, exitUsage, status)
-	require.Contains(t, stderr, "key 1 is not 32 bytes in base64")
+	require.Contains(t, stderr, "key 1 must be 32 bytes in base64")
 	require.NotContains(t, stderr, "canary")
 }
 
@@ -74,5 +74,5 @@ func TestConfigCheck_WarnsOnUnknownEventType(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "y.yaml"), []byte(text), 0o600))
 	status, stdout, _ := ebb(t, "config", "check", dir)
 	require.Equal(t, exitOK, status)
-	require.Contains(t, stdout, `x.yaml:2:5: Ebb publishes no event "OrderCreate" to destinations (did you mean "OrderCreated"?)`)
+	require.Contains(t, stdout, `x.yaml:2:5: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/mattn/go-isatty"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/producer/order"
 )
@@ -25,7 +26,7 @@ type confirmFlags struct {
 
 func (f confirmFlags) check() error {
 	if f.Reason == "" && !f.DryRun {
-		return &usageError{errors.New("missing --reason TEXT")}
+		return cmderr.Usage(errors.New("missing --reason TEXT"))
 	}
 	return nil
 }
@@ -39,7 +40,7 @@ type changeFlags struct {
 // check validates the flags. filtered reports whether other options define a new plan.
 func (f changeFlags) check(filtered bool) error {
 	if f.Plan != "" && (filtered || f.DryRun) {
-		return &usageError{errors.New("--plan cannot be combined with filters, --rate or --dry-run")}
+		return cmderr.Usage(errors.New("--plan cannot be combined with filters, --rate or --dry-run"))
 	}
 	return f.confirmFlags.check()
 }
@@ -84,7 +85,7 @@ func (f confirmFlags) ask(e *env, p preview) error {
 		return nil
 	case e.terminal == nil:
 		err := fmt.Errorf("nothing was changed: %q requires confirmation, but standard input is not a terminal; add --yes", p.Summary)
-		return errors.Join(one(e, p.document, func(w io.Writer, _ any) { p.print(w) }), &usageError{err})
+		return errors.Join(one(e, p.document, func(w io.Writer, _ any) { p.print(w) }), cmderr.Usage(err))
 	}
 	p.print(e.stderr) // with the prompt, in case standard output is redirected
 	return e.confirm(p.Summary)

@@ -3,8 +3,12 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
+	"os"
+	"strings"
 
+	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/saga/service"
@@ -105,3 +109,53 @@ func (e *env) checkKafka(w where) (service.Kafka, error) {
 }
 
 func (e *env) schemas(w where) (*schemas.Client, error) { return w.connection(e.log).RegistryClient() }
+
+// dialer returns a dialer for the addresses in w. It must be called after w.fill.
+func (e *env) dialer(w where) dial.Dialer {
+	return dial.Dialer{
+		Config:       w.connection(e.log),
+		PostgresHint: w.from(w.embedded.postgres, "EBB_DSN", w.DSN),
+		KafkaHint:    w.from(w.embedded.kafka, "EBB_BROKERS", strings.Join(w.Brokers, ",")),
+		RegistryHint: w.from(w.embedded.registry, "EBB_REGISTRY_URL", strings.Join(w.Registry, ",")),
+	}
+}
+
+// read opens the saga store for a command that publishes no events.
+func (e *env) read(w where) (*dial.Reader, error) {
+	if err := w.fill(false, false); err != nil {
+		return nil, err
+	}
+	return e.dialer(w).Reader(e.ctx)
+}
+
+// operate opens the saga store for an operator's command that publishes events and so needs the
+// registry.
+func (e *env) operate(w where) (*service.Session, error) {
+	if err := w.fill(false, true); err != nil {
+		return nil, err
+	}
+	return e.dialer(w).Session(e.ctx, 3)
+}
+
+// from returns a hint that names the source of an address, so that the user knows where to change
+// it.
+func (w *where) from(embedded bool, variable, value string) string {
+	if embedded {
+		return w.found.Hint()
+	}
+	return addressFrom(variable, value)
+}
+
+// addressFrom returns the hint for an unreachable address that was set in the environment or on the
+// command line.
+func addressFrom(variable, value string) string {
+	return fmt.Sprintf("; check the address from %s and that the server is running", given("the command line", variable, value))
+}
+
+// given returns variable if value came from that environment variable, and flag otherwise.
+func given(flag, variable, value string) string {
+	if os.Getenv(variable) == value {
+		return variable
+	}
+	return flag
+}

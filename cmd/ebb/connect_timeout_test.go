@@ -48,7 +48,7 @@ func TestCLI_FailsFastOnUnreachableServer(t *testing.T) {
 				status, _, stderr := ebb(t, args...)
 				require.Equal(t, exitUnreachable, status, "%s: %s", command, stderr)
 				for variable := range c.set {
-					require.Regexp(t, `does not answer.*; the address is from `+variable+`: check it`, stderr, command)
+					require.Regexp(t, `is unreachable.*; check the address from `+variable+` and that the server is running`, stderr, command)
 				}
 				require.Equal(t, 1, strings.Count(stderr, "\n"), stderr)
 				require.Equal(t, 1, strings.Count(stderr, "connection refused"), stderr)
@@ -72,7 +72,7 @@ func TestCLI_HidesInvalidDSN(t *testing.T) {
 	t.Setenv("EBB_DSN", "secret:5432")
 	status, _, stderr := ebb(t, "saga", "list")
 	require.Equal(t, exitUsage, status)
-	require.Equal(t, "ebb: EBB_DSN is not a PostgreSQL connection string; it looks like postgres://ROLE@HOST:5432/DATABASE\n", stderr)
+	require.Equal(t, "ebb: EBB_DSN is not a valid PostgreSQL connection string; expected postgres://ROLE@HOST:5432/DATABASE\n", stderr)
 	_, _, stderr = ebb(t, "saga", "list", "--dsn", "other")
-	require.Contains(t, stderr, "--dsn is not a PostgreSQL connection string")
+	require.Contains(t, stderr, "--dsn is not a valid PostgreSQL connection string")
 }

@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
-	"github.com/ebbline/ebb/internal/sleep"
 )
 
 type connectorCmd struct {
@@ -26,11 +26,11 @@ type connectAddress struct {
 
 func (p connectAddress) client() (*connector.Client, error) {
 	if p.Connect == "" {
-		return nil, &usageError{errors.New("no address of Kafka Connect: set EBB_CONNECT_URL, or use --connect; `ebb up` streams by itself and has none")}
+		return nil, cmderr.Usage(errors.New("missing Kafka Connect URL: set EBB_CONNECT_URL or use --connect; `ebb up` does not use Kafka Connect"))
 	}
 	client, err := connector.NewClient(p.Connect, &http.Client{Timeout: time.Minute})
 	if err != nil {
-		return nil, &usageError{err}
+		return nil, cmderr.Usage(err)
 	}
 	return client, nil
 }
@@ -66,25 +66,16 @@ Examples:
   ebb connector apply --set max.batch.size=4096 --json | jq -r '.changes[].key'`
 }
 
-// appliedConnector is the result of apply.
-type appliedConnector struct {
-	Name    string             `json:"name"`
-	Action  string             `json:"action"` // created, changed or unchanged, also with --dry-run
-	DryRun  bool               `json:"dryRun,omitempty"`
-	Changes []connector.Change `json:"changes"`
-	State   connector.State    `json:"state,omitempty"`
-}
-
 func (c *connectorApplyCmd) Run(e *env) error {
 	config, err := c.config(c.Name).Render()
 	if err != nil {
-		return &usageError{err}
+		return cmderr.Usage(err)
 	}
 	client, err := c.client()
 	if err != nil {
 		return err
 	}
-	done, err := c.apply(e.ctx, client, config)
+	done, err := connector.Apply(e.ctx, client, c.Name, config, connector.ApplyOptions{DryRun: c.DryRun, Stopped: c.Stopped})
 	if err != nil {
 		return err
 	}
@@ -97,63 +88,13 @@ func (c *connectorApplyCmd) Run(e *env) error {
 	}
 	if c.Wait > 0 && !c.DryRun {
 		var status connector.Status
-		status, err = awaitRunning(e.ctx, client, c.Name, c.Wait)
+		status, err = connector.AwaitRunning(e.ctx, client, c.Name, c.Wait)
 		done.State = status.Says()
 	}
 	return errors.Join(one(e, done, printApplied), err)
 }
 
-func (c *connectorApplyCmd) apply(ctx context.Context, client *connector.Client, config map[string]string) (appliedConnector, error) {
-	done := appliedConnector{Name: c.Name, Action: "unchanged", DryRun: c.DryRun, Changes: []connector.Change{}}
-	have, err := client.Config(ctx, c.Name)
-	unknown := isAny[*connector.UnknownError](err)
-	if err != nil && !unknown {
-		return done, err
-	}
-	changes := connector.Diff(have, config)
-	if len(changes) == 0 { // skip validation, which fails while the worker has a stale database address
-		return done, nil
-	}
-	if err := client.Validate(ctx, c.Name, config); err != nil {
-		return done, err
-	}
-	done.Changes, done.Action = changes, "changed"
-	if unknown {
-		done.Action = "created"
-	}
-	if c.DryRun {
-		return done, nil
-	}
-	if unknown && c.Stopped {
-		return done, client.CreateStopped(ctx, c.Name, config)
-	}
-	_, err = client.Put(ctx, c.Name, config)
-	return done, err
-}
-
-// awaitRunning waits until the connector and its tasks are running. It returns an error as soon as
-// a task fails. A paused task counts as running.
-func awaitRunning(ctx context.Context, client *connector.Client, name string, timeout time.Duration) (connector.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	for {
-		status, err := client.Status(ctx, name)
-		switch {
-		case isAny[*connector.UnknownError](err): // a newly created connector may not be visible yet
-		case err != nil:
-			return status, err
-		case status.Runs(), status.Halted():
-			return status, nil
-		case status.Failure() != "":
-			return status, &connector.FailedError{Name: name, Cause: connector.Cause(status.Failure())}
-		}
-		if !sleep.For(ctx, 200*time.Millisecond) {
-			return status, fmt.Errorf("connector %s does not run after %s, it says %s; see `ebb doctor`", name, timeout, dash(string(status.Says())))
-		}
-	}
-}
-
-func printApplied(w io.Writer, a appliedConnector) {
+func printApplied(w io.Writer, a connector.Applied) {
 	for _, ch := range a.Changes {
 		switch {
 		case ch.Before == "":
@@ -173,7 +114,7 @@ func printApplied(w io.Writer, a appliedConnector) {
 	}
 	fmt.Fprintf(w, "connector %s: %s\n", a.Name, says)
 	if a.State == connector.Paused || a.State == connector.Stopped {
-		fmt.Fprintln(w, "`ebb connector restart` lets it go on")
+		fmt.Fprintln(w, "run `ebb connector restart` to resume it")
 	}
 }
 

@@ -23,7 +23,7 @@ func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	require.Contains(t, stdout, "would be created")
 	status, _, stderr = ebb(t, append([]string{"connector", "restart"}, at...)...)
 	require.Equal(t, exitNotFound, status)
-	require.Contains(t, stderr, "`ebb connector apply` makes it")
+	require.Contains(t, stderr, "run `ebb connector apply` to create it")
 
 	fake.Lock()
 	fake.Unborn, fake.Rebalancing = 2, 1
@@ -38,14 +38,14 @@ func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 		defer fake.Unlock()
 		fake.Invalid = options
 	}
-	invalid(map[string]string{"database.hostname": "the worker has its former address"})
+	invalid(map[string]string{"database.hostname": "stale address cached by the worker"})
 	status, stdout, _ = apply("--json")
-	require.Equal(t, exitOK, status, "a set-up that is repeated changes nothing")
+	require.Equal(t, exitOK, status, "apply is idempotent")
 	invalid(nil)
 	doc := documents(t, stdout)[0]
 	require.Equal(t, "unchanged", doc["action"])
 	require.Empty(t, doc["changes"])
-	require.Equal(t, 1, fake.Called("PUT /connectors/ebb-outbox/config"), "nothing is put that is there")
+	require.Equal(t, 1, fake.Called("PUT /connectors/ebb-outbox/config"), "an unchanged config is not written")
 
 	fake.Lock()
 	fake.Configs["ebb-outbox"]["database.password"] = "written-by-hand"
@@ -70,11 +70,11 @@ func TestConnectorApply_RejectsInvalidConfig(t *testing.T) {
 	require.Zero(t, fake.Called("PUT /connectors/ebb-outbox/config"))
 
 	for want, args := range map[string][]string{
-		"changed or held up":      {"--set", "producer.override.max.in.flight.requests.per.connection=5"},
-		"a text of 7 characters":  {"--set", "database.password=hunter2"},
-		"set EBB_CONNECT_URL":     nil,
-		"is not a URL such as":    {"--connect", "connect:8083"},
-		"not of the form schema.": {"--outbox", "outbox"},
+		"alter or delay events":        {"--set", "producer.override.max.in.flight.requests.per.connection=5"},
+		"literal value (7 characters)": {"--set", "database.password=hunter2"},
+		"set EBB_CONNECT_URL":          nil,
+		"invalid Kafka Connect URL":    {"--connect", "connect:8083"},
+		"invalid table name":           {"--outbox", "outbox"},
 	} {
 		status, _, stderr := ebb(t, append([]string{"connector", "apply"}, args...)...)
 		require.Equal(t, exitUsage, status)
@@ -96,7 +96,7 @@ func TestConnector_ReportsFailureCause(t *testing.T) {
 	status, stdout, stderr := run("apply", "--json")
 	require.Equal(t, exitFailed, status)
 	require.Equal(t, "FAILED", documents(t, stdout)[0]["state"])
-	require.Contains(t, stderr, "slot is gone; correct the cause, then run `ebb connector restart`")
+	require.Contains(t, stderr, "slot is gone; fix the cause, then run `ebb connector restart`")
 	fake.Lock()
 	fake.Fails = ""
 	fake.Unlock()

@@ -8,7 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/demo"
+	"github.com/ebbline/ebb/cmd/internal/dial"
+	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/runfile"
@@ -48,12 +51,12 @@ func (c *demoCmd) Run(e *env) error {
 	}
 	// A killed service may never respond, so use a short timeout and retry.
 	api := demo.Client{URL: strings.TrimRight(base, "/"), HTTP: &http.Client{Timeout: 10 * time.Second}, Source: from}
-	soon, stop := context.WithTimeout(e.ctx, commandTimeout)
+	soon, stop := context.WithTimeout(e.ctx, dial.Timeout)
 	defer stop()
-	if _, err := api.Get(soon, 1); isAny[*demo.UnreachableError](err) { // the order need not exist
+	if _, err := api.Get(soon, 1); cmderr.Is[*demo.UnreachableError](err) { // the order need not exist
 		return err
 	}
-	ctx, cancel := context.WithTimeoutCause(e.ctx, c.Timeout, fmt.Errorf("not every order has ended within %s; see `ebb saga list --state RUNNING`", c.Timeout))
+	ctx, cancel := context.WithTimeoutCause(e.ctx, c.Timeout, fmt.Errorf("some orders did not finish within %s; see `ebb saga list --state RUNNING`", c.Timeout))
 	defer cancel()
 	d := demo.Demo{Orders: c.Orders, First: c.First, KeyPrefix: "demo", Concurrency: 8, API: api, Simulator: simulated, Out: e.stdout}
 	err = d.Run(ctx)
@@ -64,20 +67,20 @@ func (c *demoCmd) Run(e *env) error {
 }
 
 // addDemo adds the demo to g. With --exit, the process exits when the demo finishes.
-func (c *upCmd) addDemo(e *env, g *lifecycle.Group, in *infra) {
+func (c *upCmd) addDemo(e *env, g *lifecycle.Group, in *infra.Servers) {
 	if c.Demo == 0 {
 		return
 	}
-	api := demo.Client{URL: in.run.HTTP, HTTP: http.DefaultClient}
+	api := demo.Client{URL: in.RunFile.HTTP, HTTP: http.DefaultClient}
 	d := demo.Demo{Orders: c.Demo, First: 1, KeyPrefix: "demo-" + rand.Text(), Concurrency: 1, API: api, Out: e.stdout}
-	if in.run.Simulator != "" {
-		d.Simulator = simulator.NewClient(in.run.Simulator, http.DefaultClient)
+	if in.RunFile.Simulator != "" {
+		d.Simulator = simulator.NewClient(in.RunFile.Simulator, http.DefaultClient)
 	}
 	g.Add("demo", func(ctx context.Context) error {
 		if err := d.Run(ctx); err != nil || c.Exit {
 			return err
 		}
-		fmt.Fprintf(e.stdout, "Ctrl-C stops Ebb; the orders are at %s\n", in.run.HTTP)
+		fmt.Fprintf(e.stdout, "press Ctrl-C to stop; view the orders at %s\n", in.RunFile.HTTP)
 		<-ctx.Done()
 		return nil
 	})

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -28,10 +30,10 @@ action shows the orders on hold and asks for confirmation. Orders that fail afte
 
 Examples:
 
-  ebb destination pause billing --reason "the gateway double-books since their release"
-  ebb destination pause billing --for 2h --reason "maintenance of the gateway"
-  ebb destination resume billing --reason "they have rolled back"
-  ebb destination compensate billing --reason "the rejections are right: cards of a bank that has closed"`
+  ebb destination pause billing --reason "duplicate charges since the last gateway release"
+  ebb destination pause billing --for 2h --reason "gateway maintenance"
+  ebb destination resume billing --reason "gateway release rolled back"
+  ebb destination compensate billing --reason "rejections are valid: card issuer shut down"`
 }
 
 // destinationChange is the output of `ebb destination`.
@@ -42,10 +44,10 @@ type destinationChange struct {
 
 func (c *destinationCmd) Run(e *env) error {
 	if c.For < 0 || c.For > 0 && c.Action != "pause" {
-		return &usageError{errors.New("--for is how long a pause lasts")}
+		return cmderr.Usage(errors.New("--for must be positive and applies only to pause"))
 	}
 	if c.Action != "compensate" && (c.DryRun || c.Plan != "") {
-		return &usageError{errors.New("--dry-run and --plan apply only to compensate")}
+		return cmderr.Usage(errors.New("--dry-run and --plan apply only to compensate"))
 	}
 	if err := c.check(false); err != nil {
 		return err
@@ -54,13 +56,13 @@ func (c *destinationCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	defer r.close()
+	defer r.Close()
 	do, says := func(ctx context.Context, name string, by sagastore.Action) error {
-		return r.store.Pause(ctx, name, c.For, by)
-	}, "is sent nothing any more; its orders wait"
+		return r.Store.Pause(ctx, name, c.For, by)
+	}, "is paused; its orders will wait until it is resumed"
 	switch c.Action {
 	case "resume":
-		do, says = r.store.Resume, "goes on"
+		do, says = r.Store.Resume, "is resumed"
 	case "compensate":
 		return c.releaseHold(e, r)
 	}
@@ -72,7 +74,7 @@ func (c *destinationCmd) Run(e *env) error {
 	})
 }
 
-func (c *destinationCmd) releaseHold(e *env, r *reader) error {
+func (c *destinationCmd) releaseHold(e *env, r *dial.Reader) error {
 	plan, err := c.approveSelection(e, r, bulk.Selection{Action: bulk.Compensate, Destination: c.Name}, 0, nil)
 	if errors.Is(err, bulk.ErrNoDestination) {
 		return c.explain(e, r, err)
@@ -80,7 +82,7 @@ func (c *destinationCmd) releaseHold(e *env, r *reader) error {
 	if err != nil || plan == "" {
 		return err
 	}
-	result, err := bulk.ReleaseHold(e.ctx, r.pool, r.store, c.Name, plan, e.action(c.Reason))
+	result, err := bulk.ReleaseHold(e.ctx, r.Pool, r.Store, c.Name, plan, e.action(c.Reason))
 	if err != nil {
 		return err
 	}
@@ -96,8 +98,8 @@ func (c *destinationCmd) releaseHold(e *env, r *reader) error {
 
 // explain returns an error that distinguishes an unknown destination from one whose state does not
 // allow the command.
-func (c *destinationCmd) explain(e *env, r *reader, err error) error {
-	versions, listErr := r.store.Versions(e.ctx)
+func (c *destinationCmd) explain(e *env, r *dial.Reader, err error) error {
+	versions, listErr := r.Store.Versions(e.ctx)
 	names := slices.Collect(maps.Keys(sagastore.Latest(versions)))
 	if listErr != nil || slices.Contains(names, c.Name) {
 		return fmt.Errorf("%w; see `ebb status`", err)
@@ -106,5 +108,5 @@ func (c *destinationCmd) explain(e *env, r *reader, err error) error {
 	if best := config.Nearest(c.Name, names); best != "" {
 		meant = fmt.Sprintf("; did you mean %s?", best)
 	}
-	return &unknownError{fmt.Errorf("there is no destination %s%s; see `ebb status`", plain(c.Name), meant)}
+	return &unknownError{fmt.Errorf("unknown destination %s%s; see `ebb status`", plain(c.Name), meant)}
 }

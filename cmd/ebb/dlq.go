@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/ops/inspect"
 )
 
@@ -37,18 +38,18 @@ func (c *dlqCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	defer r.close()
+	defer r.Close()
 	switch {
 	case c.ID != 0:
 		return c.show(e, r)
 	case c.Groups:
-		groups, err := inspect.DeadLetterGroups(e.ctx, r.pool, c.Topic)
+		groups, err := inspect.DeadLetterGroups(e.ctx, r.Pool, c.Topic)
 		if err != nil {
 			return err
 		}
 		return list(e, groups, printLetterGroups)
 	}
-	letters, err := inspect.DeadLetters(e.ctx, r.pool, c.Topic, c.Before, c.Limit)
+	letters, err := inspect.DeadLetters(e.ctx, r.Pool, c.Topic, c.Before, c.Limit)
 	if err != nil {
 		return err
 	}
@@ -77,12 +78,12 @@ func printLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 // printRedrive suggests the commands to redrive or dismiss dead letters if n is positive.
 func printRedrive(w io.Writer, n int) {
 	if n > 0 {
-		fmt.Fprintln(w, "once the cause is corrected: ebb redrive --dry-run; if they need nothing: ebb redrive --dismiss --dry-run")
+		fmt.Fprintln(w, "to reprocess after fixing the cause: ebb redrive --dry-run; to dismiss: ebb redrive --dismiss --dry-run")
 	}
 }
 
-func (c *dlqCmd) show(e *env, r *reader) error {
-	l, err := inspect.DeadLetterByID(e.ctx, r.pool, c.ID)
+func (c *dlqCmd) show(e *env, r *dial.Reader) error {
+	l, err := inspect.DeadLetterByID(e.ctx, r.Pool, c.ID)
 	if err != nil {
 		return err
 	}
@@ -93,7 +94,7 @@ func (c *dlqCmd) show(e *env, r *reader) error {
 	return one(e, l, func(w io.Writer, l inspect.FullDeadLetter) {
 		fmt.Fprintf(w, "dead letter %d, stored %s\n", l.ID, stamp(l.At))
 		if l.Ended != "" {
-			fmt.Fprintf(w, "ended:    %s\n", plain(l.Ended))
+			fmt.Fprintf(w, "resolved: %s\n", plain(l.Ended))
 		}
 		fmt.Fprintf(w, "position: %s\n", position(l.DeadLetter))
 		fmt.Fprintf(w, "reason:   %s\n", plain(l.Reason))

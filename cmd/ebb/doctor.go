@@ -6,17 +6,16 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/consumers/config"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/doctor"
 	"github.com/ebbline/ebb/ops/inspect"
-	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 type doctorCmd struct {
@@ -48,14 +47,14 @@ func (c *doctorCmd) Run(e *env) error {
 	}
 	config, err := c.config(e)
 	if err != nil {
-		return &usageError{err}
+		return cmderr.Usage(err)
 	}
 	d := doctor.New(config)
 	defer d.Close(e.ctx)
 	findings := doctor.Run(e.ctx, append(d.Groups(), doctor.Group{ID: "destinations", Where: "destination files in " + c.Destinations, Checks: []doctor.Check{
-		{ID: "destinations.applied", Fine: "what is registered is what the files say", Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.applied(ctx, e) }},
+		{ID: "destinations.applied", Fine: "registered destinations match their files", Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.applied(ctx, e) }},
 	}}, doctor.Group{ID: "status", Where: "running pipeline", Checks: []doctor.Check{
-		{ID: "status", Fine: "ebb status reports no problem", Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.status(ctx, e) }},
+		{ID: "status", Fine: "ebb status reports no problems", Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.status(ctx, e) }},
 	}}))
 	if err := e.ctx.Err(); err != nil {
 		return err
@@ -64,7 +63,7 @@ func (c *doctorCmd) Run(e *env) error {
 		return err
 	}
 	if n := count(findings, doctor.Error); n > 0 {
-		return fmt.Errorf("%d of %d checks found an error", n, len(findings))
+		return fmt.Errorf("%d of %d checks failed", n, len(findings))
 	}
 	return nil
 }
@@ -92,7 +91,7 @@ func (c *doctorCmd) known() error {
 
 func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 	cfg := doctor.Config{
-		DSN: c.DSN, Slot: c.slot(c.where), Tables: cdc.DefaultTables(), CDCRole: c.CDCRole, Brokers: c.Brokers, Topics: map[string]time.Duration{},
+		DSN: c.DSN, Slot: c.slot(c.where), Tables: cdc.DefaultTables(), CDCRole: c.CDCRole, Brokers: c.Brokers, Topics: setup.Retentions(),
 		Connect: c.Connect, Connector: c.Name,
 	}
 	at, err := c.kafka()
@@ -101,7 +100,7 @@ func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 	}
 	cfg.KafkaOptions = at.Options
 	if c.DSN != "" && len(c.Brokers) > 0 {
-		cfg.Identity = verifyIdentity(c.where, at)
+		cfg.Identity = services.IdentityCheck(c.connection(nil), at)
 	}
 	if !c.embedded.registry {
 		if cfg.Registry, err = auth.Registry(c.Registry, os.LookupEnv); err != nil {
@@ -109,22 +108,14 @@ func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 		}
 	}
 	cfg.Registry.URLs, cfg.Registry.Timeout, cfg.Registry.Logger = c.Registry, 5*time.Second, e.log
-	for _, t := range topicSpecs(1, 0) {
-		ms, err := strconv.ParseInt(t.Configs["retention.ms"], 10, 64)
-		if err != nil { // the value is a constant
-			panic("ebb: retention of " + t.Name + ": " + err.Error())
-		}
-		cfg.Topics[t.Name] = time.Duration(ms) * time.Millisecond
-	}
 	return cfg, nil
 }
 
-// applied reports destination files that are not in effect because they are invalid, unregistered,
-// or modified since registration.
+// applied compares the destination files with the registered versions.
 func (c *doctorCmd) applied(ctx context.Context, e *env) ([]doctor.Finding, error) {
 	files, err := config.ReadDir(c.Destinations)
 	if errors.Is(err, os.ErrNotExist) || c.DSN == "" {
-		return nil, doctor.Skipped("both the directory (--destinations) and a database are needed")
+		return nil, doctor.Skipped("a destination directory (--destinations) and a database are required")
 	}
 	if err != nil {
 		return nil, err
@@ -133,46 +124,16 @@ func (c *doctorCmd) applied(ctx context.Context, e *env) ([]doctor.Finding, erro
 	if err != nil {
 		return nil, err
 	}
-	defer r.close()
-	versions, err := r.store.Versions(ctx)
+	defer r.Close()
+	versions, err := r.Store.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	latest := sagastore.Latest(versions)
-	var out []doctor.Finding
-	report := func(level doctor.Level, fix, what string, args ...any) {
-		out = append(out, doctor.Finding{Level: level, What: fmt.Sprintf(what, args...), Fix: fix + " " + c.Destinations})
-	}
-	for _, f := range files {
-		s, broken := config.Parse(f.Path, f.Data)
-		name := strings.TrimSuffix(filepath.Base(f.Path), ".yaml") // conventional name, in case parsing fails
-		if broken == nil {
-			name = s.Name
-		}
-		v := latest[name]
-		delete(latest, name)
-		switch {
-		case broken != nil && v == nil:
-			report(doctor.Error, "ebb config check", "%s has an error, and no order goes there", f.Path)
-		case broken != nil:
-			report(doctor.Error, "ebb config check", "%s has an error: version %d is still in use", f.Path, v.Version)
-		case v == nil || v.Removed:
-			report(doctor.Error, "ebb config apply", "%s is not registered: no order goes there", name)
-		case v.Hash != s.Hash:
-			report(doctor.Error, "ebb config apply", "%s was changed and is not in use yet, version %d is", f.Path, v.Version)
-		}
-	}
-	for name, v := range latest {
-		if !v.Removed {
-			report(doctor.Warn, "add its file, or end it with ebb config apply --prune", "%s is registered and has no file here: orders go on to it", name)
-		}
-	}
-	return out, nil
+	return doctor.CompareDestinations(c.Destinations, files, versions), nil
 }
 
-// status returns the problems of `ebb status` as findings. Waiting orders and services that have
-// not been started are warnings, because the doctor also runs before the first deployment.
-func (c *doctorCmd) status(ctx context.Context, e *env) (findings []doctor.Finding, err error) {
+// status returns the problems of `ebb status` as findings.
+func (c *doctorCmd) status(ctx context.Context, e *env) ([]doctor.Finding, error) {
 	if c.DSN == "" {
 		return nil, doctor.Skipped("a database is required")
 	}
@@ -182,21 +143,9 @@ func (c *doctorCmd) status(ctx context.Context, e *env) (findings []doctor.Findi
 	if err != nil {
 		return nil, err
 	}
-	defer r.close()
+	defer r.Close()
 	s, err := inspect.ReadStatus(ctx, cfg)
-	for _, p := range s.Problems {
-		findings = append(findings, doctor.Finding{ID: "status." + string(p.Kind), Level: c.levelOf(p.Kind), What: p.What, Fix: p.Next})
-	}
-	return findings, err
-}
-
-// levelOf returns the level of a status problem. Without brokers, Kafka is not expected to be
-// checked.
-func (c *doctorCmd) levelOf(kind inspect.Kind) doctor.Level {
-	if kind == inspect.Service || kind == inspect.Stalled || kind == inspect.Recovery || kind == inspect.Unchecked && len(c.Brokers) > 0 {
-		return doctor.Error
-	}
-	return doctor.Warn
+	return doctor.StatusFindings(s, len(c.Brokers) > 0), err
 }
 
 func count(findings []doctor.Finding, level doctor.Level) (n int) {

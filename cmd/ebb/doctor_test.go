@@ -9,8 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/ops/doctor"
-	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/test/testkit"
 )
 
@@ -22,10 +20,10 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 	files := "--destinations=testdata/destinations"
 	out := p.ok("doctor", "--slot", p.slot, files)
 	require.Contains(t, out, " 0 errors")
-	require.Contains(t, out, "no Kafka Connect is named")
+	require.Contains(t, out, "no Kafka Connect URL configured")
 
 	stdout, stderr := p.exits(exitFailed, "doctor", "--slot", "another", files, "--json")
-	require.Contains(t, stderr, "found an error")
+	require.Contains(t, stderr, "checks failed")
 	byID := map[string]map[string]any{}
 	for _, f := range documents(t, stdout) {
 		byID[f["id"].(string)] = f
@@ -37,15 +35,15 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 	other := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(other, "crm.yaml"), []byte("destination: crm\n"), 0o600))
 	stdout, _ = p.exits(exitFailed, "doctor", "--slot", p.slot, "--destinations", other)
-	require.Contains(t, stdout, "crm.yaml has an error, and no order goes there")
+	require.Contains(t, stdout, "crm.yaml is invalid: the destination receives no orders")
 
 	// No service watches this directory, so the modified file is never applied.
 	require.NoError(t, os.CopyFS(other, os.DirFS("testdata/destinations")))
 	text, err := os.ReadFile(filepath.Join(other, "billing.yaml"))
 	require.NoError(t, err)
 	for change, says := range map[string]string{
-		"concurrency: 3\n": `billing.yaml was changed and is not in use yet, version 1 is`,
-		"urll: x\n":        `billing.yaml has an error: version 1 is still in use`,
+		"concurrency: 3\n": `billing.yaml has unapplied changes: version 1 is still in use`,
+		"urll: x\n":        `billing.yaml is invalid: version 1 is still in use`,
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(other, "billing.yaml"), append(text, change...), 0o600))
 		stdout, _ = p.exits(exitFailed, "doctor", "--slot", p.slot, "--destinations", other)
@@ -68,12 +66,4 @@ func TestService_RejectsUnmigratedDatabase(t *testing.T) {
 	require.Equal(t, exitFailed, status)
 	require.Contains(t, stderr, "tables are missing")
 	require.Contains(t, stderr, "ebb migrate")
-}
-
-func TestDoctor_UncheckedIsAnErrorWithBrokers(t *testing.T) {
-	t.Parallel()
-	var c doctorCmd
-	require.Equal(t, doctor.Warn, c.levelOf(inspect.Unchecked))
-	c.Brokers = []string{"kafka:9092"}
-	require.Equal(t, doctor.Error, c.levelOf(inspect.Unchecked))
 }

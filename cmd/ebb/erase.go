@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/dial"
+	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/retention"
 )
@@ -45,7 +48,7 @@ type erasure struct {
 }
 
 // errKept indicates that some orders still contain the customer's data.
-var errKept = errors.New("some orders could not be erased yet; run it again once they have ended")
+var errKept = errors.New("some orders could not be erased yet; rerun the command after they finish")
 
 func (c *eraseCmd) Run(e *env) error {
 	if err := c.check(); err != nil {
@@ -54,14 +57,14 @@ func (c *eraseCmd) Run(e *env) error {
 	if err := c.fill(true, false); err != nil {
 		return err
 	}
-	pool, err := e.connect(c.where, 2)
+	pool, err := e.dialer(c.where).Pool(e.ctx, 2)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
 	keep, err := c.longestRetention(e)
 	if err != nil {
-		return c.kafkaAway(err)
+		return e.dialer(c.where).KafkaError(err)
 	}
 	out := erasure{dry: c.DryRun}
 	out.Orders, err = retention.PlanErasure(e.ctx, pool, c.Customer)
@@ -72,7 +75,7 @@ func (c *eraseCmd) Run(e *env) error {
 		out.Orders, err = retention.Erase(e.ctx, pool, c.Customer, out.Orders, e.action(c.Reason))
 	}
 	if errors.Is(err, retention.ErrNamesCustomer) {
-		return &usageError{fmt.Errorf("--reason: %w", err)}
+		return cmderr.Usage(fmt.Errorf("--reason: %w", err))
 	}
 	if err != nil {
 		return err
@@ -104,10 +107,9 @@ func (c *eraseCmd) approve(e *env, pool *pgxpool.Pool, orders []retention.Erased
 	return c.ask(e, erasurePreview(orders, mentions))
 }
 
-// longestRetention returns the maximum time a record can remain in any of the pipeline's topics, or
-// 0 if unlimited. It includes segment.ms because Kafka deletes whole segments based on their latest
-// record.
-func (c *eraseCmd) longestRetention(e *env) (longest time.Duration, err error) {
+// longestRetention returns the longest retention period of the pipeline's topics, or 0 if
+// unlimited.
+func (c *eraseCmd) longestRetention(e *env) (time.Duration, error) {
 	at, err := e.checkKafka(c.where)
 	if err != nil {
 		return 0, err
@@ -117,33 +119,13 @@ func (c *eraseCmd) longestRetention(e *env) (longest time.Duration, err error) {
 		return 0, err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(e.ctx, commandTimeout)
+	ctx, cancel := context.WithTimeout(e.ctx, dial.Timeout)
 	defer cancel()
 	var names []string
-	for _, t := range topicSpecs(1, 0) {
+	for _, t := range setup.Topics(1, 0) {
 		names = append(names, t.Name)
 	}
-	configs, err := kadm.NewClient(client).DescribeTopicConfigs(ctx, names...)
-	if err != nil {
-		return 0, fmt.Errorf("read how long topics keep their records: %w", err)
-	}
-	for _, topic := range configs {
-		ms := map[string]int64{}
-		for _, s := range topic.Configs {
-			if s.Key == "retention.ms" || s.Key == "segment.ms" {
-				n, bad := strconv.ParseInt(s.MaybeValue(), 10, 64)
-				ms[s.Key], err = n, errors.Join(err, bad)
-			}
-		}
-		if err = errors.Join(topic.Err, err); err != nil {
-			return 0, fmt.Errorf("read how long topic %s keeps its records: %w", topic.Name, err)
-		}
-		if ms["retention.ms"] < 0 {
-			return 0, nil
-		}
-		longest = max(longest, time.Duration(ms["retention.ms"]+ms["segment.ms"])*time.Millisecond)
-	}
-	return longest, nil
+	return topics.LongestRetention(ctx, kadm.NewClient(client), names...)
 }
 
 // erasurePreview returns the plan to confirm. It is not saved, because it would name the customer.
@@ -163,7 +145,7 @@ func erasurePreview(orders []retention.Erased, mentions int64) preview {
 
 func printErasedOrders(w io.Writer, out erasure) {
 	if len(out.Orders) == 0 {
-		fmt.Fprintln(w, "there is no order of that customer")
+		fmt.Fprintln(w, "no orders found for this customer")
 		return
 	}
 	done := "erased"
@@ -174,7 +156,7 @@ func printErasedOrders(w io.Writer, out erasure) {
 		if o.Kept == "" {
 			fmt.Fprintf(w, "order %d: %s\n", o.Order, done)
 		} else {
-			fmt.Fprintf(w, "order %d: stays as it is: %s\n", o.Order, plain(o.Kept))
+			fmt.Fprintf(w, "order %d: skipped: %s\n", o.Order, plain(o.Kept))
 		}
 	}
 }
@@ -185,8 +167,8 @@ func printErasure(w io.Writer, out erasure) {
 		return
 	}
 	if out.Expires == nil {
-		fmt.Fprintln(w, "Kafka keeps records about them forever: a topic has no retention.ms")
+		fmt.Fprintln(w, "Kafka records for these orders never expire because a topic has unlimited retention")
 		return
 	}
-	fmt.Fprintf(w, "the last record about them in Kafka expires by %s\n", stamp(*out.Expires))
+	fmt.Fprintf(w, "Kafka records for these orders expire by %s\n", stamp(*out.Expires))
 }

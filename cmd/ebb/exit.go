@@ -9,9 +9,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/demo"
+	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/debezium/failover"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/bulk"
@@ -33,16 +36,6 @@ const (
 	exitRejected    = 5 // not allowed in the object's current state
 )
 
-// usageError indicates an invalid command line or file.
-type usageError struct{ error }
-
-func (e *usageError) Unwrap() error { return e.error }
-
-// unreachableError indicates that a server could not be reached.
-type unreachableError struct{ error }
-
-func (e *unreachableError) Unwrap() error { return e.error }
-
 // unknownError indicates that the named object does not exist.
 type unknownError struct{ error }
 
@@ -51,36 +44,31 @@ func (e *unknownError) Unwrap() error { return e.error }
 // exitOf returns the exit code for an error.
 func exitOf(err error) int {
 	switch {
-	case isAny[*usageError](err), isAny[*lifecycle.TakenError](err), isAny[*connector.InvalidError](err), isAny[*reconcile.TooManyError](err),
-		isAny[*auth.SettingError](err), isAny[*service.ConfigError](err), isAny[*destinations.UnknownError](err),
+	case cmderr.Is[*cmderr.UsageError](err), cmderr.Is[*lifecycle.TakenError](err), cmderr.Is[*connector.InvalidError](err), cmderr.Is[*reconcile.TooManyError](err),
+		cmderr.Is[*auth.SettingError](err), cmderr.Is[*service.ConfigError](err), cmderr.Is[*destinations.UnknownError](err),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL):
 		return exitUsage
-	case isAny[*unreachableError](err), isAny[*pgconn.ConnectError](err), isAny[*schemas.UnavailableError](err),
-		isAny[*connector.UnreachableError](err), isAny[*auth.RejectedError](err), isAny[*auth.UnreachableError](err),
-		errors.Is(err, dbidentity.ErrNotVerified), isAny[*demo.UnreachableError](err):
+	case cmderr.Is[*cmderr.UnreachableError](err), cmderr.Is[*pgconn.ConnectError](err), cmderr.Is[*schemas.UnavailableError](err),
+		cmderr.Is[*connector.UnreachableError](err), cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err),
+		errors.Is(err, dbidentity.ErrNotVerified), cmderr.Is[*demo.UnreachableError](err):
 		return exitUnreachable
-	case isAny[*unknownError](err), isAny[*connector.UnknownError](err), isAny[*reconcile.NoSlotError](err), bulk.IsMissing(err),
-		isAny[*recovery.NoConnectorError](err):
+	case cmderr.Is[*unknownError](err), cmderr.Is[*connector.UnknownError](err), cmderr.Is[*reconcile.NoSlotError](err), bulk.IsMissing(err),
+		cmderr.Is[*recovery.NoConnectorError](err):
 		return exitNotFound
-	case bulk.IsRejected(err), isAny[*dbidentity.RejectedError](err), isAny[*dbidentity.BusyError](err), isAny[*streamingError](err),
-		errors.Is(err, recovery.ErrContradicted), errors.Is(err, errOldData), errors.Is(err, errKept):
+	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err), cmderr.Is[*failover.SlotInUseError](err),
+		errors.Is(err, recovery.ErrContradicted), errors.Is(err, setup.ErrOldData), errors.Is(err, errKept):
 		return exitRejected
 	}
 	return exitFailed
 }
 
-func isAny[E error](err error) bool {
-	var e E
-	return errors.As(err, &e)
-}
-
 // explained adds a suggested fix to a PostgreSQL or Kafka rejection, unless err already has one.
 func explained(err error) error {
 	switch {
-	case isAny[*auth.RejectedError](err), isAny[*auth.UnreachableError](err):
-	case isAny[*pgconn.ConnectError](err):
+	case cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err):
+	case cmderr.Is[*pgconn.ConnectError](err):
 		return auth.ExplainPostgres(err)
-	case isAny[*kerr.Error](err):
+	case cmderr.Is[*kerr.Error](err):
 		return auth.ExplainKafka(err)
 	}
 	return err

@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 )
 
 type healthCmd struct {
@@ -30,7 +32,7 @@ Example:
 func (c *healthCmd) Run(e *env) error {
 	url, err := readyURL(c.Ops)
 	if err != nil {
-		return &usageError{err}
+		return cmderr.Usage(err)
 	}
 	ctx, cancel := context.WithTimeout(e.ctx, c.Timeout)
 	defer cancel()
@@ -40,12 +42,12 @@ func (c *healthCmd) Run(e *env) error {
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return &unreachableError{fmt.Errorf("the role does not answer: %w", err)}
+		return cmderr.Unreachable(fmt.Errorf("service is unreachable: %w", err))
 	}
 	defer resp.Body.Close()
 	checks := map[string]string{}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&checks); err != nil {
-		return fmt.Errorf("what answers at %s is no role of Ebb", url)
+		return fmt.Errorf("unexpected response from %s: not an Ebb service", url)
 	}
 	err = one(e, checks, func(w io.Writer, checks map[string]string) {
 		for _, name := range slices.Sorted(maps.Keys(checks)) {
@@ -53,7 +55,7 @@ func (c *healthCmd) Run(e *env) error {
 		}
 	})
 	if err == nil && resp.StatusCode != http.StatusOK {
-		err = errors.New("the role is not ready")
+		err = errors.New("service is not ready")
 	}
 	return err
 }
@@ -62,7 +64,7 @@ func (c *healthCmd) Run(e *env) error {
 func readyURL(addr string) (string, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil || port == "0" || port == "" {
-		return "", errors.New("no address with a port: set EBB_OPS, or use --ops, to what the role has, such as 0.0.0.0:8081")
+		return "", errors.New("missing address or port: set EBB_OPS or --ops to the service's address, such as 0.0.0.0:8081")
 	}
 	if ip := net.ParseIP(host); host == "" || ip.IsUnspecified() {
 		host = "127.0.0.1"

@@ -36,5 +36,5 @@ func TestHTTP_RejectsCrossSiteRequests(t *testing.T) {
 	for _, url := range []string{p.run.HTTP + "/api/orders/1/cancel", p.run.HTTP + "/orders", p.run.Simulator + "/api/billing", p.run.Registry[0] + "/subjects/s/versions"} {
 		require.Equal(t, http.StatusForbidden, send(http.MethodPost, url, "", "Origin", "https://evil.example", "Content-Type", "text/plain"), url)
 	}
-	require.Equal(t, http.StatusNotFound, send(http.MethodGet, p.run.HTTP+"/metrics", ""), "figures are for operators")
+	require.Equal(t, http.StatusNotFound, send(http.MethodGet, p.run.HTTP+"/metrics", ""), "metrics are not public")
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
@@ -64,7 +65,7 @@ type cli struct {
 
 // env holds the dependencies shared by all commands.
 type env struct {
-	ctx    context.Context //nolint:containedctx // it ends with the command
+	ctx    context.Context //nolint:containedctx // scoped to one command
 	log    *slog.Logger
 	logTo  func(io.Writer) *slog.Logger // creates a logger configured by the flags
 	stdout io.Writer
@@ -107,10 +108,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	}
 	e := &env{ctx: ctx, log: c.logTo(stderr), logTo: c.logTo, stdout: stdout, stderr: stderr, json: c.JSON || slices.Contains(args, "--json"), by: cmp.Or(c.By, account())}
 	if err != nil {
-		return e.fail(&usageError{fmt.Errorf("%w; see `%s --help`", err, nearest(err))})
+		return e.fail(cmderr.Usage(fmt.Errorf("%w; see `%s --help`", err, nearest(err))))
 	}
 	if err := checkValues(command); err != nil {
-		return e.fail(&usageError{err})
+		return e.fail(cmderr.Usage(err))
 	}
 	e.terminal = terminalInput()
 	if err := command.Run(e); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/test/harness"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -33,12 +34,12 @@ func TestCLI_UsageErrorHints(t *testing.T) {
 		want string
 	}{
 		"unknown command":             {[]string{"upp"}, "see `ebb --help`"},
-		"file instead of a directory": {[]string{"config", "check", "../../consumers/billing.yaml"}, "billing.yaml is a file: give its directory, ../../consumers,"},
+		"file instead of a directory": {[]string{"config", "check", "../../consumers/billing.yaml"}, "billing.yaml is not a directory: pass ../../consumers instead,"},
 		"unknown flag":                {[]string{"up", "--demoo", "3"}, "--demoo"},
-		"exit without demo":           {[]string{"up", "--exit"}, "give --demo N as well"},
+		"exit without demo":           {[]string{"up", "--exit"}, "--exit requires --demo N"},
 		"bad destination file":        {[]string{"config", "check", bad}, "x.yaml:2:1"},
-		"no address and no ebb up":    {[]string{"migrate", "--data", dir}, "set EBB_DSN"},
-		"log level that is unknown":   {[]string{"saga", "list", "--log-level", "loud"}, "log-level"},
+		"missing address":             {[]string{"migrate", "--data", dir}, "set EBB_DSN"},
+		"unknown log level":           {[]string{"saga", "list", "--log-level", "loud"}, "log-level"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -49,23 +50,12 @@ func TestCLI_UsageErrorHints(t *testing.T) {
 	}
 }
 
-func TestFresh_KeepsUnrelatedFiles(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	for _, name := range []string{"run.json", "simulator.ledger", "precious.txt"} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("x"), 0o600))
-	}
-	require.NoError(t, empty(dir))
-	require.NoFileExists(t, filepath.Join(dir, "simulator.ledger"))
-	require.FileExists(t, filepath.Join(dir, "precious.txt"))
-}
-
 func TestLoadDestinations_EmbeddedMatchesDirectory(t *testing.T) {
 	t.Parallel()
-	shipped, err := loadDestinations(filepath.Join(t.TempDir(), "consumers"))
+	shipped, err := services.LoadDestinations(filepath.Join(t.TempDir(), "consumers"))
 	require.NoError(t, err)
 	require.Len(t, shipped, 5)
-	dir, err := loadDestinations(harness.ShippedDestinations(t))
+	dir, err := services.LoadDestinations(harness.ShippedDestinations(t))
 	require.NoError(t, err)
 	hashes := map[string]string{}
 	for _, s := range dir {

@@ -2,18 +2,15 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/republish"
-	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
 
@@ -74,12 +71,12 @@ func (c *migrateCmd) Run(e *env) error {
 }
 
 func (c *migrateCmd) database(e *env) (*cdc.Result, error) {
-	pool, err := e.connect(c.where, 1)
+	pool, err := e.dialer(c.where).Pool(e.ctx, 1)
 	if err != nil {
 		return nil, err
 	}
 	pool.Close()
-	done, err := migrate(e.ctx, c.DSN, c.slot(c.where), c.Outbox...)
+	done, err := setup.Migrate(e.ctx, c.DSN, c.slot(c.where), c.Outbox...)
 	return &done, err
 }
 
@@ -88,7 +85,7 @@ func (c *migrateCmd) topics(e *env) ([]migratedTopic, error) {
 	if err != nil {
 		return nil, err
 	}
-	specs := topicSpecs(cmp.Or(c.Partitions, c.partitions()), c.Replication, c.Aggregate...)
+	specs := setup.Topics(cmp.Or(c.Partitions, c.partitions()), c.Replication, c.Aggregate...)
 	var results []topics.Result
 	if c.DSN != "" {
 		results, err = republish.EnsureTopics(e.ctx, c.DSN, at.Brokers, specs, at.Options...)
@@ -96,7 +93,7 @@ func (c *migrateCmd) topics(e *env) ([]migratedTopic, error) {
 		results, err = topics.Ensure(e.ctx, at.Brokers, specs, at.Options...)
 	}
 	if err != nil {
-		return nil, c.kafkaAway(err)
+		return nil, e.dialer(c.where).KafkaError(err)
 	}
 	out := make([]migratedTopic, len(results))
 	for i, r := range results {
@@ -111,12 +108,12 @@ func (c *migrateCmd) topics(e *env) ([]migratedTopic, error) {
 func (c *migrateCmd) schemas(e *env) ([]schemas.Registration, error) {
 	registry, err := e.schemas(c.where)
 	if err != nil {
-		return nil, &usageError{err}
+		return nil, cmderr.Usage(err)
 	}
 	defer registry.Close()
 	found, err := registry.Register(e.ctx)
 	if err != nil {
-		return nil, c.registryAway(err)
+		return nil, e.dialer(c.where).RegistryError(err)
 	}
 	return found, nil
 }
@@ -126,7 +123,7 @@ func printMigrated(w io.Writer, m migrated) {
 	if d := m.Database; d != nil {
 		fmt.Fprintf(w, "database is up to date; publication %s, slot %s\n", state[d.PublicationCreated], state[d.SlotCreated])
 		for _, table := range d.TablesAdded {
-			fmt.Fprintf(w, "outbox %s is published: its events are sent from now on, not those that it has already\n", table)
+			fmt.Fprintf(w, "outbox %s added to the publication; only new events will be published\n", table)
 		}
 	}
 	for _, t := range m.Topics {
@@ -138,54 +135,4 @@ func printMigrated(w io.Writer, m migrated) {
 	for _, s := range m.Schemas {
 		fmt.Fprintf(w, "schema %s %s, version %d\n", s.Subject, state[s.New], s.Version)
 	}
-}
-
-// errOldData indicates that the database was created by release 0.1.
-var errOldData = errors.New("data of release 0.1 cannot be upgraded")
-
-// migrate migrates both database schemas and sets up change data capture for the default outboxes
-// and any additional ones.
-func migrate(ctx context.Context, dsn, slot string, outboxes ...string) (cdc.Result, error) {
-	conn, err := pgsession.Connect(ctx, dsn, "ebb-migrate")
-	if err != nil {
-		return cdc.Result{}, err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	var old bool
-	if err := conn.QueryRow(ctx, "SELECT to_regclass('public.ebb_journal_migrations') IS NOT NULL").Scan(&old); err != nil {
-		return cdc.Result{}, err
-	}
-	if old {
-		return cdc.Result{}, fmt.Errorf("%w: start afresh with an empty database; with docker compose: `docker compose down --volumes`", errOldData)
-	}
-	if err := postgres.Migrate(ctx, dsn); err != nil {
-		return cdc.Result{}, err
-	}
-	if err := sagastore.Migrate(ctx, dsn); err != nil {
-		return cdc.Result{}, err
-	}
-	tables := append(cdc.DefaultTables(), outboxes...)
-	done, err := cdc.Setup(ctx, conn, cdc.Config{Slot: slot, Tables: tables})
-	if done.SlotCreated {
-		err = errors.Join(err, retention.SlotMade(ctx, conn, slot, tables))
-	}
-	return done, err
-}
-
-// topicSpecs returns the pipeline's topics. Events are retained for a week, and the records needed
-// to rebuild the saga store for a month.
-func topicSpecs(partitions int32, replication int16, aggregates ...string) []topics.Spec {
-	const week, month = "604800000", "2592000000"
-	kept := func(name, ms string) topics.Spec {
-		return topics.Spec{Name: name, Partitions: partitions, ReplicationFactor: replication,
-			Configs: map[string]string{"retention.ms": ms, "cleanup.policy": "delete"}}
-	}
-	out := []topics.Spec{
-		kept(schemas.TopicOrder, week), kept(schemas.TopicCompensation, week), kept(schemas.TopicSaga, month),
-		kept(schemas.TopicStep, month), kept(schemas.TopicJournal, month),
-	}
-	for _, a := range aggregates {
-		out = append(out, kept(schemas.TopicPrefix+a, week))
-	}
-	return out
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/embedded/pgserver"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -35,9 +36,9 @@ func TestUp_RejectsRelease01Data(t *testing.T) {
 	data := testkit.ServerDir(t)
 	server, err := pgserver.Start(t.Context(), pgserver.Config{DataDir: filepath.Join(data, "postgres"), Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
-	_, err = testkit.Pool(t, server.DSN("postgres")).Exec(t.Context(), "CREATE DATABASE "+database)
+	_, err = testkit.Pool(t, server.DSN("postgres")).Exec(t.Context(), "CREATE DATABASE "+infra.Database)
 	require.NoError(t, err)
-	_, err = testkit.Pool(t, server.DSN(database)).Exec(t.Context(), oldVersions)
+	_, err = testkit.Pool(t, server.DSN(infra.Database)).Exec(t.Context(), oldVersions)
 	require.NoError(t, err)
 	require.NoError(t, server.Stop(testkit.Within(t)))
 	status, _, stderr := ebb(t, "up", "--data", data, "--http", "127.0.0.1:0", "--simulator-http", "127.0.0.1:0")

@@ -35,8 +35,8 @@ func (c *operationsListCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	defer r.close()
-	all, err := bulk.List(e.ctx, r.pool, c.Limit)
+	defer r.Close()
+	all, err := bulk.List(e.ctx, r.Pool, c.Limit)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func printOperations(w io.Writer, all []bulk.Operation) {
 		}
 		rows[i] = append(rows[i], stamp(o.CreatedAt), o.Who, o.Selection)
 	}
-	table(w, "operations", []string{"ID", "ACTION", "STATE", "ITEMS", "PENDING", "RELEASED", "SUCCEEDED", "FAILED", "SKIPPED", "CREATED", "WHO", "SELECTION"}, rows)
+	table(w, "operations", []string{"ID", "ACTION", "STATE", "ITEMS", "PENDING", "RELEASED", "SUCCEEDED", "FAILED", "SKIPPED", "CREATED", "OPERATOR", "SELECTION"}, rows)
 }
 
 type operationsShowCmd struct {
@@ -72,8 +72,8 @@ func (c *operationsShowCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	defer r.close()
-	shown, err := bulk.ProgressOf(e.ctx, r.pool, r.store, c.ID)
+	defer r.Close()
+	shown, err := bulk.ProgressOf(e.ctx, r.Pool, r.Store, c.ID)
 	if err != nil {
 		return err
 	}
@@ -86,9 +86,9 @@ func printOperation(w io.Writer, o bulk.Progress) {
 	if o.Note != "" {
 		fmt.Fprintf(w, "  %s\n", plain(o.Note))
 	}
-	fmt.Fprintf(w, "  %d in all: %d pending, %d released, %d succeeded, %d failed, %d skipped\n", o.Items, o.Pending, o.Released, o.Succeeded, o.Failed, o.Skipped)
+	fmt.Fprintf(w, "  %d total: %d pending, %d released, %d succeeded, %d failed, %d skipped\n", o.Items, o.Pending, o.Released, o.Succeeded, o.Failed, o.Skipped)
 	if o.Waits != "" {
-		fmt.Fprintf(w, "  waits %s\n", plain(o.Waits))
+		fmt.Fprintf(w, "  waiting %s\n", plain(o.Waits))
 	}
 	for _, i := range o.Examples {
 		fmt.Fprintf(w, "  order %s: %s %s %s: %s\n", plain(i.Order), i.Destination, i.Direction, i.State, plain(i.Reason))
@@ -107,11 +107,11 @@ func (c *operationMove) make(e *env, change func(*pgxpool.Pool, sagastore.Action
 	if err != nil {
 		return err
 	}
-	defer r.close()
-	if err := change(r.pool, e.action(c.Reason)); err != nil {
+	defer r.Close()
+	if err := change(r.Pool, e.action(c.Reason)); err != nil {
 		return fmt.Errorf("%w; see `ebb operations`", err)
 	}
-	o, err := bulk.Get(e.ctx, r.pool, c.ID)
+	o, err := bulk.Get(e.ctx, r.Pool, c.ID)
 	if err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ type operationsResumeCmd struct{ operationMove }
 func (operationsResumeCmd) Help() string {
 	return `Example:
 
-  ebb operations resume 7 --reason "the gateway is fast again"`
+  ebb operations resume 7 --reason "gateway latency recovered"`
 }
 
 func (c *operationsResumeCmd) Run(e *env) error {

@@ -59,7 +59,7 @@ func TestUp_DeliversExternalOutbox(t *testing.T) {
 		require.NoError(t, err)
 		return resp.StatusCode == http.StatusServiceUnavailable && bytes.Contains(body, []byte(fix)), string(body)
 	})
-	require.Empty(t, calls, "the events behind the row wait")
+	require.Empty(t, calls, "later events are blocked")
 	exec(fix)
 	require.JSONEq(t, `{"order":2,"total":1}`, testkit.Receive(t, calls, "the call for the second event"))
 }

@@ -53,14 +53,14 @@ func startPipeline(t *testing.T, destinations string, flags ...string) *pipeline
 	}()
 	t.Cleanup(func() {
 		stop()
-		require.Equal(t, exitOK, testkit.Receive(t, ended, "the end of ebb up"), errs.String())
+		require.Equal(t, exitOK, testkit.Receive(t, ended, "ebb up to exit"), errs.String())
 		http.DefaultTransport.(*http.Transport).CloseIdleConnections()
 	})
 	testkit.Eventually(t, func() (bool, string) {
 		select {
 		case status := <-ended:
 			ended <- status
-			t.Fatalf("ebb up ended with %d: %s", status, errs.String())
+			t.Fatalf("ebb up exited with %d: %s", status, errs.String())
 		default:
 		}
 		r, err := runfile.Read(runfile.Path(p.data))
@@ -99,7 +99,7 @@ func (p *pipeline) status(flags ...string) string {
 	p.t.Helper()
 	code, stdout, stderr := ebb(p.t, append([]string{"status", "--data", p.data}, flags...)...)
 	want := exitFailed
-	if strings.HasPrefix(stdout, "nothing is wrong") {
+	if strings.HasPrefix(stdout, "no problems found") {
 		want = exitOK
 	}
 	require.Equal(p.t, want, code, stdout+stderr)
@@ -138,7 +138,7 @@ func documents(t *testing.T, text string) (out []map[string]any) {
 		dec := json.NewDecoder(strings.NewReader(line))
 		dec.UseNumber()
 		var v map[string]any
-		require.NoError(t, dec.Decode(&v), "every line is a document: %s", text)
+		require.NoError(t, dec.Decode(&v), "each line must be a JSON document: %s", text)
 		out = append(out, v)
 	}
 	return out
@@ -170,7 +170,7 @@ func golden(t *testing.T, name, got string) {
 	}
 	want, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.Equal(t, string(want), got, "go test ./cmd/ebb -update writes %s", path)
+	require.Equal(t, string(want), got, "run go test ./cmd/ebb -update to regenerate %s", path)
 }
 
 // shape returns the field names and types of JSON documents, one per line. This is the structure
@@ -223,7 +223,7 @@ func TestCLI_RunningPipeline(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 
-	t.Run("an order that has ended", func(t *testing.T) {
+	t.Run("finished order", func(t *testing.T) {
 		p.ended("c-1", "99.90")
 		golden(t, "saga-list", p.ok("saga", "list"))
 		golden(t, "saga-show", p.ok("saga", "show", "1"))
@@ -250,19 +250,19 @@ $`, p.ok("cancel", "1", "--dry-run"))
 		golden(t, "simulator-ledger.shape", shape(p.lines("simulator", "ledger", "--order", "1")...))
 		require.Equal(t, "no violations\n", p.ok("simulator", "ledger", "--check"))
 	})
-	t.Run("a wait for an order is cut", func(t *testing.T) { p.waits(t) })
-	t.Run("a parked step and its retry", func(t *testing.T) { p.parks(t) })
+	t.Run("waiting order", func(t *testing.T) { p.waits(t) })
+	t.Run("retry parked step", func(t *testing.T) { p.parks(t) })
 	t.Run("status", func(t *testing.T) {
 		text, _ := p.exits(exitFailed, "status", "--json")
 		golden(t, "status.shape", shape(documents(t, text)...))
 		text, _ = p.exits(exitFailed, "status")
-		require.Regexp(t, `billing needs a decision, since .*: no route matches.*; 1 order waits, 7.00 USD\n  next: ebb retry \S+ --destination billing --reason TEXT`, text)
-		require.Regexp(t, `\ndatabase +answers\nslot +`+p.slot+` is read, .*\nkafka +\d+ records to read\nservices +1 of 1 ready\ndestinations  billing .1 parked., inventory\norders +1 open, 2 ended since .*; the oldest open one is 3, since `, text)
-		require.Contains(t, p.status("--brokers", noServer), "no event reaches the destinations: ")
+		require.Regexp(t, `billing requires operator action \(since .*\): no route matches.*; 1 order waiting, 7.00 USD\n  next: ebb retry \S+ --destination billing --reason TEXT`, text)
+		require.Regexp(t, `\ndatabase +reachable\nslot +`+p.slot+` is active, .*\nkafka +\d+ unread records\nservices +1 of 1 ready\ndestinations  billing .1 parked., inventory\norders +1 open, 2 finished since .*; oldest open order is 3, since `, text)
+		require.Contains(t, p.status("--brokers", noServer), "events are not reaching destinations: ")
 	})
 	t.Run("dead letters", func(t *testing.T) { p.deadLetters(t) })
 	t.Run("rates", func(t *testing.T) { p.simulator(t) })
-	t.Run("setting up again changes nothing", func(t *testing.T) {
+	t.Run("setup is idempotent", func(t *testing.T) {
 		for name, args := range map[string][]string{
 			"migrate": {"migrate", "--slot", p.slot, "--partitions", "1"}, "config-apply": {"config", "apply", "testdata/destinations"},
 		} {
@@ -275,16 +275,16 @@ $`, p.ok("cancel", "1", "--dry-run"))
 		}
 		require.Equal(t, "unchanged", p.lines("config", "apply", "testdata/destinations", "--dry-run")[0]["action"])
 	})
-	t.Run("a directory without a destination's file", func(t *testing.T) {
+	t.Run("missing destination file", func(t *testing.T) {
 		part := t.TempDir()
 		text, err := os.ReadFile("testdata/destinations/inventory.yaml")
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(part, "inventory.yaml"), text, 0o600))
-		require.Len(t, p.lines("config", "apply", part), 1, "the others go on")
+		require.Len(t, p.lines("config", "apply", part), 1, "other destinations stay active")
 		require.Contains(t, p.ok("config", "apply", "--prune", "--dry-run", part), "removed")
 		require.Equal(t, "unchanged", p.lines("config", "apply", "testdata/destinations")[0]["action"])
 	})
-	t.Run("the page for when something went wrong", func(t *testing.T) { p.runsItsPage(t) })
+	t.Run("troubleshooting page", func(t *testing.T) { p.runsItsPage(t) })
 	t.Run("nothing to do", func(*testing.T) {
 		p.ok("erase", "--customer", "nobody", "--reason", "x")
 		p.ok("destination", "compensate", "billing", "--reason", "x")
@@ -293,17 +293,17 @@ $`, p.ok("cancel", "1", "--dry-run"))
 		}
 		p.exits(exitUsage, "erase", "--customer", "customer-77", "--reason", "x") // the audit log would change
 	})
-	t.Run("what does not exist", func(t *testing.T) {
+	t.Run("not found", func(t *testing.T) {
 		for _, args := range [][]string{{"saga", "show", "999"}, {"dlq", "999"}} {
 			_, stderr := p.exits(exitNotFound, args...)
 			require.Contains(t, stderr, "ebb: ")
 		}
 		for _, args := range [][]string{{"destination", "pause"}, {"destination", "resume"}, {"destination", "compensate"}} {
 			_, stderr := p.exits(exitNotFound, append(args, "biling", "--reason", "x")...)
-			require.Contains(t, stderr, "there is no destination biling; did you mean billing?")
+			require.Contains(t, stderr, "unknown destination biling; did you mean billing?")
 		}
 		_, stderr := p.exits(exitNotFound, "saga", "show", "999", "--json")
-		require.Equal(t, json.Number("4"), documents(t, stderr)[0]["exit"], "errors are JSON too")
+		require.Equal(t, json.Number("4"), documents(t, stderr)[0]["exit"], "JSON errors")
 	})
 }
 
@@ -313,8 +313,8 @@ func (p *pipeline) waits(t *testing.T) {
 	order := p.order("c-4", "7")
 	testkit.Eventually(t, func() (bool, string) { // either consumer may read the event first
 		_, text, stderr := ebb(t, "saga", "show", order, "--data", p.data)
-		return strings.Contains(text, "waits: it comes after inventory") &&
-			strings.Contains(text, "waits: inventory has been called and has not answered yet"), text + stderr
+		return strings.Contains(text, "waiting: runs after inventory") &&
+			strings.Contains(text, "waiting: the call to inventory is in progress"), text + stderr
 	})
 	p.ok("simulator", "rates", "--latency", "inventory=0s")
 	testkit.Eventually(t, func() (bool, string) {
@@ -338,14 +338,14 @@ func (p *pipeline) parks(t *testing.T) {
 	golden(t, "saga-show.shape", shape(p.lines("saga", "show", id)...))
 	golden(t, "saga-list-attention", p.ok("saga", "list", "--attention"))
 	require.Regexp(t, `billing +call +1 `, p.ok("retry", id, "--dry-run"))
-	operation := p.lines("retry", id, "--yes", "--reason", "asked them")[0]["id"].(json.Number).String()
+	operation := p.lines("retry", id, "--yes", "--reason", "confirmed with the vendor")[0]["id"].(json.Number).String()
 	testkit.Eventually(t, func() (bool, string) {
 		text := p.ok("operations", "show", operation)
 		return strings.Contains(text, "FINISHED") && strings.Contains(text, "1 failed"), text
 	}) // the destination file is unchanged
 
 	p.ok("destination", "pause", "billing", "--reason", "a test")
-	waits := p.lines("retry", id, "--yes", "--reason", "asked them again")[0]["id"].(json.Number).String()
+	waits := p.lines("retry", id, "--yes", "--reason", "reconfirmed with the vendor")[0]["id"].(json.Number).String()
 	testkit.Eventually(t, func() (bool, string) {
 		text := p.ok("operations", "show", waits)
 		return strings.Contains(text, "billing was paused") && strings.Contains(text, "a test"), text
@@ -355,12 +355,12 @@ func (p *pipeline) parks(t *testing.T) {
 		text := p.ok("operations", "show", waits)
 		return strings.Contains(text, "FINISHED"), text
 	})
-	require.Contains(t, p.ok("retry", id, "--destination", "inventory", "--reason", "asked them"), "Nothing to do")
-	p.exits(exitNotFound, "retry", "77777", "--yes", "--reason", "asked them")
-	p.exits(exitUsage, "retry", "--yes", "--reason", "asked them")
-	require.Regexp(t, `^DESTINATION +EFFECT +STEPS +REASON\nbilling +done already +\d+ +-\nNothing to do.\n$`, p.ok("replay", "billing", "--from", "1h", "--dry-run"))
-	require.Regexp(t, `billing +skip +\d+ +its destination's file has not changed`, p.ok("replay", "billing", "--redo", "--from", "1h", "--dry-run"))
-	p.exits(exitUsage, "replay", "billing", "--yes", "--reason", "asked them")
+	require.Contains(t, p.ok("retry", id, "--destination", "inventory", "--reason", "confirmed with the vendor"), "Nothing to do")
+	p.exits(exitNotFound, "retry", "77777", "--yes", "--reason", "confirmed with the vendor")
+	p.exits(exitUsage, "retry", "--yes", "--reason", "confirmed with the vendor")
+	require.Regexp(t, `^DESTINATION +EFFECT +STEPS +REASON\nbilling +already done +\d+ +-\nNothing to do.\n$`, p.ok("replay", "billing", "--from", "1h", "--dry-run"))
+	require.Regexp(t, `billing +skip +\d+ +destination file has not changed`, p.ok("replay", "billing", "--redo", "--from", "1h", "--dry-run"))
+	p.exits(exitUsage, "replay", "billing", "--yes", "--reason", "confirmed with the vendor")
 	p.exits(exitNotFound, "replay", "nobody", "--from", "1h", "--dry-run")
 	p.exits(exitRejected, "operations", "pause", operation, "--reason", "too late")
 }
@@ -386,7 +386,7 @@ func (p *pipeline) deadLetters(t *testing.T) {
 	id := letter["id"].(json.Number).String()
 	full := p.lines("dlq", id)[0]
 	golden(t, "dlq-show.shape", shape(full))
-	require.Equal(t, map[string]any{"base64": "AP94"}, full["value"], "bytes that are no text are base64 alone")
+	require.Equal(t, map[string]any{"base64": "AP94"}, full["value"], "binary data is only base64-encoded")
 	require.Equal(t, map[string]any{"base64": "NDI=", "utf8": "42"}, full["key"])
 	golden(t, "dlq-groups", p.ok("dlq", "--groups", "--topic", schemas.TopicOrder))
 	golden(t, "dlq-groups.shape", shape(p.lines("dlq", "--groups", "--topic", schemas.TopicOrder)...))
@@ -399,7 +399,7 @@ func (p *pipeline) deadLetters(t *testing.T) {
 	p.exits(exitUsage, "redrive", id)
 	require.Contains(t, p.ok("redrive", id, "--dry-run"), "header id is missing")
 	golden(t, "redrive.shape", shape(p.lines("redrive", id, "--dismiss", "--yes", "--reason", "a test record")...))
-	require.Contains(t, p.ok("dlq", id), "ended:    dismissed")
+	require.Contains(t, p.ok("dlq", id), "resolved: dismissed")
 	require.Contains(t, p.ok("redrive", id, "--dismiss", "--reason", "a test record"), "Nothing to do")
 	p.exits(exitNotFound, "redrive", "0", "--dismiss", "--yes", "--reason", "0 does not mean all")
 }

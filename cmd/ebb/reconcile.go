@@ -5,11 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/reconcile"
 )
@@ -37,7 +36,7 @@ Examples:
 
 func (c *reconcileCmd) Run(e *env) error {
 	if c.Since <= 0 || c.Every < 0 {
-		return &usageError{errors.New("--since must be above zero, and --every must not be negative")}
+		return cmderr.Usage(errors.New("--since must be positive and --every must not be negative"))
 	}
 	if err := c.fill(true, false); err != nil {
 		return err
@@ -46,7 +45,7 @@ func (c *reconcileCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	pool, err := e.connect(c.where, 2)
+	pool, err := e.dialer(c.where).Pool(e.ctx, 2)
 	if err != nil {
 		return err
 	}
@@ -62,25 +61,15 @@ func (c *reconcileCmd) Run(e *env) error {
 	}
 	report, err := compare(e.ctx)
 	if err != nil {
-		return c.kafkaAway(err)
+		return e.dialer(c.where).KafkaError(err)
 	}
 	if err := one(e, report, printCompared); err != nil {
 		return err
 	}
-	if n := lost(report); n > 0 {
-		return fmt.Errorf("%d rows are missing in Kafka: stop every role, then `ebb recover --since %s` publishes them", n, c.Since)
+	if n := report.Lost(); n > 0 {
+		return fmt.Errorf("%d rows are missing from Kafka: stop all services, then run `ebb recover --since %s` to republish them", n, c.Since)
 	}
 	return nil
-}
-
-// lost counts the missing rows that Kafka retention cannot explain.
-func lost(report *reconcile.Report) (n int) {
-	for _, m := range report.Missing {
-		if !m.Deleted {
-			n++
-		}
-	}
-	return n
 }
 
 // shownRows is the maximum number of rows to print. It does not apply to --json.
@@ -89,22 +78,22 @@ const shownRows = 50
 func printCompared(w io.Writer, c *reconcile.Report) {
 	fmt.Fprintf(w, "%d rows from %s to %s, %d records read\n", c.Rows, stamp(c.From), stamp(c.To), c.Records)
 	if len(c.Missing) == 0 {
-		fmt.Fprintln(w, "nothing is missing")
+		fmt.Fprintln(w, "no missing rows")
 		return
 	}
 	rows := [][]string{}
 	for _, m := range c.Missing[:min(shownRows, len(c.Missing))] {
 		note := "lost"
 		if m.Deleted {
-			note = "older than what Kafka keeps"
+			note = "past Kafka retention"
 		}
 		rows = append(rows, []string{m.ID.String(), m.Table, m.AggregateType + " " + m.AggregateID, m.Type, stamp(m.CreatedAt), note})
 	}
 	table(w, "missing rows", []string{"ID", "OUTBOX", "AGGREGATE", "TYPE", "WRITTEN", ""}, rows)
 	if more := len(c.Missing) - shownRows; more > 0 {
-		fmt.Fprintf(w, "and %d more: --json has all\n", more)
+		fmt.Fprintf(w, "and %d more; use --json to list all\n", more)
 	}
-	fmt.Fprintf(w, "%d missing, %d of them lost for certain\n", len(c.Missing), lost(c))
+	fmt.Fprintf(w, "%d missing, %d confirmed lost\n", len(c.Missing), c.Lost())
 }
 
 // watch runs the comparison periodically.
@@ -112,31 +101,10 @@ func (c *reconcileCmd) watch(e *env, compare func(context.Context) (*reconcile.R
 	var g lifecycle.Group
 	ops := lifecycle.NewOps()
 	ops.Check("postgres", ping)
-	missing := prometheus.NewGauge(prometheus.GaugeOpts{Name: "ebb_reconcile_missing", Help: "Committed rows of the window that are not in Kafka."})
-	ops.Registry.MustRegister(missing)
-	var failure atomic.Pointer[error] // error from the latest comparison
-	failure.Store(new(error))
-	ops.Check("comparison", func(context.Context) error { return *failure.Load() })
+	run := services.Reconciler(ops, c.Every, compare, e.log)
 	if err := c.serve(e, &g, ops); err != nil {
 		return err
 	}
-	g.Add("reconcile", func(ctx context.Context) error {
-		every(ctx, c.Every, func() {
-			report, err := compare(ctx)
-			failure.Store(&err)
-			switch {
-			case ctx.Err() != nil:
-			case err != nil:
-				e.log.WarnContext(ctx, "the outboxes were not compared with Kafka", "error", err)
-			default:
-				n := lost(report)
-				missing.Set(float64(n))
-				if n > 0 {
-					e.log.ErrorContext(ctx, "rows are missing in Kafka: ebb reconcile lists them", "missing", n, "rows", report.Rows, "first", report.Missing[0].ID)
-				}
-			}
-		})
-		return nil
-	})
+	g.Add("reconcile", run)
 	return e.runService("reconcile", c.DSN, &g, ops)
 }

@@ -15,7 +15,7 @@ func TestReconcile_RunningPipeline(t *testing.T) {
 	p := startPipeline(t, "testdata/destinations")
 	p.ended("c", "10.00")
 	slot := "--slot=" + p.slot
-	require.Contains(t, p.ok("reconcile", slot), "nothing is missing")
+	require.Contains(t, p.ok("reconcile", slot), "no missing rows")
 	report := p.lines("reconcile", slot)[0]
 	require.NotEqual(t, "0", report["rows"])
 	require.Empty(t, report["missing"])

@@ -6,10 +6,16 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/infra"
+	"github.com/ebbline/ebb/cmd/internal/setup"
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
@@ -45,12 +51,12 @@ If the Kafka Connect URL is set, the connector is stopped and its offsets are de
 afterward. Pass --connect= to skip this when the relay is streaming.
 
 Exits 0 if everything was restored or accepted, 1 if losses are listed, and 5 if the database is rejected, services are
-still running, or Kafka contradicts --nothing-lost. With --dry-run, exits 1 if recovery is needed.
+still running, or Kafka contradicts --nothing-lost. With --dry-run, exits 1 if recovery is required.
 
 Examples:
 
   ebb recover --dry-run
-  ebb recover --reason "restored to Monday 09:00, the disk was lost"
+  ebb recover --reason "disk failure, restored to Monday 09:00"
   ebb recover --accept-loss --reason "reconciled with the payment provider"
   ebb recover --nothing-lost --reason "switchover to the standby in zone b"
   ebb recover --connect http://127.0.0.1:8083`
@@ -58,11 +64,11 @@ Examples:
 
 func (c *recoverCmd) Run(e *env) error {
 	if c.InFlight <= 0 {
-		return &usageError{errors.New("--in-flight must be above zero")}
+		return cmderr.Usage(errors.New("--in-flight must be positive"))
 	}
 	since, err := bulk.ParseTime(c.Since, time.Now())
 	if err != nil {
-		return &usageError{err}
+		return cmderr.Usage(err)
 	}
 	stop, err := c.infrastructure(e)
 	if err != nil {
@@ -80,15 +86,57 @@ func (c *recoverCmd) Run(e *env) error {
 	defer s.Close()
 	out, err := c.recover(e, s, cdc, c.stream(e, s, since))
 	if err != nil {
-		return c.kafkaAway(err)
+		return e.dialer(c.where).KafkaError(err)
 	}
 	if err := one(e, out, printRecovered); err != nil {
 		return err
 	}
 	if c.DryRun && (out.Reason != "" || len(out.Stream.Reasons) > 0) {
-		return errors.New("a recovery is needed: run the same command without --dry-run")
+		return errors.New("recovery is required: rerun the command without --dry-run")
 	}
 	return out.Err()
+}
+
+// infrastructure resolves the server addresses. If they belong to an `ebb up` that has exited, it
+// runs the embedded servers until stop is called.
+func (c *recoverCmd) infrastructure(e *env) (stop func(), err error) {
+	if err := c.fill(true, true); err != nil {
+		return nil, err
+	}
+	c.Slot = c.slot(c.where)
+	if !c.embedded.kafka || !c.found.Exited() {
+		return func() {}, nil
+	}
+	flags := infraFlags{Data: filepath.Dir(c.found.Path), Slot: c.Slot, Sync: true}
+	if c.found.Postgres == "" {
+		flags.Postgres = c.found.DSN
+	}
+	addrs, stop, err := infra.Reopen(e.ctx, flags.infraConfig(e))
+	if err != nil {
+		return nil, err
+	}
+	c.DSN, c.Brokers, c.Registry = addrs.DSN, addrs.Brokers, addrs.Registry
+	return stop, nil
+}
+
+// stream returns the configuration for republishing outbox events to Kafka.
+func (c *recoverCmd) stream(e *env, s *service.Session, since time.Time) republish.Config {
+	return republish.Config{
+		Pool: s.Pool, Topics: setup.Topics(c.partitions(), 0), Since: since,
+		Relay: relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: e.log},
+	}
+}
+
+// connector returns the Debezium connector, or nil if no Kafka Connect address is set.
+func (c *recoverCmd) connector(e *env) (*recovery.Connector, error) {
+	if c.Connect == "" {
+		return nil, nil
+	}
+	client, err := c.client()
+	if err != nil {
+		return nil, err
+	}
+	return recovery.FindConnector(e.ctx, client, c.Name)
 }
 
 // session opens an operator session with its own application name, so that its connections are not
@@ -96,7 +144,7 @@ func (c *recoverCmd) Run(e *env) error {
 func (c *recoverCmd) session(e *env) (*service.Session, error) {
 	w := c.where
 	w.app = "ebb-recover"
-	return e.openSoon(w, 4)
+	return e.dialer(w).Session(e.ctx, 4)
 }
 
 func (c *recoverCmd) recover(e *env, s *service.Session, cdc *recovery.Connector, stream republish.Config) (recovery.Result, error) {
@@ -105,23 +153,47 @@ func (c *recoverCmd) recover(e *env, s *service.Session, cdc *recovery.Connector
 		return recovery.Result{}, err
 	}
 	return recovery.Run(e.ctx, recovery.Config{
-		Pool: s.Pool, Store: s.Store, Orders: orders, Codec: s.Codec, Identity: identityConfig(c.where, s.Kafka, e.log), Envelope: c.envelope(),
+		Pool: s.Pool, Store: s.Store, Orders: orders, Codec: s.Codec, Identity: c.connection(e.log).Identity(s.Kafka), Envelope: c.envelope(),
 		Stream: stream, Connector: cdc, DryRun: c.DryRun,
 		InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
 		Who: e.by, Reason: c.Reason, Logger: e.log,
 	})
 }
 
+func printRecovered(w io.Writer, r recovery.Result) {
+	printRecovery(w, r.Report)
+	for _, reason := range r.Stream.Reasons {
+		fmt.Fprintf(w, "events missing from Kafka: %s\n", reason)
+	}
+	if len(r.Stream.Reasons) > 0 {
+		since := "all events"
+		if !r.Stream.Since.IsZero() {
+			since = "since " + stamp(r.Stream.Since)
+		}
+		fmt.Fprintf(w, "outbox events republished: %d (%s)\n", r.Stream.Events, since)
+	}
+	lost := r.Reason != "" || len(r.Stream.Reasons) > 0
+	switch c := r.Connector; {
+	case c == nil, !lost && c.State != connector.Stopped:
+	case !lost: // a prior recovery was killed just before exiting, or the relay is streaming
+		fmt.Fprintf(w, "connector %s is stopped: run `ebb relay --hand-back` to resume it from the slot, unless you use the relay\n", c.Name)
+	case c.Forgotten:
+		fmt.Fprintf(w, "connector %s is stopped and its offsets were deleted: run `ebb connector restart` to resume it, unless you use the relay\n", c.Name)
+	default:
+		fmt.Fprintf(w, "connector %s is %s: it will be stopped and its offsets deleted\n", c.Name, c.State)
+	}
+}
+
 func printRecovery(w io.Writer, r *recovery.Report) {
 	if r.Reason == "" {
-		fmt.Fprintf(w, "the database is the one that Kafka knows (%s), and has lost nothing\n", r.Server)
+		fmt.Fprintf(w, "the database matches Kafka (%s); no data was lost\n", r.Server)
 		return
 	}
 	var events []string
 	for _, topic := range slices.Sorted(maps.Keys(r.Events)) {
-		events = append(events, fmt.Sprintf("%d of %s", r.Events[topic], topic))
+		events = append(events, fmt.Sprintf("%d in %s", r.Events[topic], topic))
 	}
-	fmt.Fprintf(w, "why         %s\n", r.Reason)
+	fmt.Fprintf(w, "reason      %s\n", r.Reason)
 	if !r.From.IsZero() {
 		fmt.Fprintf(w, "period      %s to %s\n", stamp(r.From), stamp(r.To))
 	}
@@ -138,16 +210,16 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	if d == nil {
 		return
 	}
-	fmt.Fprintf(w, "restored    %d orders; %d steps may have happened, and %d of them require operator action\n", d.OrdersWritten, d.InDoubt, d.Parked)
+	fmt.Fprintf(w, "restored    %d orders; %d steps are in doubt, of which %d require operator action\n", d.OrdersWritten, d.InDoubt, d.Parked)
 	for _, decision := range d.Decisions {
 		fmt.Fprintf(w, "restored    %s\n", decision)
 	}
 	printManualSteps(w, d.Manual)
 	if len(d.IDsTaken) > 0 {
-		fmt.Fprintf(w, "not written %d orders, whose ids other orders have here: %v\n", len(d.IDsTaken), d.IDsTaken)
+		fmt.Fprintf(w, "skipped     %d orders whose IDs are already in use: %v\n", len(d.IDsTaken), d.IDsTaken)
 	}
 	if r.Err() == nil {
-		fmt.Fprintln(w, "services can be started; `ebb saga list --attention` shows what requires operator action")
+		fmt.Fprintln(w, "services can be started; run `ebb saga list --attention` to list sagas that require operator action")
 	}
 }
 

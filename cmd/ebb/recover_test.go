@@ -45,7 +45,7 @@ func startRestored(t *testing.T) *restored {
 		status, _, stderr := ebb(t, args...)
 		require.Equal(t, exitOK, status, stderr)
 	}
-	guard, err := dbidentity.New(identityConfig(where{DSN: dsn}, service.Kafka{Brokers: brokers}, slog.New(slog.DiscardHandler)))
+	guard, err := dbidentity.New(service.Config{DSN: dsn, Logger: slog.New(slog.DiscardHandler)}.Identity(service.Kafka{Brokers: brokers}))
 	require.NoError(t, err)
 	require.NoError(t, guard.Verify(t.Context()))
 	guard.Close()
@@ -86,7 +86,7 @@ func TestRecover_StopsConnector(t *testing.T) {
 	forgotten := func() int { return r.connect.Called("DELETE /connectors/ebb-outbox/offsets") }
 	status, stdout, stderr := r.recover("--dry-run")
 	require.Equal(t, exitFailed, status, stderr)
-	require.Contains(t, stdout, "connector ebb-outbox is RUNNING: it will be stopped and forget its offsets", stderr)
+	require.Contains(t, stdout, "connector ebb-outbox is RUNNING: it will be stopped and its offsets deleted", stderr)
 	r.killed("recover.begun")
 	require.Equal(t, connector.Running, r.state())
 	r.killed("republish.sent")
@@ -99,18 +99,18 @@ func TestRecover_StopsConnector(t *testing.T) {
 
 	status, stdout, stderr = r.recover("--reason", "restored")
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "connector ebb-outbox is stopped and has forgotten its offsets: `ebb connector restart`")
+	require.Contains(t, stdout, "connector ebb-outbox is stopped and its offsets were deleted: run `ebb connector restart`")
 	require.Equal(t, connector.Stopped, r.state())
 	require.Equal(t, 3, forgotten())
-	status, stdout, stderr = r.recover("--reason", "killed at its very end")
+	status, stdout, stderr = r.recover("--reason", "killed just before exit")
 	require.Equal(t, exitOK, status, stderr)
-	require.Contains(t, stdout, "connector ebb-outbox is stopped: `ebb relay --hand-back`")
+	require.Contains(t, stdout, "connector ebb-outbox is stopped: run `ebb relay --hand-back`")
 	status, _, stderr = ebb(t, "connector", "restart", "--connect", r.connect.URL)
 	require.Equal(t, exitOK, status, stderr)
 	status, stdout, stderr = r.recover("--reason", "again", "--json")
 	require.Equal(t, exitOK, status, stderr)
 	require.Equal(t, map[string]any{"name": "ebb-outbox", "state": "RUNNING", "offsetsDeleted": false}, documents(t, stdout)[0]["connector"])
-	require.Equal(t, connector.Running, r.state(), "a database that is well leaves the connector alone")
+	require.Equal(t, connector.Running, r.state(), "the connector is untouched if the database is healthy")
 }
 
 // Connector problems must be reported before anything is changed.
@@ -122,7 +122,7 @@ func TestRecover_RequiresConnector(t *testing.T) {
 		status int
 		says   string
 	}{
-		{[]string{"--connect", "http://127.0.0.1:1"}, exitUnreachable, "nothing was changed: run `ebb recover` again"},
+		{[]string{"--connect", "http://127.0.0.1:1"}, exitUnreachable, "nothing was changed. Run `ebb recover` again"},
 		{[]string{"--connect", fake.URL}, exitNotFound, "`ebb connector apply --stopped`"},
 	} {
 		status, _, stderr := ebb(t, append([]string{"recover", "--reason", "x", "--dsn", "x", "--brokers", "x", "--registry", "x"}, c.args...)...)
@@ -174,5 +174,5 @@ func TestRecover_RestoresUnconsumedOrder(t *testing.T) {
 
 	require.Contains(t, run(exitFailed, "--dry-run"), "orders lost 1")
 	require.Contains(t, run(exitOK), "restored    1 orders")
-	require.Contains(t, run(exitOK, "--dry-run"), "has lost nothing")
+	require.Contains(t, run(exitOK, "--dry-run"), "no data was lost")
 }

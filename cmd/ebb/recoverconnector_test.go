@@ -32,7 +32,7 @@ func TestRecover_ReportsStalledConnect(t *testing.T) {
 	status, _, stderr := ebb(t, append([]string{"recover", "--connect", stalled.URL}, r.args...)...)
 	require.Equal(t, exitUnreachable, status, stderr)
 	require.Contains(t, stderr, "restart the Kafka Connect workers")
-	require.NotContains(t, stderr, "the address is from", "the error blames the broker address")
+	require.NotRegexp(t, "address (is )?from", stderr, "the error must not blame the broker address")
 }
 
 func TestConnectorApply_StoppedNeverStartsTheConnector(t *testing.T) {

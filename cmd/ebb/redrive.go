@@ -1,19 +1,15 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/ops/bulk"
-	"github.com/ebbline/ebb/producer/order"
-	"github.com/ebbline/ebb/producer/outcome"
 	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/saga/service"
 )
 
 type redriveCmd struct {
@@ -35,21 +31,21 @@ command does not send duplicates.
 Examples:
 
   ebb redrive --dry-run --header-id event_id
-  ebb redrive --topic outbox.event.order --header-id event_id --reason "the consumers had the wrong header"
-  ebb redrive 7 --dismiss --reason "a test record"`
+  ebb redrive --topic outbox.event.order --header-id event_id --reason "consumers used the wrong header name"
+  ebb redrive 7 --dismiss --reason "test record"`
 }
 
 func (c *redriveCmd) Run(e *env) error {
 	since, err := bulk.ParseTime(c.Since, time.Now())
 	if err != nil {
-		return &usageError{fmt.Errorf("--since: %w", err)}
+		return cmderr.Usage(fmt.Errorf("--since: %w", err))
 	}
 	letters := bulk.Letters{ID: c.ID, Topic: c.Topic, Cause: c.Cause, Since: since}
 	if err := c.check(letters != bulk.Letters{}); err != nil {
 		return err
 	}
 	if err := c.envelope().Validate(); err != nil {
-		return &usageError{err}
+		return cmderr.Usage(err)
 	}
 	s, err := e.operate(c.where)
 	if err != nil {
@@ -60,7 +56,7 @@ func (c *redriveCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	r := bulk.Redriver{Pool: s.Pool, Store: s.Store, Envelope: c.envelope(), Outcome: outcomeOf(s, orders)}
+	r := bulk.Redriver{Pool: s.Pool, Store: s.Store, Envelope: c.envelope(), Outcome: services.OutcomeHandler(s, orders)}
 	action := bulk.Redrive
 	if c.Dismiss {
 		action = bulk.Dismiss
@@ -85,16 +81,4 @@ func printRedriven(w io.Writer, results []bulk.Redriven) {
 		rows[i] = []string{dash(d.Topic), strconv.Itoa(d.Records), d.Action, dash(d.Result)}
 	}
 	table(w, "dead letters", []string{"TOPIC", "RECORDS", "ACTION", "RESULT"}, rows)
-}
-
-// outcomeOf returns a function that applies a saga's outcome to its order.
-func outcomeOf(s *service.Session, orders *postgres.Store) func(context.Context, *kgo.Record) error {
-	return func(ctx context.Context, r *kgo.Record) error {
-		out, err := outcome.Read(ctx, s.Codec, r)
-		if err != nil {
-			return err
-		}
-		_, err = orders.ApplyOutcomes(ctx, []order.Outcome{out})
-		return err
-	}
 }

@@ -36,7 +36,7 @@ func TestReference_MatchesBinary(t *testing.T) {
 		require.NoError(t, os.WriteFile(reference, []byte(head+begin+want+end+tail), 0o644))
 		return
 	}
-	require.Equal(t, want, got, "go test ./cmd/ebb -run Reference -update writes it")
+	require.Equal(t, want, got, "run go test ./cmd/ebb -run Reference -update to regenerate it")
 }
 
 func TestReference_ListsExitCodes(t *testing.T) {

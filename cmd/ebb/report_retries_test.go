@@ -25,7 +25,7 @@ func TestStatus_ReportsFailuresThatReadinessOmits(t *testing.T) {
 		})
 	}
 
-	_, err := pool.Exec(t.Context(), `ALTER TABLE ebb.operations ADD CONSTRAINT never_ends CHECK (ended_at IS NULL);
+	_, err := pool.Exec(t.Context(), `ALTER TABLE ebb.operations ADD CONSTRAINT never_ends CHECK (finished_at IS NULL);
 		INSERT INTO ebb.operations (action, selection, who, reason, rate) VALUES ('retry', '', 'ada', 'test', 0)`)
 	require.NoError(t, err)
 	require.NoError(t, os.Rename(users, users+".old"))

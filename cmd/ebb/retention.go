@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -11,10 +10,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/debezium/cdc"
-	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/saga/sagastore"
 )
 
 // keeping holds the retention period flag.
@@ -24,27 +22,6 @@ type keeping struct {
 
 func (k keeping) config(pool *pgxpool.Pool, slot string, log *slog.Logger, outboxes ...string) retention.Config {
 	return retention.Config{Pool: pool, Slot: slot, Outboxes: append(cdc.DefaultTables(), outboxes...), Keep: k.Keep, Logger: log}
-}
-
-// addRetention adds an hourly task that creates partitions for the upcoming days and deletes
-// expired data.
-func addRetention(g *lifecycle.Group, store *sagastore.Store, cfg retention.Config, log *slog.Logger) error {
-	old, err := retention.New(cfg)
-	if err != nil {
-		return &usageError{err}
-	}
-	g.Add("retention", func(ctx context.Context) error {
-		every(ctx, time.Hour, func() {
-			if err := store.Maintain(ctx); err != nil && ctx.Err() == nil {
-				log.WarnContext(ctx, "partitions of the days to come were not made", "error", err)
-			}
-			if _, err := old.Run(ctx); err != nil && ctx.Err() == nil {
-				log.WarnContext(ctx, "old data was not deleted", "error", err)
-			}
-		})
-		return nil
-	})
-	return nil
 }
 
 type retentionCmd struct {
@@ -74,14 +51,14 @@ func (c *retentionCmd) Run(e *env) error {
 	if err := c.fill(false, false); err != nil {
 		return err
 	}
-	pool, err := e.connect(c.where, 2)
+	pool, err := e.dialer(c.where).Pool(e.ctx, 2)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
 	old, err := retention.New(c.config(pool, c.slot(c.where), e.log, c.Outbox...))
 	if err != nil {
-		return &usageError{err}
+		return cmderr.Usage(err)
 	}
 	done, err := old.Run(e.ctx)
 	return errors.Join(list(e, done, printOutcomes), err)
@@ -93,8 +70,8 @@ func printOutcomes(w io.Writer, done []retention.Outcome) {
 		rows[i] = []string{o.Table, string(o.Action), strconv.FormatInt(o.Rows, 10), dash(o.Why)}
 	}
 	if len(rows) == 0 {
-		fmt.Fprintln(w, "nothing is older than the retention")
+		fmt.Fprintln(w, "no expired data")
 		return
 	}
-	table(w, "tables", []string{"TABLE", "ACTION", "ROWS", "WHY"}, rows)
+	table(w, "tables", []string{"TABLE", "ACTION", "ROWS", "REASON"}, rows)
 }

@@ -25,7 +25,7 @@ func TestRetention_KeepsUnstreamedRows(t *testing.T) {
 		return stdout
 	}
 	migrate()
-	require.Equal(t, "nothing is older than the retention\n", once())
+	require.Equal(t, "no expired data\n", once())
 	pool := testkit.Pool(t, dsn)
 	for _, sql := range []string{
 		`CREATE TABLE orders.outbox_20200101 PARTITION OF orders.outbox FOR VALUES FROM ('016f5e66-e800-0000-0000-000000000000') TO ('016f638d-4400-0000-0000-000000000000')`,
@@ -37,15 +37,15 @@ func TestRetention_KeepsUnstreamedRows(t *testing.T) {
 		require.NoError(t, err, sql)
 	}
 	migrate()
-	require.Contains(t, once(), "had rows already")
+	require.Contains(t, once(), "already had rows")
 	require.NoError(t, retention.CloseGap(t.Context(), pool, slot))
 	require.Contains(t, once(), "closed")
-	require.Contains(t, once(), "has not confirmed all of its rows yet")
+	require.Contains(t, once(), "has not yet confirmed all rows")
 	_, err := pool.Exec(t.Context(), "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", slot)
 	require.NoError(t, err)
 	require.Contains(t, once(), "dropped")
 
 	status, _, stderr := ebb(t, "retention", "--keep", "1h", "--dsn", dsn)
 	require.Equal(t, exitUsage, status)
-	require.Contains(t, stderr, "a day is the least")
+	require.Contains(t, stderr, "must be at least 24h")
 }

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"context"
 	"net/http"
 	"os"
 	"runtime/debug"
-	"sync/atomic"
 	"time"
 
 	"github.com/ebbline/ebb/internal/lifecycle"
@@ -38,33 +36,6 @@ func (v served) serve(e *env, g *lifecycle.Group, ops *lifecycle.Ops) error {
 func frugal() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(50)
-	}
-}
-
-// onceTrue returns a check that calls check until it succeeds, and then always succeeds.
-func onceTrue(check func(ctx context.Context) error) func(ctx context.Context) error {
-	var passed atomic.Bool
-	return func(ctx context.Context) error {
-		if passed.Load() {
-			return nil
-		}
-		err := check(ctx)
-		passed.Store(err == nil)
-		return err
-	}
-}
-
-// every calls f immediately and then at interval d until ctx is canceled.
-func every(ctx context.Context, d time.Duration, f func()) {
-	tick := time.NewTicker(d)
-	defer tick.Stop()
-	for {
-		f()
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/internal/runfile"
 )
 
@@ -18,10 +19,10 @@ type dataDir struct {
 func (p dataDir) missing(flag, variable string) error {
 	above := ""
 	if here, err := os.Getwd(); err == nil && p.Data == filepath.Join(here, ".ebb") {
-		above = " or in a directory above"
+		above = " or any parent directory"
 	}
-	return &usageError{fmt.Errorf("no address: no running Ebb is named in %s%s, and %s is not set; start `ebb up`, set %s, or use %s",
-		runfile.Path(p.Data), above, variable, variable, flag)}
+	return cmderr.Usage(fmt.Errorf("no running instance found in %s%s, and %s is not set; run `ebb up`, set %s, or use %s",
+		runfile.Path(p.Data), above, variable, variable, flag))
 }
 
 // resolve returns url if it is set, and the server's URL from the run file otherwise. from
@@ -37,7 +38,7 @@ func (p dataDir) resolve(server, url, variable string, in func(runfile.File) str
 	case base == "":
 		return "", "", p.missing("--url", variable)
 	case r.Exited():
-		return "", "", &unreachableError{fmt.Errorf("%s does not run%s", server, r.Hint())}
+		return "", "", cmderr.Unreachable(fmt.Errorf("%s is not running%s", server, r.Hint()))
 	}
 	return base, r.Hint(), nil
 }

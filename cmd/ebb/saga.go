@@ -7,6 +7,8 @@ import (
 	"io"
 	"strconv"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/dial"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -41,13 +43,13 @@ func (c *sagaListCmd) Run(e *env) error {
 	if c.After != "" {
 		var err error
 		if after, err = saga.ParseID(c.After); err != nil {
-			return &usageError{fmt.Errorf("--after: %w; it is the first column of the page before", err)}
+			return cmderr.Usage(fmt.Errorf("--after: %w; use the last ID from the previous page", err))
 		}
 	}
 	which := sagastore.List(c.State)
 	switch {
 	case c.Attention && c.State != "":
-		return &usageError{errors.New("--state and --attention are two lists: give one of them")}
+		return cmderr.Usage(errors.New("--state cannot be combined with --attention"))
 	case c.Attention:
 		which = sagastore.ListAttention
 	}
@@ -55,12 +57,12 @@ func (c *sagaListCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	defer r.close()
-	sagas, err := r.store.List(e.ctx, which, after, c.Limit)
+	defer r.Close()
+	sagas, err := r.Store.List(e.ctx, which, after, c.Limit)
 	if err != nil {
 		return err
 	}
-	if err := inspect.Explain(e.ctx, r.pool, r.store, sagas); err != nil {
+	if err := inspect.Explain(e.ctx, r.Pool, r.Store, sagas); err != nil {
 		return err
 	}
 	return list(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {
@@ -68,7 +70,7 @@ func (c *sagaListCmd) Run(e *env) error {
 		for i, s := range sagas {
 			rows[i] = []string{s.ID, s.EventType, s.AggregateID, strconv.FormatInt(s.Version, 10), s.State, progress(s.Steps), stamp(s.CreatedAt), dash(s.Waits)}
 		}
-		table(w, "sagas", []string{"ID", "EVENT", "ORDER", "VERSION", "STATE", "STEPS", "CREATED", "WAITS"}, rows)
+		table(w, "sagas", []string{"ID", "EVENT", "ORDER", "VERSION", "STATE", "STEPS", "CREATED", "BLOCKER"}, rows)
 		if len(sagas) == c.Limit {
 			fmt.Fprintf(w, "more: --after %s\n", sagas[len(sagas)-1].ID)
 		}
@@ -106,21 +108,21 @@ func (c *sagaShowCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	defer r.close()
-	sagas, err := inspect.Sagas(e.ctx, r.store, c.ID)
+	defer r.Close()
+	sagas, err := inspect.Sagas(e.ctx, r.Store, c.ID)
 	if err != nil {
 		return err
 	}
-	if err := r.explain(e.ctx, sagas, !c.Calls && !e.json); err != nil {
+	if err := annotateSagas(e.ctx, r, sagas, !c.Calls && !e.json); err != nil {
 		return err
 	}
 	return list(e, sagas, printSagas)
 }
 
-// explain annotates sagas with their wait reasons and step attempts.
-func (r *reader) explain(ctx context.Context, sagas []sagastore.SagaView, brief bool) error {
-	if err := inspect.Explain(ctx, r.pool, r.store, sagas); err != nil {
+// annotateSagas adds wait reasons and step attempts to sagas.
+func annotateSagas(ctx context.Context, r *dial.Reader, sagas []sagastore.SagaView, brief bool) error {
+	if err := inspect.Explain(ctx, r.Pool, r.Store, sagas); err != nil {
 		return err
 	}
-	return inspect.Details(ctx, r.pool, r.store, brief, sagas)
+	return inspect.Details(ctx, r.Pool, r.Store, brief, sagas)
 }

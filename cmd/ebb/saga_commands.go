@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/ops/resolve"
 	"github.com/ebbline/ebb/saga"
@@ -98,7 +99,7 @@ func (f responseFlags) read() ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("--response: %w", err)
 	case len(body) > maxResponse:
-		return nil, fmt.Errorf("--response: longer than %d bytes, which no answer may be", maxResponse)
+		return nil, fmt.Errorf("--response: exceeds the limit of %d bytes", maxResponse)
 	}
 	return body, nil
 }
@@ -117,10 +118,10 @@ func (sagaResolveCmd) Help() string {
 
 Examples:
 
-  ebb saga resolve 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001 billing --happened --response charge.json --reason "seen in the gateway's list"
-  ebb saga resolve 21 billing --not-happened --reason "not in the gateway's list of the day"
-  ebb saga resolve 21 billing undo --manual "refund 4711" --reason "the gateway is closed for good"
-  ebb saga resolve 21 shipping undo --skip --reason "the parcel has arrived and is paid for"`
+  ebb saga resolve 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001 billing --happened --response charge.json --reason "found in the gateway dashboard"
+  ebb saga resolve 21 billing --not-happened --reason "not in the daily gateway report"
+  ebb saga resolve 21 billing undo --manual "refund 4711" --reason "gateway decommissioned"
+  ebb saga resolve 21 shipping undo --skip --reason "package delivered and paid for"`
 }
 
 func (c *sagaResolveCmd) Run(e *env) error {
@@ -128,24 +129,24 @@ func (c *sagaResolveCmd) Run(e *env) error {
 	var action, says string
 	switch {
 	case c.Happened:
-		r.Action, action, says = inspect.Happened, "resolve as happened", "happened"
+		r.Action, action, says = inspect.Happened, "resolve as happened", "resolved as happened"
 	case c.NotHappened:
-		r.Action, action, says = inspect.NotHappened, "resolve as not happened", "did not happen"
+		r.Action, action, says = inspect.NotHappened, "resolve as not happened", "resolved as not happened"
 	case c.Skip:
 		r.Action, action, says = inspect.Skip, "skip", "is skipped"
 	default:
-		r.Action, action, says = inspect.Manual, "resolve as done by hand", "is done"
+		r.Action, action, says = inspect.Manual, "resolve manually", "resolved manually"
 	}
 	if c.Response != "" {
 		body, err := c.read()
 		if err != nil {
-			return &usageError{err}
+			return cmderr.Usage(err)
 		}
 		r.Response = string(body)
 	}
 	id, err := c.act(e, c.in, r)
 	if errors.Is(err, resolve.ErrUnconfirmed) {
-		return &usageError{fmt.Errorf("%w; pass it with --response FILE, or accept a manual undo with --without-response", resolve.ErrUnconfirmed)}
+		return cmderr.Usage(fmt.Errorf("%w; pass it with --response FILE, or accept a manual undo with --without-response", resolve.ErrUnconfirmed))
 	}
 	if err != nil {
 		return err
@@ -162,11 +163,11 @@ type sagaCompensateCmd struct {
 func (sagaCompensateCmd) Help() string {
 	return `Example:
 
-  ebb saga compensate 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001 --reason "the warehouse has burnt down"`
+  ebb saga compensate 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001 --reason "warehouse cannot fulfill the order"`
 }
 
 func (c *sagaCompensateCmd) Run(e *env) error {
-	return c.make(e, inspect.Compensate, "is undone")
+	return c.make(e, inspect.Compensate, "is being compensated")
 }
 
 type sagaKeepCmd struct {
@@ -179,9 +180,9 @@ remains CANCELING until an operator keeps the saga or runs "ebb saga compensate"
 
 Example:
 
-  ebb saga keep 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001 --reason "the parcel has left the house"`
+  ebb saga keep 019347a0-6c5e-7c3a-9d55-0f2f4bd1a001 --reason "package already shipped"`
 }
 
 func (c *sagaKeepCmd) Run(e *env) error {
-	return c.make(e, inspect.Keep, "stays")
+	return c.make(e, inspect.Keep, "is kept and will not be compensated")
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -25,17 +26,17 @@ func sagaMeant(ctx context.Context, store *sagastore.Store, name string, has fun
 	}
 	switch len(meant) {
 	case 0:
-		return saga.ID{}, fmt.Errorf("%w: none of the %d sagas of order %s has it; see `ebb saga show %s`", saga.ErrNoStep, len(views), plain(name), plain(name))
+		return saga.ID{}, fmt.Errorf("%w: not found in any of the %d sagas of order %s; see `ebb saga show %s`", saga.ErrNoStep, len(views), plain(name), plain(name))
 	case 1:
 		return saga.ParseID(meant[0].ID)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "order %s has %d sagas; nothing was changed: name the one that is meant", plain(name), len(meant))
+	fmt.Fprintf(&b, "order %s has %d sagas; nothing was changed: specify a saga ID", plain(name), len(meant))
 	for _, v := range meant {
 		fmt.Fprintf(&b, "\n  %s  %s, version %d  %s", v.ID, v.EventType, v.Version, v.State)
 		if v.Attention != "" {
 			fmt.Fprintf(&b, "  attention: %s", plain(v.Attention))
 		}
 	}
-	return saga.ID{}, &usageError{errors.New(b.String())}
+	return saga.ID{}, cmderr.Usage(errors.New(b.String()))
 }

@@ -20,13 +20,13 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 			fmt.Fprintln(w)
 		}
 		fmt.Fprintf(w, "saga %s  %s of order %s, version %d  %s\n", s.ID, s.EventType, plain(s.AggregateID), s.Version, s.State)
-		fmt.Fprintf(w, "  begun %s, moved %s\n", stamp(s.CreatedAt), stamp(s.UpdatedAt))
+		fmt.Fprintf(w, "  started %s, updated %s\n", stamp(s.CreatedAt), stamp(s.UpdatedAt))
 		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.State == saga.Parked.String() }) { // a parked step prints this itself
 			printLine(w, "  ", "attention", s.Attention)
 		}
 		printLine(w, "  ", "reason", s.Reason)
 		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Waits == s.Waits }) {
-			printLine(w, "  ", "waits", s.Waits)
+			printLine(w, "  ", "waiting", s.Waits)
 			printLine(w, "  ", "next", s.Next)
 		}
 		for _, t := range s.Steps {
@@ -35,9 +35,9 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 				printAttempts(w, s.CreatedAt, t.Attempts)
 				printRequest(w, t.Request)
 			}
-			printLine(w, "      ", "waits", t.Waits)
+			printLine(w, "      ", "waiting", t.Waits)
 			if t.State == saga.Parked.String() {
-				fmt.Fprintf(w, "      may have happened: %t; Idempotency-Key %s\n", t.InDoubt, t.Key)
+				fmt.Fprintf(w, "      in doubt: %t; Idempotency-Key %s\n", t.InDoubt, t.Key)
 			}
 			printLine(w, "      ", "next", t.Next)
 		}
@@ -108,7 +108,7 @@ const shownAttempts = 20
 
 func printAttempts(w io.Writer, begun time.Time, attempts []sagastore.AttemptView) {
 	if left := len(attempts) - shownAttempts; left > 0 {
-		fmt.Fprintf(w, "      … %d attempts before these; --json has all\n", left)
+		fmt.Fprintf(w, "      … %d earlier attempts omitted; use --json to show all\n", left)
 		attempts = attempts[left:]
 	}
 	for _, a := range attempts {
@@ -126,17 +126,17 @@ func printAttempt(w io.Writer, begun time.Time, a sagastore.AttemptView) {
 	line := fmt.Sprintf("      attempt %d  %s  +%s  %s  %s  took %s", a.Attempt, stamp(a.StartedAt), round(a.StartedAt.Sub(begun)), a.Outcome, status,
 		fine(micros(a.Micros)))
 	if !a.Sent {
-		line += "  nothing sent"
+		line += "  not sent"
 	}
 	if a.Fenced {
-		line += "  came too late to count"
+		line += "  ignored (late result)"
 	}
 	if a.Error != "" {
 		line += "  " + plain(a.Error)
 	}
 	fmt.Fprintln(w, line)
 	if a.Response != "" {
-		fmt.Fprintf(w, "        answered: %s\n", plain(a.Response))
+		fmt.Fprintf(w, "        response: %s\n", plain(a.Response))
 	}
 }
 

@@ -23,6 +23,6 @@ func TestPrintSagas_ShowsResponses(t *testing.T) {
 	var out strings.Builder
 	printSagas(&out, sagas)
 	require.Contains(t, out.String(), "      request: POST /vouchers {\"order\":7}\n        X-Card: ***\n")
-	require.Contains(t, out.String(), `answered: {"id":"v-1"}`)
-	require.Contains(t, out.String(), "answered: "+long+"\n")
+	require.Contains(t, out.String(), `response: {"id":"v-1"}`)
+	require.Contains(t, out.String(), "response: "+long+"\n")
 }

@@ -3,14 +3,12 @@ package main
 import (
 	"fmt"
 	"net"
-	"net/http"
 	"os"
 	"os/user"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/console/signin"
-	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/saga/service"
 )
 
 // access holds the access control flags for the order API and the console.
@@ -23,8 +21,8 @@ type access struct {
 // unless --allow-anyone is set.
 func (a access) gate(e *env, addr string) (*signin.Gate, error) {
 	if a.Users == "" && !a.AllowAnyone && addr != "" && !loopback(addr) {
-		return nil, &usageError{fmt.Errorf("--http %s: there are no users, and anyone who reaches this address could do everything; "+
-			"name a file of users with --users, or allow it with --allow-anyone", addr)}
+		return nil, cmderr.Usage(fmt.Errorf("--http %s: a non-loopback address requires authentication; "+
+			"set --users, or use --allow-anyone to give everyone full access", addr))
 	}
 	anyone := "anonymous"
 	if !a.AllowAnyone {
@@ -32,34 +30,10 @@ func (a access) gate(e *env, addr string) (*signin.Gate, error) {
 	}
 	g, err := signin.NewGate(signin.Config{UsersFile: a.Users, Anyone: anyone, Logger: e.log})
 	if err != nil {
-		return nil, &usageError{fmt.Errorf("--users: %w", err)}
+		return nil, cmderr.Usage(fmt.Errorf("--users: %w", err))
 	}
 	e.gate = g
 	return g, nil
-}
-
-// public returns the client-facing handler. It serves health checks without authentication, and h
-// to authenticated users.
-func public(s *service.Session, g *signin.Gate, ops *lifecycle.Ops, h http.Handler) http.Handler {
-	g.Revocations = signin.PostgresRevocations{Pool: s.Pool}
-	mux := http.NewServeMux()
-	ops.Status(mux)
-	mux.Handle("/", g.Handler(h))
-	return mux
-}
-
-// orderUser returns the name of the user making an order API request, or an error if the user is
-// not authorized.
-func orderUser(r *http.Request) (string, error) {
-	least := signin.Operator
-	if r.Method == http.MethodGet || r.Method == http.MethodHead {
-		least = signin.Viewer
-	}
-	u := signin.UserOf(r.Context())
-	if u.Anyone {
-		return "", nil
-	}
-	return u.Name, signin.Require(r.Context(), least)
 }
 
 // loopback reports whether addr is a loopback address.

@@ -20,7 +20,7 @@ func TestAuth_RequiresLoopbackWithoutUsers(t *testing.T) {
 	for _, addr := range []string{"0.0.0.0:0", ":8080", "192.0.2.1:8080", "ebb.example.com:8080"} {
 		status, _, stderr := ebb(t, "up", "--data", t.TempDir(), "--http", addr)
 		require.Equal(t, exitUsage, status)
-		require.Contains(t, stderr, "name a file of users with --users, or allow it with --allow-anyone")
+		require.Contains(t, stderr, "set --users, or use --allow-anyone to give everyone full access")
 	}
 	status, _, stderr := ebb(t, "up", "--data", t.TempDir(), "--users", "/nowhere")
 	require.Equal(t, exitUsage, status)
@@ -74,10 +74,10 @@ func TestAuth_EnforcesRoles(t *testing.T) {
 		return strings.Contains(text, "canceled by ada: double bookings"), text
 	})
 	require.Equal(t, http.StatusOK, send("a", "POST", "/api/destinations/billing/pause", reason))
-	p.ok("destination", "resume", "billing", "--reason", "it is well", "--by", "eve")
+	p.ok("destination", "resume", "billing", "--reason", "issue resolved", "--by", "eve")
 	rows, err := testkit.Pool(t, p.run.DSN).Query(t.Context(), "SELECT who || ': ' || reason FROM ebb.operator_actions ORDER BY id")
 	require.NoError(t, err)
 	actions, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	require.NoError(t, err)
-	require.Equal(t, []string{"ada: double bookings", "eve: it is well"}, actions)
+	require.Equal(t, []string{"ada: double bookings", "eve: issue resolved"}, actions)
 }

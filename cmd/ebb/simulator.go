@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/runfile"
@@ -43,7 +44,7 @@ func (c *simulatorServeCmd) Run(e *env) error {
 		return err
 	}
 	defer ln.Close()
-	s, err := openSimulator(e, c.Ledger, c.Quiet, true)
+	s, err := simulator.Open(simulatorConfig(e, c.Ledger, c.Quiet, true))
 	if err != nil {
 		return err
 	}
@@ -53,16 +54,16 @@ func (c *simulatorServeCmd) Run(e *env) error {
 	mux.Handle("GET /healthz", ops.Handler())
 	mux.Handle("GET /readyz", ops.Handler())
 	mux.Handle("/", s.Handler())
-	e.log.Info("simulated destinations", "http", "http://"+ln.Addr().String())
+	e.log.Info("simulator listening", "http", "http://"+ln.Addr().String())
 	return lifecycle.Serve(e.ctx, ln, mux, grace, c.Hosts...)
 }
 
-func openSimulator(e *env, ledger string, quiet, sync bool) (*simulator.Simulator, error) {
+func simulatorConfig(e *env, ledger string, quiet, sync bool) simulator.Config {
 	cfg := simulator.Config{LedgerPath: ledger, NoSync: !sync, Logger: e.log}
 	if quiet {
 		cfg.Settings = simulator.Quiet()
 	}
-	return simulator.Open(cfg)
+	return cfg
 }
 
 // simulatorAddress holds the flags that locate the simulator.
@@ -81,10 +82,10 @@ func (e *env) simulator(at simulatorAddress) (*simulator.Client, error) {
 	client := simulator.NewClient(base, &http.Client{Timeout: time.Minute})
 	_, err = client.Settings(e.ctx)
 	switch {
-	case isAny[*simulator.APIError](err):
+	case cmderr.Is[*simulator.APIError](err):
 		return nil, fmt.Errorf("%w%s", err, from)
 	case err != nil:
-		return nil, &unreachableError{fmt.Errorf("%w%s", &auth.UnreachableError{Server: "the simulator", Err: err}, from)}
+		return nil, cmderr.Unreachable(fmt.Errorf("%w%s", &auth.UnreachableError{Server: "the simulator", Err: err}, from))
 	}
 	return client, nil
 }
@@ -161,7 +162,7 @@ func (simulatorRatesCmd) Help() string {
 func (c *simulatorRatesCmd) Run(e *env) error {
 	change, err := c.change()
 	if err != nil {
-		return &usageError{err}
+		return cmderr.Usage(err)
 	}
 	client, err := e.simulator(c.simulatorAddress)
 	if err != nil {
@@ -169,7 +170,7 @@ func (c *simulatorRatesCmd) Run(e *env) error {
 	}
 	now, err := client.ChangeSettings(e.ctx, change)
 	if rejected, ok := errors.AsType[*simulator.APIError](err); ok && rejected.Status == http.StatusUnprocessableEntity {
-		return &usageError{errors.New(rejected.Message)}
+		return cmderr.Usage(errors.New(rejected.Message))
 	}
 	if err != nil {
 		return err
@@ -207,11 +208,11 @@ func printSettings(w io.Writer, s simulator.Settings) {
 	for _, key := range slices.Sorted(maps.Keys(s.Rates)) {
 		rows = append(rows, []string{key, s.Rates[key].String()})
 	}
-	table(w, "rates", []string{"FAILURES OF", "CHANCE"}, rows)
+	table(w, "rates", []string{"CALL", "FAILURE RATE"}, rows)
 	fmt.Fprintln(w)
 	rows = nil
 	for _, d := range simulator.Destinations() {
 		rows = append(rows, []string{d, s.Rejections[d].String(), time.Duration(s.Latency[d]).String()})
 	}
-	table(w, "destinations", []string{"DESTINATION", "REJECTS", "LATENCY"}, rows)
+	table(w, "destinations", []string{"DESTINATION", "REJECTION RATE", "LATENCY"}, rows)
 }

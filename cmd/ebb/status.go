@@ -10,6 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/dial"
+	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/ops/inspect"
 )
@@ -21,7 +24,7 @@ type statusFlags struct {
 }
 
 // open opens the saga store and returns the configuration for reading the pipeline's status.
-func (c *statusFlags) open(e *env) (*reader, inspect.StatusConfig, error) {
+func (c *statusFlags) open(e *env) (*dial.Reader, inspect.StatusConfig, error) {
 	if err := c.fill(false, false); err != nil {
 		return nil, inspect.StatusConfig{}, err
 	}
@@ -29,17 +32,17 @@ func (c *statusFlags) open(e *env) (*reader, inspect.StatusConfig, error) {
 	if err != nil {
 		return nil, inspect.StatusConfig{}, err
 	}
-	cfg := inspect.StatusConfig{Pool: r.pool, Store: r.store, Slot: c.slot(c.where)}
+	cfg := inspect.StatusConfig{Pool: r.Pool, Store: r.Store, Slot: c.slot(c.where)}
 	if len(c.Brokers) > 0 {
 		at, err := c.kafka()
 		if err == nil {
-			r.kafka, err = at.Client()
+			r.Kafka, err = at.Client()
 		}
 		if err != nil {
-			r.close()
+			r.Close()
 			return nil, cfg, err
 		}
-		cfg.Kafka, cfg.Identity = r.kafka, verifyIdentity(c.where, at)
+		cfg.Kafka, cfg.Identity = r.Kafka, services.IdentityCheck(c.connection(nil), at)
 	}
 	return r, cfg, nil
 }
@@ -67,17 +70,17 @@ func (c *statusCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	defer r.close()
-	ctx, cancel := context.WithTimeout(e.ctx, commandTimeout)
+	defer r.Close()
+	ctx, cancel := context.WithTimeout(e.ctx, dial.Timeout)
 	defer cancel()
 	if c.Prune {
-		if err := heartbeat.Prune(ctx, r.pool); err != nil {
+		if err := heartbeat.Prune(ctx, r.Pool); err != nil {
 			return err
 		}
 	}
 	s, err := inspect.ReadStatus(ctx, cfg)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return &unreachableError{fmt.Errorf("the database did not respond within %s: %w", commandTimeout, err)}
+		return cmderr.Unreachable(fmt.Errorf("the database did not respond within %s: %w", dial.Timeout, err))
 	}
 	if err != nil {
 		return err
@@ -97,7 +100,7 @@ func printStatus(w io.Writer, s inspect.Status) {
 		fmt.Fprintf(w, "%s\n  next: %s\n", plain(what), plain(p.Next))
 	}
 	if len(s.Problems) == 0 {
-		fmt.Fprintln(w, "nothing is wrong")
+		fmt.Fprintln(w, "no problems found")
 	}
 	fmt.Fprintln(w)
 	for _, p := range s.Pipeline {
@@ -109,13 +112,13 @@ func printStatus(w io.Writer, s inspect.Status) {
 	}
 	fmt.Fprintf(w, "destinations  %s\n", dash(strings.Join(destinations, ", ")))
 	o := s.Orders
-	ended := fmt.Sprintf("%d open, none has ended in the last hour", o.Open)
+	ended := fmt.Sprintf("%d open, none finished in the last hour", o.Open)
 	if o.Ended > 0 {
-		ended = fmt.Sprintf("%d open, %d ended since %s (%.3g per second, %d undone), half of them within %s, 99 of 100 within %s",
+		ended = fmt.Sprintf("%d open, %d finished since %s (%.3g per second, %d compensated), p50 %s, p99 %s",
 			o.Open, o.Ended, stamp(o.Since), o.PerSecond, o.Undone, seconds(o.Median), seconds(o.P99))
 	}
 	if o.OldestSince != nil {
-		ended += fmt.Sprintf("; the oldest open one is %s, since %s", plain(o.Oldest), stamp(*o.OldestSince))
+		ended += fmt.Sprintf("; oldest open order is %s, since %s", plain(o.Oldest), stamp(*o.OldestSince))
 	}
 	fmt.Fprintf(w, "orders        %s\n", ended)
 }
@@ -147,7 +150,7 @@ func (c *whyCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	defer r.close()
+	defer r.Close()
 	a, err := inspect.Why(e.ctx, cfg, c.ID)
 	if err != nil {
 		return err

@@ -5,26 +5,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/cmd/internal/infra"
+	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/console/signin"
 	"github.com/ebbline/ebb/consumers/config"
-	"github.com/ebbline/ebb/consumers/destinations"
-	"github.com/ebbline/ebb/consumers/host"
-	"github.com/ebbline/ebb/consumers/worker"
-	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -55,16 +50,16 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 		return err
 	}
 	if c.Exit && c.Demo == 0 {
-		return &usageError{errors.New("--exit ends after the demo; give --demo N as well")}
+		return cmderr.Usage(errors.New("--exit requires --demo N"))
 	}
 	if c.Demo > 0 && c.Users != "" {
-		return &usageError{errors.New("--demo does not sign in; leave out --users")}
+		return cmderr.Usage(errors.New("--demo cannot be combined with --users"))
 	}
-	set, err := loadDestinations(c.Destinations)
+	set, err := services.LoadDestinations(c.Destinations)
 	if err != nil {
-		return &usageError{err}
+		return cmderr.Usage(err)
 	}
-	lock, err := lockDir(c.Data)
+	lock, err := infra.Lock(c.Data)
 	if err != nil {
 		return err
 	}
@@ -83,26 +78,26 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 		}
 		defer log.Close()
 		e.log = e.logTo(log)
-		fmt.Fprintf(e.stdout, "starting; the log is in %s\n", log.Name())
+		fmt.Fprintf(e.stdout, "starting; logging to %s\n", log.Name())
 	}
 	// Open the listeners first, because starting the database is slow.
 	at, err := c.listen(e.ctx)
-	defer at.close()
+	defer at.Close()
 	if err != nil {
 		return err
 	}
-	in, err := startInfra(e, c.infraFlags, c.Partitions)
+	in, err := infra.Start(e.ctx, c.infraConfig(e), c.Partitions)
 	if err != nil {
 		return interrupted(e.ctx, err)
 	}
 	defer func() {
-		if err := in.stop(e.ctx); err != nil {
-			e.log.Warn("stopping", "error", err)
+		if err := in.Stop(e.ctx); err != nil {
+			e.log.Warn("failed to stop embedded servers", "error", err)
 		}
 	}()
-	in.run.HTTP, in.run.Ops = "http://"+at.api.Addr().String(), "http://"+at.ops.Addr().String()
-	if at.simulator != nil {
-		in.run.Simulator = "http://" + at.simulator.Addr().String()
+	in.RunFile.HTTP, in.RunFile.Ops = "http://"+at.API.Addr().String(), "http://"+at.Ops.Addr().String()
+	if at.Simulator != nil {
+		in.RunFile.Simulator = "http://" + at.Simulator.Addr().String()
 	}
 	return interrupted(e.ctx, c.serve(e, in, set, at, gate))
 }
@@ -125,23 +120,20 @@ func (c *upCmd) openLog() (*os.File, error) {
 	return os.OpenFile(filepath.Join(c.Data, "ebb.log"), flags, 0o600)
 }
 
-// listeners holds the open listeners. simulator and pprof may be nil.
-type listeners struct{ api, ops, simulator, pprof net.Listener }
-
-func (c *upCmd) listen(ctx context.Context) (l listeners, err error) {
-	if l.api, err = listen(ctx, c.HTTP, "127.0.0.1:8080", "--http"); err != nil {
+func (c *upCmd) listen(ctx context.Context) (l services.Listeners, err error) {
+	if l.API, err = listen(ctx, c.HTTP, "127.0.0.1:8080", "--http"); err != nil {
 		return l, err
 	}
-	if l.ops, err = lifecycle.Listen(ctx, c.Ops, "--ops"); err != nil {
+	if l.Ops, err = lifecycle.Listen(ctx, c.Ops, "--ops"); err != nil {
 		return l, err
 	}
 	if !c.NoSimulator {
-		if l.simulator, err = listen(ctx, c.SimulatorHTTP, "127.0.0.1:8090", "--simulator-http"); err != nil {
+		if l.Simulator, err = listen(ctx, c.SimulatorHTTP, "127.0.0.1:8090", "--simulator-http"); err != nil {
 			return l, err
 		}
 	}
 	if c.Pprof != "" {
-		l.pprof, err = listenPprof(ctx, c.Pprof)
+		l.Pprof, err = listenPprof(ctx, c.Pprof)
 	}
 	return l, err
 }
@@ -158,169 +150,31 @@ func listen(ctx context.Context, given, usual, flag string) (net.Listener, error
 	return lifecycle.Listen(ctx, "127.0.0.1:0", flag)
 }
 
-func (l listeners) close() {
-	for _, ln := range []net.Listener{l.api, l.ops, l.simulator, l.pprof} {
-		if ln != nil {
-			_ = ln.Close()
-		}
-	}
-}
-
 // serve runs all services on the running infrastructure until a signal arrives, the demo finishes,
 // or a component fails.
-func (c *upCmd) serve(e *env, in *infra, set []*config.Spec, at listeners, gate *signin.Gate) error {
-	here := where{DSN: in.run.DSN, Brokers: in.run.Brokers, Registry: in.run.Registry}
+func (c *upCmd) serve(e *env, in *infra.Servers, set []*config.Spec, at services.Listeners, gate *signin.Gate) error {
+	here := where{DSN: in.RunFile.DSN, Brokers: in.RunFile.Brokers, Registry: in.RunFile.Registry}
 	here.embedded.kafka, here.embedded.registry = true, true
 	s, err := e.open(e.ctx, here, 24)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	if err := s.Admit(e.ctx); err != nil {
-		return err
+	all := services.AllInOne{
+		Conn: here.connection(e.log), Servers: in, Listeners: at, Gate: gate, Hosts: c.Hosts, Grace: c.Grace, Batch: c.Batch,
+		Destinations: set, Dir: c.Destinations, Envelope: c.envelope(), Retention: c.keeping.config(s.Pool, c.Slot, e.log),
+		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 	}
-	if err := applyAll(e, s, set); err != nil {
-		return err
-	}
-	var g lifecycle.Group
-	ops, mux := lifecycle.NewOps(), http.NewServeMux()
-	service.AddIdentityCheck(&g, ops, s.Guard)
-	ops.Check("postgres", s.Writable)
-	in.watch(&g)
-	if at.simulator != nil {
-		sm, err := openSimulator(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync)
-		if err != nil {
+	return all.Run(e.ctx, s, func(g *lifecycle.Group, ops *lifecycle.Ops) error {
+		if err := in.RunFile.Write(c.Data); err != nil {
 			return err
 		}
-		defer sm.Close()
-		ops.Check("simulator", func(context.Context) error { return sm.Err() })
-		// The simulator outlives the services that call it, so that in-flight calls get a response.
-		stopSimulator := background(e, "simulator", func(ctx context.Context) error {
-			return lifecycle.Serve(ctx, at.simulator, sm.Handler(), time.Second, c.Hosts...)
-		})
-		defer stopSimulator()
-	}
-	if err := c.addRoles(&g, ops, mux, s, in, e.log); err != nil {
+		e.log.Info("started", "api", in.RunFile.HTTP, "ops", in.RunFile.Ops, "simulator", in.RunFile.Simulator, "addresses", runfile.Path(c.Data))
+		c.addDemo(e, g, in)
+		err := e.runService(heartbeat.AllInOne, in.RunFile.DSN, g, ops)
+		c.sayWhatIsOpen(e, s)
 		return err
-	}
-	if err := addTraces(e, &g, here, s.Pool, s.Kafka); err != nil {
-		return err
-	}
-	g.Add("http", func(ctx context.Context) error {
-		return lifecycle.Serve(ctx, at.api, public(s, gate, ops, mux), c.Grace, c.Hosts...)
 	})
-	g.Add("ops", func(ctx context.Context) error {
-		return lifecycle.Serve(ctx, at.ops, ops.Handler(), c.Grace, c.Hosts...)
-	})
-	if at.pprof != nil {
-		g.Add("pprof", func(ctx context.Context) error { return lifecycle.Serve(ctx, at.pprof, profiles(), time.Second) })
-	}
-	if err := in.run.Write(c.Data); err != nil {
-		return err
-	}
-	e.log.Info("up", "api", in.run.HTTP, "ops", in.run.Ops, "simulator", in.run.Simulator, "addresses", runfile.Path(c.Data))
-	c.addDemo(e, &g, in)
-	err = e.runService(heartbeat.AllInOne, in.run.DSN, &g, ops)
-	c.sayWhatIsOpen(e, s)
-	return err
-}
-
-func applyAll(e *env, s *service.Session, set []*config.Spec) error {
-	for _, file := range set {
-		for _, w := range destinations.Warnings(file) {
-			e.log.Warn("destination file", "problem", w.String())
-		}
-	}
-	registered, err := s.Store.Versions(e.ctx)
-	if err != nil {
-		return err
-	}
-	if destinations.Ambiguous(set, registered) {
-		return nil // consumers hold back and report the file, as with `ebb consumer`
-	}
-	changes, err := destinations.Apply(e.ctx, s.Store, set, sagastore.Replace)
-	if err != nil {
-		return err
-	}
-	for _, ch := range changes {
-		if ch.Action != sagastore.Unchanged {
-			e.log.Info("destination", "name", ch.Name, "change", string(ch.Action), "version", ch.Version)
-		}
-	}
-	return nil
-}
-
-// background calls run in a goroutine outside the group. The returned function cancels it and waits
-// for it to exit.
-func background(e *env, name string, run func(ctx context.Context) error) (stop func()) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(e.ctx))
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		if err := run(ctx); err != nil && ctx.Err() == nil {
-			e.log.Error("ended", "part", name, "error", err)
-		}
-	}()
-	return func() {
-		cancel()
-		<-done
-	}
-}
-
-func (c *upCmd) addRoles(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, in *infra, log *slog.Logger) error {
-	orders, err := addProducer(g, ops, mux, s, log)
-	if err != nil {
-		return err
-	}
-	if err := addConsole(mux, s, orders, consoleSettings{slot: c.Slot, simulator: in.run.Simulator, envelope: c.envelope()}, log); err != nil {
-		return err
-	}
-	if err := addRelay(g, ops, in.run.DSN, c.Slot, s.Kafka, s.Guard, log); err != nil {
-		return err
-	}
-	addMonitor(g, ops, s.Store, s.Pool, s.Kafka, c.Slot, log)
-	if err := addRetention(g, s.Store, c.keeping.config(s.Pool, c.Slot, log), log); err != nil {
-		return err
-	}
-	p := host.NewProcess(g, s, worker.ProcessConfig{Worker: "up", Batch: c.Batch, Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: log})
-	addresses := lookup(in.run.Simulator)
-	if err := addCompensator(g, ops, s, p, addresses, log); err != nil {
-		return err
-	}
-	host.Add(g, ops, s, p, host.Config{Dir: c.Destinations, Worker: "up", Lookup: addresses, Envelope: c.envelope()}, log)
-	g.Add("wake-ups", func(ctx context.Context) error {
-		s.Store.Listen(ctx)
-		return nil
-	})
-	return nil
-}
-
-// lookup is like config.OSLookup, but the URLs of the bundled destinations default to the
-// simulator. Other destinations get no default because the simulator responds to unknown calls with
-// 404, which would reject an order or count as a successful undo.
-func lookup(simulated string) config.Lookup {
-	ours := map[string]bool{}
-	for _, name := range simulator.Destinations() {
-		ours[strings.ToUpper(name)+"_URL"] = true
-	}
-	out := config.OSLookup()
-	env := out.Env
-	out.Env = func(name string) (string, bool) {
-		if v, ok := env(name); ok || simulated == "" || !ours[name] {
-			return v, ok
-		}
-		return simulated, true
-	}
-	return out
-}
-
-// loadDestinations loads the destination files in dir. If the default directory does not exist, it
-// uses the embedded files so that the binary runs anywhere.
-func loadDestinations(dir string) ([]*config.Spec, error) {
-	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && strings.HasSuffix(filepath.ToSlash(dir), "consumers") {
-		return shippedDestinations()
-	}
-	return config.LoadDir(dir)
 }
 
 // sayWhatIsOpen prints, at shutdown, the number of unfinished sagas that will resume on the next
@@ -330,12 +184,12 @@ func (c *upCmd) sayWhatIsOpen(e *env, s *service.Session) {
 	defer cancel()
 	open, parked, err := s.Store.Unfinished(ctx)
 	if err != nil {
-		e.log.Warn("cannot tell what is still open", "error", err)
+		e.log.Warn("failed to count open sagas", "error", err)
 		return
 	}
 	next := ""
 	if open > 0 {
-		next = "; they go on at the next start"
+		next = "; they will resume on the next start"
 	}
 	fmt.Fprintf(e.stderr, "stopped: %d sagas open, %d parked%s\n", open, parked, next)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ebbline/ebb/cmd/internal/infra"
 	"github.com/ebbline/ebb/internal/runfile"
 	"github.com/ebbline/ebb/test/testkit"
 )
@@ -35,7 +36,7 @@ func TestUp_PortInUseNamesFlag(t *testing.T) {
 		require.Equal(t, exitUsage, status)
 		require.Contains(t, stderr, addr)
 		require.Contains(t, stderr, "choose another address with "+flag+"\n")
-		require.NoDirExists(t, filepath.Join(data, "postgres"), "nothing was started")
+		require.NoDirExists(t, filepath.Join(data, "postgres"), "no server should have started")
 	}
 }
 
@@ -60,33 +61,33 @@ func TestUp_ExitsCleanlyDuringStartup(t *testing.T) {
 func TestUp_ReportsLockHolder(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	lock, err := lockDir(dir)
+	lock, err := infra.Lock(dir)
 	require.NoError(t, err)
 	defer lock.Close()
 
 	require.NoError(t, runfile.File{PID: 1 << 30, HTTP: "http://127.0.0.1:1"}.Write(dir))
 	status, _, stderr := ebb(t, "up", "--data", dir)
 	require.Equal(t, exitUsage, status)
-	require.Equal(t, "ebb: another ebb runs in "+dir+": stop it, or choose another directory with --data\n", stderr, "the file is of a run before")
+	require.Equal(t, "ebb: another ebb instance is using "+dir+": stop it, or choose another directory with --data\n", stderr, "the run file is stale")
 
 	require.NoError(t, runfile.File{PID: os.Getpid(), HTTP: "http://127.0.0.1:1"}.Write(dir))
 	_, _, stderr = ebb(t, "up", "--data", dir)
-	require.Contains(t, stderr, "another ebb runs in "+dir+" at http://127.0.0.1:1 (process ")
+	require.Contains(t, stderr, "another ebb instance is using "+dir+" at http://127.0.0.1:1 (process ")
 }
 
 func TestUp_RejectsOtherUsersDirectory(t *testing.T) {
 	t.Parallel()
 	if os.Getuid() != 0 {
-		t.Skip("only root can give a file away")
+		t.Skip("changing file ownership requires root")
 	}
 	dir := t.TempDir()
-	lock, err := lockDir(dir)
+	lock, err := infra.Lock(dir)
 	require.NoError(t, err)
 	require.NoError(t, lock.Close())
 	require.NoError(t, os.Chown(filepath.Join(dir, "lock"), 65534, 65534))
 	status, _, stderr := ebb(t, "up", "--data", dir)
 	require.Equal(t, exitUsage, status)
-	require.Equal(t, "ebb: "+dir+" was made by another user: remove it, or choose another directory with --data\n", stderr)
+	require.Equal(t, "ebb: "+dir+" is owned by another user: remove it, or choose another directory with --data\n", stderr)
 }
 
 // Each demo run creates new orders and prints only those.
@@ -100,12 +101,12 @@ func TestUp_DemoCreatesNewOrders(t *testing.T) {
 	for _, orders := range []string{"order 1 .*\norder 2 .*", "order 3 .*\norder 4 .*"} {
 		status, stdout, stderr := ebb(t, args...)
 		require.Equal(t, exitOK, status, stderr)
-		require.Regexp(t, "^starting; the log is in "+regexp.QuoteMeta(filepath.Join(dir, "ebb.log"))+"\n"+orders+
+		require.Regexp(t, "^starting; logging to "+regexp.QuoteMeta(filepath.Join(dir, "ebb.log"))+"\n"+orders+
 			"\n2 sagas: 2 completed, 0 compensated, 0 parked, 0 open; ledger consistent\n$", stdout)
 		require.Equal(t, "stopped: 0 sagas open, 0 parked\n", stderr)
 	}
 	http.DefaultTransport.(*http.Transport).CloseIdleConnections()
 	log, err := os.ReadFile(filepath.Join(dir, "ebb.log"))
 	require.NoError(t, err)
-	require.Regexp(t, `(?s)msg=up.*msg=up`, string(log))
+	require.Regexp(t, `(?s)msg=started.*msg=started`, string(log))
 }

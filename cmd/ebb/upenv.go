@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
 )
 
 // rejectUnusedSettings returns a usage error if environ sets a variable that other commands use but
@@ -35,6 +37,6 @@ func rejectUnusedSettings(command *kong.Context, environ []string) error {
 	if slices.Contains(unused, "EBB_DSN") {
 		hint = "; to use an existing database, set EBB_POSTGRES"
 	}
-	return &usageError{fmt.Errorf("`ebb up` runs all services on its own infrastructure and does not support %s: run `unset %s`%s",
-		strings.Join(unused, ", "), strings.Join(unused, " "), hint)}
+	return cmderr.Usage(fmt.Errorf("`ebb up` runs all services on its own infrastructure and does not support %s: run `unset %s`%s",
+		strings.Join(unused, ", "), strings.Join(unused, " "), hint))
 }

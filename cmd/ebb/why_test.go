@@ -64,7 +64,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 		var next string
 		testkit.Eventually(t, func() (bool, string) {
 			text := show(id)
-			found := regexp.MustCompile(`(?m)waits: ` + sentence + `$\n(?:.*Idempotency-Key.*\n)? +next: (.*)$`).FindStringSubmatch(text)
+			found := regexp.MustCompile(`(?m)waiting: ` + sentence + `$\n(?:.*Idempotency-Key.*\n)? +next: (.*)$`).FindStringSubmatch(text)
 			if found != nil {
 				next = found[1]
 			}
@@ -85,7 +85,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 		for _, id := range ids {
 			testkit.Eventually(t, func() (bool, string) {
 				text := show(id)
-				return strings.Contains(text, "  "+state+"\n") && !strings.Contains(text, "waits: "), text
+				return strings.Contains(text, "  "+state+"\n") && !strings.Contains(text, "waiting: "), text
 			})
 		}
 	}
@@ -93,13 +93,13 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 
 	p.ok("simulator", "rates", "*=1")
 	waiting := create("a", "b", "c", "d", "e")
-	says(waiting[4], `inventory has failed`+since+` with status 5\d\d; 5 orders wait`)
+	says(waiting[4], `inventory has been failing`+since+` with status 5\d\d; 5 orders waiting`)
 	p.ok("simulator", "rates", "--quiet")
 	ends("COMPLETED", waiting...)
 
-	p.ok("destination", "pause", "billing", "--reason", "it double-books")
+	p.ok("destination", "pause", "billing", "--reason", "duplicate charges")
 	waiting = create("f")
-	next := says(waiting[0], `billing was paused at .* by .*: it double-books; 1 order waits`)
+	next := says(waiting[0], `billing was paused at .* by .*: duplicate charges; 1 order waiting`)
 	does(next)
 	ends("COMPLETED", waiting...)
 
@@ -107,18 +107,18 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	err := testkit.Pool(t, p.run.DSN).QueryRow(t.Context(), "UPDATE orders.orders SET id = DEFAULT WHERE id = 1 RETURNING id::text").Scan(&unread)
 	require.NoError(t, err)
 	p.exits(exitNotFound, "saga", "show", unread)
-	require.Regexp(t, "order "+unread+" of .* is CONFIRMED, and no consumer has read its event yet", p.ok("why", unread))
+	require.Regexp(t, "order "+unread+" .created .* is CONFIRMED, and no consumer has read its event yet", p.ok("why", unread))
 
 	save("crm", partnerFile)
 	ends("COMPLETED", create("g")...)
 	waiting = create("h-reject-crm", "i-reject-crm", "j-reject-crm")
-	next = says(waiting[2], `compensation has been on hold`+since+`: .* failed because of crm .*; \d orders? waits?`)
+	next = says(waiting[2], `compensation has been on hold`+since+`: .* failed because of crm .*; \d orders? waiting`)
 	does(next + " --yes")
 	ends("COMPENSATED", waiting...)
 
 	save("loyalty", loyaltyFile)
 	waiting = create("k")
-	next = says(waiting[0], `loyalty has been misconfigured`+since+`: .*\$\{env:EBB_TEST_LOYALTY_URL\} .*; 1 order waits`)
+	next = says(waiting[0], `loyalty has been misconfigured`+since+`: .*\$\{env:EBB_TEST_LOYALTY_URL\} .*; 1 order waiting`)
 	require.Contains(t, next, "set EBB_TEST_LOYALTY_URL")
 	resp, err := http.Get(p.run.Ops + "/readyz")
 	require.NoError(t, err)
@@ -137,15 +137,15 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	}
 	status(`crm.yaml:8:1: unknown key "retyr"`, true)
 	save("crm", partnerFile)
-	status("a destination file has an error", false)
+	status("a destination file is invalid", false)
 
 	// Any related ID resolves to the order.
 	done := p.ended("kim", "7")
 	order := strconv.FormatInt(done.Order.ID, 10)
 	effects := p.lines("simulator", "ledger", "--order", order, "--destination", "billing")
-	is := "order " + order + ` was done at .* by .*billing.*\n  event: OrderCreated, committed at `
+	is := "order " + order + ` completed at .* \(.*billing.*\n  event: OrderCreated, committed at `
 	for id, says := range map[string]string{
-		order: "^" + is, done.Saga.ID: "^" + is, done.Saga.Steps[0].Key: "^" + is, "kim": "^the latest of customer kim: " + is,
+		order: "^" + is, done.Saga.ID: "^" + is, done.Saga.Steps[0].Key: "^" + is, "kim": "^latest order for customer kim: " + is,
 		effects[0]["resource"].(string): `^matched \$\S+ in a response from billing: ` + is,
 	} {
 		require.Regexp(t, says, p.ok("why", id), id)

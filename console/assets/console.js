@@ -1,24 +1,24 @@
-// Shows news, local times, and the keys / j k. The pages work without it.
+// Adds live updates, local times and the keyboard shortcuts /, j and k. Pages work without it.
 "use strict";
 (() => {
   const live = document.getElementById("live");
   const stale = document.getElementById("stale");
   const find = document.getElementById("find");
 
-  // Local time beside UTC, where they differ.
+  // Shows local time next to UTC if they differ.
   function localTimes(within) {
     for (const t of within.querySelectorAll("time[datetime]")) {
       const at = new Date(t.dateTime);
       if (at.getTimezoneOffset() === 0) continue;
-      t.title = at.toLocaleString() + " here";
-      if (t.classList.contains("both")) t.append(" (" + at.toLocaleTimeString() + " here)");
+      t.title = at.toLocaleString() + " local time";
+      if (t.classList.contains("both")) t.append(" (" + at.toLocaleTimeString() + " local)");
     }
   }
   localTimes(document);
 
   // The button executes the previewed plan, so it must not appear to apply edited filters.
   document.getElementById("selection")?.addEventListener("input", () => {
-    document.getElementById("begin")?.setAttribute("disabled", "");
+    document.getElementById("start")?.setAttribute("disabled", "");
     document.getElementById("edited")?.removeAttribute("hidden");
   });
 
@@ -36,10 +36,10 @@
 
   if (!live) return;
   const heading = () => live.querySelector("h1")?.innerText ?? "";
-  // What is being typed, or a form that is open, stays.
+  // Updates must not discard input or close an open form.
   const typed = (field) => field.value !== field.defaultValue;
   const busy = () => live.querySelector("details[open] form, form:focus-within") !== null || [...live.querySelectorAll("input, textarea")].some(typed);
-  // What the visitor has opened or closed stays so.
+  // Preserve expanded and collapsed sections across updates.
   const opened = new Map();
   live.addEventListener("click", (e) => {
     const details = e.target.closest("summary")?.parentElement;
@@ -56,8 +56,8 @@
     live.replaceChildren(...next.childNodes);
     for (const [id, open] of opened) document.getElementById(id)?.toggleAttribute("open", open);
     localTimes(live);
-    // Said by screen readers: the new status, not the whole page again.
-    if (heading() !== before) document.getElementById("news").textContent = heading();
+    // Announce only the new heading to screen readers, not the whole page.
+    if (heading() !== before) document.getElementById("announcement").textContent = heading();
     if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
   }
 
@@ -79,7 +79,7 @@
     live.classList.toggle("outdated", !!failure);
     setText(document.getElementById("stale-reason"), reason && reason.replace(/\.?$/, "."));
     setText(document.getElementById("stale-age"), signedOut ? "Reload the page to sign in." : `Last updated ${duration(Math.floor(age / 1000))} ago.`);
-    // A verdict such as "Nothing is wrong" must not outlive the check behind it.
+    // Do not keep showing "No problems found" once the data is stale.
     const verdict = live.querySelector("[data-stale]");
     if (!verdict) return;
     verdict.dataset.fresh ??= verdict.textContent;

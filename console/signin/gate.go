@@ -67,10 +67,10 @@ func (g *Gate) current() *users {
 	switch {
 	case err == nil:
 		g.users, g.read, g.failure = changed, info, ""
-		g.Logger.Info("the users file was read again", "file", g.UsersFile)
+		g.Logger.Info("users file reloaded", "file", g.UsersFile)
 	case err.Error() != g.failure:
 		g.failure = err.Error()
-		g.Logger.Error("the users file has an error; the users from before stay", "error", err)
+		g.Logger.Error("failed to reload users file; keeping previous users", "error", err)
 	}
 	return g.users
 }
@@ -106,7 +106,7 @@ func (g *Gate) Handler(next http.Handler) http.Handler {
 			u.ask(w, r, g.Logger)
 		default:
 			g.Logger.WarnContext(r.Context(), "failed to authenticate request", "error", err)
-			answer(w, r, http.StatusServiceUnavailable, "Your session cannot be checked, because the database is unavailable. Try again.", "/")
+			answer(w, r, http.StatusServiceUnavailable, "Your session could not be verified because the database is unavailable. Try again.", "/")
 		}
 	})
 }
@@ -124,13 +124,13 @@ func (u *users) ask(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="Ebb"`)
 	}
 	if u.OpenID == nil || r.Method != http.MethodGet || !strings.Contains(r.Header.Get("Accept"), "text/html") {
-		answer(w, r, http.StatusUnauthorized, "Nothing was done, since you are not signed in. Sign in, and send it again.", "/")
+		answer(w, r, http.StatusUnauthorized, "You are not signed in, so nothing was changed. Sign in and try again.", "/")
 		return
 	}
 	provider, err := u.OpenID.begin(w, r)
 	if err != nil {
-		log.Error("the identity provider does not answer", "error", err)
-		answer(w, r, http.StatusServiceUnavailable, "The identity provider does not answer. Try again.", "/")
+		log.Error("failed to reach identity provider", "error", err)
+		answer(w, r, http.StatusServiceUnavailable, "The identity provider is unavailable. Try again.", "/")
 		return
 	}
 	// Use Refresh because the console's form-action policy blocks a cross-site redirect after the

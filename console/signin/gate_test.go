@@ -111,7 +111,7 @@ func TestTokens(t *testing.T) {
 		{"POST", "Bearer a-token", http.StatusOK, "ada operator"},
 		{"POST", basic("ada", "a-token"), http.StatusOK, "ada operator"},
 		{"GET", "Bearer b-token", http.StatusOK, "bob viewer"},
-		{"POST", "Bearer b-token", http.StatusForbidden, "this needs the role operator, and bob is a viewer"},
+		{"POST", "Bearer b-token", http.StatusForbidden, "the operator role is required, but bob has the viewer role"},
 		{"GET", basic("ada", "b-token"), http.StatusUnauthorized, "not signed in"},
 		{"GET", "Bearer " + hash("a-token"), http.StatusUnauthorized, "not signed in"},
 		{"GET", basic("eve", ""), http.StatusUnauthorized, "not signed in"},
@@ -149,7 +149,7 @@ proxy: { header: X-Forwarded-User, from: [%s] }`
 		text    string
 	}{
 		{trusted, []string{"X-Forwarded-User", "ada@example.com", "Authorization", "Basic YWRhOnB3"}, http.StatusOK, "ada@example.com operator"},
-		{trusted, []string{"X-Forwarded-User", "bob@example.com"}, http.StatusForbidden, `"bob@example.com" has none`},
+		{trusted, []string{"X-Forwarded-User", "bob@example.com"}, http.StatusForbidden, `"bob@example.com" has no role`},
 		{trusted, []string{"X-Forwarded-User", "ada@example.com", "X-Forwarded-User", "bob@example.com"}, http.StatusUnauthorized, "not signed in"},
 		{trusted, nil, http.StatusUnauthorized, "not signed in"},
 		{foreign, []string{"X-Forwarded-User", "ada@example.com"}, http.StatusUnauthorized, "not signed in"},
@@ -165,17 +165,17 @@ func TestNewGate_RejectsInvalidUsersFile(t *testing.T) {
 	t.Parallel()
 	const user = "users: [{ name: ada, role: admin }]\n"
 	for text, want := range map[string]string{
-		"users: []":                      "users: it is empty; name at least one user",
-		"users: [{ name: ada }]":         `users[0].role: "" is no role; write viewer, operator or admin`,
-		"users: [{ role: admin }]":       "users[0]: it needs either a name or a group",
+		"users: []":                      "users must not be empty; add at least one user",
+		"users: [{ name: ada }]":         `users[0].role: invalid role ""; use viewer, operator or admin`,
+		"users: [{ role: admin }]":       "users[0]: exactly one of name and group is required",
 		"user: []":                       `unknown field "user"`,
-		user + "proxy: { header: X-A }":  "proxy.from: it is missing",
-		user + "proxy: { from: [10.1] }": `proxy.from: "10.1" is no network; write an address and its length`,
-		user + "openid: { client: ebb }": "openid.issuer: it is missing",
-		user + "openid: { url: ebb }":    `openid.url: "ebb" is not where browsers reach Ebb`,
-		user + "openid: { issuer: https://a.example, client: ebb, secret_file: /nowhere, url: https://ebb.example }": "openid.secret_file: it cannot be read",
-		"users: [{ name: ada, role: admin, token_sha256: hunter2 }]":                                                 "write the 64 digits that sha256sum prints",
-		"users: [{ group: ops, role: admin, token_sha256: " + hash("x") + " }]":                                      "a group has no token",
+		user + "proxy: { header: X-A }":  "proxy.from is required",
+		user + "proxy: { from: [10.1] }": `proxy.from: invalid network "10.1"; use CIDR notation`,
+		user + "openid: { client: ebb }": "openid.issuer is required",
+		user + "openid: { url: ebb }":    `openid.url: invalid URL "ebb"; use Ebb's public URL`,
+		user + "openid: { issuer: https://a.example, client: ebb, secret_file: /nowhere, url: https://ebb.example }": "openid.secret_file: file is unreadable",
+		"users: [{ name: ada, role: admin, token_sha256: hunter2 }]":                                                 "use the 64 hex digits that sha256sum prints",
+		"users: [{ group: ops, role: admin, token_sha256: " + hash("x") + " }]":                                      "a group cannot have a token",
 	} {
 		_, err := signin.NewGate(config(write(t, "%s", text)))
 		require.ErrorContains(t, err, want)

@@ -63,10 +63,10 @@ func (o *openID) parse() error {
 	}
 	at, err := url.Parse(o.URL)
 	problems := errors.Join(
-		check(o.Issuer != "", "openid.issuer: it is missing; write the identity provider's URL"),
-		check(o.Client != "", "openid.client: it is missing; write the id under which the identity provider knows Ebb"),
-		check(o.SecretFile != "", "openid.secret_file: it is missing; write the name of a file with the client's secret"),
-		check(err == nil && at.Host != "" && strings.Trim(at.Path, "/") == "", "openid.url: %q is not where browsers reach Ebb, such as https://ebb.example.com", o.URL),
+		check(o.Issuer != "", "openid.issuer is required; set it to the identity provider's URL"),
+		check(o.Client != "", "openid.client is required; set it to the OAuth client ID"),
+		check(o.SecretFile != "", "openid.secret_file is required; set it to the path of the client secret file"),
+		check(err == nil && at.Host != "" && strings.Trim(at.Path, "/") == "", "openid.url: invalid URL %q; use Ebb's public URL, such as https://ebb.example.com", o.URL),
 	)
 	if problems != nil {
 		return problems
@@ -74,7 +74,7 @@ func (o *openID) parse() error {
 	text, err := os.ReadFile(o.SecretFile)
 	o.secret = strings.TrimSpace(string(text))
 	if err != nil || o.secret == "" {
-		return fmt.Errorf("openid.secret_file: it cannot be read or is empty: %w", cmp.Or(err, errors.New(o.SecretFile)))
+		return fmt.Errorf("openid.secret_file: file is unreadable or empty: %w", cmp.Or(err, errors.New(o.SecretFile)))
 	}
 	o.key, err = hkdf.Key(sha256.New, []byte(o.secret), nil, "ebb cookies", sha256.Size)
 	return err
@@ -114,11 +114,11 @@ func (o *openID) finish(w http.ResponseWriter, r *http.Request, u *users) error 
 	cookie := signInCookie + q.Get("state")
 	var f flow
 	if !o.open(r, cookie, &f) {
-		return errors.New("it was not begun in this browser, or too long ago")
+		return errors.New("the request has expired or was started in another browser")
 	}
 	o.setCookie(w, cookie, "", -1) // state is single-use
 	if problem := q.Get("error"); problem != "" {
-		return fmt.Errorf("the identity provider says %.200q", cmp.Or(q.Get("error_description"), problem))
+		return fmt.Errorf("the identity provider returned %.200q", cmp.Or(q.Get("error_description"), problem))
 	}
 	provider, config, err := o.discover()
 	if err != nil {
@@ -131,7 +131,7 @@ func (o *openID) finish(w http.ResponseWriter, r *http.Request, u *users) error 
 		err = fmt.Errorf("status %d, error code %q", rejected.Response.StatusCode, rejected.ErrorCode)
 	}
 	if err != nil {
-		return fmt.Errorf("the identity provider issues no token: %w", err)
+		return fmt.Errorf("failed to exchange the authorization code: %w", err)
 	}
 	text, _ := tokens.Extra("id_token").(string)
 	id, err := provider.Verifier(&oidc.Config{ClientID: o.Client}).Verify(ctx, text)
@@ -139,7 +139,7 @@ func (o *openID) finish(w http.ResponseWriter, r *http.Request, u *users) error 
 		return err
 	}
 	if id.Nonce != f.Nonce {
-		return errors.New("the identity provider's answer belongs to another sign-in")
+		return errors.New("the ID token nonce does not match")
 	}
 	s, err := o.sessionOf(id, u)
 	if err != nil {
@@ -162,10 +162,10 @@ func (o *openID) sessionOf(id *oidc.IDToken, u *users) (s session, err error) {
 	s.ID = rand.Text()
 	s.Subject, _ = claims[o.Claim].(string)
 	if s.Subject == "" {
-		return s, fmt.Errorf("the identity provider sends no %s", o.Claim)
+		return s, fmt.Errorf("the ID token has no %s claim", o.Claim)
 	}
 	if verified := claims["email_verified"]; o.Claim == "email" && verified != true && verified != "true" {
-		return s, errors.New("the identity provider has not verified the e-mail address")
+		return s, errors.New("the identity provider has not verified the email address")
 	}
 	groups, _ := claims["groups"].([]any)
 	for _, e := range u.Users { // the full group list may not fit in a cookie

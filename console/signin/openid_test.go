@@ -115,16 +115,16 @@ func TestOpenIDConnect(t *testing.T) {
 	}
 	status, text, last := s.open(t, s.url+"/orders?status=PENDING")
 	require.Equal(t, http.StatusOK, status, text)
-	require.Equal(t, "ada@example.com operator", text, "the higher role of name and group")
-	require.Equal(t, s.url+"/orders?status=PENDING", last.String(), "the page that was asked for")
+	require.Equal(t, "ada@example.com operator", text, "the higher of the user and group roles applies")
+	require.Equal(t, s.url+"/orders?status=PENDING", last.String(), "redirects to the requested page")
 
 	status, text, _ = s.open(t, back)
-	require.Equal(t, http.StatusForbidden, status, "the same answer again")
-	require.Contains(t, text, "it was not begun in this browser, or too long ago")
+	require.Equal(t, http.StatusForbidden, status, "replayed callback")
+	require.Contains(t, text, "the request has expired or was started in another browser")
 
 	stolen := &stack{s.identityProvider, s.url, s.provider, &http.Client{}, false}
 	status, _, _ = stolen.open(t, back)
-	require.Equal(t, http.StatusForbidden, status, "the answer in another browser")
+	require.Equal(t, http.StatusForbidden, status, "callback in another browser")
 
 	r, err := s.browser.Post(s.url+"/signout", "application/x-www-form-urlencoded", nil)
 	require.NoError(t, err)
@@ -141,10 +141,10 @@ func TestOpenID_RejectsInvalidIDToken(t *testing.T) {
 	for want, claims := range map[string]map[string]any{
 		"expected audience":    {"aud": "another"},
 		"token is expired":     {"exp": time.Now().Add(-time.Hour).Unix()},
-		"another sign-in":      {"nonce": "another"},
+		"nonce does not match": {"nonce": "another"},
 		"different provider":   {"iss": "https://elsewhere.example"},
 		"has not verified the": {"email_verified": false},
-		"sends no email":       {"email": nil},
+		"has no email claim":   {"email": nil},
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()

@@ -61,9 +61,9 @@ type ForbiddenError struct {
 
 func (e *ForbiddenError) Error() string {
 	if e.User.Role == NoRole {
-		return fmt.Sprintf("this needs the role %s, and %q has none", e.Least, e.User.Name)
+		return fmt.Sprintf("the %s role is required, but %q has no role", e.Least, e.User.Name)
 	}
-	return fmt.Sprintf("this needs the role %s, and %s is a %s", e.Least, e.User.Name, e.User.Role)
+	return fmt.Sprintf("the %s role is required, but %s has the %s role", e.Least, e.User.Name, e.User.Role)
 }
 
 // Require returns a *ForbiddenError unless the user in ctx has at least the given role.

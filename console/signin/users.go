@@ -52,7 +52,7 @@ func readUsers(path string, allowNone bool) (*users, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	// A zero-length file is probably being written.
-	problems := []error{check(len(u.Users) > 0 || allowNone && len(text) > 0, "users: it is empty; name at least one user and a role")}
+	problems := []error{check(len(u.Users) > 0 || allowNone && len(text) > 0, "users must not be empty; add at least one user with a role")}
 	for i := range u.Users {
 		problems = append(problems, u.Users[i].parse(fmt.Sprintf("users[%d]", i)))
 	}
@@ -69,8 +69,8 @@ func readUsers(path string, allowNone bool) (*users, error) {
 }
 
 // check returns a formatted error if the condition is false.
-func check(right bool, format string, args ...any) error {
-	if right {
+func check(ok bool, format string, args ...any) error {
+	if ok {
 		return nil
 	}
 	return fmt.Errorf(format, args...)
@@ -83,12 +83,12 @@ func (e *entry) parse(field string) error {
 		err = hex.ErrLength
 	}
 	return errors.Join(
-		check((e.Name == "") != (e.Group == ""), "%s: it needs either a name or a group", field),
-		check(e.role != NoRole, "%s.role: %q is no role; write viewer, operator or admin", field, e.Role),
-		check(err == nil, "%s.token_sha256: it is no SHA-256 hash; write the 64 digits that sha256sum prints for the token", field),
+		check((e.Name == "") != (e.Group == ""), "%s: exactly one of name and group is required", field),
+		check(e.role != NoRole, "%s.role: invalid role %q; use viewer, operator or admin", field, e.Role),
+		check(err == nil, "%s.token_sha256: invalid SHA-256 hash; use the 64 hex digits that sha256sum prints for the token", field),
 		check(!e.hasToken("") && !e.hasToken("hello"),
 			"%s.token_sha256: this is the hash of an empty or example token; generate a token with `openssl rand -hex 32`", field),
-		check(e.Group == "" || e.TokenSHA256 == "", "%s.token_sha256: a group has no token; write it for a name", field),
+		check(e.Group == "" || e.TokenSHA256 == "", "%s.token_sha256: a group cannot have a token; set it on a named user", field),
 	)
 }
 
@@ -99,12 +99,12 @@ func (e *entry) hasToken(token string) bool {
 
 func (p *proxy) parse() error {
 	problems := []error{
-		check(p.Header != "", "proxy.header: it is missing; write the header in which the proxy sends the user's name, such as X-Forwarded-User"),
-		check(len(p.From) > 0, "proxy.from: it is missing; write the proxy's addresses, such as [10.0.0.5/32]"),
+		check(p.Header != "", "proxy.header is required; set it to the header that carries the user name, such as X-Forwarded-User"),
+		check(len(p.From) > 0, "proxy.from is required; list the proxy's addresses, such as [10.0.0.5/32]"),
 	}
 	for _, text := range p.From {
 		network, err := netip.ParsePrefix(text)
-		problems = append(problems, check(err == nil, "proxy.from: %q is no network; write an address and its length, such as 10.0.0.5/32", text))
+		problems = append(problems, check(err == nil, "proxy.from: invalid network %q; use CIDR notation, such as 10.0.0.5/32", text))
 		p.from = append(p.from, network)
 	}
 	return errors.Join(problems...)

@@ -89,7 +89,7 @@ func (p *fileParser) answer(m *node, base Answer, hasLookup bool, what string) A
 // needsLookup rejects a pending rule without a lookup, because the step would stay pending forever.
 func (p *fileParser) needsLookup(pos Pos, what string, hasLookup bool) {
 	if !hasLookup {
-		p.add(pos, what+" needs a lookup to find out how the work ends", "write lookup with a url beside it")
+		p.add(pos, what+" requires a lookup", "add a lookup with a url to poll for the result")
 	}
 }
 
@@ -113,7 +113,7 @@ func (p *fileParser) paths(n *node, what string) []Path {
 		out = append(out, path)
 	}
 	if len(items) == 0 {
-		p.add(n.pos, what+" is an empty list", "write for example [ $.id ]")
+		p.add(n.pos, what+" is an empty list", "add a JSONPath, such as [ $.id ]")
 	}
 	return out
 }
@@ -125,7 +125,7 @@ func (p *fileParser) path(n *node, what string) Path {
 	}
 	list := p.paths(n, what)
 	if len(list) > 1 {
-		p.add(n.pos, what+" names several places", "keep one JSONPath")
+		p.add(n.pos, what+" must be a single JSONPath", "remove the others")
 	}
 	if len(list) == 0 {
 		return Path{}
@@ -134,7 +134,7 @@ func (p *fileParser) path(n *node, what string) Path {
 }
 
 func (p *fileParser) classify(n *node, what string) []Rule {
-	const example = "write - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }"
+	const example = "example: - { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: unknown }"
 	if n.kind != kindList || len(n.items) == 0 {
 		p.add(n.pos, what+" must be a list of rules", example)
 		return nil
@@ -160,7 +160,7 @@ func (p *fileParser) rule(n *node, what, example string) (Rule, bool) {
 		return r, false
 	}
 	if m.get("status") == nil && m.get("when") == nil {
-		p.add(n.pos, what+" fits every response", example)
+		p.add(n.pos, what+" matches every response", example)
 	}
 	if status := m.get("status"); status != nil {
 		r.Statuses = p.statuses(status, what+".status")
@@ -170,7 +170,7 @@ func (p *fileParser) rule(n *node, what, example string) (Rule, bool) {
 	}
 	as := m.get("as")
 	if as == nil {
-		p.add(n.pos, what+" has no as", "allowed: succeeded, rejected, retry, unknown, pending, misconfigured")
+		p.add(n.pos, what+".as is required", "allowed: succeeded, rejected, retry, unknown, pending, misconfigured")
 		return r, false
 	}
 	r.As = meanings[choice(p.reader, as, what+".as", "succeeded", "rejected", "retry", "unknown", "pending", "misconfigured")]
@@ -179,11 +179,11 @@ func (p *fileParser) rule(n *node, what, example string) (Rule, bool) {
 	}
 	switch r.As {
 	case saga.OutcomeRejected:
-		p.warn(n.pos, what+" takes a server error for a rejection: work that was done all the same would not be undone", "add a when that holds for a definite no only, or write as: unknown")
+		p.warn(n.pos, what+" treats a server error as a rejection: a call that took effect would not be undone", "add a when condition that matches only rejections, or use as: unknown")
 	case saga.OutcomeRetry:
-		p.warn(n.pos, what+" takes a server error for \"not processed\": work that was done all the same may be done twice, or not be undone", "write as: unknown")
+		p.warn(n.pos, what+" treats a server error as retryable: a call that took effect could be duplicated or never undone", "use as: unknown")
 	case saga.OutcomeSucceeded:
-		p.warn(n.pos, what+" takes a server error for a success", "add a when that holds for a success only, or write as: unknown")
+		p.warn(n.pos, what+" treats a server error as a success", "add a when condition that matches only successes, or use as: unknown")
 	}
 	return r, len(p.problems) == before
 }
@@ -199,10 +199,10 @@ func (p *fileParser) statuses(n *node, what string) []StatusRange {
 			out = append(out, r)
 			continue
 		}
-		p.add(item.pos, fmt.Sprintf("%s cannot be %s", what, shape(item)), `write 409, "4xx" or "500-504"; 100 to 599`)
+		p.add(item.pos, fmt.Sprintf("%s cannot be %s", what, shape(item)), `use status codes from 100 to 599, such as 409, "4xx" or "500-504"`)
 	}
 	if len(items) == 0 {
-		p.add(n.pos, what+" is an empty list", "write 409, or leave status out")
+		p.add(n.pos, what+" is an empty list", "add a status code, or remove the key")
 	}
 	return out
 }
@@ -230,8 +230,8 @@ func (p *fileParser) unreachableRules(rules []Rule, what string) {
 	for i := 1; i < len(rules); i++ {
 		for j := range i {
 			if coversStatuses(rules[j], rules[i]) && covers(rules[j].When, rules[i].When) {
-				p.add(rules[i].Pos, fmt.Sprintf("%s[%d] is never reached: %s[%d] at line %d always fits first", what, i, what, j, rules[j].Pos.Line),
-					"put the narrower rule first, or remove one")
+				p.add(rules[i].Pos, fmt.Sprintf("%s[%d] is unreachable: %s[%d] at line %d always matches first", what, i, what, j, rules[j].Pos.Line),
+					"put the more specific rule first, or remove one")
 				break
 			}
 		}

@@ -33,13 +33,13 @@ routes:
 	a, b := s.Routes[0].Call.Answer, s.Routes[1].Call.Answer
 	require.Equal(t, "response $.ok eq true", a.SuccessWhen.String())
 	require.Equal(t, `response $.state eq "done"`, b.SuccessWhen.String())
-	require.Equal(t, a.FailureWhen, b.FailureWhen, "what a route leaves out is the file's")
+	require.Equal(t, a.FailureWhen, b.FailureWhen, "a route inherits the top-level rules")
 	require.Equal(t, saga.OutcomeUnknown, b.Classify[0].As)
 	for status, want := range map[int]bool{409: true, 500: true, 599: true, 418: true, 420: true, 421: false, 408: false, 200: false} {
 		require.Equal(t, want, a.Classify[0].Has(status), status)
 	}
 	undo := s.Routes[0].Undo.Answer
-	require.Nil(t, undo.SuccessWhen, "an undo is another call")
+	require.Nil(t, undo.SuccessWhen, "an undo does not inherit the forward call's rules")
 	require.Len(t, undo.Classify, 1)
 	require.Empty(t, s.Warnings)
 }
@@ -65,7 +65,7 @@ func TestParse_Auth(t *testing.T) {
 	})
 	require.NoError(t, err)
 	require.Equal(t, "canary-secret", live.OAuth2.ClientSecret)
-	require.Equal(t, "PEM\nPEM\n", live.TLS.Cert, "a PEM file has many lines")
+	require.Equal(t, "PEM\nPEM\n", live.TLS.Cert, "PEM data may span lines")
 	require.Equal(t, []string{"canary-secret"}, live.Secrets)
 	hidden(t, live)
 

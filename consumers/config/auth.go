@@ -85,7 +85,7 @@ func (s *Spec) Resolve(from Lookup) (*Connection, error) {
 	c := &Connection{BaseURL: r.address(s.BaseURL, "base_url", a.Kind != AuthNone)}
 	if a.TLS != nil {
 		if r.err == nil && c.BaseURL.Scheme != "https" {
-			r.fail("base_url", s.BaseURL.text, "must begin with https://, because auth has mtls")
+			r.fail("base_url", s.BaseURL.text, "must start with https:// when auth.mtls is set")
 		}
 		c.TLS = Certificates{r.pem(a.TLS.Cert, "auth.mtls.cert"), r.pem(a.TLS.Key, "auth.mtls.key"), r.pem(a.TLS.CA, "auth.mtls.ca")}
 	}
@@ -151,7 +151,7 @@ func (p *fileParser) auth(n *node) Auth {
 		}
 	}
 	if n.kind == kindMap && (kinds > 1 || len(m.pairs) == 0) {
-		p.add(n.pos, fmt.Sprintf("auth has %d ways to prove who calls", kinds), "write one of bearer, basic, header, oauth2; mtls may go with it")
+		p.add(n.pos, fmt.Sprintf("auth must have one method, found %d", kinds), "use bearer, basic, header or oauth2, optionally with mtls")
 	}
 	if val := m.get("mtls"); val != nil {
 		a.TLS = p.clientTLS(val)
@@ -172,7 +172,7 @@ func (p *fileParser) authKind(kind AuthKind, val *node) Auth {
 		p.need(h, val.pos, "auth.header", "name", "value")
 		name, _ := p.text(h.get("name"), "auth.header.name")
 		if name != "" && (!validHeaderName(name) || isStandardHeader(name)) {
-			p.add(h.get("name").pos, fmt.Sprintf("auth.header.name cannot be %q", clip(name)), "use the name that the destination documents, for example X-Api-Key")
+			p.add(h.get("name").pos, fmt.Sprintf("auth.header.name cannot be %q", clip(name)), "use the header that the API expects, such as X-Api-Key")
 		}
 		return Auth{Kind: AuthHeader, Header: name, Value: p.credential(h.get("value"), "auth.header.value")}
 	}
@@ -186,7 +186,7 @@ func (p *fileParser) oauth2(n *node) Auth {
 	a := Auth{Kind: AuthOAuth2, User: p.secret(m.get("client_id"), what+".client_id"), Value: p.credential(m.get("client_secret"), what+".client_secret")}
 	a.OAuth2.TokenURL = p.address(m.get("token_url"), what+".token_url", "https://login.example.com/oauth2/token")
 	a.OAuth2.InBody = choice(p.reader, m.get("send"), what+".send", "header", "body") == "body"
-	for _, s := range p.names(m.get("scope"), what+".scope", nameRule{validScope, "printable characters without blanks, for example orders:write"}) {
+	for _, s := range p.names(m.get("scope"), what+".scope", nameRule{validScope, "use printable ASCII characters, as in orders:write"}) {
 		a.OAuth2.Scopes = append(a.OAuth2.Scopes, s.name)
 	}
 	a.OAuth2.Audience, _ = p.text(m.get("audience"), what+".audience")
@@ -215,7 +215,7 @@ func (p *fileParser) pem(n *node, what string) Secret {
 	switch {
 	case s.text == "" || s.hasReference():
 	case strings.Contains(s.text, "-----BEGIN"):
-		p.add(n.pos, what+" is written into the file", "keep it outside and write its path, ${file:PATH} or ${env:NAME}")
+		p.add(n.pos, what+" must not contain inline PEM data", "use a file path, ${file:PATH} or ${env:NAME}")
 	default:
 		s.parts = []secretPart{{source: "file", name: s.text}}
 	}
@@ -227,7 +227,7 @@ func (p *fileParser) pem(n *node, what string) Secret {
 func (p *fileParser) credential(n *node, what string) Secret {
 	s := p.secret(n, what)
 	if n != nil && n.kind == kindString && n.text != "" && !s.hasReference() {
-		p.add(n.pos, what+" is written into the file", "keep it outside and write ${env:NAME} or ${file:PATH}")
+		p.add(n.pos, what+" must not be a hardcoded secret", "use ${env:NAME} or ${file:PATH}")
 	}
 	return s
 }
@@ -237,12 +237,12 @@ func (p *fileParser) secret(n *node, what string) Secret {
 		return Secret{}
 	}
 	if n.kind != kindString || n.text == "" {
-		p.add(n.pos, fmt.Sprintf("%s must be text, not %s", what, emptyOr(n)), "write ${env:NAME} or ${file:PATH}")
+		p.add(n.pos, fmt.Sprintf("%s must be a string, not %s", what, emptyOr(n)), "use ${env:NAME} or ${file:PATH}")
 		return Secret{}
 	}
 	s, message := parseSecret(n.text)
 	if message != "" {
-		p.add(n.pos, what+" "+message, "write ${env:NAME} or ${file:PATH}")
+		p.add(n.pos, what+" "+message, "use ${env:NAME} or ${file:PATH}")
 		return Secret{}
 	}
 	return s
@@ -250,7 +250,7 @@ func (p *fileParser) secret(n *node, what string) Secret {
 
 func emptyOr(n *node) string {
 	if n.kind == kindString {
-		return "empty text"
+		return "empty"
 	}
 	return n.kind.String()
 }
@@ -258,7 +258,7 @@ func emptyOr(n *node) string {
 func (p *fileParser) need(m *node, pos Pos, what string, keys ...string) {
 	for _, key := range keys {
 		if m.get(key) == nil {
-			p.add(pos, fmt.Sprintf("%s has no %s", what, key), "add "+key+":")
+			p.add(pos, fmt.Sprintf("%s.%s is required", what, key), "add the "+key+" key")
 		}
 	}
 }
@@ -266,7 +266,7 @@ func (p *fileParser) need(m *node, pos Pos, what string, keys ...string) {
 func (p *fileParser) baseURL(root *node) Secret {
 	n := root.get("base_url")
 	if n == nil {
-		p.add(root.pos, "base_url is missing", `write for example base_url: "${env:`+strings.ToUpper(envName(p.spec.Name))+`_URL}"`)
+		p.add(root.pos, "base_url is required", `example: base_url: "${env:`+strings.ToUpper(envName(p.spec.Name))+`_URL}"`)
 		return Secret{}
 	}
 	return p.address(n, "base_url", "https://api.example.com/v1")
@@ -277,7 +277,7 @@ func (p *fileParser) address(n *node, what, example string) Secret {
 	s := p.secret(n, what)
 	if s.text != "" && !s.hasReference() {
 		if _, reason := checkBaseURL(s.text); reason != "" {
-			p.add(n.pos, what+" "+reason, "write for example "+example)
+			p.add(n.pos, what+" "+reason, "example: "+example)
 		}
 	}
 	return s

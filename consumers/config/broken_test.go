@@ -43,7 +43,7 @@ func TestValidation_Golden(t *testing.T) {
 			t.Parallel()
 			broken := filepath.Join("testdata/broken", entry.Name())
 			list := problems(t, loadCase(t, broken))
-			require.Len(t, list, 1, "one rule, one problem: %v", list)
+			require.Len(t, list, 1, "want exactly one problem, got %v", list)
 			list[0].File = filepath.Base(list[0].File)
 			got := list[0].String() + "\n"
 			golden := filepath.Join("testdata/broken", strings.TrimSuffix(entry.Name(), ".yaml")+".golden")
@@ -53,15 +53,15 @@ func TestValidation_Golden(t *testing.T) {
 			want, err := os.ReadFile(golden)
 			require.NoError(t, err)
 			require.Equal(t, string(want), got)
-			require.NotEmpty(t, list[0].Suggestion, "every problem says what to do")
+			require.NotEmpty(t, list[0].Suggestion, "every problem needs a suggestion")
 
 			require.NoError(t, loadCase(t, filepath.Join("testdata/fixed", entry.Name())))
 		})
 	}
 	require.GreaterOrEqual(t, rules, 30)
-	mended, err := os.ReadDir("testdata/fixed")
+	fixed, err := os.ReadDir("testdata/fixed")
 	require.NoError(t, err)
-	require.Len(t, mended, rules)
+	require.Len(t, fixed, rules)
 }
 
 // Requests are stored, so their redacted fields must be encrypted.
@@ -71,8 +71,8 @@ func TestRedact_RequiresKey(t *testing.T) {
 	require.NoError(t, err)
 	plain, err := config.Parse("plain.yaml", []byte(valid))
 	require.NoError(t, err)
-	require.EqualError(t, config.CheckEncrypted([]*config.Spec{plain, s}), "stock.yaml:13:1: redact needs a key: requests are stored before they are sent, "+
-		"and these fields have to be encrypted in them (set EBB_ENCRYPTION_KEY, for example to the output of: openssl rand -base64 32)")
+	require.EqualError(t, config.CheckEncrypted([]*config.Spec{plain, s}), "stock.yaml:13:1: redact requires an encryption key to protect stored requests "+
+		"(set EBB_ENCRYPTION_KEY to the output of `openssl rand -base64 32`)")
 	require.NoError(t, config.CheckEncrypted([]*config.Spec{plain}))
 	require.True(t, s.Redact.HasHeader("x-card"))
 }

@@ -11,8 +11,8 @@
 //	├── Routes[]             first match wins; a file without routes has one implicit route
 //	│   ├── When             condition on the event or an earlier response
 //	│   ├── Call             method, URL, header and body templates
-//	│   │   └── Answer       rules and conditions that classify responses
-//	│   └── Undo           the call that undoes this route, or none
+//	│   │   └── Classification   rules and conditions that classify responses
+//	│   └── Undo             the call that undoes this route, or none
 //	└── Timeout, Retry, ...  limits, all with documented defaults
 //
 // A placeholder is enclosed in braces and names the source of its value:

@@ -16,13 +16,13 @@ func TestEventWarnings(t *testing.T) {
 		on, body string
 		want     []string
 	}{
-		"all is known":            {"OrderCreated", "{event:$.customerId}", nil},
-		"the whole event":         {"OrderCreated", "{event:$}", nil},
-		"a type with an error":    {"OrderCreate", "{event:$.customer}", []string{`x.yaml:2:5: Ebb publishes no event "OrderCreate" to destinations (did you mean "OrderCreated"?)`}},
-		"a type of one's own":     {"InvoiceIssued", "{event:$.due}", []string{`x.yaml:2:5: Ebb publishes no event "InvoiceIssued" to destinations (right if an outbox of your own publishes it)`}},
-		"a field with an error":   {"OrderCreated", "{event:$.customer}", []string{`x.yaml:6:32: there is no $.customer in OrderCreated (did you mean "customerId"?)`}},
-		"a field of one of them":  {"[OrderCreated, OrderCanceled]", "{event:$.reason}", nil},
-		"a field of none of them": {"[OrderCreated, OrderCanceled]", "{event:$.x}", []string{`x.yaml:6:32: there is no $.x in OrderCreated, OrderCanceled (allowed: customerId, orderId, reason)`}},
+		"known type and field":    {"OrderCreated", "{event:$.customerId}", nil},
+		"whole event":             {"OrderCreated", "{event:$}", nil},
+		"misspelled type":         {"OrderCreate", "{event:$.customer}", []string{`x.yaml:2:5: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`}},
+		"custom type":             {"InvoiceIssued", "{event:$.due}", []string{`x.yaml:2:5: unknown event type "InvoiceIssued" (ignore this warning if your own outbox publishes it)`}},
+		"misspelled field":        {"OrderCreated", "{event:$.customer}", []string{`x.yaml:6:32: unknown field $.customer in OrderCreated (did you mean "customerId"?)`}},
+		"field in one event type": {"[OrderCreated, OrderCanceled]", "{event:$.reason}", nil},
+		"field in no event type":  {"[OrderCreated, OrderCanceled]", "{event:$.x}", []string{`x.yaml:6:32: unknown field $.x in OrderCreated, OrderCanceled (allowed: customerId, orderId, reason)`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -51,6 +51,6 @@ func TestEventWarnings_ChecksConditions(t *testing.T) {
 	s, err := config.Parse("x.yaml", []byte(file("x", "E", "when: { path: $.sort, op: eq, value: a }\nfailure_when: { path: $.other, op: exists }")))
 	require.NoError(t, err)
 	found := s.EventWarnings(map[string][]string{"E": {"kind"}})
-	require.Len(t, found, 1, "a response is not the event")
+	require.Len(t, found, 1, "response conditions are not checked")
 	require.Contains(t, found[0].Message, "$.sort")
 }

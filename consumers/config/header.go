@@ -42,14 +42,14 @@ func (p *fileParser) headers(n *node, common []Header, in scope) []Header {
 	}
 	what := in.what
 	if n.kind != kindMap {
-		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", what, n.kind), "write X-Name: value")
+		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", what, n.kind), "example: X-Name: value")
 		return out
 	}
 	var own []string
 	for _, pair := range n.pairs {
 		lower := strings.ToLower(pair.key)
 		if slices.Contains(own, lower) {
-			p.add(pair.pos, fmt.Sprintf("header %q is written twice in %s", clip(pair.key), what), "names do not differ by case")
+			p.add(pair.pos, fmt.Sprintf("duplicate header %q in %s", clip(pair.key), what), "header names are case-insensitive")
 			continue
 		}
 		own = append(own, lower)
@@ -78,12 +78,12 @@ func (p *fileParser) contentType(n *node, headers []Header, what string) string 
 	}
 	media, _, err := mime.ParseMediaType(text)
 	if err != nil || media != "application/json" && !strings.HasSuffix(media, "+json") {
-		p.add(n.pos, fmt.Sprintf("%s cannot be %q: bodies are JSON", what, clip(text)), "write application/json, or a type that ends with +json")
+		p.add(n.pos, fmt.Sprintf("%s cannot be %q: only JSON is supported", what, clip(text)), "use application/json or a +json media type")
 		return ""
 	}
 	for _, h := range headers {
 		if strings.EqualFold(h.Name, "Content-Type") {
-			p.add(n.pos, what+" and the header Content-Type say the same", "keep one of them")
+			p.add(n.pos, what+" conflicts with the Content-Type header", "remove one of them")
 		}
 	}
 	return text
@@ -93,11 +93,11 @@ func (p *fileParser) headerName(pair pair, what string) bool {
 	lower := strings.ToLower(pair.key)
 	switch {
 	case !validHeaderName(pair.key):
-		p.add(pair.pos, fmt.Sprintf("%q in %s is not a header name", clip(pair.key), what), "letters, digits and -, for example X-Tenant")
+		p.add(pair.pos, fmt.Sprintf("invalid header name %q in %s", clip(pair.key), what), "use letters, digits and -, as in X-Tenant")
 	case slices.Contains(standardHeaders, lower):
 		p.add(pair.pos, fmt.Sprintf("header %s in %s is set by Ebb", pair.key, what), "remove it")
 	case slices.Contains(credentialHeaders, lower):
-		p.add(pair.pos, fmt.Sprintf("header %s in %s carries a credential, and headers are stored", pair.key, what), "use auth with ${env:NAME}")
+		p.add(pair.pos, fmt.Sprintf("header %s in %s would store a credential in the database", pair.key, what), "use auth with ${env:NAME}")
 	default:
 		return true
 	}
@@ -110,7 +110,7 @@ func (p *fileParser) headerValue(n *node, in scope) (Template, bool) {
 		return Template{Parts: []Part{{Literal: n.text}}}, true
 	case kindString:
 		if strings.ContainsFunc(n.text, isControl) {
-			p.add(n.pos, in.what+" holds a control character", "write one line of text")
+			p.add(n.pos, in.what+" contains a control character", "use a single line of text")
 			return Template{}, false
 		}
 	}

@@ -56,7 +56,7 @@ func (r *reader) withinLimits(tokens token.Tokens) bool {
 		case token.SequenceEntryType:
 			open(tk)
 		case token.MappingKeyType:
-			r.add(position(tk), "a key must be plain text", "quote it")
+			r.add(position(tk), "key must be a string", "quote it")
 			return false
 		case token.MappingValueType:
 			open(previous)

@@ -30,7 +30,7 @@ func TestParse_BoundsMemory(t *testing.T) {
 		"block sequences in flow": {"[" + rep("- ", 30000) + "a]", "tokens"},
 		"block mappings":          {each(300, func(i int) string { return rep(" ", i) + "a:\n  " }), "nested"},
 		"inline mappings":         {rep("a: ", 20000), "nested"},
-		"explicit keys":           {rep("? ", 30000), "plain text"},
+		"explicit keys":           {rep("? ", 30000), "must be a string"},
 		"anchors":                 {rep("&a ", 20000), "tokens"},
 		"tags":                    {rep("!a ", 20000), "tokens"},
 		"documents":               {rep("a\n---\n", 10000), "tokens"},

@@ -43,11 +43,11 @@ func (p *fileParser) lookup(n *node, what string, common []Header) *LookupCall {
 	in := func(key string) scope { return scope{what: what + "." + key, sources: lookupSources} }
 	out := &LookupCall{ConsistencyDelay: p.duration(m.get("consistency_delay"), what+".consistency_delay", 30*time.Second, 0, 24*time.Hour)}
 	if out.ConsistencyDelay < time.Second {
-		p.warn(keyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: a request that is still under way counts as never made", what, out.ConsistencyDelay), "write at least the longest time that the destination works on a request")
+		p.warn(keyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: an in-flight request could be mistaken for a lost one", what, out.ConsistencyDelay), "set it to at least the destination's maximum processing time")
 	}
 	out.Call.Method = p.method(m.get("method"), what+".method", "GET")
 	if method := out.Call.Method; method != "GET" {
-		p.add(keyPos(m, "method"), fmt.Sprintf("%s.method cannot be %s: a lookup only reads", what, method), "write method: GET, or remove it")
+		p.add(keyPos(m, "method"), fmt.Sprintf("%s.method cannot be %s: lookups must be read-only", what, method), "use method: GET, or remove it")
 	}
 	if m.get("url") != nil {
 		out.Call.URL = p.url(m.get("url"), in("url"))

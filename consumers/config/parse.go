@@ -67,10 +67,10 @@ func (p *fileParser) document(root *node) {
 	p.spec.BaseURL = p.baseURL(root)
 	p.spec.Auth = p.auth(root.get("auth"))
 	if u, bad := checkBaseURL(p.spec.BaseURL.text); bad == "" && p.spec.Auth.Kind != AuthNone && checkTLS(u) != "" {
-		p.add(keyPos(root, "base_url"), "base_url "+checkTLS(u), "a host without a dot, such as a service of this cluster, is in a private network")
+		p.add(keyPos(root, "base_url"), "base_url "+checkTLS(u), "single-label hostnames, such as cluster services, count as private")
 	}
 	if p.spec.Auth.TLS != nil && strings.HasPrefix(p.spec.BaseURL.text, "http://") {
-		p.add(keyPos(root.get("auth"), "mtls"), "auth.mtls needs TLS, and base_url begins with http://", "write https://")
+		p.add(keyPos(root.get("auth"), "mtls"), "auth.mtls requires TLS, but base_url starts with http://", "use https://")
 	}
 	p.rules(root)
 	p.redact(root)
@@ -83,12 +83,12 @@ func (p *fileParser) document(root *node) {
 func (p *fileParser) identity(root *node) {
 	p.spec.Name = p.name(root, "destination", nameLike("billing"), "")
 	if root.get("destination") == nil {
-		p.add(root.pos, "destination is missing", "start with: destination: NAME")
+		p.add(root.pos, "destination is required", "add destination: NAME")
 	}
 	p.spec.Aggregate = p.name(root, "aggregate", aggregates, defaultAggregate)
 	on := p.names(root.get("on"), "on", eventTypes)
 	if root.get("on") == nil || root.get("on").kind == kindList && len(root.get("on").items) == 0 {
-		p.add(root.pos, "on is missing: no event would reach this destination", "write for example on: OrderCreated")
+		p.add(root.pos, "on must list at least one event type", "example: on: OrderCreated")
 	}
 	p.spec.on = on
 	for _, eventType := range on {
@@ -103,7 +103,7 @@ func (p *fileParser) name(root *node, key string, rule nameRule, fallback string
 		return fallback
 	}
 	if len(found) > 1 {
-		p.add(found[1].pos, key+" has more than one name", "write one file per destination")
+		p.add(found[1].pos, key+" must be a single name", "use one file per destination")
 	}
 	return found[0].name
 }
@@ -142,7 +142,7 @@ func (p *fileParser) atLeast(m *node, what string, fallback, low time.Duration, 
 	n := m.get(lastWord(what))
 	d := p.duration(n, what, max(fallback, floor), low, 24*time.Hour)
 	if d < floor {
-		p.add(n.pos, fmt.Sprintf("%s is %s, below %s of %s", what, d, lower, floor), "raise "+what+", or lower "+lower)
+		p.add(n.pos, fmt.Sprintf("%s (%s) is less than %s (%s)", what, d, lower, floor), "increase "+what+" or decrease "+lower)
 	}
 	return d
 }
@@ -176,7 +176,7 @@ func (p *fileParser) retry(n *node) {
 	if n := after.get("header"); n != nil {
 		if name, ok := p.text(n, "retry.retry_after.header"); ok {
 			if !validHeaderName(name) {
-				p.add(n.pos, fmt.Sprintf("retry.retry_after.header %q is not a header name", clip(name)), "write for example Retry-After")
+				p.add(n.pos, fmt.Sprintf("retry.retry_after.header %q is not a valid header name", clip(name)), "example: Retry-After")
 			}
 			p.spec.RetryAfter.Header = name
 		}
@@ -186,8 +186,8 @@ func (p *fileParser) retry(n *node) {
 func (p *fileParser) idempotent(root *node) {
 	r := &p.spec.Rules
 	n := root.get("idempotent")
-	const waits = "after a lost response, the order waits for a person: the destination neither takes keys nor can it be asked"
-	remedy, hasLookup := "write idempotent: true if it honors Idempotency-Key, or a lookup", root.get("lookup") != nil
+	const waits = "a lost response requires operator action: the destination is not idempotent and has no lookup"
+	remedy, hasLookup := "set idempotent: true if it honors Idempotency-Key, or add a lookup", root.get("lookup") != nil
 	if p.spec.Handler {
 		remedy, hasLookup = "set idempotent: true if the handler deduplicates by key, or implement Find and set find: true", r.Lookup
 	}
@@ -228,7 +228,7 @@ func (p *fileParser) after(root *node) {
 	for _, list := range [][]named{p.spec.after, p.spec.from} {
 		for _, n := range list {
 			if n.name == p.spec.Name {
-				p.add(n.pos, fmt.Sprintf("%s cannot wait for itself", n.name), "remove it")
+				p.add(n.pos, fmt.Sprintf("%s cannot depend on itself", n.name), "remove it")
 			}
 			if !slices.Contains(p.spec.Rules.After, n.name) {
 				p.spec.Rules.After = append(p.spec.Rules.After, n.name)
@@ -253,14 +253,14 @@ func (p *fileParser) routes(root *node) {
 	}
 	for _, key := range []string{"when", "undo"} {
 		if n := root.get(key); n != nil {
-			p.add(keyPos(root, key), key+" at the top does not go with routes", "write it inside each route")
+			p.add(keyPos(root, key), "top-level "+key+" cannot be combined with routes", "move it into each route")
 		}
 	}
 	if request.get("url") != nil {
-		p.add(keyPos(request, "url"), "request.url does not go with routes", "write url inside each route")
+		p.add(keyPos(request, "url"), "request.url cannot be combined with routes", "set url in each route")
 	}
 	if list.kind != kindList || len(list.items) == 0 {
-		p.add(list.pos, "routes must be a list with at least one route", "write - url: /path")
+		p.add(list.pos, "routes must be a list with at least one route", "example: - url: /path")
 		return
 	}
 	shared := p.headers(request.get("headers"), common, scope{what: "request.headers", sources: forwardSources})
@@ -273,12 +273,12 @@ func (p *fileParser) single(root, request *node, common []Header, answer Answer)
 	p.spec.Single = true
 	written := root.get("request")
 	if written == nil {
-		p.add(root.pos, "request is missing", "write request with method and url, or routes")
+		p.add(root.pos, "request is required", "add a request with a method and url, or add routes")
 		return
 	}
 	pos := written.pos
 	if root.get("otherwise") != nil {
-		p.add(keyPos(root, "otherwise"), "otherwise needs routes", "without routes, a false when skips the step")
+		p.add(keyPos(root, "otherwise"), "otherwise requires routes", "without routes, the step is skipped if its condition is false")
 	}
 	route := Route{Pos: pos}
 	if n := root.get("when"); n != nil {
@@ -316,7 +316,7 @@ func (p *fileParser) call(m, base *node, pos Pos, what string, common []Header) 
 	method, name := inherit("method")
 	c.Method = p.method(method, name, "POST")
 	if m.get("url") == nil {
-		p.add(pos, what+" has no url", "write url: /path")
+		p.add(pos, what+".url is required", "example: url: /path")
 	} else {
 		c.URL = p.url(m.get("url"), scope{what: what + ".url", sources: forwardSources})
 	}
@@ -355,7 +355,7 @@ func (p *fileParser) body(n *node, method string, in scope) *Value {
 		p.add(n.pos, in.what+" is empty", "remove the key to send no body")
 		return nil
 	case method == "GET" || method == "HEAD":
-		p.add(n.pos, fmt.Sprintf("%s: %s has no body", in.what, method), "move the values to the query of url")
+		p.add(n.pos, fmt.Sprintf("%s is not allowed with %s", in.what, method), "use query parameters instead")
 		return nil
 	}
 	v := p.value(n, in)

@@ -104,7 +104,7 @@ routes:
 	require.Equal(t, "PATCH", s.Routes[1].Call.Method)
 	require.Len(t, s.Routes[0].Call.Headers, 2, "request.headers replaces a common one")
 	require.Len(t, s.Routes[1].Call.Headers, 3)
-	require.Equal(t, "10.50", s.Routes[0].Call.Body.Fields[1].Value.Raw, "digits survive")
+	require.Equal(t, "10.50", s.Routes[0].Call.Body.Fields[1].Value.Raw, "digits are preserved")
 	require.Equal(t, config.ValueList, s.Routes[1].Call.Body.Kind)
 	require.True(t, s.Routes[0].Call.URL.HasQuery)
 }
@@ -118,62 +118,62 @@ func TestParseProblems(t *testing.T) {
 		"unknown key":                  {"idempotent: true", "idempotant: true", `stock.yaml:4:1: unknown key "idempotant" (did you mean "idempotent"?)`},
 		"password as a key":            {"idempotent: true", "auth: { hunter2 }", `stock.yaml:4:9: unknown key in auth (allowed: mtls, bearer, basic, header, oauth2)`},
 		"unknown nested key":           {"method: POST", "metod: POST", `stock.yaml:6:3: unknown key "metod" in request (did you mean "method"?)`},
-		"pivot of the wrong type":      {"idempotent: true", "idempotent: true\npivot: {}", `stock.yaml:5:8: pivot must be true or false, not a mapping (write pivot: true, or remove it)`},
-		"duplicate key":                {"idempotent: true", "idempotent: true\non: X", `stock.yaml:5:1: key "on" is written twice (first at line 2; keep one)`},
-		"wrong type":                   {"on: OrderCreated", "on: 5", `stock.yaml:2:5: on must be text, not a number (quote it)`},
-		"no destination":               {"destination: stock", "after: x", `stock.yaml:1:1: destination is missing (start with: destination: NAME)`},
-		"bad name":                     {"destination: stock", "destination: a:b", `stock.yaml:1:14: destination has a name that is not allowed: "a:b" (letters, digits, - and _, starting with a letter, for example billing)`},
-		"bad name in list":             {"on: OrderCreated", `on: ["a\nb"]`, `stock.yaml:2:6: on has a name that is not allowed: "a\nb" (1 to 200 bytes of text without line breaks, as in the records, for example OrderCreated or order.created)`},
-		"twice in a list":              {"on: OrderCreated", "on: [A, A]", `stock.yaml:2:9: on names "A" twice (keep one)`},
-		"duration without unit":        {"idempotent: true", "timeout: 5", `stock.yaml:4:10: timeout has no unit (write 5s, or use ms, m, h)`},
-		"bad duration":                 {"idempotent: true", "timeout: soon", `stock.yaml:4:10: timeout must be a duration, not "soon" (write for example 500ms, 5s, 10m or 24h)`},
-		"duration range":               {"idempotent: true", "timeout: 24h", `stock.yaml:4:10: timeout is 24h0m0s, outside 10ms to 10m0s (write timeout: 10m0s)`},
-		"bad integer":                  {"idempotent: true", "concurrency: 1.5", `stock.yaml:4:14: concurrency must be a whole number, not "1.5" (write concurrency: 16)`},
-		"integer range":                {"idempotent: true", "concurrency: 0", `stock.yaml:4:14: concurrency is 0, outside 1 to 10000 (write concurrency: 1)`},
-		"bad rate":                     {"idempotent: true", "rate_limit: { per_second: -1 }", `stock.yaml:4:27: rate_limit.per_second must be a number above 0, not "-1" (write per_second: 50, or 0.5 for one call in two seconds)`},
-		"bad choice":                   {"idempotent: true", "on_rejected: compensat", `stock.yaml:4:13: on_rejected cannot be "compensat" (did you mean "compensate"?)`},
+		"pivot of the wrong type":      {"idempotent: true", "idempotent: true\npivot: {}", `stock.yaml:5:8: pivot must be true or false, not a mapping (use pivot: true, or remove it)`},
+		"duplicate key":                {"idempotent: true", "idempotent: true\non: X", `stock.yaml:5:1: duplicate key "on" (first defined at line 2)`},
+		"wrong type":                   {"on: OrderCreated", "on: 5", `stock.yaml:2:5: on must be a string, not a number (quote it)`},
+		"no destination":               {"destination: stock", "after: x", `stock.yaml:1:1: destination is required (add destination: NAME)`},
+		"bad name":                     {"destination: stock", "destination: a:b", `stock.yaml:1:14: invalid name "a:b" in destination (use letters, digits, - and _, starting with a letter, as in billing)`},
+		"bad name in list":             {"on: OrderCreated", `on: ["a\nb"]`, `stock.yaml:2:6: invalid name "a\nb" in on (use the published event type, such as OrderCreated: up to 200 bytes, no control characters)`},
+		"duplicate list entry":         {"on: OrderCreated", "on: [A, A]", `stock.yaml:2:9: on lists "A" twice (remove the duplicate)`},
+		"duration without unit":        {"idempotent: true", "timeout: 5", `stock.yaml:4:10: timeout has no unit (add ms, s, m or h, as in 5s)`},
+		"bad duration":                 {"idempotent: true", "timeout: soon", `stock.yaml:4:10: timeout must be a duration, not "soon" (use a value such as 500ms, 5s, 10m or 24h)`},
+		"duration range":               {"idempotent: true", "timeout: 24h", `stock.yaml:4:10: timeout must be between 10ms and 10m0s, got 24h0m0s (use timeout: 10m0s)`},
+		"bad integer":                  {"idempotent: true", "concurrency: 1.5", `stock.yaml:4:14: concurrency must be an integer, not "1.5" (example: concurrency: 16)`},
+		"integer range":                {"idempotent: true", "concurrency: 0", `stock.yaml:4:14: concurrency must be between 1 and 10000, got 0 (use concurrency: 1)`},
+		"bad rate":                     {"idempotent: true", "rate_limit: { per_second: -1 }", `stock.yaml:4:27: rate_limit.per_second must be a positive number, not "-1" (use a value such as 50, or 0.5 for one call every two seconds)`},
+		"bad choice":                   {"idempotent: true", "on_rejected: compensat", `stock.yaml:4:14: on_rejected cannot be "compensat" (did you mean "compensate"?)`},
 		"bad idempotent":               {"idempotent: true", "idempotent: sometimes", `stock.yaml:4:13: idempotent cannot be "sometimes" (allowed: true, false, { same_response: true }, { window: 24h })`},
-		"max below base":               {"idempotent: true", "retry: { base: 5s, max: 1s }", `stock.yaml:4:25: retry.max is 1s, below retry.base of 5s (raise retry.max, or lower retry.base)`},
-		"no undo":                      {valid[strings.Index(valid, "undo:"):], "", `stock.yaml:1:1: undo is missing: how is this call undone? (write undo: none, or undo with method and url)`},
-		"undo of a wrong kind":         {valid[strings.Index(valid, "undo:"):], "undo: nothing\n", `stock.yaml:9:9: undo cannot be "nothing" (write undo: none, or undo with method and url)`},
-		"undo without method":          {"  method: DELETE\n", "", `stock.yaml:10:3: undo has no method (add method:)`},
+		"max below base":               {"idempotent: true", "retry: { base: 5s, max: 1s }", `stock.yaml:4:25: retry.max (1s) is less than retry.base (5s) (increase retry.max or decrease retry.base)`},
+		"no undo":                      {valid[strings.Index(valid, "undo:"):], "", `stock.yaml:1:1: undo is required (add an undo with a method and url, or set undo: none)`},
+		"undo of the wrong type":       {valid[strings.Index(valid, "undo:"):], "undo: nothing\n", `stock.yaml:9:7: undo cannot be "nothing" (add an undo with a method and url, or set undo: none)`},
+		"undo without method":          {"  method: DELETE\n", "", `stock.yaml:10:3: undo.method is required (add the method key)`},
 		"undefined placeholder":        {"{hid}", "{hod}", `stock.yaml:11:8: placeholder {hod} in undo.url is not defined (did you mean {hid}?)`},
 		"response in a request":        {"{event:$.orderId}", "{response:$.id}", `stock.yaml:8:20: placeholder {response:$.id} in request.body: there is no "response" here (allowed: event, from)`},
 		"misspelled source":            {"{event:$.orderId}", "{evnt:$.orderId}", `stock.yaml:8:20: placeholder {evnt:$.orderId} in request.body: there is no "evnt" here (did you mean "event"?)`},
-		"bad path":                     {"$.orderId", "$.order[", `stock.yaml:8:20: placeholder {event:$.order[} in request.body: JSONPath $.order[: unexpected eof at position 9 (write a path of RFC 9535, for example $.lines[0].id)`},
-		"path without dollar":          {"$.orderId", "orderId", `stock.yaml:8:20: placeholder {event:orderId} in request.body: JSONPath must start with $ (write $.orderId)`},
+		"bad path":                     {"$.orderId", "$.order[", `stock.yaml:8:20: placeholder {event:$.order[} in request.body: JSONPath $.order[: unexpected eof at position 9 (use RFC 9535 syntax, such as $.lines[0].id)`},
+		"path without dollar":          {"$.orderId", "orderId", `stock.yaml:8:20: placeholder {event:orderId} in request.body: JSONPath must start with $ (use $.orderId)`},
 		"numbers in a filter":          {"$.orderId", "$.l[?@.n > 5].id", `stock.yaml:8:20: placeholder {event:$.l[?@.n > 5].id} in request.body: JSONPath filter compares numbers, which would be rounded to floating point (compare with a string, true, false or null, or use a condition with op)`},
 		"lone brace":                   {"{event:$.orderId}", "{event:$.orderId", `stock.yaml:8:20: request.body has a brace without its partner (write {{ or }} for a literal brace)`},
 		"secret in a body":             {"{event:$.orderId}", "${env:TOKEN}", `stock.yaml:8:20: request.body holds a ${…} reference, which would be stored with each request (references belong in base_url and auth)`},
-		"secret in the file":           {"idempotent: true", "auth: { bearer: s3cr3t-canary }", `stock.yaml:4:17: auth.bearer is written into the file (keep it outside and write ${env:NAME} or ${file:PATH})`},
-		"two ways of auth":             {"idempotent: true", `auth: { bearer: "${env:A}", basic: {} }`, `stock.yaml:4:9: auth has 2 ways to prove who calls (write one of bearer, basic, header, oauth2; mtls may go with it)`},
-		"bad reference":                {"${env:STOCK_URL}", "${vault:X}", `stock.yaml:3:11: base_url has a reference that is neither ${env:NAME} nor ${file:PATH} (write ${env:NAME} or ${file:PATH})`},
-		"credentials in url":           {"${env:STOCK_URL}", "https://u:canary@h", `stock.yaml:3:11: base_url holds credentials; move them to auth (write for example https://api.example.com/v1)`},
-		"no base_url":                  {"base_url: \"${env:STOCK_URL}\"\n", "", `stock.yaml:1:1: base_url is missing (write for example base_url: "${env:STOCK_URL}")`},
-		"absolute url":                 {"url: /holds\n", "url: https://x/holds\n", `stock.yaml:7:8: request.url must start with one slash (scheme, host and a common prefix belong in base_url)`},
-		"network path":                 {"url: /holds\n", "url: //x/holds\n", `stock.yaml:7:8: request.url must start with one slash (scheme, host and a common prefix belong in base_url)`},
-		"dot segment":                  {"url: /holds\n", "url: /a/%2e%2e/b\n", `stock.yaml:7:8: request.url has a . or .. segment or a backslash (percent-encode other characters, and use placeholders only for a path segment or a query value)`},
-		"blank in url":                 {"url: /holds\n", "url: /a b\n", `stock.yaml:7:8: request.url has a character that a URL cannot hold: ' ' (percent-encode other characters, and use placeholders only for a path segment or a query value)`},
-		"query name":                   {"url: /holds\n", "url: \"/a?{eventId}=1\"\n", `stock.yaml:7:8: request.url has a placeholder in a query name (percent-encode other characters, and use placeholders only for a path segment or a query value)`},
-		"own header":                   {"idempotent: true", "headers: { x-event-id: a }", `stock.yaml:4:12: header x-event-id in headers is set by Ebb (remove it)`},
-		"credential header":            {"idempotent: true", "headers: { Authorization: canary }", `stock.yaml:4:12: header Authorization in headers carries a credential, and headers are stored (use auth with ${env:NAME})`},
+		"secret in the file":           {"idempotent: true", "auth: { bearer: s3cr3t-canary }", `stock.yaml:4:17: auth.bearer must not be a hardcoded secret (use ${env:NAME} or ${file:PATH})`},
+		"two auth methods":             {"idempotent: true", `auth: { bearer: "${env:A}", basic: {} }`, `stock.yaml:4:9: auth must have one method, found 2 (use bearer, basic, header or oauth2, optionally with mtls)`},
+		"bad reference":                {"${env:STOCK_URL}", "${vault:X}", `stock.yaml:3:11: base_url has a reference that is neither ${env:NAME} nor ${file:PATH} (use ${env:NAME} or ${file:PATH})`},
+		"credentials in url":           {"${env:STOCK_URL}", "https://u:canary@h", `stock.yaml:3:11: base_url contains credentials; move them to auth (example: https://api.example.com/v1)`},
+		"no base_url":                  {"base_url: \"${env:STOCK_URL}\"\n", "", `stock.yaml:1:1: base_url is required (example: base_url: "${env:STOCK_URL}")`},
+		"absolute url":                 {"url: /holds\n", "url: https://x/holds\n", `stock.yaml:7:8: request.url must start with a single slash (put the scheme, host and path prefix in base_url)`},
+		"network path":                 {"url: /holds\n", "url: //x/holds\n", `stock.yaml:7:8: request.url must start with a single slash (put the scheme, host and path prefix in base_url)`},
+		"dot segment":                  {"url: /holds\n", "url: /a/%2e%2e/b\n", `stock.yaml:7:8: request.url has a . or .. segment or a backslash (percent-encode special characters, and use placeholders only in path segments and query values)`},
+		"space in url":                 {"url: /holds\n", "url: /a b\n", `stock.yaml:7:8: request.url contains invalid character ' ' (percent-encode special characters, and use placeholders only in path segments and query values)`},
+		"query name":                   {"url: /holds\n", "url: \"/a?{eventId}=1\"\n", `stock.yaml:7:8: request.url has a placeholder in a query parameter name (percent-encode special characters, and use placeholders only in path segments and query values)`},
+		"reserved header":              {"idempotent: true", "headers: { x-event-id: a }", `stock.yaml:4:12: header x-event-id in headers is set by Ebb (remove it)`},
+		"credential header":            {"idempotent: true", "headers: { Authorization: canary }", `stock.yaml:4:12: header Authorization in headers would store a credential in the database (use auth with ${env:NAME})`},
 		"bad method":                   {"method: POST", "method: POTS", `stock.yaml:6:11: request.method cannot be "POTS" (did you mean "POST"?)`},
-		"body on GET":                  {"method: POST", "method: GET", `stock.yaml:8:11: request.body: GET has no body (move the values to the query of url)`},
-		"odd number":                   {`"{event:$.orderId}"`, "0x1f", `stock.yaml:8:20: "0x1f" is not written as a JSON number (write decimal digits, or quote it to make it text)`},
+		"body on GET":                  {"method: POST", "method: GET", `stock.yaml:8:11: request.body is not allowed with GET (use query parameters instead)`},
+		"hex number":                   {`"{event:$.orderId}"`, "0x1f", `stock.yaml:8:20: "0x1f" is not a valid JSON number (use decimal notation, or quote it to make it a string)`},
 		"unknown operator":             {"idempotent: true", `when: { path: "$.a", op: equals, value: 1 }`, `stock.yaml:4:26: unknown operator "equals" in when (allowed: eq, ne, gt, gte, lt, lte, contains, exists)`},
 		"misspelled operator":          {"idempotent: true", `when: { path: "$.a", op: gtt, value: 1 }`, `stock.yaml:4:26: unknown operator "gtt" in when (did you mean "gt"?)`},
-		"order of texts":               {"idempotent: true", `when: { path: "$.a", op: gt, value: "5" }`, `stock.yaml:4:37: when: gt compares numbers, and the value is text (write 5 without quotes)`},
+		"gt on a string":               {"idempotent: true", `when: { path: "$.a", op: gt, value: "5" }`, `stock.yaml:4:37: when: gt compares numbers, and the value is a string (write 5 without quotes)`},
 		"missing value":                {"idempotent: true", `when: { path: "$.a", op: eq }`, `stock.yaml:4:26: when: eq needs a value (add value:)`},
 		"value of exists":              {"idempotent: true", `when: { path: "$.a", op: exists, value: 1 }`, `stock.yaml:4:41: when: exists takes no value (remove value, or use not for absence)`},
 		"mixed condition":              {"idempotent: true", `when: { all: [], op: eq }`, `stock.yaml:4:9: when mixes all with other keys (nest them under all or any)`},
 		"empty all":                    {"idempotent: true", `when: { all: [] }`, `stock.yaml:4:14: when.all must be a list of conditions (write - { path: $.a, op: eq, value: b })`},
-		"otherwise":                    {"idempotent: true", "otherwise: skip", `stock.yaml:4:1: otherwise needs routes (without routes, a false when skips the step)`},
-		"waits for itself":             {"idempotent: true", "after: stock", `stock.yaml:4:8: stock cannot wait for itself (remove it)`},
-		"unknown alias":                {"idempotent: true", "retry: *retry", `stock.yaml:4:8: an alias has no anchor before it (write & and the name before the value that is meant)`},
-		"YAML tag":                     {"idempotent: true", "timeout: !!str 5s", `stock.yaml:4:10: YAML tags are not supported (quote the value to make it text)`},
-		"meaningful extract":           {"{ hid: \"response:$.holdId\" }", "{ hid: \"response:$.holdId\", eventId: \"event:$.a\" }", `stock.yaml:12:40: undo.extract: {eventId} has a meaning of its own (choose another name)`},
-		"extract without source":       {"response:$.holdId", "$.holdId", `stock.yaml:12:19: undo.extract.hid names no source (write request:$.path, response:$.path or event:$.path)`},
-		"extract of an unknown source": {"response:$.holdId", "response:$.holdId", `stock.yaml:12:19: placeholder {response:$.holdId} in undo.extract.hid: there is no "response" here (allowed: event, request, response)`},
+		"otherwise":                    {"idempotent: true", "otherwise: skip", `stock.yaml:4:1: otherwise requires routes (without routes, the step is skipped if its condition is false)`},
+		"depends on itself":            {"idempotent: true", "after: stock", `stock.yaml:4:8: stock cannot depend on itself (remove it)`},
+		"unknown alias":                {"idempotent: true", "retry: *retry", `stock.yaml:4:8: alias refers to an undefined anchor (define the anchor with &name before using it)`},
+		"YAML tag":                     {"idempotent: true", "timeout: !!str 5s", `stock.yaml:4:10: YAML tags are not supported (quote the value to make it a string)`},
+		"reserved extract name":        {"{ hid: \"response:$.holdId\" }", "{ hid: \"response:$.holdId\", eventId: \"event:$.a\" }", `stock.yaml:12:40: undo.extract: {eventId} is a reserved placeholder (choose another name)`},
+		"extract without source":       {"response:$.holdId", "$.holdId", `stock.yaml:12:19: undo.extract.hid has no source prefix (use request:$.path, response:$.path or event:$.path)`},
+		"extract of an unknown source": {"response:$.holdId", "reply:$.holdId", `stock.yaml:12:19: placeholder {reply:$.holdId} in undo.extract.hid: there is no "reply" here (allowed: event, request, response)`},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -186,7 +186,7 @@ func TestParseProblems(t *testing.T) {
 				texts = append(texts, p.String())
 			}
 			require.Contains(t, texts, c.want)
-			require.NotContains(t, err.Error(), "canary", "a secret in the wrong place is not echoed")
+			require.NotContains(t, err.Error(), "canary", "a misplaced secret must not be echoed")
 		})
 	}
 }
@@ -205,11 +205,11 @@ func TestParseRouteProblems(t *testing.T) {
 		routes  string
 		reached bool
 	}{
-		"the same twice":    {route(lt50) + route(lt50), false},
-		"after always":      {route("") + route(lt50), false},
-		"always at the end": {route(lt50) + route(""), true},
-		"another value":     {route(lt40) + route(lt50), true},
-		"another path":      {route(`{ path: "$.b", op: exists }`) + route(`{ path: "$.a", op: exists }`), true},
+		"duplicate condition": {route(lt50) + route(lt50), false},
+		"after a catch-all":   {route("") + route(lt50), false},
+		"catch-all last":      {route(lt50) + route(""), true},
+		"different value":     {route(lt40) + route(lt50), true},
+		"different path":      {route(`{ path: "$.b", op: exists }`) + route(`{ path: "$.a", op: exists }`), true},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -226,8 +226,8 @@ func TestParseRouteProblems(t *testing.T) {
 		})
 	}
 	_, err := config.Parse("d.yaml", []byte(head+"  - { url: /a }\nundo: none\n"))
-	require.ErrorContains(t, err, "d.yaml:7:7: routes[0].undo is missing")
-	require.ErrorContains(t, err, "d.yaml:8:1: undo at the top does not go with routes")
+	require.ErrorContains(t, err, "d.yaml:7:7: routes[0].undo is required")
+	require.ErrorContains(t, err, "d.yaml:8:1: top-level undo cannot be combined with routes")
 }
 
 // TestGoldenProblems pins the full report for each file to catch accidental changes in positions
@@ -259,16 +259,16 @@ func TestWarnings(t *testing.T) {
 	s, err := config.Parse("stock.yaml", []byte(text))
 	require.NoError(t, err)
 	require.Len(t, s.Warnings, 2)
-	require.Contains(t, s.Warnings[0].Message, "after a lost response, the order waits for a person")
+	require.Contains(t, s.Warnings[0].Message, "a lost response requires operator action")
 	require.Contains(t, s.Warnings[1].Message, "undo.extract.other is not used")
 
 	for keys, warning := range map[string]string{ // replaces "idempotent: true"
 		"idempotent: { window: 1h }":                                     "longer than the idempotency window",
-		"idempotent: false":                                              "after a lost response, the order waits for a person",
-		"lookup: { url: /a, consistency_delay: 0s }":                     "a request that is still under way counts as never made",
-		"idempotent: true\nclassify: [ { status: 5xx, as: rejected } ]":  "takes a server error for a rejection",
-		"idempotent: true\nclassify: [ { status: 500, as: retry } ]":     `takes a server error for "not processed"`,
-		"idempotent: true\nclassify: [ { status: 5xx, as: succeeded } ]": "takes a server error for a success",
+		"idempotent: false":                                              "a lost response requires operator action",
+		"lookup: { url: /a, consistency_delay: 0s }":                     "an in-flight request could be mistaken for a lost one",
+		"idempotent: true\nclassify: [ { status: 5xx, as: rejected } ]":  "treats a server error as a rejection",
+		"idempotent: true\nclassify: [ { status: 500, as: retry } ]":     `treats a server error as retryable`,
+		"idempotent: true\nclassify: [ { status: 5xx, as: succeeded } ]": "treats a server error as a success",
 	} {
 		s, err = config.Parse("stock.yaml", []byte(strings.Replace(valid, "idempotent: true", keys, 1)))
 		require.NoError(t, err, keys)
@@ -322,7 +322,7 @@ func TestResolve(t *testing.T) {
 	require.NoError(t, err)
 	shown := fmt.Sprintf("%v %+v %#v %s %+v %s %s", live, live, live, *live, struct{ inner *config.Connection }{live}, slog.AnyValue(live), encoded)
 	require.NotContains(t, string(s.Source)+s.Hash+shown, "canary")
-	require.NotContains(t, shown, "stock.example.com", "an address may hold a secret too")
+	require.NotContains(t, shown, "stock.example.com", "a URL may contain a secret")
 
 	broken := map[string]func(*config.Lookup){
 		"${env:STOCK_URL} is not set": func(l *config.Lookup) {
@@ -331,16 +331,16 @@ func TestResolve(t *testing.T) {
 		"${env:STOCK_URL} is empty": func(l *config.Lookup) {
 			l.Env = func(string) (string, bool) { return " ", true }
 		},
-		"must begin with http:// or https://": func(l *config.Lookup) {
+		"must start with http:// or https://": func(l *config.Lookup) {
 			l.Env = func(string) (string, bool) { return "ftp://canary", true }
 		},
-		"holds credentials": func(l *config.Lookup) {
+		"contains credentials": func(l *config.Lookup) {
 			l.Env = func(string) (string, bool) { return "https://canary@h", true }
 		},
 		"has a query or fragment": func(l *config.Lookup) {
 			l.Env = func(string) (string, bool) { return "https://h?key=canary", true }
 		},
-		"is not a URL": func(l *config.Lookup) {
+		"is not a valid URL": func(l *config.Lookup) {
 			l.Env = func(string) (string, bool) { return "https://h:canary", true }
 		},
 		"has no host": func(l *config.Lookup) {
@@ -352,7 +352,7 @@ func TestResolve(t *testing.T) {
 		"${file:/run/key} cannot be read": func(l *config.Lookup) {
 			l.File = func(string) ([]byte, error) { return nil, errors.New("canary") }
 		},
-		"holds a control character": func(l *config.Lookup) {
+		"contains a control character": func(l *config.Lookup) {
 			l.File = func(string) ([]byte, error) { return []byte("canary\r\nX: 1\n"), nil }
 		},
 	}

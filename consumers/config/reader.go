@@ -35,7 +35,7 @@ func (r *reader) fields(n *node, what string, known ...string) *node {
 		return &node{kind: kindMap}
 	}
 	if n.kind != kindMap {
-		r.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", what, n.kind), "keys: "+strings.Join(known, ", "))
+		r.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", what, n.kind), "allowed keys: "+strings.Join(known, ", "))
 		return &node{kind: kindMap, pos: n.pos}
 	}
 	for _, p := range n.pairs {
@@ -67,11 +67,11 @@ func (r *reader) text(n *node, what string) (string, bool) {
 		if n.kind == kindNumber || n.kind == kindBool {
 			suggestion = "quote it"
 		}
-		r.add(n.pos, fmt.Sprintf("%s must be text, not %s", what, n.kind), suggestion)
+		r.add(n.pos, fmt.Sprintf("%s must be a string, not %s", what, n.kind), suggestion)
 		return "", false
 	}
 	if n.text == "" {
-		r.add(n.pos, what+" is empty", "write a text, or remove the key")
+		r.add(n.pos, what+" is empty", "set a value, or remove the key")
 		return "", false
 	}
 	return n.text, true
@@ -88,7 +88,7 @@ func choice[T ~string](r *reader, n *node, what string, allowed ...T) T {
 		return allowed[0]
 	}
 	if n.kind != kindString {
-		r.add(n.pos, fmt.Sprintf("%s must be text, not %s", what, n.kind), "allowed: "+strings.Join(words, ", "))
+		r.add(n.pos, fmt.Sprintf("%s must be a string, not %s", what, n.kind), "allowed: "+strings.Join(words, ", "))
 		return allowed[0]
 	}
 	if i := slices.Index(words, n.text); i >= 0 {
@@ -105,7 +105,7 @@ func (r *reader) boolean(n *node, what string) bool {
 	case n == nil:
 		return false
 	case n.kind != kindBool:
-		r.add(n.pos, fmt.Sprintf("%s must be true or false, not %s", what, shape(n)), fmt.Sprintf("write %s: true, or remove it", lastWord(what)))
+		r.add(n.pos, fmt.Sprintf("%s must be true or false, not %s", what, shape(n)), fmt.Sprintf("use %s: true, or remove it", lastWord(what)))
 		return false
 	}
 	return n.text == "true"
@@ -119,11 +119,11 @@ func (r *reader) integer(n *node, what string, fallback, most int) int {
 	}
 	value, err := strconv.Atoi(n.text)
 	if n.kind != kindNumber || err != nil {
-		r.add(n.pos, fmt.Sprintf("%s must be a whole number, not %s", what, shape(n)), fmt.Sprintf("write %s: %d", lastWord(what), fallback))
+		r.add(n.pos, fmt.Sprintf("%s must be an integer, not %s", what, shape(n)), fmt.Sprintf("example: %s: %d", lastWord(what), fallback))
 		return fallback
 	}
 	if value < 1 || value > most {
-		r.add(n.pos, fmt.Sprintf("%s is %d, outside 1 to %d", what, value, most), fmt.Sprintf("write %s: %d", lastWord(what), min(max(value, 1), most)))
+		r.add(n.pos, fmt.Sprintf("%s must be between 1 and %d, got %d", what, most, value), fmt.Sprintf("use %s: %d", lastWord(what), min(max(value, 1), most)))
 		return fallback
 	}
 	return value
@@ -135,16 +135,16 @@ func (r *reader) duration(n *node, what string, fallback, low, high time.Duratio
 		return fallback
 	}
 	if n.kind == kindNumber {
-		r.add(n.pos, what+" has no unit", fmt.Sprintf("write %ss, or use ms, m, h", clip(n.text)))
+		r.add(n.pos, what+" has no unit", fmt.Sprintf("add ms, s, m or h, as in %ss", clip(n.text)))
 		return fallback
 	}
 	value, err := time.ParseDuration(n.text)
 	if n.kind != kindString || err != nil {
-		r.add(n.pos, fmt.Sprintf("%s must be a duration, not %s", what, shape(n)), "write for example 500ms, 5s, 10m or 24h")
+		r.add(n.pos, fmt.Sprintf("%s must be a duration, not %s", what, shape(n)), "use a value such as 500ms, 5s, 10m or 24h")
 		return fallback
 	}
 	if value < low || value > high {
-		r.add(n.pos, fmt.Sprintf("%s is %s, outside %s to %s", what, value, low, high), fmt.Sprintf("write %s: %s", lastWord(what), min(max(value, low), high)))
+		r.add(n.pos, fmt.Sprintf("%s must be between %s and %s, got %s", what, low, high, value), fmt.Sprintf("use %s: %s", lastWord(what), min(max(value, low), high)))
 		return fallback
 	}
 	return value
@@ -157,13 +157,13 @@ func (r *reader) interval(n *node, what string) time.Duration {
 	}
 	perSecond, ok := ParseNumber(n.text)
 	if n.kind != kindNumber || !ok || perSecond.Sign() <= 0 {
-		r.add(n.pos, fmt.Sprintf("%s must be a number above 0, not %s", what, shape(n)), "write per_second: 50, or 0.5 for one call in two seconds")
+		r.add(n.pos, fmt.Sprintf("%s must be a positive number, not %s", what, shape(n)), "use a value such as 50, or 0.5 for one call every two seconds")
 		return 0
 	}
 	nanos := perSecond.Quo(big.NewRat(int64(time.Second), 1), perSecond)
 	whole := new(big.Int).Quo(nanos.Num(), nanos.Denom())
 	if whole.Sign() == 0 || !whole.IsInt64() || whole.Int64() > int64(24*time.Hour) {
-		r.add(n.pos, what+" is out of range", "one call a day up to 1000000000 a second")
+		r.add(n.pos, what+" is out of range", "use a rate between one call per day and 1000000000 per second")
 		return 0
 	}
 	return time.Duration(whole.Int64())
@@ -185,11 +185,11 @@ func (r *reader) names(n *node, what string, rule nameRule) []named {
 			continue
 		}
 		if !rule.valid(text) {
-			r.add(item.pos, fmt.Sprintf("%s has a name that is not allowed: %q", what, clip(text)), rule.hint)
+			r.add(item.pos, fmt.Sprintf("invalid name %q in %s", clip(text), what), rule.hint)
 			continue
 		}
 		if slices.ContainsFunc(out, func(o named) bool { return o.name == text }) {
-			r.add(item.pos, fmt.Sprintf("%s names %q twice", what, text), "keep one")
+			r.add(item.pos, fmt.Sprintf("%s lists %q twice", what, text), "remove the duplicate")
 			continue
 		}
 		out = append(out, named{text, item.pos})
@@ -222,14 +222,14 @@ type nameRule struct {
 
 // nameLike returns the rule for plain identifiers, with example in its hint.
 func nameLike(example string) nameRule {
-	return nameRule{validName, "letters, digits, - and _, starting with a letter, for example " + example}
+	return nameRule{validName, "use letters, digits, - and _, starting with a letter, as in " + example}
 }
 
 // Event types and aggregates are named by the producing service, so any name that is valid in a
 // record is accepted.
 var (
-	eventTypes = nameRule{validEventType, "1 to 200 bytes of text without line breaks, as in the records, for example OrderCreated or order.created"}
-	aggregates = nameRule{regexp.MustCompile(`^[A-Za-z0-9._-]{1,200}$`).MatchString, "the text in the outbox's column aggregatetype: letters, digits, . _ and -"}
+	eventTypes = nameRule{validEventType, "use the published event type, such as OrderCreated: up to 200 bytes, no control characters"}
+	aggregates = nameRule{regexp.MustCompile(`^[A-Za-z0-9._-]{1,200}$`).MatchString, "use the value of the outbox's aggregatetype column: letters, digits, ., _ and -"}
 )
 
 // defaultAggregate is the aggregate of the order service.

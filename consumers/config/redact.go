@@ -46,12 +46,12 @@ func (p *fileParser) redact(root *node) {
 	m := p.fields(n, "redact", "headers", "body")
 	p.spec.redactPos = keyPos(root, "redact")
 	if n.kind == kindMap && len(m.pairs) == 0 {
-		p.add(n.pos, "redact names nothing", "write redact: { headers: [X-Card], body: [ $.card ] }")
+		p.add(n.pos, "redact is empty", "example: redact: { headers: [X-Card], body: [ $.card ] }")
 	}
 	if list := m.get("headers"); list != nil {
-		for _, h := range p.names(list, "redact.headers", nameRule{validHeaderName, "the name of a header field, for example X-Card"}) {
+		for _, h := range p.names(list, "redact.headers", nameRule{validHeaderName, "use a header name, such as X-Card"}) {
 			if isStandardHeader(h.name) {
-				p.add(h.pos, fmt.Sprintf("redact.headers: %s is set by Ebb and holds no secret", h.name), "remove it")
+				p.add(h.pos, fmt.Sprintf("redact.headers: %s is set by Ebb and is not sensitive", h.name), "remove it")
 				continue
 			}
 			p.spec.Redact.Headers = append(p.spec.Redact.Headers, h.name)
@@ -78,8 +78,8 @@ func CheckEncrypted(specs []*Spec) error {
 	for _, s := range specs {
 		if !s.Redact.IsZero() {
 			problems = append(problems, Problem{s.File, s.redactPos.Line, s.redactPos.Column,
-				"redact needs a key: requests are stored before they are sent, and these fields have to be encrypted in them",
-				"set EBB_ENCRYPTION_KEY, for example to the output of: openssl rand -base64 32"})
+				"redact requires an encryption key to protect stored requests",
+				"set EBB_ENCRYPTION_KEY to the output of `openssl rand -base64 32`"})
 		}
 	}
 	return asError(problems)

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "write docs/reference/destination-files.md; keys that are new get no meaning")
+var update = flag.Bool("update", false, "update docs/reference/destination-files.md; new keys have no description")
 
 const (
 	reference   = "../../docs/reference/destination-files.md"
@@ -105,9 +105,9 @@ func TestReference_ListsEveryKey(t *testing.T) {
 		require.NoError(t, os.WriteFile(reference, []byte(head+beginOfKeys+tableOf(keys, rows)+endOfKeys+tail), 0o600))
 		return
 	}
-	require.Equal(t, slices.Sorted(maps.Keys(keys)), slices.Sorted(maps.Keys(rows)), "go test ./consumers/config -run Reference -update writes the keys")
+	require.Equal(t, slices.Sorted(maps.Keys(keys)), slices.Sorted(maps.Keys(rows)), "update the table with: go test ./consumers/config -run Reference -update")
 	for key, value := range keys {
-		require.NotEmpty(t, rows[key].meaning, "%s has no meaning in %s", key, reference)
+		require.NotEmpty(t, rows[key].meaning, "%s has no description in %s", key, reference)
 		if value != "" {
 			require.Equal(t, value, rows[key].value, key)
 		}

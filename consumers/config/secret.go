@@ -61,7 +61,7 @@ func parseSecret(text string) (s Secret, message string) {
 			return s, "has a reference that is neither ${env:NAME} nor ${file:PATH}"
 		}
 		if source == "env" && strings.ContainsAny(name, ":-= $") {
-			return s, "has an environment reference with more than a name in it"
+			return s, "has an invalid environment variable name"
 		}
 		s.parts = append(s.parts, secretPart{source: source, name: name})
 		rest = rest[start+end+1:]
@@ -126,7 +126,7 @@ func (r *resolver) text(s Secret, field string) string {
 			value = strings.TrimSuffix(strings.TrimSuffix(value, "\n"), "\r")
 		}
 		if p.source != "" && strings.ContainsFunc(value, unicode.IsControl) {
-			reason = "holds a control character or a line break"
+			reason = "contains a control character or line break"
 		}
 		r.fail(field, p.String(), reason)
 		out += value // nearly always the only part
@@ -172,7 +172,7 @@ func (r *resolver) read(p secretPart) (value, reason string) {
 	case p.source == "file" && r.File != nil:
 		data, err := r.File(p.name)
 		if err != nil {
-			return "", "cannot be read; check that the file exists and may be read"
+			return "", "cannot be read; check the file's path and permissions"
 		}
 		value = string(data)
 	default:
@@ -190,13 +190,13 @@ func checkBaseURL(text string) (*url.URL, string) {
 	u, err := url.Parse(text)
 	switch {
 	case err != nil:
-		return nil, "is not a URL"
+		return nil, "is not a valid URL"
 	case u.Scheme != "http" && u.Scheme != "https":
-		return nil, "must begin with http:// or https://"
+		return nil, "must start with http:// or https://"
 	case u.Host == "" || u.Hostname() == "" || u.Opaque != "":
 		return nil, "has no host"
 	case u.User != nil:
-		return nil, "holds credentials; move them to auth"
+		return nil, "contains credentials; move them to auth"
 	case u.RawQuery != "" || u.ForceQuery || u.Fragment != "" || strings.Contains(text, "#"):
 		return nil, "has a query or fragment; only scheme, host and path are allowed"
 	case hasDotSegment(u.Path):
@@ -212,7 +212,7 @@ func checkTLS(u *url.URL) string {
 	if u.Scheme == "https" || ip.IsLoopback() || ip.IsPrivate() || hostname.Private(u.Hostname()) {
 		return ""
 	}
-	return "begins with http://, and credentials go over TLS only, unless the host is in a private network: write https://"
+	return "must use https:// to send credentials outside a private network"
 }
 
 func hasDotSegment(path string) bool {

@@ -20,7 +20,7 @@ func checkSet(specs []*Spec) []Problem {
 	c := &setChecker{byName: map[string]*Spec{}}
 	for _, s := range specs {
 		if first, twice := c.byName[s.Name]; twice {
-			c.add(s, Pos{1, 1}, fmt.Sprintf("destination %q is defined twice", s.Name), "the other is "+first.File)
+			c.add(s, Pos{1, 1}, fmt.Sprintf("destination %q is defined twice", s.Name), "first defined in "+first.File)
 			continue
 		}
 		c.byName[s.Name] = s
@@ -46,9 +46,9 @@ func (c *setChecker) add(s *Spec, pos Pos, message, suggestion string) {
 func (c *setChecker) references(s *Spec) {
 	for _, name := range s.RenamedFrom {
 		if old := c.byName[name]; old != nil && old != s {
-			message := fmt.Sprintf("%q was renamed to %q, and both are defined: every call would be made twice", name, s.Name)
+			message := fmt.Sprintf("%q was renamed to %q, but both are defined: every call would be made twice", name, s.Name)
 			c.add(old, Pos{1, 1}, message, "remove this file")
-			c.add(s, Pos{1, 1}, message, "remove the other file, or renamed_from")
+			c.add(s, Pos{1, 1}, message, "delete the other file, or remove renamed_from")
 		}
 	}
 	for _, n := range s.after {
@@ -59,7 +59,7 @@ func (c *setChecker) references(s *Spec) {
 		if other == nil || slices.ContainsFunc(s.EventTypes, other.gets) {
 			continue
 		}
-		c.add(s, n.pos, fmt.Sprintf("from names %q, which gets none of the events of %q", n.name, s.Name), "there would never be a response to read")
+		c.add(s, n.pos, fmt.Sprintf("from refers to %q, which shares no event type with %q", n.name, s.Name), "subscribe both to the same event type, or remove the reference")
 	}
 	for _, r := range s.reads {
 		c.redacted(s, r)
@@ -74,7 +74,7 @@ func (c *setChecker) redacted(s *Spec, r read) {
 	}
 	for _, path := range other.Redact.Body {
 		if overlaps(path, r.path) {
-			c.add(s, r.pos, fmt.Sprintf("from reads %s of %q, which %s redacts: its value is not kept", r.path, r.name, other.File), "read another field, or remove it from redact there")
+			c.add(s, r.pos, fmt.Sprintf("from reads %s of %q, which %s redacts before it is stored", r.path, r.name, other.File), "use another field, or stop redacting this one")
 			return
 		}
 	}
@@ -94,7 +94,7 @@ func (s *Spec) ReadFrom(destination string) []*Ref {
 func (c *setChecker) known(s *Spec, n named, key string) *Spec {
 	other, ok := c.byName[n.name]
 	if !ok {
-		c.add(s, n.pos, fmt.Sprintf("%s names an unknown destination %q", key, n.name), didYouMean(n.name, c.names))
+		c.add(s, n.pos, fmt.Sprintf("%s refers to unknown destination %q", key, n.name), didYouMean(n.name, c.names))
 	}
 	return other
 }
@@ -145,7 +145,7 @@ func (c *setChecker) cycle(names []string) {
 			break
 		}
 	}
-	c.add(s, pos, "destinations wait for each other: "+strings.Join(append(cycle, cycle[0]), " after "), "remove one of these edges")
+	c.add(s, pos, "dependency cycle: "+strings.Join(append(cycle, cycle[0]), " after "), "remove one of these dependencies")
 }
 
 // File is an unparsed destination file.
@@ -158,7 +158,7 @@ type File struct {
 // often create.
 func ReadDir(dir string) ([]File, error) {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-		return nil, fmt.Errorf("%s is a file: give its directory, %s, since destination files are checked together", dir, filepath.Dir(dir))
+		return nil, fmt.Errorf("%s is not a directory: pass %s instead, because destination files are validated together", dir, filepath.Dir(dir))
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -178,7 +178,7 @@ func ReadDir(dir string) ([]File, error) {
 		files = append(files, File{path, data})
 	}
 	if len(files) == 0 {
-		return nil, fmt.Errorf("no destination file (*.yaml) in %s", dir)
+		return nil, fmt.Errorf("no destination files (*.yaml) in %s", dir)
 	}
 	return files, nil
 }
@@ -235,11 +235,11 @@ func (s *Spec) EventWarnings(known map[string][]string) []Problem {
 			continue
 		}
 		foreign = true
-		suggestion := "right if an outbox of your own publishes it"
+		suggestion := "ignore this warning if your own outbox publishes it"
 		if best := Nearest(eventType.name, slices.Sorted(maps.Keys(known))); best != "" {
 			suggestion = fmt.Sprintf("did you mean %q?", best)
 		}
-		warn(eventType.pos, fmt.Sprintf("Ebb publishes no event %q to destinations", eventType.name), suggestion)
+		warn(eventType.pos, fmt.Sprintf("unknown event type %q", eventType.name), suggestion)
 	}
 	if foreign { // fields are unknown
 		return out
@@ -249,7 +249,7 @@ func (s *Spec) EventWarnings(known map[string][]string) []Problem {
 	for _, r := range s.eventReads {
 		steps, _ := r.path.Simple()
 		if len(steps) > 0 && !steps[0].IsIndex && !slices.Contains(fields, steps[0].Name) {
-			warn(r.pos, fmt.Sprintf("there is no %s in %s", r.path, strings.Join(s.EventTypes, ", ")), didYouMean(steps[0].Name, fields))
+			warn(r.pos, fmt.Sprintf("unknown field %s in %s", r.path, strings.Join(s.EventTypes, ", ")), didYouMean(steps[0].Name, fields))
 		}
 	}
 	return out

@@ -40,30 +40,30 @@ func TestCheckSet(t *testing.T) {
 		"good": {map[string]string{"a.yaml": file("a", "E", ""), "b.yml": file("b", "E", "after: a")}, nil},
 		"unknown name": {
 			map[string]string{"a.yaml": file("inventory", "E", ""), "b.yaml": file("b", "E", "after: [inventry]")},
-			[]string{`b.yaml:5:9: after names an unknown destination "inventry" (did you mean "inventory"?)`},
+			[]string{`b.yaml:5:9: after refers to unknown destination "inventry" (did you mean "inventory"?)`},
 		},
 		"unknown from": {
 			map[string]string{"a.yaml": file("a", "E", `when: { from: bb, path: "$.x", op: exists }`)},
-			[]string{`a.yaml:5:15: from names an unknown destination "bb" (allowed: a)`},
+			[]string{`a.yaml:5:15: from refers to unknown destination "bb" (allowed: a)`},
 		},
-		"from of other events": {
+		"from with no shared event type": {
 			map[string]string{"a.yaml": file("a", "E", `when: { from: b, path: "$.x", op: exists }`), "b.yaml": file("b", "F", "")},
-			[]string{`a.yaml:5:15: from names "b", which gets none of the events of "a" (there would never be a response to read)`},
+			[]string{`a.yaml:5:15: from refers to "b", which shares no event type with "a" (subscribe both to the same event type, or remove the reference)`},
 		},
 		"cycle": {
 			map[string]string{
 				"a.yaml": file("a", "E", "after: [c]"), "b.yaml": file("b", "E", `when: { from: a, path: "$.x", op: exists }`),
 				"c.yaml": file("c", "E", "after: [b]"), "d.yaml": file("d", "E", "after: [a]"),
 			},
-			[]string{`a.yaml:5:9: destinations wait for each other: a after c after b after a (remove one of these edges)`},
+			[]string{`a.yaml:5:9: dependency cycle: a after c after b after a (remove one of these dependencies)`},
 		},
 		"same name": {
 			map[string]string{"a.yaml": file("a", "E", ""), "b.yaml": file("a", "E", "")},
-			[]string{`b.yaml:1:1: destination "a" is defined twice (the other is `},
+			[]string{`b.yaml:1:1: destination "a" is defined twice (first defined in `},
 		},
-		"all files at once": {
+		"problems in several files": {
 			map[string]string{"a.yaml": file("a", "E", "afer: b"), "b.yaml": file("b", "E", "after: x")},
-			[]string{`a.yaml:5:1: unknown key "afer" (did you mean "after"?)`, `b.yaml:5:8: after names an unknown destination "x"`},
+			[]string{`a.yaml:5:1: unknown key "afer" (did you mean "after"?)`, `b.yaml:5:8: after refers to unknown destination "x"`},
 		},
 	}
 	for name, c := range cases {

@@ -47,7 +47,7 @@ type Spec struct {
 	// Rules govern step transitions. Rules.After lists the destinations under "after", followed by
 	// those referenced in conditions and placeholders.
 	Rules saga.Rules
-	// Timeout limits each call, including reading the entire response.
+	// Timeout bounds each call, including reading the entire response.
 	Timeout time.Duration
 	Limits  Limits
 	// RetryAfter configures how the retry delay is read from a response.

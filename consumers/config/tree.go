@@ -24,7 +24,7 @@ const (
 )
 
 func (k kind) String() string {
-	return [...]string{"nothing", "true/false", "a number", "text", "a list", "a mapping"}[k]
+	return [...]string{"null", "a boolean", "a number", "a string", "a list", "a mapping"}[k]
 }
 
 // node is a YAML value with aliases resolved. Numbers are kept as text to preserve every digit.
@@ -55,7 +55,7 @@ func (n *node) get(key string) *node {
 // problem and returns nil.
 func (r *reader) tree(data []byte) *node {
 	if len(data) > maxFileBytes {
-		r.add(Pos{1, 1}, fmt.Sprintf("file has %d bytes, more than the limit of %d", len(data), maxFileBytes), "write one destination per file")
+		r.add(Pos{1, 1}, fmt.Sprintf("file is %d bytes, limit is %d", len(data), maxFileBytes), "use one file per destination")
 		return nil
 	}
 	file := r.parseYAML(data)
@@ -67,20 +67,20 @@ func (r *reader) tree(data []byte) *node {
 		switch {
 		case doc.Body == nil:
 		case body != nil:
-			r.add(position(doc.Body.GetToken()), "a second YAML document in one file", "write one destination per file")
+			r.add(position(doc.Body.GetToken()), "file contains multiple YAML documents", "use one file per destination")
 			return nil
 		default:
 			body = doc.Body
 		}
 	}
 	if body == nil {
-		r.add(Pos{1, 1}, "file is empty", "start with: destination: NAME")
+		r.add(Pos{1, 1}, "file is empty", "add destination: NAME")
 		return nil
 	}
 	r.anchors = map[string]*node{}
 	root := r.node(body)
 	if root != nil && root.kind != kindMap {
-		r.add(root.pos, "a destination file is a mapping, not "+root.kind.String(), "start with: destination: NAME")
+		r.add(root.pos, "destination file must be a mapping, not "+root.kind.String(), "add destination: NAME")
 		return nil
 	}
 	return root
@@ -111,13 +111,13 @@ func (r *reader) parseYAML(data []byte) *ast.File {
 }
 
 func (r *reader) addSyntax(err error) {
-	pos, message := Pos{1, 1}, "text is not YAML"
+	pos, message := Pos{1, 1}, "invalid syntax"
 	var syntax yaml.Error
 	if errors.As(err, &syntax) {
 		message = syntax.GetMessage()
 		pos = position(syntax.GetToken())
 	}
-	r.add(pos, "YAML: "+message, "check the brackets, quotes and indentation before this place")
+	r.add(pos, "YAML: "+message, "check the brackets, quotes and indentation before this position")
 }
 
 func position(tk *token.Token) Pos {
@@ -155,7 +155,7 @@ func (r *reader) node(n ast.Node) *node {
 	case *ast.AliasNode:
 		return r.alias(v.Value.String(), pos)
 	case *ast.TagNode:
-		r.add(pos, "YAML tags are not supported", "quote the value to make it text")
+		r.add(pos, "YAML tags are not supported", "quote the value to make it a string")
 		return nil
 	}
 	return r.scalar(n, pos)
@@ -164,11 +164,11 @@ func (r *reader) node(n ast.Node) *node {
 func (r *reader) alias(name string, pos Pos) *node {
 	val := r.anchors[name]
 	if val == nil {
-		r.add(pos, "an alias has no anchor before it", "write & and the name before the value that is meant")
+		r.add(pos, "alias refers to an undefined anchor", "define the anchor with &name before using it")
 		return nil
 	}
 	if r.aliased += size(val); r.aliased > maxAliased {
-		r.add(pos, "file is too large once aliases are expanded", "write the values out")
+		r.add(pos, "file is too large once aliases are expanded", "use fewer aliases")
 		return nil
 	}
 	return val
@@ -196,11 +196,11 @@ func (r *reader) mapping(values []*ast.MappingValueNode, pos Pos) *node {
 		}
 		key, ok := keyText(entry.Key)
 		if !ok {
-			r.add(keyPos, "a key must be plain text", "quote it")
+			r.add(keyPos, "key must be a string", "quote it")
 			continue
 		}
 		if first, twice := seen[key]; twice {
-			r.add(keyPos, fmt.Sprintf("key %q is written twice", clip(key)), fmt.Sprintf("first at line %d; keep one", first.Line))
+			r.add(keyPos, fmt.Sprintf("duplicate key %q", clip(key)), fmt.Sprintf("first defined at line %d", first.Line))
 			continue
 		}
 		seen[key] = keyPos
@@ -242,7 +242,7 @@ func (r *reader) scalar(n ast.Node, pos Pos) *node {
 		return &node{kind: kindNumber, text: text, pos: pos}
 	}
 	if _, isText := n.(*ast.StringNode); !isText {
-		r.add(pos, fmt.Sprintf("%q is not written as a JSON number", clip(text)), "write decimal digits, or quote it to make it text")
+		r.add(pos, fmt.Sprintf("%q is not a valid JSON number", clip(text)), "use decimal notation, or quote it to make it a string")
 	}
 	return &node{kind: kindString, text: text, pos: pos}
 }

@@ -9,9 +9,9 @@ import (
 // undo parses a call's undo. The key is required because accidentally omitting an undo would be
 // costly.
 func (p *fileParser) undo(n *node, pos Pos, what string, common []Header) *Call {
-	const how = "write undo: none, or undo with method and url"
+	const how = "add an undo with a method and url, or set undo: none"
 	if n == nil {
-		p.add(pos, what+" is missing: how is this call undone?", how)
+		p.add(pos, what+" is required", how)
 		return nil
 	}
 	if n.kind == kindString && n.text == "none" {
@@ -44,7 +44,7 @@ func (p *fileParser) undo(n *node, pos Pos, what string, common []Header) *Call 
 	c.Answer = p.answer(m, Answer{}, c.Lookup != nil, what)
 	for _, entry := range m.get("extract").entries() {
 		if ref := extract[entry.key]; ref != nil && !p.used[ref] {
-			p.warn(entry.pos, fmt.Sprintf("%s.extract.%s is not used", what, entry.key), "remove it, or name it in url, headers or body")
+			p.warn(entry.pos, fmt.Sprintf("%s.extract.%s is not used", what, entry.key), "remove it, or reference it in url, headers or body")
 		}
 	}
 	return c
@@ -56,17 +56,17 @@ func (p *fileParser) extract(n *node, what string) map[string]*Ref {
 		return out
 	}
 	if n.kind != kindMap {
-		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", what, n.kind), `write name: "response:$.id"`)
+		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", what, n.kind), `example: name: "response:$.id"`)
 		return nil
 	}
 	for _, entry := range n.pairs {
 		out[entry.key] = nil // defined but invalid
 		switch {
 		case !validName(entry.key):
-			p.add(entry.pos, fmt.Sprintf("%s: %q is not a name", what, clip(entry.key)), "letters, digits, - and _, starting with a letter")
+			p.add(entry.pos, fmt.Sprintf("%s: invalid name %q", what, clip(entry.key)), "use letters, digits, - and _, starting with a letter")
 			continue
 		case slices.Contains(metaNames, entry.key):
-			p.add(entry.pos, fmt.Sprintf("%s: {%s} has a meaning of its own", what, entry.key), "choose another name")
+			p.add(entry.pos, fmt.Sprintf("%s: {%s} is a reserved placeholder", what, entry.key), "choose another name")
 			continue
 		}
 		text, ok := p.text(entry.val, what+"."+entry.key)
@@ -74,7 +74,7 @@ func (p *fileParser) extract(n *node, what string) map[string]*Ref {
 			continue
 		}
 		if !strings.Contains(text, ":") {
-			p.add(entry.val.pos, fmt.Sprintf("%s.%s names no source", what, entry.key), "write request:$.path, response:$.path or event:$.path")
+			p.add(entry.val.pos, fmt.Sprintf("%s.%s has no source prefix", what, entry.key), "use request:$.path, response:$.path or event:$.path")
 			continue
 		}
 		if ref := p.ref(text, entry.val.pos, scope{what: what + "." + entry.key, sources: undoSources}); ref != nil {
@@ -106,7 +106,7 @@ func (p *fileParser) checkUndos() {
 			continue
 		}
 		if route.Undo == nil || (route.Undo.Lookup != nil) != r.UndoLookup || route.Undo.ByKey != r.UndoByKey {
-			p.add(route.Pos, "the undos of the routes differ in lookup or by_key", "write both in every undo, or in none")
+			p.add(route.Pos, "routes have inconsistent undo.lookup or undo.by_key settings", "set each in all routes or in none")
 			return
 		}
 		if l := route.Undo.Lookup; l != nil {
@@ -119,7 +119,7 @@ func (p *fileParser) checkUndos() {
 // available.
 func (p *fileParser) needsNoResponse(pos Pos, c Call, what string) {
 	if len(c.ReadsResponse) > 0 {
-		p.add(pos, fmt.Sprintf("%s.by_key: the undo reads {%s} of the response, and is needed where there is none", what, c.ReadsResponse[0].Name),
-			"read request:, event: or {idempotencyKey} only")
+		p.add(pos, fmt.Sprintf("%s.by_key: the undo must work without a response, but reads {%s} from it", what, c.ReadsResponse[0].Name),
+			"use only request:, event: or {idempotencyKey}")
 	}
 }

@@ -20,13 +20,13 @@ func (p *fileParser) url(n *node, in scope) URL {
 		return URL{}
 	}
 	if !strings.HasPrefix(text, "/") || strings.HasPrefix(text, "//") {
-		p.add(n.pos, in.what+" must start with one slash", "scheme, host and a common prefix belong in base_url")
+		p.add(n.pos, in.what+" must start with a single slash", "put the scheme, host and path prefix in base_url")
 		return URL{}
 	}
 	t := p.template(n, in)
 	u, bad := splitURL(t)
 	if bad != "" {
-		p.add(n.pos, in.what+" "+bad, "percent-encode other characters, and use placeholders only for a path segment or a query value")
+		p.add(n.pos, in.what+" "+bad, "percent-encode special characters, and use placeholders only in path segments and query values")
 	}
 	return u
 }
@@ -38,7 +38,7 @@ func (p *fileParser) query(n *node, u *URL, in scope) {
 		return
 	}
 	if n.kind != kindMap || len(n.pairs) == 0 {
-		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", in.what, n.kind), `write name: "{event:$.path}"`)
+		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", in.what, n.kind), `example: name: "{event:$.path}"`)
 		return
 	}
 	what := in.what
@@ -79,13 +79,13 @@ func splitURL(t Template) (u URL, bad string) {
 		}
 		if part.Ref != nil {
 			if u.HasQuery && !inQueryValue(u.Query) {
-				return u, "has a placeholder in a query name"
+				return u, "has a placeholder in a query parameter name"
 			}
 			target.Parts = append(target.Parts, part)
 			continue
 		}
 		if c := strings.IndexFunc(part.Literal, notInURL); c >= 0 {
-			return u, fmt.Sprintf("has a character that a URL cannot hold: %q", []rune(part.Literal[c:])[0])
+			return u, fmt.Sprintf("contains invalid character %q", []rune(part.Literal[c:])[0])
 		}
 		path, query, cut := part.Literal, "", false
 		if !u.HasQuery {
@@ -109,10 +109,10 @@ func checkSegments(u URL) string {
 	path, query := sample(u.Path), sample(u.Query)
 	decoded, err := url.PathUnescape(path)
 	if err != nil {
-		return "has a broken percent-encoding"
+		return "has invalid percent-encoding"
 	}
 	if _, err := url.QueryUnescape(query); err != nil {
-		return "has a broken percent-encoding in its query"
+		return "has invalid percent-encoding in its query"
 	}
 	if hasDotSegment(decoded) || strings.Contains(decoded, `\`) {
 		return "has a . or .. segment or a backslash"

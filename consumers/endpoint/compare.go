@@ -14,7 +14,7 @@ import (
 )
 
 // Difference describes how the spec now would handle a step differently from the spec was, such as
-// "another body", or returns "" if they agree. responses holds each destination's latest response.
+// "different body", or returns "" if they agree. responses holds each destination's latest response.
 // Both specs read the same stored responses, so masked fields do not show up as differences.
 func Difference(was, now *config.Spec, c sagastore.Claimed, responses map[string]sagastore.Response) string {
 	in := inputWith(c, responses)
@@ -34,7 +34,7 @@ func MaskedDifference(was, now *config.Spec, c sagastore.Claimed, sent *render.R
 	case before.Outcome != 0:
 		return "not compared: " + before.Reason
 	case hidden != "":
-		return "not compared: a condition reads " + hidden + ", which the masked request body does not show"
+		return "not compared: a condition reads " + hidden + ", which is not visible in the masked request"
 	}
 	return difference(was, now, before, after, responses)
 }
@@ -53,7 +53,7 @@ func difference(was, now *config.Spec, before, after render.Rendered, responses 
 	case after.Outcome != 0 && after.Outcome != before.Outcome:
 		return "no call: " + after.Reason
 	case before.Outcome != 0 && after.Outcome == 0:
-		return "a call where there was none"
+		return "new call"
 	case after.Outcome != 0:
 		return ""
 	}
@@ -72,7 +72,7 @@ func difference(was, now *config.Spec, before, after render.Rendered, responses 
 		}
 	}
 	if len(other) > 0 {
-		return "another " + strings.Join(other, " and ")
+		return "different " + strings.Join(other, " and ")
 	}
 	response, ok := responses[was.Name]
 	if !ok {
@@ -83,7 +83,7 @@ func difference(was, now *config.Spec, before, after render.Rendered, responses 
 		return httpcall.Classify(httpcall.Attempt{Request: r, Answer: s.Routes[r.Route].Call.Answer}, x).Outcome
 	}
 	if a, b := read(was, before.Request), read(now, after.Request); a != b {
-		return fmt.Sprintf("its response with status %d means %s instead of %s", response.Status, b, a)
+		return fmt.Sprintf("status %d is classified as %s instead of %s", response.Status, b, a)
 	}
 	return ""
 }

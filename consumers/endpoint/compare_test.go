@@ -31,10 +31,10 @@ func TestDifference(t *testing.T) {
 	responses := map[string]sagastore.Response{"billing": {Status: 200, Body: []byte(`{"status":"new"}`)}}
 	for change, want := range map[string]string{
 		"":                       "",
-		"POST → PUT":             "another method",
-		"/charges → /payments":   "another address",
-		"totalAmount → currency": "another body",
-		"undo: none → success_when: { path: $.status, op: eq, value: ok }\nundo: none": "its response with status 200 means REJECTED instead of SUCCEEDED",
+		"POST → PUT":             "different method",
+		"/charges → /payments":   "different address",
+		"totalAmount → currency": "different body",
+		"undo: none → success_when: { path: $.status, op: eq, value: ok }\nundo: none": "status 200 is classified as REJECTED instead of SUCCEEDED",
 		"request: → when: { path: $.currency, op: eq, value: EUR }\nrequest:":          "no call: when is false",
 	} {
 		from, to, _ := strings.Cut(change, " → ")

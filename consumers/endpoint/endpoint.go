@@ -129,7 +129,7 @@ func (h *HTTP) version(ctx context.Context, n int) (*config.Spec, error) {
 	}
 	s, err := config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
 	if err != nil {
-		return nil, fmt.Errorf("%s version %d cannot be read by this release: %w", v.Name, v.Version, err)
+		return nil, fmt.Errorf("this release cannot parse %s version %d: %w", v.Name, v.Version, err)
 	}
 	h.specs[n] = s
 	return s, nil
@@ -153,7 +153,7 @@ func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[s
 	hide := h.redactor(s)
 	content, err := h.encodeRequest(r.Request, hide, c, saga.Do)
 	if err != nil {
-		return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the request cannot be stored: " + err.Error()}
+		return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "failed to encode request: " + err.Error()}
 	}
 	out := sagastore.Prepared{Content: content, Rendered: renderedRequest(r.Request), Route: r.Request.Route}
 	if s.Rules.UndoByKey {
@@ -226,7 +226,7 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 		// A destination that replays responses returns 409 only while the first call is in
 		// progress.
 		LastAttempt: c.Attempt >= s.Rules.MaxAttempts && s.Rules.Idempotency != saga.SameResponse,
-		Early:       c.Epoch < int64(s.Rules.Attempts(c.Dir)) && !s.Rules.UndoByKey, // with tombstones, the undo may arrive first
+		Early:       c.Epoch < int64(s.Rules.Attempts(c.Dir)) && !s.Rules.UndoByKey, // with undo.by_key, the undo may arrive first
 	})
 	return h.result(ctx, s, c, request, x)
 }
@@ -243,9 +243,9 @@ func withoutSpec(err error) sagastore.AttemptResult {
 // missing encryption key is treated as a configuration error.
 func withoutRequest(err error) sagastore.AttemptResult {
 	if _, missing := errors.AsType[*keyring.KeyError](err); missing {
-		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "the stored request: " + err.Error()}, Fault: true}
+		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "failed to decrypt stored request: " + err.Error()}, Fault: true}
 	}
-	return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: "the stored request cannot be read: " + err.Error()}}
+	return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: "failed to decode stored request: " + err.Error()}}
 }
 
 // answerOf returns the response classification rules for c.
@@ -269,7 +269,7 @@ func (h *HTTP) result(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 		if what := h.unreadable(ctx, s, c.Route, x.Response); what != "" {
 			done, x.Outcome, x.InDoubt = false, saga.OutcomeUnknown, true
 			x.Code = saga.ReasonHTTPStatus
-			x.Reason = fmt.Sprintf("status %d: the response cannot be read, and is needed for %s", x.Status, what)
+			x.Reason = fmt.Sprintf("status %d: unreadable response, required for %s", x.Status, what)
 		}
 	}
 	if x.Outcome == saga.OutcomeUnknown && x.Err == nil && x.Status < 300 && c.Attempt >= s.Rules.MaxAttempts {
@@ -299,7 +299,7 @@ func notes(list ...string) string {
 func (h *HTTP) unreadable(ctx context.Context, s *config.Spec, route int, response render.Response) string {
 	if undo := s.Undo(route); undo != nil {
 		if what := response.Unreadable(undo.ReadsResponse); what != "" {
-			return "{" + what + "} of the undo"
+			return "{" + what + "} in the undo"
 		}
 	}
 	if response.IsWhole() {
@@ -319,7 +319,7 @@ func (h *HTTP) readers(ctx context.Context) []*config.Ref {
 	list, err := h.cfg.Store.Versions(ctx)
 	h.readersAt = time.Now()
 	if err != nil {
-		h.cfg.Logger.WarnContext(ctx, "endpoint: destinations cannot be read", slog.Any("error", err))
+		h.cfg.Logger.WarnContext(ctx, "failed to load destinations", slog.Any("error", err))
 		return h.readBy
 	}
 	h.readBy = nil
@@ -351,8 +351,8 @@ func (h *HTTP) undo(
 	default:
 		why = out.Reason
 	}
-	why = "the undo cannot be built: " + why
-	h.cfg.Logger.WarnContext(ctx, "endpoint: undo is broken", slog.String("destination", c.Dest), slog.String("key", c.Key), slog.String("reason", why))
+	why = "failed to render undo: " + why
+	h.cfg.Logger.WarnContext(ctx, "step cannot be undone automatically", slog.String("destination", c.Dest), slog.String("key", c.Key), slog.String("reason", why))
 	return saga.UndoBroken, nil, why
 }
 

@@ -188,12 +188,12 @@ func TestRedact_StoresEncryptedAndSendsOriginal(t *testing.T) {
 	b.answer(410, `{}`)
 	again := b.endpoint(versions{text: vault}) // another process
 	undo := again.Attempt(t.Context(), attempt(saga.Undo, end.Undo))
-	require.Equal(t, saga.OutcomeSucceeded, undo.Result.Outcome, "classify of the undo: %s", undo.Result.Reason)
+	require.Equal(t, saga.OutcomeSucceeded, undo.Result.Outcome, "undo.classify: %s", undo.Result.Reason)
 	require.Equal(t, `POST /cards/ref/1/void  {"pan":"`+card+`"}`, b.seen[1])
 
 	wrong := attempt(saga.Do, end.Undo)
 	end = again.Attempt(t.Context(), wrong)
-	require.Equal(t, saga.OutcomeParked, end.Result.Outcome, "encrypted for the undo, so it is not sent as anything else")
+	require.Equal(t, saga.OutcomeParked, end.Result.Outcome, "the ciphertext is bound to the undo")
 	require.Len(t, b.seen, 2)
 }
 
@@ -243,7 +243,7 @@ func TestKeyring_MissingAndRotatedKeys(t *testing.T) {
 	content := b.prepare(b.endpoint(versions{text: vault}))
 	b.env["EBB_ENCRYPTION_KEY"] = keyB
 	end := b.endpoint(versions{text: vault}).Attempt(t.Context(), attempt(saga.Do, content))
-	require.Equal(t, saga.OutcomeMisconfigured, end.Result.Outcome, "a key that is missing is our set-up, and costs no attempt")
+	require.Equal(t, saga.OutcomeMisconfigured, end.Result.Outcome, "a missing key is a configuration error and does not count as an attempt")
 	require.True(t, end.Fault)
 	require.Contains(t, end.Result.Reason, "EBB_ENCRYPTION_KEY")
 	require.Empty(t, b.seen)
@@ -257,7 +257,7 @@ func TestKeyring_MissingAndRotatedKeys(t *testing.T) {
 	live, err := config.Parse("vault.yaml", []byte(vault))
 	require.NoError(t, err)
 	_, err = endpoint.New(endpoint.Config{Live: live, Store: versions{}, Lookup: b.lookup()})
-	require.ErrorContains(t, err, "destination vault redacts fields of its requests: no key to seal with")
+	require.ErrorContains(t, err, "destination vault uses redact: no encryption key")
 	b.env["EBB_ALLOW_PRIVATE"] = "yes"
 	b.env["EBB_ENCRYPTION_KEY"] = keyA
 	_, err = endpoint.New(endpoint.Config{Live: live, Store: versions{}, Lookup: b.lookup()})
@@ -278,7 +278,7 @@ func TestAttempt_ClassifiesByPinnedSpec(t *testing.T) {
 		note    string
 	}{
 		{200, `{"ok":true,"ref":"x"}`, saga.OutcomeSucceeded, saga.UndoPinned, ""},
-		{200, `{"ok":true}`, saga.OutcomeSucceeded, saga.UndoBroken, "the undo cannot be built: url: placeholder {ref}: value is absent"},
+		{200, `{"ok":true}`, saga.OutcomeSucceeded, saga.UndoBroken, "failed to render undo: url: placeholder {ref}: value is absent"},
 		{200, `{"ok":true,"ref":"x","card":`, saga.OutcomeSucceeded, saga.UndoPinned, ""},
 		{200, `{"ok":true,"ref":`, saga.OutcomeUnknown, 0, ""},
 		{200, `{"error":"try later"}`, saga.OutcomeUnknown, 0, ""},
@@ -306,6 +306,6 @@ func TestAttempt_SendsNothingWithoutSpec(t *testing.T) {
 	require.True(t, end.GivenBack)
 	end = b.endpoint(versions{text: strings.Replace(vault, "redact:", "redacts:", 1)}).Attempt(t.Context(), attempt(saga.Do, content))
 	require.Equal(t, saga.OutcomeParked, end.Result.Outcome)
-	require.Contains(t, end.Result.Reason, "vault version 1 cannot be read by this release")
+	require.Contains(t, end.Result.Reason, "this release cannot parse vault version 1")
 	require.Empty(t, b.seen)
 }

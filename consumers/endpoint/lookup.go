@@ -27,7 +27,7 @@ func (h *HTTP) lookup(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 	case result.Outcome != saga.OutcomeNotFound:
 	case early || !h.believes(ctx, s, c):
 		result.InDoubt = true
-		result.Reason += "; this counts once the lookup finds a call that is known to be done, made later or long ago"
+		result.Reason += "; inconclusive until the consistency delay has passed and the lookup finds a known successful call"
 	default:
 		x, result = h.ask(ctx, s, c, c, request) // the index may have caught up since the first query
 	}
@@ -85,7 +85,7 @@ func (h *HTTP) withLookup(s *config.Spec) *config.Spec {
 	return s
 }
 
-// unprovenFactor is the multiple of the settle delay that must elapse if no later call proves that
+// unprovenFactor is the multiple of the consistency delay that must elapse if no later call proves that
 // the destination's index has caught up.
 const unprovenFactor = 10
 
@@ -123,11 +123,11 @@ func (h *HTTP) mistaken(ctx context.Context, s *config.Spec, c sagastore.Claimed
 	id := undo.ReadsResponse[0]
 	own := found.Value(id)
 	if own == "" && h.withLookup(s).Lookup.FoundWhen == nil {
-		return "the response lacks {" + id.Name + "} of the undo; declare found_when, or map"
+		return "response is missing {" + id.Name + "}, which the undo requires; set found_when or map"
 	}
 	known, _, err := h.cfg.Store.KnownDone(ctx, c.Dest, c.Dir, c.SinceSent)
 	if err != nil && !errors.Is(err, saga.ErrNoStep) {
-		return "what it finds cannot be checked: " + err.Error()
+		return "failed to verify the result: " + err.Error()
 	}
 	want := render.NewResponse(nil, known.Response).Value(id)
 	if want == "" || want == render.Mask {
@@ -136,14 +136,14 @@ func (h *HTTP) mistaken(ctx context.Context, s *config.Spec, c sagastore.Claimed
 	c.Deadline = time.Time{} // may have passed; this lookup is safe after the lease
 	request, x, isFound := h.findKnown(ctx, s, c, known)
 	switch {
-	case x.Outcome != 0 && unanswered(x) != "": // Class is 0 if rendering failed
-		return "for another call, it gives no answer, so what it finds cannot be checked: " + unanswered(x)
+	case x.Outcome != 0 && unanswered(x) != "": // Outcome is 0 if rendering failed
+		return "failed to verify the result against a known call: " + unanswered(x)
 	case !isFound:
 		return ""
 	}
 	response, _ := h.mapped(s, known.Claimed, request, x)
 	if got := render.NewResponse(x.Header, response).Value(id); got != want || got == own {
-		return "for another call, it finds a wrong record, or the same; check its url and query"
+		return "returned the wrong record for a known call; check its url and query"
 	}
 	return ""
 }
@@ -182,9 +182,9 @@ func unanswered(x httpcall.Exchange) string {
 	case x.Err != nil || !ok && !isGone(x.Status):
 		return cmp.Or(x.Reason, status)
 	case x.Response.IsPage():
-		return status + " with a web page"
+		return status + " with an HTML page"
 	case ok && !x.Response.IsWhole():
-		return status + ", and the response cannot be read"
+		return status + " with an unreadable body"
 	}
 	return ""
 }
@@ -202,25 +202,25 @@ func lookupResult(l *config.LookupCall, x httpcall.Exchange) saga.Result {
 	case unanswered(x) != "":
 		return result(saga.OutcomeUnknown, unanswered(x))
 	case !gone && holds(l.RejectedWhen):
-		return result(saga.OutcomeRejected, "rejected_when holds")
+		return result(saga.OutcomeRejected, "rejected_when matched")
 	case (gone || holds(l.NotFoundWhen)) && strings.Trim(x.Header.Get("Age"), "0") != "":
 		return result(saga.OutcomeUnknown, status+" from a cache")
 	case holds(l.NotFoundWhen):
-		return result(saga.OutcomeNotFound, "not_found_when holds")
+		return result(saga.OutcomeNotFound, "not_found_when matched")
 	case gone && l.NotFoundWhen == nil:
 		return result(saga.OutcomeNotFound, status)
 	case gone:
-		return result(saga.OutcomeUnknown, status+", and not_found_when does not hold")
+		return result(saga.OutcomeUnknown, status+", but not_found_when did not match")
 	case holds(l.PendingWhen):
-		return result(saga.OutcomeUnknown, "pending_when holds")
+		return result(saga.OutcomeUnknown, "pending_when matched")
 	case undeclared && x.Response.IsBlank():
-		return result(saga.OutcomeUnknown, "there is nothing in the response; if that means not found, declare not_found_when")
+		return result(saga.OutcomeUnknown, "empty response; set not_found_when if this means not found")
 	case undeclared && x.Response.Denial() != "":
-		return result(saga.OutcomeUnknown, "its field "+x.Response.Denial()+" says that it failed; if that is a rejection, declare rejected_when")
+		return result(saga.OutcomeUnknown, "field "+x.Response.Denial()+" indicates a failure; set rejected_when if this is a rejection")
 	case undeclared && l.PendingWhen == nil && x.Response.Unfinished() != "":
-		return result(saga.OutcomeUnknown, "its field "+x.Response.Unfinished()+" says that it is not finished; if it is, declare found_when")
+		return result(saga.OutcomeUnknown, "field "+x.Response.Unfinished()+" indicates a pending result; set found_when if it is final")
 	case undeclared || holds(l.FoundWhen):
 		return saga.Result{Outcome: saga.OutcomeSucceeded}
 	}
-	return result(saga.OutcomeUnknown, "no condition holds")
+	return result(saga.OutcomeUnknown, "no condition matched")
 }

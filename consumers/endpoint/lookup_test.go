@@ -63,7 +63,7 @@ func TestLookupResult(t *testing.T) {
 		require.Equal(t, c.want == saga.OutcomeSucceeded, got.Reason == "")
 	}
 	later := httpcall.Exchange{Status: 429, Result: saga.Result{Outcome: saga.OutcomeRetry, RetryAfter: time.Minute}}
-	require.Equal(t, time.Minute, lookupResult(plain, later).RetryAfter, "a lookup waits as long as it is asked to")
+	require.Equal(t, time.Minute, lookupResult(plain, later).RetryAfter, "a lookup honors Retry-After")
 	got := lookupResult(plain, httpcall.Exchange{Status: 200, Err: errors.New("cut"), Result: saga.Result{Reason: "cut"}})
 	require.Equal(t, saga.Result{Outcome: saga.OutcomeUnknown, Reason: "lookup: cut"}, got)
 }

@@ -52,7 +52,7 @@ func (h *HTTP) encodeRequest(r render.Request, hide *httpcall.Redactor, c sagast
 	if view, hidden := hide.Request(r); hidden {
 		var err error
 		if out.Encrypted, err = h.keyring.Encrypt(appendStored(nil, out), saga.Key(c.Saga, c.Dest, dir, 1)); err != nil {
-			return nil, fmt.Errorf("the request has redacted fields: %w", err)
+			return nil, fmt.Errorf("encrypt redacted fields: %w", err)
 		}
 		out.Request = view
 	}
@@ -87,7 +87,7 @@ func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
 func keyringFor(cfg Config) (keyring.Keyring, error) {
 	keys, err := keyring.Load(func(name string) (string, bool) { return setting(cfg.Lookup, name), true }, cfg.Lookup.File)
 	if err == nil && keys.IsZero() && !cfg.Live.Redact.IsZero() {
-		err = fmt.Errorf("destination %s redacts fields of its requests: %w", cfg.Live.Name, keyring.ErrNoKey)
+		err = fmt.Errorf("destination %s uses redact: %w", cfg.Live.Name, keyring.ErrNoKey)
 	}
 	return keys, err
 }
@@ -157,7 +157,7 @@ func MaskedRequest(content []byte, responses [][]byte, hide *httpcall.Redactor) 
 	if content != nil {
 		var in stored
 		if err := json.Unmarshal(content, &in); err != nil {
-			return nil, fmt.Errorf("the stored request cannot be read: %w", err)
+			return nil, fmt.Errorf("failed to decode stored request: %w", err)
 		}
 		view, _ := hide.Request(in.Request) // also learns the values to mask in responses
 		out = &view

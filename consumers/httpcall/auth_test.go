@@ -101,19 +101,19 @@ func TestOAuth2(t *testing.T) {
 	testkit.AtOnce(t, len(ended), func(i int) { ended[i] = s.Send(t.Context(), attempt("POST", "/a", `{}`)) })
 	for _, x := range ended {
 		require.Equal(t, saga.OutcomeSucceeded, x.Outcome, x.Err)
-		require.NotContains(t, string(x.Body), "canary", "the token is a credential too")
+		require.NotContains(t, string(x.Body), "canary", "the token must be scrubbed")
 	}
-	require.EqualValues(t, 1, w.asked.Load(), "one token for all")
+	require.EqualValues(t, 1, w.asked.Load(), "concurrent calls share one token")
 	require.Equal(t, "ebb%3A1|canary-secret%261|audience=billing&grant_type=client_credentials&scope=orders+refunds|application/x-www-form-urlencoded", w.form.Load())
 
 	w.latest.Store("revoked")
 	require.Equal(t, saga.OutcomeMisconfigured, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
-	require.Equal(t, saga.OutcomeSucceeded, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome, "a token that is not accepted is dropped")
+	require.Equal(t, saga.OutcomeSucceeded, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome, "a rejected token is evicted")
 	require.EqualValues(t, 2, w.asked.Load())
 
 	w.env.Store("SECRET", "rotated")
 	require.Equal(t, saga.OutcomeSucceeded, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
-	require.EqualValues(t, 3, w.asked.Load(), "a token belongs to the credentials that it was given for")
+	require.EqualValues(t, 3, w.asked.Load(), "tokens are cached per credential")
 
 	body := w.sender(t, ", send: body")
 	require.Equal(t, saga.OutcomeSucceeded, body.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
@@ -135,16 +135,16 @@ func TestOAuth2Failures(t *testing.T) {
 		kind     httpcall.Kind
 		want     string
 	}{
-		"wrong secret":      {answer(401, `{"error":"invalid_client","error_description":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 401 invalid_client"},
-		"unknown error":     {answer(400, `{"error":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 400"},
-		"redirect":          {answer(302, ""), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 302"},
-		"down":              {answer(503, "canary-secret"), saga.OutcomeNotSent, httpcall.KindToken, "status 503"},
-		"too many":          {answer(429, ""), saga.OutcomeNotSent, httpcall.KindToken, "status 429"},
-		"not JSON":          {answer(200, "canary-secret"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"no token":          {answer(200, "{}"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"token of two rows": {answer(200, `{"access_token":"a\r\nX: y"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"not a bearer":      {answer(200, `{"access_token":"x","token_type":"mac"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "not a bearer"},
-		"cut":               {func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, saga.OutcomeNotSent, httpcall.KindCut, "no access token"},
+		"wrong secret":         {answer(401, `{"error":"invalid_client","error_description":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 401 invalid_client"},
+		"unknown error":        {answer(400, `{"error":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 400"},
+		"redirect":             {answer(302, ""), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 302"},
+		"down":                 {answer(503, "canary-secret"), saga.OutcomeNotSent, httpcall.KindToken, "status 503"},
+		"rate limited":         {answer(429, ""), saga.OutcomeNotSent, httpcall.KindToken, "status 429"},
+		"not JSON":             {answer(200, "canary-secret"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"no token":             {answer(200, "{}"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"token with a newline": {answer(200, `{"access_token":"a\r\nX: y"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"not a bearer":         {answer(200, `{"access_token":"x","token_type":"mac"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "not a bearer"},
+		"cut":                  {func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, saga.OutcomeNotSent, httpcall.KindCut, "failed to get an access token"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -156,14 +156,14 @@ func TestOAuth2Failures(t *testing.T) {
 			require.ErrorContains(t, x.Err, c.want)
 			require.NotContains(t, x.Err.Error(), "canary")
 			require.False(t, x.Sent)
-			require.Zero(t, w.called.Load(), "the destination was not asked")
+			require.Zero(t, w.called.Load(), "the destination must not be called")
 		})
 	}
 	w := startTokenWorld(t)
 	w.env.Store("TOKEN_URL", "https://169.254.169.254/token")
 	x := w.sender(t, "").Send(t.Context(), attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
-	require.Equal(t, httpcall.KindAddress, kindOf(t, x.Err), "the guard stands before the token endpoint too")
+	require.Equal(t, httpcall.KindAddress, kindOf(t, x.Err), "the egress policy applies to the token endpoint")
 	w.env.Delete("SECRET")
 	x = w.sender(t, "").Send(t.Context(), attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
@@ -239,7 +239,7 @@ func TestMutualTLS(t *testing.T) {
 	show(ours, "first", time.Now().Add(time.Hour))
 	require.Equal(t, `{"cn":"first"}`, string(send().Body))
 	show(ours, "second", time.Now().Add(time.Hour))
-	require.Equal(t, `{"cn":"second"}`, string(send().Body), "a file that has changed is read again")
+	require.Equal(t, `{"cn":"second"}`, string(send().Body), "a changed file is reloaded")
 
 	show(other, "stranger", time.Now().Add(time.Hour))
 	x := send()
@@ -250,12 +250,12 @@ func TestMutualTLS(t *testing.T) {
 	show(ours, "old", time.Now().Add(-time.Minute))
 	x = send()
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
-	require.ErrorContains(t, x.Err, "auth.mtls.cert has expired on ")
+	require.ErrorContains(t, x.Err, "auth.mtls.cert expired on ")
 
 	write("tls.key", []byte("canary"))
 	x = send()
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
-	require.ErrorContains(t, x.Err, "do not belong together")
+	require.ErrorContains(t, x.Err, "not a valid PEM key pair")
 	require.NotContains(t, x.Err.Error(), "canary")
 	require.NoError(t, os.Remove(filepath.Join(dir, "tls.key")))
 	require.ErrorContains(t, send().Err, "auth.mtls.key ${file:"+dir+"/tls.key} cannot be read")
@@ -263,10 +263,10 @@ func TestMutualTLS(t *testing.T) {
 	show(ours, "third", time.Now().Add(time.Hour))
 	write("ca.crt", other.pem)
 	x = send()
-	require.Equal(t, httpcall.KindUntrusted, kindOf(t, x.Err), "only the named authorities are trusted")
+	require.Equal(t, httpcall.KindUntrusted, kindOf(t, x.Err), "only the configured CAs are trusted")
 	write("ca.crt", theirs.pem)
 	require.Equal(t, saga.OutcomeSucceeded, send().Outcome)
 
 	env.Store("URL", "http://127.0.0.1:1")
-	require.ErrorContains(t, send().Err, "must begin with https://, because auth has mtls")
+	require.ErrorContains(t, send().Err, "must start with https:// when auth.mtls is set")
 }

@@ -65,7 +65,7 @@ func classify(a Attempt, x Exchange) saga.Result {
 	return byStatus(a, x)
 }
 
-const page = "the response is a web page"
+const page = "response is an HTML page"
 
 // byBody classifies a 2xx response. If it lacks the fields that the conditions read, it is neither
 // a success nor a rejection, because the call may have taken effect.
@@ -76,29 +76,29 @@ func byBody(answer config.Answer, x Exchange) saga.Result {
 	}
 	for _, c := range []*config.Condition{pending, failure, success} {
 		if c != nil && !x.Response.Decides(c) {
-			return unknown("the response cannot be read, and the file has conditions on it")
+			return unknown("cannot evaluate conditions on an unreadable response")
 		}
 	}
 	switch {
 	case pending != nil && x.Response.Matches(pending):
-		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "pending_when holds"}
+		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "pending_when matched"}
 	case failure != nil && x.Response.Matches(failure):
-		return saga.Result{Outcome: saga.OutcomeRejected, Reason: "failure_when holds"}
+		return saga.Result{Outcome: saga.OutcomeRejected, Reason: "failure_when matched"}
 	case success != nil && x.Response.Matches(success):
 		return saga.Result{Outcome: saga.OutcomeSucceeded}
 	case success != nil && x.Response.Unfinished() != "":
-		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "its field " + x.Response.Unfinished() + " says that it is not finished"}
+		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "field " + x.Response.Unfinished() + " indicates a pending result"}
 	case success != nil && x.Response.Mentions(success):
-		return saga.Result{Outcome: saga.OutcomeRejected, Reason: "success_when does not hold"}
+		return saga.Result{Outcome: saga.OutcomeRejected, Reason: "success_when did not match"}
 	case success != nil:
-		return unknown("the response has nothing that success_when reads")
+		return unknown("response has none of the fields in success_when")
 	case x.Status == http.StatusAccepted:
-		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "accepted, not done"}
+		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "accepted but not yet complete"}
 	case x.Status == http.StatusMultiStatus && failure == nil:
-		return unknown("a part may have failed; declare success_when or failure_when")
+		return unknown("possible partial failure; set success_when or failure_when")
 	}
 	if field := x.Response.Denial(); field != "" && failure == nil {
-		return unknown("its field " + field + " says that it failed, wholly or in part; if that is a rejection, declare it with failure_when")
+		return unknown("field " + field + " indicates a full or partial failure; set failure_when if this is a rejection")
 	}
 	return saga.Result{Outcome: saga.OutcomeSucceeded}
 }
@@ -113,7 +113,7 @@ func byStatus(a Attempt, x Exchange) saga.Result {
 		}
 	case http.StatusNotFound, http.StatusGone:
 		if a.Early && status == http.StatusNotFound && x.Response.IsWhole() {
-			return saga.Result{Outcome: saga.OutcomeRetry, Reason: "not found, or not yet"}
+			return saga.Result{Outcome: saga.OutcomeRetry, Reason: "not found, possibly transient"}
 		}
 		// A missing resource needs no undo, but the response must come from the API, because a
 		// gateway without the route also returns 404.

@@ -36,7 +36,7 @@ func TestClassifyStatus(t *testing.T) {
 
 				x.Complete = false
 				got = httpcall.Classify(a, x)
-				require.Equal(t, saga.OutcomeUnknown, got.Outcome, "a response that is cut says nothing: %d", status)
+				require.Equal(t, saga.OutcomeUnknown, got.Outcome, "a truncated response is inconclusive: %d", status)
 				require.True(t, got.InDoubt)
 			}
 		}
@@ -47,7 +47,7 @@ func attemptBy(direction saga.Direction, method string) httpcall.Attempt {
 	return httpcall.Attempt{Direction: direction, Request: render.Request{Method: method}}
 }
 
-// responded returns an Exchange with a complete response.
+// replied returns an Exchange with a complete response.
 func replied(status int, body string) httpcall.Exchange {
 	return httpcall.Exchange{Sent: true, Status: status, Complete: true, Response: render.NewResponse(nil, []byte(body))}
 }
@@ -79,42 +79,42 @@ func TestClassify_SpecialCases(t *testing.T) {
 		want   saga.Outcome
 	}{
 		{"nothing sent", saga.Do, "POST", 0, failed(httpcall.KindConnect, false), saga.OutcomeNotSent},
-		{"nothing sent, set-up", saga.Do, "POST", 0, failed(httpcall.KindSetup, false), saga.OutcomeMisconfigured},
+		{"nothing sent, setup error", saga.Do, "POST", 0, failed(httpcall.KindSetup, false), saga.OutcomeMisconfigured},
 		{"sent, no response", saga.Do, "POST", 0, nil, saga.OutcomeUnknown},
-		{"sent, no response, set-up", saga.Do, "POST", 0, failed(httpcall.KindAddress, true), saga.OutcomeUnknown},
-		{"the API has nothing to delete", saga.Undo, "DELETE", 404, body(problem), saga.OutcomeSucceeded},
-		{"a copy of the API does not have it yet", saga.Undo, "DELETE", 404, early, saga.OutcomeRetry},
-		{"a copy of the API does not have it to refund yet", saga.Undo, "POST", 404, early, saga.OutcomeRetry},
-		{"a copy of the API does not have the customer yet", saga.Do, "POST", 404, early, saga.OutcomeRetry},
-		{"it is gone", saga.Undo, "DELETE", 410, nil, saga.OutcomeSucceeded},
-		{"a page says that it is gone", saga.Undo, "DELETE", 410, body(page), saga.OutcomeMisconfigured},
-		{"a gateway has no route to delete it", saga.Undo, "DELETE", 404, body(page), saga.OutcomeMisconfigured},
-		{"nothing says who has not found it", saga.Undo, "DELETE", 404, nil, saga.OutcomeRejected},
+		{"sent, no response, setup error", saga.Do, "POST", 0, failed(httpcall.KindAddress, true), saga.OutcomeUnknown},
+		{"resource already deleted", saga.Undo, "DELETE", 404, body(problem), saga.OutcomeSucceeded},
+		{"lagging replica on DELETE undo", saga.Undo, "DELETE", 404, early, saga.OutcomeRetry},
+		{"lagging replica on POST undo", saga.Undo, "POST", 404, early, saga.OutcomeRetry},
+		{"lagging replica on do", saga.Do, "POST", 404, early, saga.OutcomeRetry},
+		{"410 on DELETE undo", saga.Undo, "DELETE", 410, nil, saga.OutcomeSucceeded},
+		{"HTML 410 on DELETE undo", saga.Undo, "DELETE", 410, body(page), saga.OutcomeMisconfigured},
+		{"gateway 404 on DELETE undo", saga.Undo, "DELETE", 404, body(page), saga.OutcomeMisconfigured},
+		{"404 of unknown origin", saga.Undo, "DELETE", 404, nil, saga.OutcomeRejected},
 		{"409 on DELETE undo", saga.Undo, "DELETE", 409, body(problem), saga.OutcomeRejected},
 		{"404 on POST undo", saga.Undo, "POST", 404, body(problem), saga.OutcomeRejected},
 		{"404 on DELETE do", saga.Do, "DELETE", 404, body(problem), saga.OutcomeRejected},
-		{"a gateway has no route", saga.Do, "POST", 404, body(page), saga.OutcomeMisconfigured},
+		{"gateway 404", saga.Do, "POST", 404, body(page), saga.OutcomeMisconfigured},
 		{"409 in doubt", saga.Do, "POST", 409, inDoubt, saga.OutcomeUnknown},
-		{"409 in doubt, once more", saga.Do, "POST", 409, last, saga.OutcomeRejected},
+		{"409 in doubt on the last attempt", saga.Do, "POST", 409, last, saga.OutcomeRejected},
 		{"422 in doubt", saga.Do, "POST", 422, inDoubt, saga.OutcomeRejected},
-		{"503 with a wait", saga.Do, "POST", 503, wait, saga.OutcomeRetry},
-		{"500 with a wait", saga.Do, "POST", 500, wait, saga.OutcomeUnknown},
-		{"a login page", saga.Do, "POST", 200, body(page), saga.OutcomeUnknown},
-		{"a login page to an undo", saga.Undo, "POST", 200, body(page), saga.OutcomeUnknown},
-		{"an error with status 200", saga.Do, "POST", 200, body(`{"error":{"code":"declined"}}`), saga.OutcomeUnknown},
-		{"no success with status 200", saga.Do, "POST", 200, body(`{"id":"7","success":false}`), saga.OutcomeUnknown},
-		{"an undo that failed with status 200", saga.Undo, "POST", 200, body(`{"id":"7","status":"FAILED"}`), saga.OutcomeUnknown},
-		{"an envelope with an error", saga.Do, "POST", 200, body(`{"payment":{"id":"7","status":"failure"}}`), saga.OutcomeUnknown},
-		{"a rejection by its code", saga.Do, "POST", 200, body(`{"pspReference":"7","resultCode":"Refused"}`), saga.OutcomeUnknown},
-		{"a rejection in a form", saga.Do, "POST", 200, body("response=2&responsetext=DECLINED"), saga.OutcomeUnknown},
+		{"503 with Retry-After", saga.Do, "POST", 503, wait, saga.OutcomeRetry},
+		{"500 with Retry-After", saga.Do, "POST", 500, wait, saga.OutcomeUnknown},
+		{"login page", saga.Do, "POST", 200, body(page), saga.OutcomeUnknown},
+		{"login page on undo", saga.Undo, "POST", 200, body(page), saga.OutcomeUnknown},
+		{"200 with an error", saga.Do, "POST", 200, body(`{"error":{"code":"declined"}}`), saga.OutcomeUnknown},
+		{"200 with success false", saga.Do, "POST", 200, body(`{"id":"7","success":false}`), saga.OutcomeUnknown},
+		{"200 with a failed undo", saga.Undo, "POST", 200, body(`{"id":"7","status":"FAILED"}`), saga.OutcomeUnknown},
+		{"error in an envelope", saga.Do, "POST", 200, body(`{"payment":{"id":"7","status":"failure"}}`), saga.OutcomeUnknown},
+		{"rejection code", saga.Do, "POST", 200, body(`{"pspReference":"7","resultCode":"Refused"}`), saga.OutcomeUnknown},
+		{"form-encoded rejection", saga.Do, "POST", 200, body("response=2&responsetext=DECLINED"), saga.OutcomeUnknown},
 		{"XML without an error", saga.Do, "POST", 200, body("<response><id>7</id><errors/></response>"), saga.OutcomeSucceeded},
-		{"a part of a refund", saga.Undo, "POST", 200, body(`{"status":"partially_refunded","refunded":"0.40"}`), saga.OutcomeUnknown},
-		{"a rejection by an error code", saga.Do, "POST", 200, body(`{"errcode":40013,"errmsg":"invalid"}`), saga.OutcomeUnknown},
-		{"a rejection by a result code", saga.Do, "POST", 200, body(`{"return_code":"SUCCESS","result_code":"FAIL"}`), saga.OutcomeUnknown},
-		{"an error code that is none", saga.Do, "POST", 200, body(`{"error_code":"0000","id":"7"}`), saga.OutcomeSucceeded},
+		{"partial refund", saga.Undo, "POST", 200, body(`{"status":"partially_refunded","refunded":"0.40"}`), saga.OutcomeUnknown},
+		{"nonzero error code", saga.Do, "POST", 200, body(`{"errcode":40013,"errmsg":"invalid"}`), saga.OutcomeUnknown},
+		{"failure result code", saga.Do, "POST", 200, body(`{"return_code":"SUCCESS","result_code":"FAIL"}`), saga.OutcomeUnknown},
+		{"zero error code", saga.Do, "POST", 200, body(`{"error_code":"0000","id":"7"}`), saga.OutcomeSucceeded},
 		{"no error", saga.Do, "POST", 200, body(`{"id":"7","status":"paid","error":null,"errors":[],"success":true}`), saga.OutcomeSucceeded},
-		{"a proxy asks to come back", saga.Do, "POST", 503, func(a *httpcall.Attempt, x *httpcall.Exchange) { wait(a, x); body(page)(a, x) }, saga.OutcomeUnknown},
-		{"text that nothing reads", saga.Do, "POST", 200, body("OK"), saga.OutcomeSucceeded},
+		{"proxy page with Retry-After", saga.Do, "POST", 503, func(a *httpcall.Attempt, x *httpcall.Exchange) { wait(a, x); body(page)(a, x) }, saga.OutcomeUnknown},
+		{"plain text without conditions", saga.Do, "POST", 200, body("OK"), saga.OutcomeSucceeded},
 		{"200 in doubt", saga.Do, "POST", 200, inDoubt, saga.OutcomeSucceeded},
 	} {
 		a, x := attemptBy(c.dir, c.method), replied(c.status, "")

@@ -22,9 +22,9 @@ type sendGuard struct {
 	written   int64
 }
 
-var errEncrypted = errors.New("attempt is over")
+var errAttemptFinished = errors.New("attempt already finished")
 
-// write writes p to conn unless the guard is encrypted or the deadline passed before the first byte.
+// write writes p to conn unless the guard is sealed or the deadline passed before the first byte.
 func (g *sendGuard) write(conn net.Conn, p []byte) (int, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -54,7 +54,7 @@ func (g *sendGuard) seal() (sent bool, rejection error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	rejection = g.rejection
-	g.rejection = errEncrypted
+	g.rejection = errAttemptFinished
 	return g.written > 0, rejection
 }
 

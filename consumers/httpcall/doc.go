@@ -3,7 +3,7 @@
 //
 // # Model
 //
-//	Attempt ──▶ Sender.Send ──▶ Exchange{Sent, Status, Header, Body, Class, ...}
+//	Attempt ──▶ Sender.Send ──▶ Exchange{Sent, Status, Header, Body, Outcome, ...}
 //	                │
 //	                ├─ resolve the base URL, credentials and certificate (on every attempt)
 //	                ├─ fetch an OAuth2 access token, if configured and not cached

@@ -29,7 +29,7 @@ var forbidden = []struct {
 	what   string
 	ranges []netip.Prefix
 }{
-	{"a cloud's metadata service", prefixes("169.254.169.254/32", "fd00:ec2::/32", "100.100.100.200/32", "168.63.129.16/32", "192.0.0.192/32")},
+	{"a cloud metadata endpoint", prefixes("169.254.169.254/32", "fd00:ec2::/32", "100.100.100.200/32", "168.63.129.16/32", "192.0.0.192/32")},
 	{"a link-local address", prefixes("169.254.0.0/16", "fe80::/10")},
 	{"an unspecified address", prefixes("0.0.0.0/8", "::/128")},
 	{"a multicast address", prefixes("224.0.0.0/4", "ff00::/8")},
@@ -67,7 +67,7 @@ func ParseAllowPrivate(value string) ([]netip.Prefix, error) {
 	for _, entry := range strings.Split(value, ",") {
 		prefix, err := netip.ParsePrefix(strings.TrimSpace(entry))
 		if err != nil {
-			return nil, fmt.Errorf("%s: %q is not a network; write 1 for all private networks, or for example 10.0.0.0/8,127.0.0.0/8", EnvAllowPrivate, strings.TrimSpace(entry))
+			return nil, fmt.Errorf("%s: invalid CIDR %q; use 1 for all private networks, or a list such as 10.0.0.0/8,127.0.0.0/8", EnvAllowPrivate, strings.TrimSpace(entry))
 		}
 		out = append(out, prefix.Masked())
 	}
@@ -83,7 +83,7 @@ type rejectedAddress struct {
 }
 
 func (e *rejectedAddress) Error() string {
-	text := "the host's address " + e.addr.String() + " is " + e.what
+	text := "resolved address " + e.addr.String() + " is " + e.what
 	if e.hint != "" {
 		text += "; " + e.hint
 	}
@@ -102,7 +102,7 @@ type inClear struct{}
 func (g egressPolicy) check(host, address string, clear bool) error {
 	ap, err := netip.ParseAddrPort(address)
 	if err != nil {
-		return errors.New("address cannot be read")
+		return errors.New("invalid address")
 	}
 	addr := ap.Addr().WithZone("").Unmap()
 	for _, a := range withEmbedded(addr) {
@@ -112,10 +112,10 @@ func (g egressPolicy) check(host, address string, clear bool) error {
 			}
 		}
 		if in(internalRanges, a) && !in(g.allow, a) && !written(host, a) {
-			return &rejectedAddress{addr, "in a loopback or private network", "set " + EnvAllowPrivate + " if the destination lies there, or write the address itself in base_url"}
+			return &rejectedAddress{addr, "in a loopback or private network", "set " + EnvAllowPrivate + " to allow it, or use the IP address in base_url"}
 		}
 		if clear && !in(internalRanges, a) {
-			return &rejectedAddress{addr, "public, and credentials go there over TLS only", "write https:// in base_url"}
+			return &rejectedAddress{addr, "public, so credentials require TLS", "use https:// in base_url"}
 		}
 	}
 	return nil

@@ -70,14 +70,14 @@ func TestEgress_ChecksResolvedAddress(t *testing.T) {
 	open := newSender(t, httpcall.Config{Resolve: live(t, base, ""), AllowPrivate: loopback, Resolver: names(t, "127.0.0.1", "127.0.0.2")})
 	require.Equal(t, saga.OutcomeSucceeded, open.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
 	x := open.Send(t.Context(), attempt("POST", "/a", `{}`))
-	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, "the same name, another address: %v", x.Err)
+	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, "same host, different address: %v", x.Err)
 	require.False(t, x.Sent)
 	require.Equal(t, httpcall.KindAddress, kindOf(t, x.Err))
 
 	x = newSender(t, httpcall.Config{Resolve: live(t, base, ""), Resolver: names(t, "127.0.0.1")}).Send(t.Context(), attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
-	require.EqualError(t, x.Err, "call billing at api.example.test:"+port+": address is not allowed: the host's address 127.0.0.1 is in a loopback or private network; "+
-		"set EBB_ALLOW_PRIVATE if the destination lies there, or write the address itself in base_url")
+	require.EqualError(t, x.Err, "call billing at api.example.test:"+port+": address is not allowed: resolved address 127.0.0.1 is in a loopback or private network; "+
+		"set EBB_ALLOW_PRIVATE to allow it, or use the IP address in base_url")
 	require.Len(t, w.seen(), 1)
 }
 
@@ -87,7 +87,7 @@ func TestEgress_RejectsCleartextCredentials(t *testing.T) {
 	t.Parallel()
 	all, err := httpcall.ParseAllowPrivate("true")
 	require.NoError(t, err)
-	for base, want := range map[string]string{"http://api.example.test": "credentials go over TLS only", "http://billing": "credentials go there over TLS only"} {
+	for base, want := range map[string]string{"http://api.example.test": "must use https:// to send credentials", "http://billing": "credentials require TLS"} {
 		x := newSender(t, httpcall.Config{Resolve: live(t, base, `auth: { bearer: "${env:TOKEN}" }`), AllowPrivate: all, Resolver: names(t, "203.0.113.7")}).
 			Send(t.Context(), attempt("POST", "/a", `{}`))
 		require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, base)

@@ -17,16 +17,16 @@ const (
 	KindSetup      Kind = "" // invalid reference, URL or request; see Detail
 	KindDeadline   Kind = "deadline passed before the first byte; nothing was sent"
 	KindCanceled   Kind = "canceled" // by the caller's context
-	KindDNS        Kind = "host name does not resolve; check base_url and DNS"
-	KindConnect    Kind = "no connection; check that the destination is up and base_url is right"
+	KindDNS        Kind = "failed to resolve host; check base_url and DNS"
+	KindConnect    Kind = "failed to connect; check that the destination is up and base_url is correct"
 	KindTLS        Kind = "TLS handshake failed"
 	KindUntrusted  Kind = "certificate is not trusted; check base_url and the trusted roots"
-	KindTimeout    Kind = "no complete response within the timeout"
-	KindCut        Kind = "connection was cut, or the response is not HTTP"
+	KindTimeout    Kind = "timed out waiting for the response"
+	KindCut        Kind = "connection closed or malformed HTTP response"
 	KindTooLarge   Kind = "response is larger than 1 MiB"
-	KindUnreadable Kind = "response is not readable" // does not match its headers
-	KindToken      Kind = "the token endpoint gives no access token"
-	KindRejected   Kind = "the destination does not accept our certificate; check auth.mtls"
+	KindUnreadable Kind = "malformed response" // does not match its headers
+	KindToken      Kind = "token endpoint unavailable"
+	KindRejected   Kind = "client certificate rejected; check auth.mtls"
 	KindAddress    Kind = "address is not allowed" // blocked by the egress policy
 )
 

@@ -108,13 +108,13 @@ func build(a Attempt, live *config.Connection) (*http.Request, *Error) {
 	case a.Key == "" || !printable(a.Key):
 		return nil, &Error{Kind: KindSetup, Host: base.Host, Detail: "the idempotency key is empty or not printable"}
 	case !a.Deadline.IsZero() && !monotonic(a.Deadline):
-		return nil, &Error{Kind: KindSetup, Host: base.Host, Detail: "the deadline has no monotonic reading; take it from time.Now"}
+		return nil, &Error{Kind: KindSetup, Host: base.Host, Detail: "the deadline has no monotonic clock reading; derive it from time.Now"}
 	}
 	prefix := strings.TrimSuffix(base.EscapedPath(), "/")
 	target, err := url.Parse(base.Scheme + "://" + base.Host + prefix + a.Request.URL)
 	if err != nil || target.Scheme != base.Scheme || target.Host != base.Host || target.User != nil || target.Fragment != "" ||
 		!strings.HasPrefix(a.Request.URL, "/") || !strings.HasPrefix(target.EscapedPath(), prefix+"/") {
-		return nil, &Error{Kind: KindSetup, Host: base.Host, Detail: "the stored URL does not stay below base_url"}
+		return nil, &Error{Kind: KindSetup, Host: base.Host, Detail: "the stored URL is outside base_url"}
 	}
 	return &http.Request{
 		Method: a.Request.Method, URL: target, Host: target.Host, Header: headerOf(a, live),

@@ -31,19 +31,19 @@ func TestRedactor(t *testing.T) {
 		Method: "POST", URL: "/cards/***?x=1", Body: []byte(`{"card":"***","note":"***","n":1}`),
 		Header: []render.Header{{Name: "x-card", Value: "***"}, {Name: "X-Copy", Value: "is ***"}, {Name: "X-Event-Id", Value: "e1"}},
 	}, view)
-	require.Contains(t, string(do.Body), "4111", "what is sent stays as it is")
+	require.Contains(t, string(do.Body), "4111", "the original request must not change")
 
 	header, body := r.Response(http.Header{"X-Card": {"canary-response"}, "Echo": {"canary-header"}, "Etag": {"v"}}, []byte(`{"id":7,"token":"tok-12345","echo":"4111 1111 1111"}`))
 	require.Equal(t, http.Header{"X-Card": {"***"}, "Echo": {"***"}, "Etag": {"v"}}, header)
 	require.Equal(t, `{"id":7,"token":"***","echo":"***"}`, string(body))
 
 	undo, hidden := r.Request(render.Request{Method: "POST", URL: "/refund/tok-12345", Body: []byte(`{"pan":"4111 1111 1111","id":7}`)})
-	require.True(t, hidden, "the undo has the values under other names")
+	require.True(t, hidden, "values are masked under other names in the undo")
 	require.Equal(t, `{"pan":"***","id":7}`, string(undo.Body))
 	require.Equal(t, "/refund/***", undo.URL)
 
 	_, body = r.Response(nil, []byte("card=4111"))
-	require.Equal(t, `"***"`, string(body), "where the place cannot be found, nothing is kept")
+	require.Equal(t, `"***"`, string(body), "an unparsable body is masked entirely")
 	_, hidden = r.Request(render.Request{Method: "POST", URL: "/a", Body: []byte(`{"n":1}`)})
 	require.False(t, hidden)
 

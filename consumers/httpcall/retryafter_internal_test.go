@@ -27,7 +27,7 @@ func TestReadRetryHint(t *testing.T) {
 		asked  bool
 	}{
 		"seconds":                      {config.WaitAuto, []string{"2"}, "", "", 2 * time.Second, true},
-		"blanks":                       {config.WaitAuto, []string{"  2 "}, "", "", 2 * time.Second, true},
+		"whitespace":                   {config.WaitAuto, []string{"  2 "}, "", "", 2 * time.Second, true},
 		"RFC 1123":                     {config.WaitAuto, []string{"Mon, 30 Nov 2026 20:00:07 GMT"}, "", "", 7 * time.Second, true},
 		"RFC 850":                      {config.WaitAuto, []string{"Monday, 30-Nov-26 20:00:07 GMT"}, "", "", 7 * time.Second, true},
 		"asctime":                      {config.WaitAuto, []string{"Mon Nov 30 20:00:07 2026"}, "", "", 7 * time.Second, true},
@@ -39,7 +39,7 @@ func TestReadRetryHint(t *testing.T) {
 		"zero":                         {config.WaitAuto, []string{"0"}, "", "", 0, true},
 		"negative":                     {config.WaitAuto, []string{"-5"}, "", "", 0, true},
 		"fraction":                     {config.WaitAuto, []string{"1.5"}, "", "", 2 * time.Second, true},
-		"fraction of nothing":          {config.WaitAuto, []string{"2.0"}, "", "", 2 * time.Second, true},
+		"zero fraction":                {config.WaitAuto, []string{"2.0"}, "", "", 2 * time.Second, true},
 		"below a second":               {config.WaitAuto, []string{"0.5"}, "", "", time.Second, true},
 		"with a unit":                  {config.WaitAuto, []string{" 2s"}, "", "", 2 * time.Second, true},
 		"two fractions":                {config.WaitAuto, []string{"1.5.2"}, "", "", 0, true},
@@ -47,20 +47,20 @@ func TestReadRetryHint(t *testing.T) {
 		"word":                         {config.WaitAuto, []string{"soon"}, "", "", 0, true},
 		"past":                         {config.WaitAuto, []string{"Mon, 30 Nov 2026 19:59:07 GMT"}, "", "", -53 * time.Second, true},
 		"twice":                        {config.WaitAuto, []string{"2", "soon", "5"}, "", "", 5 * time.Second, true},
-		"their clock is behind":        {config.WaitAuto, []string{"Mon, 30 Nov 2026 19:50:07 GMT"}, "", "Mon, 30 Nov 2026 19:50:00 GMT", 7 * time.Second, true},
-		"their clock is ahead":         {config.WaitAuto, []string{"Mon, 30 Nov 2026 20:10:07 GMT"}, "", "Mon, 30 Nov 2026 20:10:00 GMT", 7 * time.Second, true},
-		"their date is unreadable":     {config.WaitAuto, []string{"Mon, 30 Nov 2026 20:00:07 GMT"}, "", "today", 7 * time.Second, true},
+		"server clock is behind":       {config.WaitAuto, []string{"Mon, 30 Nov 2026 19:50:07 GMT"}, "", "Mon, 30 Nov 2026 19:50:00 GMT", 7 * time.Second, true},
+		"server clock is ahead":        {config.WaitAuto, []string{"Mon, 30 Nov 2026 20:10:07 GMT"}, "", "Mon, 30 Nov 2026 20:10:00 GMT", 7 * time.Second, true},
+		"invalid Date header":          {config.WaitAuto, []string{"Mon, 30 Nov 2026 20:00:07 GMT"}, "", "today", 7 * time.Second, true},
 		"a Unix time is not guessed":   {config.WaitAuto, []string{"1790000000"}, "", "", 1790000000 * time.Second, true},
 		"unix":                         {config.WaitUnix, []string{"1796068807"}, "", "", 7 * time.Second, true},
-		"unix by their clock":          {config.WaitUnix, []string{"1796068207"}, "", "Mon, 30 Nov 2026 19:50:00 GMT", 7 * time.Second, true},
+		"unix with server clock":       {config.WaitUnix, []string{"1796068207"}, "", "Mon, 30 Nov 2026 19:50:00 GMT", 7 * time.Second, true},
 		"unix milliseconds":            {config.WaitUnixMillis, []string{"1796068807250"}, "", "", 7250 * time.Millisecond, true},
-		"unix beyond all numbers":      {config.WaitUnix, []string{"99999999999999999999"}, "", "", maxDuration, true},
-		"unix is no date":              {config.WaitUnix, []string{"Mon, 30 Nov 2026 20:00:07 GMT"}, "", "", 0, true},
+		"unix overflow":                {config.WaitUnix, []string{"99999999999999999999"}, "", "", maxDuration, true},
+		"date in unix format":          {config.WaitUnix, []string{"Mon, 30 Nov 2026 20:00:07 GMT"}, "", "", 0, true},
 		"milliseconds":                 {config.WaitMilliseconds, []string{"1500"}, "", "", 1500 * time.Millisecond, true},
 		"only seconds":                 {config.WaitSeconds, []string{"Mon, 30 Nov 2026 20:00:07 GMT"}, "", "", 0, true},
 		"only dates":                   {config.WaitHTTPDate, []string{"7"}, "", "", 0, true},
 		"only ISO":                     {config.WaitISO8601, []string{"7"}, "", "", 0, true},
-		"beyond all numbers":           {config.WaitAuto, []string{"99999999999999999999999"}, "", "", maxDuration, true},
+		"overflow":                     {config.WaitAuto, []string{"99999999999999999999999"}, "", "", maxDuration, true},
 		"body":                         {config.WaitAuto, nil, `{"error":{"retryIn":3}}`, "", 3 * time.Second, true},
 		"body text":                    {config.WaitAuto, nil, `{"error":{"retryIn":"2026-11-30T20:00:03Z"}}`, "", 3 * time.Second, true},
 		"body with exponent":           {config.WaitAuto, nil, `{"error":{"retryIn":3e2}}`, "", 0, true},
@@ -84,10 +84,10 @@ func TestRetryHint_AppliesFallbackAndCap(t *testing.T) {
 	t.Parallel()
 	rule := config.RetryAfter{Fallback: 30 * time.Second, Cap: 10 * time.Minute}
 	require.Equal(t, time.Minute, retryHint{wait: time.Minute}.bounded(rule))
-	require.Equal(t, 30*time.Second, retryHint{}.bounded(rule), "nothing readable is the fallback, never zero")
+	require.Equal(t, 30*time.Second, retryHint{}.bounded(rule), "an invalid delay uses the fallback")
 	require.Equal(t, 30*time.Second, retryHint{wait: -time.Hour}.bounded(rule))
 	require.Equal(t, 10*time.Minute, retryHint{wait: maxDuration}.bounded(rule))
-	require.Zero(t, retryHint{}.bounded(config.RetryAfter{}), "the backoff decides")
+	require.Zero(t, retryHint{}.bounded(config.RetryAfter{}), "zero selects the regular backoff")
 }
 
 func FuzzReadWait(f *testing.F) {

@@ -66,7 +66,7 @@ classify:
 		require.Equal(t, c.want == saga.OutcomeUnknown, got.InDoubt)
 
 		x.Complete = false
-		require.Equal(t, saga.OutcomeUnknown, httpcall.Classify(a, x).Outcome, "no rule reads half a response")
+		require.Equal(t, saga.OutcomeUnknown, httpcall.Classify(a, x).Outcome, "rules do not apply to a truncated response")
 		x.Sent = false
 		require.Equal(t, saga.OutcomeNotSent, httpcall.Classify(a, x).Outcome)
 	}
@@ -74,7 +74,7 @@ classify:
 	a := attemptBy(saga.Do, "POST")
 	a.Answer, a.InDoubt = rules, true
 	require.Equal(t, saga.Result{Outcome: saga.OutcomeRetry, InDoubt: true, Code: saga.ReasonHTTPStatus, Reason: "status 418"}, httpcall.Classify(a, replied(418, "")),
-		"what may have happened before stays open")
+		"an in-doubt step stays in doubt")
 
 	a = attemptBy(saga.Do, "POST")
 	a.Answer = answer(t, "failure_when: { path: $.error, op: exists }")
@@ -83,7 +83,7 @@ classify:
 	gone := attemptBy(saga.Undo, "DELETE")
 	require.Equal(t, saga.OutcomeSucceeded, httpcall.Classify(gone, replied(404, `{}`)).Outcome)
 	gone.Answer = answer(t, "classify: [ { status: 404, as: rejected } ]")
-	require.Equal(t, saga.OutcomeRejected, httpcall.Classify(gone, replied(404, `{}`)).Outcome, "a rule of the undo comes before the default of a DELETE")
+	require.Equal(t, saga.OutcomeRejected, httpcall.Classify(gone, replied(404, `{}`)).Outcome, "an undo rule overrides the DELETE default")
 }
 
 func TestPendingRules(t *testing.T) {

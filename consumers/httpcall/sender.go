@@ -158,13 +158,13 @@ func (s *Sender) Send(ctx context.Context, a Attempt) Exchange {
 		s.suspect = true
 		s.mu.Unlock()
 	}
-	s.cfg.Logger.LogAttrs(ctx, slog.LevelDebug, "httpcall: attempt ended",
+	s.cfg.Logger.LogAttrs(ctx, slog.LevelDebug, "HTTP request finished",
 		slog.String("destination", s.cfg.Destination),
 		slog.String("key", a.Key),
 		slog.String("outcome", x.Outcome.String()),
 		slog.Int("status", x.Status),
 		slog.Bool("sent", x.Sent),
-		slog.Duration("took", x.Ended.Sub(x.Started)),
+		slog.Duration("duration", x.Ended.Sub(x.Started)),
 		slog.Any("error", x.Err))
 	return x
 }
@@ -212,16 +212,16 @@ func clientTLS(c config.Certificates) (*tls.Config, string) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	pair, err := tls.X509KeyPair([]byte(c.Cert), []byte(c.Key))
 	if err != nil {
-		return nil, "auth.mtls.cert and auth.mtls.key are not PEM, or do not belong together"
+		return nil, "auth.mtls.cert and auth.mtls.key are not a valid PEM key pair"
 	}
 	if leaf := pair.Leaf; leaf != nil && time.Now().After(leaf.NotAfter) {
-		return nil, "auth.mtls.cert has expired on " + leaf.NotAfter.UTC().Format(time.DateOnly)
+		return nil, "auth.mtls.cert expired on " + leaf.NotAfter.UTC().Format(time.DateOnly)
 	}
 	config.Certificates = []tls.Certificate{pair}
 	if c.CA != "" {
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM([]byte(c.CA)) {
-			return nil, "auth.mtls.ca holds no certificate in PEM"
+			return nil, "auth.mtls.ca contains no PEM certificate"
 		}
 	}
 	return config, ""

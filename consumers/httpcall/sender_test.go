@@ -55,24 +55,24 @@ func TestSend_Responses(t *testing.T) {
 		kind     httpcall.Kind // "" for a complete response
 		size     int
 	}{
-		"success":             {okResponse, saga.OutcomeSucceeded, "", 2},
-		"largest":             {"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big[1:], saga.OutcomeSucceeded, "", httpcall.MaxBody},
-		"too large success":   {"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big, saga.OutcomeSucceeded, httpcall.KindTooLarge, httpcall.MaxBody},
-		"too large rejection": {"HTTP/1.1 422 No\r\nConnection: close\r\n\r\n" + big, saga.OutcomeRejected, httpcall.KindTooLarge, httpcall.MaxBody},
-		"gzip":                {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello"), saga.OutcomeSucceeded, "", 5},
-		"gzip bomb":           {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip(strings.Repeat(big, 8)), saga.OutcomeSucceeded, httpcall.KindTooLarge, httpcall.MaxBody},
-		"not gzip":            {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 20\r\n\r\nhello, hello, hello!", saga.OutcomeUnknown, httpcall.KindUnreadable, 0},
-		"gzip cut":            {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello")[:20], saga.OutcomeUnknown, httpcall.KindCut, -1},
-		"shorter than said":   {"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindCut, 5},
-		"rejection cut":       {"HTTP/1.1 422 No\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindCut, 5},
-		"chunks cut":          {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", saga.OutcomeUnknown, httpcall.KindCut, 5},
-		"not HTTP":            {"SSH-2.0-canary\r\n\r\n", saga.OutcomeUnknown, httpcall.KindCut, 0},
-		"header cut":          {"HTTP/1.1 200 OK\r\nContent-Le", saga.OutcomeUnknown, httpcall.KindCut, 0},
-		"header too large":    {"HTTP/1.1 200 OK\r\nX: " + big + "\r\n\r\n", saga.OutcomeUnknown, httpcall.KindCut, 0},
-		"switching protocols": {"HTTP/1.1 101 Switching Protocols\r\nUpgrade: canary\r\nConnection: Upgrade\r\n\r\n", saga.OutcomeUnknown, httpcall.KindUnreadable, 0},
-		"early hints first":   {"HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n" + okResponse, saga.OutcomeSucceeded, "", 2},
-		"redirect":            {"HTTP/1.1 302 Found\r\nLocation: http://canary.invalid/\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0},
-		"unauthorized":        {"HTTP/1.1 401 No\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0},
+		"success":                     {okResponse, saga.OutcomeSucceeded, "", 2},
+		"largest":                     {"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big[1:], saga.OutcomeSucceeded, "", httpcall.MaxBody},
+		"too large success":           {"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big, saga.OutcomeSucceeded, httpcall.KindTooLarge, httpcall.MaxBody},
+		"too large rejection":         {"HTTP/1.1 422 No\r\nConnection: close\r\n\r\n" + big, saga.OutcomeRejected, httpcall.KindTooLarge, httpcall.MaxBody},
+		"gzip":                        {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello"), saga.OutcomeSucceeded, "", 5},
+		"gzip bomb":                   {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip(strings.Repeat(big, 8)), saga.OutcomeSucceeded, httpcall.KindTooLarge, httpcall.MaxBody},
+		"not gzip":                    {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 20\r\n\r\nhello, hello, hello!", saga.OutcomeUnknown, httpcall.KindUnreadable, 0},
+		"truncated gzip":              {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello")[:20], saga.OutcomeUnknown, httpcall.KindCut, -1},
+		"shorter than Content-Length": {"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindCut, 5},
+		"truncated rejection":         {"HTTP/1.1 422 No\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindCut, 5},
+		"truncated chunks":            {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", saga.OutcomeUnknown, httpcall.KindCut, 5},
+		"not HTTP":                    {"SSH-2.0-canary\r\n\r\n", saga.OutcomeUnknown, httpcall.KindCut, 0},
+		"truncated header":            {"HTTP/1.1 200 OK\r\nContent-Le", saga.OutcomeUnknown, httpcall.KindCut, 0},
+		"header too large":            {"HTTP/1.1 200 OK\r\nX: " + big + "\r\n\r\n", saga.OutcomeUnknown, httpcall.KindCut, 0},
+		"switching protocols":         {"HTTP/1.1 101 Switching Protocols\r\nUpgrade: canary\r\nConnection: Upgrade\r\n\r\n", saga.OutcomeUnknown, httpcall.KindUnreadable, 0},
+		"early hints first":           {"HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n" + okResponse, saga.OutcomeSucceeded, "", 2},
+		"redirect":                    {"HTTP/1.1 302 Found\r\nLocation: http://canary.invalid/\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0},
+		"unauthorized":                {"HTTP/1.1 401 No\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -101,9 +101,9 @@ func TestSend_Responses(t *testing.T) {
 func TestTimeouts(t *testing.T) {
 	t.Parallel()
 	for name, sent := range map[string]string{
-		"no response":  "",
-		"half a head":  "HTTP/1.1 200 OK\r\nCont",
-		"stalled body": "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhello",
+		"no response":    "",
+		"partial header": "HTTP/1.1 200 OK\r\nCont",
+		"stalled body":   "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhello",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -182,7 +182,7 @@ func TestTLS(t *testing.T) {
 
 	unknown := newSender(t, httpcall.Config{Resolve: live(t, server.URL, "")})
 	x := unknown.Send(t.Context(), attempt("POST", "/a", `{}`))
-	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, "a certificate that is not trusted is a matter of set-up")
+	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, "an untrusted certificate is a configuration error")
 	require.Equal(t, httpcall.KindUntrusted, kindOf(t, x.Err))
 	require.False(t, x.Sent)
 	require.Zero(t, seen)
@@ -220,24 +220,24 @@ func TestRetryAfter(t *testing.T) {
 		outcome saga.Outcome
 		want    time.Duration
 	}{
-		"429 seconds":         {429, []string{"2"}, rule, saga.OutcomeRetry, 2 * time.Second},
-		"503 seconds":         {503, []string{" 2 "}, rule, saga.OutcomeRetry, 2 * time.Second},
-		"503 bare":            {503, nil, rule, saga.OutcomeUnknown, 0},
-		"429 bare":            {429, nil, rule, saga.OutcomeRetry, 30 * time.Second},
-		"429 bare, no rule":   {429, nil, config.RetryAfter{}, saga.OutcomeRetry, 0},
-		"zero":                {429, []string{"0"}, rule, saga.OutcomeRetry, 30 * time.Second},
-		"negative":            {429, []string{"-5"}, rule, saga.OutcomeRetry, 30 * time.Second},
-		"fraction":            {429, []string{"1.5"}, rule, saga.OutcomeRetry, 2 * time.Second},
-		"empty":               {503, []string{""}, rule, saga.OutcomeUnknown, 0},
-		"word":                {503, []string{"soon"}, rule, saga.OutcomeRetry, 30 * time.Second},
-		"a day":               {429, []string{"86400"}, rule, saga.OutcomeRetry, 10 * time.Minute},
-		"a Unix time":         {429, []string{"1790000000"}, rule, saga.OutcomeRetry, 10 * time.Minute},
-		"beyond all numbers":  {429, []string{"99999999999999999999999"}, rule, saga.OutcomeRetry, 10 * time.Minute},
-		"twice":               {429, []string{"2", "5"}, rule, saga.OutcomeRetry, 5 * time.Second},
-		"not for a success":   {200, []string{"5"}, rule, saga.OutcomeSucceeded, 0},
-		"not for a rejection": {422, []string{"5"}, rule, saga.OutcomeRejected, 0},
-		"default cap":         {429, []string{"86400"}, config.RetryAfter{}, saga.OutcomeRetry, 10 * time.Minute},
-		"fallback under cap":  {429, nil, config.RetryAfter{Fallback: time.Hour, Cap: time.Minute}, saga.OutcomeRetry, time.Minute},
+		"429 seconds":          {429, []string{"2"}, rule, saga.OutcomeRetry, 2 * time.Second},
+		"503 seconds":          {503, []string{" 2 "}, rule, saga.OutcomeRetry, 2 * time.Second},
+		"503 bare":             {503, nil, rule, saga.OutcomeUnknown, 0},
+		"429 bare":             {429, nil, rule, saga.OutcomeRetry, 30 * time.Second},
+		"429 bare, no rule":    {429, nil, config.RetryAfter{}, saga.OutcomeRetry, 0},
+		"zero":                 {429, []string{"0"}, rule, saga.OutcomeRetry, 30 * time.Second},
+		"negative":             {429, []string{"-5"}, rule, saga.OutcomeRetry, 30 * time.Second},
+		"fraction":             {429, []string{"1.5"}, rule, saga.OutcomeRetry, 2 * time.Second},
+		"empty":                {503, []string{""}, rule, saga.OutcomeUnknown, 0},
+		"word":                 {503, []string{"soon"}, rule, saga.OutcomeRetry, 30 * time.Second},
+		"a day":                {429, []string{"86400"}, rule, saga.OutcomeRetry, 10 * time.Minute},
+		"a Unix time":          {429, []string{"1790000000"}, rule, saga.OutcomeRetry, 10 * time.Minute},
+		"overflow":             {429, []string{"99999999999999999999999"}, rule, saga.OutcomeRetry, 10 * time.Minute},
+		"twice":                {429, []string{"2", "5"}, rule, saga.OutcomeRetry, 5 * time.Second},
+		"ignored on success":   {200, []string{"5"}, rule, saga.OutcomeSucceeded, 0},
+		"ignored on rejection": {422, []string{"5"}, rule, saga.OutcomeRejected, 0},
+		"default cap":          {429, []string{"86400"}, config.RetryAfter{}, saga.OutcomeRetry, 10 * time.Minute},
+		"fallback under cap":   {429, nil, config.RetryAfter{Fallback: time.Hour, Cap: time.Minute}, saga.OutcomeRetry, time.Minute},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -292,7 +292,7 @@ func TestMask(t *testing.T) {
 		"X-Auth-Token": {render.Mask}, "Content-Type": {"f"},
 	}, got)
 	got["Content-Type"][0] = "changed"
-	require.Equal(t, "f", h["Content-Type"][0], "the copy is deep")
+	require.Equal(t, "f", h["Content-Type"][0], "Mask must return a deep copy")
 }
 
 func TestFromSpec(t *testing.T) {

@@ -96,7 +96,7 @@ func (t *tokens) fetch(ctx context.Context, c *clientcredentials.Config) (*oauth
 		ctx = context.WithValue(ctx, inClear{}, true)
 	}
 	token, err := c.Token(context.WithValue(ctx, oauth2.HTTPClient, t.client))
-	ours := &Error{Host: host(c), Detail: "no access token; check auth.oauth2: "}
+	ours := &Error{Host: host(c), Detail: "failed to get an access token; check auth.oauth2: "}
 	rejected, isResponse := errors.AsType[*oauth2.RetrieveError](err)
 	switch {
 	case isResponse:
@@ -108,7 +108,7 @@ func (t *tokens) fetch(ctx context.Context, c *clientcredentials.Config) (*oauth
 		ours.Detail += text
 	case is[*url.Error](err):
 		failure := diagnose(ctx, host(c), err)
-		failure.Detail = strings.TrimPrefix(failure.Detail+"; no access token", "; ")
+		failure.Detail = strings.TrimPrefix(failure.Detail+"; failed to get an access token", "; ")
 		return nil, failure
 	case err != nil || !printable(token.AccessToken):
 		ours.Detail += "the response has no usable access_token"

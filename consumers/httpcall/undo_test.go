@@ -22,11 +22,11 @@ func TestSend_UndoUsesSameRules(t *testing.T) {
 		wait             time.Duration
 	}{
 		"hangs":               {"POST", "", saga.OutcomeUnknown, saga.OutcomeUnknown, 0},
-		"is asked to wait":    {"POST", "HTTP/1.1 429 Slow\r\nRetry-After: 7\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRetry, saga.OutcomeRetry, 7 * time.Second},
-		"gets no time":        {"POST", "HTTP/1.1 429 Slow\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRetry, saga.OutcomeRetry, 30 * time.Second},
-		"finds nothing":       {"POST", "HTTP/1.1 404 Gone\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRejected, saga.OutcomeRejected, 0},
-		"deletes nothing":     {"DELETE", "HTTP/1.1 404 Gone\r\nContent-Length: 2\r\n\r\n{}", saga.OutcomeRejected, saga.OutcomeSucceeded, 0},
-		"deletes what is not": {"DELETE", "HTTP/1.1 410 Gone\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRejected, saga.OutcomeSucceeded, 0},
+		"with Retry-After":    {"POST", "HTTP/1.1 429 Slow\r\nRetry-After: 7\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRetry, saga.OutcomeRetry, 7 * time.Second},
+		"without Retry-After": {"POST", "HTTP/1.1 429 Slow\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRetry, saga.OutcomeRetry, 30 * time.Second},
+		"404 on POST":         {"POST", "HTTP/1.1 404 Gone\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRejected, saga.OutcomeRejected, 0},
+		"404 on DELETE":       {"DELETE", "HTTP/1.1 404 Gone\r\nContent-Length: 2\r\n\r\n{}", saga.OutcomeRejected, saga.OutcomeSucceeded, 0},
+		"410 on DELETE":       {"DELETE", "HTTP/1.1 410 Gone\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRejected, saga.OutcomeSucceeded, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

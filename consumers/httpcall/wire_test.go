@@ -184,7 +184,7 @@ func TestTransport_ResendsByDefault(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, response.Body.Close())
 			sent++
-			return len(w.seen()) > sent, "net/http has repeated no request"
+			return len(w.seen()) > sent, "net/http did not resend any request"
 		})
 	}
 }
@@ -212,7 +212,7 @@ func TestRequestBytes(t *testing.T) {
 		require.Contains(t, head, "\r\nAuthorization: Bearer canary-token")
 		require.NotContains(t, lower, "transfer-encoding")
 		require.NotContains(t, lower, "expect:")
-		require.Equal(t, m.method == "DELETE" && m.body != "", strings.Contains(lower, "\r\nconnection: close"), "a body that the server may not read ends the connection")
+		require.Equal(t, m.method == "DELETE" && m.body != "", strings.Contains(lower, "\r\nconnection: close"), "a DELETE with a body closes the connection")
 		switch {
 		case m.body != "":
 			require.Contains(t, lower, "\r\ncontent-length: 7")
@@ -239,7 +239,7 @@ func TestSend_ReplacesStaleConnection(t *testing.T) {
 			attempts++
 			x := s.Send(t.Context(), attempt("POST", "/a", `{}`))
 			if x.Outcome == saga.OutcomeUnknown {
-				require.True(t, x.Sent, "the close was still under way when the request went out")
+				require.True(t, x.Sent, "the request raced with the close")
 				return false, x.Err.Error()
 			}
 			require.Equal(t, saga.OutcomeSucceeded, x.Outcome, x.Err)
@@ -285,18 +285,18 @@ func TestSend_FailsBeforeSending(t *testing.T) {
 		outcome saga.Outcome
 		cause   error
 	}{
-		"rejected":          {base: "http://127.0.0.1:1", kind: httpcall.KindConnect, outcome: saga.OutcomeNotSent},
-		"no such name":      {base: "http://billing.invalid", kind: httpcall.KindDNS, outcome: saga.OutcomeNotSent},
-		"no TLS there":      {base: strings.Replace(w.url(), "http:", "https:", 1), kind: httpcall.KindCut, outcome: saga.OutcomeNotSent},
-		"canceled":          {base: w.url(), ctx: canceled, kind: httpcall.KindCanceled, outcome: saga.OutcomeNotSent, cause: context.Canceled},
-		"deadline passed":   {base: w.url(), change: func(a *httpcall.Attempt) { a.Deadline = time.Now().Add(-time.Millisecond) }, kind: httpcall.KindDeadline, outcome: saga.OutcomeNotSent},
-		"wall-clock time":   {base: w.url(), change: func(a *httpcall.Attempt) { a.Deadline = time.Now().Add(time.Hour).Round(0) }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"no key":            {base: w.url(), change: func(a *httpcall.Attempt) { a.Key = "" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"bad key":           {base: w.url(), change: func(a *httpcall.Attempt) { a.Key = "a\r\nb" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"address not set":   {base: "", kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"leaves the base":   {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.URL = "@evil.example/x" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"fragment":          {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.URL = "/x#y" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"invalid in header": {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.Header[0].Value = "a\nb" }, kind: httpcall.KindCut, outcome: saga.OutcomeNotSent},
+		"rejected":             {base: "http://127.0.0.1:1", kind: httpcall.KindConnect, outcome: saga.OutcomeNotSent},
+		"unknown host":         {base: "http://billing.invalid", kind: httpcall.KindDNS, outcome: saga.OutcomeNotSent},
+		"server without TLS":   {base: strings.Replace(w.url(), "http:", "https:", 1), kind: httpcall.KindCut, outcome: saga.OutcomeNotSent},
+		"canceled":             {base: w.url(), ctx: canceled, kind: httpcall.KindCanceled, outcome: saga.OutcomeNotSent, cause: context.Canceled},
+		"deadline passed":      {base: w.url(), change: func(a *httpcall.Attempt) { a.Deadline = time.Now().Add(-time.Millisecond) }, kind: httpcall.KindDeadline, outcome: saga.OutcomeNotSent},
+		"wall-clock time":      {base: w.url(), change: func(a *httpcall.Attempt) { a.Deadline = time.Now().Add(time.Hour).Round(0) }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"no key":               {base: w.url(), change: func(a *httpcall.Attempt) { a.Key = "" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"bad key":              {base: w.url(), change: func(a *httpcall.Attempt) { a.Key = "a\r\nb" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"address not set":      {base: "", kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"URL outside base_url": {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.URL = "@evil.example/x" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"fragment":             {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.URL = "/x#y" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"invalid in header":    {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.Header[0].Value = "a\nb" }, kind: httpcall.KindCut, outcome: saga.OutcomeNotSent},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -15,7 +15,7 @@ func (s *sources) body(v config.Value) ([]byte, *renderError) {
 		return nil, bad.within("body")
 	}
 	if !json.Valid(out) {
-		// This cannot happen by construction; if it ever does, nothing is sent.
+		// Unreachable by construction, but invalid JSON must never be sent.
 		return nil, &renderError{"body", "the rendered body is not JSON"}
 	}
 	return out, nil
@@ -98,12 +98,12 @@ func AppendText(out []byte, text string) []byte {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
-	// A string can always be encoded, and a buffer accepts every write.
+	// Encoding a string into a buffer cannot fail.
 	_ = encoder.Encode(text)
 	return append(out, bytes.TrimSuffix(b.Bytes(), []byte("\n"))...)
 }
 
-// plain reports whether a text needs no escapes in JSON.
+// plain reports whether text needs no escaping in JSON.
 func plain(text string) bool {
 	for i := range len(text) {
 		if c := text[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {

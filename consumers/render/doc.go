@@ -5,19 +5,19 @@
 // # Outcomes
 //
 //	Do ──┬─ a route matches ──┬─ everything renders ──▶ Request
-//	     │                    └─ a value is unfit ────▶ Park (names the placeholder)
+//	     │                    └─ a value is invalid ──▶ Park (names the placeholder)
 //	     ├─ the single when is false ─────────────────▶ Skip
 //	     └─ no route matches ── otherwise ────────────▶ Park | Skip | Reject
 //
 //	Undo ─┬─ undo: none ────────────────────────────▶ None
 //	      ├─ everything renders ──────────────────────▶ Request
-//	      └─ a value is unfit ────────────────────────▶ Broken (names the placeholder)
+//	      └─ a value is invalid ──────────────────────▶ Broken (names the placeholder)
 //
 // # Values
 //
-// A body text that is exactly one placeholder becomes the source's JSON value byte for byte:
-// numbers keep their digits, objects their key order. A text with more around the placeholder stays
-// text. Inserted values are not expanded again, so a brace in a value means nothing.
+// A body string that is exactly one placeholder becomes the source's JSON value byte for byte:
+// numbers keep their digits, objects their key order. A placeholder within other text yields a
+// string. Inserted values are not expanded again, so braces in them are literal.
 //
 //	position     absent  null  blank text  object/array  control characters
 //	body, whole  park    null  as it is    as it is      escaped

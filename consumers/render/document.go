@@ -23,15 +23,15 @@ const (
 )
 
 func (k kind) String() string {
-	return [...]string{"null", "true/false", "a number", "text", "an object", "an array"}[k]
+	return [...]string{"null", "a boolean", "a number", "a string", "an object", "an array"}[k]
 }
 
 // node is a JSON value with its original bytes, so that numbers and key order are preserved.
 type node struct {
 	kind    kind
-	broken  bool // not JSON, or cut off; of an object or array, some part of it
+	broken  bool // invalid or truncated, in whole or in part
 	raw     []byte
-	at      int // where raw begins in the document
+	at      int // offset of raw in the document
 	members []member
 	items   []node
 }
@@ -44,7 +44,7 @@ type member struct {
 // fewMembers is the expected number of members of an object.
 const fewMembers = 8
 
-// document is JSON that is parsed at its first use.
+// document is a lazily parsed JSON document.
 type document struct {
 	data  []byte
 	parse func([]byte) *node
@@ -52,7 +52,7 @@ type document struct {
 	root  *node
 }
 
-// node returns the document's value, nil where parse finds none.
+// node returns the document's root, or nil if it cannot be parsed.
 func (d *document) node() *node {
 	if !d.read {
 		d.read = true
@@ -75,8 +75,8 @@ func parseDocument(data []byte) *node {
 	return nil
 }
 
-// parseResponse parses a response as far as it can be read: one that is cut off, or has values that are
-// not JSON, still has its other fields. It returns nil where there are none.
+// parseResponse parses as much of a truncated or partly invalid response as possible. It returns
+// nil if no field is readable.
 func parseResponse(data []byte) *node {
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	n := parse(scanner{data: data, checkUTF8: !utf8.Valid(data)})
@@ -94,7 +94,7 @@ func parse(s scanner) node {
 	return n
 }
 
-// maxDepth of nesting is that of encoding/json.
+// maxDepth matches the nesting limit of encoding/json.
 const maxDepth = 10000
 
 // scanner parses JSON in one pass. A value is broken unless json.Valid accepts it.
@@ -102,12 +102,12 @@ type scanner struct {
 	data      []byte
 	pos       int
 	depth     int
-	bad       bool // the structure is lost: nothing after it can be read
-	flaws     int  // values that cannot be read
+	bad       bool // unrecoverable syntax error
+	flaws     int  // number of invalid values
 	checkUTF8 bool
 }
 
-// peek returns the next byte that is not space, 0 at the end.
+// peek returns the next non-whitespace byte, or 0 at the end of input.
 func (s *scanner) peek() byte {
 	for ; s.pos < len(s.data); s.pos++ {
 		switch c := s.data[s.pos]; c {
@@ -224,7 +224,7 @@ func (s *scanner) text() []byte {
 	return nil
 }
 
-// escape reads to the last byte of an escape.
+// escape advances to the last byte of an escape sequence.
 func (s *scanner) escape() {
 	s.pos++
 	rest := s.data[s.pos:]
@@ -273,13 +273,13 @@ func unquote(raw []byte) string {
 		return string(raw[1 : len(raw)-1])
 	}
 	var text string
-	// The bytes are valid JSON text, so this cannot fail.
+	// raw is a valid JSON string, so this cannot fail.
 	_ = json.Unmarshal(raw, &text)
 	return text
 }
 
-// text returns the value of a text node, and false when it has half a UTF-16 surrogate pair: such a
-// text has no form outside JSON.
+// text returns the value of a string node. It reports false for an unpaired UTF-16 surrogate,
+// which cannot be represented outside JSON.
 func (n *node) text() (string, bool) {
 	text := unquote(n.raw)
 	broken := strings.ContainsRune(text, utf8.RuneError) && bytes.Contains(bytes.ToLower(n.raw), []byte(`\ud`))
@@ -326,7 +326,7 @@ func (n *node) step(name string, index int, isIndex bool) *node {
 		}
 		return &n.items[index]
 	}
-	// A repeated name has its last value, as in encoding/json.
+	// The last duplicate key wins, as in encoding/json.
 	for i := len(n.members) - 1; i >= 0; i-- {
 		if string(n.members[i].name) == name {
 			return &n.members[i].value

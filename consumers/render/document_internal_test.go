@@ -35,7 +35,7 @@ func FuzzDocument(f *testing.F) {
 	})
 }
 
-func TestDepthOfDocuments(t *testing.T) {
+func TestParseDocument_LimitsDepth(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ open, inner, end string }{{"[", "", "]"}, {`{"a":`, "1", "}"}} {
 		for _, depth := range []int{maxDepth, maxDepth + 1} {
@@ -44,7 +44,7 @@ func TestDepthOfDocuments(t *testing.T) {
 		}
 	}
 	wide := []byte("[" + strings.Repeat("[],", maxDepth) + "{}]")
-	require.NotNil(t, parseDocument(wide), "what is beside is not nested")
+	require.NotNil(t, parseDocument(wide), "siblings do not count toward depth")
 }
 
 // FuzzText: the short way gives what encoding/json does.

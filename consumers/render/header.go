@@ -10,7 +10,7 @@ import (
 )
 
 // Names of the headers that every call carries. Idempotency-Key and traceparent
-// are added at send: a repeated call keeps them and an edited one does not.
+// are added at send time, because a retry keeps them but an edited request does not.
 const (
 	HeaderEventID         = "X-Event-Id"
 	HeaderEventType       = "X-Event-Type"
@@ -23,7 +23,7 @@ const (
 	headerContentType     = "Content-Type"
 )
 
-// maxHeaderValue is below what common servers accept for one field.
+// maxHeaderValue is below the header size limit of common servers.
 const maxHeaderValue = 4096
 
 func (s *sources) headers(call *config.Call, hasBody bool) ([]Header, *renderError) {
@@ -67,7 +67,7 @@ func declares(call *config.Call, name string) bool {
 	return false
 }
 
-// expandHeader is expand with the rule that a placeholder has a visible value.
+// expandHeader is like expand, but rejects blank placeholder values.
 func (s *sources) expandHeader(t config.Template) (text, bad string) {
 	for _, part := range t.Parts {
 		if part.Ref == nil {

@@ -11,9 +11,9 @@ import (
 // Mask replaces a redacted value.
 const Mask = "***"
 
-// Redact returns a copy of a JSON body in which the mask replaces the values that the paths select
-// and every other value that contains one of the texts. It also returns the values that the paths
-// selected, as texts. Everything else keeps its bytes. A body that is not JSON is replaced by the
+// Redact returns a copy of a JSON body in which Mask replaces the values selected by paths and any
+// other value that contains one of texts. All other bytes are unchanged. It also returns the
+// selected values as strings. A body that is not valid JSON is replaced entirely by the
 // mask, unless it is empty.
 func Redact(body []byte, paths []config.Path, texts []string) (masked []byte, found []string) {
 	if len(body) == 0 {
@@ -31,7 +31,7 @@ func Redact(body []byte, paths []config.Path, texts []string) (masked []byte, fo
 	return cut(body, places), found
 }
 
-// Selected returns the values that Redact would find; none in a body that is not JSON.
+// Selected returns the values that Redact would select, or nil if body is not JSON.
 func Selected(body []byte, paths []config.Path) (found []string) {
 	if len(paths) == 0 {
 		return nil
@@ -51,7 +51,7 @@ func (n *node) selected(paths []config.Path) (out []*node) {
 	return out
 }
 
-// leaves appends the texts and numbers in a value.
+// leaves appends all strings and numbers under n.
 func (n *node) leaves(out []string) []string {
 	switch n.kind {
 	case kindNumber:
@@ -68,7 +68,7 @@ func (n *node) leaves(out []string) []string {
 	return out
 }
 
-// holding appends the texts and numbers that contain one of the texts.
+// holding appends the string and number nodes that contain one of texts.
 func (n *node) holding(texts []string, out []*node) []*node {
 	switch n.kind {
 	case kindNumber, kindText:
@@ -89,7 +89,7 @@ func (n *node) holding(texts []string, out []*node) []*node {
 	return out
 }
 
-// cut replaces the bytes of the nodes by the mask; one within another counts once.
+// cut replaces each node with Mask, skipping nested nodes.
 func cut(body []byte, places []*node) []byte {
 	slices.SortFunc(places, func(a, b *node) int {
 		if a.at != b.at {

@@ -24,42 +24,42 @@ func (h *Header) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, &[2]*string{&h.Name, &h.Value})
 }
 
-// Request is a call ready to be stored and sent, without credentials.
+// Request is a rendered call, ready to be stored and sent. It contains no credentials.
 type Request struct {
 	Method string
-	// Base is the address as the file writes it, with its references.
+	// Base is the base URL with its references unresolved.
 	Base string
 	// URL is the encoded path with the query, to be appended to the base.
 	URL string
 	// Header is in sending order, without Idempotency-Key and credentials.
 	Header []Header
-	// Body is one JSON value without space around it, or nil for none.
+	// Body is a JSON value without surrounding whitespace, or nil.
 	Body json.RawMessage `json:",omitempty"`
 	// Route is the index of the route in the file.
 	Route int
 }
 
-// Input is the data that a rendering reads.
+// Input holds the data available to placeholders and conditions.
 type Input struct {
 	// Event is the event as JSON.
 	Event       []byte
 	EventID     string
 	EventType   string
 	AggregateID string
-	// Key is the Idempotency-Key of the call, in a lookup that of the call that is looked up.
+	// Key is the call's idempotency key. For a lookup, it is the key of the original call.
 	Key       string
 	CreatedAt time.Time
-	// Responses holds those of earlier destinations that succeeded, by name.
+	// Responses holds the successful responses of upstream destinations, by name.
 	Responses map[string]Response
 }
 
-// Rendered is a rendered request, or why there is none.
+// Rendered is a rendered request, or the reason there is none.
 type Rendered struct {
 	Request Request
-	// Outcome says why there is no request: OutcomeSkipped, OutcomeRejected or OutcomeParked. Zero if there
-	// is one.
+	// Outcome is OutcomeSkipped, OutcomeRejected or OutcomeParked if there is no request, and zero
+	// otherwise.
 	Outcome saga.Outcome
-	// Reason goes with Class. It holds no values.
+	// Reason explains Outcome. It never contains event or response values.
 	Reason string
 }
 
@@ -69,7 +69,7 @@ func parked(reason string) Rendered { return Rendered{Outcome: saga.OutcomeParke
 func Do(s *config.Spec, in Input) Rendered {
 	src := newSources(s.Name, in)
 	if src.event.node() == nil {
-		return parked("event is not JSON in UTF-8")
+		return parked("event is not valid UTF-8 JSON")
 	}
 	for i := range s.Routes {
 		if src.matches(s.Routes[i].When) {
@@ -90,8 +90,8 @@ func (s *sources) noRoute(file *config.Spec) Rendered {
 	return Rendered{Outcome: file.Otherwise, Reason: "no route matches: " + strings.Join(reasons, "; ")}
 }
 
-// Undo renders the call that undoes a successful one, from the request that was sent, the response to
-// it, and the event. The class is OutcomeSkipped where there is nothing to undo.
+// Undo renders the undo of a successful call from its event, request and response. The outcome is
+// OutcomeSkipped if there is nothing to undo.
 func Undo(s *config.Spec, in Input, do Request, response Response) Rendered {
 	undo := s.Undo(do.Route)
 	if undo == nil {
@@ -103,13 +103,13 @@ func Undo(s *config.Spec, in Input, do Request, response Response) Rendered {
 	return src.request(s, undo, do.Route)
 }
 
-// exchanged sets the request that was sent and the response to it.
+// exchanged sets the original request and its response.
 func (s *sources) exchanged(sent Request, response Response) {
 	s.sent = document{data: sent.Body, parse: parseDocument}
 	s.response = response
 }
 
-// renderError says why a request cannot be built.
+// renderError reports why a request cannot be rendered.
 type renderError struct {
 	where string // for example "url" or "body.amount"
 	what  string
@@ -135,8 +135,8 @@ func (s *sources) request(file *config.Spec, call *config.Call, route int) Rende
 	return Rendered{Request: r}
 }
 
-// Lookup renders the call that finds out whether a request that was sent has been processed; undo
-// says that it is an undo request.
+// Lookup renders the call that checks whether sent took effect. undo indicates that sent is an
+// undo request.
 func Lookup(s *config.Spec, how *config.LookupCall, in Input, sent Request, undo bool) Rendered {
 	src := newSources(s.Name, in)
 	src.undo = undo
@@ -148,14 +148,14 @@ func Lookup(s *config.Spec, how *config.LookupCall, in Input, sent Request, undo
 	return out
 }
 
-// LookupResponse returns the response that the forward call would have had, made from that of a lookup,
-// or why it cannot be made.
+// LookupResponse reconstructs the forward call's response from a lookup response. On failure it
+// returns the reason.
 func LookupResponse(s *config.Spec, in Input, do Request, response Response) (body []byte, bad string) {
 	src := newSources(s.Name, in)
 	src.exchanged(do, response)
-	body, unfit := src.body(*s.Lookup.Map)
-	if unfit != nil {
-		return nil, "lookup.map: " + unfit.String()
+	body, failure := src.body(*s.Lookup.Map)
+	if failure != nil {
+		return nil, "lookup.map: " + failure.String()
 	}
 	return body, ""
 }

@@ -59,7 +59,7 @@ undo:
 	require.Equal(t, "/orders/9007199254740993/charges?amount=12345678.90", r.Request.URL)
 	require.Equal(t, "9007199254740993", header(r.Request, "X-Order"))
 	require.Equal(t, `{"id":9007199254740993,"amount":12345678.90,"jpy":5800,"kwd":1.234,"fixed":1.10,"text":"order 9007199254740993: 12345678.90"}`, string(r.Request.Body))
-	require.Equal(t, "${env:URL}", r.Request.Base, "the address stays a reference")
+	require.Equal(t, "${env:URL}", r.Request.Base, "the base URL stays unresolved")
 
 	undo := render.Undo(s, in, r.Request, render.NewResponse(nil, []byte(`{"charge":{"id":634866135153775564}}`)))
 	require.Zero(t, undo.Outcome, undo.Reason)
@@ -74,28 +74,28 @@ request: { method: DELETE, url: "/stock/holds/{event:$.hid}?reason={event:$.why}
 undo: none
 `)
 	cases := map[string]struct{ event, url, reason string }{
-		"text":            {`{"hid":"h-1","why":"x"}`, "/stock/holds/h-1?reason=x", ""},
-		"number":          {`{"hid":12,"why":true}`, "/stock/holds/12?reason=true", ""},
-		"special":         {`{"hid":"a/b?x=1#f","why":"a&b=c d+é%"}`, "/stock/holds/a%2Fb%3Fx%3D1%23f?reason=a%26b%3Dc%20d%2B%C3%A9%25", ""},
-		"dots inside":     {`{"hid":"a..b","why":"..."}`, "/stock/holds/a..b?reason=...", ""},
-		"absent":          {`{"why":"x"}`, "", "url: placeholder {event:$.hid}: value is absent"},
-		"null":            {`{"hid":null,"why":"x"}`, "", "url: placeholder {event:$.hid}: value is null"},
-		"empty":           {`{"hid":"","why":"x"}`, "", "url: placeholder {event:$.hid}: value is blank"},
-		"blank":           {`{"hid":"  \u00a0","why":"x"}`, "", "url: placeholder {event:$.hid}: value is blank"},
-		"object":          {`{"hid":{},"why":"x"}`, "", "url: placeholder {event:$.hid}: value is an object"},
-		"array":           {`{"hid":[1],"why":"x"}`, "", "url: placeholder {event:$.hid}: value is an array"},
-		"walk up":         {`{"hid":"../../admin","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"two dots":        {`{"hid":"..","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"one dot":         {`{"hid":".","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"backslash":       {`{"hid":"..\\admin","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"encoded dots":    {`{"hid":"%2e%2E%2f","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"encoded twice":   {`{"hid":"%252e%252e","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"encoded forever": {`{"hid":"%25252525252e","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
-		"line break":      {`{"hid":"h-1\n","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a control character"},
-		"NUL":             {`{"hid":"h\u0000","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a control character"},
-		"half a pair":     {`{"hid":"h\ud800","why":"x"}`, "", "url: placeholder {event:$.hid}: value is not valid Unicode"},
-		"query null":      {`{"hid":"h","why":null}`, "", "url: placeholder {event:$.why}: value is null"},
-		"too long":        {`{"hid":"` + strings.Repeat("h", 9000) + `","why":"x"}`, "", "url: the rendered URL is longer than 8000 bytes"},
+		"text":               {`{"hid":"h-1","why":"x"}`, "/stock/holds/h-1?reason=x", ""},
+		"number":             {`{"hid":12,"why":true}`, "/stock/holds/12?reason=true", ""},
+		"special":            {`{"hid":"a/b?x=1#f","why":"a&b=c d+é%"}`, "/stock/holds/a%2Fb%3Fx%3D1%23f?reason=a%26b%3Dc%20d%2B%C3%A9%25", ""},
+		"dots inside":        {`{"hid":"a..b","why":"..."}`, "/stock/holds/a..b?reason=...", ""},
+		"absent":             {`{"why":"x"}`, "", "url: placeholder {event:$.hid}: value is absent"},
+		"null":               {`{"hid":null,"why":"x"}`, "", "url: placeholder {event:$.hid}: value is null"},
+		"empty":              {`{"hid":"","why":"x"}`, "", "url: placeholder {event:$.hid}: value is blank"},
+		"blank":              {`{"hid":"  \u00a0","why":"x"}`, "", "url: placeholder {event:$.hid}: value is blank"},
+		"object":             {`{"hid":{},"why":"x"}`, "", "url: placeholder {event:$.hid}: value is an object"},
+		"array":              {`{"hid":[1],"why":"x"}`, "", "url: placeholder {event:$.hid}: value is an array"},
+		"path traversal":     {`{"hid":"../../admin","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
+		"two dots":           {`{"hid":"..","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
+		"one dot":            {`{"hid":".","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
+		"backslash":          {`{"hid":"..\\admin","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
+		"encoded dots":       {`{"hid":"%2e%2E%2f","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
+		"encoded twice":      {`{"hid":"%252e%252e","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
+		"encoded repeatedly": {`{"hid":"%25252525252e","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a . or .. segment"},
+		"line break":         {`{"hid":"h-1\n","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a control character"},
+		"NUL":                {`{"hid":"h\u0000","why":"x"}`, "", "url: placeholder {event:$.hid}: value has a control character"},
+		"unpaired surrogate": {`{"hid":"h\ud800","why":"x"}`, "", "url: placeholder {event:$.hid}: value is not valid Unicode"},
+		"query null":         {`{"hid":"h","why":null}`, "", "url: placeholder {event:$.why}: value is null"},
+		"too long":           {`{"hid":"` + strings.Repeat("h", 9000) + `","why":"x"}`, "", "url: the rendered URL is longer than 8000 bytes"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -112,7 +112,7 @@ undo: none
 	}
 }
 
-func TestURLPartsOfASegment(t *testing.T) {
+func TestURL_PartialSegments(t *testing.T) {
 	t.Parallel()
 	s := parse(t, "request: { method: GET, url: \"/a/.{event:$.x}/ORD-{event:$.y}\" }\nundo: none\n")
 	require.Equal(t, "/a/.z/ORD-7", render.Do(s, input(`{"x":"z","y":7}`)).Request.URL)
@@ -168,9 +168,9 @@ undo: none
 		`{"v":1,"v":2}`:            `{"v":2}`,
 		`{"w":1}`:                  "body.v: placeholder {event:$.v}: value is absent",
 		`[]`:                       "body.v: placeholder {event:$.v}: value is absent",
-		`{"v":`:                    "event is not JSON in UTF-8",
-		"{\"v\":\"\xff\"}":         "event is not JSON in UTF-8",
-		``:                         "event is not JSON in UTF-8",
+		`{"v":`:                    "event is not valid UTF-8 JSON",
+		"{\"v\":\"\xff\"}":         "event is not valid UTF-8 JSON",
+		``:                         "event is not valid UTF-8 JSON",
 	} {
 		r := render.Do(s, input(event))
 		if r.Outcome == 0 {
@@ -216,7 +216,7 @@ undo: { method: POST, url: /undo }
 	require.Equal(t, "17", header(undo.Request, "X-Undo-Aggregate-Id"))
 	require.Equal(t, "OrderCreated", header(undo.Request, "X-Undo-Event-Type"))
 	require.Equal(t, "billing", header(undo.Request, "X-Undo-Destination"))
-	require.Equal(t, "acme", header(undo.Request, "X-Tenant"), "a undo inherits the common headers")
+	require.Equal(t, "acme", header(undo.Request, "X-Tenant"), "an undo inherits the common headers")
 	require.Empty(t, header(undo.Request, "Content-Type"), "no body, no content type")
 
 	in.AggregateID = "17\r\nX-Admin: 1"
@@ -250,13 +250,13 @@ routes:
 		`{"riskScore":"a","always":true}`:  "/third",
 		`{}`:                               "value is absent",
 		`{"riskScore":null}`:               "value is null",
-		`{"riskScore":"abc"}`:              "value is text",
-		`{"riskScore":" 70"}`:              "value is text",
+		`{"riskScore":"abc"}`:              "value is a string",
+		`{"riskScore":" 70"}`:              "value is a string",
 		`{"riskScore":[]}`:                 "value is an array",
 		`{"riskScore":{}}`:                 "value is an object",
-		`{"riskScore":true}`:               "value is true/false",
-		`not json`:                         "the response of fraudCheck is not JSON",
-		``:                                 "the response of fraudCheck is not JSON",
+		`{"riskScore":true}`:               "value is a boolean",
+		`not json`:                         "the response from fraudCheck is not JSON",
+		``:                                 "the response from fraudCheck is not JSON",
 	} {
 		in := input(`{}`)
 		in.Responses = map[string]render.Response{"fraudCheck": render.NewResponse(nil, []byte(response))}
@@ -268,7 +268,7 @@ routes:
 		require.Equal(t, saga.OutcomeParked, r.Outcome, response)
 		require.Contains(t, r.Reason, "no route matches: routes[0] from fraudCheck $.riskScore lt 70: "+want)
 	}
-	require.Contains(t, render.Do(s, input(`{}`)).Reason, "no response of fraudCheck is recorded")
+	require.Contains(t, render.Do(s, input(`{}`)).Reason, "no response from fraudCheck is recorded")
 	for otherwise, want := range map[string]saga.Outcome{"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected} {
 		require.Equal(t, want, render.Do(parse(t, routes+"otherwise: "+otherwise+"\n"), input(`{}`)).Outcome)
 	}
@@ -276,7 +276,7 @@ routes:
 	single := parse(t, "when: { path: \"$.a\", op: eq, value: b }\nrequest: { method: POST, url: /a }\nundo: none\n")
 	r := render.Do(single, input(`{"a":"canary"}`))
 	require.Equal(t, saga.OutcomeSkipped, r.Outcome)
-	require.Equal(t, `when is false: event $.a eq "b": value is text`, r.Reason)
+	require.Equal(t, `when is false: event $.a eq "b": value is a string`, r.Reason)
 }
 
 // TestTruthTable checks every cell of the table in the package comment.
@@ -430,7 +430,7 @@ func TestShippedFiles(t *testing.T) {
 		require.Equal(t, c.undoBody, string(undo.Request.Body))
 	}
 	lost := render.Do(load("shipping"), input(strings.Replace(order, "domestic", "pigeon", 1)))
-	require.Equal(t, saga.OutcomeParked, lost.Outcome, "an order that nobody ships must not go on to billing")
+	require.Equal(t, saga.OutcomeParked, lost.Outcome, "an unshipped order must not be billed")
 	empty := render.Do(load("notifications"), input(`{"newStatus":""}`))
 	require.Equal(t, saga.OutcomeParked, empty.Outcome)
 }

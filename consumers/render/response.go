@@ -10,8 +10,8 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 )
 
-// Response is a response to a call, for conditions and placeholders. It is parsed at its first use, and
-// as far as it can be read: one that is cut off still has its first fields. The zero value has no
+// Response exposes an HTTP response to conditions and placeholders. It is parsed lazily and
+// leniently, so the leading fields of a truncated body are still readable. The zero value has no
 // body.
 type Response struct {
 	header http.Header
@@ -41,13 +41,13 @@ func (r Response) root() *node {
 	return r.src.event.node()
 }
 
-// IsWhole reports whether the body is a JSON object or array, and nothing of it is missing.
+// IsWhole reports whether the body is a complete JSON object or array.
 func (r Response) IsWhole() bool {
 	root := r.root()
 	return root != nil && !root.broken && (root.kind == kindObject || root.kind == kindArray)
 }
 
-// IsPage reports whether the body is a web page: such a response is from a proxy or a login, not from
+// IsPage reports whether the body is HTML, which indicates a proxy or login page rather than
 // an API.
 func (r Response) IsPage() bool {
 	if r.src == nil {
@@ -58,7 +58,7 @@ func (r Response) IsPage() bool {
 		(bytes.Contains(start, []byte("<html")) || bytes.Contains(start, []byte("<!doctype html")))
 }
 
-// Matches evaluates a condition over the response, by the truth table of this package.
+// Matches evaluates a condition against the response. See the package documentation.
 func (r Response) Matches(c *config.Condition) bool {
 	if r.src == nil {
 		return (&sources{}).matches(c)
@@ -66,7 +66,7 @@ func (r Response) Matches(c *config.Condition) bool {
 	return r.src.matches(c)
 }
 
-// Decides reports whether the result of a condition can be relied on: the response is whole, or has
+// Decides reports whether a condition's result is reliable: the response is complete, or has
 // every value that the condition reads.
 func (r Response) Decides(c *config.Condition) bool {
 	return r.IsWhole() || !slices.ContainsFunc(c.Paths(), func(p config.Path) bool { return !r.has(p) })
@@ -77,8 +77,8 @@ func (r Response) Mentions(c *config.Condition) bool { return slices.ContainsFun
 
 func (r Response) has(p config.Path) bool { return r.root().find(p).count > 0 }
 
-// Unreadable returns the first of the placeholders whose value cannot be read, "" where there is
-// none. A whole response may lack a field.
+// Unreadable returns the name of the first placeholder that cannot be read, or "" if there is
+// none. A field that is absent from a complete response is not unreadable.
 func (r Response) Unreadable(refs []*config.Ref) string {
 	for _, ref := range refs {
 		if ref.Header != "" && r.header.Get(ref.Header) == "" || ref.Header == "" && !r.IsWhole() && !r.has(ref.Path) {
@@ -88,15 +88,15 @@ func (r Response) Unreadable(refs []*config.Ref) string {
 	return ""
 }
 
-// Texts by which a response says how far the work is, in lower case and without what is no letter.
+// Status values that indicate a failed or pending call, lowercased and reduced to letters.
 var (
 	failed     = []string{"error", "fail", "failed", "failure", "decline", "declined", "denied", "rejected", "refused", "partial", "partiallycaptured", "partiallyrefunded"}
 	unfinished = []string{"pending", "processing", "inprogress", "queued", "submitted", "accepted", "onhold", "authorized", "requiresaction", "requirescapture"}
 )
 
-// Denial returns the field of the response that says that the request has failed, wholly or in part,
-// "" where there is none. Some APIs answer so with status 200. Of a response that is not JSON, it
-// returns the word that says it.
+// Denial returns the name of a field that indicates a full or partial failure, or "" if there
+// is none. Some APIs report failures with status 200. If the response is not JSON, it
+// returns the word that indicates the failure.
 func (r Response) Denial() string {
 	if r.root() == nil {
 		return r.failedWord()
@@ -113,20 +113,20 @@ func (r Response) Denial() string {
 	})
 }
 
-// Unfinished returns the field of the response that says that the work is accepted and not done, ""
-// where there is none.
+// Unfinished returns the name of a field that indicates that the call is still pending, or ""
+// if there is none.
 func (r Response) Unfinished() string {
 	return r.field(func(name string, value *node) bool { return value.says(name, unfinished) })
 }
 
-// field returns the first field at the top of the response that fits, by its name in lower case
-// without underscores. An object whose only member is an object is an envelope: the fields are in
-// there.
-func (r Response) field(fits func(name string, value *node) bool) string {
+// field returns the first top-level field that matches. Names are lowercased and stripped of
+// underscores. An object whose only member is another object is treated as an envelope and
+// unwrapped.
+func (r Response) field(match func(name string, value *node) bool) string {
 	for n := r.root(); n != nil; n = &n.members[0].value {
 		for i := range n.members {
 			name := string(n.members[i].name)
-			if fits(strings.ReplaceAll(strings.ToLower(name), "_", ""), &n.members[i].value) {
+			if match(strings.ReplaceAll(strings.ToLower(name), "_", ""), &n.members[i].value) {
 				return name
 			}
 		}
@@ -137,7 +137,7 @@ func (r Response) field(fits func(name string, value *node) bool) string {
 	return ""
 }
 
-// says reports whether a field is one for the state of the work, and has one of the texts.
+// says reports whether name is a status field whose value is one of texts.
 func (n *node) says(name string, texts []string) bool {
 	switch name {
 	case "status", "state", "result", "resultcode", "outcome":
@@ -154,22 +154,22 @@ func (r Response) failedWord() string {
 		return ""
 	}
 	for word := range strings.FieldsFuncSeq(strings.ToLower(string(r.src.event.data)), isNoLetter) {
-		if word != "error" && slices.Contains(failed, word) || word == "fault" { // <errors/> is none
+		if word != "error" && slices.Contains(failed, word) || word == "fault" { // an empty <error/> is not a failure
 			return word
 		}
 	}
 	return ""
 }
 
-// IsBlank reports whether there is nothing in the response, or only an empty list, as a search answers
-// that finds nothing.
+// IsBlank reports whether the response is empty or has only empty values, like a search
+// with no results.
 func (r Response) IsBlank() bool {
 	root := r.root()
 	return root.isEmpty() || !slices.ContainsFunc(root.members, func(m member) bool { return !m.value.isEmpty() }) && len(root.items) == 0
 }
 
-// isEmpty reports whether a value says nothing: null, false, 0, also as text, blank text, or an
-// object or array without content.
+// isEmpty reports whether a value is null, false, zero, a blank or all-zero string, or an
+// empty object or array.
 func (n *node) isEmpty() bool {
 	if n == nil {
 		return true
@@ -182,7 +182,7 @@ func (n *node) isEmpty() bool {
 	return isText && strings.Trim(text, " \t\r\n0") == "" || (n.kind == kindObject || n.kind == kindArray) && len(n.members)+len(n.items) == 0
 }
 
-// Value returns the text of a placeholder over the response, "" where it has none.
+// Value returns a placeholder's value in the response, or "" if it is absent.
 func (r Response) Value(ref *config.Ref) string {
 	if ref.Header != "" {
 		return r.header.Get(ref.Header)
@@ -191,7 +191,7 @@ func (r Response) Value(ref *config.Ref) string {
 	return text
 }
 
-// Text returns the only text or number that a path selects as text, digit for digit.
+// Text returns the single string or number that path selects. Numbers keep every digit.
 func (r Response) Text(path config.Path) (string, bool) {
 	found := r.root().find(path)
 	switch {

@@ -28,7 +28,7 @@ func TestResponse(t *testing.T) {
 	require.True(t, ok)
 	require.Equal(t, "634866135153775564", text)
 	_, ok = r.Text(paths[1])
-	require.False(t, ok, "two values are not one")
+	require.False(t, ok, "the path selects two values")
 
 	for body, page := range map[string]bool{
 		"": false, "OK": false, "null": false, `"a"`: false, `{"a":`: false, "\xff": false, `{"b":1,"a":"x"`: false,
@@ -38,7 +38,7 @@ func TestResponse(t *testing.T) {
 		require.False(t, r.IsWhole(), body)
 		require.Equal(t, page, r.IsPage(), body)
 	}
-	require.True(t, render.NewResponse(nil, []byte("\ufeff{}")).IsWhole(), "a byte order mark means nothing")
+	require.True(t, render.NewResponse(nil, []byte("\ufeff{}")).IsWhole(), "a byte order mark is ignored")
 }
 
 func TestRedact(t *testing.T) {
@@ -77,14 +77,14 @@ func FuzzRedact(f *testing.F) {
 	})
 }
 
-// TestMaskedValuesAreNotSent: what is not kept cannot be read by a later destination.
-func TestMaskedValuesAreNotSent(t *testing.T) {
+// TestDo_RejectsMaskedValues: what is not kept cannot be read by a later destination.
+func TestDo_RejectsMaskedValues(t *testing.T) {
 	t.Parallel()
 	s, err := config.Parse("t.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a, body: { v: \"{from:vault:$.card}\" } }\nundo: none\n"))
 	require.NoError(t, err)
 	out := render.Do(s, render.Input{Event: []byte(`{}`), Responses: map[string]render.Response{"vault": render.NewResponse(nil, []byte(`{"card":"***"}`))}})
 	require.Equal(t, saga.OutcomeParked, out.Outcome)
-	require.Contains(t, out.Reason, "vault redacts the value")
+	require.Contains(t, out.Reason, "vault redacts this value")
 }
 
 func TestQueryAndContentType(t *testing.T) {
@@ -110,12 +110,12 @@ undo: { method: POST, url: /undo, query: { id: "{response:$.id}" } }
 	require.Equal(t, "/undo?id=r%201", undo.Request.URL, undo.Reason)
 
 	out = render.Do(s, render.Input{Event: []byte(`{}`)})
-	require.Equal(t, saga.OutcomeParked, out.Outcome, "a query value that is not there is not sent as nothing")
+	require.Equal(t, saga.OutcomeParked, out.Outcome, "a missing query value must not be sent as empty")
 }
 
-// TestResponseIsReadAsFarAsItGoes: an id counts whatever else the response holds. Values that are cut off
+// TestResponse_ReadsTruncatedBody: an id counts whatever else the response holds. Values that are cut off
 // or not JSON are absent.
-func TestResponseIsReadAsFarAsItGoes(t *testing.T) {
+func TestResponse_ReadsTruncatedBody(t *testing.T) {
 	t.Parallel()
 	path := redaction(t, "$.charge.id")[0]
 	for body, want := range map[string]string{
@@ -137,7 +137,7 @@ func TestResponseIsReadAsFarAsItGoes(t *testing.T) {
 	}
 }
 
-func TestFormsAndHeaders(t *testing.T) {
+func TestPlaceholder_ConversionsAndHeaders(t *testing.T) {
 	t.Parallel()
 	s, err := config.Parse("t.yaml", []byte(`destination: billing
 on: E

@@ -10,7 +10,7 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 )
 
-// sources has the data from which placeholders and conditions get their values.
+// sources holds the data that placeholders and conditions read.
 type sources struct {
 	in          Input
 	destination string
@@ -25,21 +25,21 @@ func newSources(destination string, in Input) *sources {
 	return &sources{in: in, destination: destination, event: document{data: in.Event, parse: parseDocument}}
 }
 
-// response returns the parsed response of an earlier destination, or nil.
+// reply returns the parsed response of an upstream destination, or nil.
 func (s *sources) reply(name string) *node { return s.in.Responses[name].root() }
 
-// missing says why there is no response to read, or "".
+// missing returns the reason a destination's response is unavailable, or "".
 func (s *sources) missing(name string) string {
 	if _, known := s.in.Responses[name]; !known {
-		return "no response of " + name + " is recorded"
+		return "no response from " + name + " is recorded"
 	}
 	if s.reply(name) == nil {
-		return "the response of " + name + " is not JSON"
+		return "the response from " + name + " is not JSON"
 	}
 	return ""
 }
 
-// lookup returns the only value of a placeholder, or says what is there instead.
+// lookup returns the single value that a placeholder selects, or the reason there is none.
 func (s *sources) lookup(ref *config.Ref) (*node, string) {
 	var document *node
 	absent := ""
@@ -65,13 +65,13 @@ func (s *sources) lookup(ref *config.Ref) (*node, string) {
 		return nil, fmt.Sprintf("placeholder {%s}: %s", ref.Name, found)
 	}
 	if ref.Source == config.SourceFrom && isMask(found.one) {
-		return nil, fmt.Sprintf("placeholder {%s}: %s redacts the value, so it is not kept", ref.Name, ref.From)
+		return nil, fmt.Sprintf("placeholder {%s}: %s redacts this value before it is stored", ref.Name, ref.From)
 	}
 	return found.one, ""
 }
 
-// value returns a placeholder's value as JSON: as it is in its source, or in the forms that the
-// file asks for.
+// value returns a placeholder's value as JSON, after applying any conversions that the
+// file specifies.
 func (s *sources) value(ref *config.Ref) (json []byte, bad string) {
 	if len(ref.As) == 0 && ref.Header == "" && ref.Source != config.SourceMeta {
 		n, bad := s.lookup(ref)
@@ -90,7 +90,7 @@ func (s *sources) value(ref *config.Ref) (json []byte, bad string) {
 	return AppendText(nil, text), ""
 }
 
-// text returns a placeholder's value as text: texts without quotes, numbers digit for digit.
+// text returns a placeholder's value as a string. Strings are unquoted; numbers keep every digit.
 func (s *sources) text(ref *config.Ref) (text, bad string) {
 	text, bad = s.plainText(ref)
 	for _, form := range ref.As {

@@ -8,10 +8,10 @@ import (
 	"github.com/ebbline/ebb/consumers/config"
 )
 
-// maxURL is the length that common servers accept for a request line.
+// maxURL is the request line limit of common servers.
 const maxURL = 8000
 
-// url renders path and query. Literal parts stay as they are written.
+// url renders the path and query. Literal parts are not escaped.
 func (s *sources) url(u config.URL) (string, *renderError) {
 	path, bad := s.encode(u.Path)
 	if bad != "" {
@@ -61,11 +61,11 @@ func urlProblem(name, value string) string {
 	return ""
 }
 
-// encodedSeparators decodes what separates and makes segments.
+// encodedSeparators decodes dots and path separators.
 var encodedSeparators = strings.NewReplacer("%2e", ".", "%2E", ".", "%2f", "/", "%2F", "/", "%5c", "/", "%5C", "/", `\`, "/")
 
-// hasDotSegment reports whether a value has a "." or ".." segment, also under several layers of
-// percent-encoding: a server may decode once more than it should.
+// hasDotSegment reports whether a value has a "." or ".." segment, even under several layers of
+// percent-encoding, because some servers decode twice.
 func hasDotSegment(value string) bool {
 	for strings.Contains(value, "%25") {
 		value = strings.ReplaceAll(value, "%25", "%")

@@ -66,7 +66,7 @@ func TestG10_ReleasesWaitingClaimsOnShutdown(t *testing.T) {
 	run.stop()
 	b.until(func() (bool, string) {
 		back := b.count("SELECT count(*) FROM ebb.steps WHERE state = 'READY' AND attempt = 0 AND epoch = 1 AND NOT in_doubt")
-		return back == 8, fmt.Sprintf("%d given back", back)
+		return back == 8, fmt.Sprintf("%d released", back)
 	})
 	b.world.open()
 	run.end()
@@ -79,7 +79,7 @@ func TestDispatcher_ReleasesUnusedClaims(t *testing.T) {
 	b, run := claimedAhead(t, func(c *settings) { c.LeaseMargin = 300 * time.Millisecond })
 	b.until(func() (bool, string) {
 		back := b.count("SELECT count(*) FROM ebb.steps WHERE epoch > 1 OR epoch = 1 AND attempt = 0")
-		return back == 8, fmt.Sprintf("%d given back", back)
+		return back == 8, fmt.Sprintf("%d released", back)
 	})
 	b.world.open()
 	b.awaitCompleted(11)

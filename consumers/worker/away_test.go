@@ -27,7 +27,7 @@ type noEndpoint struct{ Endpoint }
 type noEncoder struct{}
 
 func (noEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
-	return nil, errors.New("nothing is published here")
+	return nil, errors.New("unexpected Encode call")
 }
 
 // The dispatcher must poll an unavailable database at a fixed interval instead of spinning.
@@ -58,6 +58,6 @@ func TestDispatcher_BacksOffDuringDatabaseOutage(t *testing.T) {
 		calls.dispatch(ctx)
 		require.LessOrEqual(t, asked.Load()-before, int64(away/claimAgain)+1)
 		require.Greater(t, asked.Load()-before, int64(away/claimAgain)/2)
-		require.Equal(t, 1, strings.Count(logs.String(), "\n"), "it is said once: %s", logs)
+		require.Equal(t, 1, strings.Count(logs.String(), "\n"), "the failure must be logged once: %s", logs)
 	})
 }

@@ -23,9 +23,9 @@ func TestBreaker_OpensAfterConsecutiveFailures(t *testing.T) {
 	require.Equal(t, BreakerClosed, say(1, signFault))
 	require.Equal(t, BreakerClosed, say(1, signFault), "the same saga counts once")
 	require.Equal(t, BreakerClosed, say(2, signFault))
-	require.Equal(t, BreakerClosed, say(3, signAnswer), "an answer begins the row anew")
+	require.Equal(t, BreakerClosed, say(3, signAnswer), "a response resets the failure streak")
 	require.Equal(t, BreakerClosed, say(1, signFault))
-	require.Equal(t, BreakerClosed, say(2, signSilence), "a lost call is no sign of either")
+	require.Equal(t, BreakerClosed, say(2, signSilence), "a lost call neither extends nor resets the streak")
 	require.Equal(t, BreakerClosed, say(2, signFault))
 	require.Equal(t, BreakerOpen, say(3, signFault))
 }
@@ -46,7 +46,7 @@ func TestBreaker_BacksOffAndRampsUp(t *testing.T) {
 		n, _ = b.allow(now, 1)
 		require.Zero(t, n, "one probe at a time")
 		after = b.result(now, id(2), signSilence)
-		require.Equal(t, BreakerOpen, after, "silence is no sign of life")
+		require.Equal(t, BreakerOpen, after, "a missing response is not a recovery")
 	}
 	now = now.Add(4 * time.Second)
 	after = b.result(now, id(1), signAnswer)
@@ -56,10 +56,10 @@ func TestBreaker_BacksOffAndRampsUp(t *testing.T) {
 	after = b.result(now, id(2), signAnswer)
 	require.Equal(t, BreakerRamping, after)
 	n, _ = b.allow(now, 1)
-	require.Equal(t, 1, n, "one place more per answer")
+	require.Equal(t, 1, n, "each response adds one slot")
 
 	after = b.result(now, id(3), signFault)
-	require.Equal(t, BreakerOpen, after, "a row of one while ramping opens it again")
+	require.Equal(t, BreakerOpen, after, "reaching the threshold while ramping reopens the breaker")
 	_, wait := b.allow(now, 0)
 	require.Equal(t, time.Second, wait)
 
@@ -70,7 +70,7 @@ func TestBreaker_BacksOffAndRampsUp(t *testing.T) {
 	require.Equal(t, BreakerClosed, after)
 	require.True(t, b.closed())
 	n, _ = b.allow(now, 9)
-	require.Greater(t, n, 9, "a closed breaker holds nothing back")
+	require.Greater(t, n, 9, "a closed breaker does not limit claims")
 }
 
 // A destination that fails every third call is not down, so it must receive more than occasional
@@ -98,12 +98,12 @@ func TestBreaker_HalvesSlotsBeforeReopening(t *testing.T) {
 	require.Equal(t, BreakerRamping, say(1, signFault))
 	require.Equal(t, 4, slots())
 	require.Equal(t, BreakerRamping, say(2, signFault))
-	require.Equal(t, BreakerRamping, say(3, signAnswer), "which ends the row")
+	require.Equal(t, BreakerRamping, say(3, signAnswer), "a response resets the streak")
 	require.Equal(t, 3, slots())
 	require.Equal(t, BreakerRamping, say(1, signFault))
 	require.Equal(t, BreakerRamping, say(2, signSilence))
 	require.Equal(t, BreakerRamping, say(1, signFault), "the same saga counts once")
-	require.Equal(t, 1, slots(), "one place is left for finding out")
+	require.Equal(t, 1, slots(), "one slot remains for probing")
 	require.Equal(t, BreakerOpen, say(3, signFault))
 	_, wait := b.allow(now, 0)
 	require.Equal(t, time.Second, wait)
@@ -136,16 +136,16 @@ func TestHealth_CountsResponsesAfterFirstFailure(t *testing.T) {
 	h := newHealth()
 	a, b := stepID{id(1), saga.Do}, stepID{id(2), saga.Do}
 	h.answered(b, tick())
-	require.False(t, h.faulted(a, tick()), "the answer was before the fault")
+	require.False(t, h.faulted(a, tick()), "the response predates the failure")
 	require.False(t, h.faulted(a, tick()))
 	h.answered(stepID{id(1), saga.Undo}, tick())
-	require.False(t, h.faulted(a, tick()), "an answer to the same saga says nothing")
+	require.False(t, h.faulted(a, tick()), "a response for the same saga does not count")
 	h.answered(b, tick())
 	require.True(t, h.faulted(a, tick()))
 	h.answered(stepID{id(1), saga.Undo}, tick())
-	require.True(t, h.faulted(a, tick()), "the latest answer was to the same saga, the one before was not")
+	require.True(t, h.faulted(a, tick()), "the second-latest response was for another saga")
 	h.answered(a, tick())
-	require.False(t, h.faulted(a, tick()), "an answer ends its faults")
+	require.False(t, h.faulted(a, tick()), "a response clears the step's failures")
 }
 
 func TestHealth_BoundsMemory(t *testing.T) {

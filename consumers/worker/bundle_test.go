@@ -125,7 +125,7 @@ func (b *bundle) start(change ...func(*settings)) *running {
 	b.t.Cleanup(func() {
 		b.world.open()
 		cancel()
-		_ = testkit.Receive(b.t, run.done, "the consumer's end")
+		_ = testkit.Receive(b.t, run.done, "the consumer to exit")
 	})
 	return run
 }
@@ -134,7 +134,7 @@ func (b *bundle) start(change ...func(*settings)) *running {
 func (r *running) end() {
 	r.t.Helper()
 	r.stop()
-	require.NoError(r.t, testkit.Receive(r.t, r.done, "the consumer's end"))
+	require.NoError(r.t, testkit.Receive(r.t, r.done, "the consumer to exit"))
 }
 
 // create publishes OrderCreated for each order in [from, to].

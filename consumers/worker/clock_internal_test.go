@@ -17,6 +17,6 @@ func TestDBConnectivity_ClockJumpPostponesLeaseExpiry(t *testing.T) {
 		return db.connectedFor(now)
 	}
 	require.Equal(t, time.Minute, read(time.Minute, time.Hour))
-	require.Equal(t, 2*time.Minute, read(2*time.Minute, time.Hour), "constant skew is no jump")
+	require.Equal(t, 2*time.Minute, read(2*time.Minute, time.Hour), "constant skew is not a jump")
 	require.Zero(t, read(3*time.Minute, 2*time.Hour))
 }

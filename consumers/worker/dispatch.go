@@ -26,7 +26,7 @@ func (c *caller) dispatch(ctx context.Context) {
 		started := time.Now()
 		batch, err := c.claim(ctx, slots, look)
 		c.unreserve(c.queue, slots-len(batch.Claimed))
-		c.claims.Observe(ctx, c.log, err, "claims fail")
+		c.claims.Observe(ctx, c.log, err, "failed to claim steps")
 		if err != nil {
 			sleep.For(ctx, claimAgain) // c.sleep would wake on the slots just released
 			continue
@@ -155,7 +155,7 @@ func (c *caller) attempt(ctx context.Context, m sagastore.Claimed, from cause) {
 		c.slots.release()
 		interrupted := ctx.Err() != nil && !answered(end.Result.Outcome)
 		if end.GivenBack = end.GivenBack || interrupted; end.GivenBack {
-			logLost(ctx, c.log, &m, "given back")
+			logLost(ctx, c.log, &m, "claim released")
 		}
 	}
 	end.Claimed, end.Worker = m, c.cfg.Worker
@@ -256,9 +256,9 @@ func (c *caller) reportHealth(ctx context.Context, end *sagastore.AttemptResult)
 	after := c.breaker.result(now, end.Saga, said)
 	switch after {
 	case BreakerOpen:
-		c.outages.Log(ctx, c.log, errors.New(end.Result.Reason), "the destination fails")
+		c.outages.Log(ctx, c.log, errors.New(end.Result.Reason), "destination unavailable")
 	case BreakerClosed:
-		c.outages.Log(ctx, c.log, nil, "the destination fails")
+		c.outages.Log(ctx, c.log, nil, "destination unavailable")
 	}
 	c.cfg.Metrics.called(end)
 	end.Result.Outage = said != signAnswer && after != BreakerClosed
@@ -272,7 +272,7 @@ func (c *caller) onStored(ctx context.Context, m sagastore.Claimed) func(error) 
 		c.unstored.Add(-1)
 		c.inFlight.wake()
 		if err != nil {
-			c.log.WarnContext(ctx, "result was not stored", "saga", m.Saga.String(), "direction", m.Dir.String(), "epoch", m.Epoch, "error", err)
+			c.log.WarnContext(ctx, "failed to store result", "saga", m.Saga.String(), "direction", m.Dir.String(), "epoch", m.Epoch, "error", err)
 		}
 	}
 }
@@ -295,12 +295,12 @@ func (c *caller) expire(ctx context.Context) {
 		}
 		lost, err := c.cfg.Store.Expire(ctx, c.dest.Name, c.dir, c.cfg.Batch, within)
 		c.record.db.observe(err)
-		c.leases.Observe(ctx, c.log, err, "leases cannot be looked at")
+		c.leases.Observe(ctx, c.log, err, "failed to expire leases")
 		if len(lost) > 0 {
-			c.log.InfoContext(ctx, "leases ran out", "steps", len(lost))
+			c.log.InfoContext(ctx, "leases expired", "steps", len(lost))
 		}
 		for i := range lost {
-			logLost(ctx, c.log, &lost[i], "the lease of the worker ran out")
+			logLost(ctx, c.log, &lost[i], "lease expired")
 		}
 	}
 }

@@ -54,7 +54,7 @@ END $$; CREATE TRIGGER prolong BEFORE INSERT OR UPDATE ON ebb.steps FOR EACH ROW
 		c.Store, c.Timeout, c.LeaseMargin, c.Concurrency, c.Batch = store, lease/2, lease/2, orders, 10
 	})
 	// Wait until the process has been connected for a full lease and may expire claims.
-	b.until(func() (bool, string) { return time.Since(begun) > lease+lease/4, "connected for too short" })
+	b.until(func() (bool, string) { return time.Since(begun) > lease+lease/4, "not connected long enough" })
 	b.create(1, orders)
 	b.until(func() (bool, string) { return b.world.count() == orders, fmt.Sprintf("%d calls", b.world.count()) })
 	gate.Freeze()
@@ -63,12 +63,12 @@ END $$; CREATE TRIGGER prolong BEFORE INSERT OR UPDATE ON ebb.steps FOR EACH ROW
 	require.NoError(t, err)
 	b.until(func() (bool, string) {
 		n := b.count("SELECT count(*) FROM ebb.steps WHERE state = 'CALLING' AND lease_until < now() - interval '1 s'")
-		return n == orders, fmt.Sprintf("%d leases have run out", n)
+		return n == orders, fmt.Sprintf("%d leases expired", n)
 	})
 	gate.Thaw()
 	b.until(func() (bool, string) {
 		n := b.count("SELECT count(*) FROM ebb.steps WHERE state <> 'CALLING'")
-		return n == orders, fmt.Sprintf("%d have ended", n)
+		return n == orders, fmt.Sprintf("%d finished", n)
 	})
 	require.Equal(t, orders, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'REJECTED'"), "%+v", b.step(1))
 	require.Equal(t, orders, b.world.count())

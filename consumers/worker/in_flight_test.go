@@ -19,20 +19,20 @@ func TestInFlight_SharesSlotsUnderContention(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	f := newInFlight(5)
-	require.Equal(t, 5, f.free(now, fromQueue, 9, 0, all), "who is alone has all")
+	require.Equal(t, 5, f.free(now, fromQueue, 9, 0, all), "an uncontended cause gets every slot")
 	require.Equal(t, 5, f.free(now, fromResult, 9, 0, all))
 	f.add(fromQueue, 5)
 	require.Zero(t, f.free(now, fromResult, 1, 0, all))
 	f.noteDemand(now, fromResult)
 	f.add(fromQueue, -1)
-	require.Zero(t, f.free(now, fromQueue, 1, 0, all), "three are the queue's share, and it has four")
+	require.Zero(t, f.free(now, fromQueue, 1, 0, all), "the queue holds 4 slots, above its share of 3")
 	require.Equal(t, 1, f.free(now, fromResult, 2, 0, all))
 	f.add(fromResult, 1)
 	f.add(fromQueue, -2)
 	require.Equal(t, 1, f.free(now, fromQueue, 9, 0, all))
 	f.noteDemand(now, fromQueue)
-	require.Equal(t, 1, f.free(now, fromResult, 9, 0, all), "two are the results' share, and they have one")
-	require.Equal(t, 2, f.free(now.Add(demandWindow), fromResult, 9, 0, all), "a want is forgotten")
+	require.Equal(t, 1, f.free(now, fromResult, 9, 0, all), "results hold 1 of their 2 slots")
+	require.Equal(t, 2, f.free(now.Add(demandWindow), fromResult, 9, 0, all), "demand expires")
 }
 
 func TestInFlight_SingleSlotGoesToQueue(t *testing.T) {
@@ -48,7 +48,7 @@ func TestInFlight_SingleSlotGoesToQueue(t *testing.T) {
 // Neither direction may starve the other, even with a single slot or a single rate limit token.
 func TestInFlight_AlternatesDirections(t *testing.T) {
 	t.Parallel()
-	for name, limits := range map[string]struct{ places, allowed int }{"one place": {1, all}, "one call allowed": {9, 1}} {
+	for name, limits := range map[string]struct{ places, allowed int }{"one slot": {1, all}, "one call allowed": {9, 1}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			now := time.Now()
@@ -100,13 +100,13 @@ func TestReserve_BoundsUnstoredResults(t *testing.T) {
 func TestClaimAhead_AdaptsToLatency(t *testing.T) {
 	t.Parallel()
 	var p latencyEstimate
-	require.Zero(t, p.within(time.Second, 4, 99), "nothing is known yet")
+	require.Zero(t, p.within(time.Second, 4, 99), "no latency samples yet")
 	p.observe(100 * time.Millisecond)
 	require.Equal(t, 40, p.within(time.Second, 4, 99))
 	require.Equal(t, 9, p.within(time.Second, 4, 9))
 	for range 99 {
 		p.observe(8 * time.Second)
 	}
-	require.Zero(t, p.within(time.Second, 4, 99), "who is slow gets nothing ahead")
+	require.Zero(t, p.within(time.Second, 4, 99), "a slow destination does not claim ahead")
 	require.Equal(t, 7, newInFlight(2).free(time.Now(), fromQueue, 7, 5, all))
 }

@@ -26,7 +26,7 @@ func logLost(ctx context.Context, log *slog.Logger, m *sagastore.Claimed, why st
 // logAttempt logs an attempt. It omits the request and response, which are available, masked, in
 // the saga store. log must already have the destination attribute.
 func logAttempt(ctx context.Context, log *slog.Logger, m *sagastore.AttemptResult, left sagastore.StepAfter) {
-	log.Log(ctx, levelOf(m.Result.Outcome, left.State), "attempt ended", "saga", m.Saga.String(), "aggregate", m.Aggregate.ID, "direction", m.Dir.String(),
+	log.Log(ctx, levelOf(m.Result.Outcome, left.State), "attempt finished", "saga", m.Saga.String(), "aggregate", m.Aggregate.ID, "direction", m.Dir.String(),
 		"attempt", m.Epoch, "lookup", m.LookingUp, "outcome", m.Result.Outcome.String(), "status", m.Exchange.Status, "state", left.State.String(),
 		"wait", left.Wait, "reason", m.Result.Reason)
 }

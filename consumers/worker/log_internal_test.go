@@ -14,6 +14,6 @@ func TestLevelOf(t *testing.T) {
 	require.Equal(t, slog.LevelError, levelOf(saga.OutcomeUnknown, saga.Parked))
 	require.Equal(t, slog.LevelWarn, levelOf(saga.OutcomeNotSent, saga.Ready))
 	require.Equal(t, slog.LevelWarn, levelOf(saga.OutcomeMisconfigured, saga.Ready))
-	require.Equal(t, slog.LevelInfo, levelOf(saga.OutcomeRejected, saga.Rejected), "a no is an answer")
+	require.Equal(t, slog.LevelInfo, levelOf(saga.OutcomeRejected, saga.Rejected), "a rejection is a normal response")
 	require.Equal(t, slog.LevelInfo, levelOf(saga.OutcomePending, saga.Resolving))
 }

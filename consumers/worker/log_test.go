@@ -20,7 +20,7 @@ func (b *bundle) ended() (out []map[string]any) {
 	for line := range strings.Lines(b.logs.String()) {
 		record := map[string]any{}
 		require.NoError(b.t, json.Unmarshal([]byte(line), &record), line)
-		if record["msg"] == "attempt ended" {
+		if record["msg"] == "attempt finished" {
 			delete(record, "time")
 			out = append(out, record)
 		}
@@ -71,11 +71,11 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 			require.Positive(t, got["wait"])
 			want["wait"] = got["wait"]
 		}
-		want["msg"], want["destination"], want["saga"], want["aggregate"] = "attempt ended", destination, stream.EventID(1), "1"
+		want["msg"], want["destination"], want["saga"], want["aggregate"] = "attempt finished", destination, stream.EventID(1), "1"
 		want["direction"], want["attempt"], want["lookup"], want["reason"] = "do", float64(i+1), false, "status"
 		require.Equal(t, want, got)
 	}
-	require.Len(t, b.ended(), 3, "a success is none")
+	require.Len(t, b.ended(), 3, "a success is not logged")
 	require.NotContains(t, b.logs.String(), canary)
 }
 

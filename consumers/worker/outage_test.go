@@ -63,7 +63,7 @@ func TestG10_OutageDoesNotFailSagas(t *testing.T) {
 			require.Zero(t, b.count("SELECT count(*) FROM ebb.steps WHERE state IN ('PARKED', 'REJECTED')"))
 			require.Zero(t, b.count("SELECT count(*) FROM ebb.outbox WHERE type IN ('CompensationRequested', 'SagaParked', 'StepFailed')"))
 			require.Equal(t, orders+during, b.world.count())
-			require.Equal(t, 1, b.logged("the destination fails, trying again"), "that it flaps is not logged each time")
+			require.Equal(t, 1, b.logged("destination unavailable; retrying"), "a flapping breaker is logged once")
 		}
 		t.Run(name, func(t *testing.T) { run(t, 0) })
 		t.Run(name+", claimed ahead", func(t *testing.T) { run(t, time.Minute) })
@@ -96,7 +96,7 @@ func TestBreaker_ProbesOneAtATime(t *testing.T) {
 	b.world.on(nil)
 	b.awaitCompleted(orders)
 	run.end()
-	require.Zero(t, b.count("SELECT count(*) FROM ebb.steps WHERE attempt > 2"), "no probe is charged")
+	require.Zero(t, b.count("SELECT count(*) FROM ebb.steps WHERE attempt > 2"), "probes do not count as attempts")
 }
 
 // If one order fails while others succeed, only its step is parked or looked up, and the rest
@@ -108,7 +108,7 @@ func TestConsumer_IsolatesFailingOrder(t *testing.T) {
 		state  string
 		reason string
 	}{
-		"misconfigured": {misconfigured, "PARKED", "misconfigured, while other sagas pass"},
+		"misconfigured": {misconfigured, "PARKED", "misconfigured, although other sagas succeed"},
 		"unknown":       {outages["status 503"], "RESOLVING", "status 503"},
 	} {
 		t.Run(name, func(t *testing.T) {

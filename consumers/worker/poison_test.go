@@ -41,32 +41,32 @@ func poisons() []poison {
 	const skipped, event, dead = "skipped", "event", "dead_letter"
 	return []poison{
 		{"null", func(r *kgo.Record) { r.Value = nil }, "null", ""},
-		{"null without anything", func(r *kgo.Record) { r.Key, r.Value, r.Headers = nil, nil, nil }, "null", ""},
-		{"half, and for others", func(r *kgo.Record) { value(`{"a"`)(r); header(schemas.HeaderEventType, []byte("SomethingElse"))(r) }, skipped, ""},
+		{"null without key or headers", func(r *kgo.Record) { r.Key, r.Value, r.Headers = nil, nil, nil }, "null", ""},
+		{"truncated, unsubscribed type", func(r *kgo.Record) { value(`{"a"`)(r); header(schemas.HeaderEventType, []byte("SomethingElse"))(r) }, skipped, ""},
 
 		{"empty", value(""), event, "empty payload"},
-		{"white space", value(" \n"), event, "empty payload"},
-		{"half", value(`{"orderId":`), event, "truncated"},
+		{"whitespace", value(" \n"), event, "empty payload"},
+		{"truncated JSON", value(`{"orderId":`), event, "truncated"},
 		{"list", value(`[]`), event, "not an object"},
 		{"number", value(`1`), event, "not an object"},
 		{"text", value(`hello`), event, "neither Avro wire format nor a JSON object"},
 		{"wrong magic byte", func(r *kgo.Record) { r.Value[0] = 1 }, event, "neither Avro wire format nor a JSON object"},
-		{"header cut", value("\x00\x00\x00"), event, "truncated"},
-		{"schema id zero", value("\x00\x00\x00\x00\x00\x02"), event, "schema ids are between"},
-		{"body cut", func(r *kgo.Record) { r.Value = r.Value[:len(r.Value)-3] }, event, "truncated"},
+		{"truncated header", value("\x00\x00\x00"), event, "truncated"},
+		{"schema id zero", value("\x00\x00\x00\x00\x00\x02"), event, "schema ID must be between"},
+		{"truncated body", func(r *kgo.Record) { r.Value = r.Value[:len(r.Value)-3] }, event, "truncated"},
 		{"trailing bytes", func(r *kgo.Record) { r.Value = append(r.Value, 0) }, event, "trailing bytes"},
 		{"oversized", value(`{"a":"` + string(bytes.Repeat([]byte("x"), schemas.MaxPayload)) + `"}`), event, "too large"},
-		{"not UTF-8", value("{\"a\":\"\xff\"}"), event, "not UTF-8"},
-		{"member twice", value(`{"orderId":1,"orderId":2}`), event, "there twice"},
-		{"number of a thousand digits", value(`{"orderId":1e999999999}`), event, "too large"},
+		{"not UTF-8", value("{\"a\":\"\xff\"}"), event, "invalid UTF-8"},
+		{"duplicate key", value(`{"orderId":1,"orderId":2}`), event, "duplicate object key"},
+		{"1000-digit number", value(`{"orderId":1e999999999}`), event, "too large"},
 
 		{"no id", without(0), dead, "header id is missing"},
 		{"null id", header("id", nil), dead, "header id is missing"},
-		{"endless id", header("id", bytes.Repeat([]byte("7"), 201)), dead, "header id"},
+		{"oversized id", header("id", bytes.Repeat([]byte("7"), 201)), dead, "header id"},
 		{"no type", without(1), dead, "header eventType is missing"},
 		{"bad version", header(schemas.HeaderAggregateVersion, []byte("two")), dead, "header aggregateVersion is not a number"},
-		{"no key", func(r *kgo.Record) { r.Key = nil }, dead, "no key"},
-		{"empty key", func(r *kgo.Record) { r.Key = []byte{} }, dead, "no key"},
+		{"no key", func(r *kgo.Record) { r.Key = nil }, dead, "record key is missing"},
+		{"empty key", func(r *kgo.Record) { r.Key = []byte{} }, dead, "record key is missing"},
 		{"key with a NUL", func(r *kgo.Record) { r.Key = []byte("1\x00") }, dead, "control characters"},
 		{"no headers", func(r *kgo.Record) { r.Headers = nil }, dead, "header id is missing"},
 	}
@@ -102,7 +102,7 @@ func TestConsumer_StoresPoisonRecordsAndContinues(t *testing.T) {
 
 	for i, p := range list {
 		if p.result == "event" {
-			require.Contains(t, b.step(int64(100+i)).Reason, "its event cannot be read: ", p.what)
+			require.Contains(t, b.step(int64(100+i)).Reason, "failed to decode event: ", p.what)
 			require.Contains(t, b.step(int64(100+i)).Reason, p.reason, p.what)
 		}
 		b.kept(records[i], p)
@@ -216,13 +216,13 @@ func TestConsumer_ThirdPartyOutbox(t *testing.T) {
 	for _, order := range []int64{1, 2, 5} {
 		require.Equal(t, "SUCCEEDED", b.step(order).State)
 	}
-	require.Equal(t, 1, b.count("SELECT aggregate_version FROM ebb.sagas WHERE id = $1", stream.EventID(1)), "the place in the partition")
+	require.Equal(t, 1, b.count("SELECT aggregate_version FROM ebb.sagas WHERE id = $1", stream.EventID(1)), "partition offset")
 	require.Equal(t, 5, b.count("SELECT aggregate_version FROM ebb.sagas WHERE id = $1", stream.EventID(5)))
 	var text string
 	var at time.Time
 	row := b.pool.QueryRow(t.Context(), "SELECT convert_from(body, 'UTF8'), created_at FROM ebb.events WHERE id = $1", stream.EventID(1))
 	require.NoError(t, row.Scan(&text, &at))
-	require.Equal(t, body, text, "digit for digit")
+	require.Equal(t, body, text, "digits must be preserved")
 	require.Equal(t, made, at.UTC().Format(time.RFC3339Nano))
 	for _, c := range b.world.all() {
 		require.Equal(t, made, c.EventTime.UTC().Format(time.RFC3339Nano))

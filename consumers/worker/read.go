@@ -43,7 +43,7 @@ func (c *Consumer) addedOffset(ctx context.Context, topicID [16]byte, partition 
 func (c *Consumer) readTopic(ctx context.Context) error {
 	if read, err := c.positions(ctx); err == nil && len(read) == 0 {
 		if err := c.createTopic(ctx); err != nil {
-			c.calls.log.WarnContext(ctx, "the topic cannot be created", "topic", c.topic, "error", err)
+			c.calls.log.WarnContext(ctx, "failed to create topic", "topic", c.topic, "error", err)
 		}
 	}
 	return c.reader.Run(ctx)
@@ -117,7 +117,7 @@ func (c *Consumer) take(ctx context.Context, ids map[string][16]byte, records []
 // for readiness checks. Records that could not be stored remain in Kafka.
 func (c *Consumer) ReadingError() error {
 	if err := c.failing.Load(); err != nil && *err != nil {
-		return fmt.Errorf("records are not taken in, trying again: %w", *err)
+		return fmt.Errorf("failed to process records; retrying: %w", *err)
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (c *Consumer) took(ctx context.Context, got sagastore.Ingested, records []*
 	c.since.queued += got.Blocked
 	c.calls.cfg.Metrics.ingested(c.calls.dest.Name, got, records)
 	if got.DeadLetters > 0 {
-		c.calls.log.WarnContext(ctx, "records became dead letters", "count", got.DeadLetters)
+		c.calls.log.WarnContext(ctx, "stored invalid records as dead letters", "count", got.DeadLetters)
 	}
 }
 

@@ -92,7 +92,7 @@ func TestG11_IgnoresGroupOffsetChanges(t *testing.T) {
 
 func TestG02_ExitsOnRecreatedOrTruncatedTopic(t *testing.T) {
 	t.Parallel()
-	t.Run("made again", func(t *testing.T) {
+	t.Run("recreated", func(t *testing.T) {
 		t.Parallel()
 		b := setup(t)
 		run := b.start()
@@ -104,7 +104,7 @@ func TestG02_ExitsOnRecreatedOrTruncatedTopic(t *testing.T) {
 		b.kafka.Client.PurgeTopicsFromClient(schemas.TopicOrder)
 		_, err = b.kafka.Admin.CreateTopic(t.Context(), 2, 1, nil, schemas.TopicOrder)
 		require.NoError(t, err)
-		err = testkit.Receive(t, b.start().done, "the consumer's end")
+		err = testkit.Receive(t, b.start().done, "the consumer to exit")
 		require.ErrorIs(t, err, groupconsumer.ErrTopicRecreated)
 		require.ErrorContains(t, err, "ebb recover")
 	})
@@ -117,7 +117,7 @@ func TestG02_ExitsOnRecreatedOrTruncatedTopic(t *testing.T) {
 		run.end()
 		_, err := b.pool.Exec(t.Context(), "UPDATE ebb.offsets SET next_offset = 500")
 		require.NoError(t, err)
-		require.ErrorIs(t, testkit.Receive(t, b.start().done, "the consumer's end"), groupconsumer.ErrBeyondEnd)
+		require.ErrorIs(t, testkit.Receive(t, b.start().done, "the consumer to exit"), groupconsumer.ErrBeyondEnd)
 	})
 }
 
@@ -137,7 +137,7 @@ func TestConsumer_AppliesBackpressure(t *testing.T) {
 		lag := orders - max(b.next(0), 0)
 		return lag >= 50, fmt.Sprintf("%d orders, lag %d", orders, lag)
 	})
-	require.Equal(t, 1, b.kafka.Members(group), "who reads nothing is still a member")
+	require.Equal(t, 1, b.kafka.Members(group), "a paused consumer stays in the group")
 	require.Zero(t, b.sagas(saga.Completed))
 	b.world.open()
 	b.awaitCompleted(int(orders))

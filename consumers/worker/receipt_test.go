@@ -46,7 +46,7 @@ func TestRecorder_StoresArbitraryResponses(t *testing.T) {
 		require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT response_body FROM ebb.calls WHERE saga_id = $1 AND settled", stream.EventID(int64(n))).Scan(&kept))
 		require.Equal(t, body, string(kept), "body %d", n)
 	}
-	require.NotContains(t, b.logs.String(), "could not be stored")
+	require.NotContains(t, b.logs.String(), "failed to store full result")
 	require.Equal(t, 2*len(bodies), b.count("SELECT count(*) FROM ebb.calls"))
 }
 
@@ -61,12 +61,12 @@ func TestRecorder_FallsBackToMinimalSuccess(t *testing.T) {
 	run := b.start()
 	b.create(1, orders)
 	b.awaitCompleted(orders)
-	require.Equal(t, orders, b.world.count(), "nothing is sent again for it")
+	require.Equal(t, orders, b.world.count(), "the request must not be resent")
 	require.Equal(t, step{State: "SUCCEEDED", Attempt: 1, Epoch: 1}, b.step(odd))
 	note := ""
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT error FROM ebb.calls WHERE saga_id = $1", stream.EventID(odd)).Scan(&note))
-	require.Contains(t, note, "stored without its response: status 200")
-	require.Equal(t, orders-1, b.count("SELECT count(*) FROM ebb.requests WHERE direction = 'undo'"), "the others have theirs")
+	require.Contains(t, note, "response not stored: status 200")
+	require.Equal(t, orders-1, b.count("SELECT count(*) FROM ebb.requests WHERE direction = 'undo'"), "other results keep their responses")
 
 	require.NoError(t, b.store.Compensate(t.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{
 		Position: sagastore.Position{Topic: "t"},
@@ -78,5 +78,5 @@ func TestRecorder_FallsBackToMinimalSuccess(t *testing.T) {
 		return b.count("SELECT count(*) FROM ebb.sagas WHERE id = $1 AND state = 'COMPENSATING' AND attention <> ''", stream.EventID(odd)) == 1, "no attention"
 	})
 	run.end()
-	require.Equal(t, orders, b.world.count(), "no undo without what it needs")
+	require.Equal(t, orders, b.world.count(), "an undo without its request must not run")
 }

@@ -23,7 +23,7 @@ func TestSemaphore_GrantsInOrder(t *testing.T) {
 	require.True(t, isIn(a))
 	require.False(t, isIn(b))
 	require.True(t, g.cancel(b))
-	require.False(t, g.cancel(a), "it is in and has to leave")
+	require.False(t, g.cancel(a), "a granted slot cannot be canceled")
 	g.release()
 	require.True(t, isIn(c))
 	require.False(t, isIn(b))

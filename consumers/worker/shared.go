@@ -84,7 +84,7 @@ func (s *shared) leave(ctx context.Context, dir saga.Direction) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.grace)
 	defer cancel()
 	if err := s.store.EndCaller(ctx, sagastore.Caller{Worker: s.worker, Destination: s.name, Directions: []saga.Direction{dir}}); err != nil {
-		s.log.DebugContext(ctx, "the others will miss this process by themselves", "error", err)
+		s.log.DebugContext(ctx, "failed to deregister process; its heartbeat will expire", "error", err)
 	}
 }
 
@@ -92,7 +92,7 @@ func (s *shared) leave(ctx context.Context, dir saga.Direction) {
 // its limits. The share is unchanged if the database is unavailable.
 func (s *shared) updatePart(ctx context.Context) {
 	seen, err := s.store.CountCallers(ctx, sagastore.Caller{Worker: s.worker, Destination: s.name, Directions: s.running}, heartbeatTimeout, s.limits.Concurrency)
-	s.counts.Observe(ctx, s.log, err, "who calls the destination cannot be counted")
+	s.counts.Observe(ctx, s.log, err, "failed to count destination workers")
 	if err != nil {
 		return
 	}
@@ -100,7 +100,7 @@ func (s *shared) updatePart(ctx context.Context) {
 	slots := min(part, s.part) // grow a heartbeat later, after others release slots
 	s.part = part
 	if s.inFlight.resize(slots) {
-		s.log.DebugContext(ctx, "part of the destination's limits", "slots", slots, "of", s.limits.Concurrency)
+		s.log.DebugContext(ctx, "concurrency share changed", "slots", slots, "total", s.limits.Concurrency)
 	}
 	s.slots.resize(slots)
 	if s.limiter != nil {
@@ -124,7 +124,7 @@ func (s *shared) shareLimits(ctx context.Context, dir saga.Direction) {
 			s.log.WarnContext(ctx, "the database clock was set back; rescheduled steps", "steps", n)
 		}
 		if n, err := s.store.EndFrozen(ctx, pgsession.IdleInTransaction); err == nil && n > 0 {
-			s.log.WarnContext(ctx, "a process was frozen in the middle of a transaction: what it held goes on", "sessions", n)
+			s.log.WarnContext(ctx, "terminated sessions of a process frozen mid-transaction", "sessions", n)
 		}
 	}
 }

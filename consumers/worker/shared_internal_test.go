@@ -19,22 +19,22 @@ func TestSlotsForUndo(t *testing.T) {
 		at                   int64
 		forUndo              int
 	}{
-		{"nothing to do", 16, 0, 0, even, 1},
-		{"forward calls need all", 16, 16, 0, even, 1},
-		{"undo calls need all", 16, 0, 16, even, 15},
-		{"both need all", 16, 16, 16, even, 8},
-		{"forward calls leave some", 16, 5, 16, even, 11},
-		{"undo calls leave some", 16, 16, 3, even, 3},
-		{"few slots, nothing to do", 4, 0, 0, even, 1},
-		{"few slots, forward calls need all", 4, 4, 0, even, 0},
-		{"few slots, undo calls need all", 4, 0, 4, even, 4},
-		{"an odd one", 3, 3, 3, even, 1},
-		{"an odd one, later", 3, 3, 3, odd, 2},
-		{"one place, nothing to do", 1, 0, 0, odd, 0},
-		{"one place for forward calls", 1, 1, 0, odd, 0},
-		{"one place for undo calls", 1, 0, 1, even, 1},
-		{"one place for both", 1, 1, 1, even, 0},
-		{"one place for both, later", 1, 1, 1, odd, 1},
+		{"idle", 16, 0, 0, even, 1},
+		{"forward saturated", 16, 16, 0, even, 1},
+		{"undo saturated", 16, 0, 16, even, 15},
+		{"both saturated", 16, 16, 16, even, 8},
+		{"forward below its share", 16, 5, 16, even, 11},
+		{"undo below its share", 16, 16, 3, even, 3},
+		{"few slots, idle", 4, 0, 0, even, 1},
+		{"few slots, forward saturated", 4, 4, 0, even, 0},
+		{"few slots, undo saturated", 4, 0, 4, even, 4},
+		{"odd slot count", 3, 3, 3, even, 1},
+		{"odd slot count, later", 3, 3, 3, odd, 2},
+		{"one slot, idle", 1, 0, 0, odd, 0},
+		{"one slot for forward calls", 1, 1, 0, odd, 0},
+		{"one slot for undo calls", 1, 0, 1, even, 1},
+		{"one slot for both", 1, 1, 1, even, 0},
+		{"one slot for both, later", 1, 1, 1, odd, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -43,7 +43,7 @@ func TestSlotsForUndo(t *testing.T) {
 			}
 			require.Equal(t, c.forUndo, slotsForUndo(c.slots, seen))
 			both := []saga.Direction{saga.Do, saga.Undo}
-			require.Equal(t, c.slots, partOf(c.slots, both, seen), "a process that makes both has all")
+			require.Equal(t, c.slots, partOf(c.slots, both, seen), "a process that runs both directions gets every slot")
 			require.Equal(t, c.slots, partOf(c.slots, both[:1], seen)+partOf(c.slots, both[1:], seen))
 			seen.Forward.Workers = 0
 			require.Equal(t, c.slots, partOf(c.slots, both[1:], seen), "no process makes forward calls")

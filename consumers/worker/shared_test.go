@@ -22,11 +22,11 @@ func TestConcurrency_SharedAcrossReplicas(t *testing.T) {
 	}
 	first := b.start(replica("w1"))
 	b.until(func() (bool, string) {
-		return b.count("SELECT count(*) FROM ebb.workers") == 1, "the first is not there"
+		return b.count("SELECT count(*) FROM ebb.workers") == 1, "the first replica has not joined"
 	})
 	second := b.start(replica("w2"))
 	b.until(func() (bool, string) {
-		return b.logged("slots=1 of=3")*b.logged("slots=2 of=3") > 0, "they have not seen each other"
+		return b.logged("slots=1 total=3")*b.logged("slots=2 total=3") > 0, "the replicas have not rebalanced"
 	})
 	b.create(1, 12)
 	b.until(func() (bool, string) {
@@ -38,7 +38,7 @@ func TestConcurrency_SharedAcrossReplicas(t *testing.T) {
 	_, most := b.world.inFlight()
 	require.Equal(t, 3, most)
 	second.end()
-	b.until(func() (bool, string) { return b.logged("slots=3 of=3") >= 1, "the first has not taken over" })
+	b.until(func() (bool, string) { return b.logged("slots=3 total=3") >= 1, "the first replica has not taken over" })
 	first.end()
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.workers"))
 }

@@ -46,10 +46,12 @@ func TestG10_ShutsDownGracefully(t *testing.T) {
 		testkit.Receive(t, entered, "three calls")
 	}
 	run.stop()
-	b.until(func() (bool, string) { return b.kafka.Members(group) == 0, "the group is not left at once" })
+	b.until(func() (bool, string) {
+		return b.kafka.Members(group) == 0, "the consumer must leave the group promptly"
+	})
 	b.create(4, 4) // not consumed during shutdown
 	b.world.open()
-	require.NoError(t, testkit.Receive(t, run.done, "the consumer's end"))
+	require.NoError(t, testkit.Receive(t, run.done, "the consumer to exit"))
 
 	require.Equal(t, step{State: "SUCCEEDED", Attempt: 1, Epoch: 1}, b.step(1))
 	require.Equal(t, step{State: "READY", Reason: "interrupted by shutdown", Epoch: 1, Maybe: true}, b.step(2))
@@ -100,13 +102,13 @@ func TestShutdown_DuringDatabaseOutage(t *testing.T) {
 	b.awaitCompleted(1)
 	b.pool.Close()
 	run.stop()
-	require.NoError(t, testkit.Receive(t, run.done, "the consumer's end"))
+	require.NoError(t, testkit.Receive(t, run.done, "the consumer to exit"))
 }
 
 func TestConsumer_RejectsUnregisteredDestination(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	err := testkit.Receive(t, b.start(func(c *settings) { c.Name = "biling" }).done, "the consumer's end")
+	err := testkit.Receive(t, b.start(func(c *settings) { c.Name = "biling" }).done, "the consumer to exit")
 	require.ErrorIs(t, err, sagastore.ErrUnknownVersion)
 	require.ErrorContains(t, err, "ebb config apply")
 }

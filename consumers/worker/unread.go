@@ -29,10 +29,10 @@ func (c *caller) readAgain(ctx context.Context, list []sagastore.Unread) {
 		return // canceled; not a registry failure
 	}
 	if unreadable != nil {
-		c.log.WarnContext(ctx, "events cannot be read, and their orders wait", "events", len(list), "error", unreadable)
+		c.log.WarnContext(ctx, "failed to decode events; their orders are blocked", "events", len(list), "error", unreadable)
 	}
 	if err := c.cfg.Store.StoreRead(ctx, list); err != nil {
-		c.claims.Observe(ctx, c.log, err, "claims fail")
+		c.claims.Observe(ctx, c.log, err, "failed to claim steps")
 		sleep.For(ctx, claimAgain)
 	}
 }

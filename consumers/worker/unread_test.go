@@ -20,7 +20,7 @@ import (
 // schema. When it recovers, they resume automatically in event order.
 func TestG10_WaitsForSchemaRegistry(t *testing.T) {
 	t.Parallel()
-	for name, status := range map[string]int{"no answer": 0, "503": http.StatusServiceUnavailable, "401": http.StatusUnauthorized, "schema lost": http.StatusNotFound} {
+	for name, status := range map[string]int{"no response": 0, "503": http.StatusServiceUnavailable, "401": http.StatusUnauthorized, "schema lost": http.StatusNotFound} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t, func(d *sagastore.Destination) { d.EventTypes = append(d.EventTypes, schemas.EventOrderStatusUpdated) })
@@ -31,8 +31,8 @@ func TestG10_WaitsForSchemaRegistry(t *testing.T) {
 				b.kafka.Event(stream.EventID(order+11), 2, schemas.OrderStatusUpdated{OrderID: order + 1, OldStatus: "A", NewStatus: "B", At: time.Now().UTC()}, order+1)
 			}
 			b.until(func() (bool, string) {
-				n := b.count("SELECT count(*) FROM ebb.steps WHERE reason LIKE 'its event cannot be read: schema%' AND epoch > 1")
-				return n == 3, fmt.Sprintf("%d steps have been tried again", n)
+				n := b.count("SELECT count(*) FROM ebb.steps WHERE reason LIKE 'failed to decode event: schema%' AND epoch > 1")
+				return n == 3, fmt.Sprintf("%d steps retried", n)
 			})
 			require.Equal(t, 6, b.count("SELECT count(*) FROM ebb.events WHERE body IS NULL"))
 			require.Zero(t, b.world.count())
@@ -47,7 +47,7 @@ func TestG10_WaitsForSchemaRegistry(t *testing.T) {
 			require.Equal(t, 8, b.world.count())
 			seen := map[string]string{}
 			for _, c := range b.world.all() {
-				require.NotEqual(t, schemas.EventOrderStatusUpdated, seen[c.Aggregate.ID], "in the order of the events")
+				require.NotEqual(t, schemas.EventOrderStatusUpdated, seen[c.Aggregate.ID], "calls follow event order")
 				seen[c.Aggregate.ID] = c.EventType
 				require.Contains(t, string(c.EventBody), `"orderId":`+c.Aggregate.ID)
 			}
@@ -82,7 +82,7 @@ func TestMissingSchema_ParksUntilRetried(t *testing.T) {
 		require.NoError(t, err)
 		return parked()
 	})
-	require.Regexp(t, "its event cannot be read: schema id [0-9]+ is not in the registry", b.step(1).Reason)
+	require.Regexp(t, "failed to decode event: schema ID [0-9]+ is not in the registry", b.step(1).Reason)
 
 	retry := func() {
 		t.Helper()

@@ -45,10 +45,10 @@ func TestDispatcher_FindsWorkFromOtherProcesses(t *testing.T) {
 		listens, cut bool
 		config       func(*settings)
 	}{
-		"heard":              {true, false, never},
-		"listening was cut":  {true, true, never},
-		"no process listens": {false, false, func(c *settings) { c.PollInterval = 20 * time.Millisecond }},
-		"both, and the scan": {true, true, func(c *settings) { c.PollInterval = 20 * time.Millisecond }},
+		"notified":              {true, false, never},
+		"listener disconnected": {true, true, never},
+		"no listener":           {false, false, func(c *settings) { c.PollInterval = 20 * time.Millisecond }},
+		"polling fallback":      {true, true, func(c *settings) { c.PollInterval = 20 * time.Millisecond }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -76,7 +76,7 @@ func TestDispatcher_FindsWorkFromOtherProcesses(t *testing.T) {
 			b.world.on(nil)
 			if tc.listens {
 				const listening = "FROM pg_stat_activity WHERE datname = current_database() AND query LIKE 'LISTEN %'"
-				b.until(func() (bool, string) { return b.count("SELECT count(*) "+listening) == 2, "not both listen" })
+				b.until(func() (bool, string) { return b.count("SELECT count(*) "+listening) == 2, "fewer than two listeners" })
 				if tc.cut {
 					require.Equal(t, 2, b.count("SELECT count(pg_terminate_backend(pid)) "+listening))
 				}
@@ -84,7 +84,7 @@ func TestDispatcher_FindsWorkFromOtherProcesses(t *testing.T) {
 			id, err := saga.ParseID(stream.EventID(1))
 			require.NoError(t, err)
 			parked := []sagastore.SelectedStep{{Saga: id, Dest: destination, Dir: saga.Do, Epoch: 1}}
-			require.NoError(t, other.RetryAll(t.Context(), parked, 1, sagastore.Action{Who: "ops", Reason: "mended"},
+			require.NoError(t, other.RetryAll(t.Context(), parked, 1, sagastore.Action{Who: "ops", Reason: "fixed"},
 				func(_ context.Context, _ pgx.Tx, results []sagastore.Released) error { return results[0].Err }))
 			b.awaitCompleted(1)
 			run.end()

@@ -64,18 +64,18 @@ var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)
 func (c Config) validate() error {
 	var problems []error
 	if !slotName.MatchString(c.Slot) {
-		problems = append(problems, fmt.Errorf("slot %q may have lower-case letters, digits and underscores only, up to 63", c.Slot))
+		problems = append(problems, fmt.Errorf("invalid slot name %q: use up to 63 lowercase letters, digits and underscores", c.Slot))
 	}
 	if len(c.Publication) > 63 {
 		problems = append(problems, fmt.Errorf("publication %q is longer than 63 bytes", c.Publication))
 	}
 	if c.SlotWait < time.Millisecond {
-		problems = append(problems, fmt.Errorf("SlotWait %s is below a millisecond", c.SlotWait))
+		problems = append(problems, fmt.Errorf("SlotWait must be at least 1ms, got %s", c.SlotWait))
 	}
 	for _, table := range c.Tables {
 		schema, name, ok := strings.Cut(table, ".")
 		if !ok || schema == "" || name == "" || strings.Contains(name, ".") {
-			problems = append(problems, fmt.Errorf("table %q is not of the form schema.table", table))
+			problems = append(problems, fmt.Errorf("invalid table name %q: expected schema.table", table))
 		}
 	}
 	if len(problems) > 0 {

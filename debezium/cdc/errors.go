@@ -17,7 +17,7 @@ func (e *WALLevelError) Error() string {
 type MissingTablesError struct{ Tables []string }
 
 func (e *MissingTablesError) Error() string {
-	return fmt.Sprintf("tables to publish do not exist: %s (the DDL method of producer/outbox.Table has their statements)", strings.Join(e.Tables, ", "))
+	return fmt.Sprintf("missing tables to publish: %s; create them with the statements from outbox.Table.DDL", strings.Join(e.Tables, ", "))
 }
 
 // SlotOlderError indicates that a slot predates its publication, so it cannot decode rows written
@@ -25,15 +25,15 @@ func (e *MissingTablesError) Error() string {
 type SlotOlderError struct{ Slot, Publication string }
 
 func (e *SlotOlderError) Error() string {
-	return fmt.Sprintf("slot %q is older than publication %q, which did not exist: rows between them cannot be decoded; `ebb recover` makes "+
-		"the slot anew and publishes them", e.Slot, e.Publication)
+	return fmt.Sprintf("slot %q predates publication %q, so earlier rows cannot be decoded; run `ebb recover` to "+
+		"recreate the slot and republish them", e.Slot, e.Publication)
 }
 
 // SlotLostError indicates that the server has removed WAL that the slot needs.
 type SlotLostError struct{ Slot, Reason string }
 
 func (e *SlotLostError) Error() string {
-	return fmt.Sprintf("slot %q is lost (%s): events in the removed WAL were not streamed; `ebb recover` makes the slot anew and publishes them", e.Slot, e.Reason)
+	return fmt.Sprintf("slot %q is lost (%s): events in the removed WAL were not streamed; run `ebb recover` to recreate it and republish them", e.Slot, e.Reason)
 }
 
 // SlotError indicates that the slot exists but belongs to another database or output plugin.
@@ -51,6 +51,6 @@ type SlotWaitError struct {
 }
 
 func (e *SlotWaitError) Error() string {
-	return fmt.Sprintf("slot %q could not be made in %s: it waits for all running transactions to end; oldest: %s",
+	return fmt.Sprintf("failed to create slot %q within %s: blocked by open transactions; oldest: %s",
 		e.Slot, e.Waited, strings.Join(e.Running, ", "))
 }

@@ -49,7 +49,7 @@ func Unusable(ctx context.Context, dsn string, cfg Config) (reason string, err e
 func older(ctx context.Context, conn *pgx.Conn, cfg Config, skipped *bool) (string, error) {
 	var published bool
 	if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_publication WHERE pubname = $1)", cfg.Publication).Scan(&published); err != nil {
-		return "", fmt.Errorf("look for publication %q: %w", cfg.Publication, err)
+		return "", fmt.Errorf("look up publication %q: %w", cfg.Publication, err)
 	}
 	_, err := conn.Exec(ctx, "SELECT FROM pg_logical_slot_peek_binary_changes($1, NULL, 1, 'proto_version', '1', 'publication_names', $2)",
 		cfg.Slot, pgx.Identifier{cfg.Publication}.Sanitize())
@@ -58,9 +58,9 @@ func older(ctx context.Context, conn *pgx.Conn, cfg Config, skipped *bool) (stri
 	case errors.As(err, &failed) && failed.Code == "55006": // object_in_use
 		return "", nil
 	case !published:
-		return "its publication is gone", nil
+		return "its publication does not exist", nil
 	case failed != nil && failed.Code == "42704" || err == nil && *skipped: // undefined_object
-		return "its publication is younger", nil
+		return "it predates its publication", nil
 	case err != nil:
 		return "", fmt.Errorf("read from slot %q: %w", cfg.Slot, err)
 	}

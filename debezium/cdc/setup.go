@@ -36,14 +36,14 @@ func Setup(ctx context.Context, conn *pgx.Conn, cfg Config) (Result, error) {
 		return Result{}, err
 	}
 	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock($1)", int64(setupLock)); err != nil {
-		return Result{}, fmt.Errorf("take the set-up lock: %w", err)
+		return Result{}, fmt.Errorf("acquire setup lock: %w", err)
 	}
 	result, err := setup(ctx, conn, cfg)
 	// Release the lock even if ctx is canceled, because the connection may be reused.
 	unlockCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
 	if _, unlockErr := conn.Exec(unlockCtx, "SELECT pg_advisory_unlock($1)", int64(setupLock)); unlockErr != nil {
-		err = errors.Join(err, fmt.Errorf("release the set-up lock: %w", unlockErr))
+		err = errors.Join(err, fmt.Errorf("release setup lock: %w", unlockErr))
 	}
 	return result, err
 }
@@ -89,11 +89,11 @@ func checkTables(ctx context.Context, conn *pgx.Conn, tables []string) error {
 			SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 			WHERE n.nspname || '.' || c.relname = t AND c.relkind IN ('r', 'p') AND c.relpersistence = 'p')`, tables)
 	if err != nil {
-		return fmt.Errorf("look for the tables to publish: %w", err)
+		return fmt.Errorf("look up tables to publish: %w", err)
 	}
 	missing, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
-		return fmt.Errorf("look for the tables to publish: %w", err)
+		return fmt.Errorf("look up tables to publish: %w", err)
 	}
 	if len(missing) > 0 {
 		return &MissingTablesError{Tables: missing}
@@ -114,11 +114,11 @@ func checkSlot(ctx context.Context, conn *pgx.Conn, name string) (bool, error) {
 	case errors.Is(err, pgx.ErrNoRows):
 		return false, nil
 	case err != nil:
-		return false, fmt.Errorf("look for slot %q: %w", name, err)
+		return false, fmt.Errorf("look up slot %q: %w", name, err)
 	case plugin != "pgoutput":
 		return false, &SlotError{Slot: name, Reason: fmt.Sprintf("its output plugin is %q, not pgoutput: choose another slot name", plugin)}
 	case !here:
-		return false, &SlotError{Slot: name, Reason: fmt.Sprintf("it belongs to database %q: slot names are shared by all databases of a server, choose another", database)}
+		return false, &SlotError{Slot: name, Reason: fmt.Sprintf("it belongs to database %q; slot names are server-wide, so choose a different name", database)}
 	case lost != "":
 		return false, &SlotLostError{Slot: name, Reason: lost}
 	}
@@ -144,12 +144,12 @@ func ensurePublication(ctx context.Context, conn *pgx.Conn, cfg Config, slotExis
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("look for publication %q: %w", cfg.Publication, err)
+		return fmt.Errorf("look up publication %q: %w", cfg.Publication, err)
 	}
 	if !right {
 		sql := fmt.Sprintf("ALTER PUBLICATION %s SET (publish = 'insert', publish_via_partition_root = true)", name)
 		if _, err := conn.Exec(ctx, sql); err != nil {
-			return fmt.Errorf("put publication %q right: %w", cfg.Publication, err)
+			return fmt.Errorf("alter publication %q: %w", cfg.Publication, err)
 		}
 		result.PublicationAltered = true
 	}
@@ -166,11 +166,11 @@ func addTables(ctx context.Context, conn *pgx.Conn, cfg Config, name string, res
 		JOIN pg_class c ON c.oid = r.prrelid JOIN pg_namespace n ON n.oid = c.relnamespace
 		WHERE p.pubname = $1`, cfg.Publication)
 	if err != nil {
-		return fmt.Errorf("read the tables of publication %q: %w", cfg.Publication, err)
+		return fmt.Errorf("list tables of publication %q: %w", cfg.Publication, err)
 	}
 	have, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
-		return fmt.Errorf("read the tables of publication %q: %w", cfg.Publication, err)
+		return fmt.Errorf("list tables of publication %q: %w", cfg.Publication, err)
 	}
 	var missing []string
 	for _, table := range cfg.Tables {
@@ -197,11 +197,11 @@ func grantReader(ctx context.Context, conn *pgx.Conn, cfg Config, result *Result
 		WHERE r.rolname = $2 AND n.nspname || '.' || c.relname = t
 			AND NOT (has_schema_privilege(r.oid, n.oid, 'USAGE') AND has_table_privilege(r.oid, c.oid, 'SELECT'))`, cfg.Tables, cfg.Reader)
 	if err != nil {
-		return fmt.Errorf("look what role %q may read: %w", cfg.Reader, err)
+		return fmt.Errorf("check privileges of role %q: %w", cfg.Reader, err)
 	}
 	missing, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
-		return fmt.Errorf("look what role %q may read: %w", cfg.Reader, err)
+		return fmt.Errorf("check privileges of role %q: %w", cfg.Reader, err)
 	}
 	if len(missing) == 0 {
 		return nil
@@ -211,7 +211,7 @@ func grantReader(ctx context.Context, conn *pgx.Conn, cfg Config, result *Result
 		schema, _, _ := strings.Cut(table, ".")
 		sql := fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON %s TO %s", pgx.Identifier{schema}.Sanitize(), reader, sanitizeTables([]string{table}), reader)
 		if _, err := conn.Exec(ctx, sql); err != nil {
-			return fmt.Errorf("let role %q read %s: %w", cfg.Reader, table, err)
+			return fmt.Errorf("grant role %q read access to %s: %w", cfg.Reader, table, err)
 		}
 	}
 	result.Granted = missing
@@ -231,7 +231,7 @@ func sanitizeTables(tables []string) string {
 func createSlot(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	var version int
 	if err := conn.QueryRow(ctx, "SELECT current_setting('server_version_num')::int").Scan(&version); err != nil {
-		return fmt.Errorf("read the server version: %w", err)
+		return fmt.Errorf("read server version: %w", err)
 	}
 	// The transaction scopes the timeout. It performs no writes, as slot creation requires.
 	sql := "SELECT pg_create_logical_replication_slot($1, 'pgoutput')"

@@ -128,23 +128,23 @@ func TestSetup_Errors(t *testing.T) {
 		prepare func(t *testing.T, b *bundle)
 		want    any
 	}{
-		"a table that does not exist": {
+		"missing table": {
 			prepare: func(_ *testing.T, b *bundle) { b.cfg.Tables = append(b.cfg.Tables, "c.outbox") },
 			want:    new(*cdc.MissingTablesError),
 		},
-		"a slot older than the publication": {
+		"slot predates publication": {
 			prepare: func(t *testing.T, b *bundle) {
 				b.exec(t, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", b.cfg.Slot)
 			},
 			want: new(*cdc.SlotOlderError),
 		},
-		"a slot of another plugin": {
+		"wrong plugin": {
 			prepare: func(t *testing.T, b *bundle) {
 				b.exec(t, "SELECT pg_create_logical_replication_slot($1, 'test_decoding')", b.cfg.Slot)
 			},
 			want: new(*cdc.SlotError),
 		},
-		"a slot of another database": {
+		"wrong database": {
 			prepare: func(t *testing.T, b *bundle) {
 				other := connect(t, testkit.DB(t))
 				_, err := other.Exec(context.Background(), "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", b.cfg.Slot)
@@ -152,7 +152,7 @@ func TestSetup_Errors(t *testing.T) {
 			},
 			want: new(*cdc.SlotError),
 		},
-		"to wait forever for a running transaction": {
+		"blocked by an open transaction": {
 			prepare: func(t *testing.T, b *bundle) {
 				b.cfg.SlotWait = time.Millisecond
 				tx, err := connect(t, b.dsn).Begin(context.Background())

@@ -32,7 +32,7 @@ type Client struct {
 func NewClient(base string, client *http.Client) (*Client, error) {
 	u, err := url.Parse(base)
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.User != nil {
-		return nil, errors.New("the address of Kafka Connect is not a URL such as http://127.0.0.1:8083")
+		return nil, errors.New("invalid Kafka Connect URL: expected a URL such as http://127.0.0.1:8083")
 	}
 	return &Client{base: strings.TrimRight(base, "/"), http: client, pause: 500 * time.Millisecond}, nil
 }
@@ -187,7 +187,7 @@ func (c *Client) once(ctx context.Context, method, path string, body, into any) 
 		return resp.StatusCode, nil
 	}
 	if err := json.Unmarshal(response, into); err != nil {
-		return resp.StatusCode, &APIError{Op: method + " " + path, Status: resp.StatusCode, Message: "the answer is not that of Kafka Connect"}
+		return resp.StatusCode, &APIError{Op: method + " " + path, Status: resp.StatusCode, Message: "not a Kafka Connect response"}
 	}
 	return resp.StatusCode, nil
 }

@@ -35,11 +35,11 @@ func TestClient_ConnectorLifecycle(t *testing.T) {
 	var unknown *connector.UnknownError
 	_, err := c.Config(t.Context(), name)
 	require.ErrorAs(t, err, &unknown)
-	require.ErrorContains(t, err, "`ebb connector apply` makes it")
+	require.ErrorContains(t, err, "run `ebb connector apply` to create it")
 	require.ErrorAs(t, c.Restart(t.Context(), name, true), &unknown)
 
 	require.NoError(t, c.Validate(t.Context(), name, config))
-	require.NotContains(t, config, "name", "the caller's map is left alone")
+	require.NotContains(t, config, "name", "the caller's map must not be modified")
 	created, err := c.Put(t.Context(), name, config)
 	require.NoError(t, err)
 	require.True(t, created)
@@ -64,7 +64,7 @@ func TestClient_ConnectorLifecycle(t *testing.T) {
 	require.Equal(t, connector.Failed, status.Says())
 	require.Equal(t, "inner: why", connector.Cause(status.Failure()))
 	require.NoError(t, c.Restart(t.Context(), name, true))
-	require.Equal(t, 1, fake.Called("POST /connectors/ebb-outbox/restart?includeTasks=true&onlyFailed=true")-1, "once before there was a connector")
+	require.Equal(t, 1, fake.Called("POST /connectors/ebb-outbox/restart?includeTasks=true&onlyFailed=true")-1, "one request precedes the connector's creation")
 	require.NoError(t, c.Delete(t.Context(), name))
 	require.ErrorAs(t, c.Delete(t.Context(), name), &unknown)
 }
@@ -153,8 +153,8 @@ func TestTakeOverAndHandBack(t *testing.T) {
 	_, err := c.Put(ctx, "ebb-outbox", rendered(t))
 	require.NoError(t, err)
 
-	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"), "it runs: there is nothing to hand back")
-	require.Zero(t, s.Called(offsets), "a connector that runs keeps its offsets")
+	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"), "handing back a running connector is a no-op")
+	require.Zero(t, s.Called(offsets), "a running connector keeps its offsets")
 	for range 2 {
 		require.NoError(t, connector.TakeOver(ctx, c, "ebb-outbox"))
 		status, err := c.Status(ctx, "ebb-outbox")
@@ -162,25 +162,25 @@ func TestTakeOverAndHandBack(t *testing.T) {
 		require.Equal(t, connector.Stopped, status.Connector.State)
 		require.Empty(t, status.Tasks)
 	}
-	require.Zero(t, s.Called(offsets), "until it is handed back its offsets are the way back")
+	require.Zero(t, s.Called(offsets), "offsets are kept until hand-back")
 	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"))
 	status, err := c.Status(ctx, "ebb-outbox")
 	require.NoError(t, err)
 	require.True(t, status.Runs())
 	require.Equal(t, 1, s.Called(offsets))
 	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"))
-	require.Equal(t, 1, s.Called(offsets), "what it has streamed since is not forgotten")
+	require.Equal(t, 1, s.Called(offsets), "offsets committed since then are kept")
 	s.Lock()
 	s.Late = 2
 	s.Unlock()
-	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"), "killed just after it was resumed, and run again")
+	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"), "rerun after a crash right after resuming")
 
 	var unknown *connector.UnknownError
 	require.ErrorAs(t, connector.TakeOver(ctx, c, "other"), &unknown)
 }
 
 // Forget leaves the connector stopped regardless of its previous state.
-func TestForget(t *testing.T) {
+func TestResetOffsets(t *testing.T) {
 	t.Parallel()
 	s := connecttest.Start(t)
 	c := client(t, s.URL)

@@ -65,14 +65,14 @@ func (c Config) validate() error {
 			problems = append(problems, fmt.Errorf(format, args...))
 		}
 	}
-	add(!plainName.MatchString(c.Name), "name %q may have letters, digits, - and _ only", c.Name)
-	add(!plainName.MatchString(c.Prefix), "topic prefix %q may have letters, digits, - and _ only", c.Prefix)
+	add(!plainName.MatchString(c.Name), "invalid name %q: use only letters, digits, - and _", c.Name)
+	add(!plainName.MatchString(c.Prefix), "invalid topic prefix %q: use only letters, digits, - and _", c.Prefix)
 	for _, t := range c.Tables {
-		add(!tableName.MatchString(t), "table %q is not of the form schema.table", t)
+		add(!tableName.MatchString(t), "invalid table name %q: expected schema.table", t)
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.Set)) {
-		add(secret(key) && !reference.MatchString(c.Set[key]), "%s is a text of %d characters, not a reference: it would be readable in Connect; "+
-			"put it into the worker's environment and write ${env:NAME}", key, len(c.Set[key]))
+		add(secret(key) && !reference.MatchString(c.Set[key]), "%s is a literal value (%d characters) and would be readable in Connect; "+
+			"set it in the worker's environment and use ${env:NAME}", key, len(c.Set[key]))
 	}
 	if len(problems) > 0 {
 		return fmt.Errorf("connector config: %w", errors.Join(problems...))
@@ -94,7 +94,7 @@ func (c Config) Render() (map[string]string, error) {
 	var problems []error
 	for _, key := range slices.Sorted(maps.Keys(c.Set)) {
 		if want := out[key]; !free.MatchString(key) && c.Set[key] != want {
-			problems = append(problems, fmt.Errorf("%s cannot be %q: with another value than %q events are lost, changed or held up", key, c.Set[key], want))
+			problems = append(problems, fmt.Errorf("%s cannot be %q: any value other than %q can lose, alter or delay events", key, c.Set[key], want))
 		}
 	}
 	maps.Copy(out, c.Set)

@@ -25,7 +25,7 @@ func TestDocument_MatchesFile(t *testing.T) {
 	}
 	have, err := os.ReadFile(file)
 	require.NoError(t, err)
-	require.Equal(t, string(want), string(have), "go test ./debezium/connector -run File -update writes it")
+	require.Equal(t, string(want), string(have), "run go test ./debezium/connector -run File -update to regenerate it")
 }
 
 // The router must receive the records of every outbox, but no heartbeats.
@@ -63,15 +63,15 @@ func TestRender_RejectsUnsafeConfig(t *testing.T) {
 	t.Parallel()
 	const secret = "hunter2"
 	for want, c := range map[string]connector.Config{
-		"database.password is a text of 7 characters": {Set: map[string]string{"database.password": secret}},
-		`producer.override.max.in.flight.requests.per.connection cannot be "5": with another value than "1"`: {
+		"database.password is a literal value (7 characters)": {Set: map[string]string{"database.password": secret}},
+		`producer.override.max.in.flight.requests.per.connection cannot be "5": any value other than "1"`: {
 			Set: map[string]string{"producer.override.max.in.flight.requests.per.connection": "5"}},
-		`errors.tolerance cannot be "all"`:                             {Set: map[string]string{"errors.tolerance": "all"}},
-		"producer.override.sasl.jaas.config is a text of 7 characters": {Set: map[string]string{"producer.override.sasl.jaas.config": secret}},
-		`table "outbox" is not of the form schema.table`:               {Tables: []string{"outbox"}},
-		`name "a/b" may have letters`:                                  {Name: "a/b"},
-		`topic prefix "a.b" may have`:                                  {Prefix: "a.b"},
-		`heartbeat.interval.ms cannot be "0"`:                          {Set: map[string]string{"heartbeat.interval.ms": "0"}},
+		`errors.tolerance cannot be "all"`:                                     {Set: map[string]string{"errors.tolerance": "all"}},
+		"producer.override.sasl.jaas.config is a literal value (7 characters)": {Set: map[string]string{"producer.override.sasl.jaas.config": secret}},
+		`invalid table name "outbox"`:                                          {Tables: []string{"outbox"}},
+		`invalid name "a/b"`:                                                   {Name: "a/b"},
+		`invalid topic prefix "a.b"`:                                           {Prefix: "a.b"},
+		`heartbeat.interval.ms cannot be "0"`:                                  {Set: map[string]string{"heartbeat.interval.ms": "0"}},
 	} {
 		_, err := c.Render()
 		require.ErrorContains(t, err, want)
@@ -79,7 +79,7 @@ func TestRender_RejectsUnsafeConfig(t *testing.T) {
 	}
 }
 
-func TestWrong_DetectsUnsafeOptions(t *testing.T) {
+func TestUnsafeOptions(t *testing.T) {
 	t.Parallel()
 	c := connector.Config{Tables: []string{"shop.outbox", "ebb.outbox"}}
 	have, err := c.Render()

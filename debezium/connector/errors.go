@@ -12,7 +12,7 @@ type UnreachableError struct {
 }
 
 func (e *UnreachableError) Error() string {
-	return fmt.Sprintf("Kafka Connect at %s does not answer: %v", e.URL, e.Err)
+	return fmt.Sprintf("Kafka Connect at %s is unreachable: %v", e.URL, e.Err)
 }
 
 func (e *UnreachableError) Unwrap() error { return e.Err }
@@ -25,21 +25,21 @@ type APIError struct {
 }
 
 func (e *APIError) Error() string {
-	return fmt.Sprintf("Kafka Connect answered %d to %s: %s", e.Status, e.Op, e.Message)
+	return fmt.Sprintf("Kafka Connect returned %d for %s: %s", e.Status, e.Op, e.Message)
 }
 
 // UnknownError indicates that the named connector does not exist.
 type UnknownError struct{ Name string }
 
 func (e *UnknownError) Error() string {
-	return fmt.Sprintf("Kafka Connect has no connector %s; `ebb connector apply` makes it", e.Name)
+	return fmt.Sprintf("Kafka Connect has no connector %s; run `ebb connector apply` to create it", e.Name)
 }
 
 // MissingPluginError indicates that the connector plugin is not installed on the worker.
 type MissingPluginError struct{ URL, Class string }
 
 func (e *MissingPluginError) Error() string {
-	return fmt.Sprintf("the worker at %s has no plugin %s: use an image with Debezium's PostgreSQL connector, or put it on plugin.path", e.URL, e.Class)
+	return fmt.Sprintf("the worker at %s has no plugin %s: use an image with Debezium's PostgreSQL connector, or add it to plugin.path", e.URL, e.Class)
 }
 
 // Problem is a validation error for a single option.
@@ -56,7 +56,7 @@ func (e *InvalidError) Error() string {
 	for i, p := range e.Problems {
 		lines[i] = fmt.Sprintf("\n  %s: %s", p.Key, p.Message)
 	}
-	return fmt.Sprintf("Kafka Connect finds %d problems, nothing was changed:%s", len(lines), strings.Join(lines, ""))
+	return fmt.Sprintf("Kafka Connect reported %d validation errors; nothing was changed:%s", len(lines), strings.Join(lines, ""))
 }
 
 // FailedError indicates that the connector or one of its tasks has failed.
@@ -66,5 +66,5 @@ type FailedError struct {
 }
 
 func (e *FailedError) Error() string {
-	return fmt.Sprintf("connector %s has failed: %s; correct the cause, then run `ebb connector restart`", e.Name, e.Cause)
+	return fmt.Sprintf("connector %s failed: %s; fix the cause, then run `ebb connector restart`", e.Name, e.Cause)
 }

@@ -20,7 +20,7 @@ func AwaitSlotFree(ctx context.Context, dsn, slot string) error {
 			return err
 		}
 		if !sleep.For(ctx, 200*time.Millisecond) {
-			return fmt.Errorf("slot %s is still in use: stop the other connector or relay, then run the same command again", slot)
+			return fmt.Errorf("slot %s is still in use: stop the other connector or relay, then rerun the command", slot)
 		}
 	}
 }
@@ -34,7 +34,7 @@ func SlotActive(ctx context.Context, dsn, slot string) (busy bool, err error) {
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
 	err = conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)", slot).Scan(&busy)
 	if err != nil {
-		return false, fmt.Errorf("look at slot %s: %w", slot, err)
+		return false, fmt.Errorf("check slot %s: %w", slot, err)
 	}
 	return busy, nil
 }

@@ -66,7 +66,7 @@ func (s Status) Failure() string {
 	for _, p := range parts {
 		if p.State == Failed {
 			if p.Trace == "" {
-				return "Connect gives no reason"
+				return "no reason reported by Connect"
 			}
 			return p.Trace
 		}

@@ -13,7 +13,7 @@ import (
 
 // restartAdvice accompanies failed state changes. A worker whose internal topics were lost still
 // serves the cached status, but cannot apply changes until it is restarted.
-const restartAdvice = "if Kafka lost its data, restart the Kafka Connect workers; then run the same command again"
+const restartAdvice = "if Kafka lost its data, restart the Kafka Connect workers; then rerun the command"
 
 // Stop stops the connector's tasks until Resume, and keeps its configuration and offsets. Unlike a
 // paused connector, a stopped one releases the slot.
@@ -34,7 +34,7 @@ func (c *Client) Position(ctx context.Context, name string) (uint64, error) {
 		} `json:"offsets"`
 	}
 	if err := c.connector(ctx, http.MethodGet, name, "/offsets", &response); err != nil {
-		return 0, fmt.Errorf("read the offsets of the connector: %w; %s", err, restartAdvice)
+		return 0, fmt.Errorf("read connector offsets: %w; %s", err, restartAdvice)
 	}
 	var position uint64
 	for _, o := range response.Offsets {
@@ -52,7 +52,7 @@ func (c *Client) DeleteOffsets(ctx context.Context, name string) error {
 // stopped. It is idempotent.
 func TakeOver(ctx context.Context, c *Client, name string) error {
 	if err := c.Stop(ctx, name); err != nil {
-		return fmt.Errorf("stop the connector: %w; %s", err, restartAdvice)
+		return fmt.Errorf("stop connector: %w; %s", err, restartAdvice)
 	}
 	if err := failpoint.Hit("takeover.asked"); err != nil {
 		return err
@@ -67,7 +67,7 @@ func Forget(ctx context.Context, c *Client, name string) error {
 		return err
 	}
 	if err := c.DeleteOffsets(ctx, name); err != nil {
-		return fmt.Errorf("delete the offsets of the connector: %w; %s", err, restartAdvice)
+		return fmt.Errorf("delete connector offsets: %w; %s", err, restartAdvice)
 	}
 	return nil
 }
@@ -83,7 +83,7 @@ func HandBack(ctx context.Context, c *Client, name string) error {
 		return err
 	}
 	if err := c.Resume(ctx, name); err != nil {
-		return fmt.Errorf("resume the connector: %w; run the same command again", err)
+		return fmt.Errorf("resume connector: %w; rerun the command", err)
 	}
 	if err := failpoint.Hit("handback.resumed"); err != nil {
 		return err
@@ -104,7 +104,7 @@ func (c *Client) forgetStopped(ctx context.Context, name string) error {
 		if err == nil {
 			return nil
 		}
-		err = fmt.Errorf("delete the offsets of the connector: %w; run the same command again", err)
+		err = fmt.Errorf("delete connector offsets: %w; rerun the command", err)
 		var rejected *APIError
 		if !errors.As(err, &rejected) || rejected.Status != http.StatusBadRequest {
 			return err
@@ -125,9 +125,9 @@ func (c *Client) await(ctx context.Context, name string, is func(Status) bool) e
 		select {
 		case <-ctx.Done():
 			if err == nil {
-				err = fmt.Errorf("it is %s with %d tasks", s.Says(), len(s.Tasks))
+				err = fmt.Errorf("state is %s with %d tasks", s.Says(), len(s.Tasks))
 			}
-			return fmt.Errorf("connector %s did not follow in time: %w; %s", name, err, restartAdvice)
+			return fmt.Errorf("timed out waiting for connector %s: %w; %s", name, err, restartAdvice)
 		case <-time.After(c.pause):
 		}
 	}

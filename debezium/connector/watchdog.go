@@ -105,10 +105,10 @@ func (w *Watchdog) Observe(o Observation) Decision {
 	w.progress(o)
 	switch trace := o.Status.Failure(); {
 	case o.Slot.Lost || SlotGone(trace):
-		return Decision{Hold, "the slot was lost, dropped or made again: events are missing in Kafka. Stop every role; `ebb recover` publishes them"}
+		return Decision{Hold, "the slot was lost, dropped or recreated, so Kafka is missing events; stop all services and run `ebb recover`"}
 	case o.Status.Halted():
 		w.failing, w.movedAt = nil, o.At
-		return Decision{Leave, "an operator has paused or stopped it; `ebb connector restart` starts it again"}
+		return Decision{Leave, "paused or stopped by an operator; run `ebb connector restart` to resume"}
 	case trace != "":
 		return w.failed(o, trace)
 	case o.Slot.Known() && o.At.Sub(w.movedAt) >= w.rules.FrozenAfter:
@@ -116,7 +116,7 @@ func (w *Watchdog) Observe(o Observation) Decision {
 	}
 	w.failing = nil
 	if !o.Status.Runs() {
-		return Decision{Leave, "it is starting"}
+		return Decision{Leave, "connector is starting"}
 	}
 	return Decision{Leave, ""}
 }
@@ -155,19 +155,19 @@ func (w *Watchdog) failed(o Observation, trace string) Decision {
 	}
 	w.note(o, cause)
 	if w.failing.count >= w.rules.Poison {
-		return Decision{Hold, fmt.Sprintf("it has failed %d times at %s with the same error: %s. The event behind this position cannot be published as it is: "+
-			"correct the cause (size limits, topic settings, a column or a table that has changed), then `ebb connector restart`", w.failing.count, LSN(o.Slot.Confirmed), cause)}
+		return Decision{Hold, fmt.Sprintf("connector failed %d times at %s with the same error: %s; the next event cannot be published: "+
+			"fix the cause (size limits, topic settings, a changed column or table), then run `ebb connector restart`", w.failing.count, LSN(o.Slot.Confirmed), cause)}
 	}
 	return w.soon(o, cause)
 }
 
 func (w *Watchdog) frozen(o Observation) Decision {
-	why := fmt.Sprintf("it says %s, but the slot has stood at %s for %s with %d bytes to read", o.Status.Says(), LSN(o.Slot.Confirmed),
+	why := fmt.Sprintf("connector reports %s, but the slot has been stalled at %s for %s with %d bytes of lag", o.Status.Says(), LSN(o.Slot.Confirmed),
 		o.At.Sub(w.movedAt).Round(time.Second), o.Slot.LagBytes())
 	w.note(o, "frozen")
 	if w.failing.count >= w.rules.Poison {
-		return Decision{Hold, why + fmt.Sprintf(", after %d restarts: check the worker's log for a topic that is missing or rejects records, "+
-			"and at Kafka's health; then `ebb connector restart`", w.failing.count-1)}
+		return Decision{Hold, why + fmt.Sprintf(", after %d restarts: check the worker's log for a missing topic or rejected records, "+
+			"check that Kafka is healthy, then run `ebb connector restart`", w.failing.count-1)}
 	}
 	return Decision{Restart, why} // no backoff; FrozenAfter has already elapsed
 }
@@ -195,9 +195,9 @@ func (w *Watchdog) soon(o Observation, cause string) Decision {
 		}
 	}
 	if left := pause - o.At.Sub(w.failing.since); left > 0 {
-		return Decision{Wait, fmt.Sprintf("it has failed: %s; restart in %s", cause, left.Round(time.Second))}
+		return Decision{Wait, fmt.Sprintf("connector failed: %s; restarting in %s", cause, left.Round(time.Second))}
 	}
-	return Decision{Restart, "it has failed: " + cause}
+	return Decision{Restart, "connector failed: " + cause}
 }
 
 // number matches the parts that vary between otherwise identical failures, such as ports, PIDs and

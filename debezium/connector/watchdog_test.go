@@ -48,7 +48,7 @@ func tell(t *testing.T, story []step) (last connector.Decision) {
 const (
 	tooLarge = "org.apache.kafka.connect.errors.ConnectException: Unrecoverable exception from producer send callback\n\tat a.B(C.java:1)\n" +
 		"Caused by: org.apache.kafka.common.errors.RecordTooLargeException: The message is 5000000 bytes\n\tat d.E(F.java:2)"
-	rejected = "org.postgresql.util.PSQLException: Connection to db:5432 rejected. Check that the hostname and port are correct"
+	rejected = "org.postgresql.util.PSQLException: Connection to db:5432 refused. Check that the hostname and port are correct"
 )
 
 func TestWatchdog(t *testing.T) {
@@ -62,36 +62,36 @@ func TestWatchdog(t *testing.T) {
 	}
 	const leave, wait, restart, hold = connector.Leave, connector.Wait, connector.Restart, connector.Hold
 	for name, story := range map[string][]step{
-		"all is well":               {run(0, 100, 200, leave), run(59*s, 200, 300, leave), run(59*s, 300, 400, leave)},
-		"nothing to read, for long": {run(0, 100, 100, leave), run(time.Hour, 100, 100, leave), run(59*s, 100, 200, leave)},
-		"a failure is restarted after a pause": {
+		"healthy":              {run(0, 100, 200, leave), run(59*s, 200, 300, leave), run(59*s, 300, 400, leave)},
+		"idle for a long time": {run(0, 100, 100, leave), run(time.Hour, 100, 100, leave), run(59*s, 100, 200, leave)},
+		"restarts after backoff": {
 			run(0, 100, 200, leave), fail(s, tooLarge, 100, wait), fail(4*s, tooLarge, 100, wait), fail(s, tooLarge, 100, restart), run(s, 150, 200, leave)},
-		"the same failure at the same position is poison": {
+		"repeated failure at one position is poison": {
 			fail(0, tooLarge, 100, wait), fail(5*s, tooLarge, 100, restart), fail(s, tooLarge, 100, wait), fail(9*s, tooLarge, 100, wait), fail(s, tooLarge, 100, restart),
 			run(s, 100, 200, leave), fail(s, tooLarge, 100, hold), fail(time.Hour, tooLarge, 100, hold)},
-		"numbers do not make it another failure": {
+		"numbers in errors are ignored": {
 			fail(0, "x: port 1", 100, wait), fail(5*s, "x: port 1", 100, restart), fail(s, "x: port 2", 100, wait), fail(10*s, "x: port 2", 100, restart), fail(s, "x: port 3", 100, hold)},
-		"progress between failures is none": {
+		"progress resets the failure count": {
 			fail(0, tooLarge, 100, wait), fail(5*s, tooLarge, 100, restart), fail(s, tooLarge, 110, wait), fail(5*s, tooLarge, 110, restart),
 			fail(s, tooLarge, 120, wait), fail(5*s, tooLarge, 120, restart), fail(s, tooLarge, 130, wait)},
-		"another error is another failure": {
+		"a different error resets the failure count": {
 			fail(0, "a", 100, wait), fail(5*s, "a", 100, restart), fail(s, "b", 100, wait), fail(10*s, "b", 100, restart), fail(s, "a", 100, wait), fail(20*s, "a", 100, restart), fail(s, "b", 100, wait)},
-		"after the cause is removed it goes on": {
+		"resumes after the cause is fixed": {
 			fail(0, "a", 100, wait), fail(5*s, "a", 100, restart), fail(s, "a", 100, wait), fail(10*s, "a", 100, restart), fail(s, "a", 100, hold),
 			run(s, 100, 200, leave), run(s, 180, 200, leave), fail(s, "a", 180, wait)},
-		"an outage of the database is no poison, however long": {
+		"database outage is never poison": {
 			fail(0, rejected, 0, wait), fail(5*s, rejected, 0, restart), fail(s, rejected, 100, wait), fail(10*s, rejected, 100, restart), fail(s, rejected, 100, wait),
 			fail(20*s, rejected, 100, restart), fail(s, rejected, 100, wait), fail(20*s, rejected, 100, restart), fail(s, rejected, 0, wait), fail(20*s, rejected, 0, restart)},
-		"RUNNING with a slot that stands still is frozen": {
+		"RUNNING with a stalled slot is frozen": {
 			run(0, 100, 200, leave), run(59*s, 100, 300, leave), run(s, 100, 300, restart), run(59*s, 100, 300, leave), run(s, 100, 300, restart), run(60*s, 100, 300, hold),
 			run(s, 110, 300, leave)},
-		"a restart ends the freeze":               {run(0, 100, 200, leave), run(60*s, 100, 300, restart), run(30*s, 300, 300, leave), run(59*s, 300, 400, leave), run(s, 300, 400, restart)},
-		"a slot that cannot be read says nothing": {run(0, 100, 200, leave), run(59*s, 0, 0, leave), run(time.Hour, 0, 0, leave)},
-		"a task that never starts is frozen":      {{state: "UNASSIGNED", at: 100, end: 200, want: leave}, {after: 60 * s, state: "UNASSIGNED", at: 100, end: 200, want: restart}},
-		"a paused one is left alone, and has its time when it is resumed": {
+		"restart clears the freeze":          {run(0, 100, 200, leave), run(60*s, 100, 300, restart), run(30*s, 300, 300, leave), run(59*s, 300, 400, leave), run(s, 300, 400, restart)},
+		"unreadable slot is ignored":         {run(0, 100, 200, leave), run(59*s, 0, 0, leave), run(time.Hour, 0, 0, leave)},
+		"a task that never starts is frozen": {{state: "UNASSIGNED", at: 100, end: 200, want: leave}, {after: 60 * s, state: "UNASSIGNED", at: 100, end: 200, want: restart}},
+		"paused connector is ignored and its timer resets": {
 			run(0, 100, 200, leave), {after: time.Hour, state: connector.Paused, at: 100, end: 900, want: leave}, run(59*s, 100, 900, leave)},
-		"a slot that was made again is not restarted": {fail(0, "DebeziumException: reading from 0/12 is no longer available on the server", 100, hold)},
-		"a lost slot is not restarted":                {{state: connector.Failed, trace: "x", at: 100, end: 900, lost: true, want: hold}, {after: time.Hour, state: connector.Running, at: 100, end: 900, lost: true, want: hold}},
+		"recreated slot prevents restart": {fail(0, "DebeziumException: reading from 0/12 is no longer available on the server", 100, hold)},
+		"lost slot prevents restart":      {{state: connector.Failed, trace: "x", at: 100, end: 900, lost: true, want: hold}, {after: time.Hour, state: connector.Running, at: 100, end: 900, lost: true, want: hold}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

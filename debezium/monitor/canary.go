@@ -76,7 +76,7 @@ func NewCanary(cfg CanaryConfig) (*Canary, error) {
 	c := &Canary{
 		cfg: cfg, client: client, key: uuid.NewString(), sent: map[string]time.Time{},
 		latency: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "ebb_commit_to_kafka_seconds",
-			Help: "From the commit of an event to its record in Kafka.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 17)}),
+			Help: "Latency from the commit of a canary event to its arrival in Kafka.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 17)}),
 	}
 	cfg.Registerer.MustRegister(c.latency)
 	return c, nil
@@ -90,7 +90,7 @@ func (c *Canary) Run(ctx context.Context) error {
 	defer receiving.Wait()
 	for {
 		if err := c.send(ctx); err != nil && ctx.Err() == nil {
-			c.cfg.Logger.WarnContext(ctx, "canary: not written", "error", err)
+			c.cfg.Logger.WarnContext(ctx, "canary: failed to write event", "error", err)
 		}
 		if !sleep.For(ctx, c.cfg.Every) {
 			return nil
@@ -103,7 +103,7 @@ func (c *Canary) Healthy() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if waited := c.oldest(); c.problem == nil && waited > c.cfg.Late {
-		return fmt.Errorf("an event that was committed %s ago is not in Kafka: see the slot (ebb doctor) and the relay or the connector", waited.Round(time.Second))
+		return fmt.Errorf("an event committed %s ago has not reached Kafka: check the slot (ebb doctor) and the relay or connector", waited.Round(time.Second))
 	}
 	return c.problem
 }
@@ -151,7 +151,7 @@ func (c *Canary) receive(ctx context.Context) {
 			return
 		}
 		fetches.EachError(func(_ string, _ int32, err error) {
-			c.cfg.Logger.WarnContext(ctx, "canary: reading", "error", err)
+			c.cfg.Logger.WarnContext(ctx, "canary: fetch failed", "error", err)
 		})
 		fetches.EachRecord(func(r *kgo.Record) { c.arrived(ctx, r) })
 	}
@@ -165,7 +165,7 @@ func (c *Canary) arrived(ctx context.Context, r *kgo.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.problem = problem; problem != nil {
-		c.cfg.Logger.ErrorContext(ctx, "canary: arrived changed", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "error", problem)
+		c.cfg.Logger.ErrorContext(ctx, "canary: record does not match the event", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "error", problem)
 	}
 	if at, known := c.sent[id]; known { // otherwise a duplicate
 		delete(c.sent, id)
@@ -182,7 +182,7 @@ func inspect(r *kgo.Record) (id string, err error) {
 	}
 	id = have[schemas.HeaderID]
 	if parsed, err := uuid.Parse(id); err != nil || parsed.String() != id {
-		return id, fmt.Errorf("header %s has %d bytes that are not a UUID as text: set header.converter to SimpleHeaderConverter", schemas.HeaderID, len(id))
+		return id, fmt.Errorf("header %s (%d bytes) is not a UUID string: set header.converter to SimpleHeaderConverter", schemas.HeaderID, len(id))
 	}
 	for name, want := range map[string]string{schemas.HeaderEventType: canaryType, schemas.HeaderAggregateVersion: "1", schemas.HeaderSchemaVersion: "1"} {
 		if have[name] != want {
@@ -190,7 +190,7 @@ func inspect(r *kgo.Record) (id string, err error) {
 		}
 	}
 	if !bytes.Equal(r.Value, payload()) {
-		return id, fmt.Errorf("the value has %d bytes and is not the payload: set value.converter to BinaryDataConverter and binary.handling.mode to bytes", len(r.Value))
+		return id, fmt.Errorf("record value (%d bytes) differs from the payload: set value.converter to BinaryDataConverter and binary.handling.mode to bytes", len(r.Value))
 	}
 	return id, nil
 }

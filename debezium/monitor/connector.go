@@ -40,8 +40,8 @@ type Connector struct {
 // NewConnector returns a Connector and registers its metrics. It does not connect.
 func NewConnector(cfg ConnectorConfig) *Connector {
 	w := &Connector{
-		cfg: cfg, dog: connector.NewWatchdog(cfg.Rules), err: errors.New("the connector was not checked yet"),
-		restarts: prometheus.NewCounter(prometheus.CounterOpts{Name: "ebb_connector_restarts_total", Help: "Restarts of Debezium's connector by ebb monitor."}),
+		cfg: cfg, dog: connector.NewWatchdog(cfg.Rules), err: errors.New("connector has not been checked yet"),
+		restarts: prometheus.NewCounter(prometheus.CounterOpts{Name: "ebb_connector_restarts_total", Help: "Number of Debezium connector restarts performed by ebb monitor."}),
 	}
 	cfg.Registerer.MustRegister(w.restarts)
 	return w
@@ -79,11 +79,11 @@ func (w *Connector) check(ctx context.Context) {
 	switch news := action != w.last || action == connector.Restart || (err == nil) != (w.err == nil); {
 	case !news:
 	case err == nil:
-		log.InfoContext(ctx, "the connector runs")
+		log.InfoContext(ctx, "connector is running")
 	case action == connector.Hold:
-		log.ErrorContext(ctx, "the connector is not restarted any more", "error", err)
+		log.ErrorContext(ctx, "automatic connector restarts suspended", "error", err)
 	default:
-		log.WarnContext(ctx, "the connector does not run", "action", action.String(), "error", err)
+		log.WarnContext(ctx, "connector is not running", "action", action.String(), "error", err)
 	}
 	w.last, w.err = action, err
 }
@@ -102,7 +102,7 @@ func (w *Connector) act(ctx context.Context) (connector.Action, error) {
 	d := w.dog.Observe(o)
 	if d.Action == connector.Restart {
 		if err := w.cfg.Client.Restart(ctx, w.cfg.Name, false); err != nil {
-			return d.Action, fmt.Errorf("%s; the restart failed: %w", d.Why, err)
+			return d.Action, fmt.Errorf("%s; restart failed: %w", d.Why, err)
 		}
 		w.dog.Restarted(time.Now())
 		w.restarts.Inc()

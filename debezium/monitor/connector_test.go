@@ -49,9 +49,9 @@ func TestConnector_HoldsAfterRepeatedFailures(t *testing.T) {
 			return strings.Contains(err, want), err
 		})
 	}
-	says("it has failed 3 times at ")
-	require.Equal(t, 2, fake.Called(restart)-before, "the third failure is held")
-	require.Contains(t, logs.String(), "the connector is not restarted any more")
+	says("connector failed 3 times at ")
+	require.Equal(t, 2, fake.Called(restart)-before, "no restart after the third failure")
+	require.Contains(t, logs.String(), "automatic connector restarts suspended")
 	fails("")
 	require.NoError(t, client.Restart(t.Context(), connector.DefaultName, false))
 	says("<nil>")

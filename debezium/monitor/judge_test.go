@@ -26,22 +26,22 @@ func TestFindProblems(t *testing.T) {
 		fatal  bool
 		says   string
 	}{
-		"missing":                 {func(s *Slot, _ *Progress) { *s = Slot{Name: "s"} }, Missing, true, "does not exist"},
-		"another plugin":          {func(s *Slot, _ *Progress) { s.Plugin = "wal2json" }, Foreign, true, "wal2json"},
-		"another database":        {func(s *Slot, _ *Progress) { s.SameDatabase, s.Database = false, "other" }, Foreign, true, "other"},
-		"lost":                    {func(s *Slot, _ *Progress) { s.Status = "lost" }, Lost, true, "wal_status lost"},
-		"invalidated":             {func(s *Slot, _ *Progress) { s.Reason = "idle_timeout" }, Lost, true, "idle_timeout"},
-		"no reader":               {func(s *Slot, _ *Progress) { s.ActivePID = 0 }, Inactive, false, "has no reader"},
-		"far behind":              {func(s *Slot, _ *Progress) { s.Current = s.Confirmed + 3<<30 }, FarBehind, false, "3.0 GiB behind"},
-		"still":                   {func(_ *Slot, m *Progress) { m.Stalled = 6 * time.Minute }, Stalled, false, "6m0s"},
-		"unreserved":              {func(s *Slot, _ *Progress) { s.Status = "unreserved" }, NearLost, false, "next checkpoint"},
-		"half of it is used":      {func(s *Slot, _ *Progress) { s.Safe, s.Current = bytes(1<<20), s.Confirmed+2<<20 }, NearLost, false, "another 1.0 MiB"},
-		"much left but not long":  {func(s *Slot, m *Progress) { s.Safe, m.TimeToLoss = bytes(2<<30), time.Minute }, NearLost, false, "in 1m0s"},
-		"a long transaction":      {func(s *Slot, _ *Progress) { s.Oldest = time.Hour }, Transaction, false, "1h0m0s"},
-		"nothing":                 {func(*Slot, *Progress) {}, "", false, ""},
-		"much left and long":      {func(s *Slot, m *Progress) { s.Safe, m.TimeToLoss = bytes(2<<30), 2*time.Hour }, "", false, ""},
-		"little left, and read":   {func(s *Slot, _ *Progress) { s.Safe = bytes(1 << 20) }, "", false, ""},
-		"still, but not for long": {func(_ *Slot, m *Progress) { m.Stalled = time.Minute }, "", false, ""},
+		"missing":                     {func(s *Slot, _ *Progress) { *s = Slot{Name: "s"} }, Missing, true, "does not exist"},
+		"wrong plugin":                {func(s *Slot, _ *Progress) { s.Plugin = "wal2json" }, Foreign, true, "wal2json"},
+		"wrong database":              {func(s *Slot, _ *Progress) { s.SameDatabase, s.Database = false, "other" }, Foreign, true, "other"},
+		"lost":                        {func(s *Slot, _ *Progress) { s.Status = "lost" }, Lost, true, "wal_status lost"},
+		"invalidated":                 {func(s *Slot, _ *Progress) { s.Reason = "idle_timeout" }, Lost, true, "idle_timeout"},
+		"no reader":                   {func(s *Slot, _ *Progress) { s.ActivePID = 0 }, Inactive, false, "has no reader"},
+		"far behind":                  {func(s *Slot, _ *Progress) { s.Current = s.Confirmed + 3<<30 }, FarBehind, false, "3.0 GiB behind"},
+		"still":                       {func(_ *Slot, m *Progress) { m.Stalled = 6 * time.Minute }, Stalled, false, "6m0s"},
+		"unreserved":                  {func(s *Slot, _ *Progress) { s.Status = "unreserved" }, NearLost, false, "next checkpoint"},
+		"half the limit used":         {func(s *Slot, _ *Progress) { s.Safe, s.Current = bytes(1<<20), s.Confirmed+2<<20 }, NearLost, false, "another 1.0 MiB"},
+		"ample headroom, fast growth": {func(s *Slot, m *Progress) { s.Safe, m.TimeToLoss = bytes(2<<30), time.Minute }, NearLost, false, "in 1m0s"},
+		"long transaction":            {func(s *Slot, _ *Progress) { s.Oldest = time.Hour }, Transaction, false, "1h0m0s"},
+		"nothing":                     {func(*Slot, *Progress) {}, "", false, ""},
+		"ample headroom, slow growth": {func(s *Slot, m *Progress) { s.Safe, m.TimeToLoss = bytes(2<<30), 2*time.Hour }, "", false, ""},
+		"little headroom, caught up":  {func(s *Slot, _ *Progress) { s.Safe = bytes(1 << 20) }, "", false, ""},
+		"briefly stalled":             {func(_ *Slot, m *Progress) { m.Stalled = time.Minute }, "", false, ""},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -71,7 +71,7 @@ func TestProgress_Stalled(t *testing.T) {
 	at = at.Add(time.Minute)
 	require.Equal(t, time.Minute, m.observe(s, at).Stalled)
 	s.Confirmed += 100
-	require.Zero(t, m.observe(s, at).Stalled, "it moves")
+	require.Zero(t, m.observe(s, at).Stalled, "slot is advancing")
 	at = at.Add(time.Hour)
 	s.Confirmed = s.Current
 	require.Zero(t, m.observe(s, at).Stalled, "there is nothing to confirm")
@@ -87,12 +87,12 @@ func TestProgress_TimeToLoss(t *testing.T) {
 		keeps  func(second uint64) uint64 // retained WAL bytes; the server writes 1 MiB/s
 		want   float64                    // seconds until 1 GiB is used; 0 for never
 	}{
-		"the slot has no reader":  {false, func(n uint64) uint64 { return n * mib }, 1024},
-		"a reader stands still":   {true, func(n uint64) uint64 { return n * mib }, 1024},
-		"a reader is too slow":    {true, func(n uint64) uint64 { return 600*mib + n*mib/4 }, 4096},
-		"a reader catches up":     {true, func(n uint64) uint64 { return 1000*mib - n*mib }, 0},
-		"a reader keeps up":       {true, func(n uint64) uint64 { return n % 15 * mib }, 0},
-		"a reader was just there": {false, func(uint64) uint64 { return 5 * mib }, 0},
+		"no reader":                    {false, func(n uint64) uint64 { return n * mib }, 1024},
+		"stalled reader":               {true, func(n uint64) uint64 { return n * mib }, 1024},
+		"slow reader":                  {true, func(n uint64) uint64 { return 600*mib + n*mib/4 }, 4096},
+		"reader catching up":           {true, func(n uint64) uint64 { return 1000*mib - n*mib }, 0},
+		"reader keeping up":            {true, func(n uint64) uint64 { return n % 15 * mib }, 0},
+		"reader recently disconnected": {false, func(uint64) uint64 { return 5 * mib }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -131,8 +131,8 @@ func TestMonitor_LogsProblemTransitions(t *testing.T) {
 	require.NoError(t, g.Healthy())
 	require.Contains(t, say(lost), "level=ERROR")
 	require.ErrorContains(t, g.Healthy(), "is lost")
-	require.Empty(t, say(lost), "said already")
-	require.Contains(t, say(fine()), "monitor: over")
+	require.Empty(t, say(lost), "already logged")
+	require.Contains(t, say(fine()), "monitor: problem resolved")
 	require.NoError(t, g.Healthy())
 }
 

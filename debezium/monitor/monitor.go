@@ -44,9 +44,9 @@ func New(cfg Config) *Monitor {
 		cfg.Every = 10 * time.Second
 	}
 	return &Monitor{
-		cfg: cfg, err: errors.New("the slot was not read yet"),
-		lag:    gauge(cfg.Registerer, "ebb_slot_lag_bytes", "WAL that the replication slot's reader has not confirmed."),
-		toLoss: gauge(cfg.Registerer, "ebb_slot_seconds_to_loss", "Time until PostgreSQL invalidates the slot, if its lag goes on growing; +Inf if it does not."),
+		cfg: cfg, err: errors.New("slot has not been checked yet"),
+		lag:    gauge(cfg.Registerer, "ebb_slot_lag_bytes", "Bytes of WAL that the replication slot's reader has not confirmed."),
+		toLoss: gauge(cfg.Registerer, "ebb_slot_seconds_to_loss", "Estimated seconds until PostgreSQL invalidates the slot; +Inf if its lag is not growing."),
 	}
 }
 
@@ -86,7 +86,7 @@ func (w *Monitor) check(ctx context.Context) {
 	bounded, cancel := context.WithTimeout(ctx, max(w.cfg.Every, 5*time.Second))
 	defer cancel()
 	s, err := Read(bounded, w.cfg.Pool, w.cfg.Slot)
-	w.failure.Observe(ctx, w.cfg.Logger, err, "monitor: the slot cannot be read", "slot", w.cfg.Slot)
+	w.failure.Observe(ctx, w.cfg.Logger, err, "monitor: failed to read slot", "slot", w.cfg.Slot)
 	var problems []Problem
 	if err == nil {
 		p := w.tracker.observe(s, time.Now())
@@ -119,7 +119,7 @@ func (w *Monitor) report(ctx context.Context, problems []Problem, err error) {
 	}
 	for _, p := range w.problems {
 		if !has(problems, p.ID) {
-			w.cfg.Logger.InfoContext(ctx, "monitor: over", "slot", w.cfg.Slot, "problem", p.ID)
+			w.cfg.Logger.InfoContext(ctx, "monitor: problem resolved", "slot", w.cfg.Slot, "problem", p.ID)
 		}
 	}
 	w.problems = problems

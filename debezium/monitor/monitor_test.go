@@ -107,7 +107,7 @@ func start(t *testing.T, run func(ctx context.Context) error) {
 	go func() { ended <- run(ctx) }()
 	t.Cleanup(func() {
 		stop()
-		require.NoError(t, testkit.Receive(t, ended, "an orderly end"))
+		require.NoError(t, testkit.Receive(t, ended, "graceful shutdown"))
 	})
 }
 
@@ -128,9 +128,9 @@ func TestCanary_EndToEnd(t *testing.T) {
 	c := p.canary(t, 50*time.Millisecond)
 	testkit.Eventually(t, func() (bool, string) {
 		err := c.Healthy()
-		return err != nil, "nothing streams, and the canary does not say so"
+		return err != nil, "canary did not report the stalled stream"
 	})
-	require.ErrorContains(t, c.Healthy(), "is not in Kafka")
+	require.ErrorContains(t, c.Healthy(), "has not reached Kafka")
 	r, err := relay.New(p.cfg)
 	require.NoError(t, err)
 	start(t, r.Run)

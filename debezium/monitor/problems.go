@@ -29,7 +29,7 @@ const (
 	Lost        = "slot.lost"
 	Inactive    = "slot.inactive"
 	FarBehind   = "slot.behind"
-	Stalled     = "slot.still"
+	Stalled     = "slot.stalled"
 	NearLost    = "slot.unsafe"
 	Transaction = "slot.transaction"
 )
@@ -38,14 +38,14 @@ const (
 func FindProblems(s Slot, m Progress) []Problem {
 	switch {
 	case !s.Exists:
-		return []Problem{{Missing, true, fmt.Sprintf("replication slot %s does not exist: nothing is streamed, and what is written is not kept for it", s.Name),
-			"`ebb recover` creates it, and publishes what was written meanwhile"}}
+		return []Problem{{Missing, true, fmt.Sprintf("replication slot %s does not exist: events are not being captured", s.Name),
+			"run `ebb recover` to create the slot and publish the missed events"}}
 	case s.Plugin != "pgoutput" || !s.SameDatabase:
 		return []Problem{{Foreign, true, fmt.Sprintf("replication slot %s has plugin %q and database %q", s.Name, s.Plugin, s.Database),
-			"name the slot of this database with --slot"}}
+			"use --slot to select this database's slot"}}
 	case s.Lost():
 		return []Problem{{Lost, true, fmt.Sprintf("replication slot %s is lost (%s): events in the removed WAL were not streamed", s.Name, reason(s)),
-			"`ebb recover` makes it anew, and publishes the events; set max_slot_wal_keep_size higher"}}
+			"run `ebb recover` to recreate the slot and publish the missed events; increase max_slot_wal_keep_size"}}
 	}
 	var out []Problem
 	add := func(bad bool, p Problem) {
@@ -53,15 +53,15 @@ func FindProblems(s Slot, m Progress) []Problem {
 			out = append(out, p)
 		}
 	}
-	add(s.ActivePID == 0, Problem{Inactive, false, fmt.Sprintf("replication slot %s has no reader; %s of WAL are kept for it", s.Name, size(s.Retained)),
+	add(s.ActivePID == 0, Problem{Inactive, false, fmt.Sprintf("replication slot %s has no reader and is retaining %s of WAL", s.Name, size(s.Retained)),
 		"start the relay (ebb relay) or the connector (ebb doctor)"})
 	add(s.Behind() > maxBehind, Problem{FarBehind, false, fmt.Sprintf("replication slot %s is %s behind", s.Name, size(s.Behind())),
-		"see whether its reader runs and Kafka takes records: ebb doctor"})
-	add(m.Stalled > maxStalled, Problem{Stalled, false, fmt.Sprintf("replication slot %s has not moved for %s, with %s of WAL behind it", s.Name, m.Stalled.Round(time.Second), size(s.Behind())),
-		"ebb connector restart, or restart the relay; a connector that says RUNNING may be frozen all the same"})
+		"run `ebb doctor` to check that the slot's reader is running and Kafka accepts writes"})
+	add(m.Stalled > maxStalled, Problem{Stalled, false, fmt.Sprintf("replication slot %s has not advanced for %s and is %s behind", s.Name, m.Stalled.Round(time.Second), size(s.Behind())),
+		"run `ebb connector restart` or restart the relay; a stalled connector can still report RUNNING"})
 	add(unsafe(s, m), Problem{NearLost, false, fmt.Sprintf("replication slot %s will be lost%s", s.Name, when(s, m)),
 		"let its reader catch up, or raise max_slot_wal_keep_size: ALTER SYSTEM SET max_slot_wal_keep_size = '…'; SELECT pg_reload_conf()"})
-	add(s.Oldest > maxTransaction, Problem{Transaction, false, fmt.Sprintf("a transaction that has written is open for %s: the slot cannot pass it", s.Oldest.Round(time.Second)),
+	add(s.Oldest > maxTransaction, Problem{Transaction, false, fmt.Sprintf("a write transaction has been open for %s, which holds back the slot", s.Oldest.Round(time.Second)),
 		"SELECT pid, usename, xact_start, query FROM pg_stat_activity WHERE backend_xid IS NOT NULL ORDER BY xact_start"})
 	return out
 }
@@ -77,7 +77,7 @@ func when(s Slot, m Progress) string {
 	case s.Safe == nil || *s.Safe <= 0 || s.Status == "unreserved":
 		return " at the next checkpoint"
 	case m.TimeToLoss > 0:
-		return fmt.Sprintf(" in %s: %s of WAL are left", m.TimeToLoss.Round(time.Second), size(uint64(*s.Safe)))
+		return fmt.Sprintf(" in %s (%s of WAL remaining)", m.TimeToLoss.Round(time.Second), size(uint64(*s.Safe)))
 	}
 	return fmt.Sprintf(" after another %s of WAL", size(uint64(*s.Safe)))
 }

@@ -21,19 +21,19 @@ func PublicationProblems(ctx context.Context, db Querier, name string, tables []
 			SELECT t FROM unnest($2::text[]) t WHERE NOT EXISTS (SELECT FROM pg_publication_tables WHERE pubname = $1 AND schemaname || '.' || tablename = t))
 		FROM pg_publication WHERE pubname = $1`, name, tables).Scan(&right, &missing)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return []Problem{{Publication, true, fmt.Sprintf("publication %s does not exist: nothing is streamed", name), "ebb migrate; then ebb recover, if it says so"}}, nil
+		return []Problem{{Publication, true, fmt.Sprintf("publication %s does not exist: events are not being captured", name), "run ebb migrate, then ebb recover if prompted"}}, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read publication %s: %w", name, err)
 	}
-	const fix = "ebb migrate; then ebb recover --since TIME for what was written meanwhile"
+	const fix = "run ebb migrate, then ebb recover --since TIME to publish the missed events"
 	var out []Problem
 	if !right {
 		out = append(out, Problem{Publication, true, fmt.Sprintf(
-			"publication %s has to publish inserts only, by the root of the partitions: else rows are passed over, or hold up the stream", name), fix})
+			"publication %s must publish only inserts, via the partition root; otherwise rows are skipped or block the stream", name), fix})
 	}
 	if len(missing) > 0 {
-		out = append(out, Problem{Publication, true, fmt.Sprintf("publication %s leaves out %s: their events are not streamed", name, strings.Join(missing, ", ")), fix})
+		out = append(out, Problem{Publication, true, fmt.Sprintf("publication %s does not include %s: their events are not streamed", name, strings.Join(missing, ", ")), fix})
 	}
 	return out, nil
 }

@@ -45,7 +45,7 @@ func (s Slot) String() string {
 	case s.ActivePID == 0:
 		return fmt.Sprintf("%s has no reader, %s of WAL behind", s.Name, size(s.Behind()))
 	}
-	return fmt.Sprintf("%s is read, %s of WAL behind", s.Name, size(s.Behind()))
+	return fmt.Sprintf("%s is active, %s of WAL behind", s.Name, size(s.Behind()))
 }
 
 // Querier is a connection, a pool or a transaction.

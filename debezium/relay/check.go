@@ -45,7 +45,7 @@ func Accept(ctx context.Context, cfg Config) error {
 			return err
 		}
 		if slot.holder != 0 {
-			return fmt.Errorf("accept the slot: stop its reader first: %w", &slotBusyError{slot: cfg.Slot, holder: slot.holder})
+			return fmt.Errorf("accept slot: stop its reader first: %w", &slotBusyError{slot: cfg.Slot, holder: slot.holder})
 		}
 		if err := s.ensure(ctx); err != nil {
 			return err

@@ -84,13 +84,13 @@ var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)
 func (c Config) validate() error {
 	var problems []error
 	if c.DSN == "" {
-		problems = append(problems, errors.New("DSN is empty: name the database of the outboxes"))
+		problems = append(problems, errors.New("DSN is required: specify the outbox database"))
 	}
 	if len(c.Brokers) == 0 {
-		problems = append(problems, errors.New("no brokers: name at least one as host:port"))
+		problems = append(problems, errors.New("no brokers: specify at least one as host:port"))
 	}
 	if !slotName.MatchString(c.Slot) {
-		problems = append(problems, fmt.Errorf("slot %q may have lower-case letters, digits and underscores only, up to 63", c.Slot))
+		problems = append(problems, fmt.Errorf("invalid slot name %q: use up to 63 lowercase letters, digits and underscores", c.Slot))
 	}
 	if len(problems) > 0 {
 		return fmt.Errorf("relay config: %w", errors.Join(problems...))

@@ -56,7 +56,7 @@ func (s *stream) listen(q *silence) error {
 	}
 	switch silent := time.Since(q.since); {
 	case silent > q.limit:
-		return fmt.Errorf("the server has been silent for %s", silent.Round(time.Second))
+		return fmt.Errorf("no message from the server for %s", silent.Round(time.Second))
 	case silent > q.limit/2:
 		return s.sendStatus(true)
 	}
@@ -71,16 +71,16 @@ func (s *stream) sendStatus(wantResponse bool) error {
 	now := time.Now()
 	message, err := statusUpdate(s.engine.stored.Load(), now, wantResponse)
 	if err != nil {
-		return fmt.Errorf("confirm to PostgreSQL: %w", err)
+		return fmt.Errorf("send standby status update: %w", err)
 	}
 	// Write directly to the socket, because the client library may be closing the connection on
 	// behalf of the reader goroutine.
 	conn := s.conn.PgConn().Conn()
 	if err := conn.SetWriteDeadline(now.Add(stallAfter)); err != nil {
-		return fmt.Errorf("confirm to PostgreSQL: %w", err)
+		return fmt.Errorf("send standby status update: %w", err)
 	}
 	if _, err := conn.Write(message); err != nil {
-		return fmt.Errorf("confirm to PostgreSQL: %w", err)
+		return fmt.Errorf("send standby status update: %w", err)
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func (s *stream) report() {
 func (s *stream) drain() error {
 	e := s.engine
 	if err := e.events.Flush(e.life); err != nil {
-		return fmt.Errorf("shutdown: Kafka has not taken what was on its way within the grace; it will be sent again: %w", err)
+		return fmt.Errorf("shutdown: in-flight records were not acknowledged within the grace period and will be resent: %w", err)
 	}
 	for e.life.Err() == nil && e.failure() == nil {
 		target := e.tracker.position()

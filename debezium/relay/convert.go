@@ -42,7 +42,7 @@ func raw(v []byte) ([]byte, error) { return v, nil }
 
 // errFormat returns the error for a malformed value. The error never includes the value.
 func errFormat(kind string, value []byte) error {
-	return fmt.Errorf("%d bytes are not a %s in binary form", len(value), kind)
+	return fmt.Errorf("%d bytes are not a valid binary %s", len(value), kind)
 }
 
 func jsonbText(v []byte) ([]byte, error) {

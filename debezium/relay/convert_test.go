@@ -15,15 +15,15 @@ func TestTextOf(t *testing.T) {
 		in   string // PostgreSQL binary format, hex-encoded
 		want string
 	}{
-		"uuid":                   {pgtype.UUIDOID, "4D47E19004024048BC2C89DD54343CDC", "4d47e190-0402-4048-bc2c-89dd54343cdc"},
-		"text":                   {pgtype.TextOID, "c3a9", "é"},
-		"empty text":             {pgtype.VarcharOID, "", ""},
-		"blanks of a char(2)":    {pgtype.BPCharOID, "6e20", "n "},
-		"smallint":               {pgtype.Int2OID, "8000", "-32768"},
-		"integer":                {pgtype.Int4OID, "ffffffff", "-1"},
-		"bigint beyond a double": {pgtype.Int8OID, "0020000000000001", "9007199254740993"},
-		"jsonb":                  {pgtype.JSONBOID, "017b7d", "{}"},
-		"json":                   {pgtype.JSONOID, "7b7d", "{}"},
+		"uuid":                            {pgtype.UUIDOID, "4D47E19004024048BC2C89DD54343CDC", "4d47e190-0402-4048-bc2c-89dd54343cdc"},
+		"text":                            {pgtype.TextOID, "c3a9", "é"},
+		"empty text":                      {pgtype.VarcharOID, "", ""},
+		"char(2) padding":                 {pgtype.BPCharOID, "6e20", "n "},
+		"smallint":                        {pgtype.Int2OID, "8000", "-32768"},
+		"integer":                         {pgtype.Int4OID, "ffffffff", "-1"},
+		"bigint beyond float64 precision": {pgtype.Int8OID, "0020000000000001", "9007199254740993"},
+		"jsonb":                           {pgtype.JSONBOID, "017b7d", "{}"},
+		"json":                            {pgtype.JSONOID, "7b7d", "{}"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -42,6 +42,6 @@ func TestTextOf(t *testing.T) {
 		}
 	}
 	for _, oid := range []uint32{pgtype.NumericOID, pgtype.Float8OID, pgtype.TimestamptzOID, 99999} {
-		require.Nil(t, textOf(oid), "OID %d has no text", oid)
+		require.Nil(t, textOf(oid), "OID %d has no text conversion", oid)
 	}
 }

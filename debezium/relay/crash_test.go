@@ -40,7 +40,7 @@ func TestG12_NoLossAfterKill(t *testing.T) {
 			})
 			stop := func() {
 				dead.Store(true)
-				testkit.Ended(t, &writing, "the rows")
+				testkit.Ended(t, &writing, "the writers")
 			}
 			defer stop()
 			require.Equal(t, syscall.SIGKILL, b.child(t, fault))
@@ -50,7 +50,7 @@ func TestG12_NoLossAfterKill(t *testing.T) {
 			total := int(b.settled(t, topic))
 			require.GreaterOrEqual(t, total, rows)
 			b.checkDelivered(t, topic, total, rows)
-			t.Logf("%d rows, %d copies", rows, total-rows)
+			t.Logf("%d rows, %d duplicates", rows, total-rows)
 		})
 	}
 }
@@ -98,7 +98,7 @@ func (b *bundle) checkDelivered(t *testing.T, topic string, total, rows int) {
 		id := string(r.Headers[0].Value)
 		body := fmt.Sprintf("%s %s %v", r.Key, r.Value, r.Headers)
 		if before, again := seen[id]; again {
-			require.Equal(t, before, body, "a copy of %s differs", id)
+			require.Equal(t, before, body, "duplicate of %s differs", id)
 			continue
 		}
 		seen[id] = body

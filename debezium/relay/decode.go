@@ -22,7 +22,7 @@ const (
 	cellBinary = 'b'
 )
 
-var errShortInsert = errors.New("an insert message ends before its row does")
+var errShortInsert = errors.New("truncated insert message")
 
 // insertMessage is the type byte of an insert message.
 const insertMessage = 'I'
@@ -59,7 +59,7 @@ func decodeInsert(src []byte, row []cell) (relation uint32, _ []cell, err error)
 		row = append(row, c)
 	}
 	if len(src) != 0 {
-		return 0, nil, errors.New("an insert message goes on after its row")
+		return 0, nil, errors.New("trailing data in insert message")
 	}
 	return relation, row, nil
 }

@@ -22,10 +22,10 @@ func TestDecodeInsert(t *testing.T) {
 	require.Equal(t, []cell{{kind: cellBinary, data: []byte{1, 2}}, {kind: cellNull}, {kind: cellBinary, data: []byte{}}}, row)
 	for n := range src {
 		_, _, err := decodeInsert(src[:n], nil)
-		require.Error(t, err, "cut after %d bytes", n)
+		require.Error(t, err, "truncated to %d bytes", n)
 	}
 	_, _, err = decodeInsert(append(src, 0), nil)
-	require.Error(t, err, "bytes after the row")
+	require.Error(t, err, "trailing bytes")
 }
 
 // FuzzDecodeInsert compares the decoder with the client library's for messages that both accept.

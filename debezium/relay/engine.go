@@ -135,7 +135,7 @@ func (e *engine) createTopic(name string) {
 		if err == nil || e.life.Err() != nil {
 			return
 		}
-		e.relay.cfg.Logger.Warn("relay: events wait for their topic; if it does not exist, create it", "topic", name, "error", err)
+		e.relay.cfg.Logger.Warn("relay: waiting for topic; create it if it does not exist", "topic", name, "error", err)
 		if !sleep.For(e.life, stallAfter) {
 			return
 		}
@@ -174,7 +174,7 @@ func (e *engine) recordFailed(record *kgo.Record, c commit, err error) {
 	if e.life.Err() != nil || errors.Is(err, kgo.ErrClientClosed) {
 		return
 	}
-	err = fmt.Errorf("topic %s rejects the record: %w", record.Topic, err)
+	err = fmt.Errorf("topic %s rejected the record: %w", record.Topic, err)
 	for _, own := range []error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidTopicException, kerr.InvalidRecord, kerr.InvalidTimestamp} {
 		if errors.Is(err, own) {
 			err = &RowError{Table: "an outbox", ID: string(record.Headers[0].Value), LSN: c.lsn, Err: err, fix: "change the topic or its limits (max.message.bytes)"}

@@ -14,13 +14,13 @@ type Rejection string
 const (
 	SlotMissing      Rejection = "slot missing"   // rows written since the drop were not captured
 	SlotLost         Rejection = "slot lost"      // the server has removed WAL that the slot needs
-	SlotForeign      Rejection = "slot foreign"   // slot belongs to another plugin or database
+	SlotForeign      Rejection = "foreign slot"   // slot belongs to another plugin or database
 	SlotAhead        Rejection = "slot ahead"     // confirmed past the position stored in Kafka
 	SlotUnknown      Rejection = "slot unknown"   // the state topic has other slots but not this one
 	SystemChanged    Rejection = "system changed" // different server or timeline; positions are invalid
 	WALBehind        Rejection = "WAL behind"     // WAL ends before the stored position (restored server)
 	NoPublication    Rejection = "no publication"
-	PublicationYoung Rejection = "publication young" // publication is newer than the slot's pending rows
+	PublicationYoung Rejection = "publication too new" // publication is newer than the slot's pending rows
 )
 
 // RejectedError is a non-retryable error that causes Run to exit.
@@ -53,11 +53,11 @@ type RowError struct {
 }
 
 func (e *RowError) Error() string {
-	row := "a row of " + e.Table
+	row := "row in " + e.Table
 	if e.ID != "" {
-		row += fmt.Sprintf(" with id %q", e.ID)
+		row += fmt.Sprintf(" with ID %q", e.ID)
 	}
-	return fmt.Sprintf("%s, committed at %s, cannot be published, and all later ones wait: %v; %s", row, e.LSN, e.Err, e.fix)
+	return fmt.Sprintf("%s, committed at %s, cannot be published and blocks all later rows: %v; %s", row, e.LSN, e.Err, e.fix)
 }
 
 // Unwrap returns the cause.

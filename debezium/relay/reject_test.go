@@ -48,34 +48,34 @@ func TestRun_RejectsUnsafeState(t *testing.T) {
 		prepare func(t *testing.T, b *bundle)
 		want    relay.Rejection
 	}{
-		"a slot that does not exist": {func(t *testing.T, b *bundle) {
+		"missing slot": {func(t *testing.T, b *bundle) {
 			b.cfg.Slot = testkit.Name(t, "other")
 		}, relay.SlotMissing},
-		"a slot that was dropped and made again": {func(t *testing.T, b *bundle) {
+		"recreated slot": {func(t *testing.T, b *bundle) {
 			b.runOnce(t)
 			b.exec(t, "SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 			b.exec(t, row)
 			b.exec(t, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", b.cfg.Slot)
 		}, relay.SlotAhead},
-		"a slot that was moved forward": {func(t *testing.T, b *bundle) {
+		"advanced slot": {func(t *testing.T, b *bundle) {
 			b.runOnce(t)
 			b.exec(t, row)
 			b.exec(t, "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", b.cfg.Slot)
 		}, relay.SlotAhead},
-		"a slot of another plugin": {func(t *testing.T, b *bundle) {
+		"wrong plugin": {func(t *testing.T, b *bundle) {
 			b.exec(t, "SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 			b.exec(t, "SELECT pg_create_logical_replication_slot($1, 'test_decoding')", b.cfg.Slot)
 		}, relay.SlotForeign},
-		"another server": {func(t *testing.T, b *bundle) {
+		"different server": {func(t *testing.T, b *bundle) {
 			b.storeState(t, b.cfg.Slot, `{"slot":"s","systemId":"1","timeline":1,"database":"d","lsn":64424509440,"at":"2026-01-01T00:00:00Z"}`)
 		}, relay.SystemChanged},
-		"a slot that the state topic does not know": {func(t *testing.T, b *bundle) {
+		"slot not in state topic": {func(t *testing.T, b *bundle) {
 			b.storeState(t, "some_slot", `{}`)
 		}, relay.SlotUnknown},
-		"a publication that does not exist": {func(_ *testing.T, b *bundle) {
+		"missing publication": {func(_ *testing.T, b *bundle) {
 			b.cfg.Publication = "none"
 		}, relay.NoPublication},
-		"a publication younger than the rows": {func(t *testing.T, b *bundle) {
+		"publication newer than rows": {func(t *testing.T, b *bundle) {
 			b.exec(t, "DROP PUBLICATION pub")
 			b.exec(t, row)
 			b.exec(t, "CREATE PUBLICATION pub FOR TABLE outbox WITH (publish = 'insert')")
@@ -149,7 +149,9 @@ func TestRun_KeepsConnectionWhileKafkaBlocked(t *testing.T) {
 	blocked := time.Now()
 	b.exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload)
 		SELECT gen_random_uuid(), 'o', 'k', 't', decode(repeat('ab', 1000), 'hex') FROM generate_series(1, 999)`)
-	testkit.Eventually(t, func() (bool, string) { return time.Since(blocked) > timeout+timeout/2, "the server would still wait" })
+	testkit.Eventually(t, func() (bool, string) {
+		return time.Since(blocked) > timeout+timeout/2, "shutdown would still be blocked"
+	})
 	require.Equal(t, first, reader(), "the same connection")
 	release()
 	require.EqualValues(t, 1000, b.settled(t, "outbox.event.o"))
@@ -164,9 +166,9 @@ func TestPreflight_MatchesRun(t *testing.T) {
 		prepare func(t *testing.T, b *bundle)
 		want    relay.Rejection
 	}{
-		"a slot that does not exist":  {func(t *testing.T, b *bundle) { b.cfg.Slot = testkit.Name(t, "other") }, relay.SlotMissing},
-		"a publication that does not": {func(_ *testing.T, b *bundle) { b.cfg.Publication = "none" }, relay.NoPublication},
-		"a slot that was moved forward": {func(t *testing.T, b *bundle) {
+		"missing slot":        {func(t *testing.T, b *bundle) { b.cfg.Slot = testkit.Name(t, "other") }, relay.SlotMissing},
+		"missing publication": {func(_ *testing.T, b *bundle) { b.cfg.Publication = "none" }, relay.NoPublication},
+		"advanced slot": {func(t *testing.T, b *bundle) {
 			b.runOnce(t)
 			b.exec(t, row)
 			b.exec(t, "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", b.cfg.Slot)
@@ -188,7 +190,7 @@ func TestPreflight_MatchesRun(t *testing.T) {
 	r := b.start(t)
 	b.exec(t, row)
 	b.settled(t, "outbox.event.o")
-	require.NoError(t, relay.Preflight(t.Context(), b.cfg), "while it streams")
+	require.NoError(t, relay.Preflight(t.Context(), b.cfg), "while streaming")
 	require.NoError(t, r.stop())
-	require.NoError(t, relay.Preflight(t.Context(), b.cfg), "when it has stopped")
+	require.NoError(t, relay.Preflight(t.Context(), b.cfg), "after stopping")
 }

@@ -105,12 +105,12 @@ func (r *Relay) retry(ctx context.Context, wait *time.Duration, began time.Time,
 	var bad *RowError
 	switch {
 	case errors.As(err, &busy):
-		r.cfg.Logger.WarnContext(ctx, "relay: the slot is in use, waiting", "slot", r.cfg.Slot, "holder_pid", busy.holder)
+		r.cfg.Logger.WarnContext(ctx, "relay: waiting for the slot to be released", "slot", r.cfg.Slot, "holder_pid", busy.holder)
 	case errors.As(err, &bad):
 		r.setBad(ctx, bad)
 		most = time.Minute // every attempt resends records
 	default:
-		r.cfg.Logger.WarnContext(ctx, "relay: the stream ended, connecting again", "slot", r.cfg.Slot, "error", err)
+		r.cfg.Logger.WarnContext(ctx, "relay: stream closed, reconnecting", "slot", r.cfg.Slot, "error", err)
 	}
 	if time.Since(began) > most {
 		*wait = 0
@@ -129,12 +129,12 @@ func (r *Relay) Healthy() error {
 	case h.bad != nil:
 		return h.bad
 	case !h.streaming:
-		return fmt.Errorf("relay of slot %s is not streaming: %w", r.cfg.Slot, h.last)
+		return fmt.Errorf("relay for slot %s is not streaming: %w", r.cfg.Slot, h.last)
 	case h.progress.Oldest > stallAfter:
-		return fmt.Errorf("relay of slot %s: Kafka has not acknowledged %d records, the oldest has waited since %s; check that "+
+		return fmt.Errorf("relay for slot %s: Kafka has not acknowledged %d records, the oldest pending since %s; check that "+
 			"their topics exist and the brokers are up", r.cfg.Slot, h.progress.Records, h.progress.Oldest.Round(time.Second))
 	case time.Since(h.at) > stallAfter+2*r.cfg.StatusInterval:
-		return fmt.Errorf("relay of slot %s has not reported progress since %s", r.cfg.Slot, h.at.UTC().Format(time.RFC3339))
+		return fmt.Errorf("relay for slot %s has not reported progress since %s", r.cfg.Slot, h.at.UTC().Format(time.RFC3339))
 	}
 	return nil
 }
@@ -159,7 +159,7 @@ func (r *Relay) setBad(ctx context.Context, bad *RowError) {
 	r.health.bad = bad
 	r.mu.Unlock()
 	if !known {
-		r.cfg.Logger.ErrorContext(ctx, "relay: events wait", "slot", r.cfg.Slot, "error", bad)
+		r.cfg.Logger.ErrorContext(ctx, "relay: publishing is blocked", "slot", r.cfg.Slot, "error", bad)
 	}
 }
 

@@ -89,7 +89,7 @@ func (b *bundle) start(t testing.TB) *running {
 	}()
 	stop := sync.OnceValue(func() error {
 		cancel()
-		testkit.Receive(t, done, "the relay's end")
+		testkit.Receive(t, done, "relay exit")
 		return runErr
 	})
 	t.Cleanup(func() { _ = stop() })
@@ -101,7 +101,7 @@ func (b *bundle) runToError(t testing.TB) error {
 	t.Helper()
 	ctx := testkit.Within(t)
 	err := relay.Run(ctx, b.cfg)
-	require.NoError(t, ctx.Err(), "the relay went on instead of rejecting")
+	require.NoError(t, ctx.Err(), "relay kept running, want a rejection")
 	return err
 }
 
@@ -164,7 +164,7 @@ func TestGoldenVector(t *testing.T) {
 	}, r.Headers)
 	require.Nil(t, r.Headers[4].Value, "NULL is a header with a null value")
 	require.EqualValues(t, javaPartition([]byte("42"), 12), r.Partition)
-	require.WithinDuration(t, time.Now(), r.Timestamp, time.Hour, "the record has the relay's own time")
+	require.WithinDuration(t, time.Now(), r.Timestamp, time.Hour, "record is timestamped by the relay")
 }
 
 func TestRun_MapsRowsToRecords(t *testing.T) {
@@ -185,8 +185,8 @@ func TestRun_MapsRowsToRecords(t *testing.T) {
 		"empty payload is an empty value":     {sql: []string{insert("01", "'k'", `'\x'`)}, ids: []string{"01"}, key: []byte("k"), value: []byte{}},
 		"null key is no key":                  {sql: []string{insert("01", "NULL", `'\x01'`)}, ids: []string{"01"}, key: nil, value: []byte{1}},
 		"empty key is an empty key":           {sql: []string{insert("01", "''", `'\x01'`)}, ids: []string{"01"}, key: []byte{}, value: []byte{1}},
-		"a key in any script is raw UTF-8":    {sql: []string{insert("01", "'заказ-七'", `'\x01'`)}, ids: []string{"01"}, key: []byte("заказ-七"), value: []byte{1}},
-		"a payload of one MiB":                {sql: []string{insert("01", "'k'", `'\x`+big+"'")}, ids: []string{"01"}, key: []byte("k"), value: []byte(strings.Repeat("\xab", 1<<20))},
+		"non-ASCII key is raw UTF-8":          {sql: []string{insert("01", "'заказ-七'", `'\x01'`)}, ids: []string{"01"}, key: []byte("заказ-七"), value: []byte{1}},
+		"1 MiB payload":                       {sql: []string{insert("01", "'k'", `'\x`+big+"'")}, ids: []string{"01"}, key: []byte("k"), value: []byte(strings.Repeat("\xab", 1<<20))},
 		"two rows keep their statement order": {sql: []string{insert("02", "'k'", `'\x01'`) + ";" + insert("01", "'k'", `'\x01'`)}, ids: []string{"02", "01"}, key: []byte("k"), value: []byte{1}},
 		"an update publishes nothing": {
 			sql: []string{insert("01", "'k'", `'\x01'`), "UPDATE outbox SET type = 'u'"}, ids: []string{"01"}, key: []byte("k"), value: []byte{1}},

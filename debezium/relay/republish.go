@@ -41,7 +41,7 @@ func Republish(ctx context.Context, cfg Config, since time.Time) (int, error) {
 	var holder int
 	err = conn.QueryRow(ctx, "SELECT active_pid FROM pg_replication_slots WHERE slot_name = $1 AND active", cfg.Slot).Scan(&holder)
 	if err == nil {
-		return 0, fmt.Errorf("publish events again: stop the slot's reader first: %w", &slotBusyError{slot: cfg.Slot, holder: holder})
+		return 0, fmt.Errorf("republish events: stop the slot's reader first: %w", &slotBusyError{slot: cfg.Slot, holder: holder})
 	}
 	if !errors.Is(err, pgx.ErrNoRows) {
 		return 0, fmt.Errorf("read slot %q: %w", cfg.Slot, err)
@@ -61,7 +61,7 @@ func Republish(ctx context.Context, cfg Config, since time.Time) (int, error) {
 		n, err := r.send(ctx, o, since)
 		total += n
 		if err = errors.Join(err, r.acked.Err()); err != nil {
-			return total, fmt.Errorf("publish the events of %s.%s again: %w", o.Namespace, o.RelationName, err)
+			return total, fmt.Errorf("republish events from %s.%s: %w", o.Namespace, o.RelationName, err)
 		}
 	}
 	return total, nil
@@ -141,7 +141,7 @@ func publishedOutboxes(ctx context.Context, conn *pgx.Conn, publication string) 
 		JOIN pg_attribute a ON a.attrelid = c.oid AND a.attname = ANY($2)
 		WHERE t.pubname = $1 GROUP BY 1, 2, 3 HAVING bool_or(a.attname = 'aggregatetype') ORDER BY 1`, publication, names)
 	if err != nil {
-		return nil, fmt.Errorf("read the tables of publication %q: %w", publication, err)
+		return nil, fmt.Errorf("list tables of publication %q: %w", publication, err)
 	}
 	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (*pglogrepl.RelationMessage, error) {
 		m := new(pglogrepl.RelationMessage)
@@ -154,7 +154,7 @@ func publishedOutboxes(ctx context.Context, conn *pgx.Conn, publication string) 
 		return m, err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read the tables of publication %q: %w", publication, err)
+		return nil, fmt.Errorf("list tables of publication %q: %w", publication, err)
 	}
 	return out, nil
 }

@@ -16,8 +16,8 @@ import (
 func TestRepublish_SendsIdenticalRecords(t *testing.T) {
 	t.Parallel()
 	for name, ddl := range map[string]string{
-		"an outbox of Ebb": goldenTable,
-		"one of another service": `CREATE TYPE kind AS ENUM ('paid'); CREATE DOMAIN number AS bigint;
+		"Ebb outbox": goldenTable,
+		"third-party outbox": `CREATE TYPE kind AS ENUM ('paid'); CREATE DOMAIN number AS bigint;
 			CREATE TABLE outbox (payload jsonb, id bigserial PRIMARY KEY, aggregatetype varchar(255), aggregateid number, type kind, dropped int);
 			ALTER TABLE outbox DROP COLUMN dropped`,
 	} {
@@ -33,7 +33,7 @@ func TestRepublish_SendsIdenticalRecords(t *testing.T) {
 			}
 			require.EqualValues(t, n, b.settled(t, topic))
 			_, err := relay.Republish(t.Context(), b.cfg, time.Time{})
-			require.ErrorContains(t, err, "in use", "a later event could overtake")
+			require.ErrorContains(t, err, "in use", "a later event could be published first")
 			require.NoError(t, r.stop())
 
 			sent, err := relay.Republish(t.Context(), b.cfg, time.Time{})

@@ -47,7 +47,7 @@ type column struct {
 }
 
 // errNoOutbox indicates that a table lacks the column that determines the topic.
-var errNoOutbox = errors.New("the table is no outbox: it has no column aggregatetype")
+var errNoOutbox = errors.New("not an outbox table: missing column aggregatetype")
 
 // relation builds a table's plan from its Relation message, which the server sends before the first
 // row and after each schema change.
@@ -99,18 +99,18 @@ const firstUserOID = 16384
 func (r *router) column(columns []*pglogrepl.RelationMessageColumn, name string, conversion func(uint32) convertFunc) (column, error) {
 	index := slices.IndexFunc(columns, func(c *pglogrepl.RelationMessageColumn) bool { return c.Name == name })
 	if index < 0 {
-		return column{}, &columnError{name, "does not exist, or is not published"}
+		return column{}, &columnError{name, "does not exist or is not published"}
 	}
 	oid := columns[index].DataType
 	if oid >= firstUserOID {
 		var err error
 		if oid, err = r.baseType(oid); err != nil {
-			return column{}, fmt.Errorf("read the type of column %s: %w", name, err)
+			return column{}, fmt.Errorf("read type of column %s: %w", name, err)
 		}
 	}
 	convert := conversion(oid)
 	if convert == nil {
-		return column{}, &columnError{name, "has a type that the relay cannot write; text, json, uuid and whole numbers are possible, and bytea for the payload"}
+		return column{}, &columnError{name, "has an unsupported type; use text, json, uuid or an integer type, or bytea for the payload"}
 	}
 	return column{index: index, convert: convert}, nil
 }
@@ -125,7 +125,7 @@ func (r *router) record(insert []byte) (*kgo.Record, error) {
 	relation := binary.BigEndian.Uint32(insert)
 	p, known := r.plans[relation]
 	if !known {
-		return nil, fmt.Errorf("a row of relation %d came before its description", relation)
+		return nil, fmt.Errorf("received a row for unknown relation %d", relation)
 	}
 	if p == nil {
 		return nil, nil
@@ -135,7 +135,7 @@ func (r *router) record(insert []byte) (*kgo.Record, error) {
 		return nil, err
 	}
 	if len(r.row) != p.columns {
-		return nil, fmt.Errorf("a row of %s has %d columns instead of %d", p.table, len(r.row), p.columns)
+		return nil, fmt.Errorf("row in %s has %d columns, expected %d", p.table, len(r.row), p.columns)
 	}
 	return r.checked(p, r.row)
 }
@@ -144,7 +144,7 @@ func (r *router) record(insert []byte) (*kgo.Record, error) {
 func (r *router) checked(p *plan, row []cell) (*kgo.Record, error) {
 	record, id, err := p.record(row)
 	if n := size(record); err == nil && n > r.most {
-		err = fmt.Errorf("it has %d bytes, and a record at most %d", n, r.most)
+		err = fmt.Errorf("record size of %d bytes exceeds the limit of %d", n, r.most)
 	}
 	if err != nil {
 		return nil, &RowError{Table: p.table, ID: string(id), Err: err}
@@ -171,9 +171,9 @@ func (p *plan) record(row []cell) (_ *kgo.Record, id []byte, err error) {
 	switch {
 	case err != nil:
 	case id == nil:
-		err = errors.New("the id is null")
+		err = errors.New("column id is null")
 	case len(route) == 0 || !validTopic(record.Topic):
-		err = fmt.Errorf("aggregatetype %q makes no topic: it has 1 to %d of the characters a-z A-Z 0-9 . _ -", route, maxTopic-len(schemas.TopicPrefix))
+		err = fmt.Errorf("aggregatetype %q is not valid in a topic name: use 1 to %d characters from a-z A-Z 0-9 . _ -", route, maxTopic-len(schemas.TopicPrefix))
 	}
 	return record, id, err
 }
@@ -186,7 +186,7 @@ func (c column) value(row []cell) ([]byte, error) {
 	case cellBinary:
 		return c.convert(cell.data)
 	default:
-		return nil, fmt.Errorf("a value came in form %q instead of binary", cell.kind)
+		return nil, fmt.Errorf("unexpected value format %q, expected binary", cell.kind)
 	}
 }
 

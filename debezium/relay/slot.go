@@ -50,7 +50,7 @@ type slotState struct {
 func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, s slotState, err error) {
 	id, err := pglogrepl.IdentifySystem(ctx, conn.PgConn())
 	if err != nil {
-		return system, s, fmt.Errorf("identify the server: %w", err)
+		return system, s, fmt.Errorf("identify system: %w", err)
 	}
 	system = System{ID: id.SystemID, Timeline: id.Timeline, Database: id.DBName}
 	var plugin, database, lost string
@@ -63,14 +63,14 @@ func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, 
 		Scan(&plugin, &database, &lost, &s.holder, &s.confirmed, &s.end)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		err = reject(SlotMissing, "replication slot %q does not exist: events since it was dropped were not streamed; `ebb recover` creates it and publishes them", name)
+		err = reject(SlotMissing, "replication slot %q does not exist, so events were not streamed; run `ebb recover` to create it and publish them", name)
 	case err != nil:
 		err = fmt.Errorf("read slot %q: %w", name, err)
 	case plugin != "pgoutput" || database != system.Database:
-		err = reject(SlotForeign, "replication slot %q has plugin %q and database %q: name the slot that was made for this database", name, plugin, database)
+		err = reject(SlotForeign, "replication slot %q has plugin %q and database %q: use a slot created for this database", name, plugin, database)
 	case lost != "":
 		err = reject(SlotLost, "replication slot %q is lost (%s): events in the removed WAL were not streamed (see max_slot_wal_keep_size); "+
-			"`ebb recover` makes the slot anew and publishes them", name, lost)
+			"run `ebb recover` to recreate the slot and republish them", name, lost)
 	}
 	return system, s, err
 }
@@ -80,22 +80,22 @@ func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, 
 func judge(cfg Config, system System, slot slotState, stored *Position, known []string) error {
 	switch {
 	case stored == nil && len(known) > 0:
-		return reject(SlotUnknown, "state topic %q has positions of %s and none of slot %q: check the slot's name; if it "+
-			"is new, `ebb recover` publishes what was not streamed and accepts it", cfg.StateTopic, strings.Join(known, ", "), cfg.Slot)
+		return reject(SlotUnknown, "state topic %q has positions for %s but not for slot %q: check the slot name; if the slot "+
+			"is new, run `ebb recover` to publish the missed events and accept it", cfg.StateTopic, strings.Join(known, ", "), cfg.Slot)
 	case stored == nil:
 		return nil // accept the slot on first start
 	case stored.System != system:
-		return reject(SystemChanged, "slot %q was streamed from %s, this server is %s: it was restored, failed over or "+
-			"replaced; `ebb recover` compares it with Kafka and accepts it", cfg.Slot, stored.System, system)
+		return reject(SystemChanged, "slot %q was last streamed from %s, but this server is %s: it was restored, failed over or "+
+			"replaced; run `ebb recover` to reconcile it with Kafka and accept it", cfg.Slot, stored.System, system)
 	case slot.confirmed > stored.LSN:
 		// The position is written before the slot is confirmed, so the slot can be behind but never
 		// ahead.
-		return reject(SlotAhead, "replication slot %q stands at %s, but Kafka has acknowledged only up to %s: events between may be "+
-			"missing; `ebb recover` publishes them", cfg.Slot, slot.confirmed, stored.LSN)
+		return reject(SlotAhead, "replication slot %q is at %s, but Kafka has acknowledged only up to %s: events may be "+
+			"missing; run `ebb recover` to publish them", cfg.Slot, slot.confirmed, stored.LSN)
 	case slot.end < stored.LSN:
 		// Rows written below the stored position would be skipped.
-		return reject(WALBehind, "the server's WAL ends at %s, and Kafka has what was in it up to %s: the database was restored; `ebb recover` "+
-			"compares it with Kafka and accepts slot %q", slot.end, stored.LSN, cfg.Slot)
+		return reject(WALBehind, "the server's WAL ends at %s, but Kafka has events up to %s: the database was restored; run `ebb recover` "+
+			"to reconcile it with Kafka and accept slot %q", slot.end, stored.LSN, cfg.Slot)
 	}
 	return nil
 }
@@ -104,10 +104,10 @@ func checkPublication(ctx context.Context, conn *pgx.Conn, publication string) e
 	var exists bool
 	err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_publication WHERE pubname = $1)", publication).Scan(&exists)
 	if err != nil {
-		return fmt.Errorf("look for publication %q: %w", publication, err)
+		return fmt.Errorf("look up publication %q: %w", publication, err)
 	}
 	if !exists {
-		return reject(NoPublication, "publication %q does not exist: `ebb migrate` creates it, and then the slot", publication)
+		return reject(NoPublication, "publication %q does not exist: run `ebb migrate` to create the publication and the slot", publication)
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func positionAt(slot string, system System, lsn pglogrepl.LSN) Position {
 func (p Position) record(topic string) (*kgo.Record, error) {
 	value, err := json.Marshal(p)
 	if err != nil {
-		return nil, fmt.Errorf("encode a position: %w", err)
+		return nil, fmt.Errorf("encode position: %w", err)
 	}
 	return &kgo.Record{Topic: topic, Key: []byte(p.Slot), Value: value}, nil
 }
@@ -76,7 +76,7 @@ func (s *state) ensure(ctx context.Context) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("create the state topic %q: %w", s.topic, err)
+		return fmt.Errorf("create state topic %q: %w", s.topic, err)
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func (s *state) load(ctx context.Context, slot string) (found *Position, known [
 		}
 		found = new(Position)
 		if err := json.Unmarshal(r.Value, found); err != nil {
-			return nil, nil, fmt.Errorf("state topic %q: a position of %d bytes is not the expected JSON: %w", s.topic, len(r.Value), err)
+			return nil, nil, fmt.Errorf("state topic %q: invalid position record (%d bytes): %w", s.topic, len(r.Value), err)
 		}
 	}
 	return found, slices.Sorted(maps.Keys(seen)), nil

@@ -43,13 +43,13 @@ type slotBusyError struct {
 }
 
 func (e *slotBusyError) Error() string {
-	return fmt.Sprintf("slot %q is in use by the server process %d", e.slot, e.holder)
+	return fmt.Sprintf("slot %q is in use by server process %d", e.slot, e.holder)
 }
 
 // batchOverhead is the number of bytes reserved for framing in a single-record batch.
 const batchOverhead = 512
 
-var errStreamEnded = errors.New("the server ended the stream")
+var errStreamEnded = errors.New("server closed the replication stream")
 
 // stream connects, runs the safety checks, and streams until ctx is canceled or the connection is
 // lost.
@@ -64,7 +64,7 @@ func (e *engine) stream(ctx context.Context) error {
 	defer s.disconnect()
 	if e.relay.cfg.Admit != nil {
 		if err := e.relay.cfg.Admit(connectCtx); err != nil {
-			return fmt.Errorf("admit the database: %w", err)
+			return fmt.Errorf("verify database: %w", err)
 		}
 	}
 	start, err := e.admit(connectCtx, conn)
@@ -130,7 +130,7 @@ func (e *engine) restore(ctx context.Context, system System, slot slotState) err
 			return err
 		}
 		stored = &first
-		e.relay.cfg.Logger.InfoContext(ctx, "relay: first start of the slot", "slot", cfg.Slot, "at", slot.confirmed.String())
+		e.relay.cfg.Logger.InfoContext(ctx, "relay: no stored position for slot", "slot", cfg.Slot, "at", slot.confirmed.String())
 	}
 	e.stored.Store(uint64(stored.LSN))
 	e.tracker.start(stored.LSN)
@@ -238,14 +238,14 @@ func (s *stream) notice(msg *pgproto3.NoticeResponse) error {
 
 func (s *stream) youngPublication() error {
 	cfg := s.engine.relay.cfg
-	return reject(PublicationYoung, "publication %q is younger than WAL that slot %q has still to decode; `ebb recover` makes the slot anew and "+
-		"publishes the rows between", cfg.Publication, cfg.Slot)
+	return reject(PublicationYoung, "publication %q is newer than the pending WAL of slot %q; run `ebb recover` to recreate the slot and "+
+		"publish the missed events", cfg.Publication, cfg.Slot)
 }
 
 // copyData handles a replication protocol message.
 func (s *stream) copyData(ctx context.Context, data []byte) error {
 	if len(data) == 0 {
-		return errors.New("the server sent an empty message")
+		return errors.New("empty replication message")
 	}
 	switch data[0] {
 	case pglogrepl.PrimaryKeepaliveMessageByteID:
@@ -258,11 +258,11 @@ func (s *stream) copyData(ctx context.Context, data []byte) error {
 	case pglogrepl.XLogDataByteID:
 		// The start LSN, end LSN and timestamp (8 bytes each) precede the output plugin message.
 		if len(data) < 26 {
-			return fmt.Errorf("a data message has only %d bytes", len(data))
+			return fmt.Errorf("truncated data message (%d bytes)", len(data))
 		}
 		return s.change(ctx, data[25:])
 	default:
-		return fmt.Errorf("the server sent a message of unknown type %q", data[0])
+		return fmt.Errorf("unknown replication message type %q", data[0])
 	}
 }
 
@@ -295,7 +295,7 @@ func (s *stream) change(ctx context.Context, data []byte) error {
 		s.promise = e.promise(s.tx, s.commit)
 	case *pglogrepl.CommitMessage:
 		if s.tx == nil {
-			return errors.New("a commit came without its begin")
+			return errors.New("received a commit outside a transaction")
 		}
 		e.tracker.commit(s.tx, m.TransactionEndLSN)
 		e.received = m.TransactionEndLSN
@@ -316,7 +316,7 @@ func (s *stream) change(ctx context.Context, data []byte) error {
 
 func (s *stream) insert(ctx context.Context, data []byte) error {
 	if s.tx == nil {
-		return errors.New("a row came outside a transaction")
+		return errors.New("received a row outside a transaction")
 	}
 	record, err := s.router.record(data)
 	if err != nil {
@@ -339,8 +339,8 @@ func (s *stream) leaveOut(ctx context.Context, relation uint32, err error) error
 	}
 	cfg := s.engine.relay.cfg
 	bad.LSN = s.commit.lsn
-	bad.fix = fmt.Sprintf("to leave out such rows of the table, run ALTER PUBLICATION %s DROP TABLE %s; then correct it, publish it again with "+
-		"ebb migrate --outbox %s, and insert their events again", cfg.Publication, bad.Table, bad.Table)
+	bad.fix = fmt.Sprintf("to skip these rows, run ALTER PUBLICATION %s DROP TABLE %s; then fix the table, add it back with "+
+		"ebb migrate --outbox %s, and reinsert the skipped events", cfg.Publication, bad.Table, bad.Table)
 	for {
 		var all, published bool
 		if err := s.ask(`SELECT puballtables, EXISTS (SELECT FROM pg_get_publication_tables(pubname::text) t WHERE t.relid = $2)
@@ -348,7 +348,7 @@ func (s *stream) leaveOut(ctx context.Context, relation uint32, err error) error
 			return err
 		}
 		if !published || all && errors.Is(bad.Err, errNoOutbox) {
-			cfg.Logger.WarnContext(ctx, "relay: left out, since the table is not published as an outbox", "table", bad.Table, "id", bad.ID, "reason", bad.Err)
+			cfg.Logger.WarnContext(ctx, "relay: skipped row from a table that is not a published outbox", "table", bad.Table, "id", bad.ID, "reason", bad.Err)
 			return nil
 		}
 		s.engine.relay.setBad(ctx, bad)
@@ -392,7 +392,7 @@ func (s *stream) ask(sql string, args []any, into ...any) error {
 func (s *stream) unexpected(relation uint32, what string) {
 	if p := s.router.plans[relation]; p != nil && !s.warned[relation] {
 		s.warned[relation] = true
-		s.engine.relay.cfg.Logger.Warn("relay: an outbox row was changed, which publishes nothing; make the publication insert-only",
+		s.engine.relay.cfg.Logger.Warn("relay: ignoring change to an outbox row; make the publication insert-only",
 			"table", p.table, "change", what)
 	}
 }

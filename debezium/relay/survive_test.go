@@ -123,7 +123,7 @@ func TestBrokerRestart(t *testing.T) {
 	b.cluster, err = kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(port), kfake.DataDir(dir))
 	require.NoError(t, err)
 	t.Cleanup(b.cluster.Close)
-	testkit.Ended(t, &writing, "the rows")
+	testkit.Ended(t, &writing, "the writers")
 	total := int(b.settled(t, "outbox.event.o"))
 	b.checkDelivered(t, "outbox.event.o", total, 3000)
 	require.NoError(t, r.stop())
@@ -141,7 +141,7 @@ func TestShutdown_BoundedWhileKafkaDown(t *testing.T) {
 	b.cluster.Close()
 	b.exec(t, row)
 	testkit.Eventually(t, func() (bool, string) {
-		return r.Progress().Records > 0, "no record waits for Kafka"
+		return r.Progress().Records > 0, "no records are pending"
 	})
 	require.NoError(t, r.stop())
 
@@ -185,14 +185,14 @@ func TestServerRestart(t *testing.T) {
 	b.start(t)
 	b.write(t, 0, 500)
 
-	require.NoError(t, server.Stop(ctx), "a relay that is up must not hold the shutdown back")
+	require.NoError(t, server.Stop(ctx), "a running relay must not block shutdown")
 	server = start()
 	require.EqualValues(t, 500, b.settled(t, "outbox.event.o"), "a clean restart of the server sends nothing twice")
 	b.exec(t, "DELETE FROM outbox")
 	b.write(t, 0, 500)
 
 	require.NoError(t, syscall.Kill(postmaster(t, b.dir), syscall.SIGKILL))
-	testkit.Receive(t, server.Done(), "the server's end")
+	testkit.Receive(t, server.Done(), "server exit")
 	start()
 	b.exec(t, "DELETE FROM outbox")
 	b.write(t, 0, 500)

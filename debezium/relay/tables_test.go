@@ -54,10 +54,10 @@ func TestRun_NoRowsSkippedAcrossDDL(t *testing.T) {
 		"moved to another schema":        {shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), "CREATE SCHEMA s; ALTER TABLE shop SET SCHEMA s", row("s.shop", "2")},
 		"dropped":                        {shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1") + ";" + row("shop", "2") + "; DROP TABLE shop"},
 		"truncated":                      {shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), "TRUNCATE shop", row("shop", "2")},
-		"a column more":                  {shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), "ALTER TABLE shop ADD COLUMN more int DEFAULT 7", row("shop", "2")},
-		"a partition attached": {leaves, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"),
+		"column added":                   {shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), "ALTER TABLE shop ADD COLUMN more int DEFAULT 7", row("shop", "2")},
+		"partition attached": {leaves, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"),
 			"CREATE TABLE shop_2 (LIKE shop); ALTER TABLE shop ATTACH PARTITION shop_2 FOR VALUES IN ('2')", row("shop", "2")},
-		"published by its partitions": {leaves, "ALTER PUBLICATION pub SET (publish_via_partition_root = false)", "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"),
+		"published per partition": {leaves, "ALTER PUBLICATION pub SET (publish_via_partition_root = false)", "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"),
 			"CREATE TABLE shop_2 PARTITION OF shop FOR VALUES IN ('2')", row("shop", "2")},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -94,13 +94,13 @@ func TestRun_AllTablesPublication(t *testing.T) {
 func TestRun_BadRowBlocksUntilTableUnpublished(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ table, row, says string }{
-		"no outbox":                 {"id int", "1", "no column aggregatetype"},
-		"no payload":                {"id int, aggregatetype text, aggregateid text", "1, 'o', 'k'", "column payload does not exist"},
-		"amounts as keys":           {"id int, aggregatetype text, aggregateid numeric, payload text", "1, 'o', 1.5, ''", "column aggregateid has a type"},
-		"an id of null":             {"id int, aggregatetype text, aggregateid text, payload text", "NULL, 'o', 'k', ''", "the id is null"},
-		"no aggregate type":         {"id int, aggregatetype text, aggregateid text, payload text", "1, NULL, 'k', ''", "makes no topic"},
-		"a type that is no topic":   {"id int, aggregatetype text, aggregateid text, payload text", "1, 'a b', 'k', ''", `"a b" makes no topic`},
-		"a payload that is too big": {"id int, aggregatetype text, aggregateid text, payload text", "1, 'o', 'k', repeat('x', 70000)", "it has 700"},
+		"not an outbox":          {"id int", "1", "missing column aggregatetype"},
+		"no payload":             {"id int, aggregatetype text, aggregateid text", "1, 'o', 'k'", "column payload does not exist"},
+		"numeric key":            {"id int, aggregatetype text, aggregateid numeric, payload text", "1, 'o', 1.5, ''", "column aggregateid has an unsupported type"},
+		"null ID":                {"id int, aggregatetype text, aggregateid text, payload text", "NULL, 'o', 'k', ''", "column id is null"},
+		"no aggregate type":      {"id int, aggregatetype text, aggregateid text, payload text", "1, NULL, 'k', ''", "is not valid in a topic name"},
+		"invalid aggregate type": {"id int, aggregatetype text, aggregateid text, payload text", "1, 'a b', 'k', ''", `"a b" is not valid in a topic name`},
+		"oversized payload":      {"id int, aggregatetype text, aggregateid text, payload text", "1, 'o', 'k', repeat('x', 70000)", "record size of 700"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -93,6 +93,6 @@ func TestTracker_MatchesModel(t *testing.T) {
 			e.pending--
 			tracker.ack(e.tx)
 		}
-		require.Equal(t, want(), tracker.position(), "when all is acknowledged")
+		require.Equal(t, want(), tracker.position(), "after all records are acknowledged")
 	})
 }

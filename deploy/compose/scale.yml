@@ -1,11 +1,12 @@
-# The stack with three brokers and two Connect workers: one of each may die in the middle, and nothing stops for long.
-# docs/operations/compose.md says more.
+# Runs the stack with three brokers and two Connect workers, so it tolerates the loss of one of
+# each. See docs/operations/compose.md.
 #
 #   docker compose --file docker-compose.yml --file deploy/compose/scale.yml up --detach --build --wait --scale consumers=3
 
 x-kafka: &kafka
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka:9093,2@kafka-2:9093,3@kafka-3:9093
-  # Three copies, of which two must have a record before it counts: a broker may die, and what was acknowledged does not die with it.
+  # Three replicas, two of which must acknowledge a write, so losing a broker loses no acknowledged
+  # records.
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   KAFKA_MIN_INSYNC_REPLICAS: 2
   KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 3
@@ -13,11 +14,11 @@ x-kafka: &kafka
   KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: 2
   KAFKA_UNCLEAN_LEADER_ELECTION_ENABLE: "false"
 
-# A client begins with any broker that answers, and learns of the others.
+# Clients bootstrap from any reachable broker and discover the rest.
 x-brokers: &brokers
   environment: { EBB_BROKERS: "kafka:9092,kafka-2:9092,kafka-3:9092" }
 
-x-brokers-are-well: &brokers-are-well
+x-brokers-healthy: &brokers-healthy
   kafka: { condition: service_healthy }
   kafka-2: { condition: service_healthy }
   kafka-3: { condition: service_healthy }
@@ -28,11 +29,12 @@ x-connect: &connect
   CONNECT_OFFSET_STORAGE_REPLICATION_FACTOR: 3
   CONNECT_STATUS_STORAGE_REPLICATION_FACTOR: 3
 
-# Six Java processes start at once.
+# Six JVMs start concurrently.
 x-slow: &slow { start_period: 300s }
 
 services:
-  # The first one's port on the host is of use only while the brokers' names are known there too: HOST is advertised by it alone.
+  # Only the first broker advertises HOST, so its host port is useful only if the broker names also
+  # resolve on the host.
   kafka:
     environment: *kafka
     healthcheck: *slow
@@ -57,23 +59,24 @@ services:
     volumes: !override ["kafka-3:/var/lib/kafka/data"]
     ports: !reset []
 
-  # Workers of one group share the connectors; when one dies, the other takes over its own after the rebalance delay.
+  # Workers in a group share the connectors. If one dies, the other takes over after the rebalance
+  # delay.
   connect:
     environment: *connect
-    depends_on: *brokers-are-well
+    depends_on: *brokers-healthy
     healthcheck: *slow
   connect-2:
     extends: { file: docker-compose.yml, service: connect }
     environment: *connect
     healthcheck: *slow
-    depends_on: *brokers-are-well
+    depends_on: *brokers-healthy
     ports: !reset []
 
   registry:
     healthcheck: *slow
   migrate:
     <<: *brokers
-    depends_on: *brokers-are-well
+    depends_on: *brokers-healthy
   connector:
     <<: *brokers
     depends_on:

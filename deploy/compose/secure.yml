@@ -1,12 +1,13 @@
-# The stack with TLS and passwords: Kafka by TLS and SCRAM with an ACL per user, PostgreSQL by TLS (verify-full), the schema registry and the
-# REST API of Kafka Connect inside only. docs/operations/compose.md says what this is and what it is not.
+# Runs the stack with TLS and authentication. Kafka uses TLS, SCRAM and per-user ACLs, and
+# PostgreSQL uses TLS (verify-full). The schema registry and the Kafka Connect REST API are on an
+# internal network. See docs/operations/compose.md for scope and limitations.
 #
 #   docker compose --file docker-compose.yml --file deploy/compose/secure.yml up --detach --build --wait
 #
-# Certificates and passwords are made at the first start, into a volume per container; none is in a file of this repository, in the
-# environment or on a command line.
+# Certificates and passwords are generated on first start and stored in one volume per container.
+# They never appear in the repository, the environment or a command line.
 
-x-secrets-made: &secrets-made
+x-secrets-ready: &secrets-ready
   secrets: { condition: service_completed_successfully }
 
 x-kafka-client: &kafka-client
@@ -17,7 +18,7 @@ x-secure: &secure
   build: { context: ., target: secure }
   image: ${EBB_IMAGE}-secure
   pull_policy: never
-  user: "0:0" # volumes begin as root's
+  user: "0:0" # new volumes are owned by root
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -55,7 +56,7 @@ services:
       - pipeline:/secrets/pipeline
       - console:/secrets/console
       - monitor:/secrets/monitor
-  # Users of Kafka and what they may do.
+  # Creates the Kafka users and their ACLs.
   grants:
     <<: *secure
     command: [grants, --brokers=kafka:9095, /run/ebb]
@@ -64,7 +65,7 @@ services:
       kafka: { condition: service_healthy }
 
   postgres:
-    # The server wants a key that is its own user's alone.
+    # PostgreSQL requires a key file that only its own user can read.
     entrypoint:
       - bash
       - -c
@@ -102,11 +103,12 @@ services:
     volumes:
       - postgres-secrets:/run/ebb:ro
       - ./deploy/compose/secure/pg_hba.conf:/etc/ebb/pg_hba.conf:ro
-    depends_on: *secrets-made
+    depends_on: *secrets-ready
 
   kafka:
     environment:
-      # Clients log in by SCRAM; brokers and the administrator, who makes those users, by a certificate.
+      # Clients authenticate with SCRAM. Brokers and the administrator, who creates the SCRAM users,
+      # use certificates.
       KAFKA_LISTENERS: INTERNAL://:9092,CONTROLLER://:9093,HOST://:9094,BROKER://:9095
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://kafka:9092,HOST://127.0.0.1:${KAFKA_PORT},BROKER://kafka:9095
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:SASL_SSL,HOST:SASL_SSL,BROKER:SSL,CONTROLLER:SSL
@@ -123,7 +125,7 @@ services:
       KAFKA_AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer
       KAFKA_SUPER_USERS: User:CN=kafka;User:CN=admin
     volumes: ["kafka-secrets:/run/ebb:ro"]
-    depends_on: *secrets-made
+    depends_on: *secrets-ready
 
   registry:
     networks: !override [inside]
@@ -151,12 +153,12 @@ services:
       CONNECT_CONFIG_PROVIDERS_DIRECTORY_PARAM_ALLOWED_PATHS: /run/ebb
       EBB_CDC_PASSWORD: !reset null
       EBB_CDC_SSLMODE: verify-full
-    ports: !reset [] # it asks nobody who he is
+    ports: !reset [] # it has no authentication
     volumes: ["connect-secrets:/run/ebb:ro"]
     depends_on:
       grants: { condition: service_completed_successfully }
 
-  migrate: # the owner of the tables, and the user of Kafka that may create topics
+  migrate: # owns the tables and may create Kafka topics
     networks: [default, inside]
     environment:
       EBB_KAFKA_CA: /run/setup/ca.pem
@@ -200,7 +202,7 @@ services:
     networks: [default, inside] # for `docker compose exec monitor ebb doctor`
 
 networks:
-  # Nothing outside reaches it, and nothing in it alone reaches the outside.
+  # An internal network with no route in or out.
   inside: { internal: true }
 
 volumes:

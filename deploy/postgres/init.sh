@@ -1,6 +1,7 @@
 #!/bin/bash
-# Makes the databases and the roles that log in, when the data directory is made. What each may do is in the migrations.
-# A password is in its variable, or in the file that the variable with _FILE at its end names.
+# Creates the databases and login roles when the data directory is initialized. The migrations grant
+# their privileges. Each password is read from its variable, or from the file named by the same
+# variable with a _FILE suffix.
 set -euo pipefail
 for name in {EBB,PRODUCER,PIPELINE,CONSOLE,CDC,REGISTRY}_DB_PASSWORD; do
   file=${name}_FILE

@@ -5,7 +5,7 @@ global:
 rule_files: [alerts.yml]
 
 scrape_configs:
-  # Every role serves /metrics; all replicas of a service have one name.
+  # Every service exposes /metrics. Its replicas share one DNS name.
   - job_name: ebb
     dns_sd_configs:
       - names: [producer, console, consumers, compensator, monitor]

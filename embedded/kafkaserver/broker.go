@@ -57,7 +57,7 @@ func (c BrokerConfig) withDefaults() BrokerConfig {
 func (c BrokerConfig) validate() error {
 	var errs []error
 	if c.DataDir == "" {
-		errs = append(errs, errors.New("setting DataDir is missing"))
+		errs = append(errs, errors.New("missing DataDir"))
 	}
 	return errors.Join(append(errs, checkLoopback(c.Addr))...)
 }

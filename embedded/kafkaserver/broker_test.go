@@ -93,14 +93,14 @@ func TestBroker_SurvivesRestart(t *testing.T) {
 	require.NoError(t, err)
 	c.Close()
 	require.NoError(t, first.Close())
-	require.NoError(t, first.Close(), "closing twice is fine")
+	require.NoError(t, first.Close(), "Close is idempotent")
 
 	second := startBroker(t, dir)
 	require.Equal(t, first.Addr(), second.Addr(), "the port is kept")
 	require.Equal(t, map[string]int{"v": 1}, readAll(t, second.Addr(), "a", 1))
 	after, err := kadm.NewClient(newKafka(t, second.Addr())).ListTopics(t.Context(), "a")
 	require.NoError(t, err)
-	require.Equal(t, before["a"].ID, after["a"].ID, "it is the same topic, not a new one")
+	require.Equal(t, before["a"].ID, after["a"].ID, "the topic ID is preserved")
 }
 
 func TestBroker_SurvivesKill(t *testing.T) {
@@ -210,7 +210,7 @@ func TestEnsureTopics(t *testing.T) {
 		Name: "a", Partitions: 3, Wanted: 6, Configs: []topics.ConfigResult{{Key: "retention.ms", Wanted: "7", Have: "3600000"}},
 	}}, results)
 	require.Len(t, results[0].Differences(), 2)
-	require.Equal(t, int32(3), ensure(t, b.Addr(), changed)[0].Partitions, "still not changed")
+	require.Equal(t, int32(3), ensure(t, b.Addr(), changed)[0].Partitions, "still unchanged")
 }
 
 func TestEnsureTopics_Concurrent(t *testing.T) {
@@ -237,7 +237,7 @@ func TestEnsureTopics_Concurrent(t *testing.T) {
 func TestEnsureTopics_Errors(t *testing.T) {
 	t.Parallel()
 	_, err := topics.Ensure(t.Context(), nil, []topics.Spec{{}, {Name: "a"}, {Name: "a", Partitions: 1}, {Name: "b", Partitions: 1, ReplicationFactor: -1}})
-	for _, part := range []string{"no broker", "topic 1 has no name", "a: 0 partitions", "given twice", "negative"} {
+	for _, part := range []string{"no broker", "topic 1 has no name", "a: partition count must be at least 1, got 0", "duplicate topic", "negative"} {
 		require.ErrorContains(t, err, part)
 	}
 	b := startBroker(t, t.TempDir())

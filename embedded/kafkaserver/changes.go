@@ -21,7 +21,7 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("registry file %s, line %d: %s; restore it from a copy, since records refer to the ids in it", e.Path, e.Line, e.Detail)
+	return fmt.Sprintf("registry file %s, line %d: %s; restore it from a backup, because records refer to its schema IDs", e.Path, e.Line, e.Detail)
 }
 
 // change is one line of the registry file. It adds a schema to a subject.
@@ -50,7 +50,7 @@ func openChanges(path string, log *slog.Logger, replay func(change) error) (_ *o
 	if whole < len(data) {
 		// A crash truncated this line before the response was sent, so no client has seen the
 		// change.
-		log.Warn("kafkaserver: dropping an unfinished last line of the registry file", "path", path, "bytes", len(data)-whole)
+		log.Warn("kafkaserver: discarding incomplete last line of the registry file", "path", path, "bytes", len(data)-whole)
 		if err := errors.Join(f.Truncate(int64(whole)), f.Sync()); err != nil {
 			return nil, err
 		}

@@ -16,7 +16,7 @@ import (
 func (r *Registry) schemaIn(w http.ResponseWriter, req *http.Request) (s sr.Schema, ok bool) {
 	err := json.NewDecoder(req.Body).Decode(&s)
 	if err == nil && s.Type != sr.TypeAvro {
-		err = fmt.Errorf("type %s: this registry holds Avro schemas only", s.Type)
+		err = fmt.Errorf("unsupported schema type %s: only Avro is supported", s.Type)
 	}
 	var source schemas.Source
 	if err == nil {

@@ -141,8 +141,8 @@ func (f *flusher) run() {
 		err := f.cfg.flush(dirs)
 		f.mu.Lock()
 		if err != nil && f.err == nil {
-			f.err = fmt.Errorf("records are not on disk, and never may be: %w", err)
-			f.cfg.Logger.Error("kafkaserver: broker stops answering; start it again when its disk is well", "error", f.err)
+			f.err = fmt.Errorf("failed to flush records to disk: %w", err)
+			f.cfg.Logger.Error("kafkaserver: broker stopped serving requests; fix the disk error and restart it", "error", f.err)
 		}
 		for dir, request := range f.written {
 			if request < seen {

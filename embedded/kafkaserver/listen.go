@@ -19,7 +19,7 @@ type PortTakenError struct {
 }
 
 func (e *PortTakenError) Error() string {
-	return fmt.Sprintf("address %s is already in use: stop the program that holds it (`ss -ltnp` names it), or configure another port", e.Addr)
+	return fmt.Sprintf("address %s is already in use: stop the process using it (see `ss -ltnp`), or configure another port", e.Addr)
 }
 
 func (e *PortTakenError) Unwrap() error { return e.Err }
@@ -38,10 +38,10 @@ func (e *InUseError) Error() string {
 func checkLoopback(addr string) error {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
-		return fmt.Errorf("Addr: %q is not host:port, for example 127.0.0.1:0", addr)
+		return fmt.Errorf("Addr: %q is not a host:port address such as 127.0.0.1:0", addr)
 	}
 	if ip := net.ParseIP(host); host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		return fmt.Errorf("Addr: host %q is not a loopback address; there is no access control here", host)
+		return fmt.Errorf("Addr: host %q is not a loopback address; embedded servers have no access control", host)
 	}
 	return nil
 }
@@ -62,7 +62,7 @@ func listen(addr, portFile string, log *slog.Logger) (net.Listener, error) {
 		if err == nil {
 			return ln, nil
 		}
-		log.Warn("kafkaserver: the port of the last start cannot be used, taking another", "addr", last, "error", err)
+		log.Warn("kafkaserver: previous port is unavailable, choosing another", "addr", last, "error", err)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

@@ -148,7 +148,7 @@ func (r *reaper) keep(ctx context.Context, m groupMember) {
 	req.Group, req.MemberID, req.Generation = m.group, m.id, group.Epoch
 	req.UnknownTags.Set(0, nil)
 	if _, err := req.RequestWith(ctx, r.client); err != nil && ctx.Err() == nil {
-		r.log.Warn("kafkaserver: no heartbeat for a member that waits", "group", m.group, "member", m.id, "error", err)
+		r.log.Warn("kafkaserver: failed to send heartbeat for a waiting member", "group", m.group, "member", m.id, "error", err)
 	}
 }
 
@@ -178,8 +178,8 @@ func (r *reaper) remove(ctx context.Context, m groupMember) {
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		r.log.Warn("kafkaserver: a silent member could not be taken out of its group", "group", m.group, "member", m.id, "error", err)
+		r.log.Warn("kafkaserver: failed to evict expired group member", "group", m.group, "member", m.id, "error", err)
 	case resp.ErrorCode == 0 && (len(resp.Members) == 0 || resp.Members[0].ErrorCode == 0):
-		r.log.Info("kafkaserver: a silent member was taken out of its group", "group", m.group, "member", m.id)
+		r.log.Info("kafkaserver: evicted expired group member", "group", m.group, "member", m.id)
 	}
 }

@@ -20,14 +20,14 @@ func TestReaper_MemberTimeouts(t *testing.T) {
 		requests []kmsg.Request
 		silence  time.Duration // 0 if not tracked
 	}{
-		{"waits for the answer to a join", []kmsg.Request{join}, 40 * time.Second},
-		{"waits for the answer to a sync", []kmsg.Request{join, sync}, 40 * time.Second},
-		{"is in the group", []kmsg.Request{join, sync, beat}, 10 * time.Second},
-		{"joins again", []kmsg.Request{join, sync, beat, join}, 40 * time.Second},
-		{"has left", []kmsg.Request{join, sync, beat, leave}, 0},
-		{"has left by an old request", []kmsg.Request{join, oldLeave}, 0},
-		{"has no name yet", []kmsg.Request{&kmsg.JoinGroupRequest{Group: "g", SessionTimeoutMillis: 10_000}}, 0},
-		{"was never seen to join", []kmsg.Request{beat, sync}, 0},
+		{"awaiting join response", []kmsg.Request{join}, 40 * time.Second},
+		{"awaiting sync response", []kmsg.Request{join, sync}, 40 * time.Second},
+		{"stable member", []kmsg.Request{join, sync, beat}, 10 * time.Second},
+		{"rejoining", []kmsg.Request{join, sync, beat, join}, 40 * time.Second},
+		{"left", []kmsg.Request{join, sync, beat, leave}, 0},
+		{"left with a legacy request", []kmsg.Request{join, oldLeave}, 0},
+		{"no member ID yet", []kmsg.Request{&kmsg.JoinGroupRequest{Group: "g", SessionTimeoutMillis: 10_000}}, 0},
+		{"join not observed", []kmsg.Request{beat, sync}, 0},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestReaper_MemberTimeouts(t *testing.T) {
 			}
 			require.Empty(t, r.silent(now.Add(tt.silence+time.Second)))
 			require.Equal(t, []groupMember{{"g", "m"}}, r.silent(now.Add(tt.silence+time.Second+1)))
-			require.Empty(t, r.silent(now.Add(time.Hour)), "it is taken out once")
+			require.Empty(t, r.silent(now.Add(time.Hour)), "evicted only once")
 		})
 	}
 }

@@ -33,7 +33,7 @@ func TestReaper_EvictsMemberKilledDuringJoin(t *testing.T) {
 		seen := map[int32]bool{}
 		for ctx := testkit.Within(t); len(seen) < 2; {
 			alive.PollFetches(ctx).EachRecord(func(r *kgo.Record) { seen[r.Partition] = seen[r.Partition] || string(r.Value) == value })
-			require.NoError(t, ctx.Err(), "%s was read of %v", value, seen)
+			require.NoError(t, ctx.Err(), "read %s, want %v", value, seen)
 			if len(seen) < 2 {
 				alive.AllowRebalance()
 			}
@@ -97,7 +97,7 @@ func joinAndDie(t *testing.T, addr string, members int) {
 	}()
 	awaitGroup(t, addr, members, "PreparingRebalance")
 	gone()
-	testkit.Receive(t, ended, "the end of the join")
+	testkit.Receive(t, ended, "the join to finish")
 	dying.Close()
 }
 

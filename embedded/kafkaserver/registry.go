@@ -65,7 +65,7 @@ func StartRegistry(cfg RegistryConfig) (*Registry, error) {
 	}
 	err := checkLoopback(cfg.Addr)
 	if cfg.Path == "" {
-		err = errors.Join(errors.New("setting Path is missing"), err)
+		err = errors.Join(errors.New("missing Path"), err)
 	}
 	var r *Registry
 	if err == nil {
@@ -124,7 +124,7 @@ func (r *Registry) handler() http.Handler {
 	mux.HandleFunc("POST /subjects/{subject}/versions", r.register)
 	mux.HandleFunc("PUT /config/{subject}", r.level)
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		response(w, http.StatusMethodNotAllowed, rejection{405, "the embedded registry registers and finds schemas, and keeps every one"})
+		response(w, http.StatusMethodNotAllowed, rejection{405, "the embedded registry only supports registering and looking up schemas"})
 	})
 	return http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(mux, maxRequest))
 }
@@ -141,7 +141,7 @@ func (r *Registry) read(w http.ResponseWriter, req *http.Request) {
 // 503.
 func (r *Registry) ready(w http.ResponseWriter) bool {
 	if r.broken != nil {
-		response(w, http.StatusServiceUnavailable, rejection{50001, "the registry file cannot be written; free disk space and restart"})
+		response(w, http.StatusServiceUnavailable, rejection{50001, "failed to write the registry file; free disk space and restart"})
 	}
 	return r.broken == nil
 }
@@ -176,7 +176,7 @@ func (r *Registry) level(w http.ResponseWriter, req *http.Request) {
 		Level sr.CompatibilityLevel `json:"compatibility"`
 	}
 	if err := json.NewDecoder(req.Body).Decode(&want); err != nil || want.Level != sr.CompatFullTransitive {
-		response(w, http.StatusUnprocessableEntity, rejection{42203, "the embedded registry has the level FULL_TRANSITIVE for every subject"})
+		response(w, http.StatusUnprocessableEntity, rejection{42203, "the embedded registry only supports the FULL_TRANSITIVE compatibility level"})
 		return
 	}
 	response(w, http.StatusOK, want)
@@ -187,7 +187,7 @@ func (r *Registry) level(w http.ResponseWriter, req *http.Request) {
 func (r *Registry) write(w http.ResponseWriter, c change) bool {
 	if err := appendChange(r.file, c); err != nil {
 		r.broken = err
-		r.log.Error("kafkaserver: the registry file cannot be written; the registry answers 503 until it is restarted", "error", err)
+		r.log.Error("kafkaserver: failed to write the registry file; returning 503 until restarted", "error", err)
 	}
 	return r.ready(w)
 }
@@ -196,7 +196,7 @@ func (r *Registry) write(w http.ResponseWriter, c change) bool {
 func (r *Registry) replay(c change) error {
 	id, _, err := r.memory.RegisterSchema(c.Subject, c.Schema)
 	if err == nil && id != c.ID {
-		err = fmt.Errorf("the schema got id %d, the file says %d", id, c.ID)
+		err = fmt.Errorf("schema was assigned ID %d, but the file has %d", id, c.ID)
 	}
 	return err
 }

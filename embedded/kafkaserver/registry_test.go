@@ -74,16 +74,16 @@ func TestRegistry_PersistsIDs(t *testing.T) {
 	require.NoError(t, err)
 	twin, err := raw.CreateSchema(t.Context(), "two", record(fieldA))
 	require.NoError(t, err)
-	require.Equal(t, shared.ID, twin.ID, "the same text has one id")
+	require.Equal(t, shared.ID, twin.ID, "identical schemas share an ID")
 	_, err = raw.CreateSchema(t.Context(), "one", record(fieldA, fieldBDefault))
 	require.NoError(t, err)
 	_, err = raw.DeleteSubject(t.Context(), "two", sr.SoftDelete)
 	require.Equal(t, 405, status(t, err), "records may refer to it")
 	for _, r := range raw.SetCompatibility(t.Context(), sr.SetCompatibility{Level: sr.CompatNone}, "two") {
-		require.Equal(t, 422, status(t, r.Err), "there is one level")
+		require.Equal(t, 422, status(t, r.Err), "the compatibility level is fixed")
 	}
 	require.NoError(t, first.Close())
-	require.NoError(t, first.Close(), "closing twice is fine")
+	require.NoError(t, first.Close(), "Close is idempotent")
 
 	second := startRegistry(t, path)
 	require.Equal(t, first.URL(), second.URL(), "the port is kept")
@@ -94,7 +94,7 @@ func TestRegistry_PersistsIDs(t *testing.T) {
 		require.Equal(t, registered[i].ID, again[i].ID)
 		require.False(t, again[i].New)
 	}
-	require.Equal(t, size, fileSize(t, path), "registering what is there writes nothing")
+	require.Equal(t, size, fileSize(t, path), "re-registering writes nothing")
 
 	raw = newSR(t, second.URL())
 	two, err := raw.SchemaByVersion(t.Context(), "one", 2)
@@ -140,16 +140,16 @@ func TestRegistryCompatibility(t *testing.T) {
 		versions []sr.Schema // all but the last are accepted
 		status   int         // status for the last version, 200 if accepted
 	}{
-		"field without default":        {[]sr.Schema{record(fieldA), record(fieldA, fieldB)}, 409},
-		"field with default":           {[]sr.Schema{record(fieldA), record(fieldA, fieldBDefault)}, 200},
-		"enum symbol":                  {[]sr.Schema{enum(`"NEW"`), enum(`"NEW","PAID"`)}, 409},
-		"decimal scale":                {[]sr.Schema{money("2"), money("3")}, 409},
-		"rename":                       {[]sr.Schema{record(fieldA), record(fieldB)}, 409},
-		"text null as default":         {[]sr.Schema{record(`{"name":"a","type":["string","null"],"default":"null"}`)}, 422},
-		"not JSON":                     {[]sr.Schema{{Schema: `{`}}, 422},
-		"not Avro":                     {[]sr.Schema{{Schema: `{}`, Type: sr.TypeJSON}}, 422},
-		"missing reference":            {[]sr.Schema{{Schema: record(`{"name":"a","type":"X"}`).Schema, References: []sr.SchemaReference{{Name: "X", Subject: "x", Version: 1}}}}, 422},
-		"same text again is no change": {[]sr.Schema{record(fieldA), record(fieldA, fieldBDefault), record(fieldA)}, 200},
+		"field without default":  {[]sr.Schema{record(fieldA), record(fieldA, fieldB)}, 409},
+		"field with default":     {[]sr.Schema{record(fieldA), record(fieldA, fieldBDefault)}, 200},
+		"enum symbol":            {[]sr.Schema{enum(`"NEW"`), enum(`"NEW","PAID"`)}, 409},
+		"decimal scale":          {[]sr.Schema{money("2"), money("3")}, 409},
+		"rename":                 {[]sr.Schema{record(fieldA), record(fieldB)}, 409},
+		"string null as default": {[]sr.Schema{record(`{"name":"a","type":["string","null"],"default":"null"}`)}, 422},
+		"not JSON":               {[]sr.Schema{{Schema: `{`}}, 422},
+		"not Avro":               {[]sr.Schema{{Schema: `{}`, Type: sr.TypeJSON}}, 422},
+		"missing reference":      {[]sr.Schema{{Schema: record(`{"name":"a","type":"X"}`).Schema, References: []sr.SchemaReference{{Name: "X", Subject: "x", Version: 1}}}}, 422},
+		"identical schema":       {[]sr.Schema{record(fieldA), record(fieldA, fieldBDefault), record(fieldA)}, 200},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -167,7 +167,7 @@ func TestRegistryCompatibility(t *testing.T) {
 				return
 			}
 			require.Equal(t, c.status, status(t, err), err)
-			require.Equal(t, size, fileSize(t, path), "a rejection leaves no trace")
+			require.Equal(t, size, fileSize(t, path), "a rejected schema is not stored")
 		})
 	}
 }
@@ -229,11 +229,11 @@ func TestRegistry_CorruptFile(t *testing.T) {
 		data []byte
 		line int // 0 if startup succeeds
 	}{
-		"cut last line":  {whole[:len(whole)-5], 0},
-		"cut long ago":   {append([]byte("{\"subject\":\n"), whole...), 1},
-		"no object":      {append([]byte("nonsense\n"), whole...), 1},
-		"line lost":      {whole[bytes.IndexByte(whole, '\n')+1:], 1},
-		"invalid schema": {append([]byte(`{"subject":"x","id":1,"schema":{"schema":""}}`+"\n"), whole...), 1},
+		"truncated last line":    {whole[:len(whole)-5], 0},
+		"truncated earlier line": {append([]byte("{\"subject\":\n"), whole...), 1},
+		"not an object":          {append([]byte("nonsense\n"), whole...), 1},
+		"missing line":           {whole[bytes.IndexByte(whole, '\n')+1:], 1},
+		"invalid schema":         {append([]byte(`{"subject":"x","id":1,"schema":{"schema":""}}`+"\n"), whole...), 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -250,7 +250,7 @@ func TestRegistry_CorruptFile(t *testing.T) {
 			defer func() { _ = r.Close() }()
 			again, err := newSR(t, r.URL()).CreateSchema(t.Context(), "two", record(fieldA, fieldBDefault))
 			require.NoError(t, err)
-			require.Equal(t, two.ID, again.ID, "no client has learned the id, so it is free")
+			require.Equal(t, two.ID, again.ID, "the ID was never returned, so it can be reused")
 		})
 	}
 }

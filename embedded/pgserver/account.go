@@ -39,8 +39,8 @@ func serverAccount() (account, error) {
 			return account{drop: true, uid: uid, gid: gid, name: name}, nil
 		}
 	}
-	return account{}, fmt.Errorf("PostgreSQL cannot run as root and there is neither a user postgres nor nobody: " +
-		"run as an ordinary user, or use a running server with --postgres DSN")
+	return account{}, fmt.Errorf("PostgreSQL cannot run as root, and neither the postgres nor the nobody user exists: " +
+		"run as a non-root user, or use a running server with --postgres DSN")
 }
 
 // own makes the account the owner of path.
@@ -49,7 +49,7 @@ func (a account) own(path string) error {
 		return nil
 	}
 	if err := os.Chown(path, a.uid, a.gid); err != nil {
-		return fmt.Errorf("hand %s to user %s: %w", path, a.name, err)
+		return fmt.Errorf("chown %s to user %s: %w", path, a.name, err)
 	}
 	return nil
 }

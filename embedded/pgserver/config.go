@@ -45,7 +45,7 @@ type Config struct {
 
 func (c Config) withDefaults() (Config, error) {
 	if c.DataDir == "" {
-		return c, errors.New("pgserver: DataDir is empty: name a directory for the server's files")
+		return c, errors.New("pgserver: DataDir is required")
 	}
 	if c.OnFetch == nil {
 		c.OnFetch = func(string) {}

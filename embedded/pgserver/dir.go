@@ -28,10 +28,10 @@ func (f folder) file(n string) string { return filepath.Join(f.path, n) }
 // prepare creates the directory, accessible only to the server's user.
 func (f folder) prepare() error {
 	if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
-		return fmt.Errorf("make the data directory: %w", err)
+		return fmt.Errorf("create data directory: %w", err)
 	}
 	if err := os.MkdirAll(f.path, 0o700); err != nil {
-		return fmt.Errorf("make the data directory: %w", err)
+		return fmt.Errorf("create data directory: %w", err)
 	}
 	return f.who.own(f.path)
 }
@@ -43,11 +43,11 @@ func (f folder) linkFrom(asked string) error {
 		return nil
 	}
 	if err := os.MkdirAll(filepath.Dir(asked), 0o755); err != nil {
-		return fmt.Errorf("make the data directory: %w", err)
+		return fmt.Errorf("create data directory: %w", err)
 	}
 	_ = os.Remove(asked) // if the directory is not empty, Symlink fails below
 	if err := os.Symlink(f.path, asked); err != nil {
-		return fmt.Errorf("link the data directory: %w", err)
+		return fmt.Errorf("link data directory: %w", err)
 	}
 	return nil
 }
@@ -57,12 +57,12 @@ func (f folder) linkFrom(asked string) error {
 func (f folder) lockOwner() (*os.File, error) {
 	file, err := os.OpenFile(f.file("owner.lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("open the owner lock: %w", err)
+		return nil, fmt.Errorf("open owner lock: %w", err)
 	}
 	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		defer func() { _ = file.Close() }()
 		if !errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, fmt.Errorf("take the owner lock: %w", err)
+			return nil, fmt.Errorf("acquire owner lock: %w", err)
 		}
 		text, _ := os.ReadFile(f.file("owner.lock"))
 		pid, _ := strconv.Atoi(strings.TrimSpace(string(text))) // 0 if it has not been written yet
@@ -70,11 +70,11 @@ func (f folder) lockOwner() (*os.File, error) {
 	}
 	if err := file.Truncate(0); err != nil {
 		_ = file.Close()
-		return nil, fmt.Errorf("write the owner lock: %w", err)
+		return nil, fmt.Errorf("write owner lock: %w", err)
 	}
 	if _, err := file.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0); err != nil {
 		_ = file.Close()
-		return nil, fmt.Errorf("write the owner lock: %w", err)
+		return nil, fmt.Errorf("write owner lock: %w", err)
 	}
 	return file, nil
 }
@@ -86,11 +86,11 @@ func (f folder) major() (int, error) {
 		return 0, nil
 	}
 	if err != nil {
-		return 0, fmt.Errorf("read the release of the data directory: %w", err)
+		return 0, fmt.Errorf("read data directory version: %w", err)
 	}
 	n, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil {
-		return 0, fmt.Errorf("%s/PG_VERSION has %d bytes and is no release number", f.pgdata(), len(text))
+		return 0, fmt.Errorf("%s/PG_VERSION does not contain a version number (%d bytes)", f.pgdata(), len(text))
 	}
 	return n, nil
 }
@@ -102,10 +102,10 @@ func (f folder) password() (string, error) {
 		return strings.TrimSpace(string(text)), nil
 	}
 	if !errors.Is(err, os.ErrNotExist) {
-		return "", fmt.Errorf("read the password: %w", err)
+		return "", fmt.Errorf("read password: %w", err)
 	}
 	if n, err := f.major(); err != nil || n != 0 {
-		return "", fmt.Errorf("%s is missing beside a made data directory: restore the file, or remove %s to start anew",
+		return "", fmt.Errorf("%s is missing, but the data directory is initialized: restore the file, or remove %s to start over",
 			f.file("password"), f.path)
 	}
 	secret := rand.Text()
@@ -139,7 +139,7 @@ func (f folder) replace(path, content string) error {
 func (f folder) initdb(ctx context.Context, inst installation, sync bool) error {
 	half := f.pgdata() + ".making"
 	if err := os.RemoveAll(half); err != nil {
-		return fmt.Errorf("clear an interrupted initdb: %w", err)
+		return fmt.Errorf("clean up interrupted initdb: %w", err)
 	}
 	args := []string{
 		"-D", half, "-U", Role, "-E", "UTF8", "--no-locale", "--pwfile", f.file("password"),
@@ -155,10 +155,10 @@ func (f folder) initdb(ctx context.Context, inst installation, sync bool) error 
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("initdb of %s: %w\n%s", inst.bin, err, tail(out.String(), 10))
+		return fmt.Errorf("initdb in %s: %w\n%s", inst.bin, err, tail(out.String(), 10))
 	}
 	if err := os.Rename(half, f.pgdata()); err != nil {
-		return fmt.Errorf("move the made cluster into place: %w", err)
+		return fmt.Errorf("rename initialized cluster: %w", err)
 	}
 	return nil
 }
@@ -200,7 +200,7 @@ func (f folder) configure(cfg Config, port int) error {
 		"fsync":                   onOff(cfg.Sync),
 	}
 	var b strings.Builder
-	b.WriteString("# Written at every start of the embedded server; change it through its settings.\n")
+	b.WriteString("# Generated each time the embedded server starts. Do not edit.\n")
 	writeSettings(&b, settings)
 	writeSettings(&b, fixed)
 	return f.replace(filepath.Join(f.pgdata(), "postgresql.conf"), b.String())

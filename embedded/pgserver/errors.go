@@ -7,7 +7,7 @@ import (
 
 // ErrNotHooked is returned by Start if the program has not called MaybeSupervise. Without that
 // call, the supervisor would run the whole program a second time.
-var ErrNotHooked = errors.New("pgserver: call MaybeSupervise first in main (or in TestMain) before Start")
+var ErrNotHooked = errors.New("pgserver: MaybeSupervise must be called at the start of main or TestMain")
 
 // InUseError reports that a running process owns the data directory.
 type InUseError struct {
@@ -29,7 +29,7 @@ type NotFoundError struct {
 func (e *NotFoundError) Error() string {
 	release, debian, homebrew := fmt.Sprintf("%d or newer", MinMajor), "postgresql", "postgresql@18"
 	if e.Major > 0 {
-		release = fmt.Sprintf("%d, which made the data directory,", e.Major)
+		release = fmt.Sprintf("%d (required by the data directory)", e.Major)
 		debian, homebrew = fmt.Sprintf("postgresql-%d", e.Major), fmt.Sprintf("postgresql@%d", e.Major)
 	}
 	fetch := ""
@@ -52,5 +52,5 @@ type ExitError struct {
 }
 
 func (e *ExitError) Error() string {
-	return fmt.Sprintf("postgres ended (%s): %s; the end of %s:\n%s", e.Op, e.Status, e.Log, e.Tail)
+	return fmt.Sprintf("postgres exited (%s): %s; last lines of %s:\n%s", e.Op, e.Status, e.Log, e.Tail)
 }

@@ -48,24 +48,24 @@ func fetch(ctx context.Context, cfg Config, who account, major int) (installatio
 	}
 	cfg.OnFetch(string(version))
 	if err := os.MkdirAll(base, 0o755); err != nil {
-		return installation{}, fmt.Errorf("make the cache directory: %w", err)
+		return installation{}, fmt.Errorf("create cache directory: %w", err)
 	}
 	tmp, err := os.MkdirTemp(base, "unpack-")
 	if err != nil {
-		return installation{}, fmt.Errorf("make the cache directory: %w", err)
+		return installation{}, fmt.Errorf("create cache directory: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(tmp) }()
 	if err := unpack(ctx, tmp, version); err != nil {
 		return installation{}, err
 	}
 	if err := os.Chmod(filepath.Join(tmp, "pg"), 0o755); err != nil {
-		return installation{}, fmt.Errorf("open the unpacked release: %w", err)
+		return installation{}, fmt.Errorf("open unpacked release: %w", err)
 	}
 	if err := os.Rename(filepath.Join(tmp, "pg"), final); err != nil && !os.IsExist(err) {
 		if inst, again := inspect(ctx, filepath.Join(final, "bin")); again == nil {
 			return inst, nil
 		}
-		return installation{}, fmt.Errorf("move the unpacked release into place: %w", err)
+		return installation{}, fmt.Errorf("rename unpacked release: %w", err)
 	}
 	return inspect(ctx, filepath.Join(final, "bin"))
 }
@@ -76,7 +76,7 @@ func pick(major int) (embedded.PostgresVersion, error) {
 			return v, nil
 		}
 	}
-	return "", fmt.Errorf("release %d is not among those that can be fetched", major)
+	return "", fmt.Errorf("version %d is not available for download", major)
 }
 
 // unpack downloads and extracts a release into dir. The library does this only as part of Start,

@@ -26,7 +26,7 @@ var versionLine = regexp.MustCompile(`PostgreSQL\) (\d+)`)
 func inspect(ctx context.Context, bin string) (installation, error) {
 	for _, name := range []string{"initdb", "postgres"} {
 		if _, err := os.Stat(filepath.Join(bin, name)); err != nil {
-			return installation{}, fmt.Errorf("no %s there", name)
+			return installation{}, fmt.Errorf("%s not found", name)
 		}
 	}
 	out, err := exec.CommandContext(ctx, filepath.Join(bin, "postgres"), "--version").CombinedOutput()
@@ -35,14 +35,14 @@ func inspect(ctx context.Context, bin string) (installation, error) {
 	}
 	m := versionLine.FindSubmatch(out)
 	if m == nil {
-		return installation{}, fmt.Errorf("postgres --version says %q", strings.TrimSpace(string(out)))
+		return installation{}, fmt.Errorf("unexpected output from postgres --version: %q", strings.TrimSpace(string(out)))
 	}
 	major, err := strconv.Atoi(string(m[1]))
 	if err != nil {
-		return installation{}, fmt.Errorf("postgres --version says %q", strings.TrimSpace(string(out)))
+		return installation{}, fmt.Errorf("unexpected output from postgres --version: %q", strings.TrimSpace(string(out)))
 	}
 	if major < MinMajor {
-		return installation{}, fmt.Errorf("release %d is older than %d", major, MinMajor)
+		return installation{}, fmt.Errorf("version %d is older than %d", major, MinMajor)
 	}
 	return installation{bin: bin, major: major}, nil
 }
@@ -97,7 +97,7 @@ func find(ctx context.Context, dirs []string, major int) (installation, *NotFoun
 		case err != nil:
 			missing.Looked = append(missing.Looked, fmt.Sprintf("%s: %v", dir, err))
 		case major != 0 && inst.major != major:
-			missing.Looked = append(missing.Looked, fmt.Sprintf("%s: is release %d", dir, inst.major))
+			missing.Looked = append(missing.Looked, fmt.Sprintf("%s: found version %d", dir, inst.major))
 		default:
 			return inst, nil
 		}

@@ -28,13 +28,13 @@ func TestFind(t *testing.T) {
 		want    int    // expected major version, or 0 for none
 		looked  string // expected substring of the rejection reason
 	}{
-		"Debian":          {version: "postgres (PostgreSQL) 15.18 (Debian 15.18-0+deb12u1)", want: 15},
-		"beta":            {version: "postgres (PostgreSQL) 19beta2", want: 19},
-		"too old":         {version: "postgres (PostgreSQL) 13.9", looked: "older than 14"},
-		"wrong release":   {version: "postgres (PostgreSQL) 16.1", major: 15, looked: "release 16"},
-		"right release":   {version: "postgres (PostgreSQL) 16.1", major: 16, want: 16},
-		"something else":  {version: "hello", looked: `"hello"`},
-		"another product": {version: "postgres (EnterpriseThing) 15", looked: "EnterpriseThing"},
+		"Debian":            {version: "postgres (PostgreSQL) 15.18 (Debian 15.18-0+deb12u1)", want: 15},
+		"beta":              {version: "postgres (PostgreSQL) 19beta2", want: 19},
+		"too old":           {version: "postgres (PostgreSQL) 13.9", looked: "older than 14"},
+		"wrong version":     {version: "postgres (PostgreSQL) 16.1", major: 15, looked: "version 16"},
+		"matching version":  {version: "postgres (PostgreSQL) 16.1", major: 16, want: 16},
+		"unexpected output": {version: "hello", looked: `"hello"`},
+		"another product":   {version: "postgres (EnterpriseThing) 15", looked: "EnterpriseThing"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -49,7 +49,7 @@ func TestFind(t *testing.T) {
 			require.Len(t, missing.Looked, 1)
 			require.Contains(t, missing.Looked[0], test.looked)
 			require.Contains(t, missing.Error(), "--postgres DSN")
-			require.NotContains(t, missing.Error(), "\n", "one line says what to do")
+			require.NotContains(t, missing.Error(), "\n", "the error must be a single line")
 		})
 	}
 }
@@ -62,7 +62,7 @@ func TestDataDir_AvoidsInaccessiblePaths(t *testing.T) {
 	asked := filepath.Join(closed, "clone", ".ebb", "postgres")
 	got, leftover := other.dataDir(asked)
 	require.Equal(t, systemState, filepath.Dir(got))
-	require.True(t, leftover, "nothing there belongs to a directory that does not exist")
+	require.True(t, leftover, "a nonexistent directory has no associated state")
 	again, _ := other.dataDir(asked)
 	require.Equal(t, got, again)
 	elsewhere, _ := other.dataDir(asked + "2")
@@ -71,12 +71,12 @@ func TestDataDir_AvoidsInaccessiblePaths(t *testing.T) {
 	moved := filepath.Join(closed, "moved")
 	require.NoError(t, os.Rename(filepath.Join(closed, "clone"), moved))
 	again, leftover = other.dataDir(filepath.Join(moved, ".ebb", "postgres"))
-	require.Equal(t, got, again, "the link leads to the database wherever it is moved")
+	require.Equal(t, got, again, "the link survives a move")
 	require.False(t, leftover)
 	path, _ := other.dataDir("/nowhere/yet")
-	require.Equal(t, "/nowhere/yet", path, "directories to be made can be entered")
+	require.Equal(t, "/nowhere/yet", path, "directories yet to be created are accessible")
 	path, _ = account{uid: 54321}.dataDir(asked)
-	require.Equal(t, asked, path, "who does not change users uses what was asked for")
+	require.Equal(t, asked, path, "without a user switch, the requested directory is used")
 }
 
 func TestConfigure_QuotesSettings(t *testing.T) {

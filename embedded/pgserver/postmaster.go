@@ -65,7 +65,7 @@ func (f folder) clearPrevious(ctx context.Context, cfg Config) (unclean bool, er
 		return false, nil
 	}
 	if f.runs(ctx, pid) {
-		cfg.Logger.InfoContext(ctx, "pgserver: waiting for the previous server to end", "pid", pid, "data_dir", f.path)
+		cfg.Logger.InfoContext(ctx, "pgserver: waiting for the previous server to exit", "pid", pid, "data_dir", f.path)
 		if err := f.endOrphan(ctx, pid); err != nil {
 			return false, err
 		}
@@ -76,7 +76,7 @@ func (f folder) clearPrevious(ctx context.Context, cfg Config) (unclean bool, er
 		return false, nil
 	}
 	if err := os.Remove(filepath.Join(f.pgdata(), "postmaster.pid")); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return true, fmt.Errorf("remove a stale postmaster.pid: %w", err)
+		return true, fmt.Errorf("remove stale postmaster.pid: %w", err)
 	}
 	return true, nil
 }
@@ -89,13 +89,13 @@ func (f folder) endOrphan(ctx context.Context, pid int) error {
 		_ = syscall.Kill(pid, s.signal) // it may have exited already
 		gone, err := waitUntil(ctx, s.timeout, func() bool { return !f.runs(ctx, pid) })
 		if err != nil {
-			return fmt.Errorf("previous server, process %d, on %s has not ended: %w", pid, f.path, err)
+			return fmt.Errorf("previous server (process %d) on %s has not exited: %w", pid, f.path, err)
 		}
 		if gone {
 			return nil
 		}
 	}
-	return fmt.Errorf("previous server, process %d, on %s does not end: stop it by hand", pid, f.path)
+	return fmt.Errorf("previous server (process %d) on %s did not exit: stop it manually", pid, f.path)
 }
 
 // waitUntil polls cond until it is true or the timeout expires. It is for conditions in other
@@ -120,4 +120,4 @@ func waitUntil(ctx context.Context, timeout time.Duration, cond func() bool) (bo
 	}
 }
 
-var errTimeout = errors.New("out of patience")
+var errTimeout = errors.New("timed out")

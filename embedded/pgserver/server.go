@@ -110,7 +110,7 @@ func start(ctx context.Context, cfg Config, f folder) (*Server, error) {
 func (f folder) initialize(ctx context.Context, cfg Config, inst installation) error {
 	if cfg.Fresh {
 		if err := os.RemoveAll(f.pgdata()); err != nil {
-			return fmt.Errorf("remove the previous cluster: %w", err)
+			return fmt.Errorf("remove previous cluster: %w", err)
 		}
 	}
 	if err := f.linkFrom(cfg.DataDir); err != nil {
@@ -189,7 +189,7 @@ func install(ctx context.Context, cfg Config, f folder) (installation, error) {
 func choosePort(cfg Config, f folder) (int, error) {
 	if cfg.Port != 0 {
 		if !portIsFree(cfg.Port) {
-			return 0, fmt.Errorf("port %d of 127.0.0.1 is taken: stop what listens there, or choose another port", cfg.Port)
+			return 0, fmt.Errorf("port %d on 127.0.0.1 is already in use: stop the process using it, or choose another port", cfg.Port)
 		}
 		return cfg.Port, nil
 	}
@@ -213,22 +213,22 @@ func portIsFree(port int) bool {
 func (s *Server) launch(cfg Config, inst installation) error {
 	exe, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find our own executable: %w", err)
+		return fmt.Errorf("locate executable: %w", err)
 	}
 	log, err := os.OpenFile(s.dir.log(), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
-		return fmt.Errorf("open the server's log: %w", err)
+		return fmt.Errorf("open server log: %w", err)
 	}
 	defer func() { _ = log.Close() }()
 	orders, lifeline, err := os.Pipe()
 	if err != nil {
-		return fmt.Errorf("make the lifeline: %w", err)
+		return fmt.Errorf("create control pipe: %w", err)
 	}
 	defer func() { _ = orders.Close() }()
 	report, reporting, err := os.Pipe()
 	if err != nil {
 		_ = lifeline.Close()
-		return fmt.Errorf("make the report pipe: %w", err)
+		return fmt.Errorf("create report pipe: %w", err)
 	}
 	defer func() { _ = report.Close() }()
 
@@ -243,7 +243,7 @@ func (s *Server) launch(cfg Config, inst installation) error {
 	_ = reporting.Close()
 	if err != nil {
 		_ = lifeline.Close()
-		return fmt.Errorf("start the supervisor: %w", err)
+		return fmt.Errorf("start supervisor: %w", err)
 	}
 	s.lifeline = lifeline
 	go s.watch(cmd)
@@ -266,7 +266,7 @@ func (s *Server) launch(cfg Config, inst installation) error {
 	}
 	if err != nil {
 		s.abandon()
-		return fmt.Errorf("start the server under its supervisor: %w", err)
+		return fmt.Errorf("start supervised server: %w", err)
 	}
 	return nil
 }
@@ -326,7 +326,7 @@ func (s *Server) awaitReady(ctx context.Context) error {
 	}
 	conn, err := pgx.Connect(ctx, s.DSN("postgres"))
 	if err != nil {
-		return fmt.Errorf("connect to the started server: %w", err)
+		return fmt.Errorf("connect to server: %w", err)
 	}
 	return conn.Close(ctx)
 }
@@ -401,7 +401,7 @@ func rotateLog(path string) error {
 		return nil // missing or below the limit
 	}
 	if err := os.Rename(path, path+".1"); err != nil {
-		return fmt.Errorf("rotate the server's log: %w", err)
+		return fmt.Errorf("rotate server log: %w", err)
 	}
 	return nil
 }

@@ -73,12 +73,12 @@ func TestServer_Restart(t *testing.T) {
 	require.NoError(t, s.Err())
 
 	require.NoError(t, s.Stop(context.Background()))
-	require.NoError(t, s.Stop(context.Background()), "stopping twice is harmless")
+	require.NoError(t, s.Stop(context.Background()), "Stop is idempotent")
 	require.NoError(t, s.Err())
 
 	cfg.Sync = true
 	again := mustStart(t, cfg)
-	require.Equal(t, s.DSN("x"), again.DSN("x"), "port and password outlive a restart")
+	require.Equal(t, s.DSN("x"), again.DSN("x"), "port and password survive a restart")
 	require.Equal(t, "on", query(t, again.DSN("postgres"), "SHOW fsync"))
 	require.Equal(t, "1", query(t, again.DSN("postgres"), "SELECT count(*)::text FROM pg_replication_slots"))
 }
@@ -112,7 +112,7 @@ func TestServer_ReportsUnexpectedExit(t *testing.T) {
 	select {
 	case <-s.Done():
 	case <-time.After(time.Minute):
-		t.Fatal("the end of the server was not noticed")
+		t.Fatal("server exit was not detected")
 	}
 	var exit *ExitError
 	require.ErrorAs(t, s.Err(), &exit)

@@ -67,11 +67,11 @@ func supervise(lifeline io.Reader, report io.Writer) error {
 	in := bufio.NewReader(lifeline)
 	line, err := in.ReadBytes('\n')
 	if err != nil {
-		return fmt.Errorf("read the order: %w", err)
+		return fmt.Errorf("read supervisor config: %w", err)
 	}
 	var o order
 	if err := json.Unmarshal(line, &o); err != nil {
-		return fmt.Errorf("read the order: %w", err)
+		return fmt.Errorf("read supervisor config: %w", err)
 	}
 	cmd, err := startServer(o)
 	if err != nil {
@@ -97,7 +97,7 @@ func supervise(lifeline io.Reader, report io.Writer) error {
 	}
 	if o.Remove != "" {
 		if err := os.RemoveAll(o.Remove); err != nil {
-			return errors.Join(result, fmt.Errorf("remove the data directory: %w", err))
+			return errors.Join(result, fmt.Errorf("remove data directory: %w", err))
 		}
 	}
 	return result
@@ -106,7 +106,7 @@ func supervise(lifeline io.Reader, report io.Writer) error {
 func startServer(o order) (*exec.Cmd, error) {
 	log, err := os.OpenFile(o.Log, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("open the server's log: %w", err)
+		return nil, fmt.Errorf("open server log: %w", err)
 	}
 	defer func() { _ = log.Close() }()
 	cmd := exec.Command(o.Postgres, "-D", o.PGData)
@@ -154,5 +154,5 @@ func shutDown(p *os.Process, o order, ended <-chan error) error {
 		case <-timer.C:
 		}
 	}
-	return errors.New("the server did not end after SIGKILL")
+	return errors.New("server did not exit after SIGKILL")
 }

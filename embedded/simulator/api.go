@@ -86,7 +86,7 @@ type APIError struct {
 }
 
 func (e *APIError) Error() string {
-	return fmt.Sprintf("simulator answered %d: %s", e.Status, e.Message)
+	return fmt.Sprintf("simulator returned %d: %s", e.Status, e.Message)
 }
 
 // Settings returns the current settings.
@@ -115,7 +115,7 @@ func (f Filter) query() string {
 
 func one(rows []Settings, err error) (Settings, error) {
 	if err == nil && len(rows) != 1 {
-		err = errors.New("simulator: the answer is not the simulator's; check the address")
+		err = errors.New("simulator: unexpected response; check the address")
 	}
 	if err != nil {
 		return Settings{}, err
@@ -126,7 +126,7 @@ func one(rows []Settings, err error) (Settings, error) {
 func get[T any](ctx context.Context, c *Client, method, path string, body []byte) ([]T, error) {
 	req, err := http.NewRequestWithContext(ctx, method, c.base+path, strings.NewReader(string(body)))
 	if err != nil {
-		return nil, errors.New("simulator: its address is not a URL") // err could leak a password in the URL
+		return nil, errors.New("simulator: invalid URL") // err could leak a password in the URL
 	}
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := c.http.Do(req)
@@ -135,7 +135,7 @@ func get[T any](ctx context.Context, c *Client, method, path string, body []byte
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
-		p := problem{Message: "the answer is not the simulator's; check the address"}
+		p := problem{Message: "unexpected response; check the address"}
 		_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<16)).Decode(&p)
 		return nil, &APIError{resp.StatusCode, p.Message}
 	}

@@ -36,7 +36,7 @@ func (s *Simulator) serveCall(w http.ResponseWriter, r *http.Request) {
 	case readErr != nil:
 		x.answer(http.StatusRequestEntityTooLarge, problem{"invalid_request", readErr.Error()}, 0)
 	case x.call.Destination == "":
-		x.answer(http.StatusNotFound, problem{"unknown_path", "no destination has " + r.Method + " " + r.URL.Path}, 0)
+		x.answer(http.StatusNotFound, problem{"unknown_path", "no route for " + r.Method + " " + r.URL.Path}, 0)
 	default:
 		x.f = s.script.pick(&x.call, s.seed)
 		x.run()
@@ -79,7 +79,7 @@ func (x *exchange) run() {
 		if x.call.Destination == FraudCheck {
 			status = http.StatusTooManyRequests
 		}
-		x.answer(status, problem{"unavailable", x.call.Destination + " cannot process this call now"}, x.req.op.retryAfter)
+		x.answer(status, problem{"unavailable", x.call.Destination + " is temporarily unavailable"}, x.req.op.retryAfter)
 	default:
 		x.process()
 	}
@@ -138,9 +138,9 @@ func (x *exchange) claim() bool {
 	case !busy && before == nil:
 		return true
 	case !bytes.Equal(first, hash):
-		x.answer(http.StatusUnprocessableEntity, problem{"idempotency_key_reused", "this Idempotency-Key was used for another request"}, 0)
+		x.answer(http.StatusUnprocessableEntity, problem{"idempotency_key_reused", "this Idempotency-Key was used for a different request"}, 0)
 	case busy:
-		x.answer(http.StatusConflict, problem{"in_progress", "a call under this Idempotency-Key is being processed"}, 0)
+		x.answer(http.StatusConflict, problem{"in_progress", "a request with this Idempotency-Key is in progress"}, 0)
 	default:
 		response := x.response(before.Status)
 		response.Replayed = true
@@ -185,7 +185,7 @@ func (x *exchange) lookup() {
 	case busy:
 		body["status"] = "in_progress"
 	case known == nil:
-		x.answer(http.StatusNotFound, problem{"not_found", "no call under this key was processed"}, 0)
+		x.answer(http.StatusNotFound, problem{"not_found", "no request with this key was processed"}, 0)
 		return
 	default:
 		_ = json.Unmarshal(known.Body, &body) // encoded by this package
@@ -220,8 +220,8 @@ func (x *exchange) answer(status int, body any, retryAfter int) {
 // broken responds with 500 after a ledger failure, because effects cannot be applied without the
 // ledger.
 func (x *exchange) broken(err error) {
-	x.logger.Error("simulator: ledger", "error", err)
-	x.send(http.StatusInternalServerError, encode(problem{"ledger_unavailable", "the simulator cannot write its ledger"}))
+	x.logger.Error("simulator: failed to write ledger", "error", err)
+	x.send(http.StatusInternalServerError, encode(problem{"ledger_unavailable", "failed to write the simulator ledger"}))
 }
 
 // deliver sends the response, subject to the call's fault.

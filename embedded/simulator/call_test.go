@@ -98,7 +98,7 @@ func TestHang(t *testing.T) {
 			until(t, "the call hangs", func() bool { return w.Stats().Calls > 0 && lookup() == want.lookup })
 			require.Equal(t, want.second, w.charge(t, "k", "7").status)
 			giveUp()
-			require.Error(t, testkit.Receive(t, ended, "the end of a call that was given up"))
+			require.Error(t, testkit.Receive(t, ended, "the canceled call to return"))
 			until(t, "the charge", func() bool { return lookup() == "done" })
 			require.Len(t, w.Effects(Filter{}), 1)
 		})

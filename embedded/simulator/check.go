@@ -115,7 +115,7 @@ func (c *checker) key(e Effect) {
 	}
 	k := [2]string{e.Destination, e.Key}
 	if first, ok := c.keys[k]; ok {
-		c.breach(RepeatedKey, e.Aggregate, fmt.Sprintf("%s under a key that had an effect before", e.Kind), first, e.Seq)
+		c.breach(RepeatedKey, e.Aggregate, fmt.Sprintf("%s reused the key of an earlier effect", e.Kind), first, e.Seq)
 		return
 	}
 	c.keys[k] = e.Seq
@@ -125,7 +125,7 @@ func (c *checker) do(e Effect) {
 	h := &history{made: e}
 	k := liveKey{e.Aggregate, families[e.Kind]}
 	for _, other := range c.live[k] {
-		c.breach(TwoLive, e.Aggregate, fmt.Sprintf("%s %s beside the live %s", k.family, e.Resource, other.made.Resource),
+		c.breach(TwoLive, e.Aggregate, fmt.Sprintf("%s %s duplicates live resource %s", k.family, e.Resource, other.made.Resource),
 			other.made.Seq, e.Seq)
 	}
 	c.live[k] = append(c.live[k], h)
@@ -140,7 +140,7 @@ func (c *checker) do(e Effect) {
 func (c *checker) undo(e Effect) {
 	h := c.resources[e.Resource]
 	if h == nil || undoKinds[h.made.Kind] != e.Kind {
-		c.breach(UndoBeforeDo, e.Aggregate, fmt.Sprintf("%s of %s, which had not been made", e.Kind, e.Resource), e.Seq)
+		c.breach(UndoBeforeDo, e.Aggregate, fmt.Sprintf("%s of %s, which does not exist", e.Kind, e.Resource), e.Seq)
 		return
 	}
 	if e.Caller != "" || e.Aggregate != h.made.Aggregate {
@@ -148,7 +148,7 @@ func (c *checker) undo(e Effect) {
 			fmt.Sprintf("%s of %s by order %s", e.Kind, e.Resource, cmp.Or(e.Caller, e.Aggregate)), h.made.Seq, e.Seq)
 	}
 	if len(h.undone) > 0 {
-		c.breach(UndoneTwice, h.made.Aggregate, fmt.Sprintf("%s of %s again", e.Kind, e.Resource), append(h.undone, e.Seq)...)
+		c.breach(UndoneTwice, h.made.Aggregate, fmt.Sprintf("duplicate %s of %s", e.Kind, e.Resource), append(h.undone, e.Seq)...)
 	}
 	h.undone = append(h.undone, e.Seq)
 	k := liveKey{h.made.Aggregate, families[h.made.Kind]}
@@ -162,11 +162,11 @@ func (c *checker) sameMoney(made, undo Effect) {
 	charged, err1 := parseDecimal(made.Amount)
 	back, err2 := parseDecimal(undo.Amount)
 	if err1 != nil || err2 != nil || charged.Cmp(back) != 0 {
-		c.breach(WrongAmount, made.Aggregate, fmt.Sprintf("charged %q, gave back %q", made.Amount, undo.Amount), made.Seq, undo.Seq)
+		c.breach(WrongAmount, made.Aggregate, fmt.Sprintf("charged %q, refunded %q", made.Amount, undo.Amount), made.Seq, undo.Seq)
 	}
 	if made.Currency != undo.Currency {
 		c.breach(WrongCurrency, made.Aggregate,
-			fmt.Sprintf("charged in %q, gave back in %q", made.Currency, undo.Currency), made.Seq, undo.Seq)
+			fmt.Sprintf("charged in %q, refunded in %q", made.Currency, undo.Currency), made.Seq, undo.Seq)
 	}
 }
 
@@ -183,7 +183,7 @@ func CheckAmounts(effects []Effect, want map[string]string) []Violation {
 		charged, err2 := parseDecimal(e.Amount)
 		if err1 != nil || err2 != nil || amount.Cmp(charged) != 0 {
 			found = append(found, Violation{WrongAmount, e.Aggregate, []int64{e.Seq},
-				fmt.Sprintf("the order is over %q, charged were %q", text, e.Amount)})
+				fmt.Sprintf("order total is %q, charged %q", text, e.Amount)})
 		}
 	}
 	return found

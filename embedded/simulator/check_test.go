@@ -59,16 +59,16 @@ func TestCheck_DetectsViolations(t *testing.T) {
 		"partial refund":  {numbered(do(Charge, "1", "c", "100"), undo(Refund, "1", "c", "40")), []Rule{WrongAmount}},
 		"one cent more":   {numbered(do(Charge, "1", "c", "90071992547409.93"), undo(Refund, "1", "c", "90071992547409.94")), []Rule{WrongAmount}},
 		"no amount":       {numbered(do(Charge, "1", "c", "")), []Rule{WrongAmount}},
-		"other currency":  {numbered(do(Charge, "1", "c", "1"), in(undo(Refund, "1", "c", "1"), "EUR")), []Rule{WrongCurrency}},
+		"wrong currency":  {numbered(do(Charge, "1", "c", "1"), in(undo(Refund, "1", "c", "1"), "EUR")), []Rule{WrongCurrency}},
 		"another's":       {numbered(do(Charge, "1", "c", "1"), by(undo(Refund, "1", "c", "1"), "2")), []Rule{WrongOrder}},
-		"key twice":       {numbered(keyed(do(Notification, "1", "a", ""), "k"), keyed(do(Notification, "1", "b", ""), "k")), []Rule{RepeatedKey}},
+		"repeated key":    {numbered(keyed(do(Notification, "1", "a", ""), "k"), keyed(do(Notification, "1", "b", ""), "k")), []Rule{RepeatedKey}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			found := Check(tt.effects)
 			require.Equal(t, tt.want, rules(found), "%v", found)
 			slices.Reverse(tt.effects)
-			require.Equal(t, tt.want, rules(Check(tt.effects)), "the order given does not matter")
+			require.Equal(t, tt.want, rules(Check(tt.effects)), "input order does not matter")
 		})
 	}
 }
@@ -121,7 +121,7 @@ func TestCheckProperty(t *testing.T) {
 			return e.Direction == Undo && e.Resource == again.Resource
 		})
 		if undoneLater {
-			require.Empty(t, Check(planted), "done again after it was undone")
+			require.Empty(t, Check(planted), "redone after undo")
 			return
 		}
 		require.NotEmpty(t, Check(planted))

@@ -18,7 +18,7 @@ const (
 	// [Fault.At].
 	Hang Action = "hang"
 	// ResponseWith sends Status, Header and Body and does not process the call.
-	ResponseWith Action = "response"
+	ResponseWith Action = "respond"
 	// StallBody processes the call and sends half of the response body. It closes the connection
 	// after Duration, or when the client disconnects.
 	StallBody Action = "stall-body"

@@ -129,7 +129,7 @@ type end struct {
 	Call     int64    `json:"call"`
 	Response Response `json:"response"`
 	Effect   *Effect  `json:"effect,omitempty"`
-	Answer   *answer  `json:"answer,omitempty"`
+	Answer   *answer  `json:"stored,omitempty"`
 }
 
 // ledger is the append-only ledger file. A write or fsync error is permanent, because it leaves the
@@ -179,7 +179,7 @@ func readLines(r io.Reader, each func(line)) (size int64, err error) {
 		}
 		var next line
 		if err := json.Unmarshal(text, &next); err != nil {
-			return 0, fmt.Errorf("line at byte %d: %w; move the file away to begin a new one", size, err)
+			return 0, fmt.Errorf("line at byte %d: %w; move or delete the file to start a new ledger", size, err)
 		}
 		each(next)
 		size += int64(len(text))

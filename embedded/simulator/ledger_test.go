@@ -75,7 +75,7 @@ func TestLedger_SurvivesKill(t *testing.T) {
 		require.Equal(t, "true", again.header.Get("Idempotent-Replayed"))
 		return true
 	})
-	require.Len(t, w.Effects(Filter{}), before, "a repeat has no effect")
+	require.Len(t, w.Effects(Filter{}), before, "a retry has no effect")
 	require.Empty(t, Check(w.Effects(Filter{})))
 }
 

@@ -137,7 +137,7 @@ func (s *state) process(r *request) (status int, body any, effect *Effect) {
 		return s.undo(r, effect)
 	}
 	if effect.Amount != "" && !positive(effect.Amount) {
-		return http.StatusUnprocessableEntity, problem{"invalid_amount", "the amount is not a decimal above zero"}, nil
+		return http.StatusUnprocessableEntity, problem{"invalid_amount", "amount must be a positive decimal"}, nil
 	}
 	effect.Resource = fmt.Sprintf("%s-%s-%d", strings.ToUpper(string(r.op.kind)), c.Aggregate, effect.Seq)
 	return http.StatusOK, r.op.response(r, effect.Resource), effect
@@ -149,9 +149,9 @@ func (s *state) undo(r *request, effect *Effect) (int, any, *Effect) {
 	made := s.resources[r.id]
 	switch {
 	case made == nil || made.Kind != r.op.undoes:
-		return http.StatusNotFound, problem{"not_found", "there is no " + string(r.op.undoes) + " " + r.id}, nil
+		return http.StatusNotFound, problem{"not_found", "not found: " + string(r.op.undoes) + " " + r.id}, nil
 	case made.ended:
-		return http.StatusConflict, problem{"already_undone", r.id + " was undone before, under another key"}, nil
+		return http.StatusConflict, problem{"already_undone", r.id + " was already undone with a different key"}, nil
 	}
 	effect.Resource = r.id
 	if effect.Aggregate != made.Aggregate {

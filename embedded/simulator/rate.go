@@ -16,7 +16,7 @@ const always Rate = 10_000
 // ParseRate parses the text form of a Rate.
 func ParseRate(text string) (Rate, error) {
 	whole, frac, _ := strings.Cut(text, ".")
-	bad := fmt.Errorf("rate %q: want a decimal from 0 to 1 with at most 4 places, such as 0.30", text)
+	bad := fmt.Errorf("invalid rate %q: expected a decimal from 0 to 1 with at most 4 places, such as 0.30", text)
 	if (whole != "0" && whole != "1") || len(frac) > 4 || strings.HasSuffix(text, ".") {
 		return 0, bad
 	}
@@ -90,7 +90,7 @@ func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d)
 func (d *Duration) UnmarshalText(text []byte) error {
 	v, err := time.ParseDuration(string(text))
 	if err != nil || v < 0 {
-		return fmt.Errorf("duration %q: want 0 or more with a unit, such as 250ms", text)
+		return fmt.Errorf("invalid duration %q: expected a non-negative value with a unit, such as 250ms", text)
 	}
 	*d = Duration(v)
 	return nil

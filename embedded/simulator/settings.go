@@ -99,7 +99,7 @@ func (s Settings) validate() error {
 func checkKeys[V any](name string, got, known map[string]V) error {
 	for _, key := range slices.Sorted(maps.Keys(got)) {
 		if _, ok := known[key]; !ok && key != all {
-			return fmt.Errorf("%s: unknown key %q; known are *, %s", name, key, strings.Join(slices.Sorted(maps.Keys(known)), ", "))
+			return fmt.Errorf("%s: unknown key %q; valid keys are *, %s", name, key, strings.Join(slices.Sorted(maps.Keys(known)), ", "))
 		}
 	}
 	return nil

@@ -152,7 +152,7 @@ func (s *Simulator) arrive(c *Call) error {
 // finish records the outcome of a call that was not processed.
 func (s *Simulator) finish(c *Call, response Response) {
 	if _, err := s.ledger.append(line{End: &end{Call: c.Seq, Response: response}}); err != nil && s.closed.Err() == nil {
-		s.logger.Error("simulator: ledger", "error", err)
+		s.logger.Error("simulator: failed to write ledger", "error", err)
 	}
 }
 
@@ -164,7 +164,7 @@ func (s *Simulator) work(r *request, response Response) (*answer, int64, error) 
 	var body any
 	var effect *Effect
 	if s.rejects(r) {
-		response.Status, body = http.StatusUnprocessableEntity, problem{rejections[r.call.Destination], r.call.Destination + " rejects this order"}
+		response.Status, body = http.StatusUnprocessableEntity, problem{rejections[r.call.Destination], r.call.Destination + " rejected this order"}
 	} else {
 		response.Status, body, effect = s.state.process(r)
 	}

@@ -46,7 +46,7 @@ func run(ctx context.Context, args []string) error {
 	case len(args) == 4 && args[0] == "issue":
 		return issue(ctx, conn, invoice{Customer: args[1], Total: json.Number(args[2]), Currency: args[3]})
 	}
-	return errors.New("use: invoices migrate | invoices issue CUSTOMER TOTAL CURRENCY")
+	return errors.New("usage: invoices migrate | invoices issue CUSTOMER TOTAL CURRENCY")
 }
 
 // invoice is the payload of the InvoiceIssued event. Total is a decimal such as 99.90, because
@@ -63,7 +63,7 @@ var decimal = regexp.MustCompile(`^(0|[1-9][0-9]{0,14})(\.[0-9]{1,4})?$`)
 // issue writes the invoice and its event in one transaction and prints the invoice ID.
 func issue(ctx context.Context, conn *pgx.Conn, in invoice) error {
 	if in.Customer == "" || !decimal.MatchString(in.Total.String()) || len(in.Currency) != 3 {
-		return errors.New("an invoice needs a customer, a total such as 99.90, and a currency of 3 letters")
+		return errors.New("an invoice requires a customer, a total such as 99.90, and a three-letter currency code")
 	}
 	err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
 		const sql = `INSERT INTO invoices.invoices (customer, total, currency) VALUES ($1, $2::text::numeric, $3) RETURNING 'INV-' || id`

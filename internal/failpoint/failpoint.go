@@ -19,7 +19,7 @@ const EnvVar = "EBB_FAILPOINTS"
 type Error struct{ Name string }
 
 func (e *Error) Error() string {
-	return "failpoint " + e.Name + ": injected error (unset " + EnvVar + " to go on)"
+	return "failpoint " + e.Name + ": injected error (unset " + EnvVar + " to disable it)"
 }
 
 type action string
@@ -127,7 +127,7 @@ func parse(list string) (map[string]*point, error) {
 			continue
 		}
 		if parsed[p.name] != nil {
-			problems = append(problems, fmt.Errorf("failpoint %q is named twice", p.name))
+			problems = append(problems, fmt.Errorf("failpoint %q is listed more than once", p.name))
 			continue
 		}
 		parsed[p.name] = p
@@ -141,10 +141,10 @@ func parse(list string) (map[string]*point, error) {
 func parseEntry(entry string) (*point, error) {
 	name, rest, ok := strings.Cut(entry, "=")
 	if !ok {
-		return nil, fmt.Errorf("entry %q is not NAME=ACTION or NAME=ACTION@N", entry)
+		return nil, fmt.Errorf("invalid entry %q: expected NAME=ACTION or NAME=ACTION@N", entry)
 	}
 	if !namePattern.MatchString(name) {
-		return nil, fmt.Errorf("entry %q: the name must match %s", entry, namePattern)
+		return nil, fmt.Errorf("entry %q: name must match %s", entry, namePattern)
 	}
 	verb, count, counted := strings.Cut(rest, "@")
 	p := &point{name: name, action: action(verb)}
@@ -156,7 +156,7 @@ func parseEntry(entry string) (*point, error) {
 	if counted {
 		n, err := strconv.ParseInt(count, 10, 64)
 		if err != nil || n < 1 {
-			return nil, fmt.Errorf("entry %q: %q is not a hit number from 1", entry, count)
+			return nil, fmt.Errorf("entry %q: hit number %q must be a positive integer", entry, count)
 		}
 		p.at = n
 	}

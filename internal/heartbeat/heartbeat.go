@@ -107,7 +107,7 @@ func (r *Reporter) Run(ctx context.Context) error {
 		}
 	}
 	if err := r.exit(writes, lifecycle.Failure(ctx)); err != nil {
-		r.Logger.WarnContext(ctx, "failed to record the service's exit", "error", err)
+		r.Logger.WarnContext(ctx, "failed to record service exit", "error", err)
 	}
 	return nil
 }
@@ -203,7 +203,7 @@ type Instance struct {
 func Instances(ctx context.Context, pool *pgxpool.Pool) ([]Instance, error) {
 	rows, _ := pool.Query(ctx, `SELECT DISTINCT service, host, pid, seen_at, failures, exit_error, `+silentSQL+`, `+connectedSQL+`
 		FROM ebb.services WHERE `+connectedSQL+`
-			OR NOT EXISTS (SELECT FROM ebb.database_identities WHERE number > 1 AND done_at BETWEEN seen_at AND clock_timestamp())
+			OR NOT EXISTS (SELECT FROM ebb.database_identities WHERE number > 1 AND finished_at BETWEEN seen_at AND clock_timestamp())
 		ORDER BY service, host, pid`) // CollectRows returns the error
 	instances, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Instance])
 	if err != nil {

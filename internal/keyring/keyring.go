@@ -24,20 +24,20 @@ const (
 
 const keyBytes = 32
 
-// Errors returned by Seal and Open. See also KeyError.
+// Errors returned by Encrypt and Decrypt. See also KeyError.
 var (
-	ErrNoKey  = errors.New("no key to seal with; set " + Env + ", or write a file and name it in " + FileEnv + ": 32 random bytes in base64")
-	ErrBroken = errors.New("encrypted text is damaged, or was encrypted for another row")
+	ErrNoKey  = errors.New("no encryption key; set " + Env + " to 32 random bytes in base64, or " + FileEnv + " to a key file")
+	ErrBroken = errors.New("ciphertext is corrupt or belongs to another row")
 )
 
 // KeyError indicates that data was encrypted with a key that is not in the keyring.
 type KeyError struct{ ID string }
 
 func (e *KeyError) Error() string {
-	return fmt.Sprintf("encrypted under key %s, which is not in %s; append that key", e.ID, Env)
+	return fmt.Sprintf("encrypted with key %s, which is not in %s; add that key", e.ID, Env)
 }
 
-// Keyring is a keyring. It encrypts with the first key and decrypts with any key. The zero value has
+// Keyring is a set of keys. It encrypts with the first key and decrypts with any key. The zero value has
 // no keys.
 type Keyring struct {
 	keys []key
@@ -88,7 +88,7 @@ func (Keyring) LogValue() slog.Value { return slog.StringValue("[redacted]") }
 // IsZero reports whether the keyring is empty.
 func (r Keyring) IsZero() bool { return len(r.keys) == 0 }
 
-// Load reads the keyring from Env or from the file named by FileEnv. It returns the zero Ring if
+// Load reads the keyring from Env or from the file named by FileEnv. It returns the zero Keyring if
 // neither is set.
 func Load(env func(name string) (string, bool), readFile func(path string) ([]byte, error)) (Keyring, error) {
 	text, _ := env(Env)
@@ -97,14 +97,14 @@ func Load(env func(name string) (string, bool), readFile func(path string) ([]by
 		return Parse(text)
 	}
 	if text != "" {
-		return Keyring{}, fmt.Errorf("%s and %s are both set: unset one", Env, FileEnv)
+		return Keyring{}, fmt.Errorf("%s and %s are both set; unset one", Env, FileEnv)
 	}
 	data, err := readFile(path)
 	if err != nil {
 		return Keyring{}, fmt.Errorf("%s: %w", FileEnv, err)
 	}
 	if len(strings.TrimSpace(string(data))) == 0 {
-		return Keyring{}, fmt.Errorf("%s: %s is empty; write a key into it with: openssl rand -base64 %d", FileEnv, path, keyBytes)
+		return Keyring{}, fmt.Errorf("%s: %s is empty; generate a key with: openssl rand -base64 %d", FileEnv, path, keyBytes)
 	}
 	r, err := Parse(string(data))
 	if err == nil {
@@ -113,7 +113,7 @@ func Load(env func(name string) (string, bool), readFile func(path string) ([]by
 	return r, err
 }
 
-// Parse parses base64 keys separated by commas or newlines. Empty text yields the zero Ring. Errors
+// Parse parses base64 keys separated by commas or newlines. Empty text yields the zero Keyring. Errors
 // identify an invalid key by position.
 func Parse(text string) (Keyring, error) {
 	var r Keyring
@@ -123,15 +123,15 @@ func Parse(text string) (Keyring, error) {
 	for i, entry := range strings.Split(strings.ReplaceAll(strings.TrimSpace(text), "\n", ","), ",") {
 		raw, err := decode(strings.TrimSpace(entry))
 		if err != nil || len(raw) != keyBytes {
-			return Keyring{}, fmt.Errorf("%s: key %d is not %d bytes in base64; make one with: openssl rand -base64 %d", Env, i+1, keyBytes, keyBytes)
+			return Keyring{}, fmt.Errorf("%s: key %d must be %d bytes in base64; generate one with: openssl rand -base64 %d", Env, i+1, keyBytes, keyBytes)
 		}
 		block, err := aes.NewCipher(raw)
 		if err != nil {
-			return Keyring{}, fmt.Errorf("%s: key %d cannot be used", Env, i+1)
+			return Keyring{}, fmt.Errorf("%s: key %d is invalid", Env, i+1)
 		}
 		aead, err := cipher.NewGCM(block)
 		if err != nil {
-			return Keyring{}, fmt.Errorf("%s: key %d cannot be used", Env, i+1)
+			return Keyring{}, fmt.Errorf("%s: key %d is invalid", Env, i+1)
 		}
 		sum := sha256.Sum256(raw)
 		r.keys = append(r.keys, key{hex.EncodeToString(sum[:4]), aead})
@@ -147,7 +147,7 @@ func decode(text string) ([]byte, error) {
 	return base64.RawStdEncoding.DecodeString(text)
 }
 
-// Encrypt encrypts plain. Open requires the same key and row to decrypt it.
+// Encrypt encrypts plain. Decrypt requires the same key and row to decrypt it.
 func (r Keyring) Encrypt(plain []byte, row string) (string, error) {
 	if r.IsZero() {
 		return "", ErrNoKey

@@ -18,7 +18,7 @@ func keyOf(b byte) string {
 	return base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{b}, 32))
 }
 
-func keyring(t testing.TB, keys ...string) keyring.Keyring {
+func mustParse(t testing.TB, keys ...string) keyring.Keyring {
 	t.Helper()
 	r, err := keyring.Parse(strings.Join(keys, ", "))
 	require.NoError(t, err)
@@ -27,20 +27,20 @@ func keyring(t testing.TB, keys ...string) keyring.Keyring {
 
 func TestEncryptAndOpen(t *testing.T) {
 	t.Parallel()
-	r := keyring(t, keyOf(1))
+	r := mustParse(t, keyOf(1))
 	text, err := r.Encrypt([]byte("4111111111111111"), "s:billing:do")
 	require.NoError(t, err)
 	require.NotContains(t, text, "4111")
 	again, err := r.Encrypt([]byte("4111111111111111"), "s:billing:do")
 	require.NoError(t, err)
-	require.NotEqual(t, text, again, "equal values do not look equal")
+	require.NotEqual(t, text, again, "encryption must be nondeterministic")
 
 	plain, err := r.Decrypt(text, "s:billing:do")
 	require.NoError(t, err)
 	require.Equal(t, "4111111111111111", string(plain))
 
 	_, err = r.Decrypt(text, "s:billing:undo")
-	require.ErrorIs(t, err, keyring.ErrBroken, "encrypted for one place, opened at no other")
+	require.ErrorIs(t, err, keyring.ErrBroken, "ciphertext is bound to its row")
 	for _, broken := range []string{"", "x", text[:len(text)-4] + "AAAA", text[:9], text[:12], strings.ToUpper(text[:9]) + "!"} {
 		_, err = r.Decrypt(broken, "s:billing:do")
 		require.Error(t, err, broken)
@@ -67,7 +67,7 @@ func TestLoad(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte(keyOf(2)+"\n"+keyOf(1)+"\n"), 0o600))
 	r, err = load()
 	require.NoError(t, err)
-	text, err := keyring(t, keyOf(1)).Encrypt([]byte("v"), "p")
+	text, err := mustParse(t, keyOf(1)).Encrypt([]byte("v"), "p")
 	require.NoError(t, err)
 	plain, err := r.Decrypt(text, "p")
 	require.NoError(t, err)
@@ -80,11 +80,11 @@ func TestLoad(t *testing.T) {
 
 func TestRotation(t *testing.T) {
 	t.Parallel()
-	old := keyring(t, keyOf(1))
+	old := mustParse(t, keyOf(1))
 	text, err := old.Encrypt([]byte("v"), "p")
 	require.NoError(t, err)
 
-	rotated := keyring(t, keyOf(2), keyOf(1))
+	rotated := mustParse(t, keyOf(2), keyOf(1))
 	plain, err := rotated.Decrypt(text, "p")
 	require.NoError(t, err)
 	require.Equal(t, "v", string(plain))
@@ -107,18 +107,18 @@ func TestParse(t *testing.T) {
 	require.ErrorIs(t, err, keyring.ErrNoKey)
 
 	url := base64.RawURLEncoding.EncodeToString(bytes.Repeat([]byte{0xff}, 32))
-	require.False(t, keyring(t, url).IsZero())
+	require.False(t, mustParse(t, url).IsZero())
 	for _, bad := range []string{"canary", keyOf(1) + ",canary-key", base64.StdEncoding.EncodeToString([]byte("canary"))} {
 		_, err = keyring.Parse(bad)
-		require.ErrorContains(t, err, "is not 32 bytes in base64")
+		require.ErrorContains(t, err, "must be 32 bytes in base64")
 		require.NotContains(t, err.Error(), "canary")
 	}
-	r := keyring(t, keyOf(7))
+	r := mustParse(t, keyOf(7))
 	require.NotContains(t, fmt.Sprintf("%v %+v %#v %s", r, r, r, &r), "7 7")
 }
 
 func FuzzOpen(f *testing.F) {
-	r := keyring(f, keyOf(1))
+	r := mustParse(f, keyOf(1))
 	good, err := r.Encrypt([]byte("plain"), "p")
 	require.NoError(f, err)
 	f.Add(good)

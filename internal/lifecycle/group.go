@@ -57,7 +57,7 @@ func Failure(ctx context.Context) error {
 	return nil
 }
 
-var errEnded = errors.New("an actor has ended")
+var errEnded = errors.New("an actor exited")
 
 // failure holds the error of the first actor that failed.
 type failure struct {

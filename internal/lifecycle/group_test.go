@@ -30,10 +30,10 @@ func TestGroup_FirstExitStopsAll(t *testing.T) {
 		end  error
 		want string
 	}{
-		"without an error":        {nil, ""},
-		"with an error":           {broken, "first: broken"},
-		"canceled by a context":   {fmt.Errorf("a call of its own: %w", context.Canceled), "first: a call of its own: context canceled"},
-		"with the end of its ctx": {context.DeadlineExceeded, "first: context deadline exceeded"},
+		"without an error":      {nil, ""},
+		"with an error":         {broken, "first: broken"},
+		"canceled by a context": {fmt.Errorf("inner call: %w", context.Canceled), "first: inner call: context canceled"},
+		"context deadline":      {context.DeadlineExceeded, "first: context deadline exceeded"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -48,7 +48,7 @@ func TestGroup_FirstExitStopsAll(t *testing.T) {
 			g.Add("first", func(context.Context) error { return tc.end })
 			g.Add("third", func(ctx context.Context) error { return errors.Join(rest(ctx), errors.New("and more")) })
 			err := g.Run(t.Context())
-			require.EqualValues(t, 2, ended.Load(), "all have ended")
+			require.EqualValues(t, 2, ended.Load(), "all actors exited")
 			if tc.want == "" {
 				require.NoError(t, err)
 				return
@@ -75,5 +75,5 @@ func TestGroup_ReturnsNilOnCancel(t *testing.T) {
 	testkit.Receive(t, running, "the first")
 	testkit.Receive(t, running, "the second")
 	stop()
-	require.NoError(t, testkit.Receive(t, done, "the end of the group"))
+	require.NoError(t, testkit.Receive(t, done, "group exit"))
 }

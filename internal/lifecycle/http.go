@@ -85,7 +85,7 @@ func OwnHost(next http.Handler, names ...string) http.Handler {
 		host := canonicalHost(r.Host)
 		matches := func(name string) bool { return canonicalHost(name) == host }
 		if net.ParseIP(host) == nil && !hostname.Private(host) && !slices.ContainsFunc(names, matches) {
-			http.Error(w, "this server is not known by the name in the Host header; add the name to EBB_HOSTS if it is right", http.StatusMisdirectedRequest)
+			http.Error(w, "Host header is not allowed; to allow it, add the hostname to EBB_HOSTS", http.StatusMisdirectedRequest)
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -38,7 +38,7 @@ func NewOps() *Ops {
 // readiness reports the result of every check as a metric.
 type readiness struct{ ops *Ops }
 
-var readyDesc = prometheus.NewDesc("ebb_ready", "1 if this check of /readyz succeeds, else 0.", []string{"check"}, nil)
+var readyDesc = prometheus.NewDesc("ebb_ready", "Whether the readiness check passes (1) or fails (0).", []string{"check"}, nil)
 
 // Describe implements prometheus.Collector.
 func (readiness) Describe(ch chan<- *prometheus.Desc) { ch <- readyDesc }

@@ -36,7 +36,7 @@ func TestOps_ReportsFailingChecks(t *testing.T) {
 	require.Equal(t, http.StatusServiceUnavailable, code)
 	require.Equal(t, map[string]string{"kafka": "ok", "database": "connection refused"}, body)
 	code, body = get(t, o.Handler(), "/healthz")
-	require.Equal(t, http.StatusOK, code, "it runs all the same")
+	require.Equal(t, http.StatusOK, code, "liveness is unaffected")
 	require.Equal(t, map[string]string{"status": "ok"}, body)
 
 	w := httptest.NewRecorder()
@@ -77,7 +77,7 @@ func TestOps_CachesChecks(t *testing.T) {
 			codes <- w.Code
 		}()
 	}
-	testkit.Eventually(t, func() (bool, string) { return ran.Load() > 0, "no check has begun" })
+	testkit.Eventually(t, func() (bool, string) { return ran.Load() > 0, "no check has started" })
 	close(release)
 	for range 20 {
 		require.Equal(t, http.StatusOK, testkit.Receive(t, codes, "the responses"))
@@ -128,7 +128,7 @@ func TestLimitConns_BlocksAtLimit(t *testing.T) {
 	first := testkit.Receive(t, accepted, "the first connection")
 	select {
 	case <-accepted:
-		t.Fatal("the second connection was accepted beside the first")
+		t.Fatal("second connection exceeded the limit")
 	default:
 	}
 	require.NoError(t, first.Close())
@@ -154,8 +154,8 @@ func TestServe_GracefulShutdown(t *testing.T) {
 		grace time.Duration
 		ends  bool
 	}{
-		"within the grace": {time.Minute, true},
-		"beyond it":        {time.Millisecond, false},
+		"within grace period": {time.Minute, true},
+		"after grace period":  {time.Millisecond, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -186,15 +186,15 @@ func TestServe_GracefulShutdown(t *testing.T) {
 			stop()
 			if tc.ends {
 				close(release)
-				require.NoError(t, testkit.Receive(t, answered, "the answer"))
-				require.NoError(t, testkit.Receive(t, served, "the end of Serve"))
+				require.NoError(t, testkit.Receive(t, answered, "the response"))
+				require.NoError(t, testkit.Receive(t, served, "Serve to return"))
 			} else {
-				require.NoError(t, testkit.Receive(t, served, "the end of Serve"))
-				require.Error(t, testkit.Receive(t, answered, "the answer"))
+				require.NoError(t, testkit.Receive(t, served, "Serve to return"))
+				require.Error(t, testkit.Receive(t, answered, "the response"))
 				close(release)
 			}
 			_, err = (&net.Dialer{}).DialContext(t.Context(), "tcp", ln.Addr().String())
-			require.Error(t, err, "nothing listens any more")
+			require.Error(t, err, "listener is closed")
 		})
 	}
 }

@@ -34,10 +34,10 @@ func (s *Failure) Log(ctx context.Context, log *slog.Logger, err error, what str
 	switch {
 	case err == nil && s.since.IsZero():
 	case err == nil:
-		log.InfoContext(ctx, "over: "+what, append(args, "lasted", time.Since(s.since).Round(time.Millisecond).String(), "failed", s.tries)...)
+		log.InfoContext(ctx, "resolved: "+what, append(args, "duration", time.Since(s.since).Round(time.Millisecond).String(), "failures", s.tries)...)
 		s.since, s.tries = time.Time{}, 0
 	case s.since.IsZero():
-		log.WarnContext(ctx, what+", trying again until it works", append(args, "error", err)...)
+		log.WarnContext(ctx, what+"; retrying", append(args, "error", err)...)
 		s.since, s.tries = time.Now(), 1
 	default:
 		s.tries++

@@ -20,25 +20,25 @@ func TestFailure_LogsStartAndRecoveryOnce(t *testing.T) {
 	lines := func() int { return strings.Count(logs.String(), "\n") }
 	ctx, end := context.WithCancel(t.Context())
 	var s logonce.Failure
-	s.Observe(ctx, log, nil, "claims fail")
+	s.Observe(ctx, log, nil, "failed to claim")
 	require.Zero(t, lines())
 	for range 9 {
-		s.Observe(ctx, log, errors.New("away"), "claims fail", "destination", "crm")
+		s.Observe(ctx, log, errors.New("away"), "failed to claim", "destination", "crm")
 	}
 	require.Equal(t, 1, lines())
 	require.Contains(t, logs.String(), "level=WARN")
 	require.Contains(t, logs.String(), "destination=crm error=away")
 	for range 2 {
-		s.Observe(ctx, log, nil, "claims fail")
+		s.Observe(ctx, log, nil, "failed to claim")
 	}
 	require.Equal(t, 2, lines())
-	require.Contains(t, logs.String(), `msg="over: claims fail"`)
-	require.Contains(t, logs.String(), "failed=9")
-	s.Observe(ctx, log, errors.New("away"), "claims fail")
-	require.Equal(t, 3, lines(), "the next spell is another one")
+	require.Contains(t, logs.String(), `msg="resolved: failed to claim"`)
+	require.Contains(t, logs.String(), "failures=9")
+	s.Observe(ctx, log, errors.New("away"), "failed to claim")
+	require.Equal(t, 3, lines(), "a new failure is logged again")
 
 	end()
-	s.Observe(ctx, log, nil, "claims fail")
-	s.Observe(ctx, log, errors.New("cut off"), "claims fail")
-	require.Equal(t, 3, lines(), "the stop is no trouble, and does not end any")
+	s.Observe(ctx, log, nil, "failed to claim")
+	s.Observe(ctx, log, errors.New("cut off"), "failed to claim")
+	require.Equal(t, 3, lines(), "nothing is logged during shutdown")
 }

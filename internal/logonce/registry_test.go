@@ -36,6 +36,6 @@ func TestRegistry_ListsOnlyPersistentFailures(t *testing.T) {
 		require.Empty(t, registry.Failures(), "no longer retried")
 		require.NotEmpty(t, observe(denied))
 		cancel()
-		require.Empty(t, registry.Failures(), "the loop has ended")
+		require.Empty(t, registry.Failures(), "the loop has exited")
 	})
 }

@@ -31,7 +31,7 @@ const (
 )
 
 // ErrDSN indicates an invalid connection string. It omits the string, which may contain a password.
-var ErrDSN = errors.New("not a PostgreSQL connection string")
+var ErrDSN = errors.New("not a valid PostgreSQL connection string")
 
 // Parse parses a connection string. app is the session's application_name.
 func Parse(dsn, app string) (*pgx.ConnConfig, error) {

@@ -77,7 +77,7 @@ func TestParse_DSNOverridesDefaults(t *testing.T) {
 	cfg, err := pgsession.Parse("postgres://u@h/d?idle_in_transaction_session_timeout=30s&application_name=mine", "ebb")
 	require.NoError(t, err)
 	require.Equal(t, "30s", cfg.RuntimeParams["idle_in_transaction_session_timeout"])
-	require.Equal(t, "ebb", cfg.RuntimeParams["application_name"], "recoveries look for sessions by this name")
+	require.Equal(t, "ebb", cfg.RuntimeParams["application_name"], "recovery finds sessions by this name")
 }
 
 func TestErrors_OmitDSN(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrReadOnly indicates that the database does not accept writes.
-var ErrReadOnly = errors.New("the database is read-only: it is a standby, or default_transaction_read_only is on")
+var ErrReadOnly = errors.New("database is read-only: it is a standby or default_transaction_read_only is on")
 
 // Writable returns an error unless the pool reaches a database that accepts writes.
 func Writable(ctx context.Context, pool *pgxpool.Pool) error {

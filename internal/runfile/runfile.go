@@ -51,7 +51,7 @@ func Read(path string) (File, error) {
 		return r, err
 	}
 	if err := json.Unmarshal(text, &r); err != nil {
-		return r, fmt.Errorf("%s: %w; remove it and start `ebb up` again", path, err)
+		return r, fmt.Errorf("%s: %w; remove it and restart `ebb up`", path, err)
 	}
 	return r, nil
 }
@@ -69,7 +69,7 @@ func (r File) Hint() string {
 	case r.Path == "":
 		return ""
 	case r.Exited():
-		return fmt.Sprintf("; the address is from %s, whose process %d has ended: start `ebb up` again", r.Path, r.PID)
+		return fmt.Sprintf("; the address is from %s, but process %d has exited; restart `ebb up`", r.Path, r.PID)
 	}
 	return "; the address is from " + r.Path
 }

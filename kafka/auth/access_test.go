@@ -119,7 +119,7 @@ func rejection(t *testing.T, brokers []string, pairs ...string) (err error) {
 	t.Helper()
 	testkit.Eventually(t, func() (bool, string) {
 		err = checkSettings(t, brokers, pairs...)
-		return err != nil, "Check finds nothing wrong"
+		return err != nil, "Check succeeds"
 	})
 	return err
 }
@@ -169,12 +169,12 @@ func TestCheck_ExplainsRejection(t *testing.T) {
 		env  []string
 		fix  string
 	}{
-		"another authority": {[]kfake.Opt{tlsOnly}, []string{auth.KafkaCA, other.file}, "set EBB_KAFKA_CA to the file of the authority"},
-		"the system's":      {[]kfake.Opt{tlsOnly}, []string{auth.KafkaTLS, "true"}, "set EBB_KAFKA_CA to the file of the authority"},
-		"another name":      {[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.2", nil))}, []string{auth.KafkaCA, ca.file}, "the names in EBB_BROKERS"},
-		"plain to TLS":      {[]kfake.Opt{tlsOnly}, nil, "set EBB_KAFKA_TLS=true and EBB_KAFKA_CA"},
-		"no certificate":    {[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.1", clients))}, []string{auth.KafkaCA, ca.file}, "set EBB_KAFKA_CERT and EBB_KAFKA_KEY"},
-		"no user":           {scram, nil, "set EBB_KAFKA_USER and EBB_KAFKA_PASSWORD_FILE"},
+		"wrong CA":         {[]kfake.Opt{tlsOnly}, []string{auth.KafkaCA, other.file}, "set EBB_KAFKA_CA to the CA file"},
+		"system roots":     {[]kfake.Opt{tlsOnly}, []string{auth.KafkaTLS, "true"}, "set EBB_KAFKA_CA to the CA file"},
+		"wrong hostname":   {[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.2", nil))}, []string{auth.KafkaCA, ca.file}, "the hostnames in EBB_BROKERS"},
+		"plaintext to TLS": {[]kfake.Opt{tlsOnly}, nil, "set EBB_KAFKA_TLS=true and EBB_KAFKA_CA"},
+		"no certificate":   {[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.1", clients))}, []string{auth.KafkaCA, ca.file}, "set EBB_KAFKA_CERT and EBB_KAFKA_KEY"},
+		"no user":          {scram, nil, "set EBB_KAFKA_USER and EBB_KAFKA_PASSWORD_FILE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -204,7 +204,7 @@ func TestCheck_WrongPassword(t *testing.T) {
 		return response, nil, true
 	})
 	err = rejection(t, c.ListenAddrs(), auth.KafkaUser, "ebb", auth.KafkaPassword, write(t, "password", []byte("let them in")))
-	rejects(t, err, "check EBB_KAFKA_USER and the file that EBB_KAFKA_PASSWORD_FILE names")
+	rejects(t, err, "check EBB_KAFKA_USER and EBB_KAFKA_PASSWORD_FILE")
 	require.NotContains(t, err.Error(), "let them in")
 }
 

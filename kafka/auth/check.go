@@ -26,7 +26,7 @@ type RejectedError struct {
 }
 
 func (e *RejectedError) Error() string {
-	return e.Server + " rejects the connection: " + e.Err.Error() + "; " + e.Fix
+	return e.Server + " rejected the connection: " + e.Err.Error() + "; " + e.Fix
 }
 func (e *RejectedError) Unwrap() error { return e.Err }
 
@@ -72,23 +72,23 @@ func brokerFix(err error) string {
 	case err == nil:
 		return ""
 	case errors.As(err, &endpoint):
-		return "the endpoint of " + KafkaTokenURL + " issues no token: check " + KafkaUser + ", the file that " + KafkaPassword + " names, and " + KafkaScope
+		return "the endpoint in " + KafkaTokenURL + " did not issue a token: check " + KafkaUser + ", " + KafkaPassword + " and " + KafkaScope
 	case errors.As(err, &closed) && strings.Contains(closed.Error(), "is SASL missing"):
-		return "the listener wants SASL: set " + KafkaUser + " and " + KafkaPassword
+		return "the listener requires SASL: set " + KafkaUser + " and " + KafkaPassword
 	case errors.As(err, &closed) && strings.Contains(closed.Error(), "is TLS misconfigured"), errors.As(err, &plain):
-		return "the listener speaks no TLS: name another one in EBB_BROKERS, or unset " + KafkaTLS + ", " + KafkaCA + " and " + KafkaCert
+		return "the listener does not use TLS: choose a different one in EBB_BROKERS, or unset " + KafkaTLS + ", " + KafkaCA + " and " + KafkaCert
 	case errors.As(err, &closed), strings.Contains(err.Error(), "plaintext connection speaking to a tls endpoint"):
-		return "the listener wants TLS, most likely: set " + KafkaTLS + "=true and " + KafkaCA + ", or name another listener in EBB_BROKERS"
+		return "the listener probably requires TLS: set " + KafkaTLS + "=true and " + KafkaCA + ", or choose a different listener in EBB_BROKERS"
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return "user or password is wrong: check " + KafkaUser + " and the file that " + KafkaPassword + " names; or the brokers want a token with another issuer or audience"
+		return "invalid user or password: check " + KafkaUser + " and " + KafkaPassword + ", or the token's issuer and audience"
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
-		return "the listener wants another way to log in: check " + KafkaSASL
+		return "the listener requires a different SASL mechanism: check " + KafkaSASL
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return "the user of " + KafkaUser + " may not do this: see its ACLs with kafka-acls --list"
+		return "the user in " + KafkaUser + " is not authorized: check its ACLs with kafka-acls --list"
 	}
-	return certificateFix(err, "set "+KafkaCA+" to the file of the authority that signed the brokers' certificates",
-		"the names in EBB_BROKERS, and the brokers' advertised.listeners, must be in their certificates",
-		"the listener wants a certificate of ours: set "+KafkaCert+" and "+KafkaKey)
+	return certificateFix(err, "set "+KafkaCA+" to the CA file for the brokers' certificates",
+		"the brokers' certificates must include the hostnames in EBB_BROKERS and advertised.listeners",
+		"the listener requires a client certificate: set "+KafkaCert+" and "+KafkaKey)
 }
 
 // certificateFix returns the fix for a failed TLS handshake.
@@ -103,7 +103,7 @@ func certificateFix(err error, authority, name, ours string) string {
 	case errors.As(err, &host):
 		return name
 	case errors.As(err, &invalid):
-		return "renew the server's certificate, or correct the clock of one of the two"
+		return "renew the server's certificate, or check the client and server clocks"
 	case errors.As(err, &alert), err != nil && strings.Contains(err.Error(), "remote error: tls:"):
 		return ours
 	}
@@ -128,25 +128,25 @@ func postgresFix(err error) string {
 		return ""
 	case errors.As(err, &rejected):
 		return serverFix(rejected)
-	case strings.Contains(err.Error(), "server rejected TLS connection"):
-		return "the server has no TLS: turn it on (ssl = on), or say sslmode=disable in EBB_DSN"
+	case strings.Contains(err.Error(), "server refused TLS connection"):
+		return "the server does not support TLS: enable it (ssl = on), or set sslmode=disable in EBB_DSN"
 	}
-	return certificateFix(err, "name the authority that signed the server's certificate in EBB_DSN: sslmode=verify-full&sslrootcert=FILE",
-		"the host in EBB_DSN must be a name in the server's certificate", "the server wants a certificate of ours: sslcert=FILE&sslkey=FILE in EBB_DSN")
+	return certificateFix(err, "set the CA for the server's certificate in EBB_DSN: sslmode=verify-full&sslrootcert=FILE",
+		"the host in EBB_DSN must match the server's certificate", "the server requires a client certificate: set sslcert=FILE&sslkey=FILE in EBB_DSN")
 }
 
 // serverFix returns the fix for an error that the server returns at login.
 func serverFix(rejected *pgconn.PgError) string {
 	switch rejected.Code {
 	case "28P01":
-		return "role or password is wrong: check EBB_DSN, or the file that its passfile names"
+		return "invalid role or password: check EBB_DSN or its passfile"
 	case "28000":
 		if strings.Contains(rejected.Message, "no encryption") {
-			return "the server takes TLS only: say sslmode=verify-full&sslrootcert=FILE in EBB_DSN"
+			return "the server requires TLS: set sslmode=verify-full&sslrootcert=FILE in EBB_DSN"
 		}
-		return "the role may not log in from here: see pg_hba.conf, and the role in EBB_DSN"
+		return "the role is not allowed to connect from this host: check pg_hba.conf and the role in EBB_DSN"
 	case "3D000":
-		return "there is no such database: check EBB_DSN"
+		return "the database does not exist: check EBB_DSN"
 	}
 	return ""
 }

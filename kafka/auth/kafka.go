@@ -41,7 +41,7 @@ func KafkaOptions(lookup Lookup) ([]kgo.Opt, error) {
 		TokenFile: lookup.value(KafkaToken), TokenURL: lookup.value(KafkaTokenURL), Scope: lookup.value(KafkaScope),
 	}
 	if !on && lookup.value(KafkaTLS) != "" && k.encrypted() {
-		return nil, &SettingError{KafkaTLS, "it is false, and certificates are named", "unset it, or unset " + KafkaCA + " and " + KafkaCert}
+		return nil, &SettingError{KafkaTLS, "cannot be false when certificates are configured", "unset it, or unset " + KafkaCA + " and " + KafkaCert}
 	}
 	return k.Options()
 }
@@ -50,8 +50,8 @@ func (k Kafka) encrypted() bool { return k.TLS || k.CAFile != "" || k.CertFile !
 
 func (k Kafka) validate() error {
 	return errors.Join(
-		check(k.CertFile != "" && k.KeyFile == "", KafkaKey, "it is not set, and "+KafkaCert+" is", "name the certificate's key"),
-		check(k.KeyFile != "" && k.CertFile == "", KafkaCert, "it is not set, and "+KafkaKey+" is", "name the key's certificate"),
+		check(k.CertFile != "" && k.KeyFile == "", KafkaKey, "required when "+KafkaCert+" is set", "set it to the private key file"),
+		check(k.KeyFile != "" && k.CertFile == "", KafkaCert, "required when "+KafkaKey+" is set", "set it to the certificate file"),
 		k.checkSASL(),
 	)
 }
@@ -88,7 +88,7 @@ func (k Kafka) tls() (*tls.Config, error) {
 	if k.CertFile != "" {
 		pair, err := tls.LoadX509KeyPair(k.CertFile, k.KeyFile)
 		if err != nil {
-			return nil, &SettingError{KafkaCert, err.Error(), "name a PEM certificate, and its own key in " + KafkaKey}
+			return nil, &SettingError{KafkaCert, err.Error(), "use a PEM certificate that matches the key in " + KafkaKey}
 		}
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	}

@@ -25,9 +25,9 @@ func Registry(urls []string, lookup Lookup) (schemas.ClientConfig, error) {
 	case cfg.Username == "" && path == "":
 		return cfg, nil
 	case cfg.Username == "":
-		return cfg, &SettingError{RegistryUser, "it is not set, and " + RegistryPassword + " is", "name the user"}
+		return cfg, &SettingError{RegistryUser, "required when " + RegistryPassword + " is set", "set it to the username"}
 	case path == "":
-		return cfg, &SettingError{RegistryPassword, "it is not set, and " + RegistryUser + " is", "name a file with the user's password"}
+		return cfg, &SettingError{RegistryPassword, "required when " + RegistryUser + " is set", "set it to a file that contains the password"}
 	}
 	cfg.Password = func() (string, error) { return secret(RegistryPassword, path) }
 	_, err := cfg.Password()

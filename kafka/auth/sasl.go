@@ -54,15 +54,15 @@ func (k Kafka) checkSASL() error {
 	bearer, token := mechanism == OAuthBearer, k.TokenFile != "" || k.TokenURL != ""
 	return errors.Join(
 		check(!slices.Contains(known, mechanism), KafkaSASL,
-			fmt.Sprintf("%d characters that are no mechanism", len(mechanism)), "set it to one of "+strings.Join(known, ", ")),
-		check(hasUser && k.User == "", KafkaUser, "it is not set, and SASL is asked for", "name the user"),
-		check(hasUser && k.User != "" && k.PasswordFile == "", KafkaPassword, "it is not set, and "+KafkaUser+" is", "name a file with the user's password"),
-		check(!hasUser && (k.User != "" || k.PasswordFile != ""), KafkaUser, "the credentials are others already", "unset it and "+KafkaPassword),
-		check((bearer || mechanism == Plain) && !k.encrypted(), KafkaSASL, mechanism+" sends the secret as it is, and TLS is off", "set "+KafkaTLS+"=true, or use "+ScramSHA512),
-		check(bearer && !token, KafkaTokenURL, "it is not set, and SASL is "+OAuthBearer, "name the endpoint that issues tokens, or a file with a token in "+KafkaToken),
-		check(!bearer && token, KafkaSASL, "it takes no token, and one is named", "set it to "+OAuthBearer),
-		check(k.TokenFile != "" && k.TokenURL != "", KafkaToken, "it is set, and "+KafkaTokenURL+" is", "unset one of them"),
-		check(k.TokenURL != "" && !confidential(k.TokenURL), KafkaTokenURL, "the password would be sent there as it is", "name a URL that begins with https://"),
+			fmt.Sprintf("unknown mechanism (%d characters)", len(mechanism)), "set it to one of "+strings.Join(known, ", ")),
+		check(hasUser && k.User == "", KafkaUser, "required for SASL", "set it to the username"),
+		check(hasUser && k.User != "" && k.PasswordFile == "", KafkaPassword, "required when "+KafkaUser+" is set", "set it to a file that contains the password"),
+		check(!hasUser && (k.User != "" || k.PasswordFile != ""), KafkaUser, "conflicts with the other configured credentials", "unset it and "+KafkaPassword),
+		check((bearer || mechanism == Plain) && !k.encrypted(), KafkaSASL, mechanism+" sends the secret in plaintext when TLS is disabled", "set "+KafkaTLS+"=true, or use "+ScramSHA512),
+		check(bearer && !token, KafkaTokenURL, "required for "+OAuthBearer, "set it to the token endpoint, or provide a token file in "+KafkaToken),
+		check(!bearer && token, KafkaSASL, "a token is configured, but this mechanism does not use one", "set it to "+OAuthBearer),
+		check(k.TokenFile != "" && k.TokenURL != "", KafkaToken, "conflicts with "+KafkaTokenURL, "unset one of them"),
+		check(k.TokenURL != "" && !confidential(k.TokenURL), KafkaTokenURL, "the password would be sent in plaintext", "use an https:// URL"),
 	)
 }
 
@@ -147,7 +147,7 @@ func (f tokenSource) Token() (*oauth2.Token, error) { return f() }
 func awsMechanism() (sasl.Mechanism, error) {
 	cfg, err := config.LoadDefaultConfig(context.Background())
 	if err != nil {
-		return nil, &SettingError{KafkaSASL, err.Error(), "correct the settings of AWS"}
+		return nil, &SettingError{KafkaSASL, err.Error(), "check the AWS configuration"}
 	}
 	return aws.ManagedStreamingIAM(func(ctx context.Context) (aws.Auth, error) {
 		c, err := cfg.Credentials.Retrieve(ctx)

@@ -47,7 +47,7 @@ func (l Lookup) boolean(name string) (bool, error) {
 	}
 	on, err := strconv.ParseBool(v)
 	if err != nil {
-		return false, &SettingError{name, fmt.Sprintf("%d characters that are neither true nor false", len(v)), "set it to true, or unset it"}
+		return false, &SettingError{name, fmt.Sprintf("invalid boolean (%d characters)", len(v)), "set it to true, or unset it"}
 	}
 	return on, nil
 }
@@ -65,11 +65,11 @@ func (e *SettingError) Error() string {
 func secret(variable, path string) (string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return "", &SettingError{variable, err.Error(), "name a file that this process can read"}
+		return "", &SettingError{variable, err.Error(), "set it to a readable file"}
 	}
 	text = bytes.TrimRight(text, "\r\n")
 	if len(text) == 0 {
-		return "", &SettingError{variable, path + " is empty", "write the secret into it"}
+		return "", &SettingError{variable, path + " is empty", "write the secret to the file"}
 	}
 	return string(text), nil
 }
@@ -78,11 +78,11 @@ func secret(variable, path string) (string, error) {
 func authorities(variable, path string) (*x509.CertPool, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, &SettingError{variable, err.Error(), "name a file that this process can read"}
+		return nil, &SettingError{variable, err.Error(), "set it to a readable file"}
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, &SettingError{variable, fmt.Sprintf("%s holds no certificate in its %d bytes", path, len(text)), "name a PEM file that begins with -----BEGIN CERTIFICATE-----"}
+		return nil, &SettingError{variable, fmt.Sprintf("no certificate found in %s (%d bytes)", path, len(text)), "use a PEM file that starts with -----BEGIN CERTIFICATE-----"}
 	}
 	return pool, nil
 }

@@ -15,7 +15,7 @@ type UnreachableError struct {
 	Err    error
 }
 
-func (e *UnreachableError) Error() string { return e.Server + " does not answer: " + brief(e.Err) }
+func (e *UnreachableError) Error() string { return e.Server + " is unreachable: " + brief(e.Err) }
 func (e *UnreachableError) Unwrap() error { return e.Err }
 
 // brief extracts the underlying network error, which clients repeat along with their request for
@@ -28,7 +28,7 @@ func brief(err error) string {
 		return dns.Error()
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return "no answer in time"
+		return "timed out"
 	}
 	var said []string
 	for line := range strings.Lines(err.Error()) {

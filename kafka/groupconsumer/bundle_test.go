@@ -113,7 +113,7 @@ func (b *bundle) awaitCount(n int) {
 	b.t.Helper()
 	testkit.Eventually(b.t, func() (bool, string) {
 		got := b.count()
-		return got >= n, fmt.Sprintf("%d records taken of %d", got, n)
+		return got >= n, fmt.Sprintf("handled %d of %d records", got, n)
 	})
 }
 
@@ -164,7 +164,7 @@ func (r *running) end() {
 // err waits for the consumer to exit and returns its error.
 func (r *running) err() error {
 	r.t.Helper()
-	return testkit.Receive(r.t, r.done, "the reader's end")
+	return testkit.Receive(r.t, r.done, "consumer exit")
 }
 
 // committed returns the group's committed offset for a partition, or -1 if there is none.

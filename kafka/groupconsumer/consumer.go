@@ -136,7 +136,7 @@ func New(cfg Config) (*Consumer, error) {
 	r := &Consumer{cfg: cfg.withDefaults(), ids: map[string][16]byte{},
 		skipped: skippedRecords{latest: map[TopicPartition]*kgo.Record{}}}
 	if err := kgo.ValidateOpts(append(append(r.options(), kgo.SeedBrokers(cfg.Brokers...)), cfg.Options...)...); err != nil {
-		return nil, fmt.Errorf("kafka client of %s: %w", r.cfg.Group, err)
+		return nil, fmt.Errorf("create Kafka client for %s: %w", r.cfg.Group, err)
 	}
 	return r, nil
 }
@@ -165,7 +165,7 @@ func (c *Consumer) options() []kgo.Opt {
 }
 
 // errFailureTimeout makes a member that cannot store records leave the group.
-var errFailureTimeout = errors.New("records could not be taken in for a while")
+var errFailureTimeout = errors.New("record processing exceeded the failure timeout")
 
 // Run consumes until ctx is canceled, then leaves the group and returns nil. It returns an error if
 // it cannot continue.
@@ -175,7 +175,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 		if !errors.Is(err, errFailureTimeout) {
 			return err
 		}
-		c.cfg.Logger.ErrorContext(ctx, "left the group, so that others may get its partitions", "group", c.cfg.Group, "reason", err)
+		c.cfg.Logger.ErrorContext(ctx, "left consumer group to release its partitions", "group", c.cfg.Group, "reason", err)
 		for wait := c.cfg.RetryBackoff; ; wait = min(2*wait, maxWait) {
 			if !sleep.For(ctx, wait) {
 				return nil
@@ -184,7 +184,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 				break
 			}
 		}
-		c.cfg.Logger.InfoContext(ctx, "joins the group again", "group", c.cfg.Group)
+		c.cfg.Logger.InfoContext(ctx, "rejoining consumer group", "group", c.cfg.Group)
 	}
 }
 
@@ -228,7 +228,7 @@ func (c *Consumer) join() error {
 	defer c.mu.Unlock()
 	client, err := kafkaclient.New(c.cfg.Brokers, c.cfg.Options, c.options()...)
 	if err != nil {
-		return fmt.Errorf("kafka client of %s: %w", c.cfg.Group, err)
+		return fmt.Errorf("create Kafka client for %s: %w", c.cfg.Group, err)
 	}
 	c.client, c.admin = client, kadm.NewClient(client)
 	clear(c.skipped.latest)
@@ -240,7 +240,7 @@ func (c *Consumer) commit(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
 	if err := c.client.CommitMarkedOffsets(kgo.PreCommitFnContext(ctx, c.markCommit)); err != nil {
-		c.cfg.Logger.DebugContext(ctx, "group offsets were not committed at the end", "group", c.cfg.Group, "error", err)
+		c.cfg.Logger.DebugContext(ctx, "failed to commit group offsets on shutdown", "group", c.cfg.Group, "error", err)
 	}
 }
 
@@ -271,7 +271,7 @@ func (c *Consumer) report(ctx context.Context, fetches kgo.Fetches) {
 	}
 }
 
-const notHandled = "records are not taken in"
+const notHandled = "failed to process records"
 
 // handle retries Handle until the records are stored or the consumer stops.
 func (c *Consumer) handle(ctx context.Context, records []*kgo.Record) {

@@ -190,7 +190,7 @@ func TestG02_FailsOnRecreatedTopic(t *testing.T) {
 		require.NoError(b.t, created.Err)
 		b.produce(0, 6)
 	}
-	t.Run("before the start", func(t *testing.T) {
+	t.Run("before start", func(t *testing.T) {
 		t.Parallel()
 		b := setup(t, 1)
 		b.produce(0, 3)
@@ -199,7 +199,7 @@ func TestG02_FailsOnRecreatedTopic(t *testing.T) {
 		require.ErrorIs(t, b.start().err(), groupconsumer.ErrTopicRecreated)
 		require.Equal(t, 3, b.count())
 	})
-	t.Run("while it runs", func(t *testing.T) {
+	t.Run("while running", func(t *testing.T) {
 		t.Parallel()
 		b := setup(t, 1)
 		b.produce(0, 3)
@@ -224,7 +224,7 @@ func TestG02_FailsOnOffsetBeyondEnd(t *testing.T) {
 
 	err := b.start().err()
 	require.ErrorIs(t, err, groupconsumer.ErrBeyondEnd)
-	require.ErrorContains(t, err, "ends at 3, read up to 50")
+	require.ErrorContains(t, err, "ends at 3, but the stored offset is 50")
 
 	b.commit(0, 0) // a lower group offset must not mask the error
 	require.ErrorIs(t, b.start().err(), groupconsumer.ErrBeyondEnd)
@@ -265,16 +265,16 @@ func TestConsumer_BackpressureKeepsMembership(t *testing.T) {
 			return ctx.Err()
 		}
 	})
-	testkit.Receive(t, asked, "the question whether it may read")
+	testkit.Receive(t, asked, "the readiness check")
 	testkit.Eventually(t, func() (bool, string) { return b.members() == 1, "not joined" })
 	// A blocked member must not delay the rebalance when another member joins.
 	other := b.start()
-	testkit.Eventually(t, func() (bool, string) { return b.members() == 2, "the other has not joined" })
+	testkit.Eventually(t, func() (bool, string) { return b.members() == 2, "second consumer has not joined" })
 	b.produce(0, 1)
 	b.produce(1, 1)
 	testkit.Eventually(t, func() (bool, string) {
 		n := len(b.offsets(0, 0)) + len(b.offsets(1, 0))
-		return n > 0, "the other has read nothing"
+		return n > 0, "second consumer has read nothing"
 	})
 	require.Less(t, b.count(), 5)
 	close(open)
@@ -328,7 +328,7 @@ func TestG11_RebalanceLosesNoRecords(t *testing.T) {
 	for p := range int32(partitions) {
 		next := int64(0)
 		for _, o := range b.offsets(p, 0) {
-			require.LessOrEqual(t, o, next, "partition %d skips", p)
+			require.LessOrEqual(t, o, next, "gap in partition %d", p)
 			next = max(next, o+1)
 		}
 		require.Equal(t, int64(each), next)

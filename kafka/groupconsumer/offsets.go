@@ -18,9 +18,9 @@ import (
 var (
 	// ErrTopicRecreated indicates that a topic was deleted and recreated, so its stored offsets
 	// refer to different records.
-	ErrTopicRecreated = errors.New("the topic was deleted and made again")
+	ErrTopicRecreated = errors.New("topic was deleted and recreated")
 	// ErrBeyondEnd indicates that a stored offset exceeds its partition's end offset.
-	ErrBeyondEnd = errors.New("the topic ends before the offset that was read")
+	ErrBeyondEnd = errors.New("stored offset is past the end of the topic")
 )
 
 func (c *Consumer) topicIDs() map[string][16]byte {
@@ -34,7 +34,7 @@ func (c *Consumer) adjustOffsets(ctx context.Context, assigned map[string]map[in
 	for begun := time.Now(); ; {
 		out, err := c.startOffsets(ctx, assigned)
 		if !errors.Is(err, ErrTopicRecreated) && !errors.Is(err, ErrBeyondEnd) {
-			c.startFailures.Observe(ctx, c.cfg.Logger, err, "it is not known where to begin", "group", c.cfg.Group)
+			c.startFailures.Observe(ctx, c.cfg.Logger, err, "failed to determine start offsets", "group", c.cfg.Group)
 		}
 		switch {
 		case err == nil:
@@ -115,7 +115,7 @@ func (c *Consumer) bounds(ctx context.Context, admin *kadm.Client) (b bounds, er
 		return b, err
 	}
 	if b.since, err = admin.ListOffsetsAfterMilli(ctx, since.Add(-clockDifference).UnixMilli(), c.cfg.Topics...); err != nil {
-		return b, fmt.Errorf("list the offsets of %s: %w", since.Format(time.RFC3339), err)
+		return b, fmt.Errorf("list offsets for %s: %w", since.Format(time.RFC3339), err)
 	}
 	return b, nil
 }
@@ -127,11 +127,11 @@ func (c *Consumer) check(ctx context.Context, p TopicPartition, offset Offset, i
 		return recreated(p.Topic)
 	}
 	if end, ok := b.end.Lookup(p.Topic, p.Partition); ok && end.Err == nil && offset.Next > end.Offset {
-		return fmt.Errorf("%w: %s partition %d ends at %d, read up to %d; restore the topic or run `ebb recover`",
+		return fmt.Errorf("%w: %s partition %d ends at %d, but the stored offset is %d; restore the topic or run `ebb recover`",
 			ErrBeyondEnd, p.Topic, p.Partition, end.Offset, offset.Next)
 	}
 	if begin, ok := b.begin.Lookup(p.Topic, p.Partition); ok && begin.Err == nil && offset.Next < begin.Offset {
-		c.cfg.Logger.ErrorContext(ctx, "records were deleted before they were read; compare the outbox with the saga store, and keep records for longer",
+		c.cfg.Logger.ErrorContext(ctx, "records were deleted before they were read; compare the outbox with the saga store and increase topic retention",
 			"group", c.cfg.Group, "topic", p.Topic, "partition", p.Partition, "from", offset.Next, "to", begin.Offset)
 	}
 	return nil
@@ -151,7 +151,7 @@ func startOf(offset Offset, known bool, committed int64, b bounds, p TopicPartit
 	first, _ := b.since.Lookup(p.Topic, p.Partition)
 	end, _ := b.end.Lookup(p.Topic, p.Partition)
 	if err := errors.Join(first.Err, end.Err); err != nil {
-		return 0, fmt.Errorf("list the offsets of %s partition %d: %w", p.Topic, p.Partition, err)
+		return 0, fmt.Errorf("list offsets for %s partition %d: %w", p.Topic, p.Partition, err)
 	}
 	// If no record is recent enough, the timestamp lookup returns the end offset, which may already
 	// be past a concurrently produced record. Cap it at the end offset listed earlier.
@@ -173,7 +173,7 @@ func (c *Consumer) compareTopics(ctx context.Context) {
 }
 
 func recreated(topic string) error {
-	return fmt.Errorf("%w: %s; its records begin anew, so compare them with the saga store and then run `ebb recover`", ErrTopicRecreated, topic)
+	return fmt.Errorf("%w: %s; its offsets were reset, so compare its records with the saga store and run `ebb recover`", ErrTopicRecreated, topic)
 }
 
 func (c *Consumer) learnTopics(ctx context.Context, admin *kadm.Client) (map[string][16]byte, error) {

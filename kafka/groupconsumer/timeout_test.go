@@ -40,7 +40,7 @@ func TestConsumer_LeavesGroupAfterFailureTimeout(t *testing.T) {
 	b.start()
 	members := func(n int) {
 		t.Helper()
-		b.until(func() (bool, string) { got := b.members(); return got == n, fmt.Sprintf("%d members of %d", got, n) })
+		b.until(func() (bool, string) { got := b.members(); return got == n, fmt.Sprintf("%d of %d members", got, n) })
 	}
 	members(2)
 	b.until(func() (bool, string) { // both members have partitions and are consuming

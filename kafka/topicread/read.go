@@ -28,7 +28,7 @@ func All(ctx context.Context, client *kgo.Client, topics ...string) (out []*kgo.
 func Since(ctx context.Context, client *kgo.Client, at time.Time, each func(*kgo.Record), names ...string) error {
 	since, err := topics.OffsetsSince(ctx, kadm.NewClient(client), at, names...)
 	if err != nil {
-		return fmt.Errorf("find the records since %s: %w", at.Format(time.RFC3339), err)
+		return fmt.Errorf("list offsets since %s: %w", at.Format(time.RFC3339), err)
 	}
 	return Each(ctx, client, func(topic string, partition int32, start, _ int64) int64 {
 		first, _ := since.Lookup(topic, partition)
@@ -84,7 +84,7 @@ func drain(ctx context.Context, client *kgo.Client, left map[string]map[int32]in
 			return err
 		}
 		if silent && fetches.NumRecords() == 0 {
-			return fmt.Errorf("nothing came for %s, and these topics were not read to their ends: %s", silence,
+			return fmt.Errorf("no records received for %s; topics not fully read: %s", silence,
 				strings.Join(slices.Sorted(maps.Keys(left)), ", "))
 		}
 		if err := fetches.Err(); err != nil && !(silent && errors.Is(err, context.DeadlineExceeded)) {

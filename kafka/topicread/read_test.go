@@ -88,7 +88,7 @@ func TestEach_StopsAtEndOffset(t *testing.T) {
 			}
 			return start + 1
 		}, func(r *kgo.Record) { got = append(got, r) }, topic))
-		require.Equal(t, []string{"1", "2", "3", "4", "later"}[:4+n], values(got), "what comes after the end is no part of it")
+		require.Equal(t, []string{"1", "2", "3", "4", "later"}[:4+n], values(got), "records past the end offset are excluded")
 	}
 }
 

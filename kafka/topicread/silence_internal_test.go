@@ -22,7 +22,7 @@ func TestDrain_FailsOnTimeout(t *testing.T) {
 	c.AddConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}})
 	ends := map[string]map[int32]int64{topic: {0: 7}}
 	err = drain(testkit.Within(t), c, ends, 100*time.Millisecond, func(*kgo.Record) {})
-	require.ErrorContains(t, err, "were not read to their ends: events")
+	require.ErrorContains(t, err, "topics not fully read: events")
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	require.ErrorIs(t, drain(ctx, c, ends, time.Hour, func(*kgo.Record) {}), context.DeadlineExceeded)

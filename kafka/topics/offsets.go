@@ -32,7 +32,7 @@ func Offsets(ctx context.Context, list func(ctx context.Context, topics ...strin
 			}
 		}
 		if !kerr.IsRetriable(err) || !sleep.For(ctx, 100*time.Millisecond) {
-			return nil, fmt.Errorf("list the offsets of %v: %w", names, err)
+			return nil, fmt.Errorf("list offsets for %v: %w", names, err)
 		}
 	}
 }

@@ -42,11 +42,11 @@ type ConfigResult struct {
 func (r Result) Differences() []string {
 	var out []string
 	if r.Partitions != r.Wanted {
-		out = append(out, fmt.Sprintf("topic %s has %d partitions, the configuration says %d: the number is left alone, because keys would move to other partitions",
+		out = append(out, fmt.Sprintf("topic %s has %d partitions, but %d are configured; left unchanged because repartitioning would remap keys",
 			r.Name, r.Partitions, r.Wanted))
 	}
 	for _, c := range r.Configs {
-		out = append(out, fmt.Sprintf("topic %s has %s=%s, the configuration says %s: change it with kafka-configs if it is not meant so",
+		out = append(out, fmt.Sprintf("topic %s has %s=%s, but %s is configured; use kafka-configs to change it if this is unintended",
 			r.Name, c.Key, c.Have, c.Wanted))
 	}
 	return out
@@ -117,9 +117,9 @@ func checkSpecs(brokers []string, specs []Spec) error {
 		case s.Name == "":
 			errs = append(errs, fmt.Errorf("topic %d has no name", i+1))
 		case seen[s.Name]:
-			errs = append(errs, fmt.Errorf("topic %s is given twice", s.Name))
+			errs = append(errs, fmt.Errorf("duplicate topic %s", s.Name))
 		case s.Partitions < 1:
-			errs = append(errs, fmt.Errorf("topic %s: %d partitions, at least 1 is needed", s.Name, s.Partitions))
+			errs = append(errs, fmt.Errorf("topic %s: partition count must be at least 1, got %d", s.Name, s.Partitions))
 		case s.ReplicationFactor < 0:
 			errs = append(errs, fmt.Errorf("topic %s: replication factor %d is negative", s.Name, s.ReplicationFactor))
 		}
@@ -139,7 +139,7 @@ func listTopics(ctx context.Context, admin *kadm.Client, specs []Spec) (kadm.Top
 	}
 	details, err := admin.ListTopics(ctx, names...)
 	if err != nil {
-		return nil, fmt.Errorf("topics: list: %w; check the broker addresses and that Kafka runs", err)
+		return nil, fmt.Errorf("topics: list: %w; check the broker addresses and that Kafka is running", err)
 	}
 	for name, d := range details {
 		switch {
@@ -196,7 +196,7 @@ func waitVisible(ctx context.Context, admin *kadm.Client, specs []Spec, have kad
 			select {
 			case <-tick.C:
 			case <-ctx.Done():
-				return nil, fmt.Errorf("topics: %s was created and has no leader yet: %w", missing, ctx.Err())
+				return nil, fmt.Errorf("topics: %s was created but has no leader yet: %w", missing, ctx.Err())
 			}
 		}
 		var err error
@@ -228,7 +228,7 @@ func compare(ctx context.Context, admin *kadm.Client, specs []Spec, have kadm.To
 				r.Configs = differing(s.Configs, on.Configs)
 			}
 			if err != nil {
-				return nil, fmt.Errorf("topics: settings of %s: %w", s.Name, err)
+				return nil, fmt.Errorf("topics: describe configs for %s: %w", s.Name, err)
 			}
 		}
 		results = append(results, r)

@@ -15,7 +15,7 @@ import (
 // openRegistry fetches the schema IDs. Missing schemas are left for the schemas check to report.
 func (d *Doctor) openRegistry(ctx context.Context) (err error) {
 	if len(d.cfg.Registry.URLs) == 0 {
-		return Skipped("no schema registry is named (--registry)")
+		return Skipped("no schema registry configured (--registry)")
 	}
 	if d.registry, err = schemas.NewClient(d.cfg.Registry); err != nil {
 		return err
@@ -34,19 +34,19 @@ func isMissing(err error) bool {
 func (d *Doctor) schemas(ctx context.Context) ([]Finding, error) {
 	oneLine := func(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 	if err := d.registry.Warm(ctx); isMissing(err) {
-		return []Finding{{Level: Error, What: "schemas are missing, and with them nothing can be published: " + oneLine(err), Fix: "ebb migrate"}}, nil
+		return []Finding{{Level: Error, What: "schemas are missing, so events cannot be published: " + oneLine(err), Fix: "ebb migrate"}}, nil
 	}
 	err := d.registry.Check(ctx)
 	var conflict *schemas.IncompatibleError
 	if !errors.As(err, &conflict) {
 		return nil, err
 	}
-	return []Finding{{Level: Error, What: "readers of the older schemas would fail: " + oneLine(err), Fix: "release a schema that follows them; go test ./schemas names what does not"}}, nil
+	return []Finding{{Level: Error, What: "schemas are incompatible with registered versions: " + oneLine(err), Fix: "make the schemas compatible; run go test ./schemas for details"}}, nil
 }
 
 func (d *Doctor) openConnect(ctx context.Context) (err error) {
 	if d.cfg.Connect == "" {
-		return Skipped("no Kafka Connect is named (--connect)")
+		return Skipped("no Kafka Connect URL configured (--connect)")
 	}
 	if d.connect, err = connector.NewClient(d.cfg.Connect, &http.Client{Timeout: 5 * time.Second}); err != nil {
 		return err
@@ -68,33 +68,33 @@ func (d *Doctor) plugin(ctx context.Context) ([]Finding, error) {
 	version, err := d.connect.Version(ctx)
 	var missing *connector.MissingPluginError
 	if errors.As(err, &missing) {
-		return []Finding{{Level: Error, What: err.Error(), Fix: "unpack debezium-connector-postgres into plugin.path of the worker, and restart it"}}, nil
+		return []Finding{{Level: Error, What: err.Error(), Fix: "install debezium-connector-postgres in the worker's plugin.path and restart the worker"}}, nil
 	}
 	var major, minor int
 	if _, scanErr := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil || scanErr != nil || major > 3 || major == 3 && minor >= 7 {
 		return nil, errors.Join(err, scanErr)
 	}
-	return []Finding{{Level: Error, What: fmt.Sprintf("Debezium %s loses rows of interleaved transactions at a restart", version),
-		Fix: "install Debezium 3.7.0.Final or newer; then ebb recover --since TIME"}}, nil
+	return []Finding{{Level: Error, What: fmt.Sprintf("Debezium %s loses rows from interleaved transactions on restart", version),
+		Fix: "install Debezium 3.7.0.Final or later, then run ebb recover --since TIME"}}, nil
 }
 
 func (d *Doctor) connectorState(ctx context.Context) ([]Finding, error) {
 	s, err := d.connect.Status(ctx, d.cfg.Connector)
 	switch {
 	case isUnknown(err):
-		return []Finding{{Level: Error, What: fmt.Sprintf("connector %s does not exist: nothing is streamed", d.cfg.Connector), Fix: "ebb connector apply"}}, nil
+		return []Finding{{Level: Error, What: fmt.Sprintf("connector %s does not exist, so no events are published", d.cfg.Connector), Fix: "ebb connector apply"}}, nil
 	case err != nil || s.Runs():
 		return nil, err
 	case s.Halted():
-		return []Finding{{Level: Warn, What: fmt.Sprintf("it is %s: the slot keeps what is written meanwhile", s.Says()), Fix: "ebb connector restart"}}, nil
+		return []Finding{{Level: Warn, What: fmt.Sprintf("the connector is %s; the slot retains new events until it resumes", s.Says()), Fix: "ebb connector restart"}}, nil
 	case s.Failure() == "":
-		return []Finding{{Level: Error, What: fmt.Sprintf("it does not run: it is %s, with %d tasks", s.Says(), len(s.Tasks)), Fix: "ebb connector restart"}}, nil
+		return []Finding{{Level: Error, What: fmt.Sprintf("the connector is not running (%s, %d tasks)", s.Says(), len(s.Tasks)), Fix: "ebb connector restart"}}, nil
 	}
-	fix := "ebb connector restart; ebb monitor does that by itself"
+	fix := "ebb connector restart (ebb monitor does this automatically)"
 	if connector.SlotGone(s.Failure()) {
 		fix = recoverDatabase
 	}
-	return []Finding{{Level: Error, What: "it has failed, and Connect does not restart it: " + connector.Cause(s.Failure()), Fix: fix}}, nil
+	return []Finding{{Level: Error, What: "the connector failed, and Kafka Connect will not restart it: " + connector.Cause(s.Failure()), Fix: fix}}, nil
 }
 
 // connectorConfig compares the connector's config with the one that `ebb connector apply` generates
@@ -102,7 +102,7 @@ func (d *Doctor) connectorState(ctx context.Context) ([]Finding, error) {
 func (d *Doctor) connectorConfig(ctx context.Context) ([]Finding, error) {
 	have, err := d.connect.Config(ctx, d.cfg.Connector)
 	if isUnknown(err) {
-		return nil, Skipped("not checked: there is no connector")
+		return nil, Skipped("not checked: the connector does not exist")
 	}
 	if err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (d *Doctor) connectorConfig(ctx context.Context) ([]Finding, error) {
 	}
 	var out []Finding
 	for _, ch := range want.Wrong(have) {
-		out = append(out, Finding{Level: Error, What: fmt.Sprintf("%s is %q, and not %q: events are lost, changed or held up", ch.Key, ch.Before, ch.After),
+		out = append(out, Finding{Level: Error, What: fmt.Sprintf("%s is %q, expected %q: events may be lost, altered or delayed", ch.Key, ch.Before, ch.After),
 			Fix: "ebb connector apply"})
 	}
 	return out, nil

@@ -72,7 +72,7 @@ func Run(ctx context.Context, groups []Group) []Finding {
 func (g Group) run(ctx context.Context) []Finding {
 	var out []Finding
 	if g.Open != nil {
-		open := Check{g.ID + ".reachable", "it answers", func(ctx context.Context) ([]Finding, error) { return nil, g.Open(ctx) }}
+		open := Check{g.ID + ".reachable", "reachable", func(ctx context.Context) ([]Finding, error) { return nil, g.Open(ctx) }}
 		out = open.run(ctx, g.Where)
 		switch out[0].Level {
 		case Skip:
@@ -114,7 +114,7 @@ func failed(err error) Finding {
 		case "42P01", "42703", "3F000": // undefined table, column or schema
 			return Finding{Level: Skip, What: "not checked: the database is not migrated", Fix: "ebb migrate"}
 		case "42501":
-			return Finding{Level: Error, What: "could not be checked: " + rejected.Message, Fix: "run ebb doctor as a role that may read it, such as that of ebb migrate"}
+			return Finding{Level: Error, What: "check failed: " + rejected.Message, Fix: "run ebb doctor with a database role that has read access, such as the one for ebb migrate"}
 		}
 	}
 	return Finding{Level: Error, What: err.Error()}
@@ -173,34 +173,34 @@ func New(cfg Config) *Doctor { return &Doctor{cfg: cfg} }
 func (d *Doctor) Groups() []Group {
 	postgres, kafka := address(d.cfg.DSN), "kafka "+strings.Join(d.cfg.Brokers, ",")
 	return []Group{
-		{"postgres", postgres, d.openPostgres, "check that PostgreSQL runs, and --dsn or EBB_DSN", []Check{
-			{"postgres.settings", "the server's settings allow a change stream and keep what is committed", d.settings},
-			{"postgres.direct", "no pooler is in between", d.direct},
-			{"postgres.migrated", "the tables are there", d.migrated},
-			{"publication", "the publication has the outboxes and nothing but inserts", d.publication},
-			{"outbox.columns", "what is published has the columns that become records", d.columns},
-			{"outbox.partitions", "the coming days have partitions", d.partitions},
-			{"role", "the role that streams may do so", d.role},
-			{"slot", "the slot is there, in use and not far behind", d.slot},
-			{"slot.gap", "the slot has seen every row", d.gap},
-			{"relay", "the relay may go on from where it was", d.relay},
-			{"retention", "all events are known", d.retention},
-			{"records", "every record that was taken in can be read", d.records},
+		{"postgres", postgres, d.openPostgres, "check that PostgreSQL is running and that --dsn or EBB_DSN is correct", []Check{
+			{"postgres.settings", "logical replication and durable commits are enabled", d.settings},
+			{"postgres.direct", "no connection pooler detected", d.direct},
+			{"postgres.migrated", "all tables exist", d.migrated},
+			{"publication", "the publication includes all outboxes and publishes only inserts", d.publication},
+			{"outbox.columns", "published tables have the required columns", d.columns},
+			{"outbox.partitions", "partitions exist for the next week", d.partitions},
+			{"role", "the CDC role has the required privileges", d.role},
+			{"slot", "the replication slot is active and not lagging", d.slot},
+			{"slot.gap", "the replication slot has no gaps", d.gap},
+			{"relay", "the relay can resume from its stored position", d.relay},
+			{"retention", "no events have been purged", d.retention},
+			{"records", "no dead letters or unreadable events", d.records},
 		}},
-		{"kafka", kafka, d.openKafka, "check that Kafka runs, and --brokers or EBB_BROKERS", []Check{
-			{"topics", "the topics are there and keep what they have to", d.topics},
-			{"readers.identity", "the database is the one that Kafka knows", d.identity},
-			{"readers", "every record that is not read yet is there", d.readers},
-			{"readers.types", "every topic has events that a destination gets", d.unsubscribed},
+		{"kafka", kafka, d.openKafka, "check that Kafka is running and that --brokers or EBB_BROKERS is correct", []Check{
+			{"topics", "all topics exist and are configured correctly", d.topics},
+			{"readers.identity", "the database identity matches Kafka", d.identity},
+			{"readers", "all unconsumed records are still retained", d.readers},
+			{"readers.types", "every topic has a subscribed destination", d.unsubscribed},
 		}},
-		{"registry", "schema registry " + strings.Join(d.cfg.Registry.URLs, ","), d.openRegistry, "check that the registry runs, and --registry or EBB_REGISTRY_URL", []Check{
-			{"registry.schemas", "every schema is registered, and follows the ones before", d.schemas},
+		{"registry", "schema registry " + strings.Join(d.cfg.Registry.URLs, ","), d.openRegistry, "check that the registry is running and that --registry or EBB_REGISTRY_URL is correct", []Check{
+			{"registry.schemas", "all schemas are registered and compatible", d.schemas},
 		}},
 		{"connect", strings.TrimSpace("kafka connect " + d.cfg.Connect), d.openConnect,
-			"check that Connect runs, and --connect or EBB_CONNECT_URL: its REST API has port 8083 by default", []Check{
-				{"connect.plugin", "it has a Debezium that loses nothing", d.plugin},
-				{"connector.state", "connector and task run", d.connectorState},
-				{"connector.config", "no option of the connector is dangerous", d.connectorConfig},
+			"check that Kafka Connect is running and that --connect or EBB_CONNECT_URL is correct (default port 8083)", []Check{
+				{"connect.plugin", "a supported Debezium version is installed", d.plugin},
+				{"connector.state", "the connector and its task are running", d.connectorState},
+				{"connector.config", "the connector has no unsafe settings", d.connectorConfig},
 			}},
 	}
 }

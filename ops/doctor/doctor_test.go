@@ -53,7 +53,7 @@ func TestRun_HealthySetup(t *testing.T) {
 func TestRun_DetectsProblems(t *testing.T) {
 	t.Parallel()
 	const order = schemas.TopicOrder
-	const offset = `INSERT INTO ebb.offsets (reader, topic, topic_id, partition, next_offset) VALUES ('billing', $1, $2, $3, $4)`
+	const offset = `INSERT INTO ebb.offsets (consumer_group, topic, topic_id, partition, next_offset) VALUES ('billing', $1, $2, $3, $4)`
 	topicID := func(b *bundle) [16]byte {
 		list, err := b.kafka.Admin.ListTopics(b.t.Context(), order)
 		require.NoError(b.t, err)
@@ -68,101 +68,101 @@ func TestRun_DetectsProblems(t *testing.T) {
 	// Independent problems are tested together.
 	worlds := []map[string]broken{
 		{
-			"commits are not waited for": {func(b *bundle) {
+			"asynchronous commit": {func(b *bundle) {
 				b.exec("ALTER DATABASE " + pgx.Identifier{b.pool.Config().ConnConfig.Database}.Sanitize() + " SET synchronous_commit = off")
 			}, "postgres.synchronous_commit", doctor.Error, "G12"},
-			"a table is missing": {func(b *bundle) { b.cfg.Tables = append(b.cfg.Tables, "invoices.outbox") }, "postgres.migrated", doctor.Error, "invoices.outbox"},
-			"a publication without an outbox": {func(b *bundle) { b.exec("ALTER PUBLICATION ebb_outbox_pub DROP TABLE ebb.outbox") },
+			"missing table": {func(b *bundle) { b.cfg.Tables = append(b.cfg.Tables, "invoices.outbox") }, "postgres.migrated", doctor.Error, "invoices.outbox"},
+			"unpublished outbox": {func(b *bundle) { b.exec("ALTER PUBLICATION ebb_outbox_pub DROP TABLE ebb.outbox") },
 				"publication", doctor.Error, "ebb.outbox"},
-			"a publication of updates": {func(b *bundle) { b.exec("ALTER PUBLICATION ebb_outbox_pub SET (publish = 'insert, update')") },
-				"publication", doctor.Error, "inserts only"},
-			"a published table that is no outbox": {func(b *bundle) {
+			"publication includes updates": {func(b *bundle) { b.exec("ALTER PUBLICATION ebb_outbox_pub SET (publish = 'insert, update')") },
+				"publication", doctor.Error, "only inserts"},
+			"published table is not an outbox": {func(b *bundle) {
 				b.exec("CREATE TABLE orders.prices (id int PRIMARY KEY, price numeric)")
 				b.exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE orders.prices")
-			}, "outbox.columns", doctor.Error, "orders.prices is published, and aggregatetype is missing"},
-			"events that no destination gets": {
+			}, "outbox.columns", doctor.Error, "orders.prices is published, but aggregatetype is missing"},
+			"events without a subscriber": {
 				func(b *bundle) {
 					_, err := b.kafka.Admin.CreateTopic(b.t.Context(), 2, 1, nil, "outbox.event.shop")
 					require.NoError(b.t, err)
 					b.kafka.Write(&kgo.Record{Topic: "outbox.event.shop", Headers: []kgo.RecordHeader{{Key: "eventType", Value: []byte("orders/create")}}})
 				}, "readers.types", doctor.Warn, "topic outbox.event.shop has events of type orders/create"},
-			"a coming day without a partition": {func(b *bundle) {
+			"missing future partition": {func(b *bundle) {
 				b.exec("DROP TABLE ebb.calls_" + time.Now().UTC().AddDate(0, 0, 3).Format("20060102"))
 			}, "outbox.partitions", doctor.Warn, "ebb.calls"},
-			"a role that may not read": {func(b *bundle) { b.cfg.CDCRole = "pg_monitor" }, "role.select", doctor.Error, "ebb.outbox"},
-			"a slot without a reader":  {func(*bundle) {}, "slot.inactive", doctor.Warn, "has no reader"},
-			"a slot that does not know all rows": {func(b *bundle) {
-				b.exec("INSERT INTO ebb.slot_watch (slot, confirmed, system_id, timeline, gap) VALUES ($1, '0/0', '1', 1, 'the slot was gone')", b.cfg.Slot)
-			}, "slot.gap", doctor.Error, "the slot was gone"},
-			"a record without an id": {func(b *bundle) {
+			"role lacks SELECT": {func(b *bundle) { b.cfg.CDCRole = "pg_monitor" }, "role.select", doctor.Error, "ebb.outbox"},
+			"inactive slot":     {func(*bundle) {}, "slot.inactive", doctor.Warn, "has no reader"},
+			"slot gap": {func(b *bundle) {
+				b.exec("INSERT INTO ebb.slot_state (slot, confirmed, system_id, timeline, gap) VALUES ($1, '0/0', '1', 1, 'the slot was dropped')", b.cfg.Slot)
+			}, "slot.gap", doctor.Error, "the slot was dropped"},
+			"dead letter": {func(b *bundle) {
 				b.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ($1, 0, 1, 'header id is missing', '[]')", order)
-			}, "records.dead", doctor.Warn, "1 dead letters of " + order + ": header id is missing"},
-			"an event without its schema": {func(b *bundle) {
+			}, "records.dead", doctor.Warn, "1 dead letters from " + order + ": header id is missing"},
+			"unknown event schema": {func(b *bundle) {
 				b.exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version, state, reason_code, reason)
-					VALUES (gen_random_uuid(), 'billing', 'do', 0, 1, 'PARKED', 'unreadable_event', 'its event cannot be read: schema id 7')`)
-			}, "records.unread", doctor.Warn, "1 orders wait for billing: its event cannot be read: schema id 7"},
-			"a topic that is compacted":        {func(b *bundle) { b.alter(order, "cleanup.policy", "compact") }, "topics.compacted", doctor.Error, order},
-			"a topic that takes small records": {func(b *bundle) { b.alter(order, "max.message.bytes", "1000") }, "topics.size", doctor.Error, "1000 bytes"},
-			"a topic that was made again":      {func(b *bundle) { b.exec(offset, order, [16]byte{1}, 0, 0) }, "readers.topics", doctor.Error, "made again"},
-			"an old Debezium":                  {func(b *bundle) { b.connect.Version = "3.6.3.Final" }, "connect.plugin", doctor.Error, "loses rows"},
-			"a task that has failed": {func(b *bundle) {
+					VALUES (gen_random_uuid(), 'billing', 'do', 0, 1, 'PARKED', 'unreadable_event', 'failed to decode event: schema id 7')`)
+			}, "records.unread", doctor.Warn, "1 orders are parked at billing: failed to decode event: schema id 7"},
+			"compacted topic":       {func(b *bundle) { b.alter(order, "cleanup.policy", "compact") }, "topics.compacted", doctor.Error, order},
+			"low record size limit": {func(b *bundle) { b.alter(order, "max.message.bytes", "1000") }, "topics.size", doctor.Error, "1000 bytes"},
+			"recreated topic":       {func(b *bundle) { b.exec(offset, order, [16]byte{1}, 0, 0) }, "readers.topics", doctor.Error, "was recreated"},
+			"outdated Debezium":     {func(b *bundle) { b.connect.Version = "3.6.3.Final" }, "connect.plugin", doctor.Error, "loses rows"},
+			"failed task": {func(b *bundle) {
 				b.connect.Fail(b.cfg.Connector, "org.apache.kafka.ConnectException: x\nCaused by: java.io.Oops: broken")
 			},
 				"connector.state", doctor.Error, "Oops: broken"},
-			"a dangerous option": {func(b *bundle) { b.connect.Configs[b.cfg.Connector]["errors.tolerance"] = "all" }, "connector.config", doctor.Error, "errors.tolerance"},
+			"unsafe connector setting": {func(b *bundle) { b.connect.Configs[b.cfg.Connector]["errors.tolerance"] = "all" }, "connector.config", doctor.Error, "errors.tolerance"},
 		},
 		{
-			"no publication":           {func(b *bundle) { b.exec("DROP PUBLICATION ebb_outbox_pub") }, "publication", doctor.Error, "ebb_outbox_pub"},
-			"a role that is not there": {func(b *bundle) { b.cfg.CDCRole = "nobody" }, "role.missing", doctor.Error, "nobody"},
-			"no slot":                  {func(b *bundle) { b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot) }, "slot.missing", doctor.Error, "does not exist"},
-			"a topic is missing": {func(b *bundle) { b.cfg.Topics["outbox.event.none"] = 0 },
+			"no publication": {func(b *bundle) { b.exec("DROP PUBLICATION ebb_outbox_pub") }, "publication", doctor.Error, "ebb_outbox_pub"},
+			"missing role":   {func(b *bundle) { b.cfg.CDCRole = "nobody" }, "role.missing", doctor.Error, "nobody"},
+			"no slot":        {func(b *bundle) { b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot) }, "slot.missing", doctor.Error, "does not exist"},
+			"missing topic": {func(b *bundle) { b.cfg.Topics["outbox.event.none"] = 0 },
 				"topics.missing", doctor.Error, "outbox.event.none"},
-			"a topic that has lost records":  {func(b *bundle) { b.exec(offset, order, topicID(b), 0, 5) }, "readers.beyond", doctor.Error, "ends at 0"},
-			"a registry without the schemas": {func(b *bundle) { b.cfg.Registry.URLs = []string{b.emptyRegistry()} }, "registry.schemas", doctor.Error, "missing"},
-			"no Debezium":                    {func(b *bundle) { b.connect.NoPlugin = true }, "connect.plugin", doctor.Error, "has no plugin"},
-			"no connector":                   {func(b *bundle) { b.cfg.Connector = "other" }, "connector.state", doctor.Error, "other"},
+			"truncated topic":      {func(b *bundle) { b.exec(offset, order, topicID(b), 0, 5) }, "readers.beyond", doctor.Error, "ends at offset 0"},
+			"unregistered schemas": {func(b *bundle) { b.cfg.Registry.URLs = []string{b.emptyRegistry()} }, "registry.schemas", doctor.Error, "missing"},
+			"no Debezium":          {func(b *bundle) { b.connect.NoPlugin = true }, "connect.plugin", doctor.Error, "has no plugin"},
+			"no connector":         {func(b *bundle) { b.cfg.Connector = "other" }, "connector.state", doctor.Error, "other"},
 		},
 		{
-			"a role that may not replicate": {func(b *bundle) { b.cfg.CDCRole = "ebb_cdc" }, "role.replication", doctor.Error, "ebb_cdc"},
-			"a slot of another plugin": {func(b *bundle) {
+			"role lacks REPLICATION": {func(b *bundle) { b.cfg.CDCRole = "ebb_cdc" }, "role.replication", doctor.Error, "ebb_cdc"},
+			"wrong slot plugin": {func(b *bundle) {
 				b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 				b.exec("SELECT pg_create_logical_replication_slot($1, 'test_decoding')", b.cfg.Slot)
 			}, "slot.foreign", doctor.Error, "test_decoding"},
-			"a page that is no worker": {func(b *bundle) {
+			"URL is not Kafka Connect": {func(b *bundle) {
 				page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>")) }))
 				b.t.Cleanup(page.Close)
 				b.cfg.Connect = page.URL
-			}, "connect.reachable", doctor.Error, "not that of Kafka Connect"},
+			}, "connect.reachable", doctor.Error, "not a Kafka Connect response"},
 		},
 		{
-			"a relay that would be rejected": {func(b *bundle) {
+			"relay preflight fails": {func(b *bundle) {
 				b.cfg.Connect = ""
 				_, err := b.kafka.Admin.CreateTopic(b.t.Context(), 1, 1, nil, relay.DefaultStateTopic)
 				require.NoError(b.t, err)
 				b.kafka.Write(&kgo.Record{Topic: relay.DefaultStateTopic, Key: []byte(b.cfg.Slot),
 					Value: []byte(`{"slot":"s","systemId":"1","timeline":1,"database":"d","lsn":64424509440,"at":"2026-01-01T00:00:00Z"}`)})
 			}, "relay", doctor.Error, "restored, failed over or replaced"},
-			"records that will be": {func(b *bundle) {
+			"unread records near expiry": {func(b *bundle) {
 				b.exec(offset, order, topicID(b), 0, 0)
 				b.alter(order, "retention.ms", "86400000")
 				b.kafka.Write(&kgo.Record{Topic: order, Key: b.keyOf(order), Timestamp: time.Now().Add(-20 * time.Hour)}, &kgo.Record{Topic: order, Key: b.keyOf(order)})
-			}, "readers.lag", doctor.Error, "three quarters"},
+			}, "readers.lag", doctor.Error, "75% of the retention period"},
 		},
 		{
-			"a topic that keeps too little": {func(b *bundle) { b.alter(order, "retention.ms", "60000") }, "topics.retention", doctor.Warn, "1m0s"},
-			"records that were deleted before they were read": {func(b *bundle) {
+			"short topic retention": {func(b *bundle) { b.alter(order, "retention.ms", "60000") }, "topics.retention", doctor.Warn, "1m0s"},
+			"unread records deleted": {func(b *bundle) {
 				b.exec(offset, order, topicID(b), 0, 0)
 				b.kafka.Write(&kgo.Record{Topic: order, Key: []byte("1")}, &kgo.Record{Topic: order, Key: []byte("2")}, &kgo.Record{Topic: order, Key: []byte("3")})
 				b.deleteRecords(order)
-			}, "readers.lost", doctor.Error, "were deleted before billing has read them"},
-			"a registry that is unavailable": {func(b *bundle) { b.kafka.Away(503) }, "registry.reachable", doctor.Error, "503"},
-			"a worker that is unavailable":   {func(b *bundle) { b.cfg.Connect = "http://127.0.0.1:1" }, "connect.reachable", doctor.Error, "refused"},
+			}, "readers.lost", doctor.Error, "were deleted before billing read them"},
+			"registry unavailable":      {func(b *bundle) { b.kafka.Away(503) }, "registry.reachable", doctor.Error, "503"},
+			"Kafka Connect unreachable": {func(b *bundle) { b.cfg.Connect = "http://127.0.0.1:1" }, "connect.reachable", doctor.Error, "refused"},
 		},
 	}
 	page, err := os.ReadFile("../../docs/operations/doctor.md")
 	require.NoError(t, err)
 	for i, world := range worlds {
-		t.Run(fmt.Sprint("world ", i+1), func(t *testing.T) {
+		t.Run(fmt.Sprint("scenario ", i+1), func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
 			for _, test := range world {
@@ -203,7 +203,7 @@ func TestRun_ReportsMissingPrivilege(t *testing.T) {
 	b.cfg.DSN += sep(b.cfg.DSN) + "options=-c%20role%3Debb_cdc"
 	all := b.examine()
 	require.Equal(t, doctor.Error, found(all, "slot.gap")[0].Level, text(all))
-	require.Contains(t, found(all, "slot.gap")[0].What, "could not be checked")
+	require.Contains(t, found(all, "slot.gap")[0].What, "check failed")
 	require.Equal(t, doctor.OK, found(all, "postgres.migrated")[0].Level)
 	require.Equal(t, doctor.OK, found(all, "outbox.partitions")[0].Level, text(all))
 }
@@ -229,7 +229,7 @@ func TestCheckDatabase_MatchesDoctor(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.NoError(t, service.CheckDatabase(t.Context(), b.pool, b.cfg.Tables))
-	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, []string{"ebb.outbox", "x.y"}), "x.y; ebb migrate")
+	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, []string{"ebb.outbox", "x.y"}), "x.y; run `ebb migrate`")
 	b.exec("ALTER DATABASE " + pgx.Identifier{b.pool.Config().ConnConfig.Database}.Sanitize() + " SET synchronous_commit = off")
 	b.pool.Reset()
 	require.ErrorContains(t, service.CheckDatabase(t.Context(), b.pool, b.cfg.Tables), "synchronous_commit is off")

@@ -99,7 +99,7 @@ func pooler(t *testing.T, to pgconn.Config) string {
 	}()
 	t.Cleanup(func() {
 		_ = ln.Close()
-		testkit.Receive(t, done, "the pooler's end")
+		testkit.Receive(t, done, "the pooler to exit")
 	})
 	return ln.Addr().String()
 }

@@ -27,7 +27,7 @@ import (
 
 func (d *Doctor) openKafka(ctx context.Context) (err error) {
 	if len(d.cfg.Brokers) == 0 {
-		return Skipped("no broker is named (--brokers)")
+		return Skipped("no brokers configured (--brokers)")
 	}
 	if d.kafka, err = kafkaclient.New(d.cfg.Brokers, d.cfg.KafkaOptions, kgo.ClientID("ebb-doctor"), kgo.KeepControlRecords(),
 		kgo.RetryTimeout(5*time.Second), kgo.RequestRetries(2)); err != nil {
@@ -49,11 +49,11 @@ func (d *Doctor) topics(ctx context.Context) ([]Finding, error) {
 	var out []Finding
 	for _, c := range configs {
 		if errors.Is(c.Err, kerr.UnknownTopicOrPartition) {
-			out = append(out, Finding{ID: "topics.missing", Level: Error, What: "topic " + c.Name + " is missing: the stream stops at the first record for it", Fix: "ebb migrate"})
+			out = append(out, Finding{ID: "topics.missing", Level: Error, What: "topic " + c.Name + " is missing: its first event will block the change stream", Fix: "ebb migrate"})
 			continue
 		}
 		if c.Err != nil {
-			return out, fmt.Errorf("settings of topic %s: %w", c.Name, c.Err)
+			return out, fmt.Errorf("describe topic %s: %w", c.Name, c.Err)
 		}
 		has := map[string]string{}
 		for _, s := range c.Configs {
@@ -65,14 +65,14 @@ func (d *Doctor) topics(ctx context.Context) ([]Finding, error) {
 					Fix: "kafka-configs --alter --entity-type topics --entity-name " + c.Name + " --add-config " + setting})
 			}
 		}
-		report(strings.Contains(has["cleanup.policy"], "compact"), "compacted", Error, "cleanup.policy=delete", "is compacted: events of an order replace each other")
+		report(strings.Contains(has["cleanup.policy"], "compact"), "compacted", Error, "cleanup.policy=delete", "is compacted: later events for an order overwrite earlier ones")
 		report(has["unclean.leader.election.enable"] == "true", "unclean", Error, "unclean.leader.election.enable=false",
-			"may get a leader that lacks records: what was acknowledged is lost")
+			"allows unclean leader election: acknowledged records can be lost")
 		keep, ms := d.cfg.Topics[c.Name], number(has["retention.ms"])
 		report(ms >= 0 && ms < keep.Milliseconds(), "retention", Warn, fmt.Sprintf("retention.ms=%d", keep.Milliseconds()),
-			"keeps records for %s, not %s: less can be read again", time.Duration(ms)*time.Millisecond, keep)
+			"retains records for %s instead of %s, which limits replay and recovery", time.Duration(ms)*time.Millisecond, keep)
 		report(number(has["max.message.bytes"]) < largest, "size", Error, "max.message.bytes=1048588",
-			"takes records of %s bytes at most: an event of 512 KiB stops the stream", has["max.message.bytes"])
+			"limits records to %s bytes: a 512 KiB event would block the change stream", has["max.message.bytes"])
 	}
 	return out, nil
 }
@@ -100,7 +100,7 @@ func (d *Doctor) identity(ctx context.Context) ([]Finding, error) {
 }
 
 // recoverDatabase is the fix when the database does not match Kafka, or Kafka has lost records.
-const recoverDatabase = "stop every role, then run ebb recover"
+const recoverDatabase = "stop all services, then run ebb recover"
 
 // readOffset is the next offset that a consumer will read from a partition.
 type readOffset struct {
@@ -113,9 +113,9 @@ type readOffset struct {
 // readers compares the stored consumer offsets with Kafka.
 func (d *Doctor) readers(ctx context.Context) ([]Finding, error) {
 	if d.conn == nil {
-		return nil, Skipped("a database is needed too")
+		return nil, Skipped("not checked: requires a database connection")
 	}
-	rows, err := d.conn.Query(ctx, "SELECT reader, topic, topic_id, partition, next_offset FROM ebb.offsets ORDER BY topic, partition, reader")
+	rows, err := d.conn.Query(ctx, "SELECT consumer_group, topic, topic_id, partition, next_offset FROM ebb.offsets ORDER BY topic, partition, consumer_group")
 	if err != nil {
 		return nil, err
 	}
@@ -180,16 +180,16 @@ func (o readOffset) compare(k keptRecords) Finding {
 	case k.id == (kadm.TopicID{}): // missing; the topics check reports it if required
 	case k.id != kadm.TopicID(o.TopicID.Bytes):
 		return Finding{ID: "readers.topics", Level: Error, Fix: recoverDatabase,
-			What: fmt.Sprintf("topic %s was deleted and made again since %s read it: its offsets mean other records, and its readers stop", o.Topic, o.Reader)}
+			What: fmt.Sprintf("topic %s was recreated after %s read it: the stored offsets are invalid, so its consumers will stop", o.Topic, o.Reader)}
 	case !exists || o.Next > end.Offset:
 		return Finding{ID: "readers.beyond", Level: Error, Fix: recoverDatabase,
-			What: fmt.Sprintf("%s ends at %d, and %s has read up to %d: Kafka has lost records, and the reader stops", at, end.Offset, o.Reader, o.Next)}
+			What: fmt.Sprintf("%s ends at offset %d, but %s has read up to %d: Kafka has lost records, so the consumer will stop", at, end.Offset, o.Reader, o.Next)}
 	case o.Next < start.Offset:
-		return Finding{ID: "readers.lost", Level: Error, Fix: "stop every role, then run ebb recover --since TIME",
-			What: fmt.Sprintf("%d records of %s were deleted before %s has read them", start.Offset-o.Next, at, o.Reader)}
+		return Finding{ID: "readers.lost", Level: Error, Fix: "stop all services, then run ebb recover --since TIME",
+			What: fmt.Sprintf("%d records in %s were deleted before %s read them", start.Offset-o.Next, at, o.Reader)}
 	case expires && o.Next < young.Offset:
-		return Finding{ID: "readers.lag", Level: Error, Fix: "start its consumer, or keep records for longer: kafka-configs --alter --entity-type topics --entity-name " + o.Topic +
-			" --add-config retention.ms=-1", What: fmt.Sprintf("%s has %d records of %s to read that are older than three quarters of the retention", o.Reader, young.Offset-o.Next, at)}
+		return Finding{ID: "readers.lag", Level: Error, Fix: "start the consumer, or increase retention: kafka-configs --alter --entity-type topics --entity-name " + o.Topic +
+			" --add-config retention.ms=-1", What: fmt.Sprintf("%s has %d unread records in %s that are past 75%% of the retention period", o.Reader, young.Offset-o.Next, at)}
 	}
 	return Finding{}
 }
@@ -201,7 +201,7 @@ const latest = 100
 // file misspells an event type or aggregate.
 func (d *Doctor) unsubscribed(ctx context.Context) ([]Finding, error) {
 	if d.conn == nil {
-		return nil, Skipped("a database is needed too")
+		return nil, Skipped("not checked: requires a database connection")
 	}
 	rows, err := d.conn.Query(ctx, `SELECT aggregate || ' ' || unnest(event_types) FROM (
 		SELECT DISTINCT ON (name) aggregate, event_types, removed FROM ebb.destinations ORDER BY name, version DESC) latest WHERE NOT removed`)
@@ -230,8 +230,8 @@ func (d *Doctor) unsubscribed(ctx context.Context) ([]Finding, error) {
 		if len(types) == 0 || slices.ContainsFunc(types, func(t string) bool { return slices.Contains(subscribed, aggregate+" "+t) }) {
 			continue
 		}
-		out = append(out, Finding{Level: Warn, What: fmt.Sprintf("topic %s has events of type %s, and no destination gets any of them", topic, strings.Join(types, ", ")),
-			Fix: fmt.Sprintf("write a destination file with aggregate: %s and on: %s, if a destination should", aggregate, types[0])})
+		out = append(out, Finding{Level: Warn, What: fmt.Sprintf("topic %s has events of type %s, but no destination subscribes to them", topic, strings.Join(types, ", ")),
+			Fix: fmt.Sprintf("to deliver them, add a destination file with aggregate: %s and on: %s", aggregate, types[0])})
 	}
 	return out, nil
 }

@@ -23,7 +23,7 @@ func address(dsn string) string {
 
 func (d *Doctor) openPostgres(ctx context.Context) error {
 	if d.cfg.DSN == "" {
-		return Skipped("no database is named (--dsn)")
+		return Skipped("no database configured (--dsn)")
 	}
 	cfg, err := pgsession.Parse(d.cfg.DSN, "ebb-doctor")
 	if err != nil {
@@ -67,16 +67,16 @@ func judge(has map[string]string) []Finding {
 		}
 	}
 	const restart, reload = "then restart the server", "SELECT pg_reload_conf()"
-	report(has["wal_level"] != "logical", Error, "wal_level", "logical", restart, "nothing can be streamed")
-	report(has["synchronous_commit"] == "off", Error, "synchronous_commit", "on", reload+"; and look at ALTER ROLE and ALTER DATABASE … SET",
-		"a crash of the server forgets what was committed, an effect without its record (G12)")
-	report(has["fsync"] == "off", Warn, "fsync", "on", reload+"; ebb up has --sync", "a power cut destroys the database")
+	report(has["wal_level"] != "logical", Error, "wal_level", "logical", restart, "logical replication is disabled")
+	report(has["synchronous_commit"] == "off", Error, "synchronous_commit", "on", reload+"; also check for ALTER ROLE and ALTER DATABASE overrides",
+		"a server crash can lose commits, leaving effects unrecorded (G12)")
+	report(has["fsync"] == "off", Warn, "fsync", "on", reload+"; for ebb up, pass --sync", "a power failure can corrupt the database")
 	report(number(has["max_slot_wal_keep_size"]) < 0, Warn, "max_slot_wal_keep_size", "50GB", reload,
-		"nothing limits the WAL that a slot keeps: one without a reader fills the disk and stops the database")
+		"WAL retention is unlimited, so an inactive slot can fill the disk and stop the database")
 	report(number(has["idle_replication_slot_timeout"]) > 0, Warn, "idle_replication_slot_timeout", "0", reload,
-		"an outage of the connector that lasts as long loses the slot, and events")
+		"a longer connector outage invalidates the slot and loses events")
 	locks := number(has["max_locks_per_transaction"]) * (number(has["max_connections"]) + number(has["max_prepared_transactions"]))
-	report(locks < lockRoom*batch, Warn, "max_locks_per_transaction", "128", restart, fmt.Sprintf("under load, transactions that lock %d orders fail", batch))
+	report(locks < lockRoom*batch, Warn, "max_locks_per_transaction", "128", restart, fmt.Sprintf("transactions that lock %d orders can fail under load", batch))
 	return out
 }
 
@@ -88,8 +88,8 @@ func (d *Doctor) direct(ctx context.Context) ([]Finding, error) {
 		return nil, err
 	}
 	return []Finding{{Level: Error,
-		What: "a pooler answers at this address: replication does not pass through it, and in transaction mode neither do wake-ups and session settings",
-		Fix:  "give Ebb and the connector the address of the server itself: --dsn, EBB_DSN, EBB_CDC_HOST"}}, nil
+		What: "this address is a connection pooler, which breaks replication and, in transaction mode, notifications and session settings",
+		Fix:  "connect Ebb and the connector directly to the server (--dsn, EBB_DSN, EBB_CDC_HOST)"}}, nil
 }
 
 func (d *Doctor) migrated(ctx context.Context) ([]Finding, error) {

@@ -18,8 +18,8 @@ func (d *Doctor) records(ctx context.Context) ([]Finding, error) {
 	}
 	var out []Finding
 	for _, g := range groups {
-		out = append(out, Finding{ID: "records.dead", Level: Warn, What: fmt.Sprintf("%d dead letters of %s: %s", g.Count, g.Topic, g.Reason),
-			Fix: "correct the cause, then ebb redrive --topic " + g.Topic + " --reason TEXT; ebb dlq lists them"})
+		out = append(out, Finding{ID: "records.dead", Level: Warn, What: fmt.Sprintf("%d dead letters from %s: %s", g.Count, g.Topic, g.Reason),
+			Fix: "fix the cause, then run ebb redrive --topic " + g.Topic + " --reason TEXT; list them with ebb dlq"})
 	}
 	rows, err := d.conn.Query(ctx, `SELECT destination, count(*), min(reason) FROM ebb.steps
 WHERE state = 'PARKED' AND reason_code = $1 GROUP BY destination ORDER BY destination`, saga.ReasonUnreadableEvent)
@@ -29,8 +29,8 @@ WHERE state = 'PARKED' AND reason_code = $1 GROUP BY destination ORDER BY destin
 	var destination, reason string
 	var steps int
 	_, err = pgx.ForEachRow(rows, []any{&destination, &steps, &reason}, func() error {
-		out = append(out, Finding{ID: "records.unread", Level: Warn, What: fmt.Sprintf("%d orders wait for %s: %s", steps, destination, reason),
-			Fix: fmt.Sprintf(`correct the cause, then ebb retry --destination %s --cause "cannot be read" --reason TEXT`, destination)})
+		out = append(out, Finding{ID: "records.unread", Level: Warn, What: fmt.Sprintf("%d orders are parked at %s: %s", steps, destination, reason),
+			Fix: fmt.Sprintf(`fix the cause, then run ebb retry --destination %s --cause "failed to decode event" --reason TEXT`, destination)})
 		return nil
 	})
 	return out, err

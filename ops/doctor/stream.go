@@ -44,7 +44,7 @@ func (d *Doctor) published(ctx context.Context) ([]string, error) {
 
 // columns reports published tables that are not valid outboxes.
 func (d *Doctor) columns(ctx context.Context) ([]Finding, error) {
-	rows, err := d.conn.Query(ctx, `SELECT r.prrelid::regclass::text, string_agg(wanted || CASE WHEN a.attname IS NULL THEN ' is missing' ELSE ' may be NULL' END, ', ')
+	rows, err := d.conn.Query(ctx, `SELECT r.prrelid::regclass::text, string_agg(wanted || CASE WHEN a.attname IS NULL THEN ' is missing' ELSE ' is nullable' END, ', ')
 		FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid CROSS JOIN unnest('{id,aggregatetype,aggregateid,payload}'::text[]) wanted
 		LEFT JOIN pg_attribute a ON a.attrelid = r.prrelid AND a.attname = wanted AND NOT a.attisdropped
 		WHERE p.pubname = $1 AND (a.attname IS NULL OR wanted IN ('id', 'aggregatetype') AND NOT a.attnotnull) GROUP BY 1 ORDER BY 1`, cdc.DefaultPublication)
@@ -54,8 +54,8 @@ func (d *Doctor) columns(ctx context.Context) ([]Finding, error) {
 	var out []Finding
 	var table, wrong string
 	_, err = pgx.ForEachRow(rows, []any{&table, &wrong}, func() error {
-		out = append(out, Finding{Level: Error, What: fmt.Sprintf("%s is published, and %s: one such row stops the stream", table, wrong),
-			Fix: fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s, if it is no outbox; otherwise change the column", cdc.DefaultPublication, table)})
+		out = append(out, Finding{Level: Error, What: fmt.Sprintf("%s is published, but %s: an invalid row will block the change stream", table, wrong),
+			Fix: fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s if it is not an outbox; otherwise fix the column", cdc.DefaultPublication, table)})
 		return nil
 	})
 	return out, err
@@ -74,7 +74,7 @@ func (d *Doctor) partitions(ctx context.Context) ([]Finding, error) {
 	var table, day string
 	_, err = pgx.ForEachRow(rows, []any{&table, &day}, func() error {
 		out = append(out, Finding{Level: Warn, What: fmt.Sprintf("%s has no partition for %s: rows go to the default partition, which cannot be dropped", table, day),
-			Fix: "run ebb producer and ebb compensator, which make them every hour, or SELECT " + table + "_make_partitions()"})
+			Fix: "run ebb producer and ebb compensator, which create partitions hourly, or SELECT " + table + "_make_partitions()"})
 		return nil
 	})
 	return out, err
@@ -97,11 +97,11 @@ func (d *Doctor) role(ctx context.Context) ([]Finding, error) {
 	var out []Finding
 	quoted := pgx.Identifier{name}.Sanitize()
 	if err == nil && !replicate {
-		out = append(out, Finding{ID: "role.replication", Level: Error, What: fmt.Sprintf("role %s may not replicate: it cannot stream", name),
-			Fix: fmt.Sprintf("ALTER ROLE %s REPLICATION; or name the role that streams with --cdc-role", quoted)})
+		out = append(out, Finding{ID: "role.replication", Level: Error, What: fmt.Sprintf("role %s lacks the REPLICATION attribute", name),
+			Fix: fmt.Sprintf("ALTER ROLE %s REPLICATION; or specify the CDC role with --cdc-role", quoted)})
 	}
 	if len(unreadable) > 0 {
-		out = append(out, Finding{ID: "role.select", Level: Error, What: fmt.Sprintf("role %s may not read %s", name, strings.Join(unreadable, ", ")),
+		out = append(out, Finding{ID: "role.select", Level: Error, What: fmt.Sprintf("role %s cannot read %s", name, strings.Join(unreadable, ", ")),
 			Fix: fmt.Sprintf("GRANT %s TO %s", cdc.DefaultReader, quoted)})
 	}
 	return out, err
@@ -117,25 +117,25 @@ func (d *Doctor) slot(ctx context.Context) ([]Finding, error) {
 
 func (d *Doctor) gap(ctx context.Context) ([]Finding, error) {
 	var gap string
-	err := d.conn.QueryRow(ctx, "SELECT gap FROM ebb.slot_watch WHERE slot = $1 AND gap <> ''", d.cfg.Slot).Scan(&gap)
+	err := d.conn.QueryRow(ctx, "SELECT gap FROM ebb.slot_state WHERE slot = $1 AND gap <> ''", d.cfg.Slot).Scan(&gap)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return []Finding{{Level: Error, What: gap + ": events may be missing in Kafka, and old days are kept until that is settled",
+	return []Finding{{Level: Error, What: gap + ": events may be missing from Kafka, so expired partitions are retained until recovery",
 		Fix: recoverDatabase}}, nil
 }
 
 // relay runs the relay's startup checks.
 func (d *Doctor) relay(ctx context.Context) ([]Finding, error) {
 	if d.cfg.Connect != "" || len(d.cfg.Brokers) == 0 {
-		return nil, Skipped("no relay is used here")
+		return nil, Skipped("not checked: the relay is not in use")
 	}
 	err := relay.Preflight(ctx, relay.Config{DSN: d.cfg.DSN, Slot: d.cfg.Slot, Brokers: d.cfg.Brokers, KafkaOptions: d.cfg.KafkaOptions})
 	if relay.Rejected(err) {
-		return []Finding{{Level: Error, What: err.Error(), Fix: "what it says; ebb relay ends with the same"}}, nil
+		return []Finding{{Level: Error, What: err.Error(), Fix: "follow the instructions in the message; ebb relay exits with the same error"}}, nil
 	}
 	return nil, err
 }
@@ -145,13 +145,13 @@ func (d *Doctor) retention(ctx context.Context) ([]Finding, error) {
 	var since time.Time
 	var ignored int64
 	var last *time.Time
-	err := d.conn.QueryRow(ctx, "SELECT remembers_since, ignored, ignored_at FROM ebb.retention").Scan(&since, &ignored, &last)
+	err := d.conn.QueryRow(ctx, "SELECT horizon, ignored, ignored_at FROM ebb.retention").Scan(&since, &ignored, &last)
 	if err != nil || since.Unix() <= 0 {
 		return nil, err
 	}
-	what := "all events since " + since.UTC().Format(time.DateTime) + "Z are known"
+	what := "all events since " + since.UTC().Format(time.DateTime) + "Z are retained"
 	if last != nil {
-		what += fmt.Sprintf("; %d records of unknown older ones caused no call, the last at %sZ", ignored, last.UTC().Format(time.DateTime))
+		what += fmt.Sprintf("; %d older records were ignored, most recently at %sZ", ignored, last.UTC().Format(time.DateTime))
 	}
 	return []Finding{{Level: OK, What: what}}, nil
 }

@@ -96,14 +96,14 @@ func positions(ctx context.Context, pool *pgxpool.Pool, admin *kadm.Client) (map
 	out := map[GroupPartition]position{}
 	committed, err := admin.FetchOffsets(ctx, schemas.GroupOrderService) // the only group without stored offsets
 	if err = errors.Join(err, committed.Error()); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return nil, fmt.Errorf("fetch the offsets of %s: %w", schemas.GroupOrderService, err)
+		return nil, fmt.Errorf("fetch offsets of group %s: %w", schemas.GroupOrderService, err)
 	}
 	committed.Each(func(o kadm.OffsetResponse) {
 		out[GroupPartition{schemas.GroupOrderService, o.Topic, o.Partition}] = position{next: o.At}
 	})
 	var p GroupPartition
 	var at position
-	rows, _ := pool.Query(ctx, "SELECT reader, topic, partition, topic_id, next_offset FROM ebb.offsets") // ForEachRow returns the error
+	rows, _ := pool.Query(ctx, "SELECT consumer_group, topic, partition, topic_id, next_offset FROM ebb.offsets") // ForEachRow returns the error
 	if _, err := pgx.ForEachRow(rows, []any{&p.Group, &p.Topic, &p.Partition, &at.topicID, &at.next}, func() error {
 		out[p] = at
 		return nil

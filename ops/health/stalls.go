@@ -69,12 +69,12 @@ func (t *LagTracker) Err() error {
 // sampleSQL keeps the rows whose offset is unchanged and replaces the others. If the clock was set
 // back, it restarts the measurement.
 const sampleSQL = `WITH sample AS (
-	SELECT * FROM unnest($1::text[], $2::text[], $3::int[], $4::bigint[]) AS s (reader, topic, partition, next_offset)
+	SELECT * FROM unnest($1::text[], $2::text[], $3::int[], $4::bigint[]) AS s (consumer_group, topic, partition, next_offset)
 ), caught_up AS (
-	DELETE FROM ebb.consumer_lag WHERE (reader, topic, partition) NOT IN (SELECT reader, topic, partition FROM sample)
+	DELETE FROM ebb.consumer_lag WHERE (consumer_group, topic, partition) NOT IN (SELECT consumer_group, topic, partition FROM sample)
 )
-INSERT INTO ebb.consumer_lag AS l (reader, topic, partition, next_offset) SELECT * FROM sample
-ON CONFLICT (reader, topic, partition) DO UPDATE SET next_offset = excluded.next_offset, since = excluded.since
+INSERT INTO ebb.consumer_lag AS l (consumer_group, topic, partition, next_offset) SELECT * FROM sample
+ON CONFLICT (consumer_group, topic, partition) DO UPDATE SET next_offset = excluded.next_offset, since = excluded.since
 WHERE l.next_offset <> excluded.next_offset OR l.since > excluded.since`
 
 // Sample records the current lag once. It must not be called concurrently.
@@ -146,7 +146,7 @@ func Stalls(ctx context.Context, pool *pgxpool.Pool, lags []Lag) (stalls []Stall
 	for _, l := range lags {
 		current[l.GroupPartition] = l
 	}
-	rows, _ := pool.Query(ctx, `SELECT reader, topic, partition, next_offset, since FROM ebb.consumer_lag
+	rows, _ := pool.Query(ctx, `SELECT consumer_group, topic, partition, next_offset, since FROM ebb.consumer_lag
 		WHERE since < statement_timestamp() - $1::interval ORDER BY since`, StallTimeout) // ForEachRow returns the error
 	var s Stall
 	if _, err = pgx.ForEachRow(rows, []any{&s.Group, &s.Topic, &s.Partition, &s.Next, &s.Since}, func() error {

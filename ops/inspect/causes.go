@@ -77,7 +77,7 @@ type Database interface {
 // causesSQL returns a row for each destination that is paused, has a compensation hold or has
 // waiting steps. $1 is how long a step may be due before it is late, and $2 is the heartbeat
 // timeout.
-const causesSQL = `WITH waiting AS MATERIALIZED ( -- one part for each partial index
+const causesSQL = `WITH waiting AS MATERIALIZED ( -- one branch per partial index
 	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, next_attempt_at AS due, outage, reason,
 		reason_code, reason_arg
 	FROM ebb.steps WHERE state IN ('READY', 'RESOLVING')
@@ -99,7 +99,7 @@ CROSS JOIN LATERAL (
 	SELECT count(*) AS steps, count(*) FILTER (WHERE state = 'CALLING') AS calling, min(created_at) AS since,
 		coalesce(min(due) < statement_timestamp() - $1::interval, false) AS late,
 		coalesce((array_agg(DISTINCT direction) FILTER (WHERE NOT EXISTS (
-			SELECT FROM ebb.workers WHERE role = direction || ' ' || n.name AND seen_at > statement_timestamp() - $2::interval)))[1], '') AS idle
+			SELECT FROM ebb.workers WHERE worker_group = direction || ' ' || n.name AND seen_at > statement_timestamp() - $2::interval)))[1], '') AS idle
 	FROM waiting WHERE destination = n.name
 ) w
 LEFT JOIN LATERAL (
@@ -122,7 +122,7 @@ const rejectingSQL = `WITH accepted AS MATERIALIZED (
 		(SELECT max(recorded_at) FROM ebb.calls WHERE destination = name AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled)) AS at
 	FROM (SELECT DISTINCT name FROM ebb.destinations) d WHERE NOT EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = name AND active)
 )
-SELECT name, rejected.* FROM accepted CROSS JOIN LATERAL ( -- an index scan for each
+SELECT name, rejected.* FROM accepted CROSS JOIN LATERAL ( -- one index scan per destination
 	SELECT count(*), min(failing_since), (array_agg(reason ORDER BY failing_since DESC))[1] FROM ebb.sagas
 	WHERE cause = name AND cause <> '' AND failing_since > at
 ) rejected WHERE rejected.count >= $1 ORDER BY name`
@@ -131,31 +131,31 @@ const (
 	// suspicious is the number of consecutive rejections at which a systemic failure is more likely
 	// than individual bad orders.
 	suspicious = 5
-	// late is how long a step may stay due. A process with spare capacity claims it immediately.
-	late = 5 * time.Minute
+	// lateThreshold is how long a step may stay due. A process with spare capacity claims it immediately.
+	lateThreshold = 5 * time.Minute
 	// gone is the heartbeat timeout for a process.
 	gone = 15 * time.Second
 )
 
 // waiting is a row of causesSQL.
 type waiting struct {
-	name            string
-	paused          *time.Time
-	who, why        string // who paused it and until when; the reason
-	held            *time.Time
-	heldWhy         string
-	heldOrders      int64
-	orders          int64
-	calling         int64
-	since           *time.Time
-	late            bool
-	unattended      string // a direction that no process serves
-	file            []byte // latest destination file
-	failing         *time.Time
-	reason          string
-	code            saga.ReasonCode
-	codeArg         string
-	isMisconfigured bool
+	name                  string
+	paused                *time.Time
+	pausedBy, pauseReason string // pausedBy includes the end of the pause, if any
+	held                  *time.Time
+	heldWhy               string
+	heldOrders            int64
+	orders                int64
+	calling               int64
+	since                 *time.Time
+	late                  bool
+	unattended            string // a direction that no process serves
+	file                  []byte // latest destination file
+	failing               *time.Time
+	reason                string
+	code                  saga.ReasonCode
+	codeArg               string
+	isMisconfigured       bool
 }
 
 // Causes reports why orders are waiting for each destination, and which destinations are rejecting
@@ -171,13 +171,13 @@ func Causes(ctx context.Context, db Database) ([]Cause, error) {
 
 // waits returns the reasons why orders are waiting for each destination.
 func waits(ctx context.Context, db Database) ([]Cause, error) {
-	rows, err := db.Query(ctx, causesSQL, late, gone)
+	rows, err := db.Query(ctx, causesSQL, lateThreshold, gone)
 	if err != nil {
-		return nil, fmt.Errorf("read what orders wait for: %w", err)
+		return nil, fmt.Errorf("read wait causes: %w", err)
 	}
 	var out []Cause
 	var w waiting
-	_, err = pgx.ForEachRow(rows, []any{&w.name, &w.paused, &w.who, &w.why, &w.held, &w.heldWhy, &w.heldOrders,
+	_, err = pgx.ForEachRow(rows, []any{&w.name, &w.paused, &w.pausedBy, &w.pauseReason, &w.held, &w.heldWhy, &w.heldOrders,
 		&w.orders, &w.calling, &w.since, &w.late, &w.unattended, &w.file, &w.failing, &w.reason, &w.isMisconfigured,
 		&w.code, &w.codeArg}, func() error {
 		if w.paused != nil || w.orders > 0 {
@@ -189,7 +189,7 @@ func waits(ctx context.Context, db Database) ([]Cause, error) {
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read what orders wait for: %w", err)
+		return nil, fmt.Errorf("read wait causes: %w", err)
 	}
 	return out, nil
 }
@@ -198,19 +198,19 @@ func waits(ctx context.Context, db Database) ([]Cause, error) {
 func rejections(ctx context.Context, db Database) (out []Cause, err error) {
 	rows, err := db.Query(ctx, rejectingSQL, suspicious)
 	if err != nil {
-		return nil, fmt.Errorf("read who rejects orders: %w", err)
+		return nil, fmt.Errorf("read rejecting destinations: %w", err)
 	}
 	c := Cause{Kind: Rejecting}
 	_, err = pgx.ForEachRow(rows, []any{&c.Destination, &c.Orders, &c.Since, &c.Reason}, func() error {
 		c.Since, c.Reason = c.Since.UTC(), strings.TrimPrefix(c.Reason, c.Destination+": ")
 		why := fmt.Sprintf("%s has rejected every order since %s: %s", c.Destination, stamp(&c.Since), c.Reason)
 		c.describe(why, fmt.Sprintf("%d orders", c.Orders))
-		c.Next = "if it should accept them, `ebb destination pause " + c.Destination + " --reason TEXT` lets new orders wait"
+		c.Next = "if this is unexpected, run `ebb destination pause " + c.Destination + " --reason TEXT` to queue new orders"
 		out = append(out, c)
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read who rejects orders: %w", err)
+		return nil, fmt.Errorf("read rejecting destinations: %w", err)
 	}
 	return out, nil
 }
@@ -218,50 +218,50 @@ func rejections(ctx context.Context, db Database) (out []Cause, err error) {
 // cause returns the primary reason why the destination's steps are waiting.
 func (w *waiting) cause() Cause {
 	c := Cause{Destination: w.name, Orders: w.orders, Late: w.late}
-	says := func(kind Kind, since *time.Time, next, format string, args ...any) Cause {
+	newCause := func(kind Kind, since *time.Time, next, format string, args ...any) Cause {
 		c.Kind, c.Since, c.Next = kind, since.UTC(), next
 		c.describe(fmt.Sprintf(format, args...), OrdersWait(w.orders))
 		return c
 	}
 	switch {
 	case w.paused != nil:
-		return says(Paused, w.paused, "ebb destination resume "+w.name+" --reason TEXT", "%s was paused at %s by %s: %s", w.name, stamp(w.paused), w.who, w.why)
+		return newCause(Paused, w.paused, "ebb destination resume "+w.name+" --reason TEXT", "%s was paused at %s by %s: %s", w.name, stamp(w.paused), w.pausedBy, w.pauseReason)
 	case w.failing != nil && w.isMisconfigured && w.code == saga.ReasonUnauthorized:
-		return says(Misconfigured, w.failing, "correct the credential that `auth` in the destination's file refers to: it is read at each call, and the orders go on",
+		return newCause(Misconfigured, w.failing, "update the credential that `auth` references in the destination file; orders resume automatically",
 			"%s has rejected Ebb's credentials since %s: %s", w.name, stamp(w.failing), w.reason)
 	case w.failing != nil && w.isMisconfigured:
-		return says(Misconfigured, w.failing, w.correction(), "%s has been misconfigured since %s: %s", w.name, stamp(w.failing), w.reason)
+		return newCause(Misconfigured, w.failing, w.correction(), "%s has been misconfigured since %s: %s", w.name, stamp(w.failing), w.reason)
 	case w.failing != nil && w.code == saga.ReasonUnreadableEvent:
-		return says(Stream, w.failing, "start the schema registry, or register the schema there; they go on by themselves",
-			"%s has not been called since %s: %s", w.name, stamp(w.failing), w.reason)
+		return newCause(Stream, w.failing, "start the schema registry, or register the schema; orders resume automatically",
+			"%s has been blocked since %s: %s", w.name, stamp(w.failing), w.reason)
 	case w.failing != nil:
 		how := ": " + w.reason
 		if w.code == saga.ReasonHTTPStatus || w.code == saga.ReasonUnauthorized {
 			how = " with " + w.reason
 		}
-		return says(Failing, w.failing, "nothing, they go on once it answers; `ebb destination pause "+w.name+" --reason TEXT` stops the attempts",
-			"%s has failed since %s%s", w.name, stamp(w.failing), how)
+		return newCause(Failing, w.failing, "wait for the destination to recover, or run `ebb destination pause "+w.name+" --reason TEXT` to stop retrying",
+			"%s has been failing since %s%s", w.name, stamp(w.failing), how)
 	case w.unattended != "" && destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: w.file}}):
 		c.direction = w.unattended
-		return says(Unattended, w.since, startHandler,
-			"no process serves the Go handler %s, the oldest order has waited since %s", w.name, stamp(w.since))
+		return newCause(Unattended, w.since, startHandler,
+			"no process serves the Go handler %s; the oldest order has been waiting since %s", w.name, stamp(w.since))
 	case w.unattended == "undo":
 		c.direction = w.unattended
-		return says(Unattended, w.since, "ebb compensator # or ebb up", "no process undoes anything at %s, the oldest order has waited since %s", w.name, stamp(w.since))
+		return newCause(Unattended, w.since, "ebb compensator # or ebb up", "no compensator is running for %s; the oldest order has been waiting since %s", w.name, stamp(w.since))
 	case w.unattended != "":
 		c.direction = w.unattended
-		return says(Unattended, w.since, "ebb consumer # or ebb up", "no process calls %s, the oldest order has waited since %s", w.name, stamp(w.since))
+		return newCause(Unattended, w.since, "ebb consumer # or ebb up", "no consumer is running for %s; the oldest order has been waiting since %s", w.name, stamp(w.since))
 	}
-	busy, limit := "is busy", "`concurrency` and `rate_limit` in its file bound"
+	busy, limit := "is busy", "`concurrency` or `rate_limit`"
 	file, err := config.Parse(w.name, w.file)
 	switch {
 	case err != nil: // the file is from a different release
 	case w.calling >= int64(file.Limits.Concurrency):
-		busy, limit = fmt.Sprintf("has %d calls to answer and gets no more at once", w.calling), "`concurrency` in its file bounds"
+		busy, limit = fmt.Sprintf("is at its concurrency limit (%d in flight)", w.calling), "`concurrency`"
 	case file.Limits.RateEvery > 0:
-		busy, limit = fmt.Sprintf("gets at most %.3g calls per second", 1/file.Limits.RateEvery.Seconds()), "`rate_limit` in its file bounds"
+		busy, limit = fmt.Sprintf("is limited to %.3g calls per second", 1/file.Limits.RateEvery.Seconds()), "`rate_limit`"
 	}
-	return says(Busy, w.since, "nothing, they go on by themselves; "+limit+" the calls", "%s %s, the oldest order has waited since %s", w.name, busy, stamp(w.since))
+	return newCause(Busy, w.since, "wait for the backlog to drain, or raise "+limit+" in the destination file", "%s %s; the oldest order has been waiting since %s", w.name, busy, stamp(w.since))
 }
 
 func (w *waiting) hold() Cause {
@@ -276,20 +276,20 @@ func (w *waiting) hold() Cause {
 // correction returns the suggested fix for a misconfigured destination.
 func (w *waiting) correction() string {
 	if w.code == saga.ReasonInvalidEnv {
-		return "set " + w.codeArg + " and start `ebb consumer` and `ebb compensator`, or `ebb up`, again"
+		return "set " + w.codeArg + " and restart `ebb consumer` and `ebb compensator`, or `ebb up`"
 	}
-	return "correct the destination's file or what it refers to: it is read at each call, and the orders go on"
+	return "fix the destination file or the value it references; orders resume automatically"
 }
 
 // OrdersWait formats a count of waiting orders.
 func OrdersWait(n int64) string {
 	switch n {
 	case 0:
-		return "no order waits"
+		return "no orders waiting"
 	case 1:
-		return "1 order waits"
+		return "1 order waiting"
 	}
-	return fmt.Sprintf("%d orders wait", n)
+	return fmt.Sprintf("%d orders waiting", n)
 }
 
 func stamp(t *time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }

@@ -22,44 +22,44 @@ func TestCauses(t *testing.T) {
 		_, err := pool.Exec(t.Context(), sql, args...)
 		require.NoError(t, err)
 	}
-	// plant registers a destination with live workers and steps that have waited for an hour.
-	plant := func(name string, steps int, state, direction string, outage bool, reason string) {
+	// seed registers a destination with live workers and steps that have waited for an hour.
+	seed := func(name string, steps int, state, direction string, outage bool, reason string) {
 		t.Helper()
 		exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules) VALUES ($1, 1, 'x', '', 'order', '{OrderCreated}', '{}')`, name)
-		exec(`INSERT INTO ebb.workers (id, role, host, pid) SELECT 'w ' || d || $1, d || ' ' || $1, '', 1 FROM unnest('{do,undo}'::text[]) d`, name)
+		exec(`INSERT INTO ebb.workers (id, worker_group, host, pid) SELECT 'w ' || d || $1, d || ' ' || $1, '', 1 FROM unnest('{do,undo}'::text[]) d`, name)
 		for range steps {
 			exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, outage, reason, created_at, updated_at, next_attempt_at)
 				VALUES ($1, $2, $3, 0, $4, 1, $5, $6, now() - interval '1 h', now() - interval '1 min', now() - interval '50 min')`,
 				uuid.Must(uuid.NewV7()), name, direction, state, outage, reason)
 		}
 	}
-	called := func(name, direction, outcome, ago string) {
+	recordCall := func(name, direction, outcome, ago string) {
 		exec(`INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, outcome, started_at, duration_us, recorded_at)
 			SELECT saga_id, destination, $2, 1, 1, 'w', true, $3 = 'SUCCEEDED', false, $3, now(), 1, now() - $4::interval FROM ebb.steps WHERE destination = $1`, name, direction, outcome, ago)
 	}
-	plant("quiet", 0, "", "", false, "")
-	plant("crm", 3, "READY", "do", false, "")
+	seed("quiet", 0, "", "", false, "")
+	seed("crm", 3, "READY", "do", false, "")
 	exec("INSERT INTO ebb.paused_destinations (name, who, reason) VALUES ('crm', 'kim', 'it double-books')")
-	plant("mail", 1, "READY", "do", true, "status 503")
+	seed("mail", 1, "READY", "do", true, "status 503")
 	exec("UPDATE ebb.steps SET reason_code = 'http_status' WHERE destination = 'mail'")
-	called("mail", "do", "SUCCEEDED", "30 min")
-	plant("fax", 1, "CALLING", "do", true, "connection refused")
-	plant("lone", 1, "READY", "do", true, "status 429") // other calls succeed
-	called("lone", "do", "SUCCEEDED", "10 s")
-	plant("deals", 2, "READY", "do", false, "")
-	plant("stamps", 1, "EXPECTED", "do", false, "")
-	plant("gifts", 2, "READY", "undo", false, "")
-	exec("UPDATE ebb.workers SET seen_at = now() - interval '1 min' WHERE role IN ('do stamps', 'undo gifts')")
-	plant("tax", 2, "PARKED", "do", false, "rejected: status 422")
-	plant("loyalty", 2, "READY", "undo", true, "base_url ${env:LOYALTY_URL} is not set")
+	recordCall("mail", "do", "SUCCEEDED", "30 min")
+	seed("fax", 1, "CALLING", "do", true, "connection refused")
+	seed("lone", 1, "READY", "do", true, "status 429") // other calls succeed
+	recordCall("lone", "do", "SUCCEEDED", "10 s")
+	seed("deals", 2, "READY", "do", false, "")
+	seed("stamps", 1, "EXPECTED", "do", false, "")
+	seed("gifts", 2, "READY", "undo", false, "")
+	exec("UPDATE ebb.workers SET seen_at = now() - interval '1 min' WHERE worker_group IN ('do stamps', 'undo gifts')")
+	seed("tax", 2, "PARKED", "do", false, "rejected: status 422")
+	seed("loyalty", 2, "READY", "undo", true, "base_url ${env:LOYALTY_URL} is not set")
 	exec("UPDATE ebb.steps SET reason_code = 'invalid_env', reason_arg = 'LOYALTY_URL' WHERE destination = 'loyalty'")
-	called("loyalty", "undo", "MISCONFIGURED", "0 s")
-	plant("bank", 0, "", "", false, "")
+	recordCall("loyalty", "undo", "MISCONFIGURED", "0 s")
+	seed("bank", 0, "", "", false, "")
 	exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('bank', true, '9 sagas failed because of bank')")
 	for i, name := range []string{"picky", "strict"} { // strict has accepted an order since
-		plant(name, 1, "SUCCEEDED", "do", false, "")
-		called(name, "do", "SUCCEEDED", []string{"30 min", "10 s"}[i])
-		exec(`INSERT INTO ebb.sagas (id, event_type, role, aggregate_type, aggregate_id, aggregate_version, state, revision, failing_since, cause, reason, lock_key, topic, partition, record_offset)
+		seed(name, 1, "SUCCEEDED", "do", false, "")
+		recordCall(name, "do", "SUCCEEDED", []string{"30 min", "10 s"}[i])
+		exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, failing_since, cause, reason, lock_key, topic, partition, record_offset)
 			SELECT gen_random_uuid(), 'OrderCreated', 'create', 'order', $1::text || i, 1, 'COMPENSATED', 1, now() - interval '1 min', $1::text, $1::text || ': status 422', 1, 't', 0, 0
 			FROM generate_series(1, 5) i`, name)
 	}
@@ -69,30 +69,30 @@ func TestCauses(t *testing.T) {
 	const since = `since \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
 	want := map[string]struct {
 		kind inspect.Kind
-		says string
+		what string
 		next string
 	}{
-		"crm":     {inspect.Paused, `^crm was paused at .*Z by kim: it double-books; 3 orders wait$`, "ebb destination resume crm --reason TEXT"},
-		"mail":    {inspect.Failing, `^mail has failed ` + since + ` with status 503; 1 order waits$`, "ebb destination pause mail"},
-		"fax":     {inspect.Failing, `^fax has failed ` + since + `: connection refused; 1 order waits$`, "ebb destination pause fax"},
-		"lone":    {inspect.Busy, `^lone is busy`, "nothing"},
-		"deals":   {inspect.Busy, `^deals is busy, the oldest order has waited ` + since + `; 2 orders wait$`, "nothing"},
-		"stamps":  {inspect.Unattended, `^no process calls stamps, the oldest order has waited ` + since, "ebb consumer"},
-		"gifts":   {inspect.Unattended, `^no process undoes anything at gifts`, "ebb compensator"},
-		"loyalty": {inspect.Misconfigured, `^loyalty has been misconfigured ` + since + `: base_url \$\{env:LOYALTY_URL\} is not set; 2 orders wait$`, "set LOYALTY_URL"},
-		"bank":    {inspect.Held, `^compensation has been on hold ` + since + `: 9 sagas failed because of bank; no order waits$`, "ebb destination compensate bank --reason TEXT"},
+		"crm":     {inspect.Paused, `^crm was paused at .*Z by kim: it double-books; 3 orders waiting$`, "ebb destination resume crm --reason TEXT"},
+		"mail":    {inspect.Failing, `^mail has been failing ` + since + ` with status 503; 1 order waiting$`, "ebb destination pause mail"},
+		"fax":     {inspect.Failing, `^fax has been failing ` + since + `: connection refused; 1 order waiting$`, "ebb destination pause fax"},
+		"lone":    {inspect.Busy, `^lone is busy`, "wait for the backlog"},
+		"deals":   {inspect.Busy, `^deals is busy; the oldest order has been waiting ` + since + `; 2 orders waiting$`, "wait for the backlog"},
+		"stamps":  {inspect.Unattended, `^no consumer is running for stamps; the oldest order has been waiting ` + since, "ebb consumer"},
+		"gifts":   {inspect.Unattended, `^no compensator is running for gifts`, "ebb compensator"},
+		"loyalty": {inspect.Misconfigured, `^loyalty has been misconfigured ` + since + `: base_url \$\{env:LOYALTY_URL\} is not set; 2 orders waiting$`, "set LOYALTY_URL"},
+		"bank":    {inspect.Held, `^compensation has been on hold ` + since + `: 9 sagas failed because of bank; no orders waiting$`, "ebb destination compensate bank --reason TEXT"},
 		"picky":   {inspect.Rejecting, `^picky has rejected every order ` + since + `: status 422; 5 orders$`, "ebb destination pause picky"},
 	}
 	require.Len(t, list, len(want))
 	for _, c := range list {
 		w := want[c.Destination]
 		require.Equal(t, w.kind, c.Kind, c.What)
-		require.Regexp(t, w.says, c.What)
+		require.Regexp(t, w.what, c.What)
 		require.Contains(t, c.Next, w.next)
 		if c.Destination == "mail" {
 			var after bool
 			require.NoError(t, pool.QueryRow(t.Context(), "SELECT $1::timestamptz > now() - interval '45 min'", c.Since).Scan(&after))
-			require.True(t, after, "it has failed since its last success, not since the order's first attempt")
+			require.True(t, after, "the outage starts at the last success, not at the order's first attempt")
 		}
 	}
 }

@@ -50,7 +50,7 @@ func Compare(ctx context.Context, db Database, store *sagastore.Store, file *con
 	out := Comparison{Differences: []Difference{}}
 	steps, err := latestSteps(ctx, db, file.Name)
 	if err != nil {
-		return out, fmt.Errorf("read the latest calls: %w", err)
+		return out, fmt.Errorf("read latest calls: %w", err)
 	}
 	m, err := masksOf(ctx, store)
 	if err != nil {

@@ -66,14 +66,14 @@ func (b Bytes) MarshalJSON() ([]byte, error) {
 	return json.Marshal(out)
 }
 
-const letterColumns = "id, topic, partition, record_offset, reason, ended, key, coalesce(octet_length(value), -1), created_at"
+const letterColumns = "id, topic, partition, record_offset, reason, resolution, key, coalesce(octet_length(value), -1), created_at"
 
 // DeadLetters lists the dead letters that are neither redriven nor dismissed, latest first. A
 // non-empty topic filters by topic, and a nonzero before selects lower IDs. limit is clamped to [1,
 // 1000].
 func DeadLetters(ctx context.Context, pool *pgxpool.Pool, topic string, before int64, limit int) ([]DeadLetter, error) {
 	rows, err := pool.Query(ctx, `SELECT `+letterColumns+` FROM ebb.dead_letters
-WHERE ended = '' AND ($1 = '' OR topic = $1) AND ($2::bigint = 0 OR id < $2) ORDER BY id DESC LIMIT $3`, topic, before, min(max(limit, 1), 1000))
+WHERE resolution = '' AND ($1 = '' OR topic = $1) AND ($2::bigint = 0 OR id < $2) ORDER BY id DESC LIMIT $3`, topic, before, min(max(limit, 1), 1000))
 	if err != nil {
 		return nil, fmt.Errorf("read dead letters: %w", err)
 	}
@@ -106,7 +106,7 @@ type Querier interface {
 // first. An empty topic matches all topics.
 func DeadLetterGroups(ctx context.Context, db Querier, topic string) ([]DeadLetterGroup, error) {
 	rows, err := db.Query(ctx, `SELECT topic, reason, count(*), min(created_at), max(created_at) FROM ebb.dead_letters
-WHERE ended = '' AND ($1 = '' OR topic = $1) GROUP BY topic, reason ORDER BY count(*) DESC, topic, reason`, topic)
+WHERE resolution = '' AND ($1 = '' OR topic = $1) GROUP BY topic, reason ORDER BY count(*) DESC, topic, reason`, topic)
 	if err != nil {
 		return nil, fmt.Errorf("count dead letters: %w", err)
 	}
@@ -135,7 +135,7 @@ func DeadLetterByID(ctx context.Context, pool *pgxpool.Pool, id int64) (FullDead
 	case errors.Is(err, pgx.ErrNoRows):
 		return l, fmt.Errorf("%w: %d; see `ebb dlq`", ErrNoDeadLetter, id)
 	case err != nil:
-		return l, fmt.Errorf("read a dead letter: %w", err)
+		return l, fmt.Errorf("read dead letter: %w", err)
 	}
 	l.At = l.At.UTC()
 	list, err := sagastore.DecodeHeaders(headers)

@@ -76,9 +76,9 @@ func noCompensator(ctx context.Context, db Database, sagas []sagastore.SagaView)
 	if !slices.ContainsFunc(sagas, func(v sagastore.SagaView) bool { return v.State == saga.Failing.String() }) {
 		return false, nil
 	}
-	rows, err := db.Query(ctx, "SELECT NOT EXISTS (SELECT FROM ebb.workers WHERE role LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)", gone)
+	rows, err := db.Query(ctx, "SELECT NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)", gone)
 	if err != nil {
-		return false, fmt.Errorf("read processes: %w", err)
+		return false, fmt.Errorf("read workers: %w", err)
 	}
 	return pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
 }
@@ -135,15 +135,15 @@ func (x *explainer) whole(steps []sagastore.StepView) (waits, next string) {
 		}
 	}
 	if x.saga.Attention != "" {
-		return "a decision is needed: " + x.saga.Attention, x.first(func(Move) bool { return true }).Command
+		return "operator action required: " + x.saga.Attention, x.first(func(Move) bool { return true }).Command
 	}
 	switch {
 	case x.saga.State != saga.Failing.String():
 		return "", ""
 	case x.noCompensator:
-		return "no compensator runs that would undo it", "ebb compensator # or ebb up"
+		return "no compensator is running", "ebb compensator # or ebb up"
 	}
-	return "the compensator undoes it next", ""
+	return "queued for compensation", ""
 }
 
 // step returns a step's wait reason and the suggested command, if any.
@@ -156,32 +156,32 @@ func (x *explainer) step(t sagastore.StepView) (waits, next string) {
 	stopped := cause != nil && cause.Kind != Busy
 	switch {
 	case state == saga.Parked:
-		return what(t) + " needs a decision" + of(t.Reason), x.parked(t)
+		return what(t) + " requires operator action" + of(t.Reason), x.parked(t)
 	case state == saga.Waiting && t.Direction == saga.Undo.String():
 		return x.undoWaits(t), ""
 	case state == saga.Waiting:
 		return x.doWaits(t)
 	case state == saga.Calling && !t.Outage:
-		return t.Destination + " has been called" + toUndo(t) + " and has not answered yet", ""
+		return callName(t) + " is in progress", ""
 	case stopped:
 		return cause.What, cause.Next
 	case state == saga.Expected:
-		return "the consumer of " + t.Destination + " has not read the event yet", ""
+		return "the " + t.Destination + " consumer has not read the event yet", ""
 	case state == saga.Resolving && x.looksUp(t):
-		return t.Destination + " is asked whether it happened" + due(t) + of(t.Reason), ""
+		return callName(t) + " is in doubt and will be looked up" + due(t) + of(t.Reason), ""
 	case t.Attempt > 0 || t.Outage || state == saga.Resolving:
-		return "the next attempt at " + t.Destination + " is made" + due(t) + of(t.Reason), ""
+		return callName(t) + " will be retried" + due(t) + of(t.Reason), ""
 	case cause != nil && cause.Orders > 1:
 		return cause.What, ""
 	}
-	return t.Destination + " is called next" + toUndo(t), ""
+	return callName(t) + " is queued", ""
 }
 
-func toUndo(t sagastore.StepView) string {
+func callName(t sagastore.StepView) string {
 	if t.Direction == saga.Undo.String() {
-		return " to undo it"
+		return "the undo call to " + t.Destination
 	}
-	return ""
+	return "the call to " + t.Destination
 }
 
 // cause returns the reason why calls to the step's destination are delayed, or nil if they are not.
@@ -212,7 +212,7 @@ func (x *explainer) bestMove(t sagastore.StepView) Move {
 // parked returns the suggested command for a parked step.
 func (x *explainer) parked(t sagastore.StepView) string {
 	if x.isHeld(t) {
-		return "ebb config apply DIR # once the file is corrected: the step goes on by itself"
+		return "ebb config apply DIR # after fixing the file; the step resumes automatically"
 	}
 	best := x.bestMove(t)
 	manual := x.first(func(m Move) bool {
@@ -220,20 +220,20 @@ func (x *explainer) parked(t sagastore.StepView) string {
 	}).Command
 	switch {
 	case best.Action == Retry && t.Direction == saga.Undo.String() && manual != "":
-		return best.Command + corrected + "; if it is undone already: " + manual
+		return best.Command + corrected + "; if it was already undone: " + manual
 	case best.Action == Retry:
 		return best.Command + corrected
 	case best.Action == Happened:
-		return best.Command + " # once you have seen it at " + t.Destination + "; else with --not-happened"
+		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened"
 	}
 	return best.Command
 }
 
 // corrected is appended to commands that only help once the cause is fixed. It is a shell comment,
 // so the line can be run as is.
-const corrected = " # once the cause is corrected"
+const corrected = " # after fixing the cause"
 
-// first returns the first move that matches, or the zero Move.
+// first returns the first action that matches, or the zero Move.
 func (x *explainer) first(is func(Move) bool) Move {
 	if i := slices.IndexFunc(x.moves, is); i >= 0 {
 		return x.moves[i]
@@ -266,22 +266,22 @@ func of(reason string) string {
 // of the same order, and returns a command that shows the details.
 func (x *explainer) doWaits(t sagastore.StepView) (waits, next string) {
 	if s, err := saga.ParseState(x.saga.State); err == nil && s.BeingCompensated() {
-		return "nothing, its saga is being undone", ""
+		return "the saga is being compensated", ""
 	}
 	if x.rules != nil {
 		if names := unsettled(x.saga, x.rules.After); len(names) > 0 {
-			return "it comes after " + strings.Join(names, ", "), ""
+			return "runs after " + strings.Join(names, ", "), ""
 		}
 	}
 	for _, a := range x.before {
 		if a.state == saga.Failing.String() || a.state == saga.Compensating.String() {
-			return fmt.Sprintf("saga %s (version %d) is undone first%s", a.saga, a.version, of(a.attention)), "ebb why " + a.saga
+			return fmt.Sprintf("saga %s (version %d) must be compensated first%s", a.saga, a.version, of(a.attention)), "ebb why " + a.saga
 		}
 		if state := a.open[t.Destination]; state != "" {
-			return fmt.Sprintf("saga %s (version %d) goes first and is %s here%s", a.saga, a.version, state, of(a.attention)), "ebb why " + a.saga
+			return fmt.Sprintf("saga %s (version %d) must finish first, and its step is %s%s", a.saga, a.version, state, of(a.attention)), "ebb why " + a.saga
 		}
 	}
-	return "its turn", ""
+	return "queued behind earlier events", ""
 }
 
 // unsettled returns the named forward steps that are not in a terminal state.
@@ -315,9 +315,9 @@ func (x *explainer) undoWaits(t sagastore.StepView) string {
 		}
 	}
 	if len(names) == 0 {
-		return "its turn to be undone"
+		return "queued behind other undo steps"
 	}
-	return "it is undone after " + strings.Join(names, ", ")
+	return "will be undone after " + strings.Join(names, ", ")
 }
 
 // ahead is an earlier unfinished saga of the same aggregate.
@@ -352,10 +352,10 @@ func earlier(ctx context.Context, db Database, sagas []sagastore.SagaView) (map[
 	out := map[string][]ahead{}
 	rows, err := db.Query(ctx, aheadSQL, ids)
 	if err == nil {
-		var of string
+		var sagaID string
 		var a ahead
-		_, err = pgx.ForEachRow(rows, []any{&of, &a.saga, &a.version, &a.state, &a.attention, &a.open}, func() error {
-			out[of] = append(out[of], a)
+		_, err = pgx.ForEachRow(rows, []any{&sagaID, &a.saga, &a.version, &a.state, &a.attention, &a.open}, func() error {
+			out[sagaID] = append(out[sagaID], a)
 			a.open = nil
 			return nil
 		})

@@ -53,7 +53,7 @@ func Sagas(ctx context.Context, store *sagastore.Store, id string) ([]sagastore.
 		}
 	}
 	if len(out) == 0 {
-		err = fmt.Errorf("%w with this id, nor of an order or another aggregate with it; `ebb why` finds other ids too", sagastore.ErrNoSaga)
+		err = fmt.Errorf("%w for this saga, order or aggregate ID; use `ebb why` to search by other IDs", sagastore.ErrNoSaga)
 	}
 	return out, err
 }
@@ -115,7 +115,7 @@ func Why(ctx context.Context, cfg StatusConfig, id string) (Answer, error) {
 	switch first := s.matches[0]; {
 	case first.Kind == MatchID:
 	case list.Only(MatchCustomer):
-		prefix, id = "the latest of customer "+id+": ", first.Order
+		prefix, id = "latest order for customer "+id+": ", first.Order
 	case len(s.matches) == 1:
 		prefix, id = "matched "+first.Where()+": ", first.Order
 	default:
@@ -133,9 +133,9 @@ func (s *search) withoutMatch(ctx context.Context) (Answer, error) {
 	case err != nil || a.Why != "":
 		return a, err
 	case s.incomplete:
-		return a, fmt.Errorf("%w in the latest data: the search timed out after %s", sagastore.ErrNoSaga, searchFor)
+		return a, fmt.Errorf("%w in recent data: the search timed out after %s", sagastore.ErrNoSaga, searchFor)
 	}
-	return a, fmt.Errorf("%w with this id: search matches whole values, and skips redacted fields and the events that may contain them",
+	return a, fmt.Errorf("%w for this ID: search matches whole values, and skips redacted fields and the events that may contain them",
 		sagastore.ErrNoSaga)
 }
 
@@ -175,7 +175,7 @@ func WhyOf(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (a
 	}
 	committed := v.CreatedAt
 	if err := cfg.Pool.QueryRow(ctx, "SELECT created_at FROM ebb.events WHERE id = $1::text::uuid", v.ID).Scan(&committed); err != nil && !errors.Is(err, pgx.ErrNoRows) {
-		return a, fmt.Errorf("read the event: %w", err)
+		return a, fmt.Errorf("read event: %w", err)
 	}
 	a.Event = fmt.Sprintf("%s, committed at %s and read at %s", v.EventType, stamp(&committed), v.CreatedAt.UTC().Format("15:04:05Z"))
 	return a, nil
@@ -192,15 +192,15 @@ func outcome(v sagastore.SagaView) string {
 	state, _ := saga.ParseState(v.State)
 	switch {
 	case v.Waits != "" && state.BeingCompensated():
-		return fmt.Sprintf("is being undone%s and waits: %s", because(v.Reason), v.Waits)
+		return fmt.Sprintf("is being compensated%s and is waiting: %s", because(v.Reason), v.Waits)
 	case v.Waits != "":
-		return "waits: " + v.Waits
+		return "is waiting: " + v.Waits
 	case state == saga.Compensated:
-		return fmt.Sprintf("was undone at %s%s", stamp(&v.UpdatedAt), because(v.Reason))
+		return fmt.Sprintf("was compensated at %s%s", stamp(&v.UpdatedAt), because(v.Reason))
 	case state == saga.Completed && len(done) == 0:
-		return fmt.Sprintf("was done at %s: nothing had to be sent", stamp(&v.UpdatedAt))
+		return fmt.Sprintf("completed at %s: no calls were needed", stamp(&v.UpdatedAt))
 	case state == saga.Completed:
-		return fmt.Sprintf("was done at %s by %s", stamp(&v.UpdatedAt), strings.Join(done, ", "))
+		return fmt.Sprintf("completed at %s (%s)", stamp(&v.UpdatedAt), strings.Join(done, ", "))
 	}
 	return "is " + v.State
 }
@@ -217,17 +217,17 @@ func (a *Answer) addOperation(ctx context.Context, cfg StatusConfig, id string) 
 	var operation int64
 	var action, state, note string
 	err := cfg.Pool.QueryRow(ctx, `SELECT o.id, o.action, o.state, o.note FROM ebb.operations o JOIN ebb.operation_items i ON i.operation = o.id AND i.state = 'PENDING'
-		WHERE o.ended_at IS NULL AND i.saga_id = $1::text::uuid ORDER BY o.id DESC LIMIT 1`, id).Scan(&operation, &action, &state, &note)
+		WHERE o.finished_at IS NULL AND i.saga_id = $1::text::uuid ORDER BY o.id DESC LIMIT 1`, id).Scan(&operation, &action, &state, &note)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil
 	case err != nil:
 		return fmt.Errorf("read operations: %w", err)
 	case state == "PAUSED":
-		a.Why += fmt.Sprintf("; operation %d (%s) comes to it once it is resumed, and is paused%s", operation, action, of(note))
+		a.Why += fmt.Sprintf("; queued in operation %d (%s), which is paused%s", operation, action, of(note))
 		a.Next = fmt.Sprintf("ebb operations resume %d --reason TEXT", operation)
 	default:
-		a.Why += fmt.Sprintf("; operation %d (%s) comes to it", operation, action)
+		a.Why += fmt.Sprintf("; queued in operation %d (%s)", operation, action)
 		a.Next = fmt.Sprintf("ebb operations show %d", operation)
 	}
 	return nil
@@ -238,22 +238,22 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Answer, erro
 	a := Answer{Order: id}
 	var created time.Time
 	var status string
-	var erased, forgotten, reads bool
-	err := cfg.Pool.QueryRow(ctx, `SELECT o.created_at, o.status, o.created_at < r.remembers_since,
+	var erased, expired, consuming bool
+	err := cfg.Pool.QueryRow(ctx, `SELECT o.created_at, o.status, o.created_at < r.horizon,
 			EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND version = $2),
-			EXISTS (SELECT FROM ebb.workers WHERE role LIKE 'do %' AND seen_at > statement_timestamp() - $3::interval)
-		FROM orders.orders o, ebb.retention r WHERE o.id = $1::text::bigint`, id, int64(sagastore.ErasedVersion), gone).Scan(&created, &status, &forgotten, &erased, &reads)
+			EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'do %' AND seen_at > statement_timestamp() - $3::interval)
+		FROM orders.orders o, ebb.retention r WHERE o.id = $1::text::bigint`, id, int64(sagastore.ErasedVersion), gone).Scan(&created, &status, &expired, &erased, &consuming)
 	if err != nil {
 		return a, fmt.Errorf("read order %s: %w", id, err)
 	}
-	a.Why = fmt.Sprintf("order %s of %s is %s", id, stamp(&created), status)
-	const deleted = ", and what was done for it has been deleted: "
+	a.Why = fmt.Sprintf("order %s (created %s) is %s", id, stamp(&created), status)
+	const deleted = ", and its history was deleted: "
 	switch {
 	case erased:
-		a.Why += deleted + "its customer was erased"
+		a.Why += deleted + "the customer's data was erased"
 		return a, nil
-	case forgotten:
-		a.Why += deleted + "it is older than the retention"
+	case expired:
+		a.Why += deleted + "the retention period has expired"
 		return a, nil
 	}
 	a.Why += ", and no consumer has read its event yet"
@@ -269,8 +269,8 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Answer, erro
 		a.Why, a.Next = a.Why+": "+letter.Why, letter.Next
 	case len(problems) > 0:
 		a.Why, a.Next = a.Why+": "+problems[0].What, problems[0].Next
-	case !reads:
-		a.Why, a.Next = a.Why+": no process reads events", "ebb consumer # or ebb up"
+	case !consuming:
+		a.Why, a.Next = a.Why+": no consumer is running", "ebb consumer # or ebb up"
 	default:
 		a.Next = "ebb status"
 	}
@@ -281,7 +281,7 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Answer, erro
 func deadLetterOf(ctx context.Context, cfg StatusConfig, key string) (a Answer, err error) {
 	var id int64
 	var topic, reason string
-	err = cfg.Pool.QueryRow(ctx, "SELECT id, topic, reason FROM ebb.dead_letters WHERE key = $1 AND ended = '' ORDER BY id DESC LIMIT 1", []byte(key)).Scan(&id, &topic, &reason)
+	err = cfg.Pool.QueryRow(ctx, "SELECT id, topic, reason FROM ebb.dead_letters WHERE key = $1 AND resolution = '' ORDER BY id DESC LIMIT 1", []byte(key)).Scan(&id, &topic, &reason)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return a, nil

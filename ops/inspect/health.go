@@ -86,7 +86,7 @@ func identityProblems(ctx context.Context, cfg StatusConfig, kafka kafkaState) (
 func lostRecords(ctx context.Context, cfg StatusConfig, kafka kafkaState) (problems []Cause, err error) {
 	gap, _, err := retention.Gap(ctx, cfg.Pool, cfg.Slot)
 	if gap != "" {
-		problems = append(problems, Cause{Kind: Recovery, What: "events may be missing in Kafka: " + gap, Next: runRecover})
+		problems = append(problems, Cause{Kind: Recovery, What: "events may be missing from Kafka: " + gap, Next: runRecover})
 	}
 	for _, topic := range kafka.Reset {
 		problems = append(problems, Cause{Kind: Recovery, What: "topic " + topic + " was recreated or has lost records", Next: runRecover})
@@ -125,7 +125,7 @@ func instanceProblem(in heartbeat.Instance) (c Cause, unhealthy bool) {
 	if heartbeat.HandlersOf(in.Service) != nil { // not an ebb command
 		name = strings.TrimPrefix(name, "ebb ")
 	}
-	c = Cause{Kind: Service, Since: in.SeenAt.UTC(), Next: "check its log and restart it; if it was removed on purpose, run `ebb status --prune`"}
+	c = Cause{Kind: Service, Since: in.SeenAt.UTC(), Next: "check its log and restart it; if it was removed intentionally, run `ebb status --prune`"}
 	switch {
 	case in.ExitError != "":
 		c.What = fmt.Sprintf("%s exited at %s: %s", name, stamp(&in.SeenAt), in.ExitError)
@@ -187,7 +187,7 @@ func unattendedCancels(ctx context.Context, cfg StatusConfig, started map[string
 	}
 	var id int64
 	err := cfg.Pool.QueryRow(ctx, `SELECT coalesce(min(id), 0) FROM ebb.operations
-		WHERE ended_at IS NULL AND state = 'RUNNING' AND action = 'cancel'`).Scan(&id)
+		WHERE finished_at IS NULL AND state = 'RUNNING' AND action = 'cancel'`).Scan(&id)
 	if err != nil || id == 0 {
 		return nil, err
 	}

@@ -117,8 +117,8 @@ func (f *healthFixture) produce(topic string, partition int32) {
 func (f *healthFixture) storeOffset(partition, next int) {
 	topics, err := kadm.NewClient(f.Kafka).ListTopics(f.Context(), schemas.TopicOrder)
 	require.NoError(f, err)
-	f.exec(`INSERT INTO ebb.offsets (reader, topic, topic_id, partition, next_offset, updated_at)
-		VALUES ('ebb.billing', $1, $2, $3, $4, now() - interval '1 day') ON CONFLICT (reader, topic, partition) DO UPDATE SET next_offset = $4`,
+	f.exec(`INSERT INTO ebb.offsets (consumer_group, topic, topic_id, partition, next_offset, updated_at)
+		VALUES ('ebb.billing', $1, $2, $3, $4, now() - interval '1 day') ON CONFLICT (consumer_group, topic, partition) DO UPDATE SET next_offset = $4`,
 		schemas.TopicOrder, [16]byte(topics[schemas.TopicOrder].ID), partition, next)
 }
 
@@ -226,8 +226,8 @@ func TestStatus_ReportsRecovery(t *testing.T) {
 	require.Empty(t, f.problems(inspect.Recovery))
 	f.storeOffset(0, 5)
 	require.Contains(t, f.problems(inspect.Recovery), "topic outbox.event.order was recreated or has lost records")
-	f.exec("INSERT INTO ebb.slot_watch (slot, confirmed, system_id, timeline, gap) VALUES ('none', '0/0', '1', 1, 'the slot was gone')")
-	require.Contains(t, f.problems(inspect.Recovery), "the slot was gone")
+	f.exec("INSERT INTO ebb.slot_state (slot, confirmed, system_id, timeline, gap) VALUES ('none', '0/0', '1', 1, 'the slot was dropped')")
+	require.Contains(t, f.problems(inspect.Recovery), "the slot was dropped")
 	f.Identity = func(context.Context) error {
 		return &dbidentity.RejectedError{Code: dbidentity.SetBack, What: "it was restored"}
 	}
@@ -247,7 +247,7 @@ func TestStatus_ReportsIncompleteChecks(t *testing.T) {
 	defer frozen.Close()
 	f.brokers = []string{frozen.Addr().String()}
 	f.Kafka = f.client()
-	require.Regexp(t, "failed to check Kafka|no event reaches", f.problems(inspect.Stream))
+	require.Regexp(t, "failed to check Kafka|events are not reaching", f.problems(inspect.Stream))
 }
 
 func TestStatus_FollowsRename(t *testing.T) {

@@ -31,7 +31,7 @@ const historySQL = `SELECT at, who, action, reason, before, after FROM (
 	SELECT id, at, who, action, reason, before, after FROM ebb.operator_actions WHERE target = ANY ($1)
 	UNION ALL
 	SELECT 0, o.created_at, o.who, o.action, o.reason, NULL, NULL FROM ebb.operation_items i JOIN ebb.operations o ON o.id = i.operation
-	WHERE i.saga_id = ANY ($2::text[]::uuid[]) AND i.destination = '' AND i.answer <> '' AND i.state <> 'SKIPPED'
+	WHERE i.saga_id = ANY ($2::text[]::uuid[]) AND i.destination = '' AND i.response <> '' AND i.state <> 'SKIPPED'
 ) AS a ORDER BY at DESC, id DESC LIMIT 50`
 
 // OperatorActions returns the last 50 operator actions on an order and its sagas, latest first.
@@ -42,7 +42,7 @@ func OperatorActions(ctx context.Context, db Database, order string, sagas []sag
 	}
 	rows, err := db.Query(ctx, historySQL, targets, targets[1:])
 	if err != nil {
-		return nil, fmt.Errorf("read operators' actions: %w", err)
+		return nil, fmt.Errorf("read operator actions: %w", err)
 	}
 	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (a OperatorAction, err error) {
 		var before, after []byte
@@ -51,7 +51,7 @@ func OperatorActions(ctx context.Context, db Database, order string, sagas []sag
 		return a, err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read operators' actions: %w", err)
+		return nil, fmt.Errorf("read operator actions: %w", err)
 	}
 	return list, nil
 }

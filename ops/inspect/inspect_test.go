@@ -21,10 +21,10 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	later := step("billing", "do", "READY", 0)
 	later.Attempt, later.DueAt, later.Reason = 2, &at, "status 503"
-	maybe := step("billing", "do", "RESOLVING", 0)
-	maybe.DueAt = &at
-	maybeUndo := step("billing", "undo", "RESOLVING", 0)
-	maybeUndo.DueAt = &at
+	inDoubt := step("billing", "do", "RESOLVING", 0)
+	inDoubt.DueAt = &at
+	inDoubtUndo := step("billing", "undo", "RESOLVING", 0)
+	inDoubtUndo.DueAt = &at
 	again := step("billing", "do", "CALLING", 0)
 	again.Outage = true
 	parked := step("billing", "do", "PARKED", 0)
@@ -39,40 +39,40 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 		x     explainer
 		want  string
 	}{
-		"not read":               {"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: busy}, "the consumer of billing has not read the event yet"},
-		"not read in an outage":  {"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: failing}, "billing has failed"},
-		"others first":           {"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: busy}, "billing is busy"},
-		"called next":            {"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{}, "billing is called next"},
-		"never tried, in outage": {"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: failing}, "billing has failed"},
-		"a call in an outage":    {"RUNNING", []sagastore.StepView{again}, explainer{causes: failing}, "billing has failed"},
-		"no compensator":         {"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: noUndo}, "billing is called next"},
-		"next attempt":           {"RUNNING", []sagastore.StepView{later}, explainer{}, "the next attempt at billing is made at 2026-01-02 03:04:05Z: status 503"},
-		"answer":                 {"RUNNING", []sagastore.StepView{step("billing", "do", "CALLING", 0)}, explainer{causes: busy}, "billing has been called and has not answered yet"},
-		"found out":              {"RUNNING", []sagastore.StepView{maybe}, explainer{}, "the next attempt at billing is made at 2026-01-02 03:04:05Z"},
-		"looked up":              {"RUNNING", []sagastore.StepView{maybe}, explainer{rules: &saga.Rules{Lookup: true}}, "billing is asked whether it happened at 2026-01-02 03:04:05Z"},
-		"undo looked up":         {"COMPENSATING", []sagastore.StepView{maybeUndo}, explainer{rules: &saga.Rules{UndoLookup: true}}, "billing is asked whether it happened at 2026-01-02 03:04:05Z"},
-		"person":                 {"RUNNING", []sagastore.StepView{parked}, explainer{causes: failing}, "billing needs a decision: status 401"},
-		"settled":                {"RUNNING", []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}, explainer{}, ""},
-		"unknown state":          {"RUNNING", []sagastore.StepView{step("billing", "do", "NEW", 1)}, explainer{}, ""},
-		"after": {"RUNNING", []sagastore.StepView{
+		"unread":                  {"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: busy}, "the billing consumer has not read the event yet"},
+		"unread during outage":    {"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: failing}, "billing has failed"},
+		"destination busy":        {"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: busy}, "billing is busy"},
+		"queued":                  {"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{}, "the call to billing is queued"},
+		"queued during outage":    {"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: failing}, "billing has failed"},
+		"retry during outage":     {"RUNNING", []sagastore.StepView{again}, explainer{causes: failing}, "billing has failed"},
+		"no compensator":          {"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: noUndo}, "the call to billing is queued"},
+		"next attempt":            {"RUNNING", []sagastore.StepView{later}, explainer{}, "the call to billing will be retried at 2026-01-02 03:04:05Z: status 503"},
+		"in flight":               {"RUNNING", []sagastore.StepView{step("billing", "do", "CALLING", 0)}, explainer{causes: busy}, "the call to billing is in progress"},
+		"in doubt without lookup": {"RUNNING", []sagastore.StepView{inDoubt}, explainer{}, "the call to billing will be retried at 2026-01-02 03:04:05Z"},
+		"looked up":               {"RUNNING", []sagastore.StepView{inDoubt}, explainer{rules: &saga.Rules{Lookup: true}}, "the call to billing is in doubt and will be looked up at 2026-01-02 03:04:05Z"},
+		"undo looked up":          {"COMPENSATING", []sagastore.StepView{inDoubtUndo}, explainer{rules: &saga.Rules{UndoLookup: true}}, "the undo call to billing is in doubt and will be looked up at 2026-01-02 03:04:05Z"},
+		"parked":                  {"RUNNING", []sagastore.StepView{parked}, explainer{causes: failing}, "billing requires operator action: status 401"},
+		"settled":                 {"RUNNING", []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}, explainer{}, ""},
+		"unknown state":           {"RUNNING", []sagastore.StepView{step("billing", "do", "NEW", 1)}, explainer{}, ""},
+		"dependency": {"RUNNING", []sagastore.StepView{
 			step("billing", "do", "WAITING", 0), step("inventory", "do", "CALLING", 0), step("shipping", "do", "SUCCEEDED", 1), step("fraudCheck", "do", "CALLING", 0),
-		}, explainer{rules: after}, "it comes after inventory"},
+		}, explainer{rules: after}, "runs after inventory"},
 		"behind an earlier saga": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after, before: []ahead{
 			{saga: "s-2", version: 2, state: "RUNNING", open: map[string]string{"crm": "READY"}},
 			{saga: "s-1", version: 1, state: "RUNNING", attention: "billing do parked: x", open: map[string]string{"billing": "PARKED"}},
-		}}, "saga s-1 (version 1) goes first and is PARKED here: billing do parked: x"},
+		}}, "saga s-1 (version 1) must finish first, and its step is PARKED: billing do parked: x"},
 		"behind an undo": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{before: []ahead{
 			{saga: "s-1", version: 1, state: "COMPENSATING"},
-		}}, "saga s-1 (version 1) is undone first"},
-		"own undo": {"FAILING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after}, "nothing, its saga is being undone"},
-		"turn":     {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{}, "its turn"},
+		}}, "saga s-1 (version 1) must be compensated first"},
+		"saga compensating": {"FAILING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after}, "the saga is being compensated"},
+		"no known blocker":  {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{}, "queued behind earlier events"},
 		"undo": {"COMPENSATING", []sagastore.StepView{
 			step("inventory", "undo", "WAITING", 0), step("inventory", "do", "SUCCEEDED", 1), step("shipping", "do", "SUCCEEDED", 2), step("billing", "do", "SUCCEEDED", 3),
 			step("shipping", "undo", "CALLING", 0), step("billing", "undo", "SUCCEEDED", 0),
-		}, explainer{}, "it is undone after shipping"},
+		}, explainer{}, "will be undone after shipping"},
 		"undo of another saga": {"COMPENSATING", []sagastore.StepView{
 			step("inventory", "undo", "WAITING", 0), step("inventory", "do", "SUCCEEDED", 1),
-		}, explainer{}, "its turn to be undone"},
+		}, explainer{}, "queued behind other undo steps"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -96,10 +96,10 @@ func TestExplainer_SagaReportsRootCause(t *testing.T) {
 		v     sagastore.SagaView
 		steps []sagastore.StepView
 	}{
-		"inventory has failed":                            {sagastore.SagaView{State: "RUNNING"}, []sagastore.StepView{waiting("billing", "WAITING", "it comes after inventory"), waiting("inventory", "READY", "inventory has failed")}},
-		"a decision is needed: no":                        {sagastore.SagaView{State: "RUNNING"}, []sagastore.StepView{waiting("billing", "READY", "billing is busy"), waiting("inventory", "PARKED", "a decision is needed: no")}},
-		"compensation is on hold":                         {sagastore.SagaView{State: "FAILING", Cause: "billing"}, []sagastore.StepView{waiting("billing", "WAITING", "nothing")}},
-		"a decision is needed: a cancel, after its pivot": {sagastore.SagaView{State: "COMPLETED", Attention: "a cancel, after its pivot"}, nil},
+		"inventory has failed":                                {sagastore.SagaView{State: "RUNNING"}, []sagastore.StepView{waiting("billing", "WAITING", "runs after inventory"), waiting("inventory", "READY", "inventory has failed")}},
+		"operator action required: no":                        {sagastore.SagaView{State: "RUNNING"}, []sagastore.StepView{waiting("billing", "READY", "billing is busy"), waiting("inventory", "PARKED", "operator action required: no")}},
+		"compensation is on hold":                             {sagastore.SagaView{State: "FAILING", Cause: "billing"}, []sagastore.StepView{waiting("billing", "WAITING", "nothing")}},
+		"operator action required: a cancel, after the pivot": {sagastore.SagaView{State: "COMPLETED", Attention: "a cancel, after the pivot"}, nil},
 		"": {sagastore.SagaView{State: "COMPLETED"}, []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}},
 	} {
 		x := explainer{saga: tt.v, causes: []Cause{held}}

@@ -44,7 +44,7 @@ func (m masks) redact(v *sagastore.Version) (config.Redact, error) {
 	}
 	file, err := config.Parse(v.Name, v.Source)
 	if err != nil {
-		return config.Redact{}, fmt.Errorf("%s version %d cannot be read by this release", v.Name, v.Version)
+		return config.Redact{}, fmt.Errorf("this release cannot parse %s version %d", v.Name, v.Version)
 	}
 	m.rules[v] = file.Redact
 	return file.Redact, nil
@@ -91,7 +91,7 @@ func (m masks) apply(x *exchanged, versions ...*sagastore.Version) (*render.Requ
 	var rules []config.Redact
 	for _, v := range versions {
 		if v == nil {
-			return nil, errors.New("the destination's version is not registered")
+			return nil, errors.New("destination version is not registered")
 		}
 		rule, err := m.redact(v)
 		if err != nil {
@@ -137,18 +137,18 @@ func requestOf(r render.Request) *sagastore.RequestView {
 // text formats a body for display.
 func text(b body) string {
 	if b.content == nil && b.size > 0 {
-		return fmt.Sprintf("%d bytes, too many to be shown", b.size)
+		return fmt.Sprintf("%d bytes, too large to display", b.size)
 	}
 	return cut(strings.ToValidUTF8(string(b.content), "\uFFFD"), longestText)
 }
 
-// cut truncates text to most bytes. If it truncates, it appends the original length.
-func cut(text string, most int) string {
-	if len(text) <= most {
+// cut truncates text to limit bytes. If it truncates, it appends the original length.
+func cut(text string, limit int) string {
+	if len(text) <= limit {
 		return text
 	}
-	for !utf8.RuneStart(text[most]) {
-		most--
+	for !utf8.RuneStart(text[limit]) {
+		limit--
 	}
-	return text[:most] + fmt.Sprintf("… (%d bytes)", len(text))
+	return text[:limit] + fmt.Sprintf("… (%d bytes)", len(text))
 }

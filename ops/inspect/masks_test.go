@@ -43,7 +43,7 @@ func TestMasks_AppliesLatestRules(t *testing.T) {
 	require.NoError(t, err)
 	require.NotContains(t, string(text), "4111")
 	require.NotContains(t, string(text), "9f3e77")
-	require.Contains(t, got.Attempts[0].Response, "no vouchers", "what is no secret can be read")
+	require.Contains(t, got.Attempts[0].Response, "no vouchers", "unredacted fields stay visible")
 }
 
 func maskedBy(t *testing.T, list ...*sagastore.Version) masks {
@@ -68,8 +68,8 @@ func TestMasks_WithholdsWhenRulesAreUnknown(t *testing.T) {
 func TestText_TruncatesLongBodies(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, "ab", cut("ab", 2))
-	require.Equal(t, "a… (4 bytes)", cut("aéb", 2), "between characters")
-	require.Equal(t, "70000 bytes, too many to be shown", text(body{nil, 70000}))
+	require.Equal(t, "a… (4 bytes)", cut("aéb", 2), "truncates at a rune boundary")
+	require.Equal(t, "70000 bytes, too large to display", text(body{nil, 70000}))
 	require.Empty(t, text(body{}))
 	require.Less(t, len(text(body{[]byte(strings.Repeat("x", readable)), readable})), longestText+100)
 	require.Equal(t, "\uFFFD", text(body{[]byte{0xff}, 1}))

@@ -20,7 +20,7 @@ const (
 	Retry       Action = "retry"
 	Happened    Action = "happened"
 	NotHappened Action = "not happened"
-	Manual      Action = "by hand"
+	Manual      Action = "manual"
 	Skip        Action = "skip"
 	Keep        Action = "keep"
 	Compensate  Action = "compensate"
@@ -36,7 +36,7 @@ type Move struct {
 	Direction   string `json:"direction,omitempty"`
 	// Title is a short label, and Does describes the effect in one sentence.
 	Title string `json:"title"`
-	Does  string `json:"does"`
+	Does  string `json:"description"`
 	// Command performs the action. Uppercase words are placeholders: TEXT is the reason, FILE is a
 	// file containing the destination's response, and WHERE is a reference to the record of the
 	// manual work.
@@ -62,7 +62,7 @@ func Moves(ctx context.Context, db Database, store *sagastore.Store, id saga.ID)
 	may, err := cancelable(ctx, db, a.Key)
 	if may {
 		moves = append(moves, Move{
-			Action: Cancel, Saga: id.String(), Title: "Cancel the order", Does: "The order is canceled, and all that was done for it is undone, last first.",
+			Action: Cancel, Saga: id.String(), Title: "Cancel order", Does: "Cancels the order and undoes its completed steps in reverse order.",
 			Command: "ebb cancel " + a.Key + " --reason TEXT",
 		})
 	}
@@ -97,8 +97,8 @@ func movesOf(a *saga.Aggregate, env saga.Env, id saga.ID) []Move {
 		}
 		return []Move{{Action: action, Saga: id.String(), Title: title, Does: does, Command: command + " " + id.String() + " --reason TEXT"}}
 	}
-	keep := whole(Keep, "Keep it", "What was done stays, and the cancel or rejection has no effect here.", "ebb saga keep", a.Clone().Keep(env, id))
-	undo := whole(Compensate, "Undo it", "What was done is undone, last first.", "ebb saga compensate", a.Clone().Compensate(env, id, ""))
+	keep := whole(Keep, "Keep completed steps", "Dismisses the cancellation or rejection. Nothing is undone.", "ebb saga keep", a.Clone().Keep(env, id))
+	undo := whole(Compensate, "Compensate saga", "Undoes the completed steps in reverse order.", "ebb saga compensate", a.Clone().Compensate(env, id, ""))
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, parked, others)
 	}
@@ -108,13 +108,13 @@ func movesOf(a *saga.Aggregate, env saga.Env, id saga.ID) []Move {
 // stepMoves returns the actions that a step allows, most useful first.
 func stepMoves(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []Move {
 	step := s.ID.String() + " " + t.Dest
-	response, name, again := " --response FILE", t.Dest, "Correct the cause first. Then it is sent again; if it is rejected again, it parks again."
-	happened, not, manual := "It happened at ", "It did not happen at ", "Done by hand at "
+	response, name, again := " --response FILE", t.Dest, "Resends the request. Fix the cause first, or the step will be parked again."
+	happened, not, manual := "Mark as processed by ", "Mark as not processed by ", "Mark as completed manually at "
 	if t.Dir == saga.Undo {
 		step, response, name = step+" undo", "", "the undo of "+t.Dest
-		happened, not, manual = "It was undone at ", "It was not undone at ", "Undone by hand at "
+		happened, not, manual = "Mark as undone by ", "Mark as not undone by ", "Mark as undone manually at "
 	} else if s.State.BeingCompensated() {
-		again = "It is found out whether it happened, and then it is undone."
+		again = "Determines whether the call took effect, and undoes it if so."
 	}
 	var out []Move
 	add := func(action Action, title, does, command string, err error) {
@@ -124,14 +124,14 @@ func stepMoves(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []Mo
 	}
 	add(Retry, "Retry "+name, again, "ebb retry "+s.ID.String()+" --destination "+t.Dest, a.Clone().RetryAndPark(env, s.ID, t.Dest, t.Dir))
 	if t.InDoubt { // otherwise it definitely had no effect
-		add(Happened, happened+t.Dest, "It counts as done, as you have seen at "+t.Dest+".", "ebb saga resolve "+step+" --happened"+response,
+		add(Happened, happened+t.Dest, "Marks the step as succeeded. First confirm that "+t.Dest+" processed the call.", "ebb saga resolve "+step+" --happened"+response,
 			a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
-		add(NotHappened, not+t.Dest, "You have seen at "+t.Dest+" that it did not and cannot any more: it is sent, or given up if the order is undone.",
+		add(NotHappened, not+t.Dest, "Resends the call, or drops it if the order no longer needs it. First confirm that "+t.Dest+" has not processed it and no longer can.",
 			"ebb saga resolve "+step+" --not-happened", a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))
 	}
-	add(Manual, manual+t.Dest, "You have done it outside of Ebb: it counts as done.", "ebb saga resolve "+step+" --manual WHERE --without-response",
+	add(Manual, manual+t.Dest, "Marks the step as succeeded because you completed it outside Ebb.", "ebb saga resolve "+step+" --manual WHERE --without-response",
 		a.Clone().ResolveManually(env, s.ID, t.Dest, t.Dir, saga.UndoBroken, ""))
-	add(Skip, "Skip "+name, "It is not needed: nothing is sent, and the order goes on.", "ebb saga resolve "+step+" --skip",
+	add(Skip, "Skip "+name, "Continues the order without sending this request.", "ebb saga resolve "+step+" --skip",
 		a.Clone().SkipStep(env, s.ID, t.Dest, t.Dir, ""))
 	if t.Superseded && !t.InDoubt { // a newer event was sent, so this one is probably obsolete
 		slices.Reverse(out)

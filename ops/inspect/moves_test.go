@@ -79,7 +79,7 @@ var results = []saga.Result{
 	{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned},
 	{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned},
 	{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken},
-	{Outcome: saga.OutcomeUnknown, Reason: "no answer"},
+	{Outcome: saga.OutcomeUnknown, Reason: "no response"},
 	{Outcome: saga.OutcomeParked, Reason: "no address"},
 }
 
@@ -185,7 +185,7 @@ func TestMoves_ListsCancelLast(t *testing.T) {
 		[16]byte(eventID(19)))
 	require.NoError(t, err)
 	_, err = inspect.Moves(t.Context(), h.pool, h.store, eventID(19))
-	require.ErrorIs(t, err, sagastore.ErrNoSaga, "an event that no destination gets")
+	require.ErrorIs(t, err, sagastore.ErrNoSaga, "an event with no subscribers")
 }
 
 // In every state, the offered actions match those that the store accepts.
@@ -209,7 +209,7 @@ func TestMoves_MatchesStore(t *testing.T) {
 		}
 	}
 	for _, action := range append(ofSteps, ofSagas...) {
-		require.NotZero(t, seen[action], "the histories never allow %s: %v", action, seen)
+		require.NotZero(t, seen[action], "no history allowed %s: %v", action, seen)
 	}
 }
 

@@ -18,7 +18,7 @@ type Part struct {
 	Name string `json:"name"`
 	// State is a short status text, and Wrong reports whether there is a problem.
 	State string `json:"state"`
-	Wrong bool   `json:"wrong,omitempty"`
+	Wrong bool   `json:"unhealthy,omitempty"`
 	// Waiting counts a destination's steps that will proceed automatically, and Parked counts those
 	// that require operator action.
 	Waiting int64 `json:"waiting,omitempty"`
@@ -52,7 +52,7 @@ func stream(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []Part, 
 		return nil, nil, err
 	}
 	problems = append(problems, monitor.FindProblems(slot, monitor.Progress{})...)
-	parts = []Part{{Name: "database", State: "answers"}, {Name: "slot", State: slot.String(), Wrong: len(problems) > 0}}
+	parts = []Part{{Name: "database", State: "reachable"}, {Name: "slot", State: slot.String(), Wrong: len(problems) > 0}}
 	if cfg.Kafka != nil {
 		parts = append(parts, Part{Name: "kafka", State: k.state, Wrong: len(k.problems) > 0})
 		problems = append(problems, k.problems...)
@@ -104,8 +104,8 @@ func kafkaUnchecked(err error) kafkaState {
 
 func queryKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 	if err := cfg.Kafka.Ping(ctx); err != nil {
-		return kafkaState{state: "does not answer", problems: []monitor.Problem{{
-			Fatal: true, What: "no event reaches the destinations: " + err.Error(), Fix: "start Kafka; orders are taken meanwhile",
+		return kafkaState{state: "unreachable", problems: []monitor.Problem{{
+			Fatal: true, What: "events are not reaching destinations: " + err.Error(), Fix: "start Kafka; new orders are still accepted in the meantime",
 		}}}
 	}
 	snapshot, err := health.ReadLag(ctx, cfg.Pool, cfg.Kafka)
@@ -116,9 +116,9 @@ func queryKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 	for _, l := range snapshot.Lags {
 		unread += l.End - l.Next
 	}
-	out := kafkaState{Snapshot: snapshot, checked: true, state: fmt.Sprintf("%d records to read", unread)}
+	out := kafkaState{Snapshot: snapshot, checked: true, state: fmt.Sprintf("%d unread records", unread)}
 	for _, topic := range snapshot.Missing {
-		what, fix := "topic "+topic+" is missing: the stream stops at the first record for it", "ebb migrate"
+		what, fix := "topic "+topic+" is missing: streaming will stop at the first event for this topic", "ebb migrate"
 		if !slices.Contains(schemas.Topics(), topic) {
 			fix += " --aggregate " + strings.TrimPrefix(topic, schemas.TopicPrefix)
 		}

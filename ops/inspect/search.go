@@ -45,7 +45,7 @@ type Match struct {
 // Where describes what matched, such as "$.id in a response from billing".
 func (m Match) Where() string {
 	return map[MatchKind]string{
-		MatchID: "its own id", MatchClientKey: "the client's Idempotency-Key", MatchCustomer: "the customer id",
+		MatchID: "ID", MatchClientKey: "client Idempotency-Key", MatchCustomer: "customer ID",
 		MatchEvent:    m.Field + " in an event",
 		MatchResponse: m.Field + " in a response from " + m.Destination,
 		MatchRequest:  m.Field + " in a request to " + m.Destination,

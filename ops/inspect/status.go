@@ -36,8 +36,8 @@ type Status struct {
 type Orders struct {
 	// Ended counts the sagas that have finished since Since, and Undone counts those among them
 	// that were rejected or canceled. PerSecond is the throughput.
-	Ended     int64     `json:"ended"`
-	Undone    int64     `json:"undone"`
+	Ended     int64     `json:"finished"`
+	Undone    int64     `json:"compensated"`
 	Since     time.Time `json:"since"`
 	PerSecond float64   `json:"perSecond"`
 	// Median and P99 are latency percentiles from order creation to saga completion, in seconds.
@@ -66,7 +66,7 @@ type StatusConfig struct {
 // with ten million finished sagas.
 func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 	if err := cfg.Pool.QueryRow(ctx, "SELECT clock_timestamp() AT TIME ZONE 'UTC'").Scan(&s.CheckedAt); err != nil {
-		return s, fmt.Errorf("read the database's clock: %w", err)
+		return s, fmt.Errorf("read database time: %w", err)
 	}
 	parts, problems, err := pipelineHealth(ctx, cfg)
 	if err != nil {
@@ -97,14 +97,14 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 // unreadOrders checks the order service's latest 1,000 orders for events that no consumer has read
 // after a minute.
 func unreadOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	c := Cause{Kind: Stream, Next: "`ebb doctor` says whether events are on their way to Kafka, and consumers run"}
+	c := Cause{Kind: Stream, Next: "run `ebb doctor` to check that events reach Kafka and consumers are running"}
 	err := cfg.Pool.QueryRow(ctx, `SELECT count(*), coalesce(min(created_at), 'epoch') FROM (SELECT * FROM orders.orders ORDER BY id DESC LIMIT 1000) o
 		WHERE status = 'PENDING' AND created_at < statement_timestamp() - interval '1 min' AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = o.created_event)`).
 		Scan(&c.Orders, &c.Since)
 	if err != nil || c.Orders == 0 {
 		return nil, unlessMissing(err)
 	}
-	c.describe(fmt.Sprintf("no consumer has read the event of new orders since %s", stamp(&c.Since)), OrdersWait(c.Orders))
+	c.describe(fmt.Sprintf("new orders have not been consumed since %s", stamp(&c.Since)), OrdersWait(c.Orders))
 	return []Cause{c}, nil
 }
 
@@ -134,12 +134,12 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 func faultyFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	rows, err := cfg.Pool.Query(ctx, "SELECT DISTINCT problem FROM ebb.workers WHERE problem <> '' AND seen_at > statement_timestamp() - $1::interval ORDER BY 1", gone)
 	if err != nil {
-		return nil, fmt.Errorf("read faulty files: %w", err)
+		return nil, fmt.Errorf("read destination file errors: %w", err)
 	}
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (Cause, error) {
-		c := Cause{Kind: Misconfigured, Next: "correct it: it is read again within seconds"}
+		c := Cause{Kind: Misconfigured, Next: "fix the file; it is reloaded automatically"}
 		err := row.Scan(&c.What)
-		c.What = "a destination file has an error, and its last good version stays in use: " + c.What
+		c.What = "a destination file is invalid, so its last valid version remains in use: " + c.What
 		return c, err
 	})
 }
@@ -150,11 +150,11 @@ func failedOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 	c := Cause{Kind: Unattended, Next: "ebb compensator # or ebb up"}
 	err := cfg.Pool.QueryRow(ctx, `SELECT count(*), coalesce(min(failing_since), 'epoch') FROM ebb.sagas WHERE state = 'FAILING' AND NOT on_hold
 		AND failing_since < statement_timestamp() - interval '1 min'
-		AND NOT EXISTS (SELECT FROM ebb.workers WHERE role LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)`, gone).Scan(&c.Orders, &c.Since)
+		AND NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)`, gone).Scan(&c.Orders, &c.Since)
 	if err != nil || c.Orders == 0 {
 		return nil, err
 	}
-	c.describe(fmt.Sprintf("no compensator runs, and what was rejected or canceled since %s is not undone", stamp(&c.Since)), OrdersWait(c.Orders))
+	c.describe(fmt.Sprintf("no compensator is running; compensations have been pending since %s", stamp(&c.Since)), OrdersWait(c.Orders))
 	return []Cause{c}, nil
 }
 
@@ -180,7 +180,7 @@ func waitingOrders(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []C
 		}
 		err := cfg.Pool.QueryRow(ctx, "SELECT aggregate_id FROM ebb.sagas WHERE id IN ("+sagas+") ORDER BY created_at, id LIMIT 1", args...).Scan(&causes[i].Oldest)
 		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
-			return nil, fmt.Errorf("read the oldest order: %w", err)
+			return nil, fmt.Errorf("read oldest order: %w", err)
 		}
 	}
 	return causes, nil
@@ -198,7 +198,7 @@ ORDER BY 3 DESC LIMIT 10`
 func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, error) {
 	rows, err := cfg.Pool.Query(ctx, decisionsSQL)
 	if err != nil {
-		return nil, fmt.Errorf("read what waits for a person: %w", err)
+		return nil, fmt.Errorf("read orders requiring operator action: %w", err)
 	}
 	var out []Cause
 	var examples []sagastore.SagaView
@@ -211,7 +211,7 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 		out, reasons, ids = append(out, c), append(reasons, reason), append(ids, id)
 		return nil
 	}); err != nil {
-		return nil, fmt.Errorf("read what waits for a person: %w", err)
+		return nil, fmt.Errorf("read orders requiring operator action: %w", err)
 	}
 	for _, id := range ids {
 		v, err := cfg.Store.SagaOf(ctx, id)
@@ -225,10 +225,10 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 	}
 	for i := range out {
 		c, v := &out[i], examples[i]
-		what, sagas, args := "a decision is needed", "SELECT id FROM ebb.sagas WHERE attention = $1", []any{reasons[i]}
+		what, sagas, args := "operator action required", "SELECT id FROM ebb.sagas WHERE attention = $1", []any{reasons[i]}
 		c.Next, c.Oldest, c.Reason = v.Next, v.AggregateID, reasons[i]
 		if c.Destination != "" {
-			what, sagas = c.Destination+" needs a decision", "SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' AND reason = $1 AND destination = $2"
+			what, sagas = c.Destination+" requires operator action", "SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' AND reason = $1 AND destination = $2"
 			args = append(args, c.Destination)
 			parked := slices.IndexFunc(v.Steps, func(t sagastore.StepView) bool {
 				return t.Destination == c.Destination && t.State == saga.Parked.String()
@@ -240,7 +240,7 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 		if c.BulkRetry {
 			c.Next = fmt.Sprintf("ebb retry --destination %s --cause '%s' --reason TEXT", c.Destination, strings.ReplaceAll(reasons[i], "'", `'\''`)) + corrected
 		}
-		c.describe(fmt.Sprintf("%s, since %s: %s", what, stamp(&c.Since), reasons[i]), OrdersWait(c.Orders))
+		c.describe(fmt.Sprintf("%s (since %s): %s", what, stamp(&c.Since), reasons[i]), OrdersWait(c.Orders))
 		if c.Amounts, err = amounts(ctx, cfg.Pool, sagas, args...); err != nil {
 			return nil, err
 		}
@@ -268,8 +268,8 @@ func amounts(ctx context.Context, pool *pgxpool.Pool, sagas string, args ...any)
 // unlessMissing returns err, or nil if it means that the order service's tables do not exist or the
 // database role may not read them.
 func unlessMissing(err error) error {
-	var rejected interface{ SQLState() string }
-	if errors.As(err, &rejected) && slices.Contains([]string{"42P01", "3F000", "42501"}, rejected.SQLState()) {
+	var pgErr interface{ SQLState() string }
+	if errors.As(err, &pgErr) && slices.Contains([]string{"42P01", "3F000", "42501"}, pgErr.SQLState()) {
 		return nil
 	}
 	return err
@@ -303,7 +303,7 @@ func destinationParts(ctx context.Context, cfg StatusConfig, causes []Cause) ([]
 		case Held:
 			p.addState("compensation on hold")
 		case Rejecting:
-			p.addState("rejects every order")
+			p.addState("rejecting all orders")
 		default:
 			p.State, p.Waiting = string(c.Kind), c.Orders
 		}
@@ -345,7 +345,7 @@ JOIN ebb.sagas s ON s.id = e.id WHERE s.state IN ('COMPLETED', 'COMPENSATED')`
 func orders(ctx context.Context, pool *pgxpool.Pool) (o Orders, err error) {
 	var took [2]float64
 	if err := pool.QueryRow(ctx, ordersSQL).Scan(&o.Ended, &o.Undone, &o.Since, &o.PerSecond, &took); err != nil {
-		return o, fmt.Errorf("read ended sagas: %w", err)
+		return o, fmt.Errorf("read finished sagas: %w", err)
 	}
 	o.Since, o.Median, o.P99 = o.Since.UTC(), took[0], took[1]
 	var since pgtype.Timestamptz

@@ -24,7 +24,7 @@ func TestStatus_ReportsFailedOrdersAndDeadLetters(t *testing.T) {
 		_, err := pool.Exec(t.Context(), sql, args...)
 		require.NoError(t, err)
 	}
-	says := func() (out []string) {
+	problems := func() (out []string) {
 		t.Helper()
 		s, err := inspect.ReadStatus(t.Context(), inspect.StatusConfig{Pool: pool, Store: store, Slot: "none"})
 		require.NoError(t, err)
@@ -35,13 +35,13 @@ func TestStatus_ReportsFailedOrdersAndDeadLetters(t *testing.T) {
 		}
 		return out
 	}
-	require.Empty(t, says())
-	exec(`INSERT INTO ebb.sagas (id, event_type, role, aggregate_type, aggregate_id, aggregate_version, state, revision, failing_since, lock_key, topic, partition, record_offset)
+	require.Empty(t, problems())
+	exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, failing_since, lock_key, topic, partition, record_offset)
 		VALUES ($1, 'OrderCreated', 'create', 'order', '7', 1, 'FAILING', 1, now() - interval '5 min', 1, 't', 0, 0)`, uuid.Must(uuid.NewV7()))
-	require.Len(t, says(), 1)
-	require.Regexp(t, `^no compensator runs, .*; 1 order waits ebb compensator`, says()[0])
-	exec("INSERT INTO ebb.workers (id, role, host, pid) VALUES ('w', 'undo billing', '', 1)")
-	require.Empty(t, says())
+	require.Len(t, problems(), 1)
+	require.Regexp(t, `^no compensator is running; .*; 1 order waiting ebb compensator`, problems()[0])
+	exec("INSERT INTO ebb.workers (id, worker_group, host, pid) VALUES ('w', 'undo billing', '', 1)")
+	require.Empty(t, problems())
 	exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 7, 'no header id', '[]')")
-	require.Regexp(t, `^1 record could not be read since .*: no header id ebb redrive --dry-run # once`, says()[0])
+	require.Regexp(t, `^1 record could not be read since .*: no header id ebb redrive --dry-run # after fixing`, problems()[0])
 }

@@ -35,9 +35,9 @@ func (c Config) checked() (Config, error) {
 			problems = append(problems, errors.New(what))
 		}
 	}
-	report(c.Pool == nil, "no pool of connections")
-	report(len(c.Brokers) == 0, "no brokers")
-	report(len(c.Outboxes) == 0, "no outboxes are named")
+	report(c.Pool == nil, "missing Pool")
+	report(len(c.Brokers) == 0, "missing Brokers")
+	report(len(c.Outboxes) == 0, "missing Outboxes")
 	for _, table := range c.Outboxes {
 		schema, name, ok := strings.Cut(table, ".")
 		report(!ok || schema == "" || name == "" || strings.Contains(name, "."), fmt.Sprintf("table %q is not of the form schema.table", table))
@@ -56,19 +56,19 @@ type BehindError struct {
 }
 
 func (e *BehindError) Error() string {
-	return fmt.Sprintf("slot %s has not confirmed the latest rows within %s: they may be on their way to Kafka; start its reader and try again; ebb doctor says how the slot is", e.Slot, e.Waited)
+	return fmt.Sprintf("slot %s did not confirm the latest rows within %s; start the relay or connector and retry, or run ebb doctor", e.Slot, e.Waited)
 }
 
 // NoSlotError means that the slot does not exist.
 type NoSlotError struct{ Slot string }
 
 func (e *NoSlotError) Error() string {
-	return fmt.Sprintf("replication slot %s does not exist: ebb recover creates it", e.Slot)
+	return fmt.Sprintf("replication slot %s does not exist; run ebb recover to create it", e.Slot)
 }
 
 // TooManyError means that the window has more than Config.MaxRows rows.
 type TooManyError struct{ Max int }
 
 func (e *TooManyError) Error() string {
-	return fmt.Sprintf("the window has more than %d rows: compare a shorter one, several times", e.Max)
+	return fmt.Sprintf("the time range has more than %d rows; split it into shorter ranges", e.Max)
 }

@@ -106,10 +106,10 @@ func (c Config) read(ctx context.Context, from time.Time) (*window, error) {
 	})
 	var rejected *pgconn.PgError
 	if errors.As(err, &rejected) && rejected.Code == "42501" { // insufficient_privilege
-		return nil, fmt.Errorf("read the outboxes: %s: run it as a role that may read all of them, as ebb producer and ebb migrate may", rejected.Message)
+		return nil, fmt.Errorf("read outboxes: %s; use a database role that can read every outbox, such as the one for ebb migrate", rejected.Message)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the outboxes: %w", err)
+		return nil, fmt.Errorf("read outboxes: %w", err)
 	}
 	return w, nil
 }
@@ -155,7 +155,7 @@ func (c Config) scan(ctx context.Context, w *window, report *Report) (map[string
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 	)
 	if err != nil {
-		return nil, fmt.Errorf("kafka client: %w", err)
+		return nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
 	names := slices.Collect(maps.Keys(w.topics))
@@ -213,7 +213,7 @@ func (c Config) describe(ctx context.Context, w *window, kept map[string]time.Ti
 	for i, table := range c.Outboxes {
 		rows, err := c.Pool.Query(ctx, "SELECT id, aggregatetype, aggregateid, type, version, created_at FROM "+quote(table)+" WHERE id = ANY($1)", lost[i])
 		if err != nil {
-			return fmt.Errorf("read what is missing: %w", err)
+			return fmt.Errorf("read missing rows: %w", err)
 		}
 		m := Missing{Table: table}
 		_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&m.ID), &m.AggregateType, &m.AggregateID, &m.Type, &m.Version, &m.CreatedAt}, func() error {
@@ -222,7 +222,7 @@ func (c Config) describe(ctx context.Context, w *window, kept map[string]time.Ti
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("read what is missing: %w", err)
+			return fmt.Errorf("read missing rows: %w", err)
 		}
 	}
 	slices.SortFunc(report.Missing, func(a, b Missing) int { return strings.Compare(a.ID.String(), b.ID.String()) })

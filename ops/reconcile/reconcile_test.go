@@ -68,7 +68,7 @@ func (b *bundle) stream() (stop func()) {
 		if !stopped {
 			stopped = true
 			cancel()
-			require.NoError(b.t, testkit.Receive(b.t, ended, "the relay's end"))
+			require.NoError(b.t, testkit.Receive(b.t, ended, "the relay to exit"))
 		}
 	}
 	b.t.Cleanup(stop)
@@ -204,7 +204,7 @@ func TestRun_RejectsOversizedWindow(t *testing.T) {
 	var many *reconcile.TooManyError
 	require.ErrorAs(t, err, &many)
 	_, err = reconcile.Run(t.Context(), reconcile.Config{Outboxes: []string{"x"}}, b.from)
-	for _, want := range []string{"pool", "brokers", `"x" is not`} {
+	for _, want := range []string{"missing Pool", "missing Brokers", `"x" is not`} {
 		require.ErrorContains(t, err, want)
 	}
 }

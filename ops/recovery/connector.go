@@ -26,7 +26,7 @@ type Connector struct {
 type NoConnectorError struct{ Name string }
 
 func (e *NoConnectorError) Error() string {
-	return fmt.Sprintf("connector %s does not exist in Kafka Connect; nothing was changed: create it with "+
+	return fmt.Sprintf("connector %s does not exist in Kafka Connect; nothing was changed. Create it with "+
 		"`ebb connector apply --stopped` and run `ebb recover` again, or pass --connect= if you use the relay", e.Name)
 }
 
@@ -40,7 +40,7 @@ func FindConnector(ctx context.Context, client *connector.Client, name string) (
 		return nil, &NoConnectorError{name}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w; nothing was changed: run `ebb recover` again when the connector is there, or with --connect= if only the relay streams", err)
+		return nil, fmt.Errorf("%w; nothing was changed. Run `ebb recover` again when the connector is available, or pass --connect= if you use the relay", err)
 	}
 	lsn, err := client.Position(ctx, name)
 	if err != nil {

@@ -36,7 +36,7 @@ func (r *Recovery) learn(ctx context.Context, h *history, rec *kgo.Record) error
 		return away
 	}
 	if err != nil {
-		h.markUnapplied(e.id, "cannot decode it: "+err.Error())
+		h.markUnapplied(e.id, "cannot decode record: "+err.Error())
 	}
 	return ctx.Err()
 }

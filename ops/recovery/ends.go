@@ -31,7 +31,7 @@ const endsInterval = 5 * time.Second
 func KeepEnds(ctx context.Context, store *sagastore.Store, brokers []string, opts []kgo.Opt, log *slog.Logger) error {
 	client, err := kafkaclient.New(brokers, opts)
 	if err != nil {
-		return fmt.Errorf("kafka client: %w", err)
+		return fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
@@ -39,7 +39,7 @@ func KeepEnds(ctx context.Context, store *sagastore.Store, brokers []string, opt
 	var failing logonce.Failure
 	for {
 		now, err := noteEnds(ctx, store, admin, noted)
-		failing.Observe(ctx, log, err, "the ends of the topics are not noted, by which a database that was set back is recognised")
+		failing.Observe(ctx, log, err, "failed to record end offsets for restore detection")
 		if err == nil {
 			noted = now
 		}
@@ -58,7 +58,7 @@ func noteEnds(ctx context.Context, store *sagastore.Store, admin *kadm.Client, n
 	}
 	ends, err := admin.ListEndOffsets(ctx, schemas.Topics()...)
 	if err != nil {
-		return nil, fmt.Errorf("list the ends of the topics: %w", err)
+		return nil, fmt.Errorf("list end offsets: %w", err)
 	}
 	now, ids := map[sagastore.Position]bool{}, map[string][16]byte{}
 	var records []sagastore.Record
@@ -82,7 +82,7 @@ func noteEnds(ctx context.Context, store *sagastore.Store, admin *kadm.Client, n
 		return nil, err
 	}
 	if err := admin.CommitAllOffsets(ctx, dbidentity.Ends, commit); err != nil {
-		return nil, fmt.Errorf("commit the ends of the topics: %w", err)
+		return nil, fmt.Errorf("commit end offsets: %w", err)
 	}
 	return now, nil
 }

@@ -93,10 +93,10 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 // all events. It omits the order topic if another service owns the orders.
 func (r *Recovery) outboxes(ctx context.Context) (topics []string, since time.Time, err error) {
 	var orders bool
-	err = r.cfg.Pool.QueryRow(ctx, `SELECT remembers_since, EXISTS (SELECT FROM orders.orders) OR NOT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = $1)
+	err = r.cfg.Pool.QueryRow(ctx, `SELECT horizon, EXISTS (SELECT FROM orders.orders) OR NOT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = $1)
 		FROM ebb.retention`, schemas.AggregateOrder).Scan(&since, &orders)
 	if err != nil {
-		return nil, since, fmt.Errorf("read what the database has: %w", err)
+		return nil, since, fmt.Errorf("read retention state: %w", err)
 	}
 	if topics = schemas.Topics(); !orders {
 		topics = slices.DeleteFunc(topics, func(topic string) bool { return topic == schemas.TopicOrder })
@@ -112,7 +112,7 @@ func (r *Recovery) read(ctx context.Context, topic string, from func(partition i
 		return nil
 	}
 	if err = errors.Join(err, topics.Error()); err != nil {
-		return fmt.Errorf("look for topic %s: %w", topic, err)
+		return fmt.Errorf("look up topic %s: %w", topic, err)
 	}
 	begin := func(_ string, partition int32, start, end int64) int64 {
 		stored := from(partition)
@@ -169,7 +169,7 @@ func (r *Recovery) unknown(ctx context.Context, h *history, since time.Time, rec
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("compare ids with the outboxes: %w", err)
+		return nil, fmt.Errorf("compare event IDs with the outboxes: %w", err)
 	}
 	return out, nil
 }

@@ -61,7 +61,7 @@ func (r *Recovery) applyEntry(ctx context.Context, out *Report, e sagastore.Entr
 	}
 	order, err := strconv.ParseInt(e.Subject, 10, 64)
 	if err != nil || slices.Contains(out.Done.IDsTaken, order) {
-		return &sagastore.UnrestorableError{Reason: "the order id is invalid or belongs to another order"}
+		return &sagastore.UnrestorableError{Reason: "the order ID is invalid or belongs to another order"}
 	}
 	found, err := retention.RestoreErasure(ctx, r.cfg.Pool, order)
 	if err == nil && !found {

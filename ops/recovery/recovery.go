@@ -57,7 +57,7 @@ type Config struct {
 }
 
 // ErrContradicted means that Config.NothingLost is set but the database has lost commits.
-var ErrContradicted = errors.New("the database has lost commits: run `ebb recover` without --nothing-lost")
+var ErrContradicted = errors.New("the database has lost commits; run `ebb recover` without --nothing-lost")
 
 // Report is the result of a comparison or a recovery.
 type Report struct {
@@ -118,7 +118,7 @@ func Open(ctx context.Context, cfg Config) (*Recovery, error) {
 		kgo.ClientID("ebb-recover"), kgo.FetchMaxWait(500*time.Millisecond), kgo.KeepControlRecords(),
 	)
 	if err != nil {
-		return nil, fmt.Errorf("kafka client: %w", err)
+		return nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	identity, err := dbidentity.OpenRecovery(ctx, cfg.Identity)
 	if err != nil {
@@ -184,9 +184,9 @@ func (r *Recovery) Look(ctx context.Context) (*Report, error) {
 // assessLoss determines the lost period and lists the gaps in Kafka's record of it.
 func (r *Recovery) assessLoss(ctx context.Context, out *Report) error {
 	err := r.cfg.Pool.QueryRow(ctx, `SELECT coalesce((SELECT max(updated_at) FROM ebb.offsets),
-		(SELECT max(done_at) FROM ebb.database_identities), 'epoch'), clock_timestamp()`).Scan(&out.From, &out.To)
+		(SELECT max(finished_at) FROM ebb.database_identities), 'epoch'), clock_timestamp()`).Scan(&out.From, &out.To)
 	if err != nil {
-		return fmt.Errorf("read the time of the last change: %w", err)
+		return fmt.Errorf("read last commit time: %w", err)
 	}
 	// These times come from different clocks. Taking the earliest only widens the period.
 	starts := []time.Time{out.From, out.To, out.lost.first}
@@ -247,7 +247,7 @@ func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Iden
 		{"ids", r.ids}, {"orders", r.orders}, {"destinations", r.destinations}, {"sagas", r.sagas}, {"decisions", r.decisions},
 		{"results", r.results}, {"groups", r.groups},
 	} {
-		r.cfg.Logger.InfoContext(ctx, "recovery", "part", part.name)
+		r.cfg.Logger.InfoContext(ctx, "starting recovery phase", "phase", part.name)
 		if err := part.run(ctx, out, id); err != nil {
 			return fmt.Errorf("restore %s: %w", part.name, err)
 		}
@@ -320,7 +320,7 @@ func (r *Recovery) ids(ctx context.Context, out *Report, id *dbidentity.Identity
 	}
 	_, err := r.cfg.Pool.Exec(ctx, "SELECT setval('ebb.completion', greatest(nextval('ebb.completion'), $1::bigint) + 1024 * $2::bigint)", out.lost.seq, gap)
 	if err != nil {
-		return fmt.Errorf("move the sequence of completions: %w", err)
+		return fmt.Errorf("advance completion sequence: %w", err)
 	}
 	if _, err := r.cfg.Orders.SkipIDs(ctx, out.lost.topID, gap); err != nil {
 		return err
@@ -381,7 +381,7 @@ func (r *Recovery) count(ctx context.Context, out *Report) error {
 		count(*) FILTER (WHERE EXISTS (SELECT FROM ebb.destinations) AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = i.id)) FROM unnest($1::uuid[]) AS i (id)`, out.lost.created).
 		Scan(&out.Done.WithoutOrder, &out.Done.WithoutSaga)
 	if err != nil {
-		return fmt.Errorf("count the restored orders: %w", err)
+		return fmt.Errorf("count restored orders: %w", err)
 	}
 	if d := out.Done; d.WithoutOrder+d.WithoutSaga > 0 {
 		out.addLoss(fmt.Sprintf("%d orders and %d sagas were not restored", d.WithoutOrder, d.WithoutSaga))

@@ -69,7 +69,7 @@ func (b *testBundle) operate(action string, dir saga.Direction) error {
 		return b.store.ResolveHappened(ctx, id, "billing", dir, resolution, by)
 	case "not-happened":
 		return b.store.ResolveNotHappened(ctx, id, "billing", dir, by)
-	case "by-hand":
+	case "manual":
 		return b.store.ResolveManually(ctx, id, "billing", dir, "ticket 1", resolution, by)
 	case "skip":
 		return b.store.Skip(ctx, id, "billing", dir, by)
@@ -109,11 +109,11 @@ func TestRecovery_PreservesLedgerAcrossOperatorActions(t *testing.T) {
 		"billing create call cancel call again call",
 		"billing create rejected billing retry call",
 		"billing create rejected skip",
-		"billing create rejected by-hand",
+		"billing create rejected manual",
 		"billing create unknown happened",
 		"billing create unknown not-happened call",
 		"billing create call cancel rejected skip",
-		"billing create call cancel rejected by-hand",
+		"billing create call cancel rejected manual",
 		"billing create call cancel rejected retry call",
 		"billing create call compensate call",
 		"pivot create call cancel keep",
@@ -256,7 +256,7 @@ func TestRecovery_RestoresPauses(t *testing.T) {
 	lost := b.restore(backup, resumed)
 	require.NoError(t, b.store.Pause(ctx, "billing", 0, by))
 	requireLosses(t, b.recover(lost))
-	require.Equal(t, []string{"billing"}, b.query("SELECT name FROM ebb.paused_destinations"), "a pause after the restore stays")
+	require.Equal(t, []string{"billing"}, b.query("SELECT name FROM ebb.paused_destinations"), "a pause made after the restore is kept")
 
 	for indefinite, crash := range map[string]snapshot{"true": paused, "false": resumed} {
 		lost = b.restore(backup, crash)
@@ -317,7 +317,7 @@ func TestRecovery_KeepsDeadLettersClosed(t *testing.T) {
 	for _, backup := range []snapshot{unread, open} {
 		requireLosses(t, b.recover(b.restore(backup, crash)))
 		read()
-		require.Equal(t, []string{"dismissed", "redriven", ""}, b.query("SELECT ended FROM ebb.dead_letters ORDER BY record_offset"))
+		require.Equal(t, []string{"dismissed", "redriven", ""}, b.query("SELECT resolution FROM ebb.dead_letters ORDER BY record_offset"))
 		b.order = event
 		b.drain()
 		require.Len(t, b.ledger, 1)

@@ -28,10 +28,10 @@ func Rewind(ctx context.Context, dsn string, brokers []string, sync bool, log *s
 	admin := kadm.NewClient(client)
 	ends, err := endsOf(ctx, admin)
 	if err != nil {
-		return fmt.Errorf("ends of the topics: %w", err)
+		return fmt.Errorf("list end offsets: %w", err)
 	}
 	if err := rewindGroups(ctx, admin, ends); err != nil {
-		return fmt.Errorf("offsets of consumer groups: %w", err)
+		return fmt.Errorf("reset consumer group offsets: %w", err)
 	}
 	conn, err := pgsession.Connect(ctx, dsn, "ebb-rewind")
 	if err != nil {
@@ -40,7 +40,7 @@ func Rewind(ctx context.Context, dsn string, brokers []string, sync bool, log *s
 	defer conn.Close(context.WithoutCancel(ctx))
 	n, err := sagastore.Rewind(ctx, conn, ends, sync)
 	if n > 0 {
-		log.Warn("the embedded broker has fewer records than were read: they were old, or the relay sends them again after a power cut", "partitions", n)
+		log.Warn("reset consumer offsets: the embedded broker's records expired or were lost in a power failure", "partitions", n)
 	}
 	return err
 }

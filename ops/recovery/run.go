@@ -27,7 +27,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 	out := Result{Stream: &r.streamLoss, Connector: cfg.Connector}
 	if err := r.CheckOwner(ctx); err != nil {
 		if _, ok := errors.AsType[*dbidentity.RejectedError](err); ok {
-			err = fmt.Errorf("%w. Nothing was changed. Only to shut the other database out permanently, pass --takeover", err)
+			err = fmt.Errorf("%w. Nothing was changed. To permanently fence off the other database, pass --takeover", err)
 		}
 		return out, err
 	}

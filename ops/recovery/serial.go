@@ -55,10 +55,10 @@ func (r *Recovery) skipEventIDs(ctx context.Context, out *Report, gap int64) err
 	for _, o := range outboxes {
 		slices.Sort(o.reused)
 		for _, id := range slices.Compact(o.reused) {
-			out.addLoss(fmt.Sprintf("%s row %d reuses the id of a lost event and will not be sent; insert it again with a new id", o.table, id))
+			out.addLoss(fmt.Sprintf("%s row %d reuses the ID of a lost event and will not be sent; reinsert it with a new ID", o.table, id))
 		}
 		if !o.permitted || o.top >= o.limit-gap {
-			out.addLoss(fmt.Sprintf("cannot advance sequence %s: set it above %d, or new events in %s will reuse the ids of lost events",
+			out.addLoss(fmt.Sprintf("cannot advance sequence %s: set it above %d, or new events in %s will reuse the IDs of lost events",
 				o.sequence, o.top+min(gap, o.limit-o.top), o.table))
 			continue
 		}

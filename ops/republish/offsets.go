@@ -23,7 +23,7 @@ import (
 func resetOffsets(ctx context.Context, cfg Config) error {
 	client, err := kafkaclient.New(cfg.Relay.Brokers, cfg.Relay.KafkaOptions)
 	if err != nil {
-		return fmt.Errorf("kafka client: %w", err)
+		return fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
@@ -37,10 +37,10 @@ func resetOffsets(ctx context.Context, cfg Config) error {
 		Partition     int32
 		Next          int64
 	}
-	rows, _ := cfg.Pool.Query(ctx, "SELECT reader, topic, topic_id, partition, next_offset FROM ebb.offsets") // CollectRows returns the error
+	rows, _ := cfg.Pool.Query(ctx, "SELECT consumer_group, topic, topic_id, partition, next_offset FROM ebb.offsets") // CollectRows returns the error
 	stored, err := pgx.CollectRows(rows, pgx.RowToStructByPos[offset])
 	if err != nil {
-		return fmt.Errorf("read the stored offsets: %w", err)
+		return fmt.Errorf("read stored offsets: %w", err)
 	}
 	if len(stored) == 0 {
 		return nil

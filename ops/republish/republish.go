@@ -72,7 +72,7 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 		return l, err
 	}
 	if len(gone) > 0 {
-		changed = append(changed, "topics are gone: "+strings.Join(gone, ", "))
+		changed = append(changed, "missing topics: "+strings.Join(gone, ", "))
 	}
 	if len(changed) > 0 {
 		l.Reasons, l.Since = append(l.Reasons, changed...), time.Now().Add(-kept(cfg.Topics))
@@ -103,7 +103,7 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 		if len(l.Reasons) == 0 || cfg.Since.Before(l.Since) {
 			l.Since = cfg.Since
 		}
-		l.Reasons = append(l.Reasons, "events were asked for")
+		l.Reasons = append(l.Reasons, "republishing was requested")
 	}
 	return l, nil
 }
@@ -160,7 +160,7 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 	var busy bool
 	err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)", cfg.Relay.Slot).Scan(&busy)
 	if err == nil && busy {
-		err = errors.New("the slot is in use: stop every role, then run the same command again")
+		err = errors.New("the replication slot is in use; stop all services and retry")
 	}
 	if err != nil {
 		return err

@@ -30,12 +30,12 @@ func EnsureTopics(ctx context.Context, dsn string, brokers []string, specs []top
 	defer func() { _ = db.Close(context.WithoutCancel(ctx)) }()
 	client, err := kafkaclient.New(brokers, opts)
 	if err != nil {
-		return nil, fmt.Errorf("kafka client: %w", err)
+		return nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
 	gone, _, err := goneTopics(ctx, db, kadm.NewClient(client), specs)
 	if err == nil && len(gone) > 0 {
-		err = fmt.Errorf("topics are lost (%s): `ebb recover` creates them and publishes their events again", strings.Join(gone, ", "))
+		err = fmt.Errorf("topics are missing (%s); run `ebb recover` to recreate them and republish their events", strings.Join(gone, ", "))
 	}
 	if err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ type database interface {
 func lostTopics(ctx context.Context, cfg Config) (gone, changed []string, err error) {
 	client, err := kafkaclient.New(cfg.Relay.Brokers, cfg.Relay.KafkaOptions)
 	if err != nil {
-		return nil, nil, fmt.Errorf("kafka client: %w", err)
+		return nil, nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
@@ -98,7 +98,7 @@ func goneTopics(ctx context.Context, db database, admin *kadm.Client, specs []to
 		gone, err = pgx.CollectRows(rows, pgx.RowTo[string])
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("look for events of missing topics: %w", err)
+		return nil, nil, fmt.Errorf("query events of missing topics: %w", err)
 	}
 	return gone, listed, nil
 }
@@ -111,7 +111,7 @@ func changedTopics(ctx context.Context, db database, admin *kadm.Client, listed 
 	}
 	rows, err := db.Query(ctx, "SELECT topic, topic_id, partition, max(next_offset) FROM ebb.offsets GROUP BY 1, 2, 3 ORDER BY 1, 3")
 	if err != nil {
-		return nil, fmt.Errorf("read the stored offsets: %w", err)
+		return nil, fmt.Errorf("read stored offsets: %w", err)
 	}
 	var changed []string
 	var topic string
@@ -125,7 +125,7 @@ func changedTopics(ctx context.Context, db database, admin *kadm.Client, listed 
 		switch {
 		case !known || t.Err != nil:
 		case t.ID != id:
-			says = "topic " + topic + " was deleted and made again"
+			says = "topic " + topic + " was deleted and recreated"
 		case exists && end.Offset < next:
 			says = "topic " + topic + " has lost records"
 		}
@@ -135,7 +135,7 @@ func changedTopics(ctx context.Context, db database, admin *kadm.Client, listed 
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read the stored offsets: %w", err)
+		return nil, fmt.Errorf("read stored offsets: %w", err)
 	}
 	return changed, nil
 }

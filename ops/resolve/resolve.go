@@ -32,7 +32,7 @@ type Request struct {
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
 	// Where refers to the record of manual work, such as a ticket. Manual requires it.
-	Where string `json:"where"`
+	Where string `json:"reference"`
 	// Response and Status (200 by default) are the destination's response, for Happened and Manual.
 	Response string `json:"response"`
 	Status   int    `json:"status,omitempty"`
@@ -47,11 +47,11 @@ func (r Request) Validate() error {
 	case (r.Action == inspect.Keep || r.Action == inspect.Compensate) && r.Destination+r.Direction != "":
 		problem = string(r.Action) + " applies to the whole saga and takes no destination or direction"
 	case r.Action == inspect.Manual && strings.TrimSpace(r.Where) == "":
-		problem = "specify where the manual work is recorded, such as a ticket"
+		problem = "a reference to the manual work is required, such as a ticket number"
 	case r.Action != inspect.Manual && r.Where != "":
-		problem = "where applies only to a step that was done by hand"
+		problem = "reference applies only to a step that was completed manually"
 	case !succeeded && (r.Response != "" || r.WithoutResponse):
-		problem = "the response options apply only to a step that happened or was done by hand"
+		problem = "the response options apply only to a step that happened or was completed manually"
 	case r.Status != 0 && (r.Response == "" || r.Status < 100 || r.Status > 599):
 		problem = "status must be an HTTP status code and requires a response"
 	default:

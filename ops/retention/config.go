@@ -43,13 +43,13 @@ func (c Config) withDefaults() Config {
 func (c Config) validate() error {
 	var problems []error
 	if c.Pool == nil {
-		problems = append(problems, errors.New("no pool of connections"))
+		problems = append(problems, errors.New("missing Pool"))
 	}
 	if c.Slot == "" {
-		problems = append(problems, errors.New("no replication slot is named"))
+		problems = append(problems, errors.New("missing Slot"))
 	}
 	if len(c.Outboxes) == 0 {
-		problems = append(problems, errors.New("no outboxes are named"))
+		problems = append(problems, errors.New("missing Outboxes"))
 	}
 	for _, table := range c.Outboxes {
 		if schema, name, ok := strings.Cut(table, "."); !ok || schema == "" || name == "" || strings.Contains(name, ".") {
@@ -57,7 +57,7 @@ func (c Config) validate() error {
 		}
 	}
 	if c.Keep < sagastore.LeastRetention {
-		problems = append(problems, fmt.Errorf("the retention is %s: a day is the least", c.Keep))
+		problems = append(problems, fmt.Errorf("retention must be at least 24h, got %s", c.Keep))
 	}
 	if len(problems) > 0 {
 		return fmt.Errorf("retention config: %w", errors.Join(problems...))

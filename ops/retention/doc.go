@@ -24,7 +24,7 @@
 // open for days or its writer generated its own IDs.
 //
 // A lost, dropped or recreated slot has skipped rows that it never delivered. Cleaner tracks the
-// slot's state in ebb.slot_watch. After such a gap, it drops no outbox partition until `ebb
+// slot's state in ebb.slot_state. After such a gap, it drops no outbox partition until `ebb
 // recover` has republished the rows ([CloseGap]). It also drops none while the slot does not exist.
 //
 // Calls are not published, so a daily partition of calls is dropped as soon as no saga from that

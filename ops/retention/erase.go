@@ -25,7 +25,7 @@ type Erased struct {
 }
 
 // ErrNamesCustomer is returned if the reason mentions the customer, because the reason is retained.
-var ErrNamesCustomer = errors.New("the reason names the customer, and it is kept: leave the name out")
+var ErrNamesCustomer = errors.New("the reason is stored permanently and must not contain the customer ID")
 
 // An order can be erased once it is in a terminal state and Ebb has read all of its events and
 // finished their calls. An unread event from the past hour is considered in flight.
@@ -47,11 +47,11 @@ WHERE o.id = ANY ($1) ORDER BY o.id`, sagastore.MinIDSQL("statement_timestamp() 
 func PlanErasure(ctx context.Context, pool *pgxpool.Pool, customer string) ([]Erased, error) {
 	rows, err := pool.Query(ctx, "SELECT id FROM orders.orders WHERE customer_id = $1", customer)
 	if err != nil {
-		return nil, fmt.Errorf("read the customer's orders: %w", err)
+		return nil, fmt.Errorf("read customer orders: %w", err)
 	}
 	ids, err := pgx.CollectRows(rows, pgx.RowTo[int64])
 	if err != nil {
-		return nil, fmt.Errorf("read the customer's orders: %w", err)
+		return nil, fmt.Errorf("read customer orders: %w", err)
 	}
 	return ordersNow(ctx, pool, ids)
 }
@@ -104,7 +104,7 @@ func Erase(ctx context.Context, pool *pgxpool.Pool, customer string, list []Eras
 // first, because an erased order no longer refers to its customer.
 func eraseFromRecords(ctx context.Context, pool *pgxpool.Pool, customer string, list []Erased) error {
 	if err := pool.SendBatch(ctx, recordErasure(customer, list)).Close(); err != nil {
-		return fmt.Errorf("erase the customer from what was recorded: %w", err)
+		return fmt.Errorf("erase customer from audit records: %w", err)
 	}
 	return nil
 }

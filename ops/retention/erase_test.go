@@ -36,12 +36,12 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	require.Len(t, left, 2)
 	require.Equal(t, []string{"4"}, b.texts("SELECT count(*)::text FROM orders.orders WHERE customer_id = 'erased' AND total_amount = 1"))
 	require.Equal(t, []string{"4"}, b.texts("SELECT count(*)::text FROM ebb.operator_actions WHERE action = 'erase' AND reason = 'request 114'"))
-	require.Zero(t, b.read(store, events...), "reading them again brings nothing back")
+	require.Zero(t, b.read(store, events...), "redelivery must not restore erased events")
 	note, other := oldEvent("1", 2, 1), oldEvent("77", 2, 1)
 	note.Type, other.Type = "OrderNoted", "OrderNoted" // no destination subscribes to it
 	missing, err := store.Missing(t.Context(), []*sagastore.Event{note, other})
 	require.NoError(t, err)
-	require.Equal(t, []*sagastore.Event{other}, missing, "a replay that reads the topic leaves it out too")
+	require.Equal(t, []*sagastore.Event{other}, missing, "a replay from the topic must skip erased events")
 	const outbox = `outbox WHERE position('c-1' in payload) > 0
 		OR type NOT IN ('DestinationRegistered', 'OperationChanged', 'ActionRecorded', 'OrderErased')`
 	for _, table := range []string{"sagas", "steps", "events", "requests", "calls", outbox} {
@@ -51,8 +51,8 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	require.Equal(t, []string{"order 1 of customer [erased]: [erased] and [erased] [erased], not c-12"}, b.texts("SELECT selection || ': ' || reason FROM ebb.operations"))
 
 	_, err = planAndErase(t.Context(), b.pool, "1", by)
-	require.NoError(t, err, "the number 114 does not name customer 1")
-	_, err = planAndErase(t.Context(), b.pool, "c-1", sagastore.Action{Who: "ops", Reason: "c-1 has asked"})
+	require.NoError(t, err, "114 must not match customer 1")
+	_, err = planAndErase(t.Context(), b.pool, "c-1", sagastore.Action{Who: "ops", Reason: "requested by c-1"})
 	require.ErrorIs(t, err, retention.ErrNamesCustomer)
 	_, err = planAndErase(t.Context(), b.pool, "c-1", sagastore.Action{Who: "ops"})
 	require.ErrorIs(t, err, sagastore.ErrNoReason)

@@ -41,8 +41,8 @@ const (
 type Outcome struct {
 	Table  string `json:"table"` // schema.table
 	Action Action `json:"action"`
-	Rows   int64  `json:"rows,omitempty"` // number deleted
-	Why    string `json:"why,omitempty"`  // reason for Held
+	Rows   int64  `json:"rows,omitempty"`   // number deleted
+	Why    string `json:"reason,omitempty"` // reason for Held
 }
 
 // Run processes all tables once. Tables without expired data yield no outcome. Multiple processes
@@ -51,13 +51,13 @@ func (c *Cleaner) Run(ctx context.Context) (out []Outcome, err error) {
 	var problems []error
 	add := func(o Outcome, err error) {
 		if rejected, ok := errors.AsType[*pgconn.PgError](err); ok && rejected.Code == "42501" { // insufficient_privilege
-			err = fmt.Errorf("%w; run it as the role that owns the tables, that of ebb migrate", err)
+			err = fmt.Errorf("%w; use the database role that owns the tables (the one for ebb migrate)", err)
 		}
 		if err != nil {
 			problems = append(problems, fmt.Errorf("%s: %w", o.Table, err))
 		} else if o.Action != Deleted || o.Rows > 0 {
 			out = append(out, o)
-			c.cfg.Logger.InfoContext(ctx, "retention", "table", o.Table, "action", string(o.Action), "rows", o.Rows, "why", o.Why)
+			c.cfg.Logger.InfoContext(ctx, "applied retention", "table", o.Table, "action", string(o.Action), "rows", o.Rows, "reason", o.Why)
 		}
 	}
 	c.outboxes(ctx, add)
@@ -69,7 +69,7 @@ func (c *Cleaner) Run(ctx context.Context) (out []Outcome, err error) {
 func (c *Cleaner) outboxes(ctx context.Context, add func(Outcome, error)) {
 	s, err := c.readSlot(ctx)
 	if err != nil {
-		add(Outcome{Table: "ebb.slot_watch"}, err)
+		add(Outcome{Table: "ebb.slot_state"}, err)
 		return
 	}
 	for _, table := range c.cfg.Outboxes {
@@ -139,9 +139,9 @@ func (c *Cleaner) old(ctx context.Context, table string) ([]partition, error) {
 func (c *Cleaner) outbox(ctx context.Context, s slot, p partition) (Action, string, error) {
 	switch {
 	case s.gap != "":
-		return Held, s.gap + ": `ebb recover` publishes what Kafka does not have", nil
+		return Held, s.gap + "; run `ebb recover` to republish the missing events", nil
 	case !s.exists:
-		return Held, fmt.Sprintf("slot %s does not exist: ebb recover creates it", c.cfg.Slot), nil
+		return Held, fmt.Sprintf("slot %s does not exist; run ebb recover to create it", c.cfg.Slot), nil
 	}
 	closed, passed, err := c.passed(ctx, p)
 	switch {
@@ -150,7 +150,7 @@ func (c *Cleaner) outbox(ctx context.Context, s slot, p partition) (Action, stri
 	case !closed:
 		return c.close(ctx, p)
 	case !passed:
-		return Held, fmt.Sprintf("slot %s has not confirmed all of its rows yet", c.cfg.Slot), nil
+		return Held, fmt.Sprintf("slot %s has not yet confirmed all rows in the partition", c.cfg.Slot), nil
 	}
 	return c.drop(ctx, p)
 }
@@ -195,7 +195,7 @@ func (c *Cleaner) calls(ctx context.Context, p partition) (Action, string, error
 		return "", "", err
 	case kept:
 		err := sagastore.Purger{Pool: c.cfg.Pool}.DeleteOrphanedCalls(ctx, p.name)
-		return Held, "sagas of that day are open, or belong to orders that were changed later", err
+		return Held, "the partition has calls for open sagas or recently updated orders", err
 	}
 	return c.drop(ctx, p)
 }
@@ -251,7 +251,7 @@ func inUse(err error) bool {
 func busy(done Action, err error) (Action, string, error) {
 	switch {
 	case inUse(err):
-		return Held, "in use: tried again the next time", nil
+		return Held, "in use; will retry on the next run", nil
 	case err != nil:
 		return "", "", err
 	}

@@ -137,22 +137,22 @@ func TestCleaner_DropsExpiredConfirmedPartition(t *testing.T) {
 	old, young := b.day("orders.outbox", 9), b.day("orders.outbox", 6)
 	require.NoError(t, b.insert(orders, 9))
 	require.NoError(t, b.insert(orders, 6))
-	require.NoError(t, b.insert(orders, 400), "it has no day: the default partition takes it")
+	require.NoError(t, b.insert(orders, 400), "the row belongs in the default partition")
 	b.confirm()
 
-	require.Equal(t, map[string]retention.Action{old: retention.Closed}, actions(b.run()), "the slot has passed its row, but it was not known yet that it is the last one")
-	require.Equal(t, map[string]retention.Action{old: retention.Held}, actions(b.run()), "the slot is behind the closing")
+	require.Equal(t, map[string]retention.Action{old: retention.Closed}, actions(b.run()), "a confirmed partition must be closed before it is dropped")
+	require.Equal(t, map[string]retention.Action{old: retention.Held}, actions(b.run()), "the slot has not confirmed the close")
 	require.True(t, b.exists(old))
 	b.confirm()
 	require.Equal(t, map[string]retention.Action{old: retention.Dropped}, actions(b.run()))
 	require.False(t, b.exists(old))
-	require.True(t, b.exists(young), "not older than the retention")
+	require.True(t, b.exists(young), "unexpired partitions are kept")
 	require.Empty(t, b.run())
 
 	var rows int
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT count(*) FROM orders.outbox_default").Scan(&rows))
 	require.Equal(t, 1, rows, "the default partition is never dropped")
-	require.NoError(t, b.insert(orders, 0), "writers go on")
+	require.NoError(t, b.insert(orders, 0), "writers are not blocked")
 }
 
 func actions(done map[string]retention.Outcome) map[string]retention.Action {
@@ -174,7 +174,7 @@ func TestCleaner_LateRowIsConfirmedOrRejected(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, b.write(tx, sagas, 8))
 	held := b.run()[old]
-	require.Equal(t, retention.Held, held.Action, "a row is on its way")
+	require.Equal(t, retention.Held, held.Action, "an insert is in flight")
 	require.Contains(t, held.Why, "in use")
 	require.NoError(t, tx.Commit(ctx))
 	require.Equal(t, retention.Closed, b.run()[old].Action)
@@ -201,7 +201,7 @@ func TestCleaner_DoesNotBlockWriters(t *testing.T) {
 	b.confirm()
 	tx, err := b.pool.Begin(ctx)
 	require.NoError(t, err)
-	require.NoError(t, b.write(tx, orders, 0), "a transaction that is open for long")
+	require.NoError(t, b.write(tx, orders, 0), "long-running transaction")
 	done := make(chan map[string]retention.Outcome, 1)
 	go func() { done <- b.run() }()
 	for written := 0; ; written++ {
@@ -231,24 +231,24 @@ func TestCleaner_KeepsPartitionsWithoutSlot(t *testing.T) {
 func TestCleaner_KeepsPartitionsUntilGapIsClosed(t *testing.T) {
 	t.Parallel()
 	gaps := map[string]func(b *bundle){
-		"gone and back": func(b *bundle) {
+		"dropped and recreated": func(b *bundle) {
 			b.run()
 			b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 			b.run()
 			b.makeSlot()
 		},
-		"made by migrate": func(b *bundle) {
+		"created by migrate": func(b *bundle) {
 			b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 			b.makeSlot()
 			require.NoError(b.t, retention.SlotMade(b.t.Context(), b.pool, b.cfg.Slot, b.cfg.Outboxes))
 		},
 		"another server": func(b *bundle) {
 			b.run()
-			b.exec("UPDATE ebb.slot_watch SET timeline = timeline - 1")
+			b.exec("UPDATE ebb.slot_state SET timeline = timeline - 1")
 		},
-		"went back": func(b *bundle) {
+		"moved backward": func(b *bundle) {
 			b.run()
-			b.exec("UPDATE ebb.slot_watch SET confirmed = 'FFFFFFFF/0'")
+			b.exec("UPDATE ebb.slot_state SET confirmed = 'FFFFFFFF/0'")
 		},
 	}
 	for name, happens := range gaps {
@@ -323,7 +323,7 @@ func TestCleaner_ReclosesPartitionAfterRestore(t *testing.T) {
 func TestNew_ValidatesConfig(t *testing.T) {
 	t.Parallel()
 	_, err := retention.New(retention.Config{Outboxes: []string{"outbox"}, Keep: time.Hour})
-	for _, want := range []string{"pool", "slot", `"outbox" is not of the form`, "a day is the least"} {
+	for _, want := range []string{"missing Pool", "missing Slot", `"outbox" is not of the form`, "must be at least 24h"} {
 		require.ErrorContains(t, err, want)
 	}
 }
@@ -345,7 +345,7 @@ func TestCleaner_RequiresTableOwner(t *testing.T) {
 	c, err := retention.New(b.cfg)
 	require.NoError(t, err)
 	_, err = c.Run(t.Context())
-	require.ErrorContains(t, err, "run it as the role that owns the tables")
+	require.ErrorContains(t, err, "use the database role that owns the tables")
 }
 
 // An error for one table does not block the others.

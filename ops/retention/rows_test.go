@@ -98,7 +98,7 @@ func TestCleaner_DeletedOrdersAreNotReprocessed(t *testing.T) {
 	store := b.openStore()
 	day := b.day("ebb.calls", 20)
 	old, changed, young := oldEvent("old", 1, 20), oldEvent("changed", 1, 20), oldEvent("young", 1, 3)
-	require.Equal(t, 3, b.read(store, old, changed, young), "a backlog is carried out, however old it is")
+	require.Equal(t, 3, b.read(store, old, changed, young), "a backlog is processed regardless of age")
 	b.age("old", 20)
 	b.age("changed", 20)
 	b.read(store, oldEvent("changed", 2, 1))
@@ -106,7 +106,7 @@ func TestCleaner_DeletedOrdersAreNotReprocessed(t *testing.T) {
 	done := b.run()
 	require.EqualValues(t, 1, done["ebb.sagas"].Rows)
 	require.Equal(t, retention.Held, done[day].Action)
-	require.Equal(t, []string{"changed", "changed", "young"}, b.texts("SELECT aggregate_id FROM ebb.sagas ORDER BY 1"), "an order goes as a whole")
+	require.Equal(t, []string{"changed", "changed", "young"}, b.texts("SELECT aggregate_id FROM ebb.sagas ORDER BY 1"), "an order's sagas are deleted together")
 	for _, table := range []string{"ebb.steps", "ebb.requests", "ebb.calls"} {
 		require.Equal(t, []string{"3"}, b.texts("SELECT count(*)::text FROM "+table), table)
 	}
@@ -221,7 +221,7 @@ func TestCleaner_DeletesOtherExpiredRows(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.exec("INSERT INTO ebb.operator_actions (at, who, action, target, reason) VALUES (now() - interval '8 days', '', '', '', 'old'), (now(), '', '', '', 'young')")
-	b.exec(`INSERT INTO ebb.operations (action, selection, who, reason, rate, ended_at) VALUES ('retry', '', '', '', 0, now() - interval '8 days'),
+	b.exec(`INSERT INTO ebb.operations (action, selection, who, reason, rate, finished_at) VALUES ('retry', '', '', '', 0, now() - interval '8 days'),
 		('retry', '', '', '', 0, now()), ('retry', '', '', '', 0, NULL)`)
 	b.exec("INSERT INTO ebb.operation_items (operation, number, saga_id, destination, direction, epoch) SELECT id, 1, gen_random_uuid(), '', '', 0 FROM ebb.operations")
 	b.exec("INSERT INTO ebb.cancel_markers (aggregate_type, aggregate_id, version, cancel_event, created_at) VALUES ('order', '1', 2, gen_random_uuid(), now() - interval '8 days')")

@@ -37,23 +37,23 @@ func (c *Cleaner) readSlot(ctx context.Context) (s slot, err error) {
 		s.exists = true
 		gap := ""
 		if lost {
-			gap = "the slot was lost: WAL that it needed is gone"
+			gap = "the slot was invalidated: required WAL was removed"
 		}
 		err = tx.QueryRow(ctx, `
-			INSERT INTO ebb.slot_watch AS w (slot, confirmed, system_id, timeline, gap)
+			INSERT INTO ebb.slot_state AS w (slot, confirmed, system_id, timeline, gap)
 			SELECT $1, $2, (SELECT system_identifier::text FROM pg_control_system()), (SELECT timeline_id FROM pg_control_checkpoint()), $3
 			ON CONFLICT (slot) DO UPDATE SET confirmed = excluded.confirmed, system_id = excluded.system_id, timeline = excluded.timeline,
 				gap = CASE WHEN w.gap <> '' THEN w.gap
 					WHEN excluded.gap <> '' THEN excluded.gap
 					WHEN (excluded.system_id, excluded.timeline) <> (w.system_id, w.timeline) THEN 'the server was restored or failed over'
-					WHEN excluded.confirmed < w.confirmed THEN 'the slot went back: it was dropped and created again, or the database was restored'
+					WHEN excluded.confirmed < w.confirmed THEN 'the slot moved backward: it was recreated, or the database was restored'
 					ELSE '' END
 			RETURNING gap`, c.cfg.Slot, confirmed, gap).Scan(&s.gap)
 		if err != nil {
 			return err
 		}
 		// Once the slot passes the mark, all earlier commits are in Kafka, so set the next mark.
-		_, err = tx.Exec(ctx, `UPDATE ebb.slot_watch SET streamed_until = marked_at, mark = pg_current_wal_insert_lsn(), marked_at = clock_timestamp()
+		_, err = tx.Exec(ctx, `UPDATE ebb.slot_state SET streamed_until = marked_at, mark = pg_current_wal_insert_lsn(), marked_at = clock_timestamp()
 			WHERE slot = $1 AND gap = '' AND confirmed >= mark`, c.cfg.Slot)
 		return err
 	})
@@ -66,7 +66,7 @@ func (c *Cleaner) readSlot(ctx context.Context) (s slot, err error) {
 // absent records that a previously seen slot no longer exists.
 func (s *slot) absent(ctx context.Context, tx pgx.Tx, name string) error {
 	err := tx.QueryRow(ctx, `
-		UPDATE ebb.slot_watch SET gap = CASE WHEN gap <> '' THEN gap ELSE 'the slot was gone' END
+		UPDATE ebb.slot_state SET gap = CASE WHEN gap <> '' THEN gap ELSE 'the slot was dropped' END
 		WHERE slot = $1 RETURNING gap`, name).Scan(&s.gap)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil // never seen, so there is no gap
@@ -86,12 +86,12 @@ func SlotMade(ctx context.Context, db Database, name string, outboxes []string) 
 	for _, table := range outboxes {
 		var rows bool
 		if err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+quote(table)+")").Scan(&rows); err != nil {
-			return fmt.Errorf("look for rows older than slot %s: %w", name, err)
+			return fmt.Errorf("check for rows older than slot %s: %w", name, err)
 		}
 		if !rows {
 			continue
 		}
-		return NoteGap(ctx, db, name, "the slot was made when "+table+" had rows already", time.Now())
+		return NoteGap(ctx, db, name, "the slot was created when "+table+" already had rows", time.Now())
 	}
 	return nil
 }
@@ -104,11 +104,11 @@ func NoteGap(ctx context.Context, db Database, slot, gap string, streamedUntil t
 		until.InfinityModifier = pgtype.NegativeInfinity
 	}
 	_, err := db.Exec(ctx, `
-		INSERT INTO ebb.slot_watch AS w (slot, confirmed, system_id, timeline, gap)
+		INSERT INTO ebb.slot_state AS w (slot, confirmed, system_id, timeline, gap)
 		SELECT $1, '0/0', (SELECT system_identifier::text FROM pg_control_system()), (SELECT timeline_id FROM pg_control_checkpoint()), $2
 		ON CONFLICT (slot) DO UPDATE SET gap = excluded.gap, streamed_until = least(w.streamed_until, $3)`, slot, gap, until)
 	if err != nil {
-		return fmt.Errorf("record the gap of slot %s: %w", slot, err)
+		return fmt.Errorf("record gap for slot %s: %w", slot, err)
 	}
 	return nil
 }
@@ -118,9 +118,9 @@ func NoteGap(ctx context.Context, db Database, slot, gap string, streamedUntil t
 // none.
 func Gap(ctx context.Context, db Database, slot string) (gap string, streamedUntil time.Time, err error) {
 	var until pgtype.Timestamptz // -infinity yields the zero time
-	err = db.QueryRow(ctx, "SELECT gap, streamed_until FROM ebb.slot_watch WHERE slot = $1", slot).Scan(&gap, &until)
+	err = db.QueryRow(ctx, "SELECT gap, streamed_until FROM ebb.slot_state WHERE slot = $1", slot).Scan(&gap, &until)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
-		return "", time.Time{}, fmt.Errorf("read the gap of slot %s: %w", slot, err)
+		return "", time.Time{}, fmt.Errorf("read gap for slot %s: %w", slot, err)
 	}
 	return gap, until.Time, nil
 }
@@ -129,12 +129,12 @@ func Gap(ctx context.Context, db Database, slot string) (gap string, streamedUnt
 // slot.
 func CloseGap(ctx context.Context, db Database, slot string) error {
 	_, err := db.Exec(ctx, `
-		UPDATE ebb.slot_watch SET gap = '', mark = pg_current_wal_insert_lsn(), marked_at = clock_timestamp(),
+		UPDATE ebb.slot_state SET gap = '', mark = pg_current_wal_insert_lsn(), marked_at = clock_timestamp(),
 			(confirmed, system_id, timeline) = (SELECT confirmed_flush_lsn, (SELECT system_identifier::text FROM pg_control_system()),
 				(SELECT timeline_id FROM pg_control_checkpoint()) FROM pg_replication_slots WHERE slot_name = $1)
 		WHERE slot = $1`, slot)
 	if err != nil {
-		return fmt.Errorf("close the gap of slot %s: %w", slot, err)
+		return fmt.Errorf("close gap for slot %s: %w", slot, err)
 	}
 	return nil
 }

@@ -67,7 +67,7 @@ func New(cfg Config) (*API, error) {
 		problems = append(problems, errors.New("missing CurrencyScale"))
 	}
 	if err := errors.Join(problems...); err != nil {
-		return nil, fmt.Errorf("order API: configuration: %w", err)
+		return nil, fmt.Errorf("order API: invalid config: %w", err)
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -90,7 +90,7 @@ func New(cfg Config) (*API, error) {
 // browser send a cancel request with no body.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := a.guard.Check(r); err != nil {
-		a.fail(w, r, crossOrigin.problem("a browser sent this for a page of another origin; changes are accepted from this origin's pages and from other programs"))
+		a.fail(w, r, crossOrigin.problem("cross-origin browser requests cannot modify orders"))
 		return
 	}
 	if _, err := a.user(r); err != nil {
@@ -124,7 +124,7 @@ func (a *API) route(path string, handlers methods) {
 	allow := strings.Join(allowed, ", ")
 	a.mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Allow", allow)
-		a.fail(w, r, methodForbidden.problem("allowed here: %s", allow))
+		a.fail(w, r, methodForbidden.problem("allowed methods: %s", allow))
 	})
 }
 
@@ -158,7 +158,7 @@ func (a *API) newOrder(b *body) (order.New, error) {
 	}
 	scale, known := a.scale(n.Currency)
 	if !known {
-		b.report("currency", "must be an ISO 4217 code of a currency with a minor unit, such as EUR")
+		b.report("currency", "must be an ISO 4217 currency code with a defined minor unit, such as EUR")
 		scale = order.MaxScale // still validate the rest of the amount
 	}
 	n.Amount = b.amount("totalAmount", scale)
@@ -266,7 +266,7 @@ func (a *API) addSagas(r *http.Request, view *orderView) {
 	}
 	if err != nil {
 		view.Sagas, view.SagasUnavailable = nil, true
-		a.log.WarnContext(r.Context(), "order API: sagas of an order cannot be read", slog.String("order_id", view.Number), slog.Any("error", err))
+		a.log.WarnContext(r.Context(), "order API: failed to read sagas", slog.String("order_id", view.Number), slog.Any("error", err))
 	}
 }
 
@@ -317,7 +317,7 @@ func idempotencyKey(r *http.Request) (string, error) {
 	}
 	return "", invalid(false, []order.Problem{{
 		Field:  "Idempotency-Key",
-		Detail: fmt.Sprintf("must be one header of 1 to %d visible ASCII characters", order.MaxKey),
+		Detail: fmt.Sprintf("must be a single header of 1 to %d visible ASCII characters", order.MaxKey),
 	}})
 }
 

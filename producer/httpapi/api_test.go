@@ -237,7 +237,7 @@ func TestIdempotencyKey(t *testing.T) {
 
 	again := b.call("POST", "/api/orders", goodOrder, "Idempotency-Key", "k-1")
 	require.Equal(t, 201, again.status)
-	require.Equal(t, first.text, again.text, "the first answer, not the order of now")
+	require.Equal(t, first.text, again.text, "must replay the original response, not the current order")
 	require.Equal(t, path, again.header.Get("Location"))
 	require.Equal(t, "true", again.header.Get("Idempotency-Replayed"))
 
@@ -285,7 +285,7 @@ func TestList(t *testing.T) {
 
 	got := b.call("GET", "/api/orders?limit=0&before=x&status=open&attention=yes&page=2&customerId=", "").problem(t, 400)
 	require.Len(t, got, 6)
-	require.Contains(t, b.call("GET", "/api/orders?customerid=x", "").problem(t, 400)["customerid"], "known are limit")
+	require.Contains(t, b.call("GET", "/api/orders?customerid=x", "").problem(t, 400)["customerid"], "valid parameters are limit")
 	for _, broken := range []string{"limit=%zz", "limit=1;before=2"} {
 		require.Contains(t, b.call("GET", "/api/orders?"+broken, "").problem(t, 400), "query", broken)
 	}
@@ -330,7 +330,7 @@ func TestAPI_ServerErrors(t *testing.T) {
 	}{
 		"down":    {&order.UnavailableError{Err: errors.New("secret-host rejected")}, 503, "nothing was changed"},
 		"perhaps": {&order.UnavailableError{InDoubt: true, Err: errors.New("secret-host cut")}, 503, "may have been stored"},
-		"bug":     {errors.New("secret-host: column missing"), 500, "log of the order service"},
+		"bug":     {errors.New("secret-host: column missing"), 500, "order service log"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

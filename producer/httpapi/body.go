@@ -27,7 +27,7 @@ const (
 type body struct {
 	raw    []byte
 	fields map[string]json.RawMessage
-	faults
+	validator
 }
 
 // readBody reads a single JSON object. If required is false, an empty body is treated as an empty
@@ -36,10 +36,10 @@ func readBody(w http.ResponseWriter, r *http.Request, required bool) (*body, err
 	raw, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	var over *http.MaxBytesError
 	if errors.As(err, &over) {
-		return nil, tooLarge.problem("the body has more than %d bytes", maxBody)
+		return nil, tooLarge.problem("the body exceeds %d bytes", maxBody)
 	}
 	if err != nil {
-		return nil, malformed("the body could not be read to its end")
+		return nil, malformed("failed to read the body")
 	}
 	if len(raw) == 0 && !required {
 		return &body{}, nil
@@ -86,10 +86,10 @@ func (b *body) parse() error {
 		}
 		field, ok := name.(string)
 		if !ok {
-			return malformed("a field's name is not a string")
+			return malformed("field names must be strings")
 		}
 		if _, repeated := b.fields[field]; repeated {
-			b.report(field, "is given more than once")
+			b.report(field, "is specified more than once")
 		} else if len(b.fields) == maxNames {
 			return malformed(fmt.Sprintf("the body has more than %d fields", maxNames))
 		}
@@ -99,7 +99,7 @@ func (b *body) parse() error {
 		return syntaxError(err)
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return malformed("something follows the JSON object")
+		return malformed("unexpected data after the JSON object")
 	}
 	return nil
 }
@@ -117,31 +117,31 @@ func malformed(detail string) error {
 	return malformedBody.problem("%s", detail)
 }
 
-// faults collects validation errors. It keeps only the first for each field, which is closest to
+// validator collects validation errors. It keeps only the first for each field, which is closest to
 // the root cause.
-type faults struct{ list []order.Problem }
+type validator struct{ list []order.Problem }
 
-func (f *faults) report(field, format string, args ...any) {
-	if !slices.ContainsFunc(f.list, func(p order.Problem) bool { return p.Field == field }) {
-		f.list = append(f.list, order.Problem{Field: field, Detail: fmt.Sprintf(format, args...)})
+func (v *validator) report(field, format string, args ...any) {
+	if !slices.ContainsFunc(v.list, func(p order.Problem) bool { return p.Field == field }) {
+		v.list = append(v.list, order.Problem{Field: field, Detail: fmt.Sprintf(format, args...)})
 	}
 }
 
 // merge adds the problems of an *order.InvalidError.
-func (f *faults) merge(err error) {
+func (v *validator) merge(err error) {
 	var bad *order.InvalidError
 	if errors.As(err, &bad) {
 		for _, p := range bad.Problems {
-			f.report(p.Field, "%s", p.Detail)
+			v.report(p.Field, "%s", p.Detail)
 		}
 	}
 }
 
-func (f *faults) err(inBody bool) error {
-	if len(f.list) == 0 {
+func (v *validator) err(inBody bool) error {
+	if len(v.list) == 0 {
 		return nil
 	}
-	return invalid(inBody, f.list)
+	return invalid(inBody, v.list)
 }
 
 func (b *body) has(field string) bool { _, ok := b.fields[field]; return ok }
@@ -149,7 +149,7 @@ func (b *body) has(field string) bool { _, ok := b.fields[field]; return ok }
 func (b *body) text(field string) string {
 	raw, ok := b.fields[field]
 	if !ok {
-		b.report(field, "is missing")
+		b.report(field, "is required")
 		return ""
 	}
 	if typeOf(raw) != typeString {
@@ -158,7 +158,7 @@ func (b *body) text(field string) string {
 	}
 	text, ok := textOf(raw)
 	if !ok {
-		b.report(field, "must be valid Unicode: half a surrogate pair is no character")
+		b.report(field, "must not contain an unpaired surrogate")
 	}
 	return text
 }
@@ -176,9 +176,9 @@ func typeOf(raw json.RawMessage) string {
 	case '{':
 		return "an object"
 	case '[':
-		return "a list"
+		return "an array"
 	case 't', 'f':
-		return "a truth value"
+		return "a boolean"
 	case 'n':
 		return "null"
 	default:
@@ -203,7 +203,7 @@ func textOf(raw json.RawMessage) (string, bool) {
 func (b *body) amount(field string, scale int) order.Amount {
 	raw, ok := b.fields[field]
 	if !ok {
-		b.report(field, "is missing")
+		b.report(field, "is required")
 		return order.Amount{}
 	}
 	text := string(raw)
@@ -212,7 +212,7 @@ func (b *body) amount(field string, scale int) order.Amount {
 	case typeString:
 		text, _ = textOf(raw)
 	default:
-		b.report(field, "must be a number, or a string of its digits, not %s", typeOf(raw))
+		b.report(field, "must be a number or a numeric string, not %s", typeOf(raw))
 		return order.Amount{}
 	}
 	amount, err := order.ParseAmount(text, scale)
@@ -233,6 +233,6 @@ func (b *body) rejectOthers(known ...string) {
 	}
 	slices.Sort(unknown)
 	for _, field := range unknown {
-		b.report(field, "is not a known field; known are %s", strings.Join(known, ", "))
+		b.report(field, "is not a known field; valid fields are %s", strings.Join(known, ", "))
 	}
 }

@@ -41,34 +41,34 @@ func TestCreate_ReportsAllInvalidFields(t *testing.T) {
 		name, body string
 		fields     map[string]string
 	}{
-		{"nothing", `{}`, map[string]string{"customerId": "missing", "totalAmount": "missing", "currency": "missing", "shippingType": "missing"}},
+		{"empty object", `{}`, map[string]string{"customerId": "required", "totalAmount": "required", "currency": "required", "shippingType": "required"}},
 		{"wrong types", order("1", "true", "null", "[]"), map[string]string{
-			"customerId": "must be a string, not a number", "totalAmount": "or a string of its digits, not a truth value",
-			"currency": "must be a string, not null", "shippingType": "must be a string, not a list"}},
+			"customerId": "must be a string, not a number", "totalAmount": "or a numeric string, not a boolean",
+			"currency": "must be a string, not null", "shippingType": "must be a string, not an array"}},
 		{"an object", order("{}", `{"value":1}`, `"EUR"`, `"domestic"`), map[string]string{"customerId": "not an object", "totalAmount": "not an object"}},
-		{"too precise", order(`"c"`, "99.999", `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "3 digits behind the point, 2 are allowed"}},
-		{"too precise for yen", order(`"c"`, `"0.5"`, `"JPY"`, `"domestic"`), map[string]string{"totalAmount": "0 are allowed"}},
-		{"too precise for dinar", order(`"c"`, "1.0001", `"KWD"`, `"domestic"`), map[string]string{"totalAmount": "4 digits behind the point, 3 are allowed"}},
-		{"too precise by exponent", order(`"c"`, "1e-3", `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "3 digits behind the point"}},
+		{"too precise", order(`"c"`, "99.999", `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "3 decimal places, the limit is 2"}},
+		{"too precise for yen", order(`"c"`, `"0.5"`, `"JPY"`, `"domestic"`), map[string]string{"totalAmount": "the limit is 0"}},
+		{"too precise for dinar", order(`"c"`, "1.0001", `"KWD"`, `"domestic"`), map[string]string{"totalAmount": "4 decimal places, the limit is 3"}},
+		{"too precise by exponent", order(`"c"`, "1e-3", `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "3 decimal places"}},
 		{"no digits", order(`"c"`, `""`, `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "not a decimal number"}},
 		{"a space", order(`"c"`, `" 1"`, `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "not a decimal number"}},
 		{"a comma", order(`"c"`, `"1,50"`, `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "not a decimal number"}},
 		{"not a number", order(`"c"`, `"NaN"`, `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "not a decimal number"}},
-		{"zero", order(`"c"`, "0.00", `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "above 0"}},
+		{"zero", order(`"c"`, "0.00", `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "greater than 0"}},
 		{"negative", order(`"c"`, "-1", `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "negative"}},
-		{"too large", order(`"c"`, "1e15", `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "16 digits before"}},
+		{"too large", order(`"c"`, "1e15", `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "16 integer digits"}},
 		{"huge exponent", order(`"c"`, "1e999999", `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "exponent"}},
 		{"unknown currency", order(`"c"`, "1", `"ZZZ"`, `"domestic"`), map[string]string{"currency": "ISO 4217"}},
 		{"shipping", order(`"c"`, "1", `"EUR"`, `"express"`), map[string]string{"shippingType": "international"}},
 		{"empty customer", order(`""`, "1", `"EUR"`, `"domestic"`), map[string]string{"customerId": "empty"}},
 		{"long customer", order(`"`+strings.Repeat("x", 256)+`"`, "1", `"EUR"`, `"domestic"`), map[string]string{"customerId": "256 characters"}},
 		{"control character", order(`"a\u0000"`, "1", `"EUR"`, `"domestic"`), map[string]string{"customerId": "printable"}},
-		{"half a surrogate", order(`"a\ud800"`, "1", `"EUR"`, `"domestic"`), map[string]string{"customerId": "Unicode"}},
+		{"unpaired surrogate", order(`"a\ud800"`, "1", `"EUR"`, `"domestic"`), map[string]string{"customerId": "unpaired surrogate"}},
 		{"unknown field", strings.Replace(goodOrder, "{", `{"discount":1,`, 1), map[string]string{"discount": "not a known field"}},
-		{"other case", strings.Replace(goodOrder, "customerId", "CustomerID", 1), map[string]string{"customerId": "missing", "CustomerID": "known are customerId"}},
-		{"misspelt", strings.Replace(goodOrder, "totalAmount", "total_amout", 1), map[string]string{"totalAmount": "missing", "total_amout": "known are customerId"}},
-		{"all at once", `{"customerId":"","totalAmount":0,"currency":"eur","shippingtype":"x","Currency":"EUR"}`, map[string]string{
-			"customerId": "empty", "totalAmount": "above 0", "currency": "ISO 4217", "shippingType": "missing",
+		{"wrong case", strings.Replace(goodOrder, "customerId", "CustomerID", 1), map[string]string{"customerId": "required", "CustomerID": "valid fields are customerId"}},
+		{"misspelled", strings.Replace(goodOrder, "totalAmount", "total_amout", 1), map[string]string{"totalAmount": "required", "total_amout": "valid fields are customerId"}},
+		{"multiple errors", `{"customerId":"","totalAmount":0,"currency":"eur","shippingtype":"x","Currency":"EUR"}`, map[string]string{
+			"customerId": "empty", "totalAmount": "greater than 0", "currency": "ISO 4217", "shippingType": "required",
 			"shippingtype": "not a known field", "Currency": "not a known field"}},
 		{"repeated", strings.Replace(goodOrder, "{", `{"currency":"JPY",`, 1), map[string]string{"currency": "more than once"}},
 	}
@@ -107,7 +107,7 @@ func TestCreate_RejectsMalformedBodies(t *testing.T) {
 	b.call("POST", "/api/orders", goodOrder, "Content-Encoding", "gzip").problem(t, 415)
 	require.Equal(t, 201, b.call("POST", "/api/orders", goodOrder, "Content-Type", "Application/JSON; charset=UTF-8").status)
 	padded := goodOrder + strings.Repeat(" ", 64<<10-len(goodOrder))
-	require.Equal(t, 201, b.call("POST", "/api/orders", padded).status, "64 KiB are allowed")
+	require.Equal(t, 201, b.call("POST", "/api/orders", padded).status, "64 KiB is allowed")
 	b.call("POST", "/api/orders", padded+" ").problem(t, 413)
 }
 
@@ -148,7 +148,7 @@ func TestProblem_IncludesJSONPointers(t *testing.T) {
 	require.Equal(t, map[string]any{"a/b~c d": "#/a~1b~0c%20d", "": "#/"}, got)
 	long := strings.Repeat("x", 61)
 	got = pointers(call(t, api, "POST", "/api/orders", strings.Replace(goodOrder, "{", `{"`+long+`":1,`, 1)))
-	require.Equal(t, map[string]any{long[:60] + "…": nil}, got, "a cut name would point to nothing")
+	require.Equal(t, map[string]any{long[:60] + "…": nil}, got, "a truncated name has no pointer")
 	require.Equal(t, map[string]any{"limit": nil}, pointers(call(t, api, "GET", "/api/orders?limit=x", "")), "not in the body")
 }
 

@@ -83,7 +83,7 @@ func TestReference_Examples(t *testing.T) {
 	require.NoError(t, err)
 	blocks := httpBlock.FindAllStringSubmatch(reference(t), -1)
 	require.Greater(t, len(blocks), 10)
-	require.Zero(t, len(blocks)%2, "a request without an answer")
+	require.Zero(t, len(blocks)%2, "a request without a response")
 	for i := 0; i < len(blocks); i += 2 {
 		request, want := parseExchange(blocks[i][1]), parseExchange(blocks[i+1][1])
 		method, path, _ := strings.Cut(request.first, " ")

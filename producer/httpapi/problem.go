@@ -25,19 +25,19 @@ func (k kind) uri() string { return "urn:ebb:problem:" + k.name }
 
 // Problem types, documented in docs/reference/order-api.md.
 var (
-	malformedBody   = kind{"malformed", http.StatusBadRequest, "The body is not a JSON object"}
-	invalidRequest  = kind{"invalid", http.StatusBadRequest, "The request has invalid fields"}
-	crossOrigin     = kind{"cross-origin", http.StatusForbidden, "The request came from another origin"}
-	forbidden       = kind{"forbidden", http.StatusForbidden, "Your role does not allow it"}
-	notFound        = kind{"not-found", http.StatusNotFound, "There is nothing here"}
-	methodForbidden = kind{"method-not-allowed", http.StatusMethodNotAllowed, "The method is not allowed here"}
-	statusForbids   = kind{"status-forbids", http.StatusConflict, "The order's status forbids it"}
-	orderOpen       = kind{"order-open", http.StatusConflict, "The order has not ended"}
-	tooLarge        = kind{"too-large", http.StatusRequestEntityTooLarge, "The body is too large"}
-	mediaType       = kind{"unsupported-media-type", http.StatusUnsupportedMediaType, "The body is not JSON in UTF-8"}
-	keyReused       = kind{"key-reused", http.StatusUnprocessableEntity, "The Idempotency-Key belongs to another call"}
-	internalFault   = kind{"internal", http.StatusInternalServerError, "The order service failed"}
-	unavailable     = kind{"unavailable", http.StatusServiceUnavailable, "The order store is not available"}
+	malformedBody   = kind{"malformed", http.StatusBadRequest, "Malformed request body"}
+	invalidRequest  = kind{"invalid", http.StatusBadRequest, "Invalid request"}
+	crossOrigin     = kind{"cross-origin", http.StatusForbidden, "Cross-origin request rejected"}
+	forbidden       = kind{"forbidden", http.StatusForbidden, "Permission denied"}
+	notFound        = kind{"not-found", http.StatusNotFound, "Not found"}
+	methodForbidden = kind{"method-not-allowed", http.StatusMethodNotAllowed, "Method not allowed"}
+	statusForbids   = kind{"invalid-transition", http.StatusConflict, "Invalid status transition"}
+	orderOpen       = kind{"order-open", http.StatusConflict, "Order is still open"}
+	tooLarge        = kind{"too-large", http.StatusRequestEntityTooLarge, "Request body too large"}
+	mediaType       = kind{"unsupported-media-type", http.StatusUnsupportedMediaType, "Unsupported media type"}
+	keyReused       = kind{"key-reused", http.StatusUnprocessableEntity, "Idempotency key reused"}
+	internalFault   = kind{"internal", http.StatusInternalServerError, "Internal server error"}
+	unavailable     = kind{"unavailable", http.StatusServiceUnavailable, "Order store unavailable"}
 )
 
 // kinds returns all kinds.
@@ -153,17 +153,17 @@ func (a *API) problemOf(ctx context.Context, err error, instance string) *proble
 	case errors.As(err, &open):
 		return orderOpen.problem("%s", open)
 	case errors.Is(err, order.ErrKeyReused):
-		return keyReused.problem("this Idempotency-Key belongs to a call with another method, path or body; take a new key")
+		return keyReused.problem("this Idempotency-Key was already used with a different method, path or body; use a new key")
 	case errors.As(err, &down):
-		a.log.WarnContext(ctx, "order API: store unavailable", slog.Bool("maybe_stored", down.InDoubt), slog.Any("error", err), slog.String("instance", instance))
+		a.log.WarnContext(ctx, "order API: store unavailable", slog.Bool("in_doubt", down.InDoubt), slog.Any("error", err), slog.String("instance", instance))
 		if down.InDoubt {
-			return unavailable.problem("the connection to the order store was lost, the change may have been stored; repeat the call with the same Idempotency-Key to find out")
+			return unavailable.problem("lost the connection to the order store, so the change may have been stored; retry with the same Idempotency-Key")
 		}
-		return unavailable.problem("the order store is not available now and nothing was changed; try again")
+		return unavailable.problem("the order store is unavailable and nothing was changed; retry later")
 	case ctx.Err() != nil && errors.Is(err, ctx.Err()):
 		return nil
 	default:
 		a.log.ErrorContext(ctx, "order API: request failed", slog.Any("error", err), slog.String("instance", instance))
-		return internalFault.problem("the request could not be served; the reason is in the log of the order service, with this instance")
+		return internalFault.problem("the request failed; search the order service log for this instance ID")
 	}
 }

@@ -15,7 +15,7 @@ func pathID(r *http.Request) (int64, error) {
 	text := r.PathValue("id")
 	id, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || id < 1 || strconv.FormatInt(id, 10) != text {
-		return 0, invalid(false, []order.Problem{{Field: "id", Detail: "must be an order number, a positive whole number"}})
+		return 0, invalid(false, []order.Problem{{Field: "id", Detail: "must be an order ID (a positive integer)"}})
 	}
 	return id, nil
 }
@@ -24,12 +24,12 @@ func pathID(r *http.Request) (int64, error) {
 func filterOf(raw string) (order.Filter, error) {
 	var (
 		f   order.Filter
-		bad faults
+		bad validator
 	)
 	// Avoid url.URL.Query, which would change the filter by silently dropping malformed parameters.
 	query, err := url.ParseQuery(raw)
 	if err != nil {
-		bad.report("query", "is not a valid query string; encode the values")
+		bad.report("query", "is not a valid query string; percent-encode the values")
 		return f, bad.err(false)
 	}
 	if len(query) > maxNames {
@@ -39,13 +39,13 @@ func filterOf(raw string) (order.Filter, error) {
 	number := func(name string, most int64) int64 {
 		n, err := strconv.ParseInt(query.Get(name), 10, 64)
 		if err != nil || n < 1 || n > most {
-			bad.report(name, "must be a whole number from 1 to %d", most)
+			bad.report(name, "must be an integer from 1 to %d", most)
 		}
 		return n
 	}
 	for name, values := range query {
 		if len(values) > 1 {
-			bad.report(name, "is given more than once")
+			bad.report(name, "is specified more than once")
 		}
 		switch value := values[0]; name {
 		case "limit":
@@ -65,11 +65,11 @@ func filterOf(raw string) (order.Filter, error) {
 			f.CustomerID = value
 		case "attention":
 			if value != "true" {
-				bad.report(name, "must be true, or left out")
+				bad.report(name, "must be true or omitted")
 			}
 			f.Attention = true
 		default:
-			bad.report(name, "is not a known parameter; known are limit, before, status, customerId, attention")
+			bad.report(name, "is not a known parameter; valid parameters are limit, before, status, customerId, attention")
 		}
 	}
 	slices.SortFunc(bad.list, func(x, y order.Problem) int { return strings.Compare(x.Field, y.Field) })

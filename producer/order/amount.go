@@ -39,11 +39,11 @@ func ParseAmount(text string, scale int) (Amount, error) {
 	}
 	fraction = strings.TrimRight(fraction, "0")
 	if len(fraction) > scale {
-		return Amount{}, &AmountError{Detail: fmt.Sprintf("has %d digits behind the point, %d are allowed", len(fraction), scale)}
+		return Amount{}, &AmountError{Detail: fmt.Sprintf("has %d decimal places, the limit is %d", len(fraction), scale)}
 	}
 	whole = strings.TrimLeft(whole, "0")
 	if len(whole) > MaxIntegerDigits {
-		return Amount{}, &AmountError{Detail: fmt.Sprintf("has %d digits before the point, %d are allowed", len(whole), MaxIntegerDigits)}
+		return Amount{}, &AmountError{Detail: fmt.Sprintf("has %d integer digits, the limit is %d", len(whole), MaxIntegerDigits)}
 	}
 	if whole == "" {
 		whole = "0"
@@ -75,7 +75,7 @@ func decimalDigits(text string) (whole, fraction string, err error) {
 	// valid amount.
 	exponent, err := strconv.Atoi(exponentText)
 	if err != nil || exponent < -99 || exponent > 99 {
-		return "", "", &AmountError{Detail: "has an exponent that is not a number from -99 to 99"}
+		return "", "", &AmountError{Detail: "must have an exponent between -99 and 99"}
 	}
 	return shift(whole, fraction, exponent)
 }

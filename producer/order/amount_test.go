@@ -53,11 +53,11 @@ func TestParseAmount_RejectsInvalidInput(t *testing.T) {
 		scale  int
 		detail string
 	}{
-		{"99.999", 2, "3 digits behind the point, 2 are allowed"},
-		{"0.5", 0, "1 digits behind the point, 0 are allowed"},
-		{"1e-3", 2, "3 digits behind the point"},
-		{"1000000000000000", 2, "16 digits before the point"},
-		{"1e15", 2, "16 digits before the point"},
+		{"99.999", 2, "3 decimal places, the limit is 2"},
+		{"0.5", 0, "1 decimal places, the limit is 0"},
+		{"1e-3", 2, "3 decimal places"},
+		{"1000000000000000", 2, "16 integer digits"},
+		{"1e15", 2, "16 integer digits"},
 		{"-1", 2, "negative"},
 		{"-0", 2, "negative"},
 		{"", 2, "not a decimal number"},

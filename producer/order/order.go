@@ -75,10 +75,10 @@ func (n New) Validate() error {
 		report("customerId", "%s", detail)
 	}
 	if !n.Amount.Positive() {
-		report("totalAmount", "must be above 0")
+		report("totalAmount", "must be greater than 0")
 	}
 	if len(n.Currency) != 3 || strings.ContainsFunc(n.Currency, func(r rune) bool { return r < 'A' || r > 'Z' }) {
-		report("currency", "must be an ISO 4217 code of three capital letters, such as EUR")
+		report("currency", "must be a three-letter uppercase ISO 4217 code, such as EUR")
 	}
 	if n.ShippingType != Domestic && n.ShippingType != International {
 		report("shippingType", "must be %q or %q", Domestic, International)
@@ -110,7 +110,7 @@ func checkPrintable(s string, limit int) string {
 	case n > limit:
 		return fmt.Sprintf("has %d characters, the limit is %d", n, limit)
 	case strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return "must contain printable characters only"
+		return "must contain only printable characters"
 	}
 	return ""
 }
@@ -145,7 +145,7 @@ func CommandFor(to Status) (Trigger, error) {
 	}
 	return "", &InvalidError{Problems: []Problem{{
 		Field:  "status",
-		Detail: fmt.Sprintf("must be %s or %s; the other statuses follow from the saga, or from canceling the order", StatusShipped, StatusDelivered),
+		Detail: fmt.Sprintf("must be %s or %s; other statuses are set by the saga or by canceling the order", StatusShipped, StatusDelivered),
 	}}}
 }
 
@@ -158,9 +158,9 @@ type OpenError struct {
 
 func (e *OpenError) Error() string {
 	if e.Attention != "" {
-		return fmt.Sprintf("order %d needs attention (%s): settle that before it is deleted", e.OrderID, e.Attention)
+		return fmt.Sprintf("order %d needs attention (%s): resolve it before deleting the order", e.OrderID, e.Attention)
 	}
-	return fmt.Sprintf("order %d is %s and something is still to come: only DELIVERED, CANCELED and REJECTED orders can be deleted", e.OrderID, e.Status)
+	return fmt.Sprintf("order %d is %s: only DELIVERED, CANCELED and REJECTED orders can be deleted", e.OrderID, e.Status)
 }
 
 // Deletable returns an *OpenError if the order could still trigger calls or requires operator

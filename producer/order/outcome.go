@@ -64,7 +64,7 @@ func (o Order) ended(kind Trigger) Order {
 	case move:
 		o.Status = c.to
 	case attention:
-		o.Attention = fmt.Sprintf("%s arrived while the order was %s", kind, o.Status)
+		o.Attention = fmt.Sprintf("received %s while the order was %s", kind, o.Status)
 	}
 	return o
 }

@@ -55,7 +55,7 @@ const (
 )
 
 // ErrKeyReused is returned when an Idempotency-Key was already used for a different request.
-var ErrKeyReused = errors.New("order: this Idempotency-Key belongs to a call with other content; take a new key")
+var ErrKeyReused = errors.New("order: Idempotency-Key was already used for a different request")
 
 // NotFoundError indicates that the order does not exist or was deleted.
 type NotFoundError struct{ OrderID int64 }
@@ -71,7 +71,7 @@ type UnavailableError struct {
 
 func (e *UnavailableError) Error() string {
 	if e.InDoubt {
-		return "order: store lost during commit, the change may be stored: " + e.Err.Error()
+		return "order: connection lost during commit, outcome unknown: " + e.Err.Error()
 	}
 	return "order: store unavailable, nothing was changed: " + e.Err.Error()
 }

@@ -30,7 +30,7 @@ func ParseStatus(s string) (Status, error) {
 	if slices.Contains(statuses, Status(s)) {
 		return Status(s), nil
 	}
-	return "", fmt.Errorf("order: unknown status %q, known are %v", s, statuses)
+	return "", fmt.Errorf("order: unknown status %q, must be one of %v", s, statuses)
 }
 
 // Final reports whether s is a terminal status.
@@ -128,9 +128,9 @@ type TransitionError struct {
 
 func (e *TransitionError) Error() string {
 	if e.Forgotten {
-		return fmt.Sprintf("order %d is too old for %s: what was done for it is older than the retention; undo it by hand at the destinations", e.OrderID, e.Trigger)
+		return fmt.Sprintf("order %d is too old for %s: its history is past the retention period; undo its steps manually at the destinations", e.OrderID, e.Trigger)
 	}
-	return fmt.Sprintf("order %d is %s: %s is not possible%s", e.OrderID, e.Status, e.Trigger, e.advice())
+	return fmt.Sprintf("order %d is %s: %s is not allowed%s", e.OrderID, e.Status, e.Trigger, e.advice())
 }
 
 func (e *TransitionError) advice() string {
@@ -143,5 +143,5 @@ func (e *TransitionError) advice() string {
 	if e.Status == StatusPending && e.Trigger == Ship {
 		return "; wait until it is CONFIRMED"
 	}
-	return "; an order has to be " + strings.Join(from, " or ") + " for it"
+	return "; the order must be " + strings.Join(from, " or ")
 }

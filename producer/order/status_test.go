@@ -177,7 +177,7 @@ func TestTransitionError_ListsAllowedStatuses(t *testing.T) {
 	_, _, err := orderIn(order.StatusPending).Command(order.Ship)
 	require.ErrorContains(t, err, "wait until it is CONFIRMED")
 	_, _, err = orderIn(order.StatusDelivered).Command(order.Cancel)
-	require.ErrorContains(t, err, "is DELIVERED: Cancel is not possible; an order has to be PENDING or CONFIRMED for it")
+	require.ErrorContains(t, err, "is DELIVERED: Cancel is not allowed; the order must be PENDING or CONFIRMED")
 }
 
 func TestDeletable(t *testing.T) {

@@ -80,13 +80,13 @@ func (e *Event) check() []string {
 		problems = append(problems, fmt.Sprintf(format, args...))
 	}
 	if e.ID != uuid.Nil && (e.ID.Version() != 7 || e.ID.Variant() != uuid.RFC4122) {
-		report("id %s is not a UUIDv7; leave it zero and the database makes one", e.ID)
+		report("ID %s is not a UUIDv7; leave it zero to have the database generate one", e.ID)
 	}
 	if !isAggregateType(e.AggregateType) {
 		report("aggregate type %s does not match %s", clip(e.AggregateType), aggregateTypeRule)
 	}
 	if problem := checkText(e.AggregateID, MaxAggregateID); problem != "" {
-		report("aggregate id %s", problem)
+		report("aggregate ID %s", problem)
 	}
 	if problem := checkText(e.Type, MaxType); problem != "" {
 		report("type %s", problem)

@@ -58,6 +58,6 @@ func ExampleInvalidError() {
 		}
 	}
 	// Output:
-	// event 0: aggregate id is empty
+	// event 0: aggregate ID is empty
 	// event 0: payload is nil
 }

@@ -194,7 +194,7 @@ func TestWrite_FieldLimits(t *testing.T) {
 
 	edits := map[string]func(*outbox.Event){
 		"aggregate type": func(e *outbox.Event) { e.AggregateType += "t" },
-		"aggregate id":   func(e *outbox.Event) { e.AggregateID += "i" },
+		"aggregate ID":   func(e *outbox.Event) { e.AggregateID += "i" },
 		"type":           func(e *outbox.Event) { e.Type += "y" },
 		"payload":        func(e *outbox.Event) { e.Payload = append(e.Payload, 0) },
 		"trace parent":   func(e *outbox.Event) { e.TraceParent += "p" },
@@ -293,12 +293,12 @@ func TestMakePartitions(t *testing.T) {
 	pool := setup(t, outbox.Table{})
 	made, err := outbox.Table{}.MakePartitions(t.Context(), pool, 14)
 	require.NoError(t, err)
-	require.Zero(t, made, "the DDL made them")
+	require.Zero(t, made, "the DDL already created them")
 
 	results, failures := make([]int, 4), make([]error, 4)
 	testkit.AtOnce(t, len(results), func(i int) { results[i], failures[i] = outbox.Table{}.MakePartitions(t.Context(), pool, 20) })
 	require.NoError(t, errors.Join(failures...))
-	require.Equal(t, 6, results[0]+results[1]+results[2]+results[3], "made once between them")
+	require.Equal(t, 6, results[0]+results[1]+results[2]+results[3], "concurrent calls create each partition once")
 
 	_, err = outbox.Table{}.MakePartitions(t.Context(), pool, 367)
 	requireCode(t, errors.Unwrap(err), "22023", "too many days")

@@ -21,7 +21,7 @@ const (
 
 // ErrDuplicate is returned when an event with the same ID already exists in the table. The
 // transaction is aborted.
-var ErrDuplicate = errors.New("outbox: an event with this id is already in the table; roll back and look whether the first one is what you meant")
+var ErrDuplicate = errors.New("outbox: duplicate event ID; roll back and check whether the existing event is the intended one")
 
 // Table is an outbox table. The zero value is orders.outbox.
 type Table struct {
@@ -75,7 +75,7 @@ func (t Table) Insert(events ...Event) (sql string, args []any, err error) {
 		return "", nil, err
 	}
 	if len(events) == 0 || len(events) > MaxEvents {
-		return "", nil, fmt.Errorf("outbox: %d events in one insert, allowed are 1 to %d; write in several calls of the same transaction", len(events), MaxEvents)
+		return "", nil, fmt.Errorf("outbox: got %d events, want 1 to %d per insert; split larger batches across calls in the same transaction", len(events), MaxEvents)
 	}
 	if err := checkAll(events); err != nil {
 		return "", nil, err
@@ -168,7 +168,7 @@ func (t Table) MakePartitions(ctx context.Context, db Querier, days int) (int, e
 	}
 	var made int
 	if err := db.QueryRow(ctx, "SELECT "+t.function(t.Name+"_make_partitions")+"($1)", days).Scan(&made); err != nil {
-		return 0, fmt.Errorf("outbox: make partitions of %s.%s: %w", t.Schema, t.Name, err)
+		return 0, fmt.Errorf("outbox: create partitions for %s.%s: %w", t.Schema, t.Name, err)
 	}
 	return made, nil
 }

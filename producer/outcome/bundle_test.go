@@ -173,7 +173,7 @@ func (b *bundle) start(cfg outcome.Config) (stop func()) {
 	stop = func() {
 		once.Do(func() {
 			cancel()
-			require.NoError(b.T, testkit.Receive(b.T, done, "the consumer's end"))
+			require.NoError(b.T, testkit.Receive(b.T, done, "the consumer to exit"))
 		})
 	}
 	b.Cleanup(stop)

@@ -120,9 +120,9 @@ func (c *consumer) undecodable(ctx context.Context, r *kgo.Record, err error) er
 
 func (c *consumer) deadLetter(ctx context.Context, r *kgo.Record, why error) error {
 	if failed := c.cfg.DeadLetter(ctx, r, why); failed != nil {
-		return fmt.Errorf("store a dead letter: %w", failed)
+		return fmt.Errorf("store dead letter: %w", failed)
 	}
-	c.cfg.Logger.ErrorContext(ctx, "outcomes: a record became a dead letter", "partition", r.Partition, "offset", r.Offset, "error", why)
+	c.cfg.Logger.ErrorContext(ctx, "dead-lettered saga outcome", "partition", r.Partition, "offset", r.Offset, "error", why)
 	return nil
 }
 
@@ -168,7 +168,7 @@ func Read(ctx context.Context, d Decoder, r *kgo.Record) (order.Outcome, error) 
 	out, err := Of(message)
 	// Saga events share one layout, so a reassigned schema ID would turn one outcome into another.
 	if header := order.Trigger(topicread.Header(r, schemas.HeaderEventType)); err == nil && header != "" && header != out.Kind {
-		return order.Outcome{}, fmt.Errorf("the event type is %s, but the schema id is that of %s", header, out.Kind)
+		return order.Outcome{}, fmt.Errorf("the event type is %s, but the schema ID refers to %s", header, out.Kind)
 	}
 	return out, err
 }
@@ -178,7 +178,7 @@ func Read(ctx context.Context, d Decoder, r *kgo.Record) (order.Outcome, error) 
 func Of(message schemas.Event) (order.Outcome, error) {
 	event, ok := message.(*schemas.SagaEvent)
 	if !ok {
-		return order.Outcome{}, fmt.Errorf("the value is not a saga event but %T", message)
+		return order.Outcome{}, fmt.Errorf("expected a saga event, got %T", message)
 	}
 	id, err := strconv.ParseInt(event.AggregateID, 10, 64)
 	if err != nil {

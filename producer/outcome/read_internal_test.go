@@ -20,5 +20,5 @@ func TestRead_RejectsReassignedSchemaID(t *testing.T) {
 	t.Parallel()
 	record := &kgo.Record{Headers: []kgo.RecordHeader{{Key: schemas.HeaderEventType, Value: []byte("SagaCompleted")}}}
 	_, err := Read(t.Context(), compensatedDecoder{}, record)
-	require.ErrorContains(t, err, "schema id is that of SagaCompensated")
+	require.ErrorContains(t, err, "schema ID refers to SagaCompensated")
 }

@@ -1,18 +1,18 @@
--- What roles may do in schema orders; granted after every migration. These are group roles without login: grant them to the roles that log in.
--- Roles belong to the server, so they may exist already. Where this role may not create roles, those that are missing are left out.
+-- Privileges on the orders schema, applied after every migration. Grant these NOLOGIN group roles to your login roles.
+-- Roles are cluster-wide, so they may already exist. Missing roles are skipped if the current user lacks CREATEROLE.
 DO $grants$
 DECLARE
-	wanted text;
+	role_name text;
 BEGIN
 	PERFORM pg_advisory_xact_lock(hashtextextended('ebb grants', 0));
-	FOREACH wanted IN ARRAY ARRAY['ebb_producer', 'ebb_cdc'] LOOP
-		CONTINUE WHEN EXISTS (SELECT FROM pg_roles WHERE rolname = wanted);
+	FOREACH role_name IN ARRAY ARRAY['ebb_producer', 'ebb_cdc'] LOOP
+		CONTINUE WHEN EXISTS (SELECT FROM pg_roles WHERE rolname = role_name);
 		BEGIN
-			EXECUTE format('CREATE ROLE %I NOLOGIN', wanted);
+			EXECUTE format('CREATE ROLE %I NOLOGIN', role_name);
 		EXCEPTION
 			WHEN duplicate_object OR unique_violation THEN NULL;
 			WHEN insufficient_privilege THEN
-				RAISE NOTICE 'role % was not made: this role may not make roles', wanted;
+				RAISE NOTICE 'skipped role %: permission denied to create role', role_name;
 		END;
 	END LOOP;
 
@@ -23,8 +23,8 @@ BEGIN
 		GRANT SELECT, INSERT, UPDATE, DELETE ON orders.request_keys TO ebb_producer;
 		GRANT EXECUTE ON FUNCTION orders.outbox_make_partitions(int) TO ebb_producer;
 	END IF;
-	-- The role that logs in for change data capture needs REPLICATION itself:
-	-- that attribute is not inherited.
+	-- The login role for change data capture needs its own REPLICATION attribute,
+	-- which is not inherited.
 	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_cdc') THEN
 		GRANT USAGE ON SCHEMA orders TO ebb_cdc;
 		GRANT SELECT ON orders.outbox TO ebb_cdc;

@@ -23,7 +23,7 @@ func (s *Store) Maintain(ctx context.Context) error {
 	if err != nil {
 		return classify(fmt.Errorf("maintain orders: purge request keys: %w", err))
 	}
-	s.log.DebugContext(ctx, "orders: maintained", slog.Int("partitions_made", made), slog.Int64("keys_purged", purged))
+	s.log.DebugContext(ctx, "order maintenance finished", slog.Int("partitions_made", made), slog.Int64("keys_purged", purged))
 	return nil
 }
 

@@ -59,7 +59,7 @@ func (s *Store) awaitRunning(ctx context.Context) error {
 	err := s.pool.QueryRow(ctx, "SELECT ARRAY("+writingSQL+")").Scan(&running)
 	for wait := time.Millisecond; err == nil && len(running) > 0; wait = min(2*wait, time.Second) {
 		if !sleep.For(ctx, wait) {
-			return &order.UnavailableError{Err: errors.New("an outcome belongs to an order that is not visible yet, and a transaction that may have created it is still running")}
+			return &order.UnavailableError{Err: errors.New("order is not visible yet: the transaction that created it may still be running")}
 		}
 		err = s.pool.QueryRow(ctx, "SELECT ARRAY("+writingSQL+" AND l.transactionid::text = ANY ($1))", running).Scan(&running)
 	}

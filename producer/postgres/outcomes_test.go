@@ -70,7 +70,7 @@ func TestApplyOutcomes_Batch(t *testing.T) {
 
 	again, err := store.ApplyOutcomes(t.Context(), batch)
 	require.NoError(t, err)
-	require.ElementsMatch(t, []order.Status{order.StatusConfirmed, order.StatusRejected, order.StatusCanceled}, ended, "each end is reported once")
+	require.ElementsMatch(t, []order.Status{order.StatusConfirmed, order.StatusRejected, order.StatusCanceled}, ended, "each finished order is reported once")
 	for i, effect := range again {
 		require.NotEqual(t, order.Applied, effect, "outcome %d", i)
 	}

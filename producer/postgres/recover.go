@@ -50,7 +50,7 @@ func (s *Store) Rebuild(ctx context.Context, lost []LostEvent) (Rebuilt, error) 
 func (s *Store) writeAgain(ctx context.Context, e LostEvent, o *schemas.OrderCreated, out *Rebuilt) error {
 	scale, ok := schemas.CurrencyScale(o.Currency)
 	if !ok {
-		return fmt.Errorf("order %d: its currency of %d letters is unknown", o.OrderID, len(o.Currency))
+		return fmt.Errorf("order %d: unknown currency code of length %d", o.OrderID, len(o.Currency))
 	}
 	amount, err := schemas.FormatDecimal(o.TotalAmount, scale)
 	if err != nil {
@@ -61,7 +61,7 @@ func (s *Store) writeAgain(ctx context.Context, e LostEvent, o *schemas.OrderCre
 		OVERRIDING SYSTEM VALUE VALUES ($1, $2, $3::text::numeric, $4, $5, $6, $7, $8::text::uuid, $9, $9) ON CONFLICT DO NOTHING`,
 		o.OrderID, o.CustomerID, amount, scale, o.Currency, o.ShippingType, max(e.Version, 1), e.ID, o.CreatedAt)
 	if err != nil {
-		return fmt.Errorf("write order %d again: %w", o.OrderID, err)
+		return fmt.Errorf("restore order %d: %w", o.OrderID, err)
 	}
 	if tag.RowsAffected() == 1 {
 		out.Written++
@@ -81,7 +81,7 @@ func (s *Store) moveAgain(ctx context.Context, id, version int64, to order.Statu
 	tag, err := s.pool.Exec(ctx, `UPDATE orders.orders SET status = $3, version = $2, updated_at = greatest(updated_at, $4)
 		WHERE id = $1 AND version < $2`, id, version, string(to), at)
 	if err != nil {
-		return fmt.Errorf("move order %d again: %w", id, err)
+		return fmt.Errorf("restore status of order %d: %w", id, err)
 	}
 	out.Moved += int(tag.RowsAffected())
 	return nil
@@ -95,7 +95,7 @@ func (s *Store) SkipIDs(ctx context.Context, id, gap int64) (next int64, err err
 			(SELECT coalesce(max(id), 0) FROM orders.orders), (SELECT last_value FROM orders.orders_id_seq)) + $2)`, id, gap).Scan(&next)
 	})
 	if err != nil {
-		return 0, fmt.Errorf("move the ids of orders: %w", classify(err))
+		return 0, fmt.Errorf("advance order ID sequence: %w", classify(err))
 	}
 	return next + 1, nil
 }

@@ -222,7 +222,7 @@ func queueResponse(b *pgx.Batch, r order.Request, result order.Result) {
 func parseEventID(text string) (uuid.UUID, error) {
 	id, err := uuid.Parse(text)
 	if err != nil {
-		return id, fmt.Errorf("event id of a stored order: %w", err)
+		return id, fmt.Errorf("parse stored event ID: %w", err)
 	}
 	return id, nil
 }

@@ -67,7 +67,7 @@ func (c Config) withDefaults() (Config, error) {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	if err := errors.Join(problems...); err != nil {
-		return c, fmt.Errorf("order store: configuration: %w", err)
+		return c, fmt.Errorf("order store: invalid config: %w", err)
 	}
 	return c, nil
 }
@@ -115,7 +115,7 @@ func endContext(ctx context.Context) (context.Context, context.CancelFunc) {
 func (s *Store) inTx(ctx context.Context, at step, ask func(*pgx.Batch), work func(tx pgx.Tx, last *pgx.Batch) error) error {
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
-		return classify(fmt.Errorf("begin: %w", err))
+		return classify(fmt.Errorf("begin transaction: %w", err))
 	}
 	defer conn.Release()
 	first, last := &pgx.Batch{}, &pgx.Batch{}
@@ -348,7 +348,7 @@ func (s *Store) List(ctx context.Context, f order.Filter) ([]order.Order, int64,
 	case limit == 0:
 		limit = order.DefaultLimit
 	case limit < 0 || limit > order.MaxLimit:
-		return nil, 0, &order.InvalidError{Problems: []order.Problem{{Field: "limit", Detail: fmt.Sprintf("must be 1 to %d", order.MaxLimit)}}}
+		return nil, 0, &order.InvalidError{Problems: []order.Problem{{Field: "limit", Detail: fmt.Sprintf("must be between 1 and %d", order.MaxLimit)}}}
 	}
 	found, err := listOrders(ctx, s.pool, f, limit+1)
 	if err != nil {

@@ -232,7 +232,7 @@ func TestCancel_RejectedAfterSagaPurge(t *testing.T) {
 	_, err = store.Cancel(t.Context(), o.ID, "no longer wanted", order.Request{})
 	var rejected *order.TransitionError
 	require.ErrorAs(t, err, &rejected)
-	require.ErrorContains(t, err, "older than the retention")
+	require.ErrorContains(t, err, "past the retention period")
 	now, err := store.Get(t.Context(), o.ID)
 	require.NoError(t, err)
 	require.Equal(t, order.StatusPending, now.Status)
@@ -325,7 +325,7 @@ func TestSoftDelete_RejectsOpenOrder(t *testing.T) {
 
 	effects, err := b.store.ApplyOutcomes(t.Context(), []order.Outcome{{OrderID: o.ID, SagaID: o.CreatedEvent, Kind: order.SagaParked, Revision: 9}})
 	require.NoError(t, err)
-	require.Equal(t, []order.Effect{order.Applied}, effects, "news still reaches a deleted order")
+	require.Equal(t, []order.Effect{order.Applied}, effects, "outcomes still apply to a deleted order")
 }
 
 func TestConfig_ReportsAllErrors(t *testing.T) {
@@ -341,7 +341,7 @@ func TestUnavailable(t *testing.T) {
 	b := setup(t)
 	o := b.create(t)
 
-	t.Run("connection cut in the middle", func(t *testing.T) {
+	t.Run("connection lost mid-transaction", func(t *testing.T) {
 		b := bundle{store: nil, pool: testkit.Pool(t, b.dsn)}
 		cutting, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: cuttingEncoder{pool: b.pool}})
 		require.NoError(t, err)
@@ -350,7 +350,7 @@ func TestUnavailable(t *testing.T) {
 		require.ErrorAs(t, err, &gone)
 		require.False(t, gone.InDoubt)
 	})
-	t.Run("frozen until the server has given it up", func(t *testing.T) {
+	t.Run("frozen until the server times out", func(t *testing.T) {
 		cfg := b.pool.Config()
 		cfg.ConnConfig.RuntimeParams["idle_in_transaction_session_timeout"] = "20"
 		pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
@@ -363,7 +363,7 @@ func TestUnavailable(t *testing.T) {
 		require.ErrorAs(t, err, &gone)
 		require.False(t, gone.InDoubt)
 	})
-	t.Run("nothing listens", func(t *testing.T) {
+	t.Run("connection refused", func(t *testing.T) {
 		pool := testkit.Pool(t, "postgres://nobody@127.0.0.1:1/none?connect_timeout=5")
 		store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
 		require.NoError(t, err)

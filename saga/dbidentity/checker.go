@@ -184,7 +184,7 @@ func (c *Checker) Run(ctx context.Context) error {
 		case errors.As(err, &rejected):
 			return err
 		}
-		blind.Observe(ctx, c.cfg.Logger, err, "the database cannot be compared with Kafka")
+		blind.Observe(ctx, c.cfg.Logger, err, "failed to verify database identity")
 		if err != nil {
 			retry.Reset(min(time.Second, c.cfg.Every))
 		}
@@ -223,7 +223,7 @@ func (c *Checker) Verified() error {
 	if c.verified != nil {
 		return nil
 	}
-	return fmt.Errorf("waiting to compare the database with Kafka: %w", c.last)
+	return fmt.Errorf("waiting to verify database identity: %w", c.last)
 }
 
 // Verify runs a check immediately. It is intended for readers that verify the database each time
@@ -246,7 +246,7 @@ func (c *Checker) verify(ctx context.Context) error {
 			c.number, c.token = id.Number, id.Token
 		}
 		if c.verified == nil {
-			c.cfg.Logger.Info("the database is the one that Kafka knows", "server", server.String(), "identity", c.number)
+			c.cfg.Logger.Info("database identity verified", "server", server.String(), "identity", c.number)
 		}
 		c.verified, c.last = &server, nil
 		select {
@@ -281,7 +281,7 @@ func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 		return server, nil, err
 	}
 	if kafkaErr != nil && c.cfg.Lenient && id != nil && id.Done && id.Server.same(server) && (c.number == 0 || c.number == id.Number) {
-		c.cfg.Logger.WarnContext(ctx, "Kafka does not answer: the database was not compared with it", "error", kafkaErr)
+		c.cfg.Logger.WarnContext(ctx, "database identity not verified: Kafka is unreachable", "error", kafkaErr)
 		return server, id, nil
 	}
 	if kafkaErr != nil {
@@ -350,24 +350,24 @@ func (c *Checker) readKafka(ctx context.Context) (*published, uuid.UUID, error) 
 func (c *Checker) compare(server Server, id *Identity, known *published, topic uuid.UUID) error {
 	switch {
 	case id == nil:
-		return reject(OtherDatabase, "Kafka belongs to installation %s, and this database has never been in use", known.Installation)
+		return reject(OtherDatabase, "Kafka belongs to installation %s, but this database has never been used", known.Installation)
 	case known != nil && known.Installation != id.Installation:
-		return reject(OtherDatabase, "Kafka belongs to installation %s, and this database to installation %s", known.Installation, id.Installation)
+		return reject(OtherDatabase, "Kafka belongs to installation %s, but this database belongs to installation %s", known.Installation, id.Installation)
 	case !id.Done:
-		return reject(Unfinished, "a recovery is unfinished (database identity %d)", id.Number)
+		return reject(Unfinished, "a recovery has not finished (database identity %d)", id.Number)
 	case c.number != 0 && (id.Number != c.number || id.Token != c.token):
-		return reject(Recovered, "the database was recovered while this process ran: its identity is %d, and not %d", id.Number, c.number)
+		return reject(Recovered, "the database was recovered while this process was running: its identity is %d, expected %d", id.Number, c.number)
 	case !id.Server.same(server):
-		return reject(ServerChanged, "the saga store was accepted on %s, and this is %s: it was restored, failed over or copied", id.Server, server)
+		return reject(ServerChanged, "the saga store was registered on %s but is now on %s: it was restored, failed over or copied", id.Server, server)
 	case id.Kafka != topic:
-		return reject(OtherKafka, "the saga store belongs to another Kafka, or topic %s was deleted: is this a copy of the database?", c.cfg.Topic)
+		return reject(OtherKafka, "the saga store belongs to another Kafka cluster, or topic %s was deleted; this database may be a copy", c.cfg.Topic)
 	case known == nil:
 		return nil // the first service exited before publishing the identity
 	case known.Number > id.Number || known.Number == id.Number && known.Token != id.Token:
-		return reject(Superseded, "Kafka knows database identity %d, and this is %d: it was restored from before a recovery, or is a copy of it",
+		return reject(Superseded, "Kafka has database identity %d, but this database has %d: it is a backup or copy from before a recovery",
 			known.Number, id.Number)
 	case known.Number < id.Number:
-		return reject(OtherKafka, "this is database identity %d, and Kafka only knows %d: Kafka was restored to an older state", id.Number, known.Number)
+		return reject(OtherKafka, "this database has identity %d, but the latest in Kafka is %d: Kafka was restored to an earlier state", id.Number, known.Number)
 	}
 	return nil
 }
@@ -382,11 +382,11 @@ func (c *Checker) claimDatabase(ctx context.Context, server Server) (*Identity, 
 	if err != nil {
 		return nil, err
 	}
-	_, err = c.conn.Exec(ctx, `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, oids, reason, done_at)
-		VALUES (1, $1::text::uuid, $2, $3, $4::text::uuid, $5, 'the first role that ran', clock_timestamp()) ON CONFLICT DO NOTHING`,
+	_, err = c.conn.Exec(ctx, `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, oids, reason, finished_at)
+		VALUES (1, $1::text::uuid, $2, $3, $4::text::uuid, $5, 'first service start', clock_timestamp()) ON CONFLICT DO NOTHING`,
 		uuid.NewString(), server.SystemID, server.Timeline, topic.String(), server.Database)
 	if err != nil {
-		return nil, fmt.Errorf("take the database: %w", err)
+		return nil, fmt.Errorf("claim database: %w", err)
 	}
 	return ReadIdentity(ctx, c.conn)
 }

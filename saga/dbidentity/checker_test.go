@@ -108,7 +108,7 @@ func (b *bundle) topicID() [16]byte {
 func TestG12_FirstServiceClaimsDatabase(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	require.NoError(t, b.guard(func(c *dbidentity.Config) { c.ReadOnly = true }).Verify(t.Context()), "no role has used it")
+	require.NoError(t, b.guard(func(c *dbidentity.Config) { c.ReadOnly = true }).Verify(t.Context()), "no service has used the database")
 	require.NoError(t, b.guard().Verify(t.Context()))
 	require.NoError(t, b.guard().Verify(t.Context()))
 	id, err := dbidentity.ReadIdentity(t.Context(), b.pool)
@@ -138,7 +138,7 @@ func TestG12_ConcurrentClaims(t *testing.T) {
 			}
 		})
 		checking := b.guard(func(c *dbidentity.Config) { c.Options = []kgo.Opt{kgo.WithHooks(claim)} })
-		require.NoError(t, checking.Verify(t.Context()), "claimed after answer %d", moment)
+		require.NoError(t, checking.Verify(t.Context()), "claimed after response %d", moment)
 		last = answers.Swap(1000) < int32(moment) // ignore later responses
 	}
 }
@@ -156,7 +156,7 @@ func TestG12_RejectsMismatchedDatabase(t *testing.T) {
 		},
 		dbidentity.OtherKafka:    func(b *bundle) { b.exec("UPDATE ebb.database_identities SET kafka = gen_random_uuid()") },
 		dbidentity.OtherDatabase: func(b *bundle) { b.exec("DELETE FROM ebb.database_identities") },
-		dbidentity.Unfinished:    func(b *bundle) { b.exec("UPDATE ebb.database_identities SET done_at = NULL") },
+		dbidentity.Unfinished:    func(b *bundle) { b.exec("UPDATE ebb.database_identities SET finished_at = NULL") },
 	} {
 		t.Run(string(code), func(t *testing.T) {
 			t.Parallel()
@@ -181,7 +181,7 @@ func TestChecker_IgnoresForeignRecordsAndOffsets(t *testing.T) {
 	require.NoError(t, b.guard().Verify(t.Context()))
 	b.commit(7, groupconsumer.Metadata(b.topicID()))
 	b.rejected(dbidentity.SetBack)
-	b.exec("INSERT INTO ebb.offsets (reader, topic, topic_id, partition, next_offset) VALUES ('ebb.compensator', $1, $2, 1, 7)", eventTopic, pgtype.UUID{Bytes: b.topicID(), Valid: true})
+	b.exec("INSERT INTO ebb.offsets (consumer_group, topic, topic_id, partition, next_offset) VALUES ('ebb.compensator', $1, $2, 1, 7)", eventTopic, pgtype.UUID{Bytes: b.topicID(), Valid: true})
 	require.NoError(t, b.guard().Verify(t.Context()))
 }
 
@@ -196,14 +196,14 @@ func TestG12_PoolIsFenced(t *testing.T) {
 	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
-	require.NoError(t, pool.Ping(t.Context()), "open until it is started")
+	require.NoError(t, pool.Ping(t.Context()), "the pool is unguarded before Start")
 
-	b.exec("INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, done_at) VALUES (1, gen_random_uuid(), '17', 1, gen_random_uuid(), now())")
+	b.exec("INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, finished_at) VALUES (1, gen_random_uuid(), '17', 1, gen_random_uuid(), now())")
 	rejectedWith(t, g.Start(t.Context()), dbidentity.ServerChanged)
 	pool.Reset()
 	err = pool.Ping(t.Context())
 	require.ErrorIs(t, err, dbidentity.ErrNotVerified)
-	require.True(t, sagastore.Retryable(err), "nothing that was to be stored is at fault")
+	require.True(t, sagastore.Retryable(err), "the error must not be blamed on the data")
 	require.Error(t, g.Verified())
 }
 
@@ -225,9 +225,9 @@ func TestG12_RecoveryExcludesServices(t *testing.T) {
 		}
 		waiting = b.guard()
 		err := waiting.Verify(t.Context())
-		return err != nil && strings.Contains(err.Error(), "ebb recover is at work"), fmt.Sprint(err)
+		return err != nil && strings.Contains(err.Error(), "ebb recover is running"), fmt.Sprint(err)
 	})
-	require.Empty(t, locked, "the first role still works")
+	require.Empty(t, locked, "the first service is still running")
 	role.Close()
 	require.NoError(t, testkit.Receive(t, locked, "the lock"))
 
@@ -243,7 +243,7 @@ func TestG12_RecoveryExcludesServices(t *testing.T) {
 	require.Equal(t, dbidentity.Unfinished, again.Rejected.Code)
 	same, err := r.Begin(t.Context(), again, dbidentity.Plan{From: time.Now()})
 	require.NoError(t, err)
-	require.Equal(t, id.Token, same.Token, "one that was begun is gone on with")
+	require.Equal(t, id.Token, same.Token, "an unfinished recovery is resumed")
 	b.commit(0, "")
 	require.NoError(t, r.Finish(t.Context(), *id, nil))
 	r.Close()
@@ -259,8 +259,8 @@ func TestG12_ServiceExitsAfterRecovery(t *testing.T) {
 	require.NoError(t, role.Start(t.Context()))
 	ran := make(chan error, 1)
 	go func() { ran <- role.Run(t.Context()) }()
-	b.exec(`INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, installation, done_at)
+	b.exec(`INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, installation, finished_at)
 		SELECT 2, gen_random_uuid(), system_id, timeline, kafka, installation, now() FROM ebb.database_identities`)
-	rejectedWith(t, testkit.Receive(t, ran, "the end of the role"), dbidentity.Recovered)
+	rejectedWith(t, testkit.Receive(t, ran, "service exit"), dbidentity.Recovered)
 	require.NoError(t, context.Cause(t.Context()))
 }

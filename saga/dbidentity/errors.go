@@ -15,7 +15,7 @@ const (
 	ServerChanged Code = "server changed"
 	// SetBack means that Kafka has a committed offset or a published event that is missing from
 	// this database.
-	SetBack Code = "set back"
+	SetBack Code = "rolled back"
 	// Superseded means that Kafka has a later identity, or a different one with the same number, so
 	// this database is outdated or a copy.
 	Superseded Code = "superseded"
@@ -33,7 +33,7 @@ const (
 	// Unfinished means that a recovery has started but not finished.
 	Unfinished Code = "unfinished recovery"
 	// Recovered means that the database was recovered while this process was running.
-	Recovered Code = "recovered meanwhile"
+	Recovered Code = "recovered"
 )
 
 // RejectedError reports that using the database could duplicate calls or lose events. The condition
@@ -51,9 +51,9 @@ func (e *RejectedError) Error() string {
 func (e *RejectedError) Fix() string {
 	switch e.Code {
 	case Recovered:
-		return "start this process again"
+		return "restart this process"
 	case OtherDatabase:
-		return "check --dsn and --brokers, or restore a backup of that installation: each installation needs its own Kafka"
+		return "check --dsn and --brokers, or restore a backup of that installation: each installation needs its own Kafka cluster"
 	case InUse:
 		return "check --dsn, or stop those services if this database replaces theirs"
 	}
@@ -74,7 +74,7 @@ var ErrNotVerified error = notVerifiedError{}
 
 type notVerifiedError struct{}
 
-func (notVerifiedError) Error() string { return "the database has not been compared with Kafka yet" }
+func (notVerifiedError) Error() string { return "database identity has not been verified yet" }
 
 // Timeout returns true because the error is transient.
 func (notVerifiedError) Timeout() bool { return true }
@@ -83,4 +83,4 @@ func (notVerifiedError) Timeout() bool { return true }
 func (notVerifiedError) Temporary() bool { return true }
 
 // errRecovering indicates that a recovery is in progress. Services wait for it to finish.
-var errRecovering = errors.New("ebb recover is at work on this database")
+var errRecovering = errors.New("ebb recover is running on this database")

@@ -38,7 +38,7 @@ func (h History) check() error {
 	if len(h.Lost) == 0 || !h.Restarted {
 		return nil
 	}
-	return reject(Unverifiable, "cannot rule out that the database was restored: PostgreSQL has restarted and Kafka has lost %s",
+	return reject(Unverifiable, "the database may have been restored: PostgreSQL has restarted and Kafka has lost %s",
 		strings.Join(h.Lost, ", "))
 }
 

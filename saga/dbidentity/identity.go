@@ -70,7 +70,7 @@ const serverSQL = `SELECT (SELECT system_identifier::text FROM pg_control_system
 // ReadServer returns the server's identity. It fails on a standby that has not been promoted.
 func ReadServer(ctx context.Context, db Database) (s Server, err error) {
 	if err = db.QueryRow(ctx, serverSQL).Scan(&s.SystemID, &s.Timeline, &s.Started, &s.Database); err != nil {
-		return s, fmt.Errorf("identify the server: %w", err)
+		return s, fmt.Errorf("identify server: %w", err)
 	}
 	return s, nil
 }
@@ -80,7 +80,7 @@ func ReadIdentity(ctx context.Context, db Database) (*Identity, error) {
 	var id Identity
 	var token, topic pgtype.UUID
 	var from, until pgtype.Timestamptz
-	err := db.QueryRow(ctx, `SELECT number, token, system_id, timeline, kafka, done_at IS NOT NULL, lost_from, lost_until,
+	err := db.QueryRow(ctx, `SELECT number, token, system_id, timeline, kafka, finished_at IS NOT NULL, lost_from, lost_until,
 			installation, oids, gaps
 		FROM ebb.database_identities ORDER BY number DESC LIMIT 1`).
 		Scan(&id.Number, &token, &id.Server.SystemID, &id.Server.Timeline, &topic, &id.Done, &from, &until,

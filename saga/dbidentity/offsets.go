@@ -46,7 +46,7 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 			continue
 		}
 		if err := errors.Join(response.Err, response.Fetched.Error()); err != nil {
-			return fmt.Errorf("read the offsets of %s: %w", group, err)
+			return fmt.Errorf("read offsets of %s: %w", group, err)
 		}
 		for _, o := range response.Fetched.Offsets().Sorted() {
 			at := known[partition{group, o.Topic, o.Partition}]
@@ -60,8 +60,8 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 			if o.Metadata != groupconsumer.Metadata(id) {
 				continue // set by another tool, or for an earlier topic with this name
 			}
-			return reject(SetBack, "consumer group %s has read %s partition %d up to offset %d, and this database knows of %d: it was restored to an "+
-				"earlier state, or is a copy", group, o.Topic, o.Partition, o.At, at.next)
+			return reject(SetBack, "consumer group %s has consumed %s partition %d up to offset %d, but this database has offset %d: it was restored to an "+
+				"earlier state or is a copy", group, o.Topic, o.Partition, o.At, at.next)
 		}
 	}
 	return nil
@@ -70,7 +70,7 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 // groups returns the consumer groups whose offsets belong in the database. It also derives them
 // from the destinations, because a restored database may have no offsets for them.
 func (c *Checker) groups(ctx context.Context) ([]string, error) {
-	rows, err := c.conn.Query(ctx, "SELECT reader FROM ebb.offsets UNION SELECT 'ebb.' || name FROM ebb.destinations UNION VALUES ('ebb.compensator'), ($1)", Ends)
+	rows, err := c.conn.Query(ctx, "SELECT consumer_group FROM ebb.offsets UNION SELECT 'ebb.' || name FROM ebb.destinations UNION VALUES ('ebb.compensator'), ($1)", Ends)
 	if err != nil {
 		return nil, fmt.Errorf("list consumer groups: %w", err)
 	}
@@ -78,7 +78,7 @@ func (c *Checker) groups(ctx context.Context) ([]string, error) {
 }
 
 func (c *Checker) storedOffsets(ctx context.Context) (map[partition]stored, error) {
-	rows, err := c.conn.Query(ctx, "SELECT reader, topic, partition, topic_id, next_offset FROM ebb.offsets")
+	rows, err := c.conn.Query(ctx, "SELECT consumer_group, topic, partition, topic_id, next_offset FROM ebb.offsets")
 	if err != nil {
 		return nil, fmt.Errorf("read ebb.offsets: %w", err)
 	}

@@ -54,7 +54,7 @@ func (p *presence) join(server Server) error {
 	)
 	if err != nil {
 		cancel()
-		return fmt.Errorf("kafka client: %w", err)
+		return fmt.Errorf("create Kafka client: %w", err)
 	}
 	client.PauseFetchTopics(p.cfg.Topic)
 	p.instance, p.client, p.cancel = server.instance(), client, cancel

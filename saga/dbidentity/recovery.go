@@ -21,9 +21,9 @@ type BusyError struct{ Sessions int }
 
 func (e *BusyError) Error() string {
 	if e.Sessions == 0 {
-		return "roles, or another recovery, work on the database: stop every role, then run `ebb recover` again"
+		return "the database is in use by services or another recovery; stop all services, then rerun `ebb recover`"
 	}
-	return fmt.Sprintf("%d sessions of roles are connected to the database: stop every role, then run `ebb recover` again", e.Sessions)
+	return fmt.Sprintf("%d service sessions are connected to the database; stop all services, then rerun `ebb recover`", e.Sessions)
 }
 
 // State is the result of comparing the database with Kafka.
@@ -149,7 +149,7 @@ func (r *Recovery) Lock(ctx context.Context) error {
 	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock($1)", int64(lockKey)); errors.As(err, &rejected) && rejected.Code == "55P03" { // lock_not_available
 		return &BusyError{}
 	} else if err != nil {
-		return fmt.Errorf("lock the database: %w", err)
+		return fmt.Errorf("lock database: %w", err)
 	}
 	for begun := time.Now(); ; {
 		var sessions int
@@ -198,7 +198,7 @@ func (r *Recovery) Begin(ctx context.Context, s State, p Plan) (*Identity, error
 		number, installation.String(), s.Server.SystemID, s.Server.Timeline, s.Server.Database, topic.String(),
 		pgtype.Timestamptz{Time: p.From, Valid: !p.From.IsZero()}, p.InFlight, p.Gaps, p.Who, p.Reason)
 	if err != nil {
-		return nil, fmt.Errorf("begin the recovery: %w", err)
+		return nil, fmt.Errorf("start recovery: %w", err)
 	}
 	id, err := ReadIdentity(ctx, c.conn)
 	if err != nil {
@@ -229,10 +229,10 @@ func (r *Recovery) Finish(ctx context.Context, id Identity, acceptedLoss any) er
 	if err := r.AcceptTopics(ctx); err != nil {
 		return err
 	}
-	_, err := r.checker.conn.Exec(ctx, "UPDATE ebb.database_identities SET accepted_loss = $2, done_at = clock_timestamp() WHERE number = $1",
+	_, err := r.checker.conn.Exec(ctx, "UPDATE ebb.database_identities SET accepted_loss = $2, finished_at = clock_timestamp() WHERE number = $1",
 		id.Number, acceptedLoss)
 	if err != nil {
-		return fmt.Errorf("finish the recovery: %w", err)
+		return fmt.Errorf("finish recovery: %w", err)
 	}
 	return nil
 }

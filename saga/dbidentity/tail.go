@@ -51,7 +51,7 @@ func (c *Checker) checkTail(ctx context.Context, h History) error {
 	// Retention and erasure delete outbox rows on purpose.
 	err = c.conn.QueryRow(ctx, `SELECT format('%s event %s', e.type, e.id)
 		FROM unnest($1::uuid[], $2::text[], $3::text[], $4::timestamptz[]) AS e (id, key, type, at)
-		WHERE e.at >= (SELECT remembers_since FROM ebb.retention) AND NOT EXISTS (SELECT FROM ebb.outbox o WHERE o.id = e.id)
+		WHERE e.at >= (SELECT horizon FROM ebb.retention) AND NOT EXISTS (SELECT FROM ebb.outbox o WHERE o.id = e.id)
 			AND NOT EXISTS (SELECT FROM ebb.erased_events x WHERE x.id = e.id)
 			AND NOT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = $5 AND aggregate_id = e.key AND version = $6) LIMIT 1`,
 		ids, keys, types, times, schemas.AggregateOrder, int64(sagastore.ErasedVersion)).Scan(&event)
@@ -59,7 +59,7 @@ func (c *Checker) checkTail(ctx context.Context, h History) error {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil
 	case err != nil:
-		return fmt.Errorf("compare the latest records with the outbox: %w", err)
+		return fmt.Errorf("compare latest records with outbox: %w", err)
 	}
-	return reject(SetBack, "Kafka has %s, which is missing from this database: it was restored to an earlier state, or is a copy", event)
+	return reject(SetBack, "Kafka has %s, which is missing from this database: it was restored to an earlier state or is a copy", event)
 }

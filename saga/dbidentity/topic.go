@@ -45,7 +45,7 @@ func newKafka(brokers []string, opts []kgo.Opt, topic string) (*kafka, error) {
 		kgo.KeepControlRecords(), kgo.FetchMaxWait(500*time.Millisecond), kgo.MetadataMinAge(250*time.Millisecond),
 	)
 	if err != nil {
-		return nil, fmt.Errorf("kafka client: %w", err)
+		return nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	return &kafka{client, topic}, nil
 }

@@ -57,7 +57,7 @@ func (e Envelope) Validate() error {
 			continue
 		}
 		if other, twice := used[h[1]]; twice {
-			problems = append(problems, fmt.Errorf("header %q is named for the %s and for the %s of events", h[1], other, h[0]))
+			problems = append(problems, fmt.Errorf("header %q is configured for both the event %s and the event %s", h[1], other, h[0]))
 		}
 		used[h[1]] = h[0]
 	}
@@ -120,9 +120,9 @@ func readID(name string, h map[string]string, topic string) (saga.ID, string) {
 	v, ok := text(h, name)
 	switch {
 	case !ok || v == "":
-		return saga.ID{}, fmt.Sprintf("header %s is missing; it has to be the event's id", name)
+		return saga.ID{}, fmt.Sprintf("header %s is missing; it must contain the event ID", name)
 	case len(v) > MaxID:
-		return saga.ID{}, fmt.Sprintf("header %s has %d bytes; an event's id has at most %d", name, len(v), MaxID)
+		return saga.ID{}, fmt.Sprintf("header %s is %d bytes long; the limit for an event ID is %d", name, len(v), MaxID)
 	}
 	return SagaID(topic, v), ""
 }
@@ -148,7 +148,7 @@ func (e Envelope) readType(h map[string]string) (string, string) {
 	case (!ok || v == "") && e.EventType != "":
 		return e.EventType, ""
 	case !ok || v == "":
-		return "", fmt.Sprintf("header %s is missing; it has to be the event's type", e.Type)
+		return "", fmt.Sprintf("header %s is missing; it must contain the event type", e.Type)
 	}
 	return v, name("header "+e.Type, v)
 }
@@ -157,11 +157,11 @@ func (e Envelope) readType(h map[string]string) (string, string) {
 func name(what, v string) string {
 	switch {
 	case !utf8.ValidString(v):
-		return what + " is not UTF-8"
+		return what + " is not valid UTF-8"
 	case len(v) > MaxHeader:
-		return fmt.Sprintf("%s has %d bytes, at most %d are read", what, len(v), MaxHeader)
+		return fmt.Sprintf("%s is %d bytes long; the limit is %d", what, len(v), MaxHeader)
 	case strings.ContainsFunc(v, unicode.IsControl):
-		return what + " has control characters"
+		return what + " contains control characters"
 	}
 	return ""
 }
@@ -171,23 +171,23 @@ func readKey(r *kgo.Record) (string, string) {
 	// missing value, so unrelated aggregates would share it.
 	key, ok := plain(string(r.Key))
 	if !ok || key == "" {
-		return "", "the record has no key, or null; it has to be the aggregate's id"
+		return "", "record key is missing or null; it must contain the aggregate ID"
 	}
-	return key, name("the key", key)
+	return key, name("record key", key)
 }
 
 // readVersion returns the aggregate's version, or the offset for records without one.
 func (e Envelope) readVersion(h map[string]string, r *kgo.Record, named bool) (int64, string) {
 	v, ok := text(h, e.Version)
 	if !ok && named {
-		return 0, fmt.Sprintf("header %s is missing, and was named as the one of the version", e.Version)
+		return 0, fmt.Sprintf("header %s is missing; it must contain the aggregate version", e.Version)
 	}
 	if !ok {
 		return r.Offset + 1, ""
 	}
 	n, err := strconv.ParseInt(v, 10, 64)
 	if err != nil || n < 0 {
-		return 0, fmt.Sprintf("header %s is not a number: %d characters", e.Version, len(v))
+		return 0, fmt.Sprintf("header %s is not a number (%d characters)", e.Version, len(v))
 	}
 	return n, ""
 }
@@ -199,7 +199,7 @@ func (e Envelope) readTime(h map[string]string, id saga.ID, r *kgo.Record) (time
 	}
 	at, ok := parseTime(v)
 	if y := at.Year(); !ok || y < 1 || y > 9999 {
-		return time.Time{}, fmt.Sprintf("header %s is neither RFC 3339 nor a number since 1970: %d characters", e.Time, len(v))
+		return time.Time{}, fmt.Sprintf("header %s is not an RFC 3339 or Unix timestamp (%d characters)", e.Time, len(v))
 	}
 	return at.UTC(), ""
 }

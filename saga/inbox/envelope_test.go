@@ -42,9 +42,9 @@ func TestEnvelope(t *testing.T) {
 			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 7, TraceParent: "00-x"},
 		},
 		{"no version", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 42}},
-		{"last header counts", inbox.Envelope{}, withHeaders("id=x", "id="+eventID, "eventType=A", "eventType=B"), inbox.Meta{ID: id, Type: "B", Key: "42", Version: 42}},
+		{"last header wins", inbox.Envelope{}, withHeaders("id=x", "id="+eventID, "eventType=A", "eventType=B"), inbox.Meta{ID: id, Type: "B", Key: "42", Version: 42}},
 		{
-			"other names", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=0", "at=2026-01-02T03:04:05.678Z", "tp=p", "id=other", "aggregateVersion=9"),
+			"custom header names", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=0", "at=2026-01-02T03:04:05.678Z", "tp=p", "id=other", "aggregateVersion=9"),
 			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 0, Time: at, TraceParent: "p"},
 		},
 		{"no time", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1}},
@@ -78,8 +78,8 @@ func TestEnvelope(t *testing.T) {
 			}(),
 			inbox.Meta{ID: id, Type: "T", Key: "9007199254740993", Version: 42},
 		},
-		{"topic of one type", inbox.Envelope{EventType: "Only"}, withHeaders("id="+eventID, "aggregateVersion=1"), inbox.Meta{ID: id, Type: "Only", Key: "42", Version: 1}},
-		{"a type that is there wins", inbox.Envelope{EventType: "Only"}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=1"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1}},
+		{"default event type", inbox.Envelope{EventType: "Only"}, withHeaders("id="+eventID, "aggregateVersion=1"), inbox.Meta{ID: id, Type: "Only", Key: "42", Version: 1}},
+		{"header overrides default type", inbox.Envelope{EventType: "Only"}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=1"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -121,25 +121,25 @@ func TestEnvelope_RejectsInvalidRecords(t *testing.T) {
 		{"null id", inbox.Envelope{}, nameless, "header id is missing"},
 		{"null id of a JSON converter", inbox.Envelope{}, withHeaders("id=null", "eventType=T"), "header id is missing"},
 		{"empty id", inbox.Envelope{}, withHeaders("id=", "eventType=T"), "header id is missing"},
-		{"endless id", inbox.Envelope{}, withHeaders("id=secret"+strings.Repeat("7", 200), "eventType=T"), "header id has 206 bytes"},
-		{"no id under another name", foreign, withHeaders("id="+eventID, "kind=T", "rev=1"), "header eventId is missing"},
+		{"oversized id", inbox.Envelope{}, withHeaders("id=secret"+strings.Repeat("7", 200), "eventType=T"), "header id is 206 bytes long"},
+		{"missing custom id header", foreign, withHeaders("id="+eventID, "kind=T", "rev=1"), "header eventId is missing"},
 		{"no type", inbox.Envelope{}, withHeaders("id=" + eventID), "header eventType is missing"},
 		{"empty type", inbox.Envelope{}, withHeaders("id="+eventID, "eventType="), "header eventType is missing"},
-		{"type that is no text", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=\xff"), "header eventType is not UTF-8"},
-		{"endless type", inbox.Envelope{}, withHeaders("id="+eventID, "eventType="+strings.Repeat("x", 1025)), "header eventType has 1025 bytes"},
-		{"no key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), nil), "no key"},
-		{"empty key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte{}), "no key"},
-		{"key that is no text", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte{0xff}), "key is not UTF-8"},
-		{"key with a NUL", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte("4\x002")), "the key has control characters"},
-		{"type with a line feed", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T\n"), "header eventType has control characters"},
-		{"endless key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), make([]byte, 1025)), "the key has 1025 bytes"},
-		{"version that is no number", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=secret"), "header aggregateVersion is not a number: 6 characters"},
+		{"invalid UTF-8 type", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=\xff"), "header eventType is not valid UTF-8"},
+		{"oversized type", inbox.Envelope{}, withHeaders("id="+eventID, "eventType="+strings.Repeat("x", 1025)), "header eventType is 1025 bytes long"},
+		{"no key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), nil), "record key is missing"},
+		{"empty key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte{}), "record key is missing"},
+		{"invalid UTF-8 key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte{0xff}), "key is not valid UTF-8"},
+		{"key with a NUL", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte("4\x002")), "record key contains control characters"},
+		{"type with a line feed", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T\n"), "header eventType contains control characters"},
+		{"oversized key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), make([]byte, 1025)), "record key is 1025 bytes long"},
+		{"non-numeric version", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=secret"), "header aggregateVersion is not a number (6 characters)"},
 		{"version with an exponent", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=1e3"), "not a number"},
-		{"version beyond a long", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=9223372036854775808"), "not a number"},
-		{"version below zero", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=-1"), "not a number"},
-		{"version that was named", foreign, withHeaders(good...), "header rev is missing"},
-		{"time that is none", foreign, withHeaders(append(good, "rev=1", "at=yesterday")...), "header at is neither"},
-		{"time of no year", foreign, withHeaders(append(good, "rev=1", "at=0000-01-01T00:00:00Z")...), "header at is neither"},
+		{"version overflows int64", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=9223372036854775808"), "not a number"},
+		{"negative version", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=-1"), "not a number"},
+		{"missing required version", foreign, withHeaders(good...), "header rev is missing"},
+		{"invalid time", foreign, withHeaders(append(good, "rev=1", "at=yesterday")...), "header at is not an RFC 3339 or Unix timestamp"},
+		{"year out of range", foreign, withHeaders(append(good, "rev=1", "at=0000-01-01T00:00:00Z")...), "header at is not an RFC 3339 or Unix timestamp"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -154,8 +154,8 @@ func TestEnvelope_RejectsInvalidRecords(t *testing.T) {
 func TestEnvelope_RejectsDuplicateHeaderNames(t *testing.T) {
 	t.Parallel()
 	err := inbox.Envelope{ID: "x", Type: "x", Time: "traceparent"}.Validate()
-	require.ErrorContains(t, err, `header "x" is named for the id and for the type`)
-	require.ErrorContains(t, err, `header "traceparent" is named for the time and for the trace context`)
+	require.ErrorContains(t, err, `header "x" is configured for both the event id and the event type`)
+	require.ErrorContains(t, err, `header "traceparent" is configured for both the event time and the event trace context`)
 }
 
 // Event IDs may also be numbers, ULIDs or prefixed strings, which are unique only within their
@@ -170,11 +170,11 @@ func TestEnvelope_AcceptsNonUUIDEventIDs(t *testing.T) {
 				r.Topic, r.Timestamp = topic, time.Unix(1_767_323_045, 0)
 				got, fault := inbox.Envelope{}.Read(r)
 				require.Empty(t, fault)
-				require.Equal(t, inbox.SagaID(topic, id), got.ID, "the same in every record")
-				require.Equal(t, r.Timestamp.UTC(), got.Time, "the id has no time")
+				require.Equal(t, inbox.SagaID(topic, id), got.ID, "the ID is deterministic")
+				require.Equal(t, r.Timestamp.UTC(), got.Time, "the ID has no timestamp")
 				require.Contains(t, []string{"", topic + id}, seen[got.ID])
 				seen[got.ID] = topic + id
-				require.Regexp(t, "^[89a-f].{12}-8.{3}-[89ab]", got.ID.String(), "a valid UUID behind those of all days")
+				require.Regexp(t, "^[89a-f].{12}-8.{3}-[89ab]", got.ID.String(), "a valid UUID that sorts after all daily partitions")
 			}
 		}
 	}
@@ -193,7 +193,7 @@ func FuzzEnvelope(f *testing.F) {
 		}}
 		m, fault := inbox.Envelope{Time: "at"}.Read(r)
 		if fault == "" && (m.ID == saga.ID{} && !strings.Contains(id, "00000000") || m.Type == "" || m.Key == "" || m.Version < 0) {
-			t.Fatalf("neither an event nor a fault: %+v", m)
+			t.Fatalf("got neither an event nor a reason: %+v", m)
 		}
 	})
 }

@@ -217,7 +217,7 @@ func CheckPlans(set []Destination, before map[string]*Version) error {
 			return d.Aggregate == schemas.AggregateOrder && slices.Contains(d.EventTypes, eventType)
 		})
 		if orders && role == saga.Create && !taken {
-			return fmt.Errorf("%w: %s; add it to the `on:` of a destination file", ErrEmptyPlan, eventType)
+			return fmt.Errorf("%w: %s; add it to `on:` in a destination file", ErrEmptyPlan, eventType)
 		}
 	}
 	return nil

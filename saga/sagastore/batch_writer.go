@@ -46,7 +46,7 @@ type groupMember[T any] struct {
 }
 
 // ErrBatchWriterClosed is returned by Submit after Run has returned.
-var ErrBatchWriterClosed = errors.New("sagastore: the group is closed")
+var ErrBatchWriterClosed = errors.New("sagastore: batch writer is closed")
 
 // NewBatchWriter returns a BatchWriter. Call Run to start it.
 func NewBatchWriter[T any](cfg BatchConfig[T]) *BatchWriter[T] {

@@ -34,7 +34,7 @@ type Released struct {
 type Then func(context.Context, pgx.Tx, []Released) error
 
 // ErrMovedOn is the result for a step that has been attempted since it was selected.
-var ErrMovedOn = errors.New("step has had another attempt meanwhile")
+var ErrMovedOn = errors.New("step has been attempted since it was selected")
 
 // RetryAll retries parked steps in order, in one transaction. It stops once atMost have resumed, so
 // there may be fewer results than steps. A rejected step is parked again; see
@@ -76,7 +76,7 @@ func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, atMost int, b
 
 // ErrSameFile is RedoAll's result for a step whose destination has no newer version that subscribes
 // to the event.
-var ErrSameFile = errors.New("its destination's file has not changed since: the request would be the same")
+var ErrSameFile = errors.New("destination file has not changed, so the request would be the same")
 
 // SendAllAgain is like RetryAll but resends succeeded steps that their destinations may have lost.
 // Errors from saga.Aggregate.Again are reported in the results.
@@ -157,7 +157,7 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 }
 
 // ErrDecision is WouldCancel's result for a saga that is past its pivot and requires a decision.
-var ErrDecision = errors.New("past its pivot: a decision is needed")
+var ErrDecision = errors.New("past its pivot: requires an operator decision")
 
 // WouldCancel is a dry run of canceling the sagas' aggregates. It returns the steps that would be
 // undone, in undo order, and the steps in doubt. A saga that would not be compensated yet is
@@ -165,7 +165,7 @@ var ErrDecision = errors.New("past its pivot: a decision is needed")
 func (s *Store) WouldCancel(ctx context.Context, sagas []saga.ID) (out []Released, err error) {
 	u, owners, err := s.look(ctx, sagas)
 	if err != nil {
-		return nil, fmt.Errorf("plan cancels: %w", err)
+		return nil, fmt.Errorf("plan cancellations: %w", err)
 	}
 	for _, id := range sagas {
 		if l := u.aggs[owners[id]]; l != nil && l.err == nil {

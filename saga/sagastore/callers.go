@@ -37,15 +37,15 @@ type CallerCount struct {
 
 // countCallersSQL takes the process name as $1. Each process has one row per direction.
 const countCallersSQL = `WITH me AS (
-	INSERT INTO ebb.workers (id, role, host, pid)
+	INSERT INTO ebb.workers (id, worker_group, host, pid)
 	SELECT $1 || ' ' || d || ' ' || $2, d || ' ' || $2, $4, $5 FROM (SELECT DISTINCT unnest($3::text[])) AS of(d)
 	ON CONFLICT (id) DO UPDATE SET seen_at = clock_timestamp()
 )
 SELECT workers.before, workers.others + (d = ANY ($3))::int, work.steps, clock_timestamp()
 FROM unnest(ARRAY['do', 'undo']) WITH ORDINALITY AS of(d, i)
 CROSS JOIN LATERAL (
-	SELECT count(*) FILTER (WHERE id < $1 || ' ' || role) AS before, count(*) AS others FROM ebb.workers
-	WHERE role = d || ' ' || $2 AND id <> $1 || ' ' || role AND seen_at > statement_timestamp() - $6::bigint * interval '1 microsecond'
+	SELECT count(*) FILTER (WHERE id < $1 || ' ' || worker_group) AS before, count(*) AS others FROM ebb.workers
+	WHERE worker_group = d || ' ' || $2 AND id <> $1 || ' ' || worker_group AND seen_at > statement_timestamp() - $6::bigint * interval '1 microsecond'
 ) workers
 CROSS JOIN LATERAL (
 	SELECT count(*) AS steps FROM (
@@ -96,16 +96,16 @@ func (s *Store) EndCaller(ctx context.Context, c Caller) error {
 func (s *Store) Heartbeat(ctx context.Context, worker, role string, within time.Duration) (index, of int, err error) {
 	host, _ := os.Hostname()
 	err = s.pool.QueryRow(ctx, `WITH me AS (
-	INSERT INTO ebb.workers (id, role, host, pid) VALUES ($1, $2, $3, $4)
+	INSERT INTO ebb.workers (id, worker_group, host, pid) VALUES ($1, $2, $3, $4)
 	ON CONFLICT (id) DO UPDATE SET seen_at = clock_timestamp()
 ), gone AS (
-	DELETE FROM ebb.workers WHERE role = $2 AND id <> $1 AND seen_at < statement_timestamp() - interval '1 day'
+	DELETE FROM ebb.workers WHERE worker_group = $2 AND id <> $1 AND seen_at < statement_timestamp() - interval '1 day'
 )
 SELECT count(*) FILTER (WHERE id < $1), count(*) + 1 FROM ebb.workers
-WHERE role = $2 AND id <> $1 AND seen_at > statement_timestamp() - $5::bigint * interval '1 microsecond'`,
+WHERE worker_group = $2 AND id <> $1 AND seen_at > statement_timestamp() - $5::bigint * interval '1 microsecond'`,
 		worker, role, host, os.Getpid(), within.Microseconds()).Scan(&index, &of)
 	if err != nil {
-		return 0, 0, fmt.Errorf("heartbeat of %s: %w", role, err)
+		return 0, 0, fmt.Errorf("record heartbeat of %s: %w", role, err)
 	}
 	return index, of, nil
 }
@@ -113,7 +113,7 @@ WHERE role = $2 AND id <> $1 AND seen_at > statement_timestamp() - $5::bigint * 
 // SetProblem records a problem that blocks some of a worker's work. An empty string clears it.
 func (s *Store) SetProblem(ctx context.Context, worker, problem string) error {
 	if _, err := s.pool.Exec(ctx, `UPDATE ebb.workers SET problem = $2 WHERE id = $1`, worker, problem); err != nil {
-		return fmt.Errorf("record the problem of worker %s: %w", worker, err)
+		return fmt.Errorf("record problem of worker %s: %w", worker, err)
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func (s *Store) EndFrozen(ctx context.Context, after time.Duration) (n int, err 
 		AND state = 'active' AND wait_event = 'ClientRead' AND xact_start IS NOT NULL
 		AND state_change < statement_timestamp() - $1::bigint * interval '1 microsecond') AS ended`, after.Microseconds()).Scan(&n)
 	if err != nil {
-		return 0, fmt.Errorf("end frozen sessions: %w", err)
+		return 0, fmt.Errorf("terminate stalled sessions: %w", err)
 	}
 	return n, nil
 }

@@ -26,11 +26,11 @@ func TestCountCallers(t *testing.T) {
 
 	b.read("a", event(1, "OrderCreated", "1", 1), event(2, "OrderCreated", "2", 1), event(3, "OrderCreated", "3", 1))
 	require.Len(t, b.claim("a"), 3)
-	require.Equal(t, 2, beat("w2", "a", saga.Do)[0].Work, "no more than is asked for")
+	require.Equal(t, 2, beat("w2", "a", saga.Do)[0].Work, "the count is capped")
 
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.workers SET seen_at = clock_timestamp() - interval '2 min' WHERE id LIKE 'w1 %'")
 	require.NoError(t, err)
-	require.Equal(t, [2]CallerCount{{0, 1, 2}, {}}, beat("w2", "a", saga.Do), "it has sent no heartbeat for long")
+	require.Equal(t, [2]CallerCount{{0, 1, 2}, {}}, beat("w2", "a", saga.Do), "a worker with a stale heartbeat is not counted")
 	require.Equal(t, 2, beat("w1", "a", saga.Do)[0].Workers)
 	require.NoError(t, b.EndCaller(t.Context(), Caller{"w1", "a", []saga.Direction{saga.Do}}))
 	require.Equal(t, 1, beat("w2", "a", saga.Do)[0].Workers)

@@ -19,7 +19,7 @@ import (
 
 // ErrUnknownVersion is returned if a step refers to an unregistered destination version. Either the
 // database was restored to a point before `ebb config apply`, or a row was edited manually.
-var ErrUnknownVersion = errors.New("the destination's version is not registered; run `ebb config apply`")
+var ErrUnknownVersion = errors.New("destination version is not registered; run `ebb config apply`")
 
 // Destination is the registered form of a destination file.
 type Destination struct {
@@ -151,7 +151,7 @@ func scanVersion(row pgx.CollectableRow) (*Version, error) {
 		return nil, err
 	}
 	if err := json.Unmarshal(rules, &v.Rules); err != nil {
-		return nil, fmt.Errorf("rules of %s version %d: %w", v.Name, v.Version, err)
+		return nil, fmt.Errorf("decode rules of %s version %d: %w", v.Name, v.Version, err)
 	}
 	return v, nil
 }

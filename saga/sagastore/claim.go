@@ -190,7 +190,7 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (ClaimBatch, error)
 	u.tx = results.Tx()
 	if err := results.Close(); err != nil {
 		u.rollback(ctx)
-		return ClaimBatch{}, fmt.Errorf("claim: candidates: %w", err)
+		return ClaimBatch{}, fmt.Errorf("claim: find candidates: %w", err)
 	}
 	out.More = len(found)+out.Busy >= req.Limit
 	if len(found) == 0 {
@@ -200,7 +200,7 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (ClaimBatch, error)
 	materials, err := u.loadForClaim(ctx, req, found)
 	if err != nil {
 		u.rollback(ctx)
-		return ClaimBatch{}, fmt.Errorf("claim: load: %w", err)
+		return ClaimBatch{}, fmt.Errorf("claim: load aggregates: %w", err)
 	}
 	for _, c := range found {
 		if len(out.Claimed) == req.Limit {
@@ -388,7 +388,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 // prepare renders the request for a first attempt. An undo step always has a stored request (G6).
 func (u *unitOfWork) prepare(ctx context.Context, req ClaimRequest, c Claimed, responses map[string]Response) Prepared {
 	if c.Dir == saga.Undo {
-		return Prepared{Outcome: saga.OutcomeParked, Reason: "its undo request is not in ebb.requests"}
+		return Prepared{Outcome: saga.OutcomeParked, Reason: "undo request is missing from ebb.requests"}
 	}
 	if err := failpoint.Hit("sagastore.claim.prepare"); err != nil {
 		return Prepared{Outcome: saga.OutcomeParked, Reason: err.Error()}
@@ -397,7 +397,7 @@ func (u *unitOfWork) prepare(ctx context.Context, req ClaimRequest, c Claimed, r
 	p := req.Prepare(ctx, c, responses)
 	u.rendering += time.Since(begun)
 	if p.Outcome == 0 && p.Content == nil {
-		return Prepared{Outcome: saga.OutcomeParked, Reason: "the destination rendered no request"}
+		return Prepared{Outcome: saga.OutcomeParked, Reason: "no request was rendered"}
 	}
 	return p
 }

@@ -65,7 +65,7 @@ func TestG03_RecordClaimsUnblockedSteps(t *testing.T) {
 	require.Len(t, c, 1)
 	require.Equal(t, "c", c[0].Dest)
 	require.Equal(t, "CALLING", b.saga(1).state("c", "do"))
-	require.Empty(t, b.claim("c"), "it is taken")
+	require.Empty(t, b.claim("c"), "already claimed")
 	d := b.onward(o, success(c[0]))
 	require.Len(t, d, 1)
 	require.Equal(t, "call d", string(d[0].Content))
@@ -121,7 +121,7 @@ func TestRecordAndClaimNext_SkipsStepOnCacheMiss(t *testing.T) {
 	o := &offering{places: 1}
 	require.NoError(t, b.end(b.claim("b")[0], yes)) // by another process
 	c := b.onward(o, success(b.claim("a")[0]))
-	require.Empty(t, b.onward(o, success(c[0])), "the response of b is not at hand")
+	require.Empty(t, b.onward(o, success(c[0])), "b's response is not cached")
 	require.Equal(t, "READY", b.saga(1).state("d", "do"))
 	require.Len(t, b.claim("d"), 1)
 }
@@ -165,7 +165,7 @@ func TestG08_RecordClaimsNextEvent(t *testing.T) {
 	}
 	o := &offering{places: 9}
 	second := b.onward(o, success(b.claim("a")[0]))
-	require.Len(t, second, 1, "one at a time, in their order")
+	require.Len(t, second, 1, "events are claimed one at a time, in order")
 	require.Equal(t, eventID(2), second[0].Saga)
 	require.JSONEq(t, `{"orderId":"7"}`, string(o.rendered[0].EventBody))
 	require.Equal(t, "WAITING", b.saga(3).state("a", "do"))

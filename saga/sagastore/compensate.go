@@ -41,7 +41,7 @@ type Begin struct {
 
 // ErrNotVisible is returned by Compensate for a fresh request whose saga is not visible yet. The
 // caller should retry.
-var ErrNotVisible = errors.New("the saga of a compensation request is not visible yet")
+var ErrNotVisible = errors.New("saga to compensate is not visible yet")
 
 // Compensate applies a poll's signals in order and advances the offsets past them, in one
 // transaction (G2). It is idempotent (G11).
@@ -116,7 +116,7 @@ func (u *unitOfWork) signal(ctx context.Context, sig Signal, owners map[saga.ID]
 		}
 		u.addScope("begin")
 		if s := l.agg.Find(sig.Begin.Saga); s != nil && s.State != saga.Failing {
-			u.store.log.DebugContext(ctx, "compensation was asked for again", "saga", s.ID.String(), "state", s.State.String())
+			u.store.log.DebugContext(ctx, "duplicate compensation request", "saga", s.ID.String(), "state", s.State.String())
 		}
 		u.beginCompensation(l.agg, sig.Begin.Saga)
 	}

@@ -38,11 +38,11 @@ func (u *unitOfWork) holdCompensations(ctx context.Context, ids []saga.ID, owner
 	}
 	rows, err := u.tx.Query(ctx, activeSQL)
 	if err != nil {
-		return fmt.Errorf("compensation holds: %w", err)
+		return fmt.Errorf("read compensation holds: %w", err)
 	}
 	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
-		return fmt.Errorf("compensation holds: %w", err)
+		return fmt.Errorf("read compensation holds: %w", err)
 	}
 	onHold := map[string]bool{}
 	for _, name := range names {
@@ -53,7 +53,7 @@ func (u *unitOfWork) holdCompensations(ctx context.Context, ids []saga.ID, owner
 			continue
 		}
 		if onHold[dest], err = u.holdIfTooManyFail(ctx, dest, rules.Hold.OrDefault()); err != nil {
-			return fmt.Errorf("compensation hold of %s: %w", dest, err)
+			return fmt.Errorf("check compensation hold on %s: %w", dest, err)
 		}
 	}
 	u.env.OnHold = func(dest string) bool { return onHold[dest] }
@@ -117,11 +117,11 @@ func (u *unitOfWork) holdIfTooManyFail(ctx context.Context, dest string, b saga.
 	if err := u.tx.QueryRow(ctx, successesSQL, dest, b.Window, enough).Scan(&passed); err != nil || failed*(100-percent) <= percent*passed {
 		return false, err
 	}
-	reason := fmt.Sprintf("%d sagas failed because of %s within %s, and %d of its calls succeeded", failed, dest, b.Window, passed)
+	reason := fmt.Sprintf("%d sagas failed because of %s within %s, while %d calls succeeded", failed, dest, b.Window, passed)
 	if _, err := u.tx.Exec(ctx, holdSQL, dest, reason); err != nil {
 		return false, err
 	}
-	u.store.log.ErrorContext(ctx, "compensation on hold until `ebb destination compensate`: too many sagas fail", "destination", dest, "reason", reason)
+	u.store.log.ErrorContext(ctx, "compensation on hold: too many sagas failed; release it with `ebb destination compensate`", "destination", dest, "reason", reason)
 	return true, nil
 }
 
@@ -170,7 +170,7 @@ VALUES ($1, 'release the hold of destination', $2, $3)`, clean(by.Who), dest, cl
 		return err
 	})
 	if err != nil {
-		return HoldRelease{}, fmt.Errorf("release the hold on %s: %w", dest, err)
+		return HoldRelease{}, fmt.Errorf("release hold on %s: %w", dest, err)
 	}
 	return out, nil
 }

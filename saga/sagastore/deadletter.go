@@ -49,7 +49,7 @@ func encodeHeaders(headers []Header) []byte {
 	}
 	out, err := json.Marshal(list)
 	if err != nil {
-		panic("sagastore: bytes do not marshal: " + err.Error())
+		panic("sagastore: failed to marshal headers: " + err.Error())
 	}
 	return out
 }
@@ -58,7 +58,7 @@ func encodeHeaders(headers []Header) []byte {
 func DecodeHeaders(column []byte) ([]Header, error) {
 	var list [][2][]byte
 	if err := json.Unmarshal(column, &list); err != nil {
-		return nil, fmt.Errorf("headers of a dead letter: %w", err)
+		return nil, fmt.Errorf("decode dead letter headers: %w", err)
 	}
 	out := make([]Header, len(list))
 	for i, pair := range list {
@@ -78,7 +78,7 @@ func (s *Store) SaveDeadLetter(ctx context.Context, p Position, d *DeadLetter) e
 		_, err = conn.Exec(ctx, insertDeadLetters, &r.deadLetters)
 	}
 	if err != nil {
-		return fmt.Errorf("keep a dead letter: %w", err)
+		return fmt.Errorf("save dead letter: %w", err)
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func endLetter(ctx context.Context, tx pgx.Tx, id int64, action string, by Actio
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
 	}
-	done, err := tx.Exec(ctx, "UPDATE ebb.dead_letters SET ended = $2 WHERE id = $1 AND ended = ''", id, action)
+	done, err := tx.Exec(ctx, "UPDATE ebb.dead_letters SET resolution = $2 WHERE id = $1 AND resolution = ''", id, action)
 	if err == nil && done.RowsAffected() == 0 {
 		return ErrLetterEnded
 	}
@@ -104,7 +104,7 @@ func endLetter(ctx context.Context, tx pgx.Tx, id int64, action string, by Actio
 			clean(by.Who), action, id, clean(by.Reason))
 	}
 	if err != nil {
-		return fmt.Errorf("end dead letter %d: %w", id, err)
+		return fmt.Errorf("close dead letter %d: %w", id, err)
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (s *Store) Redrive(ctx context.Context, id int64, p Position, e *Event, by 
 
 // CountDeadLetters counts the dead letters that were neither redriven nor dismissed.
 func (s *Store) CountDeadLetters(ctx context.Context) (n int64, err error) {
-	if err := s.pool.QueryRow(ctx, "SELECT count(*) FROM ebb.dead_letters WHERE ended = ''").Scan(&n); err != nil {
+	if err := s.pool.QueryRow(ctx, "SELECT count(*) FROM ebb.dead_letters WHERE resolution = ''").Scan(&n); err != nil {
 		return 0, fmt.Errorf("count dead letters: %w", err)
 	}
 	return n, nil

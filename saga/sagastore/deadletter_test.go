@@ -31,9 +31,9 @@ func TestRedrive_OnceForAllConsumers(t *testing.T) {
 
 	e := event(1, "OrderCreated", "1", 1)
 	e.Body = nil // decoded by the consumers
-	by := Action{"anna", "the header was named wrongly"}
+	by := Action{"anna", "wrong header name"}
 	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, e, Action{}), ErrNoReason)
-	require.Empty(t, b.texts("SELECT id::text FROM ebb.sagas"), "with an error nothing changes")
+	require.Empty(t, b.texts("SELECT id::text FROM ebb.sagas"), "an error rolls back the change")
 	require.NoError(t, b.Redrive(t.Context(), id, letter.Position, e, by))
 	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, e, by), ErrLetterEnded)
 	require.ErrorIs(t, b.EndDeadLetter(t.Context(), id, "dismissed", by), ErrLetterEnded)
@@ -59,7 +59,7 @@ func (b *testBundle) unread(dest string) Unread {
 		b.t.Fatal(err)
 	}
 	got, err := b.Claim(b.t.Context(), ClaimRequest{Destination: dest, Direction: saga.Do, Worker: "w1", Limit: 9, Lease: 1, Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
-		b.t.Error("there is nothing to make a request of")
+		b.t.Error("no body to render a request from")
 		return Prepared{}
 	}})
 	require.NoError(b.t, err)

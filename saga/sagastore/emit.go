@@ -116,5 +116,5 @@ func bounded(what string, body []byte, notes []string) ([]byte, []string) {
 	if len(body) <= maxEventBody {
 		return body, notes
 	}
-	return nil, append(notes, fmt.Sprintf("%s of %d bytes, sha256 %x, is in ebb.calls", what, len(body), sha256.Sum256(body)))
+	return nil, append(notes, fmt.Sprintf("%s (%d bytes, sha256 %x) is stored in ebb.calls", what, len(body), sha256.Sum256(body)))
 }

@@ -27,7 +27,7 @@ func (s *Store) opened(data []byte, isEncrypted bool, event saga.ID) ([]byte, er
 	}
 	plain, err := s.cfg.Keyring.Decrypt(string(data), event.String())
 	if err != nil {
-		return nil, fmt.Errorf("the stored event: %w", err)
+		return nil, fmt.Errorf("decrypt stored event: %w", err)
 	}
 	return plain, nil
 }

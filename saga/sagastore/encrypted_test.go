@@ -17,9 +17,9 @@ import (
 func TestStore_EncryptsEvents(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
-	keyring, err := keyring.Parse(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))))
+	keys, err := keyring.Parse(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))))
 	require.NoError(t, err)
-	b.cfg.Keyring = keyring
+	b.cfg.Keyring = keys
 	b.read("a", event(1, "OrderCreated", "card-4111", 1))
 	require.Equal(t, []string{"t"}, b.texts(`SELECT (encrypted AND payload IS NULL AND position(convert_to('card-4111', 'UTF8') in body) = 0)::text::"char"::text FROM ebb.events`))
 
@@ -31,7 +31,7 @@ func TestStore_EncryptsEvents(t *testing.T) {
 	_, err = b.OpenStep(t.Context(), eventID(1), "a", saga.Do)
 	require.ErrorContains(t, err, "not in EBB_ENCRYPTION_KEY")
 
-	b.cfg.Keyring = keyring
+	b.cfg.Keyring = keys
 	_, err = b.pool.Exec(t.Context(), "UPDATE ebb.steps SET next_attempt_at = clock_timestamp() - $1::interval", time.Second)
 	require.NoError(t, err)
 	claimed := b.claim("a")

@@ -22,7 +22,7 @@ type expired struct {
 }
 
 // errStoodStill reports a database stall. It is transient; see Retryable.
-var errStoodStill = fmt.Errorf("expire: the database stood still: %w", context.DeadlineExceeded)
+var errStoodStill = fmt.Errorf("expire leases: database stalled: %w", context.DeadlineExceeded)
 
 // Expire revokes and returns the destination's claims in one direction whose leases have expired.
 // Their steps may have taken effect (G3).
@@ -34,7 +34,7 @@ var errStoodStill = fmt.Errorf("expire: the database stood still: %w", context.D
 func (s *Store) Expire(ctx context.Context, destination string, dir saga.Direction, limit int, within time.Duration) ([]Claimed, error) {
 	found, err := s.expired(ctx, destination, dir, limit, within)
 	if err != nil {
-		return nil, fmt.Errorf("expire: %w", err)
+		return nil, fmt.Errorf("expire leases: %w", err)
 	}
 	if len(found) == 0 {
 		return nil, nil
@@ -75,7 +75,7 @@ func (s *Store) expired(ctx context.Context, destination string, dir saga.Direct
 func (u *unitOfWork) expire(e *expired) error {
 	err := u.aggs[e.Aggregate].agg.Expire(u.env, e.Saga, e.Dest, e.Dir)
 	if err == nil {
-		u.recordUnanswered(e.Claimed, e.worker, "the lease of the worker ran out")
+		u.recordUnanswered(e.Claimed, e.worker, "worker lease expired")
 	}
 	return err
 }

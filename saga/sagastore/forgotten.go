@@ -32,8 +32,8 @@ func (u *unitOfWork) forgotten(ctx context.Context, agg *saga.Aggregate, at saga
 	}
 	if u.remembersSince == 0 {
 		var since time.Time
-		if err := u.tx.QueryRow(ctx, "SELECT remembers_since FROM ebb.retention").Scan(&since); err != nil {
-			return false, fmt.Errorf("read since when events are known: %w", err)
+		if err := u.tx.QueryRow(ctx, "SELECT horizon FROM ebb.retention").Scan(&since); err != nil {
+			return false, fmt.Errorf("read retention horizon: %w", err)
 		}
 		u.remembersSince = max(saga.At(since), 1)
 	}
@@ -53,7 +53,7 @@ func (s *Store) erased(ctx context.Context, events []*Event) (map[Key]bool, erro
 	types, ids := columnsOf(keys)
 	rows, err := s.pool.Query(ctx, cancelMarkersSQL, types, ids)
 	if err != nil {
-		return nil, fmt.Errorf("look for erased orders: %w", err)
+		return nil, fmt.Errorf("find erased orders: %w", err)
 	}
 	out := map[Key]bool{}
 	var t loadedCancelMarker
@@ -61,7 +61,7 @@ func (s *Store) erased(ctx context.Context, events []*Event) (map[Key]bool, erro
 		out[t.key] = t.version == ErasedVersion
 		return nil
 	}); err != nil {
-		return nil, fmt.Errorf("look for erased orders: %w", err)
+		return nil, fmt.Errorf("find erased orders: %w", err)
 	}
 	return out, nil
 }
@@ -71,16 +71,16 @@ func (u *unitOfWork) countForgotten(ctx context.Context) error {
 	if u.ignored == 0 {
 		return nil
 	}
-	u.store.log.InfoContext(ctx, "events from before the retention cause no call", "records", u.ignored)
+	u.store.log.InfoContext(ctx, "ignored events older than the retention period", "records", u.ignored)
 	_, err := u.tx.Exec(ctx, "UPDATE ebb.retention SET ignored = ignored + $1, ignored_at = clock_timestamp()", u.ignored)
 	return err
 }
 
 // Forgotten reports whether the saga of an event written at the given time has been purged.
 func Forgotten(ctx context.Context, tx pgx.Tx, event string, at time.Time) (gone bool, err error) {
-	err = tx.QueryRow(ctx, `SELECT remembers_since > $2 AND NOT EXISTS (SELECT FROM ebb.sagas WHERE id = $1::text::uuid) FROM ebb.retention`, event, at).Scan(&gone)
+	err = tx.QueryRow(ctx, `SELECT horizon > $2 AND NOT EXISTS (SELECT FROM ebb.sagas WHERE id = $1::text::uuid) FROM ebb.retention`, event, at).Scan(&gone)
 	if err != nil {
-		return false, fmt.Errorf("read whether a saga is still known: %w", err)
+		return false, fmt.Errorf("check whether saga was purged: %w", err)
 	}
 	return gone, nil
 }

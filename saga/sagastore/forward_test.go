@@ -48,7 +48,7 @@ func TestG09_CancelAfterPivotRequiresDecision(t *testing.T) {
 	b.cancelBelow("o-1", 2)
 	v := b.saga(1)
 	require.Equal(t, "RUNNING", v.State)
-	require.Contains(t, v.Attention, "changed their mind, after its pivot")
+	require.Contains(t, v.Attention, "changed their mind, after the pivot")
 	b.do("bill", saga.Result{Outcome: saga.OutcomeRejected, Reason: "card declined"})
 	v = b.saga(1)
 	require.Equal(t, "RUNNING", v.State, "a rejection after the pivot parks")
@@ -64,7 +64,7 @@ func TestG09_CancelAfterPivotRequiresDecision(t *testing.T) {
 	published := b.published()
 	require.Equal(t, []string{"SagaKept", "SagaCompleted", "SagaResumed"}, published[len(published)-3:], "the order service gets both")
 	b.cancelBelow("o-1", 2)
-	require.Empty(t, b.saga(1).Attention, "the same cancel again has been decided")
+	require.Empty(t, b.saga(1).Attention, "a duplicate cancel does not reopen the decision")
 	require.Equal(t, "operator: keep: seen at the destination", b.actions()[1])
 }
 
@@ -84,7 +84,7 @@ func TestG09_OperatorCompensatesPastPivot(t *testing.T) {
 	require.Empty(t, v.Attention)
 	var cancelVersion int64
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT cancel_version FROM ebb.sagas").Scan(&cancelVersion))
-	require.Equal(t, int64(2), cancelVersion, "it is the cancel that compensates it")
+	require.Equal(t, int64(2), cancelVersion, "the saga is compensated by the cancel")
 }
 
 func TestG10_MassFailureHoldsCompensation(t *testing.T) {
@@ -104,20 +104,20 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 		fails(n, no)
 	}
 	b.beginAll(1, 2, 3)
-	require.Equal(t, "COMPENSATED", b.saga(3).State, "three are not more than three")
+	require.Equal(t, "COMPENSATED", b.saga(3).State, "the count threshold is not exceeded")
 	for n := 4; n <= 8; n++ {
 		fails(n, yes)
 	}
 	fails(9, no)
 	b.beginAll(9)
-	require.Equal(t, "COMPENSATED", b.saga(9).State, "four of nine are not more than half")
+	require.Equal(t, "COMPENSATED", b.saga(9).State, "the percentage threshold is not exceeded")
 	for n := 10; n <= 12; n++ {
 		fails(n, no)
 	}
 	b.beginAll(10, 11)
 	v := b.saga(10)
 	require.Equal(t, "FAILING", v.State)
-	require.Contains(t, v.Attention, "compensation on hold: too many sagas fail because of b")
+	require.Contains(t, v.Attention, "compensation on hold: too many sagas failed because of b")
 	got, err := b.Sweep(t.Context(), 0, 100)
 	require.NoError(t, err)
 	require.Equal(t, 1, got.Begun, "only saga 12 has not been compensated yet")
@@ -127,7 +127,7 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 	require.Zero(t, got.Begun)
 	b.cancelBelow("o-5", 2)
 	b.beginAll(5)
-	require.Equal(t, "COMPENSATING", b.saga(5).State, "a customer's cancel goes on")
+	require.Equal(t, "COMPENSATING", b.saga(5).State, "a hold does not block a cancel")
 	b.do("b", saga.Result{Outcome: saga.OutcomeSucceeded})
 	var holds string
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT string_agg(destination, ',') FROM ebb.compensation_holds WHERE active").Scan(&holds))
@@ -171,7 +171,7 @@ func TestG03_LooksUpInDoubtUndo(t *testing.T) {
 	require.NoError(t, b.end(asked[0], saga.Result{Outcome: saga.OutcomeNotFound}))
 	again := b.claim("a")
 	require.Len(t, again, 1)
-	require.False(t, again[0].LookingUp, "it certainly did not happen: it is sent again")
+	require.False(t, again[0].LookingUp, "a step with no effect is resent")
 	require.NoError(t, b.end(again[0], saga.Result{Outcome: saga.OutcomeSucceeded}))
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
 }
@@ -188,7 +188,7 @@ func TestG09_UndoByKey(t *testing.T) {
 		}})
 	require.NoError(t, err)
 	require.NoError(t, b.end(got.Claimed[0], saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"}))
-	require.Equal(t, "PARKED", b.saga(1).state("a", "do"), "while its saga runs it is not given up")
+	require.Equal(t, "PARKED", b.saga(1).state("a", "do"), "the step is not abandoned while the saga is running")
 	b.cancelBelow("o-1", 2)
 	require.Equal(t, "ABANDONED", b.saga(1).state("a", "do"))
 	b.beginAll(1)
@@ -196,7 +196,7 @@ func TestG09_UndoByKey(t *testing.T) {
 	require.Equal(t, saga.Undo, undo.Dir)
 	require.Equal(t, "undo a by key", string(undo.Content))
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
-	require.NoError(t, b.end(got.Claimed[0], yes), "a late success is proof, and undone already")
+	require.NoError(t, b.end(got.Claimed[0], yes), "a late success is recorded but not undone twice")
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
 	require.Empty(t, b.claim("a"))
 }

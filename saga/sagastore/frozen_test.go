@@ -37,6 +37,6 @@ func TestEndFrozen_TerminatesStalledSessions(t *testing.T) {
 	require.Zero(t, n)
 	testkit.Eventually(t, func() (bool, string) {
 		n, err := b.EndFrozen(t.Context(), 20*time.Millisecond)
-		return free(), fmt.Sprint(n, " sessions were ended, ", err)
+		return free(), fmt.Sprint(n, " sessions terminated, ", err)
 	})
 }

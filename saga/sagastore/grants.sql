@@ -1,6 +1,6 @@
--- What roles may do in schema ebb; granted after every migration, so that a new table is never forgotten. Group roles without login: grant
--- them to the roles that log in. Roles belong to the server, so they may be there already, or be made by someone else at this moment; where
--- roles may not be made here, and are not there, this does nothing.
+-- Privileges in schema ebb, granted after every migration so that new tables are covered. These are
+-- group roles: grant them to login roles. Roles are cluster-wide, so they may already exist or be
+-- created concurrently. A role that is missing and cannot be created is skipped.
 DO $grants$
 DECLARE
 	t text;
@@ -12,7 +12,7 @@ BEGIN
 		EXCEPTION
 			WHEN duplicate_object OR unique_violation THEN NULL;
 			WHEN insufficient_privilege THEN
-				RAISE NOTICE 'role ebb_pipeline was not made: this role may not make roles';
+				RAISE NOTICE 'role ebb_pipeline was not created: permission denied';
 		END;
 	END IF;
 
@@ -22,17 +22,17 @@ BEGIN
 		GRANT USAGE ON ALL SEQUENCES IN SCHEMA ebb TO ebb_pipeline;
 		GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA ebb TO ebb_pipeline;
 		REVOKE EXECUTE ON FUNCTION ebb.journal_row() FROM ebb_pipeline;
-		-- All but what is written once.
+		-- All tables except the insert-only ones.
 		FOR t IN SELECT format('ebb.%I', relname) FROM pg_class
 			WHERE relnamespace = 'ebb'::regnamespace AND relkind IN ('r', 'p') AND NOT relispartition
 				AND relname NOT IN ('outbox', 'events', 'requests', 'calls', 'operator_actions', 'database_identities')
 		LOOP
 			EXECUTE format('GRANT UPDATE, DELETE ON %s TO ebb_pipeline', t);
 		END LOOP;
-		GRANT UPDATE (payload, body, encrypted, schema_id) ON ebb.events TO ebb_pipeline; -- of events that could not be read at first
+		GRANT UPDATE (payload, body, encrypted, schema_id) ON ebb.events TO ebb_pipeline; -- for events that are decoded later
 	END IF;
-	-- The order service shows sagas and cannot write them. It stores outcomes that it cannot read as dead letters, cancels the orders of bulk
-	-- operations, and, as every role, checks that this is the database that Kafka knows.
+	-- The order service has read-only access to sagas. It stores unreadable outcomes as dead letters,
+	-- cancels orders for bulk operations and, like every service, verifies the database identity.
 	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_producer') THEN
 		GRANT USAGE ON SCHEMA ebb TO ebb_producer;
 		GRANT INSERT, DELETE ON ebb.revoked_sessions TO ebb_producer; -- for sign-out
@@ -51,7 +51,7 @@ BEGIN
 		GRANT USAGE ON SCHEMA orders TO ebb_pipeline;
 		GRANT SELECT (id) ON orders.outbox TO ebb_pipeline;
 		GRANT SELECT (key, order_id) ON orders.request_keys TO ebb_pipeline; -- for search
-		GRANT SELECT ON orders.orders TO ebb_pipeline; -- for the plans of bulk operations
+		GRANT SELECT ON orders.orders TO ebb_pipeline; -- for planning bulk operations
 	END IF;
 END
 $grants$;

@@ -58,7 +58,7 @@ func TestGrants_ProducerCannotWriteSagas(t *testing.T) {
 		_, err = conn.Exec(t.Context(), sql)
 		require.NoError(t, err, sql)
 	}
-	for _, table := range []string{"sagas", "steps", "events", "requests", "outbox", "destinations", "offsets", "tombstones", "paused_destinations", "operator_actions"} {
+	for _, table := range []string{"sagas", "steps", "events", "requests", "outbox", "destinations", "offsets", "cancel_markers", "paused_destinations", "operator_actions"} {
 		for _, sql := range []string{"INSERT INTO ebb." + table + " DEFAULT VALUES", "DELETE FROM ebb." + table} {
 			_, err = conn.Exec(t.Context(), sql)
 			require.ErrorContains(t, err, "permission denied", sql)

@@ -40,7 +40,7 @@ func shape(t *testing.T, b *testBundle) string {
 	for _, v := range list {
 		out += fmt.Sprintf("%d %s %q %q\n", v.Version, v.State, v.Attention, v.Reason)
 		for _, s := range v.Steps {
-			out += fmt.Sprintf("    %s %s %s maybe %t attempt %d %q %q\n", s.Destination, s.Direction, s.State, s.InDoubt, s.Attempt, s.Resolution, s.Reason)
+			out += fmt.Sprintf("    %s %s %s in doubt %t attempt %d %q %q\n", s.Destination, s.Direction, s.State, s.InDoubt, s.Attempt, s.Resolution, s.Reason)
 		}
 	}
 	return out
@@ -137,7 +137,7 @@ func TestLoad_SkipsLongHistory(t *testing.T) {
 	u, err := b.begin(t.Context(), conn, []need{about(Key{"order", "o-1"}, first.Saga)}, nil)
 	require.NoError(t, err)
 	defer u.rollback(t.Context())
-	require.Len(t, u.aggs[Key{"order", "o-1"}].agg.Sagas, 1, "all have ended; only the one that is asked for is loaded")
+	require.Len(t, u.aggs[Key{"order", "o-1"}].agg.Sagas, 1, "only the requested finished saga is loaded")
 }
 
 // chosenOnly returns a store that always loads aggregates partially.
@@ -182,7 +182,7 @@ func TestG07_CompletionOrderSpansUnloadedSagas(t *testing.T) {
 	}}))
 	_, err := b.Sweep(t.Context(), -time.Minute, 10)
 	require.NoError(t, err)
-	require.Empty(t, b.claim("a"), "what was done last is undone first, whatever was loaded when it was done")
+	require.Empty(t, b.claim("a"), "undo order does not depend on which sagas were loaded")
 	b.do("c", saga.Result{Outcome: saga.OutcomeSucceeded})
 	b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
 }

@@ -122,11 +122,11 @@ var restorers = map[EntryKind]restorer{
 	SessionRevoked: insertRow("revoked_sessions"),
 	// If the record has not been read again yet, a row without content keeps it from reopening.
 	DeadLetterClosed: {apply: []string{
-		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, ended, created_at, digest)
-			SELECT topic, partition, record_offset, reason, '[]', record_time, ended, created_at, digest
+		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, resolution, created_at, digest)
+			SELECT topic, partition, record_offset, reason, '[]', record_time, resolution, created_at, digest
 			FROM jsonb_populate_record(NULL::ebb.dead_letters, $1)
 			ON CONFLICT (topic, partition, record_offset, coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))))
-			DO UPDATE SET ended = excluded.ended`,
+			DO UPDATE SET resolution = excluded.resolution`,
 	}},
 	OperationChanged: {
 		apply: []string{
@@ -194,7 +194,7 @@ func (s *Store) RestoreEntry(ctx context.Context, e Entry) error {
 	case !known:
 		return &UnrestorableError{"unknown entry type"}
 	case e.Data == nil:
-		return &UnrestorableError{"the change was too large to publish"}
+		return &UnrestorableError{"change was too large to publish"}
 	}
 	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, "INSERT INTO ebb.restored_entries (id) VALUES ($1) ON CONFLICT DO NOTHING", [16]byte(e.ID))

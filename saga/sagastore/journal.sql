@@ -13,7 +13,7 @@ CREATE TABLE ebb.erased_events (
 	id        uuid        PRIMARY KEY,
 	erased_at timestamptz NOT NULL DEFAULT clock_timestamp()
 );
-COMMENT ON TABLE ebb.erased_events IS 'Rows that an erasure deleted from ebb.outbox; a recovery does not count them as lost.';
+COMMENT ON TABLE ebb.erased_events IS 'Rows erased from ebb.outbox; a recovery does not count them as lost.';
 
 -- Callers hold a lock on the subject, so seq orders its entries without a clock. Data that would
 -- exceed the payload limit of the outbox is omitted, and a recovery reports the entry as lost.
@@ -91,7 +91,7 @@ CREATE TRIGGER journal_delete AFTER DELETE ON ebb.paused_destinations FOR EACH R
 CREATE TRIGGER journal AFTER INSERT OR UPDATE ON ebb.compensation_holds FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('HoldChanged');
 CREATE TRIGGER journal AFTER INSERT ON ebb.hold_releases FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('SagaReleased');
 CREATE TRIGGER journal AFTER INSERT ON ebb.revoked_sessions FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('SessionRevoked');
-CREATE TRIGGER journal AFTER UPDATE OF ended ON ebb.dead_letters FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DeadLetterClosed');
+CREATE TRIGGER journal AFTER UPDATE OF resolution ON ebb.dead_letters FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DeadLetterClosed');
 CREATE TRIGGER journal AFTER INSERT ON ebb.operator_actions FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('ActionRecorded');
 CREATE TRIGGER journal AFTER INSERT OR UPDATE ON ebb.cancel_markers
 	FOR EACH ROW WHEN (NEW.version = 9223372036854775807) EXECUTE FUNCTION ebb.journal_row('OrderErased'); -- ErasedVersion

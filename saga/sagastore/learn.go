@@ -29,13 +29,13 @@ func (s *Store) Missing(ctx context.Context, events []*Event) ([]*Event, error) 
 		ids[i] = pgtype.UUID{Bytes: e.ID, Valid: true}
 	}
 	known, since := map[saga.ID]bool{}, time.Time{}
-	rows, err := s.pool.Query(ctx, `SELECT r.remembers_since, e.id FROM ebb.retention r LEFT JOIN ebb.events e ON e.id = ANY ($1::uuid[])`, ids)
+	rows, err := s.pool.Query(ctx, `SELECT r.horizon, e.id FROM ebb.retention r LEFT JOIN ebb.events e ON e.id = ANY ($1::uuid[])`, ids)
 	if err != nil {
-		return nil, fmt.Errorf("look for events: %w", err)
+		return nil, fmt.Errorf("find events: %w", err)
 	}
 	var id pgtype.UUID
 	if _, err := pgx.ForEachRow(rows, []any{&since, &id}, func() error { known[id.Bytes] = true; return nil }); err != nil {
-		return nil, fmt.Errorf("look for events: %w", err)
+		return nil, fmt.Errorf("find events: %w", err)
 	}
 	erased, err := s.erased(ctx, events)
 	return slices.DeleteFunc(events, func(e *Event) bool { return known[e.ID] || erased[e.Aggregate] || e.CreatedAt.Before(since) }), err

@@ -71,7 +71,7 @@ const (
 	lookSQL    = `SELECT clock_timestamp(), 0::bigint, ` + settingSQL
 	settingSQL = revisionSQL + `, ARRAY(SELECT name FROM ebb.paused_destinations)`
 
-	sagaColumns = `s.aggregate_type, s.aggregate_id, s.id, s.event_type, s.role, s.aggregate_version, s.state, s.revision,
+	sagaColumns = `s.aggregate_type, s.aggregate_id, s.id, s.event_type, s.kind, s.aggregate_version, s.state, s.revision,
 	s.attention, s.reason, s.cancel_version, s.failing_since, s.cause, s.on_hold, s.pending_decision, s.pending_cancel_version,
 	s.lost_from, s.lost_until`
 
@@ -90,7 +90,7 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	// concern matches the sagas in a long history that another saga's transition may depend on or
 	// modify. See saga.Aggregate.Sagas.
 	concern = `(s.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR s.attention <> '' OR s.reopened
-	OR (s.role = 'create' AND s.state = 'COMPENSATED'))`
+	OR (s.kind = 'create' AND s.state = 'COMPENSATED'))`
 
 	// chosenSQL selects part of a long history: sagas that match concern, the transition's target,
 	// sagas requested by version, and sagas that follow an unfinished create. Each part is
@@ -98,11 +98,11 @@ JOIN ebb.steps t ON t.saga_id = s.id`
 	chosenSQL = `WITH k AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[]) AS k (t, i, v)
 ), concerned AS MATERIALIZED (
-	SELECT s.id, s.aggregate_type, s.aggregate_id, s.aggregate_version, s.role, s.state
+	SELECT s.id, s.aggregate_type, s.aggregate_id, s.aggregate_version, s.kind, s.state
 	FROM k JOIN ebb.sagas s ON s.aggregate_type = k.t AND s.aggregate_id = k.i WHERE ` + concern + `
 ), opened AS MATERIALIZED (
 	SELECT aggregate_type, aggregate_id, min(aggregate_version) AS v FROM concerned
-	WHERE role = 'create' AND state <> 'COMPENSATED' GROUP BY aggregate_type, aggregate_id
+	WHERE kind = 'create' AND state <> 'COMPENSATED' GROUP BY aggregate_type, aggregate_id
 ), chosen AS MATERIALIZED (
 	SELECT id FROM concerned
 	UNION

@@ -22,12 +22,12 @@ func TestG03_LooksUpInDoubtStep(t *testing.T) {
 	look := b.claim("a")
 	require.Len(t, look, 1)
 	require.True(t, look[0].LookingUp)
-	require.Equal(t, 1, look[0].Attempt, "a lookup is not charged")
+	require.Equal(t, 1, look[0].Attempt, "a lookup does not count as an attempt")
 	require.Equal(t, "call a", string(look[0].Content))
 	nothing := saga.Result{Outcome: saga.OutcomeNotFound, Reason: "status 404"}
 	require.NoError(t, b.end(look[0], nothing))
-	require.Equal(t, "RESOLVING", b.saga(1).state("a", "do"), "the request may still land")
-	require.Empty(t, b.claim("a"), "it is asked again when that is over")
+	require.Equal(t, "RESOLVING", b.saga(1).state("a", "do"), "the request may still take effect")
+	require.Empty(t, b.claim("a"), "the lookup is retried after the consistency delay")
 
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET sent_until = clock_timestamp() - interval '1s', next_attempt_at = clock_timestamp()")
 	require.NoError(t, err)

@@ -17,7 +17,7 @@ type Stored struct {
 
 // Offsets returns the offsets up to which the consumer's records are durable, by partition.
 func (s *Store) Offsets(ctx context.Context, reader string) (map[TopicPartition]Stored, error) {
-	rows, err := s.pool.Query(ctx, "SELECT topic, topic_id, partition, next_offset FROM ebb.offsets WHERE reader = $1", reader)
+	rows, err := s.pool.Query(ctx, "SELECT topic, topic_id, partition, next_offset FROM ebb.offsets WHERE consumer_group = $1", reader)
 	if err != nil {
 		return nil, fmt.Errorf("read offsets of %s: %w", reader, err)
 	}
@@ -57,7 +57,7 @@ func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]Stored,
 	}
 	done, err := conn.Exec(ctx, rewindSQL, topics, ids, partitions, next, again)
 	if err != nil {
-		return 0, fmt.Errorf("take readers back to the ends of their topics: %w", err)
+		return 0, fmt.Errorf("reset consumer offsets: %w", err)
 	}
 	return done.RowsAffected(), nil
 }
@@ -65,7 +65,7 @@ func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]Stored,
 // DeleteOffsets deletes all consumers' offsets for the lost topics.
 func DeleteOffsets(ctx context.Context, pool *pgxpool.Pool, lost []string) error {
 	if _, err := pool.Exec(ctx, "DELETE FROM ebb.offsets WHERE topic = ANY($1)", lost); err != nil {
-		return fmt.Errorf("forget the offsets of lost topics: %w", err)
+		return fmt.Errorf("delete offsets of lost topics: %w", err)
 	}
 	return nil
 }

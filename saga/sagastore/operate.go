@@ -19,7 +19,7 @@ type Action struct {
 var ErrNoSaga = errors.New("no such saga")
 
 // ErrNoReason is returned if an Action lacks Who or Reason.
-var ErrNoReason = errors.New("an operator's move needs who and why")
+var ErrNoReason = errors.New("operator name and reason are required")
 
 // pin moves a do step that is known to have had no effect to its destination's latest version, and
 // reports whether the version changed. Claim then re-renders the request, so a corrected file

@@ -20,7 +20,7 @@ var otherWriters = map[string]string{
 	"services":            "internal/heartbeat",
 	"consumer_lag":        "ops/health",
 	"closed_partitions":   "ops/retention",
-	"slot_watch":          "ops/retention",
+	"slot_state":          "ops/retention",
 	"database_identities": "saga/dbidentity",
 	"verified_topics":     "saga/dbidentity",
 	"revoked_sessions":    "console/signin",

@@ -157,7 +157,7 @@ func registerTypes(ctx context.Context, conn *pgx.Conn) error {
 	}
 	rows, err := conn.Query(ctx, typesSQL, types)
 	if err != nil {
-		return fmt.Errorf("look for the types of schema ebb: %w", err)
+		return fmt.Errorf("load types of schema ebb: %w", err)
 	}
 	var found []*pgtype.Type
 	var name string
@@ -166,10 +166,10 @@ func registerTypes(ctx context.Context, conn *pgx.Conn) error {
 		found = append(found, &pgtype.Type{Name: name, OID: array, Codec: packed{&pgtype.ByteaCodec{}, name, oid}})
 		return nil
 	}); err != nil {
-		return fmt.Errorf("look for the types of schema ebb: %w", err)
+		return fmt.Errorf("load types of schema ebb: %w", err)
 	}
 	if len(found) < len(types) {
-		return fmt.Errorf("schema ebb has %d of the %d types that the saga store writes: run `ebb migrate`", len(found), len(types))
+		return fmt.Errorf("schema ebb has %d of the %d required types; run `ebb migrate`", len(found), len(types))
 	}
 	for _, t := range found {
 		m.RegisterType(t)
@@ -178,7 +178,7 @@ func registerTypes(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // errTypesChanged is transient, because new connections reload the types.
-var errTypesChanged = errors.New("the types of schema ebb were recreated; reconnecting")
+var errTypesChanged = errors.New("types in schema ebb were recreated; reconnecting")
 
 // typesChanged reports whether a write failed because its arguments could not be encoded. This
 // happens only if the connection's type OIDs are stale, for example after a dump is restored in

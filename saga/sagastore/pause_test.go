@@ -81,9 +81,9 @@ func TestG09_ParksInDoubtStepWhilePaused(t *testing.T) {
 		parked int
 		state  string
 	}{
-		"accepted, to be looked up":   {true, &saga.Result{Outcome: saga.OutcomePending, Reason: "status 202"}, 1, "PARKED"},
-		"no answer, to be sent again": {false, &saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"}, 1, "PARKED"},
-		"never sent":                  {false, nil, 0, "READY"},
+		"accepted, awaiting lookup":    {true, &saga.Result{Outcome: saga.OutcomePending, Reason: "status 202"}, 1, "PARKED"},
+		"no response, awaiting resend": {false, &saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"}, 1, "PARKED"},
+		"never sent":                   {false, nil, 0, "READY"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -98,7 +98,7 @@ func TestG09_ParksInDoubtStepWhilePaused(t *testing.T) {
 				require.NoError(t, err)
 				return got.Aged
 			}
-			require.Zero(t, sweep(), "within patience")
+			require.Zero(t, sweep(), "within max_elapsed")
 			_, err := b.pool.Exec(t.Context(), `UPDATE ebb.steps SET first_attempt_at = first_attempt_at - interval '2 h',
 				next_attempt_at = next_attempt_at - interval '2 h'`)
 			require.NoError(t, err)

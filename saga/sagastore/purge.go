@@ -27,10 +27,10 @@ type Purger struct{ Pool *pgxpool.Pool }
 // and returns the cutoff for deletion. Older sagas are safe to delete only afterward, because an
 // unknown event from before the horizon triggers no calls.
 func (p Purger) AdvanceHorizon(ctx context.Context, keep time.Duration) (since time.Time, err error) {
-	err = p.Pool.QueryRow(ctx, `UPDATE ebb.retention SET remembers_since = greatest(remembers_since, clock_timestamp() - $1::interval)
+	err = p.Pool.QueryRow(ctx, `UPDATE ebb.retention SET horizon = greatest(horizon, clock_timestamp() - $1::interval)
 		RETURNING clock_timestamp() - $1::interval`, keep).Scan(&since)
 	if err != nil {
-		return since, fmt.Errorf("move the time since which events are known: %w", err)
+		return since, fmt.Errorf("advance retention horizon: %w", err)
 	}
 	return since, failpoint.Hit("retention.remembered")
 }
@@ -49,7 +49,7 @@ LEFT JOIN ebb.sagas s ON s.id = e.id ORDER BY e.created_at, e.id`
 	// An order's sagas are deleted together so that a later cancel compensates all of them or none.
 	// In aggregates without a create event, no saga depends on an older one.
 	deleteSagasSQL = `WITH candidate AS MATERIALIZED (
-	SELECT s.id, s.aggregate_type, s.aggregate_id, (SELECT f.role FROM ebb.sagas f WHERE f.aggregate_type = s.aggregate_type
+	SELECT s.id, s.aggregate_type, s.aggregate_id, (SELECT f.kind FROM ebb.sagas f WHERE f.aggregate_type = s.aggregate_type
 		AND f.aggregate_id = s.aggregate_id ORDER BY f.aggregate_version LIMIT 1) = 'create' AS whole
 	FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id WHERE s.id = ANY ($2::uuid[]) AND ` + purgeable + `
 ), old AS MATERIALIZED (
@@ -117,8 +117,8 @@ var byAge = []struct{ table, old string }{
 	{"ebb.operator_actions", "at < $1"},
 	{"ebb.erased_events", "erased_at < $1"},
 	{"ebb.restored_entries", "restored_at < $1"},
-	{"ebb.operation_items", "operation IN (SELECT id FROM ebb.operations WHERE ended_at < $1)"},
-	{"ebb.operations", "ended_at < $1"},
+	{"ebb.operation_items", "operation IN (SELECT id FROM ebb.operations WHERE finished_at < $1)"},
+	{"ebb.operations", "finished_at < $1"},
 	{"ebb.plans", "created_at < $1"},
 	{"ebb.hold_releases", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.saga_id AND s.state = 'FAILING')"},
 	{"ebb.cancel_markers", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))"},
@@ -147,7 +147,7 @@ func (p Purger) deleteRows(ctx context.Context, table, condition string, args ..
 		began := time.Now()
 		done, err := p.Pool.Exec(ctx, fmt.Sprintf("DELETE FROM %s WHERE ctid = ANY (ARRAY(SELECT ctid FROM %[1]s AS t WHERE %s LIMIT %d))", table, condition, purgeRows), args...)
 		if err != nil {
-			return deleted, fmt.Errorf("delete old rows of %s: %w", table, err)
+			return deleted, fmt.Errorf("delete old rows from %s: %w", table, err)
 		}
 		deleted += done.RowsAffected()
 		if done.RowsAffected() < purgeRows || !sleep.For(ctx, time.Since(began)) {

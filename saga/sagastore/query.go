@@ -114,7 +114,7 @@ func (s *Store) List(ctx context.Context, l List, before saga.ID, limit int) ([]
 	case ListRunning, ListFailing, ListCompensating, ListCompensated:
 		where = "state = '" + string(l) + "' AND "
 	default:
-		return nil, fmt.Errorf("there is no list %q of sagas", l)
+		return nil, fmt.Errorf("unknown saga list %q", l)
 	}
 	if before == (saga.ID{}) {
 		before = saga.ID(bytes.Repeat([]byte{0xff}, len(before)))
@@ -248,7 +248,7 @@ func (s *Store) CountBlocked(ctx context.Context, destination string) (int, erro
 
 func (s *Store) count(ctx context.Context, destination, sql string, args ...any) (n int, err error) {
 	if err := s.pool.QueryRow(ctx, sql, args...).Scan(&n); err != nil {
-		return 0, fmt.Errorf("backlog of %s: %w", destination, err)
+		return 0, fmt.Errorf("read backlog of %s: %w", destination, err)
 	}
 	return n, nil
 }
@@ -268,7 +268,7 @@ func (s *Store) BacklogOf(ctx context.Context, destination string) (Backlog, err
 	EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = $1 AND active)`, destination).
 		Scan(&b.Ready, &b.Calling, &b.Parked, &oldest, &now, &b.Paused, &b.OnHold)
 	if err != nil {
-		return b, fmt.Errorf("backlog of %s: %w", destination, err)
+		return b, fmt.Errorf("read backlog of %s: %w", destination, err)
 	}
 	if oldest != nil {
 		b.Oldest = now.Sub(*oldest)

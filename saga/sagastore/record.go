@@ -53,7 +53,7 @@ func (m *AttemptResult) Shorten() {
 	if m.Epoch == 1 || m.Result.Outcome == saga.OutcomeSucceeded || len(body) <= maxRepeatedResponse {
 		return
 	}
-	note := fmt.Sprintf("the response of %d bytes, sha256 %x, is stored up to %d bytes", len(body), sha256.Sum256(body), maxRepeatedResponse)
+	note := fmt.Sprintf("response (%d bytes, sha256 %x) truncated to %d bytes", len(body), sha256.Sum256(body), maxRepeatedResponse)
 	m.Exchange.Body = slices.Clone(body[:maxRepeatedResponse]) // copy so the rest can be freed
 	if m.Exchange.Err != "" {
 		note = m.Exchange.Err + "; " + note
@@ -174,7 +174,7 @@ func (r *rows) call(env saga.Env, m *AttemptResult, settled, fenced bool) {
 // the undo request. A success must be recorded even without them. Its saga is parked if it later
 // needs compensation.
 func (m AttemptResult) Minimal() AttemptResult {
-	note := fmt.Sprintf("stored without its response: status %d, %d bytes, sha256 %x", m.Exchange.Status, len(m.Exchange.Body), sha256.Sum256(m.Exchange.Body))
+	note := fmt.Sprintf("response not stored: status %d, %d bytes, sha256 %x", m.Exchange.Status, len(m.Exchange.Body), sha256.Sum256(m.Exchange.Body))
 	m.Exchange.Body, m.Exchange.Header, m.Exchange.Err = nil, nil, note
 	m.Result.Reason, m.Result.Code, m.Result.CodeArg = "", "", ""
 	m.Undo = nil

@@ -21,7 +21,7 @@ func TestRegister_RequiresNextVersion(t *testing.T) {
 	require.ErrorIs(t, err, ErrEmptyPlan)
 	versions, err := b.Versions(t.Context())
 	require.NoError(t, err)
-	require.Len(t, versions, 3, "nothing of what was rejected is written")
+	require.Len(t, versions, 3, "a rejected registration writes nothing")
 
 	changes, err = b.Register(t.Context(), []*Version{{Destination: Destination{Name: "b"}, Version: 2, Removed: true}})
 	require.NoError(t, err)
@@ -29,5 +29,5 @@ func TestRegister_RequiresNextVersion(t *testing.T) {
 	versions, err = b.Versions(t.Context())
 	require.NoError(t, err)
 	require.True(t, versions[3].Removed)
-	require.Equal(t, dest("b").Source, versions[3].Source, "what is left there is finished by its last file")
+	require.Equal(t, dest("b").Source, versions[3].Source, "remaining steps use the last version")
 }

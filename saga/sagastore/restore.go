@@ -122,7 +122,7 @@ func (u *unitOfWork) keepRestored(p LostStep, t *saga.Step) {
 	}
 	m := AttemptResult{
 		Claimed: Claimed{Saga: p.Saga, Dest: p.Dest, Dir: t.Dir, Epoch: t.Epoch, Attempt: p.Attempt}, Worker: recoveredWorker,
-		Result: saga.Result{Outcome: outcome}, Exchange: Exchange{Sent: true, Err: "taken over from the topic of steps"},
+		Result: saga.Result{Outcome: outcome}, Exchange: Exchange{Sent: true, Err: "restored from the step events topic"},
 	}
 	if p.Response != nil {
 		m.Exchange.Status, m.Exchange.Body = p.Response.Status, p.Response.Body

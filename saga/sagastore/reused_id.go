@@ -14,7 +14,7 @@ import (
 
 // ErrReusedID reports an event that reuses the ID of another aggregate's event. The ID determines
 // the idempotency keys, so the event cannot be sent.
-var ErrReusedID = errors.New("the event id was already used for another aggregate; publish the event again with a new id")
+var ErrReusedID = errors.New("event ID is already used by another aggregate; republish the event with a new ID")
 
 // isReusedID reports whether err is a conflict with a saga that the locked aggregate does not have.
 func isReusedID(err error) bool {
@@ -41,7 +41,7 @@ func (s *Store) rejectReusedIDs(ctx context.Context, polls []Poll) (out []Poll, 
 	var id [16]byte
 	var key Key
 	if _, err := pgx.ForEachRow(rows, []any{&id, &key.Type, &key.ID}, func() error { owners[id] = key; return nil }); err != nil {
-		return nil, false, fmt.Errorf("find reused event ids: %w", err)
+		return nil, false, fmt.Errorf("find reused event IDs: %w", err)
 	}
 	for _, rec := range records {
 		if owner, ok := owners[rec.Event.ID]; !ok {

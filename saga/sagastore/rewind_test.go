@@ -14,9 +14,9 @@ func TestRewind_ResetsToEndOffsets(t *testing.T) {
 		again, old bool
 		want       int64
 	}{
-		"published again":          {again: true, want: 4},
-		"kept for long enough":     {old: true, want: 4},
-		"cut, for all one can say": {want: 11},
+		"republished":                  {again: true, want: 4},
+		"offset unchanged long enough": {old: true, want: 4},
+		"possibly truncated":           {want: 11},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -145,7 +145,7 @@ func (r *rows) publish(events []outbox.Event) error {
 }
 
 const (
-	insertSagas = `INSERT INTO ebb.sagas (id, event_type, role, aggregate_type, aggregate_id, aggregate_version, state, revision, attention,
+	insertSagas = `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, attention,
 	reason, cancel_version, reopened, failing_since, cause, on_hold, pending_decision, pending_cancel_version, lost_from, lost_until,
 	lock_key, topic, partition, record_offset)
 SELECT * FROM unnest($1::ebb.new_saga[])`
@@ -184,9 +184,9 @@ ON CONFLICT (saga_id, destination, direction, since_epoch, spec_version) DO NOTH
 	response_header, response_body, error, started_at, duration_us, recorded_at)
 SELECT *, CASE worker WHEN '` + recoveredWorker + `' THEN started_at ELSE clock_timestamp() END FROM unnest($1::ebb.new_call[])`
 
-	upsertOffsets = `INSERT INTO ebb.offsets AS o (reader, topic, topic_id, partition, next_offset)
+	upsertOffsets = `INSERT INTO ebb.offsets AS o (consumer_group, topic, topic_id, partition, next_offset)
 SELECT * FROM unnest($1::ebb.new_offset[])
-ON CONFLICT (reader, topic, partition) DO UPDATE
+ON CONFLICT (consumer_group, topic, partition) DO UPDATE
 	SET topic_id = excluded.topic_id, next_offset = excluded.next_offset, updated_at = clock_timestamp()
 	WHERE o.topic_id <> excluded.topic_id OR o.next_offset < excluded.next_offset`
 

@@ -1,90 +1,90 @@
--- Schema ebb: the state of all sagas, the requests and responses of their steps, and what the consumers know of Kafka.
--- The outbox ebb.outbox is there before this runs: package producer/outbox makes it.
+-- Schema ebb holds saga state, step requests and responses, and consumer offsets. Package
+-- producer/outbox creates ebb.outbox before this script runs.
 --
--- These tables have no CHECK constraints: PostgreSQL parses the text of every CHECK again for each statement that writes, which cost a tenth
--- of a small transaction. Only package sagastore writes here, from its own types. For the same reason ebb.outbox does without the check that
--- an outbox has for other writers.
-ALTER TABLE ebb.outbox DROP CONSTRAINT outbox_is_sound;
-DROP FUNCTION ebb.outbox_is_sound;
+-- These tables have no CHECK constraints because PostgreSQL reparses every CHECK for each write
+-- statement, which added 10% to a small transaction. Only package sagastore writes them, from typed
+-- values. The constraint on ebb.outbox is dropped for the same reason.
+ALTER TABLE ebb.outbox DROP CONSTRAINT outbox_is_valid;
+DROP FUNCTION ebb.outbox_is_valid;
 
--- ---------------------------------------------------------------------------------------------------------------------------------- sagas
+-- Sagas
 
 CREATE TABLE ebb.sagas (
-	id                     uuid        PRIMARY KEY, -- of the event that began it
+	id                     uuid        PRIMARY KEY, -- ID of the event that started the saga
 	event_type             text        NOT NULL,
-	role                   text        NOT NULL, -- create, change, cancel
+	kind                   text        NOT NULL, -- create, change, cancel
 	aggregate_type         text        NOT NULL,
 	aggregate_id           text        NOT NULL,
 	aggregate_version      bigint      NOT NULL,
 	state                  text        NOT NULL, -- RUNNING, FAILING, COMPENSATING, COMPLETED, COMPENSATED
-	revision               bigint      NOT NULL, -- counts the events published about the saga
-	attention              text        NOT NULL DEFAULT '', -- why an operator is needed
-	reason                 text        NOT NULL DEFAULT '', -- why it is compensated
-	cause                  text        NOT NULL DEFAULT '', -- the destination whose rejection compensates it
+	revision               bigint      NOT NULL, -- number of events published for the saga
+	attention              text        NOT NULL DEFAULT '', -- why operator action is required
+	reason                 text        NOT NULL DEFAULT '', -- reason for compensation
+	cause                  text        NOT NULL DEFAULT '', -- destination whose rejection triggered compensation
 	failing_since          timestamptz,
-	on_hold                boolean     NOT NULL DEFAULT false, -- stays FAILING: too many sagas fail because of its cause
-	cancel_version         bigint      NOT NULL DEFAULT 0, -- of the cancel that compensates it
-	pending_decision       text        NOT NULL DEFAULT '', -- why it should be compensated although it is past its pivot: an operator decides
-	pending_cancel_version bigint      NOT NULL DEFAULT 0, -- version of the latest cancel that waited for that decision
-	reopened               boolean     NOT NULL DEFAULT false, -- COMPLETED, and an operation has a step of it sent, undone or sent again
-	lost_from              timestamptz, -- after a restore: what happened to the saga from here ...
-	lost_until             timestamptz, -- ... to here is not known, so an undo may have been made already
+	on_hold                boolean     NOT NULL DEFAULT false, -- stays FAILING while its cause is on hold
+	cancel_version         bigint      NOT NULL DEFAULT 0, -- version of the cancel that triggered compensation
+	pending_decision       text        NOT NULL DEFAULT '', -- reason for a compensation requested after the pivot
+	pending_cancel_version bigint      NOT NULL DEFAULT 0, -- version of the latest deferred cancel
+	reopened               boolean     NOT NULL DEFAULT false, -- COMPLETED, but has an unfinished step from a replay
+	lost_from              timestamptz, -- start of the period lost in a restore
+	lost_until             timestamptz, -- end of that period, in which an undo may have been sent
 	lock_key               bigint      NOT NULL, -- advisory lock of the aggregate: FNV-1a of type, NUL, id
-	topic                  text        NOT NULL, -- where the event was read
+	topic                  text        NOT NULL, -- Kafka position of the event
 	partition              int         NOT NULL,
 	record_offset          bigint      NOT NULL,
 	created_at             timestamptz NOT NULL DEFAULT clock_timestamp(),
 	updated_at             timestamptz NOT NULL DEFAULT clock_timestamp()
-) WITH (fillfactor = 80); -- room to update a row on its page
+) WITH (fillfactor = 80); -- leaves room for HOT updates
 COMMENT ON TABLE ebb.sagas IS 'One saga per event.';
 CREATE INDEX sagas_aggregate ON ebb.sagas (aggregate_type, aggregate_id, aggregate_version);
--- The sagas that a transition of the same aggregate may depend on; the rest of a long history is not loaded.
-CREATE INDEX sagas_concern ON ebb.sagas (aggregate_type, aggregate_id)
-	WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened OR (role = 'create' AND state = 'COMPENSATED');
--- What the compensator has to do.
+-- Sagas that a transition may depend on. The rest of a long history is not loaded.
+CREATE INDEX sagas_active ON ebb.sagas (aggregate_type, aggregate_id)
+	WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened OR (kind = 'create' AND state = 'COMPENSATED');
+-- The compensator's work queue.
 CREATE INDEX sagas_failing ON ebb.sagas (failing_since) WHERE state = 'FAILING';
--- The lists of sagas, by id: a finished saga is in neither index.
+-- Saga lists, paginated by ID.
 CREATE INDEX sagas_attention ON ebb.sagas (id) WHERE attention <> '';
 CREATE INDEX sagas_state ON ebb.sagas (state, id) WHERE state <> 'COMPLETED';
--- How many sagas fail because of one destination.
+-- Counts failures per destination for compensation holds.
 CREATE INDEX sagas_cause ON ebb.sagas (cause, failing_since) WHERE cause <> '';
 
 CREATE TABLE ebb.steps (
 	saga_id          uuid        NOT NULL,
 	destination      text        NOT NULL,
 	direction        text        NOT NULL, -- do, undo
-	plan_position    smallint    NOT NULL, -- among the steps of the saga
-	spec_version     int         NOT NULL, -- of the destination's file
+	plan_position    smallint    NOT NULL, -- position in the saga's plan
+	spec_version     int         NOT NULL, -- destination version
 	state            text        NOT NULL, -- EXPECTED, WAITING, READY, CALLING, RESOLVING, PARKED, SUCCEEDED, SKIPPED, REJECTED, ABANDONED
-	in_doubt         boolean     NOT NULL DEFAULT false, -- the request may have had its effect; only a definite answer clears this (G3)
-	attempt          int         NOT NULL DEFAULT 0, -- attempts that count against the limit
-	epoch            bigint      NOT NULL DEFAULT 0, -- counts claims: a failure counts under the current epoch only, a success always (G5)
+	in_doubt         boolean     NOT NULL DEFAULT false, -- the request may have taken effect (G3)
+	attempt          int         NOT NULL DEFAULT 0, -- attempts counted toward the limit
+	epoch            bigint      NOT NULL DEFAULT 0, -- fencing token, incremented on every claim (G5)
 	worker           text        NOT NULL DEFAULT '',
 	lease_until      timestamptz,
-	looking_up       boolean     NOT NULL DEFAULT false, -- this claim looks the step up instead of sending its request
+	looking_up       boolean     NOT NULL DEFAULT false, -- the claim is for a lookup, not the request
 	next_attempt_at  timestamptz,
 	first_attempt_at timestamptz,
 	first_sent_at    timestamptz,
-	sent_until       timestamptz, -- end of the last lease that may have sent the request: "not found" counts only after it (G3)
-	expect_by        timestamptz, -- when an EXPECTED step needs attention
-	since_epoch      bigint      NOT NULL DEFAULT 0, -- a result under an epoch below is about a success that was undone, or may be lost
-	seq              bigint      NOT NULL DEFAULT 0, -- order of the successes of an aggregate; they are undone in reverse (G7), and an undo has that of its success
-	undo_mode        text        NOT NULL DEFAULT '', -- what undoing the step takes
-	undo_by_key      boolean     NOT NULL DEFAULT false, -- given up although it may have happened: undone by its idempotency key
-	park_rejection     boolean     NOT NULL DEFAULT false, -- an operator wants it sent: a rejection parks it
-	superseded       boolean     NOT NULL DEFAULT false, -- a later event went first: nothing waits for this step
-	held             boolean     NOT NULL DEFAULT false, -- rejected by a request of a file that has never succeeded and may be wrong
-	outage           boolean     NOT NULL DEFAULT false, -- the last attempt decided nothing and is not charged
+	sent_until       timestamptz, -- "not found" is trusted only after this lease expiry (G3)
+	expect_by        timestamptz, -- deadline for consuming the event of an EXPECTED step
+	since_epoch      bigint      NOT NULL DEFAULT 0, -- results from earlier epochs are ignored, even successes
+	seq              bigint      NOT NULL DEFAULT 0, -- completion order within the aggregate; undone in reverse (G7)
+	undo_mode        text        NOT NULL DEFAULT '', -- none, pinned, broken
+	undo_by_key      boolean     NOT NULL DEFAULT false, -- abandoned in doubt; undone by idempotency key
+	park_rejection   boolean     NOT NULL DEFAULT false, -- sent by an operator, so a rejection parks it
+	superseded       boolean     NOT NULL DEFAULT false, -- a later event was sent first; blocks no other step
+	held             boolean     NOT NULL DEFAULT false, -- rejected under an unproven destination version
+	outage           boolean     NOT NULL DEFAULT false, -- the last attempt was inconclusive and not counted
 	resolution       text        NOT NULL DEFAULT '', -- how the step finished, for display
-	reason           text        NOT NULL DEFAULT '', -- why it is parked, rejected or retried
+	reason           text        NOT NULL DEFAULT '', -- why the step was parked, rejected or retried
 	reason_code      text        NOT NULL DEFAULT '', -- saga.ReasonCode; match on this, never on reason
 	reason_arg       text        NOT NULL DEFAULT '', -- argument of reason_code
 	created_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
 	updated_at       timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (saga_id, destination, direction)
 ) WITH (fillfactor = 80);
-COMMENT ON TABLE ebb.steps IS 'Work item, idempotency record and result of one call, forward or undo, of a saga to a destination.';
--- What a worker may claim: steps that are due, that wait for others, and those of a worker that died.
+COMMENT ON TABLE ebb.steps IS 'One row per do or undo step of a saga: its scheduling state and result.';
+-- Claim candidates: due steps, blocked steps and expired leases.
 CREATE INDEX steps_due ON ebb.steps (destination, direction, next_attempt_at) WHERE state IN ('READY', 'RESOLVING');
 CREATE INDEX steps_waiting ON ebb.steps (destination) WHERE state = 'WAITING';
 CREATE INDEX steps_lease ON ebb.steps (destination, direction, lease_until) WHERE state = 'CALLING';
@@ -92,7 +92,8 @@ CREATE INDEX steps_expected ON ebb.steps (expect_by) WHERE state = 'EXPECTED';
 CREATE INDEX steps_held ON ebb.steps (destination) WHERE held;
 CREATE INDEX steps_parked ON ebb.steps (destination, updated_at) WHERE state = 'PARKED';
 
--- Gives steps.seq, asked under the aggregate's lock; each value leaves room for several successes in one transaction.
+-- Source of steps.seq, read under the aggregate lock. The increment leaves room for several
+-- successes per transaction.
 CREATE SEQUENCE ebb.completion INCREMENT BY 1024 CACHE 1;
 
 CREATE TABLE ebb.events (
@@ -102,67 +103,69 @@ CREATE TABLE ebb.events (
 	aggregate_id      text        NOT NULL,
 	aggregate_version bigint      NOT NULL,
 	schema_id         int         NOT NULL,
-	payload           bytea, -- as read from Kafka, until it could be read; null where there is a body
-	body              bytea, -- as JSON with exact numbers, for templates
-	encrypted            boolean     NOT NULL, -- payload and body are encrypted under a key of EBB_ENCRYPTION_KEY
+	payload           bytea, -- raw Kafka value; null once decoded into body
+	body              bytea, -- JSON with exact numbers, for templates
+	encrypted         boolean     NOT NULL, -- payload and body are encrypted with a key in EBB_ENCRYPTION_KEY
 	traceparent       text        NOT NULL DEFAULT '',
 	created_at        timestamptz NOT NULL DEFAULT clock_timestamp()
 );
-COMMENT ON TABLE ebb.events IS 'The events of all sagas; only a body that could not be read is added later.';
--- Finds the events of a time for a replay, and the oldest ones for retention.
+COMMENT ON TABLE ebb.events IS 'The event of each saga. Immutable, except that a body may be decoded later.';
+-- Selects events by time, for replay and retention.
 CREATE INDEX events_time ON ebb.events (created_at, id);
 
--- Retention moves remembers_since forward before it deletes anything.
+-- Retention advances the horizon before it deletes anything.
 CREATE TABLE ebb.retention (
-	one_row         boolean     PRIMARY KEY DEFAULT true CHECK (one_row),
-	remembers_since timestamptz NOT NULL DEFAULT 'epoch', -- unknown events that are older cause no call
-	ignored         bigint      NOT NULL DEFAULT 0, -- records of such events, counted for each consumer group that read them
-	ignored_at      timestamptz -- when the latest was read
+	singleton  boolean     PRIMARY KEY DEFAULT true CHECK (singleton),
+	horizon    timestamptz NOT NULL DEFAULT 'epoch', -- unknown events older than this are ignored
+	ignored    bigint      NOT NULL DEFAULT 0, -- ignored records, counted once per consumer group
+	ignored_at timestamptz -- when the latest record was ignored
 );
-COMMENT ON TABLE ebb.retention IS 'Since when the sagas of all events are known here.';
+COMMENT ON TABLE ebb.retention IS 'The retention horizon: no saga of a later event has been purged.';
 INSERT INTO ebb.retention DEFAULT VALUES;
 
--- A request is stored before its first byte is sent (G3), and every attempt sends the same bytes (G4). Only a step that certainly did not
--- happen, or was undone, gets another request, under another key: that of a newer version of its destination's file. An undo request is stored
--- with the success that it undoes (G6). The latest counts.
+-- A request is stored before it is sent (G3), and every attempt sends the same bytes (G4). A step
+-- gets a new request and key, from a newer destination version, only if it is known to have had no
+-- effect or was undone. An undo request is stored with the success that it undoes (G6). The latest
+-- row applies.
 CREATE TABLE ebb.requests (
 	saga_id      uuid        NOT NULL,
 	destination  text        NOT NULL,
 	direction    text        NOT NULL,
-	since_epoch  bigint      NOT NULL, -- of the forward step when it was rendered
+	since_epoch  bigint      NOT NULL, -- since_epoch of the do step at render time
 	spec_version int         NOT NULL,
-	route        int         NOT NULL, -- which request of the destination's file
+	route        int         NOT NULL, -- index of the route in the destination file
 	content      bytea       NOT NULL,
 	created_at   timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (saga_id, destination, direction, since_epoch, spec_version)
 );
 COMMENT ON TABLE ebb.requests IS 'Rendered requests without credentials; insert only.';
 
--- Partitioned by the day in the saga's UUIDv7, so that old days are dropped, not deleted.
+-- Partitioned by the day in the saga's UUIDv7, so that retention can drop whole partitions.
 CREATE TABLE ebb.calls (
-	saga_id      uuid        NOT NULL,
-	destination  text        NOT NULL,
-	direction    text        NOT NULL,
-	epoch        bigint      NOT NULL,
-	attempt      int         NOT NULL,
-	worker       text        NOT NULL,
-	sent         boolean     NOT NULL, -- a byte of the request may have left
-	settled      boolean     NOT NULL, -- the response settled the step
-	fenced       boolean     NOT NULL, -- the response came after the lease had been lost
-	outcome        text        NOT NULL, -- what the response means
-	status       int         NOT NULL DEFAULT 0,
+	saga_id         uuid        NOT NULL,
+	destination     text        NOT NULL,
+	direction       text        NOT NULL,
+	epoch           bigint      NOT NULL,
+	attempt         int         NOT NULL,
+	worker          text        NOT NULL,
+	sent            boolean     NOT NULL, -- part of the request may have been sent
+	settled         boolean     NOT NULL, -- the response finished the step
+	fenced          boolean     NOT NULL, -- the response arrived after the lease was lost
+	outcome         text        NOT NULL, -- saga.Outcome
+	status          int         NOT NULL DEFAULT 0,
 	response_header bytea,
 	response_body   bytea,
-	error        text        NOT NULL DEFAULT '',
-	started_at   timestamptz NOT NULL,
-	duration_us  bigint      NOT NULL,
-	recorded_at  timestamptz NOT NULL DEFAULT clock_timestamp()
+	error           text        NOT NULL DEFAULT '',
+	started_at      timestamptz NOT NULL,
+	duration_us     bigint      NOT NULL,
+	recorded_at     timestamptz NOT NULL DEFAULT clock_timestamp()
 ) PARTITION BY RANGE (saga_id);
-COMMENT ON TABLE ebb.calls IS 'One row per ended attempt, with the response; insert only.';
+COMMENT ON TABLE ebb.calls IS 'One row per finished attempt, with its response; insert only.';
 CREATE INDEX calls_step ON ebb.calls (saga_id, destination, direction, epoch);
--- After every rejection it is asked how many calls of the destination succeeded in the last minute. A BRIN index would be read whole for that.
+-- Counts a destination's recent successes after every rejection. A BRIN index would need a full
+-- scan.
 CREATE INDEX calls_succeeded ON ebb.calls (destination, recorded_at) WHERE direction = 'do' AND outcome = 'SUCCEEDED' AND settled;
--- Before a lookup's "not found" counts, the lookup has to find a call that is known to be done.
+-- Finds a known success, which a lookup must find before its "not found" is trusted.
 CREATE INDEX calls_undone ON ebb.calls (destination, recorded_at) WHERE direction = 'undo' AND outcome = 'SUCCEEDED' AND settled;
 CREATE TABLE ebb.calls_default PARTITION OF ebb.calls DEFAULT;
 
@@ -197,54 +200,54 @@ $ebb$;
 REVOKE EXECUTE ON FUNCTION ebb.calls_make_partitions(integer) FROM PUBLIC;
 SELECT ebb.calls_make_partitions();
 
--- --------------------------------------------------------------------------------------------------------------------------- destinations
+-- Destinations
 
 CREATE TABLE ebb.destinations (
-	name        text        NOT NULL,
-	version     int         NOT NULL CHECK (version > 0),
-	hash        text        NOT NULL,
-	spec        bytea       NOT NULL,
-	aggregate   text        NOT NULL, -- type of the aggregates whose events it gets
-	event_types text[]      NOT NULL,
-	rules       jsonb       NOT NULL, -- what saga.Rules has of the file
-	removed     boolean     NOT NULL DEFAULT false, -- the destination ends with this version
-	applied_at  timestamptz NOT NULL DEFAULT clock_timestamp(), -- the version is for events from then on
-	former_names text[]     NOT NULL DEFAULT '{}', -- of a renamed destination
-	watermark   jsonb, -- the end of its topic at applied_at; null if Kafka did not respond
+	name         text        NOT NULL,
+	version      int         NOT NULL CHECK (version > 0),
+	hash         text        NOT NULL,
+	spec         bytea       NOT NULL,
+	aggregate    text        NOT NULL, -- aggregate type that the destination subscribes to
+	event_types  text[]      NOT NULL,
+	rules        jsonb       NOT NULL, -- saga.Rules
+	removed      boolean     NOT NULL DEFAULT false, -- this version removes the destination
+	applied_at   timestamptz NOT NULL DEFAULT clock_timestamp(), -- the version applies to events from this time
+	former_names text[]      NOT NULL DEFAULT '{}', -- names before renames
+	watermark    jsonb, -- topic end offsets at applied_at; null if Kafka was unavailable
 	PRIMARY KEY (name, version)
 );
-COMMENT ON TABLE ebb.destinations IS 'Every version of every destination''s file.';
+COMMENT ON TABLE ebb.destinations IS 'All versions of all destination files.';
 
--- Steps refer to versions: without its version a step could be neither done nor undone.
+-- Versions are immutable because a step needs its version to run or be undone.
 CREATE FUNCTION ebb.destinations_immutable() RETURNS trigger
 LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp
 AS $ebb$
 BEGIN
-	RAISE EXCEPTION 'versions of destinations are immutable'
+	RAISE EXCEPTION 'destination versions are immutable'
 		USING ERRCODE = 'restrict_violation', HINT = 'Change the file and run `ebb config apply`; a removed destination keeps its versions.';
 END
 $ebb$;
 CREATE TRIGGER immutable BEFORE UPDATE OR DELETE OR TRUNCATE ON ebb.destinations
 	FOR EACH STATEMENT EXECUTE FUNCTION ebb.destinations_immutable();
 
--- A rejection that the file does not declare counts only once the version has succeeded for some saga.
+-- An undeclared rejection is trusted only after the version has succeeded for some saga.
 CREATE TABLE ebb.proven_versions (
 	name      text        NOT NULL,
 	version   int         NOT NULL,
 	proven_at timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (name, version)
 );
-COMMENT ON TABLE ebb.proven_versions IS 'Versions of destinations that have succeeded; insert only.';
+COMMENT ON TABLE ebb.proven_versions IS 'Destination versions that have succeeded at least once; insert only.';
 
 CREATE TABLE ebb.paused_destinations (
 	name      text        PRIMARY KEY,
 	who       text        NOT NULL,
 	reason    text        NOT NULL,
 	paused_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-	until     timestamptz -- when it is resumed by itself; null for never
+	until     timestamptz -- time of automatic resumption; null for never
 );
-COMMENT ON TABLE ebb.paused_destinations IS 'Destinations that get no calls; their events are still read.';
+COMMENT ON TABLE ebb.paused_destinations IS 'Paused destinations. They receive no calls, but their events are still consumed.';
 
 CREATE TABLE ebb.compensation_holds (
 	destination text        PRIMARY KEY,
@@ -252,7 +255,7 @@ CREATE TABLE ebb.compensation_holds (
 	reason      text        NOT NULL,
 	changed_at  timestamptz NOT NULL DEFAULT clock_timestamp()
 );
-COMMENT ON TABLE ebb.compensation_holds IS 'Destinations because of which too many sagas fail at once; these sagas are not compensated while active.';
+COMMENT ON TABLE ebb.compensation_holds IS 'Destinations that failed too many sagas. An active hold blocks their compensation.';
 
 CREATE TABLE ebb.hold_releases (
 	saga_id    uuid        PRIMARY KEY,
@@ -260,35 +263,35 @@ CREATE TABLE ebb.hold_releases (
 );
 COMMENT ON TABLE ebb.hold_releases IS 'Sagas that an operator has approved for compensation; no hold applies to them.';
 
--- ---------------------------------------------------------------------------------------------------------------------------------- Kafka
+-- Kafka
 
 CREATE TABLE ebb.offsets (
-	reader      text        NOT NULL, -- consumer group
-	topic       text        NOT NULL,
-	topic_id    uuid        NOT NULL,
-	partition   int         NOT NULL,
-	next_offset bigint      NOT NULL,
-	updated_at  timestamptz NOT NULL DEFAULT clock_timestamp(),
-	PRIMARY KEY (reader, topic, partition)
+	consumer_group text        NOT NULL,
+	topic          text        NOT NULL,
+	topic_id       uuid        NOT NULL,
+	partition      int         NOT NULL,
+	next_offset    bigint      NOT NULL,
+	updated_at     timestamptz NOT NULL DEFAULT clock_timestamp(),
+	PRIMARY KEY (consumer_group, topic, partition)
 );
-COMMENT ON TABLE ebb.offsets IS 'How far each consumer group has stored its records here (G2); the offset committed to Kafka is never ahead.';
+COMMENT ON TABLE ebb.offsets IS 'Stored offsets per consumer group (G2). The offset committed to Kafka is never ahead.';
 
 CREATE TABLE ebb.dead_letters (
 	id            bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	topic         text        NOT NULL,
 	partition     int         NOT NULL,
 	record_offset bigint      NOT NULL,
-	reason        text        NOT NULL, -- what is wrong with the record
+	reason        text        NOT NULL, -- why the record is invalid
 	key           bytea,
 	headers       bytea       NOT NULL, -- JSON list of [base64 name, base64 value or null]
 	value         bytea,
-	record_time   timestamptz, -- as Kafka has it
-	ended         text        NOT NULL DEFAULT '', -- what became of it: redriven or dismissed
-	digest        bytea, -- stands in for the content of a closed dead letter that was restored from the journal
+	record_time   timestamptz, -- Kafka record timestamp
+	resolution    text        NOT NULL DEFAULT '', -- redriven or dismissed; empty while open
+	digest        bytea, -- replaces the content of a closed dead letter restored from the journal
 	created_at    timestamptz NOT NULL DEFAULT clock_timestamp()
 );
-COMMENT ON TABLE ebb.dead_letters IS 'Records without a readable id, type or key, byte for byte, one row for all readers of a record.';
--- An offset has another record after a topic was deleted or has lost its end.
+COMMENT ON TABLE ebb.dead_letters IS 'Verbatim copies of records with an invalid ID, type or key; one row per record.';
+-- The digest is part of the key because offsets are reused after a topic is deleted or truncated.
 CREATE UNIQUE INDEX dead_letters_record ON ebb.dead_letters
 	(topic, partition, record_offset, coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))));
 
@@ -296,7 +299,7 @@ CREATE TABLE ebb.revoked_sessions (
 	id         text        PRIMARY KEY,
 	revoked_at timestamptz NOT NULL DEFAULT clock_timestamp()
 );
-COMMENT ON TABLE ebb.revoked_sessions IS 'Sessions of the console and the order API that were signed out.';
+COMMENT ON TABLE ebb.revoked_sessions IS 'Signed-out console and order API sessions.';
 
 CREATE TABLE ebb.cancel_markers (
 	aggregate_type text        NOT NULL,
@@ -307,19 +310,19 @@ CREATE TABLE ebb.cancel_markers (
 	created_at     timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (aggregate_type, aggregate_id)
 );
-COMMENT ON TABLE ebb.cancel_markers IS 'The latest cancel of an aggregate: events of lower versions that arrive after it start nothing. The highest version
-there is means that the customer of an order was erased.';
+COMMENT ON TABLE ebb.cancel_markers IS 'The latest cancel per aggregate. Events with lower versions are not executed.
+The maximum version marks an order whose customer data was erased.';
 
--- ----------------------------------------------------------------------------------------------------------------------------- operations
+-- Operations
 
 CREATE TABLE ebb.workers (
-	id         text        PRIMARY KEY,
-	role       text        NOT NULL,
-	host       text        NOT NULL,
-	pid        int         NOT NULL,
-	problem    text        NOT NULL DEFAULT '', -- what keeps it from some of its work
-	started_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-	seen_at    timestamptz NOT NULL DEFAULT clock_timestamp()
+	id           text        PRIMARY KEY,
+	worker_group text        NOT NULL,
+	host         text        NOT NULL,
+	pid          int         NOT NULL,
+	problem      text        NOT NULL DEFAULT '', -- what blocks some of its work
+	started_at   timestamptz NOT NULL DEFAULT clock_timestamp(),
+	seen_at      timestamptz NOT NULL DEFAULT clock_timestamp()
 );
 
 -- There is no primary key: a heartbeat during pg_restore may insert a row that the dump also has,
@@ -338,14 +341,14 @@ ALTER TABLE ebb.services REPLICA IDENTITY FULL;
 COMMENT ON TABLE ebb.services IS 'Heartbeat and readiness of each process that has not shut down cleanly.';
 
 CREATE TABLE ebb.consumer_lag (
-	reader      text        NOT NULL, -- consumer group
-	topic       text        NOT NULL,
-	partition   int         NOT NULL,
-	next_offset bigint      NOT NULL,
-	since       timestamptz NOT NULL DEFAULT clock_timestamp(),
-	PRIMARY KEY (reader, topic, partition)
+	consumer_group text        NOT NULL,
+	topic          text        NOT NULL,
+	partition      int         NOT NULL,
+	next_offset    bigint      NOT NULL,
+	since          timestamptz NOT NULL DEFAULT clock_timestamp(),
+	PRIMARY KEY (consumer_group, topic, partition)
 );
-COMMENT ON TABLE ebb.consumer_lag IS 'Partitions with unread records, and since when the record at next_offset has been unread.';
+COMMENT ON TABLE ebb.consumer_lag IS 'Partitions with consumer lag, and when the record at next_offset was first seen pending.';
 
 CREATE TABLE ebb.operator_actions (
 	id     bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
@@ -359,25 +362,25 @@ CREATE TABLE ebb.operator_actions (
 );
 CREATE INDEX operator_actions_target ON ebb.operator_actions (target);
 
--- A bulk operation moves many steps of many orders; package ops/bulk carries it out.
+-- Bulk operations, executed by package ops/bulk.
 CREATE TABLE ebb.operations (
-	id         bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-	plan       uuid        UNIQUE, -- a plan starts at most one operation
-	action     text        NOT NULL, -- retry, replay, again, redo, cancel
-	selection  text        NOT NULL, -- what was asked for, for people
-	who        text        NOT NULL,
-	reason     text        NOT NULL,
-	rate       int         NOT NULL, -- most items released per second, 0 for no limit
-	state      text        NOT NULL DEFAULT 'RUNNING', -- RUNNING, PAUSED, STOPPED, FINISHED
-	note       text        NOT NULL DEFAULT '', -- why it was paused or stopped
-	revision   bigint      NOT NULL DEFAULT 1, -- counts changes, so that of several processes one makes the next
-	batch      int         NOT NULL DEFAULT 0, -- number of the latest batch
-	unreleased int         NOT NULL DEFAULT 0, -- items of that batch that are still to be released
-	release_at timestamptz NOT NULL DEFAULT clock_timestamp(), -- not earlier, because of rate
-	created_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-	ended_at   timestamptz -- when the last item ended
+	id          bigint      GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+	plan        uuid        UNIQUE, -- a plan starts at most one operation
+	action      text        NOT NULL, -- retry, replay, again, redo, cancel
+	selection   text        NOT NULL, -- description of the filters, for display
+	who         text        NOT NULL,
+	reason      text        NOT NULL,
+	rate        int         NOT NULL, -- maximum items released per second; 0 for no limit
+	state       text        NOT NULL DEFAULT 'RUNNING', -- RUNNING, PAUSED, STOPPED, FINISHED
+	note        text        NOT NULL DEFAULT '', -- why it was paused or stopped
+	revision    bigint      NOT NULL DEFAULT 1, -- incremented on every change, for optimistic locking
+	batch       int         NOT NULL DEFAULT 0, -- number of the latest batch
+	unreleased  int         NOT NULL DEFAULT 0, -- items in that batch not yet released
+	release_at  timestamptz NOT NULL DEFAULT clock_timestamp(), -- earliest next release allowed by rate
+	created_at  timestamptz NOT NULL DEFAULT clock_timestamp(),
+	finished_at timestamptz -- when the last item finished
 );
-CREATE INDEX operations_open ON ebb.operations (id) WHERE ended_at IS NULL;
+CREATE INDEX operations_open ON ebb.operations (id) WHERE finished_at IS NULL;
 
 CREATE TABLE ebb.operation_items (
 	operation   bigint NOT NULL,
@@ -385,10 +388,10 @@ CREATE TABLE ebb.operation_items (
 	saga_id     uuid   NOT NULL,
 	destination text   NOT NULL,
 	direction   text   NOT NULL,
-	epoch       bigint NOT NULL, -- of the step when it was selected
+	epoch       bigint NOT NULL, -- epoch of the step when it was selected
 	state       text   NOT NULL DEFAULT 'PENDING', -- PENDING, RELEASED, then SUCCEEDED, FAILED or SKIPPED
-	batch       int    NOT NULL DEFAULT 0, -- in which it was released
-	answer      text   NOT NULL DEFAULT '', -- outcome and status of the first answer since
+	batch       int    NOT NULL DEFAULT 0, -- batch that released the item
+	response    text   NOT NULL DEFAULT '', -- outcome and status of the first response after release
 	reason      text   NOT NULL DEFAULT '', -- why it failed or was skipped
 	PRIMARY KEY (operation, number)
 );
@@ -403,75 +406,75 @@ CREATE TABLE ebb.plans (
 	selection  text        NOT NULL, -- description of the filters; never evaluated
 	summary    text        NOT NULL, -- such as "Cancel 351 orders"
 	rate       int         NOT NULL,
-	items      json        NOT NULL, -- array of steps, sagas or dead letter ids
+	items      json        NOT NULL, -- array of steps, sagas or dead letter IDs
 	created_at timestamptz NOT NULL DEFAULT clock_timestamp()
 );
 COMMENT ON TABLE ebb.plans IS 'The items that a preview showed. Bulk actions execute these and nothing else.';
 
--- A closed partition takes no more rows, so the WAL position at which it was closed is behind every row in it.
+-- A closed partition rejects inserts, so all its rows precede the WAL position at which it closed.
 CREATE TABLE ebb.closed_partitions (
 	name text   PRIMARY KEY,
 	lsn  pg_lsn NOT NULL
 );
-COMMENT ON TABLE ebb.closed_partitions IS 'Days of the outboxes that take no more rows; dropped once the replication slot has confirmed lsn.';
+COMMENT ON TABLE ebb.closed_partitions IS 'Outbox partitions that reject inserts; dropped once the replication slot confirms lsn.';
 
--- The trigger function of closed partitions.
+-- Rejects inserts into closed partitions.
 CREATE FUNCTION ebb.reject_closed() RETURNS trigger
 LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp
 AS $ebb$
 BEGIN
-	RAISE EXCEPTION 'the day of event % is closed in %.%: it is older than the retention', NEW.id, TG_TABLE_SCHEMA, TG_TABLE_NAME
+	RAISE EXCEPTION 'the partition for event % in %.% is closed: the event is older than the retention period', NEW.id, TG_TABLE_SCHEMA, TG_TABLE_NAME
 		USING ERRCODE = 'restrict_violation',
-		HINT = 'Write a new event with an id of its own.';
+		HINT = 'Insert the event with a new ID.';
 END
 $ebb$;
 
-CREATE TABLE ebb.slot_watch (
-	slot      text        PRIMARY KEY,
-	confirmed pg_lsn      NOT NULL,
-	system_id text        NOT NULL,
-	timeline  int         NOT NULL,
-	mark      pg_lsn      NOT NULL DEFAULT pg_current_wal_insert_lsn(), -- end of the WAL at marked_at
-	marked_at timestamptz NOT NULL DEFAULT clock_timestamp(),
-	streamed_until timestamptz NOT NULL DEFAULT '-infinity', -- what was committed before is in Kafka
-	gap       text        NOT NULL DEFAULT '' -- why rows may be missing in Kafka; until `ebb recover` has published them no outbox partition is dropped
+CREATE TABLE ebb.slot_state (
+	slot           text        PRIMARY KEY,
+	confirmed      pg_lsn      NOT NULL,
+	system_id      text        NOT NULL,
+	timeline       int         NOT NULL,
+	mark           pg_lsn      NOT NULL DEFAULT pg_current_wal_insert_lsn(), -- end of the WAL at marked_at
+	marked_at      timestamptz NOT NULL DEFAULT clock_timestamp(),
+	streamed_until timestamptz NOT NULL DEFAULT '-infinity', -- everything committed before this time is in Kafka
+	gap            text        NOT NULL DEFAULT '' -- why Kafka may lack rows; blocks dropping outbox partitions until `ebb recover`
 );
-COMMENT ON TABLE ebb.slot_watch IS 'The replication slot as it was last seen.';
+COMMENT ON TABLE ebb.slot_state IS 'The last observed state of each replication slot.';
 
 CREATE TABLE ebb.database_identities (
-	number     int         PRIMARY KEY CHECK (number > 0),
-	token      uuid        NOT NULL,
-	installation uuid      NOT NULL DEFAULT gen_random_uuid(), -- the same in every row, backup and copy
-	system_id  text        NOT NULL,
-	timeline   bigint      NOT NULL,
-	oids       text        NOT NULL DEFAULT '', -- of the database and this table; they change when a dump is restored
-	kafka      uuid        NOT NULL, -- id of the topic ebb.database-identity in the Kafka that belongs to this database
-	lost_from  timestamptz, -- since when this database may lack rows that it once had
-	lost_until timestamptz,
-	gaps       text[], -- history that was missing from Kafka during this recovery
-	accepted_loss jsonb, -- what could not be restored, and who accepted that
-	who        text        NOT NULL DEFAULT '',
-	reason     text        NOT NULL DEFAULT '',
-	begun_at   timestamptz NOT NULL DEFAULT clock_timestamp(),
-	done_at    timestamptz -- null while a recovery is under way: nothing runs
+	number        int         PRIMARY KEY CHECK (number > 0),
+	token         uuid        NOT NULL,
+	installation  uuid        NOT NULL DEFAULT gen_random_uuid(), -- the same in every row, backup and copy
+	system_id     text        NOT NULL,
+	timeline      bigint      NOT NULL,
+	oids          text        NOT NULL DEFAULT '', -- OIDs of the database and this table; a dump restore changes them
+	kafka         uuid        NOT NULL, -- ID of the ebb.database-identity topic
+	lost_from     timestamptz, -- start of the period in which data may have been lost
+	lost_until    timestamptz,
+	gaps          text[], -- history that was missing from Kafka during this recovery
+	accepted_loss jsonb, -- what could not be restored, and who accepted the loss
+	who           text        NOT NULL DEFAULT '',
+	reason        text        NOT NULL DEFAULT '',
+	started_at    timestamptz NOT NULL DEFAULT clock_timestamp(),
+	finished_at   timestamptz -- null during a recovery, which blocks all services
 );
 COMMENT ON TABLE ebb.database_identities IS
-	'Which server this database is on: one row from the first start, one from each ebb recover. The highest number counts.';
+	'Server identity of this database: one row for the first start and one per recovery. The highest number is current.';
 
 CREATE TABLE ebb.verified_topics (
 	topic    text PRIMARY KEY,
 	topic_id uuid NOT NULL, -- zero if the topic did not exist
-	instance text NOT NULL -- the database and server start at the time of the check
+	instance text NOT NULL -- database and server start time at verification
 );
 COMMENT ON TABLE ebb.verified_topics IS 'The topics that this database was last verified against.';
 
--- -------------------------------------------------------------------------------------------------------------------------- rows to write
+-- Composite types for batched writes
 
--- One type per statement of package sagastore, which sends the rows of a transaction as one array. A type never changes while a release that
--- uses it may run: a new release adds a new type, and the one after it drops the old one.
+-- One type per sagastore statement, which sends a transaction's rows as a single array. Never alter
+-- a type that a running release may use: add a new type, and drop the old one in the next release.
 CREATE TYPE ebb.new_saga AS (
-	id uuid, event_type text, role text, aggregate_type text, aggregate_id text, aggregate_version bigint, state text, revision bigint,
+	id uuid, event_type text, kind text, aggregate_type text, aggregate_id text, aggregate_version bigint, state text, revision bigint,
 	attention text, reason text, cancel_version bigint, reopened boolean, failing_since timestamptz, cause text, on_hold boolean,
 	pending_decision text, pending_cancel_version bigint, lost_from timestamptz, lost_until timestamptz, lock_key bigint, topic text, partition int,
 	record_offset bigint
@@ -504,7 +507,7 @@ CREATE TYPE ebb.new_call AS (
 	outcome text, status int, response_header bytea, response_body bytea, error text, started_at timestamptz, duration_us bigint
 );
 CREATE TYPE ebb.new_offset AS (
-	reader text, topic text, topic_id uuid, partition int, next_offset bigint
+	consumer_group text, topic text, topic_id uuid, partition int, next_offset bigint
 );
 CREATE TYPE ebb.new_dead_letter AS (
 	topic text, partition int, record_offset bigint, reason text, key bytea, headers bytea, value bytea, record_time timestamptz

@@ -82,7 +82,7 @@ UNION ALL (SELECT saga_id, c.response_body, false `+from+` ORDER BY c.recorded_a
 	case errors.Is(err, pgx.ErrNoRows):
 		return OpenStep{}, false, saga.ErrNoStep
 	case err != nil:
-		return OpenStep{}, false, fmt.Errorf("read a call of %s that is done: %w", dest, err)
+		return OpenStep{}, false, fmt.Errorf("find successful call to %s: %w", dest, err)
 	}
 	step, err = s.OpenStep(ctx, id, dest, dir)
 	step.Response = response
@@ -102,7 +102,7 @@ func (s *Store) ResolveHappened(ctx context.Context, id saga.ID, dest string, di
 // ResolveManually resolves a step that an operator performed manually, outside Ebb. reference
 // identifies where that work is recorded.
 func (s *Store) ResolveManually(ctx context.Context, id saga.ID, dest string, dir saga.Direction, reference string, p Resolution, by Action) error {
-	return s.operate(ctx, id, "done "+dest+" "+dir.String()+" by hand, "+reference, by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+	return s.operate(ctx, id, "complete "+dest+" "+dir.String()+" manually, "+reference, by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
 		u.evidenceOf(a, id, dest, dir, p, by)
 		return a.ResolveManually(u.env, id, dest, dir, p.UndoMode, reference)
 	})
@@ -153,7 +153,7 @@ func (u *unitOfWork) evidenceOf(a *saga.Aggregate, id saga.ID, dest string, dir 
 		u.rows.call(u.env, &AttemptResult{
 			Claimed: Claimed{Saga: id, Dest: dest, Dir: dir, Epoch: t.Epoch, Attempt: t.Attempt}, Worker: "operator " + by.Who,
 			Result:   saga.Result{Outcome: saga.OutcomeSucceeded},
-			Exchange: Exchange{Status: p.Response.Status, Body: p.Response.Body, Err: "brought by an operator: " + by.Reason},
+			Exchange: Exchange{Status: p.Response.Status, Body: p.Response.Body, Err: "supplied by an operator: " + by.Reason},
 		}, true, false)
 	}
 	u.evidence[stepKey{id, dest, dir}] = ev

@@ -68,7 +68,7 @@ func TestResolveNotHappened_ResendsStep(t *testing.T) {
 	require.Equal(t, 1, again[0].Attempt)
 	require.Equal(t, int64(2), again[0].Epoch)
 	require.ErrorIs(t, b.ResolveNotHappened(t.Context(), eventID(1), "a", saga.Do, by), saga.ErrInProgress)
-	require.Len(t, b.actions(), 1, "a move that was rejected is none")
+	require.Len(t, b.actions(), 1, "a rejected action is not recorded")
 }
 
 func TestResolveByHand_ParksUndoWithoutRequest(t *testing.T) {
@@ -82,7 +82,7 @@ func TestResolveByHand_ParksUndoWithoutRequest(t *testing.T) {
 	require.Equal(t, "PARKED", b.saga(1).state("a", "undo"))
 	require.NoError(t, b.ResolveManually(t.Context(), eventID(1), "a", saga.Undo, "ticket 8", Resolution{}, by))
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
-	require.Equal(t, "operator: done a undo by hand, ticket 8: seen at the destination", b.actions()[2])
+	require.Equal(t, "operator: complete a undo manually, ticket 8: seen at the destination", b.actions()[2])
 }
 
 func TestWaive_UnblocksDependents(t *testing.T) {

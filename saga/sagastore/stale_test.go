@@ -11,7 +11,7 @@ func TestStore_RecoversFromRecreatedTypes(t *testing.T) {
 	b := setup(t, dest("a"))
 	require.Empty(t, b.claim("a")) // registers the types
 	b.mustExec(`DROP TYPE ebb.new_offset;
-		CREATE TYPE ebb.new_offset AS (reader text, topic text, topic_id uuid, partition int, next_offset bigint)`)
+		CREATE TYPE ebb.new_offset AS (consumer_group text, topic text, topic_id uuid, partition int, next_offset bigint)`)
 	e := event(1, "OrderCreated", "o-1", 1)
 	_, err := b.Ingest(t.Context(), Poll{Reader: reader("a"), Records: []Record{{Event: e}}})
 	require.True(t, Retryable(err), err)

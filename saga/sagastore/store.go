@@ -152,7 +152,7 @@ func (s *Store) acquire(ctx context.Context) (*pgxpool.Conn, error) {
 // Maintain creates upcoming daily partitions. Call it at least once a week.
 func (s *Store) Maintain(ctx context.Context) error {
 	if _, err := s.pool.Exec(ctx, "SELECT ebb.calls_make_partitions()"); err != nil {
-		return fmt.Errorf("make partitions of ebb.calls: %w", err)
+		return fmt.Errorf("create partitions of ebb.calls: %w", err)
 	}
 	_, err := Outbox.MakePartitions(ctx, s.pool, outbox.PartitionDays)
 	return err

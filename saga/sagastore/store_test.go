@@ -105,13 +105,13 @@ func TestG05_LateResults(t *testing.T) {
 	require.Len(t, lost, 1)
 	again := b.claim("a")
 	require.Len(t, again, 1)
-	require.ErrorIs(t, b.end(got[0], saga.Result{Outcome: saga.OutcomeRejected}), saga.ErrFenced, "a rejection under an old epoch says nothing")
-	require.NoError(t, b.end(got[0], yes), "a success is proof")
+	require.ErrorIs(t, b.end(got[0], saga.Result{Outcome: saga.OutcomeRejected}), saga.ErrFenced, "a rejection from a stale epoch is ignored")
+	require.NoError(t, b.end(got[0], yes), "a success from a stale epoch is accepted")
 	require.ErrorIs(t, b.end(again[0], saga.Result{Outcome: saga.OutcomeUnknown}), saga.ErrFenced)
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 	var calls int
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT count(*) FROM ebb.calls").Scan(&calls))
-	require.Equal(t, 4, calls, "every exchange is kept")
+	require.Equal(t, 4, calls, "every attempt is stored")
 }
 
 func TestClaim_ResolvesStepsWithoutRequest(t *testing.T) {
@@ -197,7 +197,7 @@ func TestG09_FlagsUnconsumedEvent(t *testing.T) {
 	got, err := b.Sweep(t.Context(), time.Minute, 10)
 	require.NoError(t, err)
 	require.Equal(t, Swept{Aged: 1}, got)
-	require.Contains(t, b.saga(1).Attention, "b has not read")
+	require.Contains(t, b.saga(1).Attention, "b has not consumed")
 	b.read("b", event(1, "OrderCreated", "o-1", 1))
 	require.Empty(t, b.saga(1).Attention)
 	b.do("b", yes)
@@ -218,7 +218,7 @@ func TestRetry_PinsUnsentStepToLatestVersion(t *testing.T) {
 	v2.Hash = "a-v2"
 	_, err = b.Apply(t.Context(), []Destination{v2}, Replace)
 	require.NoError(t, err)
-	by := Action{Who: "ops", Reason: "template mended"}
+	by := Action{Who: "ops", Reason: "template fixed"}
 	require.ErrorIs(t, b.Retry(t.Context(), eventID(1), "a", saga.Do, Action{}), ErrNoReason)
 	require.ErrorIs(t, b.Retry(t.Context(), eventID(7), "a", saga.Do, by), ErrNoSaga)
 	require.NoError(t, b.Retry(t.Context(), eventID(1), "a", saga.Do, by))
@@ -311,7 +311,7 @@ func TestRecord_SerializesOnAggregateLock(t *testing.T) {
 		require.Empty(t, results, "the second result does not wait for the first")
 		waits := b.texts(`SELECT pid::text FROM pg_locks WHERE locktype = 'advisory' AND NOT granted
 	AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`)
-		return len(waits) == 1, "the second result has not asked for the lock"
+		return len(waits) == 1, "the second result has not requested the lock"
 	})
 	goOn()
 	for range claims {
@@ -365,11 +365,11 @@ func TestIngest_ClaimsDueSteps(t *testing.T) {
 		return got[0]
 	}
 	got := ingest("a", 2, 1, 2, 3, 4)
-	require.Len(t, got.Claimed, 2, "as far as the limit goes")
+	require.Len(t, got.Claimed, 2, "claims up to the limit")
 	require.Equal(t, 1, got.Settled)
 	require.Equal(t, `{"orderId":"o-1"}`, string(got.Claimed[0].Content))
 	require.Empty(t, ingest("b", 10, 1, 2, 3, 4).Claimed, "b comes after a, and loads its response when it is claimed")
-	require.Empty(t, ingest("a", 10, 1).Claimed, "reading again claims nothing")
+	require.Empty(t, ingest("a", 10, 1).Claimed, "redelivery claims nothing")
 	require.Len(t, b.claim("a"), 1, "the rest is left to Claim")
 	for _, c := range got.Claimed {
 		require.NoError(t, b.end(c, yes))
@@ -387,7 +387,7 @@ func TestEventIDs_OrderedByDatabaseTime(t *testing.T) {
 WHERE abs(('x' || replace(left(o.id::text, 13), '-', ''))::bit(48)::bigint - extract(epoch FROM s.updated_at) * 1000) < 60000
 	AND substring(o.id::text, 15, 1) = '7' AND substring(o.id::text, 20, 1) IN ('8', '9', 'a', 'b')`).Scan(&right))
 	require.Equal(t, 3, right, "two events and the journal entry of the destination")
-	require.Equal(t, []string{"StepSucceeded", "SagaCompleted"}, b.published(), "in the order of their ids")
+	require.Equal(t, []string{"StepSucceeded", "SagaCompleted"}, b.published(), "ordered by ID")
 }
 
 // brokenEncoder fails for one type of event.
@@ -447,8 +447,8 @@ func TestCompensate_FreshRequestWaitsForSaga(t *testing.T) {
 	require.ErrorIs(t, ask(true, 0), ErrNotVisible)
 	offsets, err := b.Offsets(t.Context(), "ebb.compensator")
 	require.NoError(t, err)
-	require.Empty(t, offsets, "the offset does not pass it")
-	require.NoError(t, ask(false, 0), "an old one is passed over: its saga is not there any more")
+	require.Empty(t, offsets, "the offset does not advance")
+	require.NoError(t, ask(false, 0), "an old request for a missing saga is skipped")
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	require.NoError(t, ask(true, 1))
 }
@@ -493,15 +493,15 @@ func TestBacklog_CountsDueAndBlockedSteps(t *testing.T) {
 	}
 	for n := 1; n <= 4; n++ {
 		got := b.read("a", event(n, "OrderStatusUpdated", "o-1", int64(n)))
-		require.Equal(t, min(n-1, 1), got.Blocked, "the first waits for nothing")
+		require.Equal(t, min(n-1, 1), got.Blocked, "the first step is not blocked")
 	}
 	require.Zero(t, b.read("a", event(5, "OrderCreated", "o-2", 1)).Blocked)
-	require.Equal(t, [2]int{2, 2}, backlog(9), "three wait at one aggregate, so two are queued")
+	require.Equal(t, [2]int{2, 2}, backlog(9), "two of the aggregate's three steps are queued")
 	require.Equal(t, [2]int{1, 2}, backlog(1))
 	for _, c := range b.claim("a") {
 		require.NoError(t, b.end(c, saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"}))
 	}
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.sagas SET attention = 'look' WHERE id = $1", [16]byte(eventID(1)))
 	require.NoError(t, err)
-	require.Zero(t, backlog(9)[1], "what waits behind something parked does not count")
+	require.Zero(t, backlog(9)[1], "steps behind a parked step are not counted")
 }

@@ -23,7 +23,7 @@ type record struct {
 func binaryForm(fields []pgconn.FieldDescription) error {
 	for _, f := range fields {
 		if f.Format != pgtype.BinaryFormatCode && f.DataTypeOID != pgtype.TextOID { // text is identical in both formats
-			return fmt.Errorf("column %s comes as text: leave default_query_exec_mode out of the DSN; the saga store needs prepared statements", f.Name)
+			return fmt.Errorf("column %s is in text format; remove default_query_exec_mode from the DSN: prepared statements are required", f.Name)
 		}
 	}
 	return nil

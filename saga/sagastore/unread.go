@@ -79,6 +79,6 @@ func (u *unitOfWork) postpone(r Unread) {
 	if r.Fault == BodyFaulty || r.Fault == SchemaMissing && (t.ParkRejection || u.env.Now.Sub(t.FirstAttempt) >= schemaWait) {
 		outcome = saga.OutcomeParked
 	}
-	result := saga.Result{Outcome: outcome, Code: saga.ReasonUnreadableEvent, Reason: "its event cannot be read: " + r.Reason}
+	result := saga.Result{Outcome: outcome, Code: saga.ReasonUnreadableEvent, Reason: "failed to decode event: " + r.Reason}
 	_ = l.agg.Record(u.env, r.Saga, r.Dest, saga.Do, epoch, result)
 }

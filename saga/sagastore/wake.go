@@ -112,7 +112,7 @@ func (s *Store) Listen(ctx context.Context) {
 }
 
 // notHeard is logged while Listen is disconnected. This is harmless because workers also poll.
-const notHeard = "wake-ups of other processes are not heard"
+const notHeard = "failed to listen for notifications"
 
 func (s *Store) listen(ctx context.Context) error {
 	pooled, err := s.pool.Acquire(ctx)
@@ -157,7 +157,7 @@ func (s *Store) notifyLoop(ctx context.Context) {
 		case <-s.hub.remote:
 		}
 		if err := s.hub.notify(ctx, s.pool); err != nil && ctx.Err() == nil {
-			s.log.DebugContext(ctx, "NOTIFY failed; others will look by themselves", "error", err)
+			s.log.DebugContext(ctx, "NOTIFY failed; other processes will poll", "error", err)
 		}
 		sleep.For(ctx, notifyInterval) // coalesce notifications
 	}
@@ -167,7 +167,7 @@ func (s *Store) notifyLoop(ctx context.Context) {
 // before notifyLoop would run.
 func (s *Store) notifyNow(ctx context.Context) {
 	if err := s.hub.notify(ctx, s.pool); err != nil {
-		s.log.DebugContext(ctx, "NOTIFY failed; others will look by themselves", "error", err)
+		s.log.DebugContext(ctx, "NOTIFY failed; other processes will poll", "error", err)
 	}
 }
 

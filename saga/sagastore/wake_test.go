@@ -24,7 +24,7 @@ func TestOperatorActions_WakeOtherProcesses(t *testing.T) {
 		"happened": {lost, "z", func(b *testBundle) error {
 			return b.ResolveHappened(b.t.Context(), eventID(1), "a", saga.Do, Resolution{}, by)
 		}},
-		"done by hand": {lost, "z", func(b *testBundle) error {
+		"completed manually": {lost, "z", func(b *testBundle) error {
 			return b.ResolveManually(b.t.Context(), eventID(1), "a", saga.Do, "ticket 7", Resolution{}, by)
 		}},
 		"skip":   {lost, "z", func(b *testBundle) error { return b.Skip(b.t.Context(), eventID(1), "a", saga.Do, by) }},

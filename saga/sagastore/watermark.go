@@ -66,7 +66,7 @@ func (s *Store) watermarks(ctx context.Context, next []*Version) map[string]*Wat
 		}
 		var err error
 		if marks[v.Aggregate], err = s.cfg.Watermark(ctx, schemas.TopicPrefix+v.Aggregate); err != nil {
-			s.log.WarnContext(ctx, "failed to read end offsets; the change takes effect by event time", "aggregate", v.Aggregate, "error", err)
+			s.log.WarnContext(ctx, "failed to read end offsets; falling back to event timestamps", "aggregate", v.Aggregate, "error", err)
 		}
 	}
 	return marks

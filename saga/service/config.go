@@ -50,7 +50,7 @@ func (e *ConfigError) Unwrap() error { return e.error }
 func (c Config) PoolConfig(conns int32) (*pgxpool.Config, error) {
 	cfg, err := pgsession.Pool(c.DSN, cmp.Or(c.App, "ebb"), conns)
 	if err != nil {
-		return nil, &ConfigError{fmt.Errorf("%s is %w; it looks like postgres://ROLE@HOST:5432/DATABASE", c.DSNSource, err)}
+		return nil, &ConfigError{fmt.Errorf("%s is %w; expected postgres://ROLE@HOST:5432/DATABASE", c.DSNSource, err)}
 	}
 	sagastore.Prepare(cfg)
 	return cfg, nil

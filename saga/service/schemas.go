@@ -22,7 +22,7 @@ type SchemaWait struct {
 }
 
 func newSchemaWait(registry *schemas.Client) *SchemaWait {
-	return &SchemaWait{registry: registry, known: make(chan struct{}), err: errors.New("not asked yet")}
+	return &SchemaWait{registry: registry, known: make(chan struct{}), err: errors.New("not checked yet")}
 }
 
 // Wait polls the registry until the IDs are known. It fails if the registry is reachable but lacks
@@ -95,5 +95,5 @@ const schemaRefreshInterval = 10 * time.Second
 type waitingError struct{ error }
 
 func (e waitingError) Error() string {
-	return "waiting for the schema registry, nothing is lost: " + e.error.Error()
+	return "waiting for the schema registry: " + e.error.Error()
 }

@@ -29,7 +29,7 @@ func TestSchemaWait(t *testing.T) {
 		return nil
 	})
 	cancel()
-	require.NoError(t, part(ctx), "a stop ends the wait")
+	require.NoError(t, part(ctx), "shutdown interrupts the wait")
 	require.False(t, ran)
 
 	close(w.known)

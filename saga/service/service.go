@@ -115,11 +115,11 @@ func (s *Session) preflight(ctx context.Context) error {
 func CheckDatabase(ctx context.Context, db pgsession.Database, tables []string) error {
 	missing, err := pgsession.MissingTables(ctx, db, tables)
 	if len(missing) > 0 {
-		return fmt.Errorf("tables are missing: %s; ebb migrate", strings.Join(missing, ", "))
+		return fmt.Errorf("tables are missing: %s; run `ebb migrate`", strings.Join(missing, ", "))
 	}
 	var commit string
 	if err == nil && db.QueryRow(ctx, "SELECT current_setting('synchronous_commit')").Scan(&commit) == nil && commit == "off" {
-		return errors.New("synchronous_commit is off: a server crash could lose the record of a call (G12); " +
+		return errors.New("synchronous_commit is off: a server crash could lose the record of a call; run " +
 			"ALTER SYSTEM SET synchronous_commit = 'on'; SELECT pg_reload_conf(); also check role and database settings")
 	}
 	return nil

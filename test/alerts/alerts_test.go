@@ -80,7 +80,7 @@ func (s *stack) destinationFaults() []fault {
 			s.answer("late", http.StatusServiceUnavailable)
 			s.order("kim")
 		}, func(a alert) {
-			require.Contains(s.t, s.follow(a), "late has failed since")
+			require.Contains(s.t, s.follow(a), "late has been failing since")
 			s.answer("late", http.StatusOK)
 		}},
 		{"EbbDecisionNeeded", "", func() {
@@ -165,7 +165,7 @@ func (s *stack) loss() fault {
 			return len(s.prometheus.query("ebb_reconcile_missing > 0")) > 0, fmt.Sprint("no row is missing: ", err)
 		})
 	}, func(a alert) {
-		require.Contains(s.t, s.follow(a), "a recovery is needed")
+		require.Contains(s.t, s.follow(a), "recovery is required")
 		for _, r := range s.roles {
 			r.Stop()
 		}
@@ -326,7 +326,7 @@ func (s *stack) fires(f fault) (a alert) {
 		if len(found) > 0 {
 			a = found[0]
 		}
-		return len(found) > 0, fmt.Sprintf("%s does not fire for %q, but %v", f.alert, f.of, s.prometheus.firing())
+		return len(found) > 0, fmt.Sprintf("%s is not firing for %q; firing: %v", f.alert, f.of, s.prometheus.firing())
 	})
 	s.t.Log(a)
 	return a
@@ -337,7 +337,7 @@ func (s *stack) ends(f fault) {
 	s.t.Helper()
 	testkit.Eventually(s.t, func() (bool, string) {
 		found := s.alerts(f)
-		return len(found) == 0, fmt.Sprint("still there: ", found)
+		return len(found) == 0, fmt.Sprint("still active: ", found)
 	})
 }
 
@@ -346,6 +346,6 @@ func (s *stack) quiet() {
 	s.t.Helper()
 	testkit.Eventually(s.t, func() (bool, string) {
 		found := s.prometheus.firing()
-		return len(found) == 0 && len(s.prometheus.query("ebb_sagas")) > 0, fmt.Sprint("still there: ", found)
+		return len(found) == 0 && len(s.prometheus.query("ebb_sagas")) > 0, fmt.Sprint("still active: ", found)
 	})
 }

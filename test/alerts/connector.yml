@@ -1,4 +1,4 @@
-# For `promtool test rules`: a connector that fails again and again.
+# Input for `promtool test rules`: a connector that fails repeatedly.
 rule_files: [../../deploy/prometheus/alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -16,7 +16,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, job: ebb, service: monitor }
             exp_annotations:
-              summary: "The connector was restarted 6 times in half an hour: `ebb doctor` says why"
+              summary: "The connector was restarted 6 times in 30 minutes: run `ebb doctor` for details"
               runbook: docs/operations/alerts.md#ebbconnectorrestarts
       - eval_time: 60m
         alertname: EbbConnectorRestarts
@@ -25,5 +25,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, service: monitor, check: connector }
             exp_annotations:
-              summary: "monitor is not ready: connector. `ebb health` in its container says why"
+              summary: "monitor is not ready: connector. Run `ebb health` in its container for details"
               runbook: docs/operations/alerts.md#ebbnotready

@@ -35,7 +35,7 @@ func (s *stack) dashboard() {
 				if found = s.prometheus.query(target.Expr); len(found) == 0 {
 					s.order("kim")
 				}
-				return len(found) > 0, fmt.Sprintf("%s %s has no answer", panel.Title, target.Expr)
+				return len(found) > 0, fmt.Sprintf("%s %s returned no data", panel.Title, target.Expr)
 			})
 			for _, name := range label.FindAllStringSubmatch(target.LegendFormat, -1) {
 				require.Contains(s.t, found[0].Metric, name[1], panel.Title)

@@ -142,7 +142,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	response, forward := responses[r.URL.Path]
 	undo := strings.HasSuffix(r.URL.Path, "/release") || strings.HasSuffix(r.URL.Path, "/cancel")
 	if key == "" || !forward && !undo {
-		http.Error(w, "no such operation, or no Idempotency-Key", http.StatusBadRequest)
+		http.Error(w, "unknown operation or missing Idempotency-Key", http.StatusBadRequest)
 		return
 	}
 	rejected := forward && bytes.Contains(body, []byte("-reject-"+response.destination+`"`))

@@ -39,7 +39,7 @@ func TestCompare_FailsOnLedgerMismatch(t *testing.T) {
 	defer server.Close()
 	process := &apiProcess{url: server.URL}
 	require.NoError(t, compare(t.Context(), said{ledger: ledger{Calls: 4, Charged: 1}}, process))
-	require.ErrorContains(t, compare(t.Context(), said{ledger: ledger{Calls: 4, Charged: 2}}, process), "do not agree")
+	require.ErrorContains(t, compare(t.Context(), said{ledger: ledger{Calls: 4, Charged: 2}}, process), "do not match")
 }
 
 // said is a stub program that implements only books.

@@ -85,7 +85,7 @@ func (e *ebb) connect(ctx context.Context, runFile string) error {
 	for !at.ready(waiting, runFile) {
 		select {
 		case <-e.done:
-			return e.failure("ebb up ended")
+			return e.failure("ebb up exited")
 		default:
 		}
 		if !sleep.For(waiting, 20*time.Millisecond) {
@@ -172,9 +172,9 @@ func (e *ebb) order(ctx context.Context, customer string) error {
 	case <-e.ended:
 		return nil
 	case <-e.done:
-		return e.failure("ebb up ended")
+		return e.failure("ebb up exited")
 	case <-late.C:
-		return e.failure(fmt.Sprintf("no saga has ended in %s", waitTimeout))
+		return e.failure(fmt.Sprintf("no saga finished within %s", waitTimeout))
 	}
 }
 
@@ -191,7 +191,7 @@ FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`).Scan(&l.R
 // failure returns an error that includes the tail of ebb's log.
 func (e *ebb) failure(what string) error {
 	text, _ := os.ReadFile(e.log)
-	return fmt.Errorf("%s; its log ends with:\n%s", what, text[max(0, len(text)-2000):])
+	return fmt.Errorf("%s; last lines of the log:\n%s", what, text[max(0, len(text)-2000):])
 }
 
 func (e *ebb) stop() {

@@ -39,12 +39,12 @@ func main() {
 }
 
 func benchmark(ctx context.Context) (err error) {
-	rounds := flag.Int("rounds", 3, "how often each program runs")
-	file := flag.String("json", "", "write the report to this `file` too, as JSON")
-	quick := flag.Bool("quick", false, "one short round: shows that the benchmark works; its figures mean nothing")
+	rounds := flag.Int("rounds", 3, "number of runs per program")
+	file := flag.String("json", "", "also write the report to `file` as JSON")
+	quick := flag.Bool("quick", false, "run one short round as a smoke test; results are not meaningful")
 	flag.Parse()
 	if flag.NArg() > 0 || *rounds < 1 {
-		return errors.New("usage: benchmark [--rounds N] [--json FILE] [--quick], with at least one round")
+		return errors.New("usage: benchmark [--rounds N] [--json FILE] [--quick]; N must be at least 1")
 	}
 	window := 8 * time.Second
 	if *quick {

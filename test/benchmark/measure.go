@@ -88,7 +88,7 @@ func measure(ctx context.Context, start func(context.Context, host) (program, er
 
 	steady, err := observe(ctx, db, p, time.Tick(time.Second/steadyRate), steadyRate, length)
 	if err != nil {
-		return r, fmt.Errorf("at %d orders a second: %w", steadyRate, err)
+		return r, fmt.Errorf("at %d orders/s: %w", steadyRate, err)
 	}
 	always := make(chan time.Time)
 	close(always)
@@ -109,10 +109,10 @@ func compare(ctx context.Context, p program, api *apiProcess) error {
 	}
 	did, err := api.ledger(ctx)
 	if err != nil {
-		return fmt.Errorf("ask the API what it did: %w", err)
+		return fmt.Errorf("read API ledger: %w", err)
 	}
 	if said != did {
-		return fmt.Errorf("the program's tables do not agree with the API: tables %+v, API %+v", said, did)
+		return fmt.Errorf("the program's tables do not match the API ledger: tables %+v, API %+v", said, did)
 	}
 	return nil
 }
@@ -149,7 +149,7 @@ func observe(ctx context.Context, db *pgxpool.Pool, p program, pace <-chan time.
 FROM (SELECT extract(epoch FROM updated_at - created_at)::float8 * 1000 AS took FROM `+p.table()+`
 	WHERE status <> 'PENDING' AND updated_at >= $1 AND updated_at < $2) AS ended`, from, until).Scan(&w.done, &w.p50, &w.p99)
 	if err == nil && w.done == 0 {
-		err = errors.New("no order ended in the window")
+		err = errors.New("no orders finished in the measurement window")
 	}
 	return w, err
 }

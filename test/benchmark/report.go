@@ -35,10 +35,10 @@ func (r *report) save(path string) error {
 func (r *report) print(out io.Writer) error {
 	var b strings.Builder
 	if r.Quick {
-		b.WriteString("A quick run: it shows that the benchmark works. Its figures mean nothing.\n\n")
+		b.WriteString("Smoke test only: these results are not meaningful.\n\n")
 	}
 	fmt.Fprintf(&b, "%d cores, %s/%s, %s\n\n", runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version())
-	b.WriteString("| median | Ebb | plain pool | Ebb / plain pool | of each round |\n|---|---:|---:|---:|---|\n")
+	b.WriteString("| median | Ebb | plain pool | Ebb / plain pool | per round |\n|---|---:|---:|---:|---|\n")
 	for _, row := range []struct {
 		name, format string
 		of           func(result) float64
@@ -56,7 +56,7 @@ func (r *report) print(out io.Writer) error {
 		}
 		fmt.Fprintf(&b, "| %s | "+row.format+" | "+row.format+" | %.2f | %s |\n", row.name, median(ebb), median(pool), median(ebb)/median(pool), strings.Join(ratios, ", "))
 	}
-	b.WriteString("\nAfter each run, the program's tables agreed with the calls that the API counted.\n")
+	b.WriteString("\nAfter each run, the program's tables matched the calls recorded by the API.\n")
 	_, err := io.WriteString(out, b.String())
 	return err
 }

@@ -22,7 +22,7 @@ func TestLive_ShowsFailureAndAge(t *testing.T) {
 	b := openTab(t, s.API())
 	b.expect(http.StatusServiceUnavailable)
 	b.open("/")
-	b.sees("h1", "Nothing is wrong")
+	b.sees("h1", "No problems found")
 
 	tx, err := s.DB().Begin(t.Context())
 	require.NoError(t, err)
@@ -33,12 +33,12 @@ func TestLive_ShowsFailureAndAge(t *testing.T) {
 	b.sees("h1", "Status unknown")
 	b.shoot("database-hangs")
 	require.NoError(t, tx.Rollback(t.Context()))
-	b.sees("h1", "Nothing is wrong")
+	b.sees("h1", "No problems found")
 
 	s.Pause()
 	defer s.Continue()
 	b.sees("#stale", "The console is unreachable or not responding. Last updated")
-	b.until(`document.title.startsWith("Status unknown")`, "the title has no verdict")
+	b.until(`document.title.startsWith("Status unknown")`, "the title shows an unknown status")
 }
 
 // Browsers open at most six HTTP/1.1 connections to a host.
@@ -74,7 +74,7 @@ func TestLive_StopsForRemovedUser(t *testing.T) {
 	b.expect(http.StatusUnauthorized)
 	command(b, network.SetExtraHTTPHeaders, network.SetExtraHTTPHeadersParams{Headers: network.Headers{"Authorization": "Bearer first" + token}})
 	b.open("/orders")
-	b.sees(".empty", "No orders here yet")
+	b.sees(".empty", "No orders found")
 	allow("second")
 	b.sees("#stale", "You are signed out")
 	b.misses("#live *")

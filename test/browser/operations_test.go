@@ -46,12 +46,12 @@ func TestConsole_BulkTasks(t *testing.T) {
 		b.click(`nav a[href="/destinations"]`)
 		b.shoot("destinations")
 		b.click("#retry-billing")
-		b.sees("#plan", "This would be done")
+		b.sees("#plan", "Planned changes")
 		b.fill("form.bar input[name=reason]", "the accounts are open again")
 		b.shoot("plan")
-		b.click("#begin")
+		b.click("#start")
 		b.sees("h1 .badge", "FINISHED")
-		b.sees("label", "3 of 3 done")
+		b.sees("label", "3 of 3 succeeded")
 		b.shoot("operation")
 	})
 	for _, id := range ids {
@@ -69,7 +69,7 @@ func TestConsole_BulkTasks(t *testing.T) {
 	orders := s.Orders()
 	id := orders.Create("while-paused", harness.Order{Customer: "customer-4"})
 	b.sees(".alert", "double bookings")
-	b.sees(".alert", "1 order waits")
+	b.sees(".alert", "1 order waiting")
 	b.shoot("destination")
 	require.Zero(t, s.effects(id, simulator.Shipping, simulator.Do))
 	b.task("resume a destination", func() {
@@ -86,20 +86,20 @@ func TestConsole_BulkTasks(t *testing.T) {
 	b.task("replay yesterday to one destination", func() {
 		b.click(`nav a[href="/destinations"]`)
 		b.click("#replay-crm")
-		b.sees("#plan", "This would be done")
+		b.sees("#plan", "Planned changes")
 		b.fill("form.bar input[name=reason]", "the CRM is new")
-		b.click("#begin")
+		b.click("#start")
 		b.sees("h1 .badge", "FINISHED")
 	})
 	require.Equal(t, 1, s.effects(id, simulator.CRM, simulator.Do))
-	require.Len(t, s.sim.Effects(simulator.Filter{Destination: simulator.CRM}), 1, "what was canceled is left out")
+	require.Len(t, s.sim.Effects(simulator.Filter{Destination: simulator.CRM}), 1, "canceled orders are excluded")
 
 	b.open("/destinations/crm")
-	b.unfold("Change the file here, and compare")
+	b.unfold("Edit a draft and compare")
 	run(b, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector('#file').value = %q", strings.Replace(crmFile, "/deals,", "/v2/deals,", 1)))) // typing is slow
 	b.click("#draft button")
-	b.sees("#comparison", "these would have been others")
-	b.sees("td", "another address")
+	b.sees("#comparison", "differences found")
+	b.sees("td", "different address")
 	b.shoot("comparison")
 	require.Equal(t, 1, s.effects(id, simulator.CRM, simulator.Do), "nothing was sent")
 }
@@ -137,10 +137,10 @@ func TestDeadLetters_Redrive(t *testing.T) {
 		b.shoot("redrive")
 		b.fill("input[name=reason]", "header fixed")
 		b.click("#redrive")
-		b.sees(".empty", "There are none")
+		b.sees(".empty", "No dead letters")
 	})
 	testkit.Eventually(t, func() (bool, string) {
-		return s.effects("901", simulator.Billing, simulator.Do) == 1, "order 901 is not charged once"
+		return s.effects("901", simulator.Billing, simulator.Do) == 1, "order 901 was not charged exactly once"
 	})
 }
 
@@ -150,9 +150,9 @@ func TestPlan_EditingFiltersDisablesStart(t *testing.T) {
 	b.create("customer-1", "10")
 	b.sees("h1 .badge", "CONFIRMED")
 	b.open("/operations/new?action=cancel&from=1h")
-	b.sees("#begin:enabled", "Cancel 1 order")
+	b.sees("#start:enabled", "Cancel 1 order")
 	b.shoot("plan-cancel")
 	b.fill("#selection input[name=customer]", "customer-2")
-	b.sees("#begin:disabled", "Cancel 1 order")
+	b.sees("#start:disabled", "Cancel 1 order")
 	b.sees("#edited:not([hidden])", "Preview again")
 }

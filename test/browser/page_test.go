@@ -47,7 +47,7 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	b.open("/orders")
-	b.sees(".empty", "No orders here yet")
+	b.sees(".empty", "No orders found")
 	b.shoot("empty")
 
 	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang}) // so the page loads before the order completes
@@ -58,8 +58,8 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 	b.sees("h1 .badge", "CONFIRMED")
 	b.sees(".facts", "99.90 EUR")
 	b.sees("section.saga h2 .badge", "COMPLETED")
-	require.True(t, b.marked(), "the page shows the news without being loaded again")
-	b.sees("#news", "CONFIRMED")
+	require.True(t, b.marked(), "the page updates without a reload")
+	b.sees("#announcement", "CONFIRMED")
 	b.shoot("confirmed")
 
 	b.click("#cancel")
@@ -74,7 +74,7 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 	done := b.texts("ol.lanes:not(.undone) .destination")
 	undone := b.texts("ol.lanes.undone .destination")
 	require.ElementsMatch(t, []string{"inventory", "fraudCheck", "shipping", "billing"}, done)
-	require.Equal(t, []string{"billing", "shipping"}, undone[:2], "undone in the reverse of the completion")
+	require.Equal(t, []string{"billing", "shipping"}, undone[:2], "steps are undone in reverse completion order")
 	require.ElementsMatch(t, done, undone)
 	var calls []string
 	for _, c := range s.sim.Calls(simulator.Filter{Aggregate: id}) {
@@ -96,7 +96,7 @@ func TestOrder_ShowsRejectingDestination(t *testing.T) {
 	b.sees("h1 .badge", "REJECTED")
 	b.sees("section.saga", "billing")
 	b.sees("section.saga .badge.rejected", "REJECTED")
-	b.sees("#why", "was undone at")
+	b.sees("#why", "was compensated at")
 	b.shoot("rejected")
 }
 
@@ -105,7 +105,7 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 	b := openTab(t, s.API())
 	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang})
 	id := b.create("customer-3", "10")
-	b.sees("p.wait", "it comes after shipping")
+	b.sees("p.wait", "runs after shipping")
 	b.shoot("waiting")
 	s.sim.RemoveFault("hang")
 	b.sees("h1 .badge", "CONFIRMED")
@@ -115,7 +115,7 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 	b.fill("#reason", "customer request")
 	b.click(`main button[type="submit"]`)
 	b.sees("#why", "status 422")
-	b.sees(".move.first", "ebb retry")
+	b.sees(".action.first", "ebb retry")
 	b.shoot("attention")
 	b.open("/orders?attention=true")
 	b.sees("#live tbody tr", "needs attention")
@@ -126,7 +126,7 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 	out, code := s.CLI("retry", id, "--yes", "--reason", "the account is open again")
 	require.Zero(t, code, out)
 	b.sees("h1 .badge", "CANCELED")
-	b.misses(".why.wrong")
+	b.misses(".why.unhealthy")
 }
 
 func TestOrderForm_ShowsValidationErrors(t *testing.T) {
@@ -137,7 +137,7 @@ func TestOrderForm_ShowsValidationErrors(t *testing.T) {
 	b.fill("#totalAmount", "1.999")
 	b.expect(400)
 	b.click(`main button[type="submit"]`)
-	b.sees("#totalAmount-problem", "3 digits behind the point, 2 are allowed")
+	b.sees("#totalAmount-problem", "3 decimal places, the limit is 2")
 	require.Equal(t, `<img src=x onerror=alert(1)>`, b.value("#customerId"))
 	b.shoot("invalid")
 	b.fill("#totalAmount", "1.99")
@@ -162,7 +162,7 @@ func TestConsole_KeyboardNavigation(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	b.open("/")
-	b.tabTo("To the content")
+	b.tabTo("Skip to content")
 	b.tabTo("Ebb")
 	b.tabTo("Orders")
 	b.press("Enter")
@@ -176,7 +176,7 @@ func TestConsole_KeyboardNavigation(t *testing.T) {
 	b.typeText("10")
 	b.press("Enter")
 	b.sees("h1 .badge", "CONFIRMED")
-	b.tabTo("Cancel the order…")
+	b.tabTo("Cancel order…")
 	b.press("Enter")
 	b.sees("h1", "Cancel order")
 	b.tabTo("reason")
@@ -206,10 +206,10 @@ func TestLive_DetectsUnresponsiveService(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	b.open("/orders")
-	b.until(`document.getElementById("stale").hidden`, "nothing is said while all is well")
+	b.until(`document.getElementById("stale").hidden`, "the stale banner is hidden")
 	s.Pause()
-	b.until(`!document.getElementById("stale").hidden`, "it is said that the page may be out of date")
+	b.until(`!document.getElementById("stale").hidden`, "the stale banner is shown")
 	b.shoot("stale")
 	s.Continue()
-	b.until(`document.getElementById("stale").hidden`, "it is taken back")
+	b.until(`document.getElementById("stale").hidden`, "the stale banner is hidden again")
 }

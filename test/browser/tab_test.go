@@ -55,7 +55,7 @@ func openTab(t *testing.T, base string) *tab {
 	t.Cleanup(func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		require.Empty(t, b.faults, "what the browser complained about")
+		require.Empty(t, b.faults, "browser errors")
 	})
 	return b
 }
@@ -90,7 +90,7 @@ func (b *tab) watch(event any) {
 		b.fault("dialog: %s", e.Message)
 	case *network.EventRequestWillBeSent:
 		if u, err := url.Parse(e.Request.URL); err != nil || u.Scheme+"://"+u.Host != b.base {
-			b.fault("a request to elsewhere: %s", e.Request.URL)
+			b.fault("request to an external host: %s", e.Request.URL)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func (b *tab) url() string { b.t.Helper(); return run(b, chromedp.Location()) }
 func (b *tab) click(selector string) {
 	b.t.Helper()
 	b.clicks++
-	b.until(fmt.Sprintf("document.querySelector(%q) !== null", selector), selector+" is there")
+	b.until(fmt.Sprintf("document.querySelector(%q) !== null", selector), selector+" exists")
 	_, err := chromedp.RunResponse(b.within(), chromedp.Evaluate[chromedp.Void](fmt.Sprintf("document.querySelector(%q).click()", selector)))
 	require.NoError(b.t, err, selector)
 }
@@ -174,13 +174,13 @@ func (b *tab) until(expression, what string) {
 	defer tick.Stop()
 	for {
 		// Ignore errors because a loading page has no execution context.
-		if holds, err := chromedp.Run(ctx, chromedp.Evaluate[bool](expression)); err == nil && holds {
+		if ok, err := chromedp.Run(ctx, chromedp.Evaluate[bool](expression)); err == nil && ok {
 			return
 		}
 		select {
 		case <-ctx.Done():
 			text, _ := chromedp.Run(b.ctx, chromedp.Evaluate[string]("document.body.innerText"))
-			b.t.Fatalf("not so: %s, within %s; the page shows:\n%s", what, waitTimeout, text)
+			b.t.Fatalf("timed out after %s waiting until %s; page text:\n%s", waitTimeout, what, text)
 		case <-tick.C:
 		}
 	}
@@ -229,7 +229,7 @@ func (b *tab) tabTo(want string) {
 		}
 		seen = append(seen, got...)
 	}
-	b.t.Fatalf("Tab does not lead to %q, but to %q", want, seen)
+	b.t.Fatalf("Tab never focused %q; visited %q", want, seen)
 }
 
 // shoot checks that the page is readable in light mode, in dark mode and on a phone, and takes
@@ -240,12 +240,12 @@ func (b *tab) shoot(name string) {
 		command(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{
 			{Name: "prefers-color-scheme", Value: scheme}, {Name: "prefers-reduced-motion", Value: "reduce"},
 		}})
-		require.Empty(b.t, run(b, chromedp.Evaluate[[]string](faintText)), "%s, %s: text with too little contrast", name, scheme)
+		require.Empty(b.t, run(b, chromedp.Evaluate[[]string](faintText)), "%s, %s: insufficient text contrast", name, scheme)
 		b.picture(name + "-" + scheme)
 	}
 	command(b, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{Width: 360, Height: 800, DeviceScaleFactor: 1, Mobile: true})
 	b.checkAccess(name)
-	require.True(b.t, run(b, chromedp.Evaluate[bool]("document.documentElement.scrollWidth <= window.innerWidth")), "%s is too wide for a telephone", name)
+	require.True(b.t, run(b, chromedp.Evaluate[bool]("document.documentElement.scrollWidth <= window.innerWidth")), "%s is too wide for a phone", name)
 	b.picture(name + "-narrow")
 	command(b, emulation.ClearDeviceMetricsOverride, cdp.Empty{})
 }
@@ -255,11 +255,11 @@ func (b *tab) shoot(name string) {
 func (b *tab) checkAccess(where string) {
 	b.t.Helper()
 	script, err := os.ReadFile(os.Getenv("EBB_TEST_AXE"))
-	require.NoError(b.t, err, "test/browser/run gets axe-core")
+	require.NoError(b.t, err, "use test/browser/run to install axe-core")
 	run(b, chromedp.Evaluate[chromedp.Void](string(script)))
 	found := run(b, chromedp.Evaluate[[]string](`axe.run().then(r => r.violations.filter(v => ["serious", "critical"].includes(v.impact))
 		.map(v => v.id + ": " + v.help + ": " + v.nodes.map(n => n.html).join(" | ")))`, chromedp.EvalAwaitPromise))
-	require.Empty(b.t, found, "%s: faults found by axe-core", where)
+	require.Empty(b.t, found, "%s: axe-core violations", where)
 }
 
 func (b *tab) picture(name string) {

@@ -20,9 +20,9 @@ func (b *tab) task(what string, do func()) {
 	b.t.Helper()
 	b.open("/")
 	b.clicks = 0
-	began := time.Now()
+	started := time.Now()
 	do()
-	b.t.Log(what, time.Since(began))
+	b.t.Log(what, time.Since(started))
 	require.LessOrEqual(b.t, b.clicks, 3, "%s takes more than three clicks", what)
 }
 
@@ -66,14 +66,14 @@ func TestConsole_OnCallTasks(t *testing.T) {
 	ids := s.refundsRejected("customer-1", "customer-2")
 	charge := s.sim.Effects(simulator.Filter{Aggregate: ids[0], Destination: simulator.Billing})[0]
 
-	b.task("what is stuck, why, and how much money is at stake", func() {
-		b.sees("h1", "What is wrong now")
+	b.task("see stuck orders, their cause and their value", func() {
+		b.sees("h1", "Current problems")
 		b.sees(".cause", "undo rejected: status 422")
-		b.sees(".stake", "2 orders")
-		b.sees(".stake", "21.00 USD")
+		b.sees(".impact", "2 orders")
+		b.sees(".impact", "21.00 USD")
 		b.shoot("first-page")
 	})
-	b.task("find an order by an id that a destination gave", func() {
+	b.task("find an order by an external ID", func() {
 		b.find(charge.Resource)
 		b.sees("#matches", "in a response from billing")
 		b.shoot("search")
@@ -81,39 +81,39 @@ func TestConsole_OnCallTasks(t *testing.T) {
 		b.sees("h1", "Order "+ids[0])
 		b.sees("#why", "undo rejected: status 422")
 	})
-	b.task("the failed call's request and response", func() {
+	b.task("inspect a failed call", func() {
 		b.click(".cause a[data-item]")
 		b.sees("details[open] pre", "the account is closed")
 		b.sees("details[open] pre", "X-Undo-Destination: billing")
 		b.shoot("order")
 	})
-	b.task("one page for a customer's complaint", func() {
+	b.task("look up a customer's orders", func() {
 		b.find("customer-1")
-		b.sees("h1", "Orders of customer-1")
+		b.sees("h1", "Orders for customer-1")
 		b.sees("#why", "undo rejected: status 422")
 		b.sees("tbody tr", "CANCELING")
 	})
 	b.task("retry one", func() {
 		s.sim.RemoveFault(ids[0])
 		b.find(ids[0])
-		b.fill(".move.first input[name=reason]", "the account is open again")
-		b.click(".move.first button")
+		b.fill(".action.first input[name=reason]", "the account is open again")
+		b.click(".action.first button")
 		b.sees("h1 .badge", "CANCELED")
 		b.sees("#actions + .log", "retry")
 	})
 	require.Contains(t, s.undos(ids[0]), simulator.Billing)
 
-	b.task("done by hand", func() {
+	b.task("resolve manually", func() {
 		b.click(".cause a[data-item]")
 		b.sees("h1", "Order "+ids[1])
 		s.sim.RemoveFault(ids[1])
 		s.refundByHand(t, ids[1])
-		b.unfold("Undone by hand at billing")
-		b.fill("details[open] input[name=where]", "ticket 4711")
+		b.unfold("Mark as undone manually at billing")
+		b.fill("details[open] input[name=reference]", "ticket 4711")
 		b.fill("details[open] input[name=reason]", "refunded in the dashboard")
-		b.click("details.move[open] button")
+		b.click("details.action[open] button")
 		b.sees("h1 .badge", "CANCELED")
-		b.sees("#actions + .log", "by hand, ticket 4711")
+		b.sees("#actions + .log", "manually, ticket 4711")
 	})
 	refunds := 0
 	for _, name := range s.undos(ids[1]) {
@@ -121,7 +121,7 @@ func TestConsole_OnCallTasks(t *testing.T) {
 			refunds++
 		}
 	}
-	require.Equal(t, 1, refunds, "only the one by hand")
+	require.Equal(t, 1, refunds, "only the manual refund")
 
 	orders := s.Orders()
 	id := orders.Create("three", harness.Order{Customer: "customer-3"})
@@ -137,10 +137,10 @@ func TestConsole_OnCallTasks(t *testing.T) {
 		b.click("main button[type=submit]")
 		b.sees("h1 .badge", "CANCELED")
 	})
-	require.Len(t, s.undos(id), len(preview), "what the preview said was undone: %q", preview)
+	require.Len(t, s.undos(id), len(preview), "undo calls must match the preview: %q", preview)
 	b.open("/")
-	b.sees("h1", "Nothing is wrong")
-	b.shoot("nothing-wrong")
+	b.sees("h1", "No problems found")
+	b.shoot("no-problems")
 }
 
 // refundByHand simulates a manual refund in the gateway's dashboard by resending the rejected
@@ -150,7 +150,7 @@ func (s stack) refundByHand(t *testing.T, id string) {
 	rejected := s.sim.Calls(simulator.Filter{Aggregate: id, Destination: simulator.Billing, Direction: simulator.Undo})[0]
 	r := httptest.NewRequestWithContext(t.Context(), rejected.Method, rejected.Target, bytes.NewReader(rejected.Body))
 	r.Header = rejected.Header.Clone()
-	r.Header.Set("Idempotency-Key", "by-hand-"+id)
+	r.Header.Set("Idempotency-Key", "manual-"+id)
 	w := httptest.NewRecorder()
 	s.sim.Handler().ServeHTTP(w, r)
 	require.Equal(t, http.StatusOK, w.Code, w.Body)
@@ -161,11 +161,11 @@ func TestOrder_ShipAndDeliver(t *testing.T) {
 	b := openTab(t, s.API())
 	id := b.create("customer-4", "10")
 	b.sees("h1 .badge", "CONFIRMED")
-	for _, move := range []struct{ title, status string }{{"Ship", "SHIPPED"}, {"Deliver", "DELIVERED"}} {
-		b.unfold(move.title)
+	for _, action := range []struct{ title, status string }{{"Mark as shipped", "SHIPPED"}, {"Mark as delivered", "DELIVERED"}} {
+		b.unfold(action.title)
 		b.fill("details[open] input[name=reason]", "carrier update")
-		b.click("details.move[open] button")
-		b.sees("h1 .badge", move.status)
+		b.click("details.action[open] button")
+		b.sees("h1 .badge", action.status)
 	}
 	s.Orders().AwaitOrder(id, "DELIVERED")
 	b.sees("#actions + .log", "deliver: carrier update")

@@ -144,7 +144,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.process(c)
 		panic(http.ErrAbortHandler)
 	case chance < 10:
-		a.record(c, "half a response")
+		a.record(c, "truncated response")
 		done := a.process(c)
 		w.Header().Set("Content-Length", strconv.Itoa(done.Body.Len()))
 		response(w, done.Code, "application/json", done.Body.String()[:done.Body.Len()/2])
@@ -153,25 +153,25 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.record(c, "request lost")
 		panic(http.ErrAbortHandler)
 	case chance < 16:
-		a.record(c, "a page with status 200 after the work")
+		a.record(c, "HTML 200 after the effect")
 		a.process(c)
 		response(w, http.StatusOK, "text/html", "<html><title>Welcome</title></html>")
 	case chance < 18:
-		a.record(c, "a page with status 200 instead of the work")
+		a.record(c, "HTML 200 without effect")
 		response(w, http.StatusOK, "text/html", "<html><title>Please log in</title></html>")
 	case chance < 21:
-		a.record(c, "502 after the work")
+		a.record(c, "502 after the effect")
 		a.process(c)
 		response(w, http.StatusBadGateway, "text/html", "<html><title>Bad gateway</title></html>")
 	case chance < 24:
-		a.record(c, "503 instead of the work")
+		a.record(c, "503 without effect")
 		response(w, http.StatusServiceUnavailable, "application/json", `{"code":"unavailable"}`)
 	case chance < 27:
-		a.record(c, "504, and the work is done later")
+		a.record(c, "504 with delayed effect")
 		a.processLate(c)
 		response(w, http.StatusGatewayTimeout, "text/html", "<html><title>Gateway timeout</title></html>")
 	case chance < 31 && c.destination != simulator.Shipping: // a 202 requires a lookup
-		a.record(c, "202, and the work is done later")
+		a.record(c, "202 with delayed effect")
 		a.processLate(c)
 		response(w, http.StatusAccepted, "application/json", `{"status":"pending"}`)
 	default:
@@ -190,10 +190,10 @@ func (a *api) limited(c *call) bool {
 func (a *api) answer(w http.ResponseWriter, c *call) {
 	done := a.process(c)
 	repeated := done.Header().Get("Idempotent-Replayed") != "" && done.Code < 300
-	if repeated && (c.destination == simulator.Shipping || c.destination == simulator.Billing) && a.seed.draw(2, "rejects repeats", c.order) == 0 {
+	if repeated && (c.destination == simulator.Shipping || c.destination == simulator.Billing) && a.seed.draw(2, "rejects duplicates", c.order) == 0 {
 		statuses := []int{400, 402, 404, 409, 410, 422}
 		status := statuses[a.draw(c, "status", len(statuses))]
-		a.record(c, fmt.Sprintf("repeat rejected with %d", status))
+		a.record(c, fmt.Sprintf("duplicate rejected with %d", status))
 		response(w, status, "application/json", `{"code":"duplicate_request"}`)
 		return
 	}
@@ -209,10 +209,10 @@ func (a *api) lookup(w http.ResponseWriter, c *call) {
 	a.mu.Unlock()
 	switch {
 	case lags:
-		a.record(c, "404 though it is done")
+		a.record(c, "404 despite the effect")
 		response(w, http.StatusNotFound, "application/json", `{"code":"not_found"}`)
 	case !c.honest() && chance < 15:
-		a.record(c, "404 with a page")
+		a.record(c, "HTML 404")
 		response(w, http.StatusNotFound, "text/html", "<html><title>Not found</title></html>")
 	case !c.honest() && chance < 25:
 		a.record(c, "503")

@@ -23,9 +23,9 @@ import (
 )
 
 var (
-	orderCount = flag.Int("orders", 0, "how many `orders` to send; 0 skips the test")
-	sendFor    = flag.Duration("for", time.Hour, "send no new order after this `time`")
-	seedFlag   = flag.Uint64("seed", 0, "repeat the run with this `seed`; 0 takes a new one")
+	orderCount = flag.Int("orders", 0, "number of `orders` to send; 0 skips the test")
+	sendFor    = flag.Duration("for", time.Hour, "stop sending orders after this `duration`")
+	seedFlag   = flag.Uint64("seed", 0, "random `seed` to reproduce a run; 0 picks a new one")
 )
 
 func TestMain(m *testing.M) {
@@ -56,7 +56,7 @@ func TestG12_OrdersMatchLedger(t *testing.T) {
 	if s == 0 {
 		s = seed(time.Now().UnixNano() % 1_000_000)
 	}
-	t.Logf("%d orders, or as many as fit into %s; repeat it with -seed %d", *orderCount, *sendFor, s)
+	t.Logf("up to %d orders in %s; reproduce with -seed %d", *orderCount, *sendFor, s)
 	sim := harness.StartSim(t)
 	a, env := startAPI(t, s, sim)
 	p := startPipeline(t, s, harness.Options{Embedded: true, Destinations: destinations(t), Env: env})
@@ -113,7 +113,7 @@ func (p *pipeline) keepAlive() {
 	for _, r := range p.roles {
 		if !r.Running() {
 			if r.Saw("msg=listening") {
-				p.t.Errorf("%s was running, and has ended when another process was killed:\n%s", r.Name(), lastLine(r.Output()))
+				p.t.Errorf("%s exited when another process was killed:\n%s", r.Name(), lastLine(r.Output()))
 			}
 			r.Launch()
 		}
@@ -170,10 +170,10 @@ func (p *pipeline) killUntilDone(c *clients) {
 				return false, err.Error()
 			}
 			c.allowed.Store(int64(ended + atOnce))
-			return ended != before || over(), fmt.Sprintf("no order has ended after the first %d", ended)
+			return ended != before || over(), fmt.Sprintf("no order finished after the first %d", ended)
 		})
 		if ended >= next && !over() { // a kill after the last order would race with the final checks
-			p.t.Logf("%d orders have ended", ended)
+			p.t.Logf("%d orders finished", ended)
 			p.kill(kills)
 			kills++
 			next += 50 + p.seed.draw(100, "orders until kill", kills)
@@ -219,9 +219,9 @@ func judge(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients, h
 			status = "parked at the handler's Undo"
 		case attention != "":
 			if !strings.Contains(attention, simulator.Shipping) || !repeated {
-				wrong = "only shipping cannot say what happened"
+				wrong = "only shipping can leave a step in doubt"
 			}
-			status = "waiting for a person"
+			status = "requires operator action"
 		case status == "REJECTED" && !rejected[id]:
 			wrong = "no destination rejects it"
 		case status == "CANCELED" && !c.canceled[id]:
@@ -231,7 +231,7 @@ func judge(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients, h
 		}
 		ends[status]++
 		if wrong != "" {
-			problems = append(problems, fmt.Sprintf("order %s: it is %s (%s), but %s", id, status, attention, wrong))
+			problems = append(problems, fmt.Sprintf("order %s is %s (%s), but %s", id, status, attention, wrong))
 		}
 		return nil
 	})

@@ -1,4 +1,4 @@
-# This API cannot be asked what became of a call.
+# This API has no lookup endpoint.
 destination: shipping
 on: OrderCreated
 after: inventory

@@ -276,7 +276,7 @@ func (a *arrivals) await(t *testing.T, rows []string) (last time.Time) {
 					a.when[got.id] = got.at
 				}
 			case <-over:
-				require.FailNow(t, "hung", "%d of %d rows have come", len(a.when), len(rows))
+				require.FailNow(t, "hung", "received %d of %d rows", len(a.when), len(rows))
 			}
 		}
 		if at := a.when[id]; at.After(last) {

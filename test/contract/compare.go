@@ -30,7 +30,7 @@ func Compare(debezium, relay Stream, crashed bool) []string {
 		id := eventID(w)
 		h, found := known[id]
 		if !found {
-			problems = append(problems, fmt.Sprintf("%s: %s has not written it", id, relay.Name))
+			problems = append(problems, fmt.Sprintf("%s: missing from %s", id, relay.Name))
 			continue
 		}
 		delete(known, id)
@@ -39,7 +39,7 @@ func Compare(debezium, relay Stream, crashed bool) []string {
 		}
 	}
 	for id := range known {
-		problems = append(problems, fmt.Sprintf("%s: only %s has written it", id, relay.Name))
+		problems = append(problems, fmt.Sprintf("%s: written only by %s", id, relay.Name))
 	}
 	return append(problems, order(want, have)...)
 }
@@ -89,14 +89,14 @@ func (s Stream) copies(allowed bool) []string {
 		before, again := first[id]
 		switch {
 		case id == "":
-			problems = append(problems, fmt.Sprintf("%s: a record of %s does not begin with the header id", r.Topic, s.Name))
+			problems = append(problems, fmt.Sprintf("%s: first header of a record from %s is not id", r.Topic, s.Name))
 		case !again:
 			first[id] = r
 		case !allowed:
-			problems = append(problems, fmt.Sprintf("%s: %s has written it twice", id, s.Name))
+			problems = append(problems, fmt.Sprintf("%s: duplicated by %s", id, s.Name))
 		default:
 			for _, field := range unequal(before, r) {
-				problems = append(problems, fmt.Sprintf("%s: %s of a copy by %s differs", id, field, s.Name))
+				problems = append(problems, fmt.Sprintf("%s: %s differs in a duplicate from %s", id, field, s.Name))
 			}
 		}
 	}
@@ -151,7 +151,7 @@ func order(want, have []*kgo.Record) []string {
 	var problems []string
 	for p, list := range a {
 		if !slices.Equal(list, b[p]) {
-			problems = append(problems, fmt.Sprintf("%s partition %d: the order of events differs", p.topic, p.partition))
+			problems = append(problems, fmt.Sprintf("%s partition %d: event order differs", p.topic, p.partition))
 		}
 	}
 	return problems
@@ -181,7 +181,7 @@ func (s Stream) Against(want []string) []string {
 		id := eventID(r)
 		n, wanted := rank[id]
 		if !wanted {
-			problems = append(problems, fmt.Sprintf("%s: %s has written it and should not", id, s.Name))
+			problems = append(problems, fmt.Sprintf("%s: unexpected record from %s", id, s.Name))
 			continue
 		}
 		delete(rank, id)
@@ -190,12 +190,12 @@ func (s Stream) Against(want []string) []string {
 		}
 		k := keyed{r.Topic, string(r.Key)}
 		if n < latest[k] {
-			problems = append(problems, fmt.Sprintf("%s: %s has written it too late for its key", id, s.Name))
+			problems = append(problems, fmt.Sprintf("%s: written out of key order by %s", id, s.Name))
 		}
 		latest[k] = n
 	}
 	for id := range rank {
-		problems = append(problems, fmt.Sprintf("%s: %s has not written it", id, s.Name))
+		problems = append(problems, fmt.Sprintf("%s: missing from %s", id, s.Name))
 	}
 	return problems
 }

@@ -15,38 +15,38 @@ import (
 // mutations each corrupt a stream in one place. All must be detected, both in the synthetic records
 // here and in real records in the container tests.
 var mutations = map[string]func(s []*kgo.Record) []*kgo.Record{
-	"a byte of a key":          at(keyed, func(r *kgo.Record) { r.Key[len(r.Key)-1] ^= 1 }),
-	"a byte of a header":       at(headed, func(r *kgo.Record) { r.Headers[1].Value[0] ^= 1 }),
-	"a byte of an id":          at(anything, func(r *kgo.Record) { r.Headers[0].Value[35] ^= 1 }),
-	"a byte of a header name":  at(anything, func(r *kgo.Record) { r.Headers[1].Key = "E" + r.Headers[1].Key[1:] }),
-	"a byte of a value":        at(filled, func(r *kgo.Record) { r.Value[len(r.Value)/2] ^= 1 }),
-	"a byte more":              at(filled, func(r *kgo.Record) { r.Value = append(r.Value, 0) }),
-	"a byte of a topic":        at(anything, func(r *kgo.Record) { r.Topic += "x" }),
-	"the case of a topic":      at(anything, func(r *kgo.Record) { r.Topic = strings.ToUpper(r.Topic) }),
-	"a partition":              at(keyed, func(r *kgo.Record) { r.Partition ^= 1 }),
-	"headers in another order": at(anything, func(r *kgo.Record) { slices.Reverse(r.Headers) }),
-	"a header more":            at(anything, func(r *kgo.Record) { r.Headers = append(r.Headers, kgo.RecordHeader{Key: "x"}) }),
-	"a header less":            at(anything, func(r *kgo.Record) { r.Headers = r.Headers[:len(r.Headers)-1] }),
-	"empty for null in a header": at(func(r *kgo.Record) bool { return nullHeader(r) >= 0 }, func(r *kgo.Record) {
+	"changed key":          at(keyed, func(r *kgo.Record) { r.Key[len(r.Key)-1] ^= 1 }),
+	"changed header value": at(headed, func(r *kgo.Record) { r.Headers[1].Value[0] ^= 1 }),
+	"changed ID":           at(anything, func(r *kgo.Record) { r.Headers[0].Value[35] ^= 1 }),
+	"changed header name":  at(anything, func(r *kgo.Record) { r.Headers[1].Key = "E" + r.Headers[1].Key[1:] }),
+	"changed value":        at(filled, func(r *kgo.Record) { r.Value[len(r.Value)/2] ^= 1 }),
+	"extra byte":           at(filled, func(r *kgo.Record) { r.Value = append(r.Value, 0) }),
+	"changed topic":        at(anything, func(r *kgo.Record) { r.Topic += "x" }),
+	"changed topic case":   at(anything, func(r *kgo.Record) { r.Topic = strings.ToUpper(r.Topic) }),
+	"a partition":          at(keyed, func(r *kgo.Record) { r.Partition ^= 1 }),
+	"reordered headers":    at(anything, func(r *kgo.Record) { slices.Reverse(r.Headers) }),
+	"extra header":         at(anything, func(r *kgo.Record) { r.Headers = append(r.Headers, kgo.RecordHeader{Key: "x"}) }),
+	"missing header":       at(anything, func(r *kgo.Record) { r.Headers = r.Headers[:len(r.Headers)-1] }),
+	"empty instead of null header": at(func(r *kgo.Record) bool { return nullHeader(r) >= 0 }, func(r *kgo.Record) {
 		r.Headers[nullHeader(r)].Value = []byte{}
 	}),
-	"null for a value": at(filled, func(r *kgo.Record) { r.Value = nil }),
-	"empty for a key":  at(keyed, func(r *kgo.Record) { r.Key = []byte{} }),
-	"an event less": func(s []*kgo.Record) []*kgo.Record {
+	"null value": at(filled, func(r *kgo.Record) { r.Value = nil }),
+	"empty key":  at(keyed, func(r *kgo.Record) { r.Key = []byte{} }),
+	"missing event": func(s []*kgo.Record) []*kgo.Record {
 		id := eventID(s[len(s)/2])
 		return slices.DeleteFunc(s, func(r *kgo.Record) bool { return eventID(r) == id })
 	},
-	"an event more": func(s []*kgo.Record) []*kgo.Record {
+	"extra event": func(s []*kgo.Record) []*kgo.Record {
 		r := clone(s[0])
 		r.Headers[0].Value = []byte("00000000-0000-0000-0000-000000000000")
 		return append(s, r)
 	},
-	"a copy that differs": func(s []*kgo.Record) []*kgo.Record {
+	"mismatched duplicate": func(s []*kgo.Record) []*kgo.Record {
 		r := clone(s[slices.IndexFunc(s, filled)])
 		r.Value[0] ^= 1
 		return append(s, r)
 	},
-	"two records of a key in the wrong order": func(s []*kgo.Record) []*kgo.Record {
+	"reordered records of one key": func(s []*kgo.Record) []*kgo.Record {
 		for i, a := range s {
 			for j, b := range s[i+1:] {
 				if a.Key != nil && same(a.Key, b.Key) && a.Topic == b.Topic && eventID(a) != eventID(b) {
@@ -55,7 +55,7 @@ var mutations = map[string]func(s []*kgo.Record) []*kgo.Record{
 				}
 			}
 		}
-		panic("no two records of a key")
+		panic("no two records share a key")
 	},
 }
 
@@ -72,7 +72,7 @@ func at(fits func(*kgo.Record) bool, change func(*kgo.Record)) func([]*kgo.Recor
 	return func(s []*kgo.Record) []*kgo.Record {
 		i := slices.IndexFunc(s, fits)
 		if i < 0 {
-			panic("no record fits")
+			panic("no matching record")
 		}
 		change(s[i])
 		return s
@@ -103,7 +103,7 @@ func requireRed(t *testing.T, debezium, relay Stream, crashed bool) {
 	require.Empty(t, Compare(debezium, relay, crashed), "unspoiled")
 	for name, spoil := range mutations {
 		spoiled := Stream{Name: relay.Name, Records: spoil(cloneAll(relay.Records))}
-		require.NotEmpty(t, Compare(debezium, spoiled, crashed), "%s is not noticed", name)
+		require.NotEmpty(t, Compare(debezium, spoiled, crashed), "%s was not detected", name)
 	}
 }
 
@@ -131,10 +131,10 @@ func TestCompare_AllowsKnownDifferences(t *testing.T) {
 	t.Parallel()
 	a, b := record(1, nil, []byte{1}), record(1, nil, []byte{1})
 	b.Partition = 7
-	require.Empty(t, Compare(Stream{"debezium", []*kgo.Record{a}}, Stream{"relay", []*kgo.Record{b}}, false), "a record without a key lies anywhere")
+	require.Empty(t, Compare(Stream{"debezium", []*kgo.Record{a}}, Stream{"relay", []*kgo.Record{b}}, false), "a keyless record may be in any partition")
 	twice := Stream{"relay", []*kgo.Record{a, clone(a)}}
 	require.Empty(t, Compare(Stream{"debezium", []*kgo.Record{a}}, twice, true))
-	require.NotEmpty(t, Compare(Stream{"debezium", []*kgo.Record{a}}, twice, false), "nothing has crashed")
+	require.NotEmpty(t, Compare(Stream{"debezium", []*kgo.Record{a}}, twice, false), "duplicates require a crash")
 }
 
 func TestRekeyed(t *testing.T) {
@@ -148,7 +148,7 @@ func TestRekeyed(t *testing.T) {
 	require.NotEmpty(t, Compare(rest, Stream{"relay", []*kgo.Record{clone(first), clone(again)}}, true), "the relay never writes that header")
 }
 
-func TestAgainst(t *testing.T) {
+func TestVerify(t *testing.T) {
 	t.Parallel()
 	one, two := record(1, []byte("k"), nil), record(2, []byte("k"), nil)
 	want := []string{eventID(one), eventID(two)}

@@ -94,7 +94,7 @@ func (b *bundle) awaitFree(t *testing.T) {
 	testkit.Eventually(t, func() (bool, string) {
 		var active bool
 		err := b.conn.QueryRow(t.Context(), "SELECT active FROM pg_replication_slots WHERE slot_name = $1", slot).Scan(&active)
-		return err == nil && !active, fmt.Sprintf("the slot of the connector is in use: %t, %v", active, err)
+		return err == nil && !active, fmt.Sprintf("connector slot in use: %t, %v", active, err)
 	})
 }
 

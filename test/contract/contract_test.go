@@ -50,13 +50,13 @@ func run(m *testing.M) int {
 	if err == nil {
 		code = m.Run()
 	} else {
-		fmt.Fprintln(os.Stderr, "contract: start the containers:", err)
+		fmt.Fprintln(os.Stderr, "contract: start containers:", err)
 	}
 	if containers == nil {
 		return code
 	}
 	if err := containers.end(ctx); err != nil {
-		fmt.Fprintln(os.Stderr, "contract: end the containers:", err)
+		fmt.Fprintln(os.Stderr, "contract: stop containers:", err)
 		code = max(code, 1)
 	}
 	return code
@@ -122,14 +122,14 @@ func compare(t *testing.T, src source) {
 	debezium, rekeyed := b.debezium(t).rekeyed()
 	require.Len(t, rekeyed, src.rekeyed)
 	relay := b.relay(t)
-	t.Logf("%d events, %d copies by Debezium, %d by the relay", len(b.want), len(debezium.Records)-len(b.want), len(relay.Records)-len(b.want))
+	t.Logf("%d events, %d duplicates from Debezium, %d from the relay", len(b.want), len(debezium.Records)-len(b.want), len(relay.Records)-len(b.want))
 
 	require.Empty(t, debezium.Against(b.want))
 	require.Empty(t, relay.Against(b.want))
 	require.Empty(t, b.named(Compare(debezium, relay, src.crash)))
 	for _, s := range []Stream{debezium, relay} { // see Timestamp in Differences
 		for _, r := range s.Records {
-			require.False(t, r.Timestamp.Before(began.Truncate(time.Millisecond)) || r.Timestamp.After(time.Now()), "%s: a record is of %s", s.Name, r.Timestamp)
+			require.False(t, r.Timestamp.Before(began.Truncate(time.Millisecond)) || r.Timestamp.After(time.Now()), "%s: unexpected topic %s", s.Name, r.Timestamp)
 		}
 	}
 	b.onlyKnownTopics(t)
@@ -280,7 +280,7 @@ func (b *bundle) relay(t *testing.T) Stream {
 		startRelay(t, b.spec, fmt.Sprintf("relay.acked=kill@%d", len(b.want)/2)).killed(t)
 	}
 	p := startRelay(t, b.spec, "")
-	b.reader.await(t, b.want, func(context.Context) string { return "the relay has not sent all" })
+	b.reader.await(t, b.want, func(context.Context) string { return "the relay has not caught up" })
 	p.end(t)
 	return Stream{"relay", b.reader.rest(t)}
 }

@@ -76,7 +76,7 @@ func (r *reader) awaitMore(t *testing.T, n int, says func(context.Context) strin
 	t.Helper()
 	want := len(r.part) + n
 	for deadline := time.Now().Add(waitTimeout); len(r.part) < want; r.poll(t) {
-		require.True(t, time.Now().Before(deadline), "%d records of %d: %s", len(r.part), want, says(t.Context()))
+		require.True(t, time.Now().Before(deadline), "%d of %d records: %s", len(r.part), want, says(t.Context()))
 	}
 }
 

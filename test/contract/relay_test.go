@@ -90,7 +90,7 @@ func startProcess(t *testing.T, cmd *exec.Cmd, failpoints string) *relayProcess 
 func (p *relayProcess) killed(t *testing.T) {
 	t.Helper()
 	var exit *exec.ExitError
-	require.ErrorAs(t, testkit.Receive(t, p.done, "the relay to reach its failpoint"), &exit, "the relay ended well instead")
+	require.ErrorAs(t, testkit.Receive(t, p.done, "the relay to reach its failpoint"), &exit, "the relay exited cleanly instead")
 	status, ok := exit.Sys().(syscall.WaitStatus)
 	require.True(t, ok && status.Signaled() && status.Signal() == syscall.SIGKILL, "%s", p.out.String())
 }
@@ -105,5 +105,5 @@ func (p *relayProcess) end(t *testing.T) {
 // ended waits for the process and requires a clean exit.
 func (p *relayProcess) ended(t *testing.T) {
 	t.Helper()
-	require.NoError(t, testkit.Receive(t, p.done, "the end of the process"), "%s", &p.out)
+	require.NoError(t, testkit.Receive(t, p.done, "process exit"), "%s", &p.out)
 }

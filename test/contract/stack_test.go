@@ -45,7 +45,7 @@ func startStack(ctx context.Context) (*stack, error) {
 		return nil, fmt.Errorf("find a container engine: %w", err)
 	}
 	if s.network, err = network.New(ctx); err != nil {
-		return nil, fmt.Errorf("make a network: %w", err)
+		return nil, fmt.Errorf("create network: %w", err)
 	}
 	var g errgroup.Group
 	g.Go(func() (err error) { s.postgres, err = s.startPostgres(ctx, images); return err })

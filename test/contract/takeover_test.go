@@ -45,7 +45,7 @@ func TestG12_TakeoverSurvivesKills(t *testing.T) {
 	}
 	p := relay("", "--takeover")
 	b.write(t, 10)
-	arrived(func(context.Context) string { return "the relay has not sent all: " + p.out.String() })
+	arrived(func(context.Context) string { return "the relay has not caught up: " + p.out.String() })
 	p.end(t)
 	b.write(t, 10)
 
@@ -58,7 +58,7 @@ func TestG12_TakeoverSurvivesKills(t *testing.T) {
 	arrived(b.connectorSays)
 	b.deleteConnector(t)
 	got := Stream{"takeover", b.reader.rest(t)}
-	t.Logf("%d events, %d copies", len(b.want), len(got.Records)-len(b.want))
+	t.Logf("%d events, %d duplicates", len(b.want), len(got.Records)-len(b.want))
 	require.Empty(t, got.missing(b.want))
 }
 
@@ -110,7 +110,7 @@ func resetTopics(t *testing.T) {
 // the test.
 func (b *bundle) otherServer(t *testing.T) {
 	t.Helper()
-	b.exec(t, `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, done_at)
+	b.exec(t, `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, finished_at)
 		VALUES (1, gen_random_uuid(), 'another', 1, gen_random_uuid(), now())`)
 	t.Cleanup(func() {
 		_, err := b.conn.Exec(context.Background(), "DELETE FROM ebb.database_identities")

@@ -52,7 +52,7 @@ func TestMetrics_ExistAndAreDocumented(t *testing.T) {
 	}
 	for _, file := range []string{"deploy/prometheus/alerts.yml", "deploy/grafana/dashboards/ebb.json", "docs/operations/alerts.md"} {
 		for _, name := range metric.FindAllString(read(t, file), -1) {
-			require.True(t, exists[histogram.ReplaceAllString(name, "")], "%s has %s, which nothing reports", file, name)
+			require.True(t, exists[histogram.ReplaceAllString(name, "")], "%s uses unknown metric %s", file, name)
 		}
 	}
 }

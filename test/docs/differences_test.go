@@ -62,7 +62,7 @@ func TestDifferences_ReferencedTestsExist(t *testing.T) {
 	for _, cells := range lines {
 		named := namedTest.FindAllStringSubmatch(cells[len(cells)-1], -1)
 		require.NotEmpty(t, named, "%s: no test is named", cells[0])
-		require.Equal(t, strings.Count(cells[len(cells)-1], "`"), 2*len(named), "%s: something else than `directory.TestName`", cells[0])
+		require.Equal(t, strings.Count(cells[len(cells)-1], "`"), 2*len(named), "%s: expected `directory.TestName`", cells[0])
 		for _, n := range named {
 			if !dirHasTest(t, n[1], n[2]) {
 				missing = append(missing, n[0]+" of "+cells[0])

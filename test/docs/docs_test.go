@@ -26,7 +26,7 @@ func read(t *testing.T, name string) string {
 // holds requires text to contain part, without printing all of text on failure.
 func holds(t *testing.T, name, text, part string) {
 	t.Helper()
-	require.True(t, strings.Contains(text, part), "%s has no %q", name, part)
+	require.True(t, strings.Contains(text, part), "%s does not contain %q", name, part)
 }
 
 var destinationFile = regexp.MustCompile("(?s)```yaml\n(destination:.*?)```")

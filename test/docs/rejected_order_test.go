@@ -17,7 +17,7 @@ func TestWalkthrough_StaysWithinFileLimit(t *testing.T) {
 	t.Parallel()
 	files := map[string]bool{}
 	for _, link := range fileLink.FindAllStringSubmatch(read(t, "docs/rejected-order.md"), -1) {
-		require.Equal(t, link[1], link[2], "a link shows another file than it leads to")
+		require.Equal(t, link[1], link[2], "link text does not match its target")
 		_, err := os.Stat(filepath.Join(root, link[2]))
 		require.NoError(t, err)
 		files[link[2]] = true

@@ -16,15 +16,15 @@ func TestCancel_RacesForwardCalls(t *testing.T) {
 	done := []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.HighValue}
 	undone := append(done[:3:3], simulator.HighValueCancel, simulator.ShipmentCancel, simulator.StockRelease)
 
-	t.Run("a while billing is in flight", func(t *testing.T) {
+	t.Run("while billing is in flight", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain(), failpoints("worker.after-response.billing=pause@1"))
 		id := s.create()
 		s.ebb.WaitLine("failpoint worker.after-response.billing: pause") // Ebb still considers the call in flight
 		s.cancel(id)
 		s.until(func() (bool, string) { return s.saga(id).State == "COMPENSATING", s.saga(id).State })
-		require.Equal(t, "CALLING", s.step(id, simulator.Billing, "do").State, "the cancel must come in the middle of the call")
-		require.Empty(t, s.calls(id, "", simulator.Undo), "nothing is undone before the call has ended")
+		require.Equal(t, "CALLING", s.step(id, simulator.Billing, "do").State, "the cancel must arrive during the call")
+		require.Empty(t, s.calls(id, "", simulator.Undo), "nothing is undone before the call finishes")
 		resume(s.ebb)
 		s.await(id, "CANCELED")
 		require.Equal(t, undone, s.kinds(id))
@@ -35,7 +35,7 @@ func TestCancel_RacesForwardCalls(t *testing.T) {
 		s.oracle()
 	})
 
-	t.Run("b before anybody has read the order", func(t *testing.T) {
+	t.Run("before any consumer reads the order", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain(), failpoints(
 			"groupconsumer.before-handle.ebb.inventory=pause@1", "groupconsumer.before-handle.ebb.fraudCheck=pause@1",
@@ -43,7 +43,7 @@ func TestCancel_RacesForwardCalls(t *testing.T) {
 		id := s.create()
 		s.cancel(id)
 		s.until(func() (bool, string) {
-			return s.text(`SELECT count(*)::text FROM ebb.cancel_markers`) == "1", "no tombstone"
+			return s.text(`SELECT count(*)::text FROM ebb.cancel_markers`) == "1", "no cancel marker"
 		})
 		require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.sagas`))
 		for _, d := range []string{"inventory", "fraudCheck", "shipping", "billing"} {
@@ -53,16 +53,18 @@ func TestCancel_RacesForwardCalls(t *testing.T) {
 		s.await(id, "CANCELED")
 		after := s.create()
 		s.completed(after, 1)
-		require.Empty(t, s.calls(id, "", ""), "the order that is read late is not carried out")
+		require.Empty(t, s.calls(id, "", ""), "an order consumed after its cancel must not be processed")
 		require.Equal(t, "COMPENSATED", s.saga(id).State)
 		s.oracle()
 	})
 
-	t.Run("b before shipping has read the order", func(t *testing.T) {
+	t.Run("before shipping reads the order", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, flat(), failpoints("groupconsumer.before-handle.ebb.shipping=pause@1"))
 		id := s.create()
-		s.until(func() (bool, string) { return len(s.effects(id, "", simulator.Do)) == 2, "the others are not done" })
+		s.until(func() (bool, string) {
+			return len(s.effects(id, "", simulator.Do)) == 2, "the other steps have not finished"
+		})
 		s.cancel(id)
 		s.await(id, "CANCELED")
 		resume(s.ebb)
@@ -74,7 +76,7 @@ func TestCancel_RacesForwardCalls(t *testing.T) {
 		s.oracle()
 	})
 
-	t.Run("c after completion, d twice", func(t *testing.T) {
+	t.Run("after completion, and repeated", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain(), "")
 		id := s.create()

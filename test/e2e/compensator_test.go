@@ -40,7 +40,7 @@ func TestG12_CompensatorKilledDuringUndo(t *testing.T) {
 	rejected, next := a.create(), a.create()
 	a.await(next, "CONFIRMED")
 	a.until(func() (bool, string) { return a.saga(rejected).State == "FAILING", "not rejected" })
-	require.Empty(t, a.calls(rejected, "", simulator.Undo), "consumers undo nothing")
+	require.Empty(t, a.calls(rejected, "", simulator.Undo), "consumers must not run undo steps")
 	a.compensator.Restart()
 	a.await(rejected, "REJECTED")
 	require.Equal(t, undone, a.kinds(rejected))

@@ -33,7 +33,7 @@ func TestG13_CredentialsDoNotLeak(t *testing.T) {
 	s.await(ids[3], "CONFIRMED")
 	s.awaitAttention(ids[0], "misconfigured")
 	s.heal()
-	out, code := s.ebb.CLI("retry", s.sagaID(ids[0]), "--yes", "--reason", "the token is right again")
+	out, code := s.ebb.CLI("retry", s.sagaID(ids[0]), "--yes", "--reason", "token fixed")
 	require.Zero(t, code, out)
 	s.await(ids[0], "CONFIRMED")
 	s.oracle() // scans logs, files and every column

@@ -18,7 +18,7 @@ import (
 func TestDeploy_DoesNotFailSagas(t *testing.T) {
 	t.Parallel()
 	t.Run("SIGTERM with calls in flight", stopWithCallsInFlight)
-	t.Run("a rolling restart under load", rollingRestart)
+	t.Run("rolling restart under load", rollingRestart)
 }
 
 // stopWithCallsInFlight shuts down with three orders at billing: one whose response arrives within
@@ -50,9 +50,9 @@ func stopWithCallsInFlight(t *testing.T) {
 	s.remove("quick")
 	require.Zero(t, s.ebb.Wait())
 
-	require.Equal(t, stepRow{State: "SUCCEEDED", Attempt: 1, Epoch: 1}, s.step(quick, simulator.Billing, "do"), "it had the grace to end")
-	require.Equal(t, stepRow{State: "READY", Maybe: true, Attempt: 0, Epoch: 1}, s.step(slow, simulator.Billing, "do"), "it was cut off, and is not charged")
-	require.Equal(t, stepRow{State: "READY", Epoch: 1}, s.step(waits, simulator.Billing, "do"), "it waits in the store, not in the process")
+	require.Equal(t, stepRow{State: "SUCCEEDED", Attempt: 1, Epoch: 1}, s.step(quick, simulator.Billing, "do"), "the call finished within the grace period")
+	require.Equal(t, stepRow{State: "READY", Maybe: true, Attempt: 0, Epoch: 1}, s.step(slow, simulator.Billing, "do"), "an interrupted call does not count as an attempt")
+	require.Equal(t, stepRow{State: "READY", Epoch: 1}, s.step(waits, simulator.Billing, "do"), "the retry is scheduled in the store")
 	require.Equal(t, "true", s.text(`SELECT (max(next_attempt_at) > clock_timestamp() + interval '1 min')::text FROM ebb.steps`), "no step waited for it")
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.outbox WHERE type IN ('CompensationRequested', 'SagaParked', 'StepFailed')`))
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.steps WHERE state = 'CALLING'`))
@@ -115,7 +115,7 @@ func rollingRestart(t *testing.T) {
 	require.Len(t, created, orders)
 	a.confirmed(3)
 	require.Len(t, a.alike(), 4*orders, "keys")
-	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.steps WHERE attempt > 1 OR direction = 'undo'`), "a restart is not charged")
+	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.steps WHERE attempt > 1 OR direction = 'undo'`), "a restart does not count as an attempt")
 	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('DestinationRegistered', 'StepSucceeded', 'SagaCompleted')`))
 	a.oracle()
 }

@@ -54,10 +54,10 @@ func TestDestinationFiles_NewVersionWinsDuringRollout(t *testing.T) {
 	// file is outdated.
 	old.Kill()
 	old.Restart()
-	old.WaitLine("older than the version in force")
+	old.WaitLine("ignoring outdated destination file")
 	require.Zero(t, old.Stop())
 	old.Restart()
-	old.WaitLine("older than the version in force")
+	old.WaitLine("ignoring outdated destination file")
 
 	id := a.create()
 	a.await(id, "CONFIRMED")

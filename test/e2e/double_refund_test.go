@@ -29,15 +29,15 @@ func TestCompensation_RefundsOnce(t *testing.T) {
 	s.repeat(schemas.TopicCompensation, "CompensationRequested", 2)
 	s.until(func() (bool, string) { // a process resumed too early would pause afterward
 		const paused = "ebb.compensator: pause"
-		return strings.Contains(s.ebb.Output(), paused) && strings.Contains(other.Output(), paused), "not both compensators have a delivery"
+		return strings.Contains(s.ebb.Output(), paused) && strings.Contains(other.Output(), paused), "waiting for both compensators to receive the request"
 	})
 	resume(s.ebb)
 	resume(other)
 	s.await(id, "REJECTED")
 	s.read("ebb.compensator")
 
-	again := strings.Count(s.ebb.Output()+other.Output(), "compensation was asked for again")
-	require.GreaterOrEqual(t, again, 2, "the other deliveries are logged") // three if the sweeper ran first
+	again := strings.Count(s.ebb.Output()+other.Output(), "duplicate compensation request")
+	require.GreaterOrEqual(t, again, 2, "duplicate deliveries are logged") // three if the sweeper ran first
 	require.Len(t, s.effects(id, simulator.Billing, simulator.Undo), 1)
 	s.sameCalls(id, simulator.Billing, simulator.Undo, 2)
 	require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'billing' AND direction = 'undo'`))

@@ -19,8 +19,8 @@ func TestUndo_RetriesAreBounded(t *testing.T) {
 		status, tries int
 		reason        string
 	}{
-		"a definite no parks at once": {400, 1, "undo rejected"},
-		"no answer is tried again":    {500, 8, "undo retries exhausted after 8 attempts"},
+		"rejection parks immediately": {400, 1, "undo rejected"},
+		"missing response is retried": {500, 8, "undo retries exhausted after 8 attempts"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

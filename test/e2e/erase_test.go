@@ -35,14 +35,14 @@ func TestErase_SurvivesRedelivery(t *testing.T) {
 	out, code = s.run("erase", "--customer", customer, "--dry-run")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "order "+delivered+": would be erased")
-	require.Contains(t, out, "order "+open+": stays as it is: it is CONFIRMED: it has to be delivered or canceled first")
+	require.Contains(t, out, "order "+open+": skipped: it is CONFIRMED: it has to be delivered or canceled first")
 	require.NotEmpty(t, harness.TablesWith(t, s.ebb, customer))
 	out, code = s.run("erase", "--customer", customer, "--yes", "--reason", "asked by "+customer)
 	require.Equal(t, 2, code, out)
 	out, code = s.run("erase", "--customer", customer, "--yes", "--reason", "request 114")
 	require.Equal(t, 5, code, out)
 	require.Contains(t, out, "order "+canceled+": erased")
-	require.Contains(t, out, "expires by "+time.Now().AddDate(0, 0, 30).UTC().Format("2006-01"))
+	require.Contains(t, out, "expire by "+time.Now().AddDate(0, 0, 30).UTC().Format("2006-01"))
 
 	s.cancel(open)
 	s.await(open, "CANCELED")
@@ -60,5 +60,5 @@ func TestErase_SurvivesRedelivery(t *testing.T) {
 	require.Equal(t, want, left())
 	require.Len(t, s.calls("", "", simulator.Do), before)
 	require.Empty(t, harness.TablesWith(t, s.ebb, customer))
-	require.Equal(t, "COMPLETED", s.text("SELECT state FROM ebb.sagas WHERE aggregate_id = $1", other), "another customer's order is as it was")
+	require.Equal(t, "COMPLETED", s.text("SELECT state FROM ebb.sagas WHERE aggregate_id = $1", other), "another customer's order must be unchanged")
 }

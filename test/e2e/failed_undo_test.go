@@ -38,7 +38,7 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		out, code := s.run("saga", "list", "--attention")
 		require.Zero(t, code, out)
 		require.Contains(t, out, s.sagaID(id))
-		require.Contains(t, out, "the undo of shipping needs a decision: ")
+		require.Contains(t, out, "the undo of shipping requires operator action: ")
 		require.Contains(t, s.metrics(), `ebb_steps{destination="shipping",state="parked"} 1`)
 		tries := len(s.calls(id, simulator.Shipping, simulator.Undo))
 
@@ -82,7 +82,7 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		require.Zero(t, s.ebb.Stop())
 		s.rewrite(chain().with(simulator.Shipping, func(d *file) { d.undo = "#" }))
 		s.ebb.Launch()
-		require.Equal(t, 2, s.ebb.Wait(), "a file that does not say how to undo is rejected")
+		require.Equal(t, 2, s.ebb.Wait(), "a file without an undo is rejected")
 		require.Contains(t, s.ebb.Output(), "shipping.yaml")
 		require.Contains(t, s.ebb.Output(), "undo is missing")
 		s.rewrite(chain().with(simulator.Shipping, func(d *file) { d.undo = "undo: none" }))
@@ -95,7 +95,7 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		s.oracle()
 	})
 
-	t.Run("a placeholder that cannot be resolved", func(t *testing.T) {
+	t.Run("unresolvable placeholder", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Shipping, func(d *file) { d.undo = wrongPlaceholder }), "")
 		id := s.create()
@@ -110,7 +110,7 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		s.completed(after, 1)
 		require.Equal(t, "COMPENSATING", s.saga(id).State)
 		require.Equal(t, "CANCELING", s.order(id).Status)
-		require.Empty(t, s.calls(id, simulator.Shipping, simulator.Undo), "no call without the id that it needs")
+		require.Empty(t, s.calls(id, simulator.Shipping, simulator.Undo), "the undo must not be sent without its ID")
 		require.Equal(t, "WAITING", s.states(id)["inventory undo"])
 		s.oracle()
 	})
@@ -122,7 +122,7 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		{"sagastore.compensate.before-commit.begin", "worker.after-response.shipping", 2},
 		{"sagastore.compensate.after-commit.begin", "sagastore.record.after-commit.shipping", 1},
 	} {
-		t.Run("killed at the begin and between two undos, "+kills.between, func(t *testing.T) {
+		t.Run("killed at the start and between two undos, "+kills.between, func(t *testing.T) {
 			t.Parallel()
 			// After the commit, shipping may claim its undo before the signal arrives. Pause its
 			// second call so that the undo is not sent.

@@ -23,17 +23,17 @@ func TestCancel_AfterPivot(t *testing.T) {
 	for _, id := range []string{kept, undone} {
 		s.await(id, "CONFIRMED")
 		s.cancel(id)
-		s.awaitAttention(id, "after its pivot")
+		s.awaitAttention(id, "after the pivot")
 		require.Equal(t, "CANCELING", s.order(id).Status)
 	}
-	out, code := s.run("saga", "keep", s.sagaID(kept), "--reason", "it has left the house")
+	out, code := s.run("saga", "keep", s.sagaID(kept), "--reason", "already shipped")
 	require.Zero(t, code, out)
 	s.await(kept, "CONFIRMED")
-	s.until(func() (bool, string) { return s.order(kept).Attention == nil, "attention stays" })
+	s.until(func() (bool, string) { return s.order(kept).Attention == nil, "attention was not cleared" })
 	out, code = s.run("saga", "keep", s.sagaID(kept), "--reason", "again")
 	require.Equal(t, rejected, code, out)
-	require.Contains(t, out, "not held back")
-	out, code = s.run("saga", "compensate", s.sagaID(undone), "--reason", "it came back")
+	require.Contains(t, out, "not on hold")
+	out, code = s.run("saga", "compensate", s.sagaID(undone), "--reason", "parcel returned")
 	require.Zero(t, code, out)
 	s.await(undone, "CANCELED")
 	require.Equal(t, []string{"POST /parcels"}, w.targets(kept, "parcel"))
@@ -69,9 +69,9 @@ undo:
 	s.comesTo(s.event("later", "Charged", `{}`), "COMPENSATED") // finding this one proves that the lookup works
 	s.comesTo(lost, "COMPENSATED")
 	key := keyOf(done, "charge", saga.Undo, 1)
-	require.Equal(t, []string{"POST /charges", "POST /refunds", "GET /refunds/by-key/" + key}, w.targets("done", "charge"), "what was undone is not undone again")
+	require.Equal(t, []string{"POST /charges", "POST /refunds", "GET /refunds/by-key/" + key}, w.targets("done", "charge"), "a confirmed undo must not be resent")
 	targets := w.targets("lost", "charge")
-	require.Equal(t, "POST /refunds", targets[len(targets)-1], "what was certainly not undone is sent again")
+	require.Equal(t, "POST /refunds", targets[len(targets)-1], "an undo that is known not to have happened is resent")
 }
 
 // A step that is in doubt and has no lookup is undone by key, provided that the undo also prevents
@@ -90,8 +90,8 @@ undo: { method: DELETE, url: "/charges/{eventId}", by_key: true }
 `), "idempotent: true", "idempotent: false", 1),
 	})
 	id := s.event("a", "Charged", `{}`)
-	s.comesTo(id, "RUNNING", "may have happened")
-	out, code := s.run("saga", "compensate", id, "--reason", "they are gone")
+	s.comesTo(id, "RUNNING", "in doubt")
+	out, code := s.run("saga", "compensate", id, "--reason", "confirmed removed")
 	require.Zero(t, code, out)
 	s.comesTo(id, "COMPENSATED")
 	require.Equal(t, []string{"POST /charges", "DELETE /charges/" + id}, w.targets("a", "charge"))
@@ -122,7 +122,7 @@ func TestCompensationHold(t *testing.T) {
 	waiting := s.text(`SELECT string_agg(id::text, ',') FROM ebb.sagas WHERE state = 'FAILING'`)
 	require.NotEmpty(t, waiting)
 	first, _, _ := strings.Cut(waiting, ",")
-	s.comesTo(first, "FAILING", "compensation on hold: too many sagas fail because of charge")
+	s.comesTo(first, "FAILING", "compensation on hold: too many sagas failed because of charge")
 	out, code := s.run("destination", "compensate", "stock", "--yes", "--reason", "wrong name")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "Nothing to do")
@@ -130,7 +130,7 @@ func TestCompensationHold(t *testing.T) {
 		failed := s.text(`SELECT count(*)::text FROM ebb.sagas WHERE cause = 'charge'`)
 		return failed == "6", failed + " sagas have failed"
 	})
-	out, code = s.run("destination", "compensate", "charge", "--yes", "--reason", "they are right")
+	out, code = s.run("destination", "compensate", "charge", "--yes", "--reason", "the rejections are valid")
 	require.Zero(t, code, out)
 	for _, id := range ids {
 		s.comesTo(id, "COMPENSATED")

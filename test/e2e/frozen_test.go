@@ -17,8 +17,8 @@ func TestG12_FrozenInTransaction(t *testing.T) {
 		name, place string
 		calls       int // only one has an effect
 	}{
-		{"while it takes an event in, which holds back changes of the destinations", "sagastore.ingest.before-commit.billing", 1},
-		{"while it records a charge", "sagastore.record.before-commit.billing", 2},
+		{"while ingesting an event, blocking destination changes", "sagastore.ingest.before-commit.billing", 1},
+		{"while recording a charge", "sagastore.record.before-commit.billing", 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

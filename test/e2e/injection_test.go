@@ -39,7 +39,7 @@ undo: { method: POST, url: "/greet/{id}/forget", extract: { id: "response:$.id" 
 	require.Equal(t, name, body.Name)
 	require.Equal(t, "Dear "+name+", {yes}", body.Letter)
 	require.Equal(t, []string{name}, body.List)
-	require.Equal(t, `Ann "A" {cid} ${TOKEN} {{.Env}}`, calls[0].Header.Get("X-Customer"), "nothing is read twice")
+	require.Equal(t, `Ann "A" {cid} ${TOKEN} {{.Env}}`, calls[0].Header.Get("X-Customer"), "placeholders in values must not be expanded")
 
 	id = s.event("bad", "Greeted", event("a\r\nX-Admin: 1"))
 	s.comesTo(id, "RUNNING", "greet do parked: header X-Customer: ", "control character")

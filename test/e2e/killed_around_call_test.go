@@ -13,13 +13,13 @@ import (
 // loses or duplicates an effect (G12).
 func TestCrash_AroundCall(t *testing.T) {
 	t.Parallel()
-	t.Run("P0 read, not durable", func(t *testing.T) {
+	t.Run("consumed, not stored", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain(), failpoints("groupconsumer.before-handle.ebb.billing=pause@1"))
 		id := s.create()
 		s.ebb.WaitLine("failpoint groupconsumer.before-handle.ebb.billing: pause")
 		s.read("ebb.inventory") // commits offsets at the same interval
-		require.Positive(t, s.behind("ebb.billing"), "the offset waits for the store")
+		require.Positive(t, s.behind("ebb.billing"), "the offset must not be committed before the event is stored")
 		s.kill()
 		s.restart()
 		s.completed(id, 1)
@@ -36,7 +36,7 @@ func TestCrash_AroundCall(t *testing.T) {
 		{"sagastore.claim.before-commit.billing", "WAITING", []int{1, 2}},
 		{"sagastore.claim.after-commit.billing", "CALLING", []int{0}},
 	} {
-		t.Run("P1 with the result it waited for, "+at.name, func(t *testing.T) {
+		t.Run("claimed with the previous result, "+at.name, func(t *testing.T) {
 			t.Parallel()
 			f := chain().with(simulator.Billing, leased).with(simulator.Shipping, leased).with(simulator.FraudCheck, leased)
 			s := start(t, f, failpoints(at.name+"=kill@1"))
@@ -54,12 +54,12 @@ func TestCrash_AroundCall(t *testing.T) {
 			s.restart()
 			s.completed(id, 1)
 			calls := append(s.calls(id, simulator.Shipping, simulator.Do), s.calls(id, simulator.FraudCheck, simulator.Do)...)
-			require.Len(t, calls, 2+lost, "what was lost with the transaction is asked for again, and nothing else")
+			require.Len(t, calls, 2+lost, "only the call whose result was rolled back is resent")
 			s.oracle()
 		})
 	}
 
-	t.Run("P1 claimed, not called", func(t *testing.T) {
+	t.Run("claimed, not called", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Billing, leased), failpoints("worker.before-send.billing=kill@1"))
 		id := s.create()
@@ -72,7 +72,7 @@ func TestCrash_AroundCall(t *testing.T) {
 		s.oracle()
 	})
 
-	t.Run("P2 answered, not recorded", func(t *testing.T) {
+	t.Run("response received, not recorded", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Billing, leased), failpoints("worker.after-response.billing=kill@1"))
 		id := s.create()
@@ -85,7 +85,7 @@ func TestCrash_AroundCall(t *testing.T) {
 		s.oracle()
 	})
 
-	t.Run("P3 recorded, offset not committed", func(t *testing.T) {
+	t.Run("recorded, offset not committed", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain(), "")
 		before := s.create()
@@ -108,7 +108,7 @@ func TestCrash_AroundCall(t *testing.T) {
 		s.oracle()
 	})
 
-	t.Run("P4 offset committed", func(t *testing.T) {
+	t.Run("offset committed", func(t *testing.T) {
 		t.Parallel()
 		// The offset may advance past a record with unfinished work because the record is in the
 		// store.
@@ -129,7 +129,7 @@ func TestCrash_AroundCall(t *testing.T) {
 		s.oracle()
 	})
 
-	t.Run("P5 third of four in flight", func(t *testing.T) {
+	t.Run("third of four calls in flight", func(t *testing.T) {
 		t.Parallel()
 		f := chain().with(simulator.Shipping, func(d *file) { leased(d); d.after = "[inventory, fraudCheck]" })
 		s := start(t, f, failpoints("worker.after-response.shipping=kill@1"))

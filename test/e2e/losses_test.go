@@ -25,19 +25,19 @@ type loss struct {
 
 var lossesOnTheWay = []loss{
 	{name: "nothing"},
-	{name: "the slot", sql: []string{"SELECT pg_drop_replication_slot('{slot}')"}},
-	{name: "the slot, made again by hand", sql: []string{"SELECT pg_drop_replication_slot('{slot}')", "SELECT pg_create_logical_replication_slot('{slot}', 'pgoutput')"}},
-	{name: "WAL that the slot needs", sql: []string{"ALTER SYSTEM SET max_slot_wal_keep_size = '1MB'", "SELECT pg_reload_conf()", "SELECT pg_switch_wal()",
+	{name: "slot dropped", sql: []string{"SELECT pg_drop_replication_slot('{slot}')"}},
+	{name: "slot recreated manually", sql: []string{"SELECT pg_drop_replication_slot('{slot}')", "SELECT pg_create_logical_replication_slot('{slot}', 'pgoutput')"}},
+	{name: "required WAL removed", sql: []string{"ALTER SYSTEM SET max_slot_wal_keep_size = '1MB'", "SELECT pg_reload_conf()", "SELECT pg_switch_wal()",
 		"CREATE TABLE IF NOT EXISTS filler (x text)", "INSERT INTO filler SELECT repeat('x', 100) FROM generate_series(1, 1e5)", "SELECT pg_switch_wal()", "CHECKPOINT",
 		"ALTER SYSTEM RESET max_slot_wal_keep_size", "SELECT pg_reload_conf()"}},
-	{name: "the slot's position", sql: []string{"SELECT pg_replication_slot_advance('{slot}', pg_current_wal_lsn())"}},
-	{name: "the publication", sql: []string{"DROP PUBLICATION ebb_outbox_pub"}},
-	{name: "the publication, made again by hand", sql: []string{"DROP PUBLICATION ebb_outbox_pub", publication}},
-	{name: "a topic", more: func(s *stack, admin *kadm.Client) { s.delete(admin, schemas.TopicOrder) }},
-	{name: "the topic of sagas, with an outcome that was not read", sql: []string{"UPDATE orders.orders SET status = 'PENDING', saga_revision = 0 WHERE id = 1"},
+	{name: "slot advanced", sql: []string{"SELECT pg_replication_slot_advance('{slot}', pg_current_wal_lsn())"}},
+	{name: "publication dropped", sql: []string{"DROP PUBLICATION ebb_outbox_pub"}},
+	{name: "publication recreated manually", sql: []string{"DROP PUBLICATION ebb_outbox_pub", publication}},
+	{name: "order topic deleted", more: func(s *stack, admin *kadm.Client) { s.delete(admin, schemas.TopicOrder) }},
+	{name: "saga topic deleted with an unread outcome", sql: []string{"UPDATE orders.orders SET status = 'PENDING', saga_revision = 0 WHERE id = 1"},
 		more: func(s *stack, admin *kadm.Client) { s.delete(admin, schemas.TopicSaga) }},
-	{name: "all topics", more: func(s *stack, admin *kadm.Client) { s.delete(admin) }},
-	{name: "the offsets of a group", more: func(s *stack, admin *kadm.Client) {
+	{name: "all topics deleted", more: func(s *stack, admin *kadm.Client) { s.delete(admin) }},
+	{name: "group offsets deleted", more: func(s *stack, admin *kadm.Client) {
 		_, err := admin.DeleteGroups(s.t.Context(), "ebb.billing", "ebb.compensator")
 		require.NoError(s.t, err)
 	}},
@@ -57,11 +57,11 @@ func TestRecover_SuggestedCommandFixesEachLoss(t *testing.T) {
 			for _, l := range list {
 				require.True(t, t.Run(l.name, func(t *testing.T) { s.lose(t, l) }))
 			}
-			require.Len(t, s.sim.Calls(simulator.Filter{Destination: simulator.Billing}), s.n, "events that are published again cause no call")
+			require.Len(t, s.sim.Calls(simulator.Filter{Destination: simulator.Billing}), s.n, "republished events must not cause calls")
 			s.judgedNothingTwice()
 		})
 	}
-	t.Run("the last minutes of the database", func(t *testing.T) {
+	t.Run("recent commits lost", func(t *testing.T) {
 		t.Parallel()
 		server := startServer(t)
 		s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
@@ -88,7 +88,7 @@ func (s *stack) lose(t *testing.T, l loss) {
 		producer := harness.StartRole(t, infra, "producer", "--http", "127.0.0.1:0")
 		s.n++
 		last = harness.OrdersAt(infra, producer).Create(harness.ClientKey("order", s.n), harness.Order{})
-		require.Zero(t, producer.Stop(), "its event is in the outbox, and not in Kafka")
+		require.Zero(t, producer.Stop(), "the event must be in the outbox but not in Kafka")
 		for _, sql := range l.sql {
 			_, err := s.ebb.DB().Exec(t.Context(), strings.ReplaceAll(sql, "{slot}", s.ebb.Slot()))
 			require.NoError(t, err)
@@ -114,11 +114,11 @@ func (s *stack) followMessages(t *testing.T, order string) {
 		done := false
 		s.until(func() (bool, string) {
 			done = s.text("SELECT coalesce((SELECT status FROM orders.orders WHERE id = $1::bigint), 'lost')", order) == "CONFIRMED"
-			return done || !s.ebb.Running(), "order " + order + " is not confirmed, and Ebb does not say what to do"
+			return done || !s.ebb.Running(), "order " + order + " is not confirmed, and Ebb suggests no command"
 		})
 		if done {
 			s.ebb.AwaitReady()
-			s.awaitStatus(0, `kafka +0 records to read`)
+			s.awaitStatus(0, `kafka +0 unread records`)
 			return
 		}
 		lines := strings.Split(strings.TrimSpace(s.ebb.Output()), "\n")

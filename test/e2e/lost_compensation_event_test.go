@@ -31,7 +31,7 @@ func TestCompensation_EventLost(t *testing.T) {
 		a.reject(simulator.Billing, id)
 		a.awaitCall(id, simulator.Billing)
 		a.until(func() (bool, string) {
-			return len(a.effects(id, simulator.Inventory, simulator.Do)) == 1, "the stock is not held once"
+			return len(a.effects(id, simulator.Inventory, simulator.Do)) == 1, "expected exactly one stock hold"
 		})
 		cut()
 		a.remove("held")
@@ -90,7 +90,7 @@ func TestCompensation_EventLost(t *testing.T) {
 	a.until(func() (bool, string) { return requests(id) > 0, "not published" })
 	a.relay.Kill()
 	a.relay.Restart()
-	a.until(func() (bool, string) { return requests(id) >= 2, "not published again" })
+	a.until(func() (bool, string) { return requests(id) >= 2, "not republished" })
 	a.compensator.Launch("EBB_FAILPOINTS=groupconsumer.after-handle.ebb.compensator=kill@1")
 	a.compensator.WaitLine("failpoint groupconsumer.after-handle.ebb.compensator: kill")
 	a.compensator.Wait()

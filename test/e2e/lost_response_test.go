@@ -15,7 +15,7 @@ func TestRetry_AfterLostResponse(t *testing.T) {
 	t.Parallel()
 	lost := simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Attempt: 1, Action: simulator.Lose}
 
-	t.Run("c forward and refund", func(t *testing.T) {
+	t.Run("charge and refund", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain(), "")
 		lostUndo := lost
@@ -35,7 +35,7 @@ func TestRetry_AfterLostResponse(t *testing.T) {
 		s.oracle()
 	})
 
-	t.Run("a kill between the attempts", func(t *testing.T) {
+	t.Run("killed between attempts", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain(), failpoints("sagastore.record.after-commit.billing=kill@1"))
 		s.faults(lost)
@@ -51,7 +51,7 @@ func TestRetry_AfterLostResponse(t *testing.T) {
 		s.oracle()
 	})
 
-	t.Run("b second attempt by another instance", func(t *testing.T) {
+	t.Run("retried by another instance", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain(), failpoints("sagastore.record.after-commit.billing=kill@1"))
 		other := s.second(simulator.Billing)

@@ -114,12 +114,12 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 	for order, id := range ids {
 		switch kind, _, _ := strings.Cut(order, "-"); kind {
 		case "blind":
-			s.comesTo(id, "RUNNING", "blind do parked: rejected, but an earlier attempt may have happened: status", "ebb saga resolve "+id+" blind")
-			require.Equal(t, []string{"POST /stock"}, w.targets(order, "stock"), "%s: the stock of a paid order is kept", order)
+			s.comesTo(id, "RUNNING", "blind do parked: rejected, but an earlier attempt is in doubt: status", "ebb saga resolve "+id+" blind")
+			require.Equal(t, []string{"POST /stock"}, w.targets(order, "stock"), "%s: a paid order must keep its stock", order)
 		case "asked":
 			s.comesTo(id, "COMPLETED")
 		case "refund":
-			s.comesTo(id, "COMPENSATING", "paid undo parked: ", "may have happened", "ebb saga resolve "+id+" paid undo")
+			s.comesTo(id, "COMPENSATING", "paid undo parked: ", "in doubt", "ebb saga resolve "+id+" paid undo")
 			_, refunds := p.charged(order)
 			require.Equal(t, 1, refunds, order)
 		}
@@ -171,7 +171,7 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 	s.until(func() (bool, string) { charges, _ := p.charged("lost-Lags"); return charges > 0, "not charged" })
 	for _, name := range []string{"Page", "Typo", "Code"} {
 		s.event("later-"+name, name, `{"amount":99.90}`)
-		s.comesTo(ids[name], "RUNNING", strings.ToLower(name)+" do parked: may have happened, and its lookup does not tell", "status 404", "ebb saga resolve")
+		s.comesTo(ids[name], "RUNNING", strings.ToLower(name)+" do parked: in doubt, and the lookup is inconclusive", "status 404", "ebb saga resolve")
 	}
 	// By now the fourth order has been looked up many times. Its index catches up only after a
 	// later charge.
@@ -275,9 +275,9 @@ func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
 		ids[name] = s.event("ours-"+name, name, `{"amount":1}`)
 	}
 	for name, id := range ids {
-		why := "for another call, it gives no answer"
+		why := "failed to verify the result against a known call"
 		if name == "same" {
-			why = "for another call, it finds a wrong record, or the same"
+			why = "returned the wrong record for a known call"
 		}
 		s.comesTo(id, "RUNNING", why, "ebb saga resolve")
 	}

@@ -1,4 +1,4 @@
-// Package field tests that Ebb correctly handles failures that systems of this kind encounter in
+// Package e2e tests the full pipeline against failures that saga and outbox systems encounter in
 // production.
 //
 // # Model

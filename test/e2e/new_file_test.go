@@ -60,9 +60,9 @@ func undeclared(name, on, more string) string {
 func TestNewFile_OrdersSurviveMisconfiguration(t *testing.T) {
 	t.Parallel()
 	for name, wrong := range map[string]string{
-		"another form":  `{ url: /charges, body: { amount: "{event:$.amount}" } }`,
-		"another field": `{ url: /charges, body: { sum: "{event:$.amount} EUR" } }`,
-		"another path":  `{ url: /charge, body: { amount: "{event:$.amount} EUR" } }`,
+		"wrong format": `{ url: /charges, body: { amount: "{event:$.amount}" } }`,
+		"wrong field":  `{ url: /charges, body: { sum: "{event:$.amount} EUR" } }`,
+		"wrong path":   `{ url: /charge, body: { amount: "{event:$.amount} EUR" } }`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -76,7 +76,7 @@ func TestNewFile_OrdersSurviveMisconfiguration(t *testing.T) {
 				ids = append(ids, s.event(fmt.Sprint(n), "Charged", `{"amount":99.90}`))
 			}
 			for _, id := range ids {
-				s.comesTo(id, "RUNNING", "rejected: status 422", "version 1 of its file has never succeeded", "Correct it")
+				s.comesTo(id, "RUNNING", "rejected: status 422", "version 1 of the destination file has never succeeded", "Fix the file")
 			}
 			right := file(`{ url: /charges, body: { amount: "{event:$.amount} EUR" } }`)
 			require.NoError(t, os.WriteFile(filepath.Join(s.dir, "charge.yaml"), []byte(right), 0o644))
@@ -139,7 +139,7 @@ func TestNewFile_FirstOrderRejected(t *testing.T) {
 	declared := undeclared("charge", "Charged", charge+"classify: [ { status: 422, when: { path: $.code, op: eq, value: invalid }, as: rejected } ]\n")
 	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "charge.yaml"), []byte(declared), 0o644))
 	s.until(func() (bool, string) {
-		return s.text("SELECT max(version)::text FROM ebb.destinations WHERE name = 'charge'") == "2", "the file is not taken in"
+		return s.text("SELECT max(version)::text FROM ebb.destinations WHERE name = 'charge'") == "2", "the file is not registered"
 	})
 	s.comesTo(s.event("broke again", "Charged", `{}`), "COMPENSATED")
 }

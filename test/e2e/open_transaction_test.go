@@ -40,7 +40,7 @@ func TestCalls_HoldNoTransaction(t *testing.T) {
 	most := 0
 	s.until(func() (bool, string) {
 		most = max(most, calling())
-		return most >= 2*24, fmt.Sprintf("at most %d calls out", most)
+		return most >= 2*24, fmt.Sprintf("at most %d calls in flight", most)
 	})
 
 	// While the calls are in flight, every open transaction finishes, health checks and commands
@@ -61,9 +61,9 @@ func TestCalls_HoldNoTransaction(t *testing.T) {
 	require.Contains(t, list, "RUNNING")
 	late := s.create()
 	s.until(func() (bool, string) {
-		return len(s.effects(late, simulator.Inventory, simulator.Do)) == 1, "no other work goes on"
+		return len(s.effects(late, simulator.Inventory, simulator.Do)) == 1, "other work made no progress"
 	})
-	require.Positive(t, calling(), "the calls ended too early")
+	require.Positive(t, calling(), "the calls finished too early")
 
 	s.remove("hang")
 	s.confirmed(3)

@@ -55,7 +55,7 @@ undo: { method: DELETE, url: "/stock/holds/{hid}", extract: { hid: "response:$.h
 		}
 		s.comesTo(forward, "RUNNING", "release do parked: url: placeholder {event:$.holdId}: ")
 		require.Empty(t, w.calls("do-"+name, ""), name)
-		s.comesTo(undo, "COMPENSATING", "hold undo parked: the undo request could not be rendered")
+		s.comesTo(undo, "COMPENSATING", "hold undo parked: failed to render the undo request")
 		require.Equal(t, []string{"POST /stock/holds"}, w.targets("undo-"+name, "hold"), name)
 		require.Contains(t, s.text(`SELECT error FROM ebb.calls WHERE saga_id = $1::uuid AND destination = 'hold'`, undo), "placeholder {hid}: ", name)
 	}

@@ -26,7 +26,7 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	}{
 		{what: "null", tombstone: true}, {what: "empty"}, {what: "half", value: `{"orderId":`}, {what: "list", value: `[]`},
 		{what: "schema id zero", value: "\x00\x00\x00\x00\x00\x01"}, {what: "wrong magic byte", value: "\x01\x00\x00\x00\x01\x02"},
-		{what: "no JSON and no Avro", value: "hello"}, {what: "member twice", value: `{"orderId":1,"orderId":2}`},
+		{what: "neither JSON nor Avro", value: "hello"}, {what: "duplicate JSON key", value: `{"orderId":1,"orderId":2}`},
 	}
 	poison := func(topic, eventType string) (list []*kgo.Record) {
 		for i, v := range values {
@@ -57,7 +57,7 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	s.keptAsTheyCame(schemas.TopicCompensation)
 	unread := strconv.Itoa(len(values) - 1)
 	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE aggregate_id LIKE '240_' AND body IS NULL`))
-	require.Contains(t, s.text(`SELECT attention FROM ebb.sagas WHERE aggregate_id = '2401'`), "its event cannot be read: cannot decode payload: empty payload")
+	require.Contains(t, s.text(`SELECT attention FROM ebb.sagas WHERE aggregate_id = '2401'`), "failed to decode event: cannot decode payload: empty payload")
 	require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.outbox WHERE type = 'CompensationRequested'`))
 	for i := range values {
 		require.Empty(t, s.calls("240"+strconv.Itoa(i), "", ""))
@@ -65,7 +65,7 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	s.oracle()
 	s.rerun()
 	s.keptAsTheyCame(schemas.TopicOrder, nameless)
-	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE body IS NULL`), "reading them again adds nothing")
+	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE body IS NULL`), "redelivery must not add dead letters")
 }
 
 // keptAsTheyCame checks that the topic's dead letters match records byte for byte.

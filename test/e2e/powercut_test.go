@@ -34,7 +34,7 @@ func TestSync_SurvivesPowerLoss(t *testing.T) {
 
 	// Cut the power again after everything is resent but before the relay stores its WAL position.
 	s.restart("relay.before-store=pause")
-	s.ebb.WaitLine("the embedded broker has fewer records than were read")
+	s.ebb.WaitLine("the embedded broker's records expired or were lost")
 	s.await(open, "CONFIRMED")
 	s.completed(s.create(), 1)
 	s.cut(disk)

@@ -71,11 +71,11 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 	require.Equal(t, workerOf(second), a.text(`SELECT worker FROM ebb.calls WHERE destination = 'billing' AND settled AND saga_id = $1::uuid`, a.sagaID(later)))
 
 	first.Continue()
-	const lateResults = `SELECT count(*)::text FROM ebb.calls WHERE worker = $1 AND epoch = 1 AND error <> 'the lease of the worker ran out'
+	const lateResults = `SELECT count(*)::text FROM ebb.calls WHERE worker = $1 AND epoch = 1 AND error <> 'worker lease expired'
 		AND saga_id IN (SELECT saga_id FROM ebb.steps WHERE destination = 'billing' AND epoch > 1)`
 	a.until(func() (bool, string) {
 		n := a.text(lateResults, zombie)
-		return n == "5", n + " late results have come"
+		return n == "5", n + " late results have arrived"
 	})
 	a.awaitMembers(simulator.Billing, 2)
 	last := a.create()
@@ -93,6 +93,6 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 	// The zombie committed nothing for the partition that it lost, so the group is still at the end
 	// offset.
 	a.read(harness.Group(simulator.Billing))
-	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT next_offset::text FROM ebb.offsets WHERE reader = 'ebb.billing' AND topic = $1`, schemas.TopicOrder))
+	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT next_offset::text FROM ebb.offsets WHERE consumer_group = 'ebb.billing' AND topic = $1`, schemas.TopicOrder))
 	a.oracle()
 }

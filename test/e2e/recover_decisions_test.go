@@ -25,7 +25,7 @@ func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 	}
 	replay := func(args ...string) {
 		s.exits(0, append([]string{"replay", "--from", "1h", "--reason", "test", "--yes"}, args...)...)
-		awaitCount("0", "ebb.operations WHERE ended_at IS NULL")
+		awaitCount("0", "ebb.operations WHERE finished_at IS NULL")
 	}
 	old := s.create()
 	s.await(old, "CONFIRMED")
@@ -44,7 +44,7 @@ func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 	s.await(erased, "CONFIRMED")
 	s.exits(0, "cancel", erased, "--reason", "requested by "+customer, "--yes")
 	s.await(erased, "CANCELED")
-	awaitCount("0", "ebb.operations WHERE ended_at IS NULL")
+	awaitCount("0", "ebb.operations WHERE finished_at IS NULL")
 	s.exits(0, "erase", "--customer", customer, "--reason", "request 114", "--yes")
 	client, _ := s.ebb.Kafka()
 	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: schemas.TopicOrder, Value: []byte("x")}).FirstErr())
@@ -83,5 +83,5 @@ func TestRecover_RestoresOperatorDecisions(t *testing.T) {
 			require.Len(t, s.effects(id, simulator.Inventory, dir), reservations, s.sim.History(id))
 		}
 	}
-	require.Equal(t, "dismissed", s.text("SELECT string_agg(ended, ',') FROM ebb.dead_letters"))
+	require.Equal(t, "dismissed", s.text("SELECT string_agg(resolution, ',') FROM ebb.dead_letters"))
 }

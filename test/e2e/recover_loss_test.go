@@ -59,7 +59,7 @@ func TestRecover_ReportsMissingHistory(t *testing.T) {
 				require.NotZero(t, s.ebb.Wait(), "services stay stopped")
 			}
 			s.exits(0, "recover", "--accept-loss", "--in-flight", "1ms", "--reason", "reconciled")
-			require.Contains(t, s.exits(0, "recover"), "has lost nothing")
+			require.Contains(t, s.exits(0, "recover"), "no data was lost")
 			s.ebb.Restart()
 			require.Equal(t, "reconciled", s.text("SELECT accepted_loss->>'reason' FROM ebb.database_identities WHERE number = 2"))
 			s.goesOn()

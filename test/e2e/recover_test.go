@@ -24,9 +24,9 @@ var losses = map[string]struct {
 	keep func(*databaseServer) databaseFiles
 	lose func(*databaseServer, databaseFiles)
 }{
-	"restored copy, the same timeline": {(*databaseServer).Copy, (*databaseServer).Restore},
-	"asynchronous standby, a new one":  {(*databaseServer).Standby, (*databaseServer).FailOver},
-	"dump, into the same server":       {(*databaseServer).Dump, (*databaseServer).Load},
+	"restored copy on the same timeline":     {(*databaseServer).Copy, (*databaseServer).Restore},
+	"asynchronous standby on a new timeline": {(*databaseServer).Standby, (*databaseServer).FailOver},
+	"dump loaded into the same server":       {(*databaseServer).Dump, (*databaseServer).Load},
 }
 
 // TestRecover covers a database that loses its latest commits after calls were made and records
@@ -69,8 +69,8 @@ func TestRecover(t *testing.T) {
 			s.recover(true)
 			s.ebb.Restart()
 			s.asBefore(want)
-			require.Equal(t, before.Effects, s.sim.Stats().Effects, "nothing is done again")
-			require.Equal(t, before.Calls, s.sim.Stats().Calls, "what Kafka knows is not asked for")
+			require.Equal(t, before.Effects, s.sim.Stats().Effects, "no effect is repeated")
+			require.Equal(t, before.Calls, s.sim.Stats().Calls, "results restored from Kafka need no call")
 			s.goesOn()
 			s.judged()
 		})
@@ -87,9 +87,9 @@ func TestRecover_UnrecordedCall(t *testing.T) {
 		status  string // empty if operator action is required
 		calls   int
 	}{
-		"repeated under its key":                {func(*file) {}, simulator.Settings{}, "CONFIRMED", 2},
-		"looked up":                             {asked, simulator.Settings{}, "CONFIRMED", 1},
-		"cannot be asked, and is never doubled": {func(d *file) { d.idempotent = "false" }, simulator.Settings{}, "", 1},
+		"resent with the same key": {func(*file) {}, simulator.Settings{}, "CONFIRMED", 2},
+		"looked up":                {asked, simulator.Settings{}, "CONFIRMED", 1},
+		"parked without a lookup":  {func(d *file) { d.idempotent = "false" }, simulator.Settings{}, "", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -112,7 +112,7 @@ func TestRecover_UnrecordedCall(t *testing.T) {
 			s.recover(false)
 			s.ebb.Restart()
 			if c.status == "" {
-				s.awaitAttention(id, "billing do parked: may have happened before its history was lost")
+				s.awaitAttention(id, "billing do parked: in doubt after a restore")
 			} else {
 				s.await(id, c.status)
 			}
@@ -142,7 +142,7 @@ func TestRecover_ResumesAfterKill(t *testing.T) {
 			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover." + place + "=kill@1"}, "recover", "--reason", "failed over", "--in-flight", "1ms")
 			require.Equal(t, -1, code, "at %s: %s", place, out)
 			out, code = infra.CLI("compensator")
-			require.Equal(t, rejected, code, "no role works before the recovery has ended, at %s: %s", place, out)
+			require.Equal(t, rejected, code, "no service may start before the recovery finishes, at %s: %s", place, out)
 		}
 	})
 	s.recover(false)
@@ -179,7 +179,7 @@ func TestRecover_FencesStaleCopy(t *testing.T) {
 	})
 	s.ebb.Launch()
 	s.rejectedToWork()
-	require.Contains(t, s.ebb.Output(), "Kafka knows database identity 2, and this is 1")
+	require.Contains(t, s.ebb.Output(), "Kafka has database identity 2, but this database has 1")
 	s.judgedNothingTwice()
 }
 
@@ -198,7 +198,7 @@ func TestRecover_PlannedSwitchover(t *testing.T) {
 		require.Zero(t, code, out)
 		out, code = infra.CLI("recover", "--reason", "again")
 		require.Zero(t, code, out)
-		require.Contains(t, out, "has lost nothing")
+		require.Contains(t, out, "no data was lost")
 	})
 	s.ebb.Restart()
 	s.await(s.create(), "CONFIRMED")
@@ -257,7 +257,7 @@ func (s *stack) asBefore(want map[string]string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
 		open := s.text("SELECT count(*) FROM ebb.steps WHERE state NOT IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')")
-		return open == "0" && maps.Equal(want, s.statuses()), "orders are not as they were, or go on: " + open + " open steps"
+		return open == "0" && maps.Equal(want, s.statuses()), "orders differ or are still in progress: " + open + " open steps"
 	})
 }
 
@@ -290,7 +290,7 @@ func (s *stack) goesOn() {
 	id := s.orders.Create(harness.ClientKey("order", s.n+1), harness.Order{})
 	n, err := strconv.Atoi(id)
 	require.NoError(s.t, err)
-	require.Greater(s.t, n, s.n, "ids of lost orders are not given again")
+	require.Greater(s.t, n, s.n, "IDs of lost orders must not be reused")
 	s.await(id, "CONFIRMED")
 }
 
@@ -314,6 +314,6 @@ func (s *stack) judgedNothingTwice() {
 	for _, e := range s.sim.Effects(simulator.Filter{}) {
 		key := e.Aggregate + " " + e.Destination + " " + string(e.Direction)
 		seen[key]++
-		require.Equal(s.t, 1, seen[key], "%s has happened twice:\n%s", key, s.sim.History(e.Aggregate))
+		require.Equal(s.t, 1, seen[key], "%s took effect twice:\n%s", key, s.sim.History(e.Aggregate))
 	}
 }

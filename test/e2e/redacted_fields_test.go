@@ -56,10 +56,10 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 	calls := w.calls("45", "vault")
 	require.Equal(t, []string{"POST /cards?pan=" + card, "POST /cards?pan=" + card, "POST /cards?pan=" + card, "POST /void/" + token}, w.targets("45", "vault"))
 	for _, c := range calls[:3] {
-		require.Equal(t, `{"card":"`+card+`","amount":10.50}`, c.Body, "every attempt is what the first one was (G4)")
+		require.Equal(t, `{"card":"`+card+`","amount":10.50}`, c.Body, "every attempt must match the first (G4)")
 		require.Equal(t, card, c.Header.Get("X-Card"))
 	}
-	require.Equal(t, `{"pan":"`+card+`","amount":10.50}`, calls[3].Body, "the undo works from what was kept")
+	require.Equal(t, `{"pan":"`+card+`","amount":10.50}`, calls[3].Body, "the undo uses the stored response")
 
 	harness.Canary(t, s.ebb, token)
 	// The card may appear only in the Kafka event and in its producer's outbox.
@@ -83,11 +83,11 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 		require.NotContains(t, out, card)
 		require.NotContains(t, out, token)
 		if len(args) == 4 {
-			require.Contains(t, out, "10.50", "what was sent is shown, but for what is secret")
+			require.Contains(t, out, "10.50", "the request is shown with secrets redacted")
 			require.Contains(t, out, "***")
 		}
 	}
 	shown := s.text(`SELECT convert_from(content, 'UTF8')::json ->> 'Body' FROM ebb.requests
 		WHERE saga_id = $1::uuid AND destination = 'vault' AND direction = 'do'`, id)
-	require.Equal(t, `{"card":"***","amount":10.50}`, shown, "what is not secret can be read")
+	require.Equal(t, `{"card":"***","amount":10.50}`, shown, "other fields remain visible")
 }

@@ -40,7 +40,7 @@ func TestRegistryOutage(t *testing.T) {
 			var rejected *harness.APIError
 			require.True(t, errors.As(err, &rejected), "%v", err)
 			require.Equal(t, http.StatusServiceUnavailable, rejected.Status)
-			require.Contains(t, rejected.Body, "The schema registry is not available")
+			require.Contains(t, rejected.Body, "Schema registry unavailable")
 			require.Equal(t, "0", s.text(`SELECT count(*)::text FROM orders.orders`))
 			registry.Back()
 			for _, r := range s.all() {

@@ -92,7 +92,7 @@ func (s *stack) awaitReadiness(r *harness.Role, status int, text string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
 		if r.Ops() == "" {
-			return false, r.Name() + " does not listen yet"
+			return false, r.Name() + " is not listening yet"
 		}
 		resp, err := http.Get(r.Ops() + "/readyz")
 		if err != nil {

@@ -123,7 +123,7 @@ func TestRunbook_IdempotencyKeyMatchesLedger(t *testing.T) {
 	s := start(t, chain().with(simulator.Billing, func(d *file) { d.idempotent = "false" }), "")
 	s.faults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Next: 1, Action: simulator.Lose})
 	id := s.create()
-	s.awaitAttention(id, "may have happened")
+	s.awaitAttention(id, "in doubt")
 	charges := s.effects(id, simulator.Billing, simulator.Do)
 	require.Len(t, charges, 1)
 	require.NoError(t, uuid.Validate(charges[0].Key))

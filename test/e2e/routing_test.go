@@ -60,7 +60,7 @@ func TestRouting_EdgeCaseValues(t *testing.T) {
 		case c.url == "":
 			s.comesTo(ids[name], "RUNNING", "billing do parked: no route matches: routes[0] from risk $.score lt 70: ", c.reason)
 			require.Empty(t, w.calls(name, "billing"), name)
-			require.Empty(t, w.calls(name, "shipping"), "%s: nothing is shipped that was not charged", name)
+			require.Empty(t, w.calls(name, "shipping"), "%s: an uncharged order must not ship", name)
 		default:
 			s.comesTo(ids[name], "COMPLETED")
 			require.Equal(t, []string{c.url}, w.targets(name, "billing"), name)
@@ -78,6 +78,6 @@ func TestRouting_EdgeCaseValues(t *testing.T) {
 		id := s.event("both", "Sorted", `{"a":1,"b":2}`)
 		s.comesTo(id, "COMPLETED")
 	}
-	require.Subset(t, []string{"POST /first"}, w.targets("both", "first"), "the first that matches, always")
+	require.Subset(t, []string{"POST /first"}, w.targets("both", "first"), "the first matching route wins")
 	s.comesTo(s.event("several", "Sorted", `{"x":[{"id":1},{"id":1}]}`), "RUNNING", "no route matches", "path selects 2 values")
 }

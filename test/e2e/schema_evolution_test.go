@@ -108,20 +108,20 @@ func TestSchemaEvolution(t *testing.T) {
 		return len(s.calls("4601", simulator.FraudCheck, "")) > 0 && len(s.calls("4602", simulator.FraudCheck, "")) > 0, "the prices were not sent"
 	})
 	require.JSONEq(t, `{"orderId":4601,"totalAmount":12.34,"state":"PAID"}`, string(s.calls("4601", simulator.FraudCheck, "")[0].Body))
-	require.Equal(t, `{"orderId":4602,"totalAmount":12.340,"state":"REFUNDED"}`, string(s.calls("4602", simulator.FraudCheck, "")[0].Body), "digit for digit")
+	require.Equal(t, `{"orderId":4602,"totalAmount":12.340,"state":"REFUNDED"}`, string(s.calls("4602", simulator.FraudCheck, "")[0].Body), "no precision is lost")
 
 	require.Equal(t, "canceled", s.text(`SELECT reason FROM ebb.cancel_markers WHERE aggregate_id = $1 AND version = 1`, id),
-		"the headers of a cancel are enough; there is nothing before version 1")
+		"a cancel needs only its headers, and version 1 has no predecessor")
 	s.until(func() (bool, string) {
 		got := s.text(`SELECT coalesce((SELECT reason FROM ebb.dead_letters WHERE topic = $1), '')`, schemas.TopicSaga)
-		return contains(got, fmt.Sprintf("schema id %d", parkedID)), got
+		return contains(got, fmt.Sprintf("schema ID %d", parkedID)), got
 	})
-	require.Equal(t, "CONFIRMED", s.order(id).Status, "not parked by what cannot be read")
+	require.Equal(t, "CONFIRMED", s.order(id).Status, "an undecodable outcome must not affect the order")
 	require.Nil(t, s.order(id).Attention)
 	require.Equal(t, "0", s.deadLetters(schemas.TopicOrder))
 	s.orders.AwaitAllEnded(s.n)
 	for _, found := range harness.Judge(t, s.ebb, s.sim) { // a pricing request has no external effect
-		require.Contains(t, found, "pricing do has succeeded without an effect")
+		require.Contains(t, found, "pricing do succeeded without an effect")
 	}
 	harness.Canary(t, s.ebb, canary)
 }

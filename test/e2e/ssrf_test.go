@@ -68,16 +68,16 @@ func TestSSRFAndRedirects(t *testing.T) {
 		}
 		require.NotContains(t, s.stepsOf(id), canary)
 	}
-	require.Empty(t, other.calls("", ""), "the second host never sees our key")
+	require.Empty(t, other.calls("", ""), "the redirect target must not receive the credential")
 	for name := range addresses {
 		require.Empty(t, w.calls("", name), name)
 	}
-	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.sagas WHERE state <> 'RUNNING'`), "none of it is a business failure (G10)")
+	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.sagas WHERE state <> 'RUNNING'`), "none of these counts as a rejection (G10)")
 	harness.Canary(t, s.ebb, canary)
 
 	// A URL taken from the event is rejected during config validation.
 	dir := harness.WriteDestinations(t, map[string]string{"callback": head("callback", "OrderCreated", "request: { url: \"{event:$.callbackUrl}\" }\nundo: none\n")})
 	out, err := exec.CommandContext(testkit.Within(t), harness.Build(t), "config", "check", dir).CombinedOutput()
 	require.Error(t, err)
-	require.Contains(t, string(out), fmt.Sprintf("%s/callback.yaml:9:17: request.url must start with one slash", dir))
+	require.Contains(t, string(out), fmt.Sprintf("%s/callback.yaml:9:17: request.url must start with a single slash", dir))
 }

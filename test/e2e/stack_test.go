@@ -165,7 +165,7 @@ func (s *stack) step(id, destination, direction string) stepRow {
 	s.t.Helper()
 	var r stepRow
 	err := s.ebb.DB().QueryRow(testkit.Within(s.t), `SELECT t.state, t.in_doubt, t.attempt, t.epoch FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
-		WHERE s.role = 'create' AND s.aggregate_id = $1 AND t.destination = $2 AND t.direction = $3`, id, destination, direction).
+		WHERE s.kind = 'create' AND s.aggregate_id = $1 AND t.destination = $2 AND t.direction = $3`, id, destination, direction).
 		Scan(&r.State, &r.Maybe, &r.Attempt, &r.Epoch)
 	if !errors.Is(err, pgx.ErrNoRows) {
 		require.NoError(s.t, err)

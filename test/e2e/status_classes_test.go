@@ -74,7 +74,7 @@ classify:
 			if c.outcome != "SUCCEEDED" {
 				outcomes += ", SUCCEEDED 200"
 				require.Len(t, calls, 2, name)
-				require.Equal(t, calls[0].Key, calls[1].Key, "one key for one step (G4)")
+				require.Equal(t, calls[0].Key, calls[1].Key, "one key per step (G4)")
 			}
 			require.Equal(t, outcomes, s.outcomes(id, "charge"), name)
 		case undone:

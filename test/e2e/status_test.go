@@ -45,8 +45,8 @@ func TestStatus_SeparateServices(t *testing.T) {
 
 	a.text("UPDATE ebb.database_identities SET timeline = timeline + 1 RETURNING ''")
 	a.awaitStatus(1, "the database does not match Kafka")
-	a.text("UPDATE ebb.database_identities SET done_at = NULL RETURNING ''")
-	a.awaitStatus(1, "a recovery is unfinished")
+	a.text("UPDATE ebb.database_identities SET finished_at = NULL RETURNING ''")
+	a.awaitStatus(1, "a recovery has not finished")
 }
 
 // Billing's consumer is in an error loop, which its readiness check reports. The compensator's
@@ -58,12 +58,12 @@ func TestStatus_StuckConsumers(t *testing.T) {
 		_, err := s.ebb.DB().Exec(t.Context(), sql)
 		require.NoError(t, err)
 	}
-	s.awaitStatus(0, "nothing is wrong")
-	exec("ALTER TABLE ebb.offsets ADD CONSTRAINT broken CHECK (reader <> 'ebb.billing') NOT VALID")
+	s.awaitStatus(0, "no problems found")
+	exec("ALTER TABLE ebb.offsets ADD CONSTRAINT broken CHECK (consumer_group <> 'ebb.billing') NOT VALID")
 	id := s.create()
 	s.awaitStatus(1, `ebb up .* is not ready: .*records for billing: .*"broken"`)
 	s.until(func() (bool, string) {
-		return s.text("SELECT count(*)::text FROM ebb.consumer_lag WHERE reader = 'ebb.compensator'") == "1", "the lag was not sampled"
+		return s.text("SELECT count(*)::text FROM ebb.consumer_lag WHERE consumer_group = 'ebb.compensator'") == "1", "the lag was not sampled"
 	})
 	exec("UPDATE ebb.consumer_lag SET since = since - interval '1 min'")
 	s.awaitStatus(1, "consumer group ebb.compensator has made no progress")
@@ -74,5 +74,5 @@ func TestStatus_StuckConsumers(t *testing.T) {
 	exec("ALTER TABLE ebb.offsets DROP CONSTRAINT broken")
 	resume(s.ebb)
 	s.await(id, "CONFIRMED")
-	s.awaitStatus(0, `kafka +0 records to read`)
+	s.awaitStatus(0, `kafka +0 unread records`)
 }

@@ -15,7 +15,7 @@ import (
 func TestClaim_OwnerKilledOrFrozen(t *testing.T) {
 	t.Parallel()
 
-	t.Run("a killed with the claim held, b a slow call", func(t *testing.T) {
+	t.Run("owner killed while holding the claim", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Billing, leased), "")
 		s.faults(simulator.Fault{Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangDuring, Next: 1})
@@ -25,7 +25,7 @@ func TestClaim_OwnerKilledOrFrozen(t *testing.T) {
 		lease := s.lease(id, simulator.Billing)
 		s.restart()
 		s.completed(id, 2)
-		require.True(t, s.calls(id, simulator.Billing, simulator.Do)[1].At.After(lease), "no worker takes a claim whose owner may live")
+		require.True(t, s.calls(id, simulator.Billing, simulator.Do)[1].At.After(lease), "a claim must not be taken over before its lease expires")
 
 		// Lease expiry is running by now. A lease outlasts the call timeout, so a slow call keeps
 		// its claim.
@@ -41,8 +41,8 @@ func TestClaim_OwnerKilledOrFrozen(t *testing.T) {
 		fault   simulator.Action
 		outcome string
 	}{
-		{"c the owner was frozen, its success comes late", "", "SUCCEEDED"},
-		{"c the owner was frozen, its failure comes late", simulator.Lose, "UNKNOWN"},
+		{"late success from a frozen owner", "", "SUCCEEDED"},
+		{"late failure from a frozen owner", simulator.Lose, "UNKNOWN"},
 	} {
 		t.Run(late.name, func(t *testing.T) {
 			t.Parallel()
@@ -66,8 +66,8 @@ func TestClaim_OwnerKilledOrFrozen(t *testing.T) {
 			s.ebb.Continue()
 			resume(s.ebb)
 			const lateRow = `SELECT count(*)::text FROM ebb.calls WHERE destination = 'billing' AND epoch = 1 AND NOT settled
-				AND error <> 'the lease of the worker ran out' AND outcome = $1 AND fenced = ($1 <> 'SUCCEEDED')`
-			s.until(func() (bool, string) { return s.text(lateRow, late.outcome) == "1", "the late result has not come" })
+				AND error <> 'worker lease expired' AND outcome = $1 AND fenced = ($1 <> 'SUCCEEDED')`
+			s.until(func() (bool, string) { return s.text(lateRow, late.outcome) == "1", "the late result has not arrived" })
 			s.completed(id, 2)
 			require.Equal(t, settled, s.step(id, simulator.Billing, "do"))
 			require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'billing'`))

@@ -174,7 +174,7 @@ func TestTraces_SurviveCrash(t *testing.T) {
 	testkit.Eventually(t, func() (bool, string) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		return c.repeats > 0, "the spans before the crash were not sent again"
+		return c.repeats > 0, "the spans before the crash were not resent"
 	})
 
 	// The replay's lookup is verified against the latest charge if it took the same route, as

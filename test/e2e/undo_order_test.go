@@ -18,9 +18,9 @@ func TestUndo_OrderIgnoresClocks(t *testing.T) {
 	t.Parallel()
 	// seq is the step's position in completion order, starting at 1.
 	for name, at := range map[string]string{
-		"clocks of two instances 600 ms apart":   `now() + CASE WHEN seq % 2 = 0 THEN interval '300 ms' ELSE interval '-300 ms' END`,
-		"the clock steps back between the steps": `now() - seq * interval '1 s'`,
-		"three results at one moment":            `now()`,
+		"600ms clock skew between instances": `now() + CASE WHEN seq % 2 = 0 THEN interval '300 ms' ELSE interval '-300 ms' END`,
+		"clock moves backward between steps": `now() - seq * interval '1 s'`,
+		"three simultaneous results":         `now()`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

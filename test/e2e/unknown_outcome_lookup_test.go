@@ -44,7 +44,7 @@ func lookedUp(s *stack, id string) bool {
 func TestInDoubt_ResolvedByLookup(t *testing.T) {
 	t.Parallel()
 
-	t.Run("done, and the response is lost", func(t *testing.T) {
+	t.Run("effect applied, response lost", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Billing, asked), "")
 		s.faults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Lose})
@@ -63,9 +63,9 @@ func TestInDoubt_ResolvedByLookup(t *testing.T) {
 		fault simulator.Fault
 		calls int
 	}{
-		"it lands after all":       {simulator.Fault{Action: simulator.Hang, At: simulator.HangBefore, Duration: 4 * time.Second}, 1},
-		"it was never done":        {simulator.Fault{Action: simulator.ResponseWith, Status: 500, Next: 1}, 2},
-		"accepted, and never done": {simulator.Fault{Action: simulator.ResponseWith, Status: 202, Next: 1}, 2},
+		"effect applied late":        {simulator.Fault{Action: simulator.Hang, At: simulator.HangBefore, Duration: 4 * time.Second}, 1},
+		"effect never applied":       {simulator.Fault{Action: simulator.ResponseWith, Status: 500, Next: 1}, 2},
+		"accepted but never applied": {simulator.Fault{Action: simulator.ResponseWith, Status: 202, Next: 1}, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -82,7 +82,7 @@ func TestInDoubt_ResolvedByLookup(t *testing.T) {
 		})
 	}
 
-	t.Run("the saga is compensated meanwhile", func(t *testing.T) {
+	t.Run("saga compensated during the lookup", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Billing, asked), "")
 		s.faults(
@@ -95,7 +95,7 @@ func TestInDoubt_ResolvedByLookup(t *testing.T) {
 		s.until(func() (bool, string) { return s.saga(id).State == "COMPENSATING", s.saga(id).State })
 		before := lookups(s)
 		s.until(func() (bool, string) { return lookups(s) > before, "not looked up again" })
-		require.Empty(t, s.effects(id, simulator.Shipping, simulator.Undo), "what the charge depended on stays until the charge is known")
+		require.Empty(t, s.effects(id, simulator.Shipping, simulator.Undo), "dependencies must not be undone while the charge is in doubt")
 		s.remove("blind")
 		s.await(id, "CANCELED")
 		s.sameCalls(id, simulator.Billing, simulator.Do, 1)

@@ -37,7 +37,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 	short := func(d *file) { d.timeout, d.attempts = "400ms", 3 }
 	never := func(d *file) { d.timeout, d.idempotent = "5s", "false" }
 
-	t.Run("abc repeat until it is definite", func(t *testing.T) {
+	t.Run("retried until the outcome is known", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Billing, short), "")
 		for _, f := range unanswered(4, 1800*time.Millisecond) { // one more than max_attempts
@@ -53,7 +53,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		s.oracle()
 	})
 
-	t.Run("a a saga that fails meanwhile", func(t *testing.T) {
+	t.Run("saga fails while in doubt", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Billing, short), "")
 		s.faults(unanswered(0, 0)["1"]) // forever
@@ -69,10 +69,10 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		s.until(func() (bool, string) { return s.saga(id).State == "COMPENSATING", s.saga(id).State })
 		calls := len(s.calls(id, simulator.Billing, simulator.Do))
 		s.until(func() (bool, string) {
-			return len(s.calls(id, simulator.Billing, simulator.Do)) > calls, "not asked again"
+			return len(s.calls(id, simulator.Billing, simulator.Do)) > calls, "not retried"
 		})
 		require.Equal(t, "COMPENSATING", s.saga(id).State)
-		require.Empty(t, s.effects(id, simulator.Shipping, simulator.Undo), "what the charge depended on stays until the charge is known")
+		require.Empty(t, s.effects(id, simulator.Shipping, simulator.Undo), "dependencies must not be undone while the charge is in doubt")
 		s.heal()
 		s.await(id, "CANCELED")
 
@@ -84,7 +84,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		s.oracle()
 	})
 
-	t.Run("abc park with the key in hand", func(t *testing.T) {
+	t.Run("parked with the idempotency key", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Billing, never), "")
 		for _, f := range unanswered(0, 7*time.Second) {
@@ -92,7 +92,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		}
 		ids := []string{s.create(), s.create(), s.create()}
 		for _, id := range ids {
-			s.awaitAttention(id, "billing do parked: may have happened")
+			s.awaitAttention(id, "billing do parked: in doubt")
 			key := keyOf(s.sagaID(id), simulator.Billing, saga.Do, 1)
 			require.Equal(t, key, s.sameCalls(id, simulator.Billing, simulator.Do, 1)[0].Key)
 			require.Equal(t, stepRow{State: "PARKED", Maybe: true, Attempt: 1, Epoch: 1}, s.step(id, simulator.Billing, "do"))
@@ -105,7 +105,7 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			out, code = s.run("retry", s.sagaID(id), "--yes", "--reason", "it may be lost")
 			require.Equal(t, rejected, code, out)
 			require.Contains(t, out, "not idempotent")
-			out, code = s.run("saga", "resolve", s.sagaID(id), "inventory", "do", "--without-response", "--manual", "none", "--reason", "it is done already")
+			out, code = s.run("saga", "resolve", s.sagaID(id), "inventory", "do", "--without-response", "--manual", "none", "--reason", "already done")
 			require.Equal(t, rejected, code, out)
 			s.cancel(id) // a canceled saga must not reach COMPENSATED either
 		}
@@ -114,9 +114,9 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			require.Equal(t, "CANCELING", s.order(id).Status)
 			s.awaitAttention(id, "billing do parked")
 			s.until(func() (bool, string) {
-				return len(s.effects(id, simulator.Billing, "")) == 1, "the charge has not landed"
+				return len(s.effects(id, simulator.Billing, "")) == 1, "the charge has not taken effect"
 			})
-			require.Empty(t, s.calls(id, "", simulator.Undo), "everything depends on a charge that may live")
+			require.Empty(t, s.calls(id, "", simulator.Undo), "nothing is undone while the charge is in doubt")
 		}
 		s.heal()
 		passed := s.create()
@@ -134,21 +134,21 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			out, code = s.run("saga", "resolve", s.sagaID(id), "billing", "--happened", "--response", response, "--reason", "seen at the gateway")
 			require.Zero(t, code, out)
 			s.await(id, "CANCELED")
-			s.until(func() (bool, string) { return s.order(id).Attention == nil, "the order still wants attention" })
+			s.until(func() (bool, string) { return s.order(id).Attention == nil, "the order still needs attention" })
 			require.Len(t, s.effects(id, simulator.Billing, simulator.Undo), 1)
-			require.Equal(t, []simulator.Kind{simulator.ShipmentCancel, simulator.StockRelease}, s.kinds(id)[4:], "in reverse")
+			require.Equal(t, []simulator.Kind{simulator.ShipmentCancel, simulator.StockRelease}, s.kinds(id)[4:], "steps are undone in reverse order")
 			require.Equal(t, "resolve billing do as happened: seen at the gateway", s.text(
 				`SELECT action || ': ' || reason FROM ebb.operator_actions WHERE target = $1`, s.sagaID(id)))
 		}
 		s.oracle()
 	})
 
-	t.Run("an operator sees that it did not happen", func(t *testing.T) {
+	t.Run("operator resolves it as not happened", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain().with(simulator.Billing, never), "")
 		s.faults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.ResponseWith, Status: 500})
 		id := s.create()
-		s.awaitAttention(id, "billing do parked: may have happened")
+		s.awaitAttention(id, "billing do parked: in doubt")
 		s.heal()
 		out, code := s.run("saga", "resolve", s.sagaID(id), "billing", "--not-happened", "--reason", "not in the gateway's list")
 		require.Zero(t, code, out)
@@ -163,14 +163,14 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		s.oracle()
 	})
 
-	t.Run("d connection refused", func(t *testing.T) {
+	t.Run("connection refused", func(t *testing.T) {
 		t.Parallel()
 		s := start(t, chain(), "")
 		s.sim.Stop(simulator.Billing)
 		id := s.create()
 		s.until(func() (bool, string) {
 			row := s.step(id, simulator.Billing, "do")
-			return row.Epoch > 5 && row.State == "READY" && row.Attempt == 0, fmt.Sprintf("claims are few, or charged: %+v", row)
+			return row.Epoch > 5 && row.State == "READY" && row.Attempt == 0, fmt.Sprintf("too few claims, or they counted as attempts: %+v", row)
 		})
 		require.Equal(t, "RUNNING", s.saga(id).State)
 		s.cancel(id)

@@ -98,7 +98,7 @@ func TestRetry_SendsEventsAfterSchemaRegistered(t *testing.T) {
 		parked := s.text("SELECT count(*)::text FROM ebb.steps WHERE destination = 'fees' AND state = 'PARKED'")
 		return parked == strconv.Itoa(orders), parked + " steps are PARKED"
 	})
-	reason := fmt.Sprintf("its event cannot be read: schema id %d is not in the registry", schema)
+	reason := fmt.Sprintf("failed to decode event: schema ID %d is not in the registry", schema)
 	require.Contains(t, s.text(`SELECT min(reason) FROM ebb.steps WHERE destination = 'fees' AND state = 'PARKED'`), reason)
 	require.Empty(t, s.charged(901))
 
@@ -136,7 +136,7 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	for _, group := range []string{"ebb.fees", "ebb.billing", harness.CompensatorGroup} {
 		s.read(group)
 	}
-	letters := func() string { return s.text(`SELECT count(*)::text FROM ebb.dead_letters WHERE ended = ''`) }
+	letters := func() string { return s.text(`SELECT count(*)::text FROM ebb.dead_letters WHERE resolution = ''`) }
 	require.Equal(t, "4", letters())
 
 	out, code := s.run("dlq", "--groups")
@@ -147,7 +147,7 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	require.Contains(t, out, "skip")
 	require.Equal(t, "4", letters())
 
-	redrive := []string{"redrive", "--header-id", "event_id", "--yes", "--reason", "the outbox names it so"}
+	redrive := []string{"redrive", "--header-id", "event_id", "--yes", "--reason", "custom header name"}
 	out, code = s.run("redrive", "--header-id", "event_id", "--dry-run")
 	require.Zero(t, code, out)
 	require.Regexp(t, `outbox\.event\.order +3 +redrive +fees`, out)
@@ -158,13 +158,13 @@ func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
 	for range 2 {
 		out, code = s.run(redrive...)
 		require.Zero(t, code, out)
-		require.Contains(t, out, "the record has no key")
+		require.Contains(t, out, "record key is missing")
 	}
 	s.until(func() (bool, string) {
 		done := s.charged(901) + s.charged(902) + s.charged(903)
 		return done == "1 1 1 ", "charged: " + done
 	})
-	out, code = s.run("redrive", "--dismiss", "--cause", "header id", "--yes", "--reason", "written again with a key")
+	out, code = s.run("redrive", "--dismiss", "--cause", "header id", "--yes", "--reason", "republished with a key")
 	require.Zero(t, code, out)
 	require.Equal(t, "0", letters())
 	require.Equal(t, "4", s.text(`SELECT count(*)::text FROM ebb.operator_actions WHERE target LIKE 'dead letter %'`))

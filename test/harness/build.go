@@ -28,7 +28,7 @@ var built struct {
 func Build(t testing.TB) string {
 	t.Helper()
 	path, err := Binary()
-	require.NoError(t, err, "build cmd/ebb (set %s to use a binary)", BinaryVariable)
+	require.NoError(t, err, "build cmd/ebb (set %s to use a prebuilt binary)", BinaryVariable)
 	return path
 }
 

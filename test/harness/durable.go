@@ -45,19 +45,19 @@ const (
 // or dead letter. A destination version applies to events created after it was registered,
 // according to their UUIDv7 timestamps.
 const lostSQL = `WITH passed AS (
-	SELECT f.reader, r.*, f.reader || ' has passed ' || type || ' of ' || key || ' at ' || r.topic || '/' || r.partition || '@' || at AS what
+	SELECT f.consumer_group, r.*, f.consumer_group || ' has passed ' || type || ' of ' || key || ' at ' || r.topic || '/' || r.partition || '@' || at AS what
 	FROM unnest($1::text[], $2::int[], $3::bigint[], $4::text[], $5::text[], $6::text[]) AS r (topic, partition, at, key, id, type)
 	JOIN ebb.offsets f ON f.topic = r.topic AND f.partition = r.partition AND f.next_offset > at
 	WHERE NOT EXISTS (SELECT FROM ebb.dead_letters d WHERE d.topic = r.topic AND d.partition = r.partition AND record_offset = at)
 )
 SELECT what || ' without a step' FROM passed p CROSS JOIN LATERAL (
 	SELECT * FROM ebb.destinations
-	WHERE 'ebb.' || name = p.reader AND extract(epoch FROM applied_at) * 1000 <= ('x' || substr(replace(id, '-', ''), 1, 12))::bit(48)::bigint
+	WHERE 'ebb.' || name = p.consumer_group AND extract(epoch FROM applied_at) * 1000 <= ('x' || substr(replace(id, '-', ''), 1, 12))::bit(48)::bigint
 	ORDER BY version DESC LIMIT 1) d
 WHERE NOT removed AND type = ANY (event_types) AND NOT EXISTS (SELECT FROM ebb.steps t WHERE saga_id::text = id AND destination = d.name)
 UNION ALL
 SELECT what || ' without a tombstone' FROM passed
-WHERE reader = 'ebb.compensator' AND type = 'OrderCanceled' AND NOT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_id = key)`
+WHERE consumer_group = 'ebb.compensator' AND type = 'OrderCanceled' AND NOT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_id = key)`
 
 // offsets checks I3, and that every outbox row is in Kafka (G1).
 func (j *judge) offsets(e *Ebb) {
@@ -87,7 +87,7 @@ WHERE NOT EXISTS (SELECT FROM unnest($1::text[]) AS k WHERE k = id::text)`, all)
 		require.NoError(j.t, err)
 		got.Each(func(o kadm.OffsetResponse) {
 			j.breaches("I3", `SELECT $1 || ': Kafka has ' || $4::bigint || ' of ' || $2 || '/' || $3::int || ', the saga store ' || stored
-FROM (SELECT coalesce((SELECT next_offset FROM ebb.offsets WHERE reader = $1 AND topic = $2 AND partition = $3), 0) AS stored) s
+FROM (SELECT coalesce((SELECT next_offset FROM ebb.offsets WHERE consumer_group = $1 AND topic = $2 AND partition = $3), 0) AS stored) s
 WHERE stored < $4`, group, o.Topic, o.Partition, o.At)
 		})
 	}
@@ -184,16 +184,16 @@ func Rerun(t testing.TB, e *Ebb, s *Sim) {
 	t.Helper()
 	AwaitCaughtUp(t, e)
 	before := s.Stats()
-	require.Zero(t, e.Stop(), "an orderly stop")
+	require.Zero(t, e.Stop(), "graceful shutdown")
 	infra := e.infrastructure()
 	infra.AwaitReady()
 	forgetOffsets(t, infra)
-	require.Zero(t, infra.Stop(), "an orderly stop")
+	require.Zero(t, infra.Stop(), "graceful shutdown")
 	e.Restart()
 	AwaitCaughtUp(t, e)
 	after := s.Stats()
-	require.Equal(t, before.Effects, after.Effects, "I5: reading everything again has had effects")
-	require.Equal(t, before.Calls, after.Calls, "I5: reading everything again has made calls")
+	require.Equal(t, before.Effects, after.Effects, "I5: replay caused new effects")
+	require.Equal(t, before.Calls, after.Calls, "I5: replay made new calls")
 }
 
 // Infrastructure calls f while running `ebb up --infra` on the data directory of a stopped `ebb
@@ -203,7 +203,7 @@ func (e *Ebb) Infrastructure(f func(infra *Ebb)) {
 	infra := e.infrastructure()
 	infra.AwaitReady()
 	f(infra)
-	require.Zero(e.t, infra.Stop(), "an orderly stop")
+	require.Zero(e.t, infra.Stop(), "graceful shutdown")
 }
 
 // infrastructure launches `ebb up --infra` on the data directory of a stopped `ebb up`.

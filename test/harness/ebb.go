@@ -213,7 +213,7 @@ func (e *Ebb) AwaitReady() {
 // ready queries a service's readiness endpoint.
 func ready(c *http.Client, base string) (bool, string) {
 	if base == "" {
-		return false, "its address is not known yet"
+		return false, "address is not known yet"
 	}
 	resp, err := c.Get(base + "/readyz")
 	if err != nil {
@@ -336,5 +336,5 @@ func (e *Ebb) KillWithPostgres() {
 
 // awaitPostgresEnd waits until the supervisor has stopped the database of a child that has exited.
 func (e *Ebb) awaitPostgresEnd() {
-	testkit.Eventually(e.t, func() (bool, string) { return e.PostgresPID() == 0, "the embedded database has not ended" })
+	testkit.Eventually(e.t, func() (bool, string) { return e.PostgresPID() == 0, "embedded database has not exited" })
 }

@@ -132,7 +132,7 @@ func (j *judge) money() {
 	}
 	for _, e := range j.effects {
 		if _, ok := j.orders[e.Aggregate]; !ok {
-			j.breach("I1: effect %d is of order %s, which Ebb does not know: %s %s", e.Seq, e.Aggregate, e.Kind, e.Resource)
+			j.breach("I1: effect %d belongs to unknown order %s: %s %s", e.Seq, e.Aggregate, e.Kind, e.Resource)
 		}
 	}
 }
@@ -146,13 +146,13 @@ func (j *judge) ends() {
 		o := j.orders[id]
 		switch {
 		case o.reason != "" && o.attention == "":
-			j.about(id, "I2: its saga waits for an operator (%s), but the order, %s, does not say so", o.reason, o.status)
+			j.about(id, "I2: the saga requires operator action (%s), but the order (%s) has no attention flag", o.reason, o.status)
 		case o.attention != "" && o.reason == "" && o.state != "":
-			j.about(id, "I2: the order has attention %q, but its saga, %s, has none", o.attention, o.state)
+			j.about(id, "I2: the order has attention %q, but its saga (%s) has none", o.attention, o.state)
 		case o.attention != "":
 			// Parked with a reason is a valid outcome in any status.
 		case !slices.Contains(fits[o.state], o.status):
-			j.about(id, "I2: the order is %s, its saga %q", o.status, o.state)
+			j.about(id, "I2: the order is %s, but its saga is %q", o.status, o.state)
 		}
 	}
 }
@@ -176,10 +176,10 @@ func (j *judge) effectsOfSteps() {
 		e, has := done[key]
 		switch {
 		case s.state == "SUCCEEDED" && !has && s.destination != simulator.FraudCheck && s.destination != HandlerDestination:
-			j.about(s.order, "I2: step %s %s has succeeded without an effect: something was lost, or never done", s.destination, s.dir)
+			j.about(s.order, "I2: step %s %s succeeded without an effect", s.destination, s.dir)
 		case s.dir == "do" && has && s.state == "SUCCEEDED" && s.sagaState == "COMPENSATED" && s.undoMode != "none":
 			if _, gone := undone[e.Resource]; !gone {
-				j.about(s.order, "I2: the saga is COMPENSATED, but %s %s stands", e.Kind, e.Resource)
+				j.about(s.order, "I2: the saga is COMPENSATED, but %s %s was not undone", e.Kind, e.Resource)
 			}
 		}
 	}
@@ -190,14 +190,14 @@ func (j *judge) effectOfStep(e simulator.Effect, undone map[string]simulator.Eff
 	s, known := j.steps[e.Key]
 	switch {
 	case !known:
-		j.about(e.Aggregate, "I2: %s %s under key %q has no step in the store", e.Kind, e.Resource, e.Key)
+		j.about(e.Aggregate, "I2: %s %s with key %q has no step in the store", e.Kind, e.Resource, e.Key)
 	case s.attention != "":
 		// The step and its key are visible to an operator.
 	case s.state != "SUCCEEDED":
-		j.about(e.Aggregate, "I2: %s %s has happened, but its step is %s and its saga %s", e.Kind, e.Resource, s.state, s.sagaState)
+		j.about(e.Aggregate, "I2: %s %s took effect, but its step is %s and its saga is %s", e.Kind, e.Resource, s.state, s.sagaState)
 	case e.Direction == simulator.Do && s.sagaState == "COMPLETED":
 		if by, gone := undone[e.Resource]; gone {
-			j.about(e.Aggregate, "I2: the saga is COMPLETED, but %s %s was ended by effect %d", e.Kind, e.Resource, by.Seq)
+			j.about(e.Aggregate, "I2: the saga is COMPLETED, but %s %s was undone by effect %d", e.Kind, e.Resource, by.Seq)
 		}
 	}
 }
@@ -208,7 +208,7 @@ func (j *judge) requests(calls []simulator.Call) {
 	first, count := map[string]simulator.Call{}, map[string]int64{}
 	for _, c := range calls {
 		if _, known := j.steps[c.Key]; !known {
-			j.about(c.Aggregate, "G3: call %d under key %q has no step in the store", c.Seq, c.Key)
+			j.about(c.Aggregate, "G3: call %d with key %q has no step in the store", c.Seq, c.Key)
 			continue
 		}
 		count[c.Key]++
@@ -218,7 +218,7 @@ func (j *judge) requests(calls []simulator.Call) {
 			continue
 		}
 		if was.Method != c.Method || was.Target != c.Target || !bytes.Equal(was.Body, c.Body) {
-			j.about(c.Aggregate, "G4: calls %d and %d have one key, %s, and differ", was.Seq, c.Seq, c.Key)
+			j.about(c.Aggregate, "G4: calls %d and %d share key %s but differ", was.Seq, c.Seq, c.Key)
 		}
 	}
 	for _, key := range sortedKeys(count) {

@@ -56,24 +56,24 @@ func TestOracle_ReportsViolations(t *testing.T) {
 		breaks, heal func()
 		says         string
 	}{
-		{"an order with another end than its saga", status(bad, "CONFIRMED"), status(bad, "REJECTED"), `I2: the order is CONFIRMED, its saga "COMPENSATED"`},
-		{"a saga that never ended", state(good, "RUNNING"), state(good, "COMPLETED"), `I2: the order is CONFIRMED, its saga "RUNNING"`},
-		{"completed, though undone", state(bad, "COMPLETED"), state(bad, "COMPENSATED"), "the saga is COMPLETED, but stock_hold"},
-		{"compensated, though standing", state(good, "COMPENSATED"), state(good, "COMPLETED"), "the saga is COMPENSATED, but shipment"},
+		{"order and saga disagree", status(bad, "CONFIRMED"), status(bad, "REJECTED"), `I2: the order is CONFIRMED, but its saga is "COMPENSATED"`},
+		{"unfinished saga", state(good, "RUNNING"), state(good, "COMPLETED"), `I2: the order is CONFIRMED, but its saga is "RUNNING"`},
+		{"completed but undone", state(bad, "COMPLETED"), state(bad, "COMPENSATED"), "the saga is COMPLETED, but stock_hold"},
+		{"compensated but not undone", state(good, "COMPENSATED"), state(good, "COMPLETED"), "the saga is COMPENSATED, but shipment"},
 		{
-			"an effect whose step says it never happened", step("state = 'ABANDONED'", good, "shipping", "do"),
-			step("state = 'SUCCEEDED'", good, "shipping", "do"), "has happened, but its step is ABANDONED",
+			"effect of an abandoned step", step("state = 'ABANDONED'", good, "shipping", "do"),
+			step("state = 'SUCCEEDED'", good, "shipping", "do"), "took effect, but its step is ABANDONED",
 		},
 		{
 			"a success without an effect", step("state = 'SUCCEEDED'", bad, "billing", "do"), step("state = 'REJECTED'", bad, "billing", "do"),
-			"has succeeded without an effect",
+			"succeeded without an effect",
 		},
 		{
 			"a request without a claim", step("epoch = epoch - 1", good, "billing", "do"), step("epoch = epoch + 1", good, "billing", "do"),
 			"G4: 1 requests for 0 claims",
 		},
 		{
-			"a record that left no trace", step("destination = 'lost'", good, "fraudCheck", "do"),
+			"unrecorded event", step("destination = 'lost'", good, "fraudCheck", "do"),
 			func() { exec("UPDATE ebb.steps SET destination = 'fraudCheck' WHERE destination = 'lost'") }, "I3: ebb.fraudCheck has passed",
 		},
 		{
@@ -83,13 +83,13 @@ func TestOracle_ReportsViolations(t *testing.T) {
 				require.NoError(t, err)
 			}, "I3: ebb.other",
 		},
-		{"attention that no list shows", func() { exec("UPDATE ebb.sagas SET attention = 'x' WHERE state = 'COMPLETED'") },
-			func() { exec("UPDATE ebb.sagas SET attention = '' WHERE attention = 'x'") }, "I2: its saga waits for an operator (x)"},
+		{"attention missing from the order", func() { exec("UPDATE ebb.sagas SET attention = 'x' WHERE state = 'COMPLETED'") },
+			func() { exec("UPDATE ebb.sagas SET attention = '' WHERE attention = 'x'") }, "I2: the saga requires operator action (x)"},
 	} {
 		tt.breaks()
 		require.Contains(t, strings.Join(harness.Judge(t, e, s), "\n"), tt.says, tt.name)
 		tt.heal()
-		require.Empty(t, harness.Judge(t, e, s), "healed after: %s", tt.name)
+		require.Empty(t, harness.Judge(t, e, s), "restored after: %s", tt.name)
 	}
 
 	// These cases come last because effects cannot be removed from the ledger.
@@ -98,7 +98,7 @@ func TestOracle_ReportsViolations(t *testing.T) {
 	require.Contains(t, said, string(simulator.TwoLive))
 	require.Contains(t, said, `G3: call`)
 	charge(t, s, "987654", "an unknown key")
-	require.Contains(t, strings.Join(harness.Judge(t, e, s), "\n"), "of order 987654, which Ebb does not know")
+	require.Contains(t, strings.Join(harness.Judge(t, e, s), "\n"), "belongs to unknown order 987654")
 }
 
 // charge charges an order directly, bypassing the pipeline.

@@ -71,7 +71,7 @@ type APIError struct {
 }
 
 func (e *APIError) Error() string {
-	return fmt.Sprintf("the order API answered %d: %s", e.Status, e.Body)
+	return fmt.Sprintf("order API returned %d: %s", e.Status, e.Body)
 }
 
 // Orders is an order API client that tolerates server restarts. It retries with the same
@@ -252,7 +252,7 @@ func (o *Orders) left(ctx context.Context, n int) (int, string) {
 		return math.MaxInt, err.Error()
 	}
 	return max(n-orders, orders-n) + open + sagas,
-		fmt.Sprintf("%d orders of %d, %d of them open (%s), %d sagas open, steps: %s", orders, n, open, some, sagas, steps)
+		fmt.Sprintf("%d of %d orders, %d open (%s), %d open sagas, steps: %s", orders, n, open, some, sagas, steps)
 }
 
 // String formats the order for failure messages, with one line per saga and step.

@@ -48,7 +48,7 @@ func newProcess(t testing.TB, name string, args, env []string) *Process {
 		p.Kill()
 		if t.Failed() {
 			lines := strings.SplitAfter(p.Output(), "\n")
-			t.Logf("the last lines of %s:\n%s", name, strings.Join(lines[max(0, len(lines)-150):], "  "))
+			t.Logf("last lines of %s:\n%s", name, strings.Join(lines[max(0, len(lines)-150):], "  "))
 		}
 	})
 	return p
@@ -57,7 +57,7 @@ func newProcess(t testing.TB, name string, args, env []string) *Process {
 // Launch starts a run. env applies only to this run and overrides the process's environment.
 func (p *Process) Launch(env ...string) {
 	p.t.Helper()
-	require.False(p.t, p.Running(), "%s runs already", p.name)
+	require.False(p.t, p.Running(), "%s is already running", p.name)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	r := &run{cmd: exec.Command(cmp.Or(p.program, Build(p.t)), p.args...), log: filepath.Join(p.logs, fmt.Sprintf("%d.log", len(p.runs)+1)), done: make(chan struct{})}
@@ -137,7 +137,7 @@ func (p *Process) Pause() {
 	p.t.Helper()
 	p.Signal(syscall.SIGSTOP)
 	testkit.Eventually(p.t, func() (bool, string) {
-		return !p.Running() || stopped(p.current().cmd.Process.Pid), p.name + " does not stop"
+		return !p.Running() || stopped(p.current().cmd.Process.Pid), p.name + " did not stop"
 	})
 }
 
@@ -149,7 +149,7 @@ func (p *Process) Wait() int {
 	p.t.Helper()
 	r := p.current()
 	require.NotNil(p.t, r, "%s was never started", p.name)
-	testkit.Receive(p.t, r.done, "the end of "+p.name)
+	testkit.Receive(p.t, r.done, "exit of "+p.name)
 	return r.cmd.ProcessState.ExitCode()
 }
 
@@ -160,9 +160,9 @@ func (p *Process) WaitLine(text string) (line string) {
 	testkit.Eventually(p.t, func() (ok bool, message string) {
 		running := p.Running()
 		if line, ok = p.find(text); !ok && !running {
-			p.t.Fatalf("%s ended with code %d without a line with %q", p.name, p.Wait(), text)
+			p.t.Fatalf("%s exited with code %d without printing %q", p.name, p.Wait(), text)
 		}
-		return ok, fmt.Sprintf("%s has not written a line with %q", p.name, text)
+		return ok, fmt.Sprintf("%s has not printed %q", p.name, text)
 	})
 	return line
 }
@@ -208,7 +208,7 @@ func (p *Process) await(cond func() (bool, string)) {
 	p.t.Helper()
 	testkit.Eventually(p.t, func() (bool, string) {
 		if !p.Running() {
-			p.t.Fatalf("%s ended with code %d", p.name, p.Wait())
+			p.t.Fatalf("%s exited with code %d", p.name, p.Wait())
 		}
 		ok, message := cond()
 		return ok, p.name + ": " + cmp.Or(message, "waiting")

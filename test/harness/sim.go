@@ -63,7 +63,7 @@ func (s *Sim) Restart(destination string) {
 	testkit.Eventually(s.t, func() (bool, string) {
 		ln, err := net.Listen("tcp", s.servers[destination].Listener.Addr().String())
 		server.Listener = ln
-		return err == nil, fmt.Sprint("listen again: ", err)
+		return err == nil, fmt.Sprint("restart listener: ", err)
 	})
 	server.Start()
 	s.servers[destination] = server

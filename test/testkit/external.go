@@ -123,7 +123,7 @@ func ready(ctx context.Context, admin *kadm.Client, topics map[string]int32) err
 	}
 	for name, partitions := range topics {
 		if len(ends[name]) != int(partitions) {
-			return fmt.Errorf("topic %s has %d partitions of %d", name, len(ends[name]), partitions)
+			return fmt.Errorf("topic %s has %d of %d partitions", name, len(ends[name]), partitions)
 		}
 	}
 	return ends.Error()

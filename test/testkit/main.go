@@ -23,7 +23,7 @@ func Run(m *testing.M, opts ...goleak.Option) int {
 	}
 	if code == 0 {
 		if err := goleak.Find(opts...); err != nil {
-			fmt.Fprintln(os.Stderr, "testkit: goroutines left behind:", err)
+			fmt.Fprintln(os.Stderr, "testkit: leaked goroutines:", err)
 			code = 1
 		}
 	}

@@ -29,6 +29,6 @@ func Port(t testing.TB) int {
 		}
 		_ = reserved.Close()
 	}
-	t.Fatalf("%d ports from %d on are taken", tries, first)
+	t.Fatalf("all %d ports starting at %d are in use", tries, first)
 	return 0
 }

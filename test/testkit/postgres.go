@@ -60,7 +60,7 @@ func serverDSN() (string, error) {
 func StartServer(ctx context.Context) (*pgserver.Server, error) {
 	dir, err := os.MkdirTemp("", "ebb-test-pg-")
 	if err != nil {
-		return nil, fmt.Errorf("make a directory for the test server: %w", err)
+		return nil, fmt.Errorf("create test server directory: %w", err)
 	}
 	return pgserver.Start(ctx, pgserver.Config{
 		DataDir:   dir,
@@ -274,7 +274,7 @@ func withDatabase(dsn, name string) (string, error) {
 	}
 	u, err := url.Parse(dsn)
 	if err != nil {
-		return "", fmt.Errorf("%s is neither a URL nor in keyword form", DSNVariable)
+		return "", fmt.Errorf("%s is neither a URL nor a keyword/value connection string", DSNVariable)
 	}
 	u.Path = "/" + name
 	return u.String(), nil

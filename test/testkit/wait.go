@@ -12,7 +12,7 @@ import (
 // timing.
 const Timeout = time.Minute
 
-// Eventually polls cond until it returns true. After [Patience], it fails the test with cond's last
+// Eventually polls cond until it returns true. After [Timeout], it fails the test with cond's last
 // message. A slow cond, such as one that runs a command, is polled less often because it competes
 // for CPU with the code under test.
 func Eventually(t testing.TB, cond func() (bool, string)) {
@@ -45,7 +45,7 @@ func Receive[T any](t testing.TB, from <-chan T, what string) T {
 	case v := <-from:
 		return v
 	case <-deadline.C:
-		t.Fatalf("waited %s in vain for %s", Timeout, what)
+		t.Fatalf("timed out after %s waiting for %s", Timeout, what)
 		panic("unreachable")
 	}
 }
@@ -63,7 +63,7 @@ func AtOnce(t testing.TB, n int, f func(i int)) {
 		})
 	}
 	close(start)
-	Ended(t, &all, fmt.Sprintf("all of %d calls at once", n))
+	Ended(t, &all, fmt.Sprintf("%d concurrent calls", n))
 }
 
 // Ended waits for a group of goroutines.
@@ -77,12 +77,12 @@ func Ended(t testing.TB, all *sync.WaitGroup, what string) {
 	Receive(t, ended, what)
 }
 
-// Within returns a context for one operation in a test. It expires after [Patience], so that a hung
+// Within returns a context for one operation in a test. It expires after [Timeout], so that a hung
 // test fails at that operation instead of timing out the whole package. It outlives the test body,
 // so cleanup functions can also use it.
 func Within(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeoutCause(context.Background(), Timeout, fmt.Errorf("no answer within %s", Timeout))
+	ctx, cancel := context.WithTimeoutCause(context.Background(), Timeout, fmt.Errorf("timed out after %s", Timeout))
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -94,6 +94,6 @@ func SameDay(t testing.TB) {
 	day := func(at time.Time) time.Time { return at.UTC().Truncate(24 * time.Hour) }
 	Eventually(t, func() (bool, string) {
 		now := time.Now()
-		return day(now).Equal(day(now.Add(Timeout - 5*time.Second))), "it is not midnight yet"
+		return day(now).Equal(day(now.Add(Timeout - 5*time.Second))), "waiting for midnight"
 	})
 }

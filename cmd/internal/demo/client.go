@@ -18,7 +18,7 @@ import (
 )
 
 // ErrInvalidURL means that Client.URL cannot be parsed.
-var ErrInvalidURL = errors.New("the address of the order API is not a URL such as http://127.0.0.1:8080")
+var ErrInvalidURL = errors.New("invalid order API URL: expected a URL such as http://127.0.0.1:8080")
 
 // UnreachableError means that the order API is not responding or not ready.
 type UnreachableError struct{ error }
@@ -94,15 +94,15 @@ func (a Client) call(ctx context.Context, method, path, key string, in any) (o O
 	if resp.StatusCode < 300 {
 		err = json.Unmarshal(text, &o)
 	} else if err = json.Unmarshal(text, &problem); problem.Title+problem.Detail == "" {
-		err = errors.New("a problem has a title")
+		err = errors.New("response is not a problem document")
 	}
 	switch {
 	case err != nil: // during restarts, another container may briefly have this address
-		return o, &UnreachableError{fmt.Errorf("what answers at %s is not the order API%s", a.URL, a.Source)}
+		return o, &UnreachableError{fmt.Errorf("unexpected response from %s: not the order API%s", a.URL, a.Source)}
 	case resp.StatusCode == http.StatusServiceUnavailable, o.SagasUnavailable:
-		return o, &UnreachableError{fmt.Errorf("the order API is not ready: %s", cmp.Or(problem.Detail, problem.Title, "the saga store does not answer"))}
+		return o, &UnreachableError{fmt.Errorf("the order API is not ready: %s", cmp.Or(problem.Detail, problem.Title, "the saga store is unavailable"))}
 	case resp.StatusCode >= 300:
-		return o, fmt.Errorf("the order API answered %d: %s", resp.StatusCode, cmp.Or(problem.Detail, problem.Title))
+		return o, fmt.Errorf("the order API returned status %d: %s", resp.StatusCode, cmp.Or(problem.Detail, problem.Title))
 	}
 	return o, nil
 }

@@ -70,7 +70,7 @@ func (d *Demo) Run(ctx context.Context) error {
 	}
 	fmt.Fprintf(d.Out, "%d sagas: %d completed, %d compensated, %d parked, 0 open; ledger %s\n", d.Orders, completed, compensated, parked, ledger)
 	if !ok {
-		return errors.New("the demo did not end well")
+		return errors.New("demo failed: the ledger is inconsistent")
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func disagrees(v sagastore.SagaView, s simulator.Summary) string {
 	case v.State == "COMPLETED" && !whole:
 		return fmt.Sprintf("is completed with %d charges, %d holds and %d shipments", s.Charges.Live, s.Holds.Live, s.Shipments.Live)
 	case v.State == "COMPENSATED" && s.Live():
-		return "is compensated, but effects are left"
+		return "is compensated but has remaining effects"
 	}
 	return ""
 }

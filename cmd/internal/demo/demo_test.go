@@ -56,7 +56,7 @@ func TestDemo_DetectsLedgerMismatch(t *testing.T) {
 		{"COMPLETED", made(1, 2, 1), "is completed with 1 charges, 2 holds and 1 shipments"},
 		{"COMPLETED", simulator.Summary{}, "is completed with 0 charges, 0 holds and 0 shipments"}, // no effects
 		{"COMPENSATED", simulator.Summary{}, ""},
-		{"COMPENSATED", made(0, 1, 0), "is compensated, but effects are left"},
+		{"COMPENSATED", made(0, 1, 0), "is compensated but has remaining effects"},
 	} {
 		require.Equal(t, c.want, disagrees(sagastore.SagaView{State: c.state}, c.stands), "%+v", c)
 	}

@@ -55,7 +55,7 @@ func newAuthority() (*authority, error) {
 	template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {
-		return nil, fmt.Errorf("certificate of the authority: %w", err)
+		return nil, fmt.Errorf("create CA certificate: %w", err)
 	}
 	cert, err := x509.ParseCertificate(der)
 	return &authority{cert, key, block("CERTIFICATE", der)}, err
@@ -80,7 +80,7 @@ func (a *authority) sign(subject string, names ...string) (cert, key []byte, err
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, &private.PublicKey, a.key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("certificate of %s: %w", subject, err)
+		return nil, nil, fmt.Errorf("create certificate for %s: %w", subject, err)
 	}
 	text, err := x509.MarshalPKCS8PrivateKey(private)
 	return block("CERTIFICATE", der), block("PRIVATE KEY", text), err

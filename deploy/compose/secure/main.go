@@ -31,16 +31,16 @@ func main() {
 
 func run(ctx context.Context, args []string) error {
 	if len(args) == 0 {
-		return errors.New("which one: secrets or grants?")
+		return errors.New("missing command: expected secrets or grants")
 	}
 	flags := flag.NewFlagSet(args[0], flag.ContinueOnError)
-	renew := flags.Bool("renew", false, "make new certificates; passwords stay")
-	brokers := flags.String("brokers", "kafka:9095", "listener of Kafka that asks for a certificate")
+	renew := flags.Bool("renew", false, "regenerate certificates but keep passwords")
+	brokers := flags.String("brokers", "kafka:9095", "address of a Kafka listener that accepts client certificates")
 	if err := flags.Parse(args[1:]); err != nil {
 		return err
 	}
 	if flags.NArg() != 1 {
-		return errors.New("one directory is needed: that of the secrets, or that of the administrator's certificate")
+		return errors.New("expected one directory: the secrets directory or the admin certificate directory")
 	}
 	switch args[0] {
 	case "secrets":
@@ -48,5 +48,5 @@ func run(ctx context.Context, args []string) error {
 	case "grants":
 		return grant(ctx, *brokers, flags.Arg(0))
 	}
-	return fmt.Errorf("%s is neither secrets nor grants", args[0])
+	return fmt.Errorf("unknown command %s: expected secrets or grants", args[0])
 }

@@ -41,9 +41,9 @@ func TestSecrets_Idempotent(t *testing.T) {
 	require.NoError(t, run(t.Context(), []string{"secrets", root}))
 	require.Equal(t, before, files(t, root))
 
-	require.NoError(t, os.Remove(filepath.Join(root, complete)), "as if it had been killed in the middle")
+	require.NoError(t, os.Remove(filepath.Join(root, complete)), "simulate an interrupted run")
 	require.NoError(t, run(t.Context(), []string{"secrets", root}))
-	require.NotEqual(t, before["postgres/ebb"], content(t, root, "postgres/ebb"), "servers may have seen half of it: everything is made anew")
+	require.NotEqual(t, before["postgres/ebb"], content(t, root, "postgres/ebb"), "an interrupted run regenerates everything")
 }
 
 func TestSecrets_RenewKeepsPasswords(t *testing.T) {
@@ -119,6 +119,6 @@ func TestCommandLine(t *testing.T) {
 	t.Parallel()
 	require.ErrorContains(t, run(t.Context(), nil), "secrets or grants")
 	require.ErrorContains(t, run(t.Context(), []string{"secrets"}), "one directory")
-	require.ErrorContains(t, run(t.Context(), []string{"grant", "x"}), "neither secrets nor grants")
+	require.ErrorContains(t, run(t.Context(), []string{"grant", "x"}), "unknown command grant")
 	require.ErrorContains(t, run(t.Context(), []string{"grants", t.TempDir()}), "EBB_KAFKA_CA", "there is no certificate")
 }

@@ -2,14 +2,14 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: ebb-compensator
-  labels: { app.kubernetes.io/component: compensator, ebb/role: compensator }
+  labels: { app.kubernetes.io/component: compensator, ebb/service: compensator }
 spec:
   replicas: 2
   selector:
     matchLabels: { app.kubernetes.io/component: compensator }
   template:
     metadata:
-      labels: { app.kubernetes.io/component: compensator, ebb/role: compensator }
+      labels: { app.kubernetes.io/component: compensator, ebb/service: compensator }
     spec:
       containers:
         - name: ebb

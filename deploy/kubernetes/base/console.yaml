@@ -1,17 +1,18 @@
-# The console listens inside its pod only: `kubectl port-forward deployment/ebb-console 8080` lets in who may do that. To serve it to others,
-# name users (EBB_USERS), set EBB_HTTP to 0.0.0.0:8080, and add a Service.
+# The console listens on loopback, so access requires permission to run `kubectl port-forward
+# deployment/ebb-console 8080`. To expose it, configure EBB_USERS, set EBB_HTTP to 0.0.0.0:8080, and
+# add a Service.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: ebb-console
-  labels: { app.kubernetes.io/component: console, ebb/role: console }
+  labels: { app.kubernetes.io/component: console, ebb/service: console }
 spec:
   replicas: 1
   selector:
     matchLabels: { app.kubernetes.io/component: console }
   template:
     metadata:
-      labels: { app.kubernetes.io/component: console, ebb/role: console }
+      labels: { app.kubernetes.io/component: console, ebb/service: console }
     spec:
       containers:
         - name: ebb

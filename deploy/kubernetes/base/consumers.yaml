@@ -1,22 +1,23 @@
-# The consumers of all destinations. One that needs more can have a Deployment of its own beside: args [consumer, --destination=billing].
+# Runs the consumers for all destinations. To scale one separately, add a Deployment with args
+# [consumer, --destination=billing].
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: ebb-consumers
-  labels: { app.kubernetes.io/component: consumers, ebb/role: consumer }
+  labels: { app.kubernetes.io/component: consumers, ebb/service: consumer }
 spec:
   replicas: 2
   selector:
     matchLabels: { app.kubernetes.io/component: consumers }
   template:
     metadata:
-      labels: { app.kubernetes.io/component: consumers, ebb/role: consumer }
+      labels: { app.kubernetes.io/component: consumers, ebb/service: consumer }
     spec:
       containers:
         - name: ebb
           args: [consumer]
           volumeMounts:
-            # What changes in the ConfigMap arrives here within a minute or two, without a rollout.
+            # ConfigMap changes take effect within a minute or two, without a rollout.
             - { name: destinations, mountPath: /etc/ebb/consumers, readOnly: true }
       volumes:
         - name: destinations

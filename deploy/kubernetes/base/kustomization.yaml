@@ -1,4 +1,4 @@
-# Every role of Ebb, and the Job that sets up what they need. docs/operations/kubernetes.md says how to install it.
+# All Ebb services and the setup Job. To install, see docs/operations/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -12,7 +12,7 @@ resources:
   - monitor.yaml
   - relay.yaml
 configMapGenerator:
-  # Addresses: an overlay merges its own into these.
+  # Default addresses. Override them in an overlay.
   - name: ebb
     options:
       labels: { ebb/stage: setup }
@@ -21,7 +21,7 @@ configMapGenerator:
       - EBB_REGISTRY_URL=http://registry:8080/apis/ccompat/v7
       - EBB_CONNECT_URL=http://connect:8083
       - EBB_LOG_JSON=true
-  # Where the shipped destinations' APIs are. Others may have their address in their file.
+  # API URLs of the bundled destinations. Other destinations can set the URL in their file.
   - name: ebb-destination-urls
     literals:
       - INVENTORY_URL=https://inventory.example.com
@@ -36,8 +36,8 @@ images:
   - name: ebb
     newTag: local
 patches:
-  # What all roles share, and what those do that call destinations.
+  # Settings shared by all services, and by those that call destinations.
   - path: patches/role.yaml
     target: { kind: Deployment }
   - path: patches/caller.yaml
-    target: { kind: Deployment, labelSelector: "ebb/role in (consumer, compensator)" }
+    target: { kind: Deployment, labelSelector: "ebb/service in (consumer, compensator)" }

@@ -1,17 +1,17 @@
-# Watches from outside, and deletes old data, for which it is the owner of the tables.
+# Monitors the pipeline and purges old data, which requires connecting as the table owner.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: ebb-monitor
-  labels: { app.kubernetes.io/component: monitor, ebb/role: monitor }
+  labels: { app.kubernetes.io/component: monitor, ebb/service: monitor }
 spec:
   replicas: 1
-  strategy: { type: Recreate } # one is enough, and two at a time would be one too many
+  strategy: { type: Recreate } # at most one instance should run
   selector:
     matchLabels: { app.kubernetes.io/component: monitor }
   template:
     metadata:
-      labels: { app.kubernetes.io/component: monitor, ebb/role: monitor }
+      labels: { app.kubernetes.io/component: monitor, ebb/service: monitor }
     spec:
       containers:
         - name: ebb

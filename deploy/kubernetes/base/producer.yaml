@@ -2,14 +2,14 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: ebb-producer
-  labels: { app.kubernetes.io/component: producer, ebb/role: producer }
+  labels: { app.kubernetes.io/component: producer, ebb/service: producer }
 spec:
   replicas: 2
   selector:
     matchLabels: { app.kubernetes.io/component: producer }
   template:
     metadata:
-      labels: { app.kubernetes.io/component: producer, ebb/role: producer }
+      labels: { app.kubernetes.io/component: producer, ebb/service: producer }
     spec:
       containers:
         - name: ebb
@@ -25,7 +25,7 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/ebb }
             - { name: users, mountPath: /etc/ebb/users, readOnly: true }
-          lifecycle: # requests still come until everybody knows that this address is gone
+          lifecycle: # keep serving until the endpoint's removal has propagated
             preStop: { sleep: { seconds: 5 } }
       volumes:
         - name: data

@@ -1,17 +1,18 @@
-# The way to Kafka without Debezium. Nobody until it is scaled to one, and never beside a connector that runs: one of the two reads the slot.
+# Publishes to Kafka without Debezium. Scale it to one replica to enable it, and stop the connector
+# first: a slot has only one reader.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: ebb-relay
-  labels: { app.kubernetes.io/component: relay, ebb/role: relay }
+  labels: { app.kubernetes.io/component: relay, ebb/service: relay }
 spec:
   replicas: 0
-  strategy: { type: Recreate } # one reads the slot
+  strategy: { type: Recreate } # a slot has only one reader
   selector:
     matchLabels: { app.kubernetes.io/component: relay }
   template:
     metadata:
-      labels: { app.kubernetes.io/component: relay, ebb/role: relay }
+      labels: { app.kubernetes.io/component: relay, ebb/service: relay }
     spec:
       containers:
         - name: ebb

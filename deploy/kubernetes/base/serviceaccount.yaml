@@ -1,4 +1,4 @@
-# No role talks to Kubernetes.
+# No service uses the Kubernetes API.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,5 +1,5 @@
-# Sets up what the roles need, in this order. Each step changes nothing where all is right, so the Job may run at every upgrade.
-# A Job cannot be changed: delete the old one first.
+# Runs the setup steps in order. Each is idempotent, so the Job can run on every upgrade. Jobs are
+# immutable: delete the old one first.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -21,7 +21,7 @@ spec:
         runAsGroup: 65532
         seccompProfile: { type: RuntimeDefault }
       initContainers:
-        - name: migrate # as the owner of the tables, who makes the publication and the slot
+        - name: migrate # runs as the table owner to create the publication and the slot
           image: ebb
           args: [migrate, --partitions=12]
           envFrom: &addresses

@@ -78,7 +78,7 @@ func containers(t *testing.T, doc []byte) []corev1.Container {
 	var head metav1.TypeMeta
 	require.NoError(t, yaml.Unmarshal(doc, &head))
 	decoder := decoders[head.APIVersion+" "+head.Kind]
-	require.NotNil(t, decoder, "%s %s has no decoder here", head.APIVersion, head.Kind)
+	require.NotNil(t, decoder, "no decoder for %s %s", head.APIVersion, head.Kind)
 	v := decoder()
 	require.NoError(t, yaml.UnmarshalStrict(doc, v), string(doc))
 	switch v := v.(type) {

@@ -1,5 +1,5 @@
-# In the place of hpa, where there is no prometheus-adapter: the same autoscalers by CPU, and one for the producer. CPU is the weaker sign:
-# a consumer that waits for a slow destination uses none.
+# An alternative to hpa for clusters without prometheus-adapter. It scales on CPU and also covers
+# the producer. CPU is a weaker signal, because a consumer waiting on a slow destination uses none.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 components:

@@ -6,4 +6,4 @@ spec:
   scaleTargetRef: { apiVersion: apps/v1, kind: Deployment, name: ebb-producer }
   minReplicas: 2
   maxReplicas: 6
-  metrics: [] # as the others: kustomization.yaml
+  metrics: [] # set in kustomization.yaml

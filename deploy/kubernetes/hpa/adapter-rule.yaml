@@ -1,5 +1,5 @@
-# For prometheus-adapter's configuration (`rules.external` of its Helm chart): what waits for all destinations together. Needs a label
-# `namespace` on the series, as Prometheus' discovery of pods sets it.
+# A prometheus-adapter rule (`rules.external` in its Helm chart) for the total backlog across
+# destinations. It requires the `namespace` label that Prometheus pod discovery adds.
 externalRules:
   - seriesQuery: 'ebb_steps{namespace!=""}'
     resources:

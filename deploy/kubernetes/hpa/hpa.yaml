@@ -5,7 +5,7 @@ metadata:
 spec:
   scaleTargetRef: { apiVersion: apps/v1, kind: Deployment, name: ebb-consumers }
   minReplicas: 2
-  maxReplicas: 6 # more than partitions (12) would only stand by
+  maxReplicas: 6 # replicas beyond the partition count (12) would be idle
   metrics:
     - type: External
       external:
@@ -16,4 +16,4 @@ spec:
               - { key: state, operator: In, values: [ready, calling] }
         target: { type: AverageValue, averageValue: "500" }
   behavior:
-    scaleDown: { stabilizationWindowSeconds: 300 } # each change of the group interrupts its reading for a moment
+    scaleDown: { stabilizationWindowSeconds: 300 } # each rebalance briefly pauses consumption

@@ -1,4 +1,4 @@
-# For Prometheus Operator: scrapes every role.
+# Scrapes every service with Prometheus Operator.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

@@ -1,5 +1,6 @@
-# Pods and not Services: every replica is asked. Labels as in deploy/prometheus/prometheus.yml, so that the alerts and the dashboard fit;
-# the operator adds `namespace`, which the rule for autoscaling needs.
+# Targets pods rather than Services so that every replica is scraped. The labels match
+# deploy/prometheus/prometheus.yml, which the alerts and the dashboard depend on. The operator adds
+# `namespace`, which the autoscaling rule requires.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

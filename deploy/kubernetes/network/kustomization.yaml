@@ -1,5 +1,5 @@
-# Who may reach Ebb's pods, and what they may reach. Needs a network that enforces NetworkPolicies. Ports and namespaces are those of the
-# example: an overlay patches its own in.
+# Ingress and egress rules for Ebb's pods. Requires a network plugin that enforces NetworkPolicies.
+# Ports and namespaces match the example; override them in an overlay.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

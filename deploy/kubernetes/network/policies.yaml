@@ -1,4 +1,4 @@
-# Policies add up. This one shuts everything but names; the kubelet's probes pass all the same.
+# Policies are additive. This one denies everything except DNS. Kubelet probes are unaffected.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -13,7 +13,8 @@ spec:
         - { protocol: UDP, port: 53 }
         - { protocol: TCP, port: 53 }
 ---
-# What everything of Ebb needs: database, Kafka, schema registry and Kafka Connect, by the ports of their pods.
+# Egress for all Ebb pods, by target pod port: the database, Kafka, the schema registry and Kafka
+# Connect.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -31,7 +32,7 @@ spec:
         - { protocol: TCP, port: 8083 }
         - { protocol: TCP, port: 4318 } # traces
 ---
-# Consumers and the compensator call destinations wherever they are, but never the cloud's metadata services.
+# Consumers and the compensator may call any address except cloud metadata services.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -39,21 +40,21 @@ metadata:
 spec:
   podSelector:
     matchLabels: { app.kubernetes.io/name: ebb }
-    matchExpressions: [{ key: ebb/role, operator: In, values: [consumer, compensator] }]
+    matchExpressions: [{ key: ebb/service, operator: In, values: [consumer, compensator] }]
   policyTypes: [Egress]
   egress:
     - to:
         - ipBlock: { cidr: 0.0.0.0/0, except: [169.254.0.0/16] }
         - ipBlock: { cidr: "::/0", except: ["fe80::/10", "fd00:ec2::254/128"] }
 ---
-# Clients of the order API: pods with this label here, or all of a namespace with it.
+# Order API clients: pods with this label in this namespace, or any pod in a namespace that has it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: ebb-clients
 spec:
   podSelector:
-    matchLabels: { app.kubernetes.io/name: ebb, ebb/role: producer }
+    matchLabels: { app.kubernetes.io/name: ebb, ebb/service: producer }
   policyTypes: [Ingress]
   ingress:
     - from:

@@ -1,11 +1,11 @@
-# Kafka Connect with Debezium; Strimzi builds the image and pushes it where `output` says.
+# Kafka Connect with Debezium. Strimzi builds the image and pushes it to `output`.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaConnect
 metadata:
   name: ebb-connect
   annotations: { strimzi.io/use-connector-resources: "true" }
 spec:
-  version: 4.3.1 # the latest that Strimzi 1.2 runs; Debezium 3.7 works on it
+  version: 4.3.1 # the latest version that Strimzi 1.2 supports; compatible with Debezium 3.7
   replicas: 2
   bootstrapServers: kafka-kafka-bootstrap:9092
   groupId: ebb-connect
@@ -18,7 +18,8 @@ spec:
     status.storage.replication.factor: -1
     offset.flush.interval.ms: 5000
     scheduled.rebalance.max.delay.ms: 5000
-    # The connector's references ${env:EBB_CDC_…} are resolved here; the password is nowhere else.
+    # These resolve the connector's ${env:EBB_CDC_…} references, which keeps the password out of its
+    # configuration.
     config.providers: env
     config.providers.env.class: org.apache.kafka.common.config.provider.EnvVarConfigProvider
   build:
@@ -37,7 +38,7 @@ spec:
         - { name: EBB_CDC_PASSWORD, valueFrom: { secretKeyRef: { name: ebb-cdc, key: password } } }
         - { name: EBB_CDC_SSLMODE, valueFrom: { secretKeyRef: { name: ebb-cdc, key: sslmode } } }
 ---
-# Strimzi lets nobody but its operator reach the REST API; ebb monitor has to.
+# Strimzi restricts the REST API to its operator, but `ebb monitor` also needs access.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

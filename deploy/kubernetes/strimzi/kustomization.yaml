@@ -1,4 +1,5 @@
-# Kafka by Strimzi: its topics, and Kafka Connect with Debezium. The connector itself is in the directory below, for after the set-up.
+# Strimzi resources for the topics and for Kafka Connect with Debezium. Apply the connector
+# subdirectory separately, after setup.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

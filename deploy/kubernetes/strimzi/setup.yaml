@@ -1,4 +1,4 @@
-# Strimzi owns the topics and the connector, so the Job makes neither.
+# Strimzi manages the topics and the connector, so the Job creates neither.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -20,7 +20,7 @@ spec:
           env:
             - name: EBB_DSN
               valueFrom: { secretKeyRef: { name: ebb-database, key: owner-dsn } }
-            - name: EBB_BROKERS # no topics
+            - name: EBB_BROKERS # skips topic creation
               value: ""
           resources:
             requests: { cpu: 50m, memory: 64Mi }

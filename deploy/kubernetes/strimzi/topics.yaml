@@ -1,4 +1,5 @@
-# What `ebb migrate` makes, whose place this takes. replicas is not given: the broker's default holds.
+# The topics that `ebb migrate` would otherwise create. replicas is omitted to use the broker's
+# default.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaTopic
 metadata:

@@ -68,15 +68,15 @@ func (d Document) Check(t testing.TB, r *http.Request, body string, w *httptest.
 	require.NoError(t, err)
 	about := r.Method + " " + r.URL.String()
 	path := find(root["paths"].(map[string]any), r.URL.EscapedPath())
-	require.NotEmpty(t, path, "the document does not have %s", about)
+	require.NotEmpty(t, path, "%s is not in the OpenAPI document", about)
 	at := node{root, []string{"paths", path, strings.ToLower(strings.Replace(r.Method, http.MethodHead, http.MethodGet, 1))}}
-	require.NotNil(t, at.value(), "the document does not have %s", about)
+	require.NotNil(t, at.value(), "%s is not in the OpenAPI document", about)
 
 	validate := func(what string, content node, kind, text string) {
 		t.Helper()
 		kind, _, _ = mime.ParseMediaType(kind)
 		schema := content.in("content", kind, "schema")
-		require.NotNil(t, schema.value(), "%s: the document has no %s of type %q", about, what, kind)
+		require.NotNil(t, schema.value(), "%s: undocumented %s of type %q", about, what, kind)
 		if !strings.HasSuffix(kind, "json") {
 			return
 		}
@@ -95,7 +95,7 @@ func (d Document) Check(t testing.TB, r *http.Request, body string, w *httptest.
 	if response.value() == nil {
 		response = at.in("responses", "default")
 	}
-	require.NotNil(t, response.value(), "%s: the document has no response %d", about, w.Code)
+	require.NotNil(t, response.value(), "%s: undocumented response %d", about, w.Code)
 	if w.Body.Len() > 0 {
 		validate("response "+strconv.Itoa(w.Code), response, w.Header().Get("Content-Type"), w.Body.String())
 	}

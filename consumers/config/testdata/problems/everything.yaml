@@ -1,4 +1,4 @@
-# A file with a mistake on nearly every line.
+# A file with an error on nearly every line.
 destination: billing
 on: []
 aftr: [fraudCheck]

@@ -17,7 +17,8 @@ spec:
             - { name: EBB_SCHEMA_FILE, value: /var/lib/ebb/schemas.json }
           volumeMounts:
             - { name: data, mountPath: /var/lib/ebb }
-            # Each key of the Secret is a file too, ${file:secrets/KEY} in a destination file, and a new one needs no new pod.
+            # Each key of the Secret is also mounted as a file, ${file:secrets/KEY} in a destination
+            # file. Updates need no restart.
             - { name: secrets, mountPath: /etc/ebb/secrets, readOnly: true }
       volumes:
         - name: data

@@ -7,8 +7,8 @@ spec:
     spec:
       serviceAccountName: ebb
       automountServiceAccountToken: false
-      enableServiceLinks: false # their variables would begin with EBB_ too
-      # 10 s for calls in flight (EBB_GRACE), and as long again to write results down and to leave the consumer group.
+      enableServiceLinks: false # service link variables would also start with EBB_
+      # 10s for in-flight calls (EBB_GRACE), plus 10s to store results and leave the consumer group.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
@@ -16,7 +16,7 @@ spec:
         runAsGroup: 65532
         fsGroup: 65532
         seccompProfile: { type: RuntimeDefault }
-      # Replicas of one release apart, by zone and then by node, where there is room.
+      # Spread the replicas of a release across zones, then nodes, where possible.
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -39,11 +39,11 @@ spec:
             - { name: EBB_OPS, value: "0.0.0.0:8081" }
           ports:
             - { name: ops, containerPort: 8081 }
-          startupProbe: # up to two minutes, for a database or a broker that is slow to come
+          startupProbe: # allows two minutes for a slow database or broker
             httpGet: { path: /healthz, port: ops }
             periodSeconds: 2
             failureThreshold: 60
-          livenessProbe: # the process alone: a restart mends no outage around it
+          livenessProbe: # checks only the process; a restart cannot fix an external outage
             httpGet: { path: /healthz, port: ops }
             periodSeconds: 10
             timeoutSeconds: 5

@@ -1,4 +1,5 @@
-# An example to copy: your image, your addresses, autoscaling, Kafka by Strimzi, Prometheus Operator, and a network that is shut.
+# An example overlay with a custom image and addresses, autoscaling, Strimzi, Prometheus Operator
+# and default-deny network policies.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: ebb
@@ -25,4 +26,4 @@ configMapGenerator:
     behavior: merge
     literals:
       - BILLING_URL=https://billing.internal.example.com
-      - EBB_ALLOW_PRIVATE=10.0.0.0/8 # destinations in this network
+      - EBB_ALLOW_PRIVATE=10.0.0.0/8 # allow destinations in this private range

@@ -1,4 +1,5 @@
-# An example without operators: Kafka and Kafka Connect are somewhere, the set-up Job makes topics and connector, CPU says how many.
+# An example overlay without operators. Kafka and Kafka Connect are external, the setup Job creates
+# the topics and the connector, and autoscaling uses CPU.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: ebb

@@ -1,4 +1,4 @@
-# debezium/connector.json, option for option; the test of the manifests compares the two.
+# Mirrors debezium/connector.json. The manifest test checks that they match.
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaConnector
 metadata:
@@ -7,7 +7,7 @@ metadata:
 spec:
   class: io.debezium.connector.postgresql.PostgresConnector
   tasksMax: 1
-  autoRestart: { enabled: false } # `ebb monitor` does it
+  autoRestart: { enabled: false } # `ebb monitor` handles restarts
   config:
     binary.handling.mode: "bytes"
     database.dbname: "${env:EBB_CDC_DATABASE}"

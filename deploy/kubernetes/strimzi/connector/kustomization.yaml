@@ -1,4 +1,5 @@
-# The connector: apply it when the set-up Job has completed. Before that there is no publication, and a slot made without it cannot be read.
+# Apply the connector after the setup Job has completed. A slot created before the publication
+# cannot be read.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: ebb

@@ -1,33 +1,8 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
-	"net/http"
-
 	"github.com/ebbline/ebb/saga/inbox"
 )
-
-// problem describes why a write is rejected with 503.
-type problem struct{ kind, title, detail string }
-
-// changesOnceOpen rejects writes with the given problem until check returns nil. Reads are always
-// served.
-func changesOnceOpen(next http.Handler, check func(context.Context) error, why problem) http.Handler {
-	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodGet || r.Method == http.MethodHead || check(r.Context()) == nil {
-			next.ServeHTTP(rw, r)
-			return
-		}
-		rw.Header().Set("Content-Type", "application/problem+json")
-		rw.Header().Set("Retry-After", "1")
-		rw.WriteHeader(http.StatusServiceUnavailable)
-		_ = json.NewEncoder(rw).Encode(map[string]any{
-			"type": "urn:ebb:problem:" + why.kind, "title": why.title, "status": http.StatusServiceUnavailable,
-			"detail": why.detail, "instance": r.URL.Path,
-		})
-	})
-}
 
 // publishing holds the flags for services that publish events.
 type publishing struct {
@@ -52,10 +27,4 @@ type recordFlags struct {
 
 func (f recordFlags) envelope() inbox.Envelope {
 	return inbox.Envelope{ID: f.HeaderID, Type: f.HeaderType, EventType: f.EventType, Version: f.HeaderVersion, Time: f.HeaderTime, TraceParent: f.HeaderTrace}
-}
-
-// requireSchemas rejects writes until check reports that the schema IDs are known.
-func requireSchemas(next http.Handler, check func(context.Context) error) http.Handler {
-	return changesOnceOpen(next, check, problem{"schemas-unknown", "The schema registry is not available",
-		"the ids of the event schemas are not known yet, so that nothing can be changed and nothing was; try again"})
 }

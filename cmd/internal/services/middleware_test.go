@@ -1,4 +1,4 @@
-package main
+package services
 
 import (
 	"context"
@@ -8,15 +8,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/ebbline/ebb/saga/inbox"
 )
-
-func TestRecordFlags(t *testing.T) {
-	t.Parallel()
-	f := recordFlags{HeaderID: "a", HeaderType: "b", HeaderVersion: "c", HeaderTime: "d", HeaderTrace: "e", EventType: "f"}
-	require.Equal(t, inbox.Envelope{ID: "a", Type: "b", Version: "c", Time: "d", TraceParent: "e", EventType: "f"}, f.envelope())
-}
 
 func TestRequireSchemas(t *testing.T) {
 	t.Parallel()

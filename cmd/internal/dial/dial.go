@@ -1,0 +1,141 @@
+// Package dial opens connections for one-shot commands. Unlike services, which wait for unreachable
+// servers, these commands fail fast with an error that names the source of the address.
+package dial
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/debezium/connector"
+	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/kafka/auth"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// Timeout is how long a one-shot command waits for the database or the registry. It must cover one
+// registry request per event type, which can be slow on a busy machine. A refused connection fails
+// sooner.
+const Timeout = 30 * time.Second
+
+// Dialer opens connections for one-shot commands.
+type Dialer struct {
+	service.Config
+	// These hints name the source of each address. They are appended to connection errors.
+	PostgresHint, KafkaHint, RegistryHint string
+}
+
+// Reader holds the connections for commands that do not publish events.
+type Reader struct {
+	Pool  *pgxpool.Pool
+	Store *sagastore.Store
+	Kafka *kgo.Client // nil unless the command also queries Kafka
+}
+
+// Reader opens the saga store for a command that publishes no events and so needs no registry.
+func (d Dialer) Reader(ctx context.Context) (*Reader, error) {
+	pool, err := d.Pool(ctx, 2)
+	if err != nil {
+		return nil, err
+	}
+	keyring, err := keyring.Load(os.LookupEnv, os.ReadFile)
+	if err != nil {
+		pool.Close()
+		return nil, cmderr.Usage(err)
+	}
+	store, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: NoEncoder{}, Keyring: keyring, Logger: d.Logger})
+	if err != nil {
+		pool.Close()
+		return nil, err
+	}
+	return &Reader{Pool: pool, Store: store}, nil
+}
+
+// Close closes the connections.
+func (r *Reader) Close() {
+	r.Pool.Close()
+	if r.Kafka != nil {
+		r.Kafka.Close()
+	}
+}
+
+// Pool opens a pool and checks the connection.
+func (d Dialer) Pool(ctx context.Context, conns int32) (*pgxpool.Pool, error) {
+	cfg, err := d.PoolConfig(conns)
+	if err != nil {
+		return nil, err
+	}
+	bounded, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	pool, err := pgxpool.NewWithConfig(bounded, cfg)
+	if err == nil {
+		if err = pool.Ping(bounded); err == nil {
+			return pool, nil
+		}
+		pool.Close()
+	}
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	return nil, cmderr.Unreachable(fmt.Errorf("%w%s", auth.ExplainPostgres(err), d.PostgresHint))
+}
+
+// NoEncoder is a stub encoder for commands that do not publish events.
+type NoEncoder struct{}
+
+// Encode always returns an error.
+func (NoEncoder) Encode(context.Context, schemas.Event) ([]byte, error) {
+	return nil, errors.New("this command cannot publish events")
+}
+
+// Session opens a session and loads the schemas. It fails if the database or the registry is
+// unavailable.
+func (d Dialer) Session(ctx context.Context, conns int32) (*service.Session, error) {
+	pool, err := d.Pool(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	pool.Close()
+	s, err := service.Open(ctx, d.Config, conns)
+	if err != nil {
+		return nil, err
+	}
+	bounded, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	if err := s.Registry.Warm(bounded); err != nil {
+		s.Close()
+		return nil, d.RegistryError(err)
+	}
+	return s, nil
+}
+
+// RegistryError wraps err with a hint if it indicates that the schema registry is unavailable.
+func (d Dialer) RegistryError(err error) error {
+	unavailable, ok := errors.AsType[*schemas.UnavailableError](err)
+	switch {
+	case ok && unavailable.Status != 0: // the registry responded
+		return cmderr.Unreachable(fmt.Errorf("%w%s", err, d.RegistryHint))
+	case ok, errors.Is(err, context.DeadlineExceeded):
+		return cmderr.Unreachable(fmt.Errorf("%w%s", &auth.UnreachableError{Server: "the schema registry", Err: err}, d.RegistryHint))
+	}
+	return err
+}
+
+// KafkaError wraps err with a hint if it indicates that Kafka is unreachable.
+func (d Dialer) KafkaError(err error) error {
+	unreachable := cmderr.Is[*net.OpError](err) || errors.Is(err, context.DeadlineExceeded)
+	if !unreachable || cmderr.Is[*pgconn.ConnectError](err) || cmderr.Is[*schemas.UnavailableError](err) || cmderr.Is[*connector.UnreachableError](err) {
+		return err
+	}
+	return cmderr.Unreachable(fmt.Errorf("%w%s", &auth.UnreachableError{Server: "Kafka", Err: err}, d.KafkaHint))
+}

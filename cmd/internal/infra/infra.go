@@ -1,0 +1,194 @@
+// Package infra runs the embedded database, broker and schema registry in one data directory.
+package infra
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/ebbline/ebb/cmd/internal/setup"
+	"github.com/ebbline/ebb/embedded/kafkaserver"
+	"github.com/ebbline/ebb/embedded/pgserver"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/internal/runfile"
+	"github.com/ebbline/ebb/ops/recovery"
+	"github.com/ebbline/ebb/ops/republish"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// Database is the name of the embedded database.
+const Database = "ebb"
+
+const stopTimeout = 20 * time.Second
+
+// Config configures the embedded servers.
+type Config struct {
+	Dir      string // data directory
+	Postgres string // DSN of an existing server; if empty, an embedded one is started
+	Slot     string // replication slot name
+	Sync     bool   // fsync every commit
+	Fresh    bool   // delete existing data first
+	Logger   *slog.Logger
+	// OnFetch is called before PostgreSQL is downloaded.
+	OnFetch func(version string)
+}
+
+// Servers holds the running embedded servers.
+type Servers struct {
+	// RunFile holds the servers' addresses. The caller adds its own and writes the file.
+	RunFile runfile.File
+
+	server   *pgserver.Server
+	broker   *kafkaserver.Broker
+	registry *kafkaserver.Registry
+}
+
+// Start starts and migrates the database, broker and registry. The data directory must be
+// locked. On failure, it stops any servers that it started.
+func Start(ctx context.Context, cfg Config, partitions int32) (*Servers, error) {
+	s := new(Servers)
+	err := s.start(ctx, cfg)
+	if err == nil {
+		err = s.setUp(ctx, cfg, partitions)
+	}
+	if err != nil {
+		err = errors.Join(err, s.Stop(ctx))
+	}
+	return s, err
+}
+
+// Reopen starts the servers on existing data without migrating it, and locks the data directory
+// until stop is called.
+func Reopen(ctx context.Context, cfg Config) (addrs runfile.File, stop func(), err error) {
+	lock, err := Lock(cfg.Dir)
+	if err != nil {
+		return addrs, nil, err
+	}
+	s := new(Servers)
+	if err := s.start(ctx, cfg); err != nil {
+		_ = s.Stop(ctx)
+		_ = lock.Close()
+		return addrs, nil, err
+	}
+	return s.RunFile, func() {
+		if err := s.Stop(ctx); err != nil {
+			cfg.Logger.Warn("failed to stop embedded servers", "error", err)
+		}
+		_ = lock.Close()
+	}, nil
+}
+
+// start starts the servers.
+func (s *Servers) start(ctx context.Context, cfg Config) (err error) {
+	if cfg.Fresh {
+		if err := reset(cfg.Dir); err != nil {
+			return fmt.Errorf("--fresh: %w", err)
+		}
+	}
+	if s.RunFile.DSN, err = s.startPostgres(ctx, cfg); err != nil {
+		return err
+	}
+	if s.broker, err = kafkaserver.StartBroker(kafkaserver.BrokerConfig{
+		DataDir: filepath.Join(cfg.Dir, "kafka"), Sync: cfg.Sync, Logger: cfg.Logger,
+		Resent: func(topic string) bool { return strings.HasPrefix(topic, schemas.TopicPrefix) }, // the relay resends these
+	}); err != nil {
+		return err
+	}
+	s.registry, err = kafkaserver.StartRegistry(kafkaserver.RegistryConfig{
+		Path: filepath.Join(cfg.Dir, "registry.jsonl"), Logger: cfg.Logger,
+	})
+	if err != nil {
+		return err
+	}
+	s.RunFile.PID, s.RunFile.Brokers, s.RunFile.Registry, s.RunFile.Slot = os.Getpid(), []string{s.broker.Addr()}, []string{s.registry.URL()}, cfg.Slot
+	return nil
+}
+
+// setUp creates the tables, slot, topics and schemas if they do not exist.
+func (s *Servers) setUp(ctx context.Context, cfg Config, partitions int32) error {
+	if _, err := setup.Migrate(ctx, s.RunFile.DSN, cfg.Slot); errors.Is(err, setup.ErrOldData) && s.server != nil {
+		return fmt.Errorf("%w: run `%s --fresh` to delete it", setup.ErrOldData, strings.Join(os.Args, " "))
+	} else if err != nil {
+		return err
+	}
+	if _, err := republish.EnsureTopics(ctx, s.RunFile.DSN, s.RunFile.Brokers, setup.Topics(partitions, 1)); err != nil {
+		return err
+	}
+	if err := recovery.Rewind(ctx, s.RunFile.DSN, s.RunFile.Brokers, cfg.Sync, cfg.Logger); err != nil {
+		return err
+	}
+	client, err := schemas.NewClient(schemas.ClientConfig{URLs: s.RunFile.Registry, Logger: cfg.Logger})
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	_, err = client.Register(ctx)
+	return err
+}
+
+func (s *Servers) startPostgres(ctx context.Context, cfg Config) (string, error) {
+	if cfg.Postgres != "" {
+		return cfg.Postgres, nil
+	}
+	server, err := pgserver.Start(ctx, pgserver.Config{
+		DataDir: filepath.Join(cfg.Dir, "postgres"), Sync: cfg.Sync, Fresh: cfg.Fresh, Logger: cfg.Logger,
+		OnFetch: cfg.OnFetch,
+	})
+	if err != nil {
+		return "", err
+	}
+	s.server, s.RunFile.Postgres = server, server.DataDir()
+	conn, err := pgsession.Connect(ctx, server.DSN("postgres"), "ebb-infra")
+	if err != nil {
+		return "", fmt.Errorf("connect to the embedded database: %w", err)
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	var exists bool
+	if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_database WHERE datname = $1)", Database).Scan(&exists); err != nil {
+		return "", err
+	}
+	if !exists {
+		if _, err := conn.Exec(ctx, "CREATE DATABASE "+Database); err != nil {
+			return "", fmt.Errorf("create the embedded database: %w", err)
+		}
+	}
+	return server.DSN(Database), nil
+}
+
+// Watch stops g if the embedded PostgreSQL server exits.
+func (s *Servers) Watch(g *lifecycle.Group) {
+	if s.server == nil {
+		return
+	}
+	g.Add("postgres", func(ctx context.Context) error {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.server.Done():
+			return fmt.Errorf("embedded server exited: %w", s.server.Err())
+		}
+	})
+}
+
+// Stop stops the servers in reverse start order.
+func (s *Servers) Stop(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	defer cancel()
+	var errs []error
+	if s.registry != nil {
+		errs = append(errs, s.registry.Close())
+	}
+	if s.broker != nil {
+		errs = append(errs, s.broker.Close())
+	}
+	if s.server != nil {
+		errs = append(errs, s.server.Stop(ctx))
+	}
+	return errors.Join(errs...)
+}

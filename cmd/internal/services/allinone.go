@@ -1,0 +1,142 @@
+package services
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/ebbline/ebb/cmd/internal/infra"
+	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/host"
+	"github.com/ebbline/ebb/consumers/worker"
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/service"
+)
+
+// Listeners holds the listeners of an [AllInOne]. Simulator and Pprof may be nil.
+type Listeners struct{ API, Ops, Simulator, Pprof net.Listener }
+
+// Close closes the open listeners.
+func (l Listeners) Close() {
+	for _, ln := range []net.Listener{l.API, l.Ops, l.Simulator, l.Pprof} {
+		if ln != nil {
+			_ = ln.Close()
+		}
+	}
+}
+
+// AllInOne runs every service in one process on the embedded servers.
+type AllInOne struct {
+	Conn      service.Config
+	Servers   *infra.Servers
+	Listeners Listeners
+	Gate      *signin.Gate
+	Hosts     []string      // additional hostnames that the HTTP servers accept
+	Grace     time.Duration // shutdown grace period
+	Batch     int           // maximum claims or results per transaction
+
+	Destinations []*config.Spec // registered at startup
+	Dir          string         // directory to watch for destination files
+	Envelope     inbox.Envelope
+	Retention    retention.Config
+	Simulator    simulator.Config // ignored if Listeners.Simulator is nil
+}
+
+// Run verifies the database, registers the destinations and assembles the services. It then calls
+// run, which may add further actors and must run the group.
+func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecycle.Group, *lifecycle.Ops) error) error {
+	if err := s.Admit(ctx); err != nil {
+		return err
+	}
+	if err := applyAll(ctx, s, a.Destinations, a.Conn.Logger); err != nil {
+		return err
+	}
+	var g lifecycle.Group
+	ops, mux := lifecycle.NewOps(), http.NewServeMux()
+	service.AddIdentityCheck(&g, ops, s.Guard)
+	ops.Check("postgres", s.Writable)
+	a.Servers.Watch(&g)
+	if a.Listeners.Simulator != nil {
+		sim, err := simulator.Open(a.Simulator)
+		if err != nil {
+			return err
+		}
+		defer sim.Close()
+		ops.Check("simulator", func(context.Context) error { return sim.Err() })
+		// The simulator outlives the services that call it, so that in-flight calls get a response.
+		stopSimulator := background(ctx, a.Conn.Logger, "simulator", func(ctx context.Context) error {
+			return lifecycle.Serve(ctx, a.Listeners.Simulator, sim.Handler(), time.Second, a.Hosts...)
+		})
+		defer stopSimulator()
+	}
+	if err := a.addServices(&g, ops, mux, s); err != nil {
+		return err
+	}
+	if err := AddTraces(&g, a.Conn, s.Pool, s.Kafka); err != nil {
+		return err
+	}
+	g.Add("http", func(ctx context.Context) error {
+		return lifecycle.Serve(ctx, a.Listeners.API, PublicHandler(s, a.Gate, ops, mux), a.Grace, a.Hosts...)
+	})
+	g.Add("ops", func(ctx context.Context) error {
+		return lifecycle.Serve(ctx, a.Listeners.Ops, ops.Handler(), a.Grace, a.Hosts...)
+	})
+	if a.Listeners.Pprof != nil {
+		g.Add("pprof", func(ctx context.Context) error {
+			return lifecycle.Serve(ctx, a.Listeners.Pprof, profiles(), time.Second)
+		})
+	}
+	return run(&g, ops)
+}
+
+func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session) error {
+	addrs, log := a.Servers.RunFile, a.Conn.Logger
+	orders, err := AddProducer(g, ops, mux, s, log)
+	if err != nil {
+		return err
+	}
+	if err := AddConsole(mux, s, orders, ConsoleConfig{Slot: addrs.Slot, Simulator: addrs.Simulator, Envelope: a.Envelope}, log); err != nil {
+		return err
+	}
+	if err := AddRelay(g, ops, addrs.DSN, addrs.Slot, s.Kafka, s.Guard, log); err != nil {
+		return err
+	}
+	AddMonitor(g, ops, s.Store, s.Pool, s.Kafka, addrs.Slot, log)
+	if err := AddRetention(g, s.Store, a.Retention, log); err != nil {
+		return err
+	}
+	p := host.NewProcess(g, s, worker.ProcessConfig{Worker: "up", Batch: a.Batch, Grace: a.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: log})
+	addresses := lookup(addrs.Simulator)
+	if err := AddCompensator(g, ops, s, p, addresses, log); err != nil {
+		return err
+	}
+	host.Add(g, ops, s, p, host.Config{Dir: a.Dir, Worker: "up", Lookup: addresses, Envelope: a.Envelope}, log)
+	g.Add("wake-ups", func(ctx context.Context) error {
+		s.Store.Listen(ctx)
+		return nil
+	})
+	return nil
+}
+
+// background calls run in a goroutine outside the group. The returned function cancels it and waits
+// for it to exit.
+func background(ctx context.Context, log *slog.Logger, name string, run func(ctx context.Context) error) (stop func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if err := run(ctx); err != nil && ctx.Err() == nil {
+			log.Error("component failed", "component", name, "error", err)
+		}
+	}()
+	return func() {
+		cancel()
+		<-done
+	}
+}

@@ -1,0 +1,67 @@
+package services
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/console"
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/inspect"
+	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// ConsoleConfig configures the console.
+type ConsoleConfig struct {
+	Slot      string
+	Simulator string // simulator URL; empty if there is none
+	Envelope  inbox.Envelope
+}
+
+// AddConsole registers the console as the catch-all handler on mux.
+func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, opts ConsoleConfig, log *slog.Logger) error {
+	client, err := s.Kafka.Client()
+	if err != nil {
+		return err
+	}
+	s.OnClose(client.Close)
+	cfg := console.Config{
+		StatusConfig: inspect.StatusConfig{Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client},
+		Orders:       orders, CurrencyScale: schemas.CurrencyScale, Learn: TopicScanner(s, opts.Envelope, log), Envelope: opts.Envelope, Outcome: OutcomeHandler(s, orders), Logger: log,
+	}
+	cfg.Identity = func(context.Context) error { return s.Guard.Verified() }
+	if opts.Simulator != "" {
+		cfg.Simulator = simulator.NewClient(opts.Simulator, &http.Client{Timeout: 10 * time.Second})
+	}
+	c, err := console.New(cfg)
+	if err != nil {
+		return err
+	}
+	mux.Handle("/", guarded(s, c))
+	return nil
+}
+
+// TopicScanner returns a function that reads the topic for events that had no destination.
+func TopicScanner(s *service.Session, envelope inbox.Envelope, log *slog.Logger) bulk.Learn {
+	return func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
+		client, err := kafkaclient.New(s.Kafka.Brokers, s.Kafka.Options, kgo.ClientID("ebb-replay"), kgo.KeepControlRecords())
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		n, err := bulk.Topic{Client: client, Envelope: envelope, Decoder: s.Codec, Store: s.Store}.Learn(ctx, v, from, until)
+		if n > 0 {
+			log.InfoContext(ctx, "read unrouted events from the topic", "events", n)
+		}
+		return err
+	}
+}

@@ -1,0 +1,95 @@
+package services
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/ebbline/ebb/consumers"
+	"github.com/ebbline/ebb/consumers/config"
+	"github.com/ebbline/ebb/consumers/destinations"
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
+)
+
+// LoadDestinations loads the destination files in dir. If the default directory does not exist, it
+// uses the embedded files so that the binary runs anywhere.
+func LoadDestinations(dir string) ([]*config.Spec, error) {
+	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && strings.HasSuffix(filepath.ToSlash(dir), "consumers") {
+		return shippedDestinations()
+	}
+	return config.LoadDir(dir)
+}
+
+// shippedDestinations parses the embedded destination files.
+func shippedDestinations() ([]*config.Spec, error) {
+	names, err := fs.Glob(consumers.Files, "*.yaml")
+	if err != nil {
+		return nil, err
+	}
+	var set []*config.Spec
+	var problems []error
+	for _, name := range names {
+		text, err := consumers.Files.ReadFile(name)
+		if err != nil {
+			return nil, err
+		}
+		s, err := config.Parse(name, text)
+		problems = append(problems, err)
+		set = append(set, s)
+	}
+	if err := errors.Join(problems...); err != nil {
+		return nil, err
+	}
+	return set, config.CheckSet(set)
+}
+
+// applyAll replaces the registered destinations with set.
+func applyAll(ctx context.Context, s *service.Session, set []*config.Spec, log *slog.Logger) error {
+	for _, file := range set {
+		for _, w := range destinations.Warnings(file) {
+			log.Warn("destination file has a warning", "warning", w.String())
+		}
+	}
+	registered, err := s.Store.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	if destinations.Ambiguous(set, registered) {
+		return nil // consumers skip and report the file, as with `ebb consumer`
+	}
+	changes, err := destinations.Apply(ctx, s.Store, set, sagastore.Replace)
+	if err != nil {
+		return err
+	}
+	for _, ch := range changes {
+		if ch.Action != sagastore.Unchanged {
+			log.Info("destination applied", "name", ch.Name, "change", string(ch.Action), "version", ch.Version)
+		}
+	}
+	return nil
+}
+
+// lookup is like config.OSLookup, but the URLs of the bundled destinations default to the
+// simulator. Other destinations get no default because the simulator responds to unknown calls with
+// 404, which would reject an order or count as a successful undo.
+func lookup(simulated string) config.Lookup {
+	ours := map[string]bool{}
+	for _, name := range simulator.Destinations() {
+		ours[strings.ToUpper(name)+"_URL"] = true
+	}
+	out := config.OSLookup()
+	env := out.Env
+	out.Env = func(name string) (string, bool) {
+		if v, ok := env(name); ok || simulated == "" || !ours[name] {
+			return v, ok
+		}
+		return simulated, true
+	}
+	return out
+}

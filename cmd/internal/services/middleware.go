@@ -1,0 +1,70 @@
+package services
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+
+	"github.com/ebbline/ebb/console/signin"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/saga/service"
+)
+
+// PublicHandler returns the client-facing handler. It serves health checks without authentication,
+// and h to authenticated users.
+func PublicHandler(s *service.Session, g *signin.Gate, ops *lifecycle.Ops, h http.Handler) http.Handler {
+	g.Revocations = signin.PostgresRevocations{Pool: s.Pool}
+	mux := http.NewServeMux()
+	ops.Status(mux)
+	mux.Handle("/", g.Handler(h))
+	return mux
+}
+
+// orderUser returns the name of the user making an order API request, or an error if the user is
+// not authorized.
+func orderUser(r *http.Request) (string, error) {
+	least := signin.Operator
+	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+		least = signin.Viewer
+	}
+	u := signin.UserOf(r.Context())
+	if u.Anyone {
+		return "", nil
+	}
+	return u.Name, signin.Require(r.Context(), least)
+}
+
+// guarded rejects writes with 503 until the database identity is verified and the schemas are
+// loaded.
+func guarded(s *service.Session, next http.Handler) http.Handler {
+	admitted := func(context.Context) error { return s.Guard.Verified() }
+	return changesOnceOpen(requireSchemas(next, s.Schemas.Check), admitted, problem{"database-not-admitted", "Database verification in progress",
+		"the database identity has not been verified yet; nothing was changed, so retry the request"})
+}
+
+// requireSchemas rejects writes until check reports that the schema IDs are known.
+func requireSchemas(next http.Handler, check func(context.Context) error) http.Handler {
+	return changesOnceOpen(next, check, problem{"schemas-unknown", "Schema registry unavailable",
+		"event schemas have not been loaded yet; nothing was changed, so retry the request"})
+}
+
+// problem describes why a write is rejected with 503.
+type problem struct{ kind, title, detail string }
+
+// changesOnceOpen rejects writes with the given problem until check returns nil. Reads are always
+// served.
+func changesOnceOpen(next http.Handler, check func(context.Context) error, why problem) http.Handler {
+	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet || r.Method == http.MethodHead || check(r.Context()) == nil {
+			next.ServeHTTP(rw, r)
+			return
+		}
+		rw.Header().Set("Content-Type", "application/problem+json")
+		rw.Header().Set("Retry-After", "1")
+		rw.WriteHeader(http.StatusServiceUnavailable)
+		_ = json.NewEncoder(rw).Encode(map[string]any{
+			"type": "urn:ebb:problem:" + why.kind, "title": why.title, "status": http.StatusServiceUnavailable,
+			"detail": why.detail, "instance": r.URL.Path,
+		})
+	})
+}

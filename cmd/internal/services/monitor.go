@@ -1,0 +1,134 @@
+package services
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/ebbline/ebb/cmd/internal/cmderr"
+	"github.com/ebbline/ebb/consumers/destinations"
+	"github.com/ebbline/ebb/debezium/monitor"
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/internal/tracecontext"
+	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/ops/health"
+	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/ops/traces"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/saga/service"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// AddMonitor adds the replication slot and destination backlog monitors and registers their
+// metrics.
+func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, store *sagastore.Store, pool *pgxpool.Pool, at service.Kafka, slot string, log *slog.Logger) {
+	w := monitor.New(monitor.Config{Pool: pool, Slot: slot, Registerer: ops.Registry, Logger: log})
+	ops.Registry.MustRegister(destinations.Backlog{Store: store, Brokers: at.Brokers, KafkaOptions: at.Options})
+	ops.Check("slot", func(context.Context) error { return w.Healthy() })
+	g.Add("slot", w.Run)
+}
+
+// AddCanary adds the canary, which checks that events travel from the outbox to Kafka.
+func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, at service.Kafka, log *slog.Logger) error {
+	canary, err := monitor.NewCanary(monitor.CanaryConfig{
+		Pool: pool, Table: sagastore.Outbox, Brokers: at.Brokers, KafkaOptions: at.Options, Registerer: ops.Registry, Logger: log,
+	})
+	if err != nil {
+		return err
+	}
+	ops.Check("canary", func(context.Context) error { return canary.Healthy() })
+	topic := topics.Spec{Name: monitor.CanaryTopic, Partitions: 1, Configs: map[string]string{"retention.ms": "86400000", "cleanup.policy": "delete"}}
+	g.Add("canary", func(ctx context.Context) error {
+		var failure logonce.Failure
+		for {
+			_, err := topics.Ensure(ctx, at.Brokers, []topics.Spec{topic}, at.Options...)
+			failure.Observe(ctx, log, err, "failed to create canary topic", "topic", topic.Name)
+			if err == nil {
+				return canary.Run(ctx)
+			}
+			if !sleep.For(ctx, 5*time.Second) {
+				return nil
+			}
+		}
+	})
+	return nil
+}
+
+// TrackLag returns an actor that records consumer lag for `ebb status`. A tracker that fails makes
+// the service not ready, because stalls would go unreported.
+func TrackLag(ops *lifecycle.Ops, pool *pgxpool.Pool, at service.Kafka) func(ctx context.Context) error {
+	tracker := &health.LagTracker{Pool: pool}
+	ops.Check("lag tracking", func(context.Context) error { return tracker.Err() })
+	return func(ctx context.Context) (err error) {
+		if tracker.Kafka, err = at.Client(); err != nil {
+			return err
+		}
+		defer tracker.Kafka.Close()
+		return tracker.Run(ctx)
+	}
+}
+
+// AddRetention adds an hourly task that creates partitions for the upcoming days and deletes
+// expired data.
+func AddRetention(g *lifecycle.Group, store *sagastore.Store, cfg retention.Config, log *slog.Logger) error {
+	old, err := retention.New(cfg)
+	if err != nil {
+		return cmderr.Usage(err)
+	}
+	g.Add("retention", func(ctx context.Context) error {
+		every(ctx, time.Hour, func() {
+			if err := store.Maintain(ctx); err != nil && ctx.Err() == nil {
+				log.WarnContext(ctx, "failed to create upcoming partitions", "error", err)
+			}
+			if _, err := old.Run(ctx); err != nil && ctx.Err() == nil {
+				log.WarnContext(ctx, "failed to delete expired data", "error", err)
+			}
+		})
+		return nil
+	})
+	return nil
+}
+
+// TracingEnabled reports whether traces are exported.
+func TracingEnabled() bool { return tracecontext.Collector(os.Getenv) != "" }
+
+// AddTraces adds a trace exporter for finished sagas if a collector is configured.
+func AddTraces(g *lifecycle.Group, conn service.Config, pool *pgxpool.Pool, at service.Kafka) error {
+	collector, err := traces.NewCollector(os.Getenv)
+	if err != nil {
+		return cmderr.Usage(err)
+	}
+	if collector == nil {
+		return nil
+	}
+	registry, err := conn.RegistryClient()
+	if err != nil {
+		return err
+	}
+	g.Add("traces", func(ctx context.Context) error {
+		defer registry.Close()
+		return traces.Run(ctx, traces.Config{
+			Collector: collector, Pool: pool, Decoder: schemas.NewCodec(registry), Brokers: at.Brokers, Options: at.Options, Logger: conn.Logger,
+		})
+	})
+	return nil
+}
+
+// every calls f immediately and then at interval d until ctx is canceled.
+func every(ctx context.Context, d time.Duration, f func()) {
+	tick := time.NewTicker(d)
+	defer tick.Stop()
+	for {
+		f()
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+}

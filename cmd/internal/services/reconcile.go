@@ -1,0 +1,41 @@
+package services
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/ops/reconcile"
+)
+
+// Reconciler returns an actor that calls compare at the given interval. It exports the number of
+// lost rows and fails the readiness check while comparisons fail.
+func Reconciler(ops *lifecycle.Ops, interval time.Duration, compare func(context.Context) (*reconcile.Report, error), log *slog.Logger) func(context.Context) error {
+	missing := prometheus.NewGauge(prometheus.GaugeOpts{Name: "ebb_reconcile_missing", Help: "Number of committed outbox rows in the comparison window that are missing from Kafka."})
+	ops.Registry.MustRegister(missing)
+	var failure atomic.Pointer[error] // error from the latest comparison
+	failure.Store(new(error))
+	ops.Check("comparison", func(context.Context) error { return *failure.Load() })
+	return func(ctx context.Context) error {
+		every(ctx, interval, func() {
+			report, err := compare(ctx)
+			failure.Store(&err)
+			switch {
+			case ctx.Err() != nil:
+			case err != nil:
+				log.WarnContext(ctx, "failed to compare outboxes with Kafka", "error", err)
+			default:
+				n := report.Lost()
+				missing.Set(float64(n))
+				if n > 0 {
+					log.ErrorContext(ctx, "outbox rows are missing from Kafka; run ebb reconcile to list them", "missing", n, "rows", report.Rows, "first", report.Missing[0].ID)
+				}
+			}
+		})
+		return nil
+	}
+}

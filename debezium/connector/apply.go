@@ -1,0 +1,78 @@
+package connector
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ebbline/ebb/internal/sleep"
+)
+
+// ApplyOptions configures [Apply].
+type ApplyOptions struct {
+	DryRun  bool // report the changes without making them
+	Stopped bool // create a new connector in the STOPPED state
+}
+
+// Applied is the result of [Apply].
+type Applied struct {
+	Name    string   `json:"name"`
+	Action  string   `json:"action"` // created, changed or unchanged, also with --dry-run
+	DryRun  bool     `json:"dryRun,omitempty"`
+	Changes []Change `json:"changes"`
+	State   State    `json:"state,omitempty"`
+}
+
+// Apply creates the connector, or updates it if its configuration differs from config.
+func Apply(ctx context.Context, client *Client, name string, config map[string]string, opts ApplyOptions) (Applied, error) {
+	done := Applied{Name: name, Action: "unchanged", DryRun: opts.DryRun, Changes: []Change{}}
+	have, err := client.Config(ctx, name)
+	_, unknown := errors.AsType[*UnknownError](err)
+	if err != nil && !unknown {
+		return done, err
+	}
+	changes := Diff(have, config)
+	if len(changes) == 0 { // skip validation, which fails while the worker has a stale database address
+		return done, nil
+	}
+	if err := client.Validate(ctx, name, config); err != nil {
+		return done, err
+	}
+	done.Changes, done.Action = changes, "changed"
+	if unknown {
+		done.Action = "created"
+	}
+	if opts.DryRun {
+		return done, nil
+	}
+	if unknown && opts.Stopped {
+		return done, client.CreateStopped(ctx, name, config)
+	}
+	_, err = client.Put(ctx, name, config)
+	return done, err
+}
+
+// AwaitRunning waits until the connector and its tasks are running. It returns an error as soon as
+// a task fails. A paused task counts as running.
+func AwaitRunning(ctx context.Context, client *Client, name string, timeout time.Duration) (Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for {
+		status, err := client.Status(ctx, name)
+		_, unknown := errors.AsType[*UnknownError](err)
+		switch {
+		case unknown: // a newly created connector may not be visible yet
+		case err != nil:
+			return status, err
+		case status.Runs(), status.Halted():
+			return status, nil
+		case status.Failure() != "":
+			return status, &FailedError{Name: name, Cause: Cause(status.Failure())}
+		}
+		if !sleep.For(ctx, 200*time.Millisecond) {
+			return status, fmt.Errorf("connector %s is not running after %s (state: %s); see `ebb doctor`", name, timeout, cmp.Or(string(status.Says()), "-"))
+		}
+	}
+}
