@@ -77,7 +77,7 @@ failure-matrix: ## Fail each stack component under load and record order outcome
 E2E_PACKAGES := ./test/e2e ./producer/outcome ./embedded/kafkaserver ./consumers/worker ./cmd/ebb ./debezium/relay \
                 ./embedded/pgserver ./test/harness ./test/chaos
 # End-to-end smoke tests: compensation, kill -9 and replay.
-SMOKE_FILES  := $(patsubst %,test/e2e/%_test.go,undo_order killed_around_call replay)
+SMOKE_FILES  := $(patsubst %,test/e2e/%_test.go,undo_order crash replay)
 UNIT_FILES   := $(patsubst %,cmd/ebb/%_test.go,cli configcheck connector flags health pprof reference saga_print) \
                 $(patsubst %,consumers/worker/%_test.go,breaker in_flight semaphore *_internal) \
                 $(patsubst %,debezium/relay/%_test.go,convert decode tracker) \

@@ -40,11 +40,11 @@ type Config struct {
 	KafkaOptions []kgo.Opt
 	// Group is the consumer group. The default is "ebb.compensator".
 	Group string
-	// SweepEvery is the sweep interval. The default is 1s.
-	SweepEvery time.Duration
-	// FailingFor is how long a saga may stay FAILING before the sweeper picks it up. The default is
+	// SweepInterval is the sweep interval. The default is 1s.
+	SweepInterval time.Duration
+	// StalledAfter is how long a saga may stay FAILING before the sweeper picks it up. The default is
 	// 5s.
-	FailingFor time.Duration
+	StalledAfter time.Duration
 	// Logger receives operational messages. If nil, logging is disabled.
 	Logger *slog.Logger
 }
@@ -53,11 +53,11 @@ func (c Config) withDefaults() Config {
 	if c.Group == "" {
 		c.Group = "ebb.compensator"
 	}
-	if c.SweepEvery == 0 {
-		c.SweepEvery = time.Second
+	if c.SweepInterval == 0 {
+		c.SweepInterval = time.Second
 	}
-	if c.FailingFor == 0 {
-		c.FailingFor = 5 * time.Second
+	if c.StalledAfter == 0 {
+		c.StalledAfter = 5 * time.Second
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -75,8 +75,8 @@ func (c Config) validate() error {
 		{c.Process == nil, "Process is nil"},
 		{c.Decoder == nil, "Decoder is nil"},
 		{len(c.Brokers) == 0, "Brokers is empty"},
-		{c.SweepEvery < 0, "SweepEvery is negative"},
-		{c.FailingFor < 0, "FailingFor is negative"},
+		{c.SweepInterval < 0, "SweepEvery is negative"},
+		{c.StalledAfter < 0, "FailingFor is negative"},
 	} {
 		if p.bad {
 			problems = append(problems, errors.New("compensator: Config."+p.what))
@@ -107,7 +107,7 @@ func New(cfg Config) (*Compensator, error) {
 		Offsets: func(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
 			return inbox.Offsets(ctx, c.cfg.Store, c.cfg.Group)
 		},
-		Skip: c.passes, Handle: c.take,
+		Skip: c.canSkip, Handle: c.handleRecords,
 	})
 	c.reader = reader
 	return c, err
@@ -132,7 +132,7 @@ func (c *Compensator) Run(ctx context.Context) error {
 // sweep periodically advances sagas for which no message has arrived.
 func (c *Compensator) sweep(ctx context.Context) {
 	var failing logonce.Failure
-	tick := time.NewTicker(c.cfg.SweepEvery)
+	tick := time.NewTicker(c.cfg.SweepInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -140,10 +140,10 @@ func (c *Compensator) sweep(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		got, err := c.cfg.Store.Sweep(ctx, c.cfg.FailingFor, 256)
+		got, err := c.cfg.Store.Sweep(ctx, c.cfg.StalledAfter, 256)
 		failing.Observe(ctx, c.cfg.Logger, err, "failed to sweep sagas")
-		if got.Begun > 0 || got.Aged > 0 {
-			c.cfg.Logger.InfoContext(ctx, "sweeper resumed stalled sagas", "started", got.Begun, "aged", got.Aged)
+		if got.Started > 0 || got.Overdue > 0 {
+			c.cfg.Logger.InfoContext(ctx, "sweeper resumed stalled sagas", "started", got.Started, "aged", got.Overdue)
 		}
 	}
 }

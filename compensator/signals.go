@@ -13,19 +13,19 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// fresh is how long a poll waits for a saga that is not visible yet. After that the request is
+// visibilityWait is how long a poll waits for a saga that is not visible yet. After that the request is
 // skipped, and the sweeper finds the saga.
-const fresh = 2 * time.Second
+const visibilityWait = 2 * time.Second
 
-func (c *Compensator) take(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
+func (c *Compensator) handleRecords(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
 	if c.polledAt.IsZero() {
 		c.polledAt = time.Now()
 	}
 	signals := make([]sagastore.Signal, len(records))
-	within, cancel := context.WithTimeout(ctx, inbox.RegistryWait)
+	decodeCtx, cancel := context.WithTimeout(ctx, inbox.RegistryTimeout)
 	defer cancel()
 	for i, r := range records {
-		signals[i] = c.read(within, r)
+		signals[i] = c.toSignal(decodeCtx, r)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -37,21 +37,21 @@ func (c *Compensator) take(ctx context.Context, ids map[string][16]byte, records
 	return err
 }
 
-// passes reports whether a record can be skipped without decoding because it is not a signal. Other
+// canSkip reports whether a record can be skipped without decoding because it is not a signal. Other
 // consumer groups handle such records.
-func (c *Compensator) passes(r *kgo.Record) bool {
-	return r.Value == nil || r.Topic == schemas.TopicOrder && !c.cancels(r)
+func (c *Compensator) canSkip(r *kgo.Record) bool {
+	return r.Value == nil || r.Topic == schemas.TopicOrder && !c.isCancel(r)
 }
 
-func (c *Compensator) cancels(r *kgo.Record) bool {
-	return r.Topic == schemas.TopicOrder && sagastore.RoleOf(string(topicread.Header(r, schemas.HeaderEventType))) == saga.Canceling
+func (c *Compensator) isCancel(r *kgo.Record) bool {
+	return r.Topic == schemas.TopicOrder && sagastore.EventKindOf(string(topicread.Header(r, schemas.HeaderEventType))) == saga.Canceling
 }
 
-// read converts a record to a signal. An undecodable body is tolerated, because the sweeper covers
+// toSignal converts a record to a signal. An undecodable body is tolerated, because the sweeper covers
 // a missed compensation request and a cancel's body supplies only the reason.
-func (c *Compensator) read(ctx context.Context, r *kgo.Record) sagastore.Signal {
+func (c *Compensator) toSignal(ctx context.Context, r *kgo.Record) sagastore.Signal {
 	out := sagastore.Signal{Position: inbox.PositionOf(r)}
-	if c.passes(r) {
+	if c.canSkip(r) {
 		out.Skip = true
 		return out
 	}
@@ -59,9 +59,9 @@ func (c *Compensator) read(ctx context.Context, r *kgo.Record) sagastore.Signal 
 	if err != nil {
 		c.cfg.Logger.WarnContext(ctx, "failed to decode record", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "error", err)
 	}
-	if !c.cancels(r) {
+	if !c.isCancel(r) {
 		if m, ok := message.(*schemas.CompensationRequested); ok {
-			out.Begin = &sagastore.Begin{Saga: saga.ID(m.SagaID), Fresh: time.Since(c.polledAt) < fresh}
+			out.Begin = &sagastore.Begin{Saga: saga.ID(m.SagaID), Fresh: time.Since(c.polledAt) < visibilityWait}
 		}
 		out.Skip = out.Begin == nil
 		return out

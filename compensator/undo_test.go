@@ -53,8 +53,8 @@ func (l *ledger) hold() (release func()) {
 	return func() { close(held) }
 }
 
-// atOnce returns the peak number of concurrent calls since hold was called.
-func (l *ledger) atOnce() int {
+// peakConcurrency returns the peak number of concurrent calls since hold was called.
+func (l *ledger) peakConcurrency() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.most
@@ -67,7 +67,7 @@ func (l *ledger) all() []string {
 }
 
 // files registers a chain of dependent destinations served by l, and returns their specs.
-func (b *bundle) files(l *ledger, names ...string) []*config.Spec {
+func (b *fixture) files(l *ledger, names ...string) []*config.Spec {
 	b.t.Helper()
 	server := httptest.NewServer(l)
 	b.t.Cleanup(server.Close)
@@ -88,7 +88,7 @@ func (b *bundle) files(l *ledger, names ...string) []*config.Spec {
 }
 
 // process returns a process that relies on wake-ups instead of polling.
-func (b *bundle) process(name string) *worker.Process {
+func (b *fixture) process(name string) *worker.Process {
 	b.t.Helper()
 	p := worker.NewProcess(worker.ProcessConfig{Store: b.store, Worker: name, PollInterval: time.Hour})
 	b.t.Cleanup(p.Start(context.Background()))
@@ -96,7 +96,7 @@ func (b *bundle) process(name string) *worker.Process {
 }
 
 // consume runs the destinations' consumers until the test finishes.
-func (b *bundle) consume(p *worker.Process, files []*config.Spec) {
+func (b *fixture) consume(p *worker.Process, files []*config.Spec) {
 	b.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	var all sync.WaitGroup
@@ -132,7 +132,7 @@ func TestG07_UndoesInReverseOrder(t *testing.T) {
 			if !together {
 				p = b.process("compensator")
 			}
-			run := b.start(never, func(c *compensator.Config) { c.Process = p })
+			run := b.start(longInterval, func(c *compensator.Config) { c.Process = p })
 			b.await(1, "FAILING")
 			b.relay(1)
 			b.await(1, "COMPENSATED")
@@ -168,11 +168,11 @@ func TestUndo_SharesConcurrencyLimit(t *testing.T) {
 			return n == orders, fmt.Sprintf("%d steps in direction %s", n, dir)
 		})
 	}
-	testkit.Eventually(t, func() (bool, string) { return l.atOnce() == 2, "concurrency has not reached 2" })
+	testkit.Eventually(t, func() (bool, string) { return l.peakConcurrency() == 2, "concurrency has not reached 2" })
 	release()
 	for n := range int64(orders) {
 		b.await(n+1, "COMPENSATED")
 		b.await(orders+n+1, "COMPLETED")
 	}
-	require.Equal(t, 2, l.atOnce())
+	require.Equal(t, 2, l.peakConcurrency())
 }

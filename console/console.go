@@ -36,7 +36,7 @@ type Config struct {
 	// unknown code. Required.
 	CurrencyScale func(code string) (int, bool)
 	// Learn loads the missing events for a replay. Required.
-	Learn bulk.Learn
+	Learn bulk.Backfill
 	// Envelope and Outcome are used to redrive dead letters; see bulk.Redriver. Outcome is
 	// required.
 	Envelope inbox.Envelope
@@ -73,12 +73,12 @@ func New(cfg Config) (*Console, error) {
 
 // ServeHTTP implements http.Handler. The request context must carry the user (see package signin).
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	protect(w.Header())
+	setSecurityHeaders(w.Header())
 	c.handler.ServeHTTP(w, r)
 }
 
-// protect sets security headers that disable all browser capabilities the pages do not need.
-func protect(h http.Header) {
+// setSecurityHeaders sets security headers that disable all browser capabilities the pages do not need.
+func setSecurityHeaders(h http.Header) {
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; "+
 		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")

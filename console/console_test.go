@@ -29,7 +29,7 @@ import (
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
-type bundle struct {
+type fixture struct {
 	*testing.T
 	pool      *pgxpool.Pool
 	sagas     *sagastore.Store
@@ -38,7 +38,7 @@ type bundle struct {
 	simulator *simulator.Simulator
 }
 
-func setup(t *testing.T) bundle {
+func setup(t *testing.T) fixture {
 	t.Helper()
 	pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate))
 	sagas, err := sagastore.Open(sagastore.Config{Pool: pool, Encoder: orders.Encoder{}})
@@ -50,7 +50,7 @@ func setup(t *testing.T) bundle {
 	t.Cleanup(func() { _ = sim.Close() })
 	at := httptest.NewServer(sim.Handler())
 	t.Cleanup(at.Close)
-	return bundle{t, pool, sagas, newConsole(t, console.Config{
+	return fixture{t, pool, sagas, newConsole(t, console.Config{
 		StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}, Orders: store, CurrencyScale: orders.Scale,
 		Simulator: simulator.NewClient(at.URL, at.Client()),
 	}), store, sim}
@@ -66,13 +66,13 @@ func newConsole(t testing.TB, cfg console.Config) *console.Console {
 	return c
 }
 
-type answer struct {
+type response struct {
 	status int
 	header http.Header
 	text   string
 }
 
-func call(t *testing.T, h http.Handler, method, path string, form url.Values, headers ...string) answer {
+func call(t *testing.T, h http.Handler, method, path string, form url.Values, headers ...string) response {
 	t.Helper()
 	ctx := signin.WithUser(t.Context(), signin.User{Name: "operator-1", Role: signin.Admin})
 	r := httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(form.Encode()))
@@ -84,8 +84,8 @@ func call(t *testing.T, h http.Handler, method, path string, form url.Values, he
 	}
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
-	a := answer{status: w.Code, header: w.Header(), text: w.Body.String()}
-	a.safe(t)
+	a := response{status: w.Code, header: w.Header(), text: w.Body.String()}
+	a.requireSecure(t)
 	document.Check(t, r, form.Encode(), w)
 	return a
 }
@@ -95,9 +95,9 @@ var (
 	reference    = regexp.MustCompile(`(?:src|href|action)="([^"]*)"`)
 )
 
-// safe checks that a response has the security headers, no inline scripts or styles, and no
+// requireSecure checks that a response has the security headers, no inline scripts or styles, and no
 // references to other hosts.
-func (a answer) safe(t *testing.T) {
+func (a response) requireSecure(t *testing.T) {
 	t.Helper()
 	require.Contains(t, a.header.Get("Content-Security-Policy"), "default-src 'none'")
 	require.NotContains(t, a.header.Get("Content-Security-Policy"), "unsafe")
@@ -118,9 +118,9 @@ func (a answer) safe(t *testing.T) {
 	}
 }
 
-func (b bundle) get(path string) answer { b.Helper(); return call(b.T, b.console, "GET", path, nil) }
+func (b fixture) get(path string) response { b.Helper(); return call(b.T, b.console, "GET", path, nil) }
 
-func (b bundle) post(path string, form url.Values) answer {
+func (b fixture) post(path string, form url.Values) response {
 	b.Helper()
 	return call(b.T, b.console, "POST", path, form)
 }
@@ -134,14 +134,14 @@ func form(values ...string) url.Values {
 }
 
 // create creates an order with the form and returns the path of its page.
-func (b bundle) create(values ...string) string {
+func (b fixture) create(values ...string) string {
 	b.Helper()
 	a := b.post("/orders", form(values...))
 	require.Equal(b.T, http.StatusSeeOther, a.status, a.text)
 	return a.header.Get("Location")
 }
 
-func (b bundle) settle(path string, kind order.Trigger) {
+func (b fixture) applyOutcome(path string, kind order.Trigger) {
 	b.Helper()
 	var id int64
 	_, err := fmt.Sscanf(path, "/orders/%d", &id)
@@ -206,7 +206,7 @@ func TestOrderList_PaginatesAndFilters(t *testing.T) {
 	for range 27 {
 		paths = append(paths, b.create())
 	}
-	b.settle(paths[0], order.SagaParked)
+	b.applyOutcome(paths[0], order.SagaParked)
 	first := b.get("/orders").text
 	require.Contains(t, first, `href="`+paths[26]+`"`)
 	require.NotContains(t, first, `href="`+paths[1]+`"`)

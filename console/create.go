@@ -11,16 +11,16 @@ import (
 	"github.com/ebbline/ebb/producer/order"
 )
 
-// newView is the view model for the new order form.
-type newView struct {
-	Key        string
-	Customer   field
-	Amount     field
-	Currency   field
-	Shipping   field
-	Shippings  []order.ShippingType
-	Problem    string
-	Currencies []string
+// orderFormView is the view model for the new order form.
+type orderFormView struct {
+	Key           string
+	Customer      field
+	Amount        field
+	Currency      field
+	Shipping      field
+	ShippingTypes []order.ShippingType
+	Problem       string
+	Currencies    []string
 }
 
 // field holds a form input's value and validation error.
@@ -29,16 +29,16 @@ type field struct {
 	Problem string
 }
 
-// blank returns an empty form.
-func (*Console) blank(*http.Request) (newView, error) { return formView(newKey()), nil }
+// newOrderForm returns an empty form.
+func (*Console) newOrderForm(*http.Request) (orderFormView, error) { return formView(newKey()), nil }
 
 // newKey returns an Idempotency-Key for a form.
 func newKey() string { return "page-" + rand.Text() }
 
-func formView(key string) newView {
-	return newView{
+func formView(key string) orderFormView {
+	return orderFormView{
 		Key: key, Currency: field{Value: "EUR"}, Shipping: field{Value: string(order.Domestic)},
-		Shippings: []order.ShippingType{order.Domestic, order.International}, Currencies: []string{"EUR", "USD", "GBP", "JPY", "KWD"},
+		ShippingTypes: []order.ShippingType{order.Domestic, order.International}, Currencies: []string{"EUR", "USD", "GBP", "JPY", "KWD"},
 	}
 }
 
@@ -60,18 +60,18 @@ func (c *Console) create(w http.ResponseWriter, r *http.Request) error {
 	}
 	n, ok := c.newOrder(&v)
 	if !ok {
-		return c.render(w, r, http.StatusBadRequest, "new", frame{View: v})
+		return c.render(w, r, http.StatusBadRequest, "new", layoutData{View: v})
 	}
 	result, err := c.Orders.Create(r.Context(), n, order.Request{Key: key, Hash: hashOf(n)})
 	var down *order.UnavailableError
 	switch {
 	case errors.Is(err, order.ErrKeyReused):
 		v.Key, v.Problem = newKey(), "This form was already used to create an order. Submit it again to create another."
-		return c.render(w, r, http.StatusConflict, "new", frame{View: v})
+		return c.render(w, r, http.StatusConflict, "new", layoutData{View: v})
 	case errors.As(err, &down):
 		// Keep the key so that resubmitting the form cannot create a duplicate order.
 		v.Problem = unavailable(down)
-		return c.render(w, r, http.StatusServiceUnavailable, "new", frame{View: v})
+		return c.render(w, r, http.StatusServiceUnavailable, "new", layoutData{View: v})
 	case err != nil:
 		return err
 	}
@@ -80,12 +80,12 @@ func (c *Console) create(w http.ResponseWriter, r *http.Request) error {
 }
 
 // fields returns the inputs keyed by form field name. The names match the API's.
-func (v *newView) fields() map[string]*field {
+func (v *orderFormView) fields() map[string]*field {
 	return map[string]*field{"customerId": &v.Customer, "totalAmount": &v.Amount, "currency": &v.Currency, "shippingType": &v.Shipping}
 }
 
 // newOrder parses the form into an order and attaches each validation error to its field.
-func (c *Console) newOrder(v *newView) (order.New, bool) {
+func (c *Console) newOrder(v *orderFormView) (order.New, bool) {
 	v.Currency.Value = strings.ToUpper(v.Currency.Value)
 	n := order.New{CustomerID: v.Customer.Value, Currency: v.Currency.Value, ShippingType: order.ShippingType(v.Shipping.Value)}
 	scale, known := c.CurrencyScale(n.Currency)

@@ -14,13 +14,13 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// lettersView lists the dead letters that have not been redriven or dismissed.
-type lettersView struct {
+// deadLettersView lists the dead letters that have not been redriven or dismissed.
+type deadLettersView struct {
 	Groups []inspect.DeadLetterGroup `json:"groups"`
 	Latest []inspect.DeadLetter      `json:"latest"`
 }
 
-func (c *Console) deadLetters(r *http.Request) (v lettersView, err error) {
+func (c *Console) deadLetters(r *http.Request) (v deadLettersView, err error) {
 	if v.Groups, err = inspect.DeadLetterGroups(r.Context(), c.Pool, ""); err != nil {
 		return v, err
 	}
@@ -36,11 +36,11 @@ func (c *Console) deadLetters(r *http.Request) (v lettersView, err error) {
 	return v, err
 }
 
-// letterView is a dead letter with its full record.
-type letterView struct{ inspect.FullDeadLetter }
+// deadLetterView is a dead letter with its full record.
+type deadLetterView struct{ inspect.FullDeadLetter }
 
 // Text returns b unchanged if it is printable text, and a hex dump otherwise.
-func (letterView) Text(b inspect.Bytes) string {
+func (deadLetterView) Text(b inspect.Bytes) string {
 	binary := func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) }
 	if utf8.Valid(b) && !bytes.ContainsFunc(b, binary) {
 		return string(b)
@@ -48,8 +48,8 @@ func (letterView) Text(b inspect.Bytes) string {
 	return hex.Dump(b)
 }
 
-func (c *Console) deadLetter(r *http.Request) (v letterView, err error) {
-	id, err := number(r.PathValue("id"))
+func (c *Console) deadLetter(r *http.Request) (v deadLetterView, err error) {
+	id, err := parseID(r.PathValue("id"))
 	if err != nil {
 		return v, err
 	}
@@ -62,8 +62,8 @@ func (c *Console) deadLetter(r *http.Request) (v letterView, err error) {
 	return v, err
 }
 
-// letters is a dead letter filter. Its field names match the `ebb redrive` flags.
-type letters struct {
+// deadLetterFilter is a dead letter filter. Its field names match the `ebb redrive` flags.
+type deadLetterFilter struct {
 	ID    *int64 `json:"id,omitempty"`
 	Topic string `json:"topic,omitempty"`
 	Cause string `json:"cause,omitempty"`
@@ -72,8 +72,8 @@ type letters struct {
 
 // redriveView previews both redriving and dismissing the selected dead letters.
 type redriveView struct {
-	letters
-	Redrive, Dismiss bulk.LetterPlan
+	deadLetterFilter
+	Redrive, Dismiss bulk.DeadLetterPlan
 }
 
 func (c *Console) redriver() bulk.Redriver {
@@ -81,31 +81,31 @@ func (c *Console) redriver() bulk.Redriver {
 }
 
 func (c *Console) planRedrive(r *http.Request) (v redriveView, err error) {
-	if v.Redrive, err = c.previewLetters(r, bulk.Redrive, &v.letters); err == nil {
-		v.Dismiss, err = c.previewLetters(r, bulk.Dismiss, &v.letters)
+	if v.Redrive, err = c.previewDeadLetters(r, bulk.Redrive, &v.deadLetterFilter); err == nil {
+		v.Dismiss, err = c.previewDeadLetters(r, bulk.Dismiss, &v.deadLetterFilter)
 	}
 	return v, err
 }
 
-// planLetters previews the action named by the last path element.
-func (c *Console) planLetters(r *http.Request) (bulk.LetterPlan, error) {
-	return c.previewLetters(r, bulk.Action(path.Base(r.URL.Path)), &letters{})
+// planDeadLetters previews the action named by the last path element.
+func (c *Console) planDeadLetters(r *http.Request) (bulk.DeadLetterPlan, error) {
+	return c.previewDeadLetters(r, bulk.Action(path.Base(r.URL.Path)), &deadLetterFilter{})
 }
 
-// previewLetters reads the filters from the query string into l and previews the action.
-func (c *Console) previewLetters(r *http.Request, action bulk.Action, l *letters) (bulk.LetterPlan, error) {
+// previewDeadLetters reads the filters from the query string into l and previews the action.
+func (c *Console) previewDeadLetters(r *http.Request, action bulk.Action, l *deadLetterFilter) (bulk.DeadLetterPlan, error) {
 	if err := readQuery(r, l); err != nil {
-		return bulk.LetterPlan{}, err
+		return bulk.DeadLetterPlan{}, err
 	}
 	since, err := bulk.ParseTime(l.Since, time.Now())
 	if err != nil {
-		return bulk.LetterPlan{}, &inputError{err}
+		return bulk.DeadLetterPlan{}, &inputError{err}
 	}
-	return c.redriver().Preview(r.Context(), action, bulk.Letters{ID: l.ID, Topic: l.Topic, Cause: l.Cause, Since: since})
+	return c.redriver().Preview(r.Context(), action, bulk.DeadLetterFilter{ID: l.ID, Topic: l.Topic, Cause: l.Cause, Since: since})
 }
 
-// endLetters redrives or dismisses dead letters, depending on the last path element.
-func (c *Console) endLetters(r *http.Request, in planInput, by sagastore.Action) (done, error) {
+// resolveDeadLetters redrives or dismisses dead letters, depending on the last path element.
+func (c *Console) resolveDeadLetters(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
 	results, err := c.redriver().Execute(r.Context(), bulk.Action(path.Base(r.URL.Path)), in.Plan, by)
-	return done{Result: results, Page: "/deadletters"}, err
+	return actionResult{Result: results, Page: "/deadletters"}, err
 }

@@ -79,7 +79,7 @@ func (c *Console) destinations(r *http.Request) ([]destinationView, error) {
 			}
 		}
 		if file, err := config.Parse(name, latest.Source); err == nil && !latest.Removed {
-			v.Concurrency, v.Rate = file.Limits.Concurrency, perSecond(file.Limits.RateEvery)
+			v.Concurrency, v.Rate = file.Limits.Concurrency, perSecond(file.Limits.RateInterval)
 		}
 		out = append(out, v)
 	}
@@ -123,7 +123,7 @@ func (c *Console) destination(r *http.Request) (v fileView, err error) {
 	}
 	at := slices.IndexFunc(all, func(d destinationView) bool { return d.Name == r.PathValue("name") })
 	if at < 0 {
-		return v, errNoPage
+		return v, errNotFound
 	}
 	v.destinationView = all[at]
 	versions, err := c.Store.Versions(r.Context())
@@ -159,7 +159,7 @@ func (c *Console) compare(w http.ResponseWriter, r *http.Request) error {
 		return &inputError{err}
 	case err != nil:
 		v.Problem = err.Error()
-		return c.render(w, r, http.StatusBadRequest, "destination", frame{View: v})
+		return c.render(w, r, http.StatusBadRequest, "destination", layoutData{View: v})
 	}
 	result, err := inspect.Compare(r.Context(), c.Pool, c.Store, file)
 	if err != nil {
@@ -169,43 +169,43 @@ func (c *Console) compare(w http.ResponseWriter, r *http.Request) error {
 		return writeJSON(w, http.StatusOK, "application/json", result)
 	}
 	v.Comparison = &result
-	return c.render(w, r, http.StatusOK, "destination", frame{View: v})
+	return c.render(w, r, http.StatusOK, "destination", layoutData{View: v})
 }
 
 type destinationInput struct {
-	reasoned
+	reasonInput
 	For string `json:"for,omitempty"` // pause duration, such as 2h; empty means until resumed
 }
 
 // changeDestination pauses or resumes a destination.
-func (c *Console) changeDestination(r *http.Request, in destinationInput, by sagastore.Action) (done, error) {
+func (c *Console) changeDestination(r *http.Request, in destinationInput, by sagastore.Action) (actionResult, error) {
 	name, action := r.PathValue("name"), r.PathValue("action")
 	if in.For != "" && action != "pause" {
-		return done{}, &inputError{errors.New(`"for" applies only to pause`)}
+		return actionResult{}, &inputError{errors.New(`"for" applies only to pause`)}
 	}
 	_, err := c.Store.VersionOf(r.Context(), name, 1)
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
 	switch action {
 	case "pause":
-		var during time.Duration
+		var duration time.Duration
 		if in.For != "" {
-			if during, err = time.ParseDuration(in.For); err != nil || during <= 0 {
-				return done{}, &inputError{errors.New(`"for" must be a positive duration, such as 30m or 2h`)}
+			if duration, err = time.ParseDuration(in.For); err != nil || duration <= 0 {
+				return actionResult{}, &inputError{errors.New(`"for" must be a positive duration, such as 30m or 2h`)}
 			}
 		}
-		err = c.Store.Pause(r.Context(), name, during, by)
+		err = c.Store.Pause(r.Context(), name, duration, by)
 	case "resume":
 		err = c.Store.Resume(r.Context(), name, by)
 	default:
-		err = errNoPage
+		err = errNotFound
 	}
 	result := struct {
 		Destination string `json:"destination"`
 		Action      string `json:"action"`
 	}{name, action}
-	return done{Result: result, Page: "/destinations/" + name}, err
+	return actionResult{Result: result, Page: "/destinations/" + name}, err
 }
 
 // planHold previews the release of a destination's compensation hold.
@@ -221,8 +221,8 @@ func (c *Console) holdPage(r *http.Request) (planView, error) {
 	return planView{Plan: &plan, Submit: "/api" + r.URL.EscapedPath()}, err
 }
 
-func (c *Console) releaseHold(r *http.Request, in planInput, by sagastore.Action) (done, error) {
+func (c *Console) releaseHold(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
 	name := r.PathValue("name")
 	result, err := bulk.ReleaseHold(r.Context(), c.Pool, c.Store, name, in.Plan, by)
-	return done{Result: result, Page: "/destinations/" + name}, err
+	return actionResult{Result: result, Page: "/destinations/" + name}, err
 }

@@ -5,7 +5,7 @@ import "strings"
 // APIRoutes maps each API route to its minimum role.
 func APIRoutes() map[string]string {
 	out := map[string]string{}
-	for _, r := range table {
+	for _, r := range routeTable {
 		if strings.HasPrefix(r.path, "/api/") {
 			out[r.method+" "+r.path] = r.role.String()
 		}
@@ -15,7 +15,7 @@ func APIRoutes() map[string]string {
 
 // Routes returns the method and the path pattern of every route.
 func Routes() (out [][2]string) {
-	for _, r := range table {
+	for _, r := range routeTable {
 		out = append(out, [2]string{r.method, r.path})
 	}
 	return out

@@ -46,7 +46,7 @@ func decodeForm(in any, values url.Values) error {
 	if err != nil {
 		return err
 	}
-	return forms.Decode(in, values)
+	return formDecoder.Decode(in, values)
 }
 
 func checkFields(values url.Values, known func(key string) bool) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/ebbline/ebb/console/signin"
 )
 
-func (b bundle) poll(path string) answer {
+func (b fixture) poll(path string) response {
 	b.Helper()
 	return call(b.T, b.console, http.MethodGet, path, nil, signin.PollHeader, "1")
 }

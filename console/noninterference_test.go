@@ -35,7 +35,7 @@ type secrets struct{ pan, pin, cvv, token, setting string }
 
 // withSecrets returns a console with a completed, a rejected and a compensating order and a dead
 // letter. If late is set, they were stored in plain text before the fields were redacted.
-func withSecrets(t *testing.T, s secrets, late bool) (b bundle, sagaID string) {
+func withSecrets(t *testing.T, s secrets, late bool) (b fixture, sagaID string) {
 	t.Helper()
 	b = setup(t)
 	source := payFile
@@ -70,9 +70,9 @@ var volatile = regexp.MustCompile(`(?s)[0-9a-f]{8}-[0-9a-f-]{27}|[A-Z2-7]{26}|\d
 
 // observe probes every read-only route with the guesses and returns the responses, keyed by
 // request.
-func (b bundle) observe(sagaID string, guesses []string) map[string]string {
+func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 	seen := map[string]string{}
-	record := func(request string, a answer) {
+	record := func(request string, a response) {
 		require.Less(b, a.status, 500, "%s: %s", request, a.text)
 		seen[volatile.ReplaceAllString(request, "~")] = volatile.ReplaceAllString(fmt.Sprint(a.status, a.header, a.text), "~")
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // Admin reports whether the user may run bulk operations.
-func (f frame) Admin() bool { return f.User.Role >= signin.Admin }
+func (f layoutData) Admin() bool { return f.User.Role >= signin.Admin }
 
 // operations returns the latest operations.
 func (c *Console) operations(r *http.Request) ([]bulk.Operation, error) {
@@ -22,24 +22,24 @@ func (c *Console) operations(r *http.Request) ([]bulk.Operation, error) {
 }
 
 func (c *Console) operation(r *http.Request) (p bulk.Progress, err error) {
-	id, err := number(r.PathValue("id"))
+	id, err := parseID(r.PathValue("id"))
 	if err != nil {
 		return p, err
 	}
-	return bulk.ProgressOf(r.Context(), c.Pool, c.Store, id)
+	return bulk.GetProgress(r.Context(), c.Pool, c.Store, id)
 }
 
-// number parses a numeric path parameter.
-func number(text string) (int64, error) {
+// parseID parses a numeric path parameter.
+func parseID(text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 1 {
-		return 0, errNoPage
+		return 0, errNotFound
 	}
 	return n, nil
 }
 
-// selected is a selection as entered by the user. Its field names match the CLI flags.
-type selected struct {
+// selectionInput is a selection as entered by the user. Its field names match the CLI flags.
+type selectionInput struct {
 	Action      bulk.Action `json:"action"`
 	ID          string      `json:"id,omitempty"`
 	Destination string      `json:"destination,omitempty"`
@@ -66,7 +66,7 @@ var choices = []choice{
 
 // selection converts in to a bulk.Selection. It also rewrites relative times in the receiver as
 // absolute ones.
-func (in *selected) selection() (s bulk.Selection, err error) {
+func (in *selectionInput) selection() (s bulk.Selection, err error) {
 	s = bulk.Selection{Action: in.Action, ID: in.ID, Destination: in.Destination, Cause: in.Cause, Customer: in.Customer}
 	if !slices.ContainsFunc(choices, func(c choice) bool { return c.Action == in.Action }) {
 		return s, &inputError{errors.New("action must be retry, replay, again, redo or cancel")}
@@ -89,14 +89,14 @@ func (in *selected) selection() (s bulk.Selection, err error) {
 
 // plan previews an operation.
 func (c *Console) plan(r *http.Request) (bulk.Plan, error) {
-	var in selected
+	var in selectionInput
 	if err := readQuery(r, &in); err != nil {
 		return bulk.Plan{}, err
 	}
 	return c.planOf(r, &in)
 }
 
-func (c *Console) planOf(r *http.Request, in *selected) (plan bulk.Plan, err error) {
+func (c *Console) planOf(r *http.Request, in *selectionInput) (plan bulk.Plan, err error) {
 	s, err := in.selection()
 	if err != nil {
 		return plan, err
@@ -106,7 +106,7 @@ func (c *Console) planOf(r *http.Request, in *selected) (plan bulk.Plan, err err
 
 // planView is the new operation form and, once the form is filled in, its plan.
 type planView struct {
-	selected
+	selectionInput
 	Choices      []choice
 	Destinations []string
 	Problem      string
@@ -114,17 +114,17 @@ type planView struct {
 	Submit       string // path that executes the plan
 }
 
-// mostUndone is the maximum number of orders for which a plan shows undo details.
-const mostUndone = 20
+// maxUndoPreviews is the maximum number of orders for which a plan shows undo details.
+const maxUndoPreviews = 20
 
-// UndoneFirst returns up to mostUndone orders with steps that would be undone.
-func (v planView) UndoneFirst() []bulk.Undone {
-	return v.Plan.Undone[:min(len(v.Plan.Undone), mostUndone)]
+// UndoPreviews returns up to maxUndoPreviews orders with steps that would be undone.
+func (v planView) UndoPreviews() []bulk.UndoneOrder {
+	return v.Plan.Undone[:min(len(v.Plan.Undone), maxUndoPreviews)]
 }
 
 func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 	v.Choices, v.Submit = choices, "/api/operations"
-	if err := readQuery(r, &v.selected); err != nil {
+	if err := readQuery(r, &v.selectionInput); err != nil {
 		return v, err
 	}
 	versions, err := c.Store.Versions(r.Context())
@@ -138,7 +138,7 @@ func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 	if v.Action == "" {
 		return v, nil
 	}
-	plan, err := c.planOf(r, &v.selected)
+	plan, err := c.planOf(r, &v.selectionInput)
 	switch {
 	case err != nil && statusOf(err) < http.StatusInternalServerError:
 		v.Problem = err.Error()
@@ -152,30 +152,30 @@ func (c *Console) newOperation(r *http.Request) (v planView, err error) {
 
 // planInput confirms a previewed plan.
 type planInput struct {
-	reasoned
+	reasonInput
 	Plan string `json:"plan"`
 }
 
-// begin starts an operation, which a pipeline service then executes.
-func (c *Console) begin(r *http.Request, in planInput, by sagastore.Action) (done, error) {
+// startOperation starts an operation, which a pipeline service then executes.
+func (c *Console) startOperation(r *http.Request, in planInput, by sagastore.Action) (actionResult, error) {
 	id, err := bulk.Start(r.Context(), c.Pool, in.Plan, by)
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
-	return c.begun(r, id)
+	return c.operationResult(r, id)
 }
 
-// begun returns the operation's current state as the result of an action.
-func (c *Console) begun(r *http.Request, id int64) (done, error) {
+// operationResult returns the operation's current state as the result of an action.
+func (c *Console) operationResult(r *http.Request, id int64) (actionResult, error) {
 	o, err := bulk.Get(r.Context(), c.Pool, id)
-	return done{Result: o, Page: fmt.Sprintf("/operations/%d", id)}, err
+	return actionResult{Result: o, Page: fmt.Sprintf("/operations/%d", id)}, err
 }
 
 // changeOperation pauses, resumes or stops an operation.
-func (c *Console) changeOperation(r *http.Request, _ reasoned, by sagastore.Action) (done, error) {
-	id, err := number(r.PathValue("id"))
+func (c *Console) changeOperation(r *http.Request, _ reasonInput, by sagastore.Action) (actionResult, error) {
+	id, err := parseID(r.PathValue("id"))
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
 	switch r.PathValue("action") {
 	case "pause":
@@ -185,10 +185,10 @@ func (c *Console) changeOperation(r *http.Request, _ reasoned, by sagastore.Acti
 	case "stop":
 		err = bulk.Stop(r.Context(), c.Pool, id, by)
 	default:
-		err = errNoPage
+		err = errNotFound
 	}
 	if err != nil {
-		return done{}, err
+		return actionResult{}, err
 	}
-	return c.begun(r, id)
+	return c.operationResult(r, id)
 }

@@ -11,18 +11,18 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// mostSagas limits the sagas shown on the order page, because an order can have any number of them.
-const mostSagas = 50
+// maxSagas limits the sagas shown on the order page, because an order can have any number of them.
+const maxSagas = 50
 
 // orderView is an order, or another aggregate, with its sagas.
 type orderView struct {
-	ID      string
-	Order   *order.Order // nil if the order service does not know this ID
-	Answer  inspect.Answer
-	Wrong   bool // requires operator action
-	Offers  []offer
-	Sagas   []sagaView
-	Actions []inspect.OperatorAction
+	ID             string
+	Order          *order.Order // nil if the order service does not know this ID
+	Explanation    inspect.Explanation
+	NeedsAttention bool // requires operator action
+	ActionForms    []actionForm
+	Sagas          []sagaView
+	Actions        []inspect.OperatorAction
 }
 
 func (c *Console) order(r *http.Request) (v orderView, err error) {
@@ -38,41 +38,41 @@ func (c *Console) order(r *http.Request) (v orderView, err error) {
 	ctx := r.Context()
 	sagas, err := inspect.Sagas(ctx, c.Store, v.ID)
 	if errors.Is(err, sagastore.ErrNoSaga) && v.Order != nil { // no consumer has read its event yet
-		v.Answer, err = c.answer(r, v.ID)
+		v.Explanation, err = c.explainOrder(r, v.ID)
 	} else if err == nil {
 		if err = inspect.Explain(ctx, c.Pool, c.Store, sagas); err == nil {
-			v.Answer, err = inspect.WhyOf(ctx, c.StatusConfig, sagas)
+			v.Explanation, err = inspect.WhySagas(ctx, c.StatusConfig, sagas)
 		}
 	}
 	if err != nil {
 		return v, err
 	}
-	leaveOutAnswered(sagas)
-	sagas = sagas[max(0, len(sagas)-mostSagas):]
+	omitExplained(sagas)
+	sagas = sagas[max(0, len(sagas)-maxSagas):]
 	if err := inspect.Details(ctx, c.Pool, c.Store, false, sagas); err != nil {
 		return v, err
 	}
 	for _, s := range sagas {
 		v.Sagas = append(v.Sagas, viewOf(s))
-		v.Wrong = v.Wrong || s.Attention != ""
+		v.NeedsAttention = v.NeedsAttention || s.Attention != ""
 	}
-	if v.Offers, err = c.offers(ctx, v.Order, sagas); err != nil {
+	if v.ActionForms, err = c.actionForms(ctx, v.Order, sagas); err != nil {
 		return v, err
 	}
-	if len(v.Offers) > 0 && v.Offers[0].First { // the form already shows the command
-		v.Answer.Next = ""
+	if len(v.ActionForms) > 0 && v.ActionForms[0].First { // the form already shows the command
+		v.Explanation.Next = ""
 	}
 	v.Actions, err = inspect.OperatorActions(ctx, c.Pool, v.ID, sagas)
 	return v, err
 }
 
-// leaveOutAnswered clears the details of the deciding saga that the page's explanation already
+// omitExplained clears the details of the deciding saga that the page's explanation already
 // shows.
-func leaveOutAnswered(sagas []sagastore.SagaView) {
+func omitExplained(sagas []sagastore.SagaView) {
 	if len(sagas) == 0 {
 		return
 	}
-	v := inspect.Deciding(sagas)
+	v := inspect.DecidingSaga(sagas)
 	v.Reason = ""
 	for i := range v.Steps {
 		if t := &v.Steps[i]; t.Waits != "" && t.Waits == v.Waits {
@@ -101,7 +101,7 @@ type cancelView struct {
 
 func (c *Console) cancelPreview(r *http.Request) (v cancelView, err error) {
 	if r.PathValue("action") != "cancel" {
-		return v, errNoPage
+		return v, errNotFound
 	}
 	if v.Order, err = c.orderOf(r); err != nil {
 		return v, err
@@ -109,7 +109,7 @@ func (c *Console) cancelPreview(r *http.Request) (v cancelView, err error) {
 	if _, _, err := v.Order.Command(order.Cancel); err != nil {
 		return v, err
 	}
-	v.Plan, err = bulk.PlanOf(r.Context(), c.Pool, c.Store, bulk.Selection{Action: bulk.Cancel, ID: v.Order.Number()}, 0)
+	v.Plan, err = bulk.NewPlan(r.Context(), c.Pool, c.Store, bulk.Selection{Action: bulk.Cancel, ID: v.Order.Number()}, 0)
 	if errors.Is(err, sagastore.ErrNoSaga) { // the order is confirmed and its saga was deleted
 		err = nil
 	}
@@ -117,21 +117,21 @@ func (c *Console) cancelPreview(r *http.Request) (v cancelView, err error) {
 }
 
 // changeOrder ships, delivers or cancels an order. Programmatic clients use the order API instead.
-func (c *Console) changeOrder(r *http.Request, in reasoned, by sagastore.Action) (d done, err error) {
+func (c *Console) changeOrder(r *http.Request, in reasonInput, by sagastore.Action) (d actionResult, err error) {
 	command, known := commands[r.PathValue("action")]
 	if !known {
-		return d, errNoPage
+		return d, errNotFound
 	}
 	o, err := c.orderOf(r)
 	if err != nil {
 		return d, err
 	}
 	after, changed, err := o.Command(command)
-	d = done{Result: after, Page: "/orders/" + o.Number()}
+	d = actionResult{Result: after, Page: "/orders/" + o.Number()}
 	if err != nil || !changed {
 		return d, err
 	}
-	if err := c.Store.Note(r.Context(), r.PathValue("action"), "order "+o.Number(), by); err != nil {
+	if err := c.Store.RecordAction(r.Context(), r.PathValue("action"), "order "+o.Number(), by); err != nil {
 		return d, err
 	}
 	if command == order.Cancel {

@@ -28,7 +28,7 @@ import (
 const evil = `<script>alert(1)</script>"'>`
 
 // parked creates an order and parks its inventory step with the given reason.
-func (b bundle) parked(reason string) (page string) {
+func (b fixture) parked(reason string) (page string) {
 	b.Helper()
 	source, err := os.ReadFile("../consumers/inventory.yaml")
 	require.NoError(b, err)
@@ -65,8 +65,8 @@ func (b bundle) parked(reason string) (page string) {
 	return page
 }
 
-// move returns the fields of the page's form for the given action.
-func move(t *testing.T, text, action string) url.Values {
+// actionFields returns the fields of the page's form for the given action.
+func actionFields(t *testing.T, text, action string) url.Values {
 	t.Helper()
 	_, rest, found := strings.Cut(text, `name="action" value="`+action+`"`)
 	require.True(t, found, "%s is not offered: %s", action, text)
@@ -88,7 +88,7 @@ func TestOrderPage_ShowsAndResolvesParkedStep(t *testing.T) {
 	}
 	require.Less(t, strings.Index(text, "Retry inventory"), strings.Index(text, "Cancel order"), "cancel is listed last")
 
-	manual := move(t, text, "manual")
+	manual := actionFields(t, text, "manual")
 	require.Equal(t, 400, b.post("/api/actions", manual).status, "missing reference")
 	manual.Set("reference", "ticket 7")
 	for _, response := range []string{"{}", ""} {
@@ -160,8 +160,8 @@ func TestCancel(t *testing.T) {
 	require.NotContains(t, text, page+"/cancel", "cancel is no longer offered")
 
 	rejected := b.create()
-	b.settle(rejected, order.SagaCompensated)
-	for _, a := range []answer{b.get(rejected + "/cancel"), b.post(rejected+"/cancel", reason)} {
+	b.applyOutcome(rejected, order.SagaCompensated)
+	for _, a := range []response{b.get(rejected + "/cancel"), b.post(rejected+"/cancel", reason)} {
 		require.Equal(t, 409, a.status)
 		require.Contains(t, a.text, "REJECTED")
 	}
@@ -182,26 +182,26 @@ func TestFind_RedirectsByID(t *testing.T) {
 	require.Contains(t, b.get("/orders?customer=customer-9").text, "no consumer has read its event yet")
 }
 
-// failing is an order store whose methods all return err.
-type failing struct {
+// failingStore is an order store whose methods all return err.
+type failingStore struct {
 	err error
 }
 
-func (s failing) Create(context.Context, order.New, order.Request) (order.Result, error) {
+func (s failingStore) Create(context.Context, order.New, order.Request) (order.Result, error) {
 	return order.Result{}, s.err
 }
 
-func (s failing) UpdateStatus(context.Context, int64, order.Status, order.Request) (order.Result, error) {
+func (s failingStore) UpdateStatus(context.Context, int64, order.Status, order.Request) (order.Result, error) {
 	return order.Result{}, s.err
 }
 
-func (s failing) Cancel(context.Context, int64, string, order.Request) (order.Result, error) {
+func (s failingStore) Cancel(context.Context, int64, string, order.Request) (order.Result, error) {
 	return order.Result{}, s.err
 }
 
-func (s failing) Get(context.Context, int64) (order.Order, error) { return order.Order{}, s.err }
+func (s failingStore) Get(context.Context, int64) (order.Order, error) { return order.Order{}, s.err }
 
-func (s failing) List(context.Context, order.Filter) ([]order.Order, int64, error) {
+func (s failingStore) List(context.Context, order.Filter) ([]order.Order, int64, error) {
 	return nil, 0, s.err
 }
 
@@ -221,11 +221,11 @@ func TestConsole_StoreErrors(t *testing.T) {
 			b := setup(t)
 			var log strings.Builder
 			cfg := b.console.Config
-			cfg.Orders, cfg.Logger = failing{tt.err}, slog.New(slog.NewTextHandler(&log, nil))
+			cfg.Orders, cfg.Logger = failingStore{tt.err}, slog.New(slog.NewTextHandler(&log, nil))
 			b.console = newConsole(t, cfg)
 			sent := b.post("/orders", form("key", "page-KEPT"))
 			require.Equal(t, tt.status == 503, strings.Contains(sent.text, `value="page-KEPT"`), "the form keeps its idempotency key")
-			for _, a := range []answer{b.get("/orders"), sent} {
+			for _, a := range []response{b.get("/orders"), sent} {
 				require.Equal(t, tt.status, a.status)
 				require.Contains(t, a.text, tt.text)
 				require.NotContains(t, a.text, "secret-host")

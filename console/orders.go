@@ -19,11 +19,11 @@ type listView struct {
 	Filters []filterLink
 	// Customer is the customer filter, or empty for all customers. Answer explains that customer's
 	// most urgent order.
-	Customer string
-	Answer   inspect.Answer
-	Orders   []order.Order
-	Older    string // next page path; empty on the last page
-	Latest   string // first page path; empty on the first page
+	Customer    string
+	Explanation inspect.Explanation
+	Orders      []order.Order
+	Older       string // next page path; empty on the last page
+	Latest      string // first page path; empty on the first page
 }
 
 type filterLink struct {
@@ -47,7 +47,7 @@ func (c *Console) orders(r *http.Request) (v listView, err error) {
 	}
 	v = listView{Filters: filters(f), Customer: f.CustomerID, Orders: orders}
 	if f.CustomerID != "" && len(orders) > 0 {
-		if v.Answer, err = c.answer(r, mostUrgent(orders).Number()); err != nil {
+		if v.Explanation, err = c.explainOrder(r, mostUrgent(orders).Number()); err != nil {
 			return v, err
 		}
 	}

@@ -50,7 +50,7 @@ func TestConsole_RejectsFieldsItWouldIgnore(t *testing.T) {
 	}
 	require.Equal(t, 400, b.post("/orders", form("discount", "5")).status)
 	for action, field := range map[string]string{"skip": "response", "retry": "reference", "compensate": "destination"} {
-		fields := move(t, b.get(page).text, "skip")
+		fields := actionFields(t, b.get(page).text, "skip")
 		fields.Set("action", action)
 		fields.Set(field, "inventory")
 		require.Equal(t, 400, b.post("/api/actions", fields).status, action)

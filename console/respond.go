@@ -25,8 +25,8 @@ import (
 // handler handles a request for a route.
 type handler = func(c *Console, w http.ResponseWriter, r *http.Request) error
 
-// frame holds the data for the layout template that wraps a view.
-type frame struct {
+// layoutData holds the data for the layout template that wraps a view.
+type layoutData struct {
 	User signin.User
 	Live bool // the page refreshes automatically
 	View any
@@ -42,7 +42,7 @@ type tab struct {
 }
 
 // Tabs returns the top-level navigation links.
-func (f frame) Tabs() []tab {
+func (f layoutData) Tabs() []tab {
 	tabs := []tab{{Path: "/", Text: "Status"}, {Path: "/orders", Text: "Orders"}, {Path: "/operations", Text: "Operations"}, {Path: "/destinations", Text: "Destinations"},
 		{Path: "/deadletters", Text: "Dead letters"}}
 	if f.Simulator {
@@ -55,26 +55,26 @@ func (f frame) Tabs() []tab {
 }
 
 // Operator reports whether the user may perform operator actions.
-func (f frame) Operator() bool { return f.User.Role >= signin.Operator }
+func (f layoutData) Operator() bool { return f.User.Role >= signin.Operator }
 
-// page returns a handler that renders the result of read with the named template. The page
+// livePage returns a handler that renders the result of read with the named template. The page
 // refreshes automatically.
-func page[T any](template string, read func(c *Console, r *http.Request) (T, error)) handler {
-	return shown(template, true, live(read))
+func livePage[T any](template string, read func(c *Console, r *http.Request) (T, error)) handler {
+	return pageHandler(template, true, live(read))
 }
 
-// still is like page but does not refresh, because that would discard form input.
-func still[T any](template string, read func(c *Console, r *http.Request) (T, error)) handler {
-	return shown(template, false, read)
+// staticPage is like page but does not refresh, because that would discard form input.
+func staticPage[T any](template string, read func(c *Console, r *http.Request) (T, error)) handler {
+	return pageHandler(template, false, read)
 }
 
-func shown[T any](template string, live bool, read func(c *Console, r *http.Request) (T, error)) handler {
+func pageHandler[T any](template string, live bool, read func(c *Console, r *http.Request) (T, error)) handler {
 	return func(c *Console, w http.ResponseWriter, r *http.Request) error {
 		view, err := read(c, r)
 		if err != nil {
 			return err
 		}
-		return c.render(w, r, http.StatusOK, template, frame{Live: live, View: view})
+		return c.render(w, r, http.StatusOK, template, layoutData{Live: live, View: view})
 	}
 }
 
@@ -89,21 +89,21 @@ func query[T any](read func(c *Console, r *http.Request) (T, error)) handler {
 	}
 }
 
-// done is the result of an action.
-type done struct {
+// actionResult is the result of an action.
+type actionResult struct {
 	Result any    // response body for JSON requests
 	Page   string // redirect target for form submissions
 }
 
-// reasoned holds the reason that every action requires.
-type reasoned struct {
+// reasonInput holds the reason that every action requires.
+type reasonInput struct {
 	Reason string `json:"reason"`
 }
 
-func (in reasoned) reason() string { return in.Reason }
+func (in reasonInput) reason() string { return in.Reason }
 
-// move returns a handler for an action. It decodes the input from a form or a JSON object.
-func move[In interface{ reason() string }](do func(c *Console, r *http.Request, in In, by sagastore.Action) (done, error)) handler {
+// actionHandler returns a handler for an action. It decodes the input from a form or a JSON object.
+func actionHandler[In interface{ reason() string }](do func(c *Console, r *http.Request, in In, by sagastore.Action) (actionResult, error)) handler {
 	return func(c *Console, w http.ResponseWriter, r *http.Request) error {
 		var in In
 		isForm, err := readInput(r, &in)
@@ -128,7 +128,7 @@ func move[In interface{ reason() string }](do func(c *Console, r *http.Request, 
 // maxInput is the maximum request body size in bytes.
 const maxInput = 64 << 10
 
-var forms = func() *form.Decoder {
+var formDecoder = func() *form.Decoder {
 	d := form.NewDecoder()
 	d.SetTagName("json")
 	return d
@@ -176,7 +176,7 @@ func write(w http.ResponseWriter, status int, kind string, body []byte) {
 
 // render buffers the whole page before writing it. For a poll, it renders the content without the
 // layout.
-func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, name string, f frame) error {
+func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, name string, f layoutData) error {
 	f.User, f.Simulator, f.Path = signin.UserOf(r.Context()), c.Simulator != nil, strings.TrimPrefix(r.URL.Path, "/api")
 	part := "layout"
 	if isPoll(r) && f.Live {
@@ -197,9 +197,9 @@ type inputError struct{ error }
 func (e *inputError) Unwrap() error { return e.error }
 
 var (
-	errNoPage  = errors.New("page not found")
-	errMethod  = errors.New("method not allowed")
-	errForeign = errors.New("cross-origin request rejected")
+	errNotFound         = errors.New("page not found")
+	errMethodNotAllowed = errors.New("method not allowed")
+	errCrossOrigin      = errors.New("cross-origin request rejected")
 )
 
 // problem is an RFC 9457 problem details response.
@@ -232,7 +232,7 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if isPoll(r) || kind != "application/x-www-form-urlencoded" && strings.HasPrefix(r.URL.Path, "/api/") {
 		err = writeJSON(w, p.Status, "application/problem+json", p)
 	} else {
-		err = c.render(w, r, p.Status, "message", frame{View: p})
+		err = c.render(w, r, p.Status, "message", layoutData{View: p})
 	}
 	if err != nil {
 		http.Error(w, p.Detail, p.Status)
@@ -268,11 +268,11 @@ func statusOf(err error) int {
 		return http.StatusRequestEntityTooLarge
 	case errors.As(err, &input), errors.As(err, &invalid), errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid):
 		return http.StatusBadRequest
-	case errors.As(err, &forbidden), errors.Is(err, errForeign):
+	case errors.As(err, &forbidden), errors.Is(err, errCrossOrigin):
 		return http.StatusForbidden
-	case errors.Is(err, errNoPage), errors.As(err, &missing), bulk.IsMissing(err):
+	case errors.Is(err, errNotFound), errors.As(err, &missing), bulk.IsNotFound(err):
 		return http.StatusNotFound
-	case errors.Is(err, errMethod):
+	case errors.Is(err, errMethodNotAllowed):
 		return http.StatusMethodNotAllowed
 	case errors.As(err, &rejected), errors.Is(err, order.ErrKeyReused), bulk.IsRejected(err):
 		return http.StatusConflict

@@ -15,54 +15,54 @@ type route struct {
 	handle func(c *Console, w http.ResponseWriter, r *http.Request) error
 }
 
-// table lists all routes.
-var table = []route{
-	{"GET", "/{$}", signin.Viewer, page("status", (*Console).status)},
+// routeTable lists all routes.
+var routeTable = []route{
+	{"GET", "/{$}", signin.Viewer, livePage("status", (*Console).status)},
 	{"GET", "/find", signin.Viewer, (*Console).find},
-	{"GET", "/orders", signin.Viewer, page("orders", (*Console).orders)},
-	{"GET", "/orders/new", signin.Operator, still("new", (*Console).blank)},
+	{"GET", "/orders", signin.Viewer, livePage("orders", (*Console).orders)},
+	{"GET", "/orders/new", signin.Operator, staticPage("new", (*Console).newOrderForm)},
 	{"POST", "/orders", signin.Operator, (*Console).create},
-	{"GET", "/orders/{id}", signin.Viewer, page("order", (*Console).order)},
-	{"GET", "/orders/{id}/{action}", signin.Operator, still("cancel", (*Console).cancelPreview)},
-	{"POST", "/orders/{id}/{action}", signin.Operator, move((*Console).changeOrder)},
+	{"GET", "/orders/{id}", signin.Viewer, livePage("order", (*Console).order)},
+	{"GET", "/orders/{id}/{action}", signin.Operator, staticPage("cancel", (*Console).cancelPreview)},
+	{"POST", "/orders/{id}/{action}", signin.Operator, actionHandler((*Console).changeOrder)},
 
 	{"GET", "/api/status", signin.Viewer, query(live((*Console).status))},
 	{"GET", "/api/why/{id}", signin.Viewer, query((*Console).why)},
-	{"GET", "/api/actions/{saga}", signin.Viewer, query((*Console).moves)},
-	{"POST", "/api/actions", signin.Operator, move((*Console).makeMove)},
+	{"GET", "/api/actions/{saga}", signin.Viewer, query((*Console).availableActions)},
+	{"POST", "/api/actions", signin.Operator, actionHandler((*Console).performAction)},
 
-	{"GET", "/operations", signin.Viewer, page("operations", (*Console).operations)},
-	{"GET", "/operations/new", signin.Operator, still("plan", (*Console).newOperation)},
-	{"GET", "/operations/{id}", signin.Viewer, page("operation", (*Console).operation)},
+	{"GET", "/operations", signin.Viewer, livePage("operations", (*Console).operations)},
+	{"GET", "/operations/new", signin.Operator, staticPage("plan", (*Console).newOperation)},
+	{"GET", "/operations/{id}", signin.Viewer, livePage("operation", (*Console).operation)},
 	{"GET", "/api/operations", signin.Viewer, query((*Console).operations)},
-	{"POST", "/api/operations", signin.Admin, move((*Console).begin)},
+	{"POST", "/api/operations", signin.Admin, actionHandler((*Console).startOperation)},
 	{"GET", "/api/operations/{id}", signin.Viewer, query((*Console).operation)},
-	{"POST", "/api/operations/{id}/{action}", signin.Admin, move((*Console).changeOperation)},
+	{"POST", "/api/operations/{id}/{action}", signin.Admin, actionHandler((*Console).changeOperation)},
 	{"GET", "/api/plan", signin.Operator, query((*Console).plan)},
 
-	{"GET", "/deadletters", signin.Viewer, page("deadletters", (*Console).deadLetters)},
-	{"GET", "/deadletters/redrive", signin.Operator, still("redrive", (*Console).planRedrive)},
-	{"GET", "/deadletters/{id}", signin.Viewer, page("deadletter", (*Console).deadLetter)},
+	{"GET", "/deadletters", signin.Viewer, livePage("deadletters", (*Console).deadLetters)},
+	{"GET", "/deadletters/redrive", signin.Operator, staticPage("redrive", (*Console).planRedrive)},
+	{"GET", "/deadletters/{id}", signin.Viewer, livePage("deadletter", (*Console).deadLetter)},
 	{"GET", "/api/deadletters", signin.Viewer, query((*Console).deadLetters)},
 	{"GET", "/api/deadletters/{id}", signin.Viewer, query((*Console).deadLetter)},
-	{"GET", "/api/deadletters/redrive", signin.Operator, query((*Console).planLetters)},
-	{"GET", "/api/deadletters/dismiss", signin.Operator, query((*Console).planLetters)},
-	{"POST", "/api/deadletters/redrive", signin.Admin, move((*Console).endLetters)},
-	{"POST", "/api/deadletters/dismiss", signin.Admin, move((*Console).endLetters)},
+	{"GET", "/api/deadletters/redrive", signin.Operator, query((*Console).planDeadLetters)},
+	{"GET", "/api/deadletters/dismiss", signin.Operator, query((*Console).planDeadLetters)},
+	{"POST", "/api/deadletters/redrive", signin.Admin, actionHandler((*Console).resolveDeadLetters)},
+	{"POST", "/api/deadletters/dismiss", signin.Admin, actionHandler((*Console).resolveDeadLetters)},
 
-	{"GET", "/destinations", signin.Viewer, page("destinations", (*Console).destinations)},
-	{"GET", "/destinations/{name}", signin.Viewer, page("destination", (*Console).destination)},
+	{"GET", "/destinations", signin.Viewer, livePage("destinations", (*Console).destinations)},
+	{"GET", "/destinations/{name}", signin.Viewer, livePage("destination", (*Console).destination)},
 	{"GET", "/api/destinations", signin.Viewer, query((*Console).destinations)},
 	{"GET", "/api/destinations/{name}", signin.Viewer, query((*Console).destination)},
 	{"POST", "/api/destinations/{name}/compare", signin.Operator, (*Console).compare},
-	{"POST", "/api/destinations/{name}/{action}", signin.Operator, move((*Console).changeDestination)},
-	{"GET", "/destinations/{name}/compensate", signin.Operator, still("plan", (*Console).holdPage)},
+	{"POST", "/api/destinations/{name}/{action}", signin.Operator, actionHandler((*Console).changeDestination)},
+	{"GET", "/destinations/{name}/compensate", signin.Operator, staticPage("plan", (*Console).holdPage)},
 	{"GET", "/api/destinations/{name}/compensate", signin.Operator, query((*Console).planHold)},
-	{"POST", "/api/destinations/{name}/compensate", signin.Admin, move((*Console).releaseHold)},
+	{"POST", "/api/destinations/{name}/compensate", signin.Admin, actionHandler((*Console).releaseHold)},
 
-	{"GET", "/simulator", signin.Viewer, page("simulator", (*Console).simulated)},
-	{"GET", "/api/simulator", signin.Viewer, query((*Console).simulated)},
-	{"POST", "/api/simulator", signin.Admin, move((*Console).changeRates)},
+	{"GET", "/simulator", signin.Viewer, livePage("simulator", (*Console).simulatorState)},
+	{"GET", "/api/simulator", signin.Viewer, query((*Console).simulatorState)},
+	{"POST", "/api/simulator", signin.Admin, actionHandler((*Console).changeRates)},
 
 	{"GET", "/api/openapi.yaml", signin.Viewer, serveDocument},
 	{"GET", "/assets/{name}", signin.NoRole, serveAsset},
@@ -72,7 +72,7 @@ var table = []route{
 func (c *Console) routes() http.Handler {
 	mux := http.NewServeMux()
 	paths := map[string][]route{}
-	for _, t := range table {
+	for _, t := range routeTable {
 		paths[t.path] = append(paths[t.path], t)
 	}
 	for path, methods := range paths {
@@ -82,9 +82,9 @@ func (c *Console) routes() http.Handler {
 			}
 		})
 	}
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { c.fail(w, r, errNoPage) })
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { c.fail(w, r, errNotFound) })
 	guard := http.NewCrossOriginProtection()
-	guard.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.fail(w, r, errForeign) }))
+	guard.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.fail(w, r, errCrossOrigin) }))
 	return guard.Handler(mux)
 }
 
@@ -104,5 +104,5 @@ func (c *Console) serve(methods []route, w http.ResponseWriter, r *http.Request)
 		allowed = append(allowed, m.method)
 	}
 	w.Header().Set("Allow", strings.Join(allowed, ", "))
-	return errMethod
+	return errMethodNotAllowed
 }

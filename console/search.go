@@ -13,7 +13,7 @@ import (
 
 // searchView lists the orders that match a value.
 type searchView struct {
-	inspect.Answer
+	inspect.Explanation
 	Value string
 }
 
@@ -24,20 +24,20 @@ func (searchView) Page(m inspect.Match) string { return "/orders/" + url.PathEsc
 // the matches, so that an operator does not act on the wrong order.
 func (c *Console) find(w http.ResponseWriter, r *http.Request) (err error) {
 	v := searchView{Value: strings.TrimSpace(r.URL.Query().Get("id"))}
-	v.Answer, err = inspect.Why(r.Context(), c.StatusConfig, v.Value)
+	v.Explanation, err = inspect.Why(r.Context(), c.StatusConfig, v.Value)
 	switch {
 	case errors.Is(err, sagastore.ErrNoSaga):
-		return c.render(w, r, http.StatusNotFound, "message", frame{View: problem{Title: "No results for " + v.Value, Detail: err.Error()}})
+		return c.render(w, r, http.StatusNotFound, "message", layoutData{View: problem{Title: "No results for " + v.Value, Detail: err.Error()}})
 	case err != nil:
 		return err
 	case len(v.Matches) == 0:
-		return c.render(w, r, http.StatusOK, "message", frame{View: problem{Title: v.Value, Detail: v.Why + ". Next: " + v.Next}})
+		return c.render(w, r, http.StatusOK, "message", layoutData{View: problem{Title: v.Value, Detail: v.Why + ". Next: " + v.Next}})
 	case v.Only(inspect.MatchID):
 		http.Redirect(w, r, v.Page(v.Matches[0]), http.StatusSeeOther)
 	case v.Only(inspect.MatchCustomer):
 		http.Redirect(w, r, listPath(order.Filter{CustomerID: v.Value}, 0), http.StatusSeeOther)
 	default:
-		return c.render(w, r, http.StatusOK, "search", frame{View: v})
+		return c.render(w, r, http.StatusOK, "search", layoutData{View: v})
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ const (
 	payHead    = "destination: pay\non: OrderCreated\nbase_url: \"${env:PAY_URL}\"\nidempotent: true\n"
 )
 
-func (b bundle) registerFile(source string) *config.Spec {
+func (b fixture) registerFile(source string) *config.Spec {
 	b.Helper()
 	file, err := config.Parse("pay.yaml", []byte(source))
 	require.NoError(b, err)
@@ -38,7 +38,7 @@ func (b bundle) registerFile(source string) *config.Spec {
 
 // charge creates an order with the given event, delivers it to a fake API that returns status and
 // response, and returns the saga ID.
-func (b bundle) charge(file *config.Spec, event string, status int, response string) (id saga.ID) {
+func (b fixture) charge(file *config.Spec, event string, status int, response string) (id saga.ID) {
 	b.Helper()
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(status)
@@ -76,7 +76,7 @@ func (b bundle) charge(file *config.Spec, event string, status int, response str
 	return id
 }
 
-func (b bundle) search(value string) (a inspect.Answer) {
+func (b fixture) search(value string) (a inspect.Explanation) {
 	b.Helper()
 	got := b.get("/api/why/" + url.PathEscape(value))
 	require.Contains(b, []int{200, 404}, got.status, got.text)
@@ -113,9 +113,9 @@ undo: none`)
 		page := b.get("/find?id=" + url.QueryEscape(value))
 		require.Empty(t, page.header.Get("Location"), value)
 		for _, m := range b.search(value).Matches {
-			got = append(got, m.Order+" "+m.Where())
+			got = append(got, m.Order+" "+m.Location())
 			require.Contains(t, page.text, `href="/orders/`+m.Order+`"`)
-			require.Contains(t, page.text, m.Where())
+			require.Contains(t, page.text, m.Location())
 		}
 		require.Equal(t, want, got, value)
 	}

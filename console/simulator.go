@@ -16,9 +16,9 @@ type simulatorView struct {
 	Effects []simulator.Effect `json:"effects"` // latest first
 }
 
-func (c *Console) simulated(r *http.Request) (v simulatorView, err error) {
+func (c *Console) simulatorState(r *http.Request) (v simulatorView, err error) {
 	if c.Simulator == nil {
-		return v, errNoPage
+		return v, errNotFound
 	}
 	if v.Settings, err = c.Simulator.Settings(r.Context()); err != nil {
 		return v, &simulatorError{err}
@@ -38,14 +38,14 @@ func (e *simulatorError) Unwrap() error { return e.error }
 // ratesInput holds probabilities as decimals from 0 to 1. Rates are call failure rates by
 // operation, and Rejections are order rejection rates by destination.
 type ratesInput struct {
-	reasoned
+	reasonInput
 	Rates      map[string]string `json:"rates"`
 	Rejections map[string]string `json:"rejections"`
 }
 
-func (c *Console) changeRates(r *http.Request, in ratesInput, _ sagastore.Action) (done, error) {
+func (c *Console) changeRates(r *http.Request, in ratesInput, _ sagastore.Action) (actionResult, error) {
 	if c.Simulator == nil {
-		return done{}, errNoPage
+		return actionResult{}, errNotFound
 	}
 	var problems []error
 	parsed := func(texts map[string]string) map[string]simulator.Rate {
@@ -61,14 +61,14 @@ func (c *Console) changeRates(r *http.Request, in ratesInput, _ sagastore.Action
 	}
 	change := simulator.Settings{Rates: parsed(in.Rates), Rejections: parsed(in.Rejections)}
 	if len(problems) > 0 {
-		return done{}, &inputError{errors.Join(problems...)}
+		return actionResult{}, &inputError{errors.Join(problems...)}
 	}
 	now, err := c.Simulator.ChangeSettings(r.Context(), change)
 	if rejected, ok := errors.AsType[*simulator.APIError](err); ok && rejected.Status == http.StatusUnprocessableEntity {
-		return done{}, &inputError{errors.New(rejected.Message)}
+		return actionResult{}, &inputError{errors.New(rejected.Message)}
 	}
 	if err != nil {
-		return done{}, &simulatorError{err}
+		return actionResult{}, &simulatorError{err}
 	}
-	return done{Result: now, Page: "/simulator"}, nil
+	return actionResult{Result: now, Page: "/simulator"}, nil
 }

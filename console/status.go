@@ -37,10 +37,10 @@ func remedyOf(c inspect.Cause) *remedy {
 }
 
 // why explains the state of the order that matches an arbitrary ID.
-func (c *Console) why(r *http.Request) (inspect.Answer, error) {
+func (c *Console) why(r *http.Request) (inspect.Explanation, error) {
 	return inspect.Why(r.Context(), c.StatusConfig, r.PathValue("id"))
 }
 
-func (c *Console) answer(r *http.Request, id string) (inspect.Answer, error) {
+func (c *Console) explainOrder(r *http.Request, id string) (inspect.Explanation, error) {
 	return inspect.WhyOrder(r.Context(), c.StatusConfig, id)
 }

@@ -30,7 +30,7 @@ func asset(name string) (string, error) {
 func serveAsset(_ *Console, w http.ResponseWriter, r *http.Request) error {
 	name := "assets/" + r.PathValue("name")
 	if _, err := fs.Stat(files, name); err != nil {
-		return errNoPage
+		return errNotFound
 	}
 	w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
 	http.ServeFileFS(w, r, files, name)
@@ -48,7 +48,7 @@ func serveDocument(_ *Console, w http.ResponseWriter, _ *http.Request) error {
 // and "content".
 func loadTemplates() (map[string]*template.Template, error) {
 	funcs := template.FuncMap{
-		"asset": asset, "lower": strings.ToLower, "utc": utc, "clock": clock, "iso": iso, "span": span, "seconds": seconds, "hour": hour, "remedy": remedyOf, "marked": marked, "cut": cut, "age": age, "took": took, "pretty": pretty,
+		"asset": asset, "lower": strings.ToLower, "utc": utc, "clock": clock, "iso": iso, "span": formatDuration, "seconds": seconds, "hour": hour, "remedy": remedyOf, "marked": formatHint, "cut": splitReason, "age": age, "took": attemptDuration, "pretty": pretty,
 	}
 	pages, err := fs.Glob(files, "templates/*.html")
 	if err != nil {
@@ -70,24 +70,24 @@ func iso(t time.Time) string   { return t.UTC().Format(time.RFC3339Nano) }
 
 func hour(t time.Time) string { return t.UTC().Format("15:04") }
 
-func seconds(s float64) string { return span(time.Duration(s * float64(time.Second))) }
+func seconds(s float64) string { return formatDuration(time.Duration(s * float64(time.Second))) }
 
 // age formats the time since t, truncated to minutes so that a live page rarely changes. It returns
 // "" for less than a minute.
 func age(now, t time.Time) string {
 	if since := now.Sub(t).Truncate(time.Minute); since > 0 && !t.IsZero() {
-		return span(since)
+		return formatDuration(since)
 	}
 	return ""
 }
 
-// cut splits an explanation at the first colon into a summary and an optional reason.
-func cut(why string) []string { return strings.SplitN(why, ": ", 2) }
+// splitReason splits an explanation at the first colon into a summary and an optional reason.
+func splitReason(why string) []string { return strings.SplitN(why, ": ", 2) }
 
-// marked renders a suggested fix as HTML with its commands in code tags. A command is either
+// formatHint renders a suggested fix as HTML with its commands in code tags. A command is either
 // enclosed in backquotes or makes up the whole text, in which case any shell comment follows it as
 // prose.
-func marked(next string) template.HTML {
+func formatHint(next string) template.HTML {
 	if command, comment, found := strings.Cut(next, " # "); found {
 		next = "`" + command + "`, " + comment
 	} else if strings.HasPrefix(next, "ebb ") {
@@ -100,21 +100,23 @@ func marked(next string) template.HTML {
 	return template.HTML(strings.Join(parts, "")) // escaped above
 }
 
-// span formats a duration for display with at most one decimal place.
-func span(d time.Duration) string {
+// formatDuration formats a duration for display with at most one decimal place.
+func formatDuration(d time.Duration) string {
 	for _, unit := range []struct {
 		name  string
-		is    time.Duration
+		size  time.Duration
 		below time.Duration
 	}{{"ms", time.Millisecond, time.Second}, {"s", time.Second, time.Minute}, {"min", time.Minute, time.Hour}, {"h", time.Hour, 48 * time.Hour}} {
 		if d < unit.below {
-			return decimal(d, unit.is) + "\u00a0" + unit.name
+			return decimal(d, unit.size) + "\u00a0" + unit.name
 		}
 	}
 	return decimal(d, 24*time.Hour) + "\u00a0days"
 }
 
-func took(a sagastore.AttemptView) string { return span(endOf(a).Sub(a.StartedAt)) }
+func attemptDuration(a sagastore.AttemptView) string {
+	return formatDuration(endOf(a).Sub(a.StartedAt))
+}
 
 func decimal(d, unit time.Duration) string {
 	if d >= 10*unit {

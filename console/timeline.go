@@ -18,17 +18,17 @@ type sagaView struct {
 type phase struct {
 	Undo  bool
 	Start time.Time
-	Marks [3]string // axis labels: start, middle and end
+	Ticks [3]string // axis labels: start, middle and end
 	Lanes []lane
 }
 
 // lane is one step's row in the timeline.
 type lane struct {
 	sagastore.StepView
-	Bars    []bar
-	Took    time.Duration // from first call start to last call end; 0 if no calls
-	Omitted int           // number of earlier calls dropped from Attempts
-	Open    bool          // calls start expanded because they explain a failure
+	Bars     []bar
+	Duration time.Duration // from first call start to last call end; 0 if no calls
+	Omitted  int           // number of earlier calls dropped from Attempts
+	Open     bool          // calls start expanded because they explain a failure
 }
 
 // bar is an interval on the time axis, scaled so that the axis is axisWidth units wide.
@@ -38,10 +38,10 @@ type bar struct {
 }
 
 const (
-	axisWidth = 1000
-	leastBar  = 8 // minimum width, to keep short calls visible
-	// mostCalls limits the calls shown per step, because an outage can produce any number of them.
-	mostCalls = 20
+	axisWidth   = 1000
+	minBarWidth = 8 // minimum width, to keep short calls visible
+	// maxCalls limits the calls shown per step, because an outage can produce any number of them.
+	maxCalls = 20
 )
 
 func viewOf(s sagastore.SagaView) sagaView {
@@ -66,7 +66,7 @@ func phaseOf(s sagastore.SagaView, undo bool, steps []sagastore.StepView) phase 
 		if t.StepDetails != nil {
 			calls = append(calls, t.Attempts...)
 		}
-		open = open || !settled(t)
+		open = open || !isTerminal(t)
 	}
 	if undo {
 		p.Start = s.UpdatedAt
@@ -84,7 +84,7 @@ func phaseOf(s sagastore.SagaView, undo bool, steps []sagastore.StepView) phase 
 		end = time.Now() // affects only the axis length
 	}
 	length := axisLength(end.Sub(p.Start))
-	p.Marks = [3]string{"0", span(length / 2), span(length)}
+	p.Ticks = [3]string{"0", formatDuration(length / 2), formatDuration(length)}
 	for _, t := range steps {
 		p.Lanes = append(p.Lanes, laneOf(t, p.Start, length))
 	}
@@ -97,8 +97,8 @@ func laneOf(t sagastore.StepView, start time.Time, length time.Duration) lane {
 	}
 	l := lane{StepView: t, Open: t.State == saga.Parked.String() || t.State == saga.Rejected.String() || t.Outage}
 	add := func(kind string, from, to time.Time) {
-		x := min(max(0, int64(from.Sub(start))*axisWidth/int64(length)), axisWidth-leastBar)
-		width := min(max(leastBar, int64(to.Sub(from))*axisWidth/int64(length)), axisWidth-x)
+		x := min(max(0, int64(from.Sub(start))*axisWidth/int64(length)), axisWidth-minBarWidth)
+		width := min(max(minBarWidth, int64(to.Sub(from))*axisWidth/int64(length)), axisWidth-x)
 		l.Bars = append(l.Bars, bar{x, width, kind})
 	}
 	waits := "wait"
@@ -108,15 +108,15 @@ func laneOf(t sagastore.StepView, start time.Time, length time.Duration) lane {
 	axisEnd := start.Add(length)
 	if n := len(t.Attempts); n > 0 {
 		first, last := t.Attempts[0].StartedAt, endOf(t.Attempts[n-1])
-		l.Took = last.Sub(first)
+		l.Duration = last.Sub(first)
 		add("wait", first, last)
-		if !settled(t) {
+		if !isTerminal(t) {
 			add(waits, last, axisEnd)
 		}
-	} else if !settled(t) && t.State != saga.Waiting.String() {
+	} else if !isTerminal(t) && t.State != saga.Waiting.String() {
 		add(waits, t.UpdatedAt, axisEnd)
 	}
-	l.Omitted = max(0, len(t.Attempts)-mostCalls)
+	l.Omitted = max(0, len(t.Attempts)-maxCalls)
 	details := *t.StepDetails
 	details.Attempts = details.Attempts[l.Omitted:]
 	l.StepDetails = &details
@@ -130,9 +130,9 @@ func laneOf(t sagastore.StepView, start time.Time, length time.Duration) lane {
 	return l
 }
 
-func settled(t sagastore.StepView) bool {
+func isTerminal(t sagastore.StepView) bool {
 	state, err := saga.ParseStepState(t.State)
-	return err == nil && state.Settled()
+	return err == nil && state.Terminal()
 }
 
 func endOf(a sagastore.AttemptView) time.Time {

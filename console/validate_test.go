@@ -78,7 +78,7 @@ func jsonOf(values url.Values, raw string) string {
 
 // prober sends hostile values to the console and the order API.
 type prober struct {
-	bundle
+	fixture
 	handler http.Handler
 	saga    string // has a parked step
 }
@@ -151,7 +151,7 @@ func TestRoutes_HandleHostileValues(t *testing.T) {
 	mux.Handle("/", b.console)
 	mux.Handle("/api/orders", api)
 	mux.Handle("/api/orders/", api)
-	p := &prober{bundle: b, handler: mux}
+	p := &prober{fixture: b, handler: mux}
 	p.park()
 
 	routes := maps.Clone(parameters)

@@ -67,7 +67,7 @@ func (*fixture) VersionOf(context.Context, string, int) (*sagastore.Version, err
 
 func (*fixture) Versions(context.Context) ([]*sagastore.Version, error) { return nil, nil }
 
-func (f *fixture) KnownDone(context.Context, string, saga.Direction, time.Duration) (sagastore.OpenStep, bool, error) {
+func (f *fixture) FindSucceededCall(context.Context, string, saga.Direction, time.Duration) (sagastore.OpenStep, bool, error) {
 	return sagastore.OpenStep{}, false, f.knownErr
 }
 

@@ -184,7 +184,7 @@ type pipeline struct {
 
 func startPipeline(t *testing.T) *pipeline {
 	const encryptKey = "EBB_ENCRYPTION_KEY=MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
-	dir := folder(t)
+	dir := exampleDir(t)
 	require.NoError(t, os.CopyFS(filepath.Join(dir, "consumers"), os.DirFS("ledger")))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "consumers", "payments.yaml"), []byte(paymentsFile), 0o600))
 	p := &pipeline{script: start(t, dir, encryptKey+` ebb up --no-simulator --http 127.0.0.1:0 &

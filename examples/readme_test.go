@@ -33,7 +33,7 @@ func TestReadme_Commands(t *testing.T) {
 	end := strings.LastIndex(commands, "\n") + 1
 	require.True(t, strings.HasPrefix(commands[end:], "kill "), commands[end:])
 
-	dir := folder(t)
+	dir := exampleDir(t)
 	require.NoError(t, os.CopyFS(filepath.Join(dir, "invoices"), os.DirFS("invoices")))
 	s := start(t, dir, commands[:end]+"echo finished-all-commands; read -r\n"+commands[end:]+"\nwait || true\n")
 	output := s.until("finished-all-commands")
@@ -68,7 +68,7 @@ type script struct {
 // start runs commands in dir, with ebb and this module's programs on the PATH.
 func start(t *testing.T, dir, commands string) *script {
 	t.Helper()
-	bin := filepath.Join(folder(t), "bin")
+	bin := filepath.Join(exampleDir(t), "bin")
 	build(t, ".", bin+"/", "./...")
 	if ebb := os.Getenv("EBB_TEST_BINARY"); ebb != "" {
 		require.NoError(t, os.Symlink(ebb, filepath.Join(bin, "ebb")))
@@ -132,7 +132,7 @@ func build(t *testing.T, dir, out, what string) {
 
 // directory returns a temporary directory that, unlike t.TempDir, is accessible to the user that runs
 // the embedded PostgreSQL.
-func folder(t *testing.T) string {
+func exampleDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "ebb-example-")
 	require.NoError(t, err)

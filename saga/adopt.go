@@ -10,8 +10,8 @@ import (
 // the step behaves as if it had been planned with the new version, and Claim rechecks whether it
 // may be sent.
 func (a *Aggregate) Adopt(id ID, dest string, version int, rules *Rules) bool {
-	s, t := a.lookup(id, dest, Do)
-	if t == nil || s.leadsTo(rules.After, dest, len(s.Steps)) || s.replacesDependency(t.Rules.After, rules.After) {
+	s, t := a.findStep(id, dest, Do)
+	if t == nil || s.reaches(rules.After, dest, len(s.Steps)) || s.replacesDependency(t.Rules.After, rules.After) {
 		return false
 	}
 	t.SpecVersion, t.Rules = version, rules
@@ -26,14 +26,14 @@ func (s *Saga) replacesDependency(old, next []string) bool {
 	return slices.ContainsFunc(old, dropped) && slices.ContainsFunc(next, unplanned)
 }
 
-// leadsTo reports whether any destination in from is dest, or depends on it through at most depth
+// reaches reports whether any destination in from is dest, or depends on it through at most depth
 // edges.
-func (s *Saga) leadsTo(from []string, dest string, depth int) bool {
+func (s *Saga) reaches(from []string, dest string, depth int) bool {
 	return slices.ContainsFunc(from, func(name string) bool {
 		if name == dest {
 			return true
 		}
 		t := s.Step(name, Do)
-		return t != nil && depth > 0 && s.leadsTo(t.Rules.After, dest, depth-1)
+		return t != nil && depth > 0 && s.reaches(t.Rules.After, dest, depth-1)
 	})
 }

@@ -18,10 +18,10 @@ func (a *Aggregate) advance(env Env) {
 // No lookups run during a pause, and an outage would have the same result. It also starts the
 // timeout of due steps if necessary, because a pause prevents the claim that normally starts it.
 func (a *Aggregate) parkPaused(env Env) bool {
-	if a.skip == skipGiveUp {
+	if a.skip == skipPauseTimeout {
 		return false
 	}
-	moved := false
+	changed := false
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
 			if !t.InDoubt || t.State != Ready && t.State != Resolving {
@@ -32,23 +32,23 @@ func (a *Aggregate) parkPaused(env Env) bool {
 			}
 			if t.maxElapsedExceeded(env) && env.paused(t.Dest) {
 				t.park("in doubt, and retry.max_elapsed exceeded: destination is paused")
-				moved = true
+				changed = true
 			}
 		}
 	}
-	return moved
+	return changed
 }
 
 // compensate creates undo steps, releases the unblocked ones, and finishes fully compensated sagas.
 func (a *Aggregate) compensate(env Env) bool {
-	moved := false
+	changed := false
 	for _, s := range a.Sagas {
-		moved = a.undoStuckByKey(s) || moved
+		changed = a.abandonForUndoByKey(s) || changed
 		switch {
 		case s.State == Compensating:
-			moved = a.makeUndos(s) || moved
+			changed = a.createUndos(s) || changed
 		case s.isForward():
-			moved = a.redo(env, s) || moved
+			changed = a.redo(env, s) || changed
 		}
 	}
 	units := a.undoUnits()
@@ -57,48 +57,48 @@ func (a *Aggregate) compensate(env Env) bool {
 			continue
 		}
 		for _, t := range s.Steps {
-			if t.Dir == Undo && t.State == Waiting && a.undoInTurn(units, t) {
+			if t.Dir == Undo && t.State == Waiting && a.isUndoUnblocked(units, t) {
 				t.resume(env)
-				moved = true
+				changed = true
 			}
 		}
 		if s.fullyUndone() {
 			s.State = Compensated
 			a.emitSaga(SagaCompensated, s)
-			moved = true
+			changed = true
 		}
 	}
-	return moved
+	return changed
 }
 
-// NoUndoRequest is the Reason of an undo step that has no request to send.
-const NoUndoRequest = "failed to render the undo request when the step succeeded"
+// ReasonNoUndoRequest is the Reason of an undo step that has no request to send.
+const ReasonNoUndoRequest = "failed to render the undo request when the step succeeded"
 
-// makeUndos creates an undo step for every successful step that lacks one.
-func (a *Aggregate) makeUndos(s *Saga) bool {
-	moved := false
+// createUndos creates an undo step for every successful step that lacks one.
+func (a *Aggregate) createUndos(s *Saga) bool {
+	changed := false
 	for _, t := range s.Steps {
 		if t.Dir != Do || !t.needsUndo() || s.undoOf(t) != nil {
 			continue
 		}
-		u := s.makeUndo(t)
+		u := s.createUndo(t)
 		if s.LostUntil != 0 {
 			u.markInDoubt(s.LostFrom, s.LostUntil)
 		}
 		switch t.UndoMode {
 		case UndoNone:
-			u.settle(Skipped, "undo: none")
+			u.finish(Skipped, "undo: none")
 		case UndoBroken:
-			u.park(NoUndoRequest)
+			u.park(ReasonNoUndoRequest)
 		}
-		moved = true
+		changed = true
 	}
-	return moved
+	return changed
 }
 
-// makeUndo returns a step that undoes the do step's latest success. If an earlier success was
+// createUndo returns a step that undoes the do step's latest success. If an earlier success was
 // undone, it resets and reuses that undo step.
-func (s *Saga) makeUndo(t *Step) *Step {
+func (s *Saga) createUndo(t *Step) *Step {
 	u := s.Step(t.Dest, Undo)
 	if u == nil {
 		u = &Step{}
@@ -113,7 +113,7 @@ func (s *Saga) makeUndo(t *Step) *Step {
 // fullyUndone reports whether there is proof, `undo: none` or an operator skip for every step (G9).
 func (s *Saga) fullyUndone() bool {
 	for _, t := range s.Steps {
-		if !t.State.Settled() {
+		if !t.State.Terminal() {
 			return false
 		}
 		if t.Dir == Do && t.needsUndo() && s.undoOf(t) == nil {
@@ -125,15 +125,15 @@ func (s *Saga) fullyUndone() bool {
 
 // complete marks running sagas COMPLETED once all their do steps are done.
 func (a *Aggregate) complete() bool {
-	moved := false
+	changed := false
 	for _, s := range a.Sagas {
 		if s.State == Running && a.done(s) {
 			s.State = Completed
 			a.emitSaga(SagaCompleted, s)
-			moved = true
+			changed = true
 		}
 	}
-	return moved
+	return changed
 }
 
 func (a *Aggregate) done(s *Saga) bool {
@@ -141,7 +141,7 @@ func (a *Aggregate) done(s *Saga) bool {
 		if t.State == Expected && a.skip == skipExpected {
 			continue
 		}
-		if t.Dir == Do && !t.letsNextStart() {
+		if t.Dir == Do && !t.unblocksDependents() {
 			return false
 		}
 	}
@@ -150,22 +150,22 @@ func (a *Aggregate) done(s *Saga) bool {
 
 // makeReady marks unblocked do steps READY.
 func (a *Aggregate) makeReady(env Env) bool {
-	moved := false
+	changed := false
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
-			if t.Dir == Do && t.State == Waiting && s.isForward() && a.doInTurn(s, t) {
+			if t.Dir == Do && t.State == Waiting && s.isForward() && a.isDoUnblocked(s, t) {
 				t.resume(env)
-				moved = true
+				changed = true
 			}
 		}
 	}
-	return moved
+	return changed
 }
 
 // setAttention updates each saga's Attention and emits an event when it is set or cleared.
 func (a *Aggregate) setAttention(env Env) {
 	for _, s := range a.Sagas {
-		want := s.wantsAttention(env)
+		want := s.attentionReason(env)
 		had := s.Attention
 		s.Attention = want
 		switch {
@@ -177,8 +177,8 @@ func (a *Aggregate) setAttention(env Env) {
 	}
 }
 
-// howToResolve returns instructions for resolving a parked step that is in doubt.
-func (t *Step) howToResolve(id ID) string {
+// resolveHint returns instructions for resolving a parked step that is in doubt.
+func (t *Step) resolveHint(id ID) string {
 	if !t.InDoubt {
 		return ""
 	}
@@ -190,22 +190,22 @@ func (t *Step) howToResolve(id ID) string {
 		" --reason TEXT` with --not-happened, or with --happened" + response
 }
 
-// wantsAttention returns the reasons the saga requires operator action, in plan order.
-func (s *Saga) wantsAttention(env Env) string {
-	var why []string
+// attentionReason returns the reasons the saga requires operator action, in plan order.
+func (s *Saga) attentionReason(env Env) string {
+	var reasons []string
 	if s.PendingDecision != "" {
-		why = append(why, s.PendingDecision+", after the pivot")
+		reasons = append(reasons, s.PendingDecision+", after the pivot")
 	}
 	if s.isOnHold() {
-		why = append(why, "compensation on hold: too many sagas failed because of "+s.Cause)
+		reasons = append(reasons, "compensation on hold: too many sagas failed because of "+s.Cause)
 	}
 	for _, t := range s.Steps {
 		switch {
 		case t.State == Parked:
-			why = append(why, t.Dest+" "+t.Dir.String()+" parked: "+t.Reason+t.howToResolve(s.ID))
+			reasons = append(reasons, t.Dest+" "+t.Dir.String()+" parked: "+t.Reason+t.resolveHint(s.ID))
 		case t.State == Expected && t.ExpectBy != 0 && t.ExpectBy <= env.Now:
-			why = append(why, t.Dest+" has not consumed this event")
+			reasons = append(reasons, t.Dest+" has not consumed this event")
 		}
 	}
-	return strings.Join(why, "; ")
+	return strings.Join(reasons, "; ")
 }

@@ -36,7 +36,7 @@ type Aggregate struct {
 type Saga struct {
 	ID        ID
 	EventType string
-	Role      Role
+	Kind      EventKind
 	Version   int64
 	State     State
 	// Revision counts the saga's published events, so that consumers can ignore stale ones.
@@ -183,13 +183,13 @@ func (r *Rules) Attempts(dir Direction) int {
 	return r.MaxAttempts
 }
 
-// repeatable reports whether a request can be resent without duplicating its effect.
-func (r *Rules) repeatable(dir Direction) bool {
+// canResend reports whether a request can be resent without duplicating its effect.
+func (r *Rules) canResend(dir Direction) bool {
 	return r.Idempotency != NotIdempotent || dir == Undo && r.UndoByKey
 }
 
 // resolvable reports whether Ebb can determine the outcome of an in-doubt step in direction dir.
-func (r *Rules) resolvable(dir Direction) bool { return r.repeatable(dir) || r.HasLookup(dir) }
+func (r *Rules) resolvable(dir Direction) bool { return r.canResend(dir) || r.HasLookup(dir) }
 
 // HasLookup reports whether the destination has a lookup for dir.
 func (r *Rules) HasLookup(dir Direction) bool {
@@ -199,8 +199,8 @@ func (r *Rules) HasLookup(dir Direction) bool {
 	return r.Lookup
 }
 
-// SettlesAfter returns how long a request may still take effect after its lease expires.
-func (r *Rules) SettlesAfter(dir Direction) time.Duration {
+// ConsistencyDelayFor returns how long a request may still take effect after its lease expires.
+func (r *Rules) ConsistencyDelayFor(dir Direction) time.Duration {
 	if dir == Undo {
 		return r.UndoConsistencyDelay
 	}
@@ -248,8 +248,8 @@ func (a *Aggregate) Clone() *Aggregate {
 	c := *a
 	c.emissions, c.Sagas = nil, make([]*Saga, len(a.Sagas))
 	for i, s := range a.Sagas {
-		same := s.snapshot()
-		c.Sagas[i] = &same
+		clone := s.snapshot()
+		c.Sagas[i] = &clone
 	}
 	return &c
 }
@@ -298,7 +298,7 @@ func (a *Aggregate) Sort() { slices.SortFunc(a.Sagas, compareSagas) }
 // Reopened reports whether the saga is completed but has an unfinished step from Join, Again or
 // Redo.
 func (s *Saga) Reopened() bool {
-	return s.State == Completed && slices.ContainsFunc(s.Steps, func(t *Step) bool { return !t.State.Settled() })
+	return s.State == Completed && slices.ContainsFunc(s.Steps, func(t *Step) bool { return !t.State.Terminal() })
 }
 
 // undoOf returns the step that undoes the latest success of the do step, nil if there is none yet.
@@ -312,13 +312,13 @@ func (s *Saga) undoOf(t *Step) *Step {
 // nextSeq returns the next position in the completion order. The aggregate lock guarantees
 // uniqueness.
 func (a *Aggregate) nextSeq() int64 {
-	top := a.SeqBase
+	highest := a.SeqBase
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
-			top = max(top, t.Seq)
+			highest = max(highest, t.Seq)
 		}
 	}
-	return top + 1
+	return highest + 1
 }
 
 // before reports whether x comes before y in the aggregate's order of events.

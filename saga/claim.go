@@ -17,34 +17,34 @@ var (
 // rechecks every precondition because the candidate was selected without the lock, and an older
 // event may have arrived since (G8).
 func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker string, lease Instant) (int64, error) {
-	s, t := a.lookup(id, dest, dir)
+	s, t := a.findStep(id, dest, dir)
 	if t == nil {
 		return 0, ErrNoStep
 	}
 	if t.Due > env.Now {
 		return 0, ErrNotClaimable
 	}
-	if !a.mayClaim(s, t) {
+	if !a.canClaim(s, t) {
 		return 0, ErrNotClaimable
 	}
-	asks := t.State == Resolving && t.Rules.HasLookup(dir)
-	if !asks && t.keyExpired(env) {
+	isLookup := t.State == Resolving && t.Rules.HasLookup(dir)
+	if !isLookup && t.keyExpired(env) {
 		t.park("in doubt, and the idempotency key has expired")
 		a.advance(env)
 		return 0, ErrNotClaimable
 	}
-	if t.State == Ready && !a.inTurn(s, t) && a.skip != skipRecheck {
+	if t.State == Ready && !a.isUnblocked(s, t) && a.skip != skipRecheck {
 		t.State = Waiting
 		a.advance(env)
 		return 0, ErrNotClaimable
 	}
 	t.State = Calling
 	t.Epoch++
-	t.Worker, t.Lease, t.Due, t.LookingUp = worker, lease, 0, asks
+	t.Worker, t.Lease, t.Due, t.LookingUp = worker, lease, 0, isLookup
 	if t.FirstAttempt == 0 {
 		t.FirstAttempt = env.Now
 	}
-	if !asks {
+	if !isLookup {
 		t.Attempt++
 		t.SentUntil = max(t.SentUntil, lease)
 		if t.FirstSent == 0 {
@@ -55,8 +55,8 @@ func (a *Aggregate) Claim(env Env, id ID, dest string, dir Direction, worker str
 	return t.Epoch, nil
 }
 
-// mayClaim reports whether the step and saga states allow a claim.
-func (a *Aggregate) mayClaim(s *Saga, t *Step) bool {
+// canClaim reports whether the step and saga states allow a claim.
+func (a *Aggregate) canClaim(s *Saga, t *Step) bool {
 	switch {
 	case t.State == Resolving && t.Dir == Undo:
 		return t.Rules.HasLookup(Undo) && s.State != Failing
@@ -71,34 +71,34 @@ func (a *Aggregate) mayClaim(s *Saga, t *Step) bool {
 	}
 }
 
-// inTurn reports whether the step's ordering constraints are satisfied.
-func (a *Aggregate) inTurn(s *Saga, t *Step) bool {
+// isUnblocked reports whether the step's ordering constraints are satisfied.
+func (a *Aggregate) isUnblocked(s *Saga, t *Step) bool {
 	if t.Dir == Undo {
-		return s.isForward() || a.undoInTurn(a.undoUnits(), t)
+		return s.isForward() || a.isUndoUnblocked(a.undoUnits(), t)
 	}
-	return a.doInTurn(s, t)
+	return a.isDoUnblocked(s, t)
 }
 
-// doInTurn reports whether the step's dependencies are done and no earlier event of its aggregate
+// isDoUnblocked reports whether the step's dependencies are done and no earlier event of its aggregate
 // blocks it.
-func (a *Aggregate) doInTurn(s *Saga, t *Step) bool {
+func (a *Aggregate) isDoUnblocked(s *Saga, t *Step) bool {
 	for _, dep := range t.Rules.After {
-		if d := s.Step(dep, Do); d != nil && !d.letsNextStart() {
+		if d := s.Step(dep, Do); d != nil && !d.unblocksDependents() {
 			return false
 		}
 	}
-	return !a.queues(s, t)
+	return !a.isQueued(s, t)
 }
 
-// Queues reports whether the do step waits for earlier events of its aggregate.
-func (a *Aggregate) Queues(id ID, dest string) bool {
-	s, t := a.lookup(id, dest, Do)
-	return t != nil && t.State == Waiting && a.queues(s, t)
+// IsQueued reports whether the do step waits for earlier events of its aggregate.
+func (a *Aggregate) IsQueued(id ID, dest string) bool {
+	s, t := a.findStep(id, dest, Do)
+	return t != nil && t.State == Waiting && a.isQueued(s, t)
 }
 
-// queues reports whether an earlier saga of the aggregate is being compensated, or is open at the
+// isQueued reports whether an earlier saga of the aggregate is being compensated, or is open at the
 // destination (G8).
-func (a *Aggregate) queues(s *Saga, t *Step) bool {
+func (a *Aggregate) isQueued(s *Saga, t *Step) bool {
 	for _, e := range a.Sagas {
 		if !before(e, s) {
 			break
@@ -106,10 +106,10 @@ func (a *Aggregate) queues(s *Saga, t *Step) bool {
 		if e.State.BeingCompensated() {
 			return true
 		}
-		if d := e.Step(t.Dest, Do); d != nil && !d.State.Settled() && !d.Superseded {
+		if d := e.Step(t.Dest, Do); d != nil && !d.State.Terminal() && !d.Superseded {
 			return true
 		}
-		if u := e.Step(t.Dest, Undo); u != nil && !u.State.Settled() {
+		if u := e.Step(t.Dest, Undo); u != nil && !u.State.Terminal() {
 			return true
 		}
 	}
@@ -119,20 +119,20 @@ func (a *Aggregate) queues(s *Saga, t *Step) bool {
 // keyExpired reports whether a resend could duplicate the effect because the key has expired at the
 // destination.
 func (t *Step) keyExpired(env Env) bool {
-	return t.InDoubt && t.keyForgotten(env)
+	return t.InDoubt && t.keyWindowElapsed(env)
 }
 
-// keyForgotten reports whether the destination's idempotency window has elapsed.
-func (t *Step) keyForgotten(env Env) bool {
+// keyWindowElapsed reports whether the destination's idempotency window has elapsed.
+func (t *Step) keyWindowElapsed(env Env) bool {
 	return t.Rules.Window > 0 && env.Now >= t.FirstSent.Add(t.Rules.Window)
 }
 
-// letsNextStart reports whether the steps after a do step may start.
-func (t *Step) letsNextStart() bool {
+// unblocksDependents reports whether the steps after a do step may start.
+func (t *Step) unblocksDependents() bool {
 	return t.State == Succeeded || t.State == Skipped || t.State == Rejected && t.Rules.IgnoreRejections
 }
 
-func (a *Aggregate) lookup(id ID, dest string, dir Direction) (*Saga, *Step) {
+func (a *Aggregate) findStep(id ID, dest string, dir Direction) (*Saga, *Step) {
 	s := a.Find(id)
 	if s == nil {
 		return nil, nil

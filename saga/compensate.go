@@ -17,16 +17,16 @@ func (a *Aggregate) cancelOne(env Env, s *Saga, version int64, reason string) {
 	switch {
 	case s.Version >= version || !s.isForward():
 	case a.pastPivot(s):
-		s.askOperator(version, reason)
+		s.deferToOperator(version, reason)
 	default:
 		s.CancelVersion = version
 		a.startFailing(env, s, Step{}, 0, reason)
 	}
 }
 
-// Begin moves a FAILING saga to COMPENSATING unless its Cause is on hold. It is a no-op in any
+// StartCompensation moves a FAILING saga to COMPENSATING unless its Cause is on hold. It is a no-op in any
 // other state, so duplicate and late messages are harmless.
-func (a *Aggregate) Begin(env Env, id ID) {
+func (a *Aggregate) StartCompensation(env Env, id ID) {
 	if s := a.Find(id); s != nil && s.State == Failing {
 		if s.OnHold = env.isOnHold(s.Cause) && a.skip != skipHold; !s.OnHold {
 			s.State = Compensating
@@ -40,14 +40,14 @@ func (a *Aggregate) Begin(env Env, id ID) {
 func (a *Aggregate) failFrom(env Env, s *Saga, t *Step, c Outcome, reason string) {
 	cause := *t
 	a.startFailing(env, s, cause, c, reason)
-	if s.Role != Create || a.skip == skipScope {
+	if s.Kind != Create || a.skip == skipScope {
 		return
 	}
 	for _, x := range a.Sagas {
 		switch {
 		case !before(s, x) || !x.isForward():
 		case a.pastPivot(x):
-			x.askOperator(0, createRejected)
+			x.deferToOperator(0, createRejected)
 		default:
 			a.startFailing(env, x, cause, c, createRejected)
 		}
@@ -79,7 +79,7 @@ func (a *Aggregate) fence(env Env, s *Saga) {
 		case Expected, Waiting, Ready, Parked:
 			switch {
 			case !t.InDoubt || a.skip == skipInDoubt:
-				t.settle(Abandoned, "saga was aborted")
+				t.finish(Abandoned, "saga was aborted")
 			case t.Rules.resolvable(Do):
 				t.State = Resolving
 				t.Due = max(t.Due, env.Now)
@@ -114,7 +114,7 @@ func (a *Aggregate) undoUnits() []undoUnit {
 
 // pending reports whether the unit still needs to be undone.
 func (p undoUnit) pending() bool {
-	return p.do.needsUndo() && (p.undo == nil || !p.undo.State.Settled())
+	return p.do.needsUndo() && (p.undo == nil || !p.undo.State.Terminal())
 }
 
 // open reports whether the outcome of the unit's do step is unknown.
@@ -122,7 +122,7 @@ func (p undoUnit) open() bool { return p.do.State == Resolving || p.do.State == 
 
 // stuck reports whether the unit is currently unable to make progress.
 func (p undoUnit) stuck() bool {
-	return p.open() || p.saga.isOnHold() || p.undo != nil && !p.undo.State.Settled() && (p.undo.State == Parked || p.undo.State == Resolving || p.undo.Outage)
+	return p.open() || p.saga.isOnHold() || p.undo != nil && !p.undo.State.Terminal() && (p.undo.State == Parked || p.undo.State == Resolving || p.undo.Outage)
 }
 
 // dependsOn reports whether p depends on q: p follows q in its plan, or belongs to a later event at
@@ -134,32 +134,32 @@ func (p undoUnit) dependsOn(q undoUnit) bool {
 		return false
 	}
 	if p.saga == q.saga {
-		return p.do.Dest != q.do.Dest && p.saga.comesAfter(p.do, q.do.Dest)
+		return p.do.Dest != q.do.Dest && p.saga.runsAfter(p.do, q.do.Dest)
 	}
-	return before(q.saga, p.saga) && (p.do.Dest == q.do.Dest || p.saga.comesAfter(p.do, q.do.Dest))
+	return before(q.saga, p.saga) && (p.do.Dest == q.do.Dest || p.saga.runsAfter(p.do, q.do.Dest))
 }
 
-// comesAfter reports whether t depends on dest in the plan, directly or transitively.
-func (s *Saga) comesAfter(t *Step, dest string) bool {
+// runsAfter reports whether t depends on dest in the plan, directly or transitively.
+func (s *Saga) runsAfter(t *Step, dest string) bool {
 	if slices.Contains(t.Rules.After, dest) {
 		return true
 	}
 	for _, dep := range t.Rules.After {
-		if d := s.Step(dep, Do); d != nil && s.comesAfter(d, dest) {
+		if d := s.Step(dep, Do); d != nil && s.runsAfter(d, dest) {
 			return true
 		}
 	}
 	return false
 }
 
-// undoInTurn reports whether undo step t may run (G7). Every unit that completed later must be
+// isUndoUnblocked reports whether undo step t may run (G7). Every unit that completed later must be
 // undone first, unless it is blocked and does not depend on t's unit.
-func (a *Aggregate) undoInTurn(all []undoUnit, t *Step) bool {
+func (a *Aggregate) isUndoUnblocked(all []undoUnit, t *Step) bool {
 	i := slices.IndexFunc(all, func(p undoUnit) bool { return p.undo == t })
 	if i < 0 {
 		return false
 	}
-	me := all[i]
+	unit := all[i]
 	for j, p := range all {
 		if j == i {
 			continue
@@ -170,13 +170,13 @@ func (a *Aggregate) undoInTurn(all []undoUnit, t *Step) bool {
 		if a.skip == skipReverse {
 			continue
 		}
-		if p.dependsOn(me) {
+		if p.dependsOn(unit) {
 			if p.open() || p.pending() {
 				return false
 			}
 			continue
 		}
-		if p.pending() && p.do.Seq > me.do.Seq && !isBlocked(all, p) {
+		if p.pending() && p.do.Seq > unit.do.Seq && !isBlocked(all, p) {
 			return false
 		}
 	}

@@ -1,12 +1,12 @@
 package saga
 
-// Kind names an event that a transition publishes through the outbox, in the transaction that
+// EmissionKind names an event that a transition publishes through the outbox, in the transaction that
 // stores the transition (G1).
-type Kind uint8
+type EmissionKind uint8
 
 // Emission kinds, named after their event types.
 const (
-	SagaCompleted Kind = iota + 1
+	SagaCompleted EmissionKind = iota + 1
 	SagaCompensated
 	SagaParked
 	SagaResumed
@@ -17,15 +17,15 @@ const (
 	SagaKept
 )
 
-var kindNames = [...]string{"", "SagaCompleted", "SagaCompensated", "SagaParked", "SagaResumed", "CompensationRequested", "StepSucceeded", "StepFailed", "StepUndone", "SagaKept"}
+var emissionKindNames = [...]string{"", "SagaCompleted", "SagaCompensated", "SagaParked", "SagaResumed", "CompensationRequested", "StepSucceeded", "StepFailed", "StepUndone", "SagaKept"}
 
-func (k Kind) String() string { return name(kindNames[:], int(k)) }
+func (k EmissionKind) String() string { return name(emissionKindNames[:], int(k)) }
 
 // Emission is an event to be published. Saga is a snapshot of the saga, and includes its steps for
 // saga-level events. Step is a snapshot of the step that the event describes or was caused by, if
 // any.
 type Emission struct {
-	Kind    Kind
+	Kind    EmissionKind
 	Saga    Saga
 	Step    Step
 	Outcome Outcome
@@ -42,12 +42,12 @@ func (a *Aggregate) TakeEmissions() []Emission {
 }
 
 // emitSaga publishes a saga event under a new revision.
-func (a *Aggregate) emitSaga(k Kind, s *Saga) {
+func (a *Aggregate) emitSaga(k EmissionKind, s *Saga) {
 	s.Revision++
 	a.emissions = append(a.emissions, Emission{Kind: k, Saga: s.snapshot()})
 }
 
-func (a *Aggregate) emitStep(k Kind, s *Saga, t *Step, c Outcome) {
+func (a *Aggregate) emitStep(k EmissionKind, s *Saga, t *Step, c Outcome) {
 	head := *s
 	head.Steps = nil
 	a.emissions = append(a.emissions, Emission{Kind: k, Saga: head, Step: *t, Outcome: c})

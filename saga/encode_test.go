@@ -13,15 +13,15 @@ func (w *world) encode(out []byte) []byte {
 	out = append(out,
 		w.faults|w.parks<<3|w.retries<<5|bit(w.canceled, 7),
 		w.throttles|w.outages<<3|bit(w.overdue, 6)|bit(w.paused, 7),
-		w.looks|w.reversals<<4|w.putOnHold<<6|bit(w.onHold, 7))
+		w.resolutions|w.compensations<<4|w.putOnHold<<6|bit(w.onHold, 7))
 	if w.b.losses > 0 {
-		out = binary.LittleEndian.AppendUint32(append(out, w.loss), w.kept)
+		out = binary.LittleEndian.AppendUint32(append(out, w.loss), w.backup)
 	}
 	if w.b.resends+w.b.redos > 0 {
 		out = append(out, w.resends|w.redos<<4)
 	}
 	for e := range w.b.plans {
-		out = append(out, w.reads(e)|w.msg[e]<<4|bit(w.reversed[e], 6)|bit(w.proven, 7))
+		out = append(out, w.reads(e)|w.msg[e]<<4|bit(w.compensated[e], 6)|bit(w.proven, 7))
 		for _, d := range w.b.plans[e] {
 			out = w.encodePart(out, e, d)
 		}
@@ -39,12 +39,12 @@ func (w *world) reads(e int) byte {
 }
 
 func (w *world) encodePart(out []byte, e, d int) []byte {
-	out = append(out, w.effect[e][d]|w.did[e][d]<<2|w.undid[e][d]<<4|bit(w.waived[e][d][do], 6)|bit(w.waived[e][d][undo], 7))
+	out = append(out, w.effect[e][d]|w.did[e][d]<<2|w.undid[e][d]<<4|bit(w.skipped[e][d][do], 6)|bit(w.skipped[e][d][undo], 7))
 	for dir := range directions {
 		c := w.calls[e][d][dir]
 		out = append(out, byte(max(c[0], c[1]))|byte(min(c[0], c[1]))<<4)
 	}
-	return append(out, w.net[e][d][do]|w.net[e][d][undo]<<4, byte(w.excuse[e][d]), byte(w.excuse[e][d]>>8))
+	return append(out, w.net[e][d][do]|w.net[e][d][undo]<<4, byte(w.exemptions[e][d]), byte(w.exemptions[e][d]>>8))
 }
 
 func bit(set bool, bit int) byte {
@@ -56,18 +56,18 @@ func bit(set bool, bit int) byte {
 
 // decode sets w from its encoding.
 func (w *world) decode(in []byte) {
-	w.outside = outside{now: early}
-	w.enter(w.met.all[binary.LittleEndian.Uint32(in)])
+	w.environment = environment{now: early}
+	w.enter(w.visited.all[binary.LittleEndian.Uint32(in)])
 	in = in[4:]
 	w.faults, w.parks, w.retries, w.canceled = in[0]&7, in[0]>>3&3, in[0]>>5&3, in[0]>>7 != 0
 	w.throttles, w.outages, w.overdue, w.paused = in[1]&7, in[1]>>3&7, in[1]>>6&1 != 0, in[1]>>7 != 0
-	w.looks, w.reversals, w.putOnHold, w.onHold = in[2]&15, in[2]>>4&3, in[2]>>6&1, in[2]>>7 != 0
+	w.resolutions, w.compensations, w.putOnHold, w.onHold = in[2]&15, in[2]>>4&3, in[2]>>6&1, in[2]>>7 != 0
 	if w.overdue {
 		w.now = overdue
 	}
 	in = in[3:]
 	if w.b.losses > 0 {
-		w.loss, w.kept, in = in[0], binary.LittleEndian.Uint32(in[1:]), in[5:]
+		w.loss, w.backup, in = in[0], binary.LittleEndian.Uint32(in[1:]), in[5:]
 	}
 	if w.b.resends+w.b.redos > 0 {
 		w.resends, w.redos, in = in[0]&15, in[0]>>4, in[1:]
@@ -76,7 +76,7 @@ func (w *world) decode(in []byte) {
 		for d := range w.read[e] {
 			w.read[e][d] = in[0]>>d&1 != 0
 		}
-		w.msg[e], w.reversed[e], w.proven = in[0]>>4&3, in[0]>>6&1 != 0, in[0]>>7 != 0
+		w.msg[e], w.compensated[e], w.proven = in[0]>>4&3, in[0]>>6&1 != 0, in[0]>>7 != 0
 		in = in[1:]
 		for _, d := range w.b.plans[e] {
 			w.decodePart(in, e, d)
@@ -87,17 +87,17 @@ func (w *world) decode(in []byte) {
 
 func (w *world) decodePart(in []byte, e, d int) {
 	w.effect[e][d], w.did[e][d], w.undid[e][d] = in[0]&3, in[0]>>2&3, in[0]>>4&3
-	w.waived[e][d] = [2]bool{in[0]>>6&1 != 0, in[0]>>7 != 0}
+	w.skipped[e][d] = [2]bool{in[0]>>6&1 != 0, in[0]>>7 != 0}
 	for dir := range directions {
 		w.calls[e][d][dir] = [2]call{call(in[1+dir] & 15), call(in[1+dir] >> 4)}
 		w.net[e][d][dir] = in[3] >> (4 * dir) & 15
 	}
-	w.excuse[e][d] = binary.LittleEndian.Uint16(in[4:])
+	w.exemptions[e][d] = binary.LittleEndian.Uint16(in[4:])
 }
 
 // Flags in the step encoding. The low four bits of the first byte hold the state.
 const (
-	flagMaybe      = 1 << 4
+	flagInDoubt    = 1 << 4
 	flagSuperseded = 1 << 5
 	flagOutage     = 1 << 6
 
@@ -108,8 +108,8 @@ const (
 	flagRedo      = 1 << 4
 )
 
-// voided encodes ABANDONED with UndoByKey set.
-const voided = 11
+// flagUndoByKey encodes ABANDONED with UndoByKey set.
+const flagUndoByKey = 11
 
 // encodeStore appends the aggregate's canonical encoding. Epochs are reduced to a claimed bit and
 // sequence numbers to ranks. Strings, attempts and times are omitted because they affect no
@@ -139,10 +139,10 @@ func (w *world) encodeStep(out []byte, t *saga.Step) []byte {
 	}
 	bits := byte(t.State)
 	if t.UndoByKey {
-		bits = voided
+		bits = flagUndoByKey
 	}
 	if t.InDoubt {
-		bits |= flagMaybe
+		bits |= flagInDoubt
 	}
 	if t.Superseded {
 		bits |= flagSuperseded
@@ -184,7 +184,7 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 	}
 	in = in[1:]
 	for e := range w.b.plans {
-		s := &saga.Saga{ID: eventID(e), Role: w.b.roles[e], Version: version(e), State: saga.State(in[0] & 7), OnHold: in[0]>>7 != 0}
+		s := &saga.Saga{ID: eventID(e), Kind: w.b.kinds[e], Version: version(e), State: saga.State(in[0] & 7), OnHold: in[0]>>7 != 0}
 		if in[0]>>3&1 != 0 {
 			s.CancelVersion = w.b.cancel
 		}
@@ -225,11 +225,11 @@ func (w *world) decodeJournal(in string) (sagas []*saga.Saga, cancelMarker int64
 func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 	bits := in[0]
 	t := saga.Step{
-		Dest: destNames[d], Dir: dir, State: saga.StepState(bits & 15), InDoubt: bits&flagMaybe != 0,
+		Dest: destNames[d], Dir: dir, State: saga.StepState(bits & 15), InDoubt: bits&flagInDoubt != 0,
 		Superseded: bits&flagSuperseded != 0, Outage: bits&flagOutage != 0,
 		LookingUp: in[1]&flagLookingUp != 0, ParkRejection: in[1]&flagParks != 0, Held: in[1]&flagHeld != 0, Seq: int64(in[2]), SpecVersion: 1, Rules: &w.rules[d],
 	}
-	if t.State == voided {
+	if t.State == flagUndoByKey {
 		t.State, t.UndoByKey = saga.Abandoned, true
 	}
 	if dir == saga.Do && (t.State == saga.Succeeded || t.UndoByKey) {

@@ -5,25 +5,25 @@ type Mutation = mutation
 
 // Rules that can be disabled.
 const (
-	SkipNothing      = skipNothing
-	SkipFence        = skipFence
-	SkipMaybe        = skipInDoubt
-	SkipAdvance      = skipAdvance
-	SkipRecheck      = skipRecheck
-	SkipCancelMarker = skipCancelMarker
-	SkipScope        = skipScope
-	SkipExpected     = skipExpected
-	SkipReverse      = skipReverse
-	SkipAwait        = skipAwait
-	SkipSettle       = skipSettle
-	SkipConfirm      = skipConfirm
-	SkipGiveUp       = skipGiveUp
-	SkipPivot        = skipPivot
-	SkipHold         = skipHold
-	SkipProof        = skipProof
-	SkipVoid         = skipUndoByKey
-	SkipDoubt        = skipDoubt
-	SkipLoss         = skipLoss
+	SkipNothing          = skipNothing
+	SkipFence            = skipFence
+	SkipInDoubt          = skipInDoubt
+	SkipAdvance          = skipAdvance
+	SkipRecheck          = skipRecheck
+	SkipCancelMarker     = skipCancelMarker
+	SkipScope            = skipScope
+	SkipExpected         = skipExpected
+	SkipReverse          = skipReverse
+	SkipAwait            = skipAwait
+	SkipConsistencyDelay = skipConsistencyDelay
+	SkipConfirm          = skipConfirm
+	SkipPauseTimeout     = skipPauseTimeout
+	SkipPivot            = skipPivot
+	SkipHold             = skipHold
+	SkipProof            = skipProof
+	SkipUndoByKey        = skipUndoByKey
+	SkipDoubt            = skipDoubt
+	SkipLoss             = skipLoss
 )
 
 // Skip disables a rule in the aggregate's transitions.
@@ -32,5 +32,5 @@ func (a *Aggregate) Skip(m Mutation) { a.skip = m }
 // Emissions returns the buffered emissions without clearing them.
 func (a *Aggregate) Emissions() []Emission { return a.emissions }
 
-// ForgetEmissions clears the emission buffer but keeps its capacity.
-func (a *Aggregate) ForgetEmissions() { a.emissions = a.emissions[:0] }
+// ClearEmissions clears the emission buffer but keeps its capacity.
+func (a *Aggregate) ClearEmissions() { a.emissions = a.emissions[:0] }

@@ -9,7 +9,7 @@ import (
 type Event struct {
 	ID      ID
 	Type    string
-	Role    Role
+	Kind    EventKind
 	Version int64
 }
 
@@ -29,7 +29,7 @@ type Planned struct {
 func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expectBy Instant) {
 	s := a.Find(ev.ID)
 	if s == nil {
-		s = a.open(env, ev, plan, expectBy)
+		s = a.createSaga(env, ev, plan, expectBy)
 	}
 	if t := s.Step(dest, Do); t != nil && t.State == Expected {
 		t.State, t.ExpectBy = Waiting, 0
@@ -41,14 +41,14 @@ func (a *Aggregate) Ingest(env Env, ev Event, plan []Planned, dest string, expec
 	a.advance(env)
 }
 
-// open creates the saga for a new event.
-func (a *Aggregate) open(env Env, ev Event, plan []Planned, expectBy Instant) *Saga {
-	s := &Saga{ID: ev.ID, EventType: ev.Type, Role: ev.Role, Version: ev.Version, State: Running}
+// createSaga creates the saga for a new event.
+func (a *Aggregate) createSaga(env Env, ev Event, plan []Planned, expectBy Instant) *Saga {
+	s := &Saga{ID: ev.ID, EventType: ev.Type, Kind: ev.Kind, Version: ev.Version, State: Running}
 	for _, p := range plan {
 		s.Steps = append(s.Steps, &Step{Dest: p.Dest, Dir: Do, State: Expected, ExpectBy: expectBy, SpecVersion: p.SpecVersion, Rules: p.Rules})
 	}
 	a.insert(s)
-	if reason := a.canceledBeforeRead(s); reason != "" {
+	if reason := a.cancellationReason(s); reason != "" {
 		s.Reason = reason
 		if s.Version < a.CancelMarker {
 			s.CancelVersion = a.CancelMarker
@@ -60,13 +60,13 @@ func (a *Aggregate) open(env Env, ev Event, plan []Planned, expectBy Instant) *S
 	return s
 }
 
-// canceledBeforeRead returns the reason a newly consumed event must not be executed, or "".
-func (a *Aggregate) canceledBeforeRead(s *Saga) string {
+// cancellationReason returns the reason a newly consumed event must not be executed, or "".
+func (a *Aggregate) cancellationReason(s *Saga) string {
 	if s.Version < a.CancelMarker && a.skip != skipCancelMarker {
 		return "canceled before the event was consumed"
 	}
 	for _, c := range a.Sagas {
-		rejected := c.Role == Create && c.CancelVersion == 0 && (c.State.BeingCompensated() || c.State == Compensated)
+		rejected := c.Kind == Create && c.CancelVersion == 0 && (c.State.BeingCompensated() || c.State == Compensated)
 		if rejected && before(c, s) && a.skip != skipScope {
 			return createRejected
 		}
@@ -74,11 +74,11 @@ func (a *Aggregate) canceledBeforeRead(s *Saga) string {
 	return ""
 }
 
-// ErrInPlan is returned by Join if the destination is already in the saga's plan.
-var ErrInPlan = errors.New("destination is already in the saga's plan")
+// ErrAlreadyPlanned is returned by Join if the destination is already in the saga's plan.
+var ErrAlreadyPlanned = errors.New("destination is already in the saga's plan")
 
 // Join adds a destination to the plan of a running or completed saga. No response from that
-// destination triggers compensation. Join may return ErrNoStep, ErrInPlan, ErrAlreadyCompensated
+// destination triggers compensation. Join may return ErrNoStep, ErrAlreadyPlanned, ErrAlreadyCompensated
 // or, if the destination has already been sent a later event, ErrSuperseded.
 func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 	s := a.Find(id)
@@ -86,7 +86,7 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 	case s == nil:
 		return ErrNoStep
 	case s.Step(p.Dest, Do) != nil:
-		return ErrInPlan
+		return ErrAlreadyPlanned
 	case !s.isForward():
 		return ErrAlreadyCompensated
 	}
@@ -101,8 +101,8 @@ func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 
 // JoinNew is like Join, but creates the saga for an event that no destination has received.
 func (a *Aggregate) JoinNew(env Env, ev Event, p Planned) error {
-	s := &Saga{ID: ev.ID, EventType: ev.Type, Role: ev.Role, Version: ev.Version, State: Running}
-	if a.canceledBeforeRead(s) != "" {
+	s := &Saga{ID: ev.ID, EventType: ev.Type, Kind: ev.Kind, Version: ev.Version, State: Running}
+	if a.cancellationReason(s) != "" {
 		return ErrAlreadyCompensated
 	}
 	a.insert(s)

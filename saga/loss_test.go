@@ -11,33 +11,33 @@ const (
 
 // How much of the lost period the topics contain at restore time: none, some or all of it.
 const (
-	knowsNothing = iota
-	knowsDone
-	knowsAll
+	publishedNone = iota
+	publishedSuccesses
+	publishedAll
 )
 
-func (w *world) lossMoves(out []move) []move {
+func (w *world) lossActions(out []action) []action {
 	switch {
 	case w.b.losses == 0 || w.loss == lossHappened:
 	case w.loss == noLoss:
-		out = append(out, move{kind: moveBackup})
-	case w.resends > 0 && generations(w.met.all[w.kept]) != generations(w.at):
+		out = append(out, action{kind: actBackup})
+	case w.resends > 0 && generations(w.visited.all[w.backup]) != generations(w.at):
 		// Again publishes a checkpoint, which is equivalent to a later backup.
 	case w.b.redos+w.b.resends > 0:
 		// Known limitation: the restored store has no record of the operator's request, so it
 		// cannot detect an unrecorded undo.
 		if !w.undoing() {
-			out = append(out, move{kind: moveRestore, i: knowsAll})
+			out = append(out, action{kind: actRestore, i: publishedAll})
 		}
 	default:
-		out = append(out, move{kind: moveRestore, i: knowsAll})
+		out = append(out, action{kind: actRestore, i: publishedAll})
 		if !w.pivots() {
-			out = append(out, move{kind: moveRestore, i: knowsDone})
+			out = append(out, action{kind: actRestore, i: publishedSuccesses})
 		}
 		// Known limitation: an unrecorded rejection may turn into a success if the destination does
 		// not replay rejections.
 		if w.rules[0].Idempotency != saga.Idempotent {
-			out = append(out, move{kind: moveRestore, i: knowsNothing})
+			out = append(out, action{kind: actRestore, i: publishedNone})
 		}
 	}
 	return out
@@ -79,21 +79,21 @@ func (w *world) pivots() bool {
 }
 
 // backUp copies the store.
-func (w *world) backUp() { w.kept, w.loss = w.at.id, lossPossible }
+func (w *world) backUp() { w.backup, w.loss = w.at.id, lossPossible }
 
 // restore rolls the store back to the backup, stops all workers and runs recovery. All groups
 // reread the events consumed so far, and the published history is applied to the store.
-func (w *world) restore(knows uint8) {
-	past := w.known(knows)
-	w.copyOf(w.met.all[w.kept])
-	w.kept, w.loss = 0, lossHappened
+func (w *world) restore(level uint8) {
+	past := w.known(level)
+	w.copyOf(w.visited.all[w.backup])
+	w.backup, w.loss = 0, lossHappened
 	read := -1
 	for e := range w.b.plans {
 		if w.reads(e) != 0 {
 			read = e
 		}
 		for _, d := range w.b.plans[e] {
-			w.endWorkers(e, d)
+			w.stopWorkers(e, d)
 		}
 	}
 	for e := range read + 1 {
@@ -105,23 +105,23 @@ func (w *world) restore(knows uint8) {
 		}
 	}
 	w.agg.Restore(w.env(), past)
-	w.agg.ForgetEmissions() // the history has diverged
-	w.meet()
+	w.agg.ClearEmissions() // the history has diverged
+	w.intern()
 }
 
-// endWorkers stops all workers with a call for event e at destination d. Undelivered requests may
+// stopWorkers stops all workers with a call for event e at destination d. Undelivered requests may
 // still be in flight.
-func (w *world) endWorkers(e, d int) {
+func (w *world) stopWorkers(e, d int) {
 	for dir := range directions {
 		w.dropWorkers(e, d, dir)
 	}
 	if w.net[e][d][undo] > 0 {
-		w.excuse[e][d] = 0xFFFF // was in order in the lost history
+		w.exemptions[e][d] = 0xFFFF // was in order in the lost history
 	}
 }
 
 // known returns the history that the topics hold for the lost period.
-func (w *world) known(knows uint8) saga.PublishedHistory {
+func (w *world) known(level uint8) saga.PublishedHistory {
 	out := saga.PublishedHistory{From: early, Until: early}
 	if w.canceled {
 		out.Cancels = append(out.Cancels, saga.PublishedCancel{Version: w.b.cancel, Reason: "canceled"})
@@ -136,23 +136,23 @@ func (w *world) known(knows uint8) saga.PublishedHistory {
 				out.Steps = append(out.Steps, stale)
 			}
 			switch {
-			case t.Dir == saga.Undo && t.State == saga.Succeeded && knows == knowsAll:
+			case t.Dir == saga.Undo && t.State == saga.Succeeded && level == publishedAll:
 				p.Kind, p.Seq, p.Redo = saga.StepUndone, t.Seq, t.Code == saga.ReasonUndoneByRedo
 				if p.Redo { // between two successes
 					done := saga.PublishedStep{Saga: s.ID, Dest: t.Dest, Kind: saga.StepSucceeded, Seq: t.Seq, UndoMode: w.undoMode(eventIndex(s), destIndex(t.Dest))}
 					out.Steps = append([]saga.PublishedStep{done, p}, out.Steps...)
 					continue
 				}
-			case t.Dir == saga.Do && t.State == saga.Succeeded && knows >= knowsDone:
+			case t.Dir == saga.Do && t.State == saga.Succeeded && level >= publishedSuccesses:
 				p.Kind, p.Seq, p.UndoMode = saga.StepSucceeded, t.Seq, w.undoMode(eventIndex(s), destIndex(t.Dest))
-			case t.Dir == saga.Do && t.State == saga.Rejected && knows >= knowsDone:
+			case t.Dir == saga.Do && t.State == saga.Rejected && level >= publishedSuccesses:
 				p.Kind, p.Reason = saga.StepFailed, "no"
 			default:
 				continue
 			}
 			out.Steps = append(out.Steps, p)
 		}
-		if knows != knowsAll {
+		if level != publishedAll {
 			continue
 		}
 		switch s.State {

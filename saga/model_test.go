@@ -14,7 +14,7 @@ import (
 // These tests run the package's transitions through every history within their bounds: every
 // interleaving of consumers, workers, the compensator, the network and the API, with an optional
 // cancel at any point. The invariants for all states and for quiescent states are in
-// checks_test.go. The tests are excluded from race builds because each search uses one goroutine
+// model_invariants_test.go. The tests are excluded from race builds because each search uses one goroutine
 // and would take minutes.
 
 // stateLimit guards against accidental state explosion. No run comes close to it.
@@ -29,7 +29,7 @@ const shortLimit = 20_000
 func orders(changes ...func(*bounds)) bounds {
 	b := bounds{
 		plans:  [][]int{{0, 1}, {0}},
-		roles:  []saga.Role{saga.Create, saga.Change},
+		kinds:  []saga.EventKind{saga.Create, saga.Change},
 		rules:  []saga.Rules{after(), after("A")},
 		cancel: 99,
 	}
@@ -43,15 +43,15 @@ func orders(changes ...func(*bounds)) bounds {
 // must precede options that modify rules.
 func plans(rules []saga.Rules, plans ...[]int) func(*bounds) {
 	return func(b *bounds) {
-		b.rules, b.plans, b.roles = slices.Clone(rules), plans, []saga.Role{saga.Create}
-		for len(b.roles) < len(plans) {
-			b.roles = append(b.roles, saga.Change)
+		b.rules, b.plans, b.kinds = slices.Clone(rules), plans, []saga.EventKind{saga.Create}
+		for len(b.kinds) < len(plans) {
+			b.kinds = append(b.kinds, saga.Change)
 		}
 	}
 }
 
 func faults(n int) func(*bounds)         { return func(b *bounds) { b.faults = n } }
-func grown(b *bounds)                    { b.grown = true }
+func repartitioned(b *bounds)            { b.repartitioned = true }
 func messages(b *bounds)                 { b.messages = true }
 func cancelAt(v int64) func(*bounds)     { return func(b *bounds) { b.cancel = v } }
 func outcomes(b *bounds)                 { b.outcomes = true }
@@ -73,9 +73,9 @@ func hold(b *bounds) { b.holds = 1 }
 // independent plans one event with two independent destinations.
 func independent(b *bounds) { plans([]saga.Rules{after(), after()}, []int{0, 1})(b) }
 
-func looks(n int) func(*bounds) { return func(b *bounds) { b.looks = n } }
+func resolutions(n int) func(*bounds) { return func(b *bounds) { b.resolutions = n } }
 
-func promises(i saga.Idempotency) func(*bounds) {
+func idempotency(i saga.Idempotency) func(*bounds) {
 	return func(b *bounds) { b.each(func(r *saga.Rules) { r.Idempotency = i }) }
 }
 
@@ -105,7 +105,7 @@ func check(t *testing.T, b bounds) {
 	}
 	out := explore(&b, limit)
 	t.Log(out)
-	require.Empty(t, out.why)
+	require.Empty(t, out.violation)
 	require.Equal(t, testing.Short() && out.states > limit, out.stopped, "state limit exceeded")
 }
 
@@ -125,18 +125,18 @@ func TestG09_FinishesOrRequiresOperator(t *testing.T) {
 		"2 faults, both at A and B":           orders(faults(2), plans(ab, []int{0, 1}, []int{0, 1})),
 		"2 faults, one event, 2 parks, retry": orders(faults(2), parks(2, 2), plans(ab, []int{0, 1})),
 		"1 fault, three events":               orders(faults(1), plans(ab, []int{0, 1}, []int{0}, []int{0})),
-		"1 fault, cancel of e1 only":          orders(faults(1), grown, cancelAt(15)),
+		"1 fault, cancel of e1 only":          orders(faults(1), repartitioned, cancelAt(15)),
 		"1 fault, rejections are ignored":     orders(faults(1), ignoreRejections(0)),
 		"1 fault, B never consumes":           orders(faults(1), func(b *bounds) { b.never[1] = true }),
-		"2 faults, rejects resends":           orders(faults(2), promises(saga.Idempotent)),
+		"2 faults, rejects resends":           orders(faults(2), idempotency(saga.Idempotent)),
 	})
 }
 
 func TestG08_DeliversEventsInOrder(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"2 faults, repartitioned, 1 park, retry": orders(faults(2), grown, parks(1, 1)),
-		"1 fault, repartitioned, both at A and B, 1 park, retry": orders(faults(1), grown, parks(1, 1),
+		"2 faults, repartitioned, 1 park, retry": orders(faults(2), repartitioned, parks(1, 1)),
+		"1 fault, repartitioned, both at A and B, 1 park, retry": orders(faults(1), repartitioned, parks(1, 1),
 			plans([]saga.Rules{after(), after("A")}, []int{0, 1}, []int{0, 1})),
 		"late step, 1 park, retry": orders(parks(2, 2),
 			plans([]saga.Rules{after(), after(), after("A")}, []int{0, 2}, []int{0, 2}),
@@ -151,7 +151,7 @@ func TestG07_UndoRunsInReverse(t *testing.T) {
 			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 1, 2})),
 		"1 fault, e2 comes after e1 at another destination, 1 park": orders(faults(1), parks(1, 0),
 			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 2}, []int{1})),
-		"a chain over three events, and an independent one, 1 park": orders(parks(1, 0), func(b *bounds) { b.answers = onlyYes },
+		"a chain over three events, and an independent one, 1 park": orders(parks(1, 0), func(b *bounds) { b.responses = successOnly },
 			plans([]saga.Rules{after(), after("A"), after("B"), after()}, []int{0, 3}, []int{0, 1}, []int{2})),
 		"2 faults, in parallel": orders(faults(2), independent),
 		"three events over three destinations": orders(
@@ -164,11 +164,11 @@ func TestG03_LookupResolvesInDoubtStep(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
-		"2 faults, not idempotent":                    orders(faults(2), lookup, promises(saga.NotIdempotent)),
-		"3 faults, not idempotent, one event":         orders(plans(ab, []int{0, 1}), faults(3), lookup, promises(saga.NotIdempotent)),
-		"2 faults, rejects resends":                   orders(faults(2), lookup, promises(saga.Idempotent)),
-		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1, 1), looks(1), lookup),
-		"2 faults, expired keys":                      orders(faults(2), lookup, func(b *bounds) { b.forgetful = true }),
+		"2 faults, not idempotent":                    orders(faults(2), lookup, idempotency(saga.NotIdempotent)),
+		"3 faults, not idempotent, one event":         orders(plans(ab, []int{0, 1}), faults(3), lookup, idempotency(saga.NotIdempotent)),
+		"2 faults, rejects resends":                   orders(faults(2), lookup, idempotency(saga.Idempotent)),
+		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1, 1), resolutions(1), lookup),
+		"2 faults, expired keys":                      orders(faults(2), lookup, func(b *bounds) { b.keysExpire = true }),
 	})
 }
 
@@ -178,34 +178,34 @@ func TestG09_OperatorResolvesStuckSteps(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
-		"2 faults, 1 resolution":                            orders(faults(2), looks(1)),
-		"1 fault, 1 park, 2 resolutions":                    orders(faults(1), parks(1, 1), looks(2), plans(ab, []int{0, 1})),
-		"2 faults, not idempotent, 2 resolutions":           orders(plans(ab, []int{0, 1}), faults(2), looks(2), promises(saga.NotIdempotent)),
-		"1 fault, repartitioned, 1 park, 1 resolution":      orders(faults(1), grown, parks(1, 0), looks(1)),
-		"B never consumes, 1 resolution":                    orders(looks(1), func(b *bounds) { b.never[1] = true }),
-		"1 fault, an operator compensates, 1 resolution":    orders(faults(1), looks(1), plans(ab, []int{0, 1}), func(b *bounds) { b.reversals = 1 }),
-		"an operator compensates, two events, 1 resolution": orders(looks(1), func(b *bounds) { b.reversals = 2 }),
+		"2 faults, 1 resolution":                            orders(faults(2), resolutions(1)),
+		"1 fault, 1 park, 2 resolutions":                    orders(faults(1), parks(1, 1), resolutions(2), plans(ab, []int{0, 1})),
+		"2 faults, not idempotent, 2 resolutions":           orders(plans(ab, []int{0, 1}), faults(2), resolutions(2), idempotency(saga.NotIdempotent)),
+		"1 fault, repartitioned, 1 park, 1 resolution":      orders(faults(1), repartitioned, parks(1, 0), resolutions(1)),
+		"B never consumes, 1 resolution":                    orders(resolutions(1), func(b *bounds) { b.never[1] = true }),
+		"1 fault, an operator compensates, 1 resolution":    orders(faults(1), resolutions(1), plans(ab, []int{0, 1}), func(b *bounds) { b.compensations = 1 }),
+		"an operator compensates, two events, 1 resolution": orders(resolutions(1), func(b *bounds) { b.compensations = 2 }),
 	})
 }
 
 // At a non-idempotent destination, an in-doubt step parks, so no effect is duplicated.
 func TestG03_NoDuplicatesWithoutIdempotency(t *testing.T) {
 	t.Parallel()
-	check(t, orders(faults(2), parks(1, 2), promises(saga.NotIdempotent)))
+	check(t, orders(faults(2), parks(1, 2), idempotency(saga.NotIdempotent)))
 }
 
 // An in-doubt step also parks once its idempotency key has expired.
 func TestG03_NoResendAfterKeyExpiry(t *testing.T) {
 	t.Parallel()
-	check(t, orders(faults(2), parks(0, 1), func(b *bounds) { b.forgetful = true }))
+	check(t, orders(faults(2), parks(0, 1), func(b *bounds) { b.keysExpire = true }))
 }
 
 func TestG10_OutagesAndExhaustedRetries(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"1 fault, 2 outages, max_elapsed exceeded": orders(faults(1), func(b *bounds) { b.outages, b.impatient = 2, true }),
+		"1 fault, 2 outages, max_elapsed exceeded": orders(faults(1), func(b *bounds) { b.outages, b.maxElapsedExpires = 2, true }),
 		"1 fault, 2 throttled, one attempt":        orders(faults(1), oneAttempt, func(b *bounds) { b.throttles = 2 }),
-		"2 faults, 1 throttled, one attempt, rejects resends": orders(faults(2), oneAttempt, promises(saga.Idempotent),
+		"2 faults, 1 throttled, one attempt, rejects resends": orders(faults(2), oneAttempt, idempotency(saga.Idempotent),
 			func(b *bounds) { b.throttles = 1 }),
 	})
 }
@@ -226,9 +226,9 @@ func TestRecord_HoldsRejectionOfUnprovenVersion(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"1 fault":                             orders(faults(1), unproven),
 		"1 fault, the file is corrected":      orders(faults(1), unproven, parks(0, 1)),
-		"1 fault, rejections not replayed":    orders(faults(1), unproven, promises(saga.Idempotent)),
+		"1 fault, rejections not replayed":    orders(faults(1), unproven, idempotency(saga.Idempotent)),
 		"1 fault, rejections are ignored":     orders(faults(1), unproven, ignoreRejections(1)),
-		"2 faults, looked up":                 orders(faults(2), unproven, lookup, promises(saga.NotIdempotent)),
+		"2 faults, looked up":                 orders(faults(2), unproven, lookup, idempotency(saga.NotIdempotent)),
 		"three events, the first ones reject": orders(unproven, plans([]saga.Rules{after(), after("A")}, []int{0, 1}, []int{0}, []int{0})),
 	})
 }
@@ -237,11 +237,11 @@ func TestRecord_HoldsRejectionOfUnprovenVersion(t *testing.T) {
 func TestG09_NoCompensationPastPivot(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"1 fault, A is the pivot, an operator keeps":             orders(faults(1), pivot(0), looks(1)),
-		"1 fault, A is the pivot, an operator compensates":       orders(faults(1), pivot(0), func(b *bounds) { b.reversals = 1 }),
+		"1 fault, A is the pivot, an operator keeps":             orders(faults(1), pivot(0), resolutions(1)),
+		"1 fault, A is the pivot, an operator compensates":       orders(faults(1), pivot(0), func(b *bounds) { b.compensations = 1 }),
 		"1 fault, B is the pivot of e1, retried, cancel":         orders(faults(1), pivot(1), parks(0, 1), cancelAt(15)),
-		"2 faults, A and B in parallel, A is the pivot":          orders(faults(2), independent, pivot(0), looks(1)),
-		"not idempotent, lookups, A is the pivot, 2 resolutions": orders(faults(1), pivot(0), lookup, promises(saga.NotIdempotent), looks(2)),
+		"2 faults, A and B in parallel, A is the pivot":          orders(faults(2), independent, pivot(0), resolutions(1)),
+		"not idempotent, lookups, A is the pivot, 2 resolutions": orders(faults(1), pivot(0), lookup, idempotency(saga.NotIdempotent), resolutions(2)),
 	})
 }
 
@@ -261,14 +261,14 @@ func TestG03_LookupResolvesInDoubtUndo(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
-		"2 faults, not idempotent":                    orders(faults(2), lookup, undoLookup, promises(saga.NotIdempotent)),
-		"3 faults, not idempotent, one event":         orders(plans(ab, []int{0, 1}), faults(3), lookup, undoLookup, promises(saga.NotIdempotent)),
-		"2 faults, rejects resends":                   orders(faults(2), undoLookup, promises(saga.Idempotent)),
-		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1, 1), looks(1), lookup, undoLookup, promises(saga.NotIdempotent)),
+		"2 faults, not idempotent":                    orders(faults(2), lookup, undoLookup, idempotency(saga.NotIdempotent)),
+		"3 faults, not idempotent, one event":         orders(plans(ab, []int{0, 1}), faults(3), lookup, undoLookup, idempotency(saga.NotIdempotent)),
+		"2 faults, rejects resends":                   orders(faults(2), undoLookup, idempotency(saga.Idempotent)),
+		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1, 1), resolutions(1), lookup, undoLookup, idempotency(saga.NotIdempotent)),
 	})
 }
 
-func impatient(b *bounds) { b.impatient = true }
+func maxElapsedExpires(b *bounds) { b.maxElapsedExpires = true }
 
 func pausable(b *bounds) { b.pausable = true }
 
@@ -278,9 +278,9 @@ func TestG09_PausedInDoubtStepsPark(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
-		"1 fault, two events":               orders(faults(1), impatient, pausable),
-		"2 faults, idempotent":              orders(plans(ab, []int{0, 1}), faults(2), impatient, pausable),
-		"2 faults, lookups, not idempotent": orders(plans(ab, []int{0, 1}), faults(2), lookup, undoLookup, promises(saga.NotIdempotent), impatient, pausable),
+		"1 fault, two events":               orders(faults(1), maxElapsedExpires, pausable),
+		"2 faults, idempotent":              orders(plans(ab, []int{0, 1}), faults(2), maxElapsedExpires, pausable),
+		"2 faults, lookups, not idempotent": orders(plans(ab, []int{0, 1}), faults(2), lookup, undoLookup, idempotency(saga.NotIdempotent), maxElapsedExpires, pausable),
 	})
 }
 
@@ -289,11 +289,11 @@ func TestG09_UndoByKey(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
-		"2 faults, not idempotent":            orders(faults(2), undoByKey, promises(saga.NotIdempotent)),
-		"3 faults, not idempotent, one event": orders(plans(ab, []int{0, 1}), faults(3), undoByKey, promises(saga.NotIdempotent)),
+		"2 faults, not idempotent":            orders(faults(2), undoByKey, idempotency(saga.NotIdempotent)),
+		"3 faults, not idempotent, one event": orders(plans(ab, []int{0, 1}), faults(3), undoByKey, idempotency(saga.NotIdempotent)),
 		"1 fault, not idempotent, three destinations, 1 park": orders(faults(1),
-			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 1, 2}), undoByKey, promises(saga.NotIdempotent), parks(1, 1)),
-		"2 faults, rejects resends": orders(faults(2), undoByKey, promises(saga.Idempotent)),
+			plans([]saga.Rules{after(), after("A"), after()}, []int{0, 1, 2}), undoByKey, idempotency(saga.NotIdempotent), parks(1, 1)),
+		"2 faults, rejects resends": orders(faults(2), undoByKey, idempotency(saga.Idempotent)),
 	})
 }
 
@@ -307,13 +307,13 @@ func TestG12_LostHistory(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"idempotent, one event":         orders(loss, ab),
 		"idempotent, two events":        orders(loss, cancelAt(0)),
-		"not idempotent, one event":     orders(loss, ab, promises(saga.NotIdempotent)),
-		"not idempotent, 1 fault":       orders(loss, ab, promises(saga.NotIdempotent), faults(1), cancelAt(0)),
-		"lookups, one event":            orders(loss, ab, promises(saga.NotIdempotent), lookup, undoLookup),
-		"lookups, 1 fault":              orders(loss, ab, promises(saga.NotIdempotent), lookup, undoLookup, faults(1), cancelAt(0)),
-		"lookups, two events":           orders(loss, plans([]saga.Rules{after()}, []int{0}, []int{0}), promises(saga.NotIdempotent), lookup, undoLookup),
-		"undone by key, not idempotent": orders(loss, ab, promises(saga.NotIdempotent), undoByKey),
-		"rejects resends":               orders(loss, ab, promises(saga.Idempotent)),
+		"not idempotent, one event":     orders(loss, ab, idempotency(saga.NotIdempotent)),
+		"not idempotent, 1 fault":       orders(loss, ab, idempotency(saga.NotIdempotent), faults(1), cancelAt(0)),
+		"lookups, one event":            orders(loss, ab, idempotency(saga.NotIdempotent), lookup, undoLookup),
+		"lookups, 1 fault":              orders(loss, ab, idempotency(saga.NotIdempotent), lookup, undoLookup, faults(1), cancelAt(0)),
+		"lookups, two events":           orders(loss, plans([]saga.Rules{after()}, []int{0}, []int{0}), idempotency(saga.NotIdempotent), lookup, undoLookup),
+		"undone by key, not idempotent": orders(loss, ab, idempotency(saga.NotIdempotent), undoByKey),
+		"rejects resends":               orders(loss, ab, idempotency(saga.Idempotent)),
 		"in parallel, A is the pivot":   orders(loss, independent, pivot(0)),
 		"rejections are ignored":        orders(loss, ab, ignoreRejections(0)),
 		"1 park, retry":                 orders(loss, ab, parks(1, 1)),
@@ -331,11 +331,11 @@ func TestAgain_LeavesOneEffect(t *testing.T) {
 	checkAll(t, map[string]bounds{
 		"1 fault, one event":                  orders(ab, resends(2), faults(1)),
 		"two events":                          orders(resends(2)),
-		"1 fault, rejects resends":            orders(ab, resends(1), faults(1), promises(saga.Idempotent)),
-		"1 fault, rejects resends, lookups":   orders(ab, resends(1), faults(1), lookup, undoLookup, promises(saga.Idempotent)),
-		"1 fault, not idempotent, lookups":    orders(ab, resends(1), faults(1), lookup, undoLookup, promises(saga.NotIdempotent)),
+		"1 fault, rejects resends":            orders(ab, resends(1), faults(1), idempotency(saga.Idempotent)),
+		"1 fault, rejects resends, lookups":   orders(ab, resends(1), faults(1), lookup, undoLookup, idempotency(saga.Idempotent)),
+		"1 fault, not idempotent, lookups":    orders(ab, resends(1), faults(1), lookup, undoLookup, idempotency(saga.NotIdempotent)),
 		"1 park, retry":                       orders(ab, resends(1), parks(1, 1)),
-		"A is the pivot, an operator decides": orders(ab, resends(1), pivot(0), looks(1)),
+		"A is the pivot, an operator decides": orders(ab, resends(1), pivot(0), resolutions(1)),
 		"data loss":                           orders(ab, resends(2), loss, cancelAt(0)),
 		"data loss, a cancel":                 orders(ab, resends(1), loss),
 	})
@@ -351,8 +351,8 @@ func TestRedo_LeavesOneEffect(t *testing.T) {
 		"1 fault, one event":               orders(ab, redos(1), faults(1)),
 		"two events":                       orders(redos(1)),
 		"1 fault, in parallel":             orders(independent, redos(1), faults(1)),
-		"1 fault, not idempotent, lookups": orders(ab, redos(1), faults(1), lookup, undoLookup, promises(saga.NotIdempotent)),
-		"1 park, retry or skip":            orders(one, redos(1), parks(1, 1), looks(1)),
+		"1 fault, not idempotent, lookups": orders(ab, redos(1), faults(1), lookup, undoLookup, idempotency(saga.NotIdempotent)),
+		"1 park, retry or skip":            orders(one, redos(1), parks(1, 1), resolutions(1)),
 		"data loss":                        orders(one, redos(1), loss, cancelAt(0)),
 		"data loss, two steps":             orders(ab, redos(1), loss, cancelAt(0)),
 		"data loss, a cancel":              orders(one, redos(1), loss),
@@ -371,24 +371,24 @@ func TestModel_DetectsMutations(t *testing.T) {
 		mutation saga.Mutation
 		world    bounds
 	}{
-		"skipFence":            {saga.SkipFence, orders(faults(2), grown)},
-		"skipInDoubt":          {saga.SkipMaybe, orders(faults(2), grown)},
-		"skipAdvance":          {saga.SkipAdvance, orders(faults(2), grown)},
-		"skipRecheck":          {saga.SkipRecheck, orders(faults(2), grown)},
-		"skipCancelMarker":     {saga.SkipCancelMarker, orders(faults(2), grown)},
-		"skipScope":            {saga.SkipScope, orders(faults(2), grown)},
-		"skipExpected":         {saga.SkipExpected, orders(faults(2), grown)},
+		"skipFence":            {saga.SkipFence, orders(faults(2), repartitioned)},
+		"skipInDoubt":          {saga.SkipInDoubt, orders(faults(2), repartitioned)},
+		"skipAdvance":          {saga.SkipAdvance, orders(faults(2), repartitioned)},
+		"skipRecheck":          {saga.SkipRecheck, orders(faults(2), repartitioned)},
+		"skipCancelMarker":     {saga.SkipCancelMarker, orders(faults(2), repartitioned)},
+		"skipScope":            {saga.SkipScope, orders(faults(2), repartitioned)},
+		"skipExpected":         {saga.SkipExpected, orders(faults(2), repartitioned)},
 		"skipReverse":          {saga.SkipReverse, orders(faults(2), independent)},
-		"skipAwait":            {saga.SkipAwait, orders(faults(2), grown)},
-		"skipConfirm":          {saga.SkipConfirm, orders(faults(2), promises(saga.Idempotent))},
-		"skipPauseTimeout":     {saga.SkipGiveUp, orders(faults(1), impatient, pausable)},
+		"skipAwait":            {saga.SkipAwait, orders(faults(2), repartitioned)},
+		"skipConfirm":          {saga.SkipConfirm, orders(faults(2), idempotency(saga.Idempotent))},
+		"skipPauseTimeout":     {saga.SkipPauseTimeout, orders(faults(1), maxElapsedExpires, pausable)},
 		"skipPivot":            {saga.SkipPivot, orders(pivot(0))},
 		"skipProof":            {saga.SkipProof, orders(unproven)},
 		"skipHold":             {saga.SkipHold, orders(hold)},
-		"skipDoubt":            {saga.SkipDoubt, orders(loss, plans([]saga.Rules{after()}, []int{0}), promises(saga.NotIdempotent))},
-		"skipUndoByKey":        {saga.SkipVoid, orders(faults(1), undoByKey, promises(saga.NotIdempotent))},
+		"skipDoubt":            {saga.SkipDoubt, orders(loss, plans([]saga.Rules{after()}, []int{0}), idempotency(saga.NotIdempotent))},
+		"skipUndoByKey":        {saga.SkipUndoByKey, orders(faults(1), undoByKey, idempotency(saga.NotIdempotent))},
 		"skipLoss":             {saga.SkipLoss, orders(plans([]saga.Rules{after()}, []int{0}), resends(1))},
-		"skipConsistencyDelay": {saga.SkipSettle, orders(faults(2), lookup, promises(saga.NotIdempotent))},
+		"skipConsistencyDelay": {saga.SkipConsistencyDelay, orders(faults(2), lookup, idempotency(saga.NotIdempotent))},
 	}
 	for name, m := range worlds {
 		t.Run(name, func(t *testing.T) {
@@ -398,7 +398,7 @@ func TestModel_DetectsMutations(t *testing.T) {
 			b.mutation = m.mutation
 			out := explore(&b, stateLimit)
 			t.Log(out)
-			require.NotEmpty(t, out.why, "the model did not detect the mutation")
+			require.NotEmpty(t, out.violation, "the model did not detect the mutation")
 		})
 	}
 }

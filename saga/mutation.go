@@ -5,23 +5,23 @@ package saga
 type mutation uint8
 
 const (
-	skipNothing      mutation = iota
-	skipFence                 // results are accepted under any epoch
-	skipInDoubt               // a missing response is treated as no effect
-	skipAdvance               // steps and sagas do not advance after a transition
-	skipRecheck               // a claim does not recheck ordering
-	skipCancelMarker          // a cancel ignores events consumed later
-	skipScope                 // a rejected create compensates only its own saga
-	skipExpected              // a saga completes despite EXPECTED steps
-	skipReverse               // an undo does not wait for later steps
-	skipAwait                 // an undo does not wait for in-flight attempts
-	skipSettle                // "not found" is trusted while an attempt may be in flight
-	skipConfirm               // a rejected resend is trusted despite an in-doubt attempt
-	skipGiveUp                // a step in doubt at a paused destination waits forever
-	skipPivot                 // a saga past its pivot is compensated like any other
-	skipHold                  // compensation ignores holds
-	skipProof                 // a rejection is trusted under an unproven version
-	skipDoubt                 // a lost step record is treated as no effect
-	skipLoss                  // a possibly lost success is treated as no effect
-	skipUndoByKey             // a step to be undone by key is treated as no effect
+	skipNothing          mutation = iota
+	skipFence                     // results are accepted under any epoch
+	skipInDoubt                   // a missing response is treated as no effect
+	skipAdvance                   // steps and sagas do not advance after a transition
+	skipRecheck                   // a claim does not recheck ordering
+	skipCancelMarker              // a cancel ignores events consumed later
+	skipScope                     // a rejected create compensates only its own saga
+	skipExpected                  // a saga completes despite EXPECTED steps
+	skipReverse                   // an undo does not wait for later steps
+	skipAwait                     // an undo does not wait for in-flight attempts
+	skipConsistencyDelay          // "not found" is trusted while an attempt may be in flight
+	skipConfirm                   // a rejected resend is trusted despite an in-doubt attempt
+	skipPauseTimeout              // a step in doubt at a paused destination waits forever
+	skipPivot                     // a saga past its pivot is compensated like any other
+	skipHold                      // compensation ignores holds
+	skipProof                     // a rejection is trusted under an unproven version
+	skipDoubt                     // a lost step record is treated as no effect
+	skipLoss                      // a possibly lost success is treated as no effect
+	skipUndoByKey                 // a step to be undone by key is treated as no effect
 )

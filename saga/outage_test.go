@@ -48,7 +48,7 @@ func TestG03_MisconfiguredCallStaysInDoubt(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		idempotency saga.Idempotency
-		maybe       bool
+		inDoubt     bool
 		want        saga.StepState
 	}{
 		{saga.SameResponse, true, saga.Resolving},
@@ -57,9 +57,9 @@ func TestG03_MisconfiguredCallStaysInDoubt(t *testing.T) {
 	} {
 		rules := &saga.Rules{Idempotency: c.idempotency, MaxAttempts: 2}
 		a, step := attempt(saga.Compensating, saga.Do, rules, false, 1)
-		result := saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "status 303", InDoubt: c.maybe}
+		result := saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "status 303", InDoubt: c.inDoubt}
 		require.NoError(t, a.Record(saga.Env{Now: early}, a.Sagas[0].ID, step.Dest, saga.Do, step.Epoch, result))
 		require.Equal(t, c.want, step.State, "%+v", c)
-		require.Equal(t, c.maybe, step.InDoubt)
+		require.Equal(t, c.inDoubt, step.InDoubt)
 	}
 }

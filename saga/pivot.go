@@ -20,9 +20,9 @@ func (a *Aggregate) pastPivot(s *Saga) bool {
 	return false
 }
 
-// askOperator defers compensation to an operator's decision. It ignores a cancel that has already
+// deferToOperator defers compensation to an operator's decision. It ignores a cancel that has already
 // been deferred.
-func (s *Saga) askOperator(cancel int64, reason string) {
+func (s *Saga) deferToOperator(cancel int64, reason string) {
 	if cancel != 0 && cancel <= s.PendingCancelVersion {
 		return
 	}

@@ -58,9 +58,9 @@ func drawWorld(t *rapid.T) bounds {
 			plan = []int{e % dests}
 		}
 		b.plans = append(b.plans, plan)
-		b.roles = append(b.roles, saga.Change)
+		b.kinds = append(b.kinds, saga.Change)
 	}
-	b.roles[0] = saga.Create
+	b.kinds[0] = saga.Create
 	if rapid.IntRange(0, 3).Draw(t, "late") == 0 {
 		b.late[rapid.IntRange(0, dests-1).Draw(t, "lateDest")] = true
 	}
@@ -68,18 +68,18 @@ func drawWorld(t *rapid.T) bounds {
 		b.never[rapid.IntRange(0, dests-1).Draw(t, "neverDest")] = true
 	}
 	b.cancel = rapid.SampledFrom([]int64{0, 15, 25, 99, 99}).Draw(t, "cancel")
-	b.grown, b.messages = coin("grown"), coin("messages")
+	b.repartitioned, b.messages = coin("grown"), coin("messages")
 	b.unproven = rapid.IntRange(0, 3).Draw(t, "unproven") == 0
-	b.answers = answers(rapid.IntRange(0, 1).Draw(t, "answers"))
+	b.responses = responses(rapid.IntRange(0, 1).Draw(t, "answers"))
 	return b
 }
 
-// unlucky adds random budgets for failures and operator actions.
-func unlucky(t *rapid.T, b *bounds) {
+// addFaults adds random budgets for failures and operator actions.
+func addFaults(t *rapid.T, b *bounds) {
 	n := func(label string, most int) int { return rapid.IntRange(0, most).Draw(t, label) }
 	b.faults, b.parks, b.retries = n("faults", 6), n("parks", 2), n("retries", 3)
 	b.throttles, b.outages, b.waits = n("throttles", 4), n("outages", 5), 20
-	b.looks, b.reversals, b.holds = n("looks", 2), n("reversals", 1), n("holds", 1)
+	b.resolutions, b.compensations, b.holds = n("looks", 2), n("reversals", 1), n("holds", 1)
 	b.pausable = rapid.IntRange(0, 3).Draw(t, "pausable") == 0
 }
 
@@ -87,15 +87,15 @@ func unlucky(t *rapid.T, b *bounds) {
 type longHistory struct {
 	*world
 	t     *rapid.T
-	moved []move
+	moved []action
 	log   []string
 }
 
-func (h *longHistory) happen(m move) {
+func (h *longHistory) happen(m action) {
 	h.log = append(h.log, m.String())
 	h.apply(m)
 	h.checkJournal()
-	h.check(h.broken())
+	h.check(h.checkInvariants())
 }
 
 func (h *longHistory) check(why string) {
@@ -104,16 +104,16 @@ func (h *longHistory) check(why string) {
 	}
 }
 
-// live applies random moves. It delays the cancel so that there is something to undo, and advances
+// runRandom applies random moves. It delays the cancel so that there is something to undo, and advances
 // time only occasionally or when no other move is enabled.
-func (h *longHistory) live(steps int) {
+func (h *longHistory) runRandom(steps int) {
 	cancelAfter := rapid.IntRange(0, steps).Draw(h.t, "cancelAfter")
 	for i := range steps {
-		h.moved = h.moves(h.moved[:0])
+		h.moved = h.actions(h.moved[:0])
 		mayWait := rapid.IntRange(0, 9).Draw(h.t, "mayWait") == 0
-		unlikely := func(m move) bool { return m.kind == moveCancel && i < cancelAfter || m.kind == moveWait && !mayWait }
-		if !slices.ContainsFunc(h.moved, func(m move) bool { return !unlikely(m) }) {
-			unlikely = func(m move) bool { return m.kind == moveCancel && i < cancelAfter }
+		unlikely := func(m action) bool { return m.kind == actCancel && i < cancelAfter || m.kind == actWait && !mayWait }
+		if !slices.ContainsFunc(h.moved, func(m action) bool { return !unlikely(m) }) {
+			unlikely = func(m action) bool { return m.kind == actCancel && i < cancelAfter }
 		}
 		h.moved = slices.DeleteFunc(h.moved, unlikely)
 		if len(h.moved) == 0 {
@@ -129,22 +129,22 @@ func (h *longHistory) repeat() {
 	before := h.encodeStore(nil)
 	h.repeats()
 	if !bytes.Equal(before, h.encodeStore(nil)) {
-		h.breaks("G11: a duplicate changed the state")
+		h.violate("G11: a duplicate changed the state")
 	}
-	h.check(h.bad)
+	h.check(h.violation)
 }
 
-// rest disables failures and applies moves in random order until only optional ones remain.
-func (h *longHistory) rest() {
+// quiesce disables failures and applies moves in random order until only optional ones remain.
+func (h *longHistory) quiesce() {
 	b := *h.b
 	b.faults, b.parks, b.retries, b.throttles, b.outages, b.waits = 0, 0, 0, 0, 0, 0
 	h.world.b = &b
 	for idle := 0; idle < 3; {
-		h.moved = slices.DeleteFunc(h.moves(h.moved[:0]), move.optional)
+		h.moved = slices.DeleteFunc(h.actions(h.moved[:0]), action.optional)
 		if len(h.moved) == 0 {
 			// Let backoffs and deadlines expire.
 			idle++
-			h.happen(move{kind: moveWait})
+			h.happen(action{kind: actWait})
 			continue
 		}
 		idle = 0
@@ -158,10 +158,10 @@ func (h *longHistory) rest() {
 
 // end runs the history to quiescence, then applies any outstanding cancel and does so again.
 func (h *longHistory) end() {
-	h.rest()
+	h.quiesce()
 	if h.b.cancel != 0 && !h.canceled {
-		h.happen(move{kind: moveCancel})
-		h.rest()
+		h.happen(action{kind: actCancel})
+		h.quiesce()
 	}
 }
 
@@ -175,10 +175,10 @@ func TestG09_LongHistories(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		b := drawWorld(t)
-		unlucky(t, &b)
+		addFaults(t, &b)
 		for range historiesPerWorld {
 			h := newHistory(t, &b)
-			h.live(rapid.IntRange(10, 150).Draw(t, "steps"))
+			h.runRandom(rapid.IntRange(10, 150).Draw(t, "steps"))
 			h.end()
 		}
 	})
@@ -197,7 +197,7 @@ func TestG07_UndoReversesCompletionOrder(t *testing.T) {
 			}
 		}
 		h := newHistory(t, &b)
-		h.live(rapid.IntRange(10, 80).Draw(t, "steps"))
+		h.runRandom(rapid.IntRange(10, 80).Draw(t, "steps"))
 		h.end()
 		for _, s := range h.agg.Sagas {
 			e := eventIndex(s)

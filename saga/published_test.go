@@ -9,24 +9,24 @@ func (w *world) before() {
 	for e := range w.b.plans {
 		s := w.saga(e)
 		was := &w.was[e]
-		was.state, was.attention, was.revision, was.maybe, was.past, was.held = 0, false, 0, 0, false, false
+		was.state, was.attention, was.revision, was.inDoubt, was.past, was.held = 0, false, 0, 0, false, false
 		if s == nil {
 			continue
 		}
 		was.state, was.attention, was.revision, was.past, was.held = s.State, s.Attention != "", s.Revision, w.past(s), s.PendingDecision != ""
 		for _, t := range s.Steps {
 			if t.InDoubt {
-				was.maybe |= maybeBit(t)
+				was.inDoubt |= inDoubtBit(t)
 			}
 		}
 	}
 }
 
-func maybeBit(t *saga.Step) uint8 { return 1 << (destIndex(t.Dest)*2 + int(t.Dir-saga.Do)) }
+func inDoubtBit(t *saga.Step) uint8 { return 1 << (destIndex(t.Dest)*2 + int(t.Dir-saga.Do)) }
 
-// checkMove checks that a move's changes are allowed and match what it published. It returns a
+// checkAction checks that a move's changes are allowed and match what it published. It returns a
 // bitmask of the events whose compensation was requested.
-func (w *world) checkMove(m move) (requested uint8) {
+func (w *world) checkAction(m action) (requested uint8) {
 	sent := w.published()
 	for e := range sent {
 		requested |= bit(sent[e][saga.CompensationRequested] > 0, e)
@@ -40,7 +40,7 @@ func (w *world) checkMove(m move) (requested uint8) {
 		if s == nil {
 			continue
 		}
-		if m.kind == moveKeep && int(m.e) == e && s.State == saga.Completed && w.was[e].held && s.PendingCancelVersion != 0 {
+		if m.kind == actKeep && int(m.e) == e && s.State == saga.Completed && w.was[e].held && s.PendingCancelVersion != 0 {
 			sent[e][saga.SagaKept]++ // SagaCompleted is republished
 			sent[e][saga.SagaCompleted]--
 		}
@@ -48,14 +48,14 @@ func (w *world) checkMove(m move) (requested uint8) {
 		was := &w.was[e]
 		for _, t := range s.Steps {
 			if (t.State == saga.Ready || t.State == saga.Resolving) && t.Due == 0 {
-				w.breaks("G9: %s %s is %s and never due", undoUnit{e, destIndex(t.Dest)}, t.Dir, t.State)
+				w.violate("G9: %s %s is %s and never due", undoUnit{e, destIndex(t.Dest)}, t.Dir, t.State)
 			}
-			if was.maybe&maybeBit(t) != 0 && !t.InDoubt && m.kind != moveRecord && m.kind != moveSkip && m.kind != moveNotFound && !m.lookedAt(e, t) && !t.UndoByKey {
-				w.breaks("G3: %s %s was in doubt, but %q cleared the flag", undoUnit{e, destIndex(t.Dest)}, t.Dir, m)
+			if was.inDoubt&inDoubtBit(t) != 0 && !t.InDoubt && m.kind != actRecord && m.kind != actSkip && m.kind != actNotFound && !m.resolves(e, t) && !t.UndoByKey {
+				w.violate("G3: %s %s was in doubt, but %q cleared the flag", undoUnit{e, destIndex(t.Dest)}, t.Dir, m)
 			}
 		}
-		if m.decidesNothing() && was.state != saga.Failing && s.State == saga.Failing {
-			w.breaks("G10: %q started a compensation", m)
+		if m.isInconclusive() && was.state != saga.Failing && s.State == saga.Failing {
+			w.violate("G10: %q started a compensation", m)
 		}
 	}
 	return requested
@@ -63,18 +63,18 @@ func (w *world) checkMove(m move) (requested uint8) {
 
 // checkForward checks that only an operator compensates a saga past its pivot, and that no
 // rejection starts compensation during a hold.
-func (w *world) checkForward(m move) {
+func (w *world) checkForward(m action) {
 	for e := range w.b.plans {
 		s := w.saga(e)
 		if s == nil {
 			continue
 		}
 		was := &w.was[e]
-		if was.past && (was.state == saga.Running || was.state == saga.Completed) && s.State.BeingCompensated() && !(m.kind == moveReverse && int(m.e) == e) {
-			w.breaks("e%d is past its pivot, and %q compensates it", e+1, m)
+		if was.past && (was.state == saga.Running || was.state == saga.Completed) && s.State.BeingCompensated() && !(m.kind == actCompensate && int(m.e) == e) {
+			w.violate("e%d is past its pivot, and %q compensates it", e+1, m)
 		}
 		if w.onHold && was.state == saga.Failing && s.State == saga.Compensating && s.Cause != "" {
-			w.breaks("e%d is compensated on hold", e+1)
+			w.violate("e%d is compensated on hold", e+1)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func (w *world) published() [maxEvents]publishedKinds {
 		m := &w.agg.Emissions()[i]
 		sent[eventIndex(&m.Saga)][m.Kind]++
 	}
-	w.agg.ForgetEmissions()
+	w.agg.ClearEmissions()
 	return sent
 }
 
@@ -107,18 +107,18 @@ func (w *world) checkPublished(s *saga.Saga, e int, sent *publishedKinds) {
 	}
 	if sent[saga.SagaCompleted] != completed || sent[saga.SagaCompensated] < turned(saga.Compensated) ||
 		sent[saga.CompensationRequested] != turned(saga.Failing) {
-		w.breaks("G1: e%d went from %s to %s and published %v", e+1, was.state, s.State, *sent)
+		w.violate("G1: e%d went from %s to %s and published %v", e+1, was.state, s.State, *sent)
 	}
 	attention := s.Attention != ""
 	if attention && !was.attention && sent[saga.SagaParked] == 0 {
-		w.breaks("G1: e%d got attention without an event", e+1)
+		w.violate("G1: e%d got attention without an event", e+1)
 	}
 	if !attention && was.attention && sent[saga.SagaResumed]+sent[saga.SagaCompleted]+sent[saga.SagaCompensated] == 0 {
-		w.breaks("G1: e%d lost attention without an event", e+1)
+		w.violate("G1: e%d lost attention without an event", e+1)
 	}
 	sagaEvents := sent[saga.SagaCompleted] + sent[saga.SagaCompensated] + sent[saga.SagaParked] + sent[saga.SagaResumed] + sent[saga.SagaKept]
 	if s.Revision != was.revision+int64(sagaEvents) {
-		w.breaks("e%d went from revision %d to %d by %d events", e+1, was.revision, s.Revision, sagaEvents)
+		w.violate("e%d went from revision %d to %d by %d events", e+1, was.revision, s.Revision, sagaEvents)
 	}
 }
 
@@ -131,7 +131,7 @@ func (w *world) repeats() {
 			}
 		}
 		if s.State != saga.Failing {
-			w.agg.Begin(w.env(), s.ID)
+			w.agg.StartCompensation(w.env(), s.ID)
 		}
 	}
 	if w.agg.CancelMarker != 0 {
@@ -139,6 +139,6 @@ func (w *world) repeats() {
 	}
 	w.agg.Advance(w.env())
 	if n := len(w.agg.Emissions()); n > 0 {
-		w.breaks("G11: a duplicate published %d events", n)
+		w.violate("G11: a duplicate published %d events", n)
 	}
 }

@@ -17,7 +17,7 @@ func TestRecord_CodeFollowsReason(t *testing.T) {
 		saga.OutcomeSucceeded: false, saga.OutcomeSkipped: false, saga.OutcomeRejected: false, saga.OutcomePending: false,
 	} {
 		a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse, IgnoreRejections: true})
-		require.NoError(t, a.Again(env, s.ID, "A", saga.Do))
+		require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
 		epoch, err := a.Claim(env, s.ID, "A", saga.Do, "w", env.Now)
 		require.NoError(t, err)
 		step := s.Step("A", saga.Do)

@@ -58,12 +58,12 @@ type Result struct {
 // nothing and returns ErrFenced, except that a success is accepted from any epoch at or after
 // Step.Since (G5).
 func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int64, r Result) error {
-	s, t := a.lookup(id, dest, dir)
+	s, t := a.findStep(id, dest, dir)
 	if t == nil {
 		return ErrNoStep
 	}
-	mine := t.State == Calling && t.Epoch == epoch || a.skip == skipFence
-	if !mine && (r.Outcome != OutcomeSucceeded || epoch < t.Since) {
+	current := t.State == Calling && t.Epoch == epoch || a.skip == skipFence
+	if !current && (r.Outcome != OutcomeSucceeded || epoch < t.Since) {
 		return ErrFenced
 	}
 	if r.InDoubt && r.Outcome == OutcomeMisconfigured {
@@ -73,9 +73,9 @@ func (a *Aggregate) Record(env Env, id ID, dest string, dir Direction, epoch int
 	case r.Outcome == OutcomeSucceeded:
 		a.succeed(s, t, r)
 	case t.LookingUp:
-		a.endLookup(env, s, t, r)
+		a.handleLookupResult(env, s, t, r)
 	default:
-		a.endCall(env, s, t, r)
+		a.handleCallFailure(env, s, t, r)
 	}
 	a.advance(env)
 	return nil
@@ -87,7 +87,7 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 	if t.State == Succeeded {
 		return
 	}
-	t.settle(Succeeded, "succeeded")
+	t.finish(Succeeded, "succeeded")
 	if t.Dir == Undo {
 		if s.isForward() {
 			t.markUndoneByRedo()
@@ -108,17 +108,17 @@ func (a *Aggregate) succeed(s *Saga, t *Step, r Result) {
 	}
 }
 
-// settle moves the step to a terminal state.
-func (t *Step) settle(st StepState, outcome string) {
+// finish moves the step to a terminal state.
+func (t *Step) finish(st StepState, outcome string) {
 	t.State, t.Resolution = st, outcome
 	t.setReason("")
 	t.InDoubt, t.Outage, t.Superseded, t.ParkRejection, t.Held = false, false, false, false, false
 	t.Worker, t.Lease, t.Due, t.ExpectBy, t.LookingUp = "", 0, 0, 0, false
 }
 
-// endCall handles an unsuccessful call. A failed undo is always retried or parked, because only a
+// handleCallFailure handles an unsuccessful call. A failed undo is always retried or parked, because only a
 // confirmed success or an operator can finish it.
-func (a *Aggregate) endCall(env Env, s *Saga, t *Step, r Result) {
+func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
 	if (r.Outcome == OutcomeUnknown || r.Outcome == OutcomePending) && a.skip != skipInDoubt {
@@ -130,20 +130,20 @@ func (a *Aggregate) endCall(env Env, s *Saga, t *Step, r Result) {
 		a.parkOrAbandon(s, t, r)
 	case OutcomeNotSent, OutcomeMisconfigured, OutcomeRetry:
 		t.Attempt--
-		a.notDone(env, s, t, r)
+		a.handleNotProcessed(env, s, t, r)
 	case OutcomePending:
-		a.pending(env, t, r)
+		a.handlePending(env, t, r)
 	case OutcomeUnknown:
-		a.unanswered(env, s, t, r)
+		a.handleUnknown(env, s, t, r)
 	default:
 		switch {
-		case t.Dir == Undo && a.rejectsRepeat(env, t, r):
+		case t.Dir == Undo && a.handleRejectedResend(env, t, r):
 		case t.Dir == Undo:
 			t.park("undo rejected: " + r.Reason)
 		case r.Outcome == OutcomeSkipped:
-			t.settle(Skipped, "skipped: "+r.Reason)
+			t.finish(Skipped, "skipped: "+r.Reason)
 		default:
-			a.rejected(env, s, t, r)
+			a.handleRejection(env, s, t, r)
 		}
 	}
 }
@@ -151,8 +151,8 @@ func (a *Aggregate) endCall(env Env, s *Saga, t *Step, r Result) {
 // release removes the claim from the step.
 func (t *Step) release() { t.Worker, t.Lease, t.Outage, t.LookingUp = "", 0, false, false }
 
-// pending schedules polling for a step that the destination has accepted but not yet finished.
-func (a *Aggregate) pending(env Env, t *Step, r Result) {
+// handlePending schedules polling for a step that the destination has accepted but not yet finished.
+func (a *Aggregate) handlePending(env Env, t *Step, r Result) {
 	switch {
 	case t.maxElapsedExceeded(env):
 		t.park("retry.max_elapsed exceeded: " + r.Reason)
@@ -169,36 +169,36 @@ func (t *Step) resolve(env Env, r Result) {
 	t.Due = t.nextAttemptAt(env, r.RetryAfter)
 }
 
-// endLookup handles a lookup that did not report success. Only a definitive result clears InDoubt:
+// handleLookupResult handles a lookup that did not report success. Only a definitive result clears InDoubt:
 // a permanent rejection, or a rejection or "not found" once no attempt can still take effect.
-func (a *Aggregate) endLookup(env Env, s *Saga, t *Step, r Result) {
+func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
-	settled := env.Now >= t.settledRemotelyAt() || a.skip == skipSettle
+	consistent := env.Now >= t.consistentAt() || a.skip == skipConsistencyDelay
 	switch {
-	case r.Outcome == OutcomeRejected && (settled && !r.InDoubt || t.Rules.Idempotency == SameResponse):
-		a.rejectFor(env, s, t, r)
-	case r.Outcome == OutcomeNotFound && settled && !r.InDoubt:
-		a.endNotFound(env, s, t)
+	case r.Outcome == OutcomeRejected && (consistent && !r.InDoubt || t.Rules.Idempotency == SameResponse):
+		a.handleLookupRejection(env, s, t, r)
+	case r.Outcome == OutcomeNotFound && consistent && !r.InDoubt:
+		a.handleNotFound(env, s, t)
 	case r.Outcome == OutcomeParked:
 		t.park("in doubt, and the lookup cannot be sent: " + r.Reason)
 	case t.maxElapsedExceeded(env):
 		t.park("in doubt, and the lookup is inconclusive: " + r.Reason)
-	case r.Outcome == OutcomeNotFound && r.InDoubt && t.Rules.repeatable(t.Dir) && (t.Dir == Undo || !s.State.BeingCompensated()):
+	case r.Outcome == OutcomeNotFound && r.InDoubt && t.Rules.canResend(t.Dir) && (t.Dir == Undo || !s.State.BeingCompensated()):
 		t.State, t.Due = Ready, t.nextAttemptAt(env, r.RetryAfter) // a resend is safe and more conclusive
 	default:
 		t.resolve(env, r)
 		if r.Outcome == OutcomeNotFound || r.Outcome == OutcomeRejected {
-			t.Due = max(t.Due, t.settledRemotelyAt())
+			t.Due = max(t.Due, t.consistentAt())
 		}
 	}
 }
 
-// settledRemotelyAt returns the time after which no attempt of the step can take effect.
-func (t *Step) settledRemotelyAt() Instant { return t.SentUntil.Add(t.Rules.SettlesAfter(t.Dir)) }
+// consistentAt returns the time after which no attempt of the step can take effect.
+func (t *Step) consistentAt() Instant { return t.SentUntil.Add(t.Rules.ConsistencyDelayFor(t.Dir)) }
 
-// rejectFor handles a definitive rejection reported by a lookup.
-func (a *Aggregate) rejectFor(env Env, s *Saga, t *Step, r Result) {
+// handleLookupRejection handles a definitive rejection reported by a lookup.
+func (a *Aggregate) handleLookupRejection(env Env, s *Saga, t *Step, r Result) {
 	if t.Dir == Undo {
 		t.InDoubt = false
 		t.park("undo rejected: " + r.Reason)
@@ -207,19 +207,19 @@ func (a *Aggregate) rejectFor(env Env, s *Saga, t *Step, r Result) {
 	a.reject(env, s, t, r.Outcome, r.Reason)
 }
 
-// endNotFound retries or gives up on a step that is known not to have taken effect.
-func (a *Aggregate) endNotFound(env Env, s *Saga, t *Step) {
+// handleNotFound retries or gives up on a step that is known not to have taken effect.
+func (a *Aggregate) handleNotFound(env Env, s *Saga, t *Step) {
 	t.InDoubt = false
 	switch {
 	case t.Dir == Do && s.State.BeingCompensated():
-		t.settle(Abandoned, "not found at the destination")
+		t.finish(Abandoned, "not found at the destination")
 	case t.Attempt < t.Rules.Attempts(t.Dir):
 		a.scheduleRetry(env, s, t, 0)
 	case t.Dir == Undo:
 		t.park(fmt.Sprintf("undo retries exhausted after %d attempts: not found at the destination", t.Attempt))
 	default:
 		reason := fmt.Sprintf("retries exhausted after %d attempts: not found at the destination", t.Attempt)
-		if a.fileMayBeWrong(env, s, t) {
+		if a.isUnprovenVersion(env, s, t) {
 			t.hold(reason, "")
 			return
 		}
@@ -231,41 +231,41 @@ func (a *Aggregate) endNotFound(env Env, s *Saga, t *Step) {
 // doubt.
 func (a *Aggregate) parkOrAbandon(s *Saga, t *Step, r Result) {
 	if t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt {
-		t.settle(Abandoned, r.Reason)
+		t.finish(Abandoned, r.Reason)
 		return
 	}
 	t.park(r.Reason)
 	t.setReasonFrom(r)
 }
 
-// rejected handles a rejected do attempt.
-func (a *Aggregate) rejected(env Env, s *Saga, t *Step, r Result) {
+// handleRejection handles a rejected do attempt.
+func (a *Aggregate) handleRejection(env Env, s *Saga, t *Step, r Result) {
 	switch {
-	case a.rejectsRepeat(env, t, r):
-	case r.Undeclared && a.fileMayBeWrong(env, s, t):
+	case a.handleRejectedResend(env, t, r):
+	case r.Undeclared && a.isUnprovenVersion(env, s, t):
 		t.hold("rejected: "+r.Reason, "; if the rejection is expected, declare it under `classify`")
 	default:
 		a.reject(env, s, t, r.Outcome, r.Reason)
 	}
 }
 
-// fileMayBeWrong reports whether the step's version of the destination file has never succeeded. If
+// isUnprovenVersion reports whether the step's version of the destination file has never succeeded. If
 // so, the file may be causing the failure, which must not trigger compensation.
-func (a *Aggregate) fileMayBeWrong(env Env, s *Saga, t *Step) bool {
+func (a *Aggregate) isUnprovenVersion(env Env, s *Saga, t *Step) bool {
 	return s.isForward() && !env.proven(t) && a.skip != skipProof
 }
 
 // hold parks a step until its destination file succeeds for another saga or is corrected.
-func (t *Step) hold(reason, advice string) {
+func (t *Step) hold(reason, hint string) {
 	t.InDoubt, t.Held = false, true
 	t.park(fmt.Sprintf("%s; version %d of the destination file has never succeeded and may be wrong. Fix the file to resend the request%s",
-		reason, t.SpecVersion, advice))
+		reason, t.SpecVersion, hint))
 }
 
-// rejectsRepeat handles a rejection that leaves an earlier attempt in doubt, and reports whether r
+// handleRejectedResend handles a rejection that leaves an earlier attempt in doubt, and reports whether r
 // is such a rejection. Many destinations reject a resend precisely because the first request
 // succeeded.
-func (a *Aggregate) rejectsRepeat(env Env, t *Step, r Result) bool {
+func (a *Aggregate) handleRejectedResend(env Env, t *Step, r Result) bool {
 	switch {
 	case !t.InDoubt || t.Rules.Idempotency == SameResponse || a.skip == skipConfirm:
 		return false
@@ -279,17 +279,17 @@ func (a *Aggregate) rejectsRepeat(env Env, t *Step, r Result) bool {
 
 // reject handles the definitive rejection of a do step and its consequences for the saga.
 func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) {
-	parks := t.ParkRejection && !t.Rules.IgnoreRejections
+	shouldPark := t.ParkRejection && !t.Rules.IgnoreRejections
 	pivoted := !t.Rules.IgnoreRejections && a.pastPivot(s)
-	if (parks || pivoted) && s.isForward() {
+	if (shouldPark || pivoted) && s.isForward() {
 		t.InDoubt = false
-		if pivoted && !parks {
+		if pivoted && !shouldPark {
 			reason += " (saga is past its pivot)"
 		}
 		t.park("rejected: " + reason)
 		return
 	}
-	t.settle(Rejected, "rejected")
+	t.finish(Rejected, "rejected")
 	t.setReason(reason)
 	a.emitStep(StepFailed, s, t, c)
 	if s.State == Running && !t.Rules.IgnoreRejections {
@@ -300,14 +300,14 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 // reasonForSaga prefixes reason with the step's destination, for use as the saga's reason.
 func (t *Step) reasonForSaga(reason string) string { return t.Dest + ": " + reason }
 
-// notDone handles a destination that is unreachable, misconfigured or throttling (G10). The attempt
+// handleNotProcessed handles a destination that is unreachable, misconfigured or throttling (G10). The attempt
 // is neither counted nor treated as a rejection, so only Rules.MaxElapsed limits the retries.
-func (a *Aggregate) notDone(env Env, s *Saga, t *Step, r Result) {
+func (a *Aggregate) handleNotProcessed(env Env, s *Saga, t *Step, r Result) {
 	switch {
 	case r.Outcome == OutcomeMisconfigured && r.Healthy:
 		a.parkOrAbandon(s, t, Result{Reason: "misconfigured, although other sagas succeed: " + r.Reason})
 	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt:
-		t.settle(Abandoned, "not processed: "+r.Reason)
+		t.finish(Abandoned, "not processed: "+r.Reason)
 	default:
 		t.Outage = true
 		if t.maxElapsedExceeded(env) {
@@ -318,22 +318,22 @@ func (a *Aggregate) notDone(env Env, s *Saga, t *Step, r Result) {
 	}
 }
 
-// unanswered handles an attempt with an unknown outcome. The attempt is counted unless the
+// handleUnknown handles an attempt with an unknown outcome. The attempt is counted unless the
 // destination is down.
-func (a *Aggregate) unanswered(env Env, s *Saga, t *Step, r Result) {
-	used := t.Attempt >= t.Rules.Attempts(t.Dir) && !(t.Dir == Do && s.State.BeingCompensated())
+func (a *Aggregate) handleUnknown(env Env, s *Saga, t *Step, r Result) {
+	exhausted := t.Attempt >= t.Rules.Attempts(t.Dir) && !(t.Dir == Do && s.State.BeingCompensated())
 	switch {
-	case !t.Rules.repeatable(t.Dir) && t.Rules.HasLookup(t.Dir):
+	case !t.Rules.canResend(t.Dir) && t.Rules.HasLookup(t.Dir):
 		t.resolve(env, r)
-	case !t.Rules.repeatable(t.Dir):
+	case !t.Rules.canResend(t.Dir):
 		t.park("in doubt, and the request is not safe to resend: " + r.Reason)
 	case t.maxElapsedExceeded(env):
 		t.park("retry.max_elapsed exceeded: " + r.Reason)
-	case r.Outage, used && !r.Healthy:
+	case r.Outage, exhausted && !r.Healthy:
 		t.Attempt--
 		t.Outage = true
 		a.scheduleRetry(env, s, t, r.RetryAfter)
-	case !used:
+	case !exhausted:
 		a.scheduleRetry(env, s, t, r.RetryAfter)
 	case t.Dir == Undo:
 		t.park(fmt.Sprintf("undo retries exhausted after %d attempts: %s", t.Attempt, r.Reason))
@@ -380,7 +380,7 @@ func (t *Step) nextAttemptAt(env Env, wait time.Duration) Instant {
 // Release releases the claim with the given epoch at shutdown, without counting the attempt (G10).
 // If the request was sent, the step is in doubt.
 func (a *Aggregate) Release(env Env, id ID, dest string, dir Direction, epoch int64, sent bool) error {
-	s, t := a.lookup(id, dest, dir)
+	s, t := a.findStep(id, dest, dir)
 	if t == nil {
 		return ErrNoStep
 	}
@@ -390,7 +390,7 @@ func (a *Aggregate) Release(env Env, id ID, dest string, dir Direction, epoch in
 	if !t.LookingUp {
 		t.Attempt--
 	}
-	a.returnClaim(env, s, t, sent, "interrupted by shutdown")
+	a.releaseClaim(env, s, t, sent, "interrupted by shutdown")
 	a.advance(env)
 	return nil
 }
@@ -398,15 +398,15 @@ func (a *Aggregate) Release(env Env, id ID, dest string, dir Direction, epoch in
 // Expire revokes a claim whose lease has expired. The attempt is counted and assumed to have been
 // sent.
 func (a *Aggregate) Expire(env Env, id ID, dest string, dir Direction) error {
-	s, t := a.lookup(id, dest, dir)
+	s, t := a.findStep(id, dest, dir)
 	if t == nil {
 		return ErrNoStep
 	}
 	if t.State != Calling || t.Lease > env.Now {
 		return ErrFenced
 	}
-	a.returnClaim(env, s, t, true, "worker lease expired")
-	if !t.State.Settled() && t.State != Parked && t.maxElapsedExceeded(env) {
+	a.releaseClaim(env, s, t, true, "worker lease expired")
+	if !t.State.Terminal() && t.State != Parked && t.maxElapsedExceeded(env) {
 		// A step that crashes its worker each time must not be retried forever.
 		t.park("retry.max_elapsed exceeded: " + t.Reason)
 	}
@@ -414,21 +414,21 @@ func (a *Aggregate) Expire(env Env, id ID, dest string, dir Direction) error {
 	return nil
 }
 
-// returnClaim updates a step whose attempt finished without a result.
-func (a *Aggregate) returnClaim(env Env, s *Saga, t *Step, sent bool, reason string) {
-	asked := t.LookingUp
+// releaseClaim updates a step whose attempt finished without a result.
+func (a *Aggregate) releaseClaim(env Env, s *Saga, t *Step, sent bool, reason string) {
+	wasLookup := t.LookingUp
 	t.release()
 	t.setReason(reason)
 	if sent && a.skip != skipInDoubt {
 		t.InDoubt = true
 	}
 	switch {
-	case asked, t.InDoubt && !t.Rules.repeatable(t.Dir) && t.Rules.HasLookup(t.Dir):
+	case wasLookup, t.InDoubt && !t.Rules.canResend(t.Dir) && t.Rules.HasLookup(t.Dir):
 		t.State, t.Due = Resolving, env.Now
-	case t.InDoubt && !t.Rules.repeatable(t.Dir):
+	case t.InDoubt && !t.Rules.canResend(t.Dir):
 		t.park("in doubt, and the request is not safe to resend: " + reason)
 	case t.Dir == Do && s.State.BeingCompensated() && !t.InDoubt:
-		t.settle(Abandoned, "not sent: "+reason)
+		t.finish(Abandoned, "not sent: "+reason)
 	case t.Dir == Do && s.State.BeingCompensated():
 		t.State, t.Due = Resolving, env.Now
 	default:

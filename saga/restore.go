@@ -16,7 +16,7 @@ type PublishedHistory struct {
 type PublishedStep struct {
 	Saga ID
 	Dest string
-	Kind Kind
+	Kind EmissionKind
 	// Seq and UndoMode apply to successful steps.
 	Seq      int64
 	UndoMode UndoMode
@@ -49,7 +49,7 @@ type RestoredStep struct {
 // PublishedSaga is a published saga-level event.
 type PublishedSaga struct {
 	ID       ID
-	Kind     Kind
+	Kind     EmissionKind
 	Revision int64
 	Reason   string
 	Cause    string
@@ -72,38 +72,38 @@ type PublishedCancel struct {
 //
 // The aggregate must already contain the operator actions of the lost period, which the store
 // restores from checkpoints. Restore returns the results that changed a step.
-func (a *Aggregate) Restore(env Env, past PublishedHistory) []RestoredStep {
-	current := a.currentResults(past.Steps)
-	restored := a.applyResults(env, past.Steps, current, a.restoreStep)
-	for _, p := range past.Sagas {
+func (a *Aggregate) Restore(env Env, history PublishedHistory) []RestoredStep {
+	current := a.currentResults(history.Steps)
+	restored := a.applyResults(env, history.Steps, current, a.restoreStep)
+	for _, p := range history.Sagas {
 		switch p.Kind {
 		case SagaCompleted:
-			a.restoreEnd(p, Skipped, "saga completed without sending this step")
+			a.restoreFinished(p, Skipped, "saga completed without sending this step")
 		case SagaCompensated:
-			a.restoreEnd(p, Abandoned, "saga was compensated before the data loss")
+			a.restoreFinished(p, Abandoned, "saga was compensated before the data loss")
 		}
 	}
 	// Mark in-doubt steps first, because fencing the compensated sagas below depends on it.
 	if a.skip != skipDoubt {
 		for _, s := range a.Sagas {
-			s.markInDoubt(env, past)
+			s.markInDoubt(env, history)
 		}
 	}
-	for _, p := range past.Cancels {
+	for _, p := range history.Cancels {
 		a.CancelMarker = max(a.CancelMarker, p.Version)
 		for _, s := range a.Sagas {
 			a.cancelOne(env, s, p.Version, p.Reason)
 		}
 	}
-	for _, p := range past.Steps {
+	for _, p := range history.Steps {
 		if p.Kind == StepFailed {
 			a.restoreRejection(env, p)
 		}
 	}
-	for _, p := range past.Sagas {
+	for _, p := range history.Sagas {
 		a.restoreSaga(env, p)
 	}
-	restored = append(restored, a.applyResults(env, past.Steps, current, a.restoreUndo)...)
+	restored = append(restored, a.applyResults(env, history.Steps, current, a.restoreUndo)...)
 	a.advance(env)
 	return restored
 }
@@ -112,7 +112,7 @@ func (a *Aggregate) Restore(env Env, past PublishedHistory) []RestoredStep {
 func (a *Aggregate) currentResults(results []PublishedStep) []int {
 	var out []int
 	for i, p := range results {
-		if _, t := a.lookup(p.Saga, p.Dest, p.Direction()); t == nil || p.Since >= t.Since {
+		if _, t := a.findStep(p.Saga, p.Dest, p.Direction()); t == nil || p.Since >= t.Since {
 			out = append(out, i)
 		}
 	}
@@ -125,7 +125,7 @@ func (a *Aggregate) applyResults(env Env, results []PublishedStep, indexes []int
 	var out []RestoredStep
 	for _, i := range indexes {
 		p := results[i]
-		_, do := a.lookup(p.Saga, p.Dest, Do)
+		_, do := a.findStep(p.Saga, p.Dest, Do)
 		resent := do != nil && do.Seq != 0 && do.Seq == p.Seq && p.Since > 0
 		if t := apply(env, p); t != nil {
 			t.Since, t.Epoch = max(t.Since, p.Since), max(t.Epoch, p.Since)
@@ -137,21 +137,21 @@ func (a *Aggregate) applyResults(env Env, results []PublishedStep, indexes []int
 
 // restoreStep applies a published result to a do step. A step undone by Redo is restarted.
 func (a *Aggregate) restoreStep(env Env, p PublishedStep) *Step {
-	s, t := a.lookup(p.Saga, p.Dest, Do)
+	s, t := a.findStep(p.Saga, p.Dest, Do)
 	switch {
 	case t == nil, p.Kind == StepSucceeded && s.isUndone(p):
 	case p.Kind == StepUndone && p.Redo && t.State == Succeeded && t.Seq == p.Seq && s.isForward():
 		u := s.undoOf(t)
 		if u == nil {
-			u = s.makeUndo(t)
+			u = s.createUndo(t)
 		}
-		u.settle(Succeeded, "succeeded")
+		u.finish(Succeeded, "succeeded")
 		u.markUndoneByRedo()
 		a.redo(env, s)
 		return u
 	case t.State == Succeeded && p.Since <= t.Since:
-	case p.Kind == StepFailed && !t.State.Settled():
-		t.settle(Rejected, "rejected")
+	case p.Kind == StepFailed && !t.State.Terminal():
+		t.finish(Rejected, "rejected")
 		t.setReason(p.Reason)
 		return t
 	case p.Kind == StepSucceeded:
@@ -169,7 +169,7 @@ func (s *Saga) isUndone(p PublishedStep) bool {
 
 func (a *Aggregate) restoreSuccess(s *Saga, t *Step, p PublishedStep) {
 	u := s.undoOf(t)
-	t.settle(Succeeded, "succeeded")
+	t.finish(Succeeded, "succeeded")
 	t.UndoByKey, t.Seq, t.UndoMode = false, p.Seq, p.UndoMode
 	if t.Seq == 0 {
 		t.Seq = a.nextSeq()
@@ -182,18 +182,18 @@ func (a *Aggregate) restoreSuccess(s *Saga, t *Step, p PublishedStep) {
 	}
 }
 
-// restoreEnd closes the open steps of a saga that is known to have finished. All its planned steps
+// restoreFinished closes the open steps of a saga that is known to have finished. All its planned steps
 // were terminal by then, and every success had been published (G9), so resolving them now could
 // perform work only to undo it. A step added by an operator stays in doubt. So does a step whose
 // success is missing from the history, because skipping it would leave it without an undo.
-func (a *Aggregate) restoreEnd(p PublishedSaga, as StepState, outcome string) {
+func (a *Aggregate) restoreFinished(p PublishedSaga, as StepState, outcome string) {
 	s := a.Find(p.ID)
 	if s == nil || as == Skipped && !s.isForward() {
 		return
 	}
 	for _, t := range s.Steps {
-		if t.Dir == Do && !t.State.Settled() && (as == Abandoned || !t.ParkRejection && !slices.Contains(p.Succeeded, t.Dest)) {
-			t.settle(as, outcome)
+		if t.Dir == Do && !t.State.Terminal() && (as == Abandoned || !t.ParkRejection && !slices.Contains(p.Succeeded, t.Dest)) {
+			t.finish(as, outcome)
 		}
 	}
 }
@@ -202,7 +202,7 @@ func (a *Aggregate) restoreEnd(p PublishedSaga, as StepState, outcome string) {
 // ParkRejection or a pivot, because in those cases a rejection is terminal only if the saga is
 // already being compensated.
 func (a *Aggregate) restoreRejection(env Env, p PublishedStep) {
-	s, t := a.lookup(p.Saga, p.Dest, Do)
+	s, t := a.findStep(p.Saga, p.Dest, Do)
 	if t != nil && t.State == Rejected && s.isForward() && !t.Rules.IgnoreRejections {
 		a.failFrom(env, s, t, OutcomeRejected, t.reasonForSaga(p.Reason))
 	}
@@ -223,15 +223,15 @@ func (a *Aggregate) restoreSaga(env Env, p PublishedSaga) {
 	case p.Kind == SagaCompleted && s.State == Running && a.done(s):
 		s.State = Completed
 	case p.Kind == SagaCompensated || p.Kind == CompensationRequested:
-		a.compensateAgain(env, s, p.Cause, p.Reason)
+		a.resumeCompensation(env, s, p.Cause, p.Reason)
 		if p.FailedAt != 0 { // otherwise old failures would count toward a new compensation hold
 			s.FailingSince = p.FailedAt
 		}
 	}
 }
 
-// compensateAgain resumes the compensation of a saga.
-func (a *Aggregate) compensateAgain(env Env, s *Saga, cause, reason string) {
+// resumeCompensation resumes the compensation of a saga.
+func (a *Aggregate) resumeCompensation(env Env, s *Saga, cause, reason string) {
 	if s.isForward() {
 		a.startFailing(env, s, Step{Dest: cause}, 0, reason)
 	}
@@ -240,36 +240,36 @@ func (a *Aggregate) compensateAgain(env Env, s *Saga, cause, reason string) {
 // restoreUndo applies a published undo. If the do step has no known success, it must have been
 // undone by key.
 func (a *Aggregate) restoreUndo(env Env, p PublishedStep) *Step {
-	s, t := a.lookup(p.Saga, p.Dest, Do)
+	s, t := a.findStep(p.Saga, p.Dest, Do)
 	if t == nil || p.Kind != StepUndone || p.Redo {
 		return nil
 	}
-	a.compensateAgain(env, s, "", "compensated before the data loss")
+	a.resumeCompensation(env, s, "", "compensated before the data loss")
 	if s.State == Failing {
 		s.State = Compensating
 	}
 	if !t.needsUndo() {
-		t.settle(Abandoned, "in doubt: undone by idempotency key")
+		t.finish(Abandoned, "in doubt: undone by idempotency key")
 		t.UndoByKey, t.Seq, t.UndoMode = true, a.nextSeq(), UndoPinned
 	}
-	a.makeUndos(s)
+	a.createUndos(s)
 	u := s.Step(p.Dest, Undo)
 	if u == nil || u.State == Succeeded {
 		return nil
 	}
-	u.settle(Succeeded, "succeeded")
+	u.finish(Succeeded, "succeeded")
 	return u
 }
 
 // markInDoubt marks the steps that may have been sent in the lost period.
-func (s *Saga) markInDoubt(env Env, past PublishedHistory) {
-	s.LostFrom, s.LostUntil = past.From, max(s.LostUntil, past.Until)
+func (s *Saga) markInDoubt(env Env, history PublishedHistory) {
+	s.LostFrom, s.LostUntil = history.From, max(s.LostUntil, history.Until)
 	for _, t := range s.Steps {
-		if t.State.Settled() {
+		if t.State.Terminal() {
 			continue
 		}
 		wasInDoubt := t.InDoubt
-		t.markInDoubt(past.From, past.Until)
+		t.markInDoubt(history.From, history.Until)
 		switch {
 		case t.State == Parked && !t.Rules.resolvable(t.Dir) && !wasInDoubt:
 			// The old reason implies that the step had no effect and can be retried.
@@ -306,7 +306,7 @@ const reasonHistoryLost = "in doubt after a restore, and the request is not safe
 func (t *Step) resume(env Env) {
 	t.Due = max(t.Due, env.Now)
 	switch {
-	case !t.InDoubt, t.Dir == Undo && t.Rules.repeatable(Undo), t.Dir == Do && t.Rules.repeatable(Do):
+	case !t.InDoubt, t.Dir == Undo && t.Rules.canResend(Undo), t.Dir == Do && t.Rules.canResend(Do):
 		t.State = Ready
 	case t.Rules.HasLookup(t.Dir):
 		t.State = Resolving

@@ -2,8 +2,8 @@ package saga
 
 // Reflects reports whether the aggregate contains a published step result, or a later one.
 func (a *Aggregate) Reflects(p PublishedStep) bool {
-	_, t := a.lookup(p.Saga, p.Dest, p.Direction())
-	return t != nil && (t.Since > p.Since || t.State == Succeeded || p.Kind == StepFailed && t.State.Settled())
+	_, t := a.findStep(p.Saga, p.Dest, p.Direction())
+	return t != nil && (t.Since > p.Since || t.State == Succeeded || p.Kind == StepFailed && t.State.Terminal())
 }
 
 // ManualStep is a step that requires operator action, now or once it is unblocked.
@@ -40,7 +40,7 @@ func (t *Step) willPark(env Env) string {
 		return t.Reason
 	case !t.InDoubt || t.Rules.HasLookup(t.Dir):
 		return ""
-	case !t.Rules.repeatable(t.Dir):
+	case !t.Rules.canResend(t.Dir):
 		return "may have been sent before the restore; the destination is not idempotent and has no lookup"
 	case t.keyExpired(env):
 		return "may have been sent before the restore, and its idempotency key has expired"
@@ -48,13 +48,13 @@ func (t *Step) willPark(env Env) string {
 	return ""
 }
 
-// undoWillPark is willPark for the undo step that makeUndos would create for t.
+// undoWillPark is willPark for the undo step that createUndos would create for t.
 func (s *Saga) undoWillPark(env Env, t *Step) string {
 	switch {
 	case t.Dir != Do || !t.needsUndo() || s.undoOf(t) != nil || t.UndoMode == UndoNone:
 		return ""
 	case t.UndoMode == UndoBroken:
-		return NoUndoRequest
+		return ReasonNoUndoRequest
 	}
 	undo := Step{Dir: Undo, InDoubt: s.LostUntil != 0, FirstSent: s.LostFrom, Rules: t.Rules}
 	return undo.willPark(env)

@@ -23,29 +23,29 @@ type seen struct{ hash, world uint32 }
 
 // outcome is the result of a search.
 type outcome struct {
-	states, moves int
-	why           string
-	trace         []string
-	stopped       bool
+	states, actions int
+	violation       string
+	trace           []string
+	stopped         bool
 }
 
 func (o outcome) String() string {
-	if o.why == "" {
-		return fmt.Sprintf("%d states, %d actions, no violation", o.states, o.moves)
+	if o.violation == "" {
+		return fmt.Sprintf("%d states, %d actions, no violation", o.states, o.actions)
 	}
-	return fmt.Sprintf("%s, after %d steps (%d states seen):\n  %s", o.why, len(o.trace)-1, o.states, strings.Join(o.trace, "\n  "))
+	return fmt.Sprintf("%s, after %d steps (%d states seen):\n  %s", o.violation, len(o.trace)-1, o.states, strings.Join(o.trace, "\n  "))
 }
 
 // explore searches until it has visited every state, found a violation or exceeded limit states.
 func explore(b *bounds, limit int) outcome {
 	s := &search{b: b, table: make([]seen, 1<<16), seed: maphash.MakeSeed()}
 	w := newWorld(b)
-	w.met = &stores{byForm: map[string]*store{}, next: map[uint64]transition{}}
-	w.meet()
+	w.visited = &stores{byForm: map[string]*store{}, next: map[uint64]transition{}}
+	w.intern()
 	start := w.encode(nil)
 	s.width = len(start)
 	s.add(start, 0, 0)
-	var list []move
+	var list []action
 	var key []byte
 	out := outcome{}
 	for i := 0; i < len(s.from); i++ {
@@ -55,32 +55,32 @@ func explore(b *bounds, limit int) outcome {
 		}
 		w.decode(s.key(i))
 		if !b.outcomes {
-			w.examine()
+			w.checkStore()
 		}
-		if why := w.broken(); why != "" {
-			return s.fail(w, out, i, why)
+		if violation := w.checkInvariants(); violation != "" {
+			return s.fail(w, out, i, violation)
 		}
-		now, at := w.outside, w.at
-		list = w.moves(list[:0])
+		now, at := w.environment, w.at
+		list = w.actions(list[:0])
 		rest := true
 		for _, m := range list {
-			w.outside = now
+			w.environment = now
 			w.enter(at)
 			w.apply(m)
 			key = w.encode(key[:0])
-			if w.bad != "" {
+			if w.violation != "" {
 				j := s.append(key, uint32(i), m.pack())
-				return s.fail(w, out, j, w.bad)
+				return s.fail(w, out, j, w.violation)
 			}
-			out.moves++
+			out.actions++
 			rest = rest && (m.optional() || bytes.Equal(key, s.key(i)))
 			s.add(key, uint32(i), m.pack())
 		}
 		if rest {
-			w.outside = now
+			w.environment = now
 			w.enter(at)
-			if why := w.stuck(); why != "" {
-				return s.fail(w, out, i, why)
+			if violation := w.stuck(); violation != "" {
+				return s.fail(w, out, i, violation)
 			}
 		}
 	}
@@ -127,8 +127,8 @@ func (s *search) append(key []byte, from, by uint32) int {
 }
 
 // fail reports the shortest history that leads to state i.
-func (s *search) fail(w *world, out outcome, i int, why string) outcome {
-	out.why, out.states = why, len(s.from)
+func (s *search) fail(w *world, out outcome, i int, violation string) outcome {
+	out.violation, out.states = violation, len(s.from)
 	w.decode(s.key(i))
 	out.trace = append(out.trace, "final state: "+strings.ReplaceAll(strings.TrimSpace(w.String()), "\n", "\n    "))
 	for i != 0 {

@@ -8,14 +8,14 @@ type store struct {
 	id           uint32
 	sagas        []*saga.Saga // read-only
 	cancelMarker int64
-	examined     [16]bool // indexed by circumstances
+	checked      [16]bool // indexed by circumstances
 }
 
 // transition is the effect of a move on a store.
 type transition struct {
 	to        uint32 // ID of the resulting store
 	requested uint8  // bitmask of events with compensation requested
-	made      bool   // false if legitimately rejected
+	applied   bool   // false if legitimately rejected
 }
 
 // stores holds the stores visited by a search.
@@ -47,22 +47,22 @@ func (w *world) copyOf(j *store) {
 	}
 }
 
-// meet interns the aggregate's state and makes it the current store.
-func (w *world) meet() {
-	w.met.form = w.encodeStore(w.met.form[:0])
-	j := w.met.byForm[string(w.met.form)]
+// intern interns the aggregate's state and makes it the current store.
+func (w *world) intern() {
+	w.visited.form = w.encodeStore(w.visited.form[:0])
+	j := w.visited.byForm[string(w.visited.form)]
 	if j == nil {
-		form := string(w.met.form)
-		j = &store{id: uint32(len(w.met.all))}
+		form := string(w.visited.form)
+		j = &store{id: uint32(len(w.visited.all))}
 		j.sagas, j.cancelMarker = w.decodeJournal(form)
-		w.met.all, w.met.byForm[form] = append(w.met.all, j), j
+		w.visited.all, w.visited.byForm[form] = append(w.visited.all, j), j
 	}
 	w.enter(j)
 }
 
-// transit applies a move, which may finish a call, to the store and checks its changes and
+// applyTransition applies a move, which may finish a call, to the store and checks its changes and
 // emissions. It reports whether the store accepted the move.
-func (w *world) transit(m move, ended call) (made bool) {
+func (w *world) applyTransition(m action, finished call) (applied bool) {
 	if w.b.redos > 0 {
 		e, d := int(m.e), int(m.d)
 		if t := w.step(e, d, do); t != nil && t.State == saga.Succeeded {
@@ -73,50 +73,50 @@ func (w *world) transit(m move, ended call) (made bool) {
 			}()
 		}
 	}
-	if w.met == nil { // a random history
-		return w.request(w.make(m, ended))
+	if w.visited == nil { // a random history
+		return w.request(w.make(m, finished))
 	}
 	// The key covers every input of the transition. The call slot is irrelevant.
 	m.i = 0
-	key := uint64(w.at.id)<<32 | uint64(m.pack()|uint32(ended)<<20|w.circumstances()<<24)
-	n, known := w.met.next[key]
+	key := uint64(w.at.id)<<32 | uint64(m.pack()|uint32(finished)<<20|w.envMask()<<24)
+	n, known := w.visited.next[key]
 	if known {
-		w.enter(w.met.all[n.to])
+		w.enter(w.visited.all[n.to])
 	} else {
 		w.copyOf(w.at)
-		n = w.make(m, ended)
-		w.meet()
+		n = w.make(m, finished)
+		w.intern()
 		n.to = w.at.id
-		w.met.next[key] = n
+		w.visited.next[key] = n
 	}
 	return w.request(n)
 }
 
-func (w *world) make(m move, ended call) transition {
+func (w *world) make(m action, finished call) transition {
 	w.before()
-	made := w.transition(m, ended)
-	return transition{made: made, requested: w.checkMove(m)}
+	applied := w.transition(m, finished)
+	return transition{applied: applied, requested: w.checkAction(m)}
 }
 
-// circumstances returns a bitmask of the state that determines env.
-func (w *world) circumstances() uint32 {
+// envMask returns a bitmask of the state that determines env.
+func (w *world) envMask() uint32 {
 	return uint32(bit(w.overdue, 0) | bit(w.onHold, 1) | bit(w.paused, 2) | bit(w.proven, 3))
 }
 
 // request sends a transition's messages to the compensator.
-func (w *world) request(n transition) (made bool) {
+func (w *world) request(n transition) (applied bool) {
 	for e := range w.b.plans {
 		if w.b.messages && n.requested>>e&1 != 0 {
 			w.msg[e] = messageSent
 		}
 	}
-	return n.made
+	return n.applied
 }
 
-// examine checks the store's own invariants, including that replayed transitions leave it unchanged
+// checkStore checks the store's own invariants, including that replayed transitions leave it unchanged
 // (G11).
-func (w *world) examine() {
-	at, done := w.at, &w.at.examined[w.circumstances()]
+func (w *world) checkStore() {
+	at, done := w.at, &w.at.checked[w.envMask()]
 	if *done {
 		return
 	}
@@ -124,8 +124,8 @@ func (w *world) examine() {
 	w.checkJournal()
 	w.copyOf(at)
 	w.repeats()
-	if w.meet(); w.at != at {
-		w.breaks("G11: a duplicate changed the state")
+	if w.intern(); w.at != at {
+		w.violate("G11: a duplicate changed the state")
 	}
 	w.enter(at)
 }

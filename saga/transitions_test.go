@@ -16,31 +16,31 @@ import (
 
 var update = flag.Bool("update", false, "update the golden files")
 
-// ending describes one way an attempt can finish.
-type ending struct {
-	name    string
-	outcome saga.Outcome
-	used    bool // the last allowed attempt
-	healthy bool // other sagas succeed
-	waited  bool // Rules.MaxElapsed has elapsed
+// attemptResult describes one way an attempt can finish.
+type attemptResult struct {
+	name      string
+	outcome   saga.Outcome
+	exhausted bool // the last allowed attempt
+	healthy   bool // other sagas succeed
+	waited    bool // Rules.MaxElapsed has elapsed
 	// unproven marks an undeclared rejection under a file that has never succeeded.
 	unproven bool
 }
 
-var endings = []ending{
+var attemptResults = []attemptResult{
 	{name: "SUCCEEDED", outcome: saga.OutcomeSucceeded},
 	{name: "SKIPPED", outcome: saga.OutcomeSkipped},
 	{name: "REJECTED", outcome: saga.OutcomeRejected},
 	{name: "REJECTED, unproven version", outcome: saga.OutcomeRejected, unproven: true},
 	{name: "RETRY", outcome: saga.OutcomeRetry},
-	{name: "RETRY, exhausted, healthy", outcome: saga.OutcomeRetry, used: true, healthy: true},
+	{name: "RETRY, exhausted, healthy", outcome: saga.OutcomeRetry, exhausted: true, healthy: true},
 	{name: "RETRY, max_elapsed exceeded", outcome: saga.OutcomeRetry, waited: true},
 	{name: "NOT_SENT", outcome: saga.OutcomeNotSent},
-	{name: "NOT_SENT, exhausted, healthy", outcome: saga.OutcomeNotSent, used: true, healthy: true},
+	{name: "NOT_SENT, exhausted, healthy", outcome: saga.OutcomeNotSent, exhausted: true, healthy: true},
 	{name: "NOT_SENT, max_elapsed exceeded", outcome: saga.OutcomeNotSent, waited: true},
 	{name: "UNKNOWN", outcome: saga.OutcomeUnknown},
-	{name: "UNKNOWN, exhausted, unhealthy", outcome: saga.OutcomeUnknown, used: true},
-	{name: "UNKNOWN, exhausted, healthy", outcome: saga.OutcomeUnknown, used: true, healthy: true},
+	{name: "UNKNOWN, exhausted, unhealthy", outcome: saga.OutcomeUnknown, exhausted: true},
+	{name: "UNKNOWN, exhausted, healthy", outcome: saga.OutcomeUnknown, exhausted: true, healthy: true},
 	{name: "UNKNOWN, max_elapsed exceeded", outcome: saga.OutcomeUnknown, waited: true},
 	{name: "MISCONFIGURED", outcome: saga.OutcomeMisconfigured},
 	{name: "MISCONFIGURED, healthy", outcome: saga.OutcomeMisconfigured, healthy: true},
@@ -53,8 +53,8 @@ var endings = []ending{
 
 // attempt returns an aggregate with an attempt in flight. A second destination, Z, keeps the saga
 // from finishing.
-func attempt(state saga.State, dir saga.Direction, r *saga.Rules, maybe bool, attempts int) (*saga.Aggregate, *saga.Step) {
-	s := &saga.Saga{ID: eventID(0), Role: saga.Create, Version: 10, State: state}
+func attempt(state saga.State, dir saga.Direction, r *saga.Rules, inDoubt bool, attempts int) (*saga.Aggregate, *saga.Step) {
+	s := &saga.Saga{ID: eventID(0), Kind: saga.Create, Version: 10, State: state}
 	other := &saga.Step{Dest: "Z", Dir: saga.Do, State: saga.Expected, Rules: &saga.Rules{}}
 	if state == saga.Completed {
 		other.State, other.Seq, other.UndoMode = saga.Succeeded, 1, saga.UndoNone
@@ -62,7 +62,7 @@ func attempt(state saga.State, dir saga.Direction, r *saga.Rules, maybe bool, at
 		// Z is never resolved, so the saga cannot finish.
 		other.State, other.InDoubt, other.Reason = saga.Parked, true, "kept"
 	}
-	t := &saga.Step{Dest: "A", Dir: dir, State: saga.Calling, InDoubt: maybe, Attempt: attempts, Epoch: 5, Rules: r, FirstAttempt: early}
+	t := &saga.Step{Dest: "A", Dir: dir, State: saga.Calling, InDoubt: inDoubt, Attempt: attempts, Epoch: 5, Rules: r, FirstAttempt: early}
 	t.ParkRejection = state == saga.Completed
 	if dir == saga.Undo {
 		t.Seq = 2
@@ -72,16 +72,16 @@ func attempt(state saga.State, dir saga.Direction, r *saga.Rules, maybe bool, at
 	return &saga.Aggregate{Sagas: []*saga.Saga{s}}, t
 }
 
-// endAttempt finishes an attempt and describes the resulting step state and any change in saga
+// finishAttempt finishes an attempt and describes the resulting step state and any change in saga
 // state.
-func endAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Rules, maybe bool, end ending) string {
+func finishAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Rules, inDoubt bool, end attemptResult) string {
 	t.Helper()
 	r.MaxAttempts, r.MaxElapsed = 4, 1_000_000_000
 	attempts := 2
-	if end.used {
+	if end.exhausted {
 		attempts = r.Attempts(dir)
 	}
-	a, step := attempt(state, dir, &r, maybe, attempts)
+	a, step := attempt(state, dir, &r, inDoubt, attempts)
 	env := saga.Env{Now: early, Proven: func(string, int) bool { return !end.unproven }}
 	if end.waited {
 		env.Now = early.Add(r.MaxElapsed) + 1
@@ -146,18 +146,18 @@ func TestTransitions(t *testing.T) {
 				fmt.Fprint(table, "\t", c.name)
 			}
 			fmt.Fprintln(table)
-			for _, maybe := range []bool{false, true} {
-				if maybe && r.Idempotency == saga.NotIdempotent {
+			for _, inDoubt := range []bool{false, true} {
+				if inDoubt && r.Idempotency == saga.NotIdempotent {
 					continue // such a step is never resent
 				}
-				for _, end := range endings {
+				for _, end := range attemptResults {
 					what := end.name
-					if maybe {
+					if inDoubt {
 						what = "in doubt: " + what
 					}
 					fmt.Fprint(table, what)
 					for _, c := range columns {
-						fmt.Fprint(table, "\t", endAttempt(t, c.state, c.dir, r, maybe, end))
+						fmt.Fprint(table, "\t", finishAttempt(t, c.state, c.dir, r, inDoubt, end))
 					}
 					fmt.Fprintln(table)
 				}

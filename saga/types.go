@@ -26,18 +26,18 @@ func (id ID) String() string {
 // IsZero reports whether the ID is unset.
 func (id ID) IsZero() bool { return id == ID{} }
 
-// ErrID is returned by ParseID if the input is not a 36-character UUID.
-var ErrID = errors.New("not a 36-character UUID")
+// ErrInvalidID is returned by ParseID if the input is not a 36-character UUID.
+var ErrInvalidID = errors.New("not a 36-character UUID")
 
 // ParseID parses the canonical text form.
 func ParseID(s string) (ID, error) {
 	var id ID
 	if len(s) != 36 || s[8] != '-' || s[13] != '-' || s[18] != '-' || s[23] != '-' {
-		return id, fmt.Errorf("%w: %d characters", ErrID, len(s))
+		return id, fmt.Errorf("%w: %d characters", ErrInvalidID, len(s))
 	}
 	packed := s[0:8] + s[9:13] + s[14:18] + s[19:23] + s[24:36]
 	if _, err := hex.Decode(id[:], []byte(packed)); err != nil {
-		return ID{}, fmt.Errorf("%w: not hexadecimal", ErrID)
+		return ID{}, fmt.Errorf("%w: not hexadecimal", ErrInvalidID)
 	}
 	return id, nil
 }
@@ -134,8 +134,8 @@ func ParseStepState(s string) (StepState, error) {
 	return StepState(n), err
 }
 
-// Settled reports whether the state is terminal.
-func (s StepState) Settled() bool { return s >= Succeeded }
+// Terminal reports whether the state is terminal.
+func (s StepState) Terminal() bool { return s >= Succeeded }
 
 // Direction indicates whether a step performs work or undoes it.
 type Direction uint8
@@ -156,25 +156,25 @@ func ParseDirection(s string) (Direction, error) {
 	return Direction(n), err
 }
 
-// Role is the kind of an event: create, change or cancel. It determines which of the aggregate's
+// EventKind is the kind of an event: create, change or cancel. It determines which of the aggregate's
 // sagas a compensation affects.
-type Role uint8
+type EventKind uint8
 
 // Event kinds.
 const (
-	Create Role = iota + 1
+	Create EventKind = iota + 1
 	Change
 	Canceling
 )
 
-var roleNames = [...]string{"", "create", "change", "cancel"}
+var eventKindNames = [...]string{"", "create", "change", "cancel"}
 
-func (r Role) String() string { return name(roleNames[:], int(r)) }
+func (r EventKind) String() string { return name(eventKindNames[:], int(r)) }
 
-// ParseRole parses `create`, `change` or `cancel`.
-func ParseRole(s string) (Role, error) {
-	n, err := parse(roleNames[:], s, "event kind")
-	return Role(n), err
+// ParseEventKind parses `create`, `change` or `cancel`.
+func ParseEventKind(s string) (EventKind, error) {
+	n, err := parse(eventKindNames[:], s, "event kind")
+	return EventKind(n), err
 }
 
 // UndoMode specifies how to undo a successful do step. It is pinned when the success is recorded

@@ -35,7 +35,7 @@ func TestParseID(t *testing.T) {
 		"multi-byte":       text[:33] + "é" + "f",
 	} {
 		_, err := saga.ParseID(bad)
-		require.ErrorIs(t, err, saga.ErrID, name)
+		require.ErrorIs(t, err, saga.ErrInvalidID, name)
 		require.NotContains(t, err.Error(), text[:8], "the error must not include the input")
 	}
 }
@@ -47,7 +47,7 @@ func FuzzParseID(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		id, err := saga.ParseID(text)
 		if err != nil {
-			require.ErrorIs(t, err, saga.ErrID)
+			require.ErrorIs(t, err, saga.ErrInvalidID)
 			require.True(t, id.IsZero())
 			return
 		}
@@ -108,13 +108,13 @@ func TestNames(t *testing.T) {
 		"PARKED": saga.Parked, "SUCCEEDED": saga.Succeeded, "SKIPPED": saga.Skipped, "REJECTED": saga.Rejected, "ABANDONED": saga.Abandoned,
 	})
 	names(t, saga.ParseDirection, map[string]saga.Direction{"do": saga.Do, "undo": saga.Undo})
-	names(t, saga.ParseRole, map[string]saga.Role{"create": saga.Create, "change": saga.Change, "cancel": saga.Canceling})
+	names(t, saga.ParseEventKind, map[string]saga.EventKind{"create": saga.Create, "change": saga.Change, "cancel": saga.Canceling})
 	names(t, saga.ParseUndoMode, map[string]saga.UndoMode{"": 0, "none": saga.UndoNone, "pinned": saga.UndoPinned, "broken": saga.UndoBroken})
 	for what, parse := range map[string]func(string) error{
 		"state":      func(s string) error { _, err := saga.ParseState(s); return err },
 		"step state": func(s string) error { _, err := saga.ParseStepState(s); return err },
 		"direction":  func(s string) error { _, err := saga.ParseDirection(s); return err },
-		"event kind": func(s string) error { _, err := saga.ParseRole(s); return err },
+		"event kind": func(s string) error { _, err := saga.ParseEventKind(s); return err },
 	} {
 		require.ErrorContains(t, parse(""), "unknown", "the empty string is not a valid "+what)
 	}
@@ -147,7 +147,7 @@ func TestStatePredicates(t *testing.T) {
 	}
 	for s := saga.Expected; s <= saga.Abandoned; s++ {
 		settled := s == saga.Succeeded || s == saga.Skipped || s == saga.Rejected || s == saga.Abandoned
-		require.Equal(t, settled, s.Settled(), s)
+		require.Equal(t, settled, s.Terminal(), s)
 	}
 }
 

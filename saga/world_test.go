@@ -36,7 +36,7 @@ const noLimit = 1 << 20
 type bounds struct {
 	// plans lists each event's destinations, in version order. roles lists each event's kind.
 	plans [][]int
-	roles []saga.Role
+	kinds []saga.EventKind
 	// rules holds the rules of destinations A, B, C and D.
 	rules []saga.Rules
 	// undoMode is the undo mode per event and destination. Zero means UndoPinned.
@@ -47,34 +47,34 @@ type bounds struct {
 	late [maxDests]bool
 	// never marks destinations that never consume an event.
 	never [maxDests]bool
-	// grown simulates added partitions, so that events may be consumed out of order.
-	grown bool
+	// repartitioned simulates added partitions, so that events may be consumed out of order.
+	repartitioned bool
 	// cancel is the version of a cancel that may arrive at any time, or zero. Event e has version
 	// 10*(e+1).
 	cancel int64
 	// messages models CompensationRequested as a message that may be delivered, duplicated or lost.
 	// Otherwise FAILING sagas start compensating at any time.
 	messages bool
-	// answers restricts the API's responses to do calls.
-	answers answers
+	// responses restricts the API's responses to do calls.
+	responses responses
 	// faults limits crashes, losses, delays, shutdowns and freezes. parks limits parked steps, and
 	// retries limits operator retries.
 	faults, parks, retries int
-	// looks limits the steps that operators verify, perform manually or skip. reversals limits the
+	// resolutions limits the steps that operators verify, perform manually or skip. reversals limits the
 	// sagas that they compensate. Operators are assumed to report accurately.
-	looks, reversals int
+	resolutions, compensations int
 	// throttles limits RETRY results, outages limits NOT_SENT and MISCONFIGURED results, and waits
 	// limits clock advances.
 	throttles, outages, waits int
-	// impatient lets Rules.MaxElapsed expire for all destinations at any time.
-	impatient bool
+	// maxElapsedExpires lets Rules.MaxElapsed expire for all destinations at any time.
+	maxElapsedExpires bool
 	// pausable lets an operator pause all destinations, possibly forever.
 	pausable bool
 	// holds limits how often compensation is put on hold for all destinations. It is at most 1.
 	holds int
-	// forgetful lets all idempotency keys expire at any time, after which every request takes
+	// keysExpire lets all idempotency keys expire at any time, after which every request takes
 	// effect.
-	forgetful bool
+	keysExpire bool
 	// unproven models destination files that declare no rejections and have never succeeded.
 	unproven bool
 	// resends limits the successful steps that an operator resends after possible data loss at the
@@ -89,12 +89,12 @@ type bounds struct {
 	mutation saga.Mutation
 }
 
-// answers is the set of responses that the API may return.
-type answers uint8
+// responses is the set of responses that the API may return.
+type responses uint8
 
 const (
-	yesOrNo answers = iota
-	onlyYes
+	successOrRejection responses = iota
+	successOnly
 )
 
 func (b *bounds) planned(e, d int) bool {
@@ -121,23 +121,23 @@ func version(e int) int64 { return int64(10 * (e + 1)) }
 // call is a worker's state for a step: its phase and whether its epoch is current.
 type call uint8
 
-// Call phases. In callOut, the request may or may not have been sent.
+// Call phases. In callInFlight, the request may or may not have been sent.
 const (
 	callNone call = iota
-	callOut
-	callYes
-	callNo
-	callPhase call = 3
-	callStale call = 4
-	callAsks  call = 8 // the call is a lookup
+	callInFlight
+	callSucceeded
+	callRejected
+	callPhase  call = 3
+	callStale  call = 4
+	callLookup call = 8 // the call is a lookup
 )
 
-func (c call) phase() call   { return c & callPhase }
-func (c call) current() bool { return c != callNone && c&callStale == 0 }
-func (c call) asks() bool    { return c&callAsks != 0 }
+func (c call) phase() call    { return c & callPhase }
+func (c call) current() bool  { return c != callNone && c&callStale == 0 }
+func (c call) isLookup() bool { return c&callLookup != 0 }
 
-// outside is the store's environment: workers, network, API, consumers and failure budgets.
-type outside struct {
+// environment is the store's environment: workers, network, API, consumers and failure budgets.
+type environment struct {
 	calls  [maxEvents][maxDests][2][2]call
 	net    [maxEvents][maxDests][2]uint8 // delayed requests
 	read   [maxEvents][maxDests]bool     // the group has read the event
@@ -145,32 +145,32 @@ type outside struct {
 	effect [maxEvents][maxDests]uint8 // at the API
 	did    [maxEvents][maxDests]uint8 // times done
 	undid  [maxEvents][maxDests]uint8 // times undone
-	// excuse records, for each undo still in flight, the units that were blocked or not being
+	// exemptions records, for each undo still in flight, the units that were blocked or not being
 	// compensated when it was claimed (bit e*maxDests+d).
-	excuse [maxEvents][maxDests]uint16
+	exemptions [maxEvents][maxDests]uint16
 	// skipped marks steps skipped by an operator. reversed marks sagas compensated by an operator or
 	// by a rejection found in a lookup.
-	waived   [maxEvents][maxDests][2]bool
-	reversed [maxEvents]bool
+	skipped     [maxEvents][maxDests][2]bool
+	compensated [maxEvents]bool
 
-	// kept is the ID of the backed-up store. loss records whether a backup exists or has been
+	// backup is the ID of the backed-up store. loss records whether a backup exists or has been
 	// restored.
-	kept uint32
-	loss uint8
+	backup uint32
+	loss   uint8
 
 	canceled, overdue, onHold, paused bool
 	proven                            bool // a call has succeeded, possibly outside the model
 	now                               saga.Instant
 	// Budgets consumed so far.
-	faults, parks, retries, throttles, outages, waits, looks, reversals, putOnHold, resends, redos uint8
+	faults, parks, retries, throttles, outages, waits, resolutions, compensations, putOnHold, resends, redos uint8
 }
 
 // States of a do key at the API.
 const (
 	unseen = iota
-	effected
-	denied
-	buried // undone by key; can no longer take effect
+	applied
+	keyRejected
+	undoneByKey // undone by key; can no longer take effect
 )
 
 // States of a CompensationRequested message.
@@ -188,18 +188,18 @@ func (p undoUnit) String() string { return fmt.Sprintf("e%d %s", p.e+1, destName
 
 // world is the stored aggregate and its environment.
 type world struct {
-	outside
+	environment
 	b   *bounds
 	agg saga.Aggregate
-	// bad is the first invariant violation.
-	bad string
+	// violation is the first invariant violation.
+	violation string
 
 	rules [maxDests]saga.Rules
 	plan  [maxEvents][maxDests][]saga.Planned // as seen by each consumer
 	// at is the store that agg represents, and met holds all stores visited by the search. Both are
 	// nil in a random history.
-	at  *store
-	met *stores
+	at      *store
+	visited *stores
 	// Backing arrays for copyOf.
 	sagas [maxEvents]saga.Saga
 	steps [maxEvents][2 * maxDests]saga.Step
@@ -210,7 +210,7 @@ type world struct {
 		state     saga.State
 		attention bool
 		revision  int64
-		maybe     uint8
+		inDoubt   uint8
 		past      bool
 		held      bool
 	}
@@ -224,10 +224,10 @@ func newWorld(b *bounds) *world {
 	w.now = early
 	for d := range b.rules {
 		w.rules[d] = b.rules[d]
-		if b.impatient {
+		if b.maxElapsedExpires {
 			w.rules[d].MaxElapsed = time.Microsecond
 		}
-		if b.forgetful {
+		if b.keysExpire {
 			w.rules[d].Window = time.Microsecond
 		}
 		if w.rules[d].MaxAttempts == 0 {
@@ -298,10 +298,10 @@ func stepOf(s *saga.Saga, d, dir int) *saga.Step {
 	return nil
 }
 
-// breaks records an invariant violation, keeping only the first.
-func (w *world) breaks(format string, args ...any) {
-	if w.bad == "" {
-		w.bad = fmt.Sprintf(format, args...)
+// violate records an invariant violation, keeping only the first.
+func (w *world) violate(format string, args ...any) {
+	if w.violation == "" {
+		w.violation = fmt.Sprintf(format, args...)
 	}
 }
 

@@ -42,14 +42,14 @@ type ClientConfig struct {
 	// Timeout limits each request. The default is 30s.
 	Timeout time.Duration
 
-	// UnknownFor is how long a failed lookup of an unknown schema ID is cached, so that malicious
+	// NegativeCacheTTL is how long a failed lookup of an unknown schema ID is cached, so that malicious
 	// IDs cannot flood the registry. The default is 1s. A negative value disables this cache.
-	UnknownFor time.Duration
+	NegativeCacheTTL time.Duration
 
-	// KnownFile is an optional file that caches registry responses, so that the client can start
+	// CacheFile is an optional file that caches registry responses, so that the client can start
 	// while the registry is down. It contains schemas but no secrets. Delete it if the registry is
 	// replaced by another at the same URL.
-	KnownFile string
+	CacheFile string
 
 	// Logger receives log output. If nil, logging is disabled.
 	Logger *slog.Logger
@@ -59,8 +59,8 @@ func (c ClientConfig) withDefaults() ClientConfig {
 	if c.Timeout == 0 {
 		c.Timeout = 30 * time.Second
 	}
-	if c.UnknownFor == 0 {
-		c.UnknownFor = time.Second
+	if c.NegativeCacheTTL == 0 {
+		c.NegativeCacheTTL = time.Second
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -99,7 +99,7 @@ type Client struct {
 	log     *slog.Logger
 	timeout time.Duration
 	unknown unknownIDs
-	known   *known
+	cache   *fileCache
 
 	flight  singleflight.Group
 	writers sync.Map // int -> *writer
@@ -139,8 +139,8 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	}
 	return &Client{
 		sr: client, http: hc, log: cfg.Logger, timeout: cfg.Timeout,
-		unknown: unknownIDs{ttl: cfg.UnknownFor},
-		known:   openKnown(context.Background(), cfg.KnownFile, cfg.URLs, cfg.Logger),
+		unknown: unknownIDs{ttl: cfg.NegativeCacheTTL},
+		cache:   openFileCache(context.Background(), cfg.CacheFile, cfg.URLs, cfg.Logger),
 	}, nil
 }
 
@@ -166,8 +166,8 @@ func (c *Client) Warm(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// awaitEvery is the retry interval of [Client.Await].
-const awaitEvery = 500 * time.Millisecond
+// awaitInterval is the retry interval of [Client.Await].
+const awaitInterval = 500 * time.Millisecond
 
 // Await calls [Client.Warm], retrying while the registry is unavailable. If failed is non-nil, it
 // is called with each attempt's error. If a schema is missing, Await returns the error immediately,
@@ -181,12 +181,12 @@ func (c *Client) Await(ctx context.Context, failed func(error)) error {
 		if failed != nil {
 			failed(err)
 		}
-		var away *UnavailableError
-		if !errors.As(err, &away) {
+		var unavailable *UnavailableError
+		if !errors.As(err, &unavailable) {
 			return err
 		}
 		c.log.WarnContext(ctx, "waiting for the schema registry", "error", err)
-		if !sleep.For(ctx, awaitEvery) {
+		if !sleep.For(ctx, awaitInterval) {
 			return ctx.Err()
 		}
 	}
@@ -202,15 +202,15 @@ func (c *Client) idOf(ctx context.Context, m *message) (int, error) {
 		if id, ok := c.ids.Load(m); ok {
 			return id, nil
 		}
-		id, err := c.lookUp(ctx, m)
-		if _, away := errors.AsType[*UnavailableError](err); away {
-			return c.knownID(ctx, m, err)
+		id, err := c.lookup(ctx, m)
+		if _, unavailable := errors.AsType[*UnavailableError](err); unavailable {
+			return c.cachedID(ctx, m, err)
 		}
 		if err != nil {
 			return nil, err
 		}
-		c.learn(m, id)
-		c.known.learnID(ctx, m, id)
+		c.cacheID(m, id)
+		c.cache.storeID(ctx, m, id)
 		return id, nil
 	})
 	if err != nil {
@@ -219,19 +219,19 @@ func (c *Client) idOf(ctx context.Context, m *message) (int, error) {
 	return v.(int), nil
 }
 
-// knownID returns the ID cached by an earlier run, or the error away if there is none.
-func (c *Client) knownID(ctx context.Context, m *message, away error) (any, error) {
-	id, ok := c.known.id(m)
+// cachedID returns the ID cached by an earlier run, or the error away if there is none.
+func (c *Client) cachedID(ctx context.Context, m *message, unavailable error) (any, error) {
+	id, ok := c.cache.id(m)
 	if !ok {
-		return nil, away
+		return nil, unavailable
 	}
-	c.log.WarnContext(ctx, "schemas: registry unavailable, using cached schema ID", "subject", m.Subject, "schema_id", id, "error", away)
-	c.learn(m, id)
+	c.log.WarnContext(ctx, "schemas: registry unavailable, using cached schema ID", "subject", m.Subject, "schema_id", id, "error", unavailable)
+	c.cacheID(m, id)
 	return id, nil
 }
 
-// learn caches the mapping between an event type and its ID, in both directions.
-func (c *Client) learn(m *message, id int) {
+// cacheID caches the mapping between an event type and its ID, in both directions.
+func (c *Client) cacheID(m *message, id int) {
 	if w, err := newWriter(id, m.schema); err == nil {
 		c.writers.Store(id, w)
 	}
@@ -244,13 +244,13 @@ func (c *Client) once(ctx context.Context, key string, ask func(context.Context)
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	answer := c.flight.DoChan(key, func() (any, error) {
+	response := c.flight.DoChan(key, func() (any, error) {
 		detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), 4*c.timeout)
 		defer cancel()
 		return ask(detached)
 	})
 	select {
-	case r := <-answer:
+	case r := <-response:
 		return r.Val, r.Err
 	case <-ctx.Done():
 		return nil, ctx.Err()

@@ -61,7 +61,7 @@ func TestRegistryOutage(t *testing.T) {
 				require.Equal(t, c.status, down.Status)
 				require.NotContains(t, err.Error(), "secret-token")
 			}
-			registry.heal()
+			registry.restore()
 			_, err = codec.Decode(t.Context(), wire(400, []byte{0, 0}))
 			require.NoError(t, err, "recovers without a restart")
 		})
@@ -80,7 +80,7 @@ func TestClient_RegistryDownAtStartup(t *testing.T) {
 	_, err = schemas.NewCodec(c).Encode(t.Context(), orderCreated(t))
 	require.ErrorAs(t, err, &down)
 
-	registry.heal()
+	registry.restore()
 	var missing *schemas.NotRegisteredError
 	err = c.Warm(t.Context())
 	require.ErrorAs(t, err, &missing)
@@ -103,7 +103,7 @@ func TestAwait(t *testing.T) {
 	var seen []error
 	err := c.Await(t.Context(), func(err error) {
 		seen = append(seen, err)
-		registry.heal()
+		registry.restore()
 	})
 	var missing *schemas.NotRegisteredError
 	require.ErrorAs(t, err, &missing, "the error is not retryable")
@@ -116,7 +116,7 @@ func TestAwait(t *testing.T) {
 	require.NoError(t, err)
 	registry.failWith(out)
 	fresh := newClient(t, registry.url)
-	require.NoError(t, fresh.Await(t.Context(), func(error) { registry.heal() }))
+	require.NoError(t, fresh.Await(t.Context(), func(error) { registry.restore() }))
 	require.NoError(t, fresh.Await(t.Context(), nil))
 }
 
@@ -160,7 +160,7 @@ func TestClient_RetriesUnknownID(t *testing.T) {
 func TestClient_CachesUnknownID(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
-	c, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{registry.url}, UnknownFor: time.Hour})
+	c, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{registry.url}, NegativeCacheTTL: time.Hour})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	codec := schemas.NewCodec(c)
@@ -169,7 +169,7 @@ func TestClient_CachesUnknownID(t *testing.T) {
 		_, err := codec.Decode(t.Context(), wire(411, []byte{0, 0}))
 		require.ErrorAs(t, err, &unknown)
 	}
-	require.EqualValues(t, 1, registry.asked.Load())
+	require.EqualValues(t, 1, registry.requests.Load())
 }
 
 func TestClient_CoalescesRequests(t *testing.T) {
@@ -186,21 +186,21 @@ func TestClient_CoalescesRequests(t *testing.T) {
 	})
 	codec := schemas.NewCodec(newClient(t, registry.url))
 
-	impatient, giveUp := context.WithCancel(t.Context())
+	shortCtx, cancelCtx := context.WithCancel(t.Context())
 	first := make(chan error, 1)
-	go func() { _, err := codec.Decode(impatient, wire(1, []byte{0, 0})); first <- err }()
+	go func() { _, err := codec.Decode(shortCtx, wire(1, []byte{0, 0})); first <- err }()
 	testkit.Receive(t, arrived, "the first request")
 	results := make(chan error, 20)
 	for range cap(results) {
 		go func() { _, err := codec.Decode(t.Context(), wire(1, []byte{0, 0})); results <- err }()
 	}
-	giveUp()
+	cancelCtx()
 	require.ErrorIs(t, testkit.Receive(t, first, "the first caller"), context.Canceled, "the first caller may cancel")
 	letGo()
 	for range cap(results) {
 		require.NoError(t, testkit.Receive(t, results, "the other callers"))
 	}
-	require.EqualValues(t, 1, registry.asked.Load())
+	require.EqualValues(t, 1, registry.requests.Load())
 }
 
 func TestDecode_ReturnsContextError(t *testing.T) {

@@ -75,7 +75,7 @@ func (c *Codec) decode(ctx context.Context, payload []byte, wraps int) (Decoded,
 	if err := checkSize(payload); err != nil {
 		return Decoded{}, err
 	}
-	if wraps > maxWraps {
+	if wraps > maxEnvelopes {
 		return Decoded{}, &DecodeError{Reason: ReasonNotObject, Offset: -1, Detail: "too many nested envelopes"}
 	}
 	if payload[0] != 0 {
@@ -135,21 +135,21 @@ func (c *Codec) resolve(w *writer, m *message) (*twmb.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := sameMeaning(m, w); err != nil {
+	if err := sameSemantics(m, w); err != nil {
 		return nil, err
 	}
 	c.resolved.Store(w, schema)
 	return schema, nil
 }
 
-// sameMeaning rejects a writer schema whose values would be misinterpreted, such as milliseconds as
+// sameSemantics rejects a writer schema whose values would be misinterpreted, such as milliseconds as
 // microseconds. Avro schema resolution does not check this.
-func sameMeaning(m *message, w *writer) error {
+func sameSemantics(m *message, w *writer) error {
 	reader, err := compile(m.schema.Root())
 	if err != nil {
 		return err
 	}
-	return (&meaning{seen: map[[2]*node]bool{}}).same(reader, w.root, reader.name)
+	return (&semanticChecker{seen: map[[2]*node]bool{}}).compare(reader, w.root, reader.name)
 }
 
 // writerOf returns the writer schema and body of an Avro payload.

@@ -310,7 +310,7 @@ func wire(id int, body []byte) []byte {
 func TestPlainJSON(t *testing.T) {
 	t.Parallel()
 	codec, registry := newCodec(t)
-	before := registry.asked.Load()
+	before := registry.requests.Load()
 	for _, payload := range []string{
 		`{"orderId":9007199254740993,"amount":12345678.90,"jpy":5800,"kwd":1.234,"e":1E+2}`,
 		"  {\"a\" : 1 }\n",
@@ -322,5 +322,5 @@ func TestPlainJSON(t *testing.T) {
 		require.Zero(t, got.SchemaID)
 		require.Empty(t, got.Name)
 	}
-	require.Equal(t, before, registry.asked.Load(), "JSON does not need the registry")
+	require.Equal(t, before, registry.requests.Load(), "JSON does not need the registry")
 }

@@ -46,7 +46,7 @@ func CanRead(reader, writer Source) error {
 	if err != nil {
 		return err
 	}
-	return (&meaning{seen: map[[2]*node]bool{}}).same(rn, wn, rn.name)
+	return (&semanticChecker{seen: map[[2]*node]bool{}}).compare(rn, wn, rn.name)
 }
 
 func compilePair(reader, writer *twmb.Schema) (r, w *node, err error) {
@@ -59,37 +59,37 @@ func compilePair(reader, writer *twmb.Schema) (r, w *node, err error) {
 	return r, w, nil
 }
 
-// meaning compares the semantics of two schemas. Avro schema resolution mostly ignores them, so it
+// semanticChecker compares the semantics of two schemas. Avro schema resolution mostly ignores them, so it
 // would let microseconds become milliseconds, an amount raw bytes, or text base64.
-type meaning struct {
+type semanticChecker struct {
 	seen map[[2]*node]bool // visited pairs, for recursive types
 }
 
-func (m *meaning) same(reader, writer *node, path string) error {
+func (m *semanticChecker) compare(reader, writer *node, path string) error {
 	if reader == nil || writer == nil || m.seen[[2]*node{reader, writer}] {
 		return nil
 	}
 	m.seen[[2]*node{reader, writer}] = true
-	if err := m.sameHere(reader, writer, path); err != nil {
+	if err := m.sameNode(reader, writer, path); err != nil {
 		return err
 	}
 	for _, f := range reader.fields {
 		if g, ok := writer.field(f.name); ok {
-			if err := m.same(f.node, g.node, path+"."+f.name); err != nil {
+			if err := m.compare(f.node, g.node, path+"."+f.name); err != nil {
 				return err
 			}
 		}
 	}
 	for name, branch := range reader.alternatives() {
-		if err := m.same(branch, writer.alternatives()[name], path); err != nil {
+		if err := m.compare(branch, writer.alternatives()[name], path); err != nil {
 			return err
 		}
 	}
-	return m.same(reader.items, writer.items, path+"[]")
+	return m.compare(reader.items, writer.items, path+"[]")
 }
 
-// sameHere compares two types, ignoring their children.
-func (m *meaning) sameHere(reader, writer *node, path string) error {
+// sameNode compares two types, ignoring their children.
+func (m *semanticChecker) sameNode(reader, writer *node, path string) error {
 	if reader.kind == "union" || writer.kind == "union" {
 		return sameOrder(reader, writer, path)
 	}
@@ -126,13 +126,13 @@ func sameOrder(reader, writer *node, path string) error {
 	return nil
 }
 
-func (n *node) field(name string) (fieldOf, bool) {
+func (n *node) field(name string) (fieldNode, bool) {
 	for _, f := range n.fields {
 		if f.name == name {
 			return f, true
 		}
 	}
-	return fieldOf{}, false
+	return fieldNode{}, false
 }
 
 // alternatives returns the branches of a union, or else the type itself.

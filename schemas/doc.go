@@ -44,7 +44,7 @@
 //
 // If the context is canceled, its error is returned instead.
 //
-// A client with [ClientConfig.KnownFile] set can start without the registry, using schemas cached
+// A client with [ClientConfig.CacheFile] set can start without the registry, using schemas cached
 // by an earlier run.
 //
 // # Limits

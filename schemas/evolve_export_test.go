@@ -42,7 +42,7 @@ func (e *evolution) from(o, n *node, path string) error {
 		return nil
 	}
 	e.seen[[2]*node{o, n}] = true
-	if err := e.here(o, n, path); err != nil {
+	if err := e.checkNode(o, n, path); err != nil {
 		return err
 	}
 	for _, f := range o.fields {
@@ -58,8 +58,8 @@ func (e *evolution) from(o, n *node, path string) error {
 	return e.from(o.items, n.items, path+"[]")
 }
 
-// here compares the names and symbols of two types, ignoring their children.
-func (e *evolution) here(o, n *node, path string) error {
+// checkNode compares the names and symbols of two types, ignoring their children.
+func (e *evolution) checkNode(o, n *node, path string) error {
 	if o.kind != n.kind {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (e *evolution) here(o, n *node, path string) error {
 }
 
 // field compares a field with its new version.
-func (e *evolution) field(f fieldOf, n *node, path string) error {
+func (e *evolution) field(f fieldNode, n *node, path string) error {
 	g, ok := n.field(f.name)
 	if !ok {
 		for _, other := range n.fields {

@@ -32,11 +32,11 @@ func long(logical string) string { return typed(`{"type":"long","logicalType":"`
 
 // pair describes a schema change.
 type pair struct {
-	name     string
-	old, new string
-	reason   string // expected error substring; empty if allowed
-	avro     bool   // Avro resolution allows it in both directions
-	why      string // explanation for the docs
+	name        string
+	old, new    string
+	reason      string // expected error substring; empty if allowed
+	avro        bool   // Avro resolution allows it in both directions
+	explanation string // explanation for the docs
 }
 
 // evolutions is the source of the table in docs/reference/schemas.md.
@@ -96,32 +96,32 @@ func TestEvolutions(t *testing.T) {
 				var unreleased *schemas.UnreleasedError
 				require.ErrorAs(t, err, &unreleased)
 				require.Equal(t, 2, unreleased.Version)
-				readsBack(t, p.old, p.new)
-				readsBack(t, p.new, p.old)
+				roundTrips(t, p.old, p.new)
+				roundTrips(t, p.new, p.old)
 			} else {
 				var conflict *schemas.IncompatibleError
 				require.ErrorAs(t, err, &conflict)
 				require.ErrorContains(t, err, p.reason)
 			}
-			require.Equal(t, p.avro, avroLets(p.old, p.new), "resolution rules")
+			require.Equal(t, p.avro, avroAllows(p.old, p.new), "resolution rules")
 		})
 	}
 }
 
-func avroLets(before, after string) bool {
+func avroAllows(before, after string) bool {
 	o, n := twmb.MustParse(before), twmb.MustParse(after)
 	return twmb.CheckCompatibility(o, n) == nil && twmb.CheckCompatibility(n, o) == nil
 }
 
-// readsBack cross-checks the compatibility checker by decoding random writer values with the reader
+// roundTrips cross-checks the compatibility checker by decoding random writer values with the reader
 // schema.
-func readsBack(t *testing.T, writer, reader string) {
+func roundTrips(t *testing.T, writer, reader string) {
 	t.Helper()
 	w := twmb.MustParse(writer)
 	resolved, err := twmb.Resolve(w, twmb.MustParse(reader))
 	require.NoError(t, err)
 	rapid.Check(t, func(t *rapid.T) {
-		body, err := w.AppendEncode(nil, drawValue(t, w.Root(), "v"))
+		body, err := w.AppendEncode(nil, randomValue(t, w.Root(), "v"))
 		require.NoError(t, err)
 		var got any
 		rest, err := resolved.Decode(body, &got)
@@ -134,8 +134,8 @@ var update = flag.Bool("update", false, "regenerate the released schemas and the
 
 const (
 	referenceFile = "../docs/reference/schemas.md"
-	tableBegins   = "<!-- the table -->\n"
-	tableEnds     = "<!-- end of the table -->\n"
+	tableStart    = "<!-- the table -->\n"
+	tableEnd      = "<!-- end of the table -->\n"
 )
 
 // TestReferenceTable checks that the table in the reference docs matches evolutions.
@@ -143,12 +143,12 @@ func TestReferenceTable(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(referenceFile)
 	require.NoError(t, err)
-	before, rest, ok := strings.Cut(string(text), tableBegins)
+	before, rest, ok := strings.Cut(string(text), tableStart)
 	require.True(t, ok)
-	table, after, ok := strings.Cut(rest, tableEnds)
+	table, after, ok := strings.Cut(rest, tableEnd)
 	require.True(t, ok)
 	if *update {
-		require.NoError(t, os.WriteFile(referenceFile, []byte(before+tableBegins+pairsTable()+tableEnds+after), 0o600))
+		require.NoError(t, os.WriteFile(referenceFile, []byte(before+tableStart+pairsTable()+tableEnd+after), 0o600))
 		return
 	}
 	require.Equal(t, pairsTable(), table, "run go test ./schemas -run ReferenceTable -update to regenerate it")
@@ -159,7 +159,7 @@ func pairsTable() string {
 	var b strings.Builder
 	b.WriteString("| change | here | resolution rules | why |\n|---|---|---|---|\n")
 	for _, p := range evolutions {
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", p.name, mark[p.reason == ""], mark[p.avro], p.why)
+		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", p.name, mark[p.reason == ""], mark[p.avro], p.explanation)
 	}
 	return b.String()
 }
@@ -327,6 +327,6 @@ func TestCheck_DetectsRegistryConflicts(t *testing.T) {
 	require.Equal(t, 2, conflict.Version)
 
 	registry.failWith(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
-	var away *schemas.UnavailableError
-	require.ErrorAs(t, c.Check(t.Context()), &away)
+	var unavailable *schemas.UnavailableError
+	require.ErrorAs(t, c.Check(t.Context()), &unavailable)
 }

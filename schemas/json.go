@@ -89,15 +89,15 @@ func (w *jsonWriter) record(n *node, v map[string]any, scale int) *DecodeError {
 		}
 		w.out = append(w.out, f.key...)
 		if err := w.value(f.node, v[f.name], scale); err != nil {
-			return err.under(f.name)
+			return err.withField(f.name)
 		}
 	}
 	w.out = append(w.out, '}')
 	return nil
 }
 
-// under prepends a field name to the error's path.
-func (e *DecodeError) under(name string) *DecodeError {
+// withField prepends a field name to the error's path.
+func (e *DecodeError) withField(name string) *DecodeError {
 	if e.Path == "" {
 		e.Path = name
 	} else {
@@ -123,7 +123,7 @@ func (w *jsonWriter) array(n *node, items []any, scale int) *DecodeError {
 			w.out = append(w.out, ',')
 		}
 		if err := w.value(n.items, item, scale); err != nil {
-			return err.under("[" + strconv.Itoa(i) + "]")
+			return err.withField("[" + strconv.Itoa(i) + "]")
 		}
 	}
 	w.out = append(w.out, ']')
@@ -146,7 +146,7 @@ func (w *jsonWriter) mapOf(n *node, m map[string]any, scale int) *DecodeError {
 		}
 		w.out = append(appendString(w.out, k), ':')
 		if err := w.value(n.items, m[k], scale); err != nil {
-			return err.under("{}") // omit the key, which is payload data
+			return err.withField("{}") // omit the key, which is payload data
 		}
 	}
 	w.out = append(w.out, '}')
@@ -204,19 +204,19 @@ func (w *jsonWriter) text(n *node, v any) *DecodeError {
 func (w *jsonWriter) integer(n *node, v any) *DecodeError {
 	switch v := v.(type) {
 	case int32:
-		return w.whole(n, int64(v))
+		return w.plainInteger(n, int64(v))
 	case int64:
-		return w.whole(n, v)
+		return w.plainInteger(n, v)
 	case time.Time:
-		return w.moment(n, v)
+		return w.timestamp(n, v)
 	case time.Duration:
 		return w.timeOfDay(v)
 	}
 	return &DecodeError{Reason: ReasonSchema, Offset: -1, Detail: "logical type " + n.logical + " is not supported"}
 }
 
-// whole writes a plain integer, unless Debezium has marked it as a time.
-func (w *jsonWriter) whole(n *node, v int64) *DecodeError {
+// plainInteger writes a plain integer, unless Debezium has marked it as a time.
+func (w *jsonWriter) plainInteger(n *node, v int64) *DecodeError {
 	switch n.connect {
 	case "io.debezium.time.Timestamp":
 		return w.instant(time.UnixMilli(v))
@@ -231,7 +231,7 @@ func (w *jsonWriter) whole(n *node, v int64) *DecodeError {
 	return nil
 }
 
-func (w *jsonWriter) moment(n *node, t time.Time) *DecodeError {
+func (w *jsonWriter) timestamp(n *node, t time.Time) *DecodeError {
 	switch {
 	case n.logical == "date":
 		return w.date(t)
@@ -291,7 +291,7 @@ func (w *jsonWriter) base64(b []byte) {
 
 func (w *jsonWriter) decimal(n *node, r *big.Rat, scale int) *DecodeError {
 	if n.logical == "big-decimal" { // the scale is in the value
-		return w.number(r, fewestDigits(r))
+		return w.number(r, minimalScale(r))
 	}
 	if checkDecimal(r, n.prec, n.scale) != nil {
 		return &DecodeError{Reason: ReasonInvalid, Offset: -1, Detail: fmt.Sprintf("decimal has more than %d digits", n.prec)}
@@ -325,9 +325,9 @@ func (w *jsonWriter) variableScale(v map[string]any, scale int) *DecodeError {
 	return w.number(r, scale)
 }
 
-// fewestDigits returns the number of fraction digits that r needs. r must be
+// minimalScale returns the number of fraction digits that r needs. r must be
 // a finite decimal.
-func fewestDigits(r *big.Rat) int {
+func minimalScale(r *big.Rat) int {
 	n, exact := r.FloatPrec()
 	if !exact {
 		return 0

@@ -21,11 +21,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // testRegistry serves a fake or external registry over HTTP, with failure injection.
 type testRegistry struct {
-	own     *srfake.Registry
-	outside http.Handler // proxy to the external registry, or nil
-	url     string
-	asked   atomic.Int64                     // requests so far
-	fail    atomic.Pointer[http.HandlerFunc] // overrides all responses if set
+	own      *srfake.Registry
+	external http.Handler // proxy to the external registry, or nil
+	url      string
+	requests atomic.Int64                     // requests so far
+	fail     atomic.Pointer[http.HandlerFunc] // overrides all responses if set
 }
 
 func newRegistry(t *testing.T) *testRegistry {
@@ -35,13 +35,13 @@ func newRegistry(t *testing.T) *testRegistry {
 		r.forward(t, address)
 	}
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		r.asked.Add(1)
+		r.requests.Add(1)
 		if fail := r.fail.Load(); fail != nil {
 			(*fail)(w, req)
 			return
 		}
-		if r.outside != nil {
-			r.outside.ServeHTTP(w, req)
+		if r.external != nil {
+			r.external.ServeHTTP(w, req)
 			return
 		}
 		r.own.Handler().ServeHTTP(w, req)
@@ -58,14 +58,14 @@ func (r *testRegistry) forward(t *testing.T, address string) {
 	require.NoError(t, err)
 	transport := &http.Transport{}
 	t.Cleanup(transport.CloseIdleConnections)
-	r.outside = &httputil.ReverseProxy{Transport: transport, Rewrite: func(p *httputil.ProxyRequest) { p.SetURL(target) }}
+	r.external = &httputil.ReverseProxy{Transport: transport, Rewrite: func(p *httputil.ProxyRequest) { p.SetURL(target) }}
 }
 
 // fake returns the fake registry. It skips the test if the registry is external, because IDs cannot
 // be chosen there.
 func (r *testRegistry) fake(t *testing.T) *srfake.Registry {
 	t.Helper()
-	if r.outside != nil {
+	if r.external != nil {
 		t.Skip("an external registry assigns its own IDs")
 	}
 	return r.own
@@ -90,7 +90,7 @@ func (r *testRegistry) register(t *testing.T, subject string, schema sr.Schema) 
 }
 
 func (r *testRegistry) failWith(h http.HandlerFunc) { r.fail.Store(&h) }
-func (r *testRegistry) heal()                       { r.fail.Store(nil) }
+func (r *testRegistry) restore()                    { r.fail.Store(nil) }
 
 func (r *testRegistry) seed(t *testing.T, id int, schema string) {
 	t.Helper()
@@ -99,7 +99,7 @@ func (r *testRegistry) seed(t *testing.T, id int, schema string) {
 
 func newClient(t *testing.T, url string) *schemas.Client {
 	t.Helper()
-	c, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{url}, UnknownFor: -1})
+	c, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{url}, NegativeCacheTTL: -1})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c

@@ -19,7 +19,7 @@ type node struct {
 	prec    int    // decimal precision
 	money   bool   // decimals use the scale of the record's currency
 
-	fields   []fieldOf
+	fields   []fieldNode
 	currency int // index of the currency field, or -1
 	items    *node
 	branches map[string]*node // union branches by decoder tag
@@ -29,7 +29,7 @@ type node struct {
 	fallback string   // default symbol of an enum, "" if none
 }
 
-type fieldOf struct {
+type fieldNode struct {
 	name    string
 	key     []byte // `"name":`
 	node    *node
@@ -67,9 +67,9 @@ func (c *compiler) compile(s *twmb.SchemaNode, namespace string) (*node, error) 
 		c.define(n, s)
 		return n, c.fields(n, s)
 	case "array":
-		return n, c.into(&n.items, s.Items, namespace)
+		return n, c.compileInto(&n.items, s.Items, namespace)
 	case "map":
-		return n, c.into(&n.items, s.Values, namespace)
+		return n, c.compileInto(&n.items, s.Values, namespace)
 	case "union":
 		return n, c.union(n, s, namespace)
 	}
@@ -86,7 +86,7 @@ func (c *compiler) define(n *node, s *twmb.SchemaNode) {
 	c.named[n.name] = n
 }
 
-func (c *compiler) into(place **node, s *twmb.SchemaNode, namespace string) (err error) {
+func (c *compiler) compileInto(place **node, s *twmb.SchemaNode, namespace string) (err error) {
 	if s == nil {
 		return errors.New("element type is missing")
 	}
@@ -107,10 +107,10 @@ func (c *compiler) fields(n *node, s *twmb.SchemaNode) error {
 			copied.money = on
 			child = &copied
 		}
-		if f.Name == "currency" && carriesText(child) {
+		if f.Name == "currency" && isTextual(child) {
 			n.currency = i
 		}
-		n.fields = append(n.fields, fieldOf{f.Name, append(appendString(nil, f.Name), ':'), child, f.Aliases, f.Default, f.HasDefault})
+		n.fields = append(n.fields, fieldNode{f.Name, append(appendString(nil, f.Name), ':'), child, f.Aliases, f.Default, f.HasDefault})
 	}
 	return nil
 }
@@ -132,8 +132,8 @@ func (c *compiler) union(n *node, s *twmb.SchemaNode, namespace string) error {
 	return nil
 }
 
-// carriesText reports whether n is a text type, possibly nullable.
-func carriesText(n *node) bool {
+// isTextual reports whether n is a text type, possibly nullable.
+func isTextual(n *node) bool {
 	if n.kind == "union" {
 		return n.branches["string"] != nil || len(n.branches) == 1
 	}

@@ -9,14 +9,14 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawValue generates a random value for a schema in the decoder's generic representation, with
+// randomValue generates a random value for a schema in the decoder's generic representation, with
 // tagged unions.
-func drawValue(t *rapid.T, s *twmb.SchemaNode, label string) any {
+func randomValue(t *rapid.T, s *twmb.SchemaNode, label string) any {
 	switch {
 	case s.LogicalType == "decimal":
-		return drawDecimal(t, s.Precision, s.Scale, label)
+		return randomDecimal(t, s.Precision, s.Scale, label)
 	case s.LogicalType == "uuid":
-		return drawUUID(t, label)
+		return randomUUID(t, label)
 	case s.Type == "long" && s.LogicalType != "":
 		return time.UnixMicro(rapid.Int64Range(-62_000_000_000_000_000, 250_000_000_000_000_000).Draw(t, label) / 1000 * 1000).UTC()
 	}
@@ -44,7 +44,7 @@ func drawValue(t *rapid.T, s *twmb.SchemaNode, label string) any {
 	case "array":
 		items := make([]any, rapid.IntRange(0, 3).Draw(t, label+" length"))
 		for i := range items {
-			items[i] = drawValue(t, s.Items, fmt.Sprintf("%s[%d]", label, i))
+			items[i] = randomValue(t, s.Items, fmt.Sprintf("%s[%d]", label, i))
 		}
 		return items
 	case "union":
@@ -52,18 +52,18 @@ func drawValue(t *rapid.T, s *twmb.SchemaNode, label string) any {
 		if branch.Type == "null" {
 			return nil
 		}
-		return map[string]any{branch.Type: drawValue(t, branch, label)}
+		return map[string]any{branch.Type: randomValue(t, branch, label)}
 	case "record":
 		out := map[string]any{}
 		for i := range s.Fields {
-			out[s.Fields[i].Name] = drawValue(t, &s.Fields[i].Type, label+"."+s.Fields[i].Name)
+			out[s.Fields[i].Name] = randomValue(t, &s.Fields[i].Type, label+"."+s.Fields[i].Name)
 		}
 		return out
 	}
 	panic("cannot generate " + s.Type + " values")
 }
 
-func drawDecimal(t *rapid.T, precision, scale int, label string) *big.Rat {
+func randomDecimal(t *rapid.T, precision, scale int, label string) *big.Rat {
 	digits := rapid.StringOfN(rapid.RuneFrom([]rune("0123456789")), 1, precision, -1).Draw(t, label)
 	unscaled, _ := new(big.Int).SetString(digits, 10)
 	if rapid.Bool().Draw(t, label+" sign") {
@@ -72,7 +72,7 @@ func drawDecimal(t *rapid.T, precision, scale int, label string) *big.Rat {
 	return new(big.Rat).SetFrac(unscaled, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil))
 }
 
-func drawUUID(t *rapid.T, label string) string {
+func randomUUID(t *rapid.T, label string) string {
 	b := rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, label)
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[0:4], b[4:6], b[6:8], b[8:10], b[10:16])
 }

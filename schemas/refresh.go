@@ -13,7 +13,7 @@ import (
 func (c *Client) Refresh(ctx context.Context) error {
 	ids, changed := map[*message]int{}, false
 	for _, m := range contract().messages {
-		id, err := c.lookUp(ctx, m)
+		id, err := c.lookup(ctx, m)
 		if err != nil {
 			return err
 		}
@@ -32,17 +32,17 @@ func (c *Client) Refresh(ctx context.Context) error {
 		}
 		return true
 	})
-	c.known.change(ctx, func(d *knownData) bool { clear(d.Schemas); return true })
+	c.cache.update(ctx, func(d *cacheData) bool { clear(d.Schemas); return true })
 	for m, id := range ids {
-		c.learn(m, id)
-		c.known.learnID(ctx, m, id)
+		c.cacheID(m, id)
+		c.cache.storeID(ctx, m, id)
 	}
 	c.generation.Add(1)
 	return nil
 }
 
-// lookUp fetches the schema ID of an Ebb event type from the registry.
-func (c *Client) lookUp(ctx context.Context, m *message) (int, error) {
+// lookup fetches the schema ID of an Ebb event type from the registry.
+func (c *Client) lookup(ctx context.Context, m *message) (int, error) {
 	found, err := c.sr.LookupSchema(ctx, m.Subject, sr.Schema{Schema: m.Schema})
 	if notFound(err, codeSubject, codeVersion, codeSchema) {
 		return 0, &NotRegisteredError{Subject: m.Subject}

@@ -26,7 +26,7 @@ func TestCodec_RoundTripsRandomValues(t *testing.T) {
 			ctx := t.Context()
 			schema := twmb.MustParse(message(t, name).Schema)
 			rapid.Check(t, func(t *rapid.T) {
-				want := drawValue(t, schema.Root(), name)
+				want := randomValue(t, schema.Root(), name)
 				payload, err := schema.AppendEncode(sample[:5:5], want)
 				require.NoError(t, err)
 				event, err := codec.DecodeMessage(ctx, payload)

@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// maxWraps is the maximum number of nested converter wrappers around a payload.
-const maxWraps = 5
+// maxEnvelopes is the maximum number of nested converter wrappers around a payload.
+const maxEnvelopes = 5
 
 // decodeJSON decodes a non-Avro payload. Kafka Connect's JsonConverter writes a text column as a
 // JSON string and bytes as a base64 string. With schemas enabled, it wraps either in a schema

@@ -64,9 +64,9 @@ func (c *Client) writerByID(ctx context.Context, id int) (*writer, error) {
 // fetch queries the registry, falling back to the on-disk cache if it is unavailable.
 func (c *Client) fetch(ctx context.Context, id int, op string) (*writer, error) {
 	source, err := c.sourceOf(ctx, id, op)
-	if away, ok := errors.AsType[*UnavailableError](err); ok {
-		if before, known := c.known.source(id); known {
-			c.log.WarnContext(ctx, "schemas: registry unavailable, using cached schema", "schema_id", id, "error", away)
+	if unavailable, ok := errors.AsType[*UnavailableError](err); ok {
+		if before, known := c.cache.source(id); known {
+			c.log.WarnContext(ctx, "schemas: registry unavailable, using cached schema", "schema_id", id, "error", unavailable)
 			return parseWriterSource(id, before)
 		}
 	}
@@ -75,7 +75,7 @@ func (c *Client) fetch(ctx context.Context, id int, op string) (*writer, error) 
 	}
 	w, err := parseWriterSource(id, source)
 	if err == nil {
-		c.known.learnSource(ctx, id, source)
+		c.cache.storeSource(ctx, id, source)
 	}
 	return w, err
 }

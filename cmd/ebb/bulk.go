@@ -18,24 +18,24 @@ import (
 // bulkFlags holds the flags shared by commands that start a bulk operation.
 type bulkFlags struct {
 	Customer string `help:"Filter by customer ID." placeholder:"ID" nonempty:""`
-	where
+	connFlags
 	changeFlags
 	Rate int `help:"Maximum items per second. With 0, only the response rate limits the operation." placeholder:"N"`
 }
 
 // approveSelection calls approve with the plan for s. A replay requires learn.
-func (f changeFlags) approveSelection(e *env, r *dial.Reader, s bulk.Selection, rate int, learn bulk.Learn) (string, error) {
+func (f changeFlags) approveSelection(e *env, r *dial.Reader, s bulk.Selection, rate int, scan bulk.Backfill) (string, error) {
 	return f.approve(e, r.Pool, s.Action, s.Target(), func() (preview, error) {
-		plan, err := bulk.Preview(e.ctx, r.Pool, r.Store, s, rate, learn)
+		plan, err := bulk.Preview(e.ctx, r.Pool, r.Store, s, rate, scan)
 		if blocked := plan.Blocked(); blocked != nil && !f.DryRun {
-			err = fmt.Errorf("%w; see `ebb why %s`", blocked, plain(s.ID))
+			err = fmt.Errorf("%w; see `ebb why %s`", blocked, escape(s.ID))
 		}
 		return preview{plan.Header, plan, func(w io.Writer) { printPlan(w, plan) }}, err
 	})
 }
 
 // run previews an operation and starts it after confirmation.
-func (f bulkFlags) run(e *env, s bulk.Selection, learn bulk.Learn) error {
+func (f bulkFlags) run(e *env, s bulk.Selection, scan bulk.Backfill) error {
 	s.Customer = f.Customer
 	if err := f.check(s.HasFilters() || f.Rate != 0); err != nil {
 		return err
@@ -43,16 +43,16 @@ func (f bulkFlags) run(e *env, s bulk.Selection, learn bulk.Learn) error {
 	if err := s.Validate(); err != nil && f.Plan == "" {
 		return err
 	}
-	r, err := e.read(f.where)
+	r, err := e.openReader(f.connFlags)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	plan, err := f.approveSelection(e, r, s, f.Rate, learn)
+	plan, err := f.approveSelection(e, r, s, f.Rate, scan)
 	if err != nil || plan == "" {
 		return err
 	}
-	id, err := bulk.Start(e.ctx, r.Pool, plan, e.action(f.Reason))
+	id, err := bulk.Start(e.ctx, r.Pool, plan, e.auditInfo(f.Reason))
 	if err != nil {
 		return err
 	}
@@ -60,36 +60,36 @@ func (f bulkFlags) run(e *env, s bulk.Selection, learn bulk.Learn) error {
 	if err != nil {
 		return err
 	}
-	return one(e, o, func(w io.Writer, o bulk.Operation) {
-		fmt.Fprintf(w, "operation %d: %s %s, %d total; see `ebb operations show %d`\n", o.ID, o.Action, plain(o.Selection), o.Items, o.ID)
+	return printOne(e, o, func(w io.Writer, o bulk.Operation) {
+		fmt.Fprintf(w, "operation %d: %s %s, %d total; see `ebb operations show %d`\n", o.ID, o.Action, escape(o.Selection), o.Items, o.ID)
 	})
 }
 
 func printPlan(w io.Writer, plan bulk.Plan) {
 	rows := make([][]string, len(plan.Steps))
 	for i, p := range plan.Steps {
-		rows[i] = []string{dash(p.Destination), string(p.Effect), strconv.Itoa(p.Steps), dash(plain(p.Reason))}
+		rows[i] = []string{orDash(p.Destination), string(p.Effect), strconv.Itoa(p.Steps), orDash(escape(p.Reason))}
 	}
-	table(w, "steps selected", []string{"DESTINATION", "EFFECT", "STEPS", "REASON"}, rows)
+	printTable(w, "steps selected", []string{"DESTINATION", "EFFECT", "STEPS", "REASON"}, rows)
 	for _, o := range plan.Undone {
-		fmt.Fprintf(w, "order %s: %s\n", plain(o.Order), plain(strings.Join(o.What, ", ")))
+		fmt.Fprintf(w, "order %s: %s\n", escape(o.Order), escape(strings.Join(o.Calls, ", ")))
 	}
-	for _, x := range plan.Worth {
-		fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("orders: %d  %s %s", x.Orders, plain(x.Amount), plain(x.Currency))))
+	for _, x := range plan.Totals {
+		fmt.Fprintln(w, strings.TrimSpace(fmt.Sprintf("orders: %d  %s %s", x.Orders, escape(x.Amount), escape(x.Currency))))
 	}
 	if plan.Seconds > 0 {
 		fmt.Fprintf(w, "estimated duration: at least %s due to rate limits\n", time.Duration(plan.Seconds)*time.Second)
 	}
 }
 
-// period holds the flags that filter by time range.
-type period struct {
+// timeRangeFlags holds the flags that filter by time range.
+type timeRangeFlags struct {
 	From string `help:"Select items created at or after this time: 09:00 (today, UTC), 2h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
 	To   string `help:"Select items created before this time." placeholder:"TIME" nonempty:""`
 }
 
-// in parses the time range into s.
-func (p period) in(s *bulk.Selection) (err error) {
+// parseInto parses the time range into s.
+func (p timeRangeFlags) parseInto(s *bulk.Selection) (err error) {
 	now := time.Now()
 	if s.From, err = bulk.ParseTime(p.From, now); err != nil {
 		return cmderr.Usage(fmt.Errorf("--from: %w", err))
@@ -136,7 +136,7 @@ func (c *retryCmd) Run(e *env) error {
 type replayCmd struct {
 	Destination string `arg:"" help:"Destination name."`
 	ID          string `arg:"" optional:"" help:"Order ID or saga ID." nonempty:""`
-	period
+	timeRangeFlags
 	Again bool `help:"Resend calls that succeeded between --from and --to with their original idempotency keys. Use after a destination loses data." xor:"how"`
 	Redo  bool `help:"Undo the calls of finished orders, then repeat them using the latest destination file. Use to correct a faulty request." xor:"how"`
 	recordFlags
@@ -170,12 +170,12 @@ func (c *replayCmd) Run(e *env) error {
 	case c.Redo:
 		s.Action = bulk.Redo
 	}
-	if err := c.in(&s); err != nil {
+	if err := c.parseInto(&s); err != nil {
 		return err
 	}
 	return c.run(e, s, func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
-		w := c.where
-		if err := w.fill(true, true); err != nil {
+		w := c.connFlags
+		if err := w.resolveAddrs(true, true); err != nil {
 			return err
 		}
 		open, err := e.dialer(w).Session(e.ctx, 2)
@@ -191,7 +191,7 @@ type cancelCmd struct {
 	ID          string `arg:"" optional:"" help:"Order ID." nonempty:""`
 	Destination string `help:"Select orders with a parked step at this destination." placeholder:"NAME" nonempty:""`
 	Cause       string `help:"Select orders with a parked step whose reason contains this text." placeholder:"TEXT" nonempty:""`
-	period
+	timeRangeFlags
 	bulkFlags
 }
 
@@ -209,7 +209,7 @@ Examples:
 
 func (c *cancelCmd) Run(e *env) error {
 	s := bulk.Selection{Action: bulk.Cancel, ID: c.ID, Destination: c.Destination, Cause: c.Cause}
-	if err := c.in(&s); err != nil {
+	if err := c.parseInto(&s); err != nil {
 		return err
 	}
 	return c.run(e, s, nil)

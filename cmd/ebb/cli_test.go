@@ -28,7 +28,7 @@ func TestExitCodes(t *testing.T) {
 		exitRejected:    {saga.ErrNotParked, saga.ErrUnresolved},
 	} {
 		for _, err := range errs {
-			require.Equal(t, want, exitOf(fmt.Errorf("doing it: %w", err)), "%T %v", err, err)
+			require.Equal(t, want, exitCode(fmt.Errorf("doing it: %w", err)), "%T %v", err, err)
 		}
 	}
 }
@@ -37,10 +37,10 @@ func TestExitCodes(t *testing.T) {
 func TestCLI_UnreachableAddress(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
-	gone := runfile.File{PID: 1 << 30, HTTP: "http://" + noServer, Simulator: "http://" + noServer, DSN: "postgres://postgres:secret@" + noServer + "/ebb", Registry: []string{"http://" + noServer}}
-	require.NoError(t, gone.Write(data))
+	stale := runfile.File{PID: 1 << 30, HTTP: "http://" + unreachableAddr, Simulator: "http://" + unreachableAddr, DSN: "postgres://postgres:secret@" + unreachableAddr + "/ebb", Registry: []string{"http://" + unreachableAddr}}
+	require.NoError(t, stale.Write(data))
 	for _, args := range [][]string{
-		{"simulator", "ledger", "--url", "http://" + noServer},
+		{"simulator", "ledger", "--url", "http://" + unreachableAddr},
 		{"simulator", "rates"},
 		{"saga", "list"},
 		{"retry", "019347a0-6c5e-7c3a-9d55-0f2f4bd1a001", "--reason", "x"},
@@ -51,7 +51,7 @@ func TestCLI_UnreachableAddress(t *testing.T) {
 		require.Equal(t, exitUnreachable, status, "%v: %s", args, stderr)
 		require.Empty(t, stdout)
 		require.NotContains(t, stderr, "secret")
-		if args[len(args)-1] != "http://"+noServer {
+		if args[len(args)-1] != "http://"+unreachableAddr {
 			require.Contains(t, stderr, runfile.Path(data)+", but process 1073741824 has exited; restart `ebb up`", args)
 		}
 	}
@@ -88,23 +88,23 @@ func TestRunFile_FoundFromSubdirectory(t *testing.T) {
 	t.Chdir(below)
 	here, err := os.Getwd()
 	require.NoError(t, err)
-	found, err := dataDir{filepath.Join(here, ".ebb")}.find()
+	found, err := dataDirFlag{filepath.Join(here, ".ebb")}.findRunFile()
 	require.NoError(t, err)
 	require.Equal(t, "http://above", found.HTTP)
 	require.False(t, found.Exited())
 
-	none, err := dataDir{filepath.Join(here, "other")}.find()
+	none, err := dataDirFlag{filepath.Join(here, "other")}.findRunFile()
 	require.NoError(t, err)
 	require.Empty(t, none.HTTP, "an explicit directory disables the parent search")
 
 	require.NoError(t, os.MkdirAll(filepath.Join(here, ".ebb"), 0o755))
 	require.NoError(t, runfile.File{HTTP: "http://near"}.Write(filepath.Join(here, ".ebb")))
-	near, err := dataDir{filepath.Join(here, ".ebb")}.find()
+	near, err := dataDirFlag{filepath.Join(here, ".ebb")}.findRunFile()
 	require.NoError(t, err)
 	require.Equal(t, "http://near", near.HTTP, "the nearest directory wins")
 
 	require.NoError(t, os.WriteFile(runfile.Path(filepath.Join(here, ".ebb")), []byte("{"), 0o600))
-	_, err = dataDir{filepath.Join(here, ".ebb")}.find()
+	_, err = dataDirFlag{filepath.Join(here, ".ebb")}.findRunFile()
 	require.ErrorContains(t, err, "remove it and restart `ebb up`")
 }
 
@@ -126,23 +126,23 @@ func TestRunFile_ChecksOwner(t *testing.T) {
 
 func TestOutput_EscapesControlCharacters(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, `a\u001b[2Jb\u000ac`, plain("a\x1b[2Jb\nc"))
-	require.Equal(t, "Ünïcode 漢", plain("Ünïcode 漢"))
+	require.Equal(t, `a\u001b[2Jb\u000ac`, escape("a\x1b[2Jb\nc"))
+	require.Equal(t, "Ünïcode 漢", escape("Ünïcode 漢"))
 	var out strings.Builder
-	table(&out, "things", []string{"A", "B"}, [][]string{{"x\t1", "y"}, {"longer", ""}})
+	printTable(&out, "things", []string{"A", "B"}, [][]string{{"x\t1", "y"}, {"longer", ""}})
 	require.Equal(t, "A         B\nx\\u00091  y\nlonger\n", out.String())
 }
 
 func TestPrintAttempts_Truncates(t *testing.T) {
 	t.Parallel()
-	attempts := make([]sagastore.AttemptView, shownAttempts+7)
+	attempts := make([]sagastore.AttemptView, maxPrintedAttempts+7)
 	for i := range attempts {
 		attempts[i].Attempt = i + 1
 	}
 	var out strings.Builder
 	printAttempts(&out, attempts[0].StartedAt, attempts)
 	require.Contains(t, out.String(), "… 7 earlier attempts omitted; use --json to show all\n      attempt 8 ")
-	require.Equal(t, shownAttempts+1, strings.Count(out.String(), "\n"))
+	require.Equal(t, maxPrintedAttempts+1, strings.Count(out.String(), "\n"))
 }
 
 func TestCLI_UsageErrorAsJSON(t *testing.T) {
@@ -150,7 +150,7 @@ func TestCLI_UsageErrorAsJSON(t *testing.T) {
 	status, stdout, stderr := ebb(t, "saga", "list", "--json", "--bogus")
 	require.Equal(t, exitUsage, status)
 	require.Empty(t, stdout)
-	require.Contains(t, documents(t, stderr)[0]["error"], "--bogus")
+	require.Contains(t, parseJSONLines(t, stderr)[0]["error"], "--bogus")
 }
 
 func TestConfigCheck_JSON(t *testing.T) {
@@ -160,7 +160,7 @@ func TestConfigCheck_JSON(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte("destination: x\nurll: y\n"), 0o600))
 	status, stdout, stderr := ebb(t, "config", "check", dir, "--json")
 	require.Equal(t, exitUsage, status)
-	docs := documents(t, stdout)
+	docs := parseJSONLines(t, stdout)
 	require.Greater(t, len(docs), 1, "each problem is a separate JSON document")
 	for _, d := range docs {
 		require.Equal(t, path, d["file"])
@@ -169,5 +169,5 @@ func TestConfigCheck_JSON(t *testing.T) {
 	require.Contains(t, stderr, fmt.Sprintf(`%d problems`, len(docs)))
 	status, stdout, stderr = ebb(t, "config", "check", "testdata/destinations", "--json")
 	require.Equal(t, exitOK, status, stderr)
-	require.Equal(t, "billing", documents(t, stdout)[0]["destination"])
+	require.Equal(t, "billing", parseJSONLines(t, stdout)[0]["destination"])
 }

@@ -11,9 +11,9 @@ import (
 )
 
 type compensatorCmd struct {
-	where
-	served
-	publishing
+	connFlags
+	serverFlags
+	schemaCacheFlag
 }
 
 func (compensatorCmd) Help() string {
@@ -23,10 +23,10 @@ failed orders wait for compensation.`
 }
 
 func (c *compensatorCmd) Run(e *env) error {
-	if err := c.fill(true, true); err != nil {
+	if err := c.resolveAddrs(true, true); err != nil {
 		return err
 	}
-	return e.role(heartbeat.Compensator, c.on(c.where), c.served, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
+	return e.runWithSession(heartbeat.Compensator, c.withSchemaFile(c.connFlags), c.serverFlags, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		p := host.NewProcess(g, s, worker.ProcessConfig{
 			Worker: host.ProcessName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: e.log,
 		})

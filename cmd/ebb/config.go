@@ -32,13 +32,13 @@ Example:
 func (c *configCheckCmd) Run(e *env) error {
 	set, err := destinations.Check(c.Dir)
 	if err != nil {
-		return e.problems(err)
+		return e.reportProblems(err)
 	}
 	files := make([]checkedFile, len(set))
 	for i, s := range set {
 		files[i] = checkedFile{s.File, s.Name, s.EventTypes, s.Rules.After, destinations.Warnings(s)}
 	}
-	return list(e, files, func(w io.Writer, files []checkedFile) {
+	return printList(e, files, func(w io.Writer, files []checkedFile) {
 		for _, f := range files {
 			fmt.Fprintf(w, "%s: ok, on %v, after %v\n", f.File, f.On, f.After)
 			for _, p := range f.Warnings {
@@ -57,15 +57,15 @@ type checkedFile struct {
 	Warnings    []config.Problem `json:"warnings,omitempty"`
 }
 
-// problems converts destination file validation errors to a usage error. With --json, it prints
+// reportProblems converts destination file validation errors to a usage error. With --json, it prints
 // each problem as a separate document.
-func (e *env) problems(err error) error {
+func (e *env) reportProblems(err error) error {
 	var found *config.Problems
 	if !e.json || !errors.As(err, &found) {
 		return cmderr.Usage(err)
 	}
 	for _, p := range found.List {
-		if err := e.line(p); err != nil {
+		if err := e.printJSON(p); err != nil {
 			return err
 		}
 	}
@@ -73,20 +73,20 @@ func (e *env) problems(err error) error {
 }
 
 type configApplyCmd struct {
-	where
+	connFlags
 	Dir    string `arg:"" help:"Directory of destination files." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
 	Prune  bool   `help:"Remove destinations that have no file in the directory. By default, they remain active."`
 	DryRun bool   `help:"Print the changes that --prune would make without applying them."`
 }
 
 func (c *configApplyCmd) Run(e *env) error {
-	if err := c.fill(true, true); err != nil {
+	if err := c.resolveAddrs(true, true); err != nil {
 		return err
 	}
-	if _, err := e.checkKafka(c.where); err != nil {
+	if _, err := e.checkKafka(c.connFlags); err != nil {
 		return err
 	}
-	s, err := e.dialer(c.where).Session(e.ctx, 2)
+	s, err := e.dialer(c.connFlags).Session(e.ctx, 2)
 	if err != nil {
 		return err
 	}
@@ -99,13 +99,13 @@ func (c *configApplyCmd) Run(e *env) error {
 	}
 	set, err := destinations.Load(c.Dir, registered)
 	if err != nil {
-		return e.problems(err)
+		return e.reportProblems(err)
 	}
 	changes, err := destinations.Apply(e.ctx, s.Store, set, c.mode())
 	if cmderr.Is[*config.Problems](err) {
-		return e.problems(err)
+		return e.reportProblems(err)
 	}
-	printErr := list(e, appliedChanges(changes, set), func(w io.Writer, changes []appliedChange) {
+	printErr := printList(e, appliedChanges(changes, set), func(w io.Writer, changes []appliedChange) {
 		for _, ch := range changes {
 			fmt.Fprintf(w, "%-20s %s, version %d", ch.Name, ch.Action, ch.Version)
 			if ch.Note != "" {
@@ -120,7 +120,7 @@ func (c *configApplyCmd) Run(e *env) error {
 	if errors.Is(err, sagastore.ErrEmptyPlan) {
 		return cmderr.Usage(err)
 	}
-	return errors.Join(e.dialer(c.where).KafkaError(err), printErr)
+	return errors.Join(e.dialer(c.connFlags).KafkaError(err), printErr)
 }
 
 func (c *configApplyCmd) mode() sagastore.Mode {

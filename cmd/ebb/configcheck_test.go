@@ -50,7 +50,7 @@ func TestConfigCheck_GoldenFiles(t *testing.T) {
 
 func TestConfigCheck_RedactRequiresKey(t *testing.T) {
 	t.Setenv("EBB_ENCRYPTION_KEY", "")
-	dir := caseDir(t, "../../consumers/config/testdata/fixed/62-redacts-nothing.yaml")
+	dir := caseDir(t, "../../consumers/config/testdata/fixed/62-empty-redact.yaml")
 	status, _, stderr := ebb(t, "config", "check", dir)
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, ".yaml:5:1: redact requires an encryption key")

@@ -58,7 +58,7 @@ func (f changeFlags) approve(e *env, pool *pgxpool.Pool, action bulk.Action, tar
 	if f.Plan != "" {
 		plan = func() (preview, error) {
 			h, err := bulk.Saved(e.ctx, pool, f.Plan, action, target)
-			return preview{h, h, func(w io.Writer) { fmt.Fprintln(w, trimRight("plan "+h.ID+"  "+plain(h.Selection))) }}, err
+			return preview{h, h, func(w io.Writer) { fmt.Fprintln(w, trimRight("plan "+h.ID+"  "+escape(h.Selection))) }}, err
 		}
 	}
 	p, err := plan()
@@ -68,14 +68,14 @@ func (f changeFlags) approve(e *env, pool *pgxpool.Pool, action bulk.Action, tar
 	case f.DryRun || p.ID == "":
 		return "", p.show(e)
 	}
-	if err := f.ask(e, p); err != nil {
+	if err := f.requireConfirmation(e, p); err != nil {
 		return "", err
 	}
 	return p.ID, nil
 }
 
-// ask prints the plan and returns an error unless --yes or the operator confirms it.
-func (f confirmFlags) ask(e *env, p preview) error {
+// requireConfirmation prints the plan and returns an error unless --yes or the operator confirms it.
+func (f confirmFlags) requireConfirmation(e *env, p preview) error {
 	switch {
 	case f.Yes:
 		if !e.json {
@@ -85,7 +85,7 @@ func (f confirmFlags) ask(e *env, p preview) error {
 		return nil
 	case e.terminal == nil:
 		err := fmt.Errorf("nothing was changed: %q requires confirmation, but standard input is not a terminal; add --yes", p.Summary)
-		return errors.Join(one(e, p.document, func(w io.Writer, _ any) { p.print(w) }), cmderr.Usage(err))
+		return errors.Join(printOne(e, p.document, func(w io.Writer, _ any) { p.print(w) }), cmderr.Usage(err))
 	}
 	p.print(e.stderr) // with the prompt, in case standard output is redirected
 	return e.confirm(p.Summary)
@@ -93,7 +93,7 @@ func (f confirmFlags) ask(e *env, p preview) error {
 
 // show prints a plan without executing it.
 func (p preview) show(e *env) error {
-	return one(e, p.document, func(w io.Writer, _ any) {
+	return printOne(e, p.document, func(w io.Writer, _ any) {
 		p.print(w)
 		if p.ID == "" {
 			fmt.Fprintln(w, "Nothing to do.")
@@ -136,7 +136,7 @@ func terminalInput() io.Reader {
 // nonempty: --customer "$UNSET" must not select all customers. It also rejects repeating them,
 // because only the last value would apply.
 func checkValues(command *kong.Context) error {
-	given := map[string]bool{}
+	seen := map[string]bool{}
 	for _, p := range command.Path {
 		v := p.Positional
 		if p.Flag != nil {
@@ -145,7 +145,7 @@ func checkValues(command *kong.Context) error {
 		switch {
 		case v == nil:
 			continue
-		case v.Tag.Has("nonempty") && given[v.Name]:
+		case v.Tag.Has("nonempty") && seen[v.Name]:
 			return fmt.Errorf("%s must not be repeated", v.ShortSummary())
 		case v.Tag.Has("nonempty") && strings.TrimSpace(v.Target.String()) == "":
 			return fmt.Errorf("%s must not be empty", v.ShortSummary())
@@ -154,9 +154,9 @@ func checkValues(command *kong.Context) error {
 				return errors.New("--reason " + invalid.Problems[0].Detail)
 			}
 		}
-		given[v.Name] = true
+		seen[v.Name] = true
 	}
-	if given["event-type"] && (given["again"] || given["redo"] || given["dismiss"]) {
+	if seen["event-type"] && (seen["again"] || seen["redo"] || seen["dismiss"]) {
 		return errors.New("--event-type is not a filter, and does not apply to --again, --redo or --dismiss")
 	}
 	return nil

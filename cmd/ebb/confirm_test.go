@@ -15,13 +15,13 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-func (c *causes) parkOrder(order string) {
+func (c *whyFixture) parkOrder(order string) {
 	c.Helper()
-	c.read("crm", schemas.EventOrderCreated, order, 1)
+	c.ingest("crm", schemas.EventOrderCreated, order, 1)
 	c.claim("crm", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "timeout"})
 }
 
-func (c *causes) requireOperationItems(want int) {
+func (c *whyFixture) requireOperationItems(want int) {
 	c.Helper()
 	var got int
 	require.NoError(c, c.pool.QueryRow(c.Context(), "SELECT count(*) FROM ebb.operation_items").Scan(&got))
@@ -30,7 +30,7 @@ func (c *causes) requireOperationItems(want int) {
 
 func TestBulkCommands_WithoutTerminal(t *testing.T) {
 	t.Parallel()
-	c := newCauses(t)
+	c := newWhyFixture(t)
 	c.parkOrder("1")
 	c.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('crm', true, 'test')")
 	c.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ('t', 0, 0, 'no id', '[]')")
@@ -65,22 +65,22 @@ func TestBulkCommands_WithoutTerminal(t *testing.T) {
 	}
 }
 
-// typist is a fake terminal that calls the function for its input.
-type typist func() string
+// readerFunc is a fake terminal that calls the function for its input.
+type readerFunc func() string
 
-func (f typist) Read(p []byte) (int, error) { return copy(p, f()), io.EOF }
+func (f readerFunc) Read(p []byte) (int, error) { return copy(p, f()), io.EOF }
 
 func TestBulkCommands_Prompt(t *testing.T) {
 	t.Parallel()
-	c := newCauses(t)
+	c := newWhyFixture(t)
 	c.parkOrder("1")
-	retry := func(answer typist) error {
+	retry := func(answer readerFunc) error {
 		parser, err := newParser(&cli{}, io.Discard, io.Discard, func(int) {})
 		require.NoError(t, err)
 		command, err := parser.Parse([]string{"retry", "--destination", "crm", "--reason", "test", "--dsn", c.dsn})
 		require.NoError(t, err)
 		var out strings.Builder
-		err = command.Run(&env{ctx: t.Context(), log: slog.New(slog.DiscardHandler), stdout: &out, stderr: &out, by: "ops", terminal: answer})
+		err = command.Run(&env{ctx: t.Context(), log: slog.New(slog.DiscardHandler), stdout: &out, stderr: &out, operator: "ops", terminal: answer})
 		require.Contains(t, out.String(), "Retry 1 step? [y/N]")
 		return err
 	}

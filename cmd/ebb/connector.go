@@ -18,13 +18,13 @@ type connectorCmd struct {
 	Restart connectorRestartCmd `cmd:"" help:"Restart the connector and its task, or resume it if it is paused or stopped."`
 }
 
-// connectAddress holds the address of Kafka Connect and the name of the connector.
-type connectAddress struct {
+// connectFlags holds the address of Kafka Connect and the name of the connector.
+type connectFlags struct {
 	Connect string `help:"Kafka Connect REST API URL, such as http://127.0.0.1:8083." env:"EBB_CONNECT_URL" placeholder:"URL"`
 	Name    string `help:"Connector name." default:"${connector}"`
 }
 
-func (p connectAddress) client() (*connector.Client, error) {
+func (p connectFlags) client() (*connector.Client, error) {
 	if p.Connect == "" {
 		return nil, cmderr.Usage(errors.New("missing Kafka Connect URL: set EBB_CONNECT_URL or use --connect; `ebb up` does not use Kafka Connect"))
 	}
@@ -48,7 +48,7 @@ func (f streamFlags) config(name string) connector.Config {
 }
 
 type connectorApplyCmd struct {
-	connectAddress
+	connectFlags
 	streamFlags
 	DryRun  bool          `help:"Print the changes without applying them."`
 	Stopped bool          `help:"Leave the connector stopped, for ebb recover. A new connector is created without starting." env:"EBB_CONNECTOR_STOPPED"`
@@ -75,7 +75,7 @@ func (c *connectorApplyCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	done, err := connector.Apply(e.ctx, client, c.Name, config, connector.ApplyOptions{DryRun: c.DryRun, Stopped: c.Stopped})
+	result, err := connector.Apply(e.ctx, client, c.Name, config, connector.ApplyOptions{DryRun: c.DryRun, Stopped: c.Stopped})
 	if err != nil {
 		return err
 	}
@@ -89,30 +89,30 @@ func (c *connectorApplyCmd) Run(e *env) error {
 	if c.Wait > 0 && !c.DryRun {
 		var status connector.Status
 		status, err = connector.AwaitRunning(e.ctx, client, c.Name, c.Wait)
-		done.State = status.Says()
+		result.State = status.OverallState()
 	}
-	return errors.Join(one(e, done, printApplied), err)
+	return errors.Join(printOne(e, result, printApplied), err)
 }
 
 func printApplied(w io.Writer, a connector.Applied) {
 	for _, ch := range a.Changes {
 		switch {
 		case ch.Before == "":
-			fmt.Fprintf(w, "  + %s = %s\n", ch.Key, plain(ch.After))
+			fmt.Fprintf(w, "  + %s = %s\n", ch.Key, escape(ch.After))
 		case ch.After == "":
-			fmt.Fprintf(w, "  - %s = %s\n", ch.Key, plain(ch.Before))
+			fmt.Fprintf(w, "  - %s = %s\n", ch.Key, escape(ch.Before))
 		default:
-			fmt.Fprintf(w, "  ~ %s = %s, was %s\n", ch.Key, plain(ch.After), plain(ch.Before))
+			fmt.Fprintf(w, "  ~ %s = %s, was %s\n", ch.Key, escape(ch.After), escape(ch.Before))
 		}
 	}
-	says := a.Action
+	summary := a.Action
 	if a.DryRun && a.Action != "unchanged" {
-		says = "would be " + says
+		summary = "would be " + summary
 	}
 	if a.State != "" {
-		says += ", " + string(a.State)
+		summary += ", " + string(a.State)
 	}
-	fmt.Fprintf(w, "connector %s: %s\n", a.Name, says)
+	fmt.Fprintf(w, "connector %s: %s\n", a.Name, summary)
 	if a.State == connector.Paused || a.State == connector.Stopped {
 		fmt.Fprintln(w, "run `ebb connector restart` to resume it")
 	}
@@ -124,7 +124,7 @@ type connectorChange struct {
 	Action string `json:"action"`
 }
 
-type connectorRestartCmd struct{ connectAddress }
+type connectorRestartCmd struct{ connectFlags }
 
 func (connectorRestartCmd) Help() string {
 	return `Unconfirmed events are resent in the same order with the same IDs, and consumers skip the duplicates. Run "ebb doctor"
@@ -141,9 +141,9 @@ func (c *connectorRestartCmd) Run(e *env) error {
 		return err
 	}
 	status, err := client.Status(e.ctx, c.Name)
-	done := connectorChange{c.Name, "restart"}
+	result := connectorChange{c.Name, "restart"}
 	if err == nil && status.Halted() {
-		done.Action, err = "resume", client.Resume(e.ctx, c.Name)
+		result.Action, err = "resume", client.Resume(e.ctx, c.Name)
 	}
 	if err == nil && (!status.Halted() || status.Failure() != "") {
 		err = client.Restart(e.ctx, c.Name, false)
@@ -151,5 +151,5 @@ func (c *connectorRestartCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	return one(e, done, func(w io.Writer, c connectorChange) { fmt.Fprintf(w, "connector %s: %s\n", c.Name, c.Action) })
+	return printOne(e, result, func(w io.Writer, c connectorChange) { fmt.Fprintf(w, "connector %s: %s\n", c.Name, c.Action) })
 }

@@ -26,7 +26,7 @@ func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	require.Contains(t, stderr, "run `ebb connector apply` to create it")
 
 	fake.Lock()
-	fake.Unborn, fake.Rebalancing = 2, 1
+	fake.NotFoundCount, fake.Rebalancing = 2, 1
 	fake.Unlock()
 	status, stdout, stderr = apply()
 	require.Equal(t, exitOK, status, stderr)
@@ -42,7 +42,7 @@ func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
 	status, stdout, _ = apply("--json")
 	require.Equal(t, exitOK, status, "apply is idempotent")
 	invalid(nil)
-	doc := documents(t, stdout)[0]
+	doc := parseJSONLines(t, stdout)[0]
 	require.Equal(t, "unchanged", doc["action"])
 	require.Empty(t, doc["changes"])
 	require.Equal(t, 1, fake.Called("PUT /connectors/ebb-outbox/config"), "an unchanged config is not written")
@@ -87,7 +87,7 @@ func TestConnector_ReportsFailureCause(t *testing.T) {
 	t.Parallel()
 	fake := connecttest.Start(t)
 	fake.Lock()
-	fake.Fails = "org.apache.kafka.connect.errors.ConnectException: outer\n\tat a.B(C.java:1)\nCaused by: slot is gone"
+	fake.StartupTrace = "org.apache.kafka.connect.errors.ConnectException: outer\n\tat a.B(C.java:1)\nCaused by: slot is gone"
 	fake.Unlock()
 	at := []string{"--connect", fake.URL}
 	run := func(args ...string) (int, string, string) {
@@ -95,10 +95,10 @@ func TestConnector_ReportsFailureCause(t *testing.T) {
 	}
 	status, stdout, stderr := run("apply", "--json")
 	require.Equal(t, exitFailed, status)
-	require.Equal(t, "FAILED", documents(t, stdout)[0]["state"])
+	require.Equal(t, "FAILED", parseJSONLines(t, stdout)[0]["state"])
 	require.Contains(t, stderr, "slot is gone; fix the cause, then run `ebb connector restart`")
 	fake.Lock()
-	fake.Fails = ""
+	fake.StartupTrace = ""
 	fake.Unlock()
 	status, stdout, stderr = run("restart")
 	require.Equal(t, exitOK, status, stderr)

@@ -9,10 +9,10 @@ import (
 )
 
 type consoleCmd struct {
-	where
-	served
-	publishing
-	access
+	connFlags
+	serverFlags
+	schemaCacheFlag
+	authFlags
 	slotFlag
 	HTTP      string `help:"Listen address for the console and its API." default:"127.0.0.1:0" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
 	Simulator string `help:"URL of a simulator to show in the console, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL"`
@@ -20,20 +20,20 @@ type consoleCmd struct {
 }
 
 func (c *consoleCmd) Run(e *env) error {
-	if err := c.fill(true, true); err != nil {
+	if err := c.resolveAddrs(true, true); err != nil {
 		return err
 	}
-	gate, err := c.gate(e, c.HTTP)
+	gate, err := c.newGate(e, c.HTTP)
 	if err != nil {
 		return err
 	}
-	return e.role("console", c.on(c.where), c.served, 10, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
+	return e.runWithSession("console", c.withSchemaFile(c.connFlags), c.serverFlags, 10, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
 		mux := http.NewServeMux()
 		orders, err := services.AddOrders(ops, mux, s, e.log)
 		if err != nil {
 			return err
 		}
-		if err := services.AddConsole(mux, s, orders, services.ConsoleConfig{Slot: c.slot(c.where), Simulator: c.Simulator, Envelope: c.envelope()}, e.log); err != nil {
+		if err := services.AddConsole(mux, s, orders, services.ConsoleConfig{Slot: c.slot(c.connFlags), Simulator: c.Simulator, Envelope: c.envelope()}, e.log); err != nil {
 			return err
 		}
 		return c.listen(e, g, "http", c.HTTP, services.PublicHandler(s, gate, ops, mux))

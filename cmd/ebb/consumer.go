@@ -7,9 +7,9 @@ import (
 )
 
 type consumerCmd struct {
-	where
-	served
-	publishing
+	connFlags
+	serverFlags
+	schemaCacheFlag
 	Destination  string `help:"Run only this destination's consumer, to scale it independently." env:"EBB_DESTINATION" placeholder:"NAME"`
 	Destinations string `help:"Directory of destination files. Changes are reloaded automatically." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
 	Batch        int    `help:"Maximum number of step claims or results per transaction." default:"256"`
@@ -29,11 +29,11 @@ Examples:
 }
 
 func (c *consumerCmd) Run(e *env) error {
-	if err := c.fill(true, true); err != nil {
+	if err := c.resolveAddrs(true, true); err != nil {
 		return err
 	}
-	frugal()
-	return host.Run(e.ctx, e.service(heartbeat.Consumer(c.Destination), c.on(c.where), c.served), host.Config{
+	lowerGCPercent()
+	return host.Run(e.ctx, e.service(heartbeat.Consumer(c.Destination), c.withSchemaFile(c.connFlags), c.serverFlags), host.Config{
 		Dir: c.Destinations, Only: c.Destination, Batch: c.Batch, Worker: host.ProcessName(), Lookup: config.OSLookup(), Envelope: c.envelope(),
 	})
 }

@@ -18,7 +18,7 @@ import (
 )
 
 type demoCmd struct {
-	dataDir
+	dataDirFlag
 	URL       string        `help:"Order API URL, such as http://127.0.0.1:8080." env:"EBB_URL" placeholder:"URL" name:"url"`
 	Simulator string        `help:"Simulator URL, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL"`
 	Orders    int           `help:"Number of orders to create." default:"20" placeholder:"N"`
@@ -41,24 +41,24 @@ Examples:
 }
 
 func (c *demoCmd) Run(e *env) error {
-	base, from, err := c.resolve("the order API", c.URL, "EBB_URL", func(r runfile.File) string { return r.HTTP })
+	base, from, err := c.resolveURL("the order API", c.URL, "EBB_URL", func(r runfile.File) string { return r.HTTP })
 	if err != nil {
 		return err
 	}
-	simulated, err := e.simulator(simulatorAddress{c.dataDir, c.Simulator})
+	sim, err := e.simulator(simulatorFlags{c.dataDirFlag, c.Simulator})
 	if err != nil {
 		return err
 	}
 	// A killed service may never respond, so use a short timeout and retry.
 	api := demo.Client{URL: strings.TrimRight(base, "/"), HTTP: &http.Client{Timeout: 10 * time.Second}, Source: from}
-	soon, stop := context.WithTimeout(e.ctx, dial.Timeout)
+	probeCtx, stop := context.WithTimeout(e.ctx, dial.Timeout)
 	defer stop()
-	if _, err := api.Get(soon, 1); cmderr.Is[*demo.UnreachableError](err) { // the order need not exist
+	if _, err := api.Get(probeCtx, 1); cmderr.Is[*demo.UnreachableError](err) { // the order need not exist
 		return err
 	}
 	ctx, cancel := context.WithTimeoutCause(e.ctx, c.Timeout, fmt.Errorf("some orders did not finish within %s; see `ebb saga list --state RUNNING`", c.Timeout))
 	defer cancel()
-	d := demo.Demo{Orders: c.Orders, First: c.First, KeyPrefix: "demo", Concurrency: 8, API: api, Simulator: simulated, Out: e.stdout}
+	d := demo.Demo{Orders: c.Orders, First: c.First, KeyPrefix: "demo", Concurrency: 8, API: api, Simulator: sim, Out: e.stdout}
 	err = d.Run(ctx)
 	if err != nil && ctx.Err() != nil && e.ctx.Err() == nil {
 		return context.Cause(ctx)
@@ -67,20 +67,20 @@ func (c *demoCmd) Run(e *env) error {
 }
 
 // addDemo adds the demo to g. With --exit, the process exits when the demo finishes.
-func (c *upCmd) addDemo(e *env, g *lifecycle.Group, in *infra.Servers) {
+func (c *upCmd) addDemo(e *env, g *lifecycle.Group, servers *infra.Servers) {
 	if c.Demo == 0 {
 		return
 	}
-	api := demo.Client{URL: in.RunFile.HTTP, HTTP: http.DefaultClient}
+	api := demo.Client{URL: servers.RunFile.HTTP, HTTP: http.DefaultClient}
 	d := demo.Demo{Orders: c.Demo, First: 1, KeyPrefix: "demo-" + rand.Text(), Concurrency: 1, API: api, Out: e.stdout}
-	if in.RunFile.Simulator != "" {
-		d.Simulator = simulator.NewClient(in.RunFile.Simulator, http.DefaultClient)
+	if servers.RunFile.Simulator != "" {
+		d.Simulator = simulator.NewClient(servers.RunFile.Simulator, http.DefaultClient)
 	}
 	g.Add("demo", func(ctx context.Context) error {
 		if err := d.Run(ctx); err != nil || c.Exit {
 			return err
 		}
-		fmt.Fprintf(e.stdout, "press Ctrl-C to stop; view the orders at %s\n", in.RunFile.HTTP)
+		fmt.Fprintf(e.stdout, "press Ctrl-C to stop; view the orders at %s\n", servers.RunFile.HTTP)
 		<-ctx.Done()
 		return nil
 	})

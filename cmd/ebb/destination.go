@@ -19,7 +19,7 @@ import (
 type destinationCmd struct {
 	Action string `arg:"" help:"pause: stop sending calls from all processes and let in-flight calls finish. resume: start sending calls again. compensate: compensate the sagas put on hold after too many failures at this destination." enum:"pause,resume,compensate"`
 	Name   string `arg:"" help:"Destination name."`
-	where
+	connFlags
 	For time.Duration `help:"Resume automatically after this duration (pause only)." placeholder:"DURATION"`
 	changeFlags
 }
@@ -52,25 +52,25 @@ func (c *destinationCmd) Run(e *env) error {
 	if err := c.check(false); err != nil {
 		return err
 	}
-	r, err := e.read(c.where)
+	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	do, says := func(ctx context.Context, name string, by sagastore.Action) error {
+	do, message := func(ctx context.Context, name string, by sagastore.Action) error {
 		return r.Store.Pause(ctx, name, c.For, by)
 	}, "is paused; its orders will wait until it is resumed"
 	switch c.Action {
 	case "resume":
-		do, says = r.Store.Resume, "is resumed"
+		do, message = r.Store.Resume, "is resumed"
 	case "compensate":
 		return c.releaseHold(e, r)
 	}
-	if err := do(e.ctx, c.Name, e.action(c.Reason)); err != nil {
+	if err := do(e.ctx, c.Name, e.auditInfo(c.Reason)); err != nil {
 		return c.explain(e, r, err)
 	}
-	return one(e, destinationChange{c.Name, c.Action}, func(w io.Writer, m destinationChange) {
-		fmt.Fprintf(w, "%s %s\n", m.Destination, says)
+	return printOne(e, destinationChange{c.Name, c.Action}, func(w io.Writer, m destinationChange) {
+		fmt.Fprintf(w, "%s %s\n", m.Destination, message)
 	})
 }
 
@@ -82,11 +82,11 @@ func (c *destinationCmd) releaseHold(e *env, r *dial.Reader) error {
 	if err != nil || plan == "" {
 		return err
 	}
-	result, err := bulk.ReleaseHold(e.ctx, r.Pool, r.Store, c.Name, plan, e.action(c.Reason))
+	result, err := bulk.ReleaseHold(e.ctx, r.Pool, r.Store, c.Name, plan, e.auditInfo(c.Reason))
 	if err != nil {
 		return err
 	}
-	return one(e, result, func(w io.Writer, h sagastore.HoldRelease) {
+	return printOne(e, result, func(w io.Writer, h sagastore.HoldRelease) {
 		fmt.Fprintf(w, "sagas released for compensation: %d\n", h.Released)
 		if h.Held == 0 {
 			fmt.Fprintf(w, "%s is no longer on hold\n", c.Name)
@@ -104,9 +104,9 @@ func (c *destinationCmd) explain(e *env, r *dial.Reader, err error) error {
 	if listErr != nil || slices.Contains(names, c.Name) {
 		return fmt.Errorf("%w; see `ebb status`", err)
 	}
-	meant := ""
+	suggestion := ""
 	if best := config.Nearest(c.Name, names); best != "" {
-		meant = fmt.Sprintf("; did you mean %s?", best)
+		suggestion = fmt.Sprintf("; did you mean %s?", best)
 	}
-	return &unknownError{fmt.Errorf("unknown destination %s%s; see `ebb status`", plain(c.Name), meant)}
+	return &notFoundError{fmt.Errorf("unknown destination %s%s; see `ebb status`", escape(c.Name), suggestion)}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 type dlqCmd struct {
-	where
+	connFlags
 	ID     int64  `arg:"" optional:"" help:"ID of a dead letter to show with its original bytes and headers."`
 	Raw    bool   `help:"Write only the raw record value to standard output."`
 	Groups bool   `help:"Show counts by topic and reason instead of individual dead letters."`
@@ -34,7 +34,7 @@ Examples:
 }
 
 func (c *dlqCmd) Run(e *env) error {
-	r, err := e.read(c.where)
+	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return err
 	}
@@ -47,36 +47,36 @@ func (c *dlqCmd) Run(e *env) error {
 		if err != nil {
 			return err
 		}
-		return list(e, groups, printLetterGroups)
+		return printList(e, groups, printDeadLetterGroups)
 	}
 	letters, err := inspect.DeadLetters(e.ctx, r.Pool, c.Topic, c.Before, c.Limit)
 	if err != nil {
 		return err
 	}
-	return list(e, letters, func(w io.Writer, letters []inspect.DeadLetter) {
+	return printList(e, letters, func(w io.Writer, letters []inspect.DeadLetter) {
 		rows := make([][]string, len(letters))
 		for i, l := range letters {
-			rows[i] = []string{strconv.FormatInt(l.ID, 10), position(l), shown(l.Key), size(l.Size), stamp(l.At), l.Reason}
+			rows[i] = []string{strconv.FormatInt(l.ID, 10), formatPosition(l), formatBytes(l.Key), formatSize(l.Size), formatTime(l.At), l.Reason}
 		}
-		table(w, "dead letters", []string{"ID", "POSITION", "KEY", "BYTES", "AT", "REASON"}, rows)
+		printTable(w, "dead letters", []string{"ID", "POSITION", "KEY", "BYTES", "AT", "REASON"}, rows)
 		if len(letters) == c.Limit {
 			fmt.Fprintf(w, "more: --before %d\n", letters[len(letters)-1].ID)
 		}
-		printRedrive(w, len(letters))
+		printRedriveHint(w, len(letters))
 	})
 }
 
-func printLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
+func printDeadLetterGroups(w io.Writer, groups []inspect.DeadLetterGroup) {
 	rows := make([][]string, len(groups))
 	for i, g := range groups {
-		rows[i] = []string{g.Topic, g.Reason, strconv.FormatInt(g.Count, 10), stamp(g.First), stamp(g.Last)}
+		rows[i] = []string{g.Topic, g.Reason, strconv.FormatInt(g.Count, 10), formatTime(g.First), formatTime(g.Last)}
 	}
-	table(w, "dead letters", []string{"TOPIC", "REASON", "COUNT", "FIRST", "LAST"}, rows)
-	printRedrive(w, len(groups))
+	printTable(w, "dead letters", []string{"TOPIC", "REASON", "COUNT", "FIRST", "LAST"}, rows)
+	printRedriveHint(w, len(groups))
 }
 
-// printRedrive suggests the commands to redrive or dismiss dead letters if n is positive.
-func printRedrive(w io.Writer, n int) {
+// printRedriveHint suggests the commands to redrive or dismiss dead letters if n is positive.
+func printRedriveHint(w io.Writer, n int) {
 	if n > 0 {
 		fmt.Fprintln(w, "to reprocess after fixing the cause: ebb redrive --dry-run; to dismiss: ebb redrive --dismiss --dry-run")
 	}
@@ -91,40 +91,40 @@ func (c *dlqCmd) show(e *env, r *dial.Reader) error {
 		_, err := e.stdout.Write(l.Value)
 		return err
 	}
-	return one(e, l, func(w io.Writer, l inspect.FullDeadLetter) {
-		fmt.Fprintf(w, "dead letter %d, stored %s\n", l.ID, stamp(l.At))
+	return printOne(e, l, func(w io.Writer, l inspect.FullDeadLetter) {
+		fmt.Fprintf(w, "dead letter %d, stored %s\n", l.ID, formatTime(l.At))
 		if l.Ended != "" {
-			fmt.Fprintf(w, "resolved: %s\n", plain(l.Ended))
+			fmt.Fprintf(w, "resolved: %s\n", escape(l.Ended))
 		}
-		fmt.Fprintf(w, "position: %s\n", position(l.DeadLetter))
-		fmt.Fprintf(w, "reason:   %s\n", plain(l.Reason))
-		fmt.Fprintf(w, "key:      %s\n", shown(l.Key))
+		fmt.Fprintf(w, "position: %s\n", formatPosition(l.DeadLetter))
+		fmt.Fprintf(w, "reason:   %s\n", escape(l.Reason))
+		fmt.Fprintf(w, "key:      %s\n", formatBytes(l.Key))
 		for _, h := range l.Headers {
-			fmt.Fprintf(w, "header:   %s = %s\n", shown(h.Name), shown(h.Value))
+			fmt.Fprintf(w, "header:   %s = %s\n", formatBytes(h.Name), formatBytes(h.Value))
 		}
-		fmt.Fprintf(w, "value:    %s bytes\n%s\n", size(l.Size), shown(l.Value))
+		fmt.Fprintf(w, "value:    %s bytes\n%s\n", formatSize(l.Size), formatBytes(l.Value))
 	})
 }
 
-func position(l inspect.DeadLetter) string {
-	return fmt.Sprintf("%s partition %d offset %d", plain(l.Topic), l.Partition, l.Offset)
+func formatPosition(l inspect.DeadLetter) string {
+	return fmt.Sprintf("%s partition %d offset %d", escape(l.Topic), l.Partition, l.Offset)
 }
 
-func size(n int) string {
+func formatSize(n int) string {
 	if n < 0 {
 		return "null"
 	}
 	return strconv.Itoa(n)
 }
 
-// shown formats b for display, using base64 unless it is printable text.
-func shown(b []byte) string {
+// formatBytes formats b for display, using base64 unless it is printable text.
+func formatBytes(b []byte) string {
 	switch {
 	case b == nil:
 		return "null"
 	case len(b) == 0:
 		return `""`
-	case utf8.Valid(b) && plain(string(b)) == string(b):
+	case utf8.Valid(b) && escape(string(b)) == string(b):
 		return string(b)
 	}
 	return "base64:" + base64.StdEncoding.EncodeToString(b)

@@ -19,8 +19,8 @@ import (
 )
 
 type doctorCmd struct {
-	where
-	connectAddress
+	connFlags
+	connectFlags
 	slotFlag
 	CDCRole      string `help:"Database role that streams the outboxes, if different from the role in --dsn." name:"cdc-role" env:"EBB_CDC_USER" placeholder:"ROLE"`
 	Destinations string `help:"Directory of destination files." default:"${destinations}" type:"path"`
@@ -42,7 +42,7 @@ Examples:
 }
 
 func (c *doctorCmd) Run(e *env) error {
-	if err := c.known(); err != nil {
+	if err := c.resolveKnownAddrs(); err != nil {
 		return err
 	}
 	config, err := c.config(e)
@@ -52,30 +52,30 @@ func (c *doctorCmd) Run(e *env) error {
 	d := doctor.New(config)
 	defer d.Close(e.ctx)
 	findings := doctor.Run(e.ctx, append(d.Groups(), doctor.Group{ID: "destinations", Where: "destination files in " + c.Destinations, Checks: []doctor.Check{
-		{ID: "destinations.applied", Fine: "registered destinations match their files", Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.applied(ctx, e) }},
+		{ID: "destinations.applied", OKMessage: "registered destinations match their files", Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.checkDestinations(ctx, e) }},
 	}}, doctor.Group{ID: "status", Where: "running pipeline", Checks: []doctor.Check{
-		{ID: "status", Fine: "ebb status reports no problems", Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.status(ctx, e) }},
+		{ID: "status", OKMessage: "ebb status reports no problems", Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.status(ctx, e) }},
 	}}))
 	if err := e.ctx.Err(); err != nil {
 		return err
 	}
-	if err := list(e, findings, printFindings); err != nil {
+	if err := printList(e, findings, printFindings); err != nil {
 		return err
 	}
-	if n := count(findings, doctor.Error); n > 0 {
+	if n := countLevel(findings, doctor.Error); n > 0 {
 		return fmt.Errorf("%d of %d checks failed", n, len(findings))
 	}
 	return nil
 }
 
-// known sets missing addresses from the run file. Checks without an address are skipped.
-func (c *doctorCmd) known() error {
-	r, err := c.find()
+// resolveKnownAddrs sets missing addresses from the run file. Checks without an address are skipped.
+func (c *doctorCmd) resolveKnownAddrs() error {
+	r, err := c.findRunFile()
 	if err != nil {
 		return err
 	}
 	if c.DSN == "" {
-		c.DSN, c.found = r.DSN, r
+		c.DSN, c.runFile = r.DSN, r
 	}
 	if len(c.Brokers) == 0 {
 		c.Brokers, c.embedded.kafka = r.Brokers, true
@@ -84,14 +84,14 @@ func (c *doctorCmd) known() error {
 		c.Registry, c.embedded.registry = r.Registry, true
 	}
 	if c.DSN == "" && len(c.Brokers) == 0 && len(c.Registry) == 0 && c.Connect == "" {
-		return c.missing("--dsn", "EBB_DSN")
+		return c.missingAddrError("--dsn", "EBB_DSN")
 	}
 	return nil
 }
 
 func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 	cfg := doctor.Config{
-		DSN: c.DSN, Slot: c.slot(c.where), Tables: cdc.DefaultTables(), CDCRole: c.CDCRole, Brokers: c.Brokers, Topics: setup.Retentions(),
+		DSN: c.DSN, Slot: c.slot(c.connFlags), Tables: cdc.DefaultTables(), CDCRole: c.CDCRole, Brokers: c.Brokers, Topics: setup.Retentions(),
 		Connect: c.Connect, Connector: c.Name,
 	}
 	at, err := c.kafka()
@@ -100,7 +100,7 @@ func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 	}
 	cfg.KafkaOptions = at.Options
 	if c.DSN != "" && len(c.Brokers) > 0 {
-		cfg.Identity = services.IdentityCheck(c.connection(nil), at)
+		cfg.Identity = services.IdentityCheck(c.serviceConfig(nil), at)
 	}
 	if !c.embedded.registry {
 		if cfg.Registry, err = auth.Registry(c.Registry, os.LookupEnv); err != nil {
@@ -111,8 +111,8 @@ func (c *doctorCmd) config(e *env) (doctor.Config, error) {
 	return cfg, nil
 }
 
-// applied compares the destination files with the registered versions.
-func (c *doctorCmd) applied(ctx context.Context, e *env) ([]doctor.Finding, error) {
+// checkDestinations compares the destination files with the registered versions.
+func (c *doctorCmd) checkDestinations(ctx context.Context, e *env) ([]doctor.Finding, error) {
 	files, err := config.ReadDir(c.Destinations)
 	if errors.Is(err, os.ErrNotExist) || c.DSN == "" {
 		return nil, doctor.Skipped("a destination directory (--destinations) and a database are required")
@@ -120,7 +120,7 @@ func (c *doctorCmd) applied(ctx context.Context, e *env) ([]doctor.Finding, erro
 	if err != nil {
 		return nil, err
 	}
-	r, err := e.read(c.where)
+	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +139,7 @@ func (c *doctorCmd) status(ctx context.Context, e *env) ([]doctor.Finding, error
 	}
 	bounded := *e
 	bounded.ctx = ctx
-	r, cfg, err := (&statusFlags{c.where, c.slotFlag}).open(&bounded)
+	r, cfg, err := (&statusFlags{c.connFlags, c.slotFlag}).open(&bounded)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func (c *doctorCmd) status(ctx context.Context, e *env) ([]doctor.Finding, error
 	return doctor.StatusFindings(s, len(c.Brokers) > 0), err
 }
 
-func count(findings []doctor.Finding, level doctor.Level) (n int) {
+func countLevel(findings []doctor.Finding, level doctor.Level) (n int) {
 	for _, f := range findings {
 		if f.Level == level {
 			n++
@@ -158,17 +158,17 @@ func count(findings []doctor.Finding, level doctor.Level) (n int) {
 }
 
 func printFindings(w io.Writer, findings []doctor.Finding) {
-	where := ""
+	section := ""
 	for _, f := range findings {
-		if f.Where != where {
-			where = f.Where
-			fmt.Fprintf(w, "%s\n", plain(where))
+		if f.Where != section {
+			section = f.Where
+			fmt.Fprintf(w, "%s\n", escape(section))
 		}
-		fmt.Fprintf(w, "  %-5s  %-30s %s\n", f.Level, f.ID, plain(f.What))
+		fmt.Fprintf(w, "  %-5s  %-30s %s\n", f.Level, f.ID, escape(f.What))
 		if f.Fix != "" {
-			fmt.Fprintf(w, "  %-5s  %-30s → %s\n", "", "", plain(f.Fix))
+			fmt.Fprintf(w, "  %-5s  %-30s → %s\n", "", "", escape(f.Fix))
 		}
 	}
 	fmt.Fprintf(w, "%d ok, %d warnings, %d errors, %d skipped\n",
-		count(findings, doctor.OK), count(findings, doctor.Warn), count(findings, doctor.Error), count(findings, doctor.Skip))
+		countLevel(findings, doctor.OK), countLevel(findings, doctor.Warn), countLevel(findings, doctor.Error), countLevel(findings, doctor.Skip))
 }

@@ -18,14 +18,14 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
 	files := "--destinations=testdata/destinations"
-	out := p.ok("doctor", "--slot", p.slot, files)
+	out := p.mustRun("doctor", "--slot", p.slot, files)
 	require.Contains(t, out, " 0 errors")
 	require.Contains(t, out, "no Kafka Connect URL configured")
 
-	stdout, stderr := p.exits(exitFailed, "doctor", "--slot", "another", files, "--json")
+	stdout, stderr := p.requireExit(exitFailed, "doctor", "--slot", "another", files, "--json")
 	require.Contains(t, stderr, "checks failed")
 	byID := map[string]map[string]any{}
-	for _, f := range documents(t, stdout) {
+	for _, f := range parseJSONLines(t, stdout) {
 		byID[f["id"].(string)] = f
 	}
 	require.Equal(t, "error", byID["slot.missing"]["level"])
@@ -34,7 +34,7 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 
 	other := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(other, "crm.yaml"), []byte("destination: crm\n"), 0o600))
-	stdout, _ = p.exits(exitFailed, "doctor", "--slot", p.slot, "--destinations", other)
+	stdout, _ = p.requireExit(exitFailed, "doctor", "--slot", p.slot, "--destinations", other)
 	require.Contains(t, stdout, "crm.yaml is invalid: the destination receives no orders")
 
 	// No service watches this directory, so the modified file is never applied.
@@ -46,7 +46,7 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 		"urll: x\n":        `billing.yaml is invalid: version 1 is still in use`,
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(other, "billing.yaml"), append(text, change...), 0o600))
-		stdout, _ = p.exits(exitFailed, "doctor", "--slot", p.slot, "--destinations", other)
+		stdout, _ = p.requireExit(exitFailed, "doctor", "--slot", p.slot, "--destinations", other)
 		require.Regexp(t, says, stdout)
 	}
 

@@ -20,7 +20,7 @@ import (
 )
 
 type eraseCmd struct {
-	where
+	connFlags
 	Customer string `help:"Customer ID." required:"" placeholder:"ID" nonempty:""`
 	confirmFlags
 }
@@ -39,82 +39,82 @@ Examples:
   ebb erase --customer c-1 --reason "request 2026-114"`
 }
 
-// erasure is the result of `ebb erase` or its dry run.
-type erasure struct {
-	Orders []retention.Erased `json:"orders"`
+// eraseResult is the result of `ebb erase` or its dry run.
+type eraseResult struct {
+	Orders []retention.Erasure `json:"orders"`
 	// Expires is when the last Kafka record for these orders expires, or nil if it never does.
 	Expires *time.Time `json:"expires"`
-	dry     bool
+	dryRun  bool
 }
 
-// errKept indicates that some orders still contain the customer's data.
-var errKept = errors.New("some orders could not be erased yet; rerun the command after they finish")
+// errOrdersSkipped indicates that some orders still contain the customer's data.
+var errOrdersSkipped = errors.New("some orders could not be erased yet; rerun the command after they finish")
 
 func (c *eraseCmd) Run(e *env) error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	if err := c.fill(true, false); err != nil {
+	if err := c.resolveAddrs(true, false); err != nil {
 		return err
 	}
-	pool, err := e.dialer(c.where).Pool(e.ctx, 2)
+	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 2)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
-	keep, err := c.longestRetention(e)
+	maxRetention, err := c.longestRetention(e)
 	if err != nil {
-		return e.dialer(c.where).KafkaError(err)
+		return e.dialer(c.connFlags).KafkaError(err)
 	}
-	out := erasure{dry: c.DryRun}
+	out := eraseResult{dryRun: c.DryRun}
 	out.Orders, err = retention.PlanErasure(e.ctx, pool, c.Customer)
 	if err == nil && !c.DryRun {
 		if err := c.approve(e, pool, out.Orders); err != nil {
 			return err
 		}
-		out.Orders, err = retention.Erase(e.ctx, pool, c.Customer, out.Orders, e.action(c.Reason))
+		out.Orders, err = retention.Erase(e.ctx, pool, c.Customer, out.Orders, e.auditInfo(c.Reason))
 	}
-	if errors.Is(err, retention.ErrNamesCustomer) {
+	if errors.Is(err, retention.ErrReasonMentionsCustomer) {
 		return cmderr.Usage(fmt.Errorf("--reason: %w", err))
 	}
 	if err != nil {
 		return err
 	}
-	kept := false
+	skipped := false
 	var last time.Time
 	for _, o := range out.Orders {
-		kept = kept || o.Kept != ""
+		skipped = skipped || o.SkipReason != ""
 		if o.Last.After(last) {
 			last = o.Last
 		}
 	}
-	if expires := last.Add(keep); keep > 0 {
+	if expires := last.Add(maxRetention); maxRetention > 0 {
 		out.Expires = &expires
 	}
-	err = one(e, out, printErasure)
-	if kept && !c.DryRun {
-		err = errors.Join(err, errKept)
+	err = printOne(e, out, printErasure)
+	if skipped && !c.DryRun {
+		err = errors.Join(err, errOrdersSkipped)
 	}
 	return err
 }
 
 // approve asks for confirmation, unless there is nothing to erase.
-func (c *eraseCmd) approve(e *env, pool *pgxpool.Pool, orders []retention.Erased) error {
+func (c *eraseCmd) approve(e *env, pool *pgxpool.Pool, orders []retention.Erasure) error {
 	mentions, err := retention.CountMentions(e.ctx, pool, c.Customer)
 	if err != nil || len(orders) == 0 && mentions == 0 {
 		return err
 	}
-	return c.ask(e, erasurePreview(orders, mentions))
+	return c.requireConfirmation(e, erasurePreview(orders, mentions))
 }
 
 // longestRetention returns the longest retention period of the pipeline's topics, or 0 if
 // unlimited.
 func (c *eraseCmd) longestRetention(e *env) (time.Duration, error) {
-	at, err := e.checkKafka(c.where)
+	kafka, err := e.checkKafka(c.connFlags)
 	if err != nil {
 		return 0, err
 	}
-	client, err := kafkaclient.New(at.Brokers, at.Options)
+	client, err := kafkaclient.New(kafka.Brokers, kafka.Options)
 	if err != nil {
 		return 0, err
 	}
@@ -129,10 +129,10 @@ func (c *eraseCmd) longestRetention(e *env) (time.Duration, error) {
 }
 
 // erasurePreview returns the plan to confirm. It is not saved, because it would name the customer.
-func erasurePreview(orders []retention.Erased, mentions int64) preview {
+func erasurePreview(orders []retention.Erasure, mentions int64) preview {
 	h := bulk.Header{Action: "erase"}
 	for _, o := range orders {
-		if o.Kept == "" {
+		if o.SkipReason == "" {
 			h.Items++
 		}
 	}
@@ -140,28 +140,28 @@ func erasurePreview(orders []retention.Erased, mentions int64) preview {
 	if mentions > 0 {
 		h.Summary += fmt.Sprintf(" and %d other records", mentions)
 	}
-	return preview{h, h, func(w io.Writer) { printErasedOrders(w, erasure{Orders: orders, dry: true}) }}
+	return preview{h, h, func(w io.Writer) { printErasedOrders(w, eraseResult{Orders: orders, dryRun: true}) }}
 }
 
-func printErasedOrders(w io.Writer, out erasure) {
+func printErasedOrders(w io.Writer, out eraseResult) {
 	if len(out.Orders) == 0 {
 		fmt.Fprintln(w, "no orders found for this customer")
 		return
 	}
-	done := "erased"
-	if out.dry {
-		done = "would be erased"
+	status := "erased"
+	if out.dryRun {
+		status = "would be erased"
 	}
 	for _, o := range out.Orders {
-		if o.Kept == "" {
-			fmt.Fprintf(w, "order %d: %s\n", o.Order, done)
+		if o.SkipReason == "" {
+			fmt.Fprintf(w, "order %d: %s\n", o.Order, status)
 		} else {
-			fmt.Fprintf(w, "order %d: skipped: %s\n", o.Order, plain(o.Kept))
+			fmt.Fprintf(w, "order %d: skipped: %s\n", o.Order, escape(o.SkipReason))
 		}
 	}
 }
 
-func printErasure(w io.Writer, out erasure) {
+func printErasure(w io.Writer, out eraseResult) {
 	printErasedOrders(w, out)
 	if len(out.Orders) == 0 {
 		return
@@ -170,5 +170,5 @@ func printErasure(w io.Writer, out erasure) {
 		fmt.Fprintln(w, "Kafka records for these orders never expire because a topic has unlimited retention")
 		return
 	}
-	fmt.Fprintf(w, "Kafka records for these orders expire by %s\n", stamp(*out.Expires))
+	fmt.Fprintf(w, "Kafka records for these orders expire by %s\n", formatTime(*out.Expires))
 }

@@ -36,15 +36,15 @@ const (
 	exitRejected    = 5 // not allowed in the object's current state
 )
 
-// unknownError indicates that the named object does not exist.
-type unknownError struct{ error }
+// notFoundError indicates that the named object does not exist.
+type notFoundError struct{ error }
 
-func (e *unknownError) Unwrap() error { return e.error }
+func (e *notFoundError) Unwrap() error { return e.error }
 
-// exitOf returns the exit code for an error.
-func exitOf(err error) int {
+// exitCode returns the exit code for an error.
+func exitCode(err error) int {
 	switch {
-	case cmderr.Is[*cmderr.UsageError](err), cmderr.Is[*lifecycle.TakenError](err), cmderr.Is[*connector.InvalidError](err), cmderr.Is[*reconcile.TooManyError](err),
+	case cmderr.Is[*cmderr.UsageError](err), cmderr.Is[*lifecycle.AddrInUseError](err), cmderr.Is[*connector.ValidationError](err), cmderr.Is[*reconcile.TooManyRowsError](err),
 		cmderr.Is[*auth.SettingError](err), cmderr.Is[*service.ConfigError](err), cmderr.Is[*destinations.UnknownError](err),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL):
 		return exitUsage
@@ -52,18 +52,18 @@ func exitOf(err error) int {
 		cmderr.Is[*connector.UnreachableError](err), cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err),
 		errors.Is(err, dbidentity.ErrNotVerified), cmderr.Is[*demo.UnreachableError](err):
 		return exitUnreachable
-	case cmderr.Is[*unknownError](err), cmderr.Is[*connector.UnknownError](err), cmderr.Is[*reconcile.NoSlotError](err), bulk.IsMissing(err),
+	case cmderr.Is[*notFoundError](err), cmderr.Is[*connector.NotFoundError](err), cmderr.Is[*reconcile.NoSlotError](err), bulk.IsNotFound(err),
 		cmderr.Is[*recovery.NoConnectorError](err):
 		return exitNotFound
 	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err), cmderr.Is[*failover.SlotInUseError](err),
-		errors.Is(err, recovery.ErrContradicted), errors.Is(err, setup.ErrOldData), errors.Is(err, errKept):
+		errors.Is(err, recovery.ErrContradicted), errors.Is(err, setup.ErrOldData), errors.Is(err, errOrdersSkipped):
 		return exitRejected
 	}
 	return exitFailed
 }
 
-// explained adds a suggested fix to a PostgreSQL or Kafka rejection, unless err already has one.
-func explained(err error) error {
+// withHint adds a suggested fix to a PostgreSQL or Kafka rejection, unless err already has one.
+func withHint(err error) error {
 	switch {
 	case cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err):
 	case cmderr.Is[*pgconn.ConnectError](err):
@@ -76,11 +76,11 @@ func explained(err error) error {
 
 // fail prints the error and returns the exit code.
 func (e *env) fail(err error) int {
-	err = explained(err)
+	err = withHint(err)
 	if errors.Is(err, context.Canceled) && err.Error() == context.Canceled.Error() { // no other detail to preserve
 		err = errors.New("interrupted")
 	}
-	status := exitOf(err)
+	status := exitCode(err)
 	if !e.json {
 		fmt.Fprintln(e.stderr, "ebb:", err)
 		return status

@@ -4,13 +4,13 @@ import (
 	"github.com/ebbline/ebb/saga/inbox"
 )
 
-// publishing holds the flags for services that publish events.
-type publishing struct {
+// schemaCacheFlag holds the flags for services that publish events.
+type schemaCacheFlag struct {
 	SchemaFile string `help:"Cache file for schema registry responses. Allows startup while the registry is unavailable." env:"EBB_SCHEMA_FILE" placeholder:"FILE" type:"path"`
 }
 
-// on returns w with the schema cache file set.
-func (p publishing) on(w where) where {
+// withSchemaFile returns w with the schema cache file set.
+func (p schemaCacheFlag) withSchemaFile(w connFlags) connFlags {
 	w.schemaFile = p.SchemaFile
 	return w
 }

@@ -49,9 +49,9 @@ func (c *healthCmd) Run(e *env) error {
 	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&checks); err != nil {
 		return fmt.Errorf("unexpected response from %s: not an Ebb service", url)
 	}
-	err = one(e, checks, func(w io.Writer, checks map[string]string) {
+	err = printOne(e, checks, func(w io.Writer, checks map[string]string) {
 		for _, name := range slices.Sorted(maps.Keys(checks)) {
-			fmt.Fprintf(w, "%s: %s\n", name, plain(checks[name]))
+			fmt.Fprintf(w, "%s: %s\n", name, escape(checks[name]))
 		}
 	})
 	if err == nil && resp.StatusCode != http.StatusOK {

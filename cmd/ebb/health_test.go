@@ -36,7 +36,7 @@ func TestHealth(t *testing.T) {
 	require.Contains(t, stdout, "kafka: connection refused")
 	require.Contains(t, stderr, "not ready")
 
-	status, _, _ := ebb(t, "health", "--ops", noServer)
+	status, _, _ := ebb(t, "health", "--ops", unreachableAddr)
 	require.Equal(t, exitUnreachable, status)
 	for _, addr := range []string{"", "localhost", "127.0.0.1:0"} {
 		status, _, stderr = ebb(t, "health", "--ops", addr)

@@ -29,17 +29,17 @@ func (f infraFlags) infraConfig(e *env) infra.Config {
 
 // runInfra runs only the embedded servers.
 func (c *upCmd) runInfra(e *env) error {
-	in, err := infra.Start(e.ctx, c.infraConfig(e), c.Partitions)
+	servers, err := infra.Start(e.ctx, c.infraConfig(e), c.Partitions)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = in.Stop(e.ctx) }()
-	if err := in.RunFile.Write(c.Data); err != nil {
+	defer func() { _ = servers.Stop(e.ctx) }()
+	if err := servers.RunFile.Write(c.Data); err != nil {
 		return err
 	}
 	fmt.Fprintf(e.stdout, "ready; addresses written to %s\n", runfile.Path(c.Data))
 	var g lifecycle.Group
-	in.Watch(&g)
+	servers.Watch(&g)
 	g.Add("signal", func(ctx context.Context) error { <-ctx.Done(); return nil })
 	return g.Run(e.ctx)
 }

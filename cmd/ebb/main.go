@@ -65,13 +65,13 @@ type cli struct {
 
 // env holds the dependencies shared by all commands.
 type env struct {
-	ctx    context.Context //nolint:containedctx // scoped to one command
-	log    *slog.Logger
-	logTo  func(io.Writer) *slog.Logger // creates a logger configured by the flags
-	stdout io.Writer
-	stderr io.Writer
-	json   bool   // print JSON
-	by     string // name of the operator
+	ctx      context.Context //nolint:containedctx // scoped to one command
+	log      *slog.Logger
+	logTo    func(io.Writer) *slog.Logger // creates a logger configured by the flags
+	stdout   io.Writer
+	stderr   io.Writer
+	json     bool   // print JSON
+	operator string // name of the operator
 
 	terminal io.Reader // standard input; nil unless it is a terminal
 
@@ -101,14 +101,14 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "ebb:", err)
 		return exitUsage
 	}
-	args = expected(args)
+	args = normalizeHelpArgs(args)
 	command, err := parser.Parse(args)
 	if exited >= 0 { // help or the version was printed
 		return exited
 	}
-	e := &env{ctx: ctx, log: c.logTo(stderr), logTo: c.logTo, stdout: stdout, stderr: stderr, json: c.JSON || slices.Contains(args, "--json"), by: cmp.Or(c.By, account())}
+	e := &env{ctx: ctx, log: c.logTo(stderr), logTo: c.logTo, stdout: stdout, stderr: stderr, json: c.JSON || slices.Contains(args, "--json"), operator: cmp.Or(c.By, osUser())}
 	if err != nil {
-		return e.fail(cmderr.Usage(fmt.Errorf("%w; see `%s --help`", err, nearest(err))))
+		return e.fail(cmderr.Usage(fmt.Errorf("%w; see `%s --help`", err, helpCommand(err))))
 	}
 	if err := checkValues(command); err != nil {
 		return e.fail(cmderr.Usage(err))
@@ -120,8 +120,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return exitOK
 }
 
-// expected rewrites an empty command line and the conventional "help" subcommand to --help.
-func expected(args []string) []string {
+// normalizeHelpArgs rewrites an empty command line and the conventional "help" subcommand to --help.
+func normalizeHelpArgs(args []string) []string {
 	switch {
 	case len(args) == 0:
 		return []string{"--help"}
@@ -145,13 +145,13 @@ func newParser(c *cli, stdout, stderr io.Writer, exit func(status int)) (*kong.K
 	)
 }
 
-// nearest returns the command whose help is most relevant to a parse error.
-func nearest(err error) string {
-	var bad *kong.ParseError
-	if !errors.As(err, &bad) || bad.Context == nil || bad.Context.Selected() == nil {
+// helpCommand returns the command whose help is most relevant to a parse error.
+func helpCommand(err error) string {
+	var parseErr *kong.ParseError
+	if !errors.As(err, &parseErr) || parseErr.Context == nil || parseErr.Context.Selected() == nil {
 		return "ebb"
 	}
-	return bad.Context.Selected().FullPath()
+	return parseErr.Context.Selected().FullPath()
 }
 
 func (c *cli) logTo(w io.Writer) *slog.Logger {

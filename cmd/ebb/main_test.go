@@ -19,7 +19,7 @@ func TestMain(m *testing.M) { harness.Main(m) }
 func ebb(t *testing.T, args ...string) (status int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	status = run(testkit.Within(t), args, &out, &errs)
+	status = run(testkit.Context(t), args, &out, &errs)
 	return status, out.String(), errs.String()
 }
 

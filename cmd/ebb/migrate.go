@@ -15,7 +15,7 @@ import (
 )
 
 type migrateCmd struct {
-	where
+	connFlags
 	slotFlag
 	Outbox      []string `help:"Additional outbox table to publish. It must already have been created with the producer/outbox package." placeholder:"SCHEMA.TABLE"`
 	Aggregate   []string `help:"Additional aggregate type to create a topic for. Use with a custom outbox." placeholder:"TYPE"`
@@ -35,14 +35,14 @@ Examples:
   ebb migrate --brokers kafka:9092 --partitions 24`
 }
 
-// migrated is the output of `ebb migrate`. It lists the components that were set up.
-type migrated struct {
+// migrateResult is the output of `ebb migrate`. It lists the components that were set up.
+type migrateResult struct {
 	Database *cdc.Result            `json:"database,omitempty"`
-	Topics   []migratedTopic        `json:"topics,omitempty"`
+	Topics   []topicResult          `json:"topics,omitempty"`
 	Schemas  []schemas.Registration `json:"schemas,omitempty"`
 }
 
-type migratedTopic struct {
+type topicResult struct {
 	Name       string `json:"name"`
 	Created    bool   `json:"created"`
 	Partitions int32  `json:"partitions"`
@@ -52,73 +52,73 @@ type migratedTopic struct {
 
 func (c *migrateCmd) Run(e *env) error {
 	if c.DSN == "" && len(c.Brokers) == 0 && len(c.Registry) == 0 {
-		if err := c.fill(true, true); err != nil {
+		if err := c.resolveAddrs(true, true); err != nil {
 			return err
 		}
 	}
-	var done migrated
+	var result migrateResult
 	var err error
 	if c.DSN != "" {
-		done.Database, err = c.database(e)
+		result.Database, err = c.database(e)
 	}
 	if err == nil && len(c.Brokers) > 0 {
-		done.Topics, err = c.topics(e)
+		result.Topics, err = c.topics(e)
 	}
 	if err == nil && len(c.Registry) > 0 {
-		done.Schemas, err = c.schemas(e)
+		result.Schemas, err = c.schemas(e)
 	}
-	return errors.Join(one(e, done, printMigrated), err)
+	return errors.Join(printOne(e, result, printMigrateResult), err)
 }
 
 func (c *migrateCmd) database(e *env) (*cdc.Result, error) {
-	pool, err := e.dialer(c.where).Pool(e.ctx, 1)
+	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 1)
 	if err != nil {
 		return nil, err
 	}
 	pool.Close()
-	done, err := setup.Migrate(e.ctx, c.DSN, c.slot(c.where), c.Outbox...)
-	return &done, err
+	result, err := setup.Migrate(e.ctx, c.DSN, c.slot(c.connFlags), c.Outbox...)
+	return &result, err
 }
 
-func (c *migrateCmd) topics(e *env) ([]migratedTopic, error) {
-	at, err := e.checkKafka(c.where)
+func (c *migrateCmd) topics(e *env) ([]topicResult, error) {
+	kafka, err := e.checkKafka(c.connFlags)
 	if err != nil {
 		return nil, err
 	}
 	specs := setup.Topics(cmp.Or(c.Partitions, c.partitions()), c.Replication, c.Aggregate...)
 	var results []topics.Result
 	if c.DSN != "" {
-		results, err = republish.EnsureTopics(e.ctx, c.DSN, at.Brokers, specs, at.Options...)
+		results, err = republish.EnsureTopics(e.ctx, c.DSN, kafka.Brokers, specs, kafka.Options...)
 	} else {
-		results, err = topics.Ensure(e.ctx, at.Brokers, specs, at.Options...)
+		results, err = topics.Ensure(e.ctx, kafka.Brokers, specs, kafka.Options...)
 	}
 	if err != nil {
-		return nil, e.dialer(c.where).KafkaError(err)
+		return nil, e.dialer(c.connFlags).KafkaError(err)
 	}
-	out := make([]migratedTopic, len(results))
+	out := make([]topicResult, len(results))
 	for i, r := range results {
 		if c.Partitions == 0 {
 			r.Wanted = r.Partitions // report a mismatch only for an explicit count
 		}
-		out[i] = migratedTopic{r.Name, r.Created, r.Partitions, r.Differences()}
+		out[i] = topicResult{r.Name, r.Created, r.Partitions, r.Differences()}
 	}
 	return out, nil
 }
 
 func (c *migrateCmd) schemas(e *env) ([]schemas.Registration, error) {
-	registry, err := e.schemas(c.where)
+	registry, err := e.registryClient(c.connFlags)
 	if err != nil {
 		return nil, cmderr.Usage(err)
 	}
 	defer registry.Close()
 	found, err := registry.Register(e.ctx)
 	if err != nil {
-		return nil, e.dialer(c.where).RegistryError(err)
+		return nil, e.dialer(c.connFlags).RegistryError(err)
 	}
 	return found, nil
 }
 
-func printMigrated(w io.Writer, m migrated) {
+func printMigrateResult(w io.Writer, m migrateResult) {
 	state := map[bool]string{true: "created", false: "exists"}
 	if d := m.Database; d != nil {
 		fmt.Fprintf(w, "database is up to date; publication %s, slot %s\n", state[d.PublicationCreated], state[d.SlotCreated])

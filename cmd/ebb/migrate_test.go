@@ -40,7 +40,7 @@ func TestUp_RejectsRelease01Data(t *testing.T) {
 	require.NoError(t, err)
 	_, err = testkit.Pool(t, server.DSN(infra.Database)).Exec(t.Context(), oldVersions)
 	require.NoError(t, err)
-	require.NoError(t, server.Stop(testkit.Within(t)))
+	require.NoError(t, server.Stop(testkit.Context(t)))
 	status, _, stderr := ebb(t, "up", "--data", data, "--http", "127.0.0.1:0", "--simulator-http", "127.0.0.1:0")
 	require.Equal(t, exitRejected, status, stderr)
 	require.Contains(t, stderr, " --fresh`")

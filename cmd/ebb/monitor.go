@@ -16,10 +16,10 @@ import (
 )
 
 type monitorCmd struct {
-	where
-	served
-	keeping
-	connectAddress
+	connFlags
+	serverFlags
+	retentionFlags
+	connectFlags
 	outboxFlags
 	Frozen time.Duration `help:"Restart the connector if its slot has unread WAL and does not advance for this long. Must exceed the longest transaction." default:"2m" name:"frozen-after"`
 }
@@ -47,15 +47,15 @@ Examples:
 }
 
 func (c *monitorCmd) Run(e *env) error {
-	if err := c.fill(true, services.TracingEnabled()); err != nil {
+	if err := c.resolveAddrs(true, services.TracingEnabled()); err != nil {
 		return err
 	}
-	at, err := e.checkKafka(c.where)
+	kafka, err := e.checkKafka(c.connFlags)
 	if err != nil {
 		return err
 	}
-	frugal()
-	cfg, err := c.connection(e.log).PoolConfig(4)
+	lowerGCPercent()
+	cfg, err := c.serviceConfig(e.log).PoolConfig(4)
 	if err != nil {
 		return err
 	}
@@ -71,9 +71,9 @@ func (c *monitorCmd) Run(e *env) error {
 	var g lifecycle.Group
 	ops := lifecycle.NewOps()
 	ops.Check("postgres", func(ctx context.Context) error { return auth.ExplainPostgres(pool.Ping(ctx)) })
-	services.AddMonitor(&g, ops, store, pool, at, c.slot(c.where), e.log)
-	g.Add("lag tracking", services.TrackLag(ops, pool, at))
-	if err := services.AddCanary(&g, ops, pool, at, e.log); err != nil {
+	services.AddMonitor(&g, ops, store, pool, kafka, c.slot(c.connFlags), e.log)
+	g.Add("lag tracking", services.TrackLag(ops, pool, kafka))
+	if err := services.AddCanary(&g, ops, pool, kafka, e.log); err != nil {
 		return err
 	}
 	if c.Connect != "" {
@@ -82,18 +82,18 @@ func (c *monitorCmd) Run(e *env) error {
 			return err
 		}
 		w := monitor.NewConnector(monitor.ConnectorConfig{
-			Client: client, Pool: pool, Name: c.Name, Slot: c.slot(c.where), Rules: connector.Rules{FrozenAfter: c.Frozen}, Registerer: ops.Registry, Logger: e.log,
+			Client: client, Pool: pool, Name: c.Name, Slot: c.slot(c.connFlags), Rules: connector.Rules{FrozenAfter: c.Frozen}, Registerer: ops.Registry, Logger: e.log,
 		})
 		ops.Check("connector", func(context.Context) error { return w.Healthy() })
 		g.Add("connector", w.Run)
 	}
-	if err := services.AddRetention(&g, store, c.config(pool, c.slot(c.where), e.log, c.Outbox...), e.log); err != nil {
+	if err := services.AddRetention(&g, store, c.retentionConfig(pool, c.slot(c.connFlags), e.log, c.Outbox...), e.log); err != nil {
 		return err
 	}
-	if err := services.AddTraces(&g, c.connection(e.log), pool, at); err != nil {
+	if err := services.AddTraces(&g, c.serviceConfig(e.log), pool, kafka); err != nil {
 		return err
 	}
-	if err := c.serve(e, &g, ops); err != nil {
+	if err := c.serveOps(e, &g, ops); err != nil {
 		return err
 	}
 	return e.runService("monitor", c.DSN, &g, ops)

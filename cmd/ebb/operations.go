@@ -20,7 +20,7 @@ type operationsCmd struct {
 }
 
 type operationsListCmd struct {
-	where
+	connFlags
 	Limit int `help:"Maximum number of operations to list." default:"20"`
 }
 
@@ -31,7 +31,7 @@ func (operationsListCmd) Help() string {
 }
 
 func (c *operationsListCmd) Run(e *env) error {
-	r, err := e.read(c.where)
+	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (c *operationsListCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	return list(e, all, printOperations)
+	return printList(e, all, printOperations)
 }
 
 func printOperations(w io.Writer, all []bulk.Operation) {
@@ -50,13 +50,13 @@ func printOperations(w io.Writer, all []bulk.Operation) {
 		for _, n := range []int{o.Pending, o.Released, o.Succeeded, o.Failed, o.Skipped} {
 			rows[i] = append(rows[i], strconv.Itoa(n))
 		}
-		rows[i] = append(rows[i], stamp(o.CreatedAt), o.Who, o.Selection)
+		rows[i] = append(rows[i], formatTime(o.CreatedAt), o.Who, o.Selection)
 	}
-	table(w, "operations", []string{"ID", "ACTION", "STATE", "ITEMS", "PENDING", "RELEASED", "SUCCEEDED", "FAILED", "SKIPPED", "CREATED", "OPERATOR", "SELECTION"}, rows)
+	printTable(w, "operations", []string{"ID", "ACTION", "STATE", "ITEMS", "PENDING", "RELEASED", "SUCCEEDED", "FAILED", "SKIPPED", "CREATED", "OPERATOR", "SELECTION"}, rows)
 }
 
 type operationsShowCmd struct {
-	where
+	connFlags
 	ID int64 `arg:"" help:"Operation ID."`
 }
 
@@ -68,57 +68,57 @@ func (operationsShowCmd) Help() string {
 }
 
 func (c *operationsShowCmd) Run(e *env) error {
-	r, err := e.read(c.where)
+	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	shown, err := bulk.ProgressOf(e.ctx, r.Pool, r.Store, c.ID)
+	progress, err := bulk.GetProgress(e.ctx, r.Pool, r.Store, c.ID)
 	if err != nil {
 		return err
 	}
-	return one(e, shown, printOperation)
+	return printOne(e, progress, printOperation)
 }
 
 func printOperation(w io.Writer, o bulk.Progress) {
-	fmt.Fprintf(w, "operation %d  %s %s  %s\n", o.ID, o.Action, plain(o.Selection), o.State)
-	fmt.Fprintf(w, "  by %s, %s: %s\n", plain(o.Who), stamp(o.CreatedAt), plain(o.Reason))
+	fmt.Fprintf(w, "operation %d  %s %s  %s\n", o.ID, o.Action, escape(o.Selection), o.State)
+	fmt.Fprintf(w, "  by %s, %s: %s\n", escape(o.Who), formatTime(o.CreatedAt), escape(o.Reason))
 	if o.Note != "" {
-		fmt.Fprintf(w, "  %s\n", plain(o.Note))
+		fmt.Fprintf(w, "  %s\n", escape(o.Note))
 	}
 	fmt.Fprintf(w, "  %d total: %d pending, %d released, %d succeeded, %d failed, %d skipped\n", o.Items, o.Pending, o.Released, o.Succeeded, o.Failed, o.Skipped)
-	if o.Waits != "" {
-		fmt.Fprintf(w, "  waiting %s\n", plain(o.Waits))
+	if o.WaitingFor != "" {
+		fmt.Fprintf(w, "  waiting %s\n", escape(o.WaitingFor))
 	}
 	for _, i := range o.Examples {
-		fmt.Fprintf(w, "  order %s: %s %s %s: %s\n", plain(i.Order), i.Destination, i.Direction, i.State, plain(i.Reason))
+		fmt.Fprintf(w, "  order %s: %s %s %s: %s\n", escape(i.Order), i.Destination, i.Direction, i.State, escape(i.Reason))
 	}
 }
 
-// operationMove holds the arguments of the commands that change an operation.
-type operationMove struct {
-	where
+// operationArgs holds the arguments of the commands that change an operation.
+type operationArgs struct {
+	connFlags
 	ID     int64  `arg:"" help:"Operation ID."`
 	Reason string `help:"Reason to record with the operation." required:"" placeholder:"TEXT"`
 }
 
-func (c *operationMove) make(e *env, change func(*pgxpool.Pool, sagastore.Action) error) error {
-	r, err := e.read(c.where)
+func (c *operationArgs) apply(e *env, change func(*pgxpool.Pool, sagastore.Action) error) error {
+	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	if err := change(r.Pool, e.action(c.Reason)); err != nil {
+	if err := change(r.Pool, e.auditInfo(c.Reason)); err != nil {
 		return fmt.Errorf("%w; see `ebb operations`", err)
 	}
 	o, err := bulk.Get(e.ctx, r.Pool, c.ID)
 	if err != nil {
 		return err
 	}
-	return one(e, o, func(w io.Writer, o bulk.Operation) { fmt.Fprintf(w, "operation %d is %s\n", o.ID, o.State) })
+	return printOne(e, o, func(w io.Writer, o bulk.Operation) { fmt.Fprintf(w, "operation %d is %s\n", o.ID, o.State) })
 }
 
-type operationsPauseCmd struct{ operationMove }
+type operationsPauseCmd struct{ operationArgs }
 
 func (operationsPauseCmd) Help() string {
 	return `Example:
@@ -127,10 +127,10 @@ func (operationsPauseCmd) Help() string {
 }
 
 func (c *operationsPauseCmd) Run(e *env) error {
-	return c.make(e, func(pool *pgxpool.Pool, by sagastore.Action) error { return bulk.Pause(e.ctx, pool, c.ID, by) })
+	return c.apply(e, func(pool *pgxpool.Pool, by sagastore.Action) error { return bulk.Pause(e.ctx, pool, c.ID, by) })
 }
 
-type operationsResumeCmd struct{ operationMove }
+type operationsResumeCmd struct{ operationArgs }
 
 func (operationsResumeCmd) Help() string {
 	return `Example:
@@ -139,10 +139,10 @@ func (operationsResumeCmd) Help() string {
 }
 
 func (c *operationsResumeCmd) Run(e *env) error {
-	return c.make(e, func(pool *pgxpool.Pool, by sagastore.Action) error { return bulk.Resume(e.ctx, pool, c.ID, by) })
+	return c.apply(e, func(pool *pgxpool.Pool, by sagastore.Action) error { return bulk.Resume(e.ctx, pool, c.ID, by) })
 }
 
-type operationsStopCmd struct{ operationMove }
+type operationsStopCmd struct{ operationArgs }
 
 func (operationsStopCmd) Help() string {
 	return `Example:
@@ -151,5 +151,5 @@ func (operationsStopCmd) Help() string {
 }
 
 func (c *operationsStopCmd) Run(e *env) error {
-	return c.make(e, func(pool *pgxpool.Pool, by sagastore.Action) error { return bulk.Stop(e.ctx, pool, c.ID, by) })
+	return c.apply(e, func(pool *pgxpool.Pool, by sagastore.Action) error { return bulk.Stop(e.ctx, pool, c.ID, by) })
 }

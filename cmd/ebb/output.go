@@ -10,38 +10,38 @@ import (
 	"unicode"
 )
 
-// line prints v as a single line of JSON.
-func (e *env) line(v any) error {
+// printJSON prints v as a single line of JSON.
+func (e *env) printJSON(v any) error {
 	enc := json.NewEncoder(e.stdout)
 	enc.SetEscapeHTML(false)
 	return enc.Encode(v)
 }
 
-// list prints items as JSON lines with --json, and in human-readable form otherwise.
-func list[T any](e *env, items []T, human func(w io.Writer, items []T)) error {
+// printList prints items as JSON lines with --json, and in human-readable form otherwise.
+func printList[T any](e *env, items []T, human func(w io.Writer, items []T)) error {
 	if !e.json {
 		human(e.stdout, items)
 		return nil
 	}
 	for _, item := range items {
-		if err := e.line(item); err != nil {
+		if err := e.printJSON(item); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// one prints item as a JSON document with --json, and in human-readable form otherwise.
-func one[T any](e *env, item T, human func(w io.Writer, item T)) error {
+// printOne prints item as a JSON document with --json, and in human-readable form otherwise.
+func printOne[T any](e *env, item T, human func(w io.Writer, item T)) error {
 	if e.json {
-		return e.line(item)
+		return e.printJSON(item)
 	}
 	human(e.stdout, item)
 	return nil
 }
 
-// table prints a header and rows in aligned columns. If there are no rows, it prints "no <what>".
-func table(w io.Writer, what string, header []string, rows [][]string) {
+// printTable prints a header and rows in aligned columns. If there are no rows, it prints "no <what>".
+func printTable(w io.Writer, what string, header []string, rows [][]string) {
 	if len(rows) == 0 {
 		fmt.Fprintf(w, "no %s\n", what)
 		return
@@ -51,24 +51,24 @@ func table(w io.Writer, what string, header []string, rows [][]string) {
 	for _, row := range append([][]string{header}, rows...) {
 		cells := make([]string, len(row))
 		for i, cell := range row {
-			cells[i] = plain(cell)
+			cells[i] = escape(cell)
 		}
 		fmt.Fprintln(t, strings.Join(cells, "\t"))
 	}
 	_ = t.Flush() // writing to memory cannot fail
-	for line := range strings.Lines(out.String()) {
-		fmt.Fprintln(w, strings.TrimRight(line, " \n"))
+	for printJSON := range strings.Lines(out.String()) {
+		fmt.Fprintln(w, strings.TrimRight(printJSON, " \n"))
 	}
 }
 
-// plain escapes control characters, because s may come from a client or a destination.
-func plain(s string) string {
-	if !strings.ContainsFunc(s, hidden) {
+// escape escapes control characters, because s may come from a client or a destination.
+func escape(s string) string {
+	if !strings.ContainsFunc(s, isUnprintable) {
 		return s
 	}
 	var b strings.Builder
 	for _, r := range s {
-		if hidden(r) {
+		if isUnprintable(r) {
 			fmt.Fprintf(&b, `\u%04x`, r)
 			continue
 		}
@@ -77,10 +77,10 @@ func plain(s string) string {
 	return b.String()
 }
 
-func hidden(r rune) bool { return !unicode.IsPrint(r) }
+func isUnprintable(r rune) bool { return !unicode.IsPrint(r) }
 
-// stamp formats t for display. JSON output has higher precision.
-func stamp(t time.Time) string {
+// formatTime formats t for display. JSON output has higher precision.
+func formatTime(t time.Time) string {
 	if t.IsZero() {
 		return "-"
 	}
@@ -90,8 +90,8 @@ func stamp(t time.Time) string {
 // trimRight removes trailing spaces.
 func trimRight(s string) string { return strings.TrimRight(s, " ") }
 
-// dash returns s, or "-" as the placeholder for an empty table cell.
-func dash(s string) string {
+// orDash returns s, or "-" as the placeholder for an empty table cell.
+func orDash(s string) string {
 	if s == "" {
 		return "-"
 	}

@@ -78,16 +78,16 @@ func startPipeline(t *testing.T, destinations string, flags ...string) *pipeline
 	return p
 }
 
-// ok runs a command that must succeed and returns its output.
-func (p *pipeline) ok(args ...string) string {
+// mustRun runs a command that must succeed and returns its output.
+func (p *pipeline) mustRun(args ...string) string {
 	p.t.Helper()
-	out, stderr := p.exits(exitOK, args...)
+	out, stderr := p.requireExit(exitOK, args...)
 	require.Empty(p.t, stderr, args)
 	return out
 }
 
-// exits runs a command and requires the given exit code.
-func (p *pipeline) exits(status int, args ...string) (stdout, stderr string) {
+// requireExit runs a command and requires the given exit code.
+func (p *pipeline) requireExit(status int, args ...string) (stdout, stderr string) {
 	p.t.Helper()
 	got, stdout, stderr := ebb(p.t, append(args, "--data", p.data)...)
 	require.Equal(p.t, status, got, "%v\n%s%s", args, stdout, stderr)
@@ -107,32 +107,32 @@ func (p *pipeline) status(flags ...string) string {
 	return stdout
 }
 
-// lines runs a command with --json and returns its documents.
-func (p *pipeline) lines(args ...string) []map[string]any {
+// runJSON runs a command with --json and returns its documents.
+func (p *pipeline) runJSON(args ...string) []map[string]any {
 	p.t.Helper()
-	return documents(p.t, p.ok(append(args, "--json")...))
+	return parseJSONLines(p.t, p.mustRun(append(args, "--json")...))
 }
 
-// order creates an order and returns its ID.
-func (p *pipeline) order(customer, amount string) string {
+// createOrder creates an order and returns its ID.
+func (p *pipeline) createOrder(customer, amount string) string {
 	p.t.Helper()
-	o, err := demo.Client{URL: p.run.HTTP, HTTP: http.DefaultClient}.Create(testkit.Within(p.t), rand.Text(),
+	o, err := demo.Client{URL: p.run.HTTP, HTTP: http.DefaultClient}.Create(testkit.Context(p.t), rand.Text(),
 		demo.NewOrder{CustomerID: customer, TotalAmount: json.Number(amount), Currency: "USD", ShippingType: "domestic"})
 	require.NoError(p.t, err)
 	return strconv.FormatInt(o.ID, 10)
 }
 
-// ended creates an order and waits until its saga finishes or requires operator action.
-func (p *pipeline) ended(customer, amount string) demo.Result {
+// finishOrder creates an order and waits until its saga finishes or requires operator action.
+func (p *pipeline) finishOrder(customer, amount string) demo.Result {
 	p.t.Helper()
-	id, err := strconv.ParseInt(p.order(customer, amount), 10, 64)
+	id, err := strconv.ParseInt(p.createOrder(customer, amount), 10, 64)
 	require.NoError(p.t, err)
-	end, err := demo.Client{URL: p.run.HTTP, HTTP: http.DefaultClient}.Await(testkit.Within(p.t), id)
+	end, err := demo.Client{URL: p.run.HTTP, HTTP: http.DefaultClient}.Await(testkit.Context(p.t), id)
 	require.NoError(p.t, err)
 	return end
 }
 
-func documents(t *testing.T, text string) (out []map[string]any) {
+func parseJSONLines(t *testing.T, text string) (out []map[string]any) {
 	t.Helper()
 	for line := range strings.Lines(text) {
 		dec := json.NewDecoder(strings.NewReader(line))
@@ -144,8 +144,8 @@ func documents(t *testing.T, text string) (out []map[string]any) {
 	return out
 }
 
-// changing lists patterns that vary between runs and their replacements. Order matters.
-var changing = []struct {
+// volatilePatterns lists patterns that vary between runs and their replacements. Order matters.
+var volatilePatterns = []struct {
 	pattern *regexp.Regexp
 	by      string
 }{
@@ -161,7 +161,7 @@ var changing = []struct {
 // golden compares command output with testdata/golden/NAME, ignoring values that vary between runs.
 func golden(t *testing.T, name, got string) {
 	t.Helper()
-	for _, c := range changing {
+	for _, c := range volatilePatterns {
 		got = c.pattern.ReplaceAllString(got, c.by)
 	}
 	path := filepath.Join("testdata", "golden", name)
@@ -224,104 +224,104 @@ func TestCLI_RunningPipeline(t *testing.T) {
 	p := startPipeline(t, "testdata/destinations")
 
 	t.Run("finished order", func(t *testing.T) {
-		p.ended("c-1", "99.90")
-		golden(t, "saga-list", p.ok("saga", "list"))
-		golden(t, "saga-show", p.ok("saga", "show", "1"))
-		golden(t, "saga-list.shape", shape(p.lines("saga", "list")...))
+		p.finishOrder("c-1", "99.90")
+		golden(t, "saga-list", p.mustRun("saga", "list"))
+		golden(t, "saga-show", p.mustRun("saga", "show", "1"))
+		golden(t, "saga-list.shape", shape(p.runJSON("saga", "list")...))
 	})
 	t.Run("cancel and undo", func(t *testing.T) {
 		require.Regexp(t, `(?s)billing +undo +1 .*inventory +undo +1 .*
 order 1: refund CHARGE\S+, release STOCK\S+
 orders: 1  99.90 USD
 Plan: Cancel 1 order\. [^\n]+
-$`, p.ok("cancel", "1", "--dry-run"))
-		require.Len(t, p.lines("cancel", "--customer", "c-1", "--from", "1h", "--dry-run")[0]["undone"], 1)
-		operation := p.lines("cancel", "1", "--yes", "--reason", "changed my mind")[0]["id"].(json.Number).String()
+$`, p.mustRun("cancel", "1", "--dry-run"))
+		require.Len(t, p.runJSON("cancel", "--customer", "c-1", "--from", "1h", "--dry-run")[0]["undone"], 1)
+		operation := p.runJSON("cancel", "1", "--yes", "--reason", "changed my mind")[0]["id"].(json.Number).String()
 		testkit.Eventually(t, func() (bool, string) {
-			text := p.ok("operations", "show", operation)
+			text := p.mustRun("operations", "show", operation)
 			return strings.Contains(text, "FINISHED") && strings.Contains(text, "1 succeeded"), text
 		})
-		require.Contains(t, p.ok("cancel", "1", "--reason", "again"), "Nothing to do")
+		require.Contains(t, p.mustRun("cancel", "1", "--reason", "again"), "Nothing to do")
 		testkit.Eventually(t, func() (bool, string) {
-			text := p.ok("saga", "show", "1")
+			text := p.mustRun("saga", "show", "1")
 			return strings.Contains(text, "COMPENSATED"), text
 		})
-		golden(t, "simulator-ledger", p.ok("simulator", "ledger", "--order", "1"))
-		golden(t, "simulator-ledger.shape", shape(p.lines("simulator", "ledger", "--order", "1")...))
-		require.Equal(t, "no violations\n", p.ok("simulator", "ledger", "--check"))
+		golden(t, "simulator-ledger", p.mustRun("simulator", "ledger", "--order", "1"))
+		golden(t, "simulator-ledger.shape", shape(p.runJSON("simulator", "ledger", "--order", "1")...))
+		require.Equal(t, "no violations\n", p.mustRun("simulator", "ledger", "--check"))
 	})
-	t.Run("waiting order", func(t *testing.T) { p.waits(t) })
-	t.Run("retry parked step", func(t *testing.T) { p.parks(t) })
+	t.Run("waiting order", func(t *testing.T) { p.testWaitingOrder(t) })
+	t.Run("retry parked step", func(t *testing.T) { p.testParkedStep(t) })
 	t.Run("status", func(t *testing.T) {
-		text, _ := p.exits(exitFailed, "status", "--json")
-		golden(t, "status.shape", shape(documents(t, text)...))
-		text, _ = p.exits(exitFailed, "status")
+		text, _ := p.requireExit(exitFailed, "status", "--json")
+		golden(t, "status.shape", shape(parseJSONLines(t, text)...))
+		text, _ = p.requireExit(exitFailed, "status")
 		require.Regexp(t, `billing requires operator action \(since .*\): no route matches.*; 1 order waiting, 7.00 USD\n  next: ebb retry \S+ --destination billing --reason TEXT`, text)
 		require.Regexp(t, `\ndatabase +reachable\nslot +`+p.slot+` is active, .*\nkafka +\d+ unread records\nservices +1 of 1 ready\ndestinations  billing .1 parked., inventory\norders +1 open, 2 finished since .*; oldest open order is 3, since `, text)
-		require.Contains(t, p.status("--brokers", noServer), "events are not reaching destinations: ")
+		require.Contains(t, p.status("--brokers", unreachableAddr), "events are not reaching destinations: ")
 	})
-	t.Run("dead letters", func(t *testing.T) { p.deadLetters(t) })
-	t.Run("rates", func(t *testing.T) { p.simulator(t) })
+	t.Run("dead letters", func(t *testing.T) { p.testDeadLetters(t) })
+	t.Run("rates", func(t *testing.T) { p.testSimulator(t) })
 	t.Run("setup is idempotent", func(t *testing.T) {
 		for name, args := range map[string][]string{
 			"migrate": {"migrate", "--slot", p.slot, "--partitions", "1"}, "config-apply": {"config", "apply", "testdata/destinations"},
 		} {
-			docs := p.lines(args...)
+			docs := p.runJSON(args...)
 			golden(t, name+".shape", shape(docs...))
-			text := p.ok(args...)
+			text := p.mustRun(args...)
 			require.NotEmpty(t, text)
 			require.NotContains(t, text, "created")
 			require.NotContains(t, text, "added")
 		}
-		require.Equal(t, "unchanged", p.lines("config", "apply", "testdata/destinations", "--dry-run")[0]["action"])
+		require.Equal(t, "unchanged", p.runJSON("config", "apply", "testdata/destinations", "--dry-run")[0]["action"])
 	})
 	t.Run("missing destination file", func(t *testing.T) {
 		part := t.TempDir()
 		text, err := os.ReadFile("testdata/destinations/inventory.yaml")
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(part, "inventory.yaml"), text, 0o600))
-		require.Len(t, p.lines("config", "apply", part), 1, "other destinations stay active")
-		require.Contains(t, p.ok("config", "apply", "--prune", "--dry-run", part), "removed")
-		require.Equal(t, "unchanged", p.lines("config", "apply", "testdata/destinations")[0]["action"])
+		require.Len(t, p.runJSON("config", "apply", part), 1, "other destinations stay active")
+		require.Contains(t, p.mustRun("config", "apply", "--prune", "--dry-run", part), "removed")
+		require.Equal(t, "unchanged", p.runJSON("config", "apply", "testdata/destinations")[0]["action"])
 	})
-	t.Run("troubleshooting page", func(t *testing.T) { p.runsItsPage(t) })
+	t.Run("troubleshooting page", func(t *testing.T) { p.testTroubleshootingPage(t) })
 	t.Run("nothing to do", func(*testing.T) {
-		p.ok("erase", "--customer", "nobody", "--reason", "x")
-		p.ok("destination", "compensate", "billing", "--reason", "x")
+		p.mustRun("erase", "--customer", "nobody", "--reason", "x")
+		p.mustRun("destination", "compensate", "billing", "--reason", "x")
 		for _, action := range []string{"pause", "pause", "resume", "resume"} {
-			p.ok("destination", action, "billing", "--reason", "ticket of customer-77")
+			p.mustRun("destination", action, "billing", "--reason", "ticket of customer-77")
 		}
-		p.exits(exitUsage, "erase", "--customer", "customer-77", "--reason", "x") // the audit log would change
+		p.requireExit(exitUsage, "erase", "--customer", "customer-77", "--reason", "x") // the audit log would change
 	})
 	t.Run("not found", func(t *testing.T) {
 		for _, args := range [][]string{{"saga", "show", "999"}, {"dlq", "999"}} {
-			_, stderr := p.exits(exitNotFound, args...)
+			_, stderr := p.requireExit(exitNotFound, args...)
 			require.Contains(t, stderr, "ebb: ")
 		}
 		for _, args := range [][]string{{"destination", "pause"}, {"destination", "resume"}, {"destination", "compensate"}} {
-			_, stderr := p.exits(exitNotFound, append(args, "biling", "--reason", "x")...)
+			_, stderr := p.requireExit(exitNotFound, append(args, "biling", "--reason", "x")...)
 			require.Contains(t, stderr, "unknown destination biling; did you mean billing?")
 		}
-		_, stderr := p.exits(exitNotFound, "saga", "show", "999", "--json")
-		require.Equal(t, json.Number("4"), documents(t, stderr)[0]["exit"], "JSON errors")
+		_, stderr := p.requireExit(exitNotFound, "saga", "show", "999", "--json")
+		require.Equal(t, json.Number("4"), parseJSONLines(t, stderr)[0]["exit"], "JSON errors")
 	})
 }
 
-// waits delays inventory's response so that billing has to wait for it.
-func (p *pipeline) waits(t *testing.T) {
-	p.ok("simulator", "rates", "--latency", "inventory=1h")
-	order := p.order("c-4", "7")
+// testWaitingOrder delays inventory's response so that billing has to wait for it.
+func (p *pipeline) testWaitingOrder(t *testing.T) {
+	p.mustRun("simulator", "rates", "--latency", "inventory=1h")
+	order := p.createOrder("c-4", "7")
 	testkit.Eventually(t, func() (bool, string) { // either consumer may read the event first
 		_, text, stderr := ebb(t, "saga", "show", order, "--data", p.data)
 		return strings.Contains(text, "waiting: runs after inventory") &&
 			strings.Contains(text, "waiting: the call to inventory is in progress"), text + stderr
 	})
-	p.ok("simulator", "rates", "--latency", "inventory=0s")
+	p.mustRun("simulator", "rates", "--latency", "inventory=0s")
 	testkit.Eventually(t, func() (bool, string) {
-		text := p.ok("saga", "show", order)
+		text := p.mustRun("saga", "show", order)
 		return strings.Contains(text, "COMPLETED"), text
 	})
-	steps := p.lines("saga", "show", order)[0]["steps"].([]any)
+	steps := p.runJSON("saga", "show", order)[0]["steps"].([]any)
 	for _, s := range steps {
 		if step := s.(map[string]any); step["destination"] == "inventory" {
 			require.Equal(t, "SUCCEEDED", step["attempts"].([]any)[0].(map[string]any)["outcome"], "every attempt is shown with its outcome")
@@ -329,45 +329,45 @@ func (p *pipeline) waits(t *testing.T) {
 	}
 }
 
-// parks creates an order for which billing has no route, which parks the step.
-func (p *pipeline) parks(t *testing.T) {
-	parked := p.ended("c-5", "7").Saga
+// testParkedStep creates an order for which billing has no route, which parks the step.
+func (p *pipeline) testParkedStep(t *testing.T) {
+	parked := p.finishOrder("c-5", "7").Saga
 	require.NotEmpty(t, parked.Attention)
 	id := parked.ID
-	golden(t, "saga-show-parked", p.ok("saga", "show", id))
-	golden(t, "saga-show.shape", shape(p.lines("saga", "show", id)...))
-	golden(t, "saga-list-attention", p.ok("saga", "list", "--attention"))
-	require.Regexp(t, `billing +call +1 `, p.ok("retry", id, "--dry-run"))
-	operation := p.lines("retry", id, "--yes", "--reason", "confirmed with the vendor")[0]["id"].(json.Number).String()
+	golden(t, "saga-show-parked", p.mustRun("saga", "show", id))
+	golden(t, "saga-show.shape", shape(p.runJSON("saga", "show", id)...))
+	golden(t, "saga-list-attention", p.mustRun("saga", "list", "--attention"))
+	require.Regexp(t, `billing +call +1 `, p.mustRun("retry", id, "--dry-run"))
+	operation := p.runJSON("retry", id, "--yes", "--reason", "confirmed with the vendor")[0]["id"].(json.Number).String()
 	testkit.Eventually(t, func() (bool, string) {
-		text := p.ok("operations", "show", operation)
+		text := p.mustRun("operations", "show", operation)
 		return strings.Contains(text, "FINISHED") && strings.Contains(text, "1 failed"), text
 	}) // the destination file is unchanged
 
-	p.ok("destination", "pause", "billing", "--reason", "a test")
-	waits := p.lines("retry", id, "--yes", "--reason", "reconfirmed with the vendor")[0]["id"].(json.Number).String()
+	p.mustRun("destination", "pause", "billing", "--reason", "a test")
+	testWaitingOrder := p.runJSON("retry", id, "--yes", "--reason", "reconfirmed with the vendor")[0]["id"].(json.Number).String()
 	testkit.Eventually(t, func() (bool, string) {
-		text := p.ok("operations", "show", waits)
+		text := p.mustRun("operations", "show", testWaitingOrder)
 		return strings.Contains(text, "billing was paused") && strings.Contains(text, "a test"), text
 	})
-	p.ok("destination", "resume", "billing", "--reason", "tested")
+	p.mustRun("destination", "resume", "billing", "--reason", "tested")
 	testkit.Eventually(t, func() (bool, string) {
-		text := p.ok("operations", "show", waits)
+		text := p.mustRun("operations", "show", testWaitingOrder)
 		return strings.Contains(text, "FINISHED"), text
 	})
-	require.Contains(t, p.ok("retry", id, "--destination", "inventory", "--reason", "confirmed with the vendor"), "Nothing to do")
-	p.exits(exitNotFound, "retry", "77777", "--yes", "--reason", "confirmed with the vendor")
-	p.exits(exitUsage, "retry", "--yes", "--reason", "confirmed with the vendor")
-	require.Regexp(t, `^DESTINATION +EFFECT +STEPS +REASON\nbilling +already done +\d+ +-\nNothing to do.\n$`, p.ok("replay", "billing", "--from", "1h", "--dry-run"))
-	require.Regexp(t, `billing +skip +\d+ +destination file has not changed`, p.ok("replay", "billing", "--redo", "--from", "1h", "--dry-run"))
-	p.exits(exitUsage, "replay", "billing", "--yes", "--reason", "confirmed with the vendor")
-	p.exits(exitNotFound, "replay", "nobody", "--from", "1h", "--dry-run")
-	p.exits(exitRejected, "operations", "pause", operation, "--reason", "too late")
+	require.Contains(t, p.mustRun("retry", id, "--destination", "inventory", "--reason", "confirmed with the vendor"), "Nothing to do")
+	p.requireExit(exitNotFound, "retry", "77777", "--yes", "--reason", "confirmed with the vendor")
+	p.requireExit(exitUsage, "retry", "--yes", "--reason", "confirmed with the vendor")
+	require.Regexp(t, `^DESTINATION +EFFECT +STEPS +REASON\nbilling +already done +\d+ +-\nNothing to do.\n$`, p.mustRun("replay", "billing", "--from", "1h", "--dry-run"))
+	require.Regexp(t, `billing +skip +\d+ +destination file has not changed`, p.mustRun("replay", "billing", "--redo", "--from", "1h", "--dry-run"))
+	p.requireExit(exitUsage, "replay", "billing", "--yes", "--reason", "confirmed with the vendor")
+	p.requireExit(exitNotFound, "replay", "nobody", "--from", "1h", "--dry-run")
+	p.requireExit(exitRejected, "operations", "pause", operation, "--reason", "too late")
 }
 
-// deadLetters writes a record that cannot be decoded.
-func (p *pipeline) deadLetters(t *testing.T) {
-	require.Equal(t, "no dead letters\n", p.ok("dlq", "--topic", schemas.TopicOrder))
+// testDeadLetters writes a record that cannot be decoded.
+func (p *pipeline) testDeadLetters(t *testing.T) {
+	require.Equal(t, "no dead letters\n", p.mustRun("dlq", "--topic", schemas.TopicOrder))
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.run.Brokers...))
 	require.NoError(t, err)
 	defer client.Close()
@@ -377,43 +377,43 @@ func (p *pipeline) deadLetters(t *testing.T) {
 	}).FirstErr())
 	var letter map[string]any
 	testkit.Eventually(t, func() (bool, string) {
-		found := p.lines("dlq", "--topic", schemas.TopicOrder)
+		found := p.runJSON("dlq", "--topic", schemas.TopicOrder)
 		if len(found) == 1 {
 			letter = found[0]
 		}
 		return letter != nil, "no dead letter yet"
 	})
 	id := letter["id"].(json.Number).String()
-	full := p.lines("dlq", id)[0]
+	full := p.runJSON("dlq", id)[0]
 	golden(t, "dlq-show.shape", shape(full))
 	require.Equal(t, map[string]any{"base64": "AP94"}, full["value"], "binary data is only base64-encoded")
 	require.Equal(t, map[string]any{"base64": "NDI=", "utf8": "42"}, full["key"])
-	golden(t, "dlq-groups", p.ok("dlq", "--groups", "--topic", schemas.TopicOrder))
-	golden(t, "dlq-groups.shape", shape(p.lines("dlq", "--groups", "--topic", schemas.TopicOrder)...))
-	require.Equal(t, "\x00\xffx", p.ok("dlq", id, "--raw"))
-	text := p.ok("dlq", id)
+	golden(t, "dlq-groups", p.mustRun("dlq", "--groups", "--topic", schemas.TopicOrder))
+	golden(t, "dlq-groups.shape", shape(p.runJSON("dlq", "--groups", "--topic", schemas.TopicOrder)...))
+	require.Equal(t, "\x00\xffx", p.mustRun("dlq", id, "--raw"))
+	text := p.mustRun("dlq", id)
 	require.Contains(t, text, "base64:AP94")
 	require.Contains(t, text, "header:   none = null")
 	require.Contains(t, text, "position: "+schemas.TopicOrder+" partition 0 offset ")
 
-	p.exits(exitUsage, "redrive", id)
-	require.Contains(t, p.ok("redrive", id, "--dry-run"), "header id is missing")
-	golden(t, "redrive.shape", shape(p.lines("redrive", id, "--dismiss", "--yes", "--reason", "a test record")...))
-	require.Contains(t, p.ok("dlq", id), "resolved: dismissed")
-	require.Contains(t, p.ok("redrive", id, "--dismiss", "--reason", "a test record"), "Nothing to do")
-	p.exits(exitNotFound, "redrive", "0", "--dismiss", "--yes", "--reason", "0 does not mean all")
+	p.requireExit(exitUsage, "redrive", id)
+	require.Contains(t, p.mustRun("redrive", id, "--dry-run"), "header id is missing")
+	golden(t, "redrive.shape", shape(p.runJSON("redrive", id, "--dismiss", "--yes", "--reason", "a test record")...))
+	require.Contains(t, p.mustRun("dlq", id), "resolved: dismissed")
+	require.Contains(t, p.mustRun("redrive", id, "--dismiss", "--reason", "a test record"), "Nothing to do")
+	p.requireExit(exitNotFound, "redrive", "0", "--dismiss", "--yes", "--reason", "0 does not mean all")
 }
 
-func (p *pipeline) simulator(t *testing.T) {
+func (p *pipeline) testSimulator(t *testing.T) {
 	for _, bad := range [][]string{
 		{"simulator", "rates", "billing.charge=2"},
 		{"simulator", "rates", "nobody.charge=0.5"},
 	} {
-		p.exits(exitUsage, bad...)
+		p.requireExit(exitUsage, bad...)
 	}
-	now := p.lines("simulator", "rates", "billing.charge=0.3", "--reject", "billing=0.1", "--latency", "billing=2ms")[0]
+	now := p.runJSON("simulator", "rates", "billing.charge=0.3", "--reject", "billing=0.1", "--latency", "billing=2ms")[0]
 	require.Equal(t, "0.3", now["rates"].(map[string]any)["billing.charge"])
-	shown := p.ok("simulator", "rates")
-	p.ok("simulator", "rates", "--quiet", "--latency", "billing=0s") // reset for later subtests
+	shown := p.mustRun("simulator", "rates")
+	p.mustRun("simulator", "rates", "--quiet", "--latency", "billing=0s") // reset for later subtests
 	golden(t, "simulator-rates", shown)
 }

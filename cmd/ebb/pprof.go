@@ -15,7 +15,7 @@ func listenPprof(ctx context.Context, addr string) (net.Listener, error) {
 	if _, _, err := net.SplitHostPort(addr); err != nil {
 		return nil, cmderr.Usage(fmt.Errorf("--pprof %s: use HOST:PORT, such as 127.0.0.1:6060: %w", addr, err))
 	}
-	if !loopback(addr) {
+	if !isLoopback(addr) {
 		return nil, cmderr.Usage(fmt.Errorf("--pprof %s: must be a loopback address, such as 127.0.0.1:6060", addr))
 	}
 	return lifecycle.Listen(ctx, addr, "--pprof")

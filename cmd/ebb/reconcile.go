@@ -14,8 +14,8 @@ import (
 )
 
 type reconcileCmd struct {
-	where
-	served
+	connFlags
+	serverFlags
 	slotFlag
 	Since  time.Duration `help:"Maximum age of the outbox rows to compare." default:"24h"`
 	Wait   time.Duration `help:"Maximum time to wait for the replication slot to confirm the latest rows." default:"1m"`
@@ -38,21 +38,21 @@ func (c *reconcileCmd) Run(e *env) error {
 	if c.Since <= 0 || c.Every < 0 {
 		return cmderr.Usage(errors.New("--since must be positive and --every must not be negative"))
 	}
-	if err := c.fill(true, false); err != nil {
+	if err := c.resolveAddrs(true, false); err != nil {
 		return err
 	}
-	at, err := e.checkKafka(c.where)
+	kafka, err := e.checkKafka(c.connFlags)
 	if err != nil {
 		return err
 	}
-	pool, err := e.dialer(c.where).Pool(e.ctx, 2)
+	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 2)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
 	compare := func(ctx context.Context) (*reconcile.Report, error) {
 		return reconcile.Run(ctx, reconcile.Config{
-			Pool: pool, Brokers: at.Brokers, KafkaOptions: at.Options, Slot: c.slot(c.where), Outboxes: append([]string{"orders.outbox", "ebb.outbox"}, c.Outbox...),
+			Pool: pool, Brokers: kafka.Brokers, KafkaOptions: kafka.Options, Slot: c.slot(c.connFlags), Outboxes: append([]string{"orders.outbox", "ebb.outbox"}, c.Outbox...),
 			Wait: c.Wait,
 		}, time.Now().Add(-c.Since))
 	}
@@ -61,9 +61,9 @@ func (c *reconcileCmd) Run(e *env) error {
 	}
 	report, err := compare(e.ctx)
 	if err != nil {
-		return e.dialer(c.where).KafkaError(err)
+		return e.dialer(c.connFlags).KafkaError(err)
 	}
-	if err := one(e, report, printCompared); err != nil {
+	if err := printOne(e, report, printReconcileReport); err != nil {
 		return err
 	}
 	if n := report.Lost(); n > 0 {
@@ -72,25 +72,25 @@ func (c *reconcileCmd) Run(e *env) error {
 	return nil
 }
 
-// shownRows is the maximum number of rows to print. It does not apply to --json.
-const shownRows = 50
+// maxPrintedRows is the maximum number of rows to print. It does not apply to --json.
+const maxPrintedRows = 50
 
-func printCompared(w io.Writer, c *reconcile.Report) {
-	fmt.Fprintf(w, "%d rows from %s to %s, %d records read\n", c.Rows, stamp(c.From), stamp(c.To), c.Records)
+func printReconcileReport(w io.Writer, c *reconcile.Report) {
+	fmt.Fprintf(w, "%d rows from %s to %s, %d records read\n", c.Rows, formatTime(c.From), formatTime(c.To), c.Records)
 	if len(c.Missing) == 0 {
 		fmt.Fprintln(w, "no missing rows")
 		return
 	}
 	rows := [][]string{}
-	for _, m := range c.Missing[:min(shownRows, len(c.Missing))] {
+	for _, m := range c.Missing[:min(maxPrintedRows, len(c.Missing))] {
 		note := "lost"
 		if m.Deleted {
 			note = "past Kafka retention"
 		}
-		rows = append(rows, []string{m.ID.String(), m.Table, m.AggregateType + " " + m.AggregateID, m.Type, stamp(m.CreatedAt), note})
+		rows = append(rows, []string{m.ID.String(), m.Table, m.AggregateType + " " + m.AggregateID, m.Type, formatTime(m.CreatedAt), note})
 	}
-	table(w, "missing rows", []string{"ID", "OUTBOX", "AGGREGATE", "TYPE", "WRITTEN", ""}, rows)
-	if more := len(c.Missing) - shownRows; more > 0 {
+	printTable(w, "missing rows", []string{"ID", "OUTBOX", "AGGREGATE", "TYPE", "WRITTEN", ""}, rows)
+	if more := len(c.Missing) - maxPrintedRows; more > 0 {
 		fmt.Fprintf(w, "and %d more; use --json to list all\n", more)
 	}
 	fmt.Fprintf(w, "%d missing, %d confirmed lost\n", len(c.Missing), c.Lost())
@@ -102,7 +102,7 @@ func (c *reconcileCmd) watch(e *env, compare func(context.Context) (*reconcile.R
 	ops := lifecycle.NewOps()
 	ops.Check("postgres", ping)
 	run := services.Reconciler(ops, c.Every, compare, e.log)
-	if err := c.serve(e, &g, ops); err != nil {
+	if err := c.serveOps(e, &g, ops); err != nil {
 		return err
 	}
 	g.Add("reconcile", run)

@@ -13,10 +13,10 @@ import (
 func TestReconcile_RunningPipeline(t *testing.T) {
 	t.Parallel()
 	p := startPipeline(t, "testdata/destinations")
-	p.ended("c", "10.00")
+	p.finishOrder("c", "10.00")
 	slot := "--slot=" + p.slot
-	require.Contains(t, p.ok("reconcile", slot), "no missing rows")
-	report := p.lines("reconcile", slot)[0]
+	require.Contains(t, p.mustRun("reconcile", slot), "no missing rows")
+	report := p.runJSON("reconcile", slot)[0]
 	require.NotEqual(t, "0", report["rows"])
 	require.Empty(t, report["missing"])
 
@@ -30,12 +30,12 @@ func TestReconcile_RunningPipeline(t *testing.T) {
 		_, err := pool.Exec(t.Context(), sql)
 		require.NoError(t, err, sql)
 	}
-	stdout, stderr := p.exits(exitFailed, "reconcile", slot)
+	stdout, stderr := p.requireExit(exitFailed, "reconcile", slot)
 	require.Contains(t, stdout, "lost")
 	require.Contains(t, stderr, "1 rows are missing")
 
-	p.exits(exitNotFound, "reconcile", "--slot", "none")
+	p.requireExit(exitNotFound, "reconcile", "--slot", "none")
 	for _, args := range [][]string{{"--every", "-1m"}, {"--since", "0s"}} {
-		p.exits(exitUsage, append([]string{"reconcile"}, args...)...)
+		p.requireExit(exitUsage, append([]string{"reconcile"}, args...)...)
 	}
 }

@@ -24,8 +24,8 @@ import (
 )
 
 type recoverCmd struct {
-	where
-	connectAddress
+	connFlags
+	connectFlags
 	slotFlag
 	DryRun      bool          `help:"Report what was lost without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
@@ -70,7 +70,7 @@ func (c *recoverCmd) Run(e *env) error {
 	if err != nil {
 		return cmderr.Usage(err)
 	}
-	stop, err := c.infrastructure(e)
+	stop, err := c.startInfra(e)
 	if err != nil {
 		return err
 	}
@@ -84,11 +84,11 @@ func (c *recoverCmd) Run(e *env) error {
 		return err
 	}
 	defer s.Close()
-	out, err := c.recover(e, s, cdc, c.stream(e, s, since))
+	out, err := c.recover(e, s, cdc, c.republishConfig(e, s, since))
 	if err != nil {
-		return e.dialer(c.where).KafkaError(err)
+		return e.dialer(c.connFlags).KafkaError(err)
 	}
-	if err := one(e, out, printRecovered); err != nil {
+	if err := printOne(e, out, printRecovered); err != nil {
 		return err
 	}
 	if c.DryRun && (out.Reason != "" || len(out.Stream.Reasons) > 0) {
@@ -97,19 +97,19 @@ func (c *recoverCmd) Run(e *env) error {
 	return out.Err()
 }
 
-// infrastructure resolves the server addresses. If they belong to an `ebb up` that has exited, it
+// startInfra resolves the server addresses. If they belong to an `ebb up` that has exited, it
 // runs the embedded servers until stop is called.
-func (c *recoverCmd) infrastructure(e *env) (stop func(), err error) {
-	if err := c.fill(true, true); err != nil {
+func (c *recoverCmd) startInfra(e *env) (stop func(), err error) {
+	if err := c.resolveAddrs(true, true); err != nil {
 		return nil, err
 	}
-	c.Slot = c.slot(c.where)
-	if !c.embedded.kafka || !c.found.Exited() {
+	c.Slot = c.slot(c.connFlags)
+	if !c.embedded.kafka || !c.runFile.Exited() {
 		return func() {}, nil
 	}
-	flags := infraFlags{Data: filepath.Dir(c.found.Path), Slot: c.Slot, Sync: true}
-	if c.found.Postgres == "" {
-		flags.Postgres = c.found.DSN
+	flags := infraFlags{Data: filepath.Dir(c.runFile.Path), Slot: c.Slot, Sync: true}
+	if c.runFile.Postgres == "" {
+		flags.Postgres = c.runFile.DSN
 	}
 	addrs, stop, err := infra.Reopen(e.ctx, flags.infraConfig(e))
 	if err != nil {
@@ -119,8 +119,8 @@ func (c *recoverCmd) infrastructure(e *env) (stop func(), err error) {
 	return stop, nil
 }
 
-// stream returns the configuration for republishing outbox events to Kafka.
-func (c *recoverCmd) stream(e *env, s *service.Session, since time.Time) republish.Config {
+// republishConfig returns the configuration for republishing outbox events to Kafka.
+func (c *recoverCmd) republishConfig(e *env, s *service.Session, since time.Time) republish.Config {
 	return republish.Config{
 		Pool: s.Pool, Topics: setup.Topics(c.partitions(), 0), Since: since,
 		Relay: relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: e.log},
@@ -142,21 +142,21 @@ func (c *recoverCmd) connector(e *env) (*recovery.Connector, error) {
 // session opens an operator session with its own application name, so that its connections are not
 // mistaken for a running service.
 func (c *recoverCmd) session(e *env) (*service.Session, error) {
-	w := c.where
+	w := c.connFlags
 	w.app = "ebb-recover"
 	return e.dialer(w).Session(e.ctx, 4)
 }
 
-func (c *recoverCmd) recover(e *env, s *service.Session, cdc *recovery.Connector, stream republish.Config) (recovery.Result, error) {
+func (c *recoverCmd) recover(e *env, s *service.Session, cdc *recovery.Connector, republishConfig republish.Config) (recovery.Result, error) {
 	orders, err := postgres.New(postgres.Config{Pool: s.Pool, Encoder: s.Codec, Logger: e.log})
 	if err != nil {
 		return recovery.Result{}, err
 	}
 	return recovery.Run(e.ctx, recovery.Config{
-		Pool: s.Pool, Store: s.Store, Orders: orders, Codec: s.Codec, Identity: c.connection(e.log).Identity(s.Kafka), Envelope: c.envelope(),
-		Stream: stream, Connector: cdc, DryRun: c.DryRun,
+		Pool: s.Pool, Store: s.Store, Orders: orders, Codec: s.Codec, Identity: c.serviceConfig(e.log).Identity(s.Kafka), Envelope: c.envelope(),
+		Stream: republishConfig, Connector: cdc, DryRun: c.DryRun,
 		InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
-		Who: e.by, Reason: c.Reason, Logger: e.log,
+		Who: e.operator, Reason: c.Reason, Logger: e.log,
 	})
 }
 
@@ -168,7 +168,7 @@ func printRecovered(w io.Writer, r recovery.Result) {
 	if len(r.Stream.Reasons) > 0 {
 		since := "all events"
 		if !r.Stream.Since.IsZero() {
-			since = "since " + stamp(r.Stream.Since)
+			since = "since " + formatTime(r.Stream.Since)
 		}
 		fmt.Fprintf(w, "outbox events republished: %d (%s)\n", r.Stream.Events, since)
 	}
@@ -177,7 +177,7 @@ func printRecovered(w io.Writer, r recovery.Result) {
 	case c == nil, !lost && c.State != connector.Stopped:
 	case !lost: // a prior recovery was killed just before exiting, or the relay is streaming
 		fmt.Fprintf(w, "connector %s is stopped: run `ebb relay --hand-back` to resume it from the slot, unless you use the relay\n", c.Name)
-	case c.Forgotten:
+	case c.OffsetsDeleted:
 		fmt.Fprintf(w, "connector %s is stopped and its offsets were deleted: run `ebb connector restart` to resume it, unless you use the relay\n", c.Name)
 	default:
 		fmt.Fprintf(w, "connector %s is %s: it will be stopped and its offsets deleted\n", c.Name, c.State)
@@ -195,7 +195,7 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 	}
 	fmt.Fprintf(w, "reason      %s\n", r.Reason)
 	if !r.From.IsZero() {
-		fmt.Fprintf(w, "period      %s to %s\n", stamp(r.From), stamp(r.To))
+		fmt.Fprintf(w, "period      %s to %s\n", formatTime(r.From), formatTime(r.To))
 	}
 	found := cmp.Or(strings.Join(events, ", "), "0")
 	if len(r.Losses) == 0 {
@@ -204,9 +204,9 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 		fmt.Fprintf(w, "orders lost unknown (found in Kafka: %d)\nevents lost unknown (found in Kafka: %s)\n", r.Orders, found)
 	}
 	for _, loss := range r.Losses {
-		fmt.Fprintf(w, "LOSS        %s  %s\n", stamp(loss.From), loss.What)
+		fmt.Fprintf(w, "LOSS        %s  %s\n", formatTime(loss.From), loss.Description)
 	}
-	d := r.Done
+	d := r.Changes
 	if d == nil {
 		return
 	}
@@ -215,8 +215,8 @@ func printRecovery(w io.Writer, r *recovery.Report) {
 		fmt.Fprintf(w, "restored    %s\n", decision)
 	}
 	printManualSteps(w, d.Manual)
-	if len(d.IDsTaken) > 0 {
-		fmt.Fprintf(w, "skipped     %d orders whose IDs are already in use: %v\n", len(d.IDsTaken), d.IDsTaken)
+	if len(d.ConflictingIDs) > 0 {
+		fmt.Fprintf(w, "skipped     %d orders whose IDs are already in use: %v\n", len(d.ConflictingIDs), d.ConflictingIDs)
 	}
 	if r.Err() == nil {
 		fmt.Fprintln(w, "services can be started; run `ebb saga list --attention` to list sagas that require operator action")

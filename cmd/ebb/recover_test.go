@@ -24,20 +24,20 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// restored is a fixture with a restored database, Kafka, a registry and a running connector.
-type restored struct {
+// recoveryFixture is a fixture with a restored database, Kafka, a registry and a running connector.
+type recoveryFixture struct {
 	t       *testing.T
 	connect *connecttest.Server
 	args    []string
 }
 
-func startRestored(t *testing.T) *restored {
+func newRecoveryFixture(t *testing.T) *recoveryFixture {
 	t.Helper()
 	dsn, slot, brokers := testkit.DB(t), testkit.Name(t, "slot"), testkit.Kafka(t, nil)
 	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: t.TempDir() + "/registry.jsonl"})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = registry.Close() })
-	r := &restored{t, connecttest.Start(t), []string{"--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()}}
+	r := &recoveryFixture{t, connecttest.Start(t), []string{"--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()}}
 	for _, args := range [][]string{
 		{"migrate", "--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()},
 		{"connector", "apply", "--connect", r.connect.URL},
@@ -55,23 +55,23 @@ func startRestored(t *testing.T) *restored {
 }
 
 // recover runs `ebb recover` with --connect.
-func (r *restored) recover(args ...string) (status int, stdout, stderr string) {
+func (r *recoveryFixture) recover(args ...string) (status int, stdout, stderr string) {
 	r.t.Helper()
 	return ebb(r.t, append(append([]string{"recover", "--connect", r.connect.URL}, r.args...), args...)...)
 }
 
-// killed runs `ebb recover` in a child process that kills itself at the given failpoint.
-func (r *restored) killed(place string) {
+// crashAt runs `ebb recover` in a child process that kills itself at the given failpoint.
+func (r *recoveryFixture) crashAt(point string) {
 	r.t.Helper()
 	binary := harness.Build(r.t) // build before the command's timeout starts
-	cmd := exec.CommandContext(testkit.Within(r.t), binary, append([]string{"recover", "--connect", r.connect.URL, "--reason", "restored"}, r.args...)...)
-	cmd.Env = append(os.Environ(), "EBB_FAILPOINTS="+place+"=kill")
+	cmd := exec.CommandContext(testkit.Context(r.t), binary, append([]string{"recover", "--connect", r.connect.URL, "--reason", "restored"}, r.args...)...)
+	cmd.Env = append(os.Environ(), "EBB_FAILPOINTS="+point+"=kill")
 	out, err := cmd.CombinedOutput()
 	var exit *exec.ExitError
-	require.True(r.t, errors.As(err, &exit) && exit.ExitCode() == -1, "%s: %s", place, out)
+	require.True(r.t, errors.As(err, &exit) && exit.ExitCode() == -1, "%s: %s", point, out)
 }
 
-func (r *restored) state() connector.State {
+func (r *recoveryFixture) state() connector.State {
 	r.connect.Lock()
 	defer r.connect.Unlock()
 	return r.connect.Statuses[connector.DefaultName].Connector.State
@@ -82,18 +82,18 @@ func (r *restored) state() connector.State {
 // until an operator resumes it.
 func TestRecover_StopsConnector(t *testing.T) {
 	t.Parallel()
-	r := startRestored(t)
+	r := newRecoveryFixture(t)
 	forgotten := func() int { return r.connect.Called("DELETE /connectors/ebb-outbox/offsets") }
 	status, stdout, stderr := r.recover("--dry-run")
 	require.Equal(t, exitFailed, status, stderr)
 	require.Contains(t, stdout, "connector ebb-outbox is RUNNING: it will be stopped and its offsets deleted", stderr)
-	r.killed("recover.begun")
+	r.crashAt("recover.begun")
 	require.Equal(t, connector.Running, r.state())
-	r.killed("republish.sent")
+	r.crashAt("republish.sent")
 	require.Equal(t, connector.Stopped, r.state())
 	require.Zero(t, forgotten())
-	for n, place := range []string{"recover.stream", "recover.groups"} {
-		r.killed(place)
+	for n, point := range []string{"recover.stream", "recover.groups"} {
+		r.crashAt(point)
 		require.Equal(t, n+1, forgotten())
 	}
 
@@ -109,7 +109,7 @@ func TestRecover_StopsConnector(t *testing.T) {
 	require.Equal(t, exitOK, status, stderr)
 	status, stdout, stderr = r.recover("--reason", "again", "--json")
 	require.Equal(t, exitOK, status, stderr)
-	require.Equal(t, map[string]any{"name": "ebb-outbox", "state": "RUNNING", "offsetsDeleted": false}, documents(t, stdout)[0]["connector"])
+	require.Equal(t, map[string]any{"name": "ebb-outbox", "state": "RUNNING", "offsetsDeleted": false}, parseJSONLines(t, stdout)[0]["connector"])
 	require.Equal(t, connector.Running, r.state(), "the connector is untouched if the database is healthy")
 }
 
@@ -135,7 +135,7 @@ func TestRecover_RequiresConnector(t *testing.T) {
 // Connect, so --connect= must override it.
 func TestRecover_WithoutConnector(t *testing.T) {
 	t.Setenv("EBB_CONNECT_URL", "http://127.0.0.1:1")
-	r := startRestored(t)
+	r := newRecoveryFixture(t)
 	status, stdout, stderr := ebb(t, append([]string{"recover", "--connect=", "--reason", "restored"}, r.args...)...)
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "services can be started")
@@ -146,7 +146,7 @@ func TestRecover_WithoutConnector(t *testing.T) {
 // restored.
 func TestRecover_RestoresUnconsumedOrder(t *testing.T) {
 	t.Parallel()
-	r := startRestored(t)
+	r := newRecoveryFixture(t)
 	run := func(want int, args ...string) string {
 		status, stdout, stderr := r.recover(args...)
 		require.Equal(t, want, status, stdout+stderr)

@@ -13,7 +13,7 @@ import (
 )
 
 type redriveCmd struct {
-	where
+	connFlags
 	ID      *int64 `arg:"" optional:"" help:"Dead letter ID."`
 	Topic   string `help:"Filter by topic." placeholder:"TOPIC" nonempty:""`
 	Cause   string `help:"Select records whose reason contains this text." placeholder:"TEXT" nonempty:""`
@@ -40,14 +40,14 @@ func (c *redriveCmd) Run(e *env) error {
 	if err != nil {
 		return cmderr.Usage(fmt.Errorf("--since: %w", err))
 	}
-	letters := bulk.Letters{ID: c.ID, Topic: c.Topic, Cause: c.Cause, Since: since}
-	if err := c.check(letters != bulk.Letters{}); err != nil {
+	letters := bulk.DeadLetterFilter{ID: c.ID, Topic: c.Topic, Cause: c.Cause, Since: since}
+	if err := c.check(letters != bulk.DeadLetterFilter{}); err != nil {
 		return err
 	}
 	if err := c.envelope().Validate(); err != nil {
 		return cmderr.Usage(err)
 	}
-	s, err := e.operate(c.where)
+	s, err := e.openOperatorSession(c.connFlags)
 	if err != nil {
 		return err
 	}
@@ -63,22 +63,22 @@ func (c *redriveCmd) Run(e *env) error {
 	}
 	plan, err := c.approve(e, s.Pool, action, r.Target(action), func() (preview, error) {
 		plan, err := r.Preview(e.ctx, action, letters)
-		return preview{plan.Header, plan, func(w io.Writer) { printRedriven(w, plan.Results) }}, err
+		return preview{plan.Header, plan, func(w io.Writer) { printRedriveResults(w, plan.Results) }}, err
 	})
 	if err != nil || plan == "" {
 		return err
 	}
-	done, err := r.Execute(e.ctx, action, plan, e.action(c.Reason))
+	results, err := r.Execute(e.ctx, action, plan, e.auditInfo(c.Reason))
 	if err != nil {
 		return fmt.Errorf("%w; see `ebb dlq`", err)
 	}
-	return list(e, done, printRedriven)
+	return printList(e, results, printRedriveResults)
 }
 
-func printRedriven(w io.Writer, results []bulk.Redriven) {
+func printRedriveResults(w io.Writer, results []bulk.RedriveResult) {
 	rows := make([][]string, len(results))
 	for i, d := range results {
-		rows[i] = []string{dash(d.Topic), strconv.Itoa(d.Records), d.Action, dash(d.Result)}
+		rows[i] = []string{orDash(d.Topic), strconv.Itoa(d.Records), d.Action, orDash(d.Result)}
 	}
-	table(w, "dead letters", []string{"TOPIC", "RECORDS", "ACTION", "RESULT"}, rows)
+	printTable(w, "dead letters", []string{"TOPIC", "RECORDS", "ACTION", "RESULT"}, rows)
 }

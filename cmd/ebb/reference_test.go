@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const reference = "../../docs/reference/cli.md"
+const referencePath = "../../docs/reference/cli.md"
 
 func model(t *testing.T) *kong.Application {
 	t.Helper()
@@ -25,7 +25,7 @@ func model(t *testing.T) *kong.Application {
 func TestReference_MatchesBinary(t *testing.T) {
 	t.Parallel()
 	const begin, end = "<!-- commands -->\n", "<!-- end of commands -->\n"
-	text, err := os.ReadFile(reference)
+	text, err := os.ReadFile(referencePath)
 	require.NoError(t, err)
 	head, rest, ok := strings.Cut(string(text), begin)
 	require.True(t, ok)
@@ -33,7 +33,7 @@ func TestReference_MatchesBinary(t *testing.T) {
 	require.True(t, ok)
 	want := commandsText(model(t))
 	if *update {
-		require.NoError(t, os.WriteFile(reference, []byte(head+begin+want+end+tail), 0o644))
+		require.NoError(t, os.WriteFile(referencePath, []byte(head+begin+want+end+tail), 0o644))
 		return
 	}
 	require.Equal(t, want, got, "run go test ./cmd/ebb -run Reference -update to regenerate it")
@@ -41,7 +41,7 @@ func TestReference_MatchesBinary(t *testing.T) {
 
 func TestReference_ListsExitCodes(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile(reference)
+	text, err := os.ReadFile(referencePath)
 	require.NoError(t, err)
 	for _, code := range []int{exitOK, exitFailed, exitUsage, exitUnreachable, exitNotFound, exitRejected} {
 		require.Contains(t, string(text), fmt.Sprintf("\n| %d | ", code))
@@ -71,17 +71,17 @@ func TestCommands_HaveHelp(t *testing.T) {
 func commandsText(app *kong.Application) string {
 	var b strings.Builder
 	b.WriteString("\nFlags of every command:\n\n")
-	flags(&b, app.Flags)
+	writeFlags(&b, app.Flags)
 	for _, n := range app.Leaves(true) {
 		fmt.Fprintf(&b, "### `%s`\n\n%s\n\n", n.FullPath(), n.Help)
 		if len(n.Positional) > 0 {
 			b.WriteString("| argument | meaning |\n|---|---|\n")
 			for _, a := range n.Positional {
-				fmt.Fprintf(&b, "| `%s` | %s |\n", a.Summary(), cell(a.Help))
+				fmt.Fprintf(&b, "| `%s` | %s |\n", a.Summary(), escapeCell(a.Help))
 			}
 			b.WriteString("\n")
 		}
-		flags(&b, n.Flags)
+		writeFlags(&b, n.Flags)
 		if n.Detail != "" {
 			detail, examples, _ := strings.Cut(n.Detail, "Example")
 			if detail = strings.TrimSpace(detail); detail != "" {
@@ -99,7 +99,7 @@ func commandsText(app *kong.Application) string {
 	return b.String()
 }
 
-func flags(b *strings.Builder, list []*kong.Flag) {
+func writeFlags(b *strings.Builder, list []*kong.Flag) {
 	rows := 0
 	for _, f := range list {
 		if f.Hidden {
@@ -123,21 +123,21 @@ func flags(b *strings.Builder, list []*kong.Flag) {
 		}
 		name := "--" + f.Name
 		if !f.IsBool() {
-			name += "=" + placeHolder(f)
+			name += "=" + placeholder(f)
 		}
-		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", name, given, variable, cell(f.Help))
+		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", name, given, variable, escapeCell(f.Help))
 	}
 	if rows > 0 {
 		b.WriteString("\n")
 	}
 }
 
-func placeHolder(f *kong.Flag) string {
+func placeholder(f *kong.Flag) string {
 	if f.PlaceHolder != "" {
 		return f.PlaceHolder
 	}
 	return strings.ToUpper(f.Name)
 }
 
-// cell escapes text for a Markdown table.
-func cell(s string) string { return strings.ReplaceAll(s, "|", `\|`) }
+// escapeCell escapes text for a Markdown table.
+func escapeCell(s string) string { return strings.ReplaceAll(s, "|", `\|`) }

@@ -12,49 +12,49 @@ import (
 )
 
 type relayCmd struct {
-	where
-	served
-	connectAddress
-	takeover
+	connFlags
+	serverFlags
+	connectFlags
+	takeoverFlags
 	slotFlag
 }
 
 func (c *relayCmd) Run(e *env) error {
-	if err := c.fill(true, false); err != nil {
+	if err := c.resolveAddrs(true, false); err != nil {
 		return err
 	}
-	c.Slot = c.slot(c.where)
+	c.Slot = c.slot(c.connFlags)
 	if c.HandBack {
 		return c.handBack(e)
 	}
-	at, err := e.checkKafka(c.where)
+	kafka, err := e.checkKafka(c.connFlags)
 	if err != nil {
 		return err
 	}
 	if c.Takeover {
-		if err := c.takeOver(e, at); err != nil {
+		if err := c.takeOver(e, kafka); err != nil {
 			return err
 		}
 	}
 	var g lifecycle.Group
 	ops := lifecycle.NewOps()
-	guard, err := services.ReadOnlyGuard(c.connection(e.log), at)
+	guard, err := services.ReadOnlyGuard(c.serviceConfig(e.log), kafka)
 	if err != nil {
 		return err
 	}
 	defer guard.Close()
 	service.AddIdentityCheck(&g, ops, guard)
-	if err := services.AddRelay(&g, ops, c.DSN, c.Slot, at, guard, e.log); err != nil {
+	if err := services.AddRelay(&g, ops, c.DSN, c.Slot, kafka, guard, e.log); err != nil {
 		return err
 	}
-	if err := c.serve(e, &g, ops); err != nil {
+	if err := c.serveOps(e, &g, ops); err != nil {
 		return err
 	}
 	return e.runService("relay", c.DSN, &g, ops)
 }
 
-// takeover holds the flags for switching between the connector and the relay.
-type takeover struct {
+// takeoverFlags holds the flags for switching between the connector and the relay.
+type takeoverFlags struct {
 	Takeover bool `help:"Stop the Debezium connector and stream from its slot, preserving event IDs. Use --hand-back to switch back." xor:"takeover"`
 	HandBack bool `help:"Resume the connector from the slot's position and exit. Stop the relay first." xor:"takeover"`
 }
@@ -72,12 +72,12 @@ Examples:
 }
 
 // takeOver stops the connector and prepares the relay to start at the slot's position.
-func (c *relayCmd) takeOver(e *env, at service.Kafka) error {
+func (c *relayCmd) takeOver(e *env, kafka service.Kafka) error {
 	client, err := c.client()
 	if err != nil {
 		return err
 	}
-	return failover.ToRelay(e.ctx, client, c.Name, relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: at.Brokers, KafkaOptions: at.Options}, e.log)
+	return failover.ToRelay(e.ctx, client, c.Name, relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: kafka.Brokers, KafkaOptions: kafka.Options}, e.log)
 }
 
 // handBack resumes the connector at the slot's position, where the relay stopped.
@@ -89,5 +89,5 @@ func (c *relayCmd) handBack(e *env) error {
 	if err := failover.ToConnector(e.ctx, client, c.Name, c.DSN, c.Slot); err != nil {
 		return err
 	}
-	return one(e, connectorChange{c.Name, "hand back"}, func(w io.Writer, m connectorChange) { fmt.Fprintf(w, "connector %s resumed\n", m.Name) })
+	return printOne(e, connectorChange{c.Name, "hand back"}, func(w io.Writer, m connectorChange) { fmt.Fprintf(w, "connector %s resumed\n", m.Name) })
 }

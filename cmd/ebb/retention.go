@@ -15,18 +15,18 @@ import (
 	"github.com/ebbline/ebb/ops/retention"
 )
 
-// keeping holds the retention period flag.
-type keeping struct {
+// retentionFlags holds the retention period flag.
+type retentionFlags struct {
 	Keep time.Duration `help:"Retention period for finished orders and their events, requests, responses and outbox rows. Expired orders cannot be compensated or replayed." default:"2160h"`
 }
 
-func (k keeping) config(pool *pgxpool.Pool, slot string, log *slog.Logger, outboxes ...string) retention.Config {
+func (k retentionFlags) retentionConfig(pool *pgxpool.Pool, slot string, log *slog.Logger, outboxes ...string) retention.Config {
 	return retention.Config{Pool: pool, Slot: slot, Outboxes: append(cdc.DefaultTables(), outboxes...), Keep: k.Keep, Logger: log}
 }
 
 type retentionCmd struct {
-	where
-	keeping
+	connFlags
+	retentionFlags
 	outboxFlags
 }
 
@@ -48,30 +48,30 @@ Examples:
 }
 
 func (c *retentionCmd) Run(e *env) error {
-	if err := c.fill(false, false); err != nil {
+	if err := c.resolveAddrs(false, false); err != nil {
 		return err
 	}
-	pool, err := e.dialer(c.where).Pool(e.ctx, 2)
+	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 2)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
-	old, err := retention.New(c.config(pool, c.slot(c.where), e.log, c.Outbox...))
+	cleaner, err := retention.New(c.retentionConfig(pool, c.slot(c.connFlags), e.log, c.Outbox...))
 	if err != nil {
 		return cmderr.Usage(err)
 	}
-	done, err := old.Run(e.ctx)
-	return errors.Join(list(e, done, printOutcomes), err)
+	outcomes, err := cleaner.Run(e.ctx)
+	return errors.Join(printList(e, outcomes, printOutcomes), err)
 }
 
-func printOutcomes(w io.Writer, done []retention.Outcome) {
-	rows := make([][]string, len(done))
-	for i, o := range done {
-		rows[i] = []string{o.Table, string(o.Action), strconv.FormatInt(o.Rows, 10), dash(o.Why)}
+func printOutcomes(w io.Writer, outcomes []retention.Outcome) {
+	rows := make([][]string, len(outcomes))
+	for i, o := range outcomes {
+		rows[i] = []string{o.Table, string(o.Action), strconv.FormatInt(o.Rows, 10), orDash(o.Reason)}
 	}
 	if len(rows) == 0 {
 		fmt.Fprintln(w, "no expired data")
 		return
 	}
-	table(w, "tables", []string{"TABLE", "ACTION", "ROWS", "REASON"}, rows)
+	printTable(w, "tables", []string{"TABLE", "ACTION", "ROWS", "REASON"}, rows)
 }

@@ -24,7 +24,7 @@ type sagaCmd struct {
 }
 
 type sagaListCmd struct {
-	where
+	connFlags
 	State     string `help:"Filter by state: RUNNING, FAILING, COMPENSATING or COMPENSATED." enum:",RUNNING,FAILING,COMPENSATING,COMPENSATED" default:""`
 	Attention bool   `help:"List only sagas that require operator action."`
 	After     string `help:"ID of the last saga on the previous page." placeholder:"ID"`
@@ -46,50 +46,50 @@ func (c *sagaListCmd) Run(e *env) error {
 			return cmderr.Usage(fmt.Errorf("--after: %w; use the last ID from the previous page", err))
 		}
 	}
-	which := sagastore.List(c.State)
+	filter := sagastore.List(c.State)
 	switch {
 	case c.Attention && c.State != "":
 		return cmderr.Usage(errors.New("--state cannot be combined with --attention"))
 	case c.Attention:
-		which = sagastore.ListAttention
+		filter = sagastore.ListAttention
 	}
-	r, err := e.read(c.where)
+	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	sagas, err := r.Store.List(e.ctx, which, after, c.Limit)
+	sagas, err := r.Store.List(e.ctx, filter, after, c.Limit)
 	if err != nil {
 		return err
 	}
 	if err := inspect.Explain(e.ctx, r.Pool, r.Store, sagas); err != nil {
 		return err
 	}
-	return list(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {
+	return printList(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {
 		rows := make([][]string, len(sagas))
 		for i, s := range sagas {
-			rows[i] = []string{s.ID, s.EventType, s.AggregateID, strconv.FormatInt(s.Version, 10), s.State, progress(s.Steps), stamp(s.CreatedAt), dash(s.Waits)}
+			rows[i] = []string{s.ID, s.EventType, s.AggregateID, strconv.FormatInt(s.Version, 10), s.State, stepProgress(s.Steps), formatTime(s.CreatedAt), orDash(s.Waits)}
 		}
-		table(w, "sagas", []string{"ID", "EVENT", "ORDER", "VERSION", "STATE", "STEPS", "CREATED", "BLOCKER"}, rows)
+		printTable(w, "sagas", []string{"ID", "EVENT", "ORDER", "VERSION", "STATE", "STEPS", "CREATED", "BLOCKER"}, rows)
 		if len(sagas) == c.Limit {
 			fmt.Fprintf(w, "more: --after %s\n", sagas[len(sagas)-1].ID)
 		}
 	})
 }
 
-// progress formats the number of finished steps out of the total.
-func progress(steps []sagastore.StepView) string {
-	settled := 0
+// stepProgress formats the number of finished steps out of the total.
+func stepProgress(steps []sagastore.StepView) string {
+	finished := 0
 	for _, t := range steps {
-		if state, err := saga.ParseStepState(t.State); err == nil && state.Settled() {
-			settled++
+		if state, err := saga.ParseStepState(t.State); err == nil && state.Terminal() {
+			finished++
 		}
 	}
-	return fmt.Sprintf("%d/%d", settled, len(steps))
+	return fmt.Sprintf("%d/%d", finished, len(steps))
 }
 
 type sagaShowCmd struct {
-	where
+	connFlags
 	ID    string `arg:"" help:"Order ID or saga ID."`
 	Calls bool   `help:"Include requests and successful responses, with sensitive values masked. Always included with --json."`
 }
@@ -104,7 +104,7 @@ func (sagaShowCmd) Help() string {
 }
 
 func (c *sagaShowCmd) Run(e *env) error {
-	r, err := e.read(c.where)
+	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (c *sagaShowCmd) Run(e *env) error {
 	if err := annotateSagas(e.ctx, r, sagas, !c.Calls && !e.json); err != nil {
 		return err
 	}
-	return list(e, sagas, printSagas)
+	return printList(e, sagas, printSagas)
 }
 
 // annotateSagas adds wait reasons and step attempts to sagas.

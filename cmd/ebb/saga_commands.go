@@ -14,59 +14,59 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// sagaMove holds the arguments of commands that act on a whole saga.
-type sagaMove struct {
-	where
+// sagaArgs holds the arguments of commands that act on a whole saga.
+type sagaArgs struct {
+	connFlags
 	ID     string `arg:"" help:"Saga ID, or an order ID that matches exactly one saga."`
 	Reason string `help:"Reason to record with the action." required:"" placeholder:"TEXT"`
 }
 
-// act applies r to the saga identified by c.ID. If c.ID is an order ID, exactly one of the order's
+// apply applies r to the saga identified by c.ID. If c.ID is an order ID, exactly one of the order's
 // sagas must match.
-func (c *sagaMove) act(e *env, has func(sagastore.SagaView) bool, r resolve.Request) (saga.ID, error) {
+func (c *sagaArgs) apply(e *env, match func(sagastore.SagaView) bool, r resolve.Request) (saga.ID, error) {
 	if err := r.Validate(); err != nil {
 		return saga.ID{}, err
 	}
-	s, err := e.operate(c.where)
+	s, err := e.openOperatorSession(c.connFlags)
 	if err != nil {
 		return saga.ID{}, err
 	}
 	defer s.Close()
-	id, err := sagaMeant(e.ctx, s.Store, c.ID, has)
+	id, err := findSaga(e.ctx, s.Store, c.ID, match)
 	if err != nil {
 		return id, err
 	}
-	if err := resolve.Apply(e.ctx, s.Store, id, r, e.action(c.Reason)); err != nil {
+	if err := resolve.Apply(e.ctx, s.Store, id, r, e.auditInfo(c.Reason)); err != nil {
 		return id, fmt.Errorf("%w; see `ebb saga show %s`", err, id)
 	}
 	return id, nil
 }
 
-// make applies the action and prints the result. says describes the effect on the saga.
-func (c *sagaMove) make(e *env, action inspect.Action, says string) error {
-	id, err := c.act(e, func(sagastore.SagaView) bool { return true }, resolve.Request{Action: action})
+// applyAndPrint applies the action and prints the result. says describes the effect on the saga.
+func (c *sagaArgs) applyAndPrint(e *env, action inspect.Action, message string) error {
+	id, err := c.apply(e, func(sagastore.SagaView) bool { return true }, resolve.Request{Action: action})
 	if err != nil {
 		return err
 	}
-	return one(e, move{Saga: id.String(), Action: string(action)}, func(w io.Writer, m move) {
-		fmt.Fprintf(w, "saga %s %s\n", m.Saga, says)
+	return printOne(e, actionResult{Saga: id.String(), Action: string(action)}, func(w io.Writer, m actionResult) {
+		fmt.Fprintf(w, "saga %s %s\n", m.Saga, message)
 	})
 }
 
-// stepMove holds the arguments of commands that act on a single step.
-type stepMove struct {
-	sagaMove
+// stepArgs holds the arguments of commands that act on a single step.
+type stepArgs struct {
+	sagaArgs
 	Destination string `arg:"" help:"Destination of the step."`
 	Direction   string `arg:"" help:"Step direction: do or undo." enum:"do,undo" default:"do" optional:""`
 }
 
 // in reports whether s contains the selected step.
-func (c *stepMove) in(s sagastore.SagaView) bool {
+func (c *stepArgs) in(s sagastore.SagaView) bool {
 	return slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Destination == c.Destination && t.Direction == c.Direction })
 }
 
-// move is the output of an operator action.
-type move struct {
+// actionResult is the output of an operator action.
+type actionResult struct {
 	Saga        string `json:"saga"`
 	Destination string `json:"destination,omitempty"`
 	Direction   string `json:"direction,omitempty"`
@@ -81,8 +81,8 @@ type responseFlags struct {
 	WithoutResponse bool `help:"Resolve without a response. If the saga is compensated, the step must be undone manually."`
 }
 
-// maxResponse is the maximum size of a destination response in bytes.
-const maxResponse = 1 << 20
+// maxResponseBytes is the maximum size of a destination response in bytes.
+const maxResponseBytes = 1 << 20
 
 func (f responseFlags) read() ([]byte, error) {
 	in := io.Reader(os.Stdin)
@@ -94,18 +94,18 @@ func (f responseFlags) read() ([]byte, error) {
 		defer file.Close()
 		in = file
 	}
-	body, err := io.ReadAll(io.LimitReader(in, maxResponse+1))
+	body, err := io.ReadAll(io.LimitReader(in, maxResponseBytes+1))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("--response: %w", err)
-	case len(body) > maxResponse:
-		return nil, fmt.Errorf("--response: exceeds the limit of %d bytes", maxResponse)
+	case len(body) > maxResponseBytes:
+		return nil, fmt.Errorf("--response: exceeds the limit of %d bytes", maxResponseBytes)
 	}
 	return body, nil
 }
 
 type sagaResolveCmd struct {
-	stepMove
+	stepArgs
 	Happened    bool   `help:"Confirm that the call took effect. The step is marked as done, and is undone if the saga is compensated." xor:"verdict" required:""`
 	NotHappened bool   `help:"Confirm that the call did not take effect and no longer can. The step is retried, or abandoned if the saga is compensated." xor:"verdict" required:""`
 	Manual      string `help:"Mark the step as completed manually outside Ebb, with a reference such as a ticket or transaction ID." xor:"verdict" required:"" placeholder:"TEXT"`
@@ -125,17 +125,17 @@ Examples:
 }
 
 func (c *sagaResolveCmd) Run(e *env) error {
-	r := resolve.Request{Destination: c.Destination, Direction: c.Direction, Where: c.Manual, Status: c.Status, WithoutResponse: c.WithoutResponse}
-	var action, says string
+	r := resolve.Request{Destination: c.Destination, Direction: c.Direction, Reference: c.Manual, Status: c.Status, WithoutResponse: c.WithoutResponse}
+	var action, message string
 	switch {
 	case c.Happened:
-		r.Action, action, says = inspect.Happened, "resolve as happened", "resolved as happened"
+		r.Action, action, message = inspect.Happened, "resolve as happened", "resolved as happened"
 	case c.NotHappened:
-		r.Action, action, says = inspect.NotHappened, "resolve as not happened", "resolved as not happened"
+		r.Action, action, message = inspect.NotHappened, "resolve as not happened", "resolved as not happened"
 	case c.Skip:
-		r.Action, action, says = inspect.Skip, "skip", "is skipped"
+		r.Action, action, message = inspect.Skip, "skip", "is skipped"
 	default:
-		r.Action, action, says = inspect.Manual, "resolve manually", "resolved manually"
+		r.Action, action, message = inspect.Manual, "resolve manually", "resolved manually"
 	}
 	if c.Response != "" {
 		body, err := c.read()
@@ -144,20 +144,20 @@ func (c *sagaResolveCmd) Run(e *env) error {
 		}
 		r.Response = string(body)
 	}
-	id, err := c.act(e, c.in, r)
+	id, err := c.apply(e, c.in, r)
 	if errors.Is(err, resolve.ErrUnconfirmed) {
 		return cmderr.Usage(fmt.Errorf("%w; pass it with --response FILE, or accept a manual undo with --without-response", resolve.ErrUnconfirmed))
 	}
 	if err != nil {
 		return err
 	}
-	return one(e, move{id.String(), c.Destination, c.Direction, action}, func(w io.Writer, m move) {
-		fmt.Fprintf(w, "saga %s: %s %s %s\n", m.Saga, m.Destination, m.Direction, says)
+	return printOne(e, actionResult{id.String(), c.Destination, c.Direction, action}, func(w io.Writer, m actionResult) {
+		fmt.Fprintf(w, "saga %s: %s %s %s\n", m.Saga, m.Destination, m.Direction, message)
 	})
 }
 
 type sagaCompensateCmd struct {
-	sagaMove
+	sagaArgs
 }
 
 func (sagaCompensateCmd) Help() string {
@@ -167,11 +167,11 @@ func (sagaCompensateCmd) Help() string {
 }
 
 func (c *sagaCompensateCmd) Run(e *env) error {
-	return c.make(e, inspect.Compensate, "is being compensated")
+	return c.applyAndPrint(e, inspect.Compensate, "is being compensated")
 }
 
 type sagaKeepCmd struct {
-	sagaMove
+	sagaArgs
 }
 
 func (sagaKeepCmd) Help() string {
@@ -184,5 +184,5 @@ Example:
 }
 
 func (c *sagaKeepCmd) Run(e *env) error {
-	return c.make(e, inspect.Keep, "is kept and will not be compensated")
+	return c.applyAndPrint(e, inspect.Keep, "is kept and will not be compensated")
 }

@@ -19,8 +19,8 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
-		fmt.Fprintf(w, "saga %s  %s of order %s, version %d  %s\n", s.ID, s.EventType, plain(s.AggregateID), s.Version, s.State)
-		fmt.Fprintf(w, "  started %s, updated %s\n", stamp(s.CreatedAt), stamp(s.UpdatedAt))
+		fmt.Fprintf(w, "saga %s  %s of order %s, version %d  %s\n", s.ID, s.EventType, escape(s.AggregateID), s.Version, s.State)
+		fmt.Fprintf(w, "  started %s, updated %s\n", formatTime(s.CreatedAt), formatTime(s.UpdatedAt))
 		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.State == saga.Parked.String() }) { // a parked step prints this itself
 			printLine(w, "  ", "attention", s.Attention)
 		}
@@ -47,7 +47,7 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 // printLine prints a labeled line unless text is empty.
 func printLine(w io.Writer, indent, label, text string) {
 	if text != "" {
-		fmt.Fprintf(w, "%s%s: %s\n", indent, label, plain(text))
+		fmt.Fprintf(w, "%s%s: %s\n", indent, label, escape(text))
 	}
 }
 
@@ -58,7 +58,7 @@ func printRequest(w io.Writer, r *sagastore.RequestView) {
 	}
 	printLine(w, "      ", "request", strings.TrimSpace(r.Method+" "+r.URL+" "+r.Body))
 	for _, name := range slices.Sorted(maps.Keys(r.Headers)) {
-		fmt.Fprintf(w, "        %s: %s\n", plain(name), plain(r.Headers[name]))
+		fmt.Fprintf(w, "        %s: %s\n", escape(name), escape(r.Headers[name]))
 	}
 }
 
@@ -67,19 +67,19 @@ func printRequest(w io.Writer, r *sagastore.RequestView) {
 func printStepLine(w io.Writer, all []sagastore.StepView, t sagastore.StepView) {
 	line := fmt.Sprintf("  %-14s %-4s %-10s", t.Destination, t.Direction, t.State)
 	if t.Seq > 0 {
-		line += "  completed " + ordinal(completedBy(all, t))
+		line += "  completed " + ordinal(completionRank(all, t))
 	}
 	if t.Resolution != "" && !strings.EqualFold(t.Resolution, t.State) {
-		line += "  resolution " + plain(t.Resolution)
+		line += "  resolution " + escape(t.Resolution)
 	}
 	if t.Reason != "" && !strings.Contains(t.Waits, t.Reason) {
-		line += "  " + plain(t.Reason)
+		line += "  " + escape(t.Reason)
 	}
 	fmt.Fprintln(w, trimRight(line))
 }
 
-// completedBy returns t's position in completion order among steps with the same direction.
-func completedBy(all []sagastore.StepView, t sagastore.StepView) (n int) {
+// completionRank returns t's position in completion order among steps with the same direction.
+func completionRank(all []sagastore.StepView, t sagastore.StepView) (n int) {
 	for _, other := range all {
 		if other.Direction == t.Direction && other.Seq > 0 && other.Seq <= t.Seq {
 			n++
@@ -89,42 +89,42 @@ func completedBy(all []sagastore.StepView, t sagastore.StepView) (n int) {
 }
 
 func ordinal(n int) string {
-	end := "th"
+	suffix := "th"
 	if n%100 < 11 || n%100 > 13 {
 		switch n % 10 {
 		case 1:
-			end = "st"
+			suffix = "st"
 		case 2:
-			end = "nd"
+			suffix = "nd"
 		case 3:
-			end = "rd"
+			suffix = "rd"
 		}
 	}
-	return strconv.Itoa(n) + end
+	return strconv.Itoa(n) + suffix
 }
 
-// shownAttempts limits the attempts printed per step, because an outage can produce a large number.
-const shownAttempts = 20
+// maxPrintedAttempts limits the attempts printed per step, because an outage can produce a large number.
+const maxPrintedAttempts = 20
 
-func printAttempts(w io.Writer, begun time.Time, attempts []sagastore.AttemptView) {
-	if left := len(attempts) - shownAttempts; left > 0 {
-		fmt.Fprintf(w, "      … %d earlier attempts omitted; use --json to show all\n", left)
-		attempts = attempts[left:]
+func printAttempts(w io.Writer, start time.Time, attempts []sagastore.AttemptView) {
+	if omitted := len(attempts) - maxPrintedAttempts; omitted > 0 {
+		fmt.Fprintf(w, "      … %d earlier attempts omitted; use --json to show all\n", omitted)
+		attempts = attempts[omitted:]
 	}
 	for _, a := range attempts {
-		printAttempt(w, begun, a)
+		printAttempt(w, start, a)
 	}
 }
 
 // printAttempt prints an attempt with its offset from the start of the saga. JSON output uses the
 // absolute time.
-func printAttempt(w io.Writer, begun time.Time, a sagastore.AttemptView) {
+func printAttempt(w io.Writer, start time.Time, a sagastore.AttemptView) {
 	status := "no response"
 	if a.Status > 0 {
 		status = fmt.Sprintf("status %d", a.Status)
 	}
-	line := fmt.Sprintf("      attempt %d  %s  +%s  %s  %s  took %s", a.Attempt, stamp(a.StartedAt), round(a.StartedAt.Sub(begun)), a.Outcome, status,
-		fine(micros(a.Micros)))
+	line := fmt.Sprintf("      attempt %d  %s  +%s  %s  %s  took %s", a.Attempt, formatTime(a.StartedAt), roundMillis(a.StartedAt.Sub(start)), a.Outcome, status,
+		formatLatency(micros(a.Micros)))
 	if !a.Sent {
 		line += "  not sent"
 	}
@@ -132,17 +132,17 @@ func printAttempt(w io.Writer, begun time.Time, a sagastore.AttemptView) {
 		line += "  ignored (late result)"
 	}
 	if a.Error != "" {
-		line += "  " + plain(a.Error)
+		line += "  " + escape(a.Error)
 	}
 	fmt.Fprintln(w, line)
 	if a.Response != "" {
-		fmt.Fprintf(w, "        response: %s\n", plain(a.Response))
+		fmt.Fprintf(w, "        response: %s\n", escape(a.Response))
 	}
 }
 
-func round(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
+func roundMillis(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
 
-// fine formats d rounded to 0.1 ms.
-func fine(d time.Duration) string { return d.Round(100 * time.Microsecond).String() }
+// formatLatency formats d rounded to 0.1 ms.
+func formatLatency(d time.Duration) string { return d.Round(100 * time.Microsecond).String() }
 
 func micros(n int64) time.Duration { return time.Duration(n) * time.Microsecond }

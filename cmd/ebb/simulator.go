@@ -55,7 +55,7 @@ func (c *simulatorServeCmd) Run(e *env) error {
 	mux.Handle("GET /readyz", ops.Handler())
 	mux.Handle("/", s.Handler())
 	e.log.Info("simulator listening", "http", "http://"+ln.Addr().String())
-	return lifecycle.Serve(e.ctx, ln, mux, grace, c.Hosts...)
+	return lifecycle.Serve(e.ctx, ln, mux, shutdownTimeout, c.Hosts...)
 }
 
 func simulatorConfig(e *env, ledger string, quiet, sync bool) simulator.Config {
@@ -66,16 +66,16 @@ func simulatorConfig(e *env, ledger string, quiet, sync bool) simulator.Config {
 	return cfg
 }
 
-// simulatorAddress holds the flags that locate the simulator.
-type simulatorAddress struct {
-	dataDir
+// simulatorFlags holds the flags that locate the simulator.
+type simulatorFlags struct {
+	dataDirFlag
 	URL string `help:"Simulator URL, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL" name:"url"`
 }
 
 // simulator returns a client for the simulator at the given address, defaulting to the one in the
 // run file.
-func (e *env) simulator(at simulatorAddress) (*simulator.Client, error) {
-	base, from, err := at.resolve("the simulator", at.URL, "EBB_SIMULATOR_URL", func(r runfile.File) string { return r.Simulator })
+func (e *env) simulator(flags simulatorFlags) (*simulator.Client, error) {
+	base, from, err := flags.resolveURL("the simulator", flags.URL, "EBB_SIMULATOR_URL", func(r runfile.File) string { return r.Simulator })
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (e *env) simulator(at simulatorAddress) (*simulator.Client, error) {
 }
 
 type simulatorLedgerCmd struct {
-	simulatorAddress
+	simulatorFlags
 	Order       string `help:"Filter by order ID." placeholder:"ID"`
 	Destination string `help:"Filter by destination." placeholder:"NAME"`
 	Check       bool   `help:"List only duplicate actions and incorrect undos. Exits 1 if any are found."`
@@ -106,7 +106,7 @@ func (simulatorLedgerCmd) Help() string {
 }
 
 func (c *simulatorLedgerCmd) Run(e *env) error {
-	client, err := e.simulator(c.simulatorAddress)
+	client, err := e.simulator(c.simulatorFlags)
 	if err != nil {
 		return err
 	}
@@ -115,12 +115,12 @@ func (c *simulatorLedgerCmd) Run(e *env) error {
 		return err
 	}
 	if !c.Check {
-		return list(e, effects, printEffects)
+		return printList(e, effects, printEffects)
 	}
 	found := simulator.Check(effects)
-	err = list(e, found, func(w io.Writer, found []simulator.Violation) {
+	err = printList(e, found, func(w io.Writer, found []simulator.Violation) {
 		for _, v := range found {
-			fmt.Fprintln(w, plain(v.String()))
+			fmt.Fprintln(w, escape(v.String()))
 		}
 		if len(found) == 0 {
 			fmt.Fprintln(w, "no violations")
@@ -136,15 +136,15 @@ func printEffects(w io.Writer, effects []simulator.Effect) {
 	rows := make([][]string, len(effects))
 	for i, f := range effects {
 		rows[i] = []string{
-			strconv.FormatInt(f.Seq, 10), stamp(f.At), f.Aggregate, f.Destination, string(f.Direction), string(f.Kind), f.Resource,
-			dash(strings.TrimSpace(f.Amount + " " + f.Currency)),
+			strconv.FormatInt(f.Seq, 10), formatTime(f.At), f.Aggregate, f.Destination, string(f.Direction), string(f.Kind), f.Resource,
+			orDash(strings.TrimSpace(f.Amount + " " + f.Currency)),
 		}
 	}
-	table(w, "effects", []string{"SEQ", "AT", "ORDER", "DESTINATION", "DIRECTION", "KIND", "RESOURCE", "AMOUNT"}, rows)
+	printTable(w, "effects", []string{"SEQ", "AT", "ORDER", "DESTINATION", "DIRECTION", "KIND", "RESOURCE", "AMOUNT"}, rows)
 }
 
 type simulatorRatesCmd struct {
-	simulatorAddress
+	simulatorFlags
 	Quiet   bool                     `help:"Reset all failure and rejection rates to 0 before applying other changes."`
 	Set     []string                 `arg:"" help:"Failure rates as KEY=DECIMAL, such as billing.charge=0.3. Use * to match all keys." optional:"" name:"key=rate"`
 	Reject  map[string]string        `help:"Probability that a destination rejects an order." placeholder:"NAME=DECIMAL"`
@@ -164,18 +164,18 @@ func (c *simulatorRatesCmd) Run(e *env) error {
 	if err != nil {
 		return cmderr.Usage(err)
 	}
-	client, err := e.simulator(c.simulatorAddress)
+	client, err := e.simulator(c.simulatorFlags)
 	if err != nil {
 		return err
 	}
-	now, err := client.ChangeSettings(e.ctx, change)
+	settings, err := client.ChangeSettings(e.ctx, change)
 	if rejected, ok := errors.AsType[*simulator.APIError](err); ok && rejected.Status == http.StatusUnprocessableEntity {
 		return cmderr.Usage(errors.New(rejected.Message))
 	}
 	if err != nil {
 		return err
 	}
-	return one(e, now, printSettings)
+	return printOne(e, settings, printSettings)
 }
 
 // change parses the flags into settings, reporting all errors together.
@@ -197,8 +197,8 @@ func (c *simulatorRatesCmd) change() (simulator.Settings, error) {
 	for name, text := range c.Reject {
 		out.Rejections[name] = rate(text)
 	}
-	for name, longest := range c.Latency {
-		out.Latency[name] = simulator.Duration(longest)
+	for name, latency := range c.Latency {
+		out.Latency[name] = simulator.Duration(latency)
 	}
 	return out, errors.Join(problems...)
 }
@@ -208,11 +208,11 @@ func printSettings(w io.Writer, s simulator.Settings) {
 	for _, key := range slices.Sorted(maps.Keys(s.Rates)) {
 		rows = append(rows, []string{key, s.Rates[key].String()})
 	}
-	table(w, "rates", []string{"CALL", "FAILURE RATE"}, rows)
+	printTable(w, "rates", []string{"CALL", "FAILURE RATE"}, rows)
 	fmt.Fprintln(w)
 	rows = nil
 	for _, d := range simulator.Destinations() {
 		rows = append(rows, []string{d, s.Rejections[d].String(), time.Duration(s.Latency[d]).String()})
 	}
-	table(w, "destinations", []string{"DESTINATION", "REJECTION RATE", "LATENCY"}, rows)
+	printTable(w, "destinations", []string{"DESTINATION", "REJECTION RATE", "LATENCY"}, rows)
 }

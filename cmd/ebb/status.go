@@ -19,30 +19,30 @@ import (
 
 // statusFlags holds the flags that locate the pipeline to inspect.
 type statusFlags struct {
-	where
+	connFlags
 	slotFlag
 }
 
 // open opens the saga store and returns the configuration for reading the pipeline's status.
 func (c *statusFlags) open(e *env) (*dial.Reader, inspect.StatusConfig, error) {
-	if err := c.fill(false, false); err != nil {
+	if err := c.resolveAddrs(false, false); err != nil {
 		return nil, inspect.StatusConfig{}, err
 	}
-	r, err := e.read(c.where)
+	r, err := e.openReader(c.connFlags)
 	if err != nil {
 		return nil, inspect.StatusConfig{}, err
 	}
-	cfg := inspect.StatusConfig{Pool: r.Pool, Store: r.Store, Slot: c.slot(c.where)}
+	cfg := inspect.StatusConfig{Pool: r.Pool, Store: r.Store, Slot: c.slot(c.connFlags)}
 	if len(c.Brokers) > 0 {
-		at, err := c.kafka()
+		kafka, err := c.kafka()
 		if err == nil {
-			r.Kafka, err = at.Client()
+			r.Kafka, err = kafka.Client()
 		}
 		if err != nil {
 			r.Close()
 			return nil, cfg, err
 		}
-		cfg.Kafka, cfg.Identity = r.Kafka, services.IdentityCheck(c.connection(nil), at)
+		cfg.Kafka, cfg.Identity = r.Kafka, services.IdentityCheck(c.serviceConfig(nil), kafka)
 	}
 	return r, cfg, nil
 }
@@ -85,7 +85,7 @@ func (c *statusCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	if err := one(e, s, printStatus); err != nil || len(s.Problems) == 0 {
+	if err := printOne(e, s, printStatus); err != nil || len(s.Problems) == 0 {
 		return err
 	}
 	return fmt.Errorf("problems found: %d", len(s.Problems))
@@ -97,7 +97,7 @@ func printStatus(w io.Writer, s inspect.Status) {
 		for _, currency := range slices.Sorted(maps.Keys(p.Amounts)) {
 			what += ", " + p.Amounts[currency] + " " + currency
 		}
-		fmt.Fprintf(w, "%s\n  next: %s\n", plain(what), plain(p.Next))
+		fmt.Fprintf(w, "%s\n  next: %s\n", escape(what), escape(p.Next))
 	}
 	if len(s.Problems) == 0 {
 		fmt.Fprintln(w, "no problems found")
@@ -110,27 +110,27 @@ func printStatus(w io.Writer, s inspect.Status) {
 	for i, p := range s.Destinations {
 		destinations[i] = destinationState(p)
 	}
-	fmt.Fprintf(w, "destinations  %s\n", dash(strings.Join(destinations, ", ")))
+	fmt.Fprintf(w, "destinations  %s\n", orDash(strings.Join(destinations, ", ")))
 	o := s.Orders
-	ended := fmt.Sprintf("%d open, none finished in the last hour", o.Open)
-	if o.Ended > 0 {
-		ended = fmt.Sprintf("%d open, %d finished since %s (%.3g per second, %d compensated), p50 %s, p99 %s",
-			o.Open, o.Ended, stamp(o.Since), o.PerSecond, o.Undone, seconds(o.Median), seconds(o.P99))
+	summary := fmt.Sprintf("%d open, none finished in the last hour", o.Open)
+	if o.Finished > 0 {
+		summary = fmt.Sprintf("%d open, %d finished since %s (%.3g per second, %d compensated), p50 %s, p99 %s",
+			o.Open, o.Finished, formatTime(o.Since), o.PerSecond, o.Compensated, seconds(o.Median), seconds(o.P99))
 	}
 	if o.OldestSince != nil {
-		ended += fmt.Sprintf("; oldest open order is %s, since %s", plain(o.Oldest), stamp(*o.OldestSince))
+		summary += fmt.Sprintf("; oldest open order is %s, since %s", escape(o.Oldest), formatTime(*o.OldestSince))
 	}
-	fmt.Fprintf(w, "orders        %s\n", ended)
+	fmt.Fprintf(w, "orders        %s\n", summary)
 }
 
-func destinationState(p inspect.Part) string {
+func destinationState(p inspect.Component) string {
 	if text := p.Summary(); text != "ok" {
 		return p.Name + " (" + text + ")"
 	}
 	return p.Name
 }
 
-func seconds(s float64) time.Duration { return round(time.Duration(s * float64(time.Second))) }
+func seconds(s float64) time.Duration { return roundMillis(time.Duration(s * float64(time.Second))) }
 
 type whyCmd struct {
 	statusFlags
@@ -155,8 +155,8 @@ func (c *whyCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	return one(e, a, func(w io.Writer, a inspect.Answer) {
-		fmt.Fprintln(w, plain(a.Why))
+	return printOne(e, a, func(w io.Writer, a inspect.Explanation) {
+		fmt.Fprintln(w, escape(a.Why))
 		printLine(w, "  ", "next", a.Next)
 		printLine(w, "  ", "event", a.Event)
 		if a.Order != "" {
@@ -164,7 +164,7 @@ func (c *whyCmd) Run(e *env) error {
 		}
 		if len(a.Matches) > 1 {
 			for _, m := range a.Matches {
-				printLine(w, "  ", "match", "order "+m.Order+", "+m.Where())
+				printLine(w, "  ", "match", "order "+m.Order+", "+m.Location())
 			}
 		}
 		if a.Incomplete {

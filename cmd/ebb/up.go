@@ -25,8 +25,8 @@ import (
 
 type upCmd struct {
 	infraFlags
-	keeping
-	access
+	retentionFlags
+	authFlags
 	hostsFlag
 	Partitions    int32         `help:"Partition count for new topics, which limits the number of consumers per destination. A single process needs only one." default:"1"`
 	Infra         bool          `help:"Run only the database, broker and schema registry, for use with services in separate processes."`
@@ -67,7 +67,7 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	if c.Infra {
 		return c.runInfra(e)
 	}
-	gate, err := c.gate(e, c.HTTP)
+	gate, err := c.newGate(e, c.HTTP)
 	if err != nil {
 		return err
 	}
@@ -81,30 +81,30 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 		fmt.Fprintf(e.stdout, "starting; logging to %s\n", log.Name())
 	}
 	// Open the listeners first, because starting the database is slow.
-	at, err := c.listen(e.ctx)
-	defer at.Close()
+	listeners, err := c.listen(e.ctx)
+	defer listeners.Close()
 	if err != nil {
 		return err
 	}
-	in, err := infra.Start(e.ctx, c.infraConfig(e), c.Partitions)
+	servers, err := infra.Start(e.ctx, c.infraConfig(e), c.Partitions)
 	if err != nil {
-		return interrupted(e.ctx, err)
+		return ignoreInterrupt(e.ctx, err)
 	}
 	defer func() {
-		if err := in.Stop(e.ctx); err != nil {
+		if err := servers.Stop(e.ctx); err != nil {
 			e.log.Warn("failed to stop embedded servers", "error", err)
 		}
 	}()
-	in.RunFile.HTTP, in.RunFile.Ops = "http://"+at.API.Addr().String(), "http://"+at.Ops.Addr().String()
-	if at.Simulator != nil {
-		in.RunFile.Simulator = "http://" + at.Simulator.Addr().String()
+	servers.RunFile.HTTP, servers.RunFile.Ops = "http://"+listeners.API.Addr().String(), "http://"+listeners.Ops.Addr().String()
+	if listeners.Simulator != nil {
+		servers.RunFile.Simulator = "http://" + listeners.Simulator.Addr().String()
 	}
-	return interrupted(e.ctx, c.serve(e, in, set, at, gate))
+	return ignoreInterrupt(e.ctx, c.serve(e, servers, set, listeners, gate))
 }
 
-// interrupted returns nil if err was caused by a shutdown signal, including during startup, and err
+// ignoreInterrupt returns nil if err was caused by a shutdown signal, including during startup, and err
 // otherwise.
-func interrupted(ctx context.Context, err error) error {
+func ignoreInterrupt(ctx context.Context, err error) error {
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		return nil
 	}
@@ -140,11 +140,11 @@ func (c *upCmd) listen(ctx context.Context) (l services.Listeners, err error) {
 
 // listen listens on the given address. If none is given, it uses the default, falling back to a
 // free port if that is in use.
-func listen(ctx context.Context, given, usual, flag string) (net.Listener, error) {
-	if given != "" {
-		return lifecycle.Listen(ctx, given, flag)
+func listen(ctx context.Context, addr, fallback, flag string) (net.Listener, error) {
+	if addr != "" {
+		return lifecycle.Listen(ctx, addr, flag)
 	}
-	if ln, err := lifecycle.Listen(ctx, usual, flag); err == nil {
+	if ln, err := lifecycle.Listen(ctx, fallback, flag); err == nil {
 		return ln, nil
 	}
 	return lifecycle.Listen(ctx, "127.0.0.1:0", flag)
@@ -152,35 +152,35 @@ func listen(ctx context.Context, given, usual, flag string) (net.Listener, error
 
 // serve runs all services on the running infrastructure until a signal arrives, the demo finishes,
 // or a component fails.
-func (c *upCmd) serve(e *env, in *infra.Servers, set []*config.Spec, at services.Listeners, gate *signin.Gate) error {
-	here := where{DSN: in.RunFile.DSN, Brokers: in.RunFile.Brokers, Registry: in.RunFile.Registry}
-	here.embedded.kafka, here.embedded.registry = true, true
-	s, err := e.open(e.ctx, here, 24)
+func (c *upCmd) serve(e *env, servers *infra.Servers, set []*config.Spec, listeners services.Listeners, gate *signin.Gate) error {
+	conn := connFlags{DSN: servers.RunFile.DSN, Brokers: servers.RunFile.Brokers, Registry: servers.RunFile.Registry}
+	conn.embedded.kafka, conn.embedded.registry = true, true
+	s, err := e.openSession(e.ctx, conn, 24)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
 	all := services.AllInOne{
-		Conn: here.connection(e.log), Servers: in, Listeners: at, Gate: gate, Hosts: c.Hosts, Grace: c.Grace, Batch: c.Batch,
-		Destinations: set, Dir: c.Destinations, Envelope: c.envelope(), Retention: c.keeping.config(s.Pool, c.Slot, e.log),
+		Conn: conn.serviceConfig(e.log), Servers: servers, Listeners: listeners, Gate: gate, Hosts: c.Hosts, Grace: c.Grace, Batch: c.Batch,
+		Destinations: set, Dir: c.Destinations, Envelope: c.envelope(), Retention: c.retentionFlags.retentionConfig(s.Pool, c.Slot, e.log),
 		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 	}
 	return all.Run(e.ctx, s, func(g *lifecycle.Group, ops *lifecycle.Ops) error {
-		if err := in.RunFile.Write(c.Data); err != nil {
+		if err := servers.RunFile.Write(c.Data); err != nil {
 			return err
 		}
-		e.log.Info("started", "api", in.RunFile.HTTP, "ops", in.RunFile.Ops, "simulator", in.RunFile.Simulator, "addresses", runfile.Path(c.Data))
-		c.addDemo(e, g, in)
-		err := e.runService(heartbeat.AllInOne, in.RunFile.DSN, g, ops)
-		c.sayWhatIsOpen(e, s)
+		e.log.Info("started", "api", servers.RunFile.HTTP, "ops", servers.RunFile.Ops, "simulator", servers.RunFile.Simulator, "addresses", runfile.Path(c.Data))
+		c.addDemo(e, g, servers)
+		err := e.runService(heartbeat.AllInOne, servers.RunFile.DSN, g, ops)
+		c.printOpenSagas(e, s)
 		return err
 	})
 }
 
-// sayWhatIsOpen prints, at shutdown, the number of unfinished sagas that will resume on the next
+// printOpenSagas prints, at shutdown, the number of unfinished sagas that will resume on the next
 // start.
-func (c *upCmd) sayWhatIsOpen(e *env, s *service.Session) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(e.ctx), grace)
+func (c *upCmd) printOpenSagas(e *env, s *service.Session) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(e.ctx), shutdownTimeout)
 	defer cancel()
 	open, parked, err := s.Store.Unfinished(ctx)
 	if err != nil {

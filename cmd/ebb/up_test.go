@@ -17,8 +17,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// taken returns an address that is in use for the duration of the test.
-func taken(t *testing.T) string {
+// occupiedAddr returns an address that is in use for the duration of the test.
+func occupiedAddr(t *testing.T) string {
 	t.Helper()
 	ln, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -28,7 +28,7 @@ func taken(t *testing.T) string {
 
 func TestUp_PortInUseNamesFlag(t *testing.T) {
 	t.Parallel()
-	addr := taken(t)
+	addr := occupiedAddr(t)
 	for _, flag := range []string{"--http", "--simulator-http"} {
 		other := map[string]string{"--http": "--simulator-http", "--simulator-http": "--http"}[flag]
 		data := t.TempDir()
@@ -42,11 +42,11 @@ func TestUp_PortInUseNamesFlag(t *testing.T) {
 
 func TestListen_FallsBackToFreePort(t *testing.T) {
 	t.Parallel()
-	usual := taken(t)
-	ln, err := listen(t.Context(), "", usual, "--http")
+	busy := occupiedAddr(t)
+	ln, err := listen(t.Context(), "", busy, "--http")
 	require.NoError(t, err)
 	defer ln.Close()
-	require.NotEqual(t, usual, ln.Addr().String())
+	require.NotEqual(t, busy, ln.Addr().String())
 }
 
 func TestUp_ExitsCleanlyDuringStartup(t *testing.T) {

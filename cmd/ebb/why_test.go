@@ -49,7 +49,7 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	}
 	create := func(customers ...string) (ids []string) {
 		for _, customer := range customers {
-			ids = append(ids, p.order(customer, "7"))
+			ids = append(ids, p.createOrder(customer, "7"))
 		}
 		return ids
 	}
@@ -70,15 +70,15 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 			}
 			return found != nil, text
 		})
-		require.Regexp(t, sentence, p.ok("saga", "list"))
-		require.Regexp(t, sentence, p.ok("why", id))
+		require.Regexp(t, sentence, p.mustRun("saga", "list"))
+		require.Regexp(t, sentence, p.mustRun("why", id))
 		require.Regexp(t, sentence+`.* USD\n  next: `+regexp.QuoteMeta(next), p.status())
 		return next
 	}
 	does := func(command string) {
 		t.Helper()
 		args := strings.Fields(strings.TrimPrefix(command, "ebb "))
-		p.ok(args...)
+		p.mustRun(args...)
 	}
 	ends := func(state string, ids ...string) {
 		t.Helper()
@@ -91,13 +91,13 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	}
 	const since = ` since \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
 
-	p.ok("simulator", "rates", "*=1")
+	p.mustRun("simulator", "rates", "*=1")
 	waiting := create("a", "b", "c", "d", "e")
 	says(waiting[4], `inventory has been failing`+since+` with status 5\d\d; 5 orders waiting`)
-	p.ok("simulator", "rates", "--quiet")
+	p.mustRun("simulator", "rates", "--quiet")
 	ends("COMPLETED", waiting...)
 
-	p.ok("destination", "pause", "billing", "--reason", "duplicate charges")
+	p.mustRun("destination", "pause", "billing", "--reason", "duplicate charges")
 	waiting = create("f")
 	next := says(waiting[0], `billing was paused at .* by .*: duplicate charges; 1 order waiting`)
 	does(next)
@@ -106,8 +106,8 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	var unread string
 	err := testkit.Pool(t, p.run.DSN).QueryRow(t.Context(), "UPDATE orders.orders SET id = DEFAULT WHERE id = 1 RETURNING id::text").Scan(&unread)
 	require.NoError(t, err)
-	p.exits(exitNotFound, "saga", "show", unread)
-	require.Regexp(t, "order "+unread+" .created .* is CONFIRMED, and no consumer has read its event yet", p.ok("why", unread))
+	p.requireExit(exitNotFound, "saga", "show", unread)
+	require.Regexp(t, "order "+unread+" .created .* is CONFIRMED, and no consumer has read its event yet", p.mustRun("why", unread))
 
 	save("crm", partnerFile)
 	ends("COMPLETED", create("g")...)
@@ -140,16 +140,16 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	status("a destination file is invalid", false)
 
 	// Any related ID resolves to the order.
-	done := p.ended("kim", "7")
+	done := p.finishOrder("kim", "7")
 	order := strconv.FormatInt(done.Order.ID, 10)
-	effects := p.lines("simulator", "ledger", "--order", order, "--destination", "billing")
+	effects := p.runJSON("simulator", "ledger", "--order", order, "--destination", "billing")
 	is := "order " + order + ` completed at .* \(.*billing.*\n  event: OrderCreated, committed at `
 	for id, says := range map[string]string{
 		order: "^" + is, done.Saga.ID: "^" + is, done.Saga.Steps[0].Key: "^" + is, "kim": "^latest order for customer kim: " + is,
 		effects[0]["resource"].(string): `^matched \$\S+ in a response from billing: ` + is,
 	} {
-		require.Regexp(t, says, p.ok("why", id), id)
+		require.Regexp(t, says, p.mustRun("why", id), id)
 	}
-	_, stderr := p.exits(exitNotFound, "why", "nothing-like-it")
+	_, stderr := p.requireExit(exitNotFound, "why", "nothing-like-it")
 	require.Contains(t, stderr, "no such saga")
 }

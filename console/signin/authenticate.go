@@ -83,7 +83,7 @@ func (g *Gate) serveOpenID(w http.ResponseWriter, r *http.Request, u *users) boo
 	case "GET/signin":
 		if err := u.OpenID.finish(w, r, u); err != nil {
 			g.logFailure(r, "openid", "", err.Error())
-			answer(w, r, http.StatusForbidden, "Sign-in failed: "+err.Error()+".", "/")
+			respond(w, r, http.StatusForbidden, "Sign-in failed: "+err.Error()+".", "/")
 		}
 	case "POST/signout":
 		g.signOut(w, r, u.OpenID)
@@ -95,16 +95,16 @@ func (g *Gate) serveOpenID(w http.ResponseWriter, r *http.Request, u *users) boo
 
 func (g *Gate) signOut(w http.ResponseWriter, r *http.Request, o *openID) {
 	if err := http.NewCrossOriginProtection().Check(r); err != nil {
-		answer(w, r, http.StatusForbidden, "Cross-origin sign-out request rejected.", "/")
+		respond(w, r, http.StatusForbidden, "Cross-origin sign-out request rejected.", "/")
 		return
 	}
 	if s, ok := o.session(r); ok {
 		if err := g.Revocations.Revoke(r.Context(), s.ID); err != nil {
 			g.Logger.ErrorContext(r.Context(), "failed to revoke session", "user", s.Subject, "error", err)
-			answer(w, r, http.StatusServiceUnavailable, "Sign-out failed because the database is unavailable. You are still signed in. Try again.", "/")
+			respond(w, r, http.StatusServiceUnavailable, "Sign-out failed because the database is unavailable. You are still signed in. Try again.", "/")
 			return
 		}
 	}
 	o.setCookie(w, sessionCookie, "", -1)
-	answer(w, r, http.StatusOK, "You have signed out.", "/")
+	respond(w, r, http.StatusOK, "You have signed out.", "/")
 }

@@ -16,8 +16,8 @@ type Config struct {
 	// UsersFile is the path of the users file, described in docs/operations/sign-in.md. If empty,
 	// authentication is disabled and every request has full access.
 	UsersFile string
-	// Anyone is the user name assigned to all requests when there is no users file.
-	Anyone string
+	// AnonymousName is the user name assigned to all requests when there is no users file.
+	AnonymousName string
 	// Revocations is required for OpenID Connect. It may be set after NewGate, before the first
 	// request.
 	Revocations Revocations
@@ -30,10 +30,10 @@ type Config struct {
 type Gate struct {
 	Config
 
-	mu      sync.Mutex
-	users   *users
-	read    os.FileInfo // file info at the last load
-	failure string      // why the latest reload failed, if it did
+	mu         sync.Mutex
+	users      *users
+	loadedInfo os.FileInfo // file info at the last load
+	failure    string      // why the latest reload failed, if it did
 }
 
 // NewGate loads the users file and returns a Gate. Validation errors name the field and the
@@ -44,7 +44,7 @@ func NewGate(cfg Config) (*Gate, error) {
 		return g, nil
 	}
 	var err error
-	if g.read, err = os.Stat(g.UsersFile); err != nil {
+	if g.loadedInfo, err = os.Stat(g.UsersFile); err != nil {
 		return nil, err
 	}
 	g.users, err = readUsers(g.UsersFile, false)
@@ -57,7 +57,7 @@ func (g *Gate) current() *users {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	info, err := os.Stat(g.UsersFile)
-	if err == nil && g.failure == "" && os.SameFile(info, g.read) && info.ModTime().Equal(g.read.ModTime()) && info.Size() == g.read.Size() {
+	if err == nil && g.failure == "" && os.SameFile(info, g.loadedInfo) && info.ModTime().Equal(g.loadedInfo.ModTime()) && info.Size() == g.loadedInfo.Size() {
 		return g.users
 	}
 	var changed *users
@@ -66,7 +66,7 @@ func (g *Gate) current() *users {
 	}
 	switch {
 	case err == nil:
-		g.users, g.read, g.failure = changed, info, ""
+		g.users, g.loadedInfo, g.failure = changed, info, ""
 		g.Logger.Info("users file reloaded", "file", g.UsersFile)
 	case err.Error() != g.failure:
 		g.failure = err.Error()
@@ -92,7 +92,7 @@ func (g *Gate) Stale() bool {
 func (g *Gate) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if g.UsersFile == "" {
-			next.ServeHTTP(w, r.WithContext(WithUser(r.Context(), User{Name: g.Anyone, Role: Admin, Anyone: true})))
+			next.ServeHTTP(w, r.WithContext(WithUser(r.Context(), User{Name: g.AnonymousName, Role: Admin, Anonymous: true})))
 			return
 		}
 		u := g.current()
@@ -103,10 +103,10 @@ func (g *Gate) Handler(next http.Handler) http.Handler {
 		case err == nil:
 			next.ServeHTTP(w, r.WithContext(WithUser(r.Context(), user)))
 		case errors.Is(err, errUnauthenticated):
-			u.ask(w, r, g.Logger)
+			u.challenge(w, r, g.Logger)
 		default:
 			g.Logger.WarnContext(r.Context(), "failed to authenticate request", "error", err)
-			answer(w, r, http.StatusServiceUnavailable, "Your session could not be verified because the database is unavailable. Try again.", "/")
+			respond(w, r, http.StatusServiceUnavailable, "Your session could not be verified because the database is unavailable. Try again.", "/")
 		}
 	})
 }
@@ -115,28 +115,28 @@ func (g *Gate) Handler(next http.Handler) http.Handler {
 // because the browser would hold back the 401 to show a password dialog.
 const PollHeader = "Ebb-Poll"
 
-// ask responds with an authentication challenge. Browser page loads are sent to the identity
+// challenge responds with an authentication challenge. Browser page loads are sent to the identity
 // provider, if one is configured.
-func (u *users) ask(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
+func (u *users) challenge(w http.ResponseWriter, r *http.Request, log *slog.Logger) {
 	if u.OpenID == nil && u.Proxy == nil && r.Header.Get(PollHeader) == "" {
 		w.Header().Set("WWW-Authenticate", `Basic realm="Ebb", charset="UTF-8"`) // triggers the browser's password prompt
 	} else {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="Ebb"`)
 	}
 	if u.OpenID == nil || r.Method != http.MethodGet || !strings.Contains(r.Header.Get("Accept"), "text/html") {
-		answer(w, r, http.StatusUnauthorized, "You are not signed in, so nothing was changed. Sign in and try again.", "/")
+		respond(w, r, http.StatusUnauthorized, "You are not signed in, so nothing was changed. Sign in and try again.", "/")
 		return
 	}
-	provider, err := u.OpenID.begin(w, r)
+	provider, err := u.OpenID.start(w, r)
 	if err != nil {
 		log.Error("failed to reach identity provider", "error", err)
-		answer(w, r, http.StatusServiceUnavailable, "The identity provider is unavailable. Try again.", "/")
+		respond(w, r, http.StatusServiceUnavailable, "The identity provider is unavailable. Try again.", "/")
 		return
 	}
 	// Use Refresh because the console's form-action policy blocks a cross-site redirect after the
 	// search form is submitted.
 	w.Header().Set("Refresh", "0; url="+provider)
-	answer(w, r, http.StatusUnauthorized, "You are not signed in.", provider)
+	respond(w, r, http.StatusUnauthorized, "You are not signed in.", provider)
 }
 
 var page = template.Must(template.New("page").Parse(`<!doctype html>
@@ -149,9 +149,9 @@ var page = template.Must(template.New("page").Parse(`<!doctype html>
 </html>
 `))
 
-// answer writes text as RFC 9457 problem details for API clients, and otherwise as a page with a
+// respond writes text as RFC 9457 problem details for API clients, and otherwise as a page with a
 // sign-in link.
-func answer(w http.ResponseWriter, r *http.Request, status int, text, link string) {
+func respond(w http.ResponseWriter, r *http.Request, status int, text, link string) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Content-Type-Options", "nosniff")

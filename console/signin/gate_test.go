@@ -29,7 +29,7 @@ func write(t *testing.T, format string, args ...any) string {
 }
 
 func config(path string) signin.Config {
-	return signin.Config{UsersFile: path, Anyone: "anonymous", Revocations: &revocations{}, Logger: slog.New(slog.DiscardHandler)}
+	return signin.Config{UsersFile: path, AnonymousName: "anonymous", Revocations: &revocations{}, Logger: slog.New(slog.DiscardHandler)}
 }
 
 type revocations struct{ sync.Map }
@@ -58,11 +58,11 @@ func protectedBy(t *testing.T, cfg signin.Config) http.Handler {
 	gate, err := signin.NewGate(cfg)
 	require.NoError(t, err)
 	return gate.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		least := signin.Viewer
+		required := signin.Viewer
 		if r.Method != http.MethodGet {
-			least = signin.Operator
+			required = signin.Operator
 		}
-		if err := signin.Require(r.Context(), least); err != nil {
+		if err := signin.Require(r.Context(), required); err != nil {
 			http.Error(w, err.Error(), http.StatusForbidden)
 			return
 		}

@@ -25,8 +25,8 @@ import (
 // Cookie lifetimes. When a session expires, the browser is sent to the identity provider, which
 // does not prompt if the user is still signed in there.
 const (
-	sessionTime = time.Hour
-	signInTime  = 10 * time.Minute
+	sessionTTL = time.Hour
+	signInTTL  = 10 * time.Minute
 )
 
 // Cookie names. The sign-in cookie is suffixed with the state parameter so that several pages can
@@ -93,9 +93,9 @@ type session struct {
 	Groups []string `json:"groups,omitempty"` // only groups listed in the users file
 }
 
-// begin sets the sign-in cookie that finish requires and returns the identity provider's
+// start sets the sign-in cookie that finish requires and returns the identity provider's
 // authorization URL.
-func (o *openID) begin(w http.ResponseWriter, r *http.Request) (string, error) {
+func (o *openID) start(w http.ResponseWriter, r *http.Request) (string, error) {
 	_, config, err := o.discover()
 	if err != nil {
 		return "", err
@@ -103,7 +103,7 @@ func (o *openID) begin(w http.ResponseWriter, r *http.Request) (string, error) {
 	// Keep a single leading slash, because browsers treat //host as another site.
 	f := flow{Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), To: "/" + strings.TrimLeft(r.URL.RequestURI(), `/\`)}
 	state := rand.Text()
-	err = o.keep(w, signInCookie+state, signInTime, f)
+	err = o.setSignedCookie(w, signInCookie+state, signInTTL, f)
 	return config.AuthCodeURL(state, oidc.Nonce(f.Nonce), oauth2.S256ChallengeOption(f.Verifier)), err
 }
 
@@ -113,7 +113,7 @@ func (o *openID) finish(w http.ResponseWriter, r *http.Request, u *users) error 
 	q := r.URL.Query()
 	cookie := signInCookie + q.Get("state")
 	var f flow
-	if !o.open(r, cookie, &f) {
+	if !o.readSignedCookie(r, cookie, &f) {
 		return errors.New("the request has expired or was started in another browser")
 	}
 	o.setCookie(w, cookie, "", -1) // state is single-use
@@ -145,7 +145,7 @@ func (o *openID) finish(w http.ResponseWriter, r *http.Request, u *users) error 
 	if err != nil {
 		return err
 	}
-	if err := o.keep(w, sessionCookie, sessionTime, s); err != nil {
+	if err := o.setSignedCookie(w, sessionCookie, sessionTTL, s); err != nil {
 		return err
 	}
 	http.Redirect(w, r, f.To, http.StatusSeeOther)
@@ -178,7 +178,7 @@ func (o *openID) sessionOf(id *oidc.IDToken, u *users) (s session, err error) {
 
 // session returns the session of a request.
 func (o *openID) session(r *http.Request) (s session, ok bool) {
-	ok = o.open(r, sessionCookie, &s)
+	ok = o.readSignedCookie(r, sessionCookie, &s)
 	return s, ok && s.ID != ""
 }
 
@@ -201,22 +201,22 @@ func (o *openID) discover() (*oidc.Provider, *oauth2.Config, error) {
 	}, nil
 }
 
-// keep stores content in a signed cookie.
-func (o *openID) keep(w http.ResponseWriter, name string, life time.Duration, content any) error {
+// setSignedCookie stores content in a signed cookie.
+func (o *openID) setSignedCookie(w http.ResponseWriter, name string, ttl time.Duration, content any) error {
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.HS256, Key: o.key}, nil)
 	if err != nil {
 		return err
 	}
-	claims := jwt.Claims{Audience: jwt.Audience{name}, Expiry: jwt.NewNumericDate(time.Now().Add(life))}
+	claims := jwt.Claims{Audience: jwt.Audience{name}, Expiry: jwt.NewNumericDate(time.Now().Add(ttl))}
 	text, err := jwt.Signed(signer).Claims(content).Claims(claims).Serialize()
 	if err == nil {
-		o.setCookie(w, name, text, int(life.Seconds()))
+		o.setCookie(w, name, text, int(ttl.Seconds()))
 	}
 	return err
 }
 
-// open reads the content of a signed cookie, and reports whether it is valid.
-func (o *openID) open(r *http.Request, name string, content any) bool {
+// readSignedCookie reads the content of a signed cookie, and reports whether it is valid.
+func (o *openID) readSignedCookie(r *http.Request, name string, content any) bool {
 	cookie, err := r.Cookie(name)
 	if err != nil {
 		return false

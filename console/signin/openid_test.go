@@ -33,10 +33,10 @@ type identityProvider struct {
 // stack is a protected service, an identity provider, and a browser.
 type stack struct {
 	*identityProvider
-	url      string
-	provider string
-	browser  *http.Client
-	still    bool // do not follow Refresh to the identity provider
+	url       string
+	provider  string
+	browser   *http.Client
+	noRefresh bool // do not follow Refresh to the identity provider
 }
 
 func start(t *testing.T) *stack {
@@ -97,7 +97,7 @@ func (s *stack) open(t *testing.T, address string) (status int, text string, las
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	require.NoError(t, err)
-	if _, next, ok := strings.Cut(resp.Header.Get("Refresh"), "url="); ok && !s.still {
+	if _, next, ok := strings.Cut(resp.Header.Get("Refresh"), "url="); ok && !s.noRefresh {
 		return s.open(t, next)
 	}
 	return resp.StatusCode, string(body), resp.Request.URL
@@ -106,10 +106,10 @@ func (s *stack) open(t *testing.T, address string) (status int, text string, las
 func TestOpenIDConnect(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	var back string // callback URL from the identity provider
+	var callback string // callback URL from the identity provider
 	s.browser.CheckRedirect = func(r *http.Request, _ []*http.Request) error {
 		if r.URL.Path == "/signin" {
-			back = r.URL.String()
+			callback = r.URL.String()
 		}
 		return nil
 	}
@@ -118,12 +118,12 @@ func TestOpenIDConnect(t *testing.T) {
 	require.Equal(t, "ada@example.com operator", text, "the higher of the user and group roles applies")
 	require.Equal(t, s.url+"/orders?status=PENDING", last.String(), "redirects to the requested page")
 
-	status, text, _ = s.open(t, back)
+	status, text, _ = s.open(t, callback)
 	require.Equal(t, http.StatusForbidden, status, "replayed callback")
 	require.Contains(t, text, "the request has expired or was started in another browser")
 
 	stolen := &stack{s.identityProvider, s.url, s.provider, &http.Client{}, false}
-	status, _, _ = stolen.open(t, back)
+	status, _, _ = stolen.open(t, callback)
 	require.Equal(t, http.StatusForbidden, status, "callback in another browser")
 
 	r, err := s.browser.Post(s.url+"/signout", "application/x-www-form-urlencoded", nil)
@@ -153,7 +153,7 @@ func TestOpenID_RejectsInvalidIDToken(t *testing.T) {
 			status, text, _ := s.open(t, s.url)
 			require.Equal(t, http.StatusForbidden, status)
 			require.Contains(t, text, want)
-			s.still = true
+			s.noRefresh = true
 			status, _, _ = s.open(t, s.url)
 			require.Equal(t, http.StatusUnauthorized, status, "still not signed in")
 		})

@@ -36,8 +36,8 @@ func roleOf(name string) Role {
 type User struct {
 	Name string // recorded with each action
 	Role Role
-	// Anyone reports whether there is no users file, in which case all clients share this user.
-	Anyone bool
+	// Anonymous reports whether there is no users file, in which case all clients share this user.
+	Anonymous bool
 	// Session reports whether the user signed in with OpenID Connect and can therefore sign out.
 	Session bool
 }
@@ -55,21 +55,21 @@ func UserOf(ctx context.Context) User {
 
 // ForbiddenError means that the user's role does not allow a request.
 type ForbiddenError struct {
-	User  User
-	Least Role // minimum required role
+	User     User
+	Required Role // minimum required role
 }
 
 func (e *ForbiddenError) Error() string {
 	if e.User.Role == NoRole {
-		return fmt.Sprintf("the %s role is required, but %q has no role", e.Least, e.User.Name)
+		return fmt.Sprintf("the %s role is required, but %q has no role", e.Required, e.User.Name)
 	}
-	return fmt.Sprintf("the %s role is required, but %s has the %s role", e.Least, e.User.Name, e.User.Role)
+	return fmt.Sprintf("the %s role is required, but %s has the %s role", e.Required, e.User.Name, e.User.Role)
 }
 
 // Require returns a *ForbiddenError unless the user in ctx has at least the given role.
-func Require(ctx context.Context, least Role) error {
-	if u := UserOf(ctx); u.Role < least {
-		return &ForbiddenError{u, least}
+func Require(ctx context.Context, required Role) error {
+	if u := UserOf(ctx); u.Role < required {
+		return &ForbiddenError{u, required}
 	}
 	return nil
 }

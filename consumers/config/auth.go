@@ -165,14 +165,14 @@ func (p *fileParser) authKind(kind AuthKind, val *node) Auth {
 		return Auth{Kind: AuthBearer, Value: p.credential(val, "auth.bearer")}
 	case AuthBasic:
 		b := p.fields(val, "auth.basic", "user", "password")
-		p.need(b, val.pos, "auth.basic", "user", "password")
+		p.requireKeys(b, val.pos, "auth.basic", "user", "password")
 		return Auth{Kind: AuthBasic, User: p.secret(b.get("user"), "auth.basic.user"), Value: p.credential(b.get("password"), "auth.basic.password")}
 	case AuthHeader:
 		h := p.fields(val, "auth.header", "name", "value")
-		p.need(h, val.pos, "auth.header", "name", "value")
+		p.requireKeys(h, val.pos, "auth.header", "name", "value")
 		name, _ := p.text(h.get("name"), "auth.header.name")
 		if name != "" && (!validHeaderName(name) || isStandardHeader(name)) {
-			p.add(h.get("name").pos, fmt.Sprintf("auth.header.name cannot be %q", clip(name)), "use the header that the API expects, such as X-Api-Key")
+			p.add(h.get("name").pos, fmt.Sprintf("auth.header.name cannot be %q", truncate(name)), "use the header that the API expects, such as X-Api-Key")
 		}
 		return Auth{Kind: AuthHeader, Header: name, Value: p.credential(h.get("value"), "auth.header.value")}
 	}
@@ -180,16 +180,16 @@ func (p *fileParser) authKind(kind AuthKind, val *node) Auth {
 }
 
 func (p *fileParser) oauth2(n *node) Auth {
-	const what = "auth.oauth2"
-	m := p.fields(n, what, "token_url", "client_id", "client_secret", "scope", "audience", "send")
-	p.need(m, n.pos, what, "token_url", "client_id", "client_secret")
-	a := Auth{Kind: AuthOAuth2, User: p.secret(m.get("client_id"), what+".client_id"), Value: p.credential(m.get("client_secret"), what+".client_secret")}
-	a.OAuth2.TokenURL = p.address(m.get("token_url"), what+".token_url", "https://login.example.com/oauth2/token")
-	a.OAuth2.InBody = choice(p.reader, m.get("send"), what+".send", "header", "body") == "body"
-	for _, s := range p.names(m.get("scope"), what+".scope", nameRule{validScope, "use printable ASCII characters, as in orders:write"}) {
+	const keyPath = "auth.oauth2"
+	m := p.fields(n, keyPath, "token_url", "client_id", "client_secret", "scope", "audience", "send")
+	p.requireKeys(m, n.pos, keyPath, "token_url", "client_id", "client_secret")
+	a := Auth{Kind: AuthOAuth2, User: p.secret(m.get("client_id"), keyPath+".client_id"), Value: p.credential(m.get("client_secret"), keyPath+".client_secret")}
+	a.OAuth2.TokenURL = p.address(m.get("token_url"), keyPath+".token_url", "https://login.example.com/oauth2/token")
+	a.OAuth2.InBody = choice(p.reader, m.get("send"), keyPath+".send", "header", "body") == "body"
+	for _, s := range p.names(m.get("scope"), keyPath+".scope", nameRule{validScope, "use printable ASCII characters, as in orders:write"}) {
 		a.OAuth2.Scopes = append(a.OAuth2.Scopes, s.name)
 	}
-	a.OAuth2.Audience, _ = p.text(m.get("audience"), what+".audience")
+	a.OAuth2.Audience, _ = p.text(m.get("audience"), keyPath+".audience")
 	return a
 }
 
@@ -205,17 +205,17 @@ func validScope(text string) bool {
 
 func (p *fileParser) clientTLS(n *node) *ClientTLS {
 	m := p.fields(n, "auth.mtls", "cert", "key", "ca")
-	p.need(m, n.pos, "auth.mtls", "cert", "key")
+	p.requireKeys(m, n.pos, "auth.mtls", "cert", "key")
 	return &ClientTLS{Cert: p.pem(m.get("cert"), "auth.mtls.cert"), Key: p.pem(m.get("key"), "auth.mtls.key"), CA: p.pem(m.get("ca"), "auth.mtls.ca")}
 }
 
 // pem parses the location of PEM data, given as a file path or a reference.
-func (p *fileParser) pem(n *node, what string) Secret {
-	s := p.secret(n, what)
+func (p *fileParser) pem(n *node, keyPath string) Secret {
+	s := p.secret(n, keyPath)
 	switch {
 	case s.text == "" || s.hasReference():
 	case strings.Contains(s.text, "-----BEGIN"):
-		p.add(n.pos, what+" must not contain inline PEM data", "use a file path, ${file:PATH} or ${env:NAME}")
+		p.add(n.pos, keyPath+" must not contain inline PEM data", "use a file path, ${file:PATH} or ${env:NAME}")
 	default:
 		s.parts = []secretPart{{source: "file", name: s.text}}
 	}
@@ -224,41 +224,41 @@ func (p *fileParser) pem(n *node, what string) Secret {
 
 // credential parses a secret that must be a reference. Error messages omit the text because it may
 // be the credential itself.
-func (p *fileParser) credential(n *node, what string) Secret {
-	s := p.secret(n, what)
+func (p *fileParser) credential(n *node, keyPath string) Secret {
+	s := p.secret(n, keyPath)
 	if n != nil && n.kind == kindString && n.text != "" && !s.hasReference() {
-		p.add(n.pos, what+" must not be a hardcoded secret", "use ${env:NAME} or ${file:PATH}")
+		p.add(n.pos, keyPath+" must not be a hardcoded secret", "use ${env:NAME} or ${file:PATH}")
 	}
 	return s
 }
 
-func (p *fileParser) secret(n *node, what string) Secret {
+func (p *fileParser) secret(n *node, keyPath string) Secret {
 	if n == nil {
 		return Secret{}
 	}
 	if n.kind != kindString || n.text == "" {
-		p.add(n.pos, fmt.Sprintf("%s must be a string, not %s", what, emptyOr(n)), "use ${env:NAME} or ${file:PATH}")
+		p.add(n.pos, fmt.Sprintf("%s must be a string, not %s", keyPath, describeSecret(n)), "use ${env:NAME} or ${file:PATH}")
 		return Secret{}
 	}
 	s, message := parseSecret(n.text)
 	if message != "" {
-		p.add(n.pos, what+" "+message, "use ${env:NAME} or ${file:PATH}")
+		p.add(n.pos, keyPath+" "+message, "use ${env:NAME} or ${file:PATH}")
 		return Secret{}
 	}
 	return s
 }
 
-func emptyOr(n *node) string {
+func describeSecret(n *node) string {
 	if n.kind == kindString {
 		return "empty"
 	}
 	return n.kind.String()
 }
 
-func (p *fileParser) need(m *node, pos Pos, what string, keys ...string) {
+func (p *fileParser) requireKeys(m *node, pos Pos, keyPath string, keys ...string) {
 	for _, key := range keys {
 		if m.get(key) == nil {
-			p.add(pos, fmt.Sprintf("%s.%s is required", what, key), "add the "+key+" key")
+			p.add(pos, fmt.Sprintf("%s.%s is required", keyPath, key), "add the "+key+" key")
 		}
 	}
 }
@@ -273,11 +273,11 @@ func (p *fileParser) baseURL(root *node) Secret {
 }
 
 // address parses a URL, and validates it immediately if it has no references.
-func (p *fileParser) address(n *node, what, example string) Secret {
-	s := p.secret(n, what)
+func (p *fileParser) address(n *node, keyPath, example string) Secret {
+	s := p.secret(n, keyPath)
 	if s.text != "" && !s.hasReference() {
 		if _, reason := checkBaseURL(s.text); reason != "" {
-			p.add(n.pos, what+" "+reason, "example: "+example)
+			p.add(n.pos, keyPath+" "+reason, "example: "+example)
 		}
 	}
 	return s

@@ -111,11 +111,11 @@ func (c *Condition) Paths() []Path {
 
 // condition reads a condition over the event or earlier responses, or over the response to the call
 // itself.
-func (p *fileParser) condition(n *node, what string, response bool) *Condition {
+func (p *fileParser) condition(n *node, keyPath string, response bool) *Condition {
 	if from := n.get("from"); from != nil && response {
-		p.add(keyPos(n, "from"), what+" reads the response to this call", "remove from")
+		p.add(keyPos(n, "from"), keyPath+" reads the response to this call", "remove from")
 	}
-	m := p.fields(n, what, "from", "path", "op", "value", "all", "any", "not")
+	m := p.fields(n, keyPath, "from", "path", "op", "value", "all", "any", "not")
 	if n.kind != kindMap {
 		return nil
 	}
@@ -126,88 +126,88 @@ func (p *fileParser) condition(n *node, what string, response bool) *Condition {
 		}
 	}
 	if len(groups) == 0 {
-		return p.leaf(m, what, response)
+		return p.leaf(m, keyPath, response)
 	}
 	if len(m.pairs) > 1 {
-		p.add(n.pos, fmt.Sprintf("%s mixes %s with other keys", what, groups[0]), "nest them under all or any")
+		p.add(n.pos, fmt.Sprintf("%s mixes %s with other keys", keyPath, groups[0]), "nest them under all or any")
 		return nil
 	}
 	val := m.get(groups[0])
 	if groups[0] == "not" {
-		if inner := p.condition(val, what+".not", response); inner != nil {
+		if inner := p.condition(val, keyPath+".not", response); inner != nil {
 			return &Condition{Not: inner}
 		}
 		return nil
 	}
-	list := p.conditions(val, what+"."+groups[0], response)
+	list := p.conditions(val, keyPath+"."+groups[0], response)
 	if groups[0] == "all" {
 		return &Condition{All: list}
 	}
 	return &Condition{Any: list}
 }
 
-func (p *fileParser) conditions(n *node, what string, response bool) []Condition {
+func (p *fileParser) conditions(n *node, keyPath string, response bool) []Condition {
 	if n.kind != kindList || len(n.items) == 0 {
-		p.add(n.pos, what+" must be a list of conditions", "write - { path: $.a, op: eq, value: b }")
+		p.add(n.pos, keyPath+" must be a list of conditions", "write - { path: $.a, op: eq, value: b }")
 		return nil
 	}
 	list := make([]Condition, 0, len(n.items))
 	for i, item := range n.items {
-		if c := p.condition(item, fmt.Sprintf("%s[%d]", what, i), response); c != nil {
+		if c := p.condition(item, fmt.Sprintf("%s[%d]", keyPath, i), response); c != nil {
 			list = append(list, *c)
 		}
 	}
 	return list
 }
 
-func (p *fileParser) leaf(m *node, what string, response bool) *Condition {
-	p.need(m, m.pos, what, "path", "op")
+func (p *fileParser) leaf(m *node, keyPath string, response bool) *Condition {
+	p.requireKeys(m, m.pos, keyPath, "path", "op")
 	c := &Condition{Response: response}
 	if from := m.get("from"); from != nil && !response {
-		text, ok := p.text(from, what+".from")
+		text, ok := p.text(from, keyPath+".from")
 		if ok && !validName(text) {
-			p.add(from.pos, fmt.Sprintf("%s.from %q is not a destination's name", what, clip(text)), "write the name of another file's destination")
+			p.add(from.pos, fmt.Sprintf("%s.from %q is not a destination's name", keyPath, truncate(text)), "write the name of another file's destination")
 		} else if ok {
 			c.From = text
 			p.spec.from = append(p.spec.from, named{text, from.pos})
 		}
 	}
-	if path, ok := p.text(m.get("path"), what+".path"); ok {
+	if path, ok := p.text(m.get("path"), keyPath+".path"); ok {
 		parsed, message, suggestion := parsePath(path)
 		if message != "" {
-			p.add(m.get("path").pos, what+".path: "+message, suggestion)
+			p.add(m.get("path").pos, keyPath+".path: "+message, suggestion)
 		}
 		c.Path = parsed
 		if c.From != "" && message == "" {
-			p.spec.reads = append(p.spec.reads, read{named{c.From, m.get("path").pos}, parsed})
+			p.spec.reads = append(p.spec.reads, upstreamRead{named{c.From, m.get("path").pos}, parsed})
 		}
 		if c.From == "" && !response && message == "" {
 			p.spec.eventReads = append(p.spec.eventReads, eventRead{parsed, m.get("path").pos})
 		}
 	}
-	op, ok := p.text(m.get("op"), what+".op")
+	op, ok := p.text(m.get("op"), keyPath+".op")
 	if !ok {
 		return nil
 	}
 	if !slices.Contains(ops, op) {
-		p.add(m.get("op").pos, fmt.Sprintf("unknown operator %q in %s", clip(op), what), didYouMean(op, ops))
+		p.add(m.get("op").pos, fmt.Sprintf("unknown operator %q in %s", truncate(op), keyPath), didYouMean(op, ops))
 		return nil
 	}
 	c.Op = Op(op)
-	p.literal(c, m, what)
+	p.literal(c, m, keyPath)
 	return c
 }
 
-func (p *fileParser) literal(c *Condition, m *node, what string) {
+func (p *fileParser) literal(c *Condition, m *node, keyPath string) {
 	val := m.get("value")
 	if c.Op == Exists {
 		if val != nil {
-			p.add(val.pos, what+": exists takes no value", "remove value, or use not for absence")
+			p.add(val.pos, keyPath+": exists takes no value", "remove value, or use not for absence")
 		}
 		return
 	}
 	if val == nil {
-		p.add(m.get("op").pos, fmt.Sprintf("%s: %s needs a value", what, c.Op), "add value:")
+		p.add(m.get("op").pos, fmt.Sprintf("%s: %s needs a value", keyPath, c.Op), "add value:")
 		return
 	}
 	switch val.kind {
@@ -218,13 +218,13 @@ func (p *fileParser) literal(c *Condition, m *node, what string) {
 	case kindNumber:
 		number, ok := ParseNumber(val.text)
 		if !ok {
-			p.add(val.pos, what+".value is too long a number", "write it with fewer digits")
+			p.add(val.pos, keyPath+".value is too long a number", "write it with fewer digits")
 		}
 		c.Value = Literal{Kind: LiteralNumber, Text: val.text, Number: number}
 	case kindString:
 		c.Value = Literal{Kind: LiteralText, Text: val.text}
 	default:
-		p.add(val.pos, fmt.Sprintf("%s.value must be text, a number, true, false or null, not %s", what, val.kind), "compare one field at a time, with all or any around")
+		p.add(val.pos, fmt.Sprintf("%s.value must be text, a number, true, false or null, not %s", keyPath, val.kind), "compare one field at a time, with all or any around")
 		return
 	}
 	if c.Op.ordered() && c.Value.Kind != LiteralNumber {
@@ -232,10 +232,10 @@ func (p *fileParser) literal(c *Condition, m *node, what string) {
 		if IsNumber(val.text) {
 			suggestion = "write " + val.text + " without quotes"
 		}
-		p.add(val.pos, fmt.Sprintf("%s: %s compares numbers, and the value is %s", what, c.Op, val.kind), suggestion)
+		p.add(val.pos, fmt.Sprintf("%s: %s compares numbers, and the value is %s", keyPath, c.Op, val.kind), suggestion)
 	}
 	if c.Op == Contains && c.Value.Kind == LiteralText && c.Value.Text == "" {
-		p.add(val.pos, what+": every text contains the empty text", "use exists")
+		p.add(val.pos, keyPath+": every text contains the empty text", "use exists")
 	}
 }
 
@@ -244,7 +244,7 @@ func (o Op) ordered() bool { return o == Gt || o == Gte || o == Lt || o == Lte }
 // unreachable reports routes that are never chosen because an earlier one always matches, or has
 // the same condition.
 func (p *fileParser) unreachable() {
-	if p.unclear {
+	if p.invalidCondition {
 		return
 	}
 	routes := p.spec.Routes

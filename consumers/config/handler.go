@@ -18,7 +18,7 @@ func (p *fileParser) handler(root *node) {
 	s.Handler, s.Single = true, true
 	const httpOnly = "does not apply to a Go handler"
 	p.forbid(root, httpOnly, "base_url", "auth", "headers", "request", "undo", "routes", "otherwise", "lookup")
-	p.forbid(root, httpOnly, answerKeys...)
+	p.forbid(root, httpOnly, classificationKeys...)
 	p.forbid(root.get("redact"), httpOnly, "headers")
 	p.forbid(root.get("retry").get("retry_after"), httpOnly, "header", "body", "format", "fallback")
 	p.find(root.get("find"))
@@ -30,7 +30,7 @@ func (p *fileParser) handler(root *node) {
 		route.When = p.condition(n, "when", false)
 	}
 	input := cmp.Or(root.get("input"), &node{kind: kindString, text: "{event:$}", pos: root.pos})
-	route.Call.Body = p.body(input, MethodDo, scope{what: "input", sources: forwardSources})
+	route.Call.Body = p.body(input, MethodDo, scope{keyPath: "input", sources: forwardSources})
 	route.Call.URL.Path = Template{Parts: []Part{{Literal: "/" + s.Name}}}
 	s.Routes = []Route{route}
 	p.after(root)
@@ -38,21 +38,21 @@ func (p *fileParser) handler(root *node) {
 
 // find parses the declaration that the handler implements Find: a boolean or a mapping.
 func (p *fileParser) find(n *node) {
-	var settle *node
+	var delay *node
 	if n != nil && n.kind == kindMap {
-		settle = p.fields(n, "find", "consistency_delay").get("consistency_delay")
+		delay = p.fields(n, "find", "consistency_delay").get("consistency_delay")
 	} else if !p.boolean(n, "find") {
 		return
 	}
 	p.spec.Rules.Lookup = true
-	p.spec.Rules.ConsistencyDelay = p.duration(settle, "find.consistency_delay", 30*time.Second, time.Second, 24*time.Hour)
+	p.spec.Rules.ConsistencyDelay = p.duration(delay, "find.consistency_delay", 30*time.Second, time.Second, 24*time.Hour)
 }
 
 // forbid reports each of the keys that the mapping contains.
-func (p *fileParser) forbid(m *node, why string, keys ...string) {
+func (p *fileParser) forbid(m *node, reason string, keys ...string) {
 	for _, key := range keys {
 		if m.get(key) != nil {
-			p.add(keyPos(m, key), key+" "+why, "remove it")
+			p.add(keyPos(m, key), key+" "+reason, "remove it")
 		}
 	}
 }

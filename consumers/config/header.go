@@ -40,23 +40,23 @@ func (p *fileParser) headers(n *node, common []Header, in scope) []Header {
 	if n == nil {
 		return out
 	}
-	what := in.what
+	keyPath := in.keyPath
 	if n.kind != kindMap {
-		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", what, n.kind), "example: X-Name: value")
+		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", keyPath, n.kind), "example: X-Name: value")
 		return out
 	}
 	var own []string
 	for _, pair := range n.pairs {
 		lower := strings.ToLower(pair.key)
 		if slices.Contains(own, lower) {
-			p.add(pair.pos, fmt.Sprintf("duplicate header %q in %s", clip(pair.key), what), "header names are case-insensitive")
+			p.add(pair.pos, fmt.Sprintf("duplicate header %q in %s", truncate(pair.key), keyPath), "header names are case-insensitive")
 			continue
 		}
 		own = append(own, lower)
-		if !p.headerName(pair, what) {
+		if !p.headerName(pair, keyPath) {
 			continue
 		}
-		in.what = what + "." + pair.key
+		in.keyPath = keyPath + "." + pair.key
 		value, ok := p.headerValue(pair.val, in)
 		if !ok {
 			continue
@@ -68,36 +68,36 @@ func (p *fileParser) headers(n *node, common []Header, in scope) []Header {
 }
 
 // contentType parses the body's media type, which must be a JSON type.
-func (p *fileParser) contentType(n *node, headers []Header, what string) string {
+func (p *fileParser) contentType(n *node, headers []Header, keyPath string) string {
 	if n == nil {
 		return ""
 	}
-	text, ok := p.text(n, what)
+	text, ok := p.text(n, keyPath)
 	if !ok {
 		return ""
 	}
 	media, _, err := mime.ParseMediaType(text)
 	if err != nil || media != "application/json" && !strings.HasSuffix(media, "+json") {
-		p.add(n.pos, fmt.Sprintf("%s cannot be %q: only JSON is supported", what, clip(text)), "use application/json or a +json media type")
+		p.add(n.pos, fmt.Sprintf("%s cannot be %q: only JSON is supported", keyPath, truncate(text)), "use application/json or a +json media type")
 		return ""
 	}
 	for _, h := range headers {
 		if strings.EqualFold(h.Name, "Content-Type") {
-			p.add(n.pos, what+" conflicts with the Content-Type header", "remove one of them")
+			p.add(n.pos, keyPath+" conflicts with the Content-Type header", "remove one of them")
 		}
 	}
 	return text
 }
 
-func (p *fileParser) headerName(pair pair, what string) bool {
+func (p *fileParser) headerName(pair pair, keyPath string) bool {
 	lower := strings.ToLower(pair.key)
 	switch {
 	case !validHeaderName(pair.key):
-		p.add(pair.pos, fmt.Sprintf("invalid header name %q in %s", clip(pair.key), what), "use letters, digits and -, as in X-Tenant")
+		p.add(pair.pos, fmt.Sprintf("invalid header name %q in %s", truncate(pair.key), keyPath), "use letters, digits and -, as in X-Tenant")
 	case slices.Contains(standardHeaders, lower):
-		p.add(pair.pos, fmt.Sprintf("header %s in %s is set by Ebb", pair.key, what), "remove it")
+		p.add(pair.pos, fmt.Sprintf("header %s in %s is set by Ebb", pair.key, keyPath), "remove it")
 	case slices.Contains(credentialHeaders, lower):
-		p.add(pair.pos, fmt.Sprintf("header %s in %s would store a credential in the database", pair.key, what), "use auth with ${env:NAME}")
+		p.add(pair.pos, fmt.Sprintf("header %s in %s would store a credential in the database", pair.key, keyPath), "use auth with ${env:NAME}")
 	default:
 		return true
 	}
@@ -110,11 +110,11 @@ func (p *fileParser) headerValue(n *node, in scope) (Template, bool) {
 		return Template{Parts: []Part{{Literal: n.text}}}, true
 	case kindString:
 		if strings.ContainsFunc(n.text, isControl) {
-			p.add(n.pos, in.what+" contains a control character", "use a single line of text")
+			p.add(n.pos, in.keyPath+" contains a control character", "use a single line of text")
 			return Template{}, false
 		}
 	}
-	if _, ok := p.text(n, in.what); !ok {
+	if _, ok := p.text(n, in.keyPath); !ok {
 		return Template{}, false
 	}
 	return p.template(n, in), true

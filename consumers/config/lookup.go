@@ -27,54 +27,54 @@ type LookupCall struct {
 var lookupSources = []string{"event", "request"}
 
 // lookup parses a call's lookup.
-func (p *fileParser) lookup(n *node, what string, common []Header) *LookupCall {
+func (p *fileParser) lookup(n *node, keyPath string, common []Header) *LookupCall {
 	if n == nil {
 		return nil
 	}
 	keys := []string{"method", "url", "query", "headers", "consistency_delay", "found_when", "rejected_when", "not_found_when", "pending_when"}
-	if what == "lookup" {
+	if keyPath == "lookup" {
 		keys = append(keys, "map") // undo responses are unused
 	}
-	m := p.fields(n, what, keys...)
+	m := p.fields(n, keyPath, keys...)
 	if n.kind != kindMap {
 		return nil
 	}
-	p.need(m, n.pos, what, "url")
-	in := func(key string) scope { return scope{what: what + "." + key, sources: lookupSources} }
-	out := &LookupCall{ConsistencyDelay: p.duration(m.get("consistency_delay"), what+".consistency_delay", 30*time.Second, 0, 24*time.Hour)}
+	p.requireKeys(m, n.pos, keyPath, "url")
+	in := func(key string) scope { return scope{keyPath: keyPath + "." + key, sources: lookupSources} }
+	out := &LookupCall{ConsistencyDelay: p.duration(m.get("consistency_delay"), keyPath+".consistency_delay", 30*time.Second, 0, 24*time.Hour)}
 	if out.ConsistencyDelay < time.Second {
-		p.warn(keyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: an in-flight request could be mistaken for a lost one", what, out.ConsistencyDelay), "set it to at least the destination's maximum processing time")
+		p.warn(keyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: an in-flight request could be mistaken for a lost one", keyPath, out.ConsistencyDelay), "set it to at least the destination's maximum processing time")
 	}
-	out.Call.Method = p.method(m.get("method"), what+".method", "GET")
+	out.Call.Method = p.method(m.get("method"), keyPath+".method", "GET")
 	if method := out.Call.Method; method != "GET" {
-		p.add(keyPos(m, "method"), fmt.Sprintf("%s.method cannot be %s: lookups must be read-only", what, method), "use method: GET, or remove it")
+		p.add(keyPos(m, "method"), fmt.Sprintf("%s.method cannot be %s: lookups must be read-only", keyPath, method), "use method: GET, or remove it")
 	}
 	if m.get("url") != nil {
 		out.Call.URL = p.url(m.get("url"), in("url"))
 	}
 	p.query(m.get("query"), &out.Call.URL, in("query"))
 	out.Call.Headers = p.headers(m.get("headers"), common, in("headers"))
-	out.FoundWhen = p.conditionAt(m, what, "found_when")
-	out.RejectedWhen = p.conditionAt(m, what, "rejected_when")
-	out.NotFoundWhen = p.conditionAt(m, what, "not_found_when")
-	out.PendingWhen = p.conditionAt(m, what, "pending_when")
-	out.Map = p.responseMap(m.get("map"), what+".map")
+	out.FoundWhen = p.conditionAt(m, keyPath, "found_when")
+	out.RejectedWhen = p.conditionAt(m, keyPath, "rejected_when")
+	out.NotFoundWhen = p.conditionAt(m, keyPath, "not_found_when")
+	out.PendingWhen = p.conditionAt(m, keyPath, "pending_when")
+	out.Map = p.responseMap(m.get("map"), keyPath+".map")
 	return out
 }
 
 // conditionAt parses a condition on the lookup response. It returns nil if key is absent.
-func (p *fileParser) conditionAt(m *node, what, key string) *Condition {
+func (p *fileParser) conditionAt(m *node, keyPath, key string) *Condition {
 	if n := m.get(key); n != nil {
-		return p.condition(n, what+"."+key, true)
+		return p.condition(n, keyPath+"."+key, true)
 	}
 	return nil
 }
 
 // responseMap parses the template for LookupCall.Map. It returns nil if there is none.
-func (p *fileParser) responseMap(n *node, what string) *Value {
+func (p *fileParser) responseMap(n *node, keyPath string) *Value {
 	if n == nil {
 		return nil
 	}
-	v := p.value(n, scope{what: what, sources: slices.Concat(lookupSources, []string{"response"})})
+	v := p.value(n, scope{keyPath: keyPath, sources: slices.Concat(lookupSources, []string{"response"})})
 	return &v
 }

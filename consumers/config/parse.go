@@ -39,11 +39,11 @@ type fileParser struct {
 	used map[*Ref]bool // extracts referenced by a template
 	// readsResponse collects the response placeholders of the call being parsed.
 	readsResponse []*Ref
-	// unclear is set if a condition failed to parse, which makes route reachability unknown.
-	unclear bool
+	// invalidCondition is set if a condition failed to parse, which makes route reachability unknown.
+	invalidCondition bool
 }
 
-var topKeys = []string{
+var topLevelKeys = []string{
 	"destination", "aggregate", "on", "after", "base_url", "auth", "headers", "request", "when", "undo",
 	"routes", "otherwise", "idempotent", "timeout", "concurrency", "rate_limit", "breaker", "retry",
 	"on_rejected",
@@ -56,7 +56,7 @@ var topKeys = []string{
 var callKeys = []string{"method", "url", "query", "headers", "content_type", "body"}
 
 func (p *fileParser) document(root *node) {
-	p.fields(root, "", topKeys...)
+	p.fields(root, "", topLevelKeys...)
 	p.identity(root)
 	p.renames(root)
 	if root.get("handler") != nil {
@@ -66,7 +66,7 @@ func (p *fileParser) document(root *node) {
 	p.forbid(root, "requires handler: go", "input", "find")
 	p.spec.BaseURL = p.baseURL(root)
 	p.spec.Auth = p.auth(root.get("auth"))
-	if u, bad := checkBaseURL(p.spec.BaseURL.text); bad == "" && p.spec.Auth.Kind != AuthNone && checkTLS(u) != "" {
+	if u, reason := checkBaseURL(p.spec.BaseURL.text); reason == "" && p.spec.Auth.Kind != AuthNone && checkTLS(u) != "" {
 		p.add(keyPos(root, "base_url"), "base_url "+checkTLS(u), "single-label hostnames, such as cluster services, count as private")
 	}
 	if p.spec.Auth.TLS != nil && strings.HasPrefix(p.spec.BaseURL.text, "http://") {
@@ -127,34 +127,34 @@ func (p *fileParser) limits(root *node) {
 	l.Concurrency = p.integer(root.get("concurrency"), "concurrency", 16, 10_000)
 	if n := root.get("rate_limit"); n != nil {
 		m := p.fields(n, "rate_limit", "per_second", "burst")
-		p.need(m, n.pos, "rate_limit", "per_second")
-		l.RateEvery = p.interval(m.get("per_second"), "rate_limit.per_second")
+		p.requireKeys(m, n.pos, "rate_limit", "per_second")
+		l.RateInterval = p.interval(m.get("per_second"), "rate_limit.per_second")
 		l.RateBurst = p.integer(m.get("burst"), "rate_limit.burst", 1, 100_000)
 	}
 	m := p.fields(root.get("breaker"), "breaker", "after", "probe", "probe_max")
-	l.BreakerAfter = p.integer(m.get("after"), "breaker.after", 3, 1000)
-	l.ProbeEvery = p.duration(m.get("probe"), "breaker.probe", time.Second, 10*time.Millisecond, time.Hour)
-	l.ProbeMax = p.atLeast(m, "breaker.probe_max", 30*time.Second, 10*time.Millisecond, "breaker.probe", l.ProbeEvery)
+	l.BreakerThreshold = p.integer(m.get("after"), "breaker.after", 3, 1000)
+	l.ProbeInterval = p.duration(m.get("probe"), "breaker.probe", time.Second, 10*time.Millisecond, time.Hour)
+	l.ProbeMax = p.durationAtLeast(m, "breaker.probe_max", 30*time.Second, 10*time.Millisecond, "breaker.probe", l.ProbeInterval)
 }
 
-// atLeast parses a duration of up to 24 hours that must be at least floor.
-func (p *fileParser) atLeast(m *node, what string, fallback, low time.Duration, lower string, floor time.Duration) time.Duration {
-	n := m.get(lastWord(what))
-	d := p.duration(n, what, max(fallback, floor), low, 24*time.Hour)
+// durationAtLeast parses a duration of up to 24 hours that must be at least floor.
+func (p *fileParser) durationAtLeast(m *node, keyPath string, fallback, low time.Duration, lower string, floor time.Duration) time.Duration {
+	n := m.get(lastSegment(keyPath))
+	d := p.duration(n, keyPath, max(fallback, floor), low, 24*time.Hour)
 	if d < floor {
-		p.add(n.pos, fmt.Sprintf("%s (%s) is less than %s (%s)", what, d, lower, floor), "increase "+what+" or decrease "+lower)
+		p.add(n.pos, fmt.Sprintf("%s (%s) is less than %s (%s)", keyPath, d, lower, floor), "increase "+keyPath+" or decrease "+lower)
 	}
 	return d
 }
 
 func (p *fileParser) compensationHold(n *node) {
-	const what = "compensation_hold"
-	standard := saga.HoldPolicy{}.OrDefault()
-	m := p.fields(n, what, "count", "window", "percent")
+	const keyPath = "compensation_hold"
+	defaults := saga.HoldPolicy{}.OrDefault()
+	m := p.fields(n, keyPath, "count", "window", "percent")
 	p.spec.Rules.Hold = saga.HoldPolicy{
-		Count:   p.integer(m.get("count"), what+".count", standard.Count, 1_000_000),
-		Window:  p.duration(m.get("window"), what+".window", standard.Window, time.Second, 24*time.Hour),
-		Percent: p.integer(m.get("percent"), what+".percent", standard.Percent, 100),
+		Count:   p.integer(m.get("count"), keyPath+".count", defaults.Count, 1_000_000),
+		Window:  p.duration(m.get("window"), keyPath+".window", defaults.Window, time.Second, 24*time.Hour),
+		Percent: p.integer(m.get("percent"), keyPath+".percent", defaults.Percent, 100),
 	}
 }
 
@@ -164,7 +164,7 @@ func (p *fileParser) retry(n *node) {
 	r.MaxAttempts = p.integer(m.get("max_attempts"), "retry.max_attempts", 4, 100)
 	r.MaxElapsed = p.duration(m.get("max_elapsed"), "retry.max_elapsed", 24*time.Hour, time.Second, 90*24*time.Hour)
 	r.BackoffBase = p.duration(m.get("base"), "retry.base", 2*time.Second, time.Millisecond, time.Hour)
-	r.BackoffMax = p.atLeast(m, "retry.max", 5*time.Minute, time.Millisecond, "retry.base", r.BackoffBase)
+	r.BackoffMax = p.durationAtLeast(m, "retry.max", 5*time.Minute, time.Millisecond, "retry.base", r.BackoffBase)
 	after := p.fields(m.get("retry_after"), "retry.retry_after", "header", "body", "format", "fallback", "cap")
 	p.spec.RetryAfter = RetryAfter{
 		Header:   "Retry-After",
@@ -176,7 +176,7 @@ func (p *fileParser) retry(n *node) {
 	if n := after.get("header"); n != nil {
 		if name, ok := p.text(n, "retry.retry_after.header"); ok {
 			if !validHeaderName(name) {
-				p.add(n.pos, fmt.Sprintf("retry.retry_after.header %q is not a valid header name", clip(name)), "example: Retry-After")
+				p.add(n.pos, fmt.Sprintf("retry.retry_after.header %q is not a valid header name", truncate(name)), "example: Retry-After")
 			}
 			p.spec.RetryAfter.Header = name
 		}
@@ -186,21 +186,21 @@ func (p *fileParser) retry(n *node) {
 func (p *fileParser) idempotent(root *node) {
 	r := &p.spec.Rules
 	n := root.get("idempotent")
-	const waits = "a lost response requires operator action: the destination is not idempotent and has no lookup"
-	remedy, hasLookup := "set idempotent: true if it honors Idempotency-Key, or add a lookup", root.get("lookup") != nil
+	const warning = "a lost response requires operator action: the destination is not idempotent and has no lookup"
+	suggestion, hasLookup := "set idempotent: true if it honors Idempotency-Key, or add a lookup", root.get("lookup") != nil
 	if p.spec.Handler {
-		remedy, hasLookup = "set idempotent: true if the handler deduplicates by key, or implement Find and set find: true", r.Lookup
+		suggestion, hasLookup = "set idempotent: true if the handler deduplicates by key, or implement Find and set find: true", r.Lookup
 	}
 	switch {
 	case n == nil:
 		if !hasLookup {
-			p.warn(root.pos, waits, remedy)
+			p.warn(root.pos, warning, suggestion)
 		}
 	case n.kind == kindBool && n.text == "true":
 		r.Idempotency = saga.Idempotent
 	case n.kind == kindBool:
 		if !hasLookup {
-			p.warn(n.pos, waits, remedy)
+			p.warn(n.pos, warning, suggestion)
 		}
 	case n.kind == kindMap && len(n.pairs) > 0:
 		r.Idempotency = saga.Idempotent
@@ -213,7 +213,7 @@ func (p *fileParser) idempotent(root *node) {
 			p.warn(n.pos, fmt.Sprintf("retry.max_elapsed of %s is longer than the idempotency window of %s", r.MaxElapsed, r.Window), "set retry.max_elapsed to the window or less")
 		}
 	default:
-		p.add(n.pos, fmt.Sprintf("idempotent cannot be %s", shape(n)), "allowed: true, false, { same_response: true }, { window: 24h }")
+		p.add(n.pos, fmt.Sprintf("idempotent cannot be %s", describe(n)), "allowed: true, false, { same_response: true }, { window: 24h }")
 	}
 }
 
@@ -240,15 +240,15 @@ func (p *fileParser) after(root *node) {
 // routes parses either form of a file: a routes list, or request.url with a top-level undo and
 // optional when.
 func (p *fileParser) routes(root *node) {
-	common := p.headers(root.get("headers"), nil, scope{what: "headers", sources: commonSources})
+	common := p.headers(root.get("headers"), nil, scope{keyPath: "headers", sources: commonSources})
 	if p.spec.Lookup = p.lookup(root.get("lookup"), "lookup", common); p.spec.Lookup != nil {
 		p.spec.Rules.Lookup, p.spec.Rules.ConsistencyDelay = true, p.spec.Lookup.ConsistencyDelay
 	}
 	request := p.fields(root.get("request"), "request", callKeys...)
-	answer := p.answer(root, Answer{}, p.spec.Lookup != nil, "")
+	classification := p.classification(root, Classification{}, p.spec.Lookup != nil, "")
 	list := root.get("routes")
 	if list == nil {
-		p.single(root, request, common, answer)
+		p.singleRoute(root, request, common, classification)
 		return
 	}
 	for _, key := range []string{"when", "undo"} {
@@ -263,20 +263,20 @@ func (p *fileParser) routes(root *node) {
 		p.add(list.pos, "routes must be a list with at least one route", "example: - url: /path")
 		return
 	}
-	shared := p.headers(request.get("headers"), common, scope{what: "request.headers", sources: forwardSources})
+	shared := p.headers(request.get("headers"), common, scope{keyPath: "request.headers", sources: forwardSources})
 	for i, item := range list.items {
-		p.spec.Routes = append(p.spec.Routes, p.route(item, i, request, common, shared, answer))
+		p.spec.Routes = append(p.spec.Routes, p.route(item, i, request, common, shared, classification))
 	}
 }
 
-func (p *fileParser) single(root, request *node, common []Header, answer Answer) {
+func (p *fileParser) singleRoute(root, request *node, common []Header, classification Classification) {
 	p.spec.Single = true
-	written := root.get("request")
-	if written == nil {
+	requestNode := root.get("request")
+	if requestNode == nil {
 		p.add(root.pos, "request is required", "add a request with a method and url, or add routes")
 		return
 	}
-	pos := written.pos
+	pos := requestNode.pos
 	if root.get("otherwise") != nil {
 		p.add(keyPos(root, "otherwise"), "otherwise requires routes", "without routes, the step is skipped if its condition is false")
 	}
@@ -285,30 +285,30 @@ func (p *fileParser) single(root, request *node, common []Header, answer Answer)
 		route.When = p.condition(n, "when", false)
 	}
 	route.Call = p.call(request, nil, pos, "request", common)
-	route.Call.Answer = answer
+	route.Call.Classification = classification
 	route.Undo = p.undo(root.get("undo"), root.pos, "undo", common)
 	p.spec.Routes = []Route{route}
 }
 
-func (p *fileParser) route(n *node, i int, request *node, common, shared []Header, answer Answer) Route {
-	what := fmt.Sprintf("routes[%d]", i)
-	m := p.fields(n, what, slices.Concat([]string{"when", "undo"}, callKeys, answerKeys)...)
+func (p *fileParser) route(n *node, i int, request *node, common, shared []Header, classification Classification) Route {
+	keyPath := fmt.Sprintf("routes[%d]", i)
+	m := p.fields(n, keyPath, slices.Concat([]string{"when", "undo"}, callKeys, classificationKeys)...)
 	route := Route{Pos: n.pos}
 	if when := m.get("when"); when != nil {
-		route.When = p.condition(when, what+".when", false)
-		p.unclear = p.unclear || route.When == nil
+		route.When = p.condition(when, keyPath+".when", false)
+		p.invalidCondition = p.invalidCondition || route.When == nil
 	}
-	route.Call = p.call(m, request, n.pos, what, shared)
-	route.Call.Answer = p.answer(m, answer, p.spec.Lookup != nil, what)
-	route.Undo = p.undo(m.get("undo"), n.pos, what+".undo", common)
+	route.Call = p.call(m, request, n.pos, keyPath, shared)
+	route.Call.Classification = p.classification(m, classification, p.spec.Lookup != nil, keyPath)
+	route.Undo = p.undo(m.get("undo"), n.pos, keyPath+".undo", common)
 	return route
 }
 
 // call parses a forward call. Keys missing from m are inherited from base.
-func (p *fileParser) call(m, base *node, pos Pos, what string, common []Header) Call {
+func (p *fileParser) call(m, base *node, pos Pos, keyPath string, common []Header) Call {
 	inherit := func(key string) (*node, string) {
 		if n := m.get(key); n != nil || base == nil {
-			return n, what + "." + key
+			return n, keyPath + "." + key
 		}
 		return base.get(key), "request." + key
 	}
@@ -316,34 +316,34 @@ func (p *fileParser) call(m, base *node, pos Pos, what string, common []Header) 
 	method, name := inherit("method")
 	c.Method = p.method(method, name, "POST")
 	if m.get("url") == nil {
-		p.add(pos, what+".url is required", "example: url: /path")
+		p.add(pos, keyPath+".url is required", "example: url: /path")
 	} else {
-		c.URL = p.url(m.get("url"), scope{what: what + ".url", sources: forwardSources})
+		c.URL = p.url(m.get("url"), scope{keyPath: keyPath + ".url", sources: forwardSources})
 	}
 	query, name := inherit("query")
-	p.query(query, &c.URL, scope{what: name, sources: forwardSources})
-	c.Headers = p.headers(m.get("headers"), common, scope{what: what + ".headers", sources: forwardSources})
+	p.query(query, &c.URL, scope{keyPath: name, sources: forwardSources})
+	c.Headers = p.headers(m.get("headers"), common, scope{keyPath: keyPath + ".headers", sources: forwardSources})
 	contentType, name := inherit("content_type")
 	c.ContentType = p.contentType(contentType, c.Headers, name)
 	body, name := inherit("body")
-	c.Body = p.body(body, c.Method, scope{what: name, sources: forwardSources})
+	c.Body = p.body(body, c.Method, scope{keyPath: name, sources: forwardSources})
 	return c
 }
 
 var methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}
 
-func (p *fileParser) method(n *node, what, fallback string) string {
+func (p *fileParser) method(n *node, keyPath, fallback string) string {
 	if n == nil {
 		return fallback
 	}
-	text, ok := p.text(n, what)
+	text, ok := p.text(n, keyPath)
 	if !ok {
 		return fallback
 	}
 	if upper := strings.ToUpper(text); slices.Contains(methods, upper) {
 		return upper
 	}
-	p.add(n.pos, fmt.Sprintf("%s cannot be %q", what, clip(text)), didYouMean(text, methods))
+	p.add(n.pos, fmt.Sprintf("%s cannot be %q", keyPath, truncate(text)), didYouMean(text, methods))
 	return fallback
 }
 
@@ -352,10 +352,10 @@ func (p *fileParser) body(n *node, method string, in scope) *Value {
 	case n == nil:
 		return nil
 	case n.kind == kindNull:
-		p.add(n.pos, in.what+" is empty", "remove the key to send no body")
+		p.add(n.pos, in.keyPath+" is empty", "remove the key to send no body")
 		return nil
 	case method == "GET" || method == "HEAD":
-		p.add(n.pos, fmt.Sprintf("%s is not allowed with %s", in.what, method), "use query parameters instead")
+		p.add(n.pos, fmt.Sprintf("%s is not allowed with %s", in.keyPath, method), "use query parameters instead")
 		return nil
 	}
 	v := p.value(n, in)

@@ -48,7 +48,7 @@ func TestParseValid(t *testing.T) {
 		Idempotency: saga.Idempotent, MaxAttempts: 4, BackoffBase: 2 * time.Second, BackoffMax: 5 * time.Minute, MaxElapsed: 24 * time.Hour,
 		Hold: saga.HoldPolicy{Count: 50, Window: time.Minute, Percent: 50},
 	}, s.Rules)
-	require.Equal(t, config.Limits{Concurrency: 16, BreakerAfter: 3, ProbeEvery: time.Second, ProbeMax: 30 * time.Second}, s.Limits)
+	require.Equal(t, config.Limits{Concurrency: 16, BreakerThreshold: 3, ProbeInterval: time.Second, ProbeMax: 30 * time.Second}, s.Limits)
 	require.Equal(t, config.RetryAfter{Header: "Retry-After", Format: config.WaitAuto, Cap: 10 * time.Minute}, s.RetryAfter)
 	require.Equal(t, 30*time.Second, s.Timeout)
 	require.Equal(t, saga.OutcomeParked, s.Otherwise)
@@ -97,7 +97,7 @@ routes:
 	require.True(t, s.Rules.IgnoreRejections)
 	require.Equal(t, saga.OutcomeRejected, s.Otherwise)
 	require.Equal(t, config.Limits{
-		Concurrency: 3, RateEvery: 2 * time.Second, RateBurst: 2, BreakerAfter: 7, ProbeEvery: 500 * time.Millisecond, ProbeMax: 10 * time.Second,
+		Concurrency: 3, RateInterval: 2 * time.Second, RateBurst: 2, BreakerThreshold: 7, ProbeInterval: 500 * time.Millisecond, ProbeMax: 10 * time.Second,
 	}, s.Limits)
 	require.Equal(t, config.RetryAfter{Header: "X-Wait", Format: config.WaitAuto, Fallback: 30 * time.Second, Cap: 2 * time.Minute}, s.RetryAfter)
 	require.Equal(t, "PUT", s.Routes[0].Call.Method)

@@ -40,14 +40,14 @@ func (p Path) Simple() ([]Step, bool) { return p.steps, p.simple }
 // parsePath parses a JSONPath. On failure it returns a message and a suggestion.
 func parsePath(text string) (p Path, message, suggestion string) {
 	if !strings.HasPrefix(text, "$") {
-		return Path{}, "JSONPath must start with $", "use $." + clip(strings.TrimPrefix(text, "."))
+		return Path{}, "JSONPath must start with $", "use $." + truncate(strings.TrimPrefix(text, "."))
 	}
 	if len(text) > maxExpression {
 		return Path{}, fmt.Sprintf("JSONPath is longer than %d bytes", maxExpression), "shorten it"
 	}
 	query, err := jsonpath.Parse(text)
 	if err != nil {
-		return Path{}, "JSONPath " + clip(text) + ": " + strings.TrimPrefix(err.Error(), "jsonpath: "), "use RFC 9535 syntax, such as $.lines[0].id"
+		return Path{}, "JSONPath " + truncate(text) + ": " + strings.TrimPrefix(err.Error(), "jsonpath: "), "use RFC 9535 syntax, such as $.lines[0].id"
 	}
 	if tooComplex(query.String()) {
 		return Path{}, "JSONPath is too complex",

@@ -114,8 +114,8 @@ func distance(a, b string) int {
 	return last[len(b)]
 }
 
-// clip truncates text for use in a message.
-func clip(text string) string {
+// truncate truncates text for use in a message.
+func truncate(text string) string {
 	const limit = 60
 	if len(text) <= limit {
 		return text

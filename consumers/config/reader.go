@@ -29,36 +29,36 @@ func (r *reader) add(pos Pos, message, suggestion string) {
 // fields checks that n is a mapping with only known keys and returns it. If n is nil or has the
 // wrong type, it returns an empty mapping so that callers need not check. what is the key path used
 // in messages, or "" for the top level.
-func (r *reader) fields(n *node, what string, known ...string) *node {
-	r.catalog.mapping(what, known)
+func (r *reader) fields(n *node, keyPath string, known ...string) *node {
+	r.catalog.mapping(keyPath, known)
 	if n == nil {
 		return &node{kind: kindMap}
 	}
 	if n.kind != kindMap {
-		r.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", what, n.kind), "allowed keys: "+strings.Join(known, ", "))
+		r.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", keyPath, n.kind), "allowed keys: "+strings.Join(known, ", "))
 		return &node{kind: kindMap, pos: n.pos}
 	}
 	for _, p := range n.pairs {
 		if !slices.Contains(known, p.key) {
-			r.unknownKey(p, what, known)
+			r.unknownKey(p, keyPath, known)
 		}
 	}
 	return n
 }
 
-func (r *reader) unknownKey(p pair, what string, known []string) {
+func (r *reader) unknownKey(p pair, keyPath string, known []string) {
 	in := ""
-	if what != "" {
-		in = " in " + what
+	if keyPath != "" {
+		in = " in " + keyPath
 	}
-	name := fmt.Sprintf(" %q", clip(p.key))
-	if strings.HasPrefix(what, "auth") && Nearest(p.key, known) == "" {
+	name := fmt.Sprintf(" %q", truncate(p.key))
+	if strings.HasPrefix(keyPath, "auth") && Nearest(p.key, known) == "" {
 		name = "" // may be a misplaced credential
 	}
 	r.add(p.pos, "unknown key"+name+in, didYouMean(p.key, known))
 }
 
-func (r *reader) text(n *node, what string) (string, bool) {
+func (r *reader) text(n *node, keyPath string) (string, bool) {
 	if n == nil {
 		return "", false
 	}
@@ -67,110 +67,110 @@ func (r *reader) text(n *node, what string) (string, bool) {
 		if n.kind == kindNumber || n.kind == kindBool {
 			suggestion = "quote it"
 		}
-		r.add(n.pos, fmt.Sprintf("%s must be a string, not %s", what, n.kind), suggestion)
+		r.add(n.pos, fmt.Sprintf("%s must be a string, not %s", keyPath, n.kind), suggestion)
 		return "", false
 	}
 	if n.text == "" {
-		r.add(n.pos, what+" is empty", "set a value, or remove the key")
+		r.add(n.pos, keyPath+" is empty", "set a value, or remove the key")
 		return "", false
 	}
 	return n.text, true
 }
 
 // choice parses one of the allowed values. The first is the default.
-func choice[T ~string](r *reader, n *node, what string, allowed ...T) T {
+func choice[T ~string](r *reader, n *node, keyPath string, allowed ...T) T {
 	words := make([]string, len(allowed))
 	for i, a := range allowed {
 		words[i] = string(a)
 	}
-	r.catalog.value(what, "`"+strings.Join(words, "`, `")+"`")
+	r.catalog.value(keyPath, "`"+strings.Join(words, "`, `")+"`")
 	if n == nil {
 		return allowed[0]
 	}
 	if n.kind != kindString {
-		r.add(n.pos, fmt.Sprintf("%s must be a string, not %s", what, n.kind), "allowed: "+strings.Join(words, ", "))
+		r.add(n.pos, fmt.Sprintf("%s must be a string, not %s", keyPath, n.kind), "allowed: "+strings.Join(words, ", "))
 		return allowed[0]
 	}
 	if i := slices.Index(words, n.text); i >= 0 {
 		return allowed[i]
 	}
-	r.add(n.pos, fmt.Sprintf("%s cannot be %q", what, clip(n.text)), didYouMean(n.text, words))
+	r.add(n.pos, fmt.Sprintf("%s cannot be %q", keyPath, truncate(n.text)), didYouMean(n.text, words))
 	return allowed[0]
 }
 
 // boolean parses a boolean that defaults to false.
-func (r *reader) boolean(n *node, what string) bool {
-	r.catalog.value(what, "`true` or `false`, `false`")
+func (r *reader) boolean(n *node, keyPath string) bool {
+	r.catalog.value(keyPath, "`true` or `false`, `false`")
 	switch {
 	case n == nil:
 		return false
 	case n.kind != kindBool:
-		r.add(n.pos, fmt.Sprintf("%s must be true or false, not %s", what, shape(n)), fmt.Sprintf("use %s: true, or remove it", lastWord(what)))
+		r.add(n.pos, fmt.Sprintf("%s must be true or false, not %s", keyPath, describe(n)), fmt.Sprintf("use %s: true, or remove it", lastSegment(keyPath)))
 		return false
 	}
 	return n.text == "true"
 }
 
 // integer parses an integer in the range [1, most].
-func (r *reader) integer(n *node, what string, fallback, most int) int {
-	r.catalog.value(what, fmt.Sprintf("number, %d, 1 to %d", fallback, most))
+func (r *reader) integer(n *node, keyPath string, fallback, maxValue int) int {
+	r.catalog.value(keyPath, fmt.Sprintf("number, %d, 1 to %d", fallback, maxValue))
 	if n == nil {
 		return fallback
 	}
 	value, err := strconv.Atoi(n.text)
 	if n.kind != kindNumber || err != nil {
-		r.add(n.pos, fmt.Sprintf("%s must be an integer, not %s", what, shape(n)), fmt.Sprintf("example: %s: %d", lastWord(what), fallback))
+		r.add(n.pos, fmt.Sprintf("%s must be an integer, not %s", keyPath, describe(n)), fmt.Sprintf("example: %s: %d", lastSegment(keyPath), fallback))
 		return fallback
 	}
-	if value < 1 || value > most {
-		r.add(n.pos, fmt.Sprintf("%s must be between 1 and %d, got %d", what, most, value), fmt.Sprintf("use %s: %d", lastWord(what), min(max(value, 1), most)))
+	if value < 1 || value > maxValue {
+		r.add(n.pos, fmt.Sprintf("%s must be between 1 and %d, got %d", keyPath, maxValue, value), fmt.Sprintf("use %s: %d", lastSegment(keyPath), min(max(value, 1), maxValue)))
 		return fallback
 	}
 	return value
 }
 
-func (r *reader) duration(n *node, what string, fallback, low, high time.Duration) time.Duration {
-	r.catalog.duration(what, fallback, low, high)
+func (r *reader) duration(n *node, keyPath string, fallback, low, high time.Duration) time.Duration {
+	r.catalog.duration(keyPath, fallback, low, high)
 	if n == nil {
 		return fallback
 	}
 	if n.kind == kindNumber {
-		r.add(n.pos, what+" has no unit", fmt.Sprintf("add ms, s, m or h, as in %ss", clip(n.text)))
+		r.add(n.pos, keyPath+" has no unit", fmt.Sprintf("add ms, s, m or h, as in %ss", truncate(n.text)))
 		return fallback
 	}
 	value, err := time.ParseDuration(n.text)
 	if n.kind != kindString || err != nil {
-		r.add(n.pos, fmt.Sprintf("%s must be a duration, not %s", what, shape(n)), "use a value such as 500ms, 5s, 10m or 24h")
+		r.add(n.pos, fmt.Sprintf("%s must be a duration, not %s", keyPath, describe(n)), "use a value such as 500ms, 5s, 10m or 24h")
 		return fallback
 	}
 	if value < low || value > high {
-		r.add(n.pos, fmt.Sprintf("%s must be between %s and %s, got %s", what, low, high, value), fmt.Sprintf("use %s: %s", lastWord(what), min(max(value, low), high)))
+		r.add(n.pos, fmt.Sprintf("%s must be between %s and %s, got %s", keyPath, low, high, value), fmt.Sprintf("use %s: %s", lastSegment(keyPath), min(max(value, low), high)))
 		return fallback
 	}
 	return value
 }
 
 // interval parses a per-second rate and returns the interval between calls.
-func (r *reader) interval(n *node, what string) time.Duration {
+func (r *reader) interval(n *node, keyPath string) time.Duration {
 	if n == nil {
 		return 0
 	}
 	perSecond, ok := ParseNumber(n.text)
 	if n.kind != kindNumber || !ok || perSecond.Sign() <= 0 {
-		r.add(n.pos, fmt.Sprintf("%s must be a positive number, not %s", what, shape(n)), "use a value such as 50, or 0.5 for one call every two seconds")
+		r.add(n.pos, fmt.Sprintf("%s must be a positive number, not %s", keyPath, describe(n)), "use a value such as 50, or 0.5 for one call every two seconds")
 		return 0
 	}
 	nanos := perSecond.Quo(big.NewRat(int64(time.Second), 1), perSecond)
 	whole := new(big.Int).Quo(nanos.Num(), nanos.Denom())
 	if whole.Sign() == 0 || !whole.IsInt64() || whole.Int64() > int64(24*time.Hour) {
-		r.add(n.pos, what+" is out of range", "use a rate between one call per day and 1000000000 per second")
+		r.add(n.pos, keyPath+" is out of range", "use a rate between one call per day and 1000000000 per second")
 		return 0
 	}
 	return time.Duration(whole.Int64())
 }
 
 // names parses a name or a list of distinct names.
-func (r *reader) names(n *node, what string, rule nameRule) []named {
+func (r *reader) names(n *node, keyPath string, rule nameRule) []named {
 	if n == nil {
 		return nil
 	}
@@ -180,16 +180,16 @@ func (r *reader) names(n *node, what string, rule nameRule) []named {
 	}
 	var out []named
 	for _, item := range items {
-		text, ok := r.text(item, what)
+		text, ok := r.text(item, keyPath)
 		if !ok {
 			continue
 		}
 		if !rule.valid(text) {
-			r.add(item.pos, fmt.Sprintf("invalid name %q in %s", clip(text), what), rule.hint)
+			r.add(item.pos, fmt.Sprintf("invalid name %q in %s", truncate(text), keyPath), rule.hint)
 			continue
 		}
 		if slices.ContainsFunc(out, func(o named) bool { return o.name == text }) {
-			r.add(item.pos, fmt.Sprintf("%s lists %q twice", what, text), "remove the duplicate")
+			r.add(item.pos, fmt.Sprintf("%s lists %q twice", keyPath, text), "remove the duplicate")
 			continue
 		}
 		out = append(out, named{text, item.pos})
@@ -203,15 +203,15 @@ type named struct {
 	pos  Pos
 }
 
-func shape(n *node) string {
+func describe(n *node) string {
 	if n.kind == kindString || n.kind == kindNumber {
-		return strconv.Quote(clip(n.text))
+		return strconv.Quote(truncate(n.text))
 	}
 	return n.kind.String()
 }
 
-func lastWord(what string) string {
-	return what[strings.LastIndexAny(what, ". ")+1:]
+func lastSegment(keyPath string) string {
+	return keyPath[strings.LastIndexAny(keyPath, ". ")+1:]
 }
 
 // nameRule validates the names given for a key.
@@ -261,26 +261,26 @@ type catalog struct {
 	values map[string]string   // by key path
 }
 
-func (c *catalog) mapping(what string, known []string) {
+func (c *catalog) mapping(keyPath string, known []string) {
 	if c != nil {
-		c.keys[what] = slices.Clone(known)
+		c.keys[keyPath] = slices.Clone(known)
 	}
 }
 
-func (c *catalog) value(what, text string) {
+func (c *catalog) value(keyPath, text string) {
 	if c != nil {
-		c.values[what] = text
+		c.values[keyPath] = text
 	}
 }
 
-func (c *catalog) duration(what string, fallback, low, high time.Duration) {
+func (c *catalog) duration(keyPath string, fallback, low, high time.Duration) {
 	if c != nil {
-		c.value(what, fmt.Sprintf("duration, %s, %s to %s", brief(fallback), brief(low), brief(high)))
+		c.value(keyPath, fmt.Sprintf("duration, %s, %s to %s", formatDuration(fallback), formatDuration(low), formatDuration(high)))
 	}
 }
 
-// brief formats a duration without trailing zero units: 5m instead of 5m0s.
-func brief(d time.Duration) string {
+// formatDuration formats a duration without trailing zero units: 5m instead of 5m0s.
+func formatDuration(d time.Duration) string {
 	text := d.String()
 	if days := d / (24 * time.Hour); days > 1 && d%(24*time.Hour) == 0 {
 		return fmt.Sprintf("%dh", days*24)

@@ -27,8 +27,8 @@ func (r Redact) HasHeader(name string) bool {
 	return false
 }
 
-// read is a reference to a value in an upstream destination's response.
-type read struct {
+// upstreamRead is a reference to a value in an upstream destination's response.
+type upstreamRead struct {
 	named
 	path Path
 }

@@ -15,13 +15,13 @@ import (
 var update = flag.Bool("update", false, "update docs/reference/destination-files.md; new keys have no description")
 
 const (
-	reference   = "../../docs/reference/destination-files.md"
-	beginOfKeys = "<!-- keys -->\n"
-	endOfKeys   = "<!-- end of keys -->\n"
+	reference       = "../../docs/reference/destination-files.md"
+	keysStartMarker = "<!-- keys -->\n"
+	keysEndMarker   = "<!-- end of keys -->\n"
 )
 
-// allOfIt covers every mapping in the format, so that the parser visits every key.
-var allOfIt = []string{`destination: a
+// allKeyFiles covers every mapping in the format, so that the parser visits every key.
+var allKeyFiles = []string{`destination: a
 on: E
 base_url: http://h
 auth: { basic: {}, mtls: {} }
@@ -51,19 +51,19 @@ handler: go
 find: { consistency_delay: 1s }
 `}
 
-// known maps every key in the format to the parser's description of its value, or to "" for a
+// parserKeys maps every key in the format to the parser's description of its value, or to "" for a
 // composite value.
-func known() map[string]string {
+func parserKeys() map[string]string {
 	out := map[string]string{}
-	for _, text := range allOfIt {
+	for _, text := range allKeyFiles {
 		c := &catalog{keys: map[string][]string{}, values: map[string]string{}}
 		p := &fileParser{reader: &reader{file: "all.yaml", catalog: c}, spec: &Spec{}, used: map[*Ref]bool{}}
 		p.document(p.tree([]byte(text)))
-		for what, keys := range c.keys {
+		for keyPath, keys := range c.keys {
 			for _, key := range keys {
-				place := strings.TrimPrefix(what+"."+key, ".")
+				place := strings.TrimPrefix(keyPath+"."+key, ".")
 				value := c.values[place]
-				out[general(what, key, place)] = value
+				out[generalizeKey(keyPath, key, place)] = value
 			}
 		}
 	}
@@ -73,10 +73,10 @@ func known() map[string]string {
 
 var index = regexp.MustCompile(`\[\d+\]`)
 
-// general returns a position-independent name for a key, because conditions have the same keys
+// generalizeKey returns a position-independent name for a key, because conditions have the same keys
 // everywhere.
-func general(what, key, place string) string {
-	if strings.HasSuffix(what, "_when") || strings.HasSuffix(what, "when") && what != "" {
+func generalizeKey(keyPath, key, place string) string {
+	if strings.HasSuffix(keyPath, "_when") || strings.HasSuffix(keyPath, "when") && keyPath != "" {
 		return "condition." + key
 	}
 	return index.ReplaceAllString(place, "[]")
@@ -89,9 +89,9 @@ func TestReference_ListsEveryKey(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile(reference)
 	require.NoError(t, err)
-	head, rest, ok := strings.Cut(string(text), beginOfKeys)
+	head, rest, ok := strings.Cut(string(text), keysStartMarker)
 	require.True(t, ok)
-	table, tail, ok := strings.Cut(rest, endOfKeys)
+	table, tail, ok := strings.Cut(rest, keysEndMarker)
 	require.True(t, ok)
 	rows := map[string]row{}
 	for _, line := range strings.Split(table, "\n") {
@@ -100,9 +100,9 @@ func TestReference_ListsEveryKey(t *testing.T) {
 			rows[strings.Trim(cells[0], "|` ")] = row{cells[1], strings.TrimSuffix(cells[2], " |")}
 		}
 	}
-	keys := known()
+	keys := parserKeys()
 	if *update {
-		require.NoError(t, os.WriteFile(reference, []byte(head+beginOfKeys+tableOf(keys, rows)+endOfKeys+tail), 0o600))
+		require.NoError(t, os.WriteFile(reference, []byte(head+keysStartMarker+tableOf(keys, rows)+keysEndMarker+tail), 0o600))
 		return
 	}
 	require.Equal(t, slices.Sorted(maps.Keys(keys)), slices.Sorted(maps.Keys(rows)), "update the table with: go test ./consumers/config -run Reference -update")

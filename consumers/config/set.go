@@ -19,7 +19,7 @@ func CheckSet(specs []*Spec) error {
 func checkSet(specs []*Spec) []Problem {
 	c := &setChecker{byName: map[string]*Spec{}}
 	for _, s := range specs {
-		if first, twice := c.byName[s.Name]; twice {
+		if first, duplicate := c.byName[s.Name]; duplicate {
 			c.add(s, Pos{1, 1}, fmt.Sprintf("destination %q is defined twice", s.Name), "first defined in "+first.File)
 			continue
 		}
@@ -52,11 +52,11 @@ func (c *setChecker) references(s *Spec) {
 		}
 	}
 	for _, n := range s.after {
-		c.known(s, n, "after")
+		c.resolveName(s, n, "after")
 	}
 	for _, n := range s.from {
-		other := c.known(s, n, "from")
-		if other == nil || slices.ContainsFunc(s.EventTypes, other.gets) {
+		other := c.resolveName(s, n, "from")
+		if other == nil || slices.ContainsFunc(s.EventTypes, other.subscribesTo) {
 			continue
 		}
 		c.add(s, n.pos, fmt.Sprintf("from refers to %q, which shares no event type with %q", n.name, s.Name), "subscribe both to the same event type, or remove the reference")
@@ -67,7 +67,7 @@ func (c *setChecker) references(s *Spec) {
 }
 
 // redacted reports a read of a field that is masked before it is stored.
-func (c *setChecker) redacted(s *Spec, r read) {
+func (c *setChecker) redacted(s *Spec, r upstreamRead) {
 	other, ok := c.byName[r.name]
 	if !ok {
 		return
@@ -91,7 +91,7 @@ func (s *Spec) ReadFrom(destination string) []*Ref {
 	return out
 }
 
-func (c *setChecker) known(s *Spec, n named, key string) *Spec {
+func (c *setChecker) resolveName(s *Spec, n named, key string) *Spec {
 	other, ok := c.byName[n.name]
 	if !ok {
 		c.add(s, n.pos, fmt.Sprintf("%s refers to unknown destination %q", key, n.name), didYouMean(n.name, c.names))
@@ -99,7 +99,7 @@ func (c *setChecker) known(s *Spec, n named, key string) *Spec {
 	return other
 }
 
-func (s *Spec) gets(eventType string) bool { return slices.Contains(s.EventTypes, eventType) }
+func (s *Spec) subscribesTo(eventType string) bool { return slices.Contains(s.EventTypes, eventType) }
 
 // cycles reports each cycle once, at the destination whose name sorts first.
 func (c *setChecker) cycles(specs []*Spec) {
@@ -111,8 +111,8 @@ func (c *setChecker) cycles(specs []*Spec) {
 	var path []string
 	var visit func(name string)
 	visit = func(name string) {
-		s, known := c.byName[name]
-		if !known || state[name] == done {
+		s, resolveName := c.byName[name]
+		if !resolveName || state[name] == done {
 			return
 		}
 		if state[name] == open {
@@ -218,7 +218,7 @@ func LoadDir(dir string, others ...*Spec) ([]*Spec, error) {
 // EventWarnings checks s against known, which maps order event types to their field names. It warns
 // about unknown event types and about fields that none of the destination's events contain. These
 // are not errors because events may come from another outbox.
-func (s *Spec) EventWarnings(known map[string][]string) []Problem {
+func (s *Spec) EventWarnings(resolveName map[string][]string) []Problem {
 	if s.Aggregate != defaultAggregate {
 		return nil
 	}
@@ -227,21 +227,21 @@ func (s *Spec) EventWarnings(known map[string][]string) []Problem {
 		out = append(out, Problem{s.File, pos.Line, pos.Column, message, suggestion})
 	}
 	var fields []string
-	foreign := false
+	custom := false
 	for _, eventType := range s.on {
-		of, ok := known[eventType.name]
+		of, ok := resolveName[eventType.name]
 		fields = append(fields, of...)
 		if ok {
 			continue
 		}
-		foreign = true
+		custom = true
 		suggestion := "ignore this warning if your own outbox publishes it"
-		if best := Nearest(eventType.name, slices.Sorted(maps.Keys(known))); best != "" {
+		if best := Nearest(eventType.name, slices.Sorted(maps.Keys(resolveName))); best != "" {
 			suggestion = fmt.Sprintf("did you mean %q?", best)
 		}
 		warn(eventType.pos, fmt.Sprintf("unknown event type %q", eventType.name), suggestion)
 	}
-	if foreign { // fields are unknown
+	if custom { // fields are unknown
 		return out
 	}
 	slices.Sort(fields)

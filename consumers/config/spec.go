@@ -55,10 +55,10 @@ type Spec struct {
 	// Warnings lists settings that are valid but should be reviewed.
 	Warnings []Problem
 
-	on        []named // entries of "on"
-	after     []named // entries of "after"
-	from      []named // referenced in conditions and placeholders
-	reads     []read  // values read from upstream responses
+	on        []named        // entries of "on"
+	after     []named        // entries of "after"
+	from      []named        // referenced in conditions and placeholders
+	reads     []upstreamRead // values read from upstream responses
 	redactPos Pos
 	// eventReads lists the values read from the event.
 	eventReads []eventRead
@@ -69,15 +69,15 @@ type Limits struct {
 	// Concurrency is the maximum number of calls in flight. It is divided among processes and
 	// rebalanced a few seconds after one starts or stops.
 	Concurrency int
-	// RateEvery is the interval between calls, or 0 for no limit. RateBurst is the burst size.
-	RateEvery time.Duration
-	RateBurst int
-	// BreakerAfter is the number of consecutive destination failures, on distinct steps, that open
+	// RateInterval is the interval between calls, or 0 for no limit. RateBurst is the burst size.
+	RateInterval time.Duration
+	RateBurst    int
+	// BreakerThreshold is the number of consecutive destination failures, on distinct steps, that open
 	// a process's circuit breaker.
-	BreakerAfter int
-	// ProbeEvery is the initial delay before a probe. It doubles up to ProbeMax.
-	ProbeEvery time.Duration
-	ProbeMax   time.Duration
+	BreakerThreshold int
+	// ProbeInterval is the initial delay before a probe. It doubles up to ProbeMax.
+	ProbeInterval time.Duration
+	ProbeMax      time.Duration
 }
 
 // Route is a conditional call to the destination and its undo.
@@ -102,8 +102,8 @@ type Call struct {
 	Body *Value
 	// ContentType is the body's media type. It defaults to JSON.
 	ContentType string
-	// Answer configures how responses are classified.
-	Answer Answer
+	// Classification configures how responses are classified.
+	Classification Classification
 	// Lookup, if non-nil, determines whether an undo took effect. Forward calls use Spec.Lookup
 	// instead.
 	Lookup *LookupCall

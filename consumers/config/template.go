@@ -55,7 +55,7 @@ func (p *fileParser) cutForms(text string, pos Pos, in scope) (string, []Form) {
 		form := strings.TrimSpace(text[i+1:])
 		known := []string{string(AsText), string(AsNumber), string(Basename)}
 		if !slices.Contains(known, form) {
-			p.add(pos, fmt.Sprintf("placeholder {%s} in %s: there is no form %q", clip(text), in.what, clip(form)), didYouMean(form, known))
+			p.add(pos, fmt.Sprintf("placeholder {%s} in %s: there is no form %q", truncate(text), in.keyPath, truncate(form)), didYouMean(form, known))
 		}
 		text, forms = text[:i], append([]Form{Form(form)}, forms...)
 	}
@@ -106,7 +106,7 @@ var metaNames = []string{MetaEventID, MetaEventType, MetaAggregateID, MetaCreate
 
 // scope says what the placeholders in one part of the file may name.
 type scope struct {
-	what    string
+	keyPath string
 	sources []string
 	extract map[string]*Ref
 	// unclear is set when extract could not be read: any name may be one of its names.
@@ -123,7 +123,7 @@ var (
 func (p *fileParser) template(n *node, in scope) Template {
 	var t Template
 	if strings.Contains(n.text, "${") {
-		p.add(n.pos, in.what+" holds a ${…} reference, which would be stored with each request", "references belong in base_url and auth")
+		p.add(n.pos, in.keyPath+" holds a ${…} reference, which would be stored with each request", "references belong in base_url and auth")
 		return t
 	}
 	var literal strings.Builder
@@ -141,7 +141,7 @@ func (p *fileParser) template(n *node, in scope) Template {
 		}
 		end := placeholderEnd(rest[i:])
 		if rest[i] == '}' || end < 0 {
-			p.add(n.pos, in.what+" has a brace without its partner", "write {{ or }} for a literal brace")
+			p.add(n.pos, in.keyPath+" has a brace without its partner", "write {{ or }} for a literal brace")
 			return Template{}
 		}
 		if literal.Len() > 0 {
@@ -189,7 +189,7 @@ func (p *fileParser) ref(text string, pos Pos, in scope) *Ref {
 		return nil // suggestions are expensive, and one token can hold thousands of placeholders
 	}
 	if len(text) > maxExpression {
-		p.add(pos, fmt.Sprintf("placeholder in %s is longer than %d bytes", in.what, maxExpression), "shorten it")
+		p.add(pos, fmt.Sprintf("placeholder in %s is longer than %d bytes", in.keyPath, maxExpression), "shorten it")
 		return nil
 	}
 	text, forms := p.cutForms(text, pos, in)
@@ -216,31 +216,31 @@ func (p *fileParser) ref(text string, pos Pos, in scope) *Ref {
 		ref.From, path, _ = strings.Cut(path, ":")
 	}
 	if !slices.Contains(in.sources, source) {
-		p.add(pos, fmt.Sprintf("placeholder {%s} in %s: there is no %q here", clip(text), in.what, clip(source)), didYouMean(source, in.sources))
+		p.add(pos, fmt.Sprintf("placeholder {%s} in %s: there is no %q here", truncate(text), in.keyPath, truncate(source)), didYouMean(source, in.sources))
 		return nil
 	}
 	if ref.Source == SourceFrom {
 		if !validName(ref.From) || path == "" {
-			p.add(pos, fmt.Sprintf("placeholder {%s} in %s is incomplete", clip(text), in.what), "write {from:DESTINATION:$.path}")
+			p.add(pos, fmt.Sprintf("placeholder {%s} in %s is incomplete", truncate(text), in.keyPath), "write {from:DESTINATION:$.path}")
 			return nil
 		}
 		p.spec.from = append(p.spec.from, named{ref.From, pos})
 	}
 	if header, ok := strings.CutPrefix(path, "header:"); ok && ref.Source == SourceResponse {
 		if ref.Header = header; !validHeaderName(header) {
-			p.add(pos, fmt.Sprintf("placeholder {%s} in %s: %q is not a header name", clip(text), in.what, clip(header)), "write for example {response:header:Location}")
+			p.add(pos, fmt.Sprintf("placeholder {%s} in %s: %q is not a header name", truncate(text), in.keyPath, truncate(header)), "write for example {response:header:Location}")
 		}
 		return ref
 	}
 	parsed, message, suggestion := parsePath(path)
 	if message != "" {
-		p.add(pos, fmt.Sprintf("placeholder {%s} in %s: %s", clip(text), in.what, message), suggestion)
+		p.add(pos, fmt.Sprintf("placeholder {%s} in %s: %s", truncate(text), in.keyPath, message), suggestion)
 		return nil
 	}
 	ref.Path = parsed
 	switch ref.Source {
 	case SourceFrom:
-		p.spec.reads = append(p.spec.reads, read{named{ref.From, pos}, parsed})
+		p.spec.reads = append(p.spec.reads, upstreamRead{named{ref.From, pos}, parsed})
 	case SourceEvent:
 		p.spec.eventReads = append(p.spec.eventReads, eventRead{parsed, pos})
 	}
@@ -268,7 +268,7 @@ func (p *fileParser) namedRef(name string, pos Pos, in scope) *Ref {
 	} else if slices.Contains(in.sources, "response") {
 		suggestion = "list it under extract, or write {response:$.path}"
 	}
-	p.add(pos, fmt.Sprintf("placeholder {%s} in %s is not defined", clip(name), in.what), suggestion)
+	p.add(pos, fmt.Sprintf("placeholder {%s} in %s is not defined", truncate(name), in.keyPath), suggestion)
 	return nil
 }
 
@@ -314,7 +314,7 @@ func (p *fileParser) value(n *node, in scope) Value {
 		v := Value{Kind: ValueObject}
 		for _, pair := range n.pairs {
 			if strings.ContainsAny(pair.key, "{}") {
-				p.add(pair.pos, fmt.Sprintf("key %q in %s has a brace", clip(pair.key), in.what), "placeholders are allowed in values only")
+				p.add(pair.pos, fmt.Sprintf("key %q in %s has a brace", truncate(pair.key), in.keyPath), "placeholders are allowed in values only")
 				continue
 			}
 			v.Fields = append(v.Fields, Field{Name: pair.key, Value: p.value(pair.val, in)})

@@ -199,8 +199,8 @@ func (r *reader) mapping(values []*ast.MappingValueNode, pos Pos) *node {
 			r.add(keyPos, "key must be a string", "quote it")
 			continue
 		}
-		if first, twice := seen[key]; twice {
-			r.add(keyPos, fmt.Sprintf("duplicate key %q", clip(key)), fmt.Sprintf("first defined at line %d", first.Line))
+		if first, duplicate := seen[key]; duplicate {
+			r.add(keyPos, fmt.Sprintf("duplicate key %q", truncate(key)), fmt.Sprintf("first defined at line %d", first.Line))
 			continue
 		}
 		seen[key] = keyPos
@@ -242,7 +242,7 @@ func (r *reader) scalar(n ast.Node, pos Pos) *node {
 		return &node{kind: kindNumber, text: text, pos: pos}
 	}
 	if _, isText := n.(*ast.StringNode); !isText {
-		r.add(pos, fmt.Sprintf("%q is not a valid JSON number", clip(text)), "use decimal notation, or quote it to make it a string")
+		r.add(pos, fmt.Sprintf("%q is not a valid JSON number", truncate(text)), "use decimal notation, or quote it to make it a string")
 	}
 	return &node{kind: kindString, text: text, pos: pos}
 }

@@ -8,76 +8,76 @@ import (
 
 // undo parses a call's undo. The key is required because accidentally omitting an undo would be
 // costly.
-func (p *fileParser) undo(n *node, pos Pos, what string, common []Header) *Call {
-	const how = "add an undo with a method and url, or set undo: none"
+func (p *fileParser) undo(n *node, pos Pos, keyPath string, common []Header) *Call {
+	const hint = "add an undo with a method and url, or set undo: none"
 	if n == nil {
-		p.add(pos, what+" is required", how)
+		p.add(pos, keyPath+" is required", hint)
 		return nil
 	}
 	if n.kind == kindString && n.text == "none" {
 		return nil
 	}
 	if n.kind != kindMap {
-		p.add(n.pos, fmt.Sprintf("%s cannot be %s", what, shape(n)), how)
+		p.add(n.pos, fmt.Sprintf("%s cannot be %s", keyPath, describe(n)), hint)
 		return nil
 	}
-	m := p.fields(n, what, slices.Concat([]string{"extract", "lookup", "by_key"}, callKeys, answerKeys)...)
-	p.need(m, n.pos, what, "method", "url")
-	extract := p.extract(m.get("extract"), what+".extract")
+	m := p.fields(n, keyPath, slices.Concat([]string{"extract", "lookup", "by_key"}, callKeys, classificationKeys)...)
+	p.requireKeys(m, n.pos, keyPath, "method", "url")
+	extract := p.extract(m.get("extract"), keyPath+".extract")
 	in := func(key string) scope {
-		return scope{what: what + "." + key, sources: undoSources, extract: extract, unclear: extract == nil}
+		return scope{keyPath: keyPath + "." + key, sources: undoSources, extract: extract, unclear: extract == nil}
 	}
-	c := &Call{Method: p.method(m.get("method"), what+".method", "DELETE")}
+	c := &Call{Method: p.method(m.get("method"), keyPath+".method", "DELETE")}
 	p.readsResponse = nil
 	if m.get("url") != nil {
 		c.URL = p.url(m.get("url"), in("url"))
 	}
 	p.query(m.get("query"), &c.URL, in("query"))
 	c.Headers = p.headers(m.get("headers"), common, in("headers"))
-	c.ContentType = p.contentType(m.get("content_type"), c.Headers, what+".content_type")
+	c.ContentType = p.contentType(m.get("content_type"), c.Headers, keyPath+".content_type")
 	c.Body = p.body(m.get("body"), c.Method, in("body"))
 	c.ReadsResponse = p.readsResponse
-	if c.ByKey = p.boolean(m.get("by_key"), what+".by_key"); c.ByKey {
-		p.needsNoResponse(keyPos(m, "by_key"), *c, what)
+	if c.ByKey = p.boolean(m.get("by_key"), keyPath+".by_key"); c.ByKey {
+		p.checkUndoByKey(keyPos(m, "by_key"), *c, keyPath)
 	}
-	c.Lookup = p.lookup(m.get("lookup"), what+".lookup", common)
-	c.Answer = p.answer(m, Answer{}, c.Lookup != nil, what)
+	c.Lookup = p.lookup(m.get("lookup"), keyPath+".lookup", common)
+	c.Classification = p.classification(m, Classification{}, c.Lookup != nil, keyPath)
 	for _, entry := range m.get("extract").entries() {
 		if ref := extract[entry.key]; ref != nil && !p.used[ref] {
-			p.warn(entry.pos, fmt.Sprintf("%s.extract.%s is not used", what, entry.key), "remove it, or reference it in url, headers or body")
+			p.warn(entry.pos, fmt.Sprintf("%s.extract.%s is not used", keyPath, entry.key), "remove it, or reference it in url, headers or body")
 		}
 	}
 	return c
 }
 
-func (p *fileParser) extract(n *node, what string) map[string]*Ref {
+func (p *fileParser) extract(n *node, keyPath string) map[string]*Ref {
 	out := map[string]*Ref{}
 	if n == nil {
 		return out
 	}
 	if n.kind != kindMap {
-		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", what, n.kind), `example: name: "response:$.id"`)
+		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", keyPath, n.kind), `example: name: "response:$.id"`)
 		return nil
 	}
 	for _, entry := range n.pairs {
 		out[entry.key] = nil // defined but invalid
 		switch {
 		case !validName(entry.key):
-			p.add(entry.pos, fmt.Sprintf("%s: invalid name %q", what, clip(entry.key)), "use letters, digits, - and _, starting with a letter")
+			p.add(entry.pos, fmt.Sprintf("%s: invalid name %q", keyPath, truncate(entry.key)), "use letters, digits, - and _, starting with a letter")
 			continue
 		case slices.Contains(metaNames, entry.key):
-			p.add(entry.pos, fmt.Sprintf("%s: {%s} is a reserved placeholder", what, entry.key), "choose another name")
+			p.add(entry.pos, fmt.Sprintf("%s: {%s} is a reserved placeholder", keyPath, entry.key), "choose another name")
 			continue
 		}
-		text, ok := p.text(entry.val, what+"."+entry.key)
+		text, ok := p.text(entry.val, keyPath+"."+entry.key)
 		if !ok {
 			continue
 		}
 		if !strings.Contains(text, ":") {
-			p.add(entry.val.pos, fmt.Sprintf("%s.%s has no source prefix", what, entry.key), "use request:$.path, response:$.path or event:$.path")
+			p.add(entry.val.pos, fmt.Sprintf("%s.%s has no source prefix", keyPath, entry.key), "use request:$.path, response:$.path or event:$.path")
 			continue
 		}
-		if ref := p.ref(text, entry.val.pos, scope{what: what + "." + entry.key, sources: undoSources}); ref != nil {
+		if ref := p.ref(text, entry.val.pos, scope{keyPath: keyPath + "." + entry.key, sources: undoSources}); ref != nil {
 			ref.Name = entry.key
 			out[entry.key] = ref
 		}
@@ -89,17 +89,17 @@ func (p *fileParser) extract(n *node, what string) map[string]*Ref {
 // depend on its route.
 func (p *fileParser) checkUndos() {
 	r := &p.spec.Rules
-	var with *Route
+	var reference *Route
 	for i := range p.spec.Routes {
 		route := &p.spec.Routes[i]
-		if c := route.Undo; c != nil && with == nil && (c.Lookup != nil || c.ByKey) {
-			with = route
+		if c := route.Undo; c != nil && reference == nil && (c.Lookup != nil || c.ByKey) {
+			reference = route
 		}
 	}
-	if with == nil {
+	if reference == nil {
 		return
 	}
-	r.UndoByKey, r.UndoLookup = with.Undo.ByKey, with.Undo.Lookup != nil
+	r.UndoByKey, r.UndoLookup = reference.Undo.ByKey, reference.Undo.Lookup != nil
 	for i := range p.spec.Routes {
 		route := &p.spec.Routes[i]
 		if route.Undo == nil && !r.UndoByKey {
@@ -115,11 +115,11 @@ func (p *fileParser) checkUndos() {
 	}
 }
 
-// needsNoResponse rejects an undo by key that reads the response, because it runs when no response is
+// checkUndoByKey rejects an undo by key that reads the response, because it runs when no response is
 // available.
-func (p *fileParser) needsNoResponse(pos Pos, c Call, what string) {
+func (p *fileParser) checkUndoByKey(pos Pos, c Call, keyPath string) {
 	if len(c.ReadsResponse) > 0 {
-		p.add(pos, fmt.Sprintf("%s.by_key: the undo must work without a response, but reads {%s} from it", what, c.ReadsResponse[0].Name),
+		p.add(pos, fmt.Sprintf("%s.by_key: the undo must work without a response, but reads {%s} from it", keyPath, c.ReadsResponse[0].Name),
 			"use only request:, event: or {idempotencyKey}")
 	}
 }

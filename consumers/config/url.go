@@ -15,18 +15,18 @@ type URL struct {
 }
 
 func (p *fileParser) url(n *node, in scope) URL {
-	text, ok := p.text(n, in.what)
+	text, ok := p.text(n, in.keyPath)
 	if !ok {
 		return URL{}
 	}
 	if !strings.HasPrefix(text, "/") || strings.HasPrefix(text, "//") {
-		p.add(n.pos, in.what+" must start with a single slash", "put the scheme, host and path prefix in base_url")
+		p.add(n.pos, in.keyPath+" must start with a single slash", "put the scheme, host and path prefix in base_url")
 		return URL{}
 	}
 	t := p.template(n, in)
-	u, bad := splitURL(t)
-	if bad != "" {
-		p.add(n.pos, in.what+" "+bad, "percent-encode special characters, and use placeholders only in path segments and query values")
+	u, reason := splitURL(t)
+	if reason != "" {
+		p.add(n.pos, in.keyPath+" "+reason, "percent-encode special characters, and use placeholders only in path segments and query values")
 	}
 	return u
 }
@@ -38,14 +38,14 @@ func (p *fileParser) query(n *node, u *URL, in scope) {
 		return
 	}
 	if n.kind != kindMap || len(n.pairs) == 0 {
-		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", in.what, n.kind), `example: name: "{event:$.path}"`)
+		p.add(n.pos, fmt.Sprintf("%s must be a mapping, not %s", in.keyPath, n.kind), `example: name: "{event:$.path}"`)
 		return
 	}
-	what := in.what
+	keyPath := in.keyPath
 	for _, pair := range n.pairs {
-		in.what = what + "." + pair.key
+		in.keyPath = keyPath + "." + pair.key
 		if pair.key == "" || strings.ContainsAny(pair.key, "{}") {
-			p.add(pair.pos, fmt.Sprintf("key %q in %s is empty or has a brace", clip(pair.key), what), "placeholders are allowed in values only")
+			p.add(pair.pos, fmt.Sprintf("key %q in %s is empty or has a brace", truncate(pair.key), keyPath), "placeholders are allowed in values only")
 			continue
 		}
 		value, ok := p.headerValue(pair.val, in)
@@ -71,7 +71,7 @@ func EscapeURL(text string) string { return strings.ReplaceAll(url.QueryEscape(t
 
 // splitURL splits a template at its first literal question mark. bad describes any validation
 // failure.
-func splitURL(t Template) (u URL, bad string) {
+func splitURL(t Template) (u URL, reason string) {
 	for _, part := range t.Parts {
 		target := &u.Path
 		if u.HasQuery {
@@ -84,7 +84,7 @@ func splitURL(t Template) (u URL, bad string) {
 			target.Parts = append(target.Parts, part)
 			continue
 		}
-		if c := strings.IndexFunc(part.Literal, notInURL); c >= 0 {
+		if c := strings.IndexFunc(part.Literal, invalidURLRune); c >= 0 {
 			return u, fmt.Sprintf("contains invalid character %q", []rune(part.Literal[c:])[0])
 		}
 		path, query, cut := part.Literal, "", false
@@ -137,8 +137,8 @@ func inQueryValue(query Template) bool {
 	return strings.Contains(text[strings.LastIndexByte(text, '&')+1:], "=")
 }
 
-// notInURL reports whether c is invalid in an RFC 3986 path or query.
-func notInURL(c rune) bool {
+// invalidURLRune reports whether c is invalid in an RFC 3986 path or query.
+func invalidURLRune(c rune) bool {
 	switch {
 	case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9':
 		return false

@@ -27,18 +27,18 @@ type Backlog struct {
 var (
 	perDestination = []string{"destination"}
 
-	oldestDesc  = prometheus.NewDesc("ebb_oldest_step_seconds", "Age of the oldest step that is due, in flight or being looked up.", perDestination, nil)
-	stepsDesc   = prometheus.NewDesc("ebb_steps", "Number of steps that are due (ready), in flight (calling) or require operator action (parked).", []string{"destination", "state"}, nil)
-	pausedDesc  = prometheus.NewDesc("ebb_destination_paused", "Whether an operator has paused the destination (1) or not (0).", perDestination, nil)
-	onHoldDesc  = prometheus.NewDesc("ebb_destination_on_hold", "Whether compensation is on hold because too many sagas failed at the destination (1) or not (0).", perDestination, nil)
-	unreadDesc  = prometheus.NewDesc("ebb_unread_records", "Consumer lag of the destination, counting only records older than ten seconds.", perDestination, nil)
-	lettersDesc = prometheus.NewDesc("ebb_dead_letters", "Number of dead letters that have not been redriven or dismissed.", nil, nil)
-	sagasDesc   = prometheus.NewDesc("ebb_sagas", "Number of sagas that are in progress (open) or require operator action (attention).", []string{"state"}, nil)
+	oldestDesc      = prometheus.NewDesc("ebb_oldest_step_seconds", "Age of the oldest step that is due, in flight or being looked up.", perDestination, nil)
+	stepsDesc       = prometheus.NewDesc("ebb_steps", "Number of steps that are due (ready), in flight (calling) or require operator action (parked).", []string{"destination", "state"}, nil)
+	pausedDesc      = prometheus.NewDesc("ebb_destination_paused", "Whether an operator has paused the destination (1) or not (0).", perDestination, nil)
+	onHoldDesc      = prometheus.NewDesc("ebb_destination_on_hold", "Whether compensation is on hold because too many sagas failed at the destination (1) or not (0).", perDestination, nil)
+	unreadDesc      = prometheus.NewDesc("ebb_unread_records", "Consumer lag of the destination, counting only records older than ten seconds.", perDestination, nil)
+	deadLettersDesc = prometheus.NewDesc("ebb_dead_letters", "Number of dead letters that have not been redriven or dismissed.", nil, nil)
+	sagasDesc       = prometheus.NewDesc("ebb_sagas", "Number of sagas that are in progress (open) or require operator action (attention).", []string{"state"}, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (b Backlog) Describe(ch chan<- *prometheus.Desc) {
-	for _, desc := range []*prometheus.Desc{oldestDesc, stepsDesc, pausedDesc, onHoldDesc, unreadDesc, lettersDesc, sagasDesc} {
+	for _, desc := range []*prometheus.Desc{oldestDesc, stepsDesc, pausedDesc, onHoldDesc, unreadDesc, deadLettersDesc, sagasDesc} {
 		ch <- desc
 	}
 }
@@ -66,8 +66,8 @@ func (b Backlog) Collect(ch chan<- prometheus.Metric) {
 		gauge(stepsDesc, float64(got.Ready), name, "ready")
 		gauge(stepsDesc, float64(got.Calling), name, "calling")
 		gauge(stepsDesc, float64(got.Parked), name, "parked")
-		gauge(pausedDesc, oneIf(got.Paused), name)
-		gauge(onHoldDesc, oneIf(got.OnHold), name)
+		gauge(pausedDesc, boolToFloat(got.Paused), name)
+		gauge(onHoldDesc, boolToFloat(got.OnHold), name)
 	}
 	letters, err := b.Store.CountDeadLetters(ctx)
 	if err != nil {
@@ -77,13 +77,13 @@ func (b Backlog) Collect(ch chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
-	gauge(lettersDesc, float64(letters))
+	gauge(deadLettersDesc, float64(letters))
 	gauge(sagasDesc, float64(open), "open")
 	gauge(sagasDesc, float64(attention), "attention")
 	b.collectUnread(ctx, all, gauge)
 }
 
-func oneIf(b bool) float64 {
+func boolToFloat(b bool) float64 {
 	if b {
 		return 1
 	}
@@ -131,14 +131,14 @@ func (b Backlog) unread(ctx context.Context, admin *kadm.Client, versions []*sag
 	if err != nil {
 		return 0, err
 	}
-	var begin kadm.ListedOffsets
+	var starts kadm.ListedOffsets
 	if len(read) < len(ends[topic]) {
-		if begin, err = admin.ListOffsetsAfterMilli(ctx, versions[0].AppliedAt.UnixMilli(), topic); err != nil {
+		if starts, err = admin.ListOffsetsAfterMilli(ctx, versions[0].AppliedAt.UnixMilli(), topic); err != nil {
 			return 0, err
 		}
 	}
 	for partition, end := range ends[topic] {
-		first, _ := begin.Lookup(topic, partition)
+		first, _ := starts.Lookup(topic, partition)
 		if stored, ok := read[sagastore.TopicPartition{Topic: topic, Partition: partition}]; ok {
 			first.Offset = stored.Next
 		}

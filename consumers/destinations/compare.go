@@ -28,9 +28,9 @@ type dir struct {
 	files map[string]*config.Spec // by destination
 	// names lists the destinations defined in the directory.
 	names []string
-	// broken is set if any file is invalid. That file may belong to a destination that appears to
+	// hasInvalid is set if any file is invalid. That file may belong to a destination that appears to
 	// have none.
-	broken bool
+	hasInvalid bool
 	// orphans lists the active destinations whose files are expected here but missing.
 	orphans []string
 }
@@ -47,7 +47,7 @@ func parse(files []config.File, canEncrypt bool) (dir, []config.Problem) {
 			err = config.CheckEncrypted([]*config.Spec{s})
 		}
 		if err != nil {
-			f.broken, problems = true, append(problems, problemsOf(err)...)
+			f.hasInvalid, problems = true, append(problems, problemsOf(err)...)
 			continue
 		}
 		all = append(all, s)
@@ -112,16 +112,16 @@ func compare(f dir, registered history, seen map[string]fileState, alone bool) (
 		}
 	}
 	for name, was := range seen {
-		if was.present && !f.broken && f.files[name] == nil {
-			ended := firstFrom(was.version, registered[name], func(v *sagastore.Version) bool { return v.Removed })
-			if ended == 0 && !registered.active(name) { // the file was never accepted
+		if was.present && !f.hasInvalid && f.files[name] == nil {
+			removedAt := firstFrom(was.version, registered[name], func(v *sagastore.Version) bool { return v.Removed })
+			if removedAt == 0 && !registered.active(name) { // the file was never accepted
 				now[name] = fileState{version: len(registered[name])}
 				continue
 			}
-			state(ended, sagastore.Destination{Name: name}, false)
+			state(removedAt, sagastore.Destination{Name: name}, false)
 		}
 	}
-	next = withUndone(next, f, registered)
+	next = withRestoredNames(next, f, registered)
 	slices.SortFunc(next, func(a, b *sagastore.Version) int { return cmp.Compare(a.Name, b.Name) })
 	return next, now
 }
@@ -147,14 +147,14 @@ func last(versions []*sagastore.Version, wanted func(*sagastore.Version) bool) i
 	return 0
 }
 
-// fitting drops versions that would make the set of destinations inconsistent, such as the removal
+// dropConflicts drops versions that would make the set of destinations inconsistent, such as the removal
 // of one that others depend on, and returns the reasons.
-func fitting(next []*sagastore.Version, f dir, registered history) ([]*sagastore.Version, []config.Problem) {
+func dropConflicts(next []*sagastore.Version, f dir, registered history) ([]*sagastore.Version, []config.Problem) {
 	var problems []config.Problem
-	before, latest, files := registered.inForce(), registered.latest(), slices.Collect(maps.Values(f.files))
+	before, latest, files := registered.activeSpecs(), registered.latest(), slices.Collect(maps.Values(f.files))
 	for len(next) > 0 {
 		complete := withRemovals(next, f, registered)
-		after := together(complete, f, registered)
+		after := specsAfter(complete, f, registered)
 		found := append(duplicates(before, after, files, latest, f.orphans), problemsOf(config.CheckSet(after))...)
 		if len(found) == 0 {
 			for _, n := range next {
@@ -186,9 +186,9 @@ func fitting(next []*sagastore.Version, f dir, registered history) ([]*sagastore
 	return next, problems
 }
 
-// together returns the specs that will be active once next is registered.
-func together(next []*sagastore.Version, f dir, registered history) []*config.Spec {
-	set := slices.DeleteFunc(registered.inForce(), func(s *config.Spec) bool {
+// specsAfter returns the specs that will be active once next is registered.
+func specsAfter(next []*sagastore.Version, f dir, registered history) []*config.Spec {
+	set := slices.DeleteFunc(registered.activeSpecs(), func(s *config.Spec) bool {
 		return slices.ContainsFunc(next, func(n *sagastore.Version) bool { return n.Name == s.Name })
 	})
 	for _, n := range next {
@@ -200,36 +200,38 @@ func together(next []*sagastore.Version, f dir, registered history) []*config.Sp
 	return set
 }
 
-// inForce returns the latest spec of every active destination, skipping any that this release
+// activeSpecs returns the latest spec of every active destination, skipping any that this release
 // cannot parse.
-func (h history) inForce() []*config.Spec {
+func (h history) activeSpecs() []*config.Spec {
 	var set []*config.Spec
 	for _, versions := range h {
 		latest := versions[len(versions)-1]
-		if s, err := readVersion(latest); err == nil && !latest.Removed {
+		if s, err := parseVersion(latest); err == nil && !latest.Removed {
 			set = append(set, s)
 		}
 	}
 	return set
 }
 
-// InForce returns the latest spec of every active destination, skipping any that this release
+// ActiveSpecs returns the latest spec of every active destination, skipping any that this release
 // cannot parse.
-func InForce(registered []*sagastore.Version) []*config.Spec { return historyOf(registered).inForce() }
+func ActiveSpecs(registered []*sagastore.Version) []*config.Spec {
+	return historyOf(registered).activeSpecs()
+}
 
 // Load reads the files in dir and validates them together with the active destinations that have no
 // file there.
 func Load(dir string, registered []*sagastore.Version) ([]*config.Spec, error) {
-	return config.LoadDir(dir, InForce(registered)...)
+	return config.LoadDir(dir, ActiveSpecs(registered)...)
 }
 
-// readVersion parses a registered version. Problems are labeled with the destination name.
-func readVersion(v *sagastore.Version) (*config.Spec, error) {
+// parseVersion parses a registered version. Problems are labeled with the destination name.
+func parseVersion(v *sagastore.Version) (*config.Spec, error) {
 	return config.Parse(fmt.Sprintf("%s version %d", v.Name, v.Version), v.Source)
 }
 
 // IsHandler reports whether a version declares "handler: go".
 func IsHandler(v *sagastore.Version) bool {
-	file, err := readVersion(v)
+	file, err := parseVersion(v)
 	return err == nil && file.Handler
 }

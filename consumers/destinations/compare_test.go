@@ -58,8 +58,8 @@ type replica struct {
 	seen map[string]fileState
 }
 
-// look runs one poll, comparing files with the registered versions.
-func (r *replica) look(alone bool, files ...config.File) {
+// poll runs one poll, comparing files with the registered versions.
+func (r *replica) poll(alone bool, files ...config.File) {
 	r.t.Helper()
 	f, problems := parse(files, true)
 	require.Empty(r.t, problems)
@@ -75,19 +75,19 @@ func TestCompare_MixedReplicasKeepLatest(t *testing.T) {
 	reg := &registry{t: t}
 	before, after := file(t, "billing", 0), file(t, "billing", 1)
 	alone := &replica{registry: reg}
-	alone.look(true, before)
+	alone.poll(true, before)
 	beside := &replica{registry: reg}
-	beside.look(false, after)
+	beside.poll(false, after)
 	for range 3 {
-		alone.look(false, before)
-		beside.look(false, after)
-		(&replica{registry: reg}).look(false, before) // an old replica restarts
+		alone.poll(false, before)
+		beside.poll(false, after)
+		(&replica{registry: reg}).poll(false, before) // an old replica restarts
 	}
 	require.Equal(t, []int{0, 1}, reg.contents("billing"))
 
 	// An edit is registered even if it restores earlier content.
-	beside.look(false, before)
-	alone.look(false, before)
+	beside.poll(false, before)
+	alone.poll(false, before)
 	require.Equal(t, []int{0, 1, 0}, reg.contents("billing"))
 }
 
@@ -95,9 +95,9 @@ func TestCompare_MixedReplicasKeepLatest(t *testing.T) {
 func TestCompare_SoleProcessRegistersOldFile(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
-	(&replica{registry: reg}).look(true, file(t, "billing", 0))
-	(&replica{registry: reg}).look(true, file(t, "billing", 1))
-	(&replica{registry: reg}).look(true, file(t, "billing", 0))
+	(&replica{registry: reg}).poll(true, file(t, "billing", 0))
+	(&replica{registry: reg}).poll(true, file(t, "billing", 1))
+	(&replica{registry: reg}).poll(true, file(t, "billing", 0))
 	require.Equal(t, []int{0, 1, 0}, reg.contents("billing"))
 }
 
@@ -107,18 +107,18 @@ func TestCompare_RemovesOnlyOnObservedDeletion(t *testing.T) {
 	reg := &registry{t: t}
 	billing, loyalty := file(t, "billing", 0), file(t, "loyalty", 0)
 	first := &replica{registry: reg}
-	first.look(true, billing, loyalty)
+	first.poll(true, billing, loyalty)
 	second := &replica{registry: reg}
-	second.look(true, billing)
-	second.look(true, billing)
+	second.poll(true, billing)
+	second.poll(true, billing)
 	require.Equal(t, []int{0}, reg.contents("loyalty"))
-	first.look(false, billing)
+	first.poll(false, billing)
 	require.Equal(t, []int{0, -1}, reg.contents("loyalty"))
 
 	// Restoring the file reactivates the destination. A replica that missed both changes does not
 	// remove it again.
-	first.look(false, billing, loyalty)
-	second.look(false, billing)
+	first.poll(false, billing, loyalty)
+	second.poll(false, billing)
 	require.Equal(t, []int{0, -1, 0}, reg.contents("loyalty"))
 }
 
@@ -127,13 +127,13 @@ func TestCompare_InvalidFileBlocksRemoval(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
 	r := &replica{registry: reg}
-	r.look(true, file(t, "billing", 0), file(t, "loyalty", 0))
+	r.poll(true, file(t, "billing", 0), file(t, "loyalty", 0))
 	f, problems := parse([]config.File{file(t, "billing", 0), {Path: "other.yaml", Data: []byte("destination: [")}}, true)
 	require.NotEmpty(t, problems)
 	next, seen := compare(f, historyOf(reg.versions), r.seen, true)
 	require.Empty(t, next)
 	r.seen = seen
-	r.look(true, file(t, "billing", 0), file(t, "loyalty", 1))
+	r.poll(true, file(t, "billing", 0), file(t, "loyalty", 1))
 	require.Equal(t, []int{0, 1}, reg.contents("loyalty"))
 }
 
@@ -151,21 +151,21 @@ func TestCompare_LaggingReplicasRegisterOnce(t *testing.T) {
 			}
 		}
 		replicas, at := make([]*replica, 3), make([]int, 3)
-		look := func(i int, alone bool) {
+		poll := func(i int, alone bool) {
 			files := []config.File{file(t, "billing", 0)}
 			if n := changes[at[i]]; n >= 0 {
 				files = append(files, file(t, "loyalty", n))
 			}
-			replicas[i].look(alone, files...)
+			replicas[i].poll(alone, files...)
 		}
 		for i := range replicas {
 			replicas[i] = &replica{registry: reg}
-			look(i, i == 0)
+			poll(i, i == 0)
 		}
 		for at[0]+at[1]+at[2] < 3*(len(changes)-1) {
 			if i := rnd.IntN(3); at[i] < len(changes)-1 {
 				at[i]++
-				look(i, false)
+				poll(i, false)
 			}
 		}
 		require.Equal(t, changes, reg.contents("loyalty"), "seed %d", seed)
@@ -176,7 +176,7 @@ func TestCompare_LaggingReplicasRegisterOnce(t *testing.T) {
 func TestDropConflicts_SkipsConflictingFiles(t *testing.T) {
 	t.Parallel()
 	reg := &registry{t: t}
-	(&replica{registry: reg}).look(true, file(t, "billing", 0), file(t, "shipping", 0, "billing"))
+	(&replica{registry: reg}).poll(true, file(t, "billing", 0), file(t, "shipping", 0, "billing"))
 	for name, tc := range map[string]struct {
 		files []config.File
 		want  []string
@@ -201,7 +201,7 @@ func TestDropConflicts_SkipsConflictingFiles(t *testing.T) {
 			require.Empty(t, problems)
 			all := historyOf(reg.versions)
 			next, _ := compare(f, all, map[string]fileState{"billing": {1, true}, "shipping": {1, true}}, true)
-			next, problems = fitting(next, f, all)
+			next, problems = dropConflicts(next, f, all)
 			var names []string
 			for _, n := range next {
 				names = append(names, n.Name)

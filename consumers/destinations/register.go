@@ -17,14 +17,14 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// settle is how long a directory must be unchanged before it is used, to avoid registering
+// debounce is how long a directory must be unchanged before it is used, to avoid registering
 // partially written files.
-const settle = 200 * time.Millisecond
+const debounce = 200 * time.Millisecond
 
 // Processes that register files send heartbeats under this name, so that each can tell whether it
 // is the only one.
 const (
-	role              = "destination files"
+	heartbeatService  = "destination files"
 	heartbeatInterval = 3 * time.Second
 	heartbeatTimeout  = 10 * time.Second
 )
@@ -38,10 +38,10 @@ type Dir struct {
 	alone     bool
 	// read holds the files from the last read. taken holds those from the last comparison, and
 	// versions is the number of versions registered at that time.
-	read, taken []config.File
-	versions    int
-	seen        map[string]fileState
-	problems    []string
+	read, synced []config.File
+	versions     int
+	seen         map[string]fileState
+	problems     []string
 	// rejected holds the files that could not be registered, by destination.
 	rejected map[string]*sagastore.Version
 	// loaded is set once the files found at startup have been processed.
@@ -102,57 +102,57 @@ func (e *UnknownError) Error() string {
 
 // Run registers changes until ctx is canceled, then returns nil. Any error is an *UnknownError.
 func (f *Dir) Run(ctx context.Context) error {
-	defer f.leave(ctx)
+	defer f.deregister(ctx)
 	for {
-		wait, err := f.look(ctx)
+		wait, err := f.poll(ctx)
 		if err != nil || !sleep.For(ctx, wait) {
 			return err
 		}
 	}
 }
 
-// look reads the directory and registers changes once it is stable. It returns the delay until the
+// poll reads the directory and registers changes once it is stable. It returns the delay until the
 // next poll.
-func (f *Dir) look(ctx context.Context) (time.Duration, error) {
+func (f *Dir) poll(ctx context.Context) (time.Duration, error) {
 	files, err := config.ReadDir(f.cfg.Dir)
 	f.reads.Observe(ctx, f.cfg.Logger, err, "failed to read destination files; keeping the registered versions", "directory", f.cfg.Dir)
 	if err != nil {
 		f.loaded.Store(true) // a consumer may run without files
-		return interval, nil
+		return pollInterval, nil
 	}
 	if !slices.EqualFunc(files, f.read, sameFile) {
 		f.read = files
-		return settle, nil
+		return debounce, nil
 	}
-	if err = f.count(ctx); err == nil {
-		err = f.take(ctx, files)
+	if err = f.sendHeartbeat(ctx); err == nil {
+		err = f.register(ctx, files)
 	}
 	if unknown, ok := errors.AsType[*UnknownError](err); ok {
 		return 0, unknown
 	}
 	if errors.Is(err, sagastore.ErrOutdated) { // lost a race; the next poll sees the new versions
-		return settle, nil
+		return debounce, nil
 	}
 	f.registers.Observe(ctx, f.cfg.Logger, err, "failed to register destination files")
-	return interval, nil
+	return pollInterval, nil
 }
 
 func sameFile(a, b config.File) bool { return a.Path == b.Path && string(a.Data) == string(b.Data) }
 
-// count sends a heartbeat and checks whether other processes are registering files.
-func (f *Dir) count(ctx context.Context) error {
+// sendHeartbeat sends a heartbeat and checks whether other processes are registering files.
+func (f *Dir) sendHeartbeat(ctx context.Context) error {
 	if time.Since(f.heartbeat) < heartbeatInterval {
 		return nil
 	}
-	_, of, err := f.cfg.Store.Heartbeat(ctx, f.cfg.Worker, role, heartbeatTimeout)
+	_, total, err := f.cfg.Store.Heartbeat(ctx, f.cfg.Worker, heartbeatService, heartbeatTimeout)
 	if err == nil {
-		f.alone, f.heartbeat = of == 1, time.Now()
+		f.alone, f.heartbeat = total == 1, time.Now()
 	}
 	return err
 }
 
-// leave deregisters this process.
-func (f *Dir) leave(ctx context.Context) {
+// deregister deregisters this process.
+func (f *Dir) deregister(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
 	if err := f.cfg.Store.Deregister(ctx, f.cfg.Worker); err != nil {
@@ -160,22 +160,22 @@ func (f *Dir) leave(ctx context.Context) {
 	}
 }
 
-// take registers new and changed files. It logs file problems; a returned error is transient.
-func (f *Dir) take(ctx context.Context, files []config.File) error {
+// register registers new and changed files. It logs file problems; a returned error is transient.
+func (f *Dir) register(ctx context.Context, files []config.File) error {
 	list, err := f.cfg.Store.Versions(ctx)
-	if err != nil || len(list) == f.versions && slices.EqualFunc(files, f.taken, sameFile) {
+	if err != nil || len(list) == f.versions && slices.EqualFunc(files, f.synced, sameFile) {
 		return err
 	}
 	registered := historyOf(list)
 	found, problems := parse(files, f.cfg.CanEncrypt)
-	if err := f.known(found, registered); err != nil {
+	if err := f.checkOnly(found, registered); err != nil {
 		return err
 	}
 	found.orphans = f.orphans(found, registered)
 	proposed, seen := compare(found, registered, f.seen, f.alone)
 	proposed = slices.DeleteFunc(proposed, f.superseded)
-	next, unfit := fitting(slices.Clone(proposed), found, registered)
-	f.report(ctx, append(problems, unfit...))
+	next, conflicts := dropConflicts(slices.Clone(proposed), found, registered)
+	f.logProblems(ctx, append(problems, conflicts...))
 	if err := f.cfg.Store.SetProblem(ctx, f.cfg.Worker, strings.Join(f.problems, "; ")); err != nil {
 		return err
 	}
@@ -191,16 +191,16 @@ func (f *Dir) take(ctx context.Context, files []config.File) error {
 	}
 	for _, c := range changes {
 		f.cfg.Logger.InfoContext(ctx, "destination changed", "name", c.Name, "change", string(c.Action), "version", c.Version)
-		delete(registered, c.Name) // reportOld covers only unchanged destinations
+		delete(registered, c.Name) // logDrift covers only unchanged destinations
 		if file := found.files[c.Name]; file != nil {
 			for _, w := range Warnings(file) {
 				f.cfg.Logger.WarnContext(ctx, "destination file has a warning", "problem", w.String())
 			}
 		}
 	}
-	f.reportOld(ctx, registered, seen)
+	f.logDrift(ctx, registered, seen)
 	f.track(proposed, next, seen)
-	f.seen, f.taken, f.versions = seen, files, len(list)+len(changes)
+	f.seen, f.synced, f.versions = seen, files, len(list)+len(changes)
 	f.loaded.Store(true)
 	return nil
 }
@@ -210,7 +210,7 @@ func (f *Dir) orphans(found dir, registered history) (names []string) {
 	if !f.cfg.ServesAll {
 		return nil
 	}
-	for _, s := range registered.inForce() {
+	for _, s := range registered.activeSpecs() {
 		if !s.Handler && found.files[s.Name] == nil && !f.seen[s.Name].present {
 			names = append(names, s.Name)
 		}
@@ -240,17 +240,17 @@ func (f *Dir) superseded(v *sagastore.Version) bool {
 	return old != nil && old.Hash == v.Hash && old.Version < v.Version
 }
 
-// known rejects cfg.Only as a likely typo if it is neither in the directory nor registered.
-func (f *Dir) known(found dir, registered history) error {
+// checkOnly rejects cfg.Only as a likely typo if it is neither in the directory nor registered.
+func (f *Dir) checkOnly(found dir, registered history) error {
 	only := f.cfg.Only
-	if only == "" || found.broken || found.files[only] != nil || registered[only] != nil {
+	if only == "" || found.hasInvalid || found.files[only] != nil || registered[only] != nil {
 		return nil
 	}
 	return &UnknownError{only, f.cfg.Dir, config.Nearest(only, found.names)}
 }
 
-// report logs new problems.
-func (f *Dir) report(ctx context.Context, problems []config.Problem) {
+// logProblems logs new problems.
+func (f *Dir) logProblems(ctx context.Context, problems []config.Problem) {
 	var texts []string
 	for _, p := range problems {
 		texts = append(texts, p.String())
@@ -261,12 +261,12 @@ func (f *Dir) report(ctx context.Context, problems []config.Problem) {
 	f.problems = texts
 }
 
-// reportOld logs differences between the directory and the active versions, at startup and after a
+// logDrift logs differences between the directory and the active versions, at startup and after a
 // change.
-func (f *Dir) reportOld(ctx context.Context, registered history, seen map[string]fileState) {
+func (f *Dir) logDrift(ctx context.Context, registered history, seen map[string]fileState) {
 	for name, versions := range registered {
 		latest, file := versions[len(versions)-1], seen[name]
-		if was, known := f.seen[name]; known && was == file || !Serves(registered.latest(), f.cfg.Only, name) {
+		if was, checkOnly := f.seen[name]; checkOnly && was == file || !Serves(registered.latest(), f.cfg.Only, name) {
 			continue
 		}
 		switch {

@@ -18,7 +18,7 @@ func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mo
 	if err != nil {
 		return nil, err
 	}
-	before, latest := InForce(versions), sagastore.Latest(versions)
+	before, latest := ActiveSpecs(versions), sagastore.Latest(versions)
 	after := extend(before, files)
 	if mode != sagastore.Extend {
 		after = files
@@ -36,7 +36,7 @@ func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mo
 
 // Ambiguous reports whether a file may be an undeclared rename or copy of a registered destination.
 func Ambiguous(files []*config.Spec, registered []*sagastore.Version) bool {
-	before := InForce(registered)
+	before := ActiveSpecs(registered)
 	return len(duplicates(before, extend(before, files), files, sagastore.Latest(registered), nil)) > 0
 }
 
@@ -120,7 +120,7 @@ func formerNames(file *config.Spec, before, after []*config.Spec, latest map[str
 		if specNamed(before, file.Name) != nil || specNamed(after, name) != nil {
 			continue
 		}
-		if old, err := readVersion(v); err == nil && file.Resembles(old) {
+		if old, err := parseVersion(v); err == nil && file.Resembles(old) {
 			names = append(names, sagastore.Lineage(latest, name)...)
 		}
 	}
@@ -166,10 +166,10 @@ func withRemovals(next []*sagastore.Version, f dir, registered history) []*sagas
 	return out
 }
 
-// withUndone extends next with the files that restore a former name of a destination being
+// withRestoredNames extends next with the files that restore a former name of a destination being
 // removed. Such a file matches an old version, so compare may mistake it for an outdated replica's
 // file.
-func withUndone(next []*sagastore.Version, f dir, registered history) []*sagastore.Version {
+func withRestoredNames(next []*sagastore.Version, f dir, registered history) []*sagastore.Version {
 	for _, n := range next {
 		if !n.Removed {
 			continue

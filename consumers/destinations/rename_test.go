@@ -78,12 +78,12 @@ func TestDir_RenameKeepsOneDestinationActive(t *testing.T) {
 					processes[s.process], f.alone = f, s.process == "alone"
 					require.Error(t, f.Err())
 				}
-				require.NoError(t, f.take(t.Context(), append(s.files, mail)))
+				require.NoError(t, f.register(t.Context(), append(s.files, mail)))
 				require.NoError(t, f.Err())
 				versions, err := store.Versions(t.Context())
 				require.NoError(t, err)
 				var active []string
-				for _, spec := range InForce(versions) {
+				for _, spec := range ActiveSpecs(versions) {
 					active = append(active, spec.Name)
 				}
 				require.ElementsMatch(t, strings.Fields("mail "+s.active), active, "step %d", i)

@@ -15,11 +15,11 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// interval is the polling interval for the registered versions and the directory.
-const interval = time.Second
+// pollInterval is the polling interval for the registered versions and the directory.
+const pollInterval = time.Second
 
-// restartAfter is the delay before a failed destination is restarted.
-const restartAfter = 5 * time.Second
+// restartDelay is the delay before a failed destination is restarted.
+const restartDelay = 5 * time.Second
 
 // Versions lists every registered version, ordered by name and ascending version.
 type Versions interface {
@@ -89,7 +89,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		if err == nil {
 			r.update(ctx, sagastore.Latest(versions))
 		}
-		if !sleep.For(ctx, interval) {
+		if !sleep.For(ctx, pollInterval) {
 			break
 		}
 	}
@@ -120,14 +120,14 @@ func (r *Runner) update(ctx context.Context, versions map[string]*sagastore.Vers
 		r.running[name] = now
 		r.all.Go(func() {
 			defer stop(nil)
-			r.keepRunning(own, now, v)
+			r.supervise(own, now, v)
 		})
 	}
 }
 
-// keepRunning runs a version until ctx is canceled, restarting it on failure.
-func (r *Runner) keepRunning(ctx context.Context, d *running, v *sagastore.Version) {
-	file, err := readVersion(v)
+// supervise runs a version until ctx is canceled, restarting it on failure.
+func (r *Runner) supervise(ctx context.Context, d *running, v *sagastore.Version) {
+	file, err := parseVersion(v)
 	if err != nil {
 		// A newer release registered this version, so leave it to that release's replicas.
 		err = fmt.Errorf("this release cannot parse %s version %d: %w", v.Name, v.Version, err)
@@ -145,7 +145,7 @@ func (r *Runner) keepRunning(ctx context.Context, d *running, v *sagastore.Versi
 		}
 		r.setError(d, fmt.Errorf("%s: %w", v.Name, err))
 		r.cfg.Logger.ErrorContext(ctx, "destination stopped; restarting", "destination", v.Name, "error", err)
-		if !sleep.For(ctx, restartAfter) {
+		if !sleep.For(ctx, restartDelay) {
 			return
 		}
 		r.setError(d, nil)

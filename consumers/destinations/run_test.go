@@ -55,7 +55,7 @@ func start(t *testing.T, names ...string) *process {
 	both.Go(func() { require.NoError(t, dir.Run(ctx)) })
 	t.Cleanup(func() {
 		stop()
-		testkit.Ended(t, &both, "graceful shutdown")
+		testkit.Wait(t, &both, "graceful shutdown")
 	})
 	return p
 }

@@ -36,7 +36,7 @@ func BenchmarkStep(b *testing.B) {
 				text, err = consumers.Files.ReadFile(c.name + ".yaml")
 				require.NoError(b, err)
 			}
-			benchmarkStep(b, text, answering(b, c.response))
+			benchmarkStep(b, text, startServer(b, c.response))
 		})
 	}
 }
@@ -78,8 +78,8 @@ func benchmarkStep(b *testing.B, text []byte, address string) {
 	}
 }
 
-// answering starts a server that returns a fixed response, and returns its URL.
-func answering(b *testing.B, body string) string {
+// startServer starts a server that returns a fixed response, and returns its URL.
+func startServer(b *testing.B, body string) string {
 	b.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(b, err)

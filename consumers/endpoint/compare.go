@@ -16,27 +16,27 @@ import (
 // Difference describes how the spec now would handle a step differently from the spec was, such as
 // "different body", or returns "" if they agree. responses holds each destination's latest response.
 // Both specs read the same stored responses, so masked fields do not show up as differences.
-func Difference(was, now *config.Spec, c sagastore.Claimed, responses map[string]sagastore.Response) string {
+func Difference(oldSpec, newSpec *config.Spec, c sagastore.Claimed, responses map[string]sagastore.Response) string {
 	in := inputWith(c, responses)
-	return difference(was, now, render.Do(was, in), render.Do(now, in), responses)
+	return difference(oldSpec, newSpec, render.Do(oldSpec, in), render.Do(newSpec, in), responses)
 }
 
 // MaskedDifference is Difference for a step whose event the caller may not read. It uses the masked
 // request instead of c.EventBody; see render.DoMasked. sent is nil if that request is unavailable.
-func MaskedDifference(was, now *config.Spec, c sagastore.Claimed, sent *render.Request, responses map[string]sagastore.Response) string {
+func MaskedDifference(oldSpec, newSpec *config.Spec, c sagastore.Claimed, sent *render.Request, responses map[string]sagastore.Response) string {
 	if sent == nil {
 		return "not compared: the stored request cannot be masked"
 	}
 	in := inputWith(c, responses)
-	before, _ := render.DoMasked(was, was, *sent, in)
-	after, hidden := render.DoMasked(now, was, *sent, in)
+	before, _ := render.DoMasked(oldSpec, oldSpec, *sent, in)
+	after, hidden := render.DoMasked(newSpec, oldSpec, *sent, in)
 	switch {
 	case before.Outcome != 0:
 		return "not compared: " + before.Reason
 	case hidden != "":
 		return "not compared: a condition reads " + hidden + ", which is not visible in the masked request"
 	}
-	return difference(was, now, before, after, responses)
+	return difference(oldSpec, newSpec, before, after, responses)
 }
 
 func inputWith(c sagastore.Claimed, responses map[string]sagastore.Response) render.Input {
@@ -48,7 +48,7 @@ func inputWith(c sagastore.Claimed, responses map[string]sagastore.Response) ren
 	return in
 }
 
-func difference(was, now *config.Spec, before, after render.Rendered, responses map[string]sagastore.Response) string {
+func difference(oldSpec, newSpec *config.Spec, before, after render.Rendered, responses map[string]sagastore.Response) string {
 	switch {
 	case after.Outcome != 0 && after.Outcome != before.Outcome:
 		return "no call: " + after.Reason
@@ -74,15 +74,15 @@ func difference(was, now *config.Spec, before, after render.Rendered, responses 
 	if len(other) > 0 {
 		return "different " + strings.Join(other, " and ")
 	}
-	response, ok := responses[was.Name]
+	response, ok := responses[oldSpec.Name]
 	if !ok {
 		return ""
 	}
 	read := func(s *config.Spec, r render.Request) saga.Outcome {
 		x := httpcall.Exchange{Sent: true, Complete: true, Status: response.Status, Response: render.NewResponse(nil, response.Body)}
-		return httpcall.Classify(httpcall.Attempt{Request: r, Answer: s.Routes[r.Route].Call.Answer}, x).Outcome
+		return httpcall.Classify(httpcall.Attempt{Request: r, Classification: s.Routes[r.Route].Call.Classification}, x).Outcome
 	}
-	if a, b := read(was, before.Request), read(now, after.Request); a != b {
+	if a, b := read(oldSpec, before.Request), read(newSpec, after.Request); a != b {
 		return fmt.Sprintf("status %d is classified as %s instead of %s", response.Status, b, a)
 	}
 	return ""

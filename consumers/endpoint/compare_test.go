@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-const compared = `destination: billing
+const baseSpec = `destination: billing
 on: OrderCreated
 base_url: http://billing.example
 idempotent: true
@@ -26,7 +26,7 @@ func TestDifference(t *testing.T) {
 		require.NoError(t, err, text)
 		return s
 	}
-	was := parse(compared)
+	was := parse(baseSpec)
 	c := sagastore.Claimed{Saga: id, Dest: "billing", EventType: "OrderCreated", EventBody: []byte(`{"totalAmount":9.90,"currency":"USD"}`)}
 	responses := map[string]sagastore.Response{"billing": {Status: 200, Body: []byte(`{"status":"new"}`)}}
 	for change, want := range map[string]string{
@@ -38,6 +38,6 @@ func TestDifference(t *testing.T) {
 		"request: → when: { path: $.currency, op: eq, value: EUR }\nrequest:":          "no call: when is false",
 	} {
 		from, to, _ := strings.Cut(change, " → ")
-		require.Contains(t, endpoint.Difference(was, parse(strings.Replace(compared, from, to, 1)), c, responses), want, change)
+		require.Contains(t, endpoint.Difference(was, parse(strings.Replace(baseSpec, from, to, 1)), c, responses), want, change)
 	}
 }

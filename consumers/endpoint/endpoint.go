@@ -26,9 +26,9 @@ type Store interface {
 	VersionOf(ctx context.Context, name string, version int) (*sagastore.Version, error)
 	// Versions returns every version, ordered by name and ascending version.
 	Versions(ctx context.Context) ([]*sagastore.Version, error)
-	// KnownDone returns a call that is known to have succeeded, preferring one made within the last
+	// FindSucceededCall returns a call that is known to have succeeded, preferring one made within the last
 	// period.
-	KnownDone(ctx context.Context, dest string, dir saga.Direction, period time.Duration) (step sagastore.OpenStep, later bool, err error)
+	FindSucceededCall(ctx context.Context, dest string, dir saga.Direction, period time.Duration) (step sagastore.OpenStep, later bool, err error)
 }
 
 // Config configures an HTTP endpoint.
@@ -59,11 +59,11 @@ type HTTP struct {
 	mu    sync.Mutex
 	specs map[int]*config.Spec
 
-	// readBy caches the response values that other destinations read, as of readersAt. readersLock
+	// downstreamRefs caches the response values that other destinations read, as of downstreamRefsAt. downstreamMu
 	// is held while it is refreshed.
-	readersLock sync.Mutex
-	readBy      []*config.Ref
-	readersAt   time.Time
+	downstreamMu     sync.Mutex
+	downstreamRefs   []*config.Ref
+	downstreamRefsAt time.Time
 }
 
 // New returns an endpoint. Call Close to release its idle connections.
@@ -79,15 +79,15 @@ func New(cfg Config) (*HTTP, error) {
 		return nil, err
 	}
 	c := httpcall.FromSpec(cfg.Live, cfg.Lookup, cfg.Logger)
-	if c.AllowPrivate, err = httpcall.ParseAllowPrivate(setting(cfg.Lookup, httpcall.EnvAllowPrivate)); err != nil {
+	if c.AllowPrivate, err = httpcall.ParseAllowPrivate(getenv(cfg.Lookup, httpcall.EnvAllowPrivate)); err != nil {
 		return nil, err
 	}
-	traced := tracecontext.Collector(func(name string) string { return setting(cfg.Lookup, name) }) != ""
+	traced := tracecontext.Collector(func(name string) string { return getenv(cfg.Lookup, name) }) != ""
 	return &HTTP{cfg: cfg, sender: httpcall.NewSender(c), keyring: keyring, traced: traced, specs: map[int]*config.Spec{}}, nil
 }
 
-// setting returns an optional environment variable, or "" if it is unset.
-func setting(from config.Lookup, name string) string {
+// getenv returns an optional environment variable, or "" if it is unset.
+func getenv(from config.Lookup, name string) string {
 	if from.Env == nil {
 		return ""
 	}
@@ -109,7 +109,7 @@ func (h *HTTP) Calls() worker.Destination {
 	if s.Handler {
 		out.LookupLease = maxFinds*s.Timeout + leaseMargin
 	}
-	if s.Limits.RateEvery == 0 && s.Rules.Idempotency != saga.NotIdempotent {
+	if s.Limits.RateInterval == 0 && s.Rules.Idempotency != saga.NotIdempotent {
 		out.ClaimAhead = claimAhead
 	}
 	return out
@@ -150,16 +150,16 @@ func (h *HTTP) Prepare(ctx context.Context, c sagastore.Claimed, responses map[s
 	if r.Outcome != 0 {
 		return sagastore.Prepared{Outcome: r.Outcome, Reason: r.Reason}
 	}
-	hide := h.redactor(s)
-	content, err := h.encodeRequest(r.Request, hide, c, saga.Do)
+	redactor := h.redactor(s)
+	content, err := h.encodeRequest(r.Request, redactor, c, saga.Do)
 	if err != nil {
 		return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "failed to encode request: " + err.Error()}
 	}
 	out := sagastore.Prepared{Content: content, Rendered: renderedRequest(r.Request), Route: r.Request.Route}
 	if s.Rules.UndoByKey {
-		var why string
-		if _, out.Undo, why = h.undo(ctx, s, c, r.Request, render.Response{}, hide); out.Undo == nil {
-			return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "undo.by_key: " + why}
+		var reason string
+		if _, out.Undo, reason = h.undo(ctx, s, c, r.Request, render.Response{}, redactor); out.Undo == nil {
+			return sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "undo.by_key: " + reason}
 		}
 	}
 	return out
@@ -209,11 +209,11 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 	// undo.
 	s, err := h.version(ctx, c.SpecVersion)
 	if err != nil {
-		return withoutSpec(err)
+		return specErrorResult(err)
 	}
 	request, err := h.request(c)
 	if err != nil {
-		return withoutRequest(err)
+		return requestErrorResult(err)
 	}
 	if s.Handler || h.cfg.Live.Handler {
 		return h.attemptHandler(ctx, s, c, request)
@@ -222,48 +222,48 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 		return h.lookup(ctx, s, c, request)
 	}
 	x := h.sender.Send(ctx, httpcall.Attempt{
-		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Direction: c.Dir, Deadline: c.Deadline, InDoubt: c.InDoubt, Answer: answerOf(s, c),
+		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Direction: c.Dir, Deadline: c.Deadline, InDoubt: c.InDoubt, Classification: classificationOf(s, c),
 		// A destination that replays responses returns 409 only while the first call is in
 		// progress.
-		LastAttempt: c.Attempt >= s.Rules.MaxAttempts && s.Rules.Idempotency != saga.SameResponse,
-		Early:       c.Epoch < int64(s.Rules.Attempts(c.Dir)) && !s.Rules.UndoByKey, // with undo.by_key, the undo may arrive first
+		LastAttempt:   c.Attempt >= s.Rules.MaxAttempts && s.Rules.Idempotency != saga.SameResponse,
+		RetryNotFound: c.Epoch < int64(s.Rules.Attempts(c.Dir)) && !s.Rules.UndoByKey, // with undo.by_key, the undo may arrive first
 	})
 	return h.result(ctx, s, c, request, x)
 }
 
-// withoutSpec returns the result of an attempt that was skipped because its spec failed to load.
-func withoutSpec(err error) sagastore.AttemptResult {
+// specErrorResult returns the result of an attempt that was skipped because its spec failed to load.
+func specErrorResult(err error) sagastore.AttemptResult {
 	if _, unreadable := errors.AsType[*config.Problems](err); unreadable {
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: err.Error()}}
 	}
-	return sagastore.AttemptResult{GivenBack: true}
+	return sagastore.AttemptResult{Released: true}
 }
 
-// withoutRequest returns the result of an attempt whose stored request could not be decoded. A
+// requestErrorResult returns the result of an attempt whose stored request could not be decoded. A
 // missing encryption key is treated as a configuration error.
-func withoutRequest(err error) sagastore.AttemptResult {
+func requestErrorResult(err error) sagastore.AttemptResult {
 	if _, missing := errors.AsType[*keyring.KeyError](err); missing {
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "failed to decrypt stored request: " + err.Error()}, Fault: true}
 	}
 	return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: "failed to decode stored request: " + err.Error()}}
 }
 
-// answerOf returns the response classification rules for c.
-func answerOf(s *config.Spec, c sagastore.Claimed) config.Answer {
+// classificationOf returns the response classification rules for c.
+func classificationOf(s *config.Spec, c sagastore.Claimed) config.Classification {
 	undo := s.Undo(c.Route)
 	switch {
 	case c.Dir == saga.Do && c.Route < len(s.Routes):
-		return s.Routes[c.Route].Call.Answer
+		return s.Routes[c.Route].Call.Classification
 	case c.Dir == saga.Undo && undo != nil:
-		return undo.Answer
+		return undo.Classification
 	}
-	return config.Answer{}
+	return config.Classification{}
 }
 
 // result converts an exchange into the result to store, including the undo request on success.
 func (h *HTTP) result(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange) sagastore.AttemptResult {
-	hide := h.redactor(s)
-	hide.Learn(request)
+	redactor := h.redactor(s)
+	redactor.Learn(request)
 	done := x.Outcome == saga.OutcomeSucceeded && c.Dir == saga.Do
 	if done {
 		if what := h.unreadable(ctx, s, c.Route, x.Response); what != "" {
@@ -276,21 +276,21 @@ func (h *HTTP) result(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 		x.Outcome = saga.OutcomePending // still inconclusive; needs a lookup or an operator
 	}
 	out := sagastore.AttemptResult{
-		SpecHash: s.Hash, Result: x.Result, GivenBack: heldBack(x),
+		SpecHash: s.Hash, Result: x.Result, Released: missedDeadline(x),
 		Fault: x.Outcome == saga.OutcomeNotSent || x.Outcome == saga.OutcomeMisconfigured || x.Status >= 500 && x.Outcome != saga.OutcomeRejected,
 	}
-	x.Header, x.Body = hide.Response(x.Header, x.Body)
+	x.Header, x.Body = redactor.Response(x.Header, x.Body)
 	out.Exchange = exchange(x)
 	if done {
-		var why string
-		out.Result.UndoMode, out.Undo, why = h.undo(ctx, s, c, request, x.Response, hide)
-		out.Exchange.Err = notes(out.Exchange.Err, why)
+		var reason string
+		out.Result.UndoMode, out.Undo, reason = h.undo(ctx, s, c, request, x.Response, redactor)
+		out.Exchange.Err = joinNotes(out.Exchange.Err, reason)
 	}
 	return out
 }
 
-// notes joins the non-empty notes about an incomplete success.
-func notes(list ...string) string {
+// joinNotes joins the non-empty notes about an incomplete success.
+func joinNotes(list ...string) string {
 	return strings.Join(slices.DeleteFunc(list, func(s string) bool { return s == "" }), "; ")
 }
 
@@ -302,41 +302,41 @@ func (h *HTTP) unreadable(ctx context.Context, s *config.Spec, route int, respon
 			return "{" + what + "} in the undo"
 		}
 	}
-	if response.IsWhole() {
+	if response.IsComplete() {
 		return ""
 	}
-	return response.Unreadable(h.readers(ctx))
+	return response.Unreadable(h.loadDownstreamRefs(ctx))
 }
 
-// readers returns the values that other destinations, at their latest versions, read from this
+// loadDownstreamRefs returns the values that other destinations, at their latest versions, read from this
 // destination's responses.
-func (h *HTTP) readers(ctx context.Context) []*config.Ref {
-	h.readersLock.Lock()
-	defer h.readersLock.Unlock()
-	if time.Since(h.readersAt) < time.Second {
-		return h.readBy
+func (h *HTTP) loadDownstreamRefs(ctx context.Context) []*config.Ref {
+	h.downstreamMu.Lock()
+	defer h.downstreamMu.Unlock()
+	if time.Since(h.downstreamRefsAt) < time.Second {
+		return h.downstreamRefs
 	}
 	list, err := h.cfg.Store.Versions(ctx)
-	h.readersAt = time.Now()
+	h.downstreamRefsAt = time.Now()
 	if err != nil {
 		h.cfg.Logger.WarnContext(ctx, "failed to load destinations", slog.Any("error", err))
-		return h.readBy
+		return h.downstreamRefs
 	}
-	h.readBy = nil
+	h.downstreamRefs = nil
 	for _, v := range sagastore.Latest(list) {
 		if other, err := config.Parse(v.Name, v.Source); err == nil {
-			h.readBy = append(h.readBy, other.ReadFrom(h.cfg.Live.Name)...)
+			h.downstreamRefs = append(h.downstreamRefs, other.ReadFrom(h.cfg.Live.Name)...)
 		}
 	}
-	return h.readBy
+	return h.downstreamRefs
 }
 
 // undo renders the undo request from the response as soon as the call succeeds (G6). If rendering
 // fails, why holds the reason. It is only recorded in the exchange, because the step has succeeded
 // and the request is not needed unless the saga is compensated.
 func (h *HTTP) undo(
-	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, response render.Response, hide *httpcall.Redactor,
-) (undo saga.UndoMode, content []byte, why string) {
+	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, response render.Response, redactor *httpcall.Redactor,
+) (undo saga.UndoMode, content []byte, reason string) {
 	in := input(c)
 	in.Key = c.UndoKey
 	switch out := renderUndo(s, in, request, response); out.Outcome {
@@ -344,16 +344,16 @@ func (h *HTTP) undo(
 		return saga.UndoNone, nil, ""
 	case 0:
 		var err error
-		if content, err = h.encodeRequest(out.Request, hide, c, saga.Undo); err == nil {
+		if content, err = h.encodeRequest(out.Request, redactor, c, saga.Undo); err == nil {
 			return saga.UndoPinned, content, ""
 		}
-		why = err.Error()
+		reason = err.Error()
 	default:
-		why = out.Reason
+		reason = out.Reason
 	}
-	why = "failed to render undo: " + why
-	h.cfg.Logger.WarnContext(ctx, "step cannot be undone automatically", slog.String("destination", c.Dest), slog.String("key", c.Key), slog.String("reason", why))
-	return saga.UndoBroken, nil, why
+	reason = "failed to render undo: " + reason
+	h.cfg.Logger.WarnContext(ctx, "step cannot be undone automatically", slog.String("destination", c.Dest), slog.String("key", c.Key), slog.String("reason", reason))
+	return saga.UndoBroken, nil, reason
 }
 
 func exchange(x httpcall.Exchange) sagastore.Exchange {
@@ -367,8 +367,8 @@ func exchange(x httpcall.Exchange) sagastore.Exchange {
 	return out
 }
 
-// heldBack reports whether the deadline passed before the request was sent.
-func heldBack(x httpcall.Exchange) bool {
+// missedDeadline reports whether the deadline passed before the request was sent.
+func missedDeadline(x httpcall.Exchange) bool {
 	e, failed := errors.AsType[*httpcall.Error](x.Err)
 	return failed && !x.Sent && e.Kind == httpcall.KindDeadline
 }
@@ -415,16 +415,16 @@ func (h *HTTP) Resolve(ctx context.Context, step sagastore.OpenStep, response *s
 			return out
 		}
 	}
-	hide := h.redactor(s)
-	hide.Learn(request)
+	redactor := h.redactor(s)
+	redactor.Learn(request)
 	var full render.Response
 	if response != nil {
 		if !s.Handler || usableOutput(response.Body) {
 			full = render.NewResponse(nil, response.Body)
 		}
-		_, masked := hide.Response(nil, response.Body)
+		_, masked := redactor.Response(nil, response.Body)
 		out.Response = &sagastore.Response{Status: response.Status, Body: masked}
 	}
-	out.UndoMode, out.Undo, _ = h.undo(ctx, s, step.Claimed, request, full, hide)
+	out.UndoMode, out.Undo, _ = h.undo(ctx, s, step.Claimed, request, full, redactor)
 	return out
 }

@@ -52,8 +52,8 @@ var (
 	keyB = base64.StdEncoding.EncodeToString([]byte("fedcba9876543210fedcba9876543210"))
 )
 
-// bundle is a test fixture with a fake vault server.
-type bundle struct {
+// fixture is a test fixture with a fake vault server.
+type fixture struct {
 	t   *testing.T
 	env map[string]string
 
@@ -86,13 +86,13 @@ func (v versions) Versions(ctx context.Context) ([]*sagastore.Version, error) {
 	return []*sagastore.Version{reader}, err
 }
 
-func (versions) KnownDone(context.Context, string, saga.Direction, time.Duration) (sagastore.OpenStep, bool, error) {
+func (versions) FindSucceededCall(context.Context, string, saga.Direction, time.Duration) (sagastore.OpenStep, bool, error) {
 	return sagastore.OpenStep{}, false, saga.ErrNoStep
 }
 
-func setup(t *testing.T) *bundle {
+func setup(t *testing.T) *fixture {
 	t.Helper()
-	b := &bundle{t: t, env: map[string]string{"EBB_ENCRYPTION_KEY": keyA}}
+	b := &fixture{t: t, env: map[string]string{"EBB_ENCRYPTION_KEY": keyA}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		b.mu.Lock()
@@ -105,7 +105,7 @@ func setup(t *testing.T) *bundle {
 	return b
 }
 
-func (b *bundle) endpoint(v versions) *endpoint.HTTP {
+func (b *fixture) endpoint(v versions) *endpoint.HTTP {
 	b.t.Helper()
 	live, err := config.Parse("vault.yaml", []byte(vault))
 	require.NoError(b.t, err)
@@ -115,14 +115,14 @@ func (b *bundle) endpoint(v versions) *endpoint.HTTP {
 	return h
 }
 
-func (b *bundle) lookup() config.Lookup {
+func (b *fixture) lookup() config.Lookup {
 	return config.Lookup{Env: func(name string) (string, bool) {
 		v, ok := b.env[name]
 		return v, ok
 	}}
 }
 
-func (b *bundle) answer(status int, body string) {
+func (b *fixture) respondWith(status int, body string) {
 	b.response = func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Card", r.Header.Get("X-Card"))
 		w.WriteHeader(status)
@@ -132,17 +132,17 @@ func (b *bundle) answer(status int, body string) {
 
 var id = saga.ID{1, 2, 3}
 
-func (b *bundle) prepare(h *endpoint.HTTP) []byte {
+func (b *fixture) prepare(h *endpoint.HTTP) []byte {
 	b.t.Helper()
 	return b.prepared(h).Content
 }
 
-func (b *bundle) prepared(h *endpoint.HTTP) sagastore.Prepared {
+func (b *fixture) prepared(h *endpoint.HTTP) sagastore.Prepared {
 	b.t.Helper()
-	return b.preparedOf(h, "7")
+	return b.prepareFor(h, "7")
 }
 
-func (b *bundle) preparedOf(h *endpoint.HTTP, aggregate string) sagastore.Prepared {
+func (b *fixture) prepareFor(h *endpoint.HTTP, aggregate string) sagastore.Prepared {
 	b.t.Helper()
 	p := h.Prepare(b.t.Context(), sagastore.Claimed{
 		Saga: id, Dest: "vault", SpecVersion: 1, EventType: "OrderCreated", Aggregate: sagastore.Key{Type: "order", ID: aggregate},
@@ -175,7 +175,7 @@ func TestRedact_StoresEncryptedAndSendsOriginal(t *testing.T) {
 	require.Equal(t, `{"card":"***","amount":12345678.90}`, string(view.Body))
 	require.NotEmpty(t, view.Encrypted)
 
-	b.answer(200, `{"ok":true,"receipt":"r","ref":"ref/1","card":"`+card+`","note":"charged `+card+`"}`)
+	b.respondWith(200, `{"ok":true,"receipt":"r","ref":"ref/1","card":"`+card+`","note":"charged `+card+`"}`)
 	end := h.Attempt(t.Context(), attempt(saga.Do, content))
 	require.Equal(t, saga.OutcomeSucceeded, end.Result.Outcome, end.Result.Reason)
 	require.Equal(t, `POST /cards/7 `+card+` {"card":"`+card+`","amount":12345678.90}`, b.seen[0])
@@ -185,7 +185,7 @@ func TestRedact_StoresEncryptedAndSendsOriginal(t *testing.T) {
 	}
 	require.Equal(t, `{"ok":true,"receipt":"r","ref":"ref/1","card":"***","note":"***"}`, string(end.Exchange.Body))
 
-	b.answer(410, `{}`)
+	b.respondWith(410, `{}`)
 	again := b.endpoint(versions{text: vault}) // another process
 	undo := again.Attempt(t.Context(), attempt(saga.Undo, end.Undo))
 	require.Equal(t, saga.OutcomeSucceeded, undo.Result.Outcome, "undo.classify: %s", undo.Result.Reason)
@@ -205,7 +205,7 @@ func TestG04_RetrySendsIdenticalRequest(t *testing.T) {
 	var sent []http.Header
 	b.response = func(_ http.ResponseWriter, r *http.Request) { sent = append(sent, r.Header) }
 	for _, aggregate := range []string{"7", "é <&>", "\xff is not UTF-8"} {
-		p := b.preparedOf(h, aggregate)
+		p := b.prepareFor(h, aggregate)
 		first := attempt(saga.Do, p.Content)
 		first.Rendered = p.Rendered
 		h.Attempt(t.Context(), first)
@@ -231,7 +231,7 @@ func TestRedact_EncryptsUndoByKey(t *testing.T) {
 	p := b.prepared(h)
 	require.NotEmpty(t, p.Undo)
 	require.NotContains(t, string(p.Undo), card)
-	b.answer(200, `{}`)
+	b.respondWith(200, `{}`)
 	undo := h.Attempt(t.Context(), attempt(saga.Undo, p.Undo))
 	require.Equal(t, saga.OutcomeSucceeded, undo.Result.Outcome, undo.Result.Reason)
 	require.Equal(t, `POST /cards/void  {"pan":"`+card+`"}`, b.seen[0])
@@ -249,7 +249,7 @@ func TestKeyring_MissingAndRotatedKeys(t *testing.T) {
 	require.Empty(t, b.seen)
 
 	b.env["EBB_ENCRYPTION_KEY"] = keyB + "," + keyA
-	b.answer(200, `{"ok":true,"receipt":"r","ref":"x"}`)
+	b.respondWith(200, `{"ok":true,"receipt":"r","ref":"x"}`)
 	end = b.endpoint(versions{text: vault}).Attempt(t.Context(), attempt(saga.Do, content))
 	require.Equal(t, saga.OutcomeSucceeded, end.Result.Outcome, end.Result.Reason)
 
@@ -289,7 +289,7 @@ func TestAttempt_ClassifiesByPinnedSpec(t *testing.T) {
 		{409, `{"code":"declined"}`, saga.OutcomeRejected, 0, ""},
 		{410, `{}`, saga.OutcomeRejected, 0, ""},
 	} {
-		b.answer(c.status, c.body)
+		b.respondWith(c.status, c.body)
 		end := h.Attempt(t.Context(), attempt(saga.Do, content))
 		require.Equal(t, c.outcome, end.Result.Outcome, c.body)
 		require.Equal(t, c.undo, end.Result.UndoMode, c.body)
@@ -303,7 +303,7 @@ func TestAttempt_SendsNothingWithoutSpec(t *testing.T) {
 	b := setup(t)
 	content := b.prepare(b.endpoint(versions{text: vault}))
 	end := b.endpoint(versions{err: errors.New("connection refused")}).Attempt(t.Context(), attempt(saga.Do, content))
-	require.True(t, end.GivenBack)
+	require.True(t, end.Released)
 	end = b.endpoint(versions{text: strings.Replace(vault, "redact:", "redacts:", 1)}).Attempt(t.Context(), attempt(saga.Do, content))
 	require.Equal(t, saga.OutcomeParked, end.Result.Outcome)
 	require.Contains(t, end.Result.Reason, "this release cannot parse vault version 1")

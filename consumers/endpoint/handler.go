@@ -24,7 +24,7 @@ func (h *HTTP) attemptHandler(ctx context.Context, s *config.Spec, c sagastore.C
 	x := httpcall.Exchange{Started: time.Now()}
 	r := h.callHandler(ctx, s, c, request)
 	if r.Skipped {
-		return sagastore.AttemptResult{GivenBack: true}
+		return sagastore.AttemptResult{Released: true}
 	}
 	r.Reason = strings.ToValidUTF8(r.Reason[:min(len(r.Reason), maxReason)], "?")
 	r.RetryAfter = min(r.RetryAfter, h.cfg.Live.RetryAfter.Cap)
@@ -110,7 +110,7 @@ func inconclusive(reason string) gocall.Result {
 // findsKnownCall detects a Find that never finds anything, for example because Do does not pass the
 // key on. It reports true if no call has succeeded yet.
 func (h *HTTP) findsKnownCall(ctx context.Context, c sagastore.Claimed, call gocall.Call) bool {
-	known, _, err := h.cfg.Store.KnownDone(ctx, c.Dest, saga.Do, c.SinceSent)
+	known, _, err := h.cfg.Store.FindSucceededCall(ctx, c.Dest, saga.Do, c.SinceSent)
 	if err != nil {
 		return errors.Is(err, saga.ErrNoStep)
 	}

@@ -47,9 +47,9 @@ func (h *HTTP) request(c sagastore.Claimed) (render.Request, error) {
 }
 
 // encodeRequest encodes r for storage. Any ciphertext is bound to the step's key.
-func (h *HTTP) encodeRequest(r render.Request, hide *httpcall.Redactor, c sagastore.Claimed, dir saga.Direction) ([]byte, error) {
+func (h *HTTP) encodeRequest(r render.Request, redactor *httpcall.Redactor, c sagastore.Claimed, dir saga.Direction) ([]byte, error) {
 	out := stored{Request: r}
-	if view, hidden := hide.Request(r); hidden {
+	if view, hidden := redactor.Request(r); hidden {
 		var err error
 		if out.Encrypted, err = h.keyring.Encrypt(appendStored(nil, out), saga.Key(c.Saga, c.Dest, dir, 1)); err != nil {
 			return nil, fmt.Errorf("encrypt redacted fields: %w", err)
@@ -85,7 +85,7 @@ func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
 
 // keyringFor loads the keyring. It fails if the latest spec uses redact and there is no key.
 func keyringFor(cfg Config) (keyring.Keyring, error) {
-	keys, err := keyring.Load(func(name string) (string, bool) { return setting(cfg.Lookup, name), true }, cfg.Lookup.File)
+	keys, err := keyring.Load(func(name string) (string, bool) { return getenv(cfg.Lookup, name), true }, cfg.Lookup.File)
 	if err == nil && keys.IsZero() && !cfg.Live.Redact.IsZero() {
 		err = fmt.Errorf("destination %s uses redact: %w", cfg.Live.Name, keyring.ErrNoKey)
 	}
@@ -152,19 +152,19 @@ func appendList[T any](out []byte, items []T, one func([]byte, T) []byte) []byte
 // MaskedRequest returns a step's stored request masked for display, or nil if there is none, and
 // masks responses in place. Both were already masked when they were stored; hide adds the fields that
 // newer versions redact.
-func MaskedRequest(content []byte, responses [][]byte, hide *httpcall.Redactor) (*render.Request, error) {
+func MaskedRequest(content []byte, responses [][]byte, redactor *httpcall.Redactor) (*render.Request, error) {
 	var out *render.Request
 	if content != nil {
 		var in stored
 		if err := json.Unmarshal(content, &in); err != nil {
 			return nil, fmt.Errorf("failed to decode stored request: %w", err)
 		}
-		view, _ := hide.Request(in.Request) // also learns the values to mask in responses
+		view, _ := redactor.Request(in.Request) // also learns the values to mask in responses
 		out = &view
 	}
 	for i, body := range responses {
 		if len(body) > 0 {
-			_, responses[i] = hide.Response(nil, body)
+			_, responses[i] = redactor.Response(nil, body)
 		}
 	}
 	return out, nil

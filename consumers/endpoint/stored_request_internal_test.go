@@ -36,9 +36,9 @@ func FuzzStored(f *testing.F) {
 		if fields {
 			r.Header = []render.Header{{Name: name, Value: value}, {Name: "X-Secret", Value: "secret"}}
 		}
-		for _, hide := range []*httpcall.Redactor{httpcall.NewRedactor(), httpcall.NewRedactor(config.Redact{Headers: []string{"X-Secret"}})} {
+		for _, redactor := range []*httpcall.Redactor{httpcall.NewRedactor(), httpcall.NewRedactor(config.Redact{Headers: []string{"X-Secret"}})} {
 			c := sagastore.Claimed{Dest: "a", Dir: saga.Do, Rendered: renderedRequest(r)}
-			c.Content, err = h.encodeRequest(r, hide, c, c.Dir)
+			c.Content, err = h.encodeRequest(r, redactor, c, c.Dir)
 			require.NoError(t, err)
 			first, err := h.request(c)
 			require.NoError(t, err)

@@ -69,7 +69,7 @@ func Add(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.P
 	if len(cfg.Handlers) > 0 {
 		h.addHandlers(g)
 	} else {
-		ops.Check("destination settings", Callable(s.Store, cfg.Lookup, cfg.Only))
+		ops.Check("destination settings", ResolveCheck(s.Store, cfg.Lookup, cfg.Only))
 	}
 	g.Add("consumers", s.Ready(runner.Run))
 }
@@ -97,7 +97,7 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 		return nil
 	}
 	s := h.session
-	if err := canEncrypt(ctx, s); err != nil {
+	if err := checkEncryptionKey(ctx, s); err != nil {
 		return err
 	}
 	ep, err := endpoint.New(endpoint.Config{Live: d.File, Store: s.Store, Handler: handler, Lookup: h.Lookup, Logger: h.log})
@@ -105,7 +105,7 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 		return err
 	}
 	defer ep.Close()
-	printUnresolved(h.log, d.File, h.Lookup)
+	warnUnresolved(h.log, d.File, h.Lookup)
 	c, err := worker.NewConsumer(worker.ConsumerConfig{
 		Process: h.process, Destination: ep.Calls(), Decoder: s.Codec, Envelope: h.Envelope,
 		Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options,
@@ -113,7 +113,7 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	if err != nil {
 		return err
 	}
-	h.ops.Check("records for "+d.File.Name, func(context.Context) error { return c.ReadingError() })
+	h.ops.Check("records for "+d.File.Name, func(context.Context) error { return c.IngestError() })
 	if handler == nil {
 		return c.Run(ctx)
 	}
@@ -142,9 +142,9 @@ func ProcessName() string {
 	return fmt.Sprintf("%s/%d", host, os.Getpid())
 }
 
-// canEncrypt returns an error if any destination redacts fields and this process has no encryption
+// checkEncryptionKey returns an error if any destination redacts fields and this process has no encryption
 // key, because each consumer stores events for all destinations.
-func canEncrypt(ctx context.Context, s *service.Session) error {
+func checkEncryptionKey(ctx context.Context, s *service.Session) error {
 	if !s.Keyring.IsZero() {
 		return nil
 	}
@@ -152,15 +152,15 @@ func canEncrypt(ctx context.Context, s *service.Session) error {
 	if err != nil {
 		return err
 	}
-	return config.CheckEncrypted(destinations.InForce(versions))
+	return config.CheckEncrypted(destinations.ActiveSpecs(versions))
 }
 
-// Callable returns a check that fails while a destination's file has an unresolved reference. Until
+// ResolveCheck returns a check that fails while a destination's file has an unresolved reference. Until
 // it resolves, the destination cannot be called and its orders wait.
-func Callable(store *sagastore.Store, from config.Lookup, only string) func(ctx context.Context) error {
+func ResolveCheck(store *sagastore.Store, from config.Lookup, only string) func(ctx context.Context) error {
 	return func(ctx context.Context) error {
 		versions, err := store.Versions(ctx)
-		for _, file := range destinations.InForce(versions) {
+		for _, file := range destinations.ActiveSpecs(versions) {
 			if _, missing := file.Resolve(from); missing != nil && destinations.Serves(sagastore.Latest(versions), only, file.Name) {
 				err = errors.Join(err, missing)
 			}
@@ -169,9 +169,9 @@ func Callable(store *sagastore.Store, from config.Lookup, only string) func(ctx 
 	}
 }
 
-// printUnresolved warns about an unresolved reference in a destination file at startup, before it
+// warnUnresolved warns about an unresolved reference in a destination file at startup, before it
 // blocks any orders. References are still resolved on every call.
-func printUnresolved(log *slog.Logger, file *config.Spec, from config.Lookup) {
+func warnUnresolved(log *slog.Logger, file *config.Spec, from config.Lookup) {
 	var missing *config.ResolveError
 	if _, err := file.Resolve(from); !errors.As(err, &missing) {
 		return

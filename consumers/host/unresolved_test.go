@@ -20,7 +20,7 @@ func TestWarnUnresolved_WarnsOnMissingVariable(t *testing.T) {
 	set := map[string]string{}
 	start := func() {
 		lookup := config.Lookup{Env: func(name string) (string, bool) { v, ok := set[name]; return v, ok }}
-		printUnresolved(slog.New(slog.NewTextHandler(logs, nil)), file, lookup)
+		warnUnresolved(slog.New(slog.NewTextHandler(logs, nil)), file, lookup)
 	}
 	start()
 	require.Equal(t, 1, strings.Count(logs.String(), "\n"))

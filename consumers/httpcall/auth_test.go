@@ -47,8 +47,8 @@ func resolver(t *testing.T, auth string, env *sync.Map) func() (*config.Connecti
 
 const oauth2 = `{ oauth2: { token_url: "${env:TOKEN_URL}", client_id: "ebb:1", client_secret: "${env:SECRET}", scope: [ orders, refunds ], audience: billing%s } }`
 
-// tokenWorld is a token endpoint and a destination that accepts only its latest token.
-type tokenWorld struct {
+// tokenServer is a token endpoint and a destination that accepts only its latest token.
+type tokenServer struct {
 	env      sync.Map
 	asked    atomic.Int32
 	called   atomic.Int32
@@ -57,9 +57,9 @@ type tokenWorld struct {
 	latest   atomic.Value
 }
 
-func startTokenWorld(t *testing.T) *tokenWorld {
+func startTokenServer(t *testing.T) *tokenServer {
 	t.Helper()
-	w := &tokenWorld{}
+	w := &tokenServer{}
 	endpoint := serve(t, func(rw http.ResponseWriter, r *http.Request) {
 		n := w.asked.Add(1)
 		_ = r.ParseForm()
@@ -88,17 +88,17 @@ func startTokenWorld(t *testing.T) *tokenWorld {
 	return w
 }
 
-func (w *tokenWorld) sender(t *testing.T, more string) *httpcall.Sender {
+func (w *tokenServer) sender(t *testing.T, more string) *httpcall.Sender {
 	t.Helper()
 	return newSender(t, httpcall.Config{Resolve: resolver(t, fmt.Sprintf(oauth2, more), &w.env)})
 }
 
 func TestOAuth2(t *testing.T) {
 	t.Parallel()
-	w := startTokenWorld(t)
+	w := startTokenServer(t)
 	s := w.sender(t, "")
 	ended := make([]httpcall.Exchange, 8)
-	testkit.AtOnce(t, len(ended), func(i int) { ended[i] = s.Send(t.Context(), attempt("POST", "/a", `{}`)) })
+	testkit.Concurrently(t, len(ended), func(i int) { ended[i] = s.Send(t.Context(), attempt("POST", "/a", `{}`)) })
 	for _, x := range ended {
 		require.Equal(t, saga.OutcomeSucceeded, x.Outcome, x.Err)
 		require.NotContains(t, string(x.Body), "canary", "the token must be scrubbed")
@@ -122,7 +122,7 @@ func TestOAuth2(t *testing.T) {
 
 func TestOAuth2Failures(t *testing.T) {
 	t.Parallel()
-	answer := func(status int, body string) func(http.ResponseWriter) {
+	classification := func(status int, body string) func(http.ResponseWriter) {
 		return func(rw http.ResponseWriter) {
 			rw.Header().Set("Content-Type", "application/json")
 			rw.WriteHeader(status)
@@ -135,20 +135,20 @@ func TestOAuth2Failures(t *testing.T) {
 		kind     httpcall.Kind
 		want     string
 	}{
-		"wrong secret":         {answer(401, `{"error":"invalid_client","error_description":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 401 invalid_client"},
-		"unknown error":        {answer(400, `{"error":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 400"},
-		"redirect":             {answer(302, ""), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 302"},
-		"down":                 {answer(503, "canary-secret"), saga.OutcomeNotSent, httpcall.KindToken, "status 503"},
-		"rate limited":         {answer(429, ""), saga.OutcomeNotSent, httpcall.KindToken, "status 429"},
-		"not JSON":             {answer(200, "canary-secret"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"no token":             {answer(200, "{}"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"token with a newline": {answer(200, `{"access_token":"a\r\nX: y"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"not a bearer":         {answer(200, `{"access_token":"x","token_type":"mac"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "not a bearer"},
-		"cut":                  {func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, saga.OutcomeNotSent, httpcall.KindCut, "failed to get an access token"},
+		"wrong secret":         {classification(401, `{"error":"invalid_client","error_description":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 401 invalid_client"},
+		"unknown error":        {classification(400, `{"error":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 400"},
+		"redirect":             {classification(302, ""), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 302"},
+		"down":                 {classification(503, "canary-secret"), saga.OutcomeNotSent, httpcall.KindToken, "status 503"},
+		"rate limited":         {classification(429, ""), saga.OutcomeNotSent, httpcall.KindToken, "status 429"},
+		"not JSON":             {classification(200, "canary-secret"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"no token":             {classification(200, "{}"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"token with a newline": {classification(200, `{"access_token":"a\r\nX: y"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"not a bearer":         {classification(200, `{"access_token":"x","token_type":"mac"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "not a bearer"},
+		"cut":                  {func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, saga.OutcomeNotSent, httpcall.KindConnClosed, "failed to get an access token"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := startTokenWorld(t)
+			w := startTokenServer(t)
 			w.response.Store(c.response)
 			x := w.sender(t, "").Send(t.Context(), attempt("POST", "/a", `{}`))
 			require.Equal(t, c.outcome, x.Outcome, x.Err)
@@ -159,7 +159,7 @@ func TestOAuth2Failures(t *testing.T) {
 			require.Zero(t, w.called.Load(), "the destination must not be called")
 		})
 	}
-	w := startTokenWorld(t)
+	w := startTokenServer(t)
 	w.env.Store("TOKEN_URL", "https://169.254.169.254/token")
 	x := w.sender(t, "").Send(t.Context(), attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
@@ -244,7 +244,7 @@ func TestMutualTLS(t *testing.T) {
 	show(other, "stranger", time.Now().Add(time.Hour))
 	x := send()
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, x.Err)
-	require.Equal(t, httpcall.KindRejected, kindOf(t, x.Err))
+	require.Equal(t, httpcall.KindClientCert, kindOf(t, x.Err))
 	require.False(t, x.InDoubt, "the handshake was rejected, so the request was not read")
 
 	show(ours, "old", time.Now().Add(-time.Minute))

@@ -10,8 +10,8 @@ import (
 )
 
 // unknown returns an in-doubt result.
-func unknown(why string) saga.Result {
-	return saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true, Reason: why}
+func unknown(reason string) saga.Result {
+	return saga.Result{Outcome: saga.OutcomeUnknown, InDoubt: true, Reason: reason}
 }
 
 // Classify returns the outcome of an attempt. It is a pure function.
@@ -44,7 +44,7 @@ func reasonCode(status int) saga.ReasonCode {
 func classify(a Attempt, x Exchange) saga.Result {
 	failure, _ := errors.AsType[*Error](x.Err)
 	switch {
-	case !x.Sent && failure != nil && failure.ours():
+	case !x.Sent && failure != nil && failure.isConfigError():
 		return saga.Result{Outcome: saga.OutcomeMisconfigured}
 	case !x.Sent:
 		return saga.Result{Outcome: saga.OutcomeNotSent}
@@ -53,29 +53,29 @@ func classify(a Attempt, x Exchange) saga.Result {
 		// effect.
 		return unknown("")
 	}
-	for _, rule := range a.Answer.Classify {
-		if rule.Has(x.Status) && x.Response.Matches(rule.When) {
-			open := rule.As == saga.OutcomeUnknown || rule.As == saga.OutcomePending || rule.As == saga.OutcomeRetry && a.InDoubt
-			return saga.Result{Outcome: rule.As, InDoubt: open}
+	for _, rule := range a.Classification.Classify {
+		if rule.MatchesStatus(x.Status) && x.Response.Matches(rule.When) {
+			inDoubt := rule.As == saga.OutcomeUnknown || rule.As == saga.OutcomePending || rule.As == saga.OutcomeRetry && a.InDoubt
+			return saga.Result{Outcome: rule.As, InDoubt: inDoubt}
 		}
 	}
 	if x.Status >= 200 && x.Status <= 299 {
-		return byBody(a.Answer, x)
+		return classifyByBody(a.Classification, x)
 	}
-	return byStatus(a, x)
+	return classifyByStatus(a, x)
 }
 
-const page = "response is an HTML page"
+const reasonHTMLPage = "response is an HTML page"
 
-// byBody classifies a 2xx response. If it lacks the fields that the conditions read, it is neither
+// classifyByBody classifies a 2xx response. If it lacks the fields that the conditions read, it is neither
 // a success nor a rejection, because the call may have taken effect.
-func byBody(answer config.Answer, x Exchange) saga.Result {
-	success, failure, pending := answer.SuccessWhen, answer.FailureWhen, answer.PendingWhen
-	if x.Response.IsPage() {
-		return unknown(page)
+func classifyByBody(classification config.Classification, x Exchange) saga.Result {
+	success, failure, pending := classification.SuccessWhen, classification.FailureWhen, classification.PendingWhen
+	if x.Response.IsHTML() {
+		return unknown(reasonHTMLPage)
 	}
 	for _, c := range []*config.Condition{pending, failure, success} {
-		if c != nil && !x.Response.Decides(c) {
+		if c != nil && !x.Response.CanEvaluate(c) {
 			return unknown("cannot evaluate conditions on an unreadable response")
 		}
 	}
@@ -86,9 +86,9 @@ func byBody(answer config.Answer, x Exchange) saga.Result {
 		return saga.Result{Outcome: saga.OutcomeRejected, Reason: "failure_when matched"}
 	case success != nil && x.Response.Matches(success):
 		return saga.Result{Outcome: saga.OutcomeSucceeded}
-	case success != nil && x.Response.Unfinished() != "":
-		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "field " + x.Response.Unfinished() + " indicates a pending result"}
-	case success != nil && x.Response.Mentions(success):
+	case success != nil && x.Response.PendingField() != "":
+		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "field " + x.Response.PendingField() + " indicates a pending result"}
+	case success != nil && x.Response.HasAnyField(success):
 		return saga.Result{Outcome: saga.OutcomeRejected, Reason: "success_when did not match"}
 	case success != nil:
 		return unknown("response has none of the fields in success_when")
@@ -97,27 +97,27 @@ func byBody(answer config.Answer, x Exchange) saga.Result {
 	case x.Status == http.StatusMultiStatus && failure == nil:
 		return unknown("possible partial failure; set success_when or failure_when")
 	}
-	if field := x.Response.Denial(); field != "" && failure == nil {
+	if field := x.Response.FailureField(); field != "" && failure == nil {
 		return unknown("field " + field + " indicates a full or partial failure; set failure_when if this is a rejection")
 	}
 	return saga.Result{Outcome: saga.OutcomeSucceeded}
 }
 
-// byStatus classifies a complete non-2xx response that matches no classify rule.
-func byStatus(a Attempt, x Exchange) saga.Result {
-	isPage := x.Response.IsPage()
+// classifyByStatus classifies a complete non-2xx response that matches no classify rule.
+func classifyByStatus(a Attempt, x Exchange) saga.Result {
+	isPage := x.Response.IsHTML()
 	switch status := x.Status; status {
 	case http.StatusConflict:
 		if a.InDoubt && !a.LastAttempt {
 			return unknown("") // may conflict with our own earlier request
 		}
 	case http.StatusNotFound, http.StatusGone:
-		if a.Early && status == http.StatusNotFound && x.Response.IsWhole() {
+		if a.RetryNotFound && status == http.StatusNotFound && x.Response.IsComplete() {
 			return saga.Result{Outcome: saga.OutcomeRetry, Reason: "not found, possibly transient"}
 		}
 		// A missing resource needs no undo, but the response must come from the API, because a
 		// gateway without the route also returns 404.
-		if a.Direction == saga.Undo && a.Request.Method == http.MethodDelete && !isPage && (status == http.StatusGone || x.Response.IsWhole()) {
+		if a.Direction == saga.Undo && a.Request.Method == http.MethodDelete && !isPage && (status == http.StatusGone || x.Response.IsComplete()) {
 			return saga.Result{Outcome: saga.OutcomeSucceeded}
 		}
 	case http.StatusFound, http.StatusSeeOther:
@@ -131,7 +131,7 @@ func byStatus(a Attempt, x Exchange) saga.Result {
 	case http.StatusServiceUnavailable:
 		// An API that sends a retry delay has not processed the request. A proxy that sends one may
 		// have timed out waiting for the API.
-		if x.AsksToWait && !isPage {
+		if x.HasRetryAfter && !isPage {
 			return saga.Result{Outcome: saga.OutcomeRetry}
 		}
 	case http.StatusNotImplemented:
@@ -142,7 +142,7 @@ func byStatus(a Attempt, x Exchange) saga.Result {
 		// Other 5xx and nonstandard statuses do not indicate whether the call took effect.
 		return unknown("")
 	case isPage:
-		return saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: page}
+		return saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: reasonHTMLPage}
 	}
 	switch x.Status {
 	case 402, 409: // understood, but declined or in conflict

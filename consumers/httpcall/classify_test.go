@@ -20,7 +20,7 @@ var statuses = map[saga.Outcome][]int{
 	saga.OutcomeMisconfigured: {300, 301, 302, 303, 304, 307, 308, 401, 403, 405, 406, 407, 411, 412, 413, 414, 415, 418, 421, 426, 428, 431, 451, 501},
 }
 
-func isOpen(outcome saga.Outcome, status int) bool {
+func isInDoubt(outcome saga.Outcome, status int) bool {
 	return outcome == saga.OutcomeUnknown || outcome == saga.OutcomePending || status == 302 || status == 303
 }
 
@@ -29,10 +29,10 @@ func TestClassifyStatus(t *testing.T) {
 	for outcome, list := range statuses {
 		for _, status := range list {
 			for _, direction := range []saga.Direction{saga.Do, saga.Undo} {
-				a, x := attemptBy(direction, "POST"), replied(status, "")
+				a, x := newAttempt(direction, "POST"), completeExchange(status, "")
 				got := httpcall.Classify(a, x)
 				require.Equal(t, outcome, got.Outcome, "%s %d", direction, status)
-				require.Equal(t, isOpen(outcome, status), got.InDoubt, "%s %d", direction, status)
+				require.Equal(t, isInDoubt(outcome, status), got.InDoubt, "%s %d", direction, status)
 
 				x.Complete = false
 				got = httpcall.Classify(a, x)
@@ -43,12 +43,12 @@ func TestClassifyStatus(t *testing.T) {
 	}
 }
 
-func attemptBy(direction saga.Direction, method string) httpcall.Attempt {
+func newAttempt(direction saga.Direction, method string) httpcall.Attempt {
 	return httpcall.Attempt{Direction: direction, Request: render.Request{Method: method}}
 }
 
-// replied returns an Exchange with a complete response.
-func replied(status int, body string) httpcall.Exchange {
+// completeExchange returns an Exchange with a complete response.
+func completeExchange(status int, body string) httpcall.Exchange {
 	return httpcall.Exchange{Sent: true, Status: status, Complete: true, Response: render.NewResponse(nil, []byte(body))}
 }
 
@@ -57,7 +57,7 @@ func TestClassify_SpecialCases(t *testing.T) {
 	type change func(*httpcall.Attempt, *httpcall.Exchange)
 	inDoubt := func(a *httpcall.Attempt, _ *httpcall.Exchange) { a.InDoubt = true }
 	last := func(a *httpcall.Attempt, _ *httpcall.Exchange) { a.InDoubt, a.LastAttempt = true, true }
-	wait := func(_ *httpcall.Attempt, x *httpcall.Exchange) { x.AsksToWait = true }
+	wait := func(_ *httpcall.Attempt, x *httpcall.Exchange) { x.HasRetryAfter = true }
 	failed := func(kind httpcall.Kind, sent bool) change {
 		return func(_ *httpcall.Attempt, x *httpcall.Exchange) {
 			x.Err, x.Sent, x.Complete = &httpcall.Error{Kind: kind}, sent, false
@@ -67,7 +67,7 @@ func TestClassify_SpecialCases(t *testing.T) {
 		return func(_ *httpcall.Attempt, x *httpcall.Exchange) { x.Response = render.NewResponse(nil, []byte(text)) }
 	}
 	early := func(a *httpcall.Attempt, x *httpcall.Exchange) {
-		a.Early, x.Response = true, render.NewResponse(nil, []byte(`{"code":"not_found"}`))
+		a.RetryNotFound, x.Response = true, render.NewResponse(nil, []byte(`{"code":"not_found"}`))
 	}
 	const page, problem = "<!doctype html><title>Not found</title>", `{"code":"not_found"}`
 	for _, c := range []struct {
@@ -117,13 +117,13 @@ func TestClassify_SpecialCases(t *testing.T) {
 		{"plain text without conditions", saga.Do, "POST", 200, body("OK"), saga.OutcomeSucceeded},
 		{"200 in doubt", saga.Do, "POST", 200, inDoubt, saga.OutcomeSucceeded},
 	} {
-		a, x := attemptBy(c.dir, c.method), replied(c.status, "")
+		a, x := newAttempt(c.dir, c.method), completeExchange(c.status, "")
 		if c.change != nil {
 			c.change(&a, &x)
 		}
 		got := httpcall.Classify(a, x)
 		require.Equal(t, c.want, got.Outcome, c.name)
-		require.Equal(t, isOpen(c.want, c.status), got.InDoubt, c.name)
+		require.Equal(t, isInDoubt(c.want, c.status), got.InDoubt, c.name)
 	}
 }
 
@@ -133,12 +133,12 @@ func TestClassify_CoversAllStatuses(t *testing.T) {
 	t.Parallel()
 	for status := range 1000 {
 		for bits := range 16 {
-			a, x := attemptBy([]saga.Direction{saga.Do, saga.Undo}[bits&1], []string{"POST", "DELETE"}[bits>>1&1]), replied(status, "")
-			x.AsksToWait, a.InDoubt = bits>>2&1 == 1, bits>>3&1 == 1
+			a, x := newAttempt([]saga.Direction{saga.Do, saga.Undo}[bits&1], []string{"POST", "DELETE"}[bits>>1&1]), completeExchange(status, "")
+			x.HasRetryAfter, a.InDoubt = bits>>2&1 == 1, bits>>3&1 == 1
 			got := httpcall.Classify(a, x)
 			require.NotEmpty(t, got.Outcome)
 			if got.Outcome != saga.OutcomeRetry {
-				require.Equal(t, isOpen(got.Outcome, status), got.InDoubt, "%d %d", status, bits)
+				require.Equal(t, isInDoubt(got.Outcome, status), got.InDoubt, "%d %d", status, bits)
 			}
 		}
 	}

@@ -73,8 +73,8 @@ func (c *countingConn) Write(p []byte) (int, error) {
 	return g.write(c.Conn, p)
 }
 
-// counting returns the countingConn underlying conn, or nil.
-func counting(conn net.Conn) *countingConn {
+// asCountingConn returns the countingConn underlying conn, or nil.
+func asCountingConn(conn net.Conn) *countingConn {
 	for conn != nil {
 		switch c := conn.(type) {
 		case *countingConn:

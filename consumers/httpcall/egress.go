@@ -26,7 +26,7 @@ var internalRanges = prefixes(
 
 // forbidden lists the address ranges that are always blocked, regardless of configuration.
 var forbidden = []struct {
-	what   string
+	kind   string
 	ranges []netip.Prefix
 }{
 	{"a cloud metadata endpoint", prefixes("169.254.169.254/32", "fd00:ec2::/32", "100.100.100.200/32", "168.63.129.16/32", "192.0.0.192/32")},
@@ -74,16 +74,16 @@ func ParseAllowPrivate(value string) ([]netip.Prefix, error) {
 	return out, nil
 }
 
-// rejectedAddress is the error for an address that the egress policy rejects. Its message includes
+// blockedAddressError is the error for an address that the egress policy rejects. Its message includes
 // the address, which is not secret.
-type rejectedAddress struct {
+type blockedAddressError struct {
 	addr netip.Addr
-	what string
+	kind string
 	hint string
 }
 
-func (e *rejectedAddress) Error() string {
-	text := "resolved address " + e.addr.String() + " is " + e.what
+func (e *blockedAddressError) Error() string {
+	text := "resolved address " + e.addr.String() + " is " + e.kind
 	if e.hint != "" {
 		text += "; " + e.hint
 	}
@@ -94,12 +94,12 @@ func (e *rejectedAddress) Error() string {
 // connecting, which defeats DNS rebinding.
 type egressPolicy struct{ allow []netip.Prefix }
 
-// inClear is the context key that marks a request as carrying credentials without TLS.
-type inClear struct{}
+// cleartextKey is the context key that marks a request as carrying credentials without TLS.
+type cleartextKey struct{}
 
-// check returns a *rejectedAddress for an address that is not allowed. host is the host of base_url;
+// check returns a *blockedAddressError for an address that is not allowed. host is the host of base_url;
 // clear means that credentials would be sent without TLS.
-func (g egressPolicy) check(host, address string, clear bool) error {
+func (g egressPolicy) check(host, address string, cleartext bool) error {
 	ap, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return errors.New("invalid address")
@@ -107,23 +107,23 @@ func (g egressPolicy) check(host, address string, clear bool) error {
 	addr := ap.Addr().WithZone("").Unmap()
 	for _, a := range withEmbedded(addr) {
 		for _, f := range forbidden {
-			if in(f.ranges, a) {
-				return &rejectedAddress{addr, f.what, "check base_url"}
+			if containsAddr(f.ranges, a) {
+				return &blockedAddressError{addr, f.kind, "check base_url"}
 			}
 		}
-		if in(internalRanges, a) && !in(g.allow, a) && !written(host, a) {
-			return &rejectedAddress{addr, "in a loopback or private network", "set " + EnvAllowPrivate + " to allow it, or use the IP address in base_url"}
+		if containsAddr(internalRanges, a) && !containsAddr(g.allow, a) && !namesAddress(host, a) {
+			return &blockedAddressError{addr, "in a loopback or private network", "set " + EnvAllowPrivate + " to allow it, or use the IP address in base_url"}
 		}
-		if clear && !in(internalRanges, a) {
-			return &rejectedAddress{addr, "public, so credentials require TLS", "use https:// in base_url"}
+		if cleartext && !containsAddr(internalRanges, a) {
+			return &blockedAddressError{addr, "public, so credentials require TLS", "use https:// in base_url"}
 		}
 	}
 	return nil
 }
 
-// written reports whether host names addr explicitly, as an IP literal or localhost, which shows
+// namesAddress reports whether host names addr explicitly, as an IP literal or localhost, which shows
 // that the internal address is intended.
-func written(host string, addr netip.Addr) bool {
+func namesAddress(host string, addr netip.Addr) bool {
 	if strings.EqualFold(strings.TrimSuffix(host, "."), "localhost") {
 		return addr.IsLoopback()
 	}
@@ -143,7 +143,7 @@ func withEmbedded(addr netip.Addr) []netip.Addr {
 	return out
 }
 
-func in(ranges []netip.Prefix, addr netip.Addr) bool {
+func containsAddr(ranges []netip.Prefix, addr netip.Addr) bool {
 	for _, p := range ranges {
 		if p.Contains(addr) {
 			return true
@@ -159,10 +159,10 @@ func (g egressPolicy) dial(timeout time.Duration, resolver *net.Resolver) func(c
 		if err != nil {
 			return nil, err
 		}
-		_, clear := ctx.Value(inClear{}).(bool)
+		_, cleartext := ctx.Value(cleartextKey{}).(bool)
 		d := net.Dialer{
 			Timeout: timeout, KeepAlive: 30 * time.Second, Resolver: resolver,
-			Control: func(_, connected string, _ syscall.RawConn) error { return g.check(host, connected, clear) },
+			Control: func(_, connected string, _ syscall.RawConn) error { return g.check(host, connected, cleartext) },
 		}
 		return d.DialContext(ctx, network, address)
 	}

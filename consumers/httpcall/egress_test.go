@@ -15,9 +15,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// names returns a resolver backed by a fake DNS server that serves only A records. Each query
+// fakeResolver returns a resolver backed by a fake DNS server that serves only A records. Each query
 // returns the next of addrs, and the last one repeats.
-func names(t *testing.T, addrs ...string) *net.Resolver {
+func fakeResolver(t *testing.T, addrs ...string) *net.Resolver {
 	t.Helper()
 	var lc net.ListenConfig
 	conn, err := lc.ListenPacket(t.Context(), "udp", "127.0.0.1:0")
@@ -33,19 +33,19 @@ func names(t *testing.T, addrs ...string) *net.Resolver {
 			}
 			const typeA, end = 1, 12
 			name := end + strings.IndexByte(string(question[end:n]), 0) + 1
-			answer := append([]byte(nil), question[:name+4]...)
-			answer[2], answer[3] = 0x81, 0x80 // response, recursion available
-			copy(answer[6:12], make([]byte, 6))
+			classification := append([]byte(nil), question[:name+4]...)
+			classification[2], classification[3] = 0x81, 0x80 // response, recursion available
+			copy(classification[6:12], make([]byte, 6))
 			if binary.BigEndian.Uint16(question[name:]) == typeA && len(addrs) > 0 {
-				answer[7] = 1
-				answer = append(answer, 0xc0, 12, 0, typeA, 0, 1, 0, 0, 0, 0, 0, 4)
+				classification[7] = 1
+				classification = append(classification, 0xc0, 12, 0, typeA, 0, 1, 0, 0, 0, 0, 0, 4)
 				addr := netip.MustParseAddr(addrs[0]).As4()
-				answer = append(answer, addr[:]...)
+				classification = append(classification, addr[:]...)
 				if len(addrs) > 1 {
 					addrs = addrs[1:]
 				}
 			}
-			_, _ = conn.WriteTo(answer, from)
+			_, _ = conn.WriteTo(classification, from)
 		}
 	})
 	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -67,14 +67,14 @@ func TestEgress_ChecksResolvedAddress(t *testing.T) {
 	loopback, err := httpcall.ParseAllowPrivate("127.0.0.1/32")
 	require.NoError(t, err)
 
-	open := newSender(t, httpcall.Config{Resolve: live(t, base, ""), AllowPrivate: loopback, Resolver: names(t, "127.0.0.1", "127.0.0.2")})
+	open := newSender(t, httpcall.Config{Resolve: connectionResolver(t, base, ""), AllowPrivate: loopback, Resolver: fakeResolver(t, "127.0.0.1", "127.0.0.2")})
 	require.Equal(t, saga.OutcomeSucceeded, open.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
 	x := open.Send(t.Context(), attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, "same host, different address: %v", x.Err)
 	require.False(t, x.Sent)
 	require.Equal(t, httpcall.KindAddress, kindOf(t, x.Err))
 
-	x = newSender(t, httpcall.Config{Resolve: live(t, base, ""), Resolver: names(t, "127.0.0.1")}).Send(t.Context(), attempt("POST", "/a", `{}`))
+	x = newSender(t, httpcall.Config{Resolve: connectionResolver(t, base, ""), Resolver: fakeResolver(t, "127.0.0.1")}).Send(t.Context(), attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
 	require.EqualError(t, x.Err, "call billing at api.example.test:"+port+": address is not allowed: resolved address 127.0.0.1 is in a loopback or private network; "+
 		"set EBB_ALLOW_PRIVATE to allow it, or use the IP address in base_url")
@@ -88,7 +88,7 @@ func TestEgress_RejectsCleartextCredentials(t *testing.T) {
 	all, err := httpcall.ParseAllowPrivate("true")
 	require.NoError(t, err)
 	for base, want := range map[string]string{"http://api.example.test": "must use https:// to send credentials", "http://billing": "credentials require TLS"} {
-		x := newSender(t, httpcall.Config{Resolve: live(t, base, `auth: { bearer: "${env:TOKEN}" }`), AllowPrivate: all, Resolver: names(t, "203.0.113.7")}).
+		x := newSender(t, httpcall.Config{Resolve: connectionResolver(t, base, `auth: { bearer: "${env:TOKEN}" }`), AllowPrivate: all, Resolver: fakeResolver(t, "203.0.113.7")}).
 			Send(t.Context(), attempt("POST", "/a", `{}`))
 		require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, base)
 		require.ErrorContains(t, x.Err, want)
@@ -106,7 +106,7 @@ func TestEgress_RejectsForbiddenAddresses(t *testing.T) {
 		"http://[fe80::1]":                     "link-local",
 		"http://0.0.0.0:80":                    "unspecified",
 	} {
-		x := newSender(t, httpcall.Config{Resolve: live(t, base, ""), AllowPrivate: all}).Send(t.Context(), attempt("GET", "/latest/meta-data", ""))
+		x := newSender(t, httpcall.Config{Resolve: connectionResolver(t, base, ""), AllowPrivate: all}).Send(t.Context(), attempt("GET", "/latest/meta-data", ""))
 		require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, "%s: %v", base, x.Err)
 		require.ErrorContains(t, x.Err, want)
 		require.False(t, x.Sent)

@@ -22,11 +22,11 @@ const (
 	KindTLS        Kind = "TLS handshake failed"
 	KindUntrusted  Kind = "certificate is not trusted; check base_url and the trusted roots"
 	KindTimeout    Kind = "timed out waiting for the response"
-	KindCut        Kind = "connection closed or malformed HTTP response"
+	KindConnClosed Kind = "connection closed or malformed HTTP response"
 	KindTooLarge   Kind = "response is larger than 1 MiB"
-	KindUnreadable Kind = "malformed response" // does not match its headers
+	KindMalformed  Kind = "malformed response" // does not match its headers
 	KindToken      Kind = "token endpoint unavailable"
-	KindRejected   Kind = "client certificate rejected; check auth.mtls"
+	KindClientCert Kind = "client certificate rejected; check auth.mtls"
 	KindAddress    Kind = "address is not allowed" // blocked by the egress policy
 )
 
@@ -56,9 +56,9 @@ func (e *Error) Error() string {
 	return text
 }
 
-// ours reports whether e is a configuration error.
-func (e *Error) ours() bool {
-	return e.Kind == KindSetup || e.Kind == KindUntrusted || e.Kind == KindAddress || e.Kind == KindRejected
+// isConfigError reports whether e is a configuration error.
+func (e *Error) isConfigError() bool {
+	return e.Kind == KindSetup || e.Kind == KindUntrusted || e.Kind == KindAddress || e.Kind == KindClientCert
 }
 
 // Unwrap returns the underlying context or resolve error. Network and net/http errors are not
@@ -68,10 +68,10 @@ func (e *Error) Unwrap() error { return e.cause }
 // errDeadline is returned by sendGuard and propagated by net/http.
 var errDeadline = errors.New("deadline passed")
 
-// diagnose converts a round-trip error to an *Error.
-func diagnose(ctx context.Context, host string, err error) *Error {
+// toError converts a round-trip error to an *Error.
+func toError(ctx context.Context, host string, err error) *Error {
 	e := &Error{Host: host}
-	if rejected, ok := errors.AsType[*rejectedAddress](err); ok {
+	if rejected, ok := errors.AsType[*blockedAddressError](err); ok {
 		e.Detail = rejected.Error()
 	}
 	e.Kind = kindOf(ctx, err)
@@ -90,7 +90,7 @@ func kindOf(ctx context.Context, err error) Kind {
 	switch {
 	case errors.Is(err, errDeadline):
 		return KindDeadline
-	case is[*rejectedAddress](err):
+	case is[*blockedAddressError](err):
 		return KindAddress
 	case errors.Is(context.Cause(ctx), errAttemptTimeout):
 		return KindTimeout
@@ -101,7 +101,7 @@ func kindOf(ctx context.Context, err error) Kind {
 	case is[*tls.CertificateVerificationError](err), is[x509.UnknownAuthorityError](err), is[x509.HostnameError](err), is[x509.CertificateInvalidError](err):
 		return KindUntrusted
 	case isOperation && operation.Op == "remote error" && rejectsCertificate(operation.Err):
-		return KindRejected
+		return KindClientCert
 	case is[tls.RecordHeaderError](err), isOperation && (operation.Op == "remote error" || operation.Op == "local error"):
 		// crypto/tls reports remote and local alerts with these Op values.
 		return KindTLS
@@ -112,7 +112,7 @@ func kindOf(ctx context.Context, err error) Kind {
 	case isNetwork && network.Timeout():
 		return KindTimeout
 	}
-	return KindCut
+	return KindConnClosed
 }
 
 func is[E error](err error) bool {

@@ -20,9 +20,9 @@ import (
 // caller's.
 var errAttemptTimeout = errors.New("attempt timed out")
 
-// maxFreshConns limits the connections tried when idle ones turn out to be dead before anything is
+// maxConnTries limits the connections tried when idle ones turn out to be dead before anything is
 // sent.
-const maxFreshConns = 3
+const maxConnTries = 3
 
 // exchange performs the request and fills in x. It returns an error if there is no complete
 // response.
@@ -50,15 +50,15 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 		return failure
 	}
 	if live.Header != "" && request.URL.Scheme == "http" {
-		ctx = context.WithValue(ctx, inClear{}, true)
+		ctx = context.WithValue(ctx, cleartextKey{}, true)
 	}
 	host := request.URL.Host
 	response, sent, err := roundTrip(ctx, transport, request, a)
 	if x.Sent = sent; err != nil {
-		failure := diagnose(ctx, host, err)
+		failure := toError(ctx, host, err)
 		// A server that aborts the handshake does not read the request, although with TLS 1.3 it
 		// may already have been written.
-		x.Sent = sent && failure.Kind != KindRejected
+		x.Sent = sent && failure.Kind != KindClientCert
 		return failure
 	}
 	if failure = s.receive(ctx, response, newScrubber(live.Secrets), a, x); failure != nil {
@@ -68,7 +68,7 @@ func (s *Sender) exchange(ctx context.Context, a Attempt, x *Exchange) *Error {
 	// later.
 	forbidden := x.Status == http.StatusForbidden && Classify(a, *x).Outcome == saga.OutcomeMisconfigured
 	if token != "" && (x.Status == http.StatusUnauthorized || forbidden) {
-		s.tokens.drop(token)
+		s.tokens.evict(token)
 	}
 	return failure
 }
@@ -80,13 +80,13 @@ func roundTrip(ctx context.Context, transport *http.Transport, request *http.Req
 		g := &sendGuard{deadline: a.Deadline}
 		trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
 			g.reused.Store(info.Reused)
-			if conn := counting(info.Conn); conn != nil {
+			if conn := asCountingConn(info.Conn); conn != nil {
 				conn.guard.Store(g)
 			} else {
 				g.assumeSent()
 			}
 		}}
-		response, err := transport.RoundTrip(fresh(httptrace.WithClientTrace(ctx, trace), request, a.Request.Body))
+		response, err := transport.RoundTrip(cloneRequest(httptrace.WithClientTrace(ctx, trace), request, a.Request.Body))
 		if err == nil {
 			return response, true, nil
 		}
@@ -94,7 +94,7 @@ func roundTrip(ctx context.Context, transport *http.Transport, request *http.Req
 		if rejection != nil {
 			err = rejection
 		}
-		if sent || !g.reused.Load() || try == maxFreshConns || ctx.Err() != nil || errors.Is(err, errDeadline) {
+		if sent || !g.reused.Load() || try == maxConnTries || ctx.Err() != nil || errors.Is(err, errDeadline) {
 			return nil, sent, err
 		}
 	}
@@ -124,8 +124,8 @@ func build(a Attempt, live *config.Connection) (*http.Request, *Error) {
 
 // headerOf returns the attempt's headers. Their values share one backing array.
 func headerOf(a Attempt, live *config.Connection) http.Header {
-	most := len(a.Request.Header) + 4
-	header, values := make(http.Header, most), make([]string, 0, most)
+	size := len(a.Request.Header) + 4
+	header, values := make(http.Header, size), make([]string, 0, size)
 	set := func(name, value string) {
 		values = append(values, value)
 		header[name] = values[len(values)-1 : len(values) : len(values)]
@@ -172,9 +172,9 @@ func printable(text string) bool {
 	return true
 }
 
-// fresh returns a copy of request with a new body that the transport cannot rewind. The header is
+// cloneRequest returns a copy of request with a new body that the transport cannot rewind. The header is
 // shared and not modified.
-func fresh(ctx context.Context, request *http.Request, body []byte) *http.Request {
+func cloneRequest(ctx context.Context, request *http.Request, body []byte) *http.Request {
 	r := request.WithContext(ctx)
 	switch {
 	case len(body) > 0:
@@ -196,14 +196,14 @@ func (s *Sender) receive(ctx context.Context, response *http.Response, clean scr
 	x.Header = Mask(response.Header)
 	clean.header(x.Header)
 	if response.StatusCode == http.StatusSwitchingProtocols {
-		return &Error{Kind: KindUnreadable}
+		return &Error{Kind: KindMalformed}
 	}
 	body, err := io.ReadAll(io.LimitReader(response.Body, MaxBody+1))
 	x.Body = clean.bytes(body)
 	if err != nil {
-		failure := diagnose(ctx, "", err)
-		if failure.Kind == KindCut && !errors.Is(err, io.ErrUnexpectedEOF) {
-			failure.Kind = KindUnreadable
+		failure := toError(ctx, "", err)
+		if failure.Kind == KindConnClosed && !errors.Is(err, io.ErrUnexpectedEOF) {
+			failure.Kind = KindMalformed
 		}
 		return failure
 	}
@@ -214,9 +214,9 @@ func (s *Sender) receive(ctx context.Context, response *http.Response, clean scr
 		x.Body = x.Body[:min(len(x.Body), MaxBody)]
 	}
 	x.Complete, x.Response = true, render.NewResponse(x.Header, x.Body)
-	if x.Status < 200 || x.Status > 299 || len(a.Answer.Classify) > 0 { // other responses cannot request a retry
+	if x.Status < 200 || x.Status > 299 || len(a.Classification.Classify) > 0 { // other responses cannot request a retry
 		hint := readRetryHint(response.Header, x.Response, s.cfg.RetryAfter, time.Now())
-		x.AsksToWait, x.RetryAfter = hint.asked, hint.bounded(s.cfg.RetryAfter)
+		x.HasRetryAfter, x.RetryAfter = hint.present, hint.bounded(s.cfg.RetryAfter)
 	}
 	if tooLarge {
 		return &Error{Kind: KindTooLarge}

@@ -13,8 +13,8 @@ import (
 
 // retryHint is the retry delay requested by a response.
 type retryHint struct {
-	// asked is true if a delay is present, even an invalid one.
-	asked bool
+	// present is true if a delay is present, even an invalid one.
+	present bool
 	// wait is the longest valid delay, or 0 if there is none.
 	wait time.Duration
 }
@@ -29,7 +29,7 @@ func readRetryHint(h http.Header, body render.Response, rule config.RetryAfter, 
 	for _, value := range h.Values(rule.Header) {
 		w.add(value, rule.Format, now)
 	}
-	if !w.asked && !rule.Body.IsZero() {
+	if !w.present && !rule.Body.IsZero() {
 		if value, ok := body.Text(rule.Body); ok {
 			w.add(value, rule.Format, now)
 		}
@@ -39,7 +39,7 @@ func readRetryHint(h http.Header, body render.Response, rule config.RetryAfter, 
 
 func (w *retryHint) add(value string, format config.WaitFormat, now time.Time) {
 	if value = strings.TrimSpace(value); value != "" {
-		w.asked = true
+		w.present = true
 		w.wait = max(w.wait, readWait(value, format, now))
 	}
 }

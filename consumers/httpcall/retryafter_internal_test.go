@@ -76,7 +76,7 @@ func TestReadRetryHint(t *testing.T) {
 		}
 		got := readRetryHint(h, render.NewResponse(nil, []byte(c.body)), config.RetryAfter{Header: "retry-AFTER", Body: path, Format: c.format}, now)
 		require.Equal(t, max(c.want, 0), max(got.wait, 0), name)
-		require.Equal(t, c.asked, got.asked, name)
+		require.Equal(t, c.asked, got.present, name)
 	}
 }
 

@@ -10,17 +10,17 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-func answer(t *testing.T, keys string) config.Answer {
+func classification(t *testing.T, keys string) config.Classification {
 	t.Helper()
 	s, err := config.Parse("t.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n"+keys))
 	require.NoError(t, err)
-	return s.Routes[0].Call.Answer
+	return s.Routes[0].Call.Classification
 }
 
 // TestRules checks that configured rules override the status code defaults.
 func TestRules(t *testing.T) {
 	t.Parallel()
-	rules := answer(t, `
+	rules := classification(t, `
 success_when: { path: $.ok, op: eq, value: true }
 failure_when: { path: $.error, op: exists }
 classify:
@@ -59,8 +59,8 @@ classify:
 		{429, ``, saga.OutcomeRetry},
 		{307, ``, saga.OutcomeMisconfigured},
 	} {
-		a, x := attemptBy(saga.Do, "POST"), replied(c.status, c.body)
-		a.Answer = rules
+		a, x := newAttempt(saga.Do, "POST"), completeExchange(c.status, c.body)
+		a.Classification = rules
 		got := httpcall.Classify(a, x)
 		require.Equal(t, c.want, got.Outcome, "%d %s", c.status, c.body)
 		require.Equal(t, c.want == saga.OutcomeUnknown, got.InDoubt)
@@ -71,24 +71,24 @@ classify:
 		require.Equal(t, saga.OutcomeNotSent, httpcall.Classify(a, x).Outcome)
 	}
 
-	a := attemptBy(saga.Do, "POST")
-	a.Answer, a.InDoubt = rules, true
-	require.Equal(t, saga.Result{Outcome: saga.OutcomeRetry, InDoubt: true, Code: saga.ReasonHTTPStatus, Reason: "status 418"}, httpcall.Classify(a, replied(418, "")),
+	a := newAttempt(saga.Do, "POST")
+	a.Classification, a.InDoubt = rules, true
+	require.Equal(t, saga.Result{Outcome: saga.OutcomeRetry, InDoubt: true, Code: saga.ReasonHTTPStatus, Reason: "status 418"}, httpcall.Classify(a, completeExchange(418, "")),
 		"an in-doubt step stays in doubt")
 
-	a = attemptBy(saga.Do, "POST")
-	a.Answer = answer(t, "failure_when: { path: $.error, op: exists }")
-	require.Equal(t, saga.OutcomeSucceeded, httpcall.Classify(a, replied(200, `{}`)).Outcome)
+	a = newAttempt(saga.Do, "POST")
+	a.Classification = classification(t, "failure_when: { path: $.error, op: exists }")
+	require.Equal(t, saga.OutcomeSucceeded, httpcall.Classify(a, completeExchange(200, `{}`)).Outcome)
 
-	gone := attemptBy(saga.Undo, "DELETE")
-	require.Equal(t, saga.OutcomeSucceeded, httpcall.Classify(gone, replied(404, `{}`)).Outcome)
-	gone.Answer = answer(t, "classify: [ { status: 404, as: rejected } ]")
-	require.Equal(t, saga.OutcomeRejected, httpcall.Classify(gone, replied(404, `{}`)).Outcome, "an undo rule overrides the DELETE default")
+	gone := newAttempt(saga.Undo, "DELETE")
+	require.Equal(t, saga.OutcomeSucceeded, httpcall.Classify(gone, completeExchange(404, `{}`)).Outcome)
+	gone.Classification = classification(t, "classify: [ { status: 404, as: rejected } ]")
+	require.Equal(t, saga.OutcomeRejected, httpcall.Classify(gone, completeExchange(404, `{}`)).Outcome, "an undo rule overrides the DELETE default")
 }
 
 func TestPendingRules(t *testing.T) {
 	t.Parallel()
-	rules := answer(t, `
+	rules := classification(t, `
 lookup: { url: "/a/{idempotencyKey}" }
 pending_when: { path: $.status, op: eq, value: accepted }
 classify: [ { status: 409, when: { path: $.code, op: eq, value: in_progress }, as: pending } ]
@@ -105,9 +105,9 @@ classify: [ { status: 409, when: { path: $.code, op: eq, value: in_progress }, a
 		{409, `{}`, saga.OutcomeRejected},
 		{200, `<html>`, saga.OutcomeUnknown},
 	} {
-		a := attemptBy(saga.Do, "POST")
-		a.Answer = rules
-		got := httpcall.Classify(a, replied(c.status, c.body))
+		a := newAttempt(saga.Do, "POST")
+		a.Classification = rules
+		got := httpcall.Classify(a, completeExchange(c.status, c.body))
 		require.Equal(t, c.want, got.Outcome, "%d %s", c.status, c.body)
 		require.Equal(t, c.want == saga.OutcomePending || c.want == saga.OutcomeUnknown, got.InDoubt)
 	}

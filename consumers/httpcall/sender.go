@@ -66,7 +66,7 @@ func FromSpec(s *config.Spec, lookup config.Lookup, logger *slog.Logger) Config 
 // closes its idle connections.
 type Sender struct {
 	cfg    Config
-	tokens *tokens
+	tokens *tokenCache
 
 	mu           sync.Mutex
 	certificates config.Certificates
@@ -80,7 +80,7 @@ func NewSender(cfg Config) *Sender {
 	// The token endpoint is a different host, so it does not get the client certificate.
 	forTokens := cfg.transport(cfg.TLS)
 	forTokens.DisableKeepAlives = true
-	return &Sender{cfg: cfg, transport: cfg.transport(cfg.TLS), created: time.Now(), tokens: newTokens(forTokens, min(connectTimeout, cfg.Timeout))}
+	return &Sender{cfg: cfg, transport: cfg.transport(cfg.TLS), created: time.Now(), tokens: newTokenCache(forTokens, min(connectTimeout, cfg.Timeout))}
 }
 
 // Close closes idle connections without interrupting calls in flight.
@@ -108,11 +108,11 @@ type Attempt struct {
 	// LastAttempt is true if a 409 should no longer be attributed to an earlier attempt that is
 	// still in progress.
 	LastAttempt bool
-	// Early is true for every attempt except the last. It makes a 404 retryable, because an API may
+	// RetryNotFound is true for every attempt except the last. It makes a 404 retryable, because an API may
 	// read from a lagging replica, and a gateway may lack the route during a deployment.
-	Early bool
-	// Answer configures how the response is classified.
-	Answer config.Answer
+	RetryNotFound bool
+	// Classification configures how the response is classified.
+	Classification config.Classification
 }
 
 // Exchange is the record of an attempt. It contains no credentials.
@@ -132,8 +132,8 @@ type Exchange struct {
 	// Response exposes Header and Body to placeholders and conditions. It is zero if the response is
 	// incomplete.
 	Response render.Response
-	// AsksToWait is true if the response specifies a retry delay, even an invalid one.
-	AsksToWait bool
+	// HasRetryAfter is true if the response specifies a retry delay, even an invalid one.
+	HasRetryAfter bool
 	// Err is nil if the entire response was read, and an *Error otherwise.
 	Err error
 	// Started and Ended are measured by the local clock.
@@ -198,9 +198,9 @@ func (s *Sender) transportFor(c config.Certificates) (*http.Transport, *Error) {
 		}
 		return s.transport, nil
 	}
-	config, bad := clientTLS(c)
-	if bad != "" {
-		return nil, &Error{Kind: KindSetup, Detail: bad}
+	config, reason := clientTLS(c)
+	if reason != "" {
+		return nil, &Error{Kind: KindSetup, Detail: reason}
 	}
 	s.transport.CloseIdleConnections()
 	s.transport, s.certificates = s.cfg.transport(config), c

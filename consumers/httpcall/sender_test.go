@@ -61,15 +61,15 @@ func TestSend_Responses(t *testing.T) {
 		"too large rejection":         {"HTTP/1.1 422 No\r\nConnection: close\r\n\r\n" + big, saga.OutcomeRejected, httpcall.KindTooLarge, httpcall.MaxBody},
 		"gzip":                        {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello"), saga.OutcomeSucceeded, "", 5},
 		"gzip bomb":                   {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip(strings.Repeat(big, 8)), saga.OutcomeSucceeded, httpcall.KindTooLarge, httpcall.MaxBody},
-		"not gzip":                    {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 20\r\n\r\nhello, hello, hello!", saga.OutcomeUnknown, httpcall.KindUnreadable, 0},
-		"truncated gzip":              {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello")[:20], saga.OutcomeUnknown, httpcall.KindCut, -1},
-		"shorter than Content-Length": {"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindCut, 5},
-		"truncated rejection":         {"HTTP/1.1 422 No\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindCut, 5},
-		"truncated chunks":            {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", saga.OutcomeUnknown, httpcall.KindCut, 5},
-		"not HTTP":                    {"SSH-2.0-canary\r\n\r\n", saga.OutcomeUnknown, httpcall.KindCut, 0},
-		"truncated header":            {"HTTP/1.1 200 OK\r\nContent-Le", saga.OutcomeUnknown, httpcall.KindCut, 0},
-		"header too large":            {"HTTP/1.1 200 OK\r\nX: " + big + "\r\n\r\n", saga.OutcomeUnknown, httpcall.KindCut, 0},
-		"switching protocols":         {"HTTP/1.1 101 Switching Protocols\r\nUpgrade: canary\r\nConnection: Upgrade\r\n\r\n", saga.OutcomeUnknown, httpcall.KindUnreadable, 0},
+		"not gzip":                    {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 20\r\n\r\nhello, hello, hello!", saga.OutcomeUnknown, httpcall.KindMalformed, 0},
+		"truncated gzip":              {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello")[:20], saga.OutcomeUnknown, httpcall.KindConnClosed, -1},
+		"shorter than Content-Length": {"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindConnClosed, 5},
+		"truncated rejection":         {"HTTP/1.1 422 No\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindConnClosed, 5},
+		"truncated chunks":            {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", saga.OutcomeUnknown, httpcall.KindConnClosed, 5},
+		"not HTTP":                    {"SSH-2.0-canary\r\n\r\n", saga.OutcomeUnknown, httpcall.KindConnClosed, 0},
+		"truncated header":            {"HTTP/1.1 200 OK\r\nContent-Le", saga.OutcomeUnknown, httpcall.KindConnClosed, 0},
+		"header too large":            {"HTTP/1.1 200 OK\r\nX: " + big + "\r\n\r\n", saga.OutcomeUnknown, httpcall.KindConnClosed, 0},
+		"switching protocols":         {"HTTP/1.1 101 Switching Protocols\r\nUpgrade: canary\r\nConnection: Upgrade\r\n\r\n", saga.OutcomeUnknown, httpcall.KindMalformed, 0},
 		"early hints first":           {"HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n" + okResponse, saga.OutcomeSucceeded, "", 2},
 		"redirect":                    {"HTTP/1.1 302 Found\r\nLocation: http://canary.invalid/\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0},
 		"unauthorized":                {"HTTP/1.1 401 No\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0},
@@ -78,7 +78,7 @@ func TestSend_Responses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := serveWire(t, func(_ int, conn net.Conn) bool { response(conn, c.response); return false })
-			s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
+			s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, w.url(), "")})
 			x := s.Send(t.Context(), attempt("POST", "/a", `{}`))
 			require.Equal(t, c.outcome, x.Outcome, x.Err)
 			require.True(t, x.Sent)
@@ -114,7 +114,7 @@ func TestTimeouts(t *testing.T) {
 				return false
 			})
 			defer close(release)
-			x := sendInVain(t, httpcall.Config{Resolve: live(t, w.url(), "")}, attempt("POST", "/a", `{}`))
+			x := sendUntilTimeout(t, httpcall.Config{Resolve: connectionResolver(t, w.url(), "")}, attempt("POST", "/a", `{}`))
 			require.Equal(t, saga.OutcomeUnknown, x.Outcome)
 			require.True(t, x.InDoubt)
 			require.Equal(t, httpcall.KindTimeout, kindOf(t, x.Err), x.Err)
@@ -123,9 +123,9 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-// sendInVain sends to an unresponsive server, doubling the timeout until the request is written
+// sendUntilTimeout sends to an unresponsive server, doubling the timeout until the request is written
 // before it expires.
-func sendInVain(t *testing.T, cfg httpcall.Config, a httpcall.Attempt) httpcall.Exchange {
+func sendUntilTimeout(t *testing.T, cfg httpcall.Config, a httpcall.Attempt) httpcall.Exchange {
 	t.Helper()
 	for cfg.Timeout = 50 * time.Millisecond; ; cfg.Timeout *= 2 {
 		x := newSender(t, cfg).Send(t.Context(), a)
@@ -145,7 +145,7 @@ func TestCanceledWhileWaiting(t *testing.T) {
 		<-release
 		return false
 	})
-	s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
+	s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, w.url(), "")})
 	x := s.Send(ctx, attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeUnknown, x.Outcome)
 	require.Equal(t, httpcall.KindCanceled, kindOf(t, x.Err))
@@ -159,7 +159,7 @@ func TestHandshakeHang(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer func() { _ = listener.Close() }()
-	s := newSender(t, httpcall.Config{Resolve: live(t, "https://"+listener.Addr().String(), ""), Timeout: 100 * time.Millisecond})
+	s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, "https://"+listener.Addr().String(), ""), Timeout: 100 * time.Millisecond})
 	x := s.Send(t.Context(), attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeNotSent, x.Outcome, x.Err)
 	require.Equal(t, httpcall.KindTimeout, kindOf(t, x.Err))
@@ -180,7 +180,7 @@ func TestTLS(t *testing.T) {
 	server.StartTLS()
 	t.Cleanup(server.Close)
 
-	unknown := newSender(t, httpcall.Config{Resolve: live(t, server.URL, "")})
+	unknown := newSender(t, httpcall.Config{Resolve: connectionResolver(t, server.URL, "")})
 	x := unknown.Send(t.Context(), attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, "an untrusted certificate is a configuration error")
 	require.Equal(t, httpcall.KindUntrusted, kindOf(t, x.Err))
@@ -189,7 +189,7 @@ func TestTLS(t *testing.T) {
 
 	roots := x509.NewCertPool()
 	roots.AddCert(server.Certificate())
-	trusting := newSender(t, httpcall.Config{Resolve: live(t, server.URL, ""), TLS: &tls.Config{RootCAs: roots}})
+	trusting := newSender(t, httpcall.Config{Resolve: connectionResolver(t, server.URL, ""), TLS: &tls.Config{RootCAs: roots}})
 	for range 2 {
 		x = trusting.Send(t.Context(), attempt("POST", "/a", `{}`))
 		require.Equal(t, saga.OutcomeSucceeded, x.Outcome, x.Err)
@@ -203,7 +203,7 @@ func TestTLS(t *testing.T) {
 	require.Equal(t, saga.OutcomeUnknown, x.Outcome)
 	require.True(t, x.Sent)
 
-	old := newSender(t, httpcall.Config{Resolve: live(t, server.URL, ""), TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10}})
+	old := newSender(t, httpcall.Config{Resolve: connectionResolver(t, server.URL, ""), TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10}})
 	x = old.Send(t.Context(), attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeNotSent, x.Outcome)
 	require.Equal(t, httpcall.KindTLS, kindOf(t, x.Err), x.Err)
@@ -246,7 +246,7 @@ func TestRetryAfter(t *testing.T) {
 				w.Header()["retry-after"] = c.values
 				w.WriteHeader(c.status)
 			})
-			s := newSender(t, httpcall.Config{Resolve: live(t, server.URL, ""), RetryAfter: c.rule})
+			s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, server.URL, ""), RetryAfter: c.rule})
 			x := s.Send(t.Context(), attempt("POST", "/a", `{}`))
 			require.Equal(t, c.outcome, x.Outcome)
 			require.Equal(t, c.want, x.RetryAfter)
@@ -267,14 +267,14 @@ func TestSend_DoesNotLeakSecrets(t *testing.T) {
 	})
 	var log testkit.Log
 	logger := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	s := newSender(t, httpcall.Config{Resolve: live(t, server.URL, `auth: { bearer: "${env:TOKEN}" }`), Logger: logger})
+	s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, server.URL, `auth: { bearer: "${env:TOKEN}" }`), Logger: logger})
 	x := s.Send(t.Context(), attempt("POST", "/a?api_key=canary", `{}`))
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
 	require.NotContains(t, fmt.Sprintf("%+v %s", x, x.Body), "canary")
 	require.Contains(t, string(x.Body), `"note":"kept"`)
 	require.Equal(t, "v1", x.Header.Get("ETag"))
 
-	dead := newSender(t, httpcall.Config{Resolve: live(t, "https://nowhere.invalid", `auth: { bearer: "${env:TOKEN}" }`), Logger: logger, Resolver: names(t)})
+	dead := newSender(t, httpcall.Config{Resolve: connectionResolver(t, "https://nowhere.invalid", `auth: { bearer: "${env:TOKEN}" }`), Logger: logger, Resolver: fakeResolver(t)})
 	x = dead.Send(t.Context(), attempt("POST", "/a?api_key=canary", `{"card":"canary"}`))
 	require.Equal(t, saga.OutcomeNotSent, x.Outcome)
 	require.ErrorContains(t, x.Err, "nowhere.invalid")
@@ -316,8 +316,8 @@ func TestFromSpec(t *testing.T) {
 func TestConcurrent(t *testing.T) {
 	t.Parallel()
 	server := serve(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) })
-	s := newSender(t, httpcall.Config{Resolve: live(t, server.URL, "")})
-	testkit.AtOnce(t, 16, func(i int) {
+	s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, server.URL, "")})
+	testkit.Concurrently(t, 16, func(i int) {
 		for j := range 20 {
 			body := fmt.Sprintf(`{"i":%d,"j":%d}`, i, j)
 			x := s.Send(t.Context(), attempt("POST", "/a", body))

@@ -31,7 +31,7 @@ func TestSender_LeavesRetiredServer(t *testing.T) {
 
 func TestSender_DropsForbiddenToken(t *testing.T) {
 	t.Parallel()
-	world := startTokenWorld(t)
+	world := startTokenServer(t)
 	world.env.Store("URL", serve(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") == "Bearer canary-token-1" {
 			w.WriteHeader(http.StatusForbidden)

@@ -15,34 +15,34 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// tokens fetches access tokens with the client credentials grant (RFC 6749, section 4.4) and caches
+// tokenCache fetches access tokens with the client credentials grant (RFC 6749, section 4.4) and caches
 // one until shortly before it expires.
-type tokens struct {
+type tokenCache struct {
 	client  *http.Client
 	timeout time.Duration
 	flight  singleflight.Group
 
-	mu    sync.Mutex
-	of    string // credentials that token was issued for
-	token *oauth2.Token
+	mu       sync.Mutex
+	cacheKey string // credentials that token was issued for
+	token    *oauth2.Token
 }
 
-func newTokens(transport *http.Transport, timeout time.Duration) *tokens {
-	return &tokens{timeout: timeout, client: &http.Client{
+func newTokenCache(transport *http.Transport, timeout time.Duration) *tokenCache {
+	return &tokenCache{timeout: timeout, client: &http.Client{
 		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }
 
 // get returns a token for the credentials. Concurrent callers share one request.
-func (t *tokens) get(ctx context.Context, c *clientcredentials.Config) (string, *Error) {
-	of := fmt.Sprintf("%q", []any{c.TokenURL, c.ClientID, c.ClientSecret, c.Scopes, c.EndpointParams})
-	if token := t.known(of); token != "" {
+func (t *tokenCache) get(ctx context.Context, c *clientcredentials.Config) (string, *Error) {
+	cacheKey := fmt.Sprintf("%q", []any{c.TokenURL, c.ClientID, c.ClientSecret, c.Scopes, c.EndpointParams})
+	if token := t.cached(cacheKey); token != "" {
 		return token, nil
 	}
 	// The request outlives this caller's context because other callers may be waiting for it.
-	fetched := t.flight.DoChan(of, func() (any, error) {
-		if token := t.known(of); token != "" { // just fetched; refetching may invalidate it
+	fetched := t.flight.DoChan(cacheKey, func() (any, error) {
+		if token := t.cached(cacheKey); token != "" { // just fetched; refetching may invalidate it
 			return token, nil
 		}
 		ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), t.timeout, errAttemptTimeout)
@@ -53,7 +53,7 @@ func (t *tokens) get(ctx context.Context, c *clientcredentials.Config) (string, 
 		}
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.of, t.token = of, token
+		t.cacheKey, t.token = cacheKey, token
 		return token.AccessToken, nil
 	})
 	select {
@@ -64,24 +64,24 @@ func (t *tokens) get(ctx context.Context, c *clientcredentials.Config) (string, 
 		}
 		return got.Val.(string), nil //nolint:forcetypeassert // see above
 	case <-ctx.Done():
-		failure := diagnose(ctx, host(c), ctx.Err())
+		failure := toError(ctx, host(c), ctx.Err())
 		failure.Detail = "waiting for an access token"
 		return "", failure
 	}
 }
 
-// known returns the cached token for the credentials, or "" if there is no valid one.
-func (t *tokens) known(of string) string {
+// cached returns the cached token for the credentials, or "" if there is no valid one.
+func (t *tokenCache) cached(cacheKey string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.of != of || !t.token.Valid() {
+	if t.cacheKey != cacheKey || !t.token.Valid() {
 		return ""
 	}
 	return t.token.AccessToken
 }
 
-// drop evicts a token that the destination rejected.
-func (t *tokens) drop(value string) {
+// evict evicts a token that the destination rejected.
+func (t *tokenCache) evict(value string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.token != nil && t.token.AccessToken == value {
@@ -91,12 +91,12 @@ func (t *tokens) drop(value string) {
 
 // fetch requests a token. An unavailable endpoint is reported as an outage, and a rejection as a
 // configuration error.
-func (t *tokens) fetch(ctx context.Context, c *clientcredentials.Config) (*oauth2.Token, *Error) {
+func (t *tokenCache) fetch(ctx context.Context, c *clientcredentials.Config) (*oauth2.Token, *Error) {
 	if strings.HasPrefix(c.TokenURL, "http://") {
-		ctx = context.WithValue(ctx, inClear{}, true)
+		ctx = context.WithValue(ctx, cleartextKey{}, true)
 	}
 	token, err := c.Token(context.WithValue(ctx, oauth2.HTTPClient, t.client))
-	ours := &Error{Host: host(c), Detail: "failed to get an access token; check auth.oauth2: "}
+	configErr := &Error{Host: host(c), Detail: "failed to get an access token; check auth.oauth2: "}
 	rejected, isResponse := errors.AsType[*oauth2.RetrieveError](err)
 	switch {
 	case isResponse:
@@ -105,19 +105,19 @@ func (t *tokens) fetch(ctx context.Context, c *clientcredentials.Config) (*oauth
 		if status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout {
 			return nil, &Error{Kind: KindToken, Host: host(c), Detail: text}
 		}
-		ours.Detail += text
+		configErr.Detail += text
 	case is[*url.Error](err):
-		failure := diagnose(ctx, host(c), err)
+		failure := toError(ctx, host(c), err)
 		failure.Detail = strings.TrimPrefix(failure.Detail+"; failed to get an access token", "; ")
 		return nil, failure
 	case err != nil || !printable(token.AccessToken):
-		ours.Detail += "the response has no usable access_token"
+		configErr.Detail += "the response has no usable access_token"
 	case token.Type() != "Bearer":
-		ours.Detail += "the token is not a bearer token"
+		configErr.Detail += "the token is not a bearer token"
 	default:
 		return token, nil
 	}
-	return nil, ours
+	return nil, configErr
 }
 
 func host(c *clientcredentials.Config) string {

@@ -41,14 +41,14 @@ func TestSend_UndoUsesSameRules(t *testing.T) {
 			})
 			defer close(release)
 			cfg := httpcall.Config{
-				Resolve: live(t, w.url(), ""), RetryAfter: config.RetryAfter{Header: "Retry-After", Fallback: 30 * time.Second, Cap: time.Minute},
+				Resolve: connectionResolver(t, w.url(), ""), RetryAfter: config.RetryAfter{Header: "Retry-After", Fallback: 30 * time.Second, Cap: time.Minute},
 			}
 			for direction, want := range map[saga.Direction]saga.Outcome{saga.Do: c.do, saga.Undo: c.undo} {
 				a := attempt(c.method, "/a", "")
 				a.Direction = direction
 				var x httpcall.Exchange
 				if c.response == "" {
-					x = sendInVain(t, cfg, a)
+					x = sendUntilTimeout(t, cfg, a)
 				} else {
 					x = newSender(t, cfg).Send(t.Context(), a)
 				}

@@ -24,19 +24,19 @@ import (
 
 // wire is a raw TCP server that sends scripted responses and records every request verbatim.
 type wire struct {
-	listener net.Listener
-	answer   func(n int, conn net.Conn) (keep bool)
+	listener       net.Listener
+	classification func(n int, conn net.Conn) (keep bool)
 
 	mu       sync.Mutex
 	requests []string
 	conns    sync.WaitGroup
 }
 
-func serveWire(t *testing.T, answer func(n int, conn net.Conn) bool) *wire {
+func serveWire(t *testing.T, classification func(n int, conn net.Conn) bool) *wire {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	w := &wire{listener: listener, answer: answer}
+	w := &wire{listener: listener, classification: classification}
 	w.conns.Go(func() {
 		for {
 			conn, err := listener.Accept()
@@ -68,7 +68,7 @@ func (w *wire) serve(conn net.Conn) {
 		w.requests = append(w.requests, raw.String())
 		n := len(w.requests)
 		w.mu.Unlock()
-		if !w.answer(n, conn) {
+		if !w.classification(n, conn) {
 			return
 		}
 	}
@@ -82,8 +82,8 @@ func (w *wire) seen() []string {
 
 func (w *wire) url() string { return "http://" + w.listener.Addr().String() }
 
-// live returns a function that resolves a spec with the given base URL and auth.
-func live(t *testing.T, base, auth string) func() (*config.Connection, error) {
+// connectionResolver returns a function that resolves a spec with the given base URL and auth.
+func connectionResolver(t *testing.T, base, auth string) func() (*config.Connection, error) {
 	t.Helper()
 	text := "destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\n" + auth + "\nrequest: { url: /a }\nundo: none\n"
 	s, err := config.Parse("t.yaml", []byte(text))
@@ -146,7 +146,7 @@ func TestG04_SendsOneRequestPerAttempt(t *testing.T) {
 				response(conn, "HTTP/1.1 204 No Content\r\n\r\n")
 				return true
 			})
-			s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
+			s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, w.url(), "")})
 			first := s.Send(t.Context(), attempt(m.method, "/a", m.body))
 			require.Equal(t, saga.OutcomeSucceeded, first.Outcome, first.Err)
 			second := s.Send(t.Context(), attempt(m.method, "/a", m.body))
@@ -156,7 +156,7 @@ func TestG04_SendsOneRequestPerAttempt(t *testing.T) {
 			require.Len(t, w.seen(), 2, "one request per attempt")
 			var failure *httpcall.Error
 			require.ErrorAs(t, second.Err, &failure)
-			require.Equal(t, httpcall.KindCut, failure.Kind)
+			require.Equal(t, httpcall.KindConnClosed, failure.Kind)
 		})
 	}
 }
@@ -197,7 +197,7 @@ func TestRequestBytes(t *testing.T) {
 			response(conn, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
 			return false
 		})
-		s := newSender(t, httpcall.Config{Resolve: live(t, w.url()+"/v1/", `auth: { bearer: "${env:TOKEN}" }`)})
+		s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, w.url()+"/v1/", `auth: { bearer: "${env:TOKEN}" }`)})
 		a := attempt(m.method, "/a%2Fb?q=x%20y&z=1", m.body)
 		x := s.Send(t.Context(), a)
 		require.Equal(t, saga.OutcomeSucceeded, x.Outcome, x.Err)
@@ -232,7 +232,7 @@ func TestRequestBytes(t *testing.T) {
 func TestSend_ReplacesStaleConnection(t *testing.T) {
 	t.Parallel()
 	w := serveWire(t, func(_ int, conn net.Conn) bool { response(conn, okResponse); return false })
-	s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
+	s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, w.url(), "")})
 	attempts := 0
 	for range 5 {
 		testkit.Eventually(t, func() (bool, string) {
@@ -263,7 +263,7 @@ func TestReuse(t *testing.T) {
 		response(conn, okResponse)
 		return true
 	})
-	s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
+	s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, w.url(), "")})
 	testkit.Eventually(t, func() (bool, string) {
 		require.Equal(t, saga.OutcomeSucceeded, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
 		mu.Lock()
@@ -287,7 +287,7 @@ func TestSend_FailsBeforeSending(t *testing.T) {
 	}{
 		"rejected":             {base: "http://127.0.0.1:1", kind: httpcall.KindConnect, outcome: saga.OutcomeNotSent},
 		"unknown host":         {base: "http://billing.invalid", kind: httpcall.KindDNS, outcome: saga.OutcomeNotSent},
-		"server without TLS":   {base: strings.Replace(w.url(), "http:", "https:", 1), kind: httpcall.KindCut, outcome: saga.OutcomeNotSent},
+		"server without TLS":   {base: strings.Replace(w.url(), "http:", "https:", 1), kind: httpcall.KindConnClosed, outcome: saga.OutcomeNotSent},
 		"canceled":             {base: w.url(), ctx: canceled, kind: httpcall.KindCanceled, outcome: saga.OutcomeNotSent, cause: context.Canceled},
 		"deadline passed":      {base: w.url(), change: func(a *httpcall.Attempt) { a.Deadline = time.Now().Add(-time.Millisecond) }, kind: httpcall.KindDeadline, outcome: saga.OutcomeNotSent},
 		"wall-clock time":      {base: w.url(), change: func(a *httpcall.Attempt) { a.Deadline = time.Now().Add(time.Hour).Round(0) }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
@@ -296,11 +296,11 @@ func TestSend_FailsBeforeSending(t *testing.T) {
 		"address not set":      {base: "", kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
 		"URL outside base_url": {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.URL = "@evil.example/x" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
 		"fragment":             {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.URL = "/x#y" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"invalid in header":    {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.Header[0].Value = "a\nb" }, kind: httpcall.KindCut, outcome: saga.OutcomeNotSent},
+		"invalid in header":    {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.Header[0].Value = "a\nb" }, kind: httpcall.KindConnClosed, outcome: saga.OutcomeNotSent},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			s := newSender(t, httpcall.Config{Resolve: live(t, c.base, ""), Resolver: names(t)})
+			s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, c.base, ""), Resolver: fakeResolver(t)})
 			a := attempt("POST", "/a?api_key=canary", `{}`)
 			if c.change != nil {
 				c.change(&a)
@@ -332,7 +332,7 @@ func TestSend_FailsBeforeSending(t *testing.T) {
 func TestDeadlineOnReusedConnection(t *testing.T) {
 	t.Parallel()
 	w := serveWire(t, func(_ int, conn net.Conn) bool { response(conn, okResponse); return true })
-	s := newSender(t, httpcall.Config{Resolve: live(t, w.url(), "")})
+	s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, w.url(), "")})
 	a := attempt("POST", "/a", strings.Repeat(" ", 100_000))
 	a.Deadline = time.Now().Add(time.Hour)
 	require.Equal(t, saga.OutcomeSucceeded, s.Send(t.Context(), a).Outcome)

@@ -57,13 +57,13 @@ func (s *sources) appendTemplate(out []byte, t config.Template) ([]byte, *render
 	if ref, whole := t.Whole(); whole {
 		value, bad := s.value(ref)
 		if bad != "" {
-			return nil, &renderError{what: bad}
+			return nil, &renderError{message: bad}
 		}
 		return append(out, value...), nil
 	}
 	text, bad := s.expand(t)
 	if bad != "" {
-		return nil, &renderError{what: bad}
+		return nil, &renderError{message: bad}
 	}
 	return AppendText(out, text), nil
 }

@@ -44,7 +44,7 @@ func (s *sources) subject(c *config.Condition) *node {
 	if c.From == "" {
 		return s.event.node()
 	}
-	return s.reply(c.From)
+	return s.upstreamResponse(c.From)
 }
 
 func compare(n *node, op config.Op, value config.Literal) bool {
@@ -120,7 +120,7 @@ func (s *sources) explain(c *config.Condition) string {
 
 func (s *sources) state(c *config.Condition) string {
 	if c.From != "" {
-		if why := s.missing(c.From); why != "" {
+		if why := s.missingReason(c.From); why != "" {
 			return why
 		}
 	}

@@ -29,7 +29,7 @@ func (k kind) String() string {
 // node is a JSON value with its original bytes, so that numbers and key order are preserved.
 type node struct {
 	kind    kind
-	broken  bool // invalid or truncated, in whole or in part
+	invalid bool // invalid or truncated, in whole or in part
 	raw     []byte
 	at      int // offset of raw in the document
 	members []member
@@ -41,8 +41,8 @@ type member struct {
 	value node
 }
 
-// fewMembers is the expected number of members of an object.
-const fewMembers = 8
+// initialMembers is the expected number of members of an object.
+const initialMembers = 8
 
 // document is a lazily parsed JSON document.
 type document struct {
@@ -69,7 +69,7 @@ func parseDocument(data []byte) *node {
 	if !utf8.Valid(data) {
 		return nil
 	}
-	if n := parse(scanner{data: data}); !n.broken {
+	if n := parse(scanner{data: data}); !n.invalid {
 		return &n
 	}
 	return nil
@@ -80,7 +80,7 @@ func parseDocument(data []byte) *node {
 func parseResponse(data []byte) *node {
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	n := parse(scanner{data: data, checkUTF8: !utf8.Valid(data)})
-	if n.broken && len(n.members)+len(n.items) == 0 {
+	if n.invalid && len(n.members)+len(n.items) == 0 {
 		return nil
 	}
 	return &n
@@ -89,7 +89,7 @@ func parseResponse(data []byte) *node {
 func parse(s scanner) node {
 	n := s.value()
 	if s.peek(); s.pos < len(s.data) {
-		n.broken = true
+		n.invalid = true
 	}
 	return n
 }
@@ -99,12 +99,12 @@ const maxDepth = 10000
 
 // scanner parses JSON in one pass. A value is broken unless json.Valid accepts it.
 type scanner struct {
-	data      []byte
-	pos       int
-	depth     int
-	bad       bool // unrecoverable syntax error
-	flaws     int  // number of invalid values
-	checkUTF8 bool
+	data         []byte
+	pos          int
+	depth        int
+	bad          bool // unrecoverable syntax error
+	invalidCount int  // number of invalid values
+	checkUTF8    bool
 }
 
 // peek returns the next non-whitespace byte, or 0 at the end of input.
@@ -122,7 +122,7 @@ func (s *scanner) peek() byte {
 func (s *scanner) value() node {
 	var n node
 	first := s.peek()
-	start, flaws := s.pos, s.flaws
+	start, invalidCount := s.pos, s.invalidCount
 	switch first {
 	case '{':
 		n = s.object()
@@ -135,7 +135,7 @@ func (s *scanner) value() node {
 		n.kind = s.word()
 	}
 	n.raw, n.at = s.data[start:s.pos], start
-	n.broken = s.bad || s.flaws > flaws
+	n.invalid = s.bad || s.invalidCount > invalidCount
 	return n
 }
 
@@ -149,7 +149,7 @@ func (s *scanner) object() node {
 			break
 		}
 		if n.members == nil {
-			n.members = make([]member, 0, fewMembers)
+			n.members = make([]member, 0, initialMembers)
 		}
 		n.members = append(n.members, member{name, s.value()})
 	}
@@ -211,13 +211,13 @@ func (s *scanner) text() []byte {
 		case c == '"':
 			s.pos++
 			if s.checkUTF8 && !utf8.Valid(s.data[start:s.pos]) {
-				s.flaws++
+				s.invalidCount++
 			}
 			return s.data[start:s.pos]
 		case c == '\\':
 			s.escape()
 		case c < ' ':
-			s.flaws++
+			s.invalidCount++
 		}
 	}
 	s.bad = true
@@ -232,7 +232,7 @@ func (s *scanner) escape() {
 	case len(rest) > 4 && rest[0] == 'u' && isHex(rest[1]) && isHex(rest[2]) && isHex(rest[3]) && isHex(rest[4]):
 		s.pos += 4
 	case len(rest) == 0 || strings.IndexByte(`"\/bfnrt`, rest[0]) < 0:
-		s.flaws++
+		s.invalidCount++
 	}
 }
 
@@ -245,7 +245,7 @@ func (s *scanner) word() kind {
 		s.pos++
 	}
 	if s.pos == len(s.data) && s.depth > 0 {
-		s.flaws++ // a number may have lost digits
+		s.invalidCount++ // a number may have lost digits
 	}
 	switch word := s.data[start:s.pos]; string(word) {
 	case "null":
@@ -254,7 +254,7 @@ func (s *scanner) word() kind {
 		return kindBool
 	default:
 		if !config.IsNumber(string(word)) {
-			s.flaws++
+			s.invalidCount++
 		}
 		return kindNumber
 	}
@@ -282,8 +282,8 @@ func unquote(raw []byte) string {
 // which cannot be represented outside JSON.
 func (n *node) text() (string, bool) {
 	text := unquote(n.raw)
-	broken := strings.ContainsRune(text, utf8.RuneError) && bytes.Contains(bytes.ToLower(n.raw), []byte(`\ud`))
-	return text, !broken
+	invalid := strings.ContainsRune(text, utf8.RuneError) && bytes.Contains(bytes.ToLower(n.raw), []byte(`\ud`))
+	return text, !invalid
 }
 
 // selection is what a path selects: nothing, one value, or several.
@@ -300,7 +300,7 @@ func (n *node) find(path config.Path) selection {
 	steps, simple := path.Simple()
 	if !simple {
 		found := n.all(path)
-		if n.broken || len(found) == 0 {
+		if n.invalid || len(found) == 0 {
 			return selection{}
 		}
 		return selection{len(found), found[0]}
@@ -310,7 +310,7 @@ func (n *node) find(path config.Path) selection {
 			return selection{}
 		}
 	}
-	if n.broken {
+	if n.invalid {
 		return selection{}
 	}
 	return selection{1, n}

@@ -44,15 +44,15 @@ func (s *sources) headers(call *config.Call, hasBody bool) ([]Header, *renderErr
 			Header{HeaderUndoDestination, s.destination})
 	}
 	for _, h := range call.Headers {
-		value, bad := s.expandHeader(h.Value)
-		if bad != "" {
-			return nil, &renderError{"header " + h.Name, bad}
+		value, reason := s.expandHeader(h.Value)
+		if reason != "" {
+			return nil, &renderError{"header " + h.Name, reason}
 		}
 		out = append(out, Header{h.Name, value})
 	}
 	for _, h := range out {
-		if bad := headerProblem(h.Value); bad != "" {
-			return nil, &renderError{"header " + h.Name, bad}
+		if reason := headerProblem(h.Value); reason != "" {
+			return nil, &renderError{"header " + h.Name, reason}
 		}
 	}
 	return out, nil
@@ -68,17 +68,17 @@ func declares(call *config.Call, name string) bool {
 }
 
 // expandHeader is like expand, but rejects blank placeholder values.
-func (s *sources) expandHeader(t config.Template) (text, bad string) {
+func (s *sources) expandHeader(t config.Template) (text, reason string) {
 	for _, part := range t.Parts {
 		if part.Ref == nil {
 			continue
 		}
-		value, bad := s.text(part.Ref)
-		if bad == "" && strings.TrimSpace(value) == "" {
-			bad = fmt.Sprintf("placeholder {%s}: value is blank", part.Ref.Name)
+		value, reason := s.text(part.Ref)
+		if reason == "" && strings.TrimSpace(value) == "" {
+			reason = fmt.Sprintf("placeholder {%s}: value is blank", part.Ref.Name)
 		}
-		if bad != "" {
-			return "", bad
+		if reason != "" {
+			return "", reason
 		}
 	}
 	return s.expand(t)

@@ -23,12 +23,12 @@ func Redact(body []byte, paths []config.Path, texts []string) (masked []byte, fo
 	if root == nil {
 		return []byte(`"` + Mask + `"`), nil
 	}
-	places := root.selected(paths)
-	for _, n := range places {
+	nodes := root.selected(paths)
+	for _, n := range nodes {
 		found = n.leaves(found)
 	}
-	places = root.holding(texts, places)
-	return cut(body, places), found
+	nodes = root.containing(texts, nodes)
+	return maskNodes(body, nodes), found
 }
 
 // Selected returns the values that Redact would select, or nil if body is not JSON.
@@ -68,8 +68,8 @@ func (n *node) leaves(out []string) []string {
 	return out
 }
 
-// holding appends the string and number nodes that contain one of texts.
-func (n *node) holding(texts []string, out []*node) []*node {
+// containing appends the string and number nodes that contain one of texts.
+func (n *node) containing(texts []string, out []*node) []*node {
 	switch n.kind {
 	case kindNumber, kindText:
 		value := string(n.raw)
@@ -81,17 +81,17 @@ func (n *node) holding(texts []string, out []*node) []*node {
 		}
 	}
 	for i := range n.members {
-		out = n.members[i].value.holding(texts, out)
+		out = n.members[i].value.containing(texts, out)
 	}
 	for i := range n.items {
-		out = n.items[i].holding(texts, out)
+		out = n.items[i].containing(texts, out)
 	}
 	return out
 }
 
-// cut replaces each node with Mask, skipping nested nodes.
-func cut(body []byte, places []*node) []byte {
-	slices.SortFunc(places, func(a, b *node) int {
+// maskNodes replaces each node with Mask, skipping nested nodes.
+func maskNodes(body []byte, nodes []*node) []byte {
+	slices.SortFunc(nodes, func(a, b *node) int {
 		if a.at != b.at {
 			return a.at - b.at
 		}
@@ -99,7 +99,7 @@ func cut(body []byte, places []*node) []byte {
 	})
 	var out bytes.Buffer
 	end := 0
-	for _, n := range places {
+	for _, n := range nodes {
 		if n.at < end {
 			continue
 		}

@@ -99,26 +99,28 @@ func Undo(s *config.Spec, in Input, do Request, response Response) Rendered {
 	}
 	src := newSources(s.Name, in)
 	src.undo = true
-	src.exchanged(do, response)
+	src.setExchange(do, response)
 	return src.request(s, undo, do.Route)
 }
 
-// exchanged sets the original request and its response.
-func (s *sources) exchanged(sent Request, response Response) {
+// setExchange sets the original request and its response.
+func (s *sources) setExchange(sent Request, response Response) {
 	s.sent = document{data: sent.Body, parse: parseDocument}
 	s.response = response
 }
 
 // renderError reports why a request cannot be rendered.
 type renderError struct {
-	where string // for example "url" or "body.amount"
-	what  string
+	location string // for example "url" or "body.amount"
+	message  string
 }
 
-func (u *renderError) String() string { return u.where + ": " + u.what }
+func (u *renderError) String() string { return u.location + ": " + u.message }
 
 // within prefixes the error's position with an outer one.
-func (u *renderError) within(outer string) *renderError { return &renderError{outer + u.where, u.what} }
+func (u *renderError) within(outer string) *renderError {
+	return &renderError{outer + u.location, u.message}
+}
 
 func (s *sources) request(file *config.Spec, call *config.Call, route int) Rendered {
 	r := Request{Method: call.Method, Base: file.BaseURL.String(), Route: route}
@@ -137,11 +139,11 @@ func (s *sources) request(file *config.Spec, call *config.Call, route int) Rende
 
 // Lookup renders the call that checks whether sent took effect. undo indicates that sent is an
 // undo request.
-func Lookup(s *config.Spec, how *config.LookupCall, in Input, sent Request, undo bool) Rendered {
+func Lookup(s *config.Spec, lookup *config.LookupCall, in Input, sent Request, undo bool) Rendered {
 	src := newSources(s.Name, in)
 	src.undo = undo
-	src.exchanged(sent, Response{})
-	out := src.request(s, &how.Call, sent.Route)
+	src.setExchange(sent, Response{})
+	out := src.request(s, &lookup.Call, sent.Route)
 	if out.Outcome != 0 {
 		out.Reason = "lookup." + out.Reason
 	}
@@ -152,7 +154,7 @@ func Lookup(s *config.Spec, how *config.LookupCall, in Input, sent Request, undo
 // returns the reason.
 func LookupResponse(s *config.Spec, in Input, do Request, response Response) (body []byte, bad string) {
 	src := newSources(s.Name, in)
-	src.exchanged(do, response)
+	src.setExchange(do, response)
 	body, failure := src.body(*s.Lookup.Map)
 	if failure != nil {
 		return nil, "lookup.map: " + failure.String()

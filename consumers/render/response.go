@@ -41,15 +41,15 @@ func (r Response) root() *node {
 	return r.src.event.node()
 }
 
-// IsWhole reports whether the body is a complete JSON object or array.
-func (r Response) IsWhole() bool {
+// IsComplete reports whether the body is a complete JSON object or array.
+func (r Response) IsComplete() bool {
 	root := r.root()
-	return root != nil && !root.broken && (root.kind == kindObject || root.kind == kindArray)
+	return root != nil && !root.invalid && (root.kind == kindObject || root.kind == kindArray)
 }
 
-// IsPage reports whether the body is HTML, which indicates a proxy or login page rather than
+// IsHTML reports whether the body is HTML, which indicates a proxy or login page rather than
 // an API.
-func (r Response) IsPage() bool {
+func (r Response) IsHTML() bool {
 	if r.src == nil {
 		return false
 	}
@@ -66,14 +66,14 @@ func (r Response) Matches(c *config.Condition) bool {
 	return r.src.matches(c)
 }
 
-// Decides reports whether a condition's result is reliable: the response is complete, or has
+// CanEvaluate reports whether a condition's result is reliable: the response is complete, or has
 // every value that the condition reads.
-func (r Response) Decides(c *config.Condition) bool {
-	return r.IsWhole() || !slices.ContainsFunc(c.Paths(), func(p config.Path) bool { return !r.has(p) })
+func (r Response) CanEvaluate(c *config.Condition) bool {
+	return r.IsComplete() || !slices.ContainsFunc(c.Paths(), func(p config.Path) bool { return !r.has(p) })
 }
 
-// Mentions reports whether the response has a value that the condition reads.
-func (r Response) Mentions(c *config.Condition) bool { return slices.ContainsFunc(c.Paths(), r.has) }
+// HasAnyField reports whether the response has a value that the condition reads.
+func (r Response) HasAnyField(c *config.Condition) bool { return slices.ContainsFunc(c.Paths(), r.has) }
 
 func (r Response) has(p config.Path) bool { return r.root().find(p).count > 0 }
 
@@ -81,7 +81,7 @@ func (r Response) has(p config.Path) bool { return r.root().find(p).count > 0 }
 // none. A field that is absent from a complete response is not unreadable.
 func (r Response) Unreadable(refs []*config.Ref) string {
 	for _, ref := range refs {
-		if ref.Header != "" && r.header.Get(ref.Header) == "" || ref.Header == "" && !r.IsWhole() && !r.has(ref.Path) {
+		if ref.Header != "" && r.header.Get(ref.Header) == "" || ref.Header == "" && !r.IsComplete() && !r.has(ref.Path) {
 			return ref.Name
 		}
 	}
@@ -90,16 +90,16 @@ func (r Response) Unreadable(refs []*config.Ref) string {
 
 // Status values that indicate a failed or pending call, lowercased and reduced to letters.
 var (
-	failed     = []string{"error", "fail", "failed", "failure", "decline", "declined", "denied", "rejected", "refused", "partial", "partiallycaptured", "partiallyrefunded"}
-	unfinished = []string{"pending", "processing", "inprogress", "queued", "submitted", "accepted", "onhold", "authorized", "requiresaction", "requirescapture"}
+	failureStatuses = []string{"error", "fail", "failed", "failure", "decline", "declined", "denied", "rejected", "refused", "partial", "partiallycaptured", "partiallyrefunded"}
+	pendingStatuses = []string{"pending", "processing", "inprogress", "queued", "submitted", "accepted", "onhold", "authorized", "requiresaction", "requirescapture"}
 )
 
-// Denial returns the name of a field that indicates a full or partial failure, or "" if there
+// FailureField returns the name of a field that indicates a full or partial failure, or "" if there
 // is none. Some APIs report failures with status 200. If the response is not JSON, it
 // returns the word that indicates the failure.
-func (r Response) Denial() string {
+func (r Response) FailureField() string {
 	if r.root() == nil {
-		return r.failedWord()
+		return r.failureKeyword()
 	}
 	return r.field(func(name string, value *node) bool {
 		switch name {
@@ -109,14 +109,14 @@ func (r Response) Denial() string {
 			text := strings.ToLower(strings.Trim(string(value.raw), `"`))
 			return text == "false" || text == "0"
 		}
-		return value.says(name, failed)
+		return value.hasStatus(name, failureStatuses)
 	})
 }
 
-// Unfinished returns the name of a field that indicates that the call is still pending, or ""
+// PendingField returns the name of a field that indicates that the call is still pending, or ""
 // if there is none.
-func (r Response) Unfinished() string {
-	return r.field(func(name string, value *node) bool { return value.says(name, unfinished) })
+func (r Response) PendingField() string {
+	return r.field(func(name string, value *node) bool { return value.hasStatus(name, pendingStatuses) })
 }
 
 // field returns the first top-level field that matches. Names are lowercased and stripped of
@@ -137,24 +137,24 @@ func (r Response) field(match func(name string, value *node) bool) string {
 	return ""
 }
 
-// says reports whether name is a status field whose value is one of texts.
-func (n *node) says(name string, texts []string) bool {
+// hasStatus reports whether name is a status field whose value is one of texts.
+func (n *node) hasStatus(name string, texts []string) bool {
 	switch name {
 	case "status", "state", "result", "resultcode", "outcome":
 		text, _ := n.textValue()
-		return slices.Contains(texts, strings.Join(strings.FieldsFunc(strings.ToLower(text), isNoLetter), ""))
+		return slices.Contains(texts, strings.Join(strings.FieldsFunc(strings.ToLower(text), isNonLetter), ""))
 	}
 	return false
 }
 
-func isNoLetter(c rune) bool { return !unicode.IsLetter(c) }
+func isNonLetter(c rune) bool { return !unicode.IsLetter(c) }
 
-func (r Response) failedWord() string {
+func (r Response) failureKeyword() string {
 	if r.src == nil {
 		return ""
 	}
-	for word := range strings.FieldsFuncSeq(strings.ToLower(string(r.src.event.data)), isNoLetter) {
-		if word != "error" && slices.Contains(failed, word) || word == "fault" { // an empty <error/> is not a failure
+	for word := range strings.FieldsFuncSeq(strings.ToLower(string(r.src.event.data)), isNonLetter) {
+		if word != "error" && slices.Contains(failureStatuses, word) || word == "fault" { // an empty <error/> is not a failure
 			return word
 		}
 	}

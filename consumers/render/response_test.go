@@ -23,7 +23,7 @@ func TestResponse(t *testing.T) {
 	t.Parallel()
 	paths := redaction(t, `[ $.a, "$.b[*].id", $.none, $.null, $.n ]`)
 	r := render.NewResponse(nil, []byte(`{"a":"x","b":[{"id":1},{"id":2}],"null":null,"n":634866135153775564}`))
-	require.True(t, r.IsWhole())
+	require.True(t, r.IsComplete())
 	text, ok := r.Text(paths[4])
 	require.True(t, ok)
 	require.Equal(t, "634866135153775564", text)
@@ -35,10 +35,10 @@ func TestResponse(t *testing.T) {
 		"<html><body>": true, "\ufeff\n<!DOCTYPE HTML>": true, "<!-- 404 --><HTML>": true, `<?xml version="1.0"?><a/>`: false,
 	} {
 		r = render.NewResponse(nil, []byte(body))
-		require.False(t, r.IsWhole(), body)
-		require.Equal(t, page, r.IsPage(), body)
+		require.False(t, r.IsComplete(), body)
+		require.Equal(t, page, r.IsHTML(), body)
 	}
-	require.True(t, render.NewResponse(nil, []byte("\ufeff{}")).IsWhole(), "a byte order mark is ignored")
+	require.True(t, render.NewResponse(nil, []byte("\ufeff{}")).IsComplete(), "a byte order mark is ignored")
 }
 
 func TestRedact(t *testing.T) {

@@ -25,15 +25,15 @@ func newSources(destination string, in Input) *sources {
 	return &sources{in: in, destination: destination, event: document{data: in.Event, parse: parseDocument}}
 }
 
-// reply returns the parsed response of an upstream destination, or nil.
-func (s *sources) reply(name string) *node { return s.in.Responses[name].root() }
+// upstreamResponse returns the parsed response of an upstream destination, or nil.
+func (s *sources) upstreamResponse(name string) *node { return s.in.Responses[name].root() }
 
-// missing returns the reason a destination's response is unavailable, or "".
-func (s *sources) missing(name string) string {
+// missingReason returns the reason a destination's response is unavailable, or "".
+func (s *sources) missingReason(name string) string {
 	if _, known := s.in.Responses[name]; !known {
 		return "no response from " + name + " is recorded"
 	}
-	if s.reply(name) == nil {
+	if s.upstreamResponse(name) == nil {
 		return "the response from " + name + " is not JSON"
 	}
 	return ""
@@ -55,7 +55,7 @@ func (s *sources) lookup(ref *config.Ref) (*node, string) {
 	case config.SourceResponse:
 		document, absent = s.response.root(), "the response is not JSON"
 	case config.SourceFrom:
-		document, absent = s.reply(ref.From), s.missing(ref.From)
+		document, absent = s.upstreamResponse(ref.From), s.missingReason(ref.From)
 	}
 	if document == nil {
 		return nil, fmt.Sprintf("placeholder {%s}: %s", ref.Name, absent)
@@ -72,18 +72,18 @@ func (s *sources) lookup(ref *config.Ref) (*node, string) {
 
 // value returns a placeholder's value as JSON, after applying any conversions that the
 // file specifies.
-func (s *sources) value(ref *config.Ref) (json []byte, bad string) {
+func (s *sources) value(ref *config.Ref) (json []byte, reason string) {
 	if len(ref.As) == 0 && ref.Header == "" && ref.Source != config.SourceMeta {
-		n, bad := s.lookup(ref)
-		if bad != "" {
-			return nil, bad
+		n, reason := s.lookup(ref)
+		if reason != "" {
+			return nil, reason
 		}
 		return n.raw, ""
 	}
-	text, bad := s.text(ref)
+	text, reason := s.text(ref)
 	switch {
-	case bad != "":
-		return nil, bad
+	case reason != "":
+		return nil, reason
 	case len(ref.As) > 0 && ref.As[len(ref.As)-1] == config.AsNumber:
 		return []byte(text), ""
 	}
@@ -91,19 +91,19 @@ func (s *sources) value(ref *config.Ref) (json []byte, bad string) {
 }
 
 // text returns a placeholder's value as a string. Strings are unquoted; numbers keep every digit.
-func (s *sources) text(ref *config.Ref) (text, bad string) {
-	text, bad = s.plainText(ref)
+func (s *sources) text(ref *config.Ref) (text, reason string) {
+	text, reason = s.plainText(ref)
 	for _, form := range ref.As {
 		switch {
-		case bad != "":
-			return "", bad
+		case reason != "":
+			return "", reason
 		case form == config.Basename:
 			text = basename(text)
 		case form == config.AsNumber && !config.IsNumber(text):
 			return "", fmt.Sprintf("placeholder {%s}: value is not a number", ref.Name)
 		}
 	}
-	return text, bad
+	return text, reason
 }
 
 // basename returns the last segment of the path of a URL, decoded.
@@ -116,19 +116,19 @@ func basename(link string) string {
 	return last
 }
 
-func (s *sources) plainText(ref *config.Ref) (text, bad string) {
+func (s *sources) plainText(ref *config.Ref) (text, reason string) {
 	switch {
 	case ref.Source == config.SourceMeta:
 		return s.meta(ref.From), ""
 	case ref.Header != "":
 		if text = s.response.header.Get(ref.Header); text == "" {
-			bad = fmt.Sprintf("placeholder {%s}: the response has no such header", ref.Name)
+			reason = fmt.Sprintf("placeholder {%s}: the response has no such header", ref.Name)
 		}
-		return text, bad
+		return text, reason
 	}
-	n, bad := s.lookup(ref)
-	if bad != "" {
-		return "", bad
+	n, reason := s.lookup(ref)
+	if reason != "" {
+		return "", reason
 	}
 	switch n.kind {
 	case kindNumber, kindBool:

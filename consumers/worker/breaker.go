@@ -23,21 +23,21 @@ const (
 
 // breaker is a circuit breaker that throttles claims while a destination is down (G10).
 type breaker struct {
-	after    int
-	every    time.Duration
-	most     time.Duration
-	capacity int
+	threshold     int
+	probeInterval time.Duration
+	limit         time.Duration
+	capacity      int
 
-	mu     sync.Mutex
-	at     BreakerState
-	faults []saga.ID // distinct sagas in the failure streak; nil while open
-	slots  int       // concurrency limit while ramping
-	wait   time.Duration
-	next   time.Time // time of the next probe
+	mu       sync.Mutex
+	state    BreakerState
+	failures []saga.ID // distinct sagas in the failure streak; nil while open
+	slots    int       // concurrency limit while ramping
+	wait     time.Duration
+	next     time.Time // time of the next probe
 }
 
-func newBreaker(after int, every, most time.Duration, capacity int) *breaker {
-	return &breaker{after: after, every: every, most: most, capacity: capacity}
+func newBreaker(threshold int, probeInterval, limit time.Duration, capacity int) *breaker {
+	return &breaker{threshold: threshold, probeInterval: probeInterval, limit: limit, capacity: capacity}
 }
 
 // allow returns the number of claims permitted with inFlight calls running, and how long to wait if
@@ -45,19 +45,19 @@ func newBreaker(after int, every, most time.Duration, capacity int) *breaker {
 func (b *breaker) allow(now time.Time, inFlight int) (int, time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch b.at {
+	switch b.state {
 	case BreakerOpen:
 		if inFlight > 0 {
-			return 0, b.every
+			return 0, b.probeInterval
 		}
 		if wait := b.next.Sub(now); wait > 0 {
 			return 0, wait
 		}
 		return 1, 0
 	case BreakerRamping:
-		return max(b.slots-inFlight, 0), b.every
+		return max(b.slots-inFlight, 0), b.probeInterval
 	default:
-		return math.MaxInt, b.every
+		return math.MaxInt, b.probeInterval
 	}
 }
 
@@ -65,7 +65,7 @@ func (b *breaker) allow(now time.Time, inFlight int) (int, time.Duration) {
 func (b *breaker) closed() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.at == BreakerClosed
+	return b.state == BreakerClosed
 }
 
 // healthSignal is what an attempt's result indicates about the destination's health.
@@ -73,19 +73,19 @@ type healthSignal uint8
 
 // Health signals.
 const (
-	signAnswer  healthSignal = iota // normal response: success, rejection or retry later
-	signFault                       // destination failure, unrelated to the request
-	signSilence                     // no response; proves neither outage nor recovery
+	signalResponse   healthSignal = iota // normal response: success, rejection or retry later
+	signalFailure                        // destination failure, unrelated to the request
+	signalNoResponse                     // no response; proves neither outage nor recovery
 )
 
 func healthSignalOf(e *sagastore.AttemptResult) healthSignal {
 	switch {
 	case e.Fault:
-		return signFault
+		return signalFailure
 	case e.Result.Outcome == saga.OutcomeUnknown && e.Exchange.Status == 0, e.Result.Outcome == saga.OutcomeParked:
-		return signSilence
+		return signalNoResponse
 	default:
-		return signAnswer
+		return signalResponse
 	}
 }
 
@@ -94,57 +94,57 @@ func (b *breaker) result(now time.Time, id saga.ID, s healthSignal) BreakerState
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
-	case s == signFault, s == signSilence && b.at != BreakerClosed:
-		b.fault(now, id)
-	case s == signAnswer:
-		b.answer()
+	case s == signalFailure, s == signalNoResponse && b.state != BreakerClosed:
+		b.recordFailure(now, id)
+	case s == signalResponse:
+		b.recordResponse()
 	}
-	return b.at
+	return b.state
 }
 
-// fault records a failure. Enough consecutive failures open the breaker. Until then, each one
+// recordFailure records a failure. Enough consecutive failures open the breaker. Until then, each one
 // halves the slots of a ramping breaker. Reopening on every failure would starve a destination that
 // fails one call in three but is not down.
-func (b *breaker) fault(now time.Time, id saga.ID) {
-	if b.at == BreakerOpen {
-		b.open(now, min(2*b.wait, b.most))
+func (b *breaker) recordFailure(now time.Time, id saga.ID) {
+	if b.state == BreakerOpen {
+		b.open(now, min(2*b.wait, b.limit))
 		return
 	}
 	b.slots = max(b.slots/2, 1)
-	if !slices.Contains(b.faults, id) {
-		b.faults = append(b.faults, id)
+	if !slices.Contains(b.failures, id) {
+		b.failures = append(b.failures, id)
 	}
-	if len(b.faults) >= b.after {
-		b.open(now, b.every)
+	if len(b.failures) >= b.threshold {
+		b.open(now, b.probeInterval)
 	}
 }
 
 func (b *breaker) open(now time.Time, wait time.Duration) {
-	b.at, b.faults, b.wait = BreakerOpen, nil, wait
+	b.state, b.failures, b.wait = BreakerOpen, nil, wait
 	b.next = now.Add(wait)
 }
 
-func (b *breaker) answer() {
-	b.faults = nil
-	switch b.at {
+func (b *breaker) recordResponse() {
+	b.failures = nil
+	switch b.state {
 	case BreakerClosed:
 	case BreakerOpen:
-		b.at, b.slots = BreakerRamping, 1
+		b.state, b.slots = BreakerRamping, 1
 	case BreakerRamping:
 		if b.slots++; b.slots >= b.capacity {
-			b.at = BreakerClosed
+			b.state = BreakerClosed
 		}
 	}
 }
 
 // health distinguishes step-specific failures from destination-wide ones.
 type health struct {
-	mu     sync.Mutex
-	latest [2]answer // normal responses for two distinct sagas, latest first
-	faults map[stepID]time.Time
+	mu       sync.Mutex
+	latest   [2]healthyResponse // normal responses for two distinct sagas, latest first
+	failures map[stepID]time.Time
 }
 
-type answer struct {
+type healthyResponse struct {
 	id saga.ID
 	at time.Time
 }
@@ -154,34 +154,34 @@ type stepID struct {
 	dir  saga.Direction
 }
 
-// maxFaults limits the number of tracked failures. An evicted step gets another attempt before a
+// maxFailures limits the number of tracked failures. An evicted step gets another attempt before a
 // failure is attributed to it.
-const maxFaults = 10_000
+const maxFailures = 10_000
 
-func newHealth() *health { return &health{faults: map[stepID]time.Time{}} }
+func newHealth() *health { return &health{failures: map[stepID]time.Time{}} }
 
-func (h *health) answered(id stepID, now time.Time) {
+func (h *health) recordResponse(id stepID, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	delete(h.faults, id)
+	delete(h.failures, id)
 	if h.latest[0].id != id.saga {
 		h.latest[1] = h.latest[0]
 	}
-	h.latest[0] = answer{id.saga, now}
+	h.latest[0] = healthyResponse{id.saga, now}
 }
 
-// faulted records a failure and reports whether it is specific to the step, meaning that another
+// recordFailure records a failure and reports whether it is specific to the step, meaning that another
 // saga has received a normal response since the step first failed. Earlier responses do not count
 // because the destination may have gone down since.
-func (h *health) faulted(id stepID, now time.Time) bool {
+func (h *health) recordFailure(id stepID, now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	since, known := h.faults[id]
+	since, known := h.failures[id]
 	if !known {
-		if len(h.faults) >= maxFaults {
-			clear(h.faults)
+		if len(h.failures) >= maxFailures {
+			clear(h.failures)
 		}
-		h.faults[id] = now
+		h.failures[id] = now
 		return false
 	}
 	for _, a := range h.latest {
@@ -230,8 +230,8 @@ func (l *dbConnectivity) connectedFor(now time.Time) time.Duration {
 	return now.Sub(l.since)
 }
 
-// watched wraps f to report its errors to l.
-func watched[A, B any](l *dbConnectivity, f func(context.Context, A) (B, error)) func(context.Context, A) (B, error) {
+// observed wraps f to report its errors to l.
+func observed[A, B any](l *dbConnectivity, f func(context.Context, A) (B, error)) func(context.Context, A) (B, error) {
 	return func(ctx context.Context, a A) (B, error) {
 		out, err := f(ctx, a)
 		l.observe(err)

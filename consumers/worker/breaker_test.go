@@ -20,21 +20,21 @@ func TestBreaker_OpensAfterConsecutiveFailures(t *testing.T) {
 		after := b.result(now, id(n), s)
 		return after
 	}
-	require.Equal(t, BreakerClosed, say(1, signFault))
-	require.Equal(t, BreakerClosed, say(1, signFault), "the same saga counts once")
-	require.Equal(t, BreakerClosed, say(2, signFault))
-	require.Equal(t, BreakerClosed, say(3, signAnswer), "a response resets the failure streak")
-	require.Equal(t, BreakerClosed, say(1, signFault))
-	require.Equal(t, BreakerClosed, say(2, signSilence), "a lost call neither extends nor resets the streak")
-	require.Equal(t, BreakerClosed, say(2, signFault))
-	require.Equal(t, BreakerOpen, say(3, signFault))
+	require.Equal(t, BreakerClosed, say(1, signalFailure))
+	require.Equal(t, BreakerClosed, say(1, signalFailure), "the same saga counts once")
+	require.Equal(t, BreakerClosed, say(2, signalFailure))
+	require.Equal(t, BreakerClosed, say(3, signalResponse), "a response resets the failure streak")
+	require.Equal(t, BreakerClosed, say(1, signalFailure))
+	require.Equal(t, BreakerClosed, say(2, signalNoResponse), "a lost call neither extends nor resets the streak")
+	require.Equal(t, BreakerClosed, say(2, signalFailure))
+	require.Equal(t, BreakerOpen, say(3, signalFailure))
 }
 
 func TestBreaker_BacksOffAndRampsUp(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	b := newBreaker(1, time.Second, 4*time.Second, 3)
-	after := b.result(now, id(1), signFault)
+	after := b.result(now, id(1), signalFailure)
 	require.Equal(t, BreakerOpen, after)
 	for _, wait := range []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 4 * time.Second} {
 		n, left := b.allow(now, 0)
@@ -45,27 +45,27 @@ func TestBreaker_BacksOffAndRampsUp(t *testing.T) {
 		require.Equal(t, 1, n)
 		n, _ = b.allow(now, 1)
 		require.Zero(t, n, "one probe at a time")
-		after = b.result(now, id(2), signSilence)
+		after = b.result(now, id(2), signalNoResponse)
 		require.Equal(t, BreakerOpen, after, "a missing response is not a recovery")
 	}
 	now = now.Add(4 * time.Second)
-	after = b.result(now, id(1), signAnswer)
+	after = b.result(now, id(1), signalResponse)
 	require.Equal(t, BreakerRamping, after)
 	n, _ := b.allow(now, 0)
 	require.Equal(t, 1, n)
-	after = b.result(now, id(2), signAnswer)
+	after = b.result(now, id(2), signalResponse)
 	require.Equal(t, BreakerRamping, after)
 	n, _ = b.allow(now, 1)
 	require.Equal(t, 1, n, "each response adds one slot")
 
-	after = b.result(now, id(3), signFault)
+	after = b.result(now, id(3), signalFailure)
 	require.Equal(t, BreakerOpen, after, "reaching the threshold while ramping reopens the breaker")
 	_, wait := b.allow(now, 0)
 	require.Equal(t, time.Second, wait)
 
 	for range 3 {
 		require.False(t, b.closed())
-		after = b.result(now, id(4), signAnswer)
+		after = b.result(now, id(4), signalResponse)
 	}
 	require.Equal(t, BreakerClosed, after)
 	require.True(t, b.closed())
@@ -88,23 +88,23 @@ func TestBreaker_HalvesSlotsBeforeReopening(t *testing.T) {
 		return n
 	}
 	for n := range byte(3) {
-		say(n, signFault)
+		say(n, signalFailure)
 	}
-	require.Equal(t, BreakerRamping, say(4, signAnswer))
+	require.Equal(t, BreakerRamping, say(4, signalResponse))
 	for n := range byte(7) {
-		require.Equal(t, BreakerRamping, say(n, signAnswer))
+		require.Equal(t, BreakerRamping, say(n, signalResponse))
 	}
 	require.Equal(t, 8, slots())
-	require.Equal(t, BreakerRamping, say(1, signFault))
+	require.Equal(t, BreakerRamping, say(1, signalFailure))
 	require.Equal(t, 4, slots())
-	require.Equal(t, BreakerRamping, say(2, signFault))
-	require.Equal(t, BreakerRamping, say(3, signAnswer), "a response resets the streak")
+	require.Equal(t, BreakerRamping, say(2, signalFailure))
+	require.Equal(t, BreakerRamping, say(3, signalResponse), "a response resets the streak")
 	require.Equal(t, 3, slots())
-	require.Equal(t, BreakerRamping, say(1, signFault))
-	require.Equal(t, BreakerRamping, say(2, signSilence))
-	require.Equal(t, BreakerRamping, say(1, signFault), "the same saga counts once")
+	require.Equal(t, BreakerRamping, say(1, signalFailure))
+	require.Equal(t, BreakerRamping, say(2, signalNoResponse))
+	require.Equal(t, BreakerRamping, say(1, signalFailure), "the same saga counts once")
 	require.Equal(t, 1, slots(), "one slot remains for probing")
-	require.Equal(t, BreakerOpen, say(3, signFault))
+	require.Equal(t, BreakerOpen, say(3, signalFailure))
 	_, wait := b.allow(now, 0)
 	require.Equal(t, time.Second, wait)
 }
@@ -115,9 +115,9 @@ func TestHealthSignalOf(t *testing.T) {
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: c}, Fault: fault, Exchange: sagastore.Exchange{Status: status}}
 	}
 	for want, ends := range map[healthSignal][]sagastore.AttemptResult{
-		signAnswer:  {of(saga.OutcomeSucceeded, false, 200), of(saga.OutcomeRejected, false, 422), of(saga.OutcomeRetry, false, 429), of(saga.OutcomeUnknown, false, 408)},
-		signFault:   {of(saga.OutcomeMisconfigured, true, 401), of(saga.OutcomeNotSent, true, 0)},
-		signSilence: {of(saga.OutcomeUnknown, false, 0), of(saga.OutcomeParked, false, 0)},
+		signalResponse:   {of(saga.OutcomeSucceeded, false, 200), of(saga.OutcomeRejected, false, 422), of(saga.OutcomeRetry, false, 429), of(saga.OutcomeUnknown, false, 408)},
+		signalFailure:    {of(saga.OutcomeMisconfigured, true, 401), of(saga.OutcomeNotSent, true, 0)},
+		signalNoResponse: {of(saga.OutcomeUnknown, false, 0), of(saga.OutcomeParked, false, 0)},
 	} {
 		for i := range ends {
 			require.Equal(t, want, healthSignalOf(&ends[i]), "%+v", ends[i])
@@ -135,25 +135,25 @@ func TestHealth_CountsResponsesAfterFirstFailure(t *testing.T) {
 	}
 	h := newHealth()
 	a, b := stepID{id(1), saga.Do}, stepID{id(2), saga.Do}
-	h.answered(b, tick())
-	require.False(t, h.faulted(a, tick()), "the response predates the failure")
-	require.False(t, h.faulted(a, tick()))
-	h.answered(stepID{id(1), saga.Undo}, tick())
-	require.False(t, h.faulted(a, tick()), "a response for the same saga does not count")
-	h.answered(b, tick())
-	require.True(t, h.faulted(a, tick()))
-	h.answered(stepID{id(1), saga.Undo}, tick())
-	require.True(t, h.faulted(a, tick()), "the second-latest response was for another saga")
-	h.answered(a, tick())
-	require.False(t, h.faulted(a, tick()), "a response clears the step's failures")
+	h.recordResponse(b, tick())
+	require.False(t, h.recordFailure(a, tick()), "the response predates the failure")
+	require.False(t, h.recordFailure(a, tick()))
+	h.recordResponse(stepID{id(1), saga.Undo}, tick())
+	require.False(t, h.recordFailure(a, tick()), "a response for the same saga does not count")
+	h.recordResponse(b, tick())
+	require.True(t, h.recordFailure(a, tick()))
+	h.recordResponse(stepID{id(1), saga.Undo}, tick())
+	require.True(t, h.recordFailure(a, tick()), "the second-latest response was for another saga")
+	h.recordResponse(a, tick())
+	require.False(t, h.recordFailure(a, tick()), "a response clears the step's failures")
 }
 
 func TestHealth_BoundsMemory(t *testing.T) {
 	t.Parallel()
 	h := newHealth()
 	now := time.Now()
-	for n := range 3 * maxFaults {
-		h.faulted(stepID{saga.ID{byte(n), byte(n >> 8), byte(n >> 16)}, saga.Do}, now)
+	for n := range 3 * maxFailures {
+		h.recordFailure(stepID{saga.ID{byte(n), byte(n >> 8), byte(n >> 16)}, saga.Do}, now)
 	}
-	require.LessOrEqual(t, len(h.faults), maxFaults)
+	require.LessOrEqual(t, len(h.failures), maxFailures)
 }

@@ -28,7 +28,7 @@ type caller struct {
 	// which do not need it.
 	decoder inbox.Decoder
 	// queue is the cause to which dispatch attributes its claims.
-	queue cause
+	queue claimSource
 	// unstored counts attempts that are claimed and have no stored result yet, including those
 	// whose call has finished.
 	unstored atomic.Int64
@@ -65,8 +65,8 @@ func (c *caller) run(ctx context.Context, read func(context.Context) error) erro
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	calls, cut := context.WithCancelCause(context.WithoutCancel(ctx))
-	defer cut(nil)
+	calls, cancelCalls := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer cancelCalls(nil)
 	c.calls, c.stopping = calls, ctx.Done()
 
 	var loops sync.WaitGroup
@@ -89,7 +89,7 @@ func (c *caller) run(ctx context.Context, read func(context.Context) error) erro
 	} else {
 		c.awaitStored(c.cfg.Grace)
 	}
-	cut(errShutdown)
+	cancelCalls(errShutdown)
 	loops.Wait()
 	c.awaitStored(math.MaxInt64)
 	if errors.Is(cause, context.Canceled) || errors.Is(cause, ErrReplaced) {

@@ -49,7 +49,7 @@ type Consumer struct {
 	topic  string
 	calls  *caller
 	reader *groupconsumer.Consumer
-	since  intakeSince
+	since  intakeStats
 	// failing is the error of the last attempt to store records.
 	failing atomic.Pointer[error]
 }
@@ -67,7 +67,7 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	var err error
 	c.reader, err = groupconsumer.New(groupconsumer.Config{
 		Brokers: cfg.Brokers, Options: cfg.KafkaOptions, Group: c.group, Topics: []string{c.topic}, Logger: calls.log,
-		Offsets: c.positions, Since: c.addedAt, StartBy: c.addedOffset, Handle: c.take, Ready: c.ready,
+		Offsets: c.storedOffsets, Since: c.addedAt, MaxStartOffset: c.addedOffset, Handle: c.handleRecords, Ready: c.ready,
 	})
 	return c, err
 }

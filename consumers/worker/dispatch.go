@@ -13,10 +13,10 @@ import (
 
 // dispatch claims due steps and starts their attempts until ctx is canceled.
 func (c *caller) dispatch(ctx context.Context) {
-	wakes, unsubscribe := c.cfg.Store.Wakes(c.dest.Name, c.dir)
+	wakeups, unsubscribe := c.cfg.Store.Subscribe(c.dest.Name, c.dir)
 	defer unsubscribe()
 	defer c.inFlight.leave(c.queue)
-	look := 0
+	maxCandidates := 0
 	for ctx.Err() == nil {
 		slots, wait := c.reserve(c.queue, c.cfg.Batch)
 		if slots == 0 {
@@ -24,28 +24,28 @@ func (c *caller) dispatch(ctx context.Context) {
 			continue
 		}
 		started := time.Now()
-		batch, err := c.claim(ctx, slots, look)
+		batch, err := c.claim(ctx, slots, maxCandidates)
 		c.unreserve(c.queue, slots-len(batch.Claimed))
 		c.claims.Observe(ctx, c.log, err, "failed to claim steps")
 		if err != nil {
-			sleep.For(ctx, claimAgain) // c.sleep would wake on the slots just released
+			sleep.For(ctx, claimRetryDelay) // c.sleep would wake on the slots just released
 			continue
 		}
 		c.start(c.queue, batch.Claimed, started)
 		if len(batch.Unread) > 0 {
-			c.readAgain(ctx, batch.Unread)
+			c.retryDecode(ctx, batch.Unread)
 			continue
 		}
 		// Widen the search after a miss, so that the single probe of a recovering destination does
 		// not depend on the first due step.
-		if look = 0; batch.More && len(batch.Claimed)+batch.Settled == 0 {
-			look = candidatesAfterMiss
+		if maxCandidates = 0; batch.More && len(batch.Claimed)+batch.Settled == 0 {
+			maxCandidates = candidatesAfterMiss
 		}
 		if batch.More {
 			c.inFlight.noteDemand(time.Now(), c.queue)
 		}
 		if !batch.More || len(batch.Claimed)+batch.Settled == 0 {
-			c.sleep(ctx, wakes, c.untilDue(batch))
+			c.sleep(ctx, wakeups, c.untilDue(batch))
 		}
 	}
 }
@@ -53,17 +53,17 @@ func (c *caller) dispatch(ctx context.Context) {
 // candidatesAfterMiss is how many due steps are considered after a claim that returned none.
 const candidatesAfterMiss = 16
 
-// claimAgain is the delay before retrying a failed claim, for example during a database outage.
-const claimAgain = 200 * time.Millisecond
+// claimRetryDelay is the delay before retrying a failed claim, for example during a database outage.
+const claimRetryDelay = 200 * time.Millisecond
 
 // claim claims up to slots steps. It ignores cancellation because a claim that commits without this
 // process knowing would be stuck until its lease expires.
-func (c *caller) claim(ctx context.Context, slots, look int) (sagastore.ClaimBatch, error) {
+func (c *caller) claim(ctx context.Context, slots, maxCandidates int) (sagastore.ClaimBatch, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.dest.lease())
 	defer cancel()
 	req := c.claimRequest(slots)
-	req.MaxCandidates = look
-	return watched(c.record.db, c.cfg.Store.Claim)(ctx, req)
+	req.MaxCandidates = maxCandidates
+	return observed(c.record.db, c.cfg.Store.Claim)(ctx, req)
 }
 
 func (c *caller) claimRequest(slots int) sagastore.ClaimRequest {
@@ -75,17 +75,17 @@ func (c *caller) claimRequest(slots int) sagastore.ClaimRequest {
 
 // reserve reserves slots, limited by most. It returns the number reserved and how long to wait if
 // that is zero. Release unused slots with unreserve.
-func (c *caller) reserve(by cause, most int) (int, time.Duration) {
+func (c *caller) reserve(by claimSource, limit int) (int, time.Duration) {
 	c.claiming.Lock()
 	defer c.claiming.Unlock()
-	n, wait := c.freeSlots(by, most)
+	n, wait := c.freeSlots(by, limit)
 	c.inFlight.add(by, n)
 	c.unstored.Add(int64(n))
 	return n, wait
 }
 
 // unreserve releases slots that were not used.
-func (c *caller) unreserve(by cause, n int) {
+func (c *caller) unreserve(by claimSource, n int) {
 	c.inFlight.add(by, -n)
 	c.unstored.Add(int64(-n))
 }
@@ -103,38 +103,38 @@ func (c *caller) untilDue(b sagastore.ClaimBatch) time.Duration {
 }
 
 // freeSlots returns the number of claims permitted now, and how long to wait if that is zero.
-func (c *caller) freeSlots(by cause, most int) (int, time.Duration) {
+func (c *caller) freeSlots(by claimSource, limit int) (int, time.Duration) {
 	now := time.Now()
 	allowed, wait := c.breaker.allow(now, c.inFlight.count())
 	if c.limiter != nil {
 		if tokens := max(int(c.limiter.Tokens()), 0); tokens < allowed {
-			allowed, wait = tokens, c.limits.RateEvery
+			allowed, wait = tokens, c.limits.RateInterval
 		}
 	}
 	slots := c.inFlight.slots()
 	ahead := c.latency.within(c.dest.ClaimAhead, slots, 2*c.cfg.Batch)
 	unstored := slots + ahead + c.cfg.Batch - int(c.unstored.Load()) // allow one batch of unstored results
-	return c.inFlight.free(now, by, min(most, c.cfg.Batch, unstored), ahead, allowed), wait
+	return c.inFlight.free(now, by, min(limit, c.cfg.Batch, unstored), ahead, allowed), wait
 }
 
 // sleep waits up to d for a wakeup or, if wakes is nil, for a free slot.
-func (c *caller) sleep(ctx context.Context, wakes <-chan struct{}, d time.Duration) {
+func (c *caller) sleep(ctx context.Context, wakeups <-chan struct{}, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	freed := c.inFlight.freed[c.queue]
-	if wakes != nil {
+	if wakeups != nil {
 		freed = nil // waiting for work, not for a slot
 	}
 	select {
 	case <-ctx.Done():
-	case <-wakes:
+	case <-wakeups:
 	case <-freed:
 	case <-t.C:
 	}
 }
 
 // start launches an attempt for each claim. The slots must already be reserved.
-func (c *caller) start(from cause, claimed []sagastore.Claimed, started time.Time) {
+func (c *caller) start(from claimSource, claimed []sagastore.Claimed, started time.Time) {
 	if c.limiter != nil {
 		// Both claim loops may have counted the same tokens. ReserveN makes up for any excess by
 		// delaying later calls.
@@ -148,26 +148,26 @@ func (c *caller) start(from cause, claimed []sagastore.Claimed, started time.Tim
 }
 
 // attempt makes one call and submits its result, or releases the claim.
-func (c *caller) attempt(ctx context.Context, m sagastore.Claimed, from cause) {
-	end := sagastore.AttemptResult{GivenBack: true}
+func (c *caller) attempt(ctx context.Context, m sagastore.Claimed, from claimSource) {
+	result := sagastore.AttemptResult{Released: true}
 	if c.acquireSlot(m.Deadline) {
-		end = c.call(ctx, m)
+		result = c.call(ctx, m)
 		c.slots.release()
-		interrupted := ctx.Err() != nil && !answered(end.Result.Outcome)
-		if end.GivenBack = end.GivenBack || interrupted; end.GivenBack {
+		interrupted := ctx.Err() != nil && !processed(result.Result.Outcome)
+		if result.Released = result.Released || interrupted; result.Released {
 			logLost(ctx, c.log, &m, "claim released")
 		}
 	}
-	end.Claimed, end.Worker = m, c.cfg.Worker
-	if !end.GivenBack {
-		c.reportHealth(ctx, &end)
-		end.Shorten()
+	result.Claimed, result.Worker = m, c.cfg.Worker
+	if !result.Released {
+		c.reportHealth(ctx, &result)
+		result.TruncateResponse()
 	}
 	// Free the slot now. The attempt stays outstanding, protected by its lease, until its result is
 	// stored.
 	c.inFlight.add(from, -1)
 	stored := c.onStored(ctx, m)
-	if err := c.record.results.Submit(context.WithoutCancel(ctx), end, stored); err != nil {
+	if err := c.record.results.Submit(context.WithoutCancel(ctx), result, stored); err != nil {
 		stored(err)
 	}
 }
@@ -228,41 +228,41 @@ func (c *caller) releaseLate(in chan struct{}) bool {
 // call makes the call between two failpoints.
 func (c *caller) call(ctx context.Context, m sagastore.Claimed) sagastore.AttemptResult {
 	if failpoint.HitIn("worker.before-send", m.Dest) != nil {
-		return sagastore.AttemptResult{GivenBack: true}
+		return sagastore.AttemptResult{Released: true}
 	}
 	started := time.Now()
-	end := c.dest.Endpoint.Attempt(ctx, m)
+	result := c.dest.Endpoint.Attempt(ctx, m)
 	c.latency.observe(time.Since(started))
-	end.GivenBack = end.GivenBack || failpoint.HitIn("worker.after-response", m.Dest) != nil
-	return end
+	result.Released = result.Released || failpoint.HitIn("worker.after-response", m.Dest) != nil
+	return result
 }
 
-// answered reports whether the destination has processed the call or the lookup.
-func answered(c saga.Outcome) bool {
+// processed reports whether the destination has processed the call or the lookup.
+func processed(c saga.Outcome) bool {
 	return c == saga.OutcomeSucceeded || c == saga.OutcomeRejected || c == saga.OutcomePending || c == saga.OutcomeNotFound
 }
 
 // reportHealth feeds the result to the breaker and health tracker, and marks a failure as
 // step-specific or part of an outage.
-func (c *caller) reportHealth(ctx context.Context, end *sagastore.AttemptResult) {
-	now, id := time.Now(), stepID{end.Saga, end.Dir}
+func (c *caller) reportHealth(ctx context.Context, result *sagastore.AttemptResult) {
+	now, id := time.Now(), stepID{result.Saga, result.Dir}
 	healthy := false
-	if answered(end.Result.Outcome) {
-		c.health.answered(id, now)
+	if processed(result.Result.Outcome) {
+		c.health.recordResponse(id, now)
 	} else {
-		healthy = c.health.faulted(id, now)
+		healthy = c.health.recordFailure(id, now)
 	}
-	said := healthSignalOf(end)
-	after := c.breaker.result(now, end.Saga, said)
+	signal := healthSignalOf(result)
+	after := c.breaker.result(now, result.Saga, signal)
 	switch after {
 	case BreakerOpen:
-		c.outages.Log(ctx, c.log, errors.New(end.Result.Reason), "destination unavailable")
+		c.outages.Log(ctx, c.log, errors.New(result.Result.Reason), "destination unavailable")
 	case BreakerClosed:
 		c.outages.Log(ctx, c.log, nil, "destination unavailable")
 	}
-	c.cfg.Metrics.called(end)
-	end.Result.Outage = said != signAnswer && after != BreakerClosed
-	end.Result.Healthy = healthy && !end.Result.Outage
+	c.cfg.Metrics.observeCall(result)
+	result.Result.Outage = signal != signalResponse && after != BreakerClosed
+	result.Result.Healthy = healthy && !result.Result.Outage
 }
 
 // onStored returns the callback that finishes an attempt after its result is written. If the write

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// cause identifies what triggered a claim.
-type cause uint8
+// claimSource identifies what triggered a claim.
+type claimSource uint8
 
 // Claim causes.
 const (
-	fromQueue  cause = iota // a forward call was due
-	fromResult              // a result unblocked a forward call
-	fromUndo                // an undo call was due
-	causes
+	fromQueue  claimSource = iota // a forward call was due
+	fromResult                    // a result unblocked a forward call
+	fromUndo                      // an undo call was due
+	numSources
 )
 
 // demandWindow is how long unmet demand for slots is remembered.
@@ -26,13 +26,13 @@ const demandWindow = 100 * time.Millisecond
 // claiming in a result's transaction is much cheaper than claiming from the queue, and many undos
 // may be due simultaneously.
 type inFlight struct {
-	mu       sync.Mutex
-	capacity int
-	calling  [causes]int
-	demandAt [causes]time.Time
-	blocked  [causes]bool          // last request got no slot
-	odd      cause                 // fromQueue or fromUndo; gets the next leftover slot
-	freed    [causes]chan struct{} // signaled when a slot is freed
+	mu           sync.Mutex
+	capacity     int
+	calling      [numSources]int
+	demandAt     [numSources]time.Time
+	blocked      [numSources]bool          // last request got no slot
+	nextLeftover claimSource               // fromQueue or fromUndo; gets the next leftover slot
+	freed        [numSources]chan struct{} // signaled when a slot is freed
 }
 
 func newInFlight(capacity int) *inFlight {
@@ -45,27 +45,27 @@ func newInFlight(capacity int) *inFlight {
 
 // free returns how many of the wanted claims the cause may make now. ahead is the number of claims
 // permitted beyond capacity, and allowed is the limit set by the breaker and rate limiter.
-func (f *inFlight) free(now time.Time, by cause, wanted, ahead, allowed int) int {
+func (f *inFlight) free(now time.Time, by claimSource, wanted, ahead, allowed int) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	capacity := f.capacity + ahead
 	n := min(wanted, capacity-f.total(), f.share(now, by, capacity)-f.calling[by], f.share(now, by, allowed))
 	if f.blocked[by] = n <= 0; n > 0 && by != fromResult {
-		f.odd = fromQueue + fromUndo - by
+		f.nextLeftover = fromQueue + fromUndo - by
 	}
 	return max(n, 0)
 }
 
 // share returns the cause's fair share of n slots. Leftover slots alternate between fromQueue and
 // fromUndo, and go to fromResult last.
-func (f *inFlight) share(now time.Time, by cause, n int) int {
+func (f *inFlight) share(now time.Time, by claimSource, n int) int {
 	parts, before := 1, 0
-	for c := range causes {
+	for c := range numSources {
 		if c == by || !f.wants(now, c, by) {
 			continue
 		}
 		parts++
-		if by == fromResult || c != fromResult && c == f.odd {
+		if by == fromResult || c != fromResult && c == f.nextLeftover {
 			before++
 		}
 	}
@@ -76,7 +76,7 @@ func (f *inFlight) share(now time.Time, by cause, n int) int {
 }
 
 // wants reports whether c has unmet demand, in which case other must leave it a share.
-func (f *inFlight) wants(now time.Time, c, other cause) bool {
+func (f *inFlight) wants(now time.Time, c, other claimSource) bool {
 	return now.Sub(f.demandAt[c]) < demandWindow || f.blocked[c] && (c == fromUndo || other == fromUndo)
 }
 
@@ -100,14 +100,14 @@ func (f *inFlight) slots() int {
 }
 
 // noteDemand records that the cause wanted more slots than it got.
-func (f *inFlight) noteDemand(now time.Time, by cause) {
+func (f *inFlight) noteDemand(now time.Time, by claimSource) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.demandAt[by] = now
 }
 
 // add adds n, which may be negative, to the cause's calls in flight.
-func (f *inFlight) add(by cause, n int) {
+func (f *inFlight) add(by claimSource, n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.calling[by] += n; n < 0 {
@@ -137,7 +137,7 @@ func (f *inFlight) count() int {
 }
 
 // leave records that the cause is no longer waiting for a slot.
-func (f *inFlight) leave(by cause) {
+func (f *inFlight) leave(by claimSource) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.blocked[by] = false
@@ -160,12 +160,12 @@ func (p *latencyEstimate) observe(d time.Duration) {
 	p.mean += (d - p.mean) / 8
 }
 
-// within estimates how many calls finish in d at a concurrency of atATime, capped by most.
-func (p *latencyEstimate) within(d time.Duration, atATime, most int) int {
+// within estimates how many calls finish in d at a concurrency of concurrency, capped by most.
+func (p *latencyEstimate) within(d time.Duration, concurrency, limit int) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mean <= 0 {
 		return 0
 	}
-	return int(min(int64(atATime)*int64(d)/int64(p.mean), int64(most)))
+	return int(min(int64(concurrency)*int64(d)/int64(p.mean), int64(limit)))
 }

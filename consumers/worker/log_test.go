@@ -14,8 +14,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// ended lists the log records of attempts that did not succeed.
-func (b *bundle) ended() (out []map[string]any) {
+// attemptLogs lists the log records of attempts that did not succeed.
+func (b *fixture) attemptLogs() (out []map[string]any) {
 	b.t.Helper()
 	for line := range strings.Lines(b.logs.String()) {
 		record := map[string]any{}
@@ -42,10 +42,10 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 			},
 		}
 	}
-	b.world.on(func(_ context.Context, c sagastore.Claimed, nth int) sagastore.AttemptResult {
+	b.fakeEndpoint.on(func(_ context.Context, c sagastore.Claimed, nth int) sagastore.AttemptResult {
 		switch {
 		case c.Aggregate.ID == "2":
-			return b.world.yes(c)
+			return b.fakeEndpoint.succeed(c)
 		case nth == 1:
 			return no(saga.OutcomeRetry, 429)
 		case nth == 2:
@@ -55,10 +55,10 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 	})
 	b.start(func(cfg *settings) {
 		cfg.Logger = slog.New(slog.NewJSONHandler(b.logs, nil))
-		cfg.Endpoint = &secretive{b.world, canary}
+		cfg.Endpoint = &secretEndpoint{b.fakeEndpoint, canary}
 	})
 	b.create(1, 1)
-	b.until(func() (bool, string) { return len(b.ended()) == 3, b.logs.String() })
+	b.until(func() (bool, string) { return len(b.attemptLogs()) == 3, b.logs.String() })
 	b.create(2, 2)
 	b.awaitCompleted(1)
 	for i, want := range []map[string]any{
@@ -66,7 +66,7 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 		{"level": "WARN", "outcome": "UNKNOWN", "status": 500., "state": "READY"},
 		{"level": "ERROR", "outcome": "REJECTED", "status": 422., "state": "PARKED", "wait": 0.},
 	} {
-		got := b.ended()[i]
+		got := b.attemptLogs()[i]
 		if want["wait"] == nil {
 			require.Positive(t, got["wait"])
 			want["wait"] = got["wait"]
@@ -75,17 +75,17 @@ func TestConsumer_LogsEachFailedAttempt(t *testing.T) {
 		want["direction"], want["attempt"], want["lookup"], want["reason"] = "do", float64(i+1), false, "status"
 		require.Equal(t, want, got)
 	}
-	require.Len(t, b.ended(), 3, "a success is not logged")
+	require.Len(t, b.attemptLogs(), 3, "a success is not logged")
 	require.NotContains(t, b.logs.String(), canary)
 }
 
-// secretive renders requests with secret data.
-type secretive struct {
-	*world
+// secretEndpoint renders requests with secret data.
+type secretEndpoint struct {
+	*fakeEndpoint
 	secret string
 }
 
 // Prepare implements worker.Endpoint.
-func (s *secretive) Prepare(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
+func (s *secretEndpoint) Prepare(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared {
 	return sagastore.Prepared{Content: []byte(s.secret)}
 }

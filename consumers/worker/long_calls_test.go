@@ -18,11 +18,11 @@ func TestConsumer_StaysInGroupDuringLongCalls(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const stuck, orders = 5, 60
-	b.world.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
+	b.fakeEndpoint.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
 		if len(c.Aggregate.ID) == 1 && c.Aggregate.ID <= fmt.Sprint(stuck) {
-			_ = b.world.held(ctx)
+			_ = b.fakeEndpoint.block(ctx)
 		}
-		return b.world.yes(c)
+		return b.fakeEndpoint.succeed(c)
 	})
 	session := 6 * time.Second // the minimum that brokers accept by default
 	run := b.start(func(c *settings) {
@@ -30,7 +30,7 @@ func TestConsumer_StaysInGroupDuringLongCalls(t *testing.T) {
 		c.KafkaOptions = append(c.KafkaOptions, kgo.SessionTimeout(session), kgo.RebalanceTimeout(session), kgo.HeartbeatInterval(session/30))
 	})
 	b.create(1, stuck)
-	b.until(func() (bool, string) { n, _ := b.world.inFlight(); return n == stuck, fmt.Sprintf("%d out", n) })
+	b.until(func() (bool, string) { n, _ := b.fakeEndpoint.inFlight(); return n == stuck, fmt.Sprintf("%d out", n) })
 	out := time.Now()
 	members := b.members()
 	require.Len(t, members, 1)
@@ -40,17 +40,17 @@ func TestConsumer_StaysInGroupDuringLongCalls(t *testing.T) {
 			b.create(next, next)
 			next++
 		}
-		return next > orders && b.world.done() == orders-stuck && time.Since(out) > session+session/2, fmt.Sprintf("%d done", b.world.done())
+		return next > orders && b.fakeEndpoint.done() == orders-stuck && time.Since(out) > session+session/2, fmt.Sprintf("%d done", b.fakeEndpoint.done())
 	})
 	require.Equal(t, members, b.members(), "the member never left")
-	b.world.open()
+	b.fakeEndpoint.unblock()
 	b.awaitCompleted(orders)
 	run.end()
-	require.Equal(t, orders, b.world.count(), "each order is charged in one call")
+	require.Equal(t, orders, b.fakeEndpoint.count(), "each order is charged in one call")
 }
 
 // members returns the group's member IDs.
-func (b *bundle) members() []string {
+func (b *fixture) members() []string {
 	b.t.Helper()
 	groups, err := b.kafka.Admin.DescribeGroups(context.Background(), group)
 	require.NoError(b.t, err)

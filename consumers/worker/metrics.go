@@ -26,13 +26,13 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return m
 }
 
-func (m *Metrics) called(r *sagastore.AttemptResult) {
+func (m *Metrics) observeCall(r *sagastore.AttemptResult) {
 	if m != nil {
 		m.calls.WithLabelValues(r.Dest, r.Dir.String(), r.Result.Outcome.String()).Observe(r.Exchange.Duration.Seconds())
 	}
 }
 
-func (m *Metrics) ingested(dest string, got sagastore.Ingested, records []*kgo.Record) {
+func (m *Metrics) observeIngest(dest string, got sagastore.IngestResult, records []*kgo.Record) {
 	if m == nil {
 		return
 	}

@@ -44,9 +44,9 @@ func TestG10_OutageDoesNotFailSagas(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
 			const orders, before, during = 30, 10, 90
-			b.world.on(func(_ context.Context, c sagastore.Claimed, nth int) sagastore.AttemptResult {
+			b.fakeEndpoint.on(func(_ context.Context, c sagastore.Claimed, nth int) sagastore.AttemptResult {
 				if nth <= before || nth > before+during {
-					return b.world.yes(c)
+					return b.fakeEndpoint.succeed(c)
 				}
 				// Let the earlier calls finish first, so that their responses do not make these
 				// failures look order-specific.
@@ -59,10 +59,10 @@ func TestG10_OutageDoesNotFailSagas(t *testing.T) {
 			b.create(1, orders)
 			b.awaitCompleted(orders)
 			run.end()
-			require.Equal(t, orders, b.world.done())
+			require.Equal(t, orders, b.fakeEndpoint.done())
 			require.Zero(t, b.count("SELECT count(*) FROM ebb.steps WHERE state IN ('PARKED', 'REJECTED')"))
 			require.Zero(t, b.count("SELECT count(*) FROM ebb.outbox WHERE type IN ('CompensationRequested', 'SagaParked', 'StepFailed')"))
-			require.Equal(t, orders+during, b.world.count())
+			require.Equal(t, orders+during, b.fakeEndpoint.count())
 			require.Equal(t, 1, b.logged("destination unavailable; retrying"), "a flapping breaker is logged once")
 		}
 		t.Run(name, func(t *testing.T) { run(t, 0) })
@@ -76,24 +76,28 @@ func TestBreaker_ProbesOneAtATime(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const orders = 12
-	b.world.on(func(context.Context, sagastore.Claimed, int) sagastore.AttemptResult {
+	b.fakeEndpoint.on(func(context.Context, sagastore.Claimed, int) sagastore.AttemptResult {
 		return outages["status 503, come back later"]()
 	})
 	run := b.start(func(c *settings) { c.Concurrency = 4 })
 	b.create(1, orders)
-	b.until(func() (bool, string) { return b.world.count() > 20, fmt.Sprintf("%d calls", b.world.count()) })
-	first := b.world.count()
-	b.world.mu.Lock()
-	b.world.most = 0
-	b.world.mu.Unlock()
-	b.until(func() (bool, string) { return b.world.count() > first+10, fmt.Sprintf("%d calls", b.world.count()) })
-	_, most := b.world.inFlight()
-	require.Equal(t, 1, most)
-	probes := b.world.all()[first:]
+	b.until(func() (bool, string) {
+		return b.fakeEndpoint.count() > 20, fmt.Sprintf("%d calls", b.fakeEndpoint.count())
+	})
+	first := b.fakeEndpoint.count()
+	b.fakeEndpoint.mu.Lock()
+	b.fakeEndpoint.limit = 0
+	b.fakeEndpoint.mu.Unlock()
+	b.until(func() (bool, string) {
+		return b.fakeEndpoint.count() > first+10, fmt.Sprintf("%d calls", b.fakeEndpoint.count())
+	})
+	_, limit := b.fakeEndpoint.inFlight()
+	require.Equal(t, 1, limit)
+	probes := b.fakeEndpoint.all()[first:]
 	for i := range probes[1:] {
 		require.NotEqual(t, probes[i].Saga, probes[i+1].Saga)
 	}
-	b.world.on(nil)
+	b.fakeEndpoint.on(nil)
 	b.awaitCompleted(orders)
 	run.end()
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.steps WHERE attempt > 2"), "probes do not count as attempts")
@@ -114,18 +118,18 @@ func TestConsumer_IsolatesFailingOrder(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
-			b.world.on(func(_ context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
+			b.fakeEndpoint.on(func(_ context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
 				if c.Aggregate.ID == "1" {
 					return tc.fault()
 				}
-				return b.world.yes(c)
+				return b.fakeEndpoint.succeed(c)
 			})
 			b.start()
 			b.create(1, 1)
-			b.until(func() (bool, string) { return b.world.count() > 0, "not called" })
+			b.until(func() (bool, string) { return b.fakeEndpoint.count() > 0, "not called" })
 			for n := int64(2); ; n++ {
 				b.create(n, n)
-				b.until(func() (bool, string) { return b.world.done() == int(n-1), fmt.Sprintf("order %d", n) })
+				b.until(func() (bool, string) { return b.fakeEndpoint.done() == int(n-1), fmt.Sprintf("order %d", n) })
 				if got := b.step(1); got.State == tc.state {
 					require.Contains(t, got.Reason, tc.reason)
 					break

@@ -105,13 +105,13 @@ func TestConsumer_StoresPoisonRecordsAndContinues(t *testing.T) {
 			require.Contains(t, b.step(int64(100+i)).Reason, "failed to decode event: ", p.what)
 			require.Contains(t, b.step(int64(100+i)).Reason, p.reason, p.what)
 		}
-		b.kept(records[i], p)
+		b.requireStored(records[i], p)
 	}
 	require.Equal(t, want, results(t, registry))
 	require.Equal(t, want["dead_letter"], b.count("SELECT count(*) FROM ebb.dead_letters"))
 	require.Equal(t, want["event"], b.count("SELECT count(*) FROM ebb.sagas"))
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.outbox WHERE type = 'CompensationRequested'"))
-	require.Equal(t, 1, b.world.count())
+	require.Equal(t, 1, b.fakeEndpoint.count())
 	require.Equal(t, int64(len(list)+1), b.kafka.Committed(group, schemas.TopicOrder, 0))
 
 	// G11: consuming them again has no effect.
@@ -124,11 +124,11 @@ func TestConsumer_StoresPoisonRecordsAndContinues(t *testing.T) {
 	b.awaitCompleted(2)
 	run.end()
 	require.Equal(t, want["dead_letter"], b.count("SELECT count(*) FROM ebb.dead_letters"))
-	require.Equal(t, 2, b.world.count())
+	require.Equal(t, 2, b.fakeEndpoint.count())
 }
 
 // largeWriter returns a function that produces records above the broker's default size limit.
-func (b *bundle) largeWriter() func(r *kgo.Record) {
+func (b *fixture) largeWriter() func(r *kgo.Record) {
 	b.t.Helper()
 	size := "4194304"
 	_, err := b.kafka.Admin.AlterTopicConfigs(b.t.Context(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: &size}}, schemas.TopicOrder)
@@ -142,9 +142,9 @@ func (b *bundle) largeWriter() func(r *kgo.Record) {
 	}
 }
 
-// kept checks that r is stored verbatim with its offset if p expects a dead letter, and is absent
+// requireStored checks that r is stored verbatim with its offset if p expects a dead letter, and is absent
 // otherwise.
-func (b *bundle) kept(r *kgo.Record, p poison) {
+func (b *fixture) requireStored(r *kgo.Record, p poison) {
 	b.t.Helper()
 	var reason string
 	var key, value, headers []byte
@@ -205,7 +205,7 @@ func TestConsumer_ThirdPartyOutbox(t *testing.T) {
 	write(3, "order 3")
 	b.create(4, 4) // uses the default header names
 	write(5, `{"orderId":5}`)
-	b.kafka.Away(503)
+	b.kafka.Fail(503)
 	run := b.start(func(c *settings) {
 		c.Envelope = inbox.Envelope{ID: "event_id", Type: "event_name", Time: "made"}
 		c.Decoder = b.kafka.NewCodec()
@@ -224,7 +224,7 @@ func TestConsumer_ThirdPartyOutbox(t *testing.T) {
 	require.NoError(t, row.Scan(&text, &at))
 	require.Equal(t, body, text, "digits must be preserved")
 	require.Equal(t, made, at.UTC().Format(time.RFC3339Nano))
-	for _, c := range b.world.all() {
+	for _, c := range b.fakeEndpoint.all() {
 		require.Equal(t, made, c.EventTime.UTC().Format(time.RFC3339Nano))
 	}
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.dead_letters WHERE record_offset = 3 AND reason LIKE 'header event_id is missing%'"))

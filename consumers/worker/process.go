@@ -56,18 +56,18 @@ func NewProcess(cfg ProcessConfig) *Process {
 // flush the remaining results and stop. Once ctx is canceled, calls have one grace period to finish
 // and results have another to be stored, so a database outage cannot block shutdown indefinitely.
 func (p *Process) Start(ctx context.Context) (stop func()) {
-	bringing, end := context.WithCancel(context.WithoutCancel(ctx))
-	trying, giveUp := context.WithCancel(context.WithoutCancel(ctx))
-	context.AfterFunc(ctx, func() { time.AfterFunc(2*p.cfg.Grace, giveUp) })
+	runCtx, end := context.WithCancel(context.WithoutCancel(ctx))
+	retryCtx, abort := context.WithCancel(context.WithoutCancel(ctx))
+	context.AfterFunc(ctx, func() { time.AfterFunc(2*p.cfg.Grace, abort) })
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		p.record.run(bringing, trying)
+		p.record.run(runCtx, retryCtx)
 	}()
 	return func() {
 		end()
 		<-done
-		giveUp()
+		abort()
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-func (c *Consumer) positions(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
+func (c *Consumer) storedOffsets(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
 	return inbox.Offsets(ctx, c.calls.cfg.Store, c.group)
 }
 
@@ -41,7 +41,7 @@ func (c *Consumer) addedOffset(ctx context.Context, topicID [16]byte, partition 
 // readTopic consumes until ctx is canceled. If the destination has no stored offsets, it first
 // ensures that the topic exists.
 func (c *Consumer) readTopic(ctx context.Context) error {
-	if read, err := c.positions(ctx); err == nil && len(read) == 0 {
+	if read, err := c.storedOffsets(ctx); err == nil && len(read) == 0 {
 		if err := c.createTopic(ctx); err != nil {
 			c.calls.log.WarnContext(ctx, "failed to create topic", "topic", c.topic, "error", err)
 		}
@@ -60,28 +60,28 @@ func (c *Consumer) createTopic(ctx context.Context) error {
 	return topics.EnsureDefault(ctx, client, c.topic)
 }
 
-// intakeSince counts what has been ingested since the last backlog check. Only the consume loop
+// intakeStats counts what has been ingested since the last backlog check. Only the consume loop
 // uses it.
-type intakeSince struct {
-	looked         time.Time
+type intakeStats struct {
+	checkedAt      time.Time
 	events, queued int
 }
 
 // ready blocks while the destination is overloaded, so that lag stays visible in Kafka. It checks
 // the backlog after significant intake, and only occasionally otherwise.
 func (c *Consumer) ready(ctx context.Context) error {
-	const often, seldom = 50 * time.Millisecond, 250 * time.Millisecond
+	const retryInterval, checkInterval = 50 * time.Millisecond, 250 * time.Millisecond
 	since := c.since
-	if since.events <= c.cfg.MaxDue/10 && since.queued <= c.cfg.MaxBlocked/2 && time.Since(since.looked) < seldom {
+	if since.events <= c.cfg.MaxDue/10 && since.queued <= c.cfg.MaxBlocked/2 && time.Since(since.checkedAt) < checkInterval {
 		return ctx.Err()
 	}
 	for {
 		behind, err := c.overloaded(ctx, since.queued > 0)
-		c.since = intakeSince{looked: time.Now()}
+		c.since = intakeStats{checkedAt: time.Now()}
 		if err != nil || !behind {
 			return ctx.Err() // ingestion will report a database outage
 		}
-		if !sleep.For(ctx, often) {
+		if !sleep.For(ctx, retryInterval) {
 			return ctx.Err()
 		}
 	}
@@ -98,8 +98,8 @@ func (c *Consumer) overloaded(ctx context.Context, queueing bool) (bool, error) 
 	return queued > c.cfg.MaxBlocked, err
 }
 
-// take stores the records of a poll.
-func (c *Consumer) take(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
+// handleRecords stores the records of a poll.
+func (c *Consumer) handleRecords(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
 	list := c.cfg.Envelope.Records(ctx, c.cfg.Decoder, records)
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -108,36 +108,36 @@ func (c *Consumer) take(ctx context.Context, ids map[string][16]byte, records []
 	got, err := c.ingest(ctx, reader, list)
 	c.failing.Store(&err)
 	if err == nil {
-		c.took(ctx, got, records)
+		c.recordIntake(ctx, got, records)
 	}
 	return err
 }
 
-// ReadingError returns the error from the latest attempt to store records, if any. It is intended
+// IngestError returns the error from the latest attempt to store records, if any. It is intended
 // for readiness checks. Records that could not be stored remain in Kafka.
-func (c *Consumer) ReadingError() error {
+func (c *Consumer) IngestError() error {
 	if err := c.failing.Load(); err != nil && *err != nil {
 		return fmt.Errorf("failed to process records; retrying: %w", *err)
 	}
 	return nil
 }
 
-// took updates the metrics and logs dead letters.
-func (c *Consumer) took(ctx context.Context, got sagastore.Ingested, records []*kgo.Record) {
+// recordIntake updates the metrics and logs dead letters.
+func (c *Consumer) recordIntake(ctx context.Context, got sagastore.IngestResult, records []*kgo.Record) {
 	c.since.events += got.Events
 	c.since.queued += got.Blocked
-	c.calls.cfg.Metrics.ingested(c.calls.dest.Name, got, records)
+	c.calls.cfg.Metrics.observeIngest(c.calls.dest.Name, got, records)
 	if got.DeadLetters > 0 {
 		c.calls.log.WarnContext(ctx, "stored invalid records as dead letters", "count", got.DeadLetters)
 	}
 }
 
 // ingest stores the records and starts any steps that are immediately due.
-func (c *Consumer) ingest(ctx context.Context, reader sagastore.Reader, list []sagastore.Record) (sagastore.Ingested, error) {
+func (c *Consumer) ingest(ctx context.Context, reader sagastore.Reader, list []sagastore.Record) (sagastore.IngestResult, error) {
 	slots, _ := c.calls.reserve(fromQueue, c.calls.cfg.Batch)
 	defer func() { c.calls.unreserve(fromQueue, slots) }()
 	started := time.Now()
-	got, err := c.calls.record.take(ctx, sagastore.Poll{Reader: reader, Records: list, Claim: c.calls.claimRequest(slots)})
+	got, err := c.calls.record.submitPoll(ctx, sagastore.Poll{Reader: reader, Records: list, Claim: c.calls.claimRequest(slots)})
 	if err == nil {
 		c.calls.start(fromQueue, got.Claimed, started)
 		slots -= len(got.Claimed)

@@ -22,21 +22,21 @@ func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const orders = 40
-	b.world.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
-		if c.Aggregate.ID == "5" && b.world.held(ctx) != nil {
+	b.fakeEndpoint.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
+		if c.Aggregate.ID == "5" && b.fakeEndpoint.block(ctx) != nil {
 			return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeUnknown, Reason: "interrupted"}}
 		}
-		return b.world.yes(c)
+		return b.fakeEndpoint.succeed(c)
 	})
 	run := b.start(func(c *settings) {
 		c.KafkaOptions = append(c.KafkaOptions, kgo.AutoCommitInterval(100_000_000))
 	})
 	b.create(1, orders)
-	ends := b.ends()
+	ends := b.endOffsets()
 	b.until(func() (bool, string) {
 		all := true
 		for p, end := range ends {
-			committed, next := b.kafka.Committed(group, schemas.TopicOrder, p), b.next(p)
+			committed, next := b.kafka.Committed(group, schemas.TopicOrder, p), b.storedOffset(p)
 			require.LessOrEqual(t, committed, next)
 			all = all && committed == end
 		}
@@ -46,27 +46,27 @@ func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 	b.awaitCompleted(orders - 1)
 	require.Equal(t, "CALLING", b.step(5).State)
 	require.Equal(t, orders, b.count("SELECT count(*) FROM ebb.events"))
-	b.world.open()
+	b.fakeEndpoint.unblock()
 	b.awaitCompleted(orders)
 	run.end()
-	require.Equal(t, orders, b.world.count())
+	require.Equal(t, orders, b.fakeEndpoint.count())
 }
 
 // G2, G11: resetting, deleting or advancing the group's offsets neither repeats a call nor skips a
 // record.
 func TestG11_IgnoresGroupOffsetChanges(t *testing.T) {
 	t.Parallel()
-	move := func(b *bundle, at int64) {
+	move := func(b *fixture, at int64) {
 		var o kadm.Offsets
-		for p := range b.ends() {
+		for p := range b.endOffsets() {
 			o.Add(kadm.Offset{Topic: schemas.TopicOrder, Partition: p, At: at, LeaderEpoch: -1})
 		}
 		require.NoError(b.t, b.kafka.Admin.CommitAllOffsets(b.t.Context(), group, o))
 	}
-	for name, change := range map[string]func(b *bundle){
-		"reset": func(b *bundle) { move(b, 0) },
-		"ahead": func(b *bundle) { move(b, 1_000) },
-		"deleted": func(b *bundle) {
+	for name, change := range map[string]func(b *fixture){
+		"reset": func(b *fixture) { move(b, 0) },
+		"ahead": func(b *fixture) { move(b, 1_000) },
+		"deleted": func(b *fixture) {
 			got, err := b.kafka.Admin.DeleteGroups(b.t.Context(), group)
 			require.NoError(b.t, err)
 			require.NoError(b.t, got.Error())
@@ -84,7 +84,7 @@ func TestG11_IgnoresGroupOffsetChanges(t *testing.T) {
 			b.create(11, 13)
 			b.awaitCompleted(13)
 			run.end()
-			require.Equal(t, 13, b.world.count())
+			require.Equal(t, 13, b.fakeEndpoint.count())
 			require.Equal(t, 13, b.count("SELECT count(*) FROM ebb.outbox WHERE type = 'SagaCompleted'"))
 		})
 	}
@@ -125,22 +125,22 @@ func TestG02_ExitsOnRecreatedOrTruncatedTopic(t *testing.T) {
 func TestConsumer_AppliesBackpressure(t *testing.T) {
 	t.Parallel()
 	b := setupOn(t, 1)
-	b.world.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
-		_ = b.world.held(ctx)
-		return b.world.yes(c)
+	b.fakeEndpoint.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
+		_ = b.fakeEndpoint.block(ctx)
+		return b.fakeEndpoint.succeed(c)
 	})
 	run := b.start(func(c *settings) { c.Concurrency, c.MaxDue = 4, 3 })
 	orders := int64(0)
 	b.until(func() (bool, string) {
 		orders++
 		b.create(orders, orders)
-		lag := orders - max(b.next(0), 0)
+		lag := orders - max(b.storedOffset(0), 0)
 		return lag >= 50, fmt.Sprintf("%d orders, lag %d", orders, lag)
 	})
 	require.Equal(t, 1, b.kafka.Members(group), "a paused consumer stays in the group")
 	require.Zero(t, b.sagas(saga.Completed))
-	b.world.open()
+	b.fakeEndpoint.unblock()
 	b.awaitCompleted(int(orders))
 	run.end()
-	require.Equal(t, int(orders), b.world.count())
+	require.Equal(t, int(orders), b.fakeEndpoint.count())
 }

@@ -25,11 +25,11 @@ func TestG05_CallsSurviveRebalance(t *testing.T) {
 			b := setup(t)
 			// Block the first attempt of orders 1 to 5. Orders 4 and 5 will outlive their leases.
 			frozen := map[string]bool{"4": true, "5": true}
-			b.world.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
+			b.fakeEndpoint.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
 				if c.Epoch == 1 && c.Aggregate.ID <= "5" && len(c.Aggregate.ID) == 1 {
-					_ = b.world.held(context.WithoutCancel(ctx))
+					_ = b.fakeEndpoint.block(context.WithoutCancel(ctx))
 				}
-				return b.world.yes(c)
+				return b.fakeEndpoint.succeed(c)
 			})
 			with := func(name string) func(c *settings) {
 				return func(c *settings) {
@@ -41,7 +41,7 @@ func TestG05_CallsSurviveRebalance(t *testing.T) {
 			a := b.start(with("a"))
 			b.create(1, 5)
 			b.until(func() (bool, string) {
-				now, _ := b.world.inFlight()
+				now, _ := b.fakeEndpoint.inFlight()
 				return now == 5, fmt.Sprintf("%d in flight", now)
 			})
 			other := b.start(with("b"))
@@ -55,7 +55,7 @@ func TestG05_CallsSurviveRebalance(t *testing.T) {
 			require.NoError(t, err)
 			require.Len(t, lost, len(frozen))
 			b.awaitCompleted(27) // b takes over, since a has no free slots
-			b.world.open()
+			b.fakeEndpoint.unblock()
 			b.awaitCompleted(30)
 			b.until(func() (bool, string) {
 				n := b.count("SELECT count(*) FROM ebb.calls WHERE outcome = 'SUCCEEDED'")
@@ -64,14 +64,14 @@ func TestG05_CallsSurviveRebalance(t *testing.T) {
 			a.end()
 			other.end()
 
-			require.Equal(t, 30, b.world.done())
-			require.Equal(t, 32, b.world.count())
+			require.Equal(t, 30, b.fakeEndpoint.done())
+			require.Equal(t, 32, b.fakeEndpoint.count())
 			require.Equal(t, 30, b.count("SELECT count(*) FROM ebb.steps"))
 			require.Equal(t, 30, b.count("SELECT count(*) FROM ebb.calls WHERE settled"))
 			require.Equal(t, 30, b.count("SELECT count(*) FROM ebb.outbox WHERE type = 'SagaCompleted'"))
 			require.Equal(t, 30, b.count("SELECT count(*) FROM ebb.outbox WHERE type = 'StepSucceeded'"))
-			for p, end := range b.ends() {
-				require.Equal(t, end, b.next(p))
+			for p, end := range b.endOffsets() {
+				require.Equal(t, end, b.storedOffset(p))
 				require.LessOrEqual(t, b.kafka.Committed(group, schemas.TopicOrder, p), end)
 			}
 		})

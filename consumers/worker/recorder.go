@@ -27,7 +27,7 @@ type recorder struct {
 // poll is one consumer's batch of records and the outcome of ingesting it.
 type poll struct {
 	sagastore.Poll
-	got sagastore.Ingested
+	got sagastore.IngestResult
 }
 
 // maxPolls is the maximum number of polls per transaction.
@@ -50,7 +50,7 @@ func newRecorder(cfg ProcessConfig) *recorder {
 		Retryable: sagastore.IsTransient,
 	})
 	r.polls = sagastore.NewBatchWriter(sagastore.BatchConfig[*poll]{
-		Max: maxPolls, Linger: pollWait, Complete: r.allReadersIn,
+		Max: maxPolls, Linger: pollWait, Complete: r.allReadersPresent,
 		Key: func(p *poll) any { return p.Reader.Name },
 		Run: r.ingest,
 	})
@@ -66,20 +66,20 @@ func stepOf(m sagastore.Claimed) any {
 }
 
 // recordResults stores attempt results and starts the steps that they unblock.
-func (r *recorder) recordResults(ctx context.Context, ends []sagastore.AttemptResult) ([]error, error) {
+func (r *recorder) recordResults(ctx context.Context, results []sagastore.AttemptResult) ([]error, error) {
 	slots := r.callers.newReservation()
-	got, err := r.store.RecordAndClaimNext(ctx, ends, slots.reserve)
+	got, err := r.store.RecordAndClaimNext(ctx, results, slots.reserve)
 	r.db.observe(err)
 	slots.start(got.Claimed)
 	for i := range got.StepsAfter {
-		logEnd(ctx, r.log, &ends[i], got.StepsAfter[i], got.Errs[i])
+		logResult(ctx, r.log, &results[i], got.StepsAfter[i], got.Errs[i])
 	}
 	return got.Errs, err
 }
 
-// allReadersIn reports whether a batch includes every consumer that is expected to submit the same
+// allReadersPresent reports whether a batch includes every consumer that is expected to submit the same
 // records.
-func (r *recorder) allReadersIn(readers map[any]bool) bool {
+func (r *recorder) allReadersPresent(readers map[any]bool) bool {
 	for name, at := range r.lastPoll {
 		if !readers[name] && time.Since(at) < time.Second {
 			return false
@@ -103,11 +103,11 @@ func (r *recorder) ingest(ctx context.Context, polls []*poll) ([]error, error) {
 	return make([]error, len(polls)), err
 }
 
-// take submits a poll and waits until it is durable.
-func (r *recorder) take(ctx context.Context, in sagastore.Poll) (sagastore.Ingested, error) {
+// submitPoll submits a poll and waits until it is durable.
+func (r *recorder) submitPoll(ctx context.Context, in sagastore.Poll) (sagastore.IngestResult, error) {
 	p, done := &poll{Poll: in}, make(chan error, 1)
 	if err := r.polls.Submit(ctx, p, func(err error) { done <- err }); err != nil {
-		return sagastore.Ingested{}, err
+		return sagastore.IngestResult{}, err
 	}
 	err := <-done
 	return p.got, err

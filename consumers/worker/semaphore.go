@@ -6,7 +6,7 @@ import "sync"
 type semaphore struct {
 	mu      sync.Mutex
 	limit   int
-	held    int
+	block   int
 	waiting []chan struct{}
 }
 
@@ -39,7 +39,7 @@ func (g *semaphore) cancel(in chan struct{}) bool {
 func (g *semaphore) release() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.held--
+	g.block--
 	g.grant()
 }
 
@@ -52,9 +52,9 @@ func (g *semaphore) resize(limit int) {
 }
 
 func (g *semaphore) grant() {
-	for g.held < g.limit && len(g.waiting) > 0 {
+	for g.block < g.limit && len(g.waiting) > 0 {
 		close(g.waiting[0])
 		g.waiting = g.waiting[1:]
-		g.held++
+		g.block++
 	}
 }

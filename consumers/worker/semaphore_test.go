@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func isIn(in chan struct{}) bool {
+func isGranted(in chan struct{}) bool {
 	select {
 	case <-in:
 		return true
@@ -20,22 +20,22 @@ func TestSemaphore_GrantsInOrder(t *testing.T) {
 	t.Parallel()
 	g := newSemaphore(1)
 	a, b, c, d := g.acquire(), g.acquire(), g.acquire(), g.acquire()
-	require.True(t, isIn(a))
-	require.False(t, isIn(b))
+	require.True(t, isGranted(a))
+	require.False(t, isGranted(b))
 	require.True(t, g.cancel(b))
 	require.False(t, g.cancel(a), "a granted slot cannot be canceled")
 	g.release()
-	require.True(t, isIn(c))
-	require.False(t, isIn(b))
+	require.True(t, isGranted(c))
+	require.False(t, isGranted(b))
 	g.resize(2)
-	require.True(t, isIn(d))
+	require.True(t, isGranted(d))
 	e := g.acquire()
 	g.resize(0)
 	g.release()
 	g.release()
-	require.False(t, isIn(e), "the limit is 0")
+	require.False(t, isGranted(e), "the limit is 0")
 	g.resize(1)
-	require.True(t, isIn(e))
+	require.True(t, isGranted(e))
 }
 
 // G10: no call starts during shutdown, even if a slot is freed.
@@ -50,5 +50,5 @@ func TestG10_GrantsNoSlotAfterShutdown(t *testing.T) {
 	for range 3 { // repeat to detect a leaked slot
 		require.False(t, c.acquireSlot(soon))
 	}
-	require.Zero(t, c.slots.held)
+	require.Zero(t, c.slots.block)
 }

@@ -48,18 +48,18 @@ type shared struct {
 	// share of the slots.
 	sharing sync.Mutex
 	running []saga.Direction
-	part    int
+	share   int
 	counts  logonce.Failure
 }
 
 func newShared(cfg ProcessConfig, d Destination) *shared {
 	s := &shared{
 		name: d.Name, limits: d.Limits, worker: cfg.Worker, store: cfg.Store, grace: cfg.Grace, log: cfg.Logger.With("destination", d.Name),
-		breaker: newBreaker(d.BreakerAfter, d.ProbeEvery, d.ProbeMax, d.Concurrency), health: newHealth(),
-		inFlight: newInFlight(d.Concurrency), slots: newSemaphore(d.Concurrency), part: d.Concurrency,
+		breaker: newBreaker(d.BreakerThreshold, d.ProbeInterval, d.ProbeMax, d.Concurrency), health: newHealth(),
+		inFlight: newInFlight(d.Concurrency), slots: newSemaphore(d.Concurrency), share: d.Concurrency,
 	}
-	if d.RateEvery > 0 {
-		s.limiter = rate.NewLimiter(rate.Every(d.RateEvery), max(d.RateBurst, 1))
+	if d.RateInterval > 0 {
+		s.limiter = rate.NewLimiter(rate.Every(d.RateInterval), max(d.RateBurst, 1))
 	}
 	return s
 }
@@ -69,7 +69,7 @@ func (s *shared) join(ctx context.Context, dir saga.Direction) {
 	s.sharing.Lock()
 	defer s.sharing.Unlock()
 	s.running = append(s.running, dir)
-	s.updatePart(ctx)
+	s.updateShare(ctx)
 }
 
 // leave removes a caller and deregisters it from the store, so that other processes need not wait
@@ -83,29 +83,29 @@ func (s *shared) leave(ctx context.Context, dir saga.Direction) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.grace)
 	defer cancel()
-	if err := s.store.EndCaller(ctx, sagastore.Caller{Worker: s.worker, Destination: s.name, Directions: []saga.Direction{dir}}); err != nil {
+	if err := s.store.DeregisterCaller(ctx, sagastore.Caller{Worker: s.worker, Destination: s.name, Directions: []saga.Direction{dir}}); err != nil {
 		s.log.DebugContext(ctx, "failed to deregister process; its heartbeat will expire", "error", err)
 	}
 }
 
-// updatePart counts the processes that call the destination and recomputes this process's share of
+// updateShare counts the processes that call the destination and recomputes this process's share of
 // its limits. The share is unchanged if the database is unavailable.
-func (s *shared) updatePart(ctx context.Context) {
+func (s *shared) updateShare(ctx context.Context) {
 	seen, err := s.store.CountCallers(ctx, sagastore.Caller{Worker: s.worker, Destination: s.name, Directions: s.running}, heartbeatTimeout, s.limits.Concurrency)
 	s.counts.Observe(ctx, s.log, err, "failed to count destination workers")
 	if err != nil {
 		return
 	}
-	part := partOf(s.limits.Concurrency, s.running, seen)
-	slots := min(part, s.part) // grow a heartbeat later, after others release slots
-	s.part = part
+	share := shareOf(s.limits.Concurrency, s.running, seen)
+	slots := min(share, s.share) // grow a heartbeat later, after others release slots
+	s.share = share
 	if s.inFlight.resize(slots) {
 		s.log.DebugContext(ctx, "concurrency share changed", "slots", slots, "total", s.limits.Concurrency)
 	}
 	s.slots.resize(slots)
 	if s.limiter != nil {
 		share := float64(slots) / float64(s.limits.Concurrency)
-		s.limiter.SetLimit(rate.Limit(share) * rate.Every(s.limits.RateEvery))
+		s.limiter.SetLimit(rate.Limit(share) * rate.Every(s.limits.RateInterval))
 		s.limiter.SetBurst(max(int(share*float64(s.limits.RateBurst)), 1))
 	}
 }
@@ -117,29 +117,29 @@ func (s *shared) shareLimits(ctx context.Context, dir saga.Direction) {
 	for sleep.For(ctx, heartbeatInterval) {
 		s.sharing.Lock()
 		if s.running[0] == dir {
-			s.updatePart(ctx)
+			s.updateShare(ctx)
 		}
 		s.sharing.Unlock()
 		if n, err := s.store.RebaseTimers(ctx, s.name); err == nil && n > 0 {
 			s.log.WarnContext(ctx, "the database clock was set back; rescheduled steps", "steps", n)
 		}
-		if n, err := s.store.EndFrozen(ctx, pgsession.IdleInTransaction); err == nil && n > 0 {
+		if n, err := s.store.TerminateStalledSessions(ctx, pgsession.IdleInTransaction); err == nil && n > 0 {
 			s.log.WarnContext(ctx, "terminated sessions of a process frozen mid-transaction", "sessions", n)
 		}
 	}
 }
 
-// partOf returns a process's share of a destination's slots for the directions it is running.
-func partOf(slots int, running []saga.Direction, seen sagastore.Callers) int {
+// shareOf returns a process's share of a destination's slots for the directions it is running.
+func shareOf(slots int, running []saga.Direction, seen sagastore.Callers) int {
 	forUndo := slotsForUndo(slots, seen)
-	part := 0
+	share := 0
 	if slices.Contains(running, saga.Do) {
-		part += divide(slots-forUndo, seen.Forward)
+		share += divide(slots-forUndo, seen.Forward)
 	}
 	if slices.Contains(running, saga.Undo) {
-		part += divide(forUndo, seen.Undo)
+		share += divide(forUndo, seen.Undo)
 	}
-	return part
+	return share
 }
 
 // slotsForUndo splits a destination's slots between forward and undo calls, which may run in
@@ -172,9 +172,9 @@ func slotsForUndo(slots int, seen sagastore.Callers) int {
 // divide returns a process's share of one direction's slots. The remainder goes to the first
 // processes. If processes outnumber slots, some get none.
 func divide(slots int, among sagastore.CallerCount) int {
-	part := slots / among.Workers
+	share := slots / among.Workers
 	if among.Index < slots%among.Workers {
-		part++
+		share++
 	}
-	return part
+	return share
 }

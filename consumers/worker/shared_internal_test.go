@@ -43,10 +43,10 @@ func TestSlotsForUndo(t *testing.T) {
 			}
 			require.Equal(t, c.forUndo, slotsForUndo(c.slots, seen))
 			both := []saga.Direction{saga.Do, saga.Undo}
-			require.Equal(t, c.slots, partOf(c.slots, both, seen), "a process that runs both directions gets every slot")
-			require.Equal(t, c.slots, partOf(c.slots, both[:1], seen)+partOf(c.slots, both[1:], seen))
+			require.Equal(t, c.slots, shareOf(c.slots, both, seen), "a process that runs both directions gets every slot")
+			require.Equal(t, c.slots, shareOf(c.slots, both[:1], seen)+shareOf(c.slots, both[1:], seen))
 			seen.Forward.Workers = 0
-			require.Equal(t, c.slots, partOf(c.slots, both[1:], seen), "no process makes forward calls")
+			require.Equal(t, c.slots, shareOf(c.slots, both[1:], seen), "no process makes forward calls")
 		})
 	}
 }

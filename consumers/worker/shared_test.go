@@ -13,9 +13,9 @@ import (
 func TestConcurrency_SharedAcrossReplicas(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.world.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
-		_ = b.world.held(ctx)
-		return b.world.yes(c)
+	b.fakeEndpoint.on(func(ctx context.Context, c sagastore.Claimed, _ int) sagastore.AttemptResult {
+		_ = b.fakeEndpoint.block(ctx)
+		return b.fakeEndpoint.succeed(c)
 	})
 	replica := func(name string) func(*settings) {
 		return func(c *settings) { c.Worker, c.Concurrency = name, 3 }
@@ -30,13 +30,13 @@ func TestConcurrency_SharedAcrossReplicas(t *testing.T) {
 	})
 	b.create(1, 12)
 	b.until(func() (bool, string) {
-		n, _ := b.world.inFlight()
+		n, _ := b.fakeEndpoint.inFlight()
 		return n == 3 && b.count("SELECT count(*) FROM ebb.events") == 12, fmt.Sprintf("%d in flight", n)
 	})
-	b.world.open()
+	b.fakeEndpoint.unblock()
 	b.awaitCompleted(12)
-	_, most := b.world.inFlight()
-	require.Equal(t, 3, most)
+	_, limit := b.fakeEndpoint.inFlight()
+	require.Equal(t, 3, limit)
 	second.end()
 	b.until(func() (bool, string) { return b.logged("slots=3 total=3") >= 1, "the first replica has not taken over" })
 	first.end()

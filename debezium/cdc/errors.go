@@ -20,11 +20,11 @@ func (e *MissingTablesError) Error() string {
 	return fmt.Sprintf("missing tables to publish: %s; create them with the statements from outbox.Table.DDL", strings.Join(e.Tables, ", "))
 }
 
-// SlotOlderError indicates that a slot predates its publication, so it cannot decode rows written
+// SlotPredatesPublicationError indicates that a slot predates its publication, so it cannot decode rows written
 // before the publication was created.
-type SlotOlderError struct{ Slot, Publication string }
+type SlotPredatesPublicationError struct{ Slot, Publication string }
 
-func (e *SlotOlderError) Error() string {
+func (e *SlotPredatesPublicationError) Error() string {
 	return fmt.Sprintf("slot %q predates publication %q, so earlier rows cannot be decoded; run `ebb recover` to "+
 		"recreate the slot and republish them", e.Slot, e.Publication)
 }

@@ -105,11 +105,11 @@ func checkTables(ctx context.Context, conn *pgx.Conn, tables []string) error {
 // is unusable.
 func checkSlot(ctx context.Context, conn *pgx.Conn, name string) (bool, error) {
 	var plugin, database, lost string
-	var here bool
+	var sameDB bool
 	err := conn.QueryRow(ctx, `
 		SELECT coalesce(plugin, ''), coalesce(database, ''), CASE WHEN wal_status = 'lost' THEN 'wal_status lost' ELSE coalesce(to_jsonb(s) ->> 'invalidation_reason', '') END,
 			database = current_database()
-		FROM pg_replication_slots s WHERE slot_name = $1`, name).Scan(&plugin, &database, &lost, &here)
+		FROM pg_replication_slots s WHERE slot_name = $1`, name).Scan(&plugin, &database, &lost, &sameDB)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return false, nil
@@ -117,7 +117,7 @@ func checkSlot(ctx context.Context, conn *pgx.Conn, name string) (bool, error) {
 		return false, fmt.Errorf("look up slot %q: %w", name, err)
 	case plugin != "pgoutput":
 		return false, &SlotError{Slot: name, Reason: fmt.Sprintf("its output plugin is %q, not pgoutput: choose another slot name", plugin)}
-	case !here:
+	case !sameDB:
 		return false, &SlotError{Slot: name, Reason: fmt.Sprintf("it belongs to database %q; slot names are server-wide, so choose a different name", database)}
 	case lost != "":
 		return false, &SlotLostError{Slot: name, Reason: lost}
@@ -127,13 +127,13 @@ func checkSlot(ctx context.Context, conn *pgx.Conn, name string) (bool, error) {
 
 func ensurePublication(ctx context.Context, conn *pgx.Conn, cfg Config, slotExists bool, result *Result) error {
 	name := pgx.Identifier{cfg.Publication}.Sanitize()
-	var allTables, right bool
+	var allTables, valid bool
 	err := conn.QueryRow(ctx, `
 		SELECT puballtables, pubinsert AND NOT pubupdate AND NOT pubdelete AND NOT pubtruncate AND pubviaroot
-		FROM pg_publication WHERE pubname = $1`, cfg.Publication).Scan(&allTables, &right)
+		FROM pg_publication WHERE pubname = $1`, cfg.Publication).Scan(&allTables, &valid)
 	if errors.Is(err, pgx.ErrNoRows) {
 		if slotExists {
-			return &SlotOlderError{Slot: cfg.Slot, Publication: cfg.Publication}
+			return &SlotPredatesPublicationError{Slot: cfg.Slot, Publication: cfg.Publication}
 		}
 		sql := fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s WITH (publish = 'insert', publish_via_partition_root = true)",
 			name, sanitizeTables(cfg.Tables))
@@ -146,7 +146,7 @@ func ensurePublication(ctx context.Context, conn *pgx.Conn, cfg Config, slotExis
 	if err != nil {
 		return fmt.Errorf("look up publication %q: %w", cfg.Publication, err)
 	}
-	if !right {
+	if !valid {
 		sql := fmt.Sprintf("ALTER PUBLICATION %s SET (publish = 'insert', publish_via_partition_root = true)", name)
 		if _, err := conn.Exec(ctx, sql); err != nil {
 			return fmt.Errorf("alter publication %q: %w", cfg.Publication, err)

@@ -14,17 +14,17 @@ import (
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
-// bundle is a database with two outboxes, one of them partitioned.
-type bundle struct {
+// fixture is a database with two outboxes, one of them partitioned.
+type fixture struct {
 	conn *pgx.Conn
 	dsn  string
 	cfg  cdc.Config
 }
 
-func setup(t *testing.T) bundle {
+func setup(t *testing.T) fixture {
 	t.Helper()
 	dsn := testkit.DB(t)
-	b := bundle{dsn: dsn, conn: connect(t, dsn), cfg: cdc.Config{
+	b := fixture{dsn: dsn, conn: connect(t, dsn), cfg: cdc.Config{
 		Publication: "pub", Slot: testkit.Name(t, "slot"), Tables: []string{"a.outbox", "b.outbox"},
 		Reader: testkit.Name(t, "reader"), // a role that does not exist
 	}}
@@ -43,7 +43,7 @@ func connect(t *testing.T, dsn string) *pgx.Conn {
 	return conn
 }
 
-func (b bundle) exec(t *testing.T, sql string, args ...any) {
+func (b fixture) exec(t *testing.T, sql string, args ...any) {
 	t.Helper()
 	_, err := b.conn.Exec(context.Background(), sql, args...)
 	require.NoError(t, err)
@@ -80,7 +80,7 @@ func TestSetup_Concurrent(t *testing.T) {
 	for i := range conns {
 		conns[i] = connect(t, b.dsn)
 	}
-	testkit.AtOnce(t, len(results), func(i int) { results[i], errs[i] = cdc.Setup(context.Background(), conns[i], b.cfg) })
+	testkit.Concurrently(t, len(results), func(i int) { results[i], errs[i] = cdc.Setup(context.Background(), conns[i], b.cfg) })
 	created := 0
 	for i := range results {
 		require.NoError(t, errs[i])
@@ -125,27 +125,27 @@ func TestSetup_GrantsReadAccess(t *testing.T) {
 func TestSetup_Errors(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
-		prepare func(t *testing.T, b *bundle)
+		prepare func(t *testing.T, b *fixture)
 		want    any
 	}{
 		"missing table": {
-			prepare: func(_ *testing.T, b *bundle) { b.cfg.Tables = append(b.cfg.Tables, "c.outbox") },
+			prepare: func(_ *testing.T, b *fixture) { b.cfg.Tables = append(b.cfg.Tables, "c.outbox") },
 			want:    new(*cdc.MissingTablesError),
 		},
 		"slot predates publication": {
-			prepare: func(t *testing.T, b *bundle) {
+			prepare: func(t *testing.T, b *fixture) {
 				b.exec(t, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", b.cfg.Slot)
 			},
-			want: new(*cdc.SlotOlderError),
+			want: new(*cdc.SlotPredatesPublicationError),
 		},
 		"wrong plugin": {
-			prepare: func(t *testing.T, b *bundle) {
+			prepare: func(t *testing.T, b *fixture) {
 				b.exec(t, "SELECT pg_create_logical_replication_slot($1, 'test_decoding')", b.cfg.Slot)
 			},
 			want: new(*cdc.SlotError),
 		},
 		"wrong database": {
-			prepare: func(t *testing.T, b *bundle) {
+			prepare: func(t *testing.T, b *fixture) {
 				other := connect(t, testkit.DB(t))
 				_, err := other.Exec(context.Background(), "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", b.cfg.Slot)
 				require.NoError(t, err)
@@ -153,7 +153,7 @@ func TestSetup_Errors(t *testing.T) {
 			want: new(*cdc.SlotError),
 		},
 		"blocked by an open transaction": {
-			prepare: func(t *testing.T, b *bundle) {
+			prepare: func(t *testing.T, b *fixture) {
 				b.cfg.SlotWait = time.Millisecond
 				tx, err := connect(t, b.dsn).Begin(context.Background())
 				require.NoError(t, err)

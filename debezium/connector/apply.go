@@ -27,31 +27,31 @@ type Applied struct {
 
 // Apply creates the connector, or updates it if its configuration differs from config.
 func Apply(ctx context.Context, client *Client, name string, config map[string]string, opts ApplyOptions) (Applied, error) {
-	done := Applied{Name: name, Action: "unchanged", DryRun: opts.DryRun, Changes: []Change{}}
-	have, err := client.Config(ctx, name)
-	_, unknown := errors.AsType[*UnknownError](err)
+	result := Applied{Name: name, Action: "unchanged", DryRun: opts.DryRun, Changes: []Change{}}
+	current, err := client.Config(ctx, name)
+	_, unknown := errors.AsType[*NotFoundError](err)
 	if err != nil && !unknown {
-		return done, err
+		return result, err
 	}
-	changes := Diff(have, config)
+	changes := Diff(current, config)
 	if len(changes) == 0 { // skip validation, which fails while the worker has a stale database address
-		return done, nil
+		return result, nil
 	}
 	if err := client.Validate(ctx, name, config); err != nil {
-		return done, err
+		return result, err
 	}
-	done.Changes, done.Action = changes, "changed"
+	result.Changes, result.Action = changes, "changed"
 	if unknown {
-		done.Action = "created"
+		result.Action = "created"
 	}
 	if opts.DryRun {
-		return done, nil
+		return result, nil
 	}
 	if unknown && opts.Stopped {
-		return done, client.CreateStopped(ctx, name, config)
+		return result, client.CreateStopped(ctx, name, config)
 	}
 	_, err = client.Put(ctx, name, config)
-	return done, err
+	return result, err
 }
 
 // AwaitRunning waits until the connector and its tasks are running. It returns an error as soon as
@@ -61,18 +61,18 @@ func AwaitRunning(ctx context.Context, client *Client, name string, timeout time
 	defer cancel()
 	for {
 		status, err := client.Status(ctx, name)
-		_, unknown := errors.AsType[*UnknownError](err)
+		_, unknown := errors.AsType[*NotFoundError](err)
 		switch {
 		case unknown: // a newly created connector may not be visible yet
 		case err != nil:
 			return status, err
-		case status.Runs(), status.Halted():
+		case status.IsRunning(), status.Halted():
 			return status, nil
 		case status.Failure() != "":
 			return status, &FailedError{Name: name, Cause: Cause(status.Failure())}
 		}
 		if !sleep.For(ctx, 200*time.Millisecond) {
-			return status, fmt.Errorf("connector %s is not running after %s (state: %s); see `ebb doctor`", name, timeout, cmp.Or(string(status.Says()), "-"))
+			return status, fmt.Errorf("connector %s is not running after %s (state: %s); see `ebb doctor`", name, timeout, cmp.Or(string(status.OverallState()), "-"))
 		}
 	}
 }

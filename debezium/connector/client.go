@@ -38,7 +38,7 @@ func NewClient(base string, client *http.Client) (*Client, error) {
 }
 
 // Validate asks the worker to validate a configuration, which includes connecting to the database.
-// It returns an *InvalidError if validation fails.
+// It returns an *ValidationError if validation fails.
 func (c *Client) Validate(ctx context.Context, name string, config map[string]string) error {
 	body := maps.Clone(config)
 	body["name"] = name // only this endpoint requires it
@@ -59,7 +59,7 @@ func (c *Client) Validate(ctx context.Context, name string, config map[string]st
 	if err != nil {
 		return err
 	}
-	var invalid InvalidError
+	var invalid ValidationError
 	for _, o := range response.Configs {
 		for _, text := range o.Value.Errors {
 			invalid.Problems = append(invalid.Problems, Problem{Key: o.Value.Name, Message: text})
@@ -103,11 +103,11 @@ func (c *Client) Put(ctx context.Context, name string, config map[string]string)
 // (KIP-980).
 func (c *Client) CreateStopped(ctx context.Context, name string, config map[string]string) error {
 	// Do not retry on 409, which this endpoint also returns if the connector already exists.
-	_, err := c.once(ctx, http.MethodPost, "/connectors", map[string]any{"name": name, "config": config, "initial_state": Stopped}, nil)
+	_, err := c.doOnce(ctx, http.MethodPost, "/connectors", map[string]any{"name": name, "config": config, "initial_state": Stopped}, nil)
 	return err
 }
 
-// Status returns the state of the connector and its tasks. It returns an *UnknownError for a short
+// Status returns the state of the connector and its tasks. It returns an *NotFoundError for a short
 // time after the connector is created.
 func (c *Client) Status(ctx context.Context, name string) (Status, error) {
 	var s Status
@@ -133,13 +133,13 @@ func (c *Client) Delete(ctx context.Context, name string) error {
 
 func path(name string) string { return "/connectors/" + url.PathEscape(name) }
 
-// connector calls a per-connector endpoint. It returns an *UnknownError if the connector does not
+// connector calls a per-connector endpoint. It returns an *NotFoundError if the connector does not
 // exist.
 func (c *Client) connector(ctx context.Context, method, name, rest string, into any) error {
 	_, err := c.do(ctx, method, path(name)+rest, nil, into)
 	var rejected *APIError
 	if errors.As(err, &rejected) && rejected.Status == http.StatusNotFound {
-		return &UnknownError{Name: name}
+		return &NotFoundError{Name: name}
 	}
 	return err
 }
@@ -147,7 +147,7 @@ func (c *Client) connector(ctx context.Context, method, name, rest string, into 
 // do sends an API request. While the workers are rebalancing, it retries until ctx is canceled.
 func (c *Client) do(ctx context.Context, method, path string, body, into any) (int, error) {
 	for {
-		status, err := c.once(ctx, method, path, body, into)
+		status, err := c.doOnce(ctx, method, path, body, into)
 		if status != http.StatusConflict {
 			return status, err
 		}
@@ -157,7 +157,7 @@ func (c *Client) do(ctx context.Context, method, path string, body, into any) (i
 	}
 }
 
-func (c *Client) once(ctx context.Context, method, path string, body, into any) (int, error) {
+func (c *Client) doOnce(ctx context.Context, method, path string, body, into any) (int, error) {
 	var text []byte
 	if body != nil {
 		var err error
@@ -181,7 +181,7 @@ func (c *Client) once(ctx context.Context, method, path string, body, into any) 
 		return 0, &UnreachableError{URL: c.base, Err: err}
 	}
 	if resp.StatusCode >= http.StatusMultipleChoices {
-		return resp.StatusCode, rejection(method+" "+path, resp.StatusCode, response)
+		return resp.StatusCode, parseAPIError(method+" "+path, resp.StatusCode, response)
 	}
 	if into == nil {
 		return resp.StatusCode, nil
@@ -192,13 +192,13 @@ func (c *Client) once(ctx context.Context, method, path string, body, into any) 
 	return resp.StatusCode, nil
 }
 
-// rejection parses a Connect error response. A body in any other format is omitted from the error.
-func rejection(op string, status int, response []byte) error {
-	var said struct {
+// parseAPIError parses a Connect error response. A body in any other format is omitted from the error.
+func parseAPIError(op string, status int, response []byte) error {
+	var message struct {
 		Message string `json:"message"`
 	}
-	if err := json.Unmarshal(response, &said); err != nil || said.Message == "" {
-		said.Message = http.StatusText(status)
+	if err := json.Unmarshal(response, &message); err != nil || message.Message == "" {
+		message.Message = http.StatusText(status)
 	}
-	return &APIError{Op: op, Status: status, Message: said.Message}
+	return &APIError{Op: op, Status: status, Message: message.Message}
 }

@@ -32,7 +32,7 @@ func TestClient_ConnectorLifecycle(t *testing.T) {
 	c, config := client(t, fake.URL), rendered(t)
 	const name = connector.DefaultName
 
-	var unknown *connector.UnknownError
+	var unknown *connector.NotFoundError
 	_, err := c.Config(t.Context(), name)
 	require.ErrorAs(t, err, &unknown)
 	require.ErrorContains(t, err, "run `ebb connector apply` to create it")
@@ -52,7 +52,7 @@ func TestClient_ConnectorLifecycle(t *testing.T) {
 
 	status, err := c.Status(t.Context(), name)
 	require.NoError(t, err)
-	require.True(t, status.Runs())
+	require.True(t, status.IsRunning())
 	require.NoError(t, c.Stop(t.Context(), name))
 	status, err = c.Status(t.Context(), name)
 	require.NoError(t, err)
@@ -61,7 +61,7 @@ func TestClient_ConnectorLifecycle(t *testing.T) {
 	fake.Fail(name, "java.lang.Boom: it went off\n\tat x\nCaused by: inner: why.\n\tat y")
 	status, err = c.Status(t.Context(), name)
 	require.NoError(t, err)
-	require.Equal(t, connector.Failed, status.Says())
+	require.Equal(t, connector.Failed, status.OverallState())
 	require.Equal(t, "inner: why", connector.Cause(status.Failure()))
 	require.NoError(t, c.Restart(t.Context(), name, true))
 	require.Equal(t, 1, fake.Called("POST /connectors/ebb-outbox/restart?includeTasks=true&onlyFailed=true")-1, "one request precedes the connector's creation")
@@ -77,7 +77,7 @@ func TestClient_ValidationErrors(t *testing.T) {
 	fake.Invalid = map[string]string{"database.hostname": "Error while validating connector config: password authentication failed"}
 	fake.Unlock()
 	err := c.Validate(t.Context(), "x", config)
-	var invalid *connector.InvalidError
+	var invalid *connector.ValidationError
 	require.ErrorAs(t, err, &invalid)
 	require.Len(t, invalid.Problems, 1)
 	require.ErrorContains(t, err, "database.hostname: Error while validating")
@@ -133,8 +133,8 @@ func TestClient_NonConnectResponses(t *testing.T) {
 func TestClient_UnreachableOrInvalidURL(t *testing.T) {
 	t.Parallel()
 	_, err := client(t, "http://127.0.0.1:1").Status(t.Context(), "x")
-	var away *connector.UnreachableError
-	require.ErrorAs(t, err, &away)
+	var unreachable *connector.UnreachableError
+	require.ErrorAs(t, err, &unreachable)
 	for _, bad := range []string{"", "localhost:8083", "ftp://x", "http://user:secret@x"} {
 		_, err := connector.NewClient(bad, http.DefaultClient)
 		require.Error(t, err)
@@ -166,16 +166,16 @@ func TestTakeOverAndHandBack(t *testing.T) {
 	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"))
 	status, err := c.Status(ctx, "ebb-outbox")
 	require.NoError(t, err)
-	require.True(t, status.Runs())
+	require.True(t, status.IsRunning())
 	require.Equal(t, 1, s.Called(offsets))
 	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"))
 	require.Equal(t, 1, s.Called(offsets), "offsets committed since then are kept")
 	s.Lock()
-	s.Late = 2
+	s.StaleCount = 2
 	s.Unlock()
 	require.NoError(t, connector.HandBack(ctx, c, "ebb-outbox"), "rerun after a crash right after resuming")
 
-	var unknown *connector.UnknownError
+	var unknown *connector.NotFoundError
 	require.ErrorAs(t, connector.TakeOver(ctx, c, "other"), &unknown)
 }
 
@@ -187,12 +187,12 @@ func TestResetOffsets(t *testing.T) {
 	_, err := c.Put(t.Context(), "ebb-outbox", rendered(t))
 	require.NoError(t, err)
 	for n := range 2 {
-		require.NoError(t, connector.Forget(t.Context(), c, "ebb-outbox"))
+		require.NoError(t, connector.ResetOffsets(t.Context(), c, "ebb-outbox"))
 		require.Equal(t, n+1, s.Called("DELETE /connectors/ebb-outbox/offsets"))
 		status, err := c.Status(t.Context(), "ebb-outbox")
 		require.NoError(t, err)
 		require.Equal(t, connector.Stopped, status.Connector.State)
 	}
-	var unknown *connector.UnknownError
-	require.ErrorAs(t, connector.Forget(t.Context(), c, "other"), &unknown)
+	var unknown *connector.NotFoundError
+	require.ErrorAs(t, connector.ResetOffsets(t.Context(), c, "other"), &unknown)
 }

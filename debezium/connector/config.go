@@ -53,9 +53,9 @@ func (c Config) withDefaults() Config {
 }
 
 var (
-	reference = regexp.MustCompile(`^\$\{[A-Za-z0-9_-]+:[^}]+\}$`)
-	tableName = regexp.MustCompile(`^[^.,]+\.[^.,]+$`)
-	plainName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
+	configReference = regexp.MustCompile(`^\$\{[A-Za-z0-9_-]+:[^}]+\}$`)
+	tableName       = regexp.MustCompile(`^[^.,]+\.[^.,]+$`)
+	validName       = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
 )
 
 func (c Config) validate() error {
@@ -65,13 +65,13 @@ func (c Config) validate() error {
 			problems = append(problems, fmt.Errorf(format, args...))
 		}
 	}
-	add(!plainName.MatchString(c.Name), "invalid name %q: use only letters, digits, - and _", c.Name)
-	add(!plainName.MatchString(c.Prefix), "invalid topic prefix %q: use only letters, digits, - and _", c.Prefix)
+	add(!validName.MatchString(c.Name), "invalid name %q: use only letters, digits, - and _", c.Name)
+	add(!validName.MatchString(c.Prefix), "invalid topic prefix %q: use only letters, digits, - and _", c.Prefix)
 	for _, t := range c.Tables {
 		add(!tableName.MatchString(t), "invalid table name %q: expected schema.table", t)
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.Set)) {
-		add(secret(key) && !reference.MatchString(c.Set[key]), "%s is a literal value (%d characters) and would be readable in Connect; "+
+		add(secret(key) && !configReference.MatchString(c.Set[key]), "%s is a literal value (%d characters) and would be readable in Connect; "+
 			"set it in the worker's environment and use ${env:NAME}", key, len(c.Set[key]))
 	}
 	if len(problems) > 0 {
@@ -93,7 +93,7 @@ func (c Config) Render() (map[string]string, error) {
 	out := c.options()
 	var problems []error
 	for _, key := range slices.Sorted(maps.Keys(c.Set)) {
-		if want := out[key]; !free.MatchString(key) && c.Set[key] != want {
+		if want := out[key]; !overridable.MatchString(key) && c.Set[key] != want {
 			problems = append(problems, fmt.Errorf("%s cannot be %q: any value other than %q can lose, alter or delay events", key, c.Set[key], want))
 		}
 	}
@@ -101,18 +101,18 @@ func (c Config) Render() (map[string]string, error) {
 	return out, errors.Join(problems...)
 }
 
-// free matches the options that are safe to override because they cannot cause events to be lost,
+// overridable matches the options that are safe to override because they cannot cause events to be lost,
 // altered or blocked.
-var free = regexp.MustCompile(`^(name|(database|driver|topic\.creation|errors\.log|retriable|max|custom)\..*|(poll|status\.update)\.interval\.ms|` +
+var overridable = regexp.MustCompile(`^(name|(database|driver|topic\.creation|errors\.log|retriable|max|custom)\..*|(poll|status\.update)\.interval\.ms|` +
 	`slot\.(failover|max\.retries|retry\.delay\.ms)|transforms\.outbox\.table\.field\.event\.(id|key|payload)|` +
 	`producer\.override\.(batch|buffer|linger|compression|max\.request|metadata|security|sasl|ssl)\..*)$`)
 
-// Wrong returns the options in have that could cause events to be lost, altered or blocked. Each
+// UnsafeOptions returns the options in have that could cause events to be lost, altered or blocked. Each
 // Change goes from the actual value to the expected one.
-func (c Config) Wrong(have map[string]string) []Change {
+func (c Config) UnsafeOptions(have map[string]string) []Change {
 	var out []Change
 	for _, ch := range Diff(have, c.withDefaults().options()) {
-		if !free.MatchString(ch.Key) || ch.Before == masked {
+		if !overridable.MatchString(ch.Key) || ch.Before == masked {
 			out = append(out, ch)
 		}
 	}

@@ -84,9 +84,9 @@ func TestUnsafeOptions(t *testing.T) {
 	c := connector.Config{Tables: []string{"shop.outbox", "ebb.outbox"}}
 	have, err := c.Render()
 	require.NoError(t, err)
-	require.Empty(t, c.Wrong(have))
+	require.Empty(t, c.UnsafeOptions(have))
 	have["database.hostname"], have["max.batch.size"] = "db", "4096"
-	require.Empty(t, c.Wrong(have))
+	require.Empty(t, c.UnsafeOptions(have))
 	have["snapshot.mode"], have["database.password"], have["transforms.outbox.table.expand.json.payload"] = "initial", "hunter2", "true"
 	delete(have, "tombstones.on.delete")
 	require.Equal(t, []connector.Change{
@@ -94,7 +94,7 @@ func TestUnsafeOptions(t *testing.T) {
 		{Key: "snapshot.mode", Before: "initial", After: "no_data"},
 		{Key: "tombstones.on.delete", After: "false"},
 		{Key: "transforms.outbox.table.expand.json.payload", Before: "true"},
-	}, c.Wrong(have))
+	}, c.UnsafeOptions(have))
 }
 
 func TestDiff_MasksSecrets(t *testing.T) {

@@ -40,7 +40,7 @@ func secret(key string) bool { return secretKey.MatchString(key) }
 const masked = "***"
 
 func mask(key, value string) string {
-	if value == "" || !secret(key) || reference.MatchString(value) {
+	if value == "" || !secret(key) || configReference.MatchString(value) {
 		return value
 	}
 	return masked

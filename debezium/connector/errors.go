@@ -28,10 +28,10 @@ func (e *APIError) Error() string {
 	return fmt.Sprintf("Kafka Connect returned %d for %s: %s", e.Status, e.Op, e.Message)
 }
 
-// UnknownError indicates that the named connector does not exist.
-type UnknownError struct{ Name string }
+// NotFoundError indicates that the named connector does not exist.
+type NotFoundError struct{ Name string }
 
-func (e *UnknownError) Error() string {
+func (e *NotFoundError) Error() string {
 	return fmt.Sprintf("Kafka Connect has no connector %s; run `ebb connector apply` to create it", e.Name)
 }
 
@@ -48,10 +48,10 @@ type Problem struct {
 	Message string `json:"message"`
 }
 
-// InvalidError indicates that the worker rejected the configuration. No changes were applied.
-type InvalidError struct{ Problems []Problem }
+// ValidationError indicates that the worker rejected the configuration. No changes were applied.
+type ValidationError struct{ Problems []Problem }
 
-func (e *InvalidError) Error() string {
+func (e *ValidationError) Error() string {
 	lines := make([]string, len(e.Problems))
 	for i, p := range e.Problems {
 		lines[i] = fmt.Sprintf("\n  %s: %s", p.Key, p.Message)

@@ -13,8 +13,8 @@ const (
 	Stopped State = "STOPPED"
 )
 
-// Part is the state of the connector itself.
-type Part struct {
+// Component is the state of the connector itself.
+type Component struct {
 	State  State  `json:"state"`
 	Worker string `json:"worker_id"`
 	Trace  string `json:"trace,omitempty"`
@@ -23,23 +23,23 @@ type Part struct {
 // Task is the state of a task.
 type Task struct {
 	ID int `json:"id"`
-	Part
+	Component
 }
 
 // Status is the state of a connector and its tasks.
 type Status struct {
-	Name      string `json:"name"`
-	Connector Part   `json:"connector"`
-	Tasks     []Task `json:"tasks"`
+	Name      string    `json:"name"`
+	Connector Component `json:"connector"`
+	Tasks     []Task    `json:"tasks"`
 }
 
-// Runs reports whether the connector and all of its tasks are running. A connector with no tasks
+// IsRunning reports whether the connector and all of its tasks are running. A connector with no tasks
 // has not started yet.
-func (s Status) Runs() bool { return s.Says() == Running }
+func (s Status) IsRunning() bool { return s.OverallState() == Running }
 
-// Says returns the first state other than RUNNING among the connector and its tasks, or RUNNING if
+// OverallState returns the first state other than RUNNING among the connector and its tasks, or RUNNING if
 // all are running.
-func (s Status) Says() State {
+func (s Status) OverallState() State {
 	if s.Connector.State != Running {
 		return s.Connector.State
 	}
@@ -59,9 +59,9 @@ func (s Status) Halted() bool { return s.Connector.State == Paused || s.Connecto
 
 // Failure returns the stack trace of the failed connector or task, or "" if nothing has failed.
 func (s Status) Failure() string {
-	parts := []Part{s.Connector}
+	parts := []Component{s.Connector}
 	for _, t := range s.Tasks {
-		parts = append(parts, t.Part)
+		parts = append(parts, t.Component)
 	}
 	for _, p := range parts {
 		if p.State == Failed {

@@ -11,9 +11,9 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// restartAdvice accompanies failed state changes. A worker whose internal topics were lost still
+// restartHint accompanies failed state changes. A worker whose internal topics were lost still
 // serves the cached status, but cannot apply changes until it is restarted.
-const restartAdvice = "if Kafka lost its data, restart the Kafka Connect workers; then rerun the command"
+const restartHint = "if Kafka lost its data, restart the Kafka Connect workers; then rerun the command"
 
 // Stop stops the connector's tasks until Resume, and keeps its configuration and offsets. Unlike a
 // paused connector, a stopped one releases the slot.
@@ -34,7 +34,7 @@ func (c *Client) Position(ctx context.Context, name string) (uint64, error) {
 		} `json:"offsets"`
 	}
 	if err := c.connector(ctx, http.MethodGet, name, "/offsets", &response); err != nil {
-		return 0, fmt.Errorf("read connector offsets: %w; %s", err, restartAdvice)
+		return 0, fmt.Errorf("read connector offsets: %w; %s", err, restartHint)
 	}
 	var position uint64
 	for _, o := range response.Offsets {
@@ -52,7 +52,7 @@ func (c *Client) DeleteOffsets(ctx context.Context, name string) error {
 // stopped. It is idempotent.
 func TakeOver(ctx context.Context, c *Client, name string) error {
 	if err := c.Stop(ctx, name); err != nil {
-		return fmt.Errorf("stop connector: %w; %s", err, restartAdvice)
+		return fmt.Errorf("stop connector: %w; %s", err, restartHint)
 	}
 	if err := failpoint.Hit("takeover.asked"); err != nil {
 		return err
@@ -60,14 +60,14 @@ func TakeOver(ctx context.Context, c *Client, name string) error {
 	return c.await(ctx, name, func(s Status) bool { return s.Connector.State == Stopped && len(s.Tasks) == 0 })
 }
 
-// Forget stops the connector and deletes its offsets, so that it starts from the slot's position
+// ResetOffsets stops the connector and deletes its offsets, so that it starts from the slot's position
 // when resumed. It is idempotent.
-func Forget(ctx context.Context, c *Client, name string) error {
+func ResetOffsets(ctx context.Context, c *Client, name string) error {
 	if err := TakeOver(ctx, c, name); err != nil {
 		return err
 	}
 	if err := c.DeleteOffsets(ctx, name); err != nil {
-		return fmt.Errorf("delete connector offsets: %w; %s", err, restartAdvice)
+		return fmt.Errorf("delete connector offsets: %w; %s", err, restartHint)
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func Forget(ctx context.Context, c *Client, name string) error {
 // relay left off. The relay must have exited. HandBack is idempotent and does not delete the
 // offsets of a running connector.
 func HandBack(ctx context.Context, c *Client, name string) error {
-	if err := c.forgetStopped(ctx, name); err != nil {
+	if err := c.deleteOffsetsWhenStopped(ctx, name); err != nil {
 		return err
 	}
 	if err := failpoint.Hit("handback.forgotten"); err != nil {
@@ -88,13 +88,13 @@ func HandBack(ctx context.Context, c *Client, name string) error {
 	if err := failpoint.Hit("handback.resumed"); err != nil {
 		return err
 	}
-	return c.await(ctx, name, Status.Runs)
+	return c.await(ctx, name, Status.IsRunning)
 }
 
-// forgetStopped deletes the connector's offsets if it is stopped. Just after a resume, Connect may
-// still report the connector as stopped yet reject the deletion, in which case forgetStopped
+// deleteOffsetsWhenStopped deletes the connector's offsets if it is stopped. Just after a resume, Connect may
+// still report the connector as stopped yet reject the deletion, in which case deleteOffsetsWhenStopped
 // rechecks the status.
-func (c *Client) forgetStopped(ctx context.Context, name string) error {
+func (c *Client) deleteOffsetsWhenStopped(ctx context.Context, name string) error {
 	for {
 		s, err := c.Status(ctx, name)
 		if err != nil || s.Connector.State != Stopped {
@@ -125,9 +125,9 @@ func (c *Client) await(ctx context.Context, name string, is func(Status) bool) e
 		select {
 		case <-ctx.Done():
 			if err == nil {
-				err = fmt.Errorf("state is %s with %d tasks", s.Says(), len(s.Tasks))
+				err = fmt.Errorf("state is %s with %d tasks", s.OverallState(), len(s.Tasks))
 			}
-			return fmt.Errorf("timed out waiting for connector %s: %w; %s", name, err, restartAdvice)
+			return fmt.Errorf("timed out waiting for connector %s: %w; %s", name, err, restartHint)
 		case <-time.After(c.pause):
 		}
 	}

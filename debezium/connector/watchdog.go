@@ -31,10 +31,10 @@ type Action int
 
 // Watchdog actions.
 const (
-	Leave   Action = iota // do nothing
-	Wait                  // failed; restart after the backoff
-	Restart               // restart now
-	Hold                  // a restart will not help; requires operator action
+	NoAction Action = iota // do nothing
+	Wait                   // failed; restart after the backoff
+	Restart                // restart now
+	Hold                   // a restart will not help; requires operator action
 )
 
 func (a Action) String() string { return [...]string{"leave", "wait", "restart", "hold"}[a] }
@@ -42,7 +42,7 @@ func (a Action) String() string { return [...]string{"leave", "wait", "restart",
 // Decision is an action and the reason for it. For Hold, the reason includes remediation steps.
 type Decision struct {
 	Action Action
-	Why    string
+	Reason string
 }
 
 // Rules configures a Watchdog. Zero fields use their defaults.
@@ -54,9 +54,9 @@ type Rules struct {
 	// exceed both the heartbeat interval plus offset.flush.interval.ms and the duration of the
 	// longest transaction. Defaults to 2 minutes.
 	FrozenAfter time.Duration
-	// Poison is the number of identical failures at the same position after which the watchdog
+	// MaxFailures is the number of identical failures at the same position after which the watchdog
 	// returns Hold. Defaults to 3.
-	Poison int
+	MaxFailures int
 }
 
 func (r Rules) withDefaults() Rules {
@@ -69,8 +69,8 @@ func (r Rules) withDefaults() Rules {
 	if r.FrozenAfter == 0 {
 		r.FrozenAfter = 2 * time.Minute
 	}
-	if r.Poison == 0 {
-		r.Poison = 3
+	if r.MaxFailures == 0 {
+		r.MaxFailures = 3
 	}
 	return r
 }
@@ -85,13 +85,13 @@ type Watchdog struct {
 	// restarts counts restarts since the slot last advanced. It determines the backoff.
 	restarts int
 
-	confirmed uint64
-	movedAt   time.Time // time of the last advance, caught-up observation or restart
+	confirmed  uint64
+	advancedAt time.Time // time of the last advance, caught-up observation or restart
 }
 
 // failure describes a connector failure.
 type failure struct {
-	what  string // error text with numbers masked
+	cause string // error text with numbers masked
 	at    uint64 // the slot's position
 	count int    // consecutive identical failures at the same position
 	since time.Time
@@ -102,23 +102,23 @@ func NewWatchdog(rules Rules) *Watchdog { return &Watchdog{rules: rules.withDefa
 
 // Observe records an observation and returns the action to take.
 func (w *Watchdog) Observe(o Observation) Decision {
-	w.progress(o)
+	w.trackProgress(o)
 	switch trace := o.Status.Failure(); {
 	case o.Slot.Lost || SlotGone(trace):
 		return Decision{Hold, "the slot was lost, dropped or recreated, so Kafka is missing events; stop all services and run `ebb recover`"}
 	case o.Status.Halted():
-		w.failing, w.movedAt = nil, o.At
-		return Decision{Leave, "paused or stopped by an operator; run `ebb connector restart` to resume"}
+		w.failing, w.advancedAt = nil, o.At
+		return Decision{NoAction, "paused or stopped by an operator; run `ebb connector restart` to resume"}
 	case trace != "":
-		return w.failed(o, trace)
-	case o.Slot.Known() && o.At.Sub(w.movedAt) >= w.rules.FrozenAfter:
-		return w.frozen(o)
+		return w.handleFailure(o, trace)
+	case o.Slot.Known() && o.At.Sub(w.advancedAt) >= w.rules.FrozenAfter:
+		return w.handleFrozen(o)
 	}
 	w.failing = nil
-	if !o.Status.Runs() {
-		return Decision{Leave, "connector is starting"}
+	if !o.Status.IsRunning() {
+		return Decision{NoAction, "connector is starting"}
 	}
-	return Decision{Leave, ""}
+	return Decision{NoAction, ""}
 }
 
 // Restarted records that the caller performed the restart requested by Observe.
@@ -127,67 +127,67 @@ func (w *Watchdog) Restarted(at time.Time) {
 		w.last, w.failing = *w.failing, nil
 	}
 	w.restarts++
-	w.movedAt = at
+	w.advancedAt = at
 }
 
-// progress records when the slot last advanced. A slot that is caught up counts as advancing.
-func (w *Watchdog) progress(o Observation) {
+// trackProgress records when the slot last advanced. A slot that is caught up counts as advancing.
+func (w *Watchdog) trackProgress(o Observation) {
 	switch {
 	case !o.Slot.Known():
-		if w.movedAt.IsZero() {
-			w.movedAt = o.At
+		if w.advancedAt.IsZero() {
+			w.advancedAt = o.At
 		}
 	case o.Slot.Confirmed != w.confirmed:
-		w.confirmed, w.movedAt, w.restarts = o.Slot.Confirmed, o.At, 0
+		w.confirmed, w.advancedAt, w.restarts = o.Slot.Confirmed, o.At, 0
 	case o.Slot.Confirmed >= o.Slot.Current:
-		w.movedAt = o.At
+		w.advancedAt = o.At
 	}
 }
 
-func (w *Watchdog) failed(o Observation, trace string) Decision {
+func (w *Watchdog) handleFailure(o Observation, trace string) Decision {
 	cause := Cause(trace)
 	// Repeated failures do not indicate a poison event if the position is unknown or the database
 	// is down.
 	if !o.Slot.Known() || outage.MatchString(trace) {
-		w.note(o, "outage")
+		w.recordFailure(o, "outage")
 		w.failing.count = 0
-		return w.soon(o, cause)
+		return w.restartAfterBackoff(o, cause)
 	}
-	w.note(o, cause)
-	if w.failing.count >= w.rules.Poison {
+	w.recordFailure(o, cause)
+	if w.failing.count >= w.rules.MaxFailures {
 		return Decision{Hold, fmt.Sprintf("connector failed %d times at %s with the same error: %s; the next event cannot be published: "+
 			"fix the cause (size limits, topic settings, a changed column or table), then run `ebb connector restart`", w.failing.count, LSN(o.Slot.Confirmed), cause)}
 	}
-	return w.soon(o, cause)
+	return w.restartAfterBackoff(o, cause)
 }
 
-func (w *Watchdog) frozen(o Observation) Decision {
-	why := fmt.Sprintf("connector reports %s, but the slot has been stalled at %s for %s with %d bytes of lag", o.Status.Says(), LSN(o.Slot.Confirmed),
-		o.At.Sub(w.movedAt).Round(time.Second), o.Slot.LagBytes())
-	w.note(o, "frozen")
-	if w.failing.count >= w.rules.Poison {
-		return Decision{Hold, why + fmt.Sprintf(", after %d restarts: check the worker's log for a missing topic or rejected records, "+
+func (w *Watchdog) handleFrozen(o Observation) Decision {
+	reason := fmt.Sprintf("connector reports %s, but the slot has been stalled at %s for %s with %d bytes of lag", o.Status.OverallState(), LSN(o.Slot.Confirmed),
+		o.At.Sub(w.advancedAt).Round(time.Second), o.Slot.LagBytes())
+	w.recordFailure(o, "frozen")
+	if w.failing.count >= w.rules.MaxFailures {
+		return Decision{Hold, reason + fmt.Sprintf(", after %d restarts: check the worker's log for a missing topic or rejected records, "+
 			"check that Kafka is healthy, then run `ebb connector restart`", w.failing.count-1)}
 	}
-	return Decision{Restart, why} // no backoff; FrozenAfter has already elapsed
+	return Decision{Restart, reason} // no backoff; FrozenAfter has already elapsed
 }
 
-// note records a failure, unless it is the current one.
-func (w *Watchdog) note(o Observation, what string) {
-	what = number.ReplaceAllString(what, "#")
+// recordFailure records a failure, unless it is the current one.
+func (w *Watchdog) recordFailure(o Observation, cause string) {
+	cause = number.ReplaceAllString(cause, "#")
 	at := o.Slot.Confirmed
-	if f := w.failing; f != nil && f.what == what && f.at == at {
+	if f := w.failing; f != nil && f.cause == cause && f.at == at {
 		return
 	}
 	count := 1
-	if w.last.what == what && w.last.at == at {
+	if w.last.cause == cause && w.last.at == at {
 		count = w.last.count + 1
 	}
-	w.failing = &failure{what: what, at: at, count: count, since: o.At}
+	w.failing = &failure{cause: cause, at: at, count: count, since: o.At}
 }
 
-// soon returns Restart if the backoff has elapsed, and Wait otherwise.
-func (w *Watchdog) soon(o Observation, cause string) Decision {
+// restartAfterBackoff returns Restart if the backoff has elapsed, and Wait otherwise.
+func (w *Watchdog) restartAfterBackoff(o Observation, cause string) Decision {
 	pause := w.rules.Backoff
 	for range w.restarts {
 		if pause = min(2*pause, w.rules.MaxBackoff); pause == w.rules.MaxBackoff {

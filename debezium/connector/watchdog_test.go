@@ -22,22 +22,22 @@ type step struct {
 	want  connector.Action
 }
 
-func tell(t *testing.T, story []step) (last connector.Decision) {
+func runSteps(t *testing.T, steps []step) (last connector.Decision) {
 	t.Helper()
-	w := connector.NewWatchdog(connector.Rules{Backoff: 5 * time.Second, MaxBackoff: 20 * time.Second, FrozenAfter: time.Minute, Poison: 3})
+	w := connector.NewWatchdog(connector.Rules{Backoff: 5 * time.Second, MaxBackoff: 20 * time.Second, FrozenAfter: time.Minute, MaxFailures: 3})
 	at := time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC)
-	for i, s := range story {
+	for i, s := range steps {
 		at = at.Add(s.after)
-		part := connector.Part{State: connector.Running}
-		task := connector.Part{State: s.state, Trace: s.trace}
+		part := connector.Component{State: connector.Running}
+		task := connector.Component{State: s.state, Trace: s.trace}
 		if s.state == connector.Paused {
 			part.State = connector.Paused
 		}
 		last = w.Observe(connector.Observation{At: at,
-			Status: connector.Status{Connector: part, Tasks: []connector.Task{{Part: task}}},
+			Status: connector.Status{Connector: part, Tasks: []connector.Task{{Component: task}}},
 			Slot:   connector.Slot{Confirmed: s.at, Current: s.end, Lost: s.lost},
 		})
-		require.Equal(t, s.want, last.Action, "step %d: %s", i+1, last.Why)
+		require.Equal(t, s.want, last.Action, "step %d: %s", i+1, last.Reason)
 		if last.Action == connector.Restart {
 			w.Restarted(at)
 		}
@@ -48,7 +48,7 @@ func tell(t *testing.T, story []step) (last connector.Decision) {
 const (
 	tooLarge = "org.apache.kafka.connect.errors.ConnectException: Unrecoverable exception from producer send callback\n\tat a.B(C.java:1)\n" +
 		"Caused by: org.apache.kafka.common.errors.RecordTooLargeException: The message is 5000000 bytes\n\tat d.E(F.java:2)"
-	rejected = "org.postgresql.util.PSQLException: Connection to db:5432 refused. Check that the hostname and port are correct"
+	refused = "org.postgresql.util.PSQLException: Connection to db:5432 refused. Check that the hostname and port are correct"
 )
 
 func TestWatchdog(t *testing.T) {
@@ -60,8 +60,8 @@ func TestWatchdog(t *testing.T) {
 	fail := func(after time.Duration, trace string, at uint64, want connector.Action) step {
 		return step{after: after, state: connector.Failed, trace: trace, at: at, end: 900, want: want}
 	}
-	const leave, wait, restart, hold = connector.Leave, connector.Wait, connector.Restart, connector.Hold
-	for name, story := range map[string][]step{
+	const leave, wait, restart, hold = connector.NoAction, connector.Wait, connector.Restart, connector.Hold
+	for name, steps := range map[string][]step{
 		"healthy":              {run(0, 100, 200, leave), run(59*s, 200, 300, leave), run(59*s, 300, 400, leave)},
 		"idle for a long time": {run(0, 100, 100, leave), run(time.Hour, 100, 100, leave), run(59*s, 100, 200, leave)},
 		"restarts after backoff": {
@@ -80,8 +80,8 @@ func TestWatchdog(t *testing.T) {
 			fail(0, "a", 100, wait), fail(5*s, "a", 100, restart), fail(s, "a", 100, wait), fail(10*s, "a", 100, restart), fail(s, "a", 100, hold),
 			run(s, 100, 200, leave), run(s, 180, 200, leave), fail(s, "a", 180, wait)},
 		"database outage is never poison": {
-			fail(0, rejected, 0, wait), fail(5*s, rejected, 0, restart), fail(s, rejected, 100, wait), fail(10*s, rejected, 100, restart), fail(s, rejected, 100, wait),
-			fail(20*s, rejected, 100, restart), fail(s, rejected, 100, wait), fail(20*s, rejected, 100, restart), fail(s, rejected, 0, wait), fail(20*s, rejected, 0, restart)},
+			fail(0, refused, 0, wait), fail(5*s, refused, 0, restart), fail(s, refused, 100, wait), fail(10*s, refused, 100, restart), fail(s, refused, 100, wait),
+			fail(20*s, refused, 100, restart), fail(s, refused, 100, wait), fail(20*s, refused, 100, restart), fail(s, refused, 0, wait), fail(20*s, refused, 0, restart)},
 		"RUNNING with a stalled slot is frozen": {
 			run(0, 100, 200, leave), run(59*s, 100, 300, leave), run(s, 100, 300, restart), run(59*s, 100, 300, leave), run(s, 100, 300, restart), run(60*s, 100, 300, hold),
 			run(s, 110, 300, leave)},
@@ -95,7 +95,7 @@ func TestWatchdog(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			tell(t, story)
+			runSteps(t, steps)
 		})
 	}
 }
@@ -105,9 +105,9 @@ func TestWatchdog_HoldIncludesRemediation(t *testing.T) {
 	fail := func(after time.Duration, want connector.Action) step {
 		return step{after: after, state: connector.Failed, trace: tooLarge, at: 0x16B374D848, end: 1 << 40, want: want}
 	}
-	why := tell(t, []step{
+	why := runSteps(t, []step{
 		fail(0, connector.Wait), fail(time.Hour, connector.Restart), fail(0, connector.Wait), fail(time.Hour, connector.Restart), fail(0, connector.Hold),
-	}).Why
+	}).Reason
 	require.Contains(t, why, "failed 3 times at 16/B374D848")
 	require.Contains(t, why, "RecordTooLargeException: The message is 5000000 bytes")
 	require.Contains(t, why, "`ebb connector restart`")

@@ -38,11 +38,11 @@ type CanaryConfig struct {
 	Brokers []string
 	// KafkaOptions are additional client options, such as TLS and SASL.
 	KafkaOptions []kgo.Opt
-	// Every is the interval between events. Defaults to 10 seconds.
-	Every time.Duration
-	// Late is how long an event may be in flight before the canary is unhealthy. Defaults to 1
+	// Interval is the interval between events. Defaults to 10 seconds.
+	Interval time.Duration
+	// MaxLatency is how long an event may be in flight before the canary is unhealthy. Defaults to 1
 	// minute.
-	Late       time.Duration
+	MaxLatency time.Duration
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 }
@@ -64,7 +64,7 @@ type Canary struct {
 
 // NewCanary creates the client and registers the metrics.
 func NewCanary(cfg CanaryConfig) (*Canary, error) {
-	cfg.Every, cfg.Late = cmp.Or(cfg.Every, 10*time.Second), cmp.Or(cfg.Late, time.Minute)
+	cfg.Interval, cfg.MaxLatency = cmp.Or(cfg.Interval, 10*time.Second), cmp.Or(cfg.MaxLatency, time.Minute)
 	// Consume from the start of the topic, which is small. By the time the client fetched the end
 	// offset, it could already be past the first event.
 	client, err := kafkaclient.New(cfg.Brokers, cfg.KafkaOptions,
@@ -92,7 +92,7 @@ func (c *Canary) Run(ctx context.Context) error {
 		if err := c.send(ctx); err != nil && ctx.Err() == nil {
 			c.cfg.Logger.WarnContext(ctx, "canary: failed to write event", "error", err)
 		}
-		if !sleep.For(ctx, c.cfg.Every) {
+		if !sleep.For(ctx, c.cfg.Interval) {
 			return nil
 		}
 	}
@@ -102,7 +102,7 @@ func (c *Canary) Run(ctx context.Context) error {
 func (c *Canary) Healthy() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if waited := c.oldest(); c.problem == nil && waited > c.cfg.Late {
+	if waited := c.oldest(); c.problem == nil && waited > c.cfg.MaxLatency {
 		return fmt.Errorf("an event committed %s ago has not reached Kafka: check the slot (ebb doctor) and the relay or connector", waited.Round(time.Second))
 	}
 	return c.problem
@@ -153,15 +153,15 @@ func (c *Canary) receive(ctx context.Context) {
 		fetches.EachError(func(_ string, _ int32, err error) {
 			c.cfg.Logger.WarnContext(ctx, "canary: fetch failed", "error", err)
 		})
-		fetches.EachRecord(func(r *kgo.Record) { c.arrived(ctx, r) })
+		fetches.EachRecord(func(r *kgo.Record) { c.recordArrival(ctx, r) })
 	}
 }
 
-func (c *Canary) arrived(ctx context.Context, r *kgo.Record) {
+func (c *Canary) recordArrival(ctx context.Context, r *kgo.Record) {
 	if string(r.Key) != c.key {
 		return
 	}
-	id, problem := inspect(r)
+	id, problem := verifyRecord(r)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.problem = problem; problem != nil {
@@ -173,9 +173,9 @@ func (c *Canary) arrived(ctx context.Context, r *kgo.Record) {
 	}
 }
 
-// inspect returns the ID of a canary record, and an error if its headers or value are not as
+// verifyRecord returns the ID of a canary record, and an error if its headers or value are not as
 // expected.
-func inspect(r *kgo.Record) (id string, err error) {
+func verifyRecord(r *kgo.Record) (id string, err error) {
 	have := map[string]string{}
 	for _, h := range r.Headers {
 		have[h.Key] = string(h.Value)

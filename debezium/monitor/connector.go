@@ -29,7 +29,7 @@ type ConnectorConfig struct {
 // Use NewConnector to create one.
 type Connector struct {
 	cfg      ConnectorConfig
-	dog      *connector.Watchdog
+	watchdog *connector.Watchdog
 	restarts prometheus.Counter
 
 	mu   sync.Mutex
@@ -40,7 +40,7 @@ type Connector struct {
 // NewConnector returns a Connector and registers its metrics. It does not connect.
 func NewConnector(cfg ConnectorConfig) *Connector {
 	w := &Connector{
-		cfg: cfg, dog: connector.NewWatchdog(cfg.Rules), err: errors.New("connector has not been checked yet"),
+		cfg: cfg, watchdog: connector.NewWatchdog(cfg.Rules), err: errors.New("connector has not been checked yet"),
 		restarts: prometheus.NewCounter(prometheus.CounterOpts{Name: "ebb_connector_restarts_total", Help: "Number of Debezium connector restarts performed by ebb monitor."}),
 	}
 	cfg.Registerer.MustRegister(w.restarts)
@@ -69,15 +69,15 @@ func (w *Connector) Healthy() error {
 func (w *Connector) check(ctx context.Context) {
 	bounded, cancel := context.WithTimeout(ctx, 30*time.Second) // a worker that cannot reach Kafka may hang
 	defer cancel()
-	action, err := w.act(bounded)
+	action, err := w.reconcile(bounded)
 	if ctx.Err() != nil {
 		return
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	log := w.cfg.Logger.With("connector", w.cfg.Name)
-	switch news := action != w.last || action == connector.Restart || (err == nil) != (w.err == nil); {
-	case !news:
+	switch changed := action != w.last || action == connector.Restart || (err == nil) != (w.err == nil); {
+	case !changed:
 	case err == nil:
 		log.InfoContext(ctx, "connector is running")
 	case action == connector.Hold:
@@ -88,27 +88,27 @@ func (w *Connector) check(ctx context.Context) {
 	w.last, w.err = action, err
 }
 
-// act observes the connector once and applies the watchdog's decision. It returns an error if the
+// reconcile observes the connector once and applies the watchdog's decision. It returns an error if the
 // connector is unhealthy.
-func (w *Connector) act(ctx context.Context) (connector.Action, error) {
+func (w *Connector) reconcile(ctx context.Context) (connector.Action, error) {
 	status, err := w.cfg.Client.Status(ctx, w.cfg.Name)
 	if err != nil {
-		return connector.Leave, err
+		return connector.NoAction, err
 	}
 	o := connector.Observation{At: time.Now(), Status: status}
 	if s, err := Read(ctx, w.cfg.Pool, w.cfg.Slot); err == nil { // Monitor reports read errors
 		o.Slot = connector.Slot{Confirmed: s.Confirmed, Current: s.Current, Lost: s.Lost()}
 	}
-	d := w.dog.Observe(o)
+	d := w.watchdog.Observe(o)
 	if d.Action == connector.Restart {
 		if err := w.cfg.Client.Restart(ctx, w.cfg.Name, false); err != nil {
-			return d.Action, fmt.Errorf("%s; restart failed: %w", d.Why, err)
+			return d.Action, fmt.Errorf("%s; restart failed: %w", d.Reason, err)
 		}
-		w.dog.Restarted(time.Now())
+		w.watchdog.Restarted(time.Now())
 		w.restarts.Inc()
 	}
-	if d.Action == connector.Leave && status.Runs() {
+	if d.Action == connector.NoAction && status.IsRunning() {
 		return d.Action, nil
 	}
-	return d.Action, errors.New(d.Why)
+	return d.Action, errors.New(d.Reason)
 }

@@ -30,7 +30,7 @@ func TestConnector_HoldsAfterRepeatedFailures(t *testing.T) {
 	fails := func(trace string) {
 		fake.Lock()
 		defer fake.Unlock()
-		fake.Fails = trace
+		fake.StartupTrace = trace
 	}
 	fails("x\nCaused by: RecordTooLargeException")
 	require.NoError(t, client.Restart(t.Context(), connector.DefaultName, false))

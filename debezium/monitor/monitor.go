@@ -19,8 +19,8 @@ import (
 type Config struct {
 	Pool Querier
 	Slot string
-	// Every is the polling interval. Defaults to 10 seconds.
-	Every      time.Duration
+	// Interval is the polling interval. Defaults to 10 seconds.
+	Interval   time.Duration
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 }
@@ -31,7 +31,7 @@ type Monitor struct {
 	tracker progressTracker
 	failure logonce.Failure
 
-	lag, toLoss prometheus.Gauge
+	lag, timeToLoss prometheus.Gauge
 
 	mu       sync.Mutex
 	problems []Problem
@@ -40,13 +40,13 @@ type Monitor struct {
 
 // New returns a Monitor and registers its metrics. It does not connect.
 func New(cfg Config) *Monitor {
-	if cfg.Every == 0 {
-		cfg.Every = 10 * time.Second
+	if cfg.Interval == 0 {
+		cfg.Interval = 10 * time.Second
 	}
 	return &Monitor{
 		cfg: cfg, err: errors.New("slot has not been checked yet"),
-		lag:    gauge(cfg.Registerer, "ebb_slot_lag_bytes", "Bytes of WAL that the replication slot's reader has not confirmed."),
-		toLoss: gauge(cfg.Registerer, "ebb_slot_seconds_to_loss", "Estimated seconds until PostgreSQL invalidates the slot; +Inf if its lag is not growing."),
+		lag:        gauge(cfg.Registerer, "ebb_slot_lag_bytes", "Bytes of WAL that the replication slot's reader has not confirmed."),
+		timeToLoss: gauge(cfg.Registerer, "ebb_slot_seconds_to_loss", "Estimated seconds until PostgreSQL invalidates the slot; +Inf if its lag is not growing."),
 	}
 }
 
@@ -60,7 +60,7 @@ func gauge(r prometheus.Registerer, name, help string) prometheus.Gauge {
 func (w *Monitor) Run(ctx context.Context) error {
 	for {
 		w.check(ctx)
-		if !sleep.For(ctx, w.cfg.Every) {
+		if !sleep.For(ctx, w.cfg.Interval) {
 			return nil
 		}
 	}
@@ -83,7 +83,7 @@ func (w *Monitor) Healthy() error {
 
 func (w *Monitor) check(ctx context.Context) {
 	// An unresponsive server must not block the monitor.
-	bounded, cancel := context.WithTimeout(ctx, max(w.cfg.Every, 5*time.Second))
+	bounded, cancel := context.WithTimeout(ctx, max(w.cfg.Interval, 5*time.Second))
 	defer cancel()
 	s, err := Read(bounded, w.cfg.Pool, w.cfg.Slot)
 	w.failure.Observe(ctx, w.cfg.Logger, err, "monitor: failed to read slot", "slot", w.cfg.Slot)
@@ -92,7 +92,7 @@ func (w *Monitor) check(ctx context.Context) {
 		p := w.tracker.observe(s, time.Now())
 		w.measure(s, p)
 		problems = FindProblems(s, p)
-		if p.Idle < w.cfg.Every/2 {
+		if p.Idle < w.cfg.Interval/2 {
 			// The reader may be starting or reconnecting, so report it as missing only if the slot
 			// is still inactive at the next poll.
 			problems = slices.DeleteFunc(problems, func(p Problem) bool { return p.ID == Inactive })
@@ -130,9 +130,9 @@ func has(list []Problem, id string) bool {
 }
 
 func (w *Monitor) measure(s Slot, p Progress) {
-	w.lag.Set(float64(s.Behind()))
-	w.toLoss.Set(math.Inf(1))
+	w.lag.Set(float64(s.LagBytes()))
+	w.timeToLoss.Set(math.Inf(1))
 	if p.TimeToLoss > 0 {
-		w.toLoss.Set(p.TimeToLoss.Seconds())
+		w.timeToLoss.Set(p.TimeToLoss.Seconds())
 	}
 }

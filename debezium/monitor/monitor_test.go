@@ -43,7 +43,7 @@ func TestRead_ReturnsSlotState(t *testing.T) {
 	require.True(t, s.Exists)
 	require.True(t, s.SameDatabase)
 	require.Zero(t, s.ActivePID)
-	require.Positive(t, s.Behind())
+	require.Positive(t, s.LagBytes())
 	problems := monitor.FindProblems(s, monitor.Progress{})
 	require.Len(t, problems, 1)
 	require.Equal(t, monitor.Inactive, problems[0].ID)
@@ -114,7 +114,7 @@ func start(t *testing.T, run func(ctx context.Context) error) {
 func (p path) canary(t *testing.T, every time.Duration, options ...kgo.Opt) *monitor.Canary {
 	t.Helper()
 	c, err := monitor.NewCanary(monitor.CanaryConfig{
-		Pool: p.pool, Table: outbox.Table{Schema: "o", Name: "outbox"}, Brokers: p.brokers, KafkaOptions: options, Every: every, Late: time.Millisecond,
+		Pool: p.pool, Table: outbox.Table{Schema: "o", Name: "outbox"}, Brokers: p.brokers, KafkaOptions: options, Interval: every, MaxLatency: time.Millisecond,
 		Registerer: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
 	})
 	require.NoError(t, err)
@@ -156,7 +156,7 @@ func TestCanary_ReceivesFirstEvent(t *testing.T) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.brokers...), kgo.ConsumeTopics(monitor.CanaryTopic))
 	require.NoError(t, err)
 	defer client.Close()
-	require.NotEmpty(t, client.PollFetches(testkit.Within(t)).Records(), "the first event is in Kafka")
+	require.NotEmpty(t, client.PollFetches(testkit.Context(t)).Records(), "the first event is in Kafka")
 	require.Error(t, c.Healthy())
 	close(arrived)
 	testkit.Eventually(t, func() (bool, string) { return c.Healthy() == nil, fmt.Sprint(c.Healthy()) })
@@ -191,7 +191,7 @@ func TestMonitor_ToleratesStartingReader(t *testing.T) {
 	exec(t, pool, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", name)
 	watch := func(every time.Duration) *testkit.Log {
 		logs := &testkit.Log{}
-		g := monitor.New(monitor.Config{Pool: pool, Slot: name, Every: every, Registerer: prometheus.NewRegistry(), Logger: slog.New(slog.NewTextHandler(logs, nil))})
+		g := monitor.New(monitor.Config{Pool: pool, Slot: name, Interval: every, Registerer: prometheus.NewRegistry(), Logger: slog.New(slog.NewTextHandler(logs, nil))})
 		start(t, g.Run)
 		testkit.Eventually(t, func() (bool, string) { return g.Healthy() == nil, fmt.Sprint(g.Healthy()) })
 		return logs

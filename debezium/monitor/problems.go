@@ -7,7 +7,7 @@ import (
 
 // Thresholds for reporting a problem.
 const (
-	maxBehind      = 1 << 30          // unconfirmed WAL bytes
+	maxLag         = 1 << 30          // unconfirmed WAL bytes
 	maxStalled     = 5 * time.Minute  // time without progress while WAL is pending
 	minTimeToLoss  = time.Hour        // at the current rate of lag growth
 	maxTransaction = 30 * time.Minute // an open write transaction holds back the slot
@@ -28,9 +28,9 @@ const (
 	Foreign     = "slot.foreign"
 	Lost        = "slot.lost"
 	Inactive    = "slot.inactive"
-	FarBehind   = "slot.behind"
+	Lagging     = "slot.behind"
 	Stalled     = "slot.stalled"
-	NearLost    = "slot.unsafe"
+	AtRisk      = "slot.unsafe"
 	Transaction = "slot.transaction"
 )
 
@@ -53,33 +53,33 @@ func FindProblems(s Slot, m Progress) []Problem {
 			out = append(out, p)
 		}
 	}
-	add(s.ActivePID == 0, Problem{Inactive, false, fmt.Sprintf("replication slot %s has no reader and is retaining %s of WAL", s.Name, size(s.Retained)),
+	add(s.ActivePID == 0, Problem{Inactive, false, fmt.Sprintf("replication slot %s has no reader and is retaining %s of WAL", s.Name, formatBytes(s.Retained)),
 		"start the relay (ebb relay) or the connector (ebb doctor)"})
-	add(s.Behind() > maxBehind, Problem{FarBehind, false, fmt.Sprintf("replication slot %s is %s behind", s.Name, size(s.Behind())),
+	add(s.LagBytes() > maxLag, Problem{Lagging, false, fmt.Sprintf("replication slot %s is %s behind", s.Name, formatBytes(s.LagBytes())),
 		"run `ebb doctor` to check that the slot's reader is running and Kafka accepts writes"})
-	add(m.Stalled > maxStalled, Problem{Stalled, false, fmt.Sprintf("replication slot %s has not advanced for %s and is %s behind", s.Name, m.Stalled.Round(time.Second), size(s.Behind())),
+	add(m.Stalled > maxStalled, Problem{Stalled, false, fmt.Sprintf("replication slot %s has not advanced for %s and is %s behind", s.Name, m.Stalled.Round(time.Second), formatBytes(s.LagBytes())),
 		"run `ebb connector restart` or restart the relay; a stalled connector can still report RUNNING"})
-	add(unsafe(s, m), Problem{NearLost, false, fmt.Sprintf("replication slot %s will be lost%s", s.Name, when(s, m)),
+	add(atRisk(s, m), Problem{AtRisk, false, fmt.Sprintf("replication slot %s will be lost%s", s.Name, lossETA(s, m)),
 		"let its reader catch up, or raise max_slot_wal_keep_size: ALTER SYSTEM SET max_slot_wal_keep_size = '…'; SELECT pg_reload_conf()"})
-	add(s.Oldest > maxTransaction, Problem{Transaction, false, fmt.Sprintf("a write transaction has been open for %s, which holds back the slot", s.Oldest.Round(time.Second)),
+	add(s.OldestTransaction > maxTransaction, Problem{Transaction, false, fmt.Sprintf("a write transaction has been open for %s, which holds back the slot", s.OldestTransaction.Round(time.Second)),
 		"SELECT pid, usename, xact_start, query FROM pg_stat_activity WHERE backend_xid IS NOT NULL ORDER BY xact_start"})
 	return out
 }
 
-// unsafe reports whether the slot is at risk of being lost, because its lag is growing too fast or
+// atRisk reports whether the slot is at risk of being lost, because its lag is growing too fast or
 // exceeds half of max_slot_wal_keep_size.
-func unsafe(s Slot, m Progress) bool {
-	return s.Status == "unreserved" || m.TimeToLoss > 0 && m.TimeToLoss < minTimeToLoss || s.Safe != nil && int64(s.Behind()) > *s.Safe
+func atRisk(s Slot, m Progress) bool {
+	return s.Status == "unreserved" || m.TimeToLoss > 0 && m.TimeToLoss < minTimeToLoss || s.SafeBytes != nil && int64(s.LagBytes()) > *s.SafeBytes
 }
 
-func when(s Slot, m Progress) string {
+func lossETA(s Slot, m Progress) string {
 	switch {
-	case s.Safe == nil || *s.Safe <= 0 || s.Status == "unreserved":
+	case s.SafeBytes == nil || *s.SafeBytes <= 0 || s.Status == "unreserved":
 		return " at the next checkpoint"
 	case m.TimeToLoss > 0:
-		return fmt.Sprintf(" in %s (%s of WAL remaining)", m.TimeToLoss.Round(time.Second), size(uint64(*s.Safe)))
+		return fmt.Sprintf(" in %s (%s of WAL remaining)", m.TimeToLoss.Round(time.Second), formatBytes(uint64(*s.SafeBytes)))
 	}
-	return fmt.Sprintf(" after another %s of WAL", size(uint64(*s.Safe)))
+	return fmt.Sprintf(" after another %s of WAL", formatBytes(uint64(*s.SafeBytes)))
 }
 
 func reason(s Slot) string {
@@ -89,8 +89,8 @@ func reason(s Slot) string {
 	return "wal_status " + s.Status
 }
 
-// size formats a byte count in human-readable units.
-func size(n uint64) string {
+// formatBytes formats a byte count in human-readable units.
+func formatBytes(n uint64) string {
 	units := []string{"bytes", "KiB", "MiB", "GiB", "TiB"}
 	v, i := float64(n), 0
 	for v >= 1024 && i < len(units)-1 {

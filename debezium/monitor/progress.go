@@ -16,7 +16,7 @@ type Progress struct {
 // progressTracker computes Progress from successive polls of a slot.
 type progressTracker struct {
 	confirmed uint64
-	moved     time.Time // when the slot last advanced or was caught up
+	advanced  time.Time // when the slot last advanced or was caught up
 	read      time.Time // when the slot last had a reader, or was first seen
 	samples   []sample  // samples in the current window, oldest first
 }
@@ -34,8 +34,8 @@ const window = 2 * time.Minute
 // observe records a sample and returns the slot's progress.
 func (m *progressTracker) observe(s Slot, now time.Time) Progress {
 	first := len(m.samples) == 0
-	if first || s.Confirmed != m.confirmed || s.Behind() == 0 {
-		m.moved = now
+	if first || s.Confirmed != m.confirmed || s.LagBytes() == 0 {
+		m.advanced = now
 	}
 	if first || s.ActivePID != 0 {
 		m.read = now
@@ -44,7 +44,7 @@ func (m *progressTracker) observe(s Slot, now time.Time) Progress {
 	for len(m.samples) > 2 && now.Sub(m.samples[1].at) >= window {
 		m.samples = m.samples[1:]
 	}
-	return Progress{Stalled: now.Sub(m.moved), Idle: now.Sub(m.read), TimeToLoss: m.timeToLoss(s)}
+	return Progress{Stalled: now.Sub(m.advanced), Idle: now.Sub(m.read), TimeToLoss: m.timeToLoss(s)}
 }
 
 // timeToLoss estimates the time until the slot is lost by extrapolating lag growth over the window.
@@ -52,12 +52,12 @@ func (m *progressTracker) observe(s Slot, now time.Time) Progress {
 // the window.
 func (m *progressTracker) timeToLoss(s Slot) time.Duration {
 	from, to := m.samples[0], m.samples[len(m.samples)-1]
-	passed := to.at.Sub(from.at)
-	keepsUp := s.ActivePID != 0 && (passed < window/2 || to.current-min(to.retained, to.current) >= from.current)
-	if s.Safe == nil || *s.Safe <= 0 || passed <= 0 || keepsUp || to.retained <= from.retained {
+	elapsed := to.at.Sub(from.at)
+	caughtUp := s.ActivePID != 0 && (elapsed < window/2 || to.current-min(to.retained, to.current) >= from.current)
+	if s.SafeBytes == nil || *s.SafeBytes <= 0 || elapsed <= 0 || caughtUp || to.retained <= from.retained {
 		return 0
 	}
 	const longest = 365 * 24 * time.Hour
-	left := float64(*s.Safe) / float64(to.retained-from.retained) * passed.Seconds()
+	left := float64(*s.SafeBytes) / float64(to.retained-from.retained) * elapsed.Seconds()
 	return time.Duration(min(left, longest.Seconds()) * float64(time.Second))
 }

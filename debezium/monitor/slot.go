@@ -24,18 +24,18 @@ type Slot struct {
 	Confirmed uint64 // confirmed_flush_lsn
 	Current   uint64 // end of the server's WAL
 	Retained  uint64 // WAL bytes retained for the slot
-	// Safe is the number of WAL bytes that can be written before the slot is lost, or nil if there
+	// SafeBytes is the number of WAL bytes that can be written before the slot is lost, or nil if there
 	// is no limit.
-	Safe *int64
-	// Oldest is the age of the oldest open write transaction, which the slot cannot advance past.
-	Oldest time.Duration
+	SafeBytes *int64
+	// OldestTransaction is the age of the oldest open write transaction, which the slot cannot advance past.
+	OldestTransaction time.Duration
 }
 
 // Lost reports whether the server has removed WAL that the slot needs.
 func (s Slot) Lost() bool { return s.Exists && (s.Status == "lost" || s.Reason != "") }
 
-// Behind returns the number of unconfirmed WAL bytes.
-func (s Slot) Behind() uint64 { return s.Current - min(s.Confirmed, s.Current) }
+// LagBytes returns the number of unconfirmed WAL bytes.
+func (s Slot) LagBytes() uint64 { return s.Current - min(s.Confirmed, s.Current) }
 
 // String returns a summary of the slot's activity and lag.
 func (s Slot) String() string {
@@ -43,9 +43,9 @@ func (s Slot) String() string {
 	case !s.Exists:
 		return s.Name + " does not exist"
 	case s.ActivePID == 0:
-		return fmt.Sprintf("%s has no reader, %s of WAL behind", s.Name, size(s.Behind()))
+		return fmt.Sprintf("%s has no reader, %s of WAL behind", s.Name, formatBytes(s.LagBytes()))
 	}
-	return fmt.Sprintf("%s is active, %s of WAL behind", s.Name, size(s.Behind()))
+	return fmt.Sprintf("%s is active, %s of WAL behind", s.Name, formatBytes(s.LagBytes()))
 }
 
 // Querier is a connection, a pool or a transaction.
@@ -67,7 +67,7 @@ func Read(ctx context.Context, db Querier, name string) (Slot, error) {
 			coalesce((SELECT extract(epoch FROM max(clock_timestamp() - xact_start)) FROM pg_stat_activity WHERE backend_xid IS NOT NULL), 0)::bigint
 		FROM pg_replication_slots s WHERE slot_name = $1`, name).Scan(
 		&s.Plugin, &s.Database, &s.SameDatabase, &s.Status, &s.Reason, &s.ActivePID,
-		&confirmed, &current, &retained, &s.Safe, &oldest)
+		&confirmed, &current, &retained, &s.SafeBytes, &oldest)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return s, nil
 	}
@@ -75,6 +75,6 @@ func Read(ctx context.Context, db Querier, name string) (Slot, error) {
 		return s, fmt.Errorf("read replication slot %s: %w", name, err)
 	}
 	s.Exists = true
-	s.Confirmed, s.Current, s.Retained, s.Oldest = uint64(confirmed), uint64(current), uint64(max(retained, 0)), time.Duration(oldest)*time.Second
+	s.Confirmed, s.Current, s.Retained, s.OldestTransaction = uint64(confirmed), uint64(current), uint64(max(retained, 0)), time.Duration(oldest)*time.Second
 	return s, nil
 }

@@ -11,7 +11,7 @@ import (
 // error means that the check itself failed. Preflight is read-only and safe to call while a relay
 // is streaming.
 func Preflight(ctx context.Context, cfg Config) error {
-	return beside(ctx, cfg, func(cfg Config, conn *pgx.Conn, s *state) error {
+	return withConnections(ctx, cfg, func(cfg Config, conn *pgx.Conn, s *state) error {
 		// Read the state topic before the slot, because a streaming relay updates them in that
 		// order.
 		stored, known, err := s.load(ctx, cfg.Slot)
@@ -30,7 +30,7 @@ func Preflight(ctx context.Context, cfg Config) error {
 			// comparable.
 			return nil
 		}
-		return judge(cfg, system, slot, stored, known)
+		return validateSlot(cfg, system, slot, stored, known)
 	})
 }
 
@@ -39,7 +39,7 @@ func Preflight(ctx context.Context, cfg Config) error {
 // recreation, but only once Kafka has been reconciled with the outbox; calling it earlier would
 // hide lost events. The slot must not be in use.
 func Accept(ctx context.Context, cfg Config) error {
-	return beside(ctx, cfg, func(cfg Config, conn *pgx.Conn, s *state) error {
+	return withConnections(ctx, cfg, func(cfg Config, conn *pgx.Conn, s *state) error {
 		system, slot, err := readSlot(ctx, conn, cfg.Slot)
 		if err != nil {
 			return err
@@ -54,8 +54,8 @@ func Accept(ctx context.Context, cfg Config) error {
 	})
 }
 
-// beside calls f with dedicated connections, separate from those of any running relay.
-func beside(ctx context.Context, cfg Config, f func(cfg Config, conn *pgx.Conn, s *state) error) error {
+// withConnections calls f with dedicated connections, separate from those of any running relay.
+func withConnections(ctx context.Context, cfg Config, f func(cfg Config, conn *pgx.Conn, s *state) error) error {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return err

@@ -20,7 +20,7 @@ func (s *stream) confirm(ctx context.Context) error {
 	cfg := s.engine.relay.cfg
 	tick := time.NewTicker(cfg.StatusInterval)
 	defer tick.Stop()
-	silence := silence{limit: stallAfter}
+	idleTimer := idleTimer{limit: stallAfter}
 	for {
 		if err := s.sendStatus(false); err != nil {
 			return err
@@ -31,27 +31,27 @@ func (s *stream) confirm(ctx context.Context) error {
 			return s.sendStatus(false)
 		case <-tick.C:
 			s.engine.storeProgress()
-			if err := s.listen(&silence); err != nil {
+			if err := s.checkIdle(&idleTimer); err != nil {
 				return err
 			}
-		case <-s.engine.kick:
+		case <-s.engine.wakeup:
 		}
 	}
 }
 
-// silence tracks how long the relay has been waiting for a message from the server.
-type silence struct {
-	limit time.Duration
-	heard uint64
-	since time.Time
+// idleTimer tracks how long the relay has been waiting for a message from the server.
+type idleTimer struct {
+	limit    time.Duration
+	received uint64
+	since    time.Time
 }
 
-// listen detects dead connections, which may never return an error. It requests a response once the
+// checkIdle detects dead connections, which may never return an error. It requests a response once the
 // server has been silent for half the limit, and fails the connection at the full limit.
-func (s *stream) listen(q *silence) error {
-	heard := s.heard.Load()
-	if heard != q.heard || q.since.IsZero() || !s.reading.Load() {
-		q.heard, q.since = heard, time.Now()
+func (s *stream) checkIdle(q *idleTimer) error {
+	received := s.received.Load()
+	if received != q.received || q.since.IsZero() || !s.reading.Load() {
+		q.received, q.since = received, time.Now()
 		return nil
 	}
 	switch silent := time.Since(q.since); {
@@ -85,8 +85,8 @@ func (s *stream) sendStatus(wantResponse bool) error {
 	return nil
 }
 
-// y2k is the PostgreSQL timestamp epoch.
-var y2k = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
+// postgresEpoch is the PostgreSQL timestamp epoch.
+var postgresEpoch = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // statusUpdate encodes a streaming replication "Standby status update" message.
 func statusUpdate(position uint64, now time.Time, wantResponse bool) ([]byte, error) {
@@ -94,7 +94,7 @@ func statusUpdate(position uint64, now time.Time, wantResponse bool) ([]byte, er
 	for range 3 { // written, flushed, applied
 		data = binary.BigEndian.AppendUint64(data, position)
 	}
-	data = binary.BigEndian.AppendUint64(data, uint64(now.Sub(y2k).Microseconds())) //nolint:gosec // later than 2000
+	data = binary.BigEndian.AppendUint64(data, uint64(now.Sub(postgresEpoch).Microseconds())) //nolint:gosec // later than 2000
 	response := byte(0)
 	if wantResponse {
 		response = 1
@@ -117,15 +117,15 @@ func (s *stream) report() {
 // meantime and sends the final status update.
 func (s *stream) drain() error {
 	e := s.engine
-	if err := e.events.Flush(e.life); err != nil {
+	if err := e.events.Flush(e.ctx); err != nil {
 		return fmt.Errorf("shutdown: in-flight records were not acknowledged within the grace period and will be resent: %w", err)
 	}
-	for e.life.Err() == nil && e.failure() == nil {
+	for e.ctx.Err() == nil && e.failure() == nil {
 		target := e.tracker.position()
 		if uint64(target) <= e.stored.Load() {
 			break
 		}
-		if err := e.state.store(e.life, e.positionAt(target)); err != nil {
+		if err := e.state.store(e.ctx, e.positionAt(target)); err != nil {
 			return err
 		}
 		for {

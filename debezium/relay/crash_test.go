@@ -40,14 +40,14 @@ func TestG12_NoLossAfterKill(t *testing.T) {
 			})
 			stop := func() {
 				dead.Store(true)
-				testkit.Ended(t, &writing, "the writers")
+				testkit.Wait(t, &writing, "the writers")
 			}
 			defer stop()
 			require.Equal(t, syscall.SIGKILL, b.child(t, fault))
 			stop()
 
 			b.start(t)
-			total := int(b.settled(t, topic))
+			total := int(b.countAfterConfirm(t, topic))
 			require.GreaterOrEqual(t, total, rows)
 			b.checkDelivered(t, topic, total, rows)
 			t.Logf("%d rows, %d duplicates", rows, total-rows)
@@ -56,7 +56,7 @@ func TestG12_NoLossAfterKill(t *testing.T) {
 }
 
 // write inserts the rows numbered [from, to) across seven keys, one to three per transaction.
-func (b *bundle) write(t *testing.T, from, to int) {
+func (b *fixture) write(t *testing.T, from, to int) {
 	ctx := context.Background()
 	for i := from; i < to; {
 		n := min(1+i%3, to-i)
@@ -72,11 +72,11 @@ func (b *bundle) write(t *testing.T, from, to int) {
 }
 
 // child runs a relay process with a failpoint and returns the signal that terminated it.
-func (b *bundle) child(t *testing.T, fault string) syscall.Signal {
+func (b *fixture) child(t *testing.T, fault string) syscall.Signal {
 	t.Helper()
 	exe, err := os.Executable()
 	require.NoError(t, err)
-	cmd := exec.CommandContext(testkit.Within(t), exe)
+	cmd := exec.CommandContext(testkit.Context(t), exe)
 	cmd.Env = append(os.Environ(), failpoint.EnvVar+"="+fault,
 		childVariable+"="+b.dsn+"|"+b.cfg.Slot+"|"+strings.Join(b.cfg.Brokers, ","))
 	out, err := cmd.CombinedOutput()
@@ -90,7 +90,7 @@ func (b *bundle) child(t *testing.T, fault string) syscall.Signal {
 
 // checkDelivered verifies that every row was delivered at least once, that first deliveries are in
 // order per key, and that duplicates are identical.
-func (b *bundle) checkDelivered(t *testing.T, topic string, total, rows int) {
+func (b *fixture) checkDelivered(t *testing.T, topic string, total, rows int) {
 	t.Helper()
 	seen := map[string]string{}
 	latest := map[string]string{} // by key

@@ -25,11 +25,11 @@ type engine struct {
 	events *kgo.Client
 	state  *state
 
-	// life is canceled Config.Grace after Run's context, so that shutdown can wait for
+	// ctx is canceled Config.Grace after Run's context, so that shutdown can wait for
 	// acknowledgments.
-	life     context.Context
-	endLife  context.CancelFunc
-	unlinger func() bool
+	ctx        context.Context
+	cancel     context.CancelFunc
+	stopLinger func() bool
 
 	topics   map[string]bool // topics produced to; reader goroutine only
 	tracker  tracker
@@ -38,7 +38,7 @@ type engine struct {
 	stored  atomic.Uint64 // position in the state topic, acknowledged by Kafka
 	system  System
 	storing atomic.Bool   // a position is being stored
-	kick    chan struct{} // wakes the confirm goroutine
+	wakeup  chan struct{} // wakes the confirm goroutine
 
 	failOnce sync.Once
 	failed   chan struct{}
@@ -46,11 +46,11 @@ type engine struct {
 }
 
 func newEngine(ctx context.Context, r *Relay) (*engine, error) {
-	e := &engine{relay: r, topics: map[string]bool{}, kick: make(chan struct{}, 1), failed: make(chan struct{})}
-	e.life, e.endLife = context.WithCancel(context.WithoutCancel(ctx))
-	e.unlinger = context.AfterFunc(ctx, func() {
-		// There is no need to stop the timer, because endLife is idempotent.
-		time.AfterFunc(r.cfg.Grace, e.endLife)
+	e := &engine{relay: r, topics: map[string]bool{}, wakeup: make(chan struct{}, 1), failed: make(chan struct{})}
+	e.ctx, e.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	e.stopLinger = context.AfterFunc(ctx, func() {
+		// There is no need to stop the timer, because cancel is idempotent.
+		time.AfterFunc(r.cfg.Grace, e.cancel)
 	})
 	var err error
 	if e.events, err = kafkaclient.New(r.cfg.Brokers, eventOptions(r.cfg)); err != nil {
@@ -86,8 +86,8 @@ func eventOptions(cfg Config) []kgo.Opt {
 }
 
 func (e *engine) close() {
-	e.unlinger()
-	e.endLife()
+	e.stopLinger()
+	e.cancel()
 	if e.events != nil {
 		e.events.Close()
 	}
@@ -102,7 +102,7 @@ func (e *engine) fail(err error) {
 	e.failOnce.Do(func() {
 		e.failErr = err
 		close(e.failed)
-		e.endLife()
+		e.cancel()
 	})
 }
 
@@ -123,7 +123,7 @@ func (e *engine) publish(record *kgo.Record, tx *transaction, promise func(*kgo.
 		go e.createTopic(record.Topic)
 	}
 	e.tracker.add(tx)
-	e.events.Produce(e.life, record, promise)
+	e.events.Produce(e.ctx, record, promise)
 	return failpoint.Hit("relay.produced")
 }
 
@@ -131,12 +131,12 @@ func (e *engine) publish(record *kgo.Record, tx *transaction, promise func(*kgo.
 // topic are buffered in the meantime.
 func (e *engine) createTopic(name string) {
 	for {
-		err := topics.EnsureDefault(e.life, e.events, name)
-		if err == nil || e.life.Err() != nil {
+		err := topics.EnsureDefault(e.ctx, e.events, name)
+		if err == nil || e.ctx.Err() != nil {
 			return
 		}
 		e.relay.cfg.Logger.Warn("relay: waiting for topic; create it if it does not exist", "topic", name, "error", err)
-		if !sleep.For(e.life, stallAfter) {
+		if !sleep.For(e.ctx, stallAfter) {
 			return
 		}
 	}
@@ -171,7 +171,7 @@ func (e *engine) promise(tx *transaction, c commit) promiseFunc {
 // recordFailed fails the engine so that a new client resends the record from the slot. If the
 // record itself caused the error, retries keep failing until the topic accepts it.
 func (e *engine) recordFailed(record *kgo.Record, c commit, err error) {
-	if e.life.Err() != nil || errors.Is(err, kgo.ErrClientClosed) {
+	if e.ctx.Err() != nil || errors.Is(err, kgo.ErrClientClosed) {
 		return
 	}
 	err = fmt.Errorf("topic %s rejected the record: %w", record.Topic, err)
@@ -187,7 +187,7 @@ func (e *engine) recordFailed(record *kgo.Record, c commit, err error) {
 // wake signals the confirm goroutine.
 func (e *engine) wake() {
 	select {
-	case e.kick <- struct{}{}:
+	case e.wakeup <- struct{}{}:
 	default: // already signaled
 	}
 }
@@ -209,7 +209,7 @@ func (e *engine) storeProgress() {
 		e.fail(err)
 		return
 	}
-	e.state.client.Produce(e.life, record, func(_ *kgo.Record, err error) {
+	e.state.client.Produce(e.ctx, record, func(_ *kgo.Record, err error) {
 		defer e.wake()
 		if err == nil {
 			err = failpoint.Hit("relay.stored")
@@ -218,7 +218,7 @@ func (e *engine) storeProgress() {
 		case err == nil:
 			e.stored.Store(uint64(position))
 			e.storing.Store(false)
-		case e.life.Err() != nil || errors.Is(err, kgo.ErrClientClosed):
+		case e.ctx.Err() != nil || errors.Is(err, kgo.ErrClientClosed):
 		default:
 			e.fail(fmt.Errorf("write to state topic %s: %w", e.state.topic, err))
 		}

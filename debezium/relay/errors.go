@@ -12,15 +12,15 @@ type Rejection string
 
 // Rejection values. In most of these cases, streaming would silently lose events.
 const (
-	SlotMissing      Rejection = "slot missing"   // rows written since the drop were not captured
-	SlotLost         Rejection = "slot lost"      // the server has removed WAL that the slot needs
-	SlotForeign      Rejection = "foreign slot"   // slot belongs to another plugin or database
-	SlotAhead        Rejection = "slot ahead"     // confirmed past the position stored in Kafka
-	SlotUnknown      Rejection = "slot unknown"   // the state topic has other slots but not this one
-	SystemChanged    Rejection = "system changed" // different server or timeline; positions are invalid
-	WALBehind        Rejection = "WAL behind"     // WAL ends before the stored position (restored server)
-	NoPublication    Rejection = "no publication"
-	PublicationYoung Rejection = "publication too new" // publication is newer than the slot's pending rows
+	SlotMissing       Rejection = "slot missing"   // rows written since the drop were not captured
+	SlotLost          Rejection = "slot lost"      // the server has removed WAL that the slot needs
+	SlotForeign       Rejection = "foreign slot"   // slot belongs to another plugin or database
+	SlotAhead         Rejection = "slot ahead"     // confirmed past the position stored in Kafka
+	SlotUnknown       Rejection = "slot unknown"   // the state topic has other slots but not this one
+	SystemChanged     Rejection = "system changed" // different server or timeline; positions are invalid
+	WALBehind         Rejection = "WAL behind"     // WAL ends before the stored position (restored server)
+	NoPublication     Rejection = "no publication"
+	PublicationTooNew Rejection = "publication too new" // publication is newer than the slot's pending rows
 )
 
 // RejectedError is a non-retryable error that causes Run to exit.
@@ -35,11 +35,11 @@ func reject(r Rejection, format string, args ...any) error {
 	return &RejectedError{r, fmt.Sprintf(format, args...)}
 }
 
-// Rejected reports whether an error from Run or Preflight is non-retryable.
-func Rejected(err error) bool {
+// IsRejected reports whether an error from Run or Preflight is non-retryable.
+func IsRejected(err error) bool {
 	var own *RejectedError
-	var admit interface{ Rejected() bool } // returned by Config.Admit
-	return errors.As(err, &own) || errors.As(err, &admit) && admit.Rejected()
+	var admit interface{ IsRejected() bool } // returned by Config.Admit
+	return errors.As(err, &own) || errors.As(err, &admit) && admit.IsRejected()
 }
 
 // RowError indicates that a published row cannot be converted to a record. Later rows are blocked,

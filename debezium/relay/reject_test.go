@@ -17,15 +17,15 @@ import (
 const row = `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload) VALUES (gen_random_uuid(), 'o', 'k', 't', '\x01')`
 
 // runOnce streams one row and stops, leaving a position for the slot in the state topic.
-func (b *bundle) runOnce(t *testing.T) {
+func (b *fixture) runOnce(t *testing.T) {
 	t.Helper()
 	r := b.start(t)
 	b.exec(t, row)
-	b.settled(t, "outbox.event.o")
+	b.countAfterConfirm(t, "outbox.event.o")
 	require.NoError(t, r.stop())
 }
 
-func (b *bundle) storeState(t *testing.T, slot, value string) {
+func (b *fixture) storeState(t *testing.T, slot, value string) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.cfg.Brokers...), kgo.AllowAutoTopicCreation())
 	require.NoError(t, err)
@@ -45,41 +45,41 @@ func TestRun_RejectsUnsafeState(t *testing.T) {
 	t.Parallel()
 	topics := map[string]int32{"outbox.event.o": 1, relay.DefaultStateTopic: 1}
 	tests := map[string]struct {
-		prepare func(t *testing.T, b *bundle)
+		prepare func(t *testing.T, b *fixture)
 		want    relay.Rejection
 	}{
-		"missing slot": {func(t *testing.T, b *bundle) {
+		"missing slot": {func(t *testing.T, b *fixture) {
 			b.cfg.Slot = testkit.Name(t, "other")
 		}, relay.SlotMissing},
-		"recreated slot": {func(t *testing.T, b *bundle) {
+		"recreated slot": {func(t *testing.T, b *fixture) {
 			b.runOnce(t)
 			b.exec(t, "SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 			b.exec(t, row)
 			b.exec(t, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", b.cfg.Slot)
 		}, relay.SlotAhead},
-		"advanced slot": {func(t *testing.T, b *bundle) {
+		"advanced slot": {func(t *testing.T, b *fixture) {
 			b.runOnce(t)
 			b.exec(t, row)
 			b.exec(t, "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", b.cfg.Slot)
 		}, relay.SlotAhead},
-		"wrong plugin": {func(t *testing.T, b *bundle) {
+		"wrong plugin": {func(t *testing.T, b *fixture) {
 			b.exec(t, "SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 			b.exec(t, "SELECT pg_create_logical_replication_slot($1, 'test_decoding')", b.cfg.Slot)
 		}, relay.SlotForeign},
-		"different server": {func(t *testing.T, b *bundle) {
+		"different server": {func(t *testing.T, b *fixture) {
 			b.storeState(t, b.cfg.Slot, `{"slot":"s","systemId":"1","timeline":1,"database":"d","lsn":64424509440,"at":"2026-01-01T00:00:00Z"}`)
 		}, relay.SystemChanged},
-		"slot not in state topic": {func(t *testing.T, b *bundle) {
+		"slot not in state topic": {func(t *testing.T, b *fixture) {
 			b.storeState(t, "some_slot", `{}`)
 		}, relay.SlotUnknown},
-		"missing publication": {func(_ *testing.T, b *bundle) {
+		"missing publication": {func(_ *testing.T, b *fixture) {
 			b.cfg.Publication = "none"
 		}, relay.NoPublication},
-		"publication newer than rows": {func(t *testing.T, b *bundle) {
+		"publication newer than rows": {func(t *testing.T, b *fixture) {
 			b.exec(t, "DROP PUBLICATION pub")
 			b.exec(t, row)
 			b.exec(t, "CREATE PUBLICATION pub FOR TABLE outbox WITH (publish = 'insert')")
-		}, relay.PublicationYoung},
+		}, relay.PublicationTooNew},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -141,7 +141,7 @@ func TestRun_KeepsConnectionWhileKafkaBlocked(t *testing.T) {
 	}
 	b.start(t)
 	b.exec(t, row)
-	b.settled(t, "outbox.event.o")
+	b.countAfterConfirm(t, "outbox.event.o")
 
 	first := reader()
 	release := blockProduce(b)
@@ -154,7 +154,7 @@ func TestRun_KeepsConnectionWhileKafkaBlocked(t *testing.T) {
 	})
 	require.Equal(t, first, reader(), "the same connection")
 	release()
-	require.EqualValues(t, 1000, b.settled(t, "outbox.event.o"))
+	require.EqualValues(t, 1000, b.countAfterConfirm(t, "outbox.event.o"))
 	require.Equal(t, first, reader(), "the same connection")
 }
 
@@ -163,12 +163,12 @@ func TestPreflight_MatchesRun(t *testing.T) {
 	t.Parallel()
 	topics := map[string]int32{"outbox.event.o": 1}
 	tests := map[string]struct {
-		prepare func(t *testing.T, b *bundle)
+		prepare func(t *testing.T, b *fixture)
 		want    relay.Rejection
 	}{
-		"missing slot":        {func(t *testing.T, b *bundle) { b.cfg.Slot = testkit.Name(t, "other") }, relay.SlotMissing},
-		"missing publication": {func(_ *testing.T, b *bundle) { b.cfg.Publication = "none" }, relay.NoPublication},
-		"advanced slot": {func(t *testing.T, b *bundle) {
+		"missing slot":        {func(t *testing.T, b *fixture) { b.cfg.Slot = testkit.Name(t, "other") }, relay.SlotMissing},
+		"missing publication": {func(_ *testing.T, b *fixture) { b.cfg.Publication = "none" }, relay.NoPublication},
+		"advanced slot": {func(t *testing.T, b *fixture) {
 			b.runOnce(t)
 			b.exec(t, row)
 			b.exec(t, "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", b.cfg.Slot)
@@ -181,7 +181,7 @@ func TestPreflight_MatchesRun(t *testing.T) {
 			test.prepare(t, b)
 			err := relay.Preflight(t.Context(), b.cfg)
 			requireRejection(t, err, test.want)
-			require.True(t, relay.Rejected(err))
+			require.True(t, relay.IsRejected(err))
 			requireRejection(t, b.runToError(t), test.want)
 		})
 	}
@@ -189,7 +189,7 @@ func TestPreflight_MatchesRun(t *testing.T) {
 	require.NoError(t, relay.Preflight(t.Context(), b.cfg), "before the first start")
 	r := b.start(t)
 	b.exec(t, row)
-	b.settled(t, "outbox.event.o")
+	b.countAfterConfirm(t, "outbox.event.o")
 	require.NoError(t, relay.Preflight(t.Context(), b.cfg), "while streaming")
 	require.NoError(t, r.stop())
 	require.NoError(t, relay.Preflight(t.Context(), b.cfg), "after stopping")

@@ -25,7 +25,7 @@ type Relay struct {
 type health struct {
 	streaming bool
 	last      error     // why the stream is down
-	bad       *RowError // row blocking the stream, or nil
+	rowErr    *RowError // row blocking the stream, or nil
 	progress  Progress
 	at        time.Time // when progress was last updated
 }
@@ -60,17 +60,17 @@ func Run(ctx context.Context, cfg Config) error {
 func (r *Relay) Run(ctx context.Context) error {
 	var wait time.Duration
 	for {
-		began := time.Now()
+		start := time.Now()
 		err := r.runEngine(ctx, &wait)
-		if ctx.Err() != nil && !Rejected(err) {
+		if ctx.Err() != nil && !IsRejected(err) {
 			r.setDown(errors.New("stopped"))
 			return nil
 		}
 		r.setDown(err)
-		if Rejected(err) {
+		if IsRejected(err) {
 			return err
 		}
-		r.retry(ctx, &wait, began, err)
+		r.retry(ctx, &wait, start, err)
 	}
 }
 
@@ -84,35 +84,35 @@ func (r *Relay) runEngine(ctx context.Context, wait *time.Duration) error {
 	}
 	defer e.close()
 	for {
-		began := time.Now()
+		start := time.Now()
 		err := e.stream(ctx)
 		if failed := e.failure(); failed != nil {
 			return failed
 		}
-		if ctx.Err() != nil || Rejected(err) {
+		if ctx.Err() != nil || IsRejected(err) {
 			return err
 		}
 		r.setDown(err)
-		r.retry(ctx, wait, began, err)
+		r.retry(ctx, wait, start, err)
 	}
 }
 
 // retry logs why a stream failed and sleeps using exponential backoff with jitter. began is the
 // stream's start time.
-func (r *Relay) retry(ctx context.Context, wait *time.Duration, began time.Time, err error) {
+func (r *Relay) retry(ctx context.Context, wait *time.Duration, start time.Time, err error) {
 	most := 5 * time.Second
 	var busy *slotBusyError
-	var bad *RowError
+	var rowErr *RowError
 	switch {
 	case errors.As(err, &busy):
 		r.cfg.Logger.WarnContext(ctx, "relay: waiting for the slot to be released", "slot", r.cfg.Slot, "holder_pid", busy.holder)
-	case errors.As(err, &bad):
-		r.setBad(ctx, bad)
+	case errors.As(err, &rowErr):
+		r.setRowError(ctx, rowErr)
 		most = time.Minute // every attempt resends records
 	default:
 		r.cfg.Logger.WarnContext(ctx, "relay: stream closed, reconnecting", "slot", r.cfg.Slot, "error", err)
 	}
-	if time.Since(began) > most {
+	if time.Since(start) > most {
 		*wait = 0
 	}
 	*wait = min(max(2**wait, 100*time.Millisecond), most)
@@ -126,8 +126,8 @@ func (r *Relay) Healthy() error {
 	defer r.mu.Unlock()
 	h := r.health
 	switch {
-	case h.bad != nil:
-		return h.bad
+	case h.rowErr != nil:
+		return h.rowErr
 	case !h.streaming:
 		return fmt.Errorf("relay for slot %s is not streaming: %w", r.cfg.Slot, h.last)
 	case h.progress.Oldest > stallAfter:
@@ -152,14 +152,14 @@ func (r *Relay) setDown(err error) {
 	r.health.streaming, r.health.last = false, err
 }
 
-// setBad records the row that is blocking the stream and logs it once.
-func (r *Relay) setBad(ctx context.Context, bad *RowError) {
+// setRowError records the row that is blocking the stream and logs it once.
+func (r *Relay) setRowError(ctx context.Context, rowErr *RowError) {
 	r.mu.Lock()
-	known := r.health.bad != nil && r.health.bad.LSN == bad.LSN
-	r.health.bad = bad
+	known := r.health.rowErr != nil && r.health.rowErr.LSN == rowErr.LSN
+	r.health.rowErr = rowErr
 	r.mu.Unlock()
 	if !known {
-		r.cfg.Logger.ErrorContext(ctx, "relay: publishing is blocked", "slot", r.cfg.Slot, "error", bad)
+		r.cfg.Logger.ErrorContext(ctx, "relay: publishing is blocked", "slot", r.cfg.Slot, "error", rowErr)
 	}
 }
 
@@ -168,7 +168,7 @@ func (r *Relay) setProgress(p Progress, acked pglogrepl.LSN) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.health.streaming, r.health.progress, r.health.at = true, p, time.Now()
-	if r.health.bad != nil && acked > r.health.bad.LSN {
-		r.health.bad = nil
+	if r.health.rowErr != nil && acked > r.health.rowErr.LSN {
+		r.health.rowErr = nil
 	}
 }

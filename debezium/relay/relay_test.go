@@ -29,8 +29,8 @@ const goldenTable = `CREATE TABLE outbox (
 	id uuid PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload bytea,
 	created_at timestamptz DEFAULT now(), traceparent text, version bigint, schema_version int)`
 
-// bundle is a database with an outbox, a slot and a Kafka cluster.
-type bundle struct {
+// fixture is a database with an outbox, a slot and a Kafka cluster.
+type fixture struct {
 	dsn     string
 	dir     string // server directory, if the test has a dedicated server
 	pool    *pgxpool.Pool
@@ -39,10 +39,10 @@ type bundle struct {
 }
 
 // setup runs ddl to create public.outbox, then creates its publication and slot.
-func setup(t testing.TB, ddl string, topics map[string]int32, opts ...kfake.Opt) *bundle {
+func setup(t testing.TB, ddl string, topics map[string]int32, opts ...kfake.Opt) *fixture {
 	t.Helper()
 	ctx := context.Background()
-	b := &bundle{dsn: testkit.DB(t)}
+	b := &fixture{dsn: testkit.DB(t)}
 	b.pool = testkit.Pool(t, b.dsn)
 	b.cluster = testkit.KafkaCluster(t, topics, append([]kfake.Opt{
 		kfake.BrokerConfigs(map[string]string{"message.max.bytes": "8388608"})}, opts...)...)
@@ -63,7 +63,7 @@ func setup(t testing.TB, ddl string, topics map[string]int32, opts ...kfake.Opt)
 	return b
 }
 
-func (b *bundle) exec(t testing.TB, sql string, args ...any) {
+func (b *fixture) exec(t testing.TB, sql string, args ...any) {
 	t.Helper()
 	_, err := b.pool.Exec(context.Background(), sql, args...)
 	require.NoError(t, err)
@@ -76,7 +76,7 @@ type running struct {
 	done <-chan struct{}
 }
 
-func (b *bundle) start(t testing.TB) *running {
+func (b *fixture) start(t testing.TB) *running {
 	t.Helper()
 	r, err := relay.New(b.cfg)
 	require.NoError(t, err)
@@ -97,23 +97,23 @@ func (b *bundle) start(t testing.TB) *running {
 }
 
 // runToError runs a relay that is expected to fail and returns its error.
-func (b *bundle) runToError(t testing.TB) error {
+func (b *fixture) runToError(t testing.TB) error {
 	t.Helper()
-	ctx := testkit.Within(t)
+	ctx := testkit.Context(t)
 	err := relay.Run(ctx, b.cfg)
 	require.NoError(t, ctx.Err(), "relay kept running, want a rejection")
 	return err
 }
 
 // read returns the first n records of a topic, in order within each partition.
-func (b *bundle) read(t testing.TB, topic string, n int) []*kgo.Record {
+func (b *fixture) read(t testing.TB, topic string, n int) []*kgo.Record {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.cluster.ListenAddrs()...), kgo.ConsumeTopics(topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(50*time.Millisecond))
 	require.NoError(t, err)
 	defer client.Close()
 	var records []*kgo.Record
-	for ctx := testkit.Within(t); len(records) < n; {
+	for ctx := testkit.Context(t); len(records) < n; {
 		fetches := client.PollFetches(ctx)
 		require.NoError(t, fetches.Err0(), "after %d of %d records", len(records), n)
 		records = append(records, fetches.Records()...)
@@ -121,9 +121,9 @@ func (b *bundle) read(t testing.TB, topic string, n int) []*kgo.Record {
 	return records
 }
 
-// settled waits for the relay to confirm the current WAL position and returns the number of records
+// countAfterConfirm waits for the relay to confirm the current WAL position and returns the number of records
 // in topic.
-func (b *bundle) settled(t testing.TB, topic string) int64 {
+func (b *fixture) countAfterConfirm(t testing.TB, topic string) int64 {
 	t.Helper()
 	var now string
 	require.NoError(t, b.pool.QueryRow(context.Background(), "SELECT pg_current_wal_lsn()").Scan(&now))
@@ -215,7 +215,7 @@ func TestRun_MapsRowsToRecords(t *testing.T) {
 			for _, sql := range test.sql {
 				b.exec(t, sql)
 			}
-			require.EqualValues(t, len(test.ids), b.settled(t, topic))
+			require.EqualValues(t, len(test.ids), b.countAfterConfirm(t, topic))
 			for i, r := range b.read(t, topic, len(test.ids)) {
 				require.Equal(t, "00000000-0000-7000-8000-0000000000"+test.ids[i], string(r.Headers[0].Value))
 				require.Equal(t, test.key, r.Key)
@@ -227,7 +227,7 @@ func TestRun_MapsRowsToRecords(t *testing.T) {
 	}
 }
 
-func (b *bundle) topicConfig(t *testing.T, topic, key, value string) {
+func (b *fixture) topicConfig(t *testing.T, topic, key, value string) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.cluster.ListenAddrs()...))
 	require.NoError(t, err)

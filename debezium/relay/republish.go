@@ -79,7 +79,7 @@ type republisher struct {
 // send sends the outbox rows created since the given time, oldest first, with ties broken by
 // version. If the outbox has no created_at column, it sends all rows.
 func (r *republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessage, since time.Time) (sent int, err error) {
-	router := &router{baseType: r.baseType, plans: map[uint32]*plan{}, most: int(r.cfg.MaxRecordBytes) - batchOverhead}
+	router := &router{baseType: r.baseType, plans: map[uint32]*plan{}, maxBytes: int(r.cfg.MaxRecordBytes) - batchOverhead}
 	if err := router.relation(outbox); err != nil {
 		return 0, err
 	}
@@ -105,7 +105,7 @@ func (r *republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessag
 				row[i] = cell{cellBinary, bytes.Clone(value)}
 			}
 		}
-		record, err := router.checked(router.plans[outbox.RelationID], row)
+		record, err := router.validate(router.plans[outbox.RelationID], row)
 		if err != nil {
 			return sent, err
 		}

@@ -31,7 +31,7 @@ func TestRepublish_SendsIdenticalRecords(t *testing.T) {
 			} else {
 				b.exec(t, `INSERT INTO outbox (aggregatetype, aggregateid, type, payload) SELECT 'o', i % 7, 'paid', '{"total": 12.30}' FROM generate_series(1, 50) i`)
 			}
-			require.EqualValues(t, n, b.settled(t, topic))
+			require.EqualValues(t, n, b.countAfterConfirm(t, topic))
 			_, err := relay.Republish(t.Context(), b.cfg, time.Time{})
 			require.ErrorContains(t, err, "in use", "a later event could be published first")
 			require.NoError(t, r.stop())

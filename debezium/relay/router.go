@@ -28,7 +28,7 @@ type router struct {
 	baseType func(oid uint32) (uint32, error)
 	plans    map[uint32]*plan // nil entry if the relation is not an outbox
 	row      []cell           // buffer for the next row
-	most     int              // maximum record size in bytes
+	maxBytes int              // maximum record size in bytes
 }
 
 // plan maps a table's columns to record fields.
@@ -137,14 +137,14 @@ func (r *router) record(insert []byte) (*kgo.Record, error) {
 	if len(r.row) != p.columns {
 		return nil, fmt.Errorf("row in %s has %d columns, expected %d", p.table, len(r.row), p.columns)
 	}
-	return r.checked(p, r.row)
+	return r.validate(p, r.row)
 }
 
-// checked converts a row to a record. It returns a RowError if the row is invalid or too large.
-func (r *router) checked(p *plan, row []cell) (*kgo.Record, error) {
+// validate converts a row to a record. It returns a RowError if the row is invalid or too large.
+func (r *router) validate(p *plan, row []cell) (*kgo.Record, error) {
 	record, id, err := p.record(row)
-	if n := size(record); err == nil && n > r.most {
-		err = fmt.Errorf("record size of %d bytes exceeds the limit of %d", n, r.most)
+	if n := size(record); err == nil && n > r.maxBytes {
+		err = fmt.Errorf("record size of %d bytes exceeds the limit of %d", n, r.maxBytes)
 	}
 	if err != nil {
 		return nil, &RowError{Table: p.table, ID: string(id), Err: err}

@@ -75,9 +75,9 @@ func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, 
 	return system, s, err
 }
 
-// judge validates the server and slot against the position in the state topic. known lists all
+// validateSlot validates the server and slot against the position in the state topic. known lists all
 // slots in that topic.
-func judge(cfg Config, system System, slot slotState, stored *Position, known []string) error {
+func validateSlot(cfg Config, system System, slot slotState, stored *Position, known []string) error {
 	switch {
 	case stored == nil && len(known) > 0:
 		return reject(SlotUnknown, "state topic %q has positions for %s but not for slot %q: check the slot name; if the slot "+

@@ -32,8 +32,8 @@ type stream struct {
 	promise promiseFunc  // callback for the records of tx
 	warned  map[uint32]bool
 
-	heard   atomic.Uint64 // messages received
-	reading atomic.Bool   // blocked on the server rather than on Kafka
+	received atomic.Uint64 // messages received
+	reading  atomic.Bool   // blocked on the server rather than on Kafka
 }
 
 // slotBusyError is a transient error indicating that another session is reading the slot.
@@ -71,7 +71,7 @@ func (e *engine) stream(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.router = &router{baseType: s.baseType, plans: map[uint32]*plan{}, most: int(e.relay.cfg.MaxRecordBytes) - batchOverhead}
+	s.router = &router{baseType: s.baseType, plans: map[uint32]*plan{}, maxBytes: int(e.relay.cfg.MaxRecordBytes) - batchOverhead}
 	if err := s.start(connectCtx, start); err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (e *engine) admit(ctx context.Context, conn *pgx.Conn) (pglogrepl.LSN, erro
 		}
 	} else {
 		stored := e.positionAt(pglogrepl.LSN(e.stored.Load()))
-		if err := judge(cfg, system, slot, &stored, nil); err != nil {
+		if err := validateSlot(cfg, system, slot, &stored, nil); err != nil {
 			return 0, err
 		}
 	}
@@ -120,7 +120,7 @@ func (e *engine) restore(ctx context.Context, system System, slot slotState) err
 	if err != nil {
 		return err
 	}
-	if err := judge(cfg, system, slot, stored, known); err != nil {
+	if err := validateSlot(cfg, system, slot, stored, known); err != nil {
 		return err
 	}
 	e.system = system
@@ -202,7 +202,7 @@ func (s *stream) read(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("read from PostgreSQL: %w", err)
 		}
-		s.heard.Add(1)
+		s.received.Add(1)
 		switch msg := msg.(type) {
 		case *pgproto3.CopyData:
 			err = s.copyData(ctx, msg.Data)
@@ -222,7 +222,7 @@ func (s *stream) read(ctx context.Context) error {
 
 func (s *stream) serverError(msg *pgproto3.ErrorResponse) error {
 	if msg.Code == "42704" { // undefined_object: the publication, as of the WAL being decoded
-		return s.youngPublication()
+		return s.publicationTooNew()
 	}
 	return fmt.Errorf("stream: %w", pgconn.ErrorResponseToPgError(msg))
 }
@@ -231,14 +231,14 @@ func (s *stream) serverError(msg *pgproto3.ErrorResponse) error {
 // publication. Older versions return an error instead.
 func (s *stream) notice(msg *pgproto3.NoticeResponse) error {
 	if msg.SeverityUnlocalized == "WARNING" && msg.Code == "55000" {
-		return s.youngPublication()
+		return s.publicationTooNew()
 	}
 	return nil
 }
 
-func (s *stream) youngPublication() error {
+func (s *stream) publicationTooNew() error {
 	cfg := s.engine.relay.cfg
-	return reject(PublicationYoung, "publication %q is newer than the pending WAL of slot %q; run `ebb recover` to recreate the slot and "+
+	return reject(PublicationTooNew, "publication %q is newer than the pending WAL of slot %q; run `ebb recover` to recreate the slot and "+
 		"publish the missed events", cfg.Publication, cfg.Slot)
 }
 
@@ -301,14 +301,14 @@ func (s *stream) change(ctx context.Context, data []byte) error {
 		e.received = m.TransactionEndLSN
 		s.tx, s.promise = nil, nil
 	case *pglogrepl.RelationMessage:
-		return s.leaveOut(ctx, m.RelationID, s.router.relation(m))
+		return s.skipRow(ctx, m.RelationID, s.router.relation(m))
 	case *pglogrepl.UpdateMessage:
-		s.unexpected(m.RelationID, "update")
+		s.warnUnexpected(m.RelationID, "update")
 	case *pglogrepl.DeleteMessage:
-		s.unexpected(m.RelationID, "delete")
+		s.warnUnexpected(m.RelationID, "delete")
 	case *pglogrepl.TruncateMessage:
 		for _, id := range m.RelationIDs {
-			s.unexpected(id, "truncate")
+			s.warnUnexpected(id, "truncate")
 		}
 	}
 	return nil
@@ -320,7 +320,7 @@ func (s *stream) insert(ctx context.Context, data []byte) error {
 	}
 	record, err := s.router.record(data)
 	if err != nil {
-		return s.leaveOut(ctx, binary.BigEndian.Uint32(data), err)
+		return s.skipRow(ctx, binary.BigEndian.Uint32(data), err)
 	}
 	if record == nil {
 		return nil
@@ -328,11 +328,11 @@ func (s *stream) insert(ctx context.Context, data []byte) error {
 	return s.engine.publish(record, s.tx, s.promise)
 }
 
-// leaveOut handles a row or table that cannot be published. It returns nil once skipping is safe:
+// skipRow handles a row or table that cannot be published. It returns nil once skipping is safe:
 // either the table is not an outbox and is included only by FOR ALL TABLES, or an operator has
 // removed it from the publication in response to the error. Until then it blocks with the stream
 // open, because reconnecting would resend the transaction's records.
-func (s *stream) leaveOut(ctx context.Context, relation uint32, err error) error {
+func (s *stream) skipRow(ctx context.Context, relation uint32, err error) error {
 	var bad *RowError
 	if !errors.As(err, &bad) {
 		return err
@@ -343,7 +343,7 @@ func (s *stream) leaveOut(ctx context.Context, relation uint32, err error) error
 		"ebb migrate --outbox %s, and reinsert the skipped events", cfg.Publication, bad.Table, bad.Table)
 	for {
 		var all, published bool
-		if err := s.ask(`SELECT puballtables, EXISTS (SELECT FROM pg_get_publication_tables(pubname::text) t WHERE t.relid = $2)
+		if err := s.queryRow(`SELECT puballtables, EXISTS (SELECT FROM pg_get_publication_tables(pubname::text) t WHERE t.relid = $2)
 			FROM pg_publication WHERE pubname = $1`, []any{cfg.Publication, relation}, &all, &published); err != nil {
 			return err
 		}
@@ -351,7 +351,7 @@ func (s *stream) leaveOut(ctx context.Context, relation uint32, err error) error
 			cfg.Logger.WarnContext(ctx, "relay: skipped row from a table that is not a published outbox", "table", bad.Table, "id", bad.ID, "reason", bad.Err)
 			return nil
 		}
-		s.engine.relay.setBad(ctx, bad)
+		s.engine.relay.setRowError(ctx, bad)
 		if !sleep.For(ctx, 2*time.Second) || s.engine.failure() != nil {
 			return bad
 		}
@@ -368,16 +368,16 @@ const baseTypeSQL = `WITH RECURSIVE base AS (
 	SELECT CASE WHEN typcategory IN ('E', 'S') THEN $2 ELSE oid END FROM base WHERE typtype <> 'd'`
 
 func (s *stream) baseType(oid uint32) (base uint32, err error) {
-	err = s.ask(baseTypeSQL, []any{oid, uint32(pgtype.TextOID)}, &base)
+	err = s.queryRow(baseTypeSQL, []any{oid, uint32(pgtype.TextOID)}, &base)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return oid, nil // the type was dropped and has no conversion
 	}
 	return base, err
 }
 
-// ask runs a query on a new connection, because the stream's connection is busy.
-func (s *stream) ask(sql string, args []any, into ...any) error {
-	ctx, cancel := context.WithTimeout(s.engine.life, 30*time.Second)
+// queryRow runs a query on a new connection, because the stream's connection is busy.
+func (s *stream) queryRow(sql string, args []any, into ...any) error {
+	ctx, cancel := context.WithTimeout(s.engine.ctx, 30*time.Second)
 	defer cancel()
 	conn, err := connect(ctx, s.engine.relay.cfg.DSN)
 	if err != nil {
@@ -387,9 +387,9 @@ func (s *stream) ask(sql string, args []any, into ...any) error {
 	return conn.QueryRow(ctx, sql, args...).Scan(into...)
 }
 
-// unexpected logs a non-insert change, once per table per stream. The change is ignored, matching
+// warnUnexpected logs a non-insert change, once per table per stream. The change is ignored, matching
 // the EventRouter default.
-func (s *stream) unexpected(relation uint32, what string) {
+func (s *stream) warnUnexpected(relation uint32, what string) {
 	if p := s.router.plans[relation]; p != nil && !s.warned[relation] {
 		s.warned[relation] = true
 		s.engine.relay.cfg.Logger.Warn("relay: ignoring change to an outbox row; make the publication insert-only",

@@ -12,8 +12,8 @@ import (
 
 const topic = "outbox.event.o"
 
-// awaitBad waits until the relay reports that a row is blocking the stream.
-func (r *running) awaitBad(t *testing.T, parts ...string) {
+// awaitRowError waits until the relay reports that a row is blocking the stream.
+func (r *running) awaitRowError(t *testing.T, parts ...string) {
 	t.Helper()
 	testkit.Eventually(t, func() (bool, string) {
 		err := r.Healthy()
@@ -67,7 +67,7 @@ func TestRun_NoRowsSkippedAcrossDDL(t *testing.T) {
 			for _, s := range sql {
 				b.exec(t, s)
 			}
-			require.EqualValues(t, 2, b.settled(t, topic))
+			require.EqualValues(t, 2, b.countAfterConfirm(t, topic))
 			for i, r := range b.read(t, topic, 2) {
 				require.Equal(t, fmt.Sprint(i+1), string(r.Headers[0].Value))
 			}
@@ -85,7 +85,7 @@ func TestRun_AllTablesPublication(t *testing.T) {
 	r := b.start(t)
 	b.exec(t, "CREATE TABLE orders (id int PRIMARY KEY, total numeric); INSERT INTO orders VALUES (1, 2.5); UPDATE orders SET total = 3")
 	b.exec(t, row)
-	require.EqualValues(t, 1, b.settled(t, topic))
+	require.EqualValues(t, 1, b.countAfterConfirm(t, topic))
 	require.NoError(t, r.Healthy())
 }
 
@@ -93,7 +93,7 @@ func TestRun_AllTablesPublication(t *testing.T) {
 // rows are blocked but not lost.
 func TestRun_BadRowBlocksUntilTableUnpublished(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct{ table, row, says string }{
+	for name, test := range map[string]struct{ table, row, want string }{
 		"not an outbox":          {"id int", "1", "missing column aggregatetype"},
 		"no payload":             {"id int, aggregatetype text, aggregateid text", "1, 'o', 'k'", "column payload does not exist"},
 		"numeric key":            {"id int, aggregatetype text, aggregateid numeric, payload text", "1, 'o', 1.5, ''", "column aggregateid has an unsupported type"},
@@ -113,10 +113,10 @@ func TestRun_BadRowBlocksUntilTableUnpublished(t *testing.T) {
 			b.exec(t, "INSERT INTO shop VALUES ("+test.row+")")
 			b.exec(t, row)
 			const fix = "ALTER PUBLICATION pub DROP TABLE public.shop"
-			r.awaitBad(t, test.says, fix)
+			r.awaitRowError(t, test.want, fix)
 			require.Len(t, b.read(t, topic, 1), 1)
 			b.exec(t, fix)
-			require.EqualValues(t, 2, b.settled(t, topic))
+			require.EqualValues(t, 2, b.countAfterConfirm(t, topic))
 			testkit.Eventually(t, func() (bool, string) { err := r.Healthy(); return err == nil, fmt.Sprint(err) })
 		})
 	}
@@ -131,7 +131,7 @@ func TestRun_RetriesRejectedRecord(t *testing.T) {
 	r := b.start(t)
 	b.exec(t, "INSERT INTO outbox (id, aggregatetype, payload) SELECT gen_random_uuid(), 'o', string_agg(uuid_send(gen_random_uuid()), '') FROM generate_series(1, 200)")
 	b.exec(t, row)
-	r.awaitBad(t, "max.message.bytes")
+	r.awaitRowError(t, "max.message.bytes")
 	setLimit("100000")
-	require.EqualValues(t, 2, b.settled(t, topic))
+	require.EqualValues(t, 2, b.countAfterConfirm(t, topic))
 }

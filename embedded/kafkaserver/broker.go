@@ -28,12 +28,12 @@ type BrokerConfig struct {
 	// Sync, records survive only a process crash, such as kill -9.
 	Sync bool
 
-	// Resent reports whether a topic's producer retains its records until it has written to another
+	// Republishable reports whether a topic's producer retains its records until it has written to another
 	// topic, and resends them all in order after a crash. With Sync, such records are acknowledged
 	// without waiting for a flush, and are flushed with the next record of another topic. Power
 	// loss may truncate such a topic below an offset that was already consumed, but resent records
 	// never get lower offsets than before. If nil, no topic qualifies.
-	Resent func(topic string) bool
+	Republishable func(topic string) bool
 
 	// Logger receives log output. If nil, logging is disabled.
 	Logger *slog.Logger
@@ -75,7 +75,7 @@ type Broker struct {
 }
 
 // StartBroker starts a broker and returns once it is ready. The broker runs until Close is called.
-// Errors include [PortTakenError] and [InUseError].
+// Errors include [AddrInUseError] and [InUseError].
 func StartBroker(cfg BrokerConfig) (*Broker, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -113,7 +113,7 @@ func startBroker(cfg BrokerConfig) (*Broker, error) {
 }
 
 // start starts the cluster on an existing listener, so that a port in use is
-// reported as a PortTakenError.
+// reported as a AddrInUseError.
 func (b *Broker) start(cfg BrokerConfig, ln net.Listener) (err error) {
 	data := filepath.Join(cfg.DataDir, "log")
 	opts := []kfake.Opt{

@@ -53,7 +53,7 @@ func readAll(t *testing.T, addr, topic string, n int64) map[string]int {
 	t.Helper()
 	c := newKafka(t, addr, kgo.ConsumeTopics(topic))
 	seen := map[string]int{}
-	ctx := testkit.Within(t)
+	ctx := testkit.Context(t)
 	for total := int64(0); total < n; {
 		fetches := c.PollFetches(ctx)
 		require.NoError(t, fetches.Err0())
@@ -138,7 +138,7 @@ func TestBroker_SurvivesKill(t *testing.T) {
 	running.kill()
 	stop()
 	c.Close() // otherwise the producers would wait for unacknowledged records
-	testkit.Ended(t, &producing, "the producers")
+	testkit.Wait(t, &producing, "the producers")
 
 	again := startBroker(t, dir)
 	require.Equal(t, running.addr, again.Addr())
@@ -158,7 +158,7 @@ func TestBroker_PortInUse(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { _ = ln.Close() }()
 	_, err = kafkaserver.StartBroker(kafkaserver.BrokerConfig{DataDir: t.TempDir(), Addr: ln.Addr().String()})
-	var taken *kafkaserver.PortTakenError
+	var taken *kafkaserver.AddrInUseError
 	require.ErrorAs(t, err, &taken)
 	require.Equal(t, ln.Addr().String(), taken.Addr)
 
@@ -221,7 +221,7 @@ func TestEnsureTopics_Concurrent(t *testing.T) {
 		specs[i] = topics.Spec{Name: fmt.Sprintf("t%d", i), Partitions: 2}
 	}
 	results, errs := make([][]topics.Result, 4), make([]error, 4)
-	testkit.AtOnce(t, len(errs), func(i int) { results[i], errs[i] = topics.Ensure(t.Context(), []string{b.Addr()}, specs) })
+	testkit.Concurrently(t, len(errs), func(i int) { results[i], errs[i] = topics.Ensure(t.Context(), []string{b.Addr()}, specs) })
 	require.NoError(t, errors.Join(errs...))
 	created := map[string]int{}
 	for _, r := range slices.Concat(results...) {

@@ -22,7 +22,7 @@ type child struct {
 
 func startChild(t *testing.T, role, path string) *child {
 	t.Helper()
-	cmd := exec.CommandContext(testkit.Within(t), os.Args[0])
+	cmd := exec.CommandContext(testkit.Context(t), os.Args[0])
 	cmd.Env = append(os.Environ(), childEnv+"="+role, "KAFKARUN_TEST_PATH="+path)
 	cmd.Stderr = os.Stderr
 	stdin, err := cmd.StdinPipe() // the child exits when this process does
@@ -53,7 +53,7 @@ func brokerChild() int {
 		return 1
 	}
 	fmt.Println(b.Addr())
-	return untilStdinEnds()
+	return waitForEOF()
 }
 
 func registryChild() int {
@@ -63,10 +63,10 @@ func registryChild() int {
 		return 1
 	}
 	fmt.Println(r.URL())
-	return untilStdinEnds()
+	return waitForEOF()
 }
 
-func untilStdinEnds() int {
+func waitForEOF() int {
 	_, _ = os.Stdin.Read(make([]byte, 1))
 	return 0
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// schemaIn parses the schema in a request. If it is invalid, schemaIn writes an error response and
+// parseSchema parses the schema in a request. If it is invalid, parseSchema writes an error response and
 // returns false.
-func (r *Registry) schemaIn(w http.ResponseWriter, req *http.Request) (s sr.Schema, ok bool) {
+func (r *Registry) parseSchema(w http.ResponseWriter, req *http.Request) (s sr.Schema, ok bool) {
 	err := json.NewDecoder(req.Body).Decode(&s)
 	if err == nil && s.Type != sr.TypeAvro {
 		err = fmt.Errorf("unsupported schema type %s: only Avro is supported", s.Type)

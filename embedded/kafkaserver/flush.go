@@ -59,7 +59,7 @@ func newFlusher(cfg BrokerConfig, data string) *flusher {
 // startup failed and the listener is closed.
 func (f *flusher) watch(cluster *kfake.Cluster) {
 	if cluster != nil {
-		observe(cluster, allKeys, func(req kmsg.Request) { f.note(f.writes(req)) })
+		observe(cluster, allKeys, func(req kmsg.Request) { f.markDirty(f.writes(req)) })
 	}
 	close(f.ready)
 }
@@ -78,7 +78,7 @@ func (f *flusher) writes(req kmsg.Request) (dirs []string, urgent bool) {
 	switch req := req.(type) {
 	case *kmsg.ProduceRequest:
 		for _, t := range req.Topics {
-			urgent = urgent || f.cfg.Resent == nil || !f.cfg.Resent(t.Topic)
+			urgent = urgent || f.cfg.Republishable == nil || !f.cfg.Republishable(t.Topic)
 			for _, p := range t.Partitions {
 				dirs = append(dirs, filepath.Join(f.data, "partitions", url.PathEscape(t.Topic)+"-"+strconv.Itoa(int(p.Partition))))
 			}
@@ -94,7 +94,7 @@ func (f *flusher) writes(req kmsg.Request) (dirs []string, urgent bool) {
 	}
 }
 
-func (f *flusher) note(dirs []string, urgent bool) {
+func (f *flusher) markDirty(dirs []string, urgent bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.seen++

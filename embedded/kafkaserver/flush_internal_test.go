@@ -41,7 +41,7 @@ func (d *disk) flush(dirs []string) error {
 }
 
 // stop blocks flushes until the returned function is called, and clears flushed.
-func (d *disk) stop() (goOn func()) {
+func (d *disk) stop() (resume func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	stopped := make(chan struct{})
@@ -62,7 +62,7 @@ func (d *disk) list() []string {
 
 func startOnDisk(t *testing.T, d *disk) (*Broker, *kgo.Client) {
 	t.Helper()
-	b, err := StartBroker(BrokerConfig{DataDir: t.TempDir(), Sync: true, Resent: func(topic string) bool { return topic == "again" }, flush: d.flush})
+	b, err := StartBroker(BrokerConfig{DataDir: t.TempDir(), Sync: true, Republishable: func(topic string) bool { return topic == "again" }, flush: d.flush})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, b.Close()) })
 	_, err = topics.Ensure(t.Context(), []string{b.Addr()}, []topics.Spec{{Name: "once", Partitions: 1}, {Name: "again", Partitions: 1}})
@@ -80,8 +80,8 @@ func TestFlusher_DelaysResponsesUntilFlushed(t *testing.T) {
 	t.Parallel()
 	d := &disk{}
 	b, c := startOnDisk(t, d)
-	goOn := d.stop()
-	defer goOn()
+	resume := d.stop()
+	defer resume()
 
 	// Records in a Resent topic are acknowledged without a flush.
 	require.NoError(t, c.ProduceSync(t.Context(), &kgo.Record{Topic: "again", Value: []byte("v")}).FirstErr())
@@ -98,12 +98,12 @@ func TestFlusher_DelaysResponsesUntilFlushed(t *testing.T) {
 	require.Empty(t, reader.PollFetches(ctx).Records())
 	require.Empty(t, acked)
 
-	goOn()
+	resume()
 	require.NoError(t, testkit.Receive(t, acked, "the acknowledgement"))
 	require.Subset(t, d.list(), []string{"once-0", "again-0"})
 	read := 0
 	for read < 2 {
-		fetches := reader.PollFetches(testkit.Within(t))
+		fetches := reader.PollFetches(testkit.Context(t))
 		require.NoError(t, fetches.Err0())
 		read += len(fetches.Records())
 	}
@@ -113,8 +113,8 @@ func TestFlusher_BatchesFlushes(t *testing.T) {
 	t.Parallel()
 	d := &disk{}
 	b, first := startOnDisk(t, d)
-	goOn := d.stop()
-	defer goOn()
+	resume := d.stop()
+	defer resume()
 	const producers = 20
 	var acked sync.WaitGroup
 	errs := make([]error, producers)
@@ -126,11 +126,11 @@ func TestFlusher_BatchesFlushes(t *testing.T) {
 			errs[i] = c.ProduceSync(t.Context(), &kgo.Record{Topic: "again", Value: fmt.Append(nil, i)}).FirstErr()
 		})
 	}
-	testkit.Ended(t, &acked, "the producers")
+	testkit.Wait(t, &acked, "the producers")
 	require.NoError(t, errors.Join(errs...))
 	done := make(chan error, 1)
 	first.Produce(t.Context(), &kgo.Record{Topic: "once"}, func(_ *kgo.Record, err error) { done <- err })
-	goOn()
+	resume()
 	require.NoError(t, testkit.Receive(t, done, "the acknowledgement"))
 	flushes := 0
 	for _, dir := range d.list() {

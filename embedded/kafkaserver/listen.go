@@ -12,17 +12,17 @@ import (
 	"syscall"
 )
 
-// PortTakenError means that an address is in use.
-type PortTakenError struct {
+// AddrInUseError means that an address is in use.
+type AddrInUseError struct {
 	Addr string
 	Err  error
 }
 
-func (e *PortTakenError) Error() string {
+func (e *AddrInUseError) Error() string {
 	return fmt.Sprintf("address %s is already in use: stop the process using it (see `ss -ltnp`), or configure another port", e.Addr)
 }
 
-func (e *PortTakenError) Unwrap() error { return e.Err }
+func (e *AddrInUseError) Unwrap() error { return e.Err }
 
 // InUseError reports that another process is using the same files.
 type InUseError struct {
@@ -80,7 +80,7 @@ func listen(addr, portFile string, log *slog.Logger) (net.Listener, error) {
 func listenOn(addr string) (net.Listener, error) {
 	ln, err := net.Listen("tcp", addr)
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil, &PortTakenError{Addr: addr, Err: err}
+		return nil, &AddrInUseError{Addr: addr, Err: err}
 	}
 	return ln, err
 }

@@ -25,15 +25,15 @@ import (
 // the leader has died. That member never gets a response, and the group may never stabilize. Real
 // Kafka keeps such members, so the reaper sends heartbeats on their behalf.
 type reaper struct {
-	log     *slog.Logger
-	every   time.Duration
-	cluster *kfake.Cluster
-	client  *kgo.Client
-	stop    context.CancelFunc
-	ended   chan struct{}
+	log      *slog.Logger
+	interval time.Duration
+	cluster  *kfake.Cluster
+	client   *kgo.Client
+	stop     context.CancelFunc
+	done     chan struct{}
 
-	mu    sync.Mutex
-	heard map[groupMember]memberDeadline
+	mu        sync.Mutex
+	deadlines map[groupMember]memberDeadline
 }
 
 type groupMember struct{ group, id string }
@@ -42,21 +42,21 @@ type groupMember struct{ group, id string }
 // that.
 type memberDeadline struct {
 	at                 time.Time
-	silence            time.Duration
+	timeout            time.Duration
 	session, rebalance time.Duration
 	syncs              bool // its last request was a sync
 }
 
 // startReaper starts a reaper that checks the cluster's groups at the given interval.
-func startReaper(cluster *kfake.Cluster, addr string, every time.Duration, log *slog.Logger) (*reaper, error) {
+func startReaper(cluster *kfake.Cluster, addr string, interval time.Duration, log *slog.Logger) (*reaper, error) {
 	client, err := kafkaclient.New([]string{addr}, nil, kgo.ClientID("kafkarun"))
 	if err != nil {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	r := &reaper{log: log, every: every, cluster: cluster, client: client, stop: stop, ended: make(chan struct{}), heard: map[groupMember]memberDeadline{}}
+	r := &reaper{log: log, interval: interval, cluster: cluster, client: client, stop: stop, done: make(chan struct{}), deadlines: map[groupMember]memberDeadline{}}
 	for _, key := range []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup} {
-		observe(cluster, int16(key), func(req kmsg.Request) { r.hear(req, time.Now()) })
+		observe(cluster, int16(key), func(req kmsg.Request) { r.recordRequest(req, time.Now()) })
 	}
 	go r.run(ctx)
 	return r, nil
@@ -64,12 +64,12 @@ func startReaper(cluster *kfake.Cluster, addr string, every time.Duration, log *
 
 func (r *reaper) close() {
 	r.stop()
-	<-r.ended
+	<-r.done
 	r.client.Close()
 }
 
-// hear records a member's request.
-func (r *reaper) hear(req kmsg.Request, now time.Time) {
+// recordRequest records a member's request.
+func (r *reaper) recordRequest(req kmsg.Request, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch req := req.(type) {
@@ -78,37 +78,37 @@ func (r *reaper) hear(req kmsg.Request, now time.Time) {
 			return // no member ID yet; the broker times these out itself
 		}
 		p := memberDeadline{session: milliseconds(req.SessionTimeoutMillis), rebalance: milliseconds(req.RebalanceTimeoutMillis)}
-		r.note(groupMember{req.Group, req.MemberID}, p, now, p.session+p.rebalance)
+		r.track(groupMember{req.Group, req.MemberID}, p, now, p.session+p.rebalance)
 	case *kmsg.SyncGroupRequest:
 		m := groupMember{req.Group, req.MemberID}
-		if p, ok := r.heard[m]; ok {
+		if p, ok := r.deadlines[m]; ok {
 			p.syncs = true
-			r.note(m, p, now, p.session+p.rebalance)
+			r.track(m, p, now, p.session+p.rebalance)
 		}
 	case *kmsg.HeartbeatRequest:
 		m := groupMember{req.Group, req.MemberID}
-		if p, ok := r.heard[m]; ok && req.UnknownTags.Len() == 0 {
+		if p, ok := r.deadlines[m]; ok && req.UnknownTags.Len() == 0 {
 			p.syncs = false
-			r.note(m, p, now, p.session)
+			r.track(m, p, now, p.session)
 		}
 	case *kmsg.LeaveGroupRequest:
-		delete(r.heard, groupMember{req.Group, req.MemberID})
+		delete(r.deadlines, groupMember{req.Group, req.MemberID})
 		for _, m := range req.Members {
-			delete(r.heard, groupMember{req.Group, m.MemberID})
+			delete(r.deadlines, groupMember{req.Group, m.MemberID})
 		}
 	}
 }
 
-func (r *reaper) note(m groupMember, p memberDeadline, now time.Time, silence time.Duration) {
-	p.at, p.silence = now, silence
-	r.heard[m] = p
+func (r *reaper) track(m groupMember, p memberDeadline, now time.Time, timeout time.Duration) {
+	p.at, p.timeout = now, timeout
+	r.deadlines[m] = p
 }
 
 func milliseconds(n int32) time.Duration { return time.Duration(n) * time.Millisecond }
 
 func (r *reaper) run(ctx context.Context) {
-	defer close(r.ended)
-	tick := time.NewTicker(r.every)
+	defer close(r.done)
+	tick := time.NewTicker(r.interval)
 	defer tick.Stop()
 	for {
 		select {
@@ -117,9 +117,9 @@ func (r *reaper) run(ctx context.Context) {
 		case <-tick.C:
 		}
 		for _, m := range r.syncing() {
-			r.keep(ctx, m)
+			r.keepAlive(ctx, m)
 		}
-		for _, m := range r.silent(time.Now()) {
+		for _, m := range r.expired(time.Now()) {
 			r.remove(ctx, m)
 		}
 	}
@@ -129,7 +129,7 @@ func (r *reaper) run(ctx context.Context) {
 func (r *reaper) syncing() (out []groupMember) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for m, p := range r.heard {
+	for m, p := range r.deadlines {
 		if p.syncs {
 			out = append(out, m)
 		}
@@ -137,9 +137,9 @@ func (r *reaper) syncing() (out []groupMember) {
 	return out
 }
 
-// keep sends a heartbeat on behalf of m if its group is still waiting for the leader's sync. A
+// keepAlive sends a heartbeat on behalf of m if its group is still waiting for the leader's sync. A
 // tagged field, which brokers ignore, identifies the heartbeat as the reaper's.
-func (r *reaper) keep(ctx context.Context, m groupMember) {
+func (r *reaper) keepAlive(ctx context.Context, m groupMember) {
 	group := r.cluster.GroupInfo(m.group)
 	if group == nil || group.State != "CompletingRebalance" {
 		return
@@ -152,15 +152,15 @@ func (r *reaper) keep(ctx context.Context, m groupMember) {
 	}
 }
 
-// silent returns the members that have timed out. It allows a grace period so that the broker's own
+// expired returns the members that have timed out. It allows a grace period so that the broker's own
 // timers fire first.
-func (r *reaper) silent(now time.Time) []groupMember {
+func (r *reaper) expired(now time.Time) []groupMember {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var out []groupMember
-	for m, p := range r.heard {
-		if now.Sub(p.at) > p.silence+r.every {
-			delete(r.heard, m)
+	for m, p := range r.deadlines {
+		if now.Sub(p.at) > p.timeout+r.interval {
+			delete(r.deadlines, m)
 			out = append(out, m)
 		}
 	}

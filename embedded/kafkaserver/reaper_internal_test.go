@@ -32,18 +32,18 @@ func TestReaper_MemberTimeouts(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			r := &reaper{every: time.Second, heard: map[groupMember]memberDeadline{}}
+			r := &reaper{interval: time.Second, deadlines: map[groupMember]memberDeadline{}}
 			now := time.Now()
 			for _, req := range tt.requests {
-				r.hear(req, now)
+				r.recordRequest(req, now)
 			}
 			if tt.silence == 0 {
-				require.Empty(t, r.silent(now.Add(time.Hour)))
+				require.Empty(t, r.expired(now.Add(time.Hour)))
 				return
 			}
-			require.Empty(t, r.silent(now.Add(tt.silence+time.Second)))
-			require.Equal(t, []groupMember{{"g", "m"}}, r.silent(now.Add(tt.silence+time.Second+1)))
-			require.Empty(t, r.silent(now.Add(time.Hour)), "evicted only once")
+			require.Empty(t, r.expired(now.Add(tt.silence+time.Second)))
+			require.Equal(t, []groupMember{{"g", "m"}}, r.expired(now.Add(tt.silence+time.Second+1)))
+			require.Empty(t, r.expired(now.Add(time.Hour)), "evicted only once")
 		})
 	}
 }

@@ -26,12 +26,12 @@ func TestReaper_EvictsMemberKilledDuringJoin(t *testing.T) {
 	producer := newKafka(t, addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	send := func(value string) {
 		for p := range int32(2) {
-			require.NoError(t, producer.ProduceSync(testkit.Within(t), &kgo.Record{Topic: "two", Partition: p, Value: []byte(value)}).FirstErr())
+			require.NoError(t, producer.ProduceSync(testkit.Context(t), &kgo.Record{Topic: "two", Partition: p, Value: []byte(value)}).FirstErr())
 		}
 	}
 	read := func(value string) {
 		seen := map[int32]bool{}
-		for ctx := testkit.Within(t); len(seen) < 2; {
+		for ctx := testkit.Context(t); len(seen) < 2; {
 			alive.PollFetches(ctx).EachRecord(func(r *kgo.Record) { seen[r.Partition] = seen[r.Partition] || string(r.Value) == value })
 			require.NoError(t, ctx.Err(), "read %s, want %v", value, seen)
 			if len(seen) < 2 {
@@ -55,7 +55,7 @@ func TestReaper_EvictsMemberKilledDuringJoin(t *testing.T) {
 // to rejoin.
 func TestReaper_KeepsFollowerOfDeadLeader(t *testing.T) {
 	t.Parallel()
-	ctx := testkit.Within(t)
+	ctx := testkit.Context(t)
 	addr := startBroker(t, t.TempDir()).Addr()
 	leader, follower := newKafka(t, addr), newKafka(t, addr)
 	first := joinRequest(t, leader, 15*time.Second, time.Minute)
@@ -77,9 +77,9 @@ func TestReaper_KeepsFollowerOfDeadLeader(t *testing.T) {
 
 	sync := kmsg.NewPtrSyncGroupRequest()
 	sync.Group, sync.MemberID, sync.Generation = second.Group, second.MemberID, resp.Generation
-	told, err := sync.RequestWith(ctx, follower)
+	notified, err := sync.RequestWith(ctx, follower)
 	require.NoError(t, err)
-	require.Equal(t, kerr.RebalanceInProgress.Code, told.ErrorCode)
+	require.Equal(t, kerr.RebalanceInProgress.Code, notified.ErrorCode)
 }
 
 // joinAndDie sends a join request, waits for the group to reach the given size, and disconnects
@@ -89,7 +89,7 @@ func joinAndDie(t *testing.T, addr string, members int) {
 	dying, err := kgo.NewClient(kgo.SeedBrokers(addr))
 	require.NoError(t, err)
 	join := joinRequest(t, dying, 6*time.Second, time.Second)
-	waiting, gone := context.WithCancel(testkit.Within(t))
+	waiting, gone := context.WithCancel(testkit.Context(t))
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -112,7 +112,7 @@ func joinRequest(t *testing.T, client *kgo.Client, session, rebalance time.Durat
 	protocol := kmsg.NewJoinGroupRequestProtocol()
 	protocol.Name, protocol.Metadata = "roundrobin", metadata.AppendTo(nil)
 	join.Protocols = append(join.Protocols, protocol)
-	resp, err := join.RequestWith(testkit.Within(t), client)
+	resp, err := join.RequestWith(testkit.Context(t), client)
 	require.NoError(t, err)
 	require.NotEmpty(t, resp.MemberID)
 	join.MemberID = resp.MemberID
@@ -123,7 +123,7 @@ func joinRequest(t *testing.T, client *kgo.Client, session, rebalance time.Durat
 func awaitGroup(t *testing.T, addr string, n int, state string) {
 	t.Helper()
 	client := newKafka(t, addr)
-	for ctx := testkit.Within(t); ; {
+	for ctx := testkit.Context(t); ; {
 		req := kmsg.NewPtrDescribeGroupsRequest()
 		req.Groups = []string{"g"}
 		resp, err := req.RequestWith(ctx, client)

@@ -38,23 +38,23 @@ type RegistryConfig struct {
 // Registry is a running schema registry. It holds Avro schemas in memory and in a file, and never
 // deletes one. Every subject is FULL_TRANSITIVE.
 type Registry struct {
-	url    string
-	log    *slog.Logger
-	lock   *os.File
-	stop   context.CancelFunc
-	served chan error
+	url  string
+	log  *slog.Logger
+	lock *os.File
+	stop context.CancelFunc
+	done chan error
 
-	mu     sync.RWMutex // write-locked while a change is checked and persisted
-	memory *srfake.Registry
-	file   *os.File
-	broken error // set if a change is in memory but not in the file
+	mu       sync.RWMutex // write-locked while a change is checked and persisted
+	memory   *srfake.Registry
+	file     *os.File
+	writeErr error // set if a change is in memory but not in the file
 
 	closing  sync.Once
 	closeErr error
 }
 
 // StartRegistry loads the schemas in cfg.Path, starts a registry and returns once it is ready. The
-// registry runs until Close is called. Errors include [PortTakenError], [InUseError] and
+// registry runs until Close is called. Errors include [AddrInUseError], [InUseError] and
 // [CorruptError].
 func StartRegistry(cfg RegistryConfig) (*Registry, error) {
 	if cfg.Addr == "" {
@@ -81,7 +81,7 @@ func StartRegistry(cfg RegistryConfig) (*Registry, error) {
 func startRegistry(cfg RegistryConfig) (_ *Registry, err error) {
 	r := &Registry{
 		log: cfg.Logger, memory: srfake.NewRegistry(srfake.WithGlobalCompat(sr.CompatFullTransitive)),
-		served: make(chan error, 1),
+		done: make(chan error, 1),
 	}
 	if err := os.MkdirAll(filepath.Dir(cfg.Path), 0o700); err != nil {
 		return nil, err
@@ -99,7 +99,7 @@ func startRegistry(cfg RegistryConfig) (_ *Registry, err error) {
 	r.url = "http://" + ln.Addr().String()
 	ctx, stop := context.WithCancel(context.Background())
 	r.stop = stop
-	go func() { r.served <- lifecycle.Serve(ctx, ln, r.handler(), 5*time.Second) }()
+	go func() { r.done <- lifecycle.Serve(ctx, ln, r.handler(), 5*time.Second) }()
 	return r, nil
 }
 
@@ -110,7 +110,7 @@ func (r *Registry) URL() string { return r.url }
 func (r *Registry) Close() error {
 	r.closing.Do(func() {
 		r.stop()
-		r.closeErr = errors.Join(<-r.served, r.file.Close(), r.lock.Close())
+		r.closeErr = errors.Join(<-r.done, r.file.Close(), r.lock.Close())
 	})
 	return r.closeErr
 }
@@ -140,14 +140,14 @@ func (r *Registry) read(w http.ResponseWriter, req *http.Request) {
 // ready reports whether the registry can serve requests. After a write failure it responds with
 // 503.
 func (r *Registry) ready(w http.ResponseWriter) bool {
-	if r.broken != nil {
+	if r.writeErr != nil {
 		response(w, http.StatusServiceUnavailable, rejection{50001, "failed to write the registry file; free disk space and restart"})
 	}
-	return r.broken == nil
+	return r.writeErr == nil
 }
 
 func (r *Registry) register(w http.ResponseWriter, req *http.Request) {
-	schema, ok := r.schemaIn(w, req)
+	schema, ok := r.parseSchema(w, req)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !ok || !r.ready(w) {
@@ -186,7 +186,7 @@ func (r *Registry) level(w http.ResponseWriter, req *http.Request) {
 // otherwise obtain an ID that was never persisted.
 func (r *Registry) write(w http.ResponseWriter, c change) bool {
 	if err := appendChange(r.file, c); err != nil {
-		r.broken = err
+		r.writeErr = err
 		r.log.Error("kafkaserver: failed to write the registry file; returning 503 until restarted", "error", err)
 	}
 	return r.ready(w)

@@ -195,7 +195,7 @@ func TestRegistry_ConcurrentRegistration(t *testing.T) {
 	r, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: path})
 	require.NoError(t, err)
 	results, errs := make([][]schemas.Registration, 8), make([]error, 8)
-	testkit.AtOnce(t, len(errs), func(i int) { results[i], errs[i] = newClient(t, r.URL()).Register(t.Context()) })
+	testkit.Concurrently(t, len(errs), func(i int) { results[i], errs[i] = newClient(t, r.URL()).Register(t.Context()) })
 	require.NoError(t, errors.Join(errs...))
 	want := results[0]
 	for _, got := range results[1:] {
@@ -263,7 +263,7 @@ func TestRegistry_FileInUse(t *testing.T) {
 	var inUse *kafkaserver.InUseError
 	require.ErrorAs(t, err, &inUse)
 	_, err = kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: filepath.Join(t.TempDir(), "r"), Addr: strings.TrimPrefix(r.URL(), "http://")})
-	var taken *kafkaserver.PortTakenError
+	var taken *kafkaserver.AddrInUseError
 	require.ErrorAs(t, err, &taken)
 }
 

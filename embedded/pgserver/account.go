@@ -17,9 +17,9 @@ const systemState = "/var/lib/ebb"
 
 // account is the user that initdb and postgres run as.
 type account struct {
-	drop     bool // running as root, so switch to this user
-	uid, gid int
-	name     string
+	dropPrivileges bool // running as root, so switch to this user
+	uid, gid       int
+	name           string
 }
 
 // serverAccount returns the user that runs the server: the current user, or an unprivileged one
@@ -36,16 +36,16 @@ func serverAccount() (account, error) {
 		uid, uidErr := strconv.Atoi(u.Uid)
 		gid, gidErr := strconv.Atoi(u.Gid)
 		if uidErr == nil && gidErr == nil && uid != 0 {
-			return account{drop: true, uid: uid, gid: gid, name: name}, nil
+			return account{dropPrivileges: true, uid: uid, gid: gid, name: name}, nil
 		}
 	}
 	return account{}, fmt.Errorf("PostgreSQL cannot run as root, and neither the postgres nor the nobody user exists: " +
 		"run as a non-root user, or use a running server with --postgres DSN")
 }
 
-// own makes the account the owner of path.
-func (a account) own(path string) error {
-	if !a.drop {
+// chown makes the account the owner of path.
+func (a account) chown(path string) error {
+	if !a.dropPrivileges {
 		return nil
 	}
 	if err := os.Chown(path, a.uid, a.gid); err != nil {
@@ -88,7 +88,7 @@ func (a account) mayExecute(info os.FileInfo) bool {
 // returns a directory under systemState and sets leftover, because any files in it belong to a
 // deleted data directory.
 func (a account) dataDir(dir string) (path string, leftover bool) {
-	if !a.drop || a.canEnter(filepath.Dir(dir)) {
+	if !a.dropPrivileges || a.canEnter(filepath.Dir(dir)) {
 		return dir, false
 	}
 	if target, err := os.Readlink(dir); err == nil {

@@ -16,37 +16,37 @@ import (
 )
 
 // directory is a data directory and the account that uses it.
-type folder struct {
-	path string
-	who  account
+type directory struct {
+	path    string
+	account account
 }
 
-func (f folder) pgdata() string       { return filepath.Join(f.path, "data") }
-func (f folder) log() string          { return filepath.Join(f.path, "server.log") }
-func (f folder) file(n string) string { return filepath.Join(f.path, n) }
+func (f directory) pgdata() string       { return filepath.Join(f.path, "data") }
+func (f directory) log() string          { return filepath.Join(f.path, "server.log") }
+func (f directory) file(n string) string { return filepath.Join(f.path, n) }
 
 // prepare creates the directory, accessible only to the server's user.
-func (f folder) prepare() error {
+func (f directory) prepare() error {
 	if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
 	if err := os.MkdirAll(f.path, 0o700); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
-	return f.who.own(f.path)
+	return f.account.chown(f.path)
 }
 
 // linkFrom makes the requested path a symlink to this directory if they differ. Without the
 // symlink, the next run starts with an empty database.
-func (f folder) linkFrom(asked string) error {
-	if target, err := os.Readlink(asked); asked == f.path || err == nil && target == f.path {
+func (f directory) linkFrom(requested string) error {
+	if target, err := os.Readlink(requested); requested == f.path || err == nil && target == f.path {
 		return nil
 	}
-	if err := os.MkdirAll(filepath.Dir(asked), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(requested), 0o755); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
-	_ = os.Remove(asked) // if the directory is not empty, Symlink fails below
-	if err := os.Symlink(f.path, asked); err != nil {
+	_ = os.Remove(requested) // if the directory is not empty, Symlink fails below
+	if err := os.Symlink(f.path, requested); err != nil {
 		return fmt.Errorf("link data directory: %w", err)
 	}
 	return nil
@@ -54,7 +54,7 @@ func (f folder) linkFrom(asked string) error {
 
 // lockOwner acquires the owner lock, which the kernel releases when this process exits for any
 // reason.
-func (f folder) lockOwner() (*os.File, error) {
+func (f directory) lockOwner() (*os.File, error) {
 	file, err := os.OpenFile(f.file("owner.lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open owner lock: %w", err)
@@ -80,7 +80,7 @@ func (f folder) lockOwner() (*os.File, error) {
 }
 
 // major returns the major version that created the data directory, or 0 if it is new.
-func (f folder) major() (int, error) {
+func (f directory) major() (int, error) {
 	text, err := os.ReadFile(filepath.Join(f.pgdata(), "PG_VERSION"))
 	if errors.Is(err, os.ErrNotExist) {
 		return 0, nil
@@ -96,7 +96,7 @@ func (f folder) major() (int, error) {
 }
 
 // password returns the role's password, generating one for a new directory.
-func (f folder) password() (string, error) {
+func (f directory) password() (string, error) {
 	text, err := os.ReadFile(f.file("password"))
 	if err == nil {
 		return strings.TrimSpace(string(text)), nil
@@ -116,16 +116,16 @@ func (f folder) password() (string, error) {
 }
 
 // write replaces a small file in the directory. Only the server's user can read it.
-func (f folder) write(name, content string) error {
+func (f directory) write(name, content string) error {
 	return f.replace(f.file(name), content)
 }
 
-func (f folder) replace(path, content string) error {
+func (f directory) replace(path, content string) error {
 	tmp := path + ".tmp"
 	if err := os.WriteFile(tmp, []byte(content), 0o600); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	if err := f.who.own(tmp); err != nil {
+	if err := f.account.chown(tmp); err != nil {
 		return err
 	}
 	if err := os.Rename(tmp, path); err != nil {
@@ -136,7 +136,7 @@ func (f folder) replace(path, content string) error {
 
 // initdb creates the cluster in a temporary directory and renames it on success, so that an
 // interrupted run leaves no partial cluster.
-func (f folder) initdb(ctx context.Context, inst installation, sync bool) error {
+func (f directory) initdb(ctx context.Context, inst installation, sync bool) error {
 	half := f.pgdata() + ".making"
 	if err := os.RemoveAll(half); err != nil {
 		return fmt.Errorf("clean up interrupted initdb: %w", err)
@@ -151,7 +151,7 @@ func (f folder) initdb(ctx context.Context, inst installation, sync bool) error 
 	cmd := exec.CommandContext(ctx, inst.tool("initdb"), args...)
 	cmd.Dir = f.path
 	cmd.Env = serverEnv()
-	cmd.SysProcAttr = initAttr(f.who)
+	cmd.SysProcAttr = initAttr(f.account)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Run(); err != nil {
@@ -164,7 +164,7 @@ func (f folder) initdb(ctx context.Context, inst installation, sync bool) error 
 }
 
 // configure rewrites postgresql.conf, so that no settings carry over from an earlier run.
-func (f folder) configure(cfg Config, port int) error {
+func (f directory) configure(cfg Config, port int) error {
 	settings := map[string]string{
 		"max_connections":                     "200",
 		"shared_buffers":                      "256MB",

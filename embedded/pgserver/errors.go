@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// ErrNotHooked is returned by Start if the program has not called MaybeSupervise. Without that
+// ErrNotSupervised is returned by Start if the program has not called MaybeSupervise. Without that
 // call, the supervisor would run the whole program a second time.
-var ErrNotHooked = errors.New("pgserver: MaybeSupervise must be called at the start of main or TestMain")
+var ErrNotSupervised = errors.New("pgserver: MaybeSupervise must be called at the start of main or TestMain")
 
 // InUseError reports that a running process owns the data directory.
 type InUseError struct {
@@ -21,9 +21,9 @@ func (e *InUseError) Error() string {
 
 // NotFoundError means that no usable server is installed.
 type NotFoundError struct {
-	Major  int      // required major version, or 0 for MinMajor or later
-	Looked []string // directories searched, and why each was rejected
-	Fetch  error    // download error, or nil if not attempted
+	Major    int      // required major version, or 0 for MinMajor or later
+	Searched []string // directories searched, and why each was rejected
+	Fetch    error    // download error, or nil if not attempted
 }
 
 func (e *NotFoundError) Error() string {

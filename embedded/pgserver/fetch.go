@@ -21,7 +21,7 @@ func fetchable() []embedded.PostgresVersion {
 // cacheDir returns the download cache directory. It avoids root's own cache, which the server's
 // user cannot read.
 func cacheDir(who account) (string, error) {
-	if who.drop {
+	if who.dropPrivileges {
 		return "/var/cache/ebb", nil
 	}
 	base, err := os.UserCacheDir()
@@ -96,11 +96,11 @@ func unpack(ctx context.Context, dir string, version embedded.PostgresVersion) e
 	if err != nil {
 		return err
 	}
-	var said bytes.Buffer
+	var output bytes.Buffer
 	pg := filepath.Join(dir, "pg")
 	server := embedded.NewDatabase(embedded.DefaultConfig().
 		Version(version).Port(uint32(port)).CachePath(dir).
-		RuntimePath(filepath.Join(dir, "run")).BinariesPath(pg).DataPath(shell).Logger(&said))
+		RuntimePath(filepath.Join(dir, "run")).BinariesPath(pg).DataPath(shell).Logger(&output))
 	ended := make(chan error, 1)
 	go func() { ended <- server.Start() }()
 	select {

@@ -95,9 +95,9 @@ func find(ctx context.Context, dirs []string, major int) (installation, *NotFoun
 		inst, err := inspect(ctx, dir)
 		switch {
 		case err != nil:
-			missing.Looked = append(missing.Looked, fmt.Sprintf("%s: %v", dir, err))
+			missing.Searched = append(missing.Searched, fmt.Sprintf("%s: %v", dir, err))
 		case major != 0 && inst.major != major:
-			missing.Looked = append(missing.Looked, fmt.Sprintf("%s: found version %d", dir, inst.major))
+			missing.Searched = append(missing.Searched, fmt.Sprintf("%s: found version %d", dir, inst.major))
 		default:
 			return inst, nil
 		}

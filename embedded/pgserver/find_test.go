@@ -46,8 +46,8 @@ func TestFind(t *testing.T) {
 				return
 			}
 			require.NotNil(t, missing)
-			require.Len(t, missing.Looked, 1)
-			require.Contains(t, missing.Looked[0], test.looked)
+			require.Len(t, missing.Searched, 1)
+			require.Contains(t, missing.Searched[0], test.looked)
 			require.Contains(t, missing.Error(), "--postgres DSN")
 			require.NotContains(t, missing.Error(), "\n", "the error must be a single line")
 		})
@@ -58,16 +58,16 @@ func TestDataDir_AvoidsInaccessiblePaths(t *testing.T) {
 	t.Parallel()
 	closed := t.TempDir()
 	require.NoError(t, os.Chmod(closed, 0o700))
-	other := account{drop: true, uid: 54321, gid: 54321, name: "other"}
-	asked := filepath.Join(closed, "clone", ".ebb", "postgres")
-	got, leftover := other.dataDir(asked)
+	other := account{dropPrivileges: true, uid: 54321, gid: 54321, name: "other"}
+	requested := filepath.Join(closed, "clone", ".ebb", "postgres")
+	got, leftover := other.dataDir(requested)
 	require.Equal(t, systemState, filepath.Dir(got))
 	require.True(t, leftover, "a nonexistent directory has no associated state")
-	again, _ := other.dataDir(asked)
+	again, _ := other.dataDir(requested)
 	require.Equal(t, got, again)
-	elsewhere, _ := other.dataDir(asked + "2")
+	elsewhere, _ := other.dataDir(requested + "2")
 	require.NotEqual(t, got, elsewhere)
-	require.NoError(t, folder{path: got}.linkFrom(asked))
+	require.NoError(t, directory{path: got}.linkFrom(requested))
 	moved := filepath.Join(closed, "moved")
 	require.NoError(t, os.Rename(filepath.Join(closed, "clone"), moved))
 	again, leftover = other.dataDir(filepath.Join(moved, ".ebb", "postgres"))
@@ -75,13 +75,13 @@ func TestDataDir_AvoidsInaccessiblePaths(t *testing.T) {
 	require.False(t, leftover)
 	path, _ := other.dataDir("/nowhere/yet")
 	require.Equal(t, "/nowhere/yet", path, "directories yet to be created are accessible")
-	path, _ = account{uid: 54321}.dataDir(asked)
-	require.Equal(t, asked, path, "without a user switch, the requested directory is used")
+	path, _ = account{uid: 54321}.dataDir(requested)
+	require.Equal(t, requested, path, "without a user switch, the requested directory is used")
 }
 
 func TestConfigure_QuotesSettings(t *testing.T) {
 	t.Parallel()
-	f := folder{path: t.TempDir()}
+	f := directory{path: t.TempDir()}
 	require.NoError(t, os.Mkdir(f.pgdata(), 0o700))
 	require.NoError(t, f.configure(Config{Settings: map[string]string{"log_line_prefix": `it's \ here`}}, 5432))
 	text, err := os.ReadFile(filepath.Join(f.pgdata(), "postgresql.conf"))

@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-// pollEvery is the polling interval while the server starts or stops.
-const pollEvery = 5 * time.Millisecond
+// pollInterval is the polling interval while the server starts or stops.
+const pollInterval = 5 * time.Millisecond
 
 // postmasterState returns the PID (line 1) and status (line 8) from postmaster.pid.
-func (f folder) postmasterState() (pid int, status string) {
+func (f directory) postmasterState() (pid int, status string) {
 	text, err := os.ReadFile(filepath.Join(f.pgdata(), "postmaster.pid"))
 	if err != nil {
 		return 0, ""
@@ -34,9 +34,9 @@ func (f folder) postmasterState() (pid int, status string) {
 	return pid, status
 }
 
-// runs reports whether pid is a server using this directory. The PID file survives kill -9 and
+// isRunning reports whether pid is a server using this directory. The PID file survives kill -9 and
 // reboots, so the PID may have been reused.
-func (f folder) runs(ctx context.Context, pid int) bool {
+func (f directory) isRunning(ctx context.Context, pid int) bool {
 	if pid <= 0 || errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
 		return false
 	}
@@ -48,7 +48,7 @@ func (f folder) runs(ctx context.Context, pid int) bool {
 	return err == nil && strings.Contains(string(out), f.pgdata())
 }
 
-func (f folder) realPGData() string {
+func (f directory) realPGData() string {
 	if real, err := filepath.EvalSymlinks(f.pgdata()); err == nil {
 		return real
 	}
@@ -59,14 +59,14 @@ func (f folder) realPGData() string {
 // lock, any such server is an orphan. Either its supervisor is stopping it, or the supervisor was
 // also killed and clearPrevious must stop it. unclean reports whether the server was killed and
 // left its PID file behind.
-func (f folder) clearPrevious(ctx context.Context, cfg Config) (unclean bool, err error) {
+func (f directory) clearPrevious(ctx context.Context, cfg Config) (unclean bool, err error) {
 	pid, _ := f.postmasterState()
 	if pid == 0 {
 		return false, nil
 	}
-	if f.runs(ctx, pid) {
+	if f.isRunning(ctx, pid) {
 		cfg.Logger.InfoContext(ctx, "pgserver: waiting for the previous server to exit", "pid", pid, "data_dir", f.path)
-		if err := f.endOrphan(ctx, pid); err != nil {
+		if err := f.stopOrphan(ctx, pid); err != nil {
 			return false, err
 		}
 	}
@@ -81,13 +81,13 @@ func (f folder) clearPrevious(ctx context.Context, cfg Config) (unclean bool, er
 	return true, nil
 }
 
-func (f folder) endOrphan(ctx context.Context, pid int) error {
+func (f directory) stopOrphan(ctx context.Context, pid int) error {
 	for _, s := range []struct {
 		signal  syscall.Signal
 		timeout time.Duration
-	}{{syscall.SIGINT, fastFor}, {syscall.SIGQUIT, quitFor}, {syscall.SIGKILL, quitFor}} {
+	}{{syscall.SIGINT, fastShutdownTimeout}, {syscall.SIGQUIT, immediateShutdownTimeout}, {syscall.SIGKILL, immediateShutdownTimeout}} {
 		_ = syscall.Kill(pid, s.signal) // it may have exited already
-		gone, err := waitUntil(ctx, s.timeout, func() bool { return !f.runs(ctx, pid) })
+		gone, err := waitUntil(ctx, s.timeout, func() bool { return !f.isRunning(ctx, pid) })
 		if err != nil {
 			return fmt.Errorf("previous server (process %d) on %s has not exited: %w", pid, f.path, err)
 		}
@@ -103,7 +103,7 @@ func (f folder) endOrphan(ctx context.Context, pid int) error {
 func waitUntil(ctx context.Context, timeout time.Duration, cond func() bool) (bool, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errTimeout)
 	defer cancel()
-	tick := time.NewTicker(pollEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
 		if cond() {

@@ -18,24 +18,24 @@ import (
 )
 
 const (
-	// fastFor is the timeout for a fast shutdown, which writes a checkpoint and waits for the relay
+	// fastShutdownTimeout is the timeout for a fast shutdown, which writes a checkpoint and waits for the relay
 	// to confirm the WAL. The relay cannot do so while Kafka is down.
-	fastFor = 10 * time.Second
-	quitFor = 10 * time.Second // timeout for an immediate shutdown and for SIGKILL
+	fastShutdownTimeout      = 10 * time.Second
+	immediateShutdownTimeout = 10 * time.Second // timeout for an immediate shutdown and for SIGKILL
 )
 
 // Server is a running PostgreSQL server. Its methods are safe for concurrent use.
 type Server struct {
-	dir      folder
+	dir      directory
 	port     int
 	password string
 	major    int
 
-	lifeline *os.File // closed to request shutdown
-	stopOnce sync.Once
+	controlPipe *os.File // closed to request shutdown
+	stopOnce    sync.Once
 
 	stopping chan struct{} // closed by Stop
-	ended    chan struct{} // closed when server and supervisor have exited
+	exited   chan struct{} // closed when server and supervisor have exited
 	err      error         // set before ended is closed
 	done     chan struct{} // closed when the data directory is released
 }
@@ -48,7 +48,7 @@ const startTimeout = 2 * time.Minute
 // for it. Canceling ctx aborts startup but does not stop a running server; use Stop for that.
 func Start(ctx context.Context, cfg Config) (*Server, error) {
 	if !hooked.Load() {
-		return nil, ErrNotHooked
+		return nil, ErrNotSupervised
 	}
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -60,7 +60,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	path, leftover := who.dataDir(cfg.DataDir)
 	cfg.Fresh = cfg.Fresh || leftover
-	f := folder{path: path, who: who}
+	f := directory{path: path, account: who}
 	s, err := start(ctx, cfg, f)
 	if err != nil {
 		return nil, fmt.Errorf("start PostgreSQL: %w", err)
@@ -69,7 +69,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	return s, nil
 }
 
-func start(ctx context.Context, cfg Config, f folder) (*Server, error) {
+func start(ctx context.Context, cfg Config, f directory) (*Server, error) {
 	inst, err := install(ctx, cfg, f)
 	if err != nil {
 		return nil, err
@@ -94,8 +94,8 @@ func start(ctx context.Context, cfg Config, f folder) (*Server, error) {
 			s.release(owner)
 			return s, nil
 		}
-		_, ended := errors.AsType[*ExitError](err)
-		if lost := s != nil && cfg.Port == 0 && !portIsFree(s.port); !ended || attempt == 50 || !unclean && !lost {
+		_, exited := errors.AsType[*ExitError](err)
+		if lost := s != nil && cfg.Port == 0 && !portIsFree(s.port); !exited || attempt == 50 || !unclean && !lost {
 			break
 		}
 		// Retry, because another process took the port or a killed server's children still hold its
@@ -107,7 +107,7 @@ func start(ctx context.Context, cfg Config, f folder) (*Server, error) {
 }
 
 // initialize creates the cluster if it does not exist.
-func (f folder) initialize(ctx context.Context, cfg Config, inst installation) error {
+func (f directory) initialize(ctx context.Context, cfg Config, inst installation) error {
 	if cfg.Fresh {
 		if err := os.RemoveAll(f.pgdata()); err != nil {
 			return fmt.Errorf("remove previous cluster: %w", err)
@@ -128,7 +128,7 @@ func (f folder) initialize(ctx context.Context, cfg Config, inst installation) e
 
 // run starts a server on an existing cluster. If it launches but does not become ready, run returns
 // the stopped server along with the error.
-func run(ctx context.Context, cfg Config, f folder, inst installation) (*Server, error) {
+func run(ctx context.Context, cfg Config, f directory, inst installation) (*Server, error) {
 	password, err := f.password()
 	if err != nil {
 		return nil, err
@@ -141,7 +141,7 @@ func run(ctx context.Context, cfg Config, f folder, inst installation) (*Server,
 		return nil, err
 	}
 	s := &Server{dir: f, port: port, password: password, major: inst.major, stopping: make(chan struct{}),
-		ended: make(chan struct{}), done: make(chan struct{})}
+		exited: make(chan struct{}), done: make(chan struct{})}
 	if err := s.launch(cfg, inst); err != nil {
 		return nil, err
 	}
@@ -155,14 +155,14 @@ func run(ctx context.Context, cfg Config, f folder, inst installation) (*Server,
 // release releases the owner lock once the server exits.
 func (s *Server) release(owner *os.File) {
 	go func() {
-		<-s.ended
+		<-s.exited
 		_ = owner.Close()
 		close(s.done)
 	}()
 }
 
 // install finds a PostgreSQL installation or downloads one.
-func install(ctx context.Context, cfg Config, f folder) (installation, error) {
+func install(ctx context.Context, cfg Config, f directory) (installation, error) {
 	major, err := f.major()
 	if err != nil {
 		return installation{}, err
@@ -177,8 +177,8 @@ func install(ctx context.Context, cfg Config, f folder) (installation, error) {
 	if missing == nil {
 		return inst, nil
 	}
-	cfg.Logger.DebugContext(ctx, "pgserver: no usable PostgreSQL is installed", "searched", missing.Looked)
-	if inst, err = fetch(ctx, cfg, f.who, major); err != nil {
+	cfg.Logger.DebugContext(ctx, "pgserver: no usable PostgreSQL is installed", "searched", missing.Searched)
+	if inst, err = fetch(ctx, cfg, f.account, major); err != nil {
 		missing.Fetch = err
 		return installation{}, missing
 	}
@@ -186,7 +186,7 @@ func install(ctx context.Context, cfg Config, f folder) (installation, error) {
 }
 
 // choosePort returns the configured port if set, the saved port if it is free, or any free port.
-func choosePort(cfg Config, f folder) (int, error) {
+func choosePort(cfg Config, f directory) (int, error) {
 	if cfg.Port != 0 {
 		if !portIsFree(cfg.Port) {
 			return 0, fmt.Errorf("port %d on 127.0.0.1 is already in use: stop the process using it, or choose another port", cfg.Port)
@@ -220,14 +220,14 @@ func (s *Server) launch(cfg Config, inst installation) error {
 		return fmt.Errorf("open server log: %w", err)
 	}
 	defer func() { _ = log.Close() }()
-	orders, lifeline, err := os.Pipe()
+	orders, controlPipe, err := os.Pipe()
 	if err != nil {
 		return fmt.Errorf("create control pipe: %w", err)
 	}
 	defer func() { _ = orders.Close() }()
 	report, reporting, err := os.Pipe()
 	if err != nil {
-		_ = lifeline.Close()
+		_ = controlPipe.Close()
 		return fmt.Errorf("create report pipe: %w", err)
 	}
 	defer func() { _ = report.Close() }()
@@ -242,22 +242,22 @@ func (s *Server) launch(cfg Config, inst installation) error {
 	err = cmd.Start()
 	_ = reporting.Close()
 	if err != nil {
-		_ = lifeline.Close()
+		_ = controlPipe.Close()
 		return fmt.Errorf("start supervisor: %w", err)
 	}
-	s.lifeline = lifeline
+	s.controlPipe = controlPipe
 	go s.watch(cmd)
 
-	o := order{
+	o := supervisorConfig{
 		Postgres: inst.tool("postgres"), PGData: s.dir.realPGData(), Log: s.dir.log(),
-		Drop: s.dir.who.drop, UID: s.dir.who.uid, GID: s.dir.who.gid,
-		FastFor: fastFor, QuitFor: quitFor, Immediate: cfg.Ephemeral,
+		Drop: s.dir.account.dropPrivileges, UID: s.dir.account.uid, GID: s.dir.account.gid,
+		FastTimeout: fastShutdownTimeout, QuitTimeout: immediateShutdownTimeout, Immediate: cfg.Ephemeral,
 	}
 	if cfg.Ephemeral {
 		o.Remove = s.dir.path
 	}
-	var st started
-	err = json.NewEncoder(lifeline).Encode(o)
+	var st startReport
+	err = json.NewEncoder(controlPipe).Encode(o)
 	if err == nil {
 		err = json.NewDecoder(report).Decode(&st)
 	}
@@ -275,10 +275,10 @@ func (s *Server) launch(cfg Config, inst installation) error {
 // stops the server.
 func (s *Server) watch(cmd *exec.Cmd) {
 	waitErr := cmd.Wait()
-	ctx, cancel := context.WithTimeout(context.Background(), fastFor+2*quitFor)
+	ctx, cancel := context.WithTimeout(context.Background(), fastShutdownTimeout+2*immediateShutdownTimeout)
 	defer cancel()
-	if pid, _ := s.dir.postmasterState(); s.dir.runs(ctx, pid) {
-		_ = s.dir.endOrphan(ctx, pid)
+	if pid, _ := s.dir.postmasterState(); s.dir.isRunning(ctx, pid) {
+		_ = s.dir.stopOrphan(ctx, pid)
 	}
 	select {
 	case <-s.stopping:
@@ -288,7 +288,7 @@ func (s *Server) watch(cmd *exec.Cmd) {
 	default:
 		s.err = s.exitError("run", cmd)
 	}
-	close(s.ended)
+	close(s.exited)
 }
 
 func (s *Server) exitError(op string, cmd *exec.Cmd) error {
@@ -301,7 +301,7 @@ func (s *Server) awaitReady(ctx context.Context) error {
 	for {
 		ready, err := waitUntil(ctx, time.Second, func() bool {
 			select {
-			case <-s.ended:
+			case <-s.exited:
 				return true
 			default:
 				_, status := s.dir.postmasterState()
@@ -316,7 +316,7 @@ func (s *Server) awaitReady(ctx context.Context) error {
 		}
 	}
 	select {
-	case <-s.ended:
+	case <-s.exited:
 		var exit *ExitError
 		if errors.As(s.err, &exit) {
 			exit.Op = "start"
@@ -334,13 +334,13 @@ func (s *Server) awaitReady(ctx context.Context) error {
 // abandon stops a server that failed to start.
 func (s *Server) abandon() {
 	s.requestStop()
-	<-s.ended
+	<-s.exited
 }
 
 func (s *Server) requestStop() {
 	s.stopOnce.Do(func() {
 		close(s.stopping)
-		_ = s.lifeline.Close()
+		_ = s.controlPipe.Close()
 	})
 }
 

@@ -167,7 +167,7 @@ func (o *owner) kill(t *testing.T) {
 func TestServer_StopsWhenOwnerIsKilled(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
-	f := folder{path: dir}
+	f := directory{path: dir}
 	o := startOwner(t, dir)
 	conn, err := pgx.Connect(context.Background(), o.dsn)
 	require.NoError(t, err)
@@ -175,9 +175,9 @@ func TestServer_StopsWhenOwnerIsKilled(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, conn.Close(context.Background()))
 	pid, _ := f.postmasterState()
-	require.True(t, f.runs(context.Background(), pid))
+	require.True(t, f.isRunning(context.Background(), pid))
 	o.kill(t)
-	gone, err := waitUntil(context.Background(), time.Minute, func() bool { return !f.runs(context.Background(), pid) })
+	gone, err := waitUntil(context.Background(), time.Minute, func() bool { return !f.isRunning(context.Background(), pid) })
 	require.NoError(t, err)
 	require.True(t, gone)
 
@@ -192,7 +192,7 @@ func TestServer_StopsWhenOwnerIsKilled(t *testing.T) {
 func TestStart_StopsOrphan(t *testing.T) {
 	t.Parallel()
 	dir := newDir(t)
-	f := folder{path: dir}
+	f := directory{path: dir}
 	o := startOwner(t, dir)
 	pid, _ := f.postmasterState()
 	require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))

@@ -18,25 +18,25 @@ import (
 // superviseEnv marks the re-executed binary as a supervisor.
 const superviseEnv = "EBB_POSTGRESRUN_SUPERVISE"
 
-// hooked reports whether this program has called MaybeSupervise; see ErrNotHooked.
+// hooked reports whether this program has called MaybeSupervise; see ErrNotSupervised.
 var hooked atomic.Bool
 
-// order is the supervisor's configuration, sent as the first line of its standard input. EOF on
+// supervisorConfig is the supervisor's configuration, sent as the first line of its standard input. EOF on
 // that stream requests shutdown.
-type order struct {
-	Postgres  string
-	PGData    string
-	Log       string
-	Drop      bool
-	UID, GID  int
-	Remove    string // directory to delete after shutdown, if any
-	FastFor   time.Duration
-	QuitFor   time.Duration
-	Immediate bool // skip the fast shutdown because the data is discarded
+type supervisorConfig struct {
+	Postgres    string
+	PGData      string
+	Log         string
+	Drop        bool
+	UID, GID    int
+	Remove      string // directory to delete after shutdown, if any
+	FastTimeout time.Duration
+	QuitTimeout time.Duration
+	Immediate   bool // skip the fast shutdown because the data is discarded
 }
 
-// started is the supervisor's only message, on its standard output.
-type started struct {
+// startReport is the supervisor's only message, on its standard output.
+type startReport struct {
 	PID   int
 	Error string
 }
@@ -69,16 +69,16 @@ func supervise(lifeline io.Reader, report io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("read supervisor config: %w", err)
 	}
-	var o order
+	var o supervisorConfig
 	if err := json.Unmarshal(line, &o); err != nil {
 		return fmt.Errorf("read supervisor config: %w", err)
 	}
 	cmd, err := startServer(o)
 	if err != nil {
-		_ = json.NewEncoder(report).Encode(started{Error: err.Error()})
+		_ = json.NewEncoder(report).Encode(startReport{Error: err.Error()})
 		return err
 	}
-	_ = json.NewEncoder(report).Encode(started{PID: cmd.Process.Pid})
+	_ = json.NewEncoder(report).Encode(startReport{PID: cmd.Process.Pid})
 
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
@@ -103,7 +103,7 @@ func supervise(lifeline io.Reader, report io.Writer) error {
 	return result
 }
 
-func startServer(o order) (*exec.Cmd, error) {
+func startServer(o supervisorConfig) (*exec.Cmd, error) {
 	log, err := os.OpenFile(o.Log, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open server log: %w", err)
@@ -113,7 +113,7 @@ func startServer(o order) (*exec.Cmd, error) {
 	cmd.Dir = o.PGData
 	cmd.Env = serverEnv()
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = serverAttr(account{drop: o.Drop, uid: o.UID, gid: o.GID})
+	cmd.SysProcAttr = serverAttr(account{dropPrivileges: o.Drop, uid: o.UID, gid: o.GID})
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", o.Postgres, err)
 	}
@@ -128,14 +128,14 @@ func serverEnv() []string {
 // shutDown stops the server, escalating from fast to immediate shutdown to SIGKILL. A fast shutdown
 // rolls back open transactions and writes a checkpoint, while an immediate one requires crash
 // recovery on the next start. Neither loses commits.
-func shutDown(p *os.Process, o order, ended <-chan error) error {
+func shutDown(p *os.Process, o supervisorConfig, ended <-chan error) error {
 	steps := []struct {
 		signal  os.Signal
 		timeout time.Duration
 	}{
-		{syscall.SIGINT, o.FastFor},
-		{syscall.SIGQUIT, o.QuitFor},
-		{syscall.SIGKILL, o.QuitFor},
+		{syscall.SIGINT, o.FastTimeout},
+		{syscall.SIGQUIT, o.QuitTimeout},
+		{syscall.SIGKILL, o.QuitTimeout},
 	}
 	if o.Immediate {
 		steps = steps[1:]

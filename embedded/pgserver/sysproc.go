@@ -6,7 +6,7 @@ import "syscall"
 
 // setCredential drops root privileges, including all supplementary groups.
 func setCredential(attr *syscall.SysProcAttr, a account) {
-	if a.drop {
+	if a.dropPrivileges {
 		attr.Credential = &syscall.Credential{Uid: uint32(a.uid), Gid: uint32(a.gid)}
 	}
 }

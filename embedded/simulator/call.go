@@ -28,15 +28,15 @@ func (s *Simulator) serveCall(w http.ResponseWriter, r *http.Request) {
 	body, readErr := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 	x := &exchange{Simulator: s, w: w, r: r}
 	x.describe(body)
-	if err := s.arrive(&x.call); err != nil {
-		x.broken(err)
+	if err := s.startCall(&x.call); err != nil {
+		x.ledgerFailed(err)
 		return
 	}
 	switch {
 	case readErr != nil:
-		x.answer(http.StatusRequestEntityTooLarge, problem{"invalid_request", readErr.Error()}, 0)
+		x.respond(http.StatusRequestEntityTooLarge, problem{"invalid_request", readErr.Error()}, 0)
 	case x.call.Destination == "":
-		x.answer(http.StatusNotFound, problem{"unknown_path", "no route for " + r.Method + " " + r.URL.Path}, 0)
+		x.respond(http.StatusNotFound, problem{"unknown_path", "no route for " + r.Method + " " + r.URL.Path}, 0)
 	default:
 		x.f = s.script.pick(&x.call, s.seed)
 		x.run()
@@ -64,22 +64,22 @@ func (x *exchange) describe(body []byte) {
 // run handles the call, applying its scripted fault, latency and random failure.
 func (x *exchange) run() {
 	if x.f.hangs(HangBefore) && !x.hang() || !x.latency() {
-		x.cut()
+		x.abort()
 		return
 	}
 	switch {
-	case x.f.is(ResponseWith):
+	case x.f.is(Respond):
 		x.finish(&x.call, Response{Status: x.f.Status, Fault: x.f.Action})
 		maps.Copy(x.w.Header(), x.f.Header)
 		x.send(x.f.Status, x.f.Body)
 	case x.call.Direction == Lookup:
 		x.lookup()
-	case x.fails():
+	case x.shouldFail():
 		status := http.StatusServiceUnavailable
 		if x.call.Destination == FraudCheck {
 			status = http.StatusTooManyRequests
 		}
-		x.answer(status, problem{"unavailable", x.call.Destination + " is temporarily unavailable"}, x.req.op.retryAfter)
+		x.respond(status, problem{"unavailable", x.call.Destination + " is temporarily unavailable"}, x.req.op.retryAfter)
 	default:
 		x.process()
 	}
@@ -96,26 +96,26 @@ func (x *exchange) latency() bool {
 	return x.wait(time.Duration(longest-n%(longest/2+1)), changed)
 }
 
-// fails reports whether the call fails randomly. The draw depends on the order and attempt, so the
+// shouldFail reports whether the call fails randomly. The draw depends on the order and attempt, so the
 // same calls fail in every run regardless of timing.
-func (x *exchange) fails() bool {
+func (x *exchange) shouldFail() bool {
 	attempt := x.call.Attempt
 	if attempt == 0 {
 		attempt = int(x.call.Seq)
 	}
-	return x.Settings().Rates[x.req.op.name].hits(x.seed, x.req.op.name, x.call.Aggregate, strconv.Itoa(attempt))
+	return x.Settings().Rates[x.req.op.name].sample(x.seed, x.req.op.name, x.call.Aggregate, strconv.Itoa(attempt))
 }
 
 // process executes the call at most once per key and sends the response.
 func (x *exchange) process() {
 	if len(x.call.Body) > 0 && json.Unmarshal(x.call.Body, &x.req.fields) != nil {
-		x.answer(http.StatusBadRequest, problem{"invalid_request", "the body is not a JSON object"}, 0)
+		x.respond(http.StatusBadRequest, problem{"invalid_request", "the body is not a JSON object"}, 0)
 		return
 	}
 	if x.call.Key != "" && !x.claim() {
 		return
 	}
-	if a := x.durably(); a != nil {
+	if a := x.processAndSync(); a != nil {
 		x.deliver(a)
 	}
 }
@@ -123,10 +123,10 @@ func (x *exchange) process() {
 // claim reserves the idempotency key for this call and reports whether it succeeded. If not, it has
 // already sent the response.
 func (x *exchange) claim() bool {
-	id, hash := answerID(x.call.Destination, x.call.Key), hashOf(&x.call)
+	id, hash := responseID(x.call.Destination, x.call.Key), hashOf(&x.call)
 	x.mu.Lock()
 	first, busy := x.inFlight[id]
-	before := x.state.answers[id]
+	before := x.state.responses[id]
 	if !busy && before == nil {
 		x.inFlight[id] = hash
 	}
@@ -138,9 +138,9 @@ func (x *exchange) claim() bool {
 	case !busy && before == nil:
 		return true
 	case !bytes.Equal(first, hash):
-		x.answer(http.StatusUnprocessableEntity, problem{"idempotency_key_reused", "this Idempotency-Key was used for a different request"}, 0)
+		x.respond(http.StatusUnprocessableEntity, problem{"idempotency_key_reused", "this Idempotency-Key was used for a different request"}, 0)
 	case busy:
-		x.answer(http.StatusConflict, problem{"in_progress", "a request with this Idempotency-Key is in progress"}, 0)
+		x.respond(http.StatusConflict, problem{"in_progress", "a request with this Idempotency-Key is in progress"}, 0)
 	default:
 		response := x.response(before.Status)
 		response.Replayed = true
@@ -151,15 +151,15 @@ func (x *exchange) claim() bool {
 	return false
 }
 
-// durably processes the call, syncs the ledger, releases the key and returns the response.
-func (x *exchange) durably() *answer {
+// processAndSync processes the call, syncs the ledger, releases the key and returns the response.
+func (x *exchange) processAndSync() *storedResponse {
 	defer func() {
 		x.mu.Lock()
 		defer x.mu.Unlock()
-		delete(x.inFlight, answerID(x.call.Destination, x.call.Key))
+		delete(x.inFlight, responseID(x.call.Destination, x.call.Key))
 	}()
 	if x.f.hangs(HangDuring) && !x.hang() {
-		x.cut()
+		x.abort()
 		return nil
 	}
 	a, upTo, err := x.work(&x.req, x.response(0))
@@ -167,7 +167,7 @@ func (x *exchange) durably() *answer {
 		err = x.ledger.sync(upTo)
 	}
 	if err != nil {
-		x.broken(err)
+		x.ledgerFailed(err)
 		return nil
 	}
 	return a
@@ -175,17 +175,17 @@ func (x *exchange) durably() *answer {
 
 // lookup sends the response stored under the key in the request path.
 func (x *exchange) lookup() {
-	id := answerID(x.call.Destination, x.call.Key)
+	id := responseID(x.call.Destination, x.call.Key)
 	x.mu.Lock()
 	_, busy := x.inFlight[id]
-	known := x.state.answers[id]
+	known := x.state.responses[id]
 	x.mu.Unlock()
 	body := object{}
 	switch {
 	case busy:
 		body["status"] = "in_progress"
 	case known == nil:
-		x.answer(http.StatusNotFound, problem{"not_found", "no request with this key was processed"}, 0)
+		x.respond(http.StatusNotFound, problem{"not_found", "no request with this key was processed"}, 0)
 		return
 	default:
 		_ = json.Unmarshal(known.Body, &body) // encoded by this package
@@ -194,7 +194,7 @@ func (x *exchange) lookup() {
 			body["status"] = "rejected"
 		}
 	}
-	x.answer(http.StatusOK, body, 0)
+	x.respond(http.StatusOK, body, 0)
 }
 
 // response returns the outcome that the client observes for the given status.
@@ -208,33 +208,33 @@ func (x *exchange) response(status int) Response {
 	return Response{Status: status, Fault: x.f.Action}
 }
 
-// answer sends a response without storing it or causing an effect.
-func (x *exchange) answer(status int, body any, retryAfter int) {
+// respond sends a response without storing it or causing an effect.
+func (x *exchange) respond(status int, body any, retryAfter int) {
 	if retryAfter > 0 {
 		x.w.Header().Set("Retry-After", strconv.Itoa(retryAfter))
 	}
 	x.finish(&x.call, x.response(status))
-	x.deliver(&answer{Status: status, Body: encode(body)})
+	x.deliver(&storedResponse{Status: status, Body: encode(body)})
 }
 
-// broken responds with 500 after a ledger failure, because effects cannot be applied without the
+// ledgerFailed responds with 500 after a ledger failure, because effects cannot be applied without the
 // ledger.
-func (x *exchange) broken(err error) {
+func (x *exchange) ledgerFailed(err error) {
 	x.logger.Error("simulator: failed to write ledger", "error", err)
 	x.send(http.StatusInternalServerError, encode(problem{"ledger_unavailable", "failed to write the simulator ledger"}))
 }
 
 // deliver sends the response, subject to the call's fault.
-func (x *exchange) deliver(a *answer) {
+func (x *exchange) deliver(a *storedResponse) {
 	switch {
-	case x.f.is(Lose), x.f.hangs(HangAfter) && !x.hang():
-		x.cut()
+	case x.f.is(DropResponse), x.f.hangs(HangAfter) && !x.hang():
+		x.abort()
 	case x.f.is(StallBody):
 		x.w.Header().Set("Content-Length", strconv.Itoa(len(a.Body)))
 		x.send(a.Status, a.Body[:len(a.Body)/2])
 		_ = http.NewResponseController(x.w).Flush()
 		x.hang()
-		x.cut()
+		x.abort()
 	default:
 		x.send(a.Status, a.Body)
 	}
@@ -246,8 +246,8 @@ func (x *exchange) send(status int, body []byte) {
 	_, _ = x.w.Write(body) // the client may have disconnected
 }
 
-// cut closes the connection.
-func (x *exchange) cut() { panic(http.ErrAbortHandler) }
+// abort closes the connection.
+func (x *exchange) abort() { panic(http.ErrAbortHandler) }
 
 // hang blocks as specified by the fault. It returns false if the simulator is closed.
 func (x *exchange) hang() bool { return x.wait(x.f.Duration, x.f.removed) }

@@ -56,7 +56,7 @@ func TestIdempotency_UnprocessedCallIsNotStored(t *testing.T) {
 
 func TestIdempotency_RetryGetsLostResponse(t *testing.T) {
 	t.Parallel()
-	for _, action := range []Action{Lose, StallBody} {
+	for _, action := range []Action{DropResponse, StallBody} {
 		w := setup(t)
 		w.AddFaults(Fault{Destination: Billing, Attempt: 1, Action: action, Duration: time.Millisecond})
 		_, err := w.try("POST", "/api/billing", "k", "7", bill)
@@ -109,8 +109,8 @@ func TestFault_MatchesConditions(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	w.AddFaults(
-		Fault{ID: "a", Destination: Billing, Direction: Do, Aggregate: "7", Next: 1, Action: ResponseWith, Status: 418, Header: http.Header{"X-A": {"b"}}, Body: []byte("tea")},
-		Fault{ID: "b", Direction: Lookup, Action: ResponseWith, Status: 503},
+		Fault{ID: "a", Destination: Billing, Direction: Do, Aggregate: "7", Next: 1, Action: Respond, Status: 418, Header: http.Header{"X-A": {"b"}}, Body: []byte("tea")},
+		Fault{ID: "b", Direction: Lookup, Action: Respond, Status: 503},
 	)
 	require.Equal(t, 200, w.charge(t, "8", "8").status)
 	r := w.charge(t, "7", "7")

@@ -10,8 +10,8 @@ import (
 type Rule string
 
 const (
-	// TwoLive means that an order had two live charges, holds or shipments at the same time.
-	TwoLive Rule = "two_live"
+	// DuplicateEffect means that an order had two live charges, holds or shipments at the same time.
+	DuplicateEffect Rule = "two_live"
 	// UndoBeforeDo means that a resource was undone before it was created.
 	UndoBeforeDo Rule = "undo_before_do"
 	// UndoneTwice means that a resource was undone more than once.
@@ -71,7 +71,7 @@ func Check(effects []Effect) []Violation {
 	c := checker{
 		resources: map[string]*history{}, live: map[liveKey][]*history{}, keys: map[[2]string]int64{},
 	}
-	for _, e := range inOrder(effects) {
+	for _, e := range sortedBySeq(effects) {
 		c.key(e)
 		switch {
 		case e.Direction == Undo:
@@ -83,14 +83,14 @@ func Check(effects []Effect) []Violation {
 	return c.found
 }
 
-func inOrder(effects []Effect) []Effect {
+func sortedBySeq(effects []Effect) []Effect {
 	return slices.SortedStableFunc(slices.Values(effects), func(a, b Effect) int { return cmp.Compare(a.Seq, b.Seq) })
 }
 
 // history holds the effects on one resource.
 type history struct {
-	made   Effect
-	undone []int64
+	created Effect
+	undone  []int64
 }
 
 type liveKey struct {
@@ -105,7 +105,7 @@ type checker struct {
 	found     []Violation
 }
 
-func (c *checker) breach(rule Rule, aggregate, detail string, effects ...int64) {
+func (c *checker) addViolation(rule Rule, aggregate, detail string, effects ...int64) {
 	c.found = append(c.found, Violation{rule, aggregate, effects, detail})
 }
 
@@ -115,58 +115,58 @@ func (c *checker) key(e Effect) {
 	}
 	k := [2]string{e.Destination, e.Key}
 	if first, ok := c.keys[k]; ok {
-		c.breach(RepeatedKey, e.Aggregate, fmt.Sprintf("%s reused the key of an earlier effect", e.Kind), first, e.Seq)
+		c.addViolation(RepeatedKey, e.Aggregate, fmt.Sprintf("%s reused the key of an earlier effect", e.Kind), first, e.Seq)
 		return
 	}
 	c.keys[k] = e.Seq
 }
 
 func (c *checker) do(e Effect) {
-	h := &history{made: e}
+	h := &history{created: e}
 	k := liveKey{e.Aggregate, families[e.Kind]}
 	for _, other := range c.live[k] {
-		c.breach(TwoLive, e.Aggregate, fmt.Sprintf("%s %s duplicates live resource %s", k.family, e.Resource, other.made.Resource),
-			other.made.Seq, e.Seq)
+		c.addViolation(DuplicateEffect, e.Aggregate, fmt.Sprintf("%s %s duplicates live resource %s", k.family, e.Resource, other.created.Resource),
+			other.created.Seq, e.Seq)
 	}
 	c.live[k] = append(c.live[k], h)
 	c.resources[e.Resource] = h
 	if k.family == money {
 		if amount, err := parseDecimal(e.Amount); err != nil || amount.Sign() <= 0 {
-			c.breach(WrongAmount, e.Aggregate, fmt.Sprintf("%s of %q", e.Kind, e.Amount), e.Seq)
+			c.addViolation(WrongAmount, e.Aggregate, fmt.Sprintf("%s of %q", e.Kind, e.Amount), e.Seq)
 		}
 	}
 }
 
 func (c *checker) undo(e Effect) {
 	h := c.resources[e.Resource]
-	if h == nil || undoKinds[h.made.Kind] != e.Kind {
-		c.breach(UndoBeforeDo, e.Aggregate, fmt.Sprintf("%s of %s, which does not exist", e.Kind, e.Resource), e.Seq)
+	if h == nil || undoKinds[h.created.Kind] != e.Kind {
+		c.addViolation(UndoBeforeDo, e.Aggregate, fmt.Sprintf("%s of %s, which does not exist", e.Kind, e.Resource), e.Seq)
 		return
 	}
-	if e.Caller != "" || e.Aggregate != h.made.Aggregate {
-		c.breach(WrongOrder, h.made.Aggregate,
-			fmt.Sprintf("%s of %s by order %s", e.Kind, e.Resource, cmp.Or(e.Caller, e.Aggregate)), h.made.Seq, e.Seq)
+	if e.Caller != "" || e.Aggregate != h.created.Aggregate {
+		c.addViolation(WrongOrder, h.created.Aggregate,
+			fmt.Sprintf("%s of %s by order %s", e.Kind, e.Resource, cmp.Or(e.Caller, e.Aggregate)), h.created.Seq, e.Seq)
 	}
 	if len(h.undone) > 0 {
-		c.breach(UndoneTwice, h.made.Aggregate, fmt.Sprintf("duplicate %s of %s", e.Kind, e.Resource), append(h.undone, e.Seq)...)
+		c.addViolation(UndoneTwice, h.created.Aggregate, fmt.Sprintf("duplicate %s of %s", e.Kind, e.Resource), append(h.undone, e.Seq)...)
 	}
 	h.undone = append(h.undone, e.Seq)
-	k := liveKey{h.made.Aggregate, families[h.made.Kind]}
+	k := liveKey{h.created.Aggregate, families[h.created.Kind]}
 	c.live[k] = slices.DeleteFunc(c.live[k], func(o *history) bool { return o == h })
 	if k.family == money {
-		c.sameMoney(h.made, e)
+		c.checkRefund(h.created, e)
 	}
 }
 
-func (c *checker) sameMoney(made, undo Effect) {
-	charged, err1 := parseDecimal(made.Amount)
-	back, err2 := parseDecimal(undo.Amount)
-	if err1 != nil || err2 != nil || charged.Cmp(back) != 0 {
-		c.breach(WrongAmount, made.Aggregate, fmt.Sprintf("charged %q, refunded %q", made.Amount, undo.Amount), made.Seq, undo.Seq)
+func (c *checker) checkRefund(created, undo Effect) {
+	charged, err1 := parseDecimal(created.Amount)
+	refunded, err2 := parseDecimal(undo.Amount)
+	if err1 != nil || err2 != nil || charged.Cmp(refunded) != 0 {
+		c.addViolation(WrongAmount, created.Aggregate, fmt.Sprintf("charged %q, refunded %q", created.Amount, undo.Amount), created.Seq, undo.Seq)
 	}
-	if made.Currency != undo.Currency {
-		c.breach(WrongCurrency, made.Aggregate,
-			fmt.Sprintf("charged in %q, refunded in %q", made.Currency, undo.Currency), made.Seq, undo.Seq)
+	if created.Currency != undo.Currency {
+		c.addViolation(WrongCurrency, created.Aggregate,
+			fmt.Sprintf("charged in %q, refunded in %q", created.Currency, undo.Currency), created.Seq, undo.Seq)
 	}
 }
 
@@ -174,7 +174,7 @@ func (c *checker) sameMoney(made, undo Effect) {
 // amounts. Orders that are not in want, or were not charged, are skipped.
 func CheckAmounts(effects []Effect, want map[string]string) []Violation {
 	var found []Violation
-	for _, e := range inOrder(effects) {
+	for _, e := range sortedBySeq(effects) {
 		text, ok := want[e.Aggregate]
 		if !ok || e.Direction != Do || families[e.Kind] != money {
 			continue

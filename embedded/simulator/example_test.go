@@ -28,7 +28,7 @@ func Example() {
 		panic(err)
 	}
 	defer func() { _ = s.Close() }()
-	s.AddFaults(simulator.Fault{Destination: simulator.Billing, Attempt: 1, Action: simulator.Lose})
+	s.AddFaults(simulator.Fault{Destination: simulator.Billing, Attempt: 1, Action: simulator.DropResponse})
 	server := httptest.NewServer(s.Handler())
 	defer server.Close()
 

@@ -12,13 +12,13 @@ import (
 type Action string
 
 const (
-	// Lose processes the call and closes the connection without responding.
-	Lose Action = "lose"
+	// DropResponse processes the call and closes the connection without responding.
+	DropResponse Action = "lose"
 	// Hang blocks for Duration, or until the client disconnects or the fault is removed. See
 	// [Fault.At].
 	Hang Action = "hang"
-	// ResponseWith sends Status, Header and Body and does not process the call.
-	ResponseWith Action = "respond"
+	// Respond sends Status, Header and Body and does not process the call.
+	Respond Action = "respond"
 	// StallBody processes the call and sends half of the response body. It closes the connection
 	// after Duration, or when the client disconnects.
 	StallBody Action = "stall-body"
@@ -52,7 +52,7 @@ type Fault struct {
 	Action   Action
 	Duration time.Duration // for Hang and StallBody; 0 waits for the client to disconnect
 	At       string        // for Hang
-	Status   int           // for ResponseWith
+	Status   int           // for Respond
 	Header   http.Header
 	Body     []byte
 
@@ -76,7 +76,7 @@ func (f *Fault) hangs(at string) bool {
 }
 
 // lost reports whether the fault prevents a complete response.
-func (f Fault) lost() bool { return f.Action == Lose || f.Action == StallBody }
+func (f Fault) lost() bool { return f.Action == DropResponse || f.Action == StallBody }
 
 // script is the list of faults.
 type script struct {
@@ -129,7 +129,7 @@ func (s *script) pick(c *Call, seed uint64) *Fault {
 			continue
 		}
 		s.draws++
-		if f.Probability > 0 && !f.Probability.hits(seed, "fault", strconv.Itoa(s.draws)) {
+		if f.Probability > 0 && !f.Probability.sample(seed, "fault", strconv.Itoa(s.draws)) {
 			continue
 		}
 		f.calls++

@@ -119,17 +119,17 @@ func (b *RawBody) UnmarshalJSON(data []byte) error {
 
 // line is a ledger entry that records either a call's arrival or its outcome.
 type line struct {
-	Call *Call `json:"call,omitempty"`
-	End  *end  `json:"end,omitempty"`
+	Call *Call       `json:"call,omitempty"`
+	End  *callResult `json:"end,omitempty"`
 }
 
-// end records a call's effect and stored response in one line, so that they are persisted
+// callResult records a call's effect and stored response in one line, so that they are persisted
 // atomically.
-type end struct {
-	Call     int64    `json:"call"`
-	Response Response `json:"response"`
-	Effect   *Effect  `json:"effect,omitempty"`
-	Answer   *answer  `json:"stored,omitempty"`
+type callResult struct {
+	Call     int64           `json:"call"`
+	Response Response        `json:"response"`
+	Effect   *Effect         `json:"effect,omitempty"`
+	Stored   *storedResponse `json:"stored,omitempty"`
 }
 
 // ledger is the append-only ledger file. A write or fsync error is permanent, because it leaves the
@@ -239,7 +239,7 @@ func (l *ledger) calls(f Filter) ([]Call, error) {
 	var out []Call
 	at := map[int64]int{}
 	_, err := readLines(io.NewSectionReader(l.f, 0, size), func(next line) {
-		if c := next.Call; c != nil && f.selects(c.Aggregate, c.Destination, c.Direction) {
+		if c := next.Call; c != nil && f.matches(c.Aggregate, c.Destination, c.Direction) {
 			at[c.Seq] = len(out)
 			out = append(out, *c)
 		}

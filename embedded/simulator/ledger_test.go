@@ -35,7 +35,7 @@ func serveUntilKilled(path string) {
 func TestLedger_SurvivesKill(t *testing.T) {
 	t.Parallel()
 	path := t.TempDir() + "/ledger"
-	child := exec.CommandContext(testkit.Within(t), os.Args[0])
+	child := exec.CommandContext(testkit.Context(t), os.Args[0])
 	child.Env = append(os.Environ(), childLedger+"="+path)
 	out, err := child.StdoutPipe()
 	require.NoError(t, err)
@@ -43,7 +43,7 @@ func TestLedger_SurvivesKill(t *testing.T) {
 	addr, err := bufio.NewReader(out).ReadString('\n')
 	require.NoError(t, err)
 
-	w := &world{url: "http://" + strings.TrimSpace(addr), http: &http.Client{Transport: &http.Transport{}}}
+	w := &fixture{url: "http://" + strings.TrimSpace(addr), http: &http.Client{Transport: &http.Transport{}}}
 	var responses sync.Map
 	enough := make(chan struct{})
 	var all sync.WaitGroup
@@ -63,7 +63,7 @@ func TestLedger_SurvivesKill(t *testing.T) {
 	}
 	testkit.Receive(t, enough, "the response to call 200")
 	require.NoError(t, child.Process.Kill())
-	testkit.Ended(t, &all, "the clients of a killed simulator")
+	testkit.Wait(t, &all, "the clients of a killed simulator")
 	_ = child.Wait()
 	w.http.CloseIdleConnections()
 
@@ -71,7 +71,7 @@ func TestLedger_SurvivesKill(t *testing.T) {
 	before := len(w.Effects(Filter{}))
 	responses.Range(func(i, first any) bool {
 		again := w.charge(t, fmt.Sprint("k", i), fmt.Sprint(i))
-		require.Equal(t, first.(answered).body, again.body)
+		require.Equal(t, first.(result).body, again.body)
 		require.Equal(t, "true", again.header.Get("Idempotent-Replayed"))
 		return true
 	})

@@ -22,18 +22,18 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// world is a simulator behind a test HTTP server.
-type world struct {
+// fixture is a simulator behind a test HTTP server.
+type fixture struct {
 	*Simulator
 	url, path string
 	http      *http.Client
 }
 
-func setup(t *testing.T, settings ...Settings) *world {
+func setup(t *testing.T, settings ...Settings) *fixture {
 	return reopen(t, filepath.Join(t.TempDir(), "ledger"), settings...)
 }
 
-func reopen(t *testing.T, path string, settings ...Settings) *world {
+func reopen(t *testing.T, path string, settings ...Settings) *fixture {
 	t.Helper()
 	s, err := Open(Config{LedgerPath: path, Settings: Quiet()})
 	require.NoError(t, err)
@@ -42,7 +42,7 @@ func reopen(t *testing.T, path string, settings ...Settings) *world {
 		require.NoError(t, err)
 	}
 	server := httptest.NewServer(s.Handler())
-	w := &world{s, server.URL, path, server.Client()}
+	w := &fixture{s, server.URL, path, server.Client()}
 	t.Cleanup(func() {
 		_ = s.Close()
 		server.Close()
@@ -50,14 +50,14 @@ func reopen(t *testing.T, path string, settings ...Settings) *world {
 	return w
 }
 
-type answered struct {
+type result struct {
 	status int
 	header http.Header
 	body   string
 }
 
 // at returns the raw text of the response field at path.
-func (r answered) at(t *testing.T, path ...string) string {
+func (r result) at(t *testing.T, path ...string) string {
 	t.Helper()
 	raw := json.RawMessage(r.body)
 	for _, name := range path {
@@ -68,10 +68,10 @@ func (r answered) at(t *testing.T, path ...string) string {
 	return strings.Trim(string(raw), `"`)
 }
 
-func (w *world) try(method, path, key, order, body string) (answered, error) {
+func (w *fixture) try(method, path, key, order, body string) (result, error) {
 	req, err := http.NewRequest(method, w.url+path, strings.NewReader(body))
 	if err != nil {
-		return answered{}, err
+		return result{}, err
 	}
 	if key != "" {
 		req.Header["Idempotency-key"] = []string{key} // non-canonical, so net/http does not retry
@@ -79,14 +79,14 @@ func (w *world) try(method, path, key, order, body string) (answered, error) {
 	req.Header.Set("X-Aggregate-Id", order)
 	resp, err := w.http.Do(req)
 	if err != nil {
-		return answered{}, err
+		return result{}, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	data, err := io.ReadAll(resp.Body)
-	return answered{resp.StatusCode, resp.Header, string(data)}, err
+	return result{resp.StatusCode, resp.Header, string(data)}, err
 }
 
-func (w *world) call(t *testing.T, method, path, key, order, body string) answered {
+func (w *fixture) call(t *testing.T, method, path, key, order, body string) result {
 	t.Helper()
 	r, err := w.try(method, path, key, order, body)
 	require.NoError(t, err)
@@ -95,7 +95,7 @@ func (w *world) call(t *testing.T, method, path, key, order, body string) answer
 
 const bill = `{"amount":12345678901234567.90,"currency":"USD"}`
 
-func (w *world) charge(t *testing.T, key, order string) answered {
+func (w *fixture) charge(t *testing.T, key, order string) result {
 	t.Helper()
 	return w.call(t, "POST", "/api/billing", key, order, bill)
 }

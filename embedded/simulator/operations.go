@@ -19,7 +19,7 @@ type operation struct {
 	destination  string
 	kind         Kind // effect produced, if any
 	undoes       Kind // effect undone; empty for a forward call
-	needs        []string
+	required     []string
 	response     func(r *request, id string) any
 }
 
@@ -37,14 +37,14 @@ var operations = []operation{
 	{name: "shipping.international.create", rate: 1000, retryAfter: 3, method: "POST", path: "/api/international-shipping", destination: Shipping, kind: Shipment, response: shipped},
 	{name: "shipping.international.cancel", rate: 1000, retryAfter: 3, method: "POST", path: "/api/international-shipping/{id}/cancel", destination: Shipping, kind: ShipmentCancel, undoes: Shipment},
 	{
-		name: "billing.charge", rate: 3000, retryAfter: 5, method: "POST", path: "/api/billing", destination: Billing, kind: Charge, needs: []string{"amount"},
+		name: "billing.charge", rate: 3000, retryAfter: 5, method: "POST", path: "/api/billing", destination: Billing, kind: Charge, required: []string{"amount"},
 		response: func(r *request, id string) any {
 			return object{"status": "success", "transaction": object{"id": id, "amount": r.fields["amount"]}}
 		},
 	},
 	{name: "billing.refund", rate: 1000, retryAfter: 5, method: "POST", path: "/api/billing/{id}/refund", destination: Billing, kind: Refund, undoes: Charge},
 	{
-		name: "highValue.process", rate: 2000, retryAfter: 5, method: "POST", path: "/api/high-value-processing", destination: Billing, kind: HighValue, needs: []string{"amount"},
+		name: "highValue.process", rate: 2000, retryAfter: 5, method: "POST", path: "/api/high-value-processing", destination: Billing, kind: HighValue, required: []string{"amount"},
 		response: func(r *request, id string) any {
 			return object{"status": "success", "processingId": id, "amount": r.fields["amount"]}
 		},
@@ -52,7 +52,7 @@ var operations = []operation{
 	{name: "highValue.cancel", rate: 1000, retryAfter: 5, method: "POST", path: "/api/high-value-processing/{id}/cancel", destination: Billing, kind: HighValueCancel, undoes: HighValue},
 	notification("shipping-confirmation"), notification("review-request"), notification("status-update"),
 	{
-		name: "crm.create", retryAfter: 2, method: "POST", path: "/deals", destination: CRM, kind: Deal, needs: []string{"order", "value"},
+		name: "crm.create", retryAfter: 2, method: "POST", path: "/deals", destination: CRM, kind: Deal, required: []string{"order", "value"},
 		response: func(r *request, id string) any {
 			return object{"id": id, "order": r.fields["order"], "value": r.fields["value"]}
 		},
@@ -63,7 +63,7 @@ var operations = []operation{
 func notification(topic string) operation {
 	return operation{
 		name: "notifications.send", retryAfter: 5, method: "POST", path: "/api/notifications/" + topic, destination: Notifications, kind: Notification,
-		needs:    []string{"orderId", "oldStatus", "newStatus"},
+		required: []string{"orderId", "oldStatus", "newStatus"},
 		response: func(_ *request, id string) any { return object{"status": "sent", "notificationId": id} },
 	}
 }
@@ -117,7 +117,7 @@ type problem struct {
 
 // process returns the request's response and its effect, if any.
 func (s *state) process(r *request) (status int, body any, effect *Effect) {
-	for _, field := range r.op.needs {
+	for _, field := range r.op.required {
 		if len(r.fields[field]) == 0 {
 			return http.StatusBadRequest, problem{"invalid_request", field + " is missing"}, nil
 		}
@@ -150,7 +150,7 @@ func (s *state) undo(r *request, effect *Effect) (int, any, *Effect) {
 	switch {
 	case made == nil || made.Kind != r.op.undoes:
 		return http.StatusNotFound, problem{"not_found", "not found: " + string(r.op.undoes) + " " + r.id}, nil
-	case made.ended:
+	case made.undone:
 		return http.StatusConflict, problem{"already_undone", r.id + " was already undone with a different key"}, nil
 	}
 	effect.Resource = r.id

@@ -59,9 +59,9 @@ func (r *Rate) UnmarshalJSON(data []byte) error {
 	return r.UnmarshalText([]byte(text))
 }
 
-// hits returns true with probability r. The result is determined by seed and parts, so a run is
+// sample returns true with probability r. The result is determined by seed and parts, so a run is
 // reproducible regardless of the order in which calls arrive.
-func (r Rate) hits(seed uint64, parts ...string) bool {
+func (r Rate) sample(seed uint64, parts ...string) bool {
 	return r > 0 && Rate(draw(seed, parts...)%uint64(always)) < r
 }
 

@@ -26,7 +26,7 @@ func TestRate_IsAccurateAndDeterministic(t *testing.T) {
 	t.Parallel()
 	hits := func(seed uint64) (out []int) {
 		for i := range 10_000 {
-			if Rate(3000).hits(seed, "billing.charge", strconv.Itoa(i), "1") {
+			if Rate(3000).sample(seed, "billing.charge", strconv.Itoa(i), "1") {
 				out = append(out, i)
 			}
 		}
@@ -44,7 +44,7 @@ func TestDefaultSeed_OrdersAfterDemoSucceed(t *testing.T) {
 		for key, rate := range DefaultSettings().Rates {
 			const retries = 2 // the bundled destination files allow 4 attempts
 			failed := 0
-			for rate.hits(defaultSeed, key, strconv.Itoa(order), strconv.Itoa(failed+1)) {
+			for rate.sample(defaultSeed, key, strconv.Itoa(order), strconv.Itoa(failed+1)) {
 				failed++
 			}
 			require.LessOrEqual(t, failed, retries, "order %d at %s", order, key)

@@ -38,7 +38,7 @@ type Simulator struct {
 	settings Settings
 	changed  chan struct{} // closed when the settings change
 	state    state
-	inFlight map[string][]byte // request hash by answerID
+	inFlight map[string][]byte // request hash by responseID
 }
 
 // Open returns a simulator that resumes from the ledger at cfg.LedgerPath.
@@ -115,7 +115,7 @@ type Filter struct {
 	Latest int
 }
 
-func (f Filter) selects(aggregate, destination string, direction Direction) bool {
+func (f Filter) matches(aggregate, destination string, direction Direction) bool {
 	return (f.Aggregate == "" || f.Aggregate == aggregate) && (f.Destination == "" || f.Destination == destination) &&
 		(f.Direction == "" || f.Direction == direction)
 }
@@ -127,7 +127,7 @@ func (s *Simulator) Effects(f Filter) []Effect {
 	s.mu.Unlock()
 	var out []Effect
 	for _, e := range slices.Backward(effects) {
-		if f.selects(e.Aggregate, e.Destination, e.Direction) {
+		if f.matches(e.Aggregate, e.Destination, e.Direction) {
 			if out = append(out, e); len(out) == f.Latest {
 				break
 			}
@@ -140,25 +140,25 @@ func (s *Simulator) Effects(f Filter) []Effect {
 // Calls returns the selected calls in the order of arrival.
 func (s *Simulator) Calls(f Filter) ([]Call, error) { return s.ledger.calls(f) }
 
-// arrive writes a call to the ledger.
-func (s *Simulator) arrive(c *Call) error {
+// startCall writes a call to the ledger.
+func (s *Simulator) startCall(c *Call) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.state.arrive(c)
+	s.state.startCall(c)
 	_, err := s.ledger.append(line{Call: c})
 	return err
 }
 
 // finish records the outcome of a call that was not processed.
 func (s *Simulator) finish(c *Call, response Response) {
-	if _, err := s.ledger.append(line{End: &end{Call: c.Seq, Response: response}}); err != nil && s.closed.Err() == nil {
+	if _, err := s.ledger.append(line{End: &callResult{Call: c.Seq, Response: response}}); err != nil && s.closed.Err() == nil {
 		s.logger.Error("simulator: failed to write ledger", "error", err)
 	}
 }
 
 // work processes a request and records its outcome. It returns the response and the offset up to
 // which the ledger must be synced before the response is sent.
-func (s *Simulator) work(r *request, response Response) (*answer, int64, error) {
+func (s *Simulator) work(r *request, response Response) (*storedResponse, int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var body any
@@ -172,10 +172,10 @@ func (s *Simulator) work(r *request, response Response) (*answer, int64, error) 
 		effect.At = time.Now().UTC()
 		response.Effect = effect.Seq
 	}
-	a := &answer{ID: answerID(r.call.Destination, r.call.Key), Request: hashOf(r.call), Status: response.Status, Body: encode(body)}
-	next := line{End: &end{Call: r.call.Seq, Response: response, Effect: effect}}
+	a := &storedResponse{ID: responseID(r.call.Destination, r.call.Key), Request: hashOf(r.call), Status: response.Status, Body: encode(body)}
+	next := line{End: &callResult{Call: r.call.Seq, Response: response, Effect: effect}}
 	if r.call.Key != "" && a.Status != http.StatusBadRequest { // a malformed request was not processed
-		next.End.Answer = a
+		next.End.Stored = a
 	}
 	if (Fault{Action: response.Fault}).lost() {
 		next.End.Response.Status = 0
@@ -198,5 +198,5 @@ var rejections = map[string]string{
 func (s *Simulator) rejects(r *request) bool {
 	d, order := r.call.Destination, r.call.Aggregate
 	return r.call.Direction == Do && (slices.Contains(s.settings.Reject[d], order) || slices.Contains(s.state.rejected[order], d) ||
-		s.settings.Rejections[d].hits(s.seed, "reject", d, order, r.call.Header.Get("X-Event-Type")))
+		s.settings.Rejections[d].sample(s.seed, "reject", d, order, r.call.Header.Get("X-Event-Type")))
 }

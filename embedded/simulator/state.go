@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// answer is the response stored for an idempotency key.
-type answer struct {
+// storedResponse is the response stored for an idempotency key.
+type storedResponse struct {
 	ID      string  `json:"id"`      // destination and key
 	Request []byte  `json:"request"` // hash of method, target and body
 	Status  int     `json:"status"`
 	Body    RawBody `json:"body"`
 }
 
-func answerID(destination, key string) string { return destination + " " + key }
+func responseID(destination, key string) string { return destination + " " + key }
 
 func hashOf(c *Call) []byte {
 	sum := sha256.Sum256(slices.Concat([]byte(c.Method+" "+c.Target+"\n"), c.Body))
@@ -25,7 +25,7 @@ func hashOf(c *Call) []byte {
 // resource is something that was created for an order and can be undone once.
 type resource struct {
 	Effect
-	ended bool
+	undone bool
 }
 
 // state is the in-memory state derived from the ledger.
@@ -33,24 +33,24 @@ type state struct {
 	calls     int64
 	effects   []Effect
 	resources map[string]*resource
-	answers   map[string]*answer
+	responses map[string]*storedResponse
 	attempts  map[string]int
 	rejected  map[string][]string // destinations named by "reject-NAME", by order
 }
 
 func newState() state {
-	return state{resources: map[string]*resource{}, answers: map[string]*answer{}, attempts: map[string]int{}, rejected: map[string][]string{}}
+	return state{resources: map[string]*resource{}, responses: map[string]*storedResponse{}, attempts: map[string]int{}, rejected: map[string][]string{}}
 }
 
 func (s *state) apply(next line) {
 	if next.Call != nil {
-		s.arrive(next.Call)
+		s.startCall(next.Call)
 	}
 	if next.End == nil {
 		return
 	}
-	if a := next.End.Answer; a != nil {
-		s.answers[a.ID] = a
+	if a := next.End.Stored; a != nil {
+		s.responses[a.ID] = a
 	}
 	e := next.End.Effect
 	if e == nil {
@@ -58,19 +58,19 @@ func (s *state) apply(next line) {
 	}
 	s.effects = append(s.effects, *e)
 	if r := s.resources[e.Resource]; r != nil {
-		r.ended = true
+		r.undone = true
 	} else {
 		s.resources[e.Resource] = &resource{Effect: *e}
 	}
 }
 
-// arrive assigns the call's sequence and attempt numbers. A "reject-NAME" marker applies to the
+// startCall assigns the call's sequence and attempt numbers. A "reject-NAME" marker applies to the
 // whole order, because not every destination receives the customer ID.
-func (s *state) arrive(c *Call) {
+func (s *state) startCall(c *Call) {
 	s.calls++
 	c.Seq = s.calls
 	if c.Key != "" && c.Direction != Lookup {
-		id := answerID(c.Destination, c.Key)
+		id := responseID(c.Destination, c.Key)
 		s.attempts[id]++
 		c.Attempt = s.attempts[id]
 	}

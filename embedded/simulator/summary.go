@@ -25,7 +25,7 @@ func (s Summary) Live() bool {
 func Summarize(effects []Effect) []Summary {
 	var out []Summary
 	at := map[string]int{}
-	for _, e := range inOrder(effects) {
+	for _, e := range sortedBySeq(effects) {
 		i, ok := at[e.Aggregate]
 		if !ok {
 			i = len(out)

@@ -41,7 +41,7 @@ const childEnv = "EBB_FAILPOINT_TEST_CHILD"
 
 func child(t *testing.T, list string) (*exec.Cmd, *strings.Builder) {
 	t.Helper()
-	cmd := exec.CommandContext(testkit.Within(t), os.Args[0])
+	cmd := exec.CommandContext(testkit.Context(t), os.Args[0])
 	cmd.Env = append(os.Environ(), childEnv+"=1", EnvVar+"="+list)
 	var out strings.Builder
 	cmd.Stdout = &out

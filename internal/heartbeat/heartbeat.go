@@ -145,15 +145,15 @@ func (r *Reporter) exit(ctx context.Context, failure error) error {
 func (r *Reporter) publish(ctx context.Context, failures []string, exitError string) error {
 	messages := make([]string, len(failures))
 	for i, f := range failures {
-		messages[i] = storable(f)
+		messages[i] = sanitize(f)
 	}
 	host, _ := os.Hostname()
-	_, err := r.exec(ctx, heartbeatSQL, r.id, r.Service, host, os.Getpid(), messages, storable(exitError))
+	_, err := r.exec(ctx, heartbeatSQL, r.id, r.Service, host, os.Getpid(), messages, sanitize(exitError))
 	return err
 }
 
-// storable returns a message as one bounded line that PostgreSQL accepts as text.
-func storable(message string) string {
+// sanitize returns a message as one bounded line that PostgreSQL accepts as text.
+func sanitize(message string) string {
 	message = strings.ToValidUTF8(message[:min(len(message), maxMessage)], "?")
 	return strings.Join(strings.Fields(strings.ReplaceAll(message, "\x00", "?")), " ")
 }

@@ -19,6 +19,6 @@
 // # Failure behavior
 //
 // Seal fails only if there is no key (ErrNoKey). Open returns a *KeyError if the keyring lacks the
-// key, which a configuration change can fix, and ErrBroken if the ciphertext is corrupt or belongs
+// key, which a configuration change can fix, and ErrCorrupt if the ciphertext is corrupt or belongs
 // to another row.
 package keyring

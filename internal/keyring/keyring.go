@@ -26,8 +26,8 @@ const keyBytes = 32
 
 // Errors returned by Encrypt and Decrypt. See also KeyError.
 var (
-	ErrNoKey  = errors.New("no encryption key; set " + Env + " to 32 random bytes in base64, or " + FileEnv + " to a key file")
-	ErrBroken = errors.New("ciphertext is corrupt or belongs to another row")
+	ErrNoKey   = errors.New("no encryption key; set " + Env + " to 32 random bytes in base64, or " + FileEnv + " to a key file")
+	ErrCorrupt = errors.New("ciphertext is corrupt or belongs to another row")
 )
 
 // KeyError indicates that data was encrypted with a key that is not in the keyring.
@@ -163,7 +163,7 @@ func (r Keyring) Decrypt(text, row string) ([]byte, error) {
 	id, encrypted, _ := strings.Cut(text, ":")
 	raw, err := base64.StdEncoding.DecodeString(encrypted)
 	if err != nil || id == "" {
-		return nil, ErrBroken
+		return nil, ErrCorrupt
 	}
 	for _, k := range r.current() {
 		if k.id != id {
@@ -171,11 +171,11 @@ func (r Keyring) Decrypt(text, row string) ([]byte, error) {
 		}
 		n := k.aead.NonceSize()
 		if len(raw) < n {
-			return nil, ErrBroken
+			return nil, ErrCorrupt
 		}
 		plain, err := k.aead.Open(nil, raw[:n], raw[n:], []byte(row))
 		if err != nil {
-			return nil, ErrBroken
+			return nil, ErrCorrupt
 		}
 		return plain, nil
 	}

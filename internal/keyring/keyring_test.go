@@ -40,7 +40,7 @@ func TestEncryptAndOpen(t *testing.T) {
 	require.Equal(t, "4111111111111111", string(plain))
 
 	_, err = r.Decrypt(text, "s:billing:undo")
-	require.ErrorIs(t, err, keyring.ErrBroken, "ciphertext is bound to its row")
+	require.ErrorIs(t, err, keyring.ErrCorrupt, "ciphertext is bound to its row")
 	for _, broken := range []string{"", "x", text[:len(text)-4] + "AAAA", text[:9], text[:12], strings.ToUpper(text[:9]) + "!"} {
 		_, err = r.Decrypt(broken, "s:billing:do")
 		require.Error(t, err, broken)

@@ -51,7 +51,7 @@ func TestLimitConns_StalledClientsDoNotBlockOthers(t *testing.T) {
 				conn, err := net.Dial("tcp", ln.Addr().String())
 				require.NoError(t, err)
 				t.Cleanup(func() { _ = conn.Close() })
-				deadline, _ := testkit.Within(t).Deadline()
+				deadline, _ := testkit.Context(t).Deadline()
 				require.NoError(t, conn.SetDeadline(deadline))
 				_, err = io.WriteString(conn, request)
 				require.NoError(t, err)

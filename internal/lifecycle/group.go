@@ -40,7 +40,7 @@ func (g *Group) Run(ctx context.Context) error {
 				stop(&failure{a.name, err})
 				return
 			}
-			stop(errEnded)
+			stop(errActorExited)
 		})
 	}
 	all.Wait()
@@ -57,7 +57,7 @@ func Failure(ctx context.Context) error {
 	return nil
 }
 
-var errEnded = errors.New("an actor exited")
+var errActorExited = errors.New("an actor exited")
 
 // failure holds the error of the first actor that failed.
 type failure struct {

@@ -13,50 +13,50 @@ import (
 	"github.com/ebbline/ebb/internal/hostname"
 )
 
-// TakenError indicates that an address is in use. It names the flag that sets the address.
-type TakenError struct {
+// AddrInUseError indicates that an address is in use. It names the flag that sets the address.
+type AddrInUseError struct {
 	Addr string
 	Flag string
 	Err  error
 }
 
-func (e *TakenError) Error() string {
+func (e *AddrInUseError) Error() string {
 	return fmt.Sprintf("cannot listen on %s: %v; choose another address with %s", e.Addr, errors.Unwrap(e.Err), e.Flag)
 }
 
-func (e *TakenError) Unwrap() error { return e.Err }
+func (e *AddrInUseError) Unwrap() error { return e.Err }
 
 // Listen opens a listener. Its error names the flag that sets the address.
 func Listen(ctx context.Context, addr, flag string) (net.Listener, error) {
 	var lc net.ListenConfig
 	ln, err := lc.Listen(ctx, "tcp", addr)
 	if err != nil {
-		return nil, &TakenError{Addr: addr, Flag: flag, Err: err}
+		return nil, &AddrInUseError{Addr: addr, Flag: flag, Err: err}
 	}
 	return ln, nil
 }
 
 // Server limits that bound the cost of slow or numerous clients.
 const (
-	maxConns    = 1000
-	maxHeader   = 64 << 10 // bytes
-	timeout     = time.Minute
-	headTimeout = 10 * time.Second
+	maxConns      = 1000
+	maxHeader     = 64 << 10 // bytes
+	timeout       = time.Minute
+	headerTimeout = 10 * time.Second
 )
 
 // server returns a server that allows a client timeout to send a request, plus the same duration to
 // read the response.
 func server(h http.Handler, timeout time.Duration) *http.Server {
 	return &http.Server{
-		Handler: h, ReadHeaderTimeout: min(headTimeout, timeout), ReadTimeout: timeout, WriteTimeout: 2 * timeout, IdleTimeout: 2 * timeout,
+		Handler: h, ReadHeaderTimeout: min(headerTimeout, timeout), ReadTimeout: timeout, WriteTimeout: 2 * timeout, IdleTimeout: 2 * timeout,
 		MaxHeaderBytes: maxHeader,
 	}
 }
 
 // Serve serves HTTP on ln until ctx is canceled, then waits up to grace for in-flight requests.
-// names lists hostnames to accept in addition to those that [OwnHost] always allows.
+// names lists hostnames to accept in addition to those that [RestrictHosts] always allows.
 func Serve(ctx context.Context, ln net.Listener, h http.Handler, grace time.Duration, names ...string) error {
-	srv := server(OwnHost(h, names...), timeout)
+	srv := server(RestrictHosts(h, names...), timeout)
 	done := make(chan error, 1)
 	ln = limitConns(srv, ln, maxConns)
 	go func() { done <- srv.Serve(ln) }()
@@ -76,11 +76,11 @@ func Serve(ctx context.Context, ln net.Listener, h http.Handler, grace time.Dura
 	return nil
 }
 
-// OwnHost protects against DNS rebinding by rejecting requests for hosts that an attacker could
+// RestrictHosts protects against DNS rebinding by rejecting requests for hosts that an attacker could
 // control. Browsers treat a site that resolves to this address as same-origin, but its requests
-// still carry the site's name in the Host header. OwnHost accepts IP addresses, the given names and
+// still carry the site's name in the Host header. RestrictHosts accepts IP addresses, the given names and
 // private names (see package hostname).
-func OwnHost(next http.Handler, names ...string) http.Handler {
+func RestrictHosts(next http.Handler, names ...string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := canonicalHost(r.Host)
 		matches := func(name string) bool { return canonicalHost(name) == host }

@@ -95,7 +95,7 @@ func (o *Ops) Status(mux *http.ServeMux) {
 
 func (o *Ops) route(mux *http.ServeMux, body func(checks map[string]string) any) {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, map[string]string{"status": "ok"})
+		writeJSON(w, http.StatusOK, map[string]string{"status": "ok"})
 	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		checks, _ := o.ready.get(o.runChecks)
@@ -103,7 +103,7 @@ func (o *Ops) route(mux *http.ServeMux, body func(checks map[string]string) any)
 		if !allOK(checks) {
 			status = http.StatusServiceUnavailable
 		}
-		answer(w, status, body(checks))
+		writeJSON(w, status, body(checks))
 	})
 }
 
@@ -151,15 +151,15 @@ func (o *Ops) runChecks() (map[string]string, error) {
 	return out, nil
 }
 
-func answer(w http.ResponseWriter, status int, body any) {
+func writeJSON(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(body)
 }
 
-// cacheFor is how long check results and metrics are cached, since some query the database and
+// cacheTTL is how long check results and metrics are cached, since some query the database and
 // Kafka.
-const cacheFor = time.Second
+const cacheTTL = time.Second
 
 // cached holds a value that one request computes while concurrent requests wait.
 type cached[T any] struct {
@@ -171,7 +171,7 @@ type cached[T any] struct {
 func (c *cached[T]) get(compute func() (T, error)) (T, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.at.IsZero() && time.Since(c.at) < cacheFor {
+	if !c.at.IsZero() && time.Since(c.at) < cacheTTL {
 		return c.value, nil
 	}
 	value, err := compute()

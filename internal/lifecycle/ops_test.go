@@ -88,7 +88,7 @@ func TestOps_CachesChecks(t *testing.T) {
 // A DNS rebinding attack must not be able to read anything.
 func TestOwnHost_RejectsUnknownHosts(t *testing.T) {
 	t.Parallel()
-	h := OwnHost(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), "orders.example.com")
+	h := RestrictHosts(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), "orders.example.com")
 	for host, want := range map[string]int{
 		"localhost:8080": 200, "127.0.0.1:8080": 200, "[::1]:8080": 200, "[::1]": 200, "::1": 200, "10.2.3.4": 200, "producer:8080": 200, "": 200,
 		"LocalHost.": 200, "ebb-producer.shop.svc.cluster.local:8080": 200, "host.docker.internal": 200, "Orders.Example.com:443": 200,
@@ -141,7 +141,7 @@ func TestListen_ErrorNamesFlag(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, ln.Close()) }()
 	_, err = Listen(t.Context(), ln.Addr().String(), "--http")
-	var taken *TakenError
+	var taken *AddrInUseError
 	require.ErrorAs(t, err, &taken)
 	require.Equal(t, "--http", taken.Flag)
 	require.ErrorContains(t, err, "choose another address with --http")
@@ -171,7 +171,7 @@ func TestServe_GracefulShutdown(t *testing.T) {
 			served := make(chan error, 1)
 			go func() { served <- Serve(ctx, ln, h, tc.grace) }()
 			client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-			answered := make(chan error, 1)
+			responded := make(chan error, 1)
 			go func() {
 				r, err := http.NewRequestWithContext(context.Background(), http.MethodGet, "http://"+ln.Addr().String(), nil)
 				if err == nil {
@@ -180,17 +180,17 @@ func TestServe_GracefulShutdown(t *testing.T) {
 						err = resp.Body.Close()
 					}
 				}
-				answered <- err
+				responded <- err
 			}()
 			testkit.Receive(t, entered, "the request")
 			stop()
 			if tc.ends {
 				close(release)
-				require.NoError(t, testkit.Receive(t, answered, "the response"))
+				require.NoError(t, testkit.Receive(t, responded, "the response"))
 				require.NoError(t, testkit.Receive(t, served, "Serve to return"))
 			} else {
 				require.NoError(t, testkit.Receive(t, served, "Serve to return"))
-				require.Error(t, testkit.Receive(t, answered, "the response"))
+				require.Error(t, testkit.Receive(t, responded, "the response"))
 				close(release)
 			}
 			_, err = (&net.Dialer{}).DialContext(t.Context(), "tcp", ln.Addr().String())

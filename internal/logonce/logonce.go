@@ -11,21 +11,21 @@ import (
 
 // Failure tracks an operation that fails repeatedly. The zero value means no failure.
 type Failure struct {
-	mu    sync.Mutex
-	since time.Time // zero if not failing
-	tries int
+	mu       sync.Mutex
+	since    time.Time // zero if not failing
+	failures int
 }
 
 // Observe records the result of an attempt; a nil err means success. It ignores errors once ctx is
 // canceled. A persistent failure is also reported to the context's Registry.
-func (s *Failure) Observe(ctx context.Context, log *slog.Logger, err error, what string, args ...any) {
-	s.report(ctx, err, what)
-	s.Log(ctx, log, err, what, args...)
+func (s *Failure) Observe(ctx context.Context, log *slog.Logger, err error, msg string, args ...any) {
+	s.report(ctx, err, msg)
+	s.Log(ctx, log, err, msg, args...)
 }
 
 // Log is like Observe for a failure that does not affect the service's own health, such as an
 // outage of a destination.
-func (s *Failure) Log(ctx context.Context, log *slog.Logger, err error, what string, args ...any) {
+func (s *Failure) Log(ctx context.Context, log *slog.Logger, err error, msg string, args ...any) {
 	if ctx.Err() != nil {
 		return
 	}
@@ -34,12 +34,12 @@ func (s *Failure) Log(ctx context.Context, log *slog.Logger, err error, what str
 	switch {
 	case err == nil && s.since.IsZero():
 	case err == nil:
-		log.InfoContext(ctx, "resolved: "+what, append(args, "duration", time.Since(s.since).Round(time.Millisecond).String(), "failures", s.tries)...)
-		s.since, s.tries = time.Time{}, 0
+		log.InfoContext(ctx, "resolved: "+msg, append(args, "duration", time.Since(s.since).Round(time.Millisecond).String(), "failures", s.failures)...)
+		s.since, s.failures = time.Time{}, 0
 	case s.since.IsZero():
-		log.WarnContext(ctx, what+"; retrying", append(args, "error", err)...)
-		s.since, s.tries = time.Now(), 1
+		log.WarnContext(ctx, msg+"; retrying", append(args, "error", err)...)
+		s.since, s.failures = time.Now(), 1
 	default:
-		s.tries++
+		s.failures++
 	}
 }

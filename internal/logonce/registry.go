@@ -49,7 +49,7 @@ func (r *Registry) Failures() (messages []string) {
 }
 
 // report updates the context's registry, if any.
-func (s *Failure) report(ctx context.Context, err error, what string) {
+func (s *Failure) report(ctx context.Context, err error, msg string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r, ok := ctx.Value(registryKey{}).(*Registry)
@@ -58,6 +58,6 @@ func (s *Failure) report(ctx context.Context, err error, what string) {
 	case err == nil:
 		r.failing.Delete(s)
 	case time.Since(s.since) >= persistentAfter:
-		r.failing.Store(s, &attempt{fmt.Sprintf("%s: %v", what, err), time.Now(), ctx.Err})
+		r.failing.Store(s, &attempt{fmt.Sprintf("%s: %v", msg, err), time.Now(), ctx.Err})
 	}
 }

@@ -25,6 +25,6 @@ func TestConnect_SetsTCPUserTimeout(t *testing.T) {
 		user, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT)
 		idle, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_KEEPIDLE)
 	}))
-	require.EqualValues(t, pgsession.Unanswered.Milliseconds(), user)
+	require.EqualValues(t, pgsession.PeerTimeout.Milliseconds(), user)
 	require.Equal(t, 10, idle)
 }

@@ -19,27 +19,27 @@ import (
 const (
 	// IdleInTransaction is how long a session may be idle in a transaction.
 	IdleInTransaction = 10 * time.Second
-	// Unanswered is how long a peer may be unresponsive at the TCP level.
-	Unanswered = quiet + probes*between
+	// PeerTimeout is how long a peer may be unresponsive at the TCP level.
+	PeerTimeout = keepaliveIdle + keepaliveCount*keepaliveInterval
 )
 
 // TCP keepalive idle time, probe interval and probe count.
 const (
-	quiet   = 10 * time.Second
-	between = 5 * time.Second
-	probes  = 3
+	keepaliveIdle     = 10 * time.Second
+	keepaliveInterval = 5 * time.Second
+	keepaliveCount    = 3
 )
 
-// ErrDSN indicates an invalid connection string. It omits the string, which may contain a password.
-var ErrDSN = errors.New("not a valid PostgreSQL connection string")
+// ErrInvalidDSN indicates an invalid connection string. It omits the string, which may contain a password.
+var ErrInvalidDSN = errors.New("not a valid PostgreSQL connection string")
 
 // Parse parses a connection string. app is the session's application_name.
 func Parse(dsn, app string) (*pgx.ConnConfig, error) {
 	cfg, err := pgx.ParseConfig(dsn)
 	if err != nil {
-		return nil, ErrDSN
+		return nil, ErrInvalidDSN
 	}
-	bound(cfg, app)
+	setTimeouts(cfg, app)
 	return cfg, nil
 }
 
@@ -47,9 +47,9 @@ func Parse(dsn, app string) (*pgx.ConnConfig, error) {
 func Pool(dsn, app string, conns int32) (*pgxpool.Config, error) {
 	cfg, err := pgxpool.ParseConfig(dsn)
 	if err != nil {
-		return nil, ErrDSN
+		return nil, ErrInvalidDSN
 	}
-	bound(cfg.ConnConfig, app)
+	setTimeouts(cfg.ConnConfig, app)
 	cfg.MaxConns = conns
 	reloadCredentials(cfg, dsn)
 	discardStale(cfg)
@@ -78,8 +78,8 @@ func DB(dsn, app string) (*sql.DB, error) {
 	return stdlib.OpenDB(*cfg), nil
 }
 
-// bound sets the timeouts that let the client and server detect a dead peer.
-func bound(cfg *pgx.ConnConfig, app string) {
+// setTimeouts sets the timeouts that let the client and server detect a dead peer.
+func setTimeouts(cfg *pgx.ConnConfig, app string) {
 	cfg.RuntimeParams["application_name"] = app
 	// Use SET because connection poolers reject unknown startup parameters, and `ebb doctor` must
 	// be able to connect in order to report the pooler.
@@ -88,7 +88,7 @@ func bound(cfg *pgx.ConnConfig, app string) {
 		return err
 	}
 	dialer := &net.Dialer{
-		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: quiet, Interval: between, Count: probes},
+		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: keepaliveIdle, Interval: keepaliveInterval, Count: keepaliveCount},
 		Control:         control,
 	}
 	cfg.DialFunc = dialer.DialContext
@@ -101,11 +101,11 @@ func settings(given map[string]string) string {
 	set.WriteString("SET default_transaction_isolation = 'read committed';")
 	for _, s := range []struct{ name, value string }{
 		{"idle_in_transaction_session_timeout", ms(IdleInTransaction)},
-		{"tcp_keepalives_idle", seconds(quiet)},
-		{"tcp_keepalives_interval", seconds(between)},
-		{"tcp_keepalives_count", strconv.Itoa(probes)},
-		{"tcp_user_timeout", ms(Unanswered)}, // no probes while data is unacknowledged
-		{"lock_timeout", "0"},                // safe because the timeouts above terminate stalled lock holders
+		{"tcp_keepalives_idle", seconds(keepaliveIdle)},
+		{"tcp_keepalives_interval", seconds(keepaliveInterval)},
+		{"tcp_keepalives_count", strconv.Itoa(keepaliveCount)},
+		{"tcp_user_timeout", ms(PeerTimeout)}, // no probes while data is unacknowledged
+		{"lock_timeout", "0"},                 // safe because the timeouts above terminate stalled lock holders
 	} {
 		if _, ok := given[s.name]; !ok {
 			fmt.Fprintf(&set, "SET %s = %s;", s.name, s.value)

@@ -84,12 +84,12 @@ func TestErrors_OmitDSN(t *testing.T) {
 	t.Parallel()
 	const broken = "postgres://u:hunter2@h:port/d"
 	_, err := pgsession.Parse(broken, "ebb")
-	require.ErrorIs(t, err, pgsession.ErrDSN)
+	require.ErrorIs(t, err, pgsession.ErrInvalidDSN)
 	_, err = pgsession.Pool(broken, "ebb", 1)
-	require.ErrorIs(t, err, pgsession.ErrDSN)
+	require.ErrorIs(t, err, pgsession.ErrInvalidDSN)
 	_, err = pgsession.DB(broken, "ebb")
-	require.ErrorIs(t, err, pgsession.ErrDSN)
+	require.ErrorIs(t, err, pgsession.ErrInvalidDSN)
 	_, err = pgsession.Connect(t.Context(), broken, "ebb")
-	require.ErrorIs(t, err, pgsession.ErrDSN)
+	require.ErrorIs(t, err, pgsession.ErrInvalidDSN)
 	require.NotContains(t, err.Error(), "hunter2")
 }

@@ -21,7 +21,7 @@ func For(ctx context.Context, d time.Duration) bool {
 // Passed reports whether moment, derived from time.Now, has passed on either the monotonic or the
 // wall clock. It checks both because the monotonic clock stops while the machine is suspended and
 // the wall clock can be set back.
-func Passed(moment time.Time) bool {
+func Passed(deadline time.Time) bool {
 	now := time.Now()
-	return !now.Before(moment) || !now.Round(0).Before(moment.Round(0))
+	return !now.Before(deadline) || !now.Round(0).Before(deadline.Round(0))
 }

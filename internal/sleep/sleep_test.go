@@ -13,9 +13,9 @@ import (
 func TestFor(t *testing.T) {
 	t.Parallel()
 	require.True(t, sleep.For(t.Context(), time.Nanosecond))
-	ended, end := context.WithCancel(t.Context())
+	canceled, end := context.WithCancel(t.Context())
 	end()
-	require.False(t, sleep.For(ended, time.Hour))
+	require.False(t, sleep.For(canceled, time.Hour))
 }
 
 func TestPassed(t *testing.T) {

@@ -178,12 +178,12 @@ func TestCheck_ExplainsRejection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			rejects(t, rejection(t, cluster(t, c.opts...), c.env...), c.fix)
+			requireRejected(t, rejection(t, cluster(t, c.opts...), c.env...), c.fix)
 		})
 	}
 }
 
-func rejects(t *testing.T, err error, fix string) {
+func requireRejected(t *testing.T, err error, fix string) {
 	t.Helper()
 	var rejected *auth.RejectedError
 	require.ErrorAs(t, err, &rejected)
@@ -204,13 +204,13 @@ func TestCheck_WrongPassword(t *testing.T) {
 		return response, nil, true
 	})
 	err = rejection(t, c.ListenAddrs(), auth.KafkaUser, "ebb", auth.KafkaPassword, write(t, "password", []byte("let them in")))
-	rejects(t, err, "check EBB_KAFKA_USER and EBB_KAFKA_PASSWORD_FILE")
+	requireRejected(t, err, "check EBB_KAFKA_USER and EBB_KAFKA_PASSWORD_FILE")
 	require.NotContains(t, err.Error(), "let them in")
 }
 
-// answering starts a server that writes a fixed response and closes the connection, and returns its
+// respondingWith starts a server that writes a fixed response and closes the connection, and returns its
 // address.
-func answering(t *testing.T, answer string) []string {
+func respondingWith(t *testing.T, response string) []string {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -222,7 +222,7 @@ func answering(t *testing.T, answer string) []string {
 				return
 			}
 			_, _ = conn.Read(make([]byte, 4096))
-			_, _ = conn.Write([]byte(answer))
+			_, _ = conn.Write([]byte(response))
 			_ = conn.Close()
 		}
 	}()
@@ -233,25 +233,25 @@ func answering(t *testing.T, answer string) []string {
 // plaintext.
 func TestCheck_TLSToPlaintextListener(t *testing.T) {
 	t.Parallel()
-	for _, answer := range []string{"", "HTTP/1.1 400 Bad Request\r\n\r\n"} {
-		rejects(t, rejection(t, answering(t, answer), auth.KafkaTLS, "true"), "unset EBB_KAFKA_TLS, EBB_KAFKA_CA and EBB_KAFKA_CERT")
+	for _, response := range []string{"", "HTTP/1.1 400 Bad Request\r\n\r\n"} {
+		requireRejected(t, rejection(t, respondingWith(t, response), auth.KafkaTLS, "true"), "unset EBB_KAFKA_TLS, EBB_KAFKA_CA and EBB_KAFKA_CERT")
 	}
 }
 
 // A Kafka TLS listener responds to plaintext with a TLS alert.
 func TestCheck_PlaintextToTLSListener(t *testing.T) {
 	t.Parallel()
-	rejects(t, rejection(t, answering(t, "\x15\x03\x03\x00\x02\x02\x50")), "set EBB_KAFKA_TLS=true and EBB_KAFKA_CA")
+	requireRejected(t, rejection(t, respondingWith(t, "\x15\x03\x03\x00\x02\x02\x50")), "set EBB_KAFKA_TLS=true and EBB_KAFKA_CA")
 }
 
 // Check does not fail on unreachable brokers, because services wait for them.
 func TestCheck_IgnoresUnreachableBrokers(t *testing.T) {
 	t.Parallel()
-	away := []string{"127.0.0.1:1"}
-	require.NoError(t, auth.Check(t.Context(), away, nil))
+	unreachable := []string{"127.0.0.1:1"}
+	require.NoError(t, auth.Check(t.Context(), unreachable, nil))
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	require.NoError(t, auth.Check(ended, away, nil))
+	require.NoError(t, auth.Check(ended, unreachable, nil))
 }
 
 // The password can be rotated without a restart.

@@ -54,10 +54,10 @@ func Check(ctx context.Context, brokers []string, opts []kgo.Opt) error {
 
 // ExplainKafka wraps a Kafka client error in a *RejectedError if the brokers rejected the client.
 // Other errors are returned unchanged.
-func ExplainKafka(err error) error { return explained("Kafka", brokerFix(err), err) }
+func ExplainKafka(err error) error { return wrapRejected("Kafka", brokerFix(err), err) }
 
-// explained returns err as a *RejectedError, or unchanged if no fix is known.
-func explained(server, fix string, err error) error {
+// wrapRejected returns err as a *RejectedError, or unchanged if no fix is known.
+func wrapRejected(server, fix string, err error) error {
 	if fix == "" {
 		return err
 	}
@@ -92,7 +92,7 @@ func brokerFix(err error) string {
 }
 
 // certificateFix returns the fix for a failed TLS handshake.
-func certificateFix(err error, authority, name, ours string) string {
+func certificateFix(err error, authority, name, clientCert string) string {
 	var unknown x509.UnknownAuthorityError
 	var host x509.HostnameError
 	var invalid x509.CertificateInvalidError
@@ -105,7 +105,7 @@ func certificateFix(err error, authority, name, ours string) string {
 	case errors.As(err, &invalid):
 		return "renew the server's certificate, or check the client and server clocks"
 	case errors.As(err, &alert), err != nil && strings.Contains(err.Error(), "remote error: tls:"):
-		return ours
+		return clientCert
 	}
 	return ""
 }
@@ -118,7 +118,7 @@ func ExplainPostgres(err error) error {
 	if fix == "" && (failed || errors.Is(err, context.DeadlineExceeded)) {
 		return &UnreachableError{Server: "PostgreSQL", Err: err}
 	}
-	return explained("PostgreSQL", fix, err)
+	return wrapRejected("PostgreSQL", fix, err)
 }
 
 func postgresFix(err error) string {

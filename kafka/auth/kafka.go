@@ -79,7 +79,7 @@ func (k Kafka) Options() ([]kgo.Opt, error) {
 func (k Kafka) tls() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if k.CAFile != "" {
-		pool, err := authorities(KafkaCA, k.CAFile)
+		pool, err := loadCertPool(KafkaCA, k.CAFile)
 		if err != nil {
 			return nil, err
 		}

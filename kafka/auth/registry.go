@@ -10,13 +10,13 @@ import (
 func Registry(urls []string, lookup Lookup) (schemas.ClientConfig, error) {
 	cfg := schemas.ClientConfig{URLs: urls, Username: lookup.value(RegistryUser)}
 	if path := lookup.value(RegistryCA); path != "" {
-		pool, err := authorities(RegistryCA, path)
+		pool, err := loadCertPool(RegistryCA, path)
 		if err != nil {
 			return cfg, err
 		}
 		cfg.TLS = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pool}
 		cfg.DialTLS = dialTLS(func() (*tls.Config, error) {
-			latest, err := authorities(RegistryCA, path)
+			latest, err := loadCertPool(RegistryCA, path)
 			return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: latest}, err
 		})
 	}
@@ -29,7 +29,7 @@ func Registry(urls []string, lookup Lookup) (schemas.ClientConfig, error) {
 	case path == "":
 		return cfg, &SettingError{RegistryPassword, "required when " + RegistryUser + " is set", "set it to a file that contains the password"}
 	}
-	cfg.Password = func() (string, error) { return secret(RegistryPassword, path) }
+	cfg.Password = func() (string, error) { return readSecret(RegistryPassword, path) }
 	_, err := cfg.Password()
 	return cfg, err
 }

@@ -62,12 +62,12 @@ func (k Kafka) checkSASL() error {
 		check(bearer && !token, KafkaTokenURL, "required for "+OAuthBearer, "set it to the token endpoint, or provide a token file in "+KafkaToken),
 		check(!bearer && token, KafkaSASL, "a token is configured, but this mechanism does not use one", "set it to "+OAuthBearer),
 		check(k.TokenFile != "" && k.TokenURL != "", KafkaToken, "conflicts with "+KafkaTokenURL, "unset one of them"),
-		check(k.TokenURL != "" && !confidential(k.TokenURL), KafkaTokenURL, "the password would be sent in plaintext", "use an https:// URL"),
+		check(k.TokenURL != "" && !isSecureURL(k.TokenURL), KafkaTokenURL, "the password would be sent in plaintext", "use an https:// URL"),
 	)
 }
 
-// confidential reports whether requests to the URL are encrypted or stay in a private network.
-func confidential(address string) bool {
+// isSecureURL reports whether requests to the URL are encrypted or stay in a private network.
+func isSecureURL(address string) bool {
 	u, err := url.Parse(address)
 	return err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http" && hostname.Private(u.Hostname()))
 }
@@ -84,7 +84,7 @@ func (k Kafka) sasl() (sasl.Mechanism, error) {
 	case k.TokenFile != "":
 		variable, path = KafkaToken, k.TokenFile
 	}
-	read := func() (string, error) { return secret(variable, path) }
+	read := func() (string, error) { return readSecret(variable, path) }
 	if _, err := read(); err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (k Kafka) sasl() (sasl.Mechanism, error) {
 	case OAuthBearer:
 		token := read
 		if k.TokenURL != "" {
-			token = k.issued(read)
+			token = k.tokenFetcher(read)
 		}
 		return oauth.Oauth(func(context.Context) (oauth.Auth, error) {
 			text, err := token()
@@ -113,8 +113,8 @@ func (k Kafka) sasl() (sasl.Mechanism, error) {
 	return scram.Sha512(login), nil
 }
 
-// issued returns a function that fetches tokens from TokenURL and caches each for at most a minute.
-func (k Kafka) issued(password func() (string, error)) func() (string, error) {
+// tokenFetcher returns a function that fetches tokens from TokenURL and caches each for at most a minute.
+func (k Kafka) tokenFetcher(password func() (string, error)) func() (string, error) {
 	client := context.WithValue(context.Background(), oauth2.HTTPClient, &http.Client{Timeout: 10 * time.Second})
 	source := oauth2.ReuseTokenSource(nil, tokenSource(func() (*oauth2.Token, error) {
 		secret, err := password()

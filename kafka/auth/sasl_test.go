@@ -91,7 +91,7 @@ func TestSASL_TokenEndpoint(t *testing.T) {
 		connect(t, brokers, opts)
 		require.Equal(t, "n,,\x01auth=Bearer token-1\x01\x01", sent.Load(), "a token is used until it expires")
 	}
-	rejects(t, rejection(t, brokers, env("wrong")...), "the endpoint in EBB_KAFKA_TOKEN_URL did not issue a token")
+	requireRejected(t, rejection(t, brokers, env("wrong")...), "the endpoint in EBB_KAFKA_TOKEN_URL did not issue a token")
 }
 
 // This test modifies the environment, so it cannot run in parallel.

@@ -61,8 +61,8 @@ func (e *SettingError) Error() string {
 	return e.Variable + ": " + e.Problem + "; " + e.Fix
 }
 
-// secret reads a secret from a file, trimming trailing newlines.
-func secret(variable, path string) (string, error) {
+// readSecret reads a secret from a file, trimming trailing newlines.
+func readSecret(variable, path string) (string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return "", &SettingError{variable, err.Error(), "set it to a readable file"}
@@ -74,8 +74,8 @@ func secret(variable, path string) (string, error) {
 	return string(text), nil
 }
 
-// authorities reads a file of CA certificates.
-func authorities(variable, path string) (*x509.CertPool, error) {
+// loadCertPool reads a file of CA certificates.
+func loadCertPool(variable, path string) (*x509.CertPool, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, &SettingError{variable, err.Error(), "set it to a readable file"}

@@ -108,10 +108,10 @@ func TestExplainPostgres(t *testing.T) {
 		"the host in EBB_DSN":                 x509.HostnameError{Certificate: &x509.Certificate{}, Host: "postgres"},
 		"renew the server's certificate":      x509.CertificateInvalidError{Reason: x509.Expired},
 	} {
-		rejects(t, auth.ExplainPostgres(err), want)
+		requireRejected(t, auth.ExplainPostgres(err), want)
 	}
-	away := errors.New("connection refused")
-	require.Equal(t, away, auth.ExplainPostgres(away))
+	unreachable := errors.New("connection refused")
+	require.Equal(t, unreachable, auth.ExplainPostgres(unreachable))
 	require.NoError(t, auth.ExplainPostgres(nil))
 }
 

@@ -15,12 +15,12 @@ type UnreachableError struct {
 	Err    error
 }
 
-func (e *UnreachableError) Error() string { return e.Server + " is unreachable: " + brief(e.Err) }
+func (e *UnreachableError) Error() string { return e.Server + " is unreachable: " + rootCause(e.Err) }
 func (e *UnreachableError) Unwrap() error { return e.Err }
 
-// brief extracts the underlying network error, which clients repeat along with their request for
+// rootCause extracts the underlying network error, which clients repeat along with their request for
 // every address they try.
-func brief(err error) string {
+func rootCause(err error) string {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Error()
 	}
@@ -30,11 +30,11 @@ func brief(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return "timed out"
 	}
-	var said []string
+	var lines []string
 	for line := range strings.Lines(err.Error()) {
-		if line = strings.TrimSpace(line); !slices.Contains(said, line) {
-			said = append(said, line)
+		if line = strings.TrimSpace(line); !slices.Contains(lines, line) {
+			lines = append(lines, line)
 		}
 	}
-	return strings.Join(said, " ")
+	return strings.Join(lines, " ")
 }

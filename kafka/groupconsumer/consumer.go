@@ -47,9 +47,9 @@ type Config struct {
 	// Since returns the timestamp at which to start consuming partitions that have no stored
 	// offset. If nil, they start at their first record.
 	Since func(ctx context.Context) (time.Time, error)
-	// StartBy returns the highest offset at which a partition without a stored offset may start,
+	// MaxStartOffset returns the highest offset at which a partition without a stored offset may start,
 	// regardless of record timestamps. If nil, there is no limit.
-	StartBy func(ctx context.Context, topicID [16]byte, partition int32) (int64, error)
+	MaxStartOffset func(ctx context.Context, topicID [16]byte, partition int32) (int64, error)
 	// Handle receives records in per-partition order and returns nil once it has stored them.
 	// Required.
 	Handle func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error
@@ -263,7 +263,7 @@ func (c *Consumer) report(ctx context.Context, fetches kgo.Fetches) {
 		failed = true
 		c.cfg.Logger.WarnContext(ctx, "fetch failed", "group", c.cfg.Group, "topic", topic, "partition", partition, "error", err)
 		if errors.Is(err, kerr.UnknownTopicID) {
-			c.compareTopics(ctx)
+			c.checkTopicIDs(ctx)
 		}
 	})
 	if failed && ctx.Err() == nil && len(fetches.Records()) == 0 {
@@ -271,14 +271,14 @@ func (c *Consumer) report(ctx context.Context, fetches kgo.Fetches) {
 	}
 }
 
-const notHandled = "failed to process records"
+const msgHandleFailed = "failed to process records"
 
 // handle retries Handle until the records are stored or the consumer stops.
 func (c *Consumer) handle(ctx context.Context, records []*kgo.Record) {
 	wait, begun := c.cfg.RetryBackoff, time.Now()
 	for {
 		err := c.handleOnce(ctx, records)
-		c.handleFailures.Observe(ctx, c.cfg.Logger, err, notHandled, "group", c.cfg.Group)
+		c.handleFailures.Observe(ctx, c.cfg.Logger, err, msgHandleFailed, "group", c.cfg.Group)
 		if err == nil {
 			c.client.MarkCommitRecords(records...)
 			return

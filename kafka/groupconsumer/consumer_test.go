@@ -23,7 +23,7 @@ func TestNew_ValidatesWithoutConnecting(t *testing.T) {
 	for _, field := range []string{"Brokers", "Group", "Topics", "Offsets", "Handle"} {
 		require.ErrorContains(t, err, field)
 	}
-	cfg := (&bundle{brokers: []string{"127.0.0.1:1"}, logs: &testkit.Log{}}).config()
+	cfg := (&fixture{brokers: []string{"127.0.0.1:1"}, logs: &testkit.Log{}}).config()
 	_, err = groupconsumer.New(cfg) // the leak check would catch a client created here
 	require.NoError(t, err)
 	cfg.Options = []kgo.Opt{kgo.SessionTimeout(-time.Second)}
@@ -46,7 +46,7 @@ func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 	run := b.start(func(c *groupconsumer.Config) {
 		c.Options = append(c.Options, kgo.AutoCommitInterval(100*time.Millisecond))
 	})
-	b.awaitTries(4)
+	b.awaitAttempts(4)
 	require.Equal(t, int64(-1), b.committed(0))
 
 	run.end() // shutdown must not commit unstored records either
@@ -59,12 +59,12 @@ func TestG02_CommitsOffsetAfterStore(t *testing.T) {
 	require.Equal(t, upTo(0, 5), b.offsets(0, 0))
 }
 
-func (b *bundle) awaitTries(n int) {
+func (b *fixture) awaitAttempts(n int) {
 	b.t.Helper()
 	testkit.Eventually(b.t, func() (bool, string) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		return b.tries >= n, fmt.Sprintf("%d tries", b.tries)
+		return b.attempts >= n, fmt.Sprintf("%d tries", b.attempts)
 	})
 }
 
@@ -73,15 +73,15 @@ func (b *bundle) awaitTries(n int) {
 func TestG11_ChangedGroupOffsetSkipsNoRecords(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
-		move func(b *bundle)
+		move func(b *fixture)
 		from int64
 	}{
-		"untouched": {func(*bundle) {}, 10},
-		"reset":     {func(b *bundle) { b.commit(0, 0) }, 0},
-		"behind":    {func(b *bundle) { b.commit(0, 7) }, 7},
-		"ahead":     {func(b *bundle) { b.commit(0, 12) }, 10},
-		"beyond":    {func(b *bundle) { b.commit(0, 1000) }, 10},
-		"deleted": {func(b *bundle) {
+		"untouched": {func(*fixture) {}, 10},
+		"reset":     {func(b *fixture) { b.commit(0, 0) }, 0},
+		"behind":    {func(b *fixture) { b.commit(0, 7) }, 7},
+		"ahead":     {func(b *fixture) { b.commit(0, 12) }, 10},
+		"beyond":    {func(b *fixture) { b.commit(0, 1000) }, 10},
+		"deleted": {func(b *fixture) {
 			got, err := b.admin.DeleteGroups(b.t.Context(), group)
 			require.NoError(b.t, err)
 			require.NoError(b.t, got.Error())
@@ -181,7 +181,7 @@ func TestConsumer_RetriesLoadingOffsets(t *testing.T) {
 // (G2).
 func TestG02_FailsOnRecreatedTopic(t *testing.T) {
 	t.Parallel()
-	again := func(b *bundle) {
+	again := func(b *fixture) {
 		_, err := b.admin.DeleteTopics(b.t.Context(), topic)
 		require.NoError(b.t, err)
 		b.client.PurgeTopicsFromClient(topic)
@@ -217,9 +217,9 @@ func TestG02_FailsOnOffsetBeyondEnd(t *testing.T) {
 	b.produce(0, 3)
 	b.read(3)
 	b.mu.Lock()
-	offset := b.places[groupconsumer.TopicPartition{Topic: topic}]
+	offset := b.stored[groupconsumer.TopicPartition{Topic: topic}]
 	offset.Next = 50
-	b.places[groupconsumer.TopicPartition{Topic: topic}] = offset
+	b.stored[groupconsumer.TopicPartition{Topic: topic}] = offset
 	b.mu.Unlock()
 
 	err := b.start().err()
@@ -321,7 +321,7 @@ func TestG11_RebalanceLosesNoRecords(t *testing.T) {
 			}
 		}
 	}
-	b.awaitPlaces(partitions, each)
+	b.awaitOffsets(partitions, each)
 	for _, r := range runs {
 		r.end()
 	}
@@ -336,13 +336,13 @@ func TestG11_RebalanceLosesNoRecords(t *testing.T) {
 	}
 }
 
-func (b *bundle) awaitPlaces(partitions int32, next int64) {
+func (b *fixture) awaitOffsets(partitions int32, next int64) {
 	b.t.Helper()
 	testkit.Eventually(b.t, func() (bool, string) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		for p := range partitions {
-			if at := b.places[groupconsumer.TopicPartition{Topic: topic, Partition: p}].Next; at < next {
+			if at := b.stored[groupconsumer.TopicPartition{Topic: topic, Partition: p}].Next; at < next {
 				return false, fmt.Sprintf("partition %d is at %d of %d", p, at, next)
 			}
 		}

@@ -18,7 +18,7 @@ const leaveTimeout = 30 * time.Second
 // Delete deletes groups and their committed offsets, so that their consumers resume from the stored
 // offsets. It waits for killed members to leave.
 func Delete(ctx context.Context, admin *kadm.Client, groups ...string) error {
-	return Alone(ctx, func() error {
+	return RetryUntilEmpty(ctx, func() error {
 		deleted, err := admin.DeleteGroups(ctx, groups...)
 		if err != nil {
 			return err
@@ -32,9 +32,9 @@ func Delete(ctx context.Context, admin *kadm.Client, groups ...string) error {
 	})
 }
 
-// Alone retries change, an operation that requires an empty group, until it succeeds. It gives up
+// RetryUntilEmpty retries change, an operation that requires an empty group, until it succeeds. It gives up
 // after 30 seconds.
-func Alone(ctx context.Context, change func() error) error {
+func RetryUntilEmpty(ctx context.Context, change func() error) error {
 	for begun := time.Now(); ; {
 		err := change()
 		if err == nil || time.Since(begun) > leaveTimeout || !sleep.For(ctx, 200*time.Millisecond) {

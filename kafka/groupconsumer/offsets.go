@@ -31,19 +31,19 @@ func (c *Consumer) topicIDs() map[string][16]byte {
 
 // adjustOffsets determines the start offsets of newly assigned partitions.
 func (c *Consumer) adjustOffsets(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
-	for begun := time.Now(); ; {
+	for started := time.Now(); ; {
 		out, err := c.startOffsets(ctx, assigned)
 		if !errors.Is(err, ErrTopicRecreated) && !errors.Is(err, ErrBeyondEnd) {
 			c.startFailures.Observe(ctx, c.cfg.Logger, err, "failed to determine start offsets", "group", c.cfg.Group)
 		}
 		switch {
 		case err == nil:
-			c.forgetSkipped(assigned)
+			c.clearSkipped(assigned)
 			return out, nil
 		case errors.Is(err, ErrTopicRecreated), errors.Is(err, ErrBeyondEnd):
 			c.stop(err)
 			return nil, err
-		case ctx.Err() != nil, c.timedOut(begun):
+		case ctx.Err() != nil, c.timedOut(started):
 			return nil, err
 		}
 		sleep.For(ctx, c.cfg.RetryBackoff)
@@ -51,8 +51,8 @@ func (c *Consumer) adjustOffsets(ctx context.Context, assigned map[string]map[in
 }
 
 func (c *Consumer) startOffsets(ctx context.Context, assigned map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
-	admin := c.administrator()
-	ids, err := c.learnTopics(ctx, admin)
+	admin := c.adminClient()
+	ids, err := c.loadTopicIDs(ctx, admin)
 	if err != nil {
 		return nil, err
 	}
@@ -79,12 +79,12 @@ func (c *Consumer) startOffsets(ctx context.Context, assigned map[string]map[int
 			if err != nil {
 				return nil, err
 			}
-			if !known && committed.EpochOffset().Offset < 0 && c.cfg.StartBy != nil {
-				limit, err := c.cfg.StartBy(ctx, ids[topic], partition)
+			if !known && committed.EpochOffset().Offset < 0 && c.cfg.MaxStartOffset != nil {
+				limit, err := c.cfg.MaxStartOffset(ctx, ids[topic], partition)
 				if err != nil {
 					return nil, err
 				}
-				start = min(start, max(limit, bounds.begin[topic][partition].Offset))
+				start = min(start, max(limit, bounds.start[topic][partition].Offset))
 			}
 			out[topic][partition] = kgo.NewOffset().At(start).WithEpoch(-1)
 		}
@@ -92,21 +92,21 @@ func (c *Consumer) startOffsets(ctx context.Context, assigned map[string]map[int
 	return out, nil
 }
 
-// clockDifference is how much earlier than Config.Since a record's timestamp may be.
-const clockDifference = 10 * time.Minute
+// maxClockSkew is how much earlier than Config.Since a record's timestamp may be.
+const maxClockSkew = 10 * time.Minute
 
 // bounds holds each partition's current start and end offsets, and its first offset since
 // [Config.Since].
-type bounds struct{ begin, end, since kadm.ListedOffsets }
+type bounds struct{ start, end, since kadm.ListedOffsets }
 
 func (c *Consumer) bounds(ctx context.Context, admin *kadm.Client) (b bounds, err error) {
-	if b.begin, err = admin.ListStartOffsets(ctx, c.cfg.Topics...); err != nil {
+	if b.start, err = admin.ListStartOffsets(ctx, c.cfg.Topics...); err != nil {
 		return b, fmt.Errorf("list start offsets: %w", err)
 	}
 	if b.end, err = admin.ListEndOffsets(ctx, c.cfg.Topics...); err != nil {
 		return b, fmt.Errorf("list end offsets: %w", err)
 	}
-	b.since = b.begin
+	b.since = b.start
 	if c.cfg.Since == nil {
 		return b, nil
 	}
@@ -114,7 +114,7 @@ func (c *Consumer) bounds(ctx context.Context, admin *kadm.Client) (b bounds, er
 	if err != nil {
 		return b, err
 	}
-	if b.since, err = admin.ListOffsetsAfterMilli(ctx, since.Add(-clockDifference).UnixMilli(), c.cfg.Topics...); err != nil {
+	if b.since, err = admin.ListOffsetsAfterMilli(ctx, since.Add(-maxClockSkew).UnixMilli(), c.cfg.Topics...); err != nil {
 		return b, fmt.Errorf("list offsets for %s: %w", since.Format(time.RFC3339), err)
 	}
 	return b, nil
@@ -124,15 +124,15 @@ func (c *Consumer) bounds(ctx context.Context, admin *kadm.Client) (b bounds, er
 // the end offset.
 func (c *Consumer) check(ctx context.Context, p TopicPartition, offset Offset, id [16]byte, b bounds) error {
 	if offset.TopicID != id {
-		return recreated(p.Topic)
+		return recreatedError(p.Topic)
 	}
 	if end, ok := b.end.Lookup(p.Topic, p.Partition); ok && end.Err == nil && offset.Next > end.Offset {
 		return fmt.Errorf("%w: %s partition %d ends at %d, but the stored offset is %d; restore the topic or run `ebb recover`",
 			ErrBeyondEnd, p.Topic, p.Partition, end.Offset, offset.Next)
 	}
-	if begin, ok := b.begin.Lookup(p.Topic, p.Partition); ok && begin.Err == nil && offset.Next < begin.Offset {
+	if start, ok := b.start.Lookup(p.Topic, p.Partition); ok && start.Err == nil && offset.Next < start.Offset {
 		c.cfg.Logger.ErrorContext(ctx, "records were deleted before they were read; compare the outbox with the saga store and increase topic retention",
-			"group", c.cfg.Group, "topic", p.Topic, "partition", p.Partition, "from", offset.Next, "to", begin.Offset)
+			"group", c.cfg.Group, "topic", p.Topic, "partition", p.Partition, "from", offset.Next, "to", start.Offset)
 	}
 	return nil
 }
@@ -158,25 +158,25 @@ func startOf(offset Offset, known bool, committed int64, b bounds, p TopicPartit
 	return min(first.Offset, end.Offset), nil
 }
 
-// compareTopics makes Run fail if a topic was recreated during consumption.
-func (c *Consumer) compareTopics(ctx context.Context) {
+// checkTopicIDs makes Run fail if a topic was recreated during consumption.
+func (c *Consumer) checkTopicIDs(ctx context.Context) {
 	reading := c.topicIDs()
-	topics, err := c.administrator().ListTopics(ctx, c.cfg.Topics...)
+	topics, err := c.adminClient().ListTopics(ctx, c.cfg.Topics...)
 	if err != nil {
 		return // retried on the next fetch
 	}
 	for name, t := range topics {
 		if t.Err == nil && t.ID != reading[name] {
-			c.stop(recreated(name))
+			c.stop(recreatedError(name))
 		}
 	}
 }
 
-func recreated(topic string) error {
+func recreatedError(topic string) error {
 	return fmt.Errorf("%w: %s; its offsets were reset, so compare its records with the saga store and run `ebb recover`", ErrTopicRecreated, topic)
 }
 
-func (c *Consumer) learnTopics(ctx context.Context, admin *kadm.Client) (map[string][16]byte, error) {
+func (c *Consumer) loadTopicIDs(ctx context.Context, admin *kadm.Client) (map[string][16]byte, error) {
 	topics, err := admin.ListTopics(ctx, c.cfg.Topics...)
 	if err != nil {
 		return nil, fmt.Errorf("list topics: %w", err)
@@ -194,7 +194,7 @@ func (c *Consumer) learnTopics(ctx context.Context, admin *kadm.Client) (map[str
 	return ids, nil
 }
 
-func (c *Consumer) administrator() *kadm.Client {
+func (c *Consumer) adminClient() *kadm.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.admin

@@ -47,9 +47,9 @@ func (c *Consumer) deferSkipped(records []*kgo.Record, now time.Time) []*kgo.Rec
 	return append(out, records...)
 }
 
-// forgetSkipped drops the buffered records of newly assigned partitions, because they will be
+// clearSkipped drops the buffered records of newly assigned partitions, because they will be
 // refetched.
-func (c *Consumer) forgetSkipped(assigned map[string]map[int32]kgo.Offset) {
+func (c *Consumer) clearSkipped(assigned map[string]map[int32]kgo.Offset) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for topic, partitions := range assigned {

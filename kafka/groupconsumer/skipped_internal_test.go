@@ -50,6 +50,6 @@ func TestDeferSkipped_BuffersIgnoredRecords(t *testing.T) {
 
 	// Buffered records of a newly assigned partition are dropped and refetched.
 	require.Empty(t, r.deferSkipped([]*kgo.Record{at(0, 7, ""), at(1, 7, "")}, now))
-	r.forgetSkipped(map[string]map[int32]kgo.Offset{"t": {0: {}}})
+	r.clearSkipped(map[string]map[int32]kgo.Offset{"t": {0: {}}})
 	require.Equal(t, [][2]int64{{1, 7}}, offsets(r.deferSkipped(nil, next)))
 }

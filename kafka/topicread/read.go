@@ -15,8 +15,8 @@ import (
 	"github.com/ebbline/ebb/kafka/topics"
 )
 
-// silence is the maximum time to wait for the next record.
-const silence = 30 * time.Second
+// idleTimeout is the maximum time to wait for the next record.
+const idleTimeout = 30 * time.Second
 
 // All returns all records of the topics.
 func All(ctx context.Context, client *kgo.Client, topics ...string) (out []*kgo.Record, err error) {
@@ -68,7 +68,7 @@ func Each(
 	}
 	defer client.PurgeTopicsFromConsuming(names...)
 	client.AddConsumePartitions(begin)
-	if err := drain(ctx, client, left, silence, each); err != nil {
+	if err := drain(ctx, client, left, idleTimeout, each); err != nil {
 		return fmt.Errorf("read %v: %w", names, err)
 	}
 	return nil
@@ -76,15 +76,15 @@ func Each(
 
 // drain calls each for every record before the end offsets in left, and removes fully read
 // partitions from left.
-func drain(ctx context.Context, client *kgo.Client, left map[string]map[int32]int64, silence time.Duration, each func(*kgo.Record)) error {
+func drain(ctx context.Context, client *kgo.Client, left map[string]map[int32]int64, idleTimeout time.Duration, each func(*kgo.Record)) error {
 	none := func(_ string, partitions map[int32]int64) bool { return len(partitions) == 0 }
 	for maps.DeleteFunc(left, none); len(left) > 0; maps.DeleteFunc(left, none) {
-		fetches, silent := poll(ctx, client, silence)
+		fetches, silent := poll(ctx, client, idleTimeout)
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		if silent && fetches.NumRecords() == 0 {
-			return fmt.Errorf("no records received for %s; topics not fully read: %s", silence,
+			return fmt.Errorf("no records received for %s; topics not fully read: %s", idleTimeout,
 				strings.Join(slices.Sorted(maps.Keys(left)), ", "))
 		}
 		if err := fetches.Err(); err != nil && !(silent && errors.Is(err, context.DeadlineExceeded)) {
@@ -104,8 +104,8 @@ func drain(ctx context.Context, client *kgo.Client, left map[string]map[int32]in
 }
 
 // poll polls once and reports whether it timed out.
-func poll(ctx context.Context, client *kgo.Client, silence time.Duration) (kgo.Fetches, bool) {
-	ctx, cancel := context.WithTimeout(ctx, silence)
+func poll(ctx context.Context, client *kgo.Client, idleTimeout time.Duration) (kgo.Fetches, bool) {
+	ctx, cancel := context.WithTimeout(ctx, idleTimeout)
 	defer cancel()
 	fetches := client.PollFetches(ctx)
 	return fetches, ctx.Err() != nil

@@ -30,12 +30,12 @@ func client(t *testing.T, opts ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-// five returns a client for a topic whose first partition has five records.
-func five(t *testing.T) *kgo.Client {
+// produceFive returns a client for a topic whose first partition has five records.
+func produceFive(t *testing.T) *kgo.Client {
 	t.Helper()
 	c := client(t)
 	for n := range 5 {
-		require.NoError(t, c.ProduceSync(testkit.Within(t), &kgo.Record{Topic: topic, Value: fmt.Append(nil, n)}).FirstErr())
+		require.NoError(t, c.ProduceSync(testkit.Context(t), &kgo.Record{Topic: topic, Value: fmt.Append(nil, n)}).FirstErr())
 	}
 	return c
 }
@@ -49,7 +49,7 @@ func TestAll_RetriesDuringBrokerStartup(t *testing.T) {
 		c, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.DefaultProduceTopic(topic), kgo.KeepControlRecords())
 		require.NoError(t, err)
 		t.Cleanup(c.Close)
-		require.NoError(t, c.ProduceSync(testkit.Within(t), kgo.StringRecord("0")).FirstErr())
+		require.NoError(t, c.ProduceSync(testkit.Context(t), kgo.StringRecord("0")).FirstErr())
 		var asked atomic.Int32
 		cluster.ControlKey(kmsg.ListOffsets.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			cluster.KeepControl()
@@ -62,7 +62,7 @@ func TestAll_RetriesDuringBrokerStartup(t *testing.T) {
 			response.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{partition}}}
 			return response, nil, true
 		})
-		got, err := topicread.All(testkit.Within(t), c, topic)
+		got, err := topicread.All(testkit.Context(t), c, topic)
 		require.NoError(t, err)
 		require.Equal(t, []string{"0"}, values(got))
 		require.Greater(t, asked.Load(), int32(2))
@@ -78,13 +78,13 @@ func values(records []*kgo.Record) (out []string) {
 
 func TestEach_StopsAtEndOffset(t *testing.T) {
 	t.Parallel()
-	c := five(t)
+	c := produceFive(t)
 	for n := range 2 { // the first read must leave no state behind
 		var got []*kgo.Record
-		require.NoError(t, topicread.Each(testkit.Within(t), c, func(_ string, partition int32, start, end int64) int64 {
+		require.NoError(t, topicread.Each(testkit.Context(t), c, func(_ string, partition int32, start, end int64) int64 {
 			if partition == 0 {
 				require.EqualValues(t, 5+n, end)
-				require.NoError(t, c.ProduceSync(testkit.Within(t), kgo.StringRecord("later")).FirstErr())
+				require.NoError(t, c.ProduceSync(testkit.Context(t), kgo.StringRecord("later")).FirstErr())
 			}
 			return start + 1
 		}, func(r *kgo.Record) { got = append(got, r) }, topic))
@@ -96,7 +96,7 @@ func TestAll_EmptyOrMissingTopic(t *testing.T) {
 	t.Parallel()
 	c := client(t)
 	for _, name := range []string{topic, "none"} {
-		got, err := topicread.All(testkit.Within(t), c, name)
+		got, err := topicread.All(testkit.Context(t), c, name)
 		require.NoError(t, err)
 		require.Empty(t, got)
 	}
@@ -107,10 +107,10 @@ func TestSince(t *testing.T) {
 	c := client(t)
 	for hours := range 3 {
 		r := &kgo.Record{Topic: topic, Value: fmt.Append(nil, hours), Timestamp: time.UnixMilli(0).Add(time.Duration(hours) * time.Hour)}
-		require.NoError(t, c.ProduceSync(testkit.Within(t), r).FirstErr())
+		require.NoError(t, c.ProduceSync(testkit.Context(t), r).FirstErr())
 	}
 	var got []*kgo.Record
-	require.NoError(t, topicread.Since(testkit.Within(t), c, time.UnixMilli(1), func(r *kgo.Record) { got = append(got, r) }, topic))
+	require.NoError(t, topicread.Since(testkit.Context(t), c, time.UnixMilli(1), func(r *kgo.Record) { got = append(got, r) }, topic))
 	require.Equal(t, []string{"1", "2"}, values(got))
 }
 
@@ -119,9 +119,9 @@ func TestAll_TrailingTransactionMarker(t *testing.T) {
 	t.Parallel()
 	c := client(t, kgo.TransactionalID("t"))
 	require.NoError(t, c.BeginTransaction())
-	require.NoError(t, c.ProduceSync(testkit.Within(t), &kgo.Record{Topic: topic, Partition: 1, Value: []byte("x")}).FirstErr())
-	require.NoError(t, c.EndTransaction(testkit.Within(t), kgo.TryCommit))
-	got, err := topicread.All(testkit.Within(t), c, topic)
+	require.NoError(t, c.ProduceSync(testkit.Context(t), &kgo.Record{Topic: topic, Partition: 1, Value: []byte("x")}).FirstErr())
+	require.NoError(t, c.EndTransaction(testkit.Context(t), kgo.TryCommit))
+	got, err := topicread.All(testkit.Context(t), c, topic)
 	require.NoError(t, err)
 	require.Equal(t, []string{"x"}, values(got))
 }

@@ -22,8 +22,8 @@ func LongestRetention(ctx context.Context, admin *kadm.Client, names ...string) 
 		ms := map[string]int64{}
 		for _, s := range topic.Configs {
 			if s.Key == "retention.ms" || s.Key == "segment.ms" {
-				n, bad := strconv.ParseInt(s.MaybeValue(), 10, 64)
-				ms[s.Key], err = n, errors.Join(err, bad)
+				n, parseErr := strconv.ParseInt(s.MaybeValue(), 10, 64)
+				ms[s.Key], err = n, errors.Join(err, parseErr)
 			}
 		}
 		if err = errors.Join(topic.Err, err); err != nil {

@@ -225,7 +225,7 @@ func compare(ctx context.Context, admin *kadm.Client, specs []Spec, have kadm.To
 				var on kadm.ResourceConfig
 				on, err = described.On(s.Name, nil)
 				err = errors.Join(err, on.Err)
-				r.Configs = differing(s.Configs, on.Configs)
+				r.Configs = diffConfigs(s.Configs, on.Configs)
 			}
 			if err != nil {
 				return nil, fmt.Errorf("topics: describe configs for %s: %w", s.Name, err)
@@ -236,7 +236,7 @@ func compare(ctx context.Context, admin *kadm.Client, specs []Spec, have kadm.To
 	return results, nil
 }
 
-func differing(wanted map[string]string, have []kadm.Config) []ConfigResult {
+func diffConfigs(wanted map[string]string, have []kadm.Config) []ConfigResult {
 	values := make(map[string]string, len(have))
 	for _, c := range have {
 		values[c.Key] = c.MaybeValue()

@@ -13,15 +13,15 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// partner is a fake destination that repeats its response for a known idempotency key. Its ledger
+// fakeVendor is a fake destination that repeats its response for a known idempotency key. Its ledger
 // records the key of every effect.
-type partner struct {
+type fakeVendor struct {
 	mu        sync.Mutex
 	responses map[string]string // transaction ID by key
 	ledger    []string
 }
 
-func (p *partner) answer(c sagastore.Claimed) (saga.Result, []byte) {
+func (p *fakeVendor) respond(c sagastore.Claimed) (saga.Result, []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.responses[c.Key] == "" {
@@ -32,7 +32,7 @@ func (p *partner) answer(c sagastore.Claimed) (saga.Result, []byte) {
 }
 
 // effects returns the number of effects per key.
-func (p *partner) effects() map[string]int {
+func (p *fakeVendor) effects() map[string]int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	out := map[string]int{}
@@ -43,10 +43,10 @@ func (p *partner) effects() map[string]int {
 }
 
 // charged creates orders 1 to n and waits until the partner has charged them.
-func (b *bundle) charged(n int) *partner {
+func (b *bundle) charged(n int) *fakeVendor {
 	b.Helper()
-	p := &partner{responses: map[string]string{}}
-	b.answer(p.answer)
+	p := &fakeVendor{responses: map[string]string{}}
+	b.respond(p.respond)
 	b.read("billing", 1, n+1)
 	b.awaitCompleted(n)
 	return p
@@ -68,13 +68,13 @@ func TestAgain_RepeatsOnlyLostCharges(t *testing.T) {
 
 	s := Selection{Action: Again, Destination: "billing", From: time.Now().Add(-time.Hour)}
 	plan := b.plan(s)
-	require.Equal(t, []Planned{{Destination: "billing", Effect: InDoubt, Steps: n}}, plan.Steps)
+	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: InDoubt, Steps: n}}, plan.Steps)
 	require.Equal(t, int64(3), plan.Seconds, "10 per second")
 	id, err := b.start(s, 0)
 	require.NoError(t, err)
 	b.killed("bulk.release.after=kill@3")
 	b.run()
-	require.Equal(t, n, b.await(id, ended).Succeeded)
+	require.Equal(t, n, b.await(id, finished).Succeeded)
 	effects := p.effects()
 	require.Len(t, effects, n)
 	for i := 1; i <= n; i++ {
@@ -85,7 +85,7 @@ func TestAgain_RepeatsOnlyLostCharges(t *testing.T) {
 		require.Equal(t, want, effects[saga.Key(eventID(i), "billing", saga.Do, 1)], "order %d", i)
 	}
 	undone := b.plan(Selection{Action: Cancel, ID: "1"}).Undone
-	require.Equal(t, fmt.Sprintf("refund 9.90 USD (%s)", p.responses[saga.Key(eventID(1), "billing", saga.Do, 1)]), undone[0].What[0])
+	require.Equal(t, fmt.Sprintf("refund 9.90 USD (%s)", p.responses[saga.Key(eventID(1), "billing", saga.Do, 1)]), undone[0].Calls[0])
 }
 
 // After a wrong request was sent for 20 orders, each is refunded once and charged once more using
@@ -97,17 +97,17 @@ func TestRedo_RefundsAndChargesOnce(t *testing.T) {
 	const n = 20
 	p := b.charged(n)
 	s := Selection{Action: Redo, Destination: "billing", From: time.Now().Add(-time.Hour)}
-	require.Equal(t, []Planned{{Destination: "billing", Effect: Impossible, Reason: sagastore.ErrSameFile.Error(), Steps: n}}, b.plan(s).Steps)
+	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Skip, Reason: sagastore.ErrVersionUnchanged.Error(), Steps: n}}, b.plan(s).Steps)
 	b.applyVersion("2", "billing")
 	plan := b.plan(s)
-	require.Equal(t, []Planned{{Destination: "billing", Effect: UndoAndDo, Steps: n}}, plan.Steps)
+	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: UndoAndDo, Steps: n}}, plan.Steps)
 	require.Len(t, plan.Undone, n)
 
 	id, err := b.start(s, 0)
 	require.NoError(t, err)
 	b.killed("bulk.release.before=kill@3")
 	b.run()
-	require.Equal(t, n, b.await(id, ended).Succeeded)
+	require.Equal(t, n, b.await(id, finished).Succeeded)
 	want := map[string]int{}
 	for i := 1; i <= n; i++ {
 		want[saga.Key(eventID(i), "billing", saga.Do, 1)] = 1
@@ -118,7 +118,7 @@ func TestRedo_RefundsAndChargesOnce(t *testing.T) {
 
 	cancel, err := b.start(Selection{Action: Cancel, ID: "1"}, 0)
 	require.NoError(t, err)
-	require.Equal(t, 1, b.await(cancel, ended).Succeeded)
+	require.Equal(t, 1, b.await(cancel, finished).Succeeded)
 	want[saga.Key(eventID(1), "billing", saga.Undo, 2)] = 1
 	require.Equal(t, want, p.effects(), "the second charge is refunded, too")
 }
@@ -133,7 +133,7 @@ func TestPreview_ListsCallsBeforeRenameAsSkipped(t *testing.T) {
 	renamed.Name, renamed.FormerNames = "payments", []string{"billing"}
 	_, err = b.store.Apply(t.Context(), []sagastore.Destination{renamed}, sagastore.Extend)
 	require.NoError(t, err)
-	want := []Planned{{Destination: "billing", Effect: Impossible, Reason: "the call was made before the rename to payments", Steps: 2}}
+	want := []PlannedSteps{{Destination: "billing", Effect: Skip, Reason: "the call was made before the rename to payments", Steps: 2}}
 	for _, action := range []Action{Again, Redo} {
 		require.Equal(t, want, b.preview(Selection{Action: action, Destination: "payments", From: time.Unix(1, 0)}).Steps)
 		require.ErrorIs(t, b.preview(Selection{Action: action, Destination: "payments", ID: "1"}).Blocked(), ErrBlocked)
@@ -156,14 +156,14 @@ func (b *bundle) awaitCompleted(n int) {
 func TestRedo_PlanWarnsAboutCallsWithoutUndo(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.answer(func(sagastore.Claimed) (saga.Result, []byte) {
+	b.respond(func(sagastore.Claimed) (saga.Result, []byte) {
 		return saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoNone}, nil
 	})
 	b.read("billing", 1, 3)
 	b.awaitCompleted(2)
 	b.applyVersion("2", "billing")
 	plan := b.plan(Selection{Action: Redo, Destination: "billing", From: time.Now().Add(-time.Hour)})
-	require.Equal(t, []Planned{{Destination: "billing", Effect: Repeat, Steps: 2}}, plan.Steps)
+	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Repeat, Steps: 2}}, plan.Steps)
 	require.Contains(t, plan.Summary, "2 cannot be undone and will take effect twice")
 }
 
@@ -178,16 +178,16 @@ func TestAgain_WaitsForChangeStream(t *testing.T) {
 	id, err := b.start(Selection{Action: Again, Destination: "billing", From: time.Now().Add(-time.Hour)}, 0)
 	require.NoError(t, err)
 
-	advanced, err := New(Config{Pool: b.pool, Store: b.store}).round(t.Context())
+	advanced, err := New(Config{Pool: b.pool, Store: b.store}).runOnce(t.Context())
 	require.NoError(t, err)
 	require.False(t, advanced)
-	progress, err := ProgressOf(t.Context(), b.pool, b.store, id)
+	progress, err := GetProgress(t.Context(), b.pool, b.store, id)
 	require.NoError(t, err)
 	require.Equal(t, 1, progress.Pending)
-	require.Contains(t, progress.Waits, "change stream")
+	require.Contains(t, progress.WaitingFor, "change stream")
 
 	_, err = b.pool.Exec(t.Context(), "SELECT pg_drop_replication_slot(current_database())")
 	require.NoError(t, err)
 	b.run()
-	require.Equal(t, 1, b.await(id, ended).Succeeded)
+	require.Equal(t, 1, b.await(id, finished).Succeeded)
 }

@@ -140,12 +140,12 @@ func (b *bundle) claim(dest string, dir saga.Direction, p sagastore.Prepared) sa
 }
 
 // serve responds to all calls until the test finishes. answer receives the number of earlier calls.
-func (b *bundle) serve(answer func(before int) saga.Result) {
+func (b *bundle) serve(respond func(before int) saga.Result) {
 	b.Helper()
 	before := 0
-	b.answer(func(c sagastore.Claimed) (saga.Result, []byte) {
+	b.respond(func(c sagastore.Claimed) (saga.Result, []byte) {
 		before++
-		return answer(before - 1), refund(fmt.Sprintf("TXN-%d", c.Saga[15]))
+		return respond(before - 1), refund(fmt.Sprintf("TXN-%d", c.Saga[15]))
 	})
 }
 
@@ -154,8 +154,8 @@ func refund(transaction string) []byte {
 	return fmt.Appendf(nil, `{"Method":"POST","URL":"/charges/%s/refund","Body":{"amount":9.90,"currency":"USD"}}`, transaction)
 }
 
-// answer responds to every call with a result and an undo request until the test finishes.
-func (b *bundle) answer(answer func(sagastore.Claimed) (saga.Result, []byte)) {
+// respond responds to every call with a result and an undo request until the test finishes.
+func (b *bundle) respond(respond func(sagastore.Claimed) (saga.Result, []byte)) {
 	b.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	var all sync.WaitGroup
@@ -172,7 +172,7 @@ func (b *bundle) answer(answer func(sagastore.Claimed) (saga.Result, []byte)) {
 				b.mu.Lock()
 				b.calls[c.Dest+" "+c.Saga.String()]++
 				b.mu.Unlock()
-				result, undo := answer(c)
+				result, undo := respond(c)
 				results = append(results, sagastore.AttemptResult{
 					Claimed: c, Worker: "w", Result: result, Undo: undo, Exchange: sagastore.Exchange{Sent: true, Status: 200, Duration: time.Millisecond},
 				})
@@ -187,11 +187,11 @@ func (b *bundle) answer(answer func(sagastore.Claimed) (saga.Result, []byte)) {
 	})
 }
 
-func yes(int) saga.Result {
+func succeed(int) saga.Result {
 	return saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
 }
 
-func no(int) saga.Result { return saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422"} }
+func reject(int) saga.Result { return saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422"} }
 
 // cancelIn returns a fake of the order service's cancel function. It rejects order 3 and delivers
 // all other cancels to the compensator immediately.
@@ -214,7 +214,7 @@ func (b *bundle) run() (stop func()) {
 	b.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	runner := New(Config{Pool: b.pool, Store: b.store, Cancel: cancelIn(b.store), Logger: slog.New(slog.DiscardHandler), Every: 5 * time.Millisecond})
+	runner := New(Config{Pool: b.pool, Store: b.store, Cancel: cancelIn(b.store), Logger: slog.New(slog.DiscardHandler), PollInterval: 5 * time.Millisecond})
 	go func() { done <- runner.Run(ctx) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
@@ -227,9 +227,9 @@ func (b *bundle) run() (stop func()) {
 // start plans and starts an operation. Unlike Preview, it accepts a selection without filters.
 func (b *bundle) start(s Selection, rate int) (int64, error) {
 	b.Helper()
-	plan, err := PlanOf(b.Context(), b.pool, b.store, s, rate)
+	plan, err := NewPlan(b.Context(), b.pool, b.store, s, rate)
 	if err != nil || plan.Items == 0 {
-		return 0, cmp.Or(err, ErrNothing)
+		return 0, cmp.Or(err, ErrEmptyPlan)
 	}
 	require.NoError(b, plan.save(b.Context(), b.pool, plan.items))
 	return Start(b.Context(), b.pool, plan.ID, by)
@@ -245,7 +245,7 @@ func (b *bundle) retry(s Selection) int64 {
 
 func (b *bundle) plan(s Selection) Plan {
 	b.Helper()
-	p, err := PlanOf(b.Context(), b.pool, b.store, s, 0)
+	p, err := NewPlan(b.Context(), b.pool, b.store, s, 0)
 	require.NoError(b, err)
 	return p
 }
@@ -268,7 +268,7 @@ func (b *bundle) await(id int64, is func(Operation) bool) (o Operation) {
 	return o
 }
 
-func ended(o Operation) bool { return o.EndedAt != nil }
+func finished(o Operation) bool { return o.EndedAt != nil }
 
 // called returns the number of distinct destination and order pairs called, and the total number of
 // calls.

@@ -48,11 +48,11 @@ WHERE i.operation = $1 AND i.number = x.number AND i.state = 'RELEASED' AND (i.r
 // canceled. observeCancels sends the cancels.
 func (r *Runner) releaseCancels(ctx context.Context, o operation) error {
 	return pgx.BeginFunc(ctx, r.cfg.Pool, func(tx pgx.Tx) error {
-		done, err := tx.Exec(ctx, releaseCancelsSQL, o.id, o.batch, o.atMost())
+		done, err := tx.Exec(ctx, releaseCancelsSQL, o.id, o.batch, o.releaseLimit())
 		if err != nil {
 			return err
 		}
-		return o.released(ctx, tx, int(done.RowsAffected()))
+		return o.recordRelease(ctx, tx, int(done.RowsAffected()))
 	})
 }
 
@@ -129,16 +129,16 @@ LEFT JOIN orders.orders o ON o.id = CASE WHEN x.id ~ '^[0-9]{1,18}$' THEN x.id::
 		changed, accepted := cancelChanges[statuses[i]]
 		switch {
 		case statuses[i] == "":
-			p.count(Planned{Effect: Impossible, Reason: "order not found in the order service"}, 1)
+			p.count(PlannedSteps{Effect: Skip, Reason: "order not found in the order service"}, 1)
 		case !accepted:
-			p.count(Planned{Effect: Impossible, Reason: "the order is " + statuses[i]}, 1)
+			p.count(PlannedSteps{Effect: Skip, Reason: "the order is " + statuses[i]}, 1)
 		case !changed:
-			p.count(Planned{Effect: Done}, 1)
+			p.count(PlannedSteps{Effect: AlreadyDone}, 1)
 		default:
 			sagas = append(sagas, t.Saga)
 			continue
 		}
 		p.skipped[t] = true
 	}
-	return p.store.WouldCancel(ctx, sagas)
+	return p.store.PreviewCancel(ctx, sagas)
 }

@@ -54,15 +54,15 @@ type Item struct {
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
 	State       string `json:"state"`
-	Answer      string `json:"response,omitempty"`
+	Response    string `json:"response,omitempty"`
 	Reason      string `json:"reason,omitempty"`
 }
 
 // Errors returned by operation commands.
 var (
 	ErrNoOperation = errors.New("no such operation")
-	// ErrNothing is returned for an attempt to execute a plan without items.
-	ErrNothing = errors.New("nothing to do")
+	// ErrEmptyPlan is returned for an attempt to execute a plan without items.
+	ErrEmptyPlan = errors.New("nothing to do")
 	// ErrInvalid is returned for a request that is invalid in any state.
 	ErrInvalid = errors.New("invalid request")
 	// ErrStale is returned for a plan that was previewed with an older version of a destination.
@@ -88,12 +88,12 @@ FROM ebb.operations o CROSS JOIN LATERAL (
 
 // List returns up to limit operations, latest first.
 func List(ctx context.Context, pool *pgxpool.Pool, limit int) ([]Operation, error) {
-	return read(ctx, pool, operationsSQL+"ORDER BY o.id DESC LIMIT $1", limit)
+	return queryOperations(ctx, pool, operationsSQL+"ORDER BY o.id DESC LIMIT $1", limit)
 }
 
 // Get returns an operation, or ErrNoOperation.
 func Get(ctx context.Context, pool *pgxpool.Pool, id int64) (Operation, error) {
-	list, err := read(ctx, pool, operationsSQL+"WHERE o.id = $1", id)
+	list, err := queryOperations(ctx, pool, operationsSQL+"WHERE o.id = $1", id)
 	switch {
 	case err != nil:
 		return Operation{}, err
@@ -103,7 +103,7 @@ func Get(ctx context.Context, pool *pgxpool.Pool, id int64) (Operation, error) {
 	return list[0], nil
 }
 
-func read(ctx context.Context, pool *pgxpool.Pool, sql string, arg any) ([]Operation, error) {
+func queryOperations(ctx context.Context, pool *pgxpool.Pool, sql string, arg any) ([]Operation, error) {
 	rows, err := pool.Query(ctx, sql, arg)
 	if err != nil {
 		return nil, fmt.Errorf("read operations: %w", err)
@@ -118,14 +118,14 @@ func read(ctx context.Context, pool *pgxpool.Pool, sql string, arg any) ([]Opera
 // Progress is an operation with its wait reason and a sample of its items.
 type Progress struct {
 	Operation
-	// Waits describes what is blocking the next release.
-	Waits string `json:"waits,omitempty"`
+	// WaitingFor describes what is blocking the next release.
+	WaitingFor string `json:"waits,omitempty"`
 	// Examples are items that failed or were skipped, at most 20 of each.
 	Examples []Item `json:"examples,omitempty"`
 }
 
-// ProgressOf returns an operation with its progress, or ErrNoOperation.
-func ProgressOf(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, id int64) (p Progress, err error) {
+// GetProgress returns an operation with its progress, or ErrNoOperation.
+func GetProgress(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, id int64) (p Progress, err error) {
 	if p.Operation, err = Get(ctx, pool, id); err != nil {
 		return p, err
 	}
@@ -138,16 +138,16 @@ func ProgressOf(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 	}
 	if p.State == Running && p.Pending > 0 {
 		if down, err := awaitsStream(ctx, pool, Action(p.Action)); down || err != nil {
-			p.Waits = "for the change stream: start the relay or the connector"
+			p.WaitingFor = "for the change stream: start the relay or the connector"
 			return p, err
 		}
 	}
-	p.Waits, err = waitsFor(ctx, pool, store, id)
+	p.WaitingFor, err = waitReason(ctx, pool, store, id)
 	return p, err
 }
 
-// waitsFor explains why a released item has no response yet. It returns "" if no item is waiting.
-func waitsFor(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, operation int64) (string, error) {
+// waitReason explains why a released item has no response yet. It returns "" if no item is waiting.
+func waitReason(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, operation int64) (string, error) {
 	list, err := items(ctx, pool, itemsSQL+"AND i.response = '' ORDER BY i.number DESC LIMIT 1", operation, "RELEASED")
 	if err != nil || len(list) == 0 {
 		return "", err
@@ -198,40 +198,40 @@ func items(ctx context.Context, pool *pgxpool.Pool, sql string, id int64, args .
 // Pause prevents an operation from releasing more items until Resume is called. Pause, Resume and
 // Stop may return ErrNoOperation, ErrState or sagastore.ErrNoReason.
 func Pause(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error {
-	return change(ctx, pool, id, Paused, by, Running)
+	return changeState(ctx, pool, id, Paused, by, Running)
 }
 
 // Resume continues a paused operation.
 func Resume(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error {
-	return change(ctx, pool, id, Running, by, Paused)
+	return changeState(ctx, pool, id, Running, by, Paused)
 }
 
 // Stop aborts an operation. Released items continue, and the rest are skipped.
 func Stop(ctx context.Context, pool *pgxpool.Pool, id int64, by sagastore.Action) error {
-	return change(ctx, pool, id, Stopped, by, Running, Paused)
+	return changeState(ctx, pool, id, Stopped, by, Running, Paused)
 }
 
-func change(ctx context.Context, pool *pgxpool.Pool, id int64, to State, by sagastore.Action, from ...State) error {
+func changeState(ctx context.Context, pool *pgxpool.Pool, id int64, to State, by sagastore.Action, from ...State) error {
 	if by.Who == "" || by.Reason == "" {
 		return sagastore.ErrNoReason
 	}
 	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		var was State
-		err := tx.QueryRow(ctx, "SELECT state FROM ebb.operations WHERE id = $1 FOR UPDATE", id).Scan(&was)
+		var current State
+		err := tx.QueryRow(ctx, "SELECT state FROM ebb.operations WHERE id = $1 FOR UPDATE", id).Scan(&current)
 		switch {
 		case errors.Is(err, pgx.ErrNoRows):
 			return fmt.Errorf("%w: %d", ErrNoOperation, id)
 		case err != nil:
 			return fmt.Errorf("operation %d: %w", id, err)
-		case !slices.Contains(from, was):
-			return fmt.Errorf("operation %d is %s: %w", id, was, ErrState)
+		case !slices.Contains(from, current):
+			return fmt.Errorf("operation %d is %s: %w", id, current, ErrState)
 		}
-		return enter(ctx, tx, id, to, by.Reason+" ("+by.Who+")")
+		return setState(ctx, tx, id, to, by.Reason+" ("+by.Who+")")
 	})
 }
 
-// enter transitions an operation to the given state. Entering Stopped skips all pending items.
-func enter(ctx context.Context, tx pgx.Tx, id int64, to State, note string) error {
+// setState transitions an operation to the given state. Entering Stopped skips all pending items.
+func setState(ctx context.Context, tx pgx.Tx, id int64, to State, note string) error {
 	_, err := tx.Exec(ctx, "UPDATE ebb.operations SET state = $2, note = $3, revision = revision + 1 WHERE id = $1", id, to, note)
 	if err == nil && to == Stopped {
 		_, err = tx.Exec(ctx, `UPDATE ebb.operation_items SET state = 'SKIPPED', reason = 'the operation was stopped' WHERE operation = $1 AND state = 'PENDING'`, id)

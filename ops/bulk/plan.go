@@ -24,18 +24,18 @@ type Effect string
 
 // Effect values.
 const (
-	Done       Effect = "already done"
-	Call       Effect = "call"
-	Undo       Effect = "undo"
-	UndoAndDo  Effect = "undo, then call"
-	Repeat     Effect = "call, without undo" // the earlier call stays in effect
-	InDoubt    Effect = "in doubt"           // looked up, or resent under the same key
-	Manual     Effect = "manual"             // the order is affected, but this part is not undone automatically
-	Impossible Effect = "skip"
+	AlreadyDone Effect = "already done"
+	Call        Effect = "call"
+	Undo        Effect = "undo"
+	UndoAndDo   Effect = "undo, then call"
+	Repeat      Effect = "call, without undo" // the earlier call stays in effect
+	InDoubt     Effect = "in doubt"           // looked up, or resent under the same key
+	Manual      Effect = "manual"             // the order is affected, but this part is not undone automatically
+	Skip        Effect = "skip"
 )
 
-// Planned counts a destination's steps that share the same effect.
-type Planned struct {
+// PlannedSteps counts a destination's steps that share the same effect.
+type PlannedSteps struct {
 	Destination string `json:"destination,omitempty"` // empty for a whole order
 	Effect      Effect `json:"effect"`
 	// Reason explains why the steps are skipped.
@@ -43,15 +43,15 @@ type Planned struct {
 	Steps  int    `json:"steps"`
 }
 
-// Undone is an order with steps that would be undone.
-type Undone struct {
+// UndoneOrder is an order with steps that would be undone.
+type UndoneOrder struct {
 	Order string `json:"order"`
-	// What describes the undo calls in execution order, such as "refund 467.48 USD (TXN-1)".
-	What []string `json:"what"`
+	// Calls describes the undo calls in execution order, such as "refund 467.48 USD (TXN-1)".
+	Calls []string `json:"what"`
 }
 
-// Worth is the total value of the orders in one currency.
-type Worth struct {
+// Total is the total value of the orders in one currency.
+type Total struct {
 	Orders int `json:"orders"`
 	// Currency and Amount are empty for aggregates that have none, such as another service's
 	// invoices. Amount has full precision.
@@ -62,10 +62,10 @@ type Worth struct {
 // Plan describes what an operation would do.
 type Plan struct {
 	Header
-	Steps  []Planned `json:"steps"`
-	Undone []Undone  `json:"undone,omitempty"`
-	// Worth totals the affected orders by currency.
-	Worth []Worth `json:"totals"`
+	Steps  []PlannedSteps `json:"steps"`
+	Undone []UndoneOrder  `json:"undone,omitempty"`
+	// Totals sums the affected orders by currency.
+	Totals []Total `json:"totals"`
 	// Seconds is the minimum duration under the operation's and the destinations' rate limits, or 0
 	// if there are no limits.
 	Seconds int64 `json:"seconds,omitempty"`
@@ -78,19 +78,19 @@ type Plan struct {
 // forbids the action. That differs from having nothing to do.
 func (p Plan) Blocked() error {
 	for _, step := range p.Steps {
-		if p.named && p.Items == 0 && step.Effect == Impossible {
+		if p.named && p.Items == 0 && step.Effect == Skip {
 			return fmt.Errorf("%w: %s", ErrBlocked, strings.TrimPrefix(step.Destination+": "+step.Reason, ": "))
 		}
 	}
 	return nil
 }
 
-// errPlanned rolls back the planning transaction.
-var errPlanned = errors.New("dry run")
+// errDryRun rolls back the planning transaction.
+var errDryRun = errors.New("dry run")
 
-// PlanOf returns the plan for the given selection and rate, which it computes by applying the
+// NewPlan returns the plan for the given selection and rate, which it computes by applying the
 // transitions and rolling them back. Unlike Preview, it does not save the plan.
-func PlanOf(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s Selection, rate int) (Plan, error) {
+func NewPlan(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s Selection, rate int) (Plan, error) {
 	if err := s.checkFilters(); err != nil {
 		return Plan{}, err
 	}
@@ -100,7 +100,7 @@ func PlanOf(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s S
 	}
 	p := planner{
 		pool: pool, store: store, action: s.Action,
-		counts: map[Planned]int{}, undone: map[string]int{}, skipped: map[sagastore.SelectedStep]bool{},
+		counts: map[PlannedSteps]int{}, undone: map[string]int{}, skipped: map[sagastore.SelectedStep]bool{},
 		plan: Plan{Header: Header{Action: s.Action, Selection: s.String(), target: s.Target(), rate: rate}, named: s.ID != ""},
 	}
 	if err := p.build(ctx, s.args(named)); err != nil {
@@ -126,7 +126,7 @@ func (p *planner) build(ctx context.Context, args pgx.NamedArgs) error {
 	if err := p.countExcluded(ctx, args); err != nil {
 		return err
 	}
-	if p.orders, err = p.store.AggregatesOf(ctx, sagasOf(steps)); err != nil {
+	if p.orders, err = p.store.AggregatesOf(ctx, sagaIDs(steps)); err != nil {
 		return err
 	}
 	if err := p.addUnreadOrders(ctx, steps); err != nil {
@@ -146,7 +146,7 @@ func (p *planner) countExcluded(ctx context.Context, args pgx.NamedArgs) (err er
 	if p.action == Replay {
 		var n int
 		err = p.pool.QueryRow(ctx, "SELECT count(*) "+fmt.Sprintf(events, "EXISTS"), args).Scan(&n)
-		p.count(Planned{Destination: p.plan.target, Effect: Done}, n)
+		p.count(PlannedSteps{Destination: p.plan.target, Effect: AlreadyDone}, n)
 	}
 	if p.action == Again || p.action == Redo {
 		err = p.countRenamed(ctx, maps.Clone(args))
@@ -166,7 +166,7 @@ func (p *planner) countRenamed(ctx context.Context, args pgx.NamedArgs) error {
 		if err := p.pool.QueryRow(ctx, "SELECT count(*) FROM ("+selections[p.action]+") AS calls", args).Scan(&n); err != nil {
 			return err
 		}
-		p.count(Planned{Destination: name, Effect: Impossible, Reason: "the call was made before the rename to " + p.plan.target}, n)
+		p.count(PlannedSteps{Destination: name, Effect: Skip, Reason: "the call was made before the rename to " + p.plan.target}, n)
 	}
 	return nil
 }
@@ -208,10 +208,10 @@ func (p *planner) setItems(ctx context.Context, steps []sagastore.SelectedStep) 
 		Cancel:     "Cancel " + plural(len(orders), "order"),
 		Compensate: "Release the hold and compensate " + plural(len(orders), "order"),
 	}[p.action]
-	if at, ok := p.counts[Planned{Destination: p.plan.target, Effect: Repeat}]; ok {
+	if at, ok := p.counts[PlannedSteps{Destination: p.plan.target, Effect: Repeat}]; ok {
 		p.plan.Summary += fmt.Sprintf(" (%d cannot be undone and will take effect twice)", p.plan.Steps[at].Steps)
 	}
-	if p.plan.Worth, err = worthOf(ctx, p.pool, sagas); err != nil {
+	if p.plan.Totals, err = orderTotals(ctx, p.pool, sagas); err != nil {
 		return err
 	}
 	p.plan.Seconds, err = p.seconds(ctx, len(steps), p.plan.rate)
@@ -225,7 +225,7 @@ func plural(n int, noun string) string {
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
-func sagasOf(steps []sagastore.SelectedStep) []saga.ID {
+func sagaIDs(steps []sagastore.SelectedStep) []saga.ID {
 	sagas := make([]saga.ID, len(steps))
 	for i, t := range steps {
 		sagas[i] = t.Saga
@@ -240,17 +240,17 @@ type planner struct {
 	action  Action
 	plan    Plan
 	latest  map[string]*sagastore.Version
-	counts  map[Planned]int // index in plan.Steps
-	undone  map[string]int  // index in plan.Undone, by order
+	counts  map[PlannedSteps]int // index in plan.Steps
+	undone  map[string]int       // index in plan.Undone, by order
 	orders  map[saga.ID]sagastore.Key
 	skipped map[sagastore.SelectedStep]bool
 }
 
-func (p *planner) count(what Planned, steps int) {
-	at, known := p.counts[what]
+func (p *planner) count(entry PlannedSteps, steps int) {
+	at, known := p.counts[entry]
 	if !known && steps > 0 {
 		at = len(p.plan.Steps)
-		p.counts[what], p.plan.Steps = at, append(p.plan.Steps, what)
+		p.counts[entry], p.plan.Steps = at, append(p.plan.Steps, entry)
 	}
 	if steps > 0 {
 		p.plan.Steps[at].Steps += steps
@@ -265,18 +265,18 @@ func (p *planner) add(ctx context.Context, steps []sagastore.SelectedStep) error
 	}
 	var sagas []saga.ID
 	for _, r := range results {
-		what := Planned{Destination: r.Dest, Effect: p.effect(r)}
+		entry := PlannedSteps{Destination: r.Dest, Effect: p.effect(r)}
 		if r.Err != nil {
-			what.Reason = r.Err.Error()
+			entry.Reason = r.Err.Error()
 		}
-		p.count(what, 1)
+		p.count(entry, 1)
 		sagas = append(sagas, r.Saga)
 	}
 	orders, err := p.store.AggregatesOf(ctx, sagas)
 	if err != nil {
 		return err
 	}
-	texts, err := inspect.Undos(ctx, p.pool, p.store, sagas)
+	descriptions, err := inspect.Undos(ctx, p.pool, p.store, sagas)
 	if err != nil {
 		return err
 	}
@@ -288,9 +288,9 @@ func (p *planner) add(ctx context.Context, steps []sagastore.SelectedStep) error
 		at, known := p.undone[order]
 		if !known {
 			at = len(p.plan.Undone)
-			p.undone[order], p.plan.Undone = at, append(p.plan.Undone, Undone{Order: order})
+			p.undone[order], p.plan.Undone = at, append(p.plan.Undone, UndoneOrder{Order: order})
 		}
-		p.plan.Undone[at].What = append(p.plan.Undone[at].What, texts[inspect.Call{Saga: r.Saga, Destination: r.Dest}])
+		p.plan.Undone[at].Calls = append(p.plan.Undone[at].Calls, descriptions[inspect.Call{Saga: r.Saga, Destination: r.Dest}])
 	}
 	return nil
 }
@@ -301,13 +301,13 @@ func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) 
 		return p.simulateCancels(ctx, steps)
 	}
 	if p.action == Compensate {
-		return p.store.WouldRelease(ctx, sagasOf(steps))
+		return p.store.PreviewRelease(ctx, sagaIDs(steps))
 	}
-	err = moves(p.store)[p.action](ctx, steps, len(steps), sagastore.Action{Who: "plan", Reason: "plan"}, func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {
+	err = transitions(p.store)[p.action](ctx, steps, len(steps), sagastore.Action{Who: "plan", Reason: "plan"}, func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {
 		results = r
-		return errPlanned
+		return errDryRun
 	})
-	if errors.Is(err, errPlanned) {
+	if errors.Is(err, errDryRun) {
 		err = nil
 	}
 	for _, r := range results {
@@ -319,7 +319,7 @@ func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) 
 func (p *planner) effect(r sagastore.Released) Effect {
 	switch {
 	case p.skipped[r.SelectedStep]:
-		return Impossible
+		return Skip
 	case r.Err != nil:
 		return Manual
 	case r.InDoubt:
@@ -336,45 +336,45 @@ func (p *planner) effect(r sagastore.Released) Effect {
 
 // seconds returns the minimum duration of the planned calls.
 func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
-	var least time.Duration
+	var minimum time.Duration
 	if rate > 0 {
-		least = time.Duration(items) * time.Second / time.Duration(rate)
+		minimum = time.Duration(items) * time.Second / time.Duration(rate)
 	}
 	versions, err := p.store.Versions(ctx)
 	if err != nil {
 		return 0, err
 	}
 	latest, calls := sagastore.Latest(versions), map[string]int{}
-	for _, what := range p.plan.Steps {
-		switch what.Effect {
+	for _, entry := range p.plan.Steps {
+		switch entry.Effect {
 		case Call, Undo, InDoubt:
-			calls[what.Destination] += what.Steps
+			calls[entry.Destination] += entry.Steps
 		case UndoAndDo:
-			calls[what.Destination] += 2 * what.Steps
-		case Done, Manual, Impossible:
+			calls[entry.Destination] += 2 * entry.Steps
+		case AlreadyDone, Manual, Skip:
 		}
 	}
 	for name, n := range calls {
 		if file, err := config.Parse(name, latest[name].Source); err == nil {
-			least = max(least, time.Duration(n)*file.Limits.RateEvery)
+			minimum = max(minimum, time.Duration(n)*file.Limits.RateInterval)
 		}
 	}
-	return int64(least.Round(time.Second) / time.Second), nil
+	return int64(minimum.Round(time.Second) / time.Second), nil
 }
 
-// worthSQL totals the orders of the given sagas, counting each order once.
-const worthSQL = `SELECT count(*), coalesce(o.currency, ''), coalesce(sum(round(o.total_amount, o.amount_scale))::text, '')
+// totalsSQL totals the orders of the given sagas, counting each order once.
+const totalsSQL = `SELECT count(*), coalesce(o.currency, ''), coalesce(sum(round(o.total_amount, o.amount_scale))::text, '')
 FROM (SELECT aggregate_type, aggregate_id FROM ebb.events WHERE id = ANY ($1::uuid[])
 	UNION SELECT 'order', id::text FROM orders.orders WHERE created_event = ANY ($1::uuid[])) AS s
 LEFT JOIN orders.orders o ON s.aggregate_type = 'order' AND o.id = CASE WHEN s.aggregate_id ~ '^[0-9]{1,18}$' THEN s.aggregate_id::bigint END
 GROUP BY o.currency ORDER BY o.currency`
 
-func worthOf(ctx context.Context, pool *pgxpool.Pool, sagas []pgtype.UUID) ([]Worth, error) {
-	rows, err := pool.Query(ctx, worthSQL, sagas)
+func orderTotals(ctx context.Context, pool *pgxpool.Pool, sagas []pgtype.UUID) ([]Total, error) {
+	rows, err := pool.Query(ctx, totalsSQL, sagas)
 	if err != nil {
 		return nil, fmt.Errorf("sum order totals: %w", err)
 	}
-	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Worth])
+	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Total])
 	if err != nil {
 		return nil, fmt.Errorf("sum order totals: %w", err)
 	}

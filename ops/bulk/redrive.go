@@ -20,8 +20,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Letters selects dead letters that are neither redriven nor dismissed. Its zero value selects all.
-type Letters struct {
+// DeadLetterFilter selects dead letters that are neither redriven nor dismissed. Its zero value selects all.
+type DeadLetterFilter struct {
 	// ID selects a single dead letter. Nil matches all.
 	ID *int64
 	// Topic is the records' topic. Empty matches all.
@@ -45,8 +45,8 @@ type Redriver struct {
 	Outcome func(context.Context, *kgo.Record) error
 }
 
-// Redriven counts dead letters with the same outcome.
-type Redriven struct {
+// RedriveResult counts dead letters with the same outcome.
+type RedriveResult struct {
 	Topic string `json:"topic"`
 	// Action is "redrive", "dismiss", or "skip" for those that stay dead letters.
 	Action string `json:"action"`
@@ -56,16 +56,16 @@ type Redriven struct {
 }
 
 const (
-	lettersSQL = `SELECT id FROM ebb.dead_letters WHERE resolution = '' AND ($1::bigint IS NULL OR id = $1) AND ($2 = '' OR topic = $2)
+	deadLetterIDsSQL = `SELECT id FROM ebb.dead_letters WHERE resolution = '' AND ($1::bigint IS NULL OR id = $1) AND ($2 = '' OR topic = $2)
 	AND strpos(lower(reason), lower($3)) > 0 AND ($4::timestamptz IS NULL OR created_at >= $4) ORDER BY topic, partition, record_offset, id`
 
-	letterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
+	deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
 )
 
-// LetterPlan describes what Redrive or Dismiss would do.
-type LetterPlan struct {
+// DeadLetterPlan describes what Redrive or Dismiss would do.
+type DeadLetterPlan struct {
 	Header
-	Results []Redriven `json:"results"`
+	Results []RedriveResult `json:"results"`
 }
 
 // Target returns the settings that a plan depends on. With different header names, a record could
@@ -79,8 +79,8 @@ func (r Redriver) Target(action Action) string {
 
 // Preview plans Redrive or Dismiss and saves the plan for Execute, unless there is nothing to do.
 // It may return ErrInvalid or inspect.ErrNoDeadLetter.
-func (r Redriver) Preview(ctx context.Context, action Action, l Letters) (LetterPlan, error) {
-	plan := LetterPlan{Header: Header{Action: action, target: r.Target(action)}}
+func (r Redriver) Preview(ctx context.Context, action Action, l DeadLetterFilter) (DeadLetterPlan, error) {
+	plan := DeadLetterPlan{Header: Header{Action: action, target: r.Target(action)}}
 	verb, known := map[Action]string{Redrive: "Redrive", Dismiss: "Dismiss"}[action]
 	if !known {
 		return plan, fmt.Errorf("%w: %q does not apply to dead letters", ErrInvalid, action)
@@ -90,7 +90,7 @@ func (r Redriver) Preview(ctx context.Context, action Action, l Letters) (Letter
 			return plan, err
 		}
 	}
-	rows, err := r.Pool.Query(ctx, lettersSQL, l.ID, l.Topic, l.Cause, pgtype.Timestamptz{Time: l.Since, Valid: !l.Since.IsZero()})
+	rows, err := r.Pool.Query(ctx, deadLetterIDsSQL, l.ID, l.Topic, l.Cause, pgtype.Timestamptz{Time: l.Since, Valid: !l.Since.IsZero()})
 	if err != nil {
 		return plan, fmt.Errorf("select dead letters: %w", err)
 	}
@@ -98,7 +98,7 @@ func (r Redriver) Preview(ctx context.Context, action Action, l Letters) (Letter
 	if err != nil {
 		return plan, fmt.Errorf("select dead letters: %w", err)
 	}
-	if plan.Results, ids, err = r.each(ctx, action, ids, true, sagastore.Action{}); err != nil {
+	if plan.Results, ids, err = r.applyAll(ctx, action, ids, true, sagastore.Action{}); err != nil {
 		return plan, err
 	}
 	plan.Items, plan.Summary = len(ids), verb+" "+plural(len(ids), "dead letter")
@@ -110,40 +110,40 @@ func (r Redriver) Preview(ctx context.Context, action Action, l Letters) (Letter
 
 // Execute redrives or dismisses the dead letters of a saved plan. It skips those that are no longer
 // open, so it is safe to repeat after a crash. Its errors are those of Start.
-func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sagastore.Action) ([]Redriven, error) {
+func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sagastore.Action) ([]RedriveResult, error) {
 	_, ids, err := loadFor[int64](ctx, r.Pool, plan, action, r.Target(action))
 	if err != nil {
 		return nil, err
 	}
-	results, _, err := r.each(ctx, action, ids, false, by)
+	results, _, err := r.applyAll(ctx, action, ids, false, by)
 	return results, err
 }
 
-// each applies the action to the dead letters in order. It returns the result counts and the IDs
+// applyAll applies the action to the dead letters in order. It returns the result counts and the IDs
 // that were not skipped.
-func (r Redriver) each(ctx context.Context, action Action, ids []int64, dryRun bool, by sagastore.Action,
-) (out []Redriven, affected []int64, err error) {
-	at := map[Redriven]int{} // index in out
+func (r Redriver) applyAll(ctx context.Context, action Action, ids []int64, dryRun bool, by sagastore.Action,
+) (out []RedriveResult, affected []int64, err error) {
+	at := map[RedriveResult]int{} // index in out
 	for _, id := range ids {
-		one := Redriven{Action: string(action)}
-		one.Topic, one.Result, err = r.apply(ctx, action, id, dryRun, by)
-		switch reason, unreadable := errors.AsType[skipped](err); {
+		result := RedriveResult{Action: string(action)}
+		result.Topic, result.Result, err = r.apply(ctx, action, id, dryRun, by)
+		switch reason, unreadable := errors.AsType[skipError](err); {
 		case unreadable:
-			one.Action, one.Result = "skip", string(reason)
+			result.Action, result.Result = "skip", string(reason)
 		case errors.Is(err, sagastore.ErrReusedID):
-			one.Action, one.Result = "skip", err.Error()
-		case errors.Is(err, sagastore.ErrLetterEnded):
-			one.Action, one.Result = "skip", "already redriven or dismissed"
+			result.Action, result.Result = "skip", err.Error()
+		case errors.Is(err, sagastore.ErrDeadLetterClosed):
+			result.Action, result.Result = "skip", "already redriven or dismissed"
 		case err != nil:
 			return out, nil, fmt.Errorf("dead letter %d: %w", id, err)
 		default:
 			affected = append(affected, id)
 		}
-		if _, known := at[one]; !known {
-			at[one] = len(out)
-			out = append(out, one)
+		if _, known := at[result]; !known {
+			at[result] = len(out)
+			out = append(out, result)
 		}
-		out[at[one]].Records++
+		out[at[result]].Records++
 		if dryRun {
 			continue
 		}
@@ -158,13 +158,13 @@ func (r Redriver) apply(ctx context.Context, action Action, id int64, dryRun boo
 	record, err := r.record(ctx, id)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		return "", "", sagastore.ErrLetterEnded
+		return "", "", sagastore.ErrDeadLetterClosed
 	case err != nil:
 		return "", "", err
 	case action == Redrive:
 		result, err = r.redrive(ctx, id, record, dryRun, by)
 	case !dryRun:
-		err = r.Store.EndDeadLetter(ctx, id, "dismissed", by)
+		err = r.Store.CloseDeadLetter(ctx, id, "dismissed", by)
 	}
 	return record.Topic, result, err
 }
@@ -174,7 +174,7 @@ func (r Redriver) record(ctx context.Context, id int64) (*kgo.Record, error) {
 	out := &kgo.Record{}
 	var column []byte
 	var at pgtype.Timestamptz
-	if err := r.Pool.QueryRow(ctx, letterSQL, id).Scan(&out.Topic, &out.Partition, &out.Offset, &out.Key, &column, &out.Value, &at); err != nil {
+	if err := r.Pool.QueryRow(ctx, deadLetterSQL, id).Scan(&out.Topic, &out.Partition, &out.Offset, &out.Key, &column, &out.Value, &at); err != nil {
 		return nil, err
 	}
 	out.Timestamp = at.Time
@@ -185,10 +185,10 @@ func (r Redriver) record(ctx context.Context, id int64) (*kgo.Record, error) {
 	return out, err
 }
 
-// skipped is the reason why a record stays a dead letter.
-type skipped string
+// skipError is the reason why a record stays a dead letter.
+type skipError string
 
-func (s skipped) Error() string { return string(s) }
+func (s skipError) Error() string { return string(s) }
 
 // redrive reprocesses one record and returns its recipients.
 func (r Redriver) redrive(ctx context.Context, id int64, record *kgo.Record, dryRun bool, by sagastore.Action) (to string, err error) {
@@ -197,23 +197,23 @@ func (r Redriver) redrive(ctx context.Context, id int64, record *kgo.Record, dry
 			return "the order service", nil
 		}
 		if err := r.Outcome(ctx, record); err != nil {
-			return "", skipped(err.Error())
+			return "", skipError(err.Error())
 		}
-		return "the order service", r.Store.EndDeadLetter(ctx, id, "redriven", by)
+		return "the order service", r.Store.CloseDeadLetter(ctx, id, "redriven", by)
 	}
-	event, fault := r.Envelope.Event(record)
+	event, problem := r.Envelope.Event(record)
 	switch {
-	case fault != "":
-		return "", skipped(fault)
-	case sagastore.RoleOf(event.Type) == saga.Canceling:
-		return "", skipped("cancel events cannot be redriven; run `ebb cancel " + event.Aggregate.ID + " --reason TEXT`, then dismiss it")
+	case problem != "":
+		return "", skipError(problem)
+	case sagastore.EventKindOf(event.Type) == saga.Canceling:
+		return "", skipError("cancel events cannot be redriven; run `ebb cancel " + event.Aggregate.ID + " --reason TEXT`, then dismiss it")
 	}
 	destinations, err := r.Store.DestinationsOf(ctx, event)
 	switch {
 	case err != nil:
 		return "", err
 	case len(destinations) == 0:
-		return "", skipped("no destination subscribes to event type " + event.Type)
+		return "", skipError("no destination subscribes to event type " + event.Type)
 	case !dryRun:
 		err = r.Store.Redrive(ctx, id, inbox.PositionOf(record), event, by)
 	}

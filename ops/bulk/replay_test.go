@@ -14,7 +14,7 @@ func TestReplay_BackfillsMissedEvents(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	const n = 60
-	b.completed(n, yes)
+	b.completed(n, succeed)
 	b.apply("billing", "shipping")
 	b.read("shipping", 1, n+1) // reread the topic from the start
 	b.read("shipping", n+1, n+2)
@@ -23,12 +23,12 @@ func TestReplay_BackfillsMissedEvents(t *testing.T) {
 	require.Equal(t, 1, b.count(steps), "only the new order")
 
 	missed := Selection{Action: Replay, Destination: "shipping", From: time.Now().Add(-time.Hour)}
-	require.Equal(t, []Planned{{Destination: "shipping", Effect: Done, Steps: 1}, {Destination: "shipping", Effect: Call, Steps: n}}, b.plan(missed).Steps)
+	require.Equal(t, []PlannedSteps{{Destination: "shipping", Effect: AlreadyDone, Steps: 1}, {Destination: "shipping", Effect: Call, Steps: n}}, b.plan(missed).Steps)
 	require.Equal(t, 1, b.count(steps), "a plan changes nothing")
 	id, err := b.start(missed, 0)
 	require.NoError(t, err)
 	b.run()
-	require.Equal(t, n, b.await(id, ended).Succeeded)
+	require.Equal(t, n, b.await(id, finished).Succeeded)
 	b.mu.Lock()
 	for i := 1; i <= n; i++ {
 		require.Equal(t, 1, b.calls["shipping "+eventID(i).String()], "order %d", i)
@@ -37,20 +37,20 @@ func TestReplay_BackfillsMissedEvents(t *testing.T) {
 	b.mu.Unlock()
 
 	_, err = b.start(missed, 0)
-	require.ErrorIs(t, err, ErrNothing, "finished steps must not be resent")
+	require.ErrorIs(t, err, ErrEmptyPlan, "finished steps must not be resent")
 	_, err = b.start(Selection{Action: Replay, Destination: "shipping", Until: time.Now().Add(-time.Hour)}, 0)
-	require.ErrorIs(t, err, ErrNothing)
+	require.ErrorIs(t, err, ErrEmptyPlan)
 }
 
 func TestReplay_RejectionDoesNotCompensate(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.completed(10, no)
+	b.completed(10, reject)
 	b.apply("billing", "shipping")
 	id, err := b.start(Selection{Action: Replay, Destination: "shipping"}, 0)
 	require.NoError(t, err)
 	b.run()
-	o := b.await(id, ended)
+	o := b.await(id, finished)
 	require.Equal(t, []any{Stopped, 3, 7}, []any{o.State, o.Failed, o.Skipped})
 	require.Equal(t, 10, b.count("SELECT count(*) FROM ebb.sagas WHERE state = $1", saga.Completed.String()))
 }

@@ -26,8 +26,8 @@ type Config struct {
 	Pool *pgxpool.Pool
 	// Logger receives operational messages. Required.
 	Logger *slog.Logger
-	// Every is the poll interval while no operation can make progress. Required.
-	Every time.Duration
+	// PollInterval is the poll interval while no operation can make progress. Required.
+	PollInterval time.Duration
 
 	// Store, if set, enables all actions except Cancel.
 	Store *sagastore.Store
@@ -55,8 +55,8 @@ type action struct {
 func New(cfg Config) *Runner {
 	r := &Runner{cfg, map[Action]action{}}
 	if cfg.Store != nil {
-		for name, move := range moves(cfg.Store) {
-			r.actions[name] = action{r.observeSteps, r.releaseSteps(move)}
+		for name, transition := range transitions(cfg.Store) {
+			r.actions[name] = action{r.observeSteps, r.releaseSteps(transition)}
 		}
 	}
 	if cfg.Cancel != nil {
@@ -69,10 +69,10 @@ func New(cfg Config) *Runner {
 func (r *Runner) Run(ctx context.Context) error {
 	var failing logonce.Failure
 	for ctx.Err() == nil {
-		moved, err := r.round(ctx)
+		progressed, err := r.runOnce(ctx)
 		failing.Observe(ctx, r.cfg.Logger, err, "failed to advance bulk operations")
-		if err != nil || !moved {
-			sleep.For(ctx, r.cfg.Every)
+		if err != nil || !progressed {
+			sleep.For(ctx, r.cfg.PollInterval)
 		}
 	}
 	return nil
@@ -99,8 +99,8 @@ const openSQL = `SELECT id, action, state, revision, batch, unreleased, rate, wh
 	EXISTS (SELECT FROM ebb.operation_items WHERE operation = o.id AND state = 'PENDING')
 FROM ebb.operations o WHERE finished_at IS NULL AND action = ANY ($1) ORDER BY id`
 
-// round advances every open operation once and reports whether any made progress.
-func (r *Runner) round(ctx context.Context) (moved bool, err error) {
+// runOnce advances every open operation once and reports whether any made progress.
+func (r *Runner) runOnce(ctx context.Context) (progressed bool, err error) {
 	rows, err := r.cfg.Pool.Query(ctx, openSQL, slices.Collect(maps.Keys(r.actions)))
 	if err != nil {
 		return false, err
@@ -113,20 +113,20 @@ func (r *Runner) round(ctx context.Context) (moved bool, err error) {
 	}
 	var problems []error
 	for _, o := range open {
-		went, err := r.advance(ctx, o)
-		if err != nil && !errors.Is(err, errOvertaken) {
+		advanced, err := r.advance(ctx, o)
+		if err != nil && !errors.Is(err, errConflict) {
 			problems = append(problems, fmt.Errorf("operation %d: %w", o.id, err))
 		}
-		moved = moved || went
+		progressed = progressed || advanced
 	}
-	return moved, errors.Join(problems...)
+	return progressed, errors.Join(problems...)
 }
 
-// errOvertaken means that another process or command modified the operation concurrently.
-var errOvertaken = errors.New("operation was modified concurrently")
+// errConflict means that another process or command modified the operation concurrently.
+var errConflict = errors.New("operation was modified concurrently")
 
 // advance makes an operation's next transition, if any.
-func (r *Runner) advance(ctx context.Context, o operation) (moved bool, err error) {
+func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err error) {
 	if err := r.actions[o.action].observe(ctx, o); err != nil {
 		return false, err
 	}
@@ -141,12 +141,12 @@ func (r *Runner) advance(ctx context.Context, o operation) (moved bool, err erro
 		return false, err
 	}
 	if o.unreleased == 0 {
-		var a answers
+		var a batchResults
 		var example string
-		if err := r.cfg.Pool.QueryRow(ctx, answersSQL, o.id, o.batch).Scan(&a.succeeded, &a.failed, &a.awaited, &example); err != nil {
+		if err := r.cfg.Pool.QueryRow(ctx, batchResultsSQL, o.id, o.batch).Scan(&a.succeeded, &a.failed, &a.pending, &example); err != nil {
 			return false, err
 		}
-		batch, items, stop := next(o.batch, a)
+		batch, items, stop := pace(o.batch, a)
 		switch {
 		case stop:
 			return true, r.stop(ctx, o, fmt.Sprintf("the last %d attempts failed (example: %s)", a.failed, example))
@@ -174,10 +174,10 @@ const (
 	finishSQL = `UPDATE ebb.operations SET finished_at = clock_timestamp(), revision = revision + 1, state = CASE state WHEN 'STOPPED' THEN state ELSE 'FINISHED' END
 WHERE id = $1 AND finished_at IS NULL AND NOT EXISTS (SELECT FROM ebb.operation_items WHERE operation = $1 AND state IN ('PENDING', 'RELEASED'))`
 
-	// answersSQL returns a batch's response counts and an example failure. A call that the
+	// batchResultsSQL returns a batch's response counts and an example failure. A call that the
 	// destination has accepted but not completed counts as a success. Skipped items are not
 	// counted.
-	answersSQL = `SELECT count(*) FILTER (WHERE succeeded), count(*) FILTER (WHERE failed), count(*) FILTER (WHERE awaited),
+	batchResultsSQL = `SELECT count(*) FILTER (WHERE succeeded), count(*) FILTER (WHERE failed), count(*) FILTER (WHERE awaited),
 	coalesce((array_agg(text ORDER BY number DESC) FILTER (WHERE failed))[1], '')
 FROM (
 	SELECT number, text, succeeded, NOT succeeded AND (responded AND state = 'RELEASED' OR state = 'FAILED') AS failed,
@@ -197,18 +197,18 @@ FROM (
 WHERE id = $1 AND revision = $2`
 )
 
-// released records that the operation has released items. It returns errOvertaken if the operation
+// recordRelease records that the operation has released items. It returns errConflict if the operation
 // was modified concurrently.
-func (o operation) released(ctx context.Context, tx pgx.Tx, items int) error {
+func (o operation) recordRelease(ctx context.Context, tx pgx.Tx, items int) error {
 	done, err := tx.Exec(ctx, releasedSQL, o.id, o.revision, o.batch, o.unreleased-items, items)
 	if err == nil && done.RowsAffected() == 0 {
-		return errOvertaken
+		return errConflict
 	}
 	return err
 }
 
-// atMost returns the maximum number of items to release in one transaction.
-func (o operation) atMost() int {
+// releaseLimit returns the maximum number of items to release in one transaction.
+func (o operation) releaseLimit() int {
 	if o.rate > 0 {
 		return min(o.unreleased, chunkSize, o.rate)
 	}
@@ -216,19 +216,19 @@ func (o operation) atMost() int {
 }
 
 // stop aborts an operation whose last batch failed.
-func (r *Runner) stop(ctx context.Context, o operation, why string) error {
+func (r *Runner) stop(ctx context.Context, o operation, reason string) error {
 	err := pgx.BeginFunc(ctx, r.cfg.Pool, func(tx pgx.Tx) error {
 		var same bool
 		if err := tx.QueryRow(ctx, "SELECT revision = $2 FROM ebb.operations WHERE id = $1 FOR UPDATE", o.id, o.revision).Scan(&same); err != nil {
 			return err
 		}
 		if !same {
-			return errOvertaken
+			return errConflict
 		}
-		return enter(ctx, tx, o.id, Stopped, why)
+		return setState(ctx, tx, o.id, Stopped, reason)
 	})
 	if err == nil {
-		r.cfg.Logger.WarnContext(ctx, "bulk operation stopped", "operation", o.id, "reason", why)
+		r.cfg.Logger.WarnContext(ctx, "bulk operation stopped", "operation", o.id, "reason", reason)
 	}
 	return err
 }

@@ -24,11 +24,11 @@ func TestRetry_ManySteps(t *testing.T) {
 	b := setup(t)
 	const n = 700
 	b.parked(n)
-	b.serve(yes)
+	b.serve(succeed)
 	id := b.retry(Selection{Destination: "billing", Cause: "timeout"})
 	b.run()
 	b.run() // runners may run concurrently
-	o := b.await(id, ended)
+	o := b.await(id, finished)
 	require.Equal(t, Finished, o.State)
 	require.Equal(t, n, o.Succeeded)
 	orders, calls := b.called()
@@ -39,7 +39,7 @@ func TestRetry_ManySteps(t *testing.T) {
 func TestRetry_StopsAfterThreeFailures(t *testing.T) {
 	t.Parallel()
 	for name, answer := range map[string]func(int) saga.Result{
-		"rejected":    no,
+		"rejected":    reject,
 		"unavailable": func(int) saga.Result { return saga.Result{Outcome: saga.OutcomeNotSent, Reason: "connection refused"} },
 		"unclear":     func(int) saga.Result { return saga.Result{Outcome: saga.OutcomeUnknown, Reason: "status 500"} },
 	} {
@@ -68,13 +68,13 @@ func TestRetry_StopsAfterFailedBatch(t *testing.T) {
 	b.parked(100)
 	b.serve(func(before int) saga.Result {
 		if before < 7 {
-			return yes(0)
+			return succeed(0)
 		}
-		return no(0)
+		return reject(0)
 	})
 	first := b.retry(Selection{})
 	b.run()
-	o := b.await(first, ended)
+	o := b.await(first, finished)
 	require.Equal(t, []int{7, 8, 85}, []int{o.Succeeded, o.Failed, o.Skipped})
 	require.Equal(t, Stopped, o.State)
 	second := b.retry(Selection{})
@@ -107,8 +107,8 @@ func TestRetry_SurvivesKilledWorkers(t *testing.T) {
 		_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET next_attempt_at = clock_timestamp() WHERE state = 'READY'")
 		require.NoError(t, err)
 	}
-	b.serve(yes)
-	require.Equal(t, 5, b.await(id, ended).Succeeded)
+	b.serve(succeed)
+	require.Equal(t, 5, b.await(id, finished).Succeeded)
 }
 
 // If a runner is killed just before or after a release, the next runner finishes the operation
@@ -120,12 +120,12 @@ func TestRetry_SurvivesKilledRunner(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
 			b.parked(40)
-			b.serve(yes)
+			b.serve(succeed)
 			id := b.retry(Selection{})
 			b.killed("bulk.release." + where + "=kill@3")
 			require.Positive(t, b.operation(id).Pending)
 			b.run()
-			require.Equal(t, 40, b.await(id, ended).Succeeded)
+			require.Equal(t, 40, b.await(id, finished).Succeeded)
 			orders, calls := b.called()
 			require.Equal(t, []int{40, 40}, []int{orders, calls})
 		})
@@ -135,7 +135,7 @@ func TestRetry_SurvivesKilledRunner(t *testing.T) {
 // killed executes operations in a child process that kills itself at the failpoint.
 func (b *bundle) killed(at string) {
 	b.Helper()
-	cmd := exec.CommandContext(testkit.Within(b), os.Args[0])
+	cmd := exec.CommandContext(testkit.Context(b), os.Args[0])
 	cmd.Env = append(os.Environ(), crashEnv+"="+b.dsn, failpoint.EnvVar+"="+at)
 	var exit *exec.ExitError
 	require.ErrorAs(b, cmd.Run(), &exit)
@@ -155,7 +155,7 @@ func crashChild(dsn string) int {
 	if err != nil {
 		panic(err)
 	}
-	_ = New(Config{Pool: pool, Store: store, Cancel: cancelIn(store), Logger: slog.Default(), Every: time.Millisecond}).Run(context.Background())
+	_ = New(Config{Pool: pool, Store: store, Cancel: cancelIn(store), Logger: slog.Default(), PollInterval: time.Millisecond}).Run(context.Background())
 	return 1
 }
 
@@ -165,22 +165,22 @@ func TestPauseResumeAndStop(t *testing.T) {
 	b.parked(30)
 	id := b.retry(Selection{})
 	require.NoError(t, Pause(t.Context(), b.pool, id, by))
-	b.serve(yes)
+	b.serve(succeed)
 	b.run()
 	other := b.retry(Selection{ID: eventID(30).String()})
-	b.await(other, ended) // by now the runner has seen the paused operation
+	b.await(other, finished) // by now the runner has seen the paused operation
 	require.Equal(t, 30, b.operation(id).Pending)
 	require.ErrorIs(t, Pause(t.Context(), b.pool, id, by), ErrState)
 	require.ErrorIs(t, Resume(t.Context(), b.pool, 99, by), ErrNoOperation)
 	require.ErrorIs(t, Stop(t.Context(), b.pool, id, sagastore.Action{}), sagastore.ErrNoReason)
 
 	require.NoError(t, Resume(t.Context(), b.pool, id, by))
-	o := b.await(id, ended)
+	o := b.await(id, finished)
 	require.Equal(t, []int{29, 1}, []int{o.Succeeded, o.Skipped})
 	skipped, err := Items(t.Context(), b.pool, id, "SKIPPED", 10)
 	require.NoError(t, err)
 	require.Equal(t, []Item{{
-		Saga: eventID(30).String(), Order: "30", Destination: "billing", Direction: "do", State: "SKIPPED", Reason: sagastore.ErrMovedOn.Error(),
+		Saga: eventID(30).String(), Order: "30", Destination: "billing", Direction: "do", State: "SKIPPED", Reason: sagastore.ErrStaleSelection.Error(),
 	}}, skipped)
 	require.ErrorIs(t, Stop(t.Context(), b.pool, id, by), ErrState)
 }
@@ -195,8 +195,8 @@ func TestStop_SkipsPendingItems(t *testing.T) {
 	require.NoError(t, Stop(t.Context(), b.pool, id, by))
 	o := b.operation(id)
 	require.Equal(t, []int{1, 29}, []int{o.Released, o.Skipped})
-	b.serve(yes)
-	o = b.await(id, ended)
+	b.serve(succeed)
+	o = b.await(id, finished)
 	require.Equal(t, []any{Stopped, 1}, []any{o.State, o.Succeeded}, "released items continue")
 }
 
@@ -205,11 +205,11 @@ func TestRate(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(8)
-	b.serve(yes)
+	b.serve(succeed)
 	id, err := b.start(Selection{Action: Retry}, 3)
 	require.NoError(t, err)
 	b.run()
-	require.Equal(t, 8, b.await(id, ended).Succeeded)
+	require.Equal(t, 8, b.await(id, finished).Succeeded)
 	require.Equal(t, 3, b.count("SELECT max(n) FROM (SELECT count(*) AS n FROM ebb.operator_actions GROUP BY xmin::text) AS transactions"))
 }
 
@@ -220,7 +220,7 @@ func TestStart_NoMatches(t *testing.T) {
 	for _, s := range []Selection{{Destination: "shipping"}, {Cause: "rejected"}, {From: time.Now().Add(time.Hour)}} {
 		s.Action = Retry
 		_, err := b.start(s, 0)
-		require.ErrorIs(t, err, ErrNothing, s)
+		require.ErrorIs(t, err, ErrEmptyPlan, s)
 	}
 	for _, id := range []string{eventID(9).String(), "9"} {
 		_, err := b.start(Selection{Action: Retry, ID: id}, 0)
@@ -250,13 +250,13 @@ func TestStart_AllowedForPipelineRole(t *testing.T) {
 	}
 }
 
-func TestPlanOf_HasNoSideEffects(t *testing.T) {
+func TestNewPlan_HasNoSideEffects(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.parked(300)
 	plan := b.plan(Selection{Action: Retry, From: time.Now().Add(-time.Hour)})
-	require.Equal(t, []Planned{{Destination: "billing", Effect: Call, Steps: 300}}, plan.Steps)
-	require.Equal(t, []Worth{{Orders: 300, Currency: "USD", Amount: "2970.00"}}, plan.Worth)
+	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Call, Steps: 300}}, plan.Steps)
+	require.Equal(t, []Total{{Orders: 300, Currency: "USD", Amount: "2970.00"}}, plan.Totals)
 	require.Equal(t, 300, b.count("SELECT count(*) FROM ebb.steps WHERE state = 'PARKED'"))
 	require.Zero(t, b.count("SELECT count(*) FROM ebb.operator_actions"))
 }
@@ -266,7 +266,7 @@ func BenchmarkRetry(t *testing.B) {
 	b := setup(t)
 	const n = 100_000
 	b.parked(n)
-	b.serve(yes)
+	b.serve(succeed)
 	t.ResetTimer()
 	id := b.retry(Selection{Destination: "billing"})
 	t.Logf("selected after %s", t.Elapsed())

@@ -104,17 +104,17 @@ func Saved(ctx context.Context, pool *pgxpool.Pool, id string, action Action, ta
 // do. rate is the maximum number of items per second, or 0 for no limit. Only Replay needs learn.
 // Preview may return ErrInvalid, ErrNoDestination, sagastore.ErrNoSaga or
 // sagastore.ErrUnknownVersion.
-func Preview(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s Selection, rate int, learn Learn) (Plan, error) {
+func Preview(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store, s Selection, rate int, backfill Backfill) (Plan, error) {
 	if err := s.Validate(); err != nil {
 		return Plan{}, err
 	}
 	if rate < 0 || rate > math.MaxInt32 {
 		return Plan{}, fmt.Errorf("%w: rate %d is out of range", ErrInvalid, rate)
 	}
-	if err := s.prepare(ctx, store, learn); err != nil {
+	if err := s.prepare(ctx, store, backfill); err != nil {
 		return Plan{}, err
 	}
-	plan, err := PlanOf(ctx, pool, store, s, rate)
+	plan, err := NewPlan(ctx, pool, store, s, rate)
 	if err != nil || plan.Items == 0 && s.Action != Compensate {
 		return plan, err
 	}

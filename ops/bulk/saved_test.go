@@ -22,11 +22,11 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-func noLearn(context.Context, *sagastore.Version, time.Time, time.Time) error { return nil }
+func noBackfill(context.Context, *sagastore.Version, time.Time, time.Time) error { return nil }
 
 func (b *bundle) preview(s Selection) Plan {
 	b.Helper()
-	plan, err := Preview(b.Context(), b.pool, b.store, s, 0, noLearn)
+	plan, err := Preview(b.Context(), b.pool, b.store, s, 0, noBackfill)
 	require.NoError(b, err)
 	return plan
 }
@@ -39,14 +39,14 @@ func (b *bundle) exec(sql string) {
 
 // eligible creates orders 1 to n in a state that allows the action, and returns a selection that
 // matches all of them.
-func (b *bundle) eligible(action Action, n int) (Selection, *partner) {
+func (b *bundle) eligible(action Action, n int) (Selection, *fakeVendor) {
 	b.Helper()
 	b.repeatsResponses()
 	s := Selection{Action: action, From: time.Unix(1, 0)}
 	if action == Retry {
 		b.parked(n)
-		p := &partner{responses: map[string]string{}}
-		b.answer(p.answer)
+		p := &fakeVendor{responses: map[string]string{}}
+		b.respond(p.respond)
 		return s, p
 	}
 	p := b.charged(n)
@@ -95,7 +95,7 @@ func TestPreview_AppliesOrRejectsEveryFilter(t *testing.T) {
 				require.True(t, decided, "decide whether %s applies or rejects %s", action, field.Name)
 				s := all
 				reflect.ValueOf(&s).Elem().FieldByName(field.Name).Set(reflect.ValueOf(cases[field.Name].value))
-				plan, err := Preview(t.Context(), b.pool, b.store, s, 0, noLearn)
+				plan, err := Preview(t.Context(), b.pool, b.store, s, 0, noBackfill)
 				if want == rejected {
 					require.ErrorIs(t, err, ErrInvalid, field.Name)
 					continue
@@ -118,7 +118,7 @@ func TestPreview_CancelSelectsByParkedStep(t *testing.T) {
 	require.Equal(t, "Cancel 3 orders", b.preview(Selection{Action: Cancel, Destination: "billing"}).Summary)
 	plan := b.preview(Selection{Action: Cancel, Destination: "billing", Cause: "timeout"})
 	require.Equal(t, "Cancel 2 orders", plan.Summary)
-	require.Equal(t, []Worth{{Orders: 2, Currency: "USD", Amount: "19.80"}}, plan.Worth, "orders with nothing to undo count too")
+	require.Equal(t, []Total{{Orders: 2, Currency: "USD", Amount: "19.80"}}, plan.Totals, "orders with nothing to undo count too")
 }
 
 // Orders 2, 4 and 6 are previewed. Then the other orders start to match and order 6 is canceled.
@@ -160,7 +160,7 @@ func TestStart_AffectsOnlyPreviewedItems(t *testing.T) {
 			require.Len(t, slices.Compact(ids), 1)
 			b.killed(map[bool]string{true: "bulk.cancel.sent", false: "bulk.release.after"}[action == Cancel] + "=kill@1")
 			b.run()
-			require.Equal(t, 3, b.await(ids[0], ended).Items)
+			require.Equal(t, 3, b.await(ids[0], finished).Items)
 			want := map[string]int{}
 			for _, c := range calls {
 				want[saga.Key(eventID(2), c.dest, c.dir, c.version)], want[saga.Key(eventID(4), c.dest, c.dir, c.version)] = 1, 1
@@ -185,7 +185,7 @@ func TestStart_OmitsItemsPreviewedAsSkipped(t *testing.T) {
 	id, err := Start(t.Context(), b.pool, plan.ID, by)
 	require.NoError(t, err)
 	b.run() // the fake order service would cancel order 2
-	b.await(id, ended)
+	b.await(id, finished)
 	require.Equal(t, []int{1}, refunded(p, 2))
 }
 
@@ -200,7 +200,7 @@ func TestStart_RejectsExpiredPlan(t *testing.T) {
 }
 
 // refunded returns the orders up to n for which the ledger has a refund.
-func refunded(p *partner, n int) (orders []int) {
+func refunded(p *fakeVendor, n int) (orders []int) {
 	for i := 1; i <= n; i++ {
 		if p.effects()[saga.Key(eventID(i), "billing", saga.Undo, 1)] > 0 {
 			orders = append(orders, i)
@@ -220,16 +220,16 @@ func (b *bundle) awaitSagas(condition string, n int) {
 }
 
 // hold puts shipping on hold and makes it reject every order. It returns billing's ledger.
-func (b *bundle) hold() *partner {
+func (b *bundle) hold() *fakeVendor {
 	b.Helper()
 	b.apply("billing", "shipping")
 	b.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ('shipping', true, 'too many failures')")
-	p := &partner{responses: map[string]string{}}
-	b.answer(func(c sagastore.Claimed) (saga.Result, []byte) {
+	p := &fakeVendor{responses: map[string]string{}}
+	b.respond(func(c sagastore.Claimed) (saga.Result, []byte) {
 		if c.Dest == "shipping" {
-			return no(0), nil
+			return reject(0), nil
 		}
-		return p.answer(c)
+		return p.respond(c)
 	})
 	return p
 }
@@ -275,7 +275,7 @@ func TestReleaseHold_KeepsLaterFailuresOnHold(t *testing.T) {
 	require.Empty(t, b.preview(s).ID, "the hold is lifted")
 }
 
-func TestRedriver_AffectsOnlyPreviewedLetters(t *testing.T) {
+func TestRedriver_AffectsOnlyPreviewedDeadLetters(t *testing.T) {
 	t.Parallel()
 	for action, other := range map[Action]Action{Redrive: Dismiss, Dismiss: Redrive} {
 		b := setup(t)
@@ -289,21 +289,21 @@ func TestRedriver_AffectsOnlyPreviewedLetters(t *testing.T) {
 		}
 		add(1)
 		add(2)
-		narrowing := map[string]Letters{
+		narrowing := map[string]DeadLetterFilter{
 			"ID": {ID: new(int64(1))}, "Topic": {Topic: "other"}, "Cause": {Cause: "cause 2"}, "Since": {Since: time.Now().Add(time.Hour)},
 		}
-		for field := range reflect.TypeFor[Letters]().Fields() {
+		for field := range reflect.TypeFor[DeadLetterFilter]().Fields() {
 			require.Contains(t, slices.Collect(maps.Keys(narrowing)), field.Name, "add a case for the new filter")
 			plan, err := r.Preview(t.Context(), action, narrowing[field.Name])
 			require.NoError(t, err)
 			require.Equal(t, map[string]int{"ID": 1, "Cause": 1}[field.Name], plan.Items, "%s: %+v", field.Name, plan)
 		}
 
-		plan, err := r.Preview(t.Context(), action, Letters{})
+		plan, err := r.Preview(t.Context(), action, DeadLetterFilter{})
 		require.NoError(t, err)
 		require.Equal(t, 2, plan.Items)
 		add(3)
-		require.NoError(t, b.store.EndDeadLetter(t.Context(), 2, "dismissed", by))
+		require.NoError(t, b.store.CloseDeadLetter(t.Context(), 2, "dismissed", by))
 		_, err = r.Execute(t.Context(), other, plan.ID, by)
 		require.ErrorIs(t, err, ErrInvalid)
 		for range 2 {

@@ -110,20 +110,20 @@ func (s Selection) Validate() error {
 	case s.Action.needsDestination() && s.Destination == "":
 		return fmt.Errorf("%w: %s requires a destination", ErrInvalid, s.Action)
 	case !s.Until.IsZero() && !s.From.Before(s.Until):
-		return fmt.Errorf("%w: the start time %s is not before the end time %s", ErrInvalid, clock(s.From), clock(s.Until))
+		return fmt.Errorf("%w: the start time %s is not before the end time %s", ErrInvalid, formatTime(s.From), formatTime(s.Until))
 	case !s.HasFilters() && s.Action != Compensate:
 		return fmt.Errorf("%w: the selection matches everything; specify an order or a filter, such as a customer or time range", ErrInvalid)
 	}
 	return nil
 }
 
-// Learn stores the destination's events in the given time range that are missing from the saga
+// Backfill stores the destination's events in the given time range that are missing from the saga
 // store. See Topic.Learn.
-type Learn func(ctx context.Context, destination *sagastore.Version, from, until time.Time) error
+type Backfill func(ctx context.Context, destination *sagastore.Version, from, until time.Time) error
 
 // prepare checks that the destination exists, so that a typo is not reported as nothing to do.
 // Before a Replay of more than one order it calls learn.
-func (s Selection) prepare(ctx context.Context, store *sagastore.Store, learn Learn) error {
+func (s Selection) prepare(ctx context.Context, store *sagastore.Store, backfill Backfill) error {
 	if s.Destination == "" {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (s Selection) prepare(ctx context.Context, store *sagastore.Store, learn Le
 	if err != nil || s.Action != Replay || s.ID != "" && s.From.IsZero() && s.Until.IsZero() {
 		return err
 	}
-	return learn(ctx, destination, s.From, s.Until)
+	return backfill(ctx, destination, s.From, s.Until)
 }
 
 // namedSagas returns the sagas that ID names, or sagastore.ErrNoSaga. It returns none for an order
@@ -159,7 +159,7 @@ func (s Selection) namedSagas(ctx context.Context, pool *pgxpool.Pool, store *sa
 		if v.Aggregate == schemas.AggregateOrder && v.AggregateID == s.ID {
 			return nil, nil
 		}
-		if s.Action == Cancel && (v.Aggregate != schemas.AggregateOrder || sagastore.RoleOf(v.EventType) != saga.Create) {
+		if s.Action == Cancel && (v.Aggregate != schemas.AggregateOrder || sagastore.EventKindOf(v.EventType) != saga.Create) {
 			return nil, fmt.Errorf("%w: %q is not an order", ErrInvalid, s.ID)
 		}
 		ids = append(ids, v.ID)
@@ -176,9 +176,9 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 	if ago, err := time.ParseDuration(text); err == nil {
 		return now.Add(-ago), nil
 	}
-	if clock, err := time.Parse("15:04", text); err == nil {
+	if formatTime, err := time.Parse("15:04", text); err == nil {
 		y, m, d := now.UTC().Date()
-		return time.Date(y, m, d, clock.Hour(), clock.Minute(), 0, 0, time.UTC), nil
+		return time.Date(y, m, d, formatTime.Hour(), formatTime.Minute(), 0, 0, time.UTC), nil
 	}
 	at, err := time.Parse(time.RFC3339, text)
 	if err != nil {
@@ -191,25 +191,25 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 }
 
 func (s Selection) String() string {
-	what := map[Action]string{
+	desc := map[Action]string{
 		Retry: "parked steps", Replay: "events missed by " + s.Destination, Again: "successful calls", Redo: "completed orders", Cancel: "orders",
 		Compensate: "orders on hold",
 	}[s.Action]
 	if s.Action == Cancel && s.Destination+s.Cause != "" {
-		what = "parked orders"
+		desc = "parked orders"
 	}
 	for _, part := range []struct{ text, value string }{
 		{" of ", s.ID}, {" of" + sagastore.CustomerLabel, s.Customer}, {" at ", s.Destination},
-		{" with cause ", s.Cause}, {" from ", clock(s.From)}, {" until ", clock(s.Until)},
+		{" with cause ", s.Cause}, {" from ", formatTime(s.From)}, {" until ", formatTime(s.Until)},
 	} {
 		if part.value != "" && !(s.Action == Replay && part.text == " at ") {
-			what += part.text + part.value
+			desc += part.text + part.value
 		}
 	}
-	return what
+	return desc
 }
 
-func clock(t time.Time) string {
+func formatTime(t time.Time) string {
 	if t.IsZero() {
 		return ""
 	}

@@ -10,11 +10,11 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// move is the transition that an operation applies to its steps.
-type move func(ctx context.Context, steps []sagastore.SelectedStep, atMost int, by sagastore.Action, then sagastore.Then) error
+// transition is the transition that an operation applies to its steps.
+type transition func(ctx context.Context, steps []sagastore.SelectedStep, releaseLimit int, by sagastore.Action, then sagastore.BeforeCommitFunc) error
 
-func moves(store *sagastore.Store) map[Action]move {
-	return map[Action]move{Retry: store.RetryAll, Replay: store.JoinAll, Again: store.SendAllAgain, Redo: store.RedoAll}
+func transitions(store *sagastore.Store) map[Action]transition {
+	return map[Action]transition{Retry: store.RetryAll, Replay: store.JoinAll, Again: store.ResendAll, Redo: store.RedoAll}
 }
 
 // collectSteps reads steps and their numbers.
@@ -65,11 +65,11 @@ func (r *Runner) observeSteps(ctx context.Context, o operation) error {
 }
 
 // releaseSteps returns a function that releases the next items by applying move.
-func (r *Runner) releaseSteps(move move) func(context.Context, operation) error {
-	return func(ctx context.Context, o operation) error { return r.moveSteps(ctx, o, move) }
+func (r *Runner) releaseSteps(transition transition) func(context.Context, operation) error {
+	return func(ctx context.Context, o operation) error { return r.transitionSteps(ctx, o, transition) }
 }
 
-func (r *Runner) moveSteps(ctx context.Context, o operation, move move) error {
+func (r *Runner) transitionSteps(ctx context.Context, o operation, transition transition) error {
 	rows, err := r.cfg.Pool.Query(ctx, `SELECT number, saga_id, destination, direction, epoch FROM ebb.operation_items
 WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $2`, o.id, chunkSize)
 	if err != nil {
@@ -82,7 +82,7 @@ WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $2`, o.id, chun
 	if err := failpoint.Hit("bulk.release.before"); err != nil {
 		return err
 	}
-	err = move(ctx, steps, o.atMost(), o.by, func(ctx context.Context, tx pgx.Tx, results []sagastore.Released) error {
+	err = transition(ctx, steps, o.releaseLimit(), o.by, func(ctx context.Context, tx pgx.Tx, results []sagastore.Released) error {
 		released := 0
 		states, reasons := make([]string, len(results)), make([]string, len(results))
 		for i, result := range results {
@@ -93,7 +93,7 @@ WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $2`, o.id, chun
 			states[i] = "RELEASED"
 			released++
 		}
-		if err := o.released(ctx, tx, released); err != nil {
+		if err := o.recordRelease(ctx, tx, released); err != nil {
 			return err
 		}
 		_, err := tx.Exec(ctx, releaseSQL, o.id, o.batch, numbers[:len(results)], states, reasons)

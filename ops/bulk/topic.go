@@ -24,16 +24,16 @@ type Topic struct {
 	Store    *sagastore.Store
 }
 
-// learnAtOnce is the number of events stored per transaction.
-const learnAtOnce = 1000
+// backfillBatchSize is the number of events stored per transaction.
+const backfillBatchSize = 1000
 
-// Learn stores the destination's missing events in the given time range so that Replay can select
+// Backfill stores the destination's missing events in the given time range so that Replay can select
 // them. It returns the number stored.
-func (t Topic) Learn(ctx context.Context, destination *sagastore.Version, from, until time.Time) (learned int, err error) {
+func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, from, until time.Time) (stored int, err error) {
 	var found []*sagastore.Event
 	store := func() {
 		n, failed := t.store(ctx, found)
-		learned, found, err = learned+n, nil, errors.Join(err, failed)
+		stored, found, err = stored+n, nil, errors.Join(err, failed)
 	}
 	readErr := topicread.Since(ctx, t.Client, from, func(r *kgo.Record) {
 		e, fault := t.Envelope.Event(r)
@@ -41,19 +41,19 @@ func (t Topic) Learn(ctx context.Context, destination *sagastore.Version, from, 
 			return
 		}
 		found = append(found, e)
-		if len(found) == learnAtOnce {
+		if len(found) == backfillBatchSize {
 			store()
 		}
 	}, schemas.TopicPrefix+destination.Aggregate)
 	store()
-	return learned, errors.Join(readErr, err)
+	return stored, errors.Join(readErr, err)
 }
 
 func (t Topic) store(ctx context.Context, found []*sagastore.Event) (int, error) {
-	missing, err := t.Store.Missing(ctx, found)
+	missing, err := t.Store.MissingEvents(ctx, found)
 	if err != nil {
 		return 0, err
 	}
-	inbox.ReadBodies(ctx, t.Decoder, missing)
-	return len(missing), t.Store.Learn(ctx, missing)
+	inbox.DecodeBodies(ctx, t.Decoder, missing)
+	return len(missing), t.Store.StoreEvents(ctx, missing)
 }

@@ -55,18 +55,18 @@ func TestReplay_ReadsUnsubscribedEventsFromTopic(t *testing.T) {
 	require.NoError(t, err)
 	from := time.Now().Add(-time.Hour)
 	for _, want := range []int{updated, 0} {
-		got, err := topic.Learn(t.Context(), shipping, from, time.Time{})
+		got, err := topic.Backfill(t.Context(), shipping, from, time.Time{})
 		require.NoError(t, err)
 		require.Equal(t, want, got, "an event is stored once")
 	}
 	require.Len(t, p.effects(), n, "nothing is called before the replay")
 
 	s := Selection{Action: Replay, Destination: "shipping", From: from}
-	require.Equal(t, []Planned{{Destination: "shipping", Effect: Call, Steps: n + updated}}, b.plan(s).Steps)
+	require.Equal(t, []PlannedSteps{{Destination: "shipping", Effect: Call, Steps: n + updated}}, b.plan(s).Steps)
 	id, err := b.start(s, 0)
 	require.NoError(t, err)
 	b.run()
-	require.Equal(t, n+updated, b.await(id, ended).Succeeded)
+	require.Equal(t, n+updated, b.await(id, finished).Succeeded)
 	effects := p.effects()
 	require.Len(t, effects, n+n+updated)
 	for i := 1; i <= updated; i++ {
@@ -79,8 +79,8 @@ func TestReplay_ReadsUnsubscribedEventsFromTopic(t *testing.T) {
 func BenchmarkReplay(t *testing.B) {
 	b := setup(t)
 	const n = 10_000
-	p := &partner{responses: map[string]string{}}
-	b.answer(p.answer)
+	p := &fakeVendor{responses: map[string]string{}}
+	b.respond(p.respond)
 	for first := 1; first <= n; first += 500 {
 		b.read("billing", first, first+500)
 	}
@@ -92,9 +92,9 @@ func BenchmarkReplay(t *testing.B) {
 	billing, err := b.store.Latest(t.Context(), "billing")
 	require.NoError(t, err)
 	t.ResetTimer()
-	learned, err := topic.Learn(t.Context(), billing, time.Time{}, time.Time{})
+	stored, err := topic.Backfill(t.Context(), billing, time.Time{}, time.Time{})
 	require.NoError(t, err)
 	_, err = b.start(Selection{Action: Replay, Destination: "billing"}, 0)
-	require.ErrorIs(t, err, ErrNothing)
-	t.Logf("%d orders after %s, %d learned, %d calls", n, t.Elapsed(), learned, len(p.effects())-n)
+	require.ErrorIs(t, err, ErrEmptyPlan)
+	t.Logf("%d orders after %s, %d learned, %d calls", n, t.Elapsed(), stored, len(p.effects())-n)
 }

@@ -86,8 +86,8 @@ func (b *bundle) alter(topic, key, value string) {
 	}
 }
 
-// examine runs all checks.
-func (b *bundle) examine() []doctor.Finding {
+// runChecks runs all checks.
+func (b *bundle) runChecks() []doctor.Finding {
 	b.t.Helper()
 	d := doctor.New(b.cfg)
 	defer d.Close(context.Background())

@@ -20,20 +20,20 @@ func (d *Doctor) openRegistry(ctx context.Context) (err error) {
 	if d.registry, err = schemas.NewClient(d.cfg.Registry); err != nil {
 		return err
 	}
-	if err = d.registry.Warm(ctx); isMissing(err) {
+	if err = d.registry.Warm(ctx); isNotRegistered(err) {
 		return nil
 	}
 	return err
 }
 
-func isMissing(err error) bool {
+func isNotRegistered(err error) bool {
 	var missing *schemas.NotRegisteredError
 	return errors.As(err, &missing)
 }
 
-func (d *Doctor) schemas(ctx context.Context) ([]Finding, error) {
+func (d *Doctor) checkSchemas(ctx context.Context) ([]Finding, error) {
 	oneLine := func(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
-	if err := d.registry.Warm(ctx); isMissing(err) {
+	if err := d.registry.Warm(ctx); isNotRegistered(err) {
 		return []Finding{{Level: Error, What: "schemas are missing, so events cannot be published: " + oneLine(err), Fix: "ebb migrate"}}, nil
 	}
 	err := d.registry.Check(ctx)
@@ -52,19 +52,19 @@ func (d *Doctor) openConnect(ctx context.Context) (err error) {
 		return err
 	}
 	_, err = d.connect.Status(ctx, d.cfg.Connector)
-	if isUnknown(err) {
+	if isNoConnector(err) {
 		return nil
 	}
 	return err
 }
 
-func isUnknown(err error) bool {
-	var none *connector.UnknownError
-	return errors.As(err, &none)
+func isNoConnector(err error) bool {
+	var unknown *connector.NotFoundError
+	return errors.As(err, &unknown)
 }
 
-// plugin checks that the installed Debezium release is not known to lose rows on restart.
-func (d *Doctor) plugin(ctx context.Context) ([]Finding, error) {
+// checkPlugin checks that the installed Debezium release is not known to lose rows on restart.
+func (d *Doctor) checkPlugin(ctx context.Context) ([]Finding, error) {
 	version, err := d.connect.Version(ctx)
 	var missing *connector.MissingPluginError
 	if errors.As(err, &missing) {
@@ -78,30 +78,30 @@ func (d *Doctor) plugin(ctx context.Context) ([]Finding, error) {
 		Fix: "install Debezium 3.7.0.Final or later, then run ebb recover --since TIME"}}, nil
 }
 
-func (d *Doctor) connectorState(ctx context.Context) ([]Finding, error) {
+func (d *Doctor) checkConnectorState(ctx context.Context) ([]Finding, error) {
 	s, err := d.connect.Status(ctx, d.cfg.Connector)
 	switch {
-	case isUnknown(err):
+	case isNoConnector(err):
 		return []Finding{{Level: Error, What: fmt.Sprintf("connector %s does not exist, so no events are published", d.cfg.Connector), Fix: "ebb connector apply"}}, nil
-	case err != nil || s.Runs():
+	case err != nil || s.IsRunning():
 		return nil, err
 	case s.Halted():
-		return []Finding{{Level: Warn, What: fmt.Sprintf("the connector is %s; the slot retains new events until it resumes", s.Says()), Fix: "ebb connector restart"}}, nil
+		return []Finding{{Level: Warn, What: fmt.Sprintf("the connector is %s; the slot retains new events until it resumes", s.OverallState()), Fix: "ebb connector restart"}}, nil
 	case s.Failure() == "":
-		return []Finding{{Level: Error, What: fmt.Sprintf("the connector is not running (%s, %d tasks)", s.Says(), len(s.Tasks)), Fix: "ebb connector restart"}}, nil
+		return []Finding{{Level: Error, What: fmt.Sprintf("the connector is not running (%s, %d tasks)", s.OverallState(), len(s.Tasks)), Fix: "ebb connector restart"}}, nil
 	}
 	fix := "ebb connector restart (ebb monitor does this automatically)"
 	if connector.SlotGone(s.Failure()) {
-		fix = recoverDatabase
+		fix = recoverFix
 	}
 	return []Finding{{Level: Error, What: "the connector failed, and Kafka Connect will not restart it: " + connector.Cause(s.Failure()), Fix: fix}}, nil
 }
 
-// connectorConfig compares the connector's config with the one that `ebb connector apply` generates
+// checkConnectorConfig compares the connector's config with the one that `ebb connector apply` generates
 // for the published tables.
-func (d *Doctor) connectorConfig(ctx context.Context) ([]Finding, error) {
+func (d *Doctor) checkConnectorConfig(ctx context.Context) ([]Finding, error) {
 	have, err := d.connect.Config(ctx, d.cfg.Connector)
-	if isUnknown(err) {
+	if isNoConnector(err) {
 		return nil, Skipped("not checked: the connector does not exist")
 	}
 	if err != nil {
@@ -109,12 +109,12 @@ func (d *Doctor) connectorConfig(ctx context.Context) ([]Finding, error) {
 	}
 	want := connector.Config{Prefix: have["topic.prefix"], Slot: d.cfg.Slot, Tables: d.cfg.Tables}
 	if d.conn != nil {
-		if want.Tables, err = d.published(ctx); err != nil {
+		if want.Tables, err = d.publishedTables(ctx); err != nil {
 			return nil, err
 		}
 	}
 	var out []Finding
-	for _, ch := range want.Wrong(have) {
+	for _, ch := range want.UnsafeOptions(have) {
 		out = append(out, Finding{Level: Error, What: fmt.Sprintf("%s is %q, expected %q: events may be lost, altered or delayed", ch.Key, ch.Before, ch.After),
 			Fix: "ebb connector apply"})
 	}

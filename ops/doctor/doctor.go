@@ -40,9 +40,9 @@ type Finding struct {
 // Check detects one kind of problem. If Run returns no findings and no error, Fine is reported. A
 // finding's ID defaults to the check's ID.
 type Check struct {
-	ID   string
-	Fine string
-	Run  func(ctx context.Context) ([]Finding, error)
+	ID        string
+	OKMessage string
+	Run       func(ctx context.Context) ([]Finding, error)
 }
 
 // Group holds the checks for one system.
@@ -93,10 +93,10 @@ func (c Check) run(ctx context.Context, where string) []Finding {
 	defer cancel()
 	found, err := c.Run(ctx)
 	if err != nil {
-		found = append(found, failed(err))
+		found = append(found, errorFinding(err))
 	}
 	if len(found) == 0 {
-		found = []Finding{{Level: OK, What: c.Fine}}
+		found = []Finding{{Level: OK, What: c.OKMessage}}
 	}
 	for i := range found {
 		found[i].ID, found[i].Where = cmp.Or(found[i].ID, c.ID), where
@@ -104,29 +104,29 @@ func (c Check) run(ctx context.Context, where string) []Finding {
 	return found
 }
 
-// failed returns the finding for a check that could not run.
-func failed(err error) Finding {
+// errorFinding returns the finding for a check that could not run.
+func errorFinding(err error) Finding {
 	if skipped, ok := errors.AsType[*skipError](err); ok {
-		return Finding{Level: Skip, What: skipped.why}
+		return Finding{Level: Skip, What: skipped.reason}
 	}
-	if rejected, ok := errors.AsType[*pgconn.PgError](err); ok {
-		switch rejected.Code {
+	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
+		switch pgErr.Code {
 		case "42P01", "42703", "3F000": // undefined table, column or schema
 			return Finding{Level: Skip, What: "not checked: the database is not migrated", Fix: "ebb migrate"}
 		case "42501":
-			return Finding{Level: Error, What: "check failed: " + rejected.Message, Fix: "run ebb doctor with a database role that has read access, such as the one for ebb migrate"}
+			return Finding{Level: Error, What: "check failed: " + pgErr.Message, Fix: "run ebb doctor with a database role that has read access, such as the one for ebb migrate"}
 		}
 	}
 	return Finding{Level: Error, What: err.Error()}
 }
 
 // skipError means that a check is not configured.
-type skipError struct{ why string }
+type skipError struct{ reason string }
 
-func (e *skipError) Error() string { return e.why }
+func (e *skipError) Error() string { return e.reason }
 
 // Skipped returns an error that marks a check as not configured, with the given reason.
-func Skipped(why string) error { return &skipError{why} }
+func Skipped(reason string) error { return &skipError{reason} }
 
 // Config configures the checks. Systems without an address are skipped.
 type Config struct {
@@ -174,33 +174,33 @@ func (d *Doctor) Groups() []Group {
 	postgres, kafka := address(d.cfg.DSN), "kafka "+strings.Join(d.cfg.Brokers, ",")
 	return []Group{
 		{"postgres", postgres, d.openPostgres, "check that PostgreSQL is running and that --dsn or EBB_DSN is correct", []Check{
-			{"postgres.settings", "logical replication and durable commits are enabled", d.settings},
-			{"postgres.direct", "no connection pooler detected", d.direct},
-			{"postgres.migrated", "all tables exist", d.migrated},
-			{"publication", "the publication includes all outboxes and publishes only inserts", d.publication},
-			{"outbox.columns", "published tables have the required columns", d.columns},
-			{"outbox.partitions", "partitions exist for the next week", d.partitions},
-			{"role", "the CDC role has the required privileges", d.role},
-			{"slot", "the replication slot is active and not lagging", d.slot},
-			{"slot.gap", "the replication slot has no gaps", d.gap},
-			{"relay", "the relay can resume from its stored position", d.relay},
-			{"retention", "no events have been purged", d.retention},
-			{"records", "no dead letters or unreadable events", d.records},
+			{"postgres.settings", "logical replication and durable commits are enabled", d.checkServer},
+			{"postgres.direct", "no connection pooler detected", d.checkPooler},
+			{"postgres.migrated", "all tables exist", d.checkTables},
+			{"publication", "the publication includes all outboxes and publishes only inserts", d.checkPublication},
+			{"outbox.columns", "published tables have the required columns", d.checkColumns},
+			{"outbox.partitions", "partitions exist for the next week", d.checkPartitions},
+			{"role", "the CDC role has the required privileges", d.checkRole},
+			{"slot", "the replication slot is active and not lagging", d.checkSlot},
+			{"slot.gap", "the replication slot has no gaps", d.checkGap},
+			{"relay", "the relay can resume from its stored position", d.checkRelay},
+			{"retention", "no events have been purged", d.checkRetention},
+			{"records", "no dead letters or unreadable events", d.checkRecords},
 		}},
 		{"kafka", kafka, d.openKafka, "check that Kafka is running and that --brokers or EBB_BROKERS is correct", []Check{
-			{"topics", "all topics exist and are configured correctly", d.topics},
-			{"readers.identity", "the database identity matches Kafka", d.identity},
-			{"readers", "all unconsumed records are still retained", d.readers},
-			{"readers.types", "every topic has a subscribed destination", d.unsubscribed},
+			{"topics", "all topics exist and are configured correctly", d.checkTopics},
+			{"readers.identity", "the database identity matches Kafka", d.checkIdentity},
+			{"readers", "all unconsumed records are still retained", d.checkOffsets},
+			{"readers.types", "every topic has a subscribed destination", d.checkSubscriptions},
 		}},
 		{"registry", "schema registry " + strings.Join(d.cfg.Registry.URLs, ","), d.openRegistry, "check that the registry is running and that --registry or EBB_REGISTRY_URL is correct", []Check{
-			{"registry.schemas", "all schemas are registered and compatible", d.schemas},
+			{"registry.schemas", "all schemas are registered and compatible", d.checkSchemas},
 		}},
 		{"connect", strings.TrimSpace("kafka connect " + d.cfg.Connect), d.openConnect,
 			"check that Kafka Connect is running and that --connect or EBB_CONNECT_URL is correct (default port 8083)", []Check{
-				{"connect.plugin", "a supported Debezium version is installed", d.plugin},
-				{"connector.state", "the connector and its task are running", d.connectorState},
-				{"connector.config", "the connector has no unsafe settings", d.connectorConfig},
+				{"connect.plugin", "a supported Debezium version is installed", d.checkPlugin},
+				{"connector.state", "the connector and its task are running", d.checkConnectorState},
+				{"connector.config", "the connector has no unsafe settings", d.checkConnectorConfig},
 			}},
 	}
 }

@@ -19,9 +19,9 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// usual lists the findings expected on a healthy test server, where the slot has no consumer, the
+// expectedWarnings lists the findings expected on a healthy test server, where the slot has no consumer, the
 // connector owns the stream, and other tests share the server.
-var usual = map[string]bool{
+var expectedWarnings = map[string]bool{
 	"slot.inactive": true, "postgres.fsync": true, "postgres.max_slot_wal_keep_size": true, "slot.transaction": true, "slot.behind": true,
 	"postgres.max_locks_per_transaction": true, "relay": true,
 }
@@ -29,9 +29,9 @@ var usual = map[string]bool{
 func TestRun_HealthySetup(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	all := b.examine()
+	all := b.runChecks()
 	for _, f := range all {
-		if f.Level == doctor.OK || usual[f.ID] {
+		if f.Level == doctor.OK || expectedWarnings[f.ID] {
 			continue
 		}
 		t.Errorf("%+v", f)
@@ -59,14 +59,14 @@ func TestRun_DetectsProblems(t *testing.T) {
 		require.NoError(b.t, err)
 		return list[order].ID
 	}
-	type broken struct {
-		change func(b *bundle)
-		id     string
-		level  doctor.Level
-		says   string
+	type testCase struct {
+		change      func(b *bundle)
+		id          string
+		level       doctor.Level
+		wantMessage string
 	}
 	// Independent problems are tested together.
-	worlds := []map[string]broken{
+	scenarios := []map[string]testCase{
 		{
 			"asynchronous commit": {func(b *bundle) {
 				b.exec("ALTER DATABASE " + pgx.Identifier{b.pool.Config().ConnConfig.Database}.Sanitize() + " SET synchronous_commit = off")
@@ -155,24 +155,24 @@ func TestRun_DetectsProblems(t *testing.T) {
 				b.kafka.Write(&kgo.Record{Topic: order, Key: []byte("1")}, &kgo.Record{Topic: order, Key: []byte("2")}, &kgo.Record{Topic: order, Key: []byte("3")})
 				b.deleteRecords(order)
 			}, "readers.lost", doctor.Error, "were deleted before billing read them"},
-			"registry unavailable":      {func(b *bundle) { b.kafka.Away(503) }, "registry.reachable", doctor.Error, "503"},
+			"registry unavailable":      {func(b *bundle) { b.kafka.Fail(503) }, "registry.reachable", doctor.Error, "503"},
 			"Kafka Connect unreachable": {func(b *bundle) { b.cfg.Connect = "http://127.0.0.1:1" }, "connect.reachable", doctor.Error, "refused"},
 		},
 	}
 	page, err := os.ReadFile("../../docs/operations/doctor.md")
 	require.NoError(t, err)
-	for i, world := range worlds {
+	for i, scenario := range scenarios {
 		t.Run(fmt.Sprint("scenario ", i+1), func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
-			for _, test := range world {
+			for _, test := range scenario {
 				test.change(b)
 			}
-			all := b.examine()
-			for name, test := range world {
+			all := b.runChecks()
+			for name, test := range scenario {
 				hits := found(all, test.id)
 				require.NotEmpty(t, hits, "%s\n%s", name, text(all))
-				require.Contains(t, text(hits), test.says, name)
+				require.Contains(t, text(hits), test.wantMessage, name)
 				require.Contains(t, string(page), "`"+test.id+"`", "docs/operations/doctor.md")
 				for _, f := range hits {
 					require.Equal(t, test.level, f.Level, "%s\n%s", name, text(hits))
@@ -189,7 +189,7 @@ func TestRun_ContinuesPastUnreachableSystem(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.cfg.Brokers = []string{"127.0.0.1:1"}
-	all := b.examine()
+	all := b.runChecks()
 	require.Equal(t, doctor.Error, found(all, "kafka.reachable")[0].Level)
 	require.Empty(t, found(all, "topics"))
 	require.Equal(t, doctor.OK, found(all, "publication")[0].Level)
@@ -201,7 +201,7 @@ func TestRun_ReportsMissingPrivilege(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.cfg.DSN += sep(b.cfg.DSN) + "options=-c%20role%3Debb_cdc"
-	all := b.examine()
+	all := b.runChecks()
 	require.Equal(t, doctor.Error, found(all, "slot.gap")[0].Level, text(all))
 	require.Contains(t, found(all, "slot.gap")[0].What, "check failed")
 	require.Equal(t, doctor.OK, found(all, "postgres.migrated")[0].Level)
@@ -220,7 +220,7 @@ func TestRun_SuggestsMigrateForEmptyDatabase(t *testing.T) {
 	b := setup(t)
 	b.cfg.Tables = append(b.cfg.Tables, "x.y")
 	b.exec("DROP SCHEMA ebb, orders CASCADE")
-	all := b.examine()
+	all := b.runChecks()
 	require.Equal(t, "ebb migrate", found(all, "postgres.migrated")[0].Fix)
 	require.Equal(t, doctor.Skip, found(all, "slot.gap")[0].Level)
 }

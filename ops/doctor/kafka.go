@@ -37,11 +37,11 @@ func (d *Doctor) openKafka(ctx context.Context) (err error) {
 	return auth.ExplainKafka(d.kafka.Ping(ctx))
 }
 
-// largest is the maximum record size: a 512 KiB payload plus key and headers.
-const largest = 600 << 10
+// maxRecordSize is the maximum record size: a 512 KiB payload plus key and headers.
+const maxRecordSize = 600 << 10
 
-// topics checks that the pipeline's topics exist and will accept and retain every record.
-func (d *Doctor) topics(ctx context.Context) ([]Finding, error) {
+// checkTopics checks that the pipeline's topics exist and will accept and retain every record.
+func (d *Doctor) checkTopics(ctx context.Context) ([]Finding, error) {
 	configs, err := d.admin.DescribeTopicConfigs(ctx, slices.Sorted(maps.Keys(d.cfg.Topics))...)
 	if err != nil {
 		return nil, err
@@ -55,9 +55,9 @@ func (d *Doctor) topics(ctx context.Context) ([]Finding, error) {
 		if c.Err != nil {
 			return out, fmt.Errorf("describe topic %s: %w", c.Name, c.Err)
 		}
-		has := map[string]string{}
+		settings := map[string]string{}
 		for _, s := range c.Configs {
-			has[s.Key] = s.MaybeValue()
+			settings[s.Key] = s.MaybeValue()
 		}
 		report := func(bad bool, id string, level Level, setting, what string, args ...any) {
 			if bad {
@@ -65,20 +65,20 @@ func (d *Doctor) topics(ctx context.Context) ([]Finding, error) {
 					Fix: "kafka-configs --alter --entity-type topics --entity-name " + c.Name + " --add-config " + setting})
 			}
 		}
-		report(strings.Contains(has["cleanup.policy"], "compact"), "compacted", Error, "cleanup.policy=delete", "is compacted: later events for an order overwrite earlier ones")
-		report(has["unclean.leader.election.enable"] == "true", "unclean", Error, "unclean.leader.election.enable=false",
+		report(strings.Contains(settings["cleanup.policy"], "compact"), "compacted", Error, "cleanup.policy=delete", "is compacted: later events for an order overwrite earlier ones")
+		report(settings["unclean.leader.election.enable"] == "true", "unclean", Error, "unclean.leader.election.enable=false",
 			"allows unclean leader election: acknowledged records can be lost")
-		keep, ms := d.cfg.Topics[c.Name], number(has["retention.ms"])
-		report(ms >= 0 && ms < keep.Milliseconds(), "retention", Warn, fmt.Sprintf("retention.ms=%d", keep.Milliseconds()),
-			"retains records for %s instead of %s, which limits replay and recovery", time.Duration(ms)*time.Millisecond, keep)
-		report(number(has["max.message.bytes"]) < largest, "size", Error, "max.message.bytes=1048588",
-			"limits records to %s bytes: a 512 KiB event would block the change stream", has["max.message.bytes"])
+		minRetention, ms := d.cfg.Topics[c.Name], parseSetting(settings["retention.ms"])
+		report(ms >= 0 && ms < minRetention.Milliseconds(), "retention", Warn, fmt.Sprintf("retention.ms=%d", minRetention.Milliseconds()),
+			"retains records for %s instead of %s, which limits replay and recovery", time.Duration(ms)*time.Millisecond, minRetention)
+		report(parseSetting(settings["max.message.bytes"]) < maxRecordSize, "size", Error, "max.message.bytes=1048588",
+			"limits records to %s bytes: a 512 KiB event would block the change stream", settings["max.message.bytes"])
 	}
 	return out, nil
 }
 
-// number parses a setting; -1 means no limit.
-func number(setting string) int64 {
+// parseSetting parses a setting; -1 means no limit.
+func parseSetting(setting string) int64 {
 	n, err := strconv.ParseInt(setting, 10, 64)
 	if err != nil {
 		return -1
@@ -86,8 +86,8 @@ func number(setting string) int64 {
 	return n
 }
 
-// identity runs the database identity check that every service performs at startup.
-func (d *Doctor) identity(ctx context.Context) ([]Finding, error) {
+// checkIdentity runs the database identity check that every service performs at startup.
+func (d *Doctor) checkIdentity(ctx context.Context) ([]Finding, error) {
 	if d.cfg.Identity == nil {
 		return nil, nil
 	}
@@ -99,8 +99,8 @@ func (d *Doctor) identity(ctx context.Context) ([]Finding, error) {
 	return []Finding{{Level: Error, What: rejected.What, Fix: rejected.Fix()}}, nil
 }
 
-// recoverDatabase is the fix when the database does not match Kafka, or Kafka has lost records.
-const recoverDatabase = "stop all services, then run ebb recover"
+// recoverFix is the fix when the database does not match Kafka, or Kafka has lost records.
+const recoverFix = "stop all services, then run ebb recover"
 
 // readOffset is the next offset that a consumer will read from a partition.
 type readOffset struct {
@@ -110,8 +110,8 @@ type readOffset struct {
 	Next          int64
 }
 
-// readers compares the stored consumer offsets with Kafka.
-func (d *Doctor) readers(ctx context.Context) ([]Finding, error) {
+// checkOffsets compares the stored consumer offsets with Kafka.
+func (d *Doctor) checkOffsets(ctx context.Context) ([]Finding, error) {
 	if d.conn == nil {
 		return nil, Skipped("not checked: requires a database connection")
 	}
@@ -124,14 +124,14 @@ func (d *Doctor) readers(ctx context.Context) ([]Finding, error) {
 		return nil, err
 	}
 	var out []Finding
-	kept := map[string]keptRecords{}
+	retained := map[string]retainedRange{}
 	for _, o := range offsets {
-		k, ok := kept[o.Topic]
+		k, ok := retained[o.Topic]
 		if !ok {
-			if k, err = d.keptRecords(ctx, o.Topic); err != nil {
+			if k, err = d.retainedRange(ctx, o.Topic); err != nil {
 				return out, err
 			}
-			kept[o.Topic] = k
+			retained[o.Topic] = k
 		}
 		if f := o.compare(k); f.What != "" {
 			out = append(out, f)
@@ -140,13 +140,13 @@ func (d *Doctor) readers(ctx context.Context) ([]Finding, error) {
 	return out, nil
 }
 
-// keptRecords holds the offsets of a topic's retained records.
-type keptRecords struct {
+// retainedRange holds the offsets of a topic's retained records.
+type retainedRange struct {
 	id                kadm.TopicID
-	start, young, end kadm.ListedOffsets // young is the first record with at least a quarter of its retention left
+	start, fresh, end kadm.ListedOffsets // young is the first record with at least a quarter of its retention left
 }
 
-func (d *Doctor) keptRecords(ctx context.Context, topic string) (k keptRecords, err error) {
+func (d *Doctor) retainedRange(ctx context.Context, topic string) (k retainedRange, err error) {
 	details, err := d.admin.ListTopics(ctx, topic)
 	if err != nil {
 		return k, err
@@ -157,8 +157,8 @@ func (d *Doctor) keptRecords(ctx context.Context, topic string) (k keptRecords, 
 		return k, err
 	}
 	for _, c := range configs[0].Configs {
-		if ms := number(c.MaybeValue()); c.Key == "retention.ms" && ms > 0 {
-			if k.young, err = d.admin.ListOffsetsAfterMilli(ctx, time.Now().UnixMilli()-ms/4*3, topic); err != nil {
+		if ms := parseSetting(c.MaybeValue()); c.Key == "retention.ms" && ms > 0 {
+			if k.fresh, err = d.admin.ListOffsetsAfterMilli(ctx, time.Now().UnixMilli()-ms/4*3, topic); err != nil {
 				return k, err
 			}
 		}
@@ -171,35 +171,35 @@ func (d *Doctor) keptRecords(ctx context.Context, topic string) (k keptRecords, 
 }
 
 // compare returns a finding if there is a problem with the offset.
-func (o readOffset) compare(k keptRecords) Finding {
+func (o readOffset) compare(k retainedRange) Finding {
 	at := fmt.Sprintf("topic %s partition %d", o.Topic, o.Partition)
 	start, _ := k.start.Lookup(o.Topic, o.Partition)
-	young, expires := k.young.Lookup(o.Topic, o.Partition)
+	fresh, expires := k.fresh.Lookup(o.Topic, o.Partition)
 	end, exists := k.end.Lookup(o.Topic, o.Partition)
 	switch {
 	case k.id == (kadm.TopicID{}): // missing; the topics check reports it if required
 	case k.id != kadm.TopicID(o.TopicID.Bytes):
-		return Finding{ID: "readers.topics", Level: Error, Fix: recoverDatabase,
+		return Finding{ID: "readers.topics", Level: Error, Fix: recoverFix,
 			What: fmt.Sprintf("topic %s was recreated after %s read it: the stored offsets are invalid, so its consumers will stop", o.Topic, o.Reader)}
 	case !exists || o.Next > end.Offset:
-		return Finding{ID: "readers.beyond", Level: Error, Fix: recoverDatabase,
+		return Finding{ID: "readers.beyond", Level: Error, Fix: recoverFix,
 			What: fmt.Sprintf("%s ends at offset %d, but %s has read up to %d: Kafka has lost records, so the consumer will stop", at, end.Offset, o.Reader, o.Next)}
 	case o.Next < start.Offset:
 		return Finding{ID: "readers.lost", Level: Error, Fix: "stop all services, then run ebb recover --since TIME",
 			What: fmt.Sprintf("%d records in %s were deleted before %s read them", start.Offset-o.Next, at, o.Reader)}
-	case expires && o.Next < young.Offset:
+	case expires && o.Next < fresh.Offset:
 		return Finding{ID: "readers.lag", Level: Error, Fix: "start the consumer, or increase retention: kafka-configs --alter --entity-type topics --entity-name " + o.Topic +
-			" --add-config retention.ms=-1", What: fmt.Sprintf("%s has %d unread records in %s that are past 75%% of the retention period", o.Reader, young.Offset-o.Next, at)}
+			" --add-config retention.ms=-1", What: fmt.Sprintf("%s has %d unread records in %s that are past 75%% of the retention period", o.Reader, fresh.Offset-o.Next, at)}
 	}
 	return Finding{}
 }
 
-// latest is the number of records per partition sampled for event types.
-const latest = 100
+// sampleSize is the number of records per partition sampled for event types.
+const sampleSize = 100
 
-// unsubscribed reports topics whose events have no subscriber. This often means that a destination
+// checkSubscriptions reports topics whose events have no subscriber. This often means that a destination
 // file misspells an event type or aggregate.
-func (d *Doctor) unsubscribed(ctx context.Context) ([]Finding, error) {
+func (d *Doctor) checkSubscriptions(ctx context.Context) ([]Finding, error) {
 	if d.conn == nil {
 		return nil, Skipped("not checked: requires a database connection")
 	}
@@ -216,34 +216,34 @@ func (d *Doctor) unsubscribed(ctx context.Context) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	ebbs := []string{schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal, monitor.CanaryTopic}
+	internalTopics := []string{schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal, monitor.CanaryTopic}
 	var out []Finding
 	for _, topic := range topics.Names() {
 		aggregate, isEvents := strings.CutPrefix(topic, schemas.TopicPrefix)
-		if !isEvents || slices.Contains(ebbs, topic) {
+		if !isEvents || slices.Contains(internalTopics, topic) {
 			continue
 		}
-		types, err := d.types(ctx, topic)
+		eventTypes, err := d.eventTypes(ctx, topic)
 		if err != nil {
 			return out, err
 		}
-		if len(types) == 0 || slices.ContainsFunc(types, func(t string) bool { return slices.Contains(subscribed, aggregate+" "+t) }) {
+		if len(eventTypes) == 0 || slices.ContainsFunc(eventTypes, func(t string) bool { return slices.Contains(subscribed, aggregate+" "+t) }) {
 			continue
 		}
-		out = append(out, Finding{Level: Warn, What: fmt.Sprintf("topic %s has events of type %s, but no destination subscribes to them", topic, strings.Join(types, ", ")),
-			Fix: fmt.Sprintf("to deliver them, add a destination file with aggregate: %s and on: %s", aggregate, types[0])})
+		out = append(out, Finding{Level: Warn, What: fmt.Sprintf("topic %s has events of type %s, but no destination subscribes to them", topic, strings.Join(eventTypes, ", ")),
+			Fix: fmt.Sprintf("to deliver them, add a destination file with aggregate: %s and on: %s", aggregate, eventTypes[0])})
 	}
 	return out, nil
 }
 
-// types returns the event types of the topic's latest records.
-func (d *Doctor) types(ctx context.Context, topic string) ([]string, error) {
-	types := map[string]bool{}
-	from := func(_ string, _ int32, start, end int64) int64 { return max(start, end-latest) }
+// eventTypes returns the event types of the topic's latest records.
+func (d *Doctor) eventTypes(ctx context.Context, topic string) ([]string, error) {
+	eventTypes := map[string]bool{}
+	from := func(_ string, _ int32, start, end int64) int64 { return max(start, end-sampleSize) }
 	err := topicread.Each(ctx, d.kafka, from, func(r *kgo.Record) {
 		if t := string(topicread.Header(r, schemas.HeaderEventType)); t != "" {
-			types[t] = true
+			eventTypes[t] = true
 		}
 	}, topic)
-	return slices.Sorted(maps.Keys(types)), err
+	return slices.Sorted(maps.Keys(eventTypes)), err
 }

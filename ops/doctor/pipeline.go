@@ -19,17 +19,17 @@ func CompareDestinations(dir string, files []config.File, versions []*sagastore.
 		out = append(out, Finding{Level: level, What: fmt.Sprintf(what, args...), Fix: fix + " " + dir})
 	}
 	for _, f := range files {
-		s, broken := config.Parse(f.Path, f.Data)
+		s, parseErr := config.Parse(f.Path, f.Data)
 		name := strings.TrimSuffix(filepath.Base(f.Path), ".yaml") // conventional name, in case parsing fails
-		if broken == nil {
+		if parseErr == nil {
 			name = s.Name
 		}
 		v := latest[name]
 		delete(latest, name)
 		switch {
-		case broken != nil && v == nil:
+		case parseErr != nil && v == nil:
 			report(Error, "ebb config check", "%s is invalid: the destination receives no orders", f.Path)
-		case broken != nil:
+		case parseErr != nil:
 			report(Error, "ebb config check", "%s is invalid: version %d is still in use", f.Path, v.Version)
 		case v == nil || v.Removed:
 			report(Error, "ebb config apply", "%s is not registered and receives no orders", name)

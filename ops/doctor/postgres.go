@@ -36,7 +36,7 @@ func (d *Doctor) openPostgres(ctx context.Context) error {
 	return err
 }
 
-func (d *Doctor) settings(ctx context.Context) ([]Finding, error) {
+func (d *Doctor) checkServer(ctx context.Context) ([]Finding, error) {
 	rows, err := d.conn.Query(ctx, `SELECT name, setting FROM pg_settings`)
 	if err != nil {
 		return nil, err
@@ -47,18 +47,18 @@ func (d *Doctor) settings(ctx context.Context) ([]Finding, error) {
 		settings[name] = value
 		return nil
 	})
-	return judge(settings), err
+	return checkSettings(settings), err
 }
 
-// A transaction locks up to batch aggregates. The lock table must fit lockRoom such transactions,
+// A transaction locks up to batch aggregates. The lock table must fit minConcurrentBatches such transactions,
 // enough for a few destinations' consumers to claim and record concurrently.
 const (
-	batch    = 256
-	lockRoom = 12
+	locksPerBatch        = 256
+	minConcurrentBatches = 12
 )
 
-// judge returns findings for problematic server settings.
-func judge(has map[string]string) []Finding {
+// checkSettings returns findings for problematic server settings.
+func checkSettings(has map[string]string) []Finding {
 	var out []Finding
 	report := func(bad bool, level Level, name, value, then, what string) {
 		if bad {
@@ -71,18 +71,18 @@ func judge(has map[string]string) []Finding {
 	report(has["synchronous_commit"] == "off", Error, "synchronous_commit", "on", reload+"; also check for ALTER ROLE and ALTER DATABASE overrides",
 		"a server crash can lose commits, leaving effects unrecorded (G12)")
 	report(has["fsync"] == "off", Warn, "fsync", "on", reload+"; for ebb up, pass --sync", "a power failure can corrupt the database")
-	report(number(has["max_slot_wal_keep_size"]) < 0, Warn, "max_slot_wal_keep_size", "50GB", reload,
+	report(parseSetting(has["max_slot_wal_keep_size"]) < 0, Warn, "max_slot_wal_keep_size", "50GB", reload,
 		"WAL retention is unlimited, so an inactive slot can fill the disk and stop the database")
-	report(number(has["idle_replication_slot_timeout"]) > 0, Warn, "idle_replication_slot_timeout", "0", reload,
+	report(parseSetting(has["idle_replication_slot_timeout"]) > 0, Warn, "idle_replication_slot_timeout", "0", reload,
 		"a longer connector outage invalidates the slot and loses events")
-	locks := number(has["max_locks_per_transaction"]) * (number(has["max_connections"]) + number(has["max_prepared_transactions"]))
-	report(locks < lockRoom*batch, Warn, "max_locks_per_transaction", "128", restart, fmt.Sprintf("transactions that lock %d orders can fail under load", batch))
+	locks := parseSetting(has["max_locks_per_transaction"]) * (parseSetting(has["max_connections"]) + parseSetting(has["max_prepared_transactions"]))
+	report(locks < minConcurrentBatches*locksPerBatch, Warn, "max_locks_per_transaction", "128", restart, fmt.Sprintf("transactions that lock %d orders can fail under load", locksPerBatch))
 	return out
 }
 
-// direct detects connection poolers. A pooler sends its own process ID at session startup, because
+// checkPooler detects connection poolers. A pooler sends its own process ID at session startup, because
 // cancel requests refer to that ID.
-func (d *Doctor) direct(ctx context.Context) ([]Finding, error) {
+func (d *Doctor) checkPooler(ctx context.Context) ([]Finding, error) {
 	var pid uint32
 	if err := d.conn.QueryRow(ctx, "SELECT pg_backend_pid()").Scan(&pid); err != nil || pid == d.conn.PgConn().PID() {
 		return nil, err
@@ -92,14 +92,14 @@ func (d *Doctor) direct(ctx context.Context) ([]Finding, error) {
 		Fix:  "connect Ebb and the connector directly to the server (--dsn, EBB_DSN, EBB_CDC_HOST)"}}, nil
 }
 
-func (d *Doctor) migrated(ctx context.Context) ([]Finding, error) {
+func (d *Doctor) checkTables(ctx context.Context) ([]Finding, error) {
 	missing, err := pgsession.MissingTables(ctx, d.conn, d.cfg.Tables)
 	if err != nil || len(missing) == 0 {
 		return nil, err
 	}
-	return []Finding{unmigrated(missing)}, nil
+	return []Finding{missingTablesFinding(missing)}, nil
 }
 
-func unmigrated(missing []string) Finding {
+func missingTablesFinding(missing []string) Finding {
 	return Finding{ID: "postgres.migrated", Level: Error, What: fmt.Sprintf("tables are missing: %s", strings.Join(missing, ", ")), Fix: "ebb migrate"}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// records reports dead letters, and parked steps whose events cannot be read.
-func (d *Doctor) records(ctx context.Context) ([]Finding, error) {
+// checkRecords reports dead letters, and parked steps whose events cannot be read.
+func (d *Doctor) checkRecords(ctx context.Context) ([]Finding, error) {
 	groups, err := inspect.DeadLetterGroups(ctx, d.conn, "")
 	if err != nil {
 		return nil, err

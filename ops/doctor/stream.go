@@ -15,7 +15,7 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 )
 
-func (d *Doctor) publication(ctx context.Context) ([]Finding, error) {
+func (d *Doctor) checkPublication(ctx context.Context) ([]Finding, error) {
 	problems, err := monitor.PublicationProblems(ctx, d.conn, cdc.DefaultPublication, d.cfg.Tables)
 	return findings(problems), err
 }
@@ -32,8 +32,8 @@ func findings(problems []monitor.Problem) (out []Finding) {
 	return out
 }
 
-// published returns the tables explicitly listed in the publication.
-func (d *Doctor) published(ctx context.Context) ([]string, error) {
+// publishedTables returns the tables explicitly listed in the publication.
+func (d *Doctor) publishedTables(ctx context.Context) ([]string, error) {
 	rows, err := d.conn.Query(ctx, `SELECT format('%s.%s', n.nspname, c.relname) FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid
 		JOIN pg_class c ON c.oid = r.prrelid JOIN pg_namespace n ON n.oid = c.relnamespace WHERE p.pubname = $1`, cdc.DefaultPublication)
 	if err != nil {
@@ -42,8 +42,8 @@ func (d *Doctor) published(ctx context.Context) ([]string, error) {
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
-// columns reports published tables that are not valid outboxes.
-func (d *Doctor) columns(ctx context.Context) ([]Finding, error) {
+// checkColumns reports published tables that are not valid outboxes.
+func (d *Doctor) checkColumns(ctx context.Context) ([]Finding, error) {
 	rows, err := d.conn.Query(ctx, `SELECT r.prrelid::regclass::text, string_agg(wanted || CASE WHEN a.attname IS NULL THEN ' is missing' ELSE ' is nullable' END, ', ')
 		FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid CROSS JOIN unnest('{id,aggregatetype,aggregateid,payload}'::text[]) wanted
 		LEFT JOIN pg_attribute a ON a.attrelid = r.prrelid AND a.attname = wanted AND NOT a.attisdropped
@@ -52,18 +52,18 @@ func (d *Doctor) columns(ctx context.Context) ([]Finding, error) {
 		return nil, err
 	}
 	var out []Finding
-	var table, wrong string
-	_, err = pgx.ForEachRow(rows, []any{&table, &wrong}, func() error {
-		out = append(out, Finding{Level: Error, What: fmt.Sprintf("%s is published, but %s: an invalid row will block the change stream", table, wrong),
+	var table, violations string
+	_, err = pgx.ForEachRow(rows, []any{&table, &violations}, func() error {
+		out = append(out, Finding{Level: Error, What: fmt.Sprintf("%s is published, but %s: an invalid row will block the change stream", table, violations),
 			Fix: fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s if it is not an outbox; otherwise fix the column", cdc.DefaultPublication, table)})
 		return nil
 	})
 	return out, err
 }
 
-// partitions checks that the outboxes and ebb.calls have partitions for the next week. An hourly
+// checkPartitions checks that the outboxes and ebb.calls have partitions for the next week. An hourly
 // job creates them two weeks ahead.
-func (d *Doctor) partitions(ctx context.Context) ([]Finding, error) {
+func (d *Doctor) checkPartitions(ctx context.Context) ([]Finding, error) {
 	rows, err := d.conn.Query(ctx, `SELECT t, min(day) FROM unnest($1::text[]) t JOIN pg_class c ON c.relkind = 'p' AND c.oid = `+pgsession.TableOID("t")+`
 		CROSS JOIN LATERAL (SELECT to_char((clock_timestamp() AT TIME ZONE 'UTC')::date + i, 'YYYYMMDD') AS day FROM generate_series(0, 7) i) days
 		WHERE `+pgsession.TableOID("t || '_' || day")+` IS NULL GROUP BY t ORDER BY t`, append([]string{"ebb.calls"}, d.cfg.Tables...))
@@ -80,7 +80,7 @@ func (d *Doctor) partitions(ctx context.Context) ([]Finding, error) {
 	return out, err
 }
 
-func (d *Doctor) role(ctx context.Context) ([]Finding, error) {
+func (d *Doctor) checkRole(ctx context.Context) ([]Finding, error) {
 	var name string
 	var replicate bool
 	var unreadable []string
@@ -107,7 +107,7 @@ func (d *Doctor) role(ctx context.Context) ([]Finding, error) {
 	return out, err
 }
 
-func (d *Doctor) slot(ctx context.Context) ([]Finding, error) {
+func (d *Doctor) checkSlot(ctx context.Context) ([]Finding, error) {
 	s, err := monitor.Read(ctx, d.conn, d.cfg.Slot)
 	if err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func (d *Doctor) slot(ctx context.Context) ([]Finding, error) {
 	return findings(monitor.FindProblems(s, monitor.Progress{})), nil
 }
 
-func (d *Doctor) gap(ctx context.Context) ([]Finding, error) {
+func (d *Doctor) checkGap(ctx context.Context) ([]Finding, error) {
 	var gap string
 	err := d.conn.QueryRow(ctx, "SELECT gap FROM ebb.slot_state WHERE slot = $1 AND gap <> ''", d.cfg.Slot).Scan(&gap)
 	if errors.Is(err, pgx.ErrNoRows) {
@@ -125,23 +125,23 @@ func (d *Doctor) gap(ctx context.Context) ([]Finding, error) {
 		return nil, err
 	}
 	return []Finding{{Level: Error, What: gap + ": events may be missing from Kafka, so expired partitions are retained until recovery",
-		Fix: recoverDatabase}}, nil
+		Fix: recoverFix}}, nil
 }
 
-// relay runs the relay's startup checks.
-func (d *Doctor) relay(ctx context.Context) ([]Finding, error) {
+// checkRelay runs the relay's startup checks.
+func (d *Doctor) checkRelay(ctx context.Context) ([]Finding, error) {
 	if d.cfg.Connect != "" || len(d.cfg.Brokers) == 0 {
 		return nil, Skipped("not checked: the relay is not in use")
 	}
 	err := relay.Preflight(ctx, relay.Config{DSN: d.cfg.DSN, Slot: d.cfg.Slot, Brokers: d.cfg.Brokers, KafkaOptions: d.cfg.KafkaOptions})
-	if relay.Rejected(err) {
+	if relay.IsRejected(err) {
 		return []Finding{{Level: Error, What: err.Error(), Fix: "follow the instructions in the message; ebb relay exits with the same error"}}, nil
 	}
 	return nil, err
 }
 
-// retention reports how far back events are retained, and how many older ones were redelivered.
-func (d *Doctor) retention(ctx context.Context) ([]Finding, error) {
+// checkRetention reports how far back events are retained, and how many older ones were redelivered.
+func (d *Doctor) checkRetention(ctx context.Context) ([]Finding, error) {
 	var since time.Time
 	var ignored int64
 	var last *time.Time

@@ -128,22 +128,22 @@ SELECT name, rejected.* FROM accepted CROSS JOIN LATERAL ( -- one index scan per
 ) rejected WHERE rejected.count >= $1 ORDER BY name`
 
 const (
-	// suspicious is the number of consecutive rejections at which a systemic failure is more likely
+	// rejectionThreshold is the number of consecutive rejections at which a systemic failure is more likely
 	// than individual bad orders.
-	suspicious = 5
+	rejectionThreshold = 5
 	// lateThreshold is how long a step may stay due. A process with spare capacity claims it immediately.
 	lateThreshold = 5 * time.Minute
-	// gone is the heartbeat timeout for a process.
-	gone = 15 * time.Second
+	// heartbeatTimeout is the heartbeat timeout for a process.
+	heartbeatTimeout = 15 * time.Second
 )
 
-// waiting is a row of causesSQL.
-type waiting struct {
+// backlogRow is a row of causesSQL.
+type backlogRow struct {
 	name                  string
 	paused                *time.Time
 	pausedBy, pauseReason string // pausedBy includes the end of the pause, if any
 	held                  *time.Time
-	heldWhy               string
+	holdReason            string
 	heldOrders            int64
 	orders                int64
 	calling               int64
@@ -161,7 +161,7 @@ type waiting struct {
 // Causes reports why orders are waiting for each destination, and which destinations are rejecting
 // every order. It omits steps that wait for an operator or for other steps of the same order.
 func Causes(ctx context.Context, db Database) ([]Cause, error) {
-	out, err := waits(ctx, db)
+	out, err := waitCauses(ctx, db)
 	if err != nil {
 		return nil, err
 	}
@@ -169,15 +169,15 @@ func Causes(ctx context.Context, db Database) ([]Cause, error) {
 	return append(out, rejecting...), err
 }
 
-// waits returns the reasons why orders are waiting for each destination.
-func waits(ctx context.Context, db Database) ([]Cause, error) {
-	rows, err := db.Query(ctx, causesSQL, lateThreshold, gone)
+// waitCauses returns the reasons why orders are waiting for each destination.
+func waitCauses(ctx context.Context, db Database) ([]Cause, error) {
+	rows, err := db.Query(ctx, causesSQL, lateThreshold, heartbeatTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("read wait causes: %w", err)
 	}
 	var out []Cause
-	var w waiting
-	_, err = pgx.ForEachRow(rows, []any{&w.name, &w.paused, &w.pausedBy, &w.pauseReason, &w.held, &w.heldWhy, &w.heldOrders,
+	var w backlogRow
+	_, err = pgx.ForEachRow(rows, []any{&w.name, &w.paused, &w.pausedBy, &w.pauseReason, &w.held, &w.holdReason, &w.heldOrders,
 		&w.orders, &w.calling, &w.since, &w.late, &w.unattended, &w.file, &w.failing, &w.reason, &w.isMisconfigured,
 		&w.code, &w.codeArg}, func() error {
 		if w.paused != nil || w.orders > 0 {
@@ -196,14 +196,14 @@ func waits(ctx context.Context, db Database) ([]Cause, error) {
 
 // rejections returns the destinations that are rejecting every order.
 func rejections(ctx context.Context, db Database) (out []Cause, err error) {
-	rows, err := db.Query(ctx, rejectingSQL, suspicious)
+	rows, err := db.Query(ctx, rejectingSQL, rejectionThreshold)
 	if err != nil {
 		return nil, fmt.Errorf("read rejecting destinations: %w", err)
 	}
 	c := Cause{Kind: Rejecting}
 	_, err = pgx.ForEachRow(rows, []any{&c.Destination, &c.Orders, &c.Since, &c.Reason}, func() error {
 		c.Since, c.Reason = c.Since.UTC(), strings.TrimPrefix(c.Reason, c.Destination+": ")
-		why := fmt.Sprintf("%s has rejected every order since %s: %s", c.Destination, stamp(&c.Since), c.Reason)
+		why := fmt.Sprintf("%s has rejected every order since %s: %s", c.Destination, formatTime(&c.Since), c.Reason)
 		c.describe(why, fmt.Sprintf("%d orders", c.Orders))
 		c.Next = "if this is unexpected, run `ebb destination pause " + c.Destination + " --reason TEXT` to queue new orders"
 		out = append(out, c)
@@ -216,41 +216,41 @@ func rejections(ctx context.Context, db Database) (out []Cause, err error) {
 }
 
 // cause returns the primary reason why the destination's steps are waiting.
-func (w *waiting) cause() Cause {
+func (w *backlogRow) cause() Cause {
 	c := Cause{Destination: w.name, Orders: w.orders, Late: w.late}
 	newCause := func(kind Kind, since *time.Time, next, format string, args ...any) Cause {
 		c.Kind, c.Since, c.Next = kind, since.UTC(), next
-		c.describe(fmt.Sprintf(format, args...), OrdersWait(w.orders))
+		c.describe(fmt.Sprintf(format, args...), OrdersWaiting(w.orders))
 		return c
 	}
 	switch {
 	case w.paused != nil:
-		return newCause(Paused, w.paused, "ebb destination resume "+w.name+" --reason TEXT", "%s was paused at %s by %s: %s", w.name, stamp(w.paused), w.pausedBy, w.pauseReason)
+		return newCause(Paused, w.paused, "ebb destination resume "+w.name+" --reason TEXT", "%s was paused at %s by %s: %s", w.name, formatTime(w.paused), w.pausedBy, w.pauseReason)
 	case w.failing != nil && w.isMisconfigured && w.code == saga.ReasonUnauthorized:
 		return newCause(Misconfigured, w.failing, "update the credential that `auth` references in the destination file; orders resume automatically",
-			"%s has rejected Ebb's credentials since %s: %s", w.name, stamp(w.failing), w.reason)
+			"%s has rejected Ebb's credentials since %s: %s", w.name, formatTime(w.failing), w.reason)
 	case w.failing != nil && w.isMisconfigured:
-		return newCause(Misconfigured, w.failing, w.correction(), "%s has been misconfigured since %s: %s", w.name, stamp(w.failing), w.reason)
+		return newCause(Misconfigured, w.failing, w.suggestedFix(), "%s has been misconfigured since %s: %s", w.name, formatTime(w.failing), w.reason)
 	case w.failing != nil && w.code == saga.ReasonUnreadableEvent:
 		return newCause(Stream, w.failing, "start the schema registry, or register the schema; orders resume automatically",
-			"%s has been blocked since %s: %s", w.name, stamp(w.failing), w.reason)
+			"%s has been blocked since %s: %s", w.name, formatTime(w.failing), w.reason)
 	case w.failing != nil:
 		how := ": " + w.reason
 		if w.code == saga.ReasonHTTPStatus || w.code == saga.ReasonUnauthorized {
 			how = " with " + w.reason
 		}
 		return newCause(Failing, w.failing, "wait for the destination to recover, or run `ebb destination pause "+w.name+" --reason TEXT` to stop retrying",
-			"%s has been failing since %s%s", w.name, stamp(w.failing), how)
+			"%s has been failing since %s%s", w.name, formatTime(w.failing), how)
 	case w.unattended != "" && destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: w.file}}):
 		c.direction = w.unattended
 		return newCause(Unattended, w.since, startHandler,
-			"no process serves the Go handler %s; the oldest order has been waiting since %s", w.name, stamp(w.since))
+			"no process serves the Go handler %s; the oldest order has been waiting since %s", w.name, formatTime(w.since))
 	case w.unattended == "undo":
 		c.direction = w.unattended
-		return newCause(Unattended, w.since, "ebb compensator # or ebb up", "no compensator is running for %s; the oldest order has been waiting since %s", w.name, stamp(w.since))
+		return newCause(Unattended, w.since, "ebb compensator # or ebb up", "no compensator is running for %s; the oldest order has been waiting since %s", w.name, formatTime(w.since))
 	case w.unattended != "":
 		c.direction = w.unattended
-		return newCause(Unattended, w.since, "ebb consumer # or ebb up", "no consumer is running for %s; the oldest order has been waiting since %s", w.name, stamp(w.since))
+		return newCause(Unattended, w.since, "ebb consumer # or ebb up", "no consumer is running for %s; the oldest order has been waiting since %s", w.name, formatTime(w.since))
 	}
 	busy, limit := "is busy", "`concurrency` or `rate_limit`"
 	file, err := config.Parse(w.name, w.file)
@@ -258,31 +258,31 @@ func (w *waiting) cause() Cause {
 	case err != nil: // the file is from a different release
 	case w.calling >= int64(file.Limits.Concurrency):
 		busy, limit = fmt.Sprintf("is at its concurrency limit (%d in flight)", w.calling), "`concurrency`"
-	case file.Limits.RateEvery > 0:
-		busy, limit = fmt.Sprintf("is limited to %.3g calls per second", 1/file.Limits.RateEvery.Seconds()), "`rate_limit`"
+	case file.Limits.RateInterval > 0:
+		busy, limit = fmt.Sprintf("is limited to %.3g calls per second", 1/file.Limits.RateInterval.Seconds()), "`rate_limit`"
 	}
-	return newCause(Busy, w.since, "wait for the backlog to drain, or raise "+limit+" in the destination file", "%s %s; the oldest order has been waiting since %s", w.name, busy, stamp(w.since))
+	return newCause(Busy, w.since, "wait for the backlog to drain, or raise "+limit+" in the destination file", "%s %s; the oldest order has been waiting since %s", w.name, busy, formatTime(w.since))
 }
 
-func (w *waiting) hold() Cause {
+func (w *backlogRow) hold() Cause {
 	c := Cause{
 		Kind: Held, Destination: w.name, Since: w.held.UTC(), Orders: w.heldOrders,
 		Next: "ebb destination compensate " + w.name + " --reason TEXT",
 	}
-	c.describe(fmt.Sprintf("compensation has been on hold since %s: %s", stamp(w.held), w.heldWhy), OrdersWait(w.heldOrders))
+	c.describe(fmt.Sprintf("compensation has been on hold since %s: %s", formatTime(w.held), w.holdReason), OrdersWaiting(w.heldOrders))
 	return c
 }
 
-// correction returns the suggested fix for a misconfigured destination.
-func (w *waiting) correction() string {
+// suggestedFix returns the suggested fix for a misconfigured destination.
+func (w *backlogRow) suggestedFix() string {
 	if w.code == saga.ReasonInvalidEnv {
 		return "set " + w.codeArg + " and restart `ebb consumer` and `ebb compensator`, or `ebb up`"
 	}
 	return "fix the destination file or the value it references; orders resume automatically"
 }
 
-// OrdersWait formats a count of waiting orders.
-func OrdersWait(n int64) string {
+// OrdersWaiting formats a count of waiting orders.
+func OrdersWaiting(n int64) string {
 	switch n {
 	case 0:
 		return "no orders waiting"
@@ -292,4 +292,4 @@ func OrdersWait(n int64) string {
 	return fmt.Sprintf("%d orders waiting", n)
 }
 
-func stamp(t *time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
+func formatTime(t *time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }

@@ -32,8 +32,8 @@ type Difference struct {
 }
 
 const (
-	// compared is the maximum number of calls to compare.
-	compared = 1000
+	// maxComparedCalls is the maximum number of calls to compare.
+	maxComparedCalls = 1000
 
 	latestStepsSQL = `SELECT e.id, e.aggregate_id, e.type, e.created_at, t.spec_version, e.encrypted,
 	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = e.id AND r.destination = $1 AND r.direction = 'do')
@@ -52,29 +52,29 @@ func Compare(ctx context.Context, db Database, store *sagastore.Store, file *con
 	if err != nil {
 		return out, fmt.Errorf("read latest calls: %w", err)
 	}
-	m, err := masksOf(ctx, store)
+	m, err := loadMasks(ctx, store)
 	if err != nil {
 		return out, err
 	}
 	c, redacts := comparer{db, store, m, file}, m.redacts()
 	versions := map[int]*config.Spec{}
 	for _, step := range steps {
-		was := versions[step.SpecVersion]
-		if was == nil {
+		previous := versions[step.SpecVersion]
+		if previous == nil {
 			v, err := store.VersionOf(ctx, file.Name, step.SpecVersion)
 			if err != nil {
 				return out, err
 			}
-			if was, err = config.Parse(file.Name, v.Source); err != nil {
+			if previous, err = config.Parse(file.Name, v.Source); err != nil {
 				return out, err
 			}
-			versions[step.SpecVersion] = was
+			versions[step.SpecVersion] = previous
 		}
 		compare := c.plain
 		if redacts || step.encrypted {
 			compare = c.masked
 		}
-		what, err := compare(ctx, was, step.Claimed)
+		what, err := compare(ctx, previous, step.Claimed)
 		if errors.Is(err, saga.ErrNoStep) {
 			continue // deleted concurrently
 		}
@@ -94,7 +94,7 @@ type comparedStep struct {
 }
 
 func latestSteps(ctx context.Context, db Database, destination string) ([]comparedStep, error) {
-	rows, err := db.Query(ctx, latestStepsSQL, destination, compared)
+	rows, err := db.Query(ctx, latestStepsSQL, destination, maxComparedCalls)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +114,7 @@ type comparer struct {
 	draft *config.Spec
 }
 
-func (c comparer) plain(ctx context.Context, was *config.Spec, step sagastore.Claimed) (string, error) {
+func (c comparer) plain(ctx context.Context, previous *config.Spec, step sagastore.Claimed) (string, error) {
 	opened, err := c.store.OpenStep(ctx, step.Saga, step.Dest, saga.Do)
 	if err != nil {
 		return "", err
@@ -123,10 +123,10 @@ func (c comparer) plain(ctx context.Context, was *config.Spec, step sagastore.Cl
 	if err != nil {
 		return "", err
 	}
-	return endpoint.Difference(was, c.draft, opened.Claimed, responses), nil
+	return endpoint.Difference(previous, c.draft, opened.Claimed, responses), nil
 }
 
-func (c comparer) masked(ctx context.Context, was *config.Spec, step sagastore.Claimed) (string, error) {
+func (c comparer) masked(ctx context.Context, previous *config.Spec, step sagastore.Claimed) (string, error) {
 	steps, err := c.masks.steps(ctx, c.db, c.store, []pgtype.UUID{{Bytes: step.Saga, Valid: true}})
 	if err != nil {
 		return "", err
@@ -144,7 +144,7 @@ func (c comparer) masked(ctx context.Context, was *config.Spec, step sagastore.C
 			responses[s.destination] = s.responses[n-1]
 		}
 	}
-	return endpoint.MaskedDifference(was, c.draft, step, sent, responses), nil
+	return endpoint.MaskedDifference(previous, c.draft, step, sent, responses), nil
 }
 
 func latestResponses(ctx context.Context, db Database, id saga.ID) (map[string]sagastore.Response, error) {

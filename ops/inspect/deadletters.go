@@ -66,13 +66,13 @@ func (b Bytes) MarshalJSON() ([]byte, error) {
 	return json.Marshal(out)
 }
 
-const letterColumns = "id, topic, partition, record_offset, reason, resolution, key, coalesce(octet_length(value), -1), created_at"
+const deadLetterColumns = "id, topic, partition, record_offset, reason, resolution, key, coalesce(octet_length(value), -1), created_at"
 
 // DeadLetters lists the dead letters that are neither redriven nor dismissed, latest first. A
 // non-empty topic filters by topic, and a nonzero before selects lower IDs. limit is clamped to [1,
 // 1000].
 func DeadLetters(ctx context.Context, pool *pgxpool.Pool, topic string, before int64, limit int) ([]DeadLetter, error) {
-	rows, err := pool.Query(ctx, `SELECT `+letterColumns+` FROM ebb.dead_letters
+	rows, err := pool.Query(ctx, `SELECT `+deadLetterColumns+` FROM ebb.dead_letters
 WHERE resolution = '' AND ($1 = '' OR topic = $1) AND ($2::bigint = 0 OR id < $2) ORDER BY id DESC LIMIT $3`, topic, before, min(max(limit, 1), 1000))
 	if err != nil {
 		return nil, fmt.Errorf("read dead letters: %w", err)
@@ -129,7 +129,7 @@ func (l *DeadLetter) columns() []any {
 func DeadLetterByID(ctx context.Context, pool *pgxpool.Pool, id int64) (FullDeadLetter, error) {
 	var l FullDeadLetter
 	var headers []byte
-	err := pool.QueryRow(ctx, "SELECT "+letterColumns+", headers, value FROM ebb.dead_letters WHERE id = $1", id).
+	err := pool.QueryRow(ctx, "SELECT "+deadLetterColumns+", headers, value FROM ebb.dead_letters WHERE id = $1", id).
 		Scan(append(l.columns(), &headers, (*[]byte)(&l.Value))...)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):

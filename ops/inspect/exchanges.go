@@ -23,11 +23,11 @@ func Details(ctx context.Context, db Database, versions Versions, brief bool, sa
 		}
 		ids[i] = pgtype.UUID{Bytes: id, Valid: true}
 	}
-	tried, err := exchanges(ctx, db, ids)
+	stored, err := exchanges(ctx, db, ids)
 	if err != nil {
 		return err
 	}
-	masked, err := masksOf(ctx, versions)
+	masked, err := loadMasks(ctx, versions)
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func Details(ctx context.Context, db Database, versions Versions, brief bool, sa
 		for i := range v.Steps {
 			t := &v.Steps[i]
 			version, err := versions.VersionOf(ctx, t.Destination, t.Version)
-			t.StepDetails = masked.show(tried[stepKey{v.ID, t.Destination, t.Direction}], t.Destination, version)
+			t.StepDetails = masked.show(stored[stepKey{v.ID, t.Destination, t.Direction}], t.Destination, version)
 			if err == nil {
 				dir, _ := saga.ParseDirection(t.Direction)
 				t.MaxAttempts = version.Rules.Attempts(dir)
@@ -48,13 +48,13 @@ func Details(ctx context.Context, db Database, versions Versions, brief bool, sa
 	return nil
 }
 
-// exchanged holds the stored request and attempts of a step.
-type exchanged struct {
-	request  body
-	earlier  [][]byte // requests that a redo or resend has replaced
-	attempts []sagastore.AttemptView
-	replies  []body     // one per attempt
-	forward  *exchanged // for an undo, a copy of the forward step
+// exchange holds the stored request and attempts of a step.
+type exchange struct {
+	request        body
+	earlier        [][]byte // requests that a redo or resend has replaced
+	attempts       []sagastore.AttemptView
+	responseBodies []body    // one per attempt
+	forward        *exchange // for an undo, a copy of the forward step
 }
 
 // body is a stored request or response body. If it is too large to show, only size is set.
@@ -80,36 +80,36 @@ const requestsSQL = `SELECT saga_id, destination, direction, CASE WHEN length(co
 FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) ORDER BY since_epoch, spec_version`
 
 // exchanges reads the sagas' requests and responses, with attempts in claim order.
-func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey]*exchanged, error) {
-	out := map[stepKey]*exchanged{}
+func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey]*exchange, error) {
+	out := map[stepKey]*exchange{}
 	var id saga.ID
 	var dest, dir string
-	of := func() *exchanged {
+	current := func() *exchange {
 		key := stepKey{id.String(), dest, dir}
 		if out[key] == nil {
-			out[key] = &exchanged{}
+			out[key] = &exchange{}
 		}
 		return out[key]
 	}
 	var a sagastore.AttemptView
 	var b body
-	rows, err := db.Query(ctx, attemptsSQL, ids, answers, readable)
+	rows, err := db.Query(ctx, attemptsSQL, ids, maxResponses, maxBodySize)
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &dest, &dir, &a.Epoch, &a.Attempt, &a.Outcome, &a.Status, &a.Sent, &a.Fenced, &a.Settled,
 			&a.Error, &a.Worker, &a.StartedAt, &a.Micros, &b.content, &b.size}, func() error {
 			a.StartedAt = a.StartedAt.UTC()
-			x := of()
-			x.attempts, x.replies = append(x.attempts, a), append(x.replies, b)
+			x := current()
+			x.attempts, x.responseBodies = append(x.attempts, a), append(x.responseBodies, b)
 			return nil
 		})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read attempts: %w", err)
 	}
-	rows, err = db.Query(ctx, requestsSQL, ids, readable)
+	rows, err = db.Query(ctx, requestsSQL, ids, maxBodySize)
 	if err == nil {
 		_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &dest, &dir, &b.content, &b.size}, func() error {
-			x := of()
+			x := current()
 			if x.request.content != nil {
 				x.earlier = append(x.earlier, x.request.content)
 			}
@@ -122,21 +122,21 @@ func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey
 	}
 	for key, x := range out {
 		if do := out[stepKey{key.saga, key.dest, saga.Do.String()}]; do != nil && do != x {
-			x.forward = &exchanged{request: do.request, earlier: do.earlier, replies: slices.Clone(do.replies)}
+			x.forward = &exchange{request: do.request, earlier: do.earlier, responseBodies: slices.Clone(do.responseBodies)}
 		}
 	}
 	return out, nil
 }
 
-// shortResponse is the length to which shorten truncates a failure response.
-const shortResponse = 500
+// maxBriefResponse is the length to which shorten truncates a failure response.
+const maxBriefResponse = 500
 
 // shorten removes the request and successful responses, and truncates all other responses.
 func shorten(d *sagastore.StepDetails) {
 	d.Request = nil
 	for i := range d.Attempts {
 		a := &d.Attempts[i]
-		a.Response = cut(a.Response, shortResponse)
+		a.Response = truncate(a.Response, maxBriefResponse)
 		if a.Outcome == saga.OutcomeSucceeded.String() {
 			a.Response = ""
 		}

@@ -24,7 +24,7 @@ func Explain(ctx context.Context, db Database, store *sagastore.Store, sagas []s
 	if !slices.ContainsFunc(sagas, unfinished) {
 		return nil
 	}
-	causes, err := waits(ctx, db)
+	causes, err := waitCauses(ctx, db)
 	if err != nil {
 		return err
 	}
@@ -32,11 +32,11 @@ func Explain(ctx context.Context, db Database, store *sagastore.Store, sagas []s
 }
 
 func explain(ctx context.Context, db Database, store *sagastore.Store, causes []Cause, sagas []sagastore.SagaView) error {
-	before, err := earlier(ctx, db, sagas)
+	before, err := predecessors(ctx, db, sagas)
 	if err != nil {
 		return err
 	}
-	aggregates, env, err := store.Look(ctx, undecided(sagas))
+	aggregates, env, err := store.Snapshot(ctx, needingAttention(sagas))
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func explain(ctx context.Context, db Database, store *sagastore.Store, causes []
 			return err
 		}
 		if a := aggregates[id]; a != nil {
-			x.now, x.moves = a.Find(id), movesOf(a, env, id)
+			x.stored, x.actions = a.Find(id), allowedActions(a, env, id)
 		}
 		for j := range v.Steps {
 			t := &v.Steps[j]
@@ -64,9 +64,9 @@ func explain(ctx context.Context, db Database, store *sagastore.Store, causes []
 				x.rules = &version.Rules
 			}
 			t.Waits, t.Next = x.step(*t)
-			t.NextIsRetry = isParked(*t) && !x.isHeld(*t) && x.bestMove(*t).Action == Retry
+			t.NextIsRetry = isParked(*t) && !x.isHeld(*t) && x.bestAction(*t).Action == Retry
 		}
-		v.Waits, v.Next = x.whole(v.Steps)
+		v.Waits, v.Next = x.sagaReason(v.Steps)
 	}
 	return nil
 }
@@ -76,15 +76,15 @@ func noCompensator(ctx context.Context, db Database, sagas []sagastore.SagaView)
 	if !slices.ContainsFunc(sagas, func(v sagastore.SagaView) bool { return v.State == saga.Failing.String() }) {
 		return false, nil
 	}
-	rows, err := db.Query(ctx, "SELECT NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)", gone)
+	rows, err := db.Query(ctx, "SELECT NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)", heartbeatTimeout)
 	if err != nil {
 		return false, fmt.Errorf("read workers: %w", err)
 	}
 	return pgx.CollectExactlyOneRow(rows, pgx.RowTo[bool])
 }
 
-// undecided returns the sagas that require operator action.
-func undecided(sagas []sagastore.SagaView) (ids []saga.ID) {
+// needingAttention returns the sagas that require operator action.
+func needingAttention(sagas []sagastore.SagaView) (ids []saga.ID) {
 	for _, v := range sagas {
 		if id, err := saga.ParseID(v.ID); err == nil && (v.Attention != "" || slices.ContainsFunc(v.Steps, isParked)) {
 			ids = append(ids, id)
@@ -99,7 +99,7 @@ func unfinished(v sagastore.SagaView) bool {
 	state, err := saga.ParseState(v.State)
 	return err == nil && state.Open() || v.Attention != "" || slices.ContainsFunc(v.Steps, func(t sagastore.StepView) bool {
 		state, err := saga.ParseStepState(t.State)
-		return err == nil && !state.Settled()
+		return err == nil && !state.Terminal()
 	})
 }
 
@@ -107,35 +107,35 @@ func unfinished(v sagastore.SagaView) bool {
 type explainer struct {
 	saga   sagastore.SagaView
 	causes []Cause
-	before []ahead
+	before []predecessor
 	rules  *saga.Rules // for the step's destination; nil if the version is unknown
-	// now is the stored saga, and moves are the actions that it allows. Both are set only if the
+	// stored is the stored saga, and moves are the actions that it allows. Both are set only if the
 	// saga requires operator action.
-	now   *saga.Saga
-	moves []Move
+	stored  *saga.Saga
+	actions []AvailableAction
 	// noCompensator is true if no process is running to compensate a FAILING saga.
 	noCompensator bool
 }
 
-// whole derives a saga's wait reason from those of its steps. A saga may be waiting for an
+// sagaReason derives a saga's wait reason from those of its steps. A saga may be waiting for an
 // operator, a destination or an earlier event of its order.
-func (x *explainer) whole(steps []sagastore.StepView) (waits, next string) {
+func (x *explainer) sagaReason(steps []sagastore.StepView) (waits, next string) {
 	for _, c := range x.causes {
 		if c.Kind == Held && c.Destination == x.saga.Cause && x.saga.State == saga.Failing.String() {
 			return c.What, c.Next
 		}
 	}
-	for _, among := range []func(sagastore.StepView) bool{
+	for _, match := range []func(sagastore.StepView) bool{
 		isParked,
 		func(t sagastore.StepView) bool { return t.State != saga.Waiting.String() && t.Waits != "" },
 		func(t sagastore.StepView) bool { return t.Waits != "" },
 	} {
-		if i := slices.IndexFunc(steps, among); i >= 0 {
+		if i := slices.IndexFunc(steps, match); i >= 0 {
 			return steps[i].Waits, steps[i].Next
 		}
 	}
 	if x.saga.Attention != "" {
-		return "operator action required: " + x.saga.Attention, x.first(func(Move) bool { return true }).Command
+		return "operator action required: " + x.saga.Attention, x.first(func(AvailableAction) bool { return true }).Command
 	}
 	switch {
 	case x.saga.State != saga.Failing.String():
@@ -149,28 +149,28 @@ func (x *explainer) whole(steps []sagastore.StepView) (waits, next string) {
 // step returns a step's wait reason and the suggested command, if any.
 func (x *explainer) step(t sagastore.StepView) (waits, next string) {
 	state, err := saga.ParseStepState(t.State)
-	if err != nil || state.Settled() {
+	if err != nil || state.Terminal() {
 		return "", ""
 	}
 	cause := x.cause(t)
 	stopped := cause != nil && cause.Kind != Busy
 	switch {
 	case state == saga.Parked:
-		return what(t) + " requires operator action" + of(t.Reason), x.parked(t)
+		return stepName(t) + " requires operator action" + reasonSuffix(t.Reason), x.parked(t)
 	case state == saga.Waiting && t.Direction == saga.Undo.String():
-		return x.undoWaits(t), ""
+		return x.undoWaitReason(t), ""
 	case state == saga.Waiting:
-		return x.doWaits(t)
+		return x.doWaitReason(t)
 	case state == saga.Calling && !t.Outage:
 		return callName(t) + " is in progress", ""
 	case stopped:
 		return cause.What, cause.Next
 	case state == saga.Expected:
 		return "the " + t.Destination + " consumer has not read the event yet", ""
-	case state == saga.Resolving && x.looksUp(t):
-		return callName(t) + " is in doubt and will be looked up" + due(t) + of(t.Reason), ""
+	case state == saga.Resolving && x.hasLookup(t):
+		return callName(t) + " is in doubt and will be looked up" + dueSuffix(t) + reasonSuffix(t.Reason), ""
 	case t.Attempt > 0 || t.Outage || state == saga.Resolving:
-		return callName(t) + " will be retried" + due(t) + of(t.Reason), ""
+		return callName(t) + " will be retried" + dueSuffix(t) + reasonSuffix(t.Reason), ""
 	case cause != nil && cause.Orders > 1:
 		return cause.What, ""
 	}
@@ -194,7 +194,7 @@ func (x *explainer) cause(t sagastore.StepView) *Cause {
 	return nil
 }
 
-func (x *explainer) looksUp(t sagastore.StepView) bool {
+func (x *explainer) hasLookup(t sagastore.StepView) bool {
 	dir, err := saga.ParseDirection(t.Direction)
 	return err == nil && x.rules != nil && x.rules.HasLookup(dir)
 }
@@ -202,11 +202,11 @@ func (x *explainer) looksUp(t sagastore.StepView) bool {
 // isHeld reports whether the step waits for a corrected destination file.
 func (x *explainer) isHeld(t sagastore.StepView) bool {
 	dir, _ := saga.ParseDirection(t.Direction)
-	return x.now != nil && x.now.Step(t.Destination, dir) != nil && x.now.Step(t.Destination, dir).Held
+	return x.stored != nil && x.stored.Step(t.Destination, dir) != nil && x.stored.Step(t.Destination, dir).Held
 }
 
-func (x *explainer) bestMove(t sagastore.StepView) Move {
-	return x.first(func(m Move) bool { return m.Destination == t.Destination && m.Direction == t.Direction })
+func (x *explainer) bestAction(t sagastore.StepView) AvailableAction {
+	return x.first(func(m AvailableAction) bool { return m.Destination == t.Destination && m.Direction == t.Direction })
 }
 
 // parked returns the suggested command for a parked step.
@@ -214,93 +214,93 @@ func (x *explainer) parked(t sagastore.StepView) string {
 	if x.isHeld(t) {
 		return "ebb config apply DIR # after fixing the file; the step resumes automatically"
 	}
-	best := x.bestMove(t)
-	manual := x.first(func(m Move) bool {
+	best := x.bestAction(t)
+	manual := x.first(func(m AvailableAction) bool {
 		return m.Destination == t.Destination && m.Direction == t.Direction && m.Action == Manual
 	}).Command
 	switch {
 	case best.Action == Retry && t.Direction == saga.Undo.String() && manual != "":
-		return best.Command + corrected + "; if it was already undone: " + manual
+		return best.Command + afterFixHint + "; if it was already undone: " + manual
 	case best.Action == Retry:
-		return best.Command + corrected
+		return best.Command + afterFixHint
 	case best.Action == Happened:
 		return best.Command + " # if " + t.Destination + " processed the call; otherwise use --not-happened"
 	}
 	return best.Command
 }
 
-// corrected is appended to commands that only help once the cause is fixed. It is a shell comment,
+// afterFixHint is appended to commands that only help once the cause is fixed. It is a shell comment,
 // so the line can be run as is.
-const corrected = " # after fixing the cause"
+const afterFixHint = " # after fixing the cause"
 
 // first returns the first action that matches, or the zero Move.
-func (x *explainer) first(is func(Move) bool) Move {
-	if i := slices.IndexFunc(x.moves, is); i >= 0 {
-		return x.moves[i]
+func (x *explainer) first(match func(AvailableAction) bool) AvailableAction {
+	if i := slices.IndexFunc(x.actions, match); i >= 0 {
+		return x.actions[i]
 	}
-	return Move{}
+	return AvailableAction{}
 }
 
-func what(t sagastore.StepView) string {
+func stepName(t sagastore.StepView) string {
 	if t.Direction == saga.Undo.String() {
 		return "the undo of " + t.Destination
 	}
 	return t.Destination
 }
 
-func due(t sagastore.StepView) string {
+func dueSuffix(t sagastore.StepView) string {
 	if t.DueAt == nil {
 		return ""
 	}
-	return " at " + stamp(t.DueAt)
+	return " at " + formatTime(t.DueAt)
 }
 
-func of(reason string) string {
+func reasonSuffix(reason string) string {
 	if reason == "" {
 		return ""
 	}
 	return ": " + reason
 }
 
-// doWaits describes what blocks a forward step, either other steps of its saga or an earlier saga
+// doWaitReason describes what blocks a forward step, either other steps of its saga or an earlier saga
 // of the same order, and returns a command that shows the details.
-func (x *explainer) doWaits(t sagastore.StepView) (waits, next string) {
+func (x *explainer) doWaitReason(t sagastore.StepView) (waits, next string) {
 	if s, err := saga.ParseState(x.saga.State); err == nil && s.BeingCompensated() {
 		return "the saga is being compensated", ""
 	}
 	if x.rules != nil {
-		if names := unsettled(x.saga, x.rules.After); len(names) > 0 {
+		if names := unfinishedSteps(x.saga, x.rules.After); len(names) > 0 {
 			return "runs after " + strings.Join(names, ", "), ""
 		}
 	}
 	for _, a := range x.before {
 		if a.state == saga.Failing.String() || a.state == saga.Compensating.String() {
-			return fmt.Sprintf("saga %s (version %d) must be compensated first%s", a.saga, a.version, of(a.attention)), "ebb why " + a.saga
+			return fmt.Sprintf("saga %s (version %d) must be compensated first%s", a.saga, a.version, reasonSuffix(a.attention)), "ebb why " + a.saga
 		}
 		if state := a.open[t.Destination]; state != "" {
-			return fmt.Sprintf("saga %s (version %d) must finish first, and its step is %s%s", a.saga, a.version, state, of(a.attention)), "ebb why " + a.saga
+			return fmt.Sprintf("saga %s (version %d) must finish first, and its step is %s%s", a.saga, a.version, state, reasonSuffix(a.attention)), "ebb why " + a.saga
 		}
 	}
 	return "queued behind earlier events", ""
 }
 
-// unsettled returns the named forward steps that are not in a terminal state.
-func unsettled(v sagastore.SagaView, names []string) []string {
+// unfinishedSteps returns the named forward steps that are not in a terminal state.
+func unfinishedSteps(v sagastore.SagaView, names []string) []string {
 	var out []string
 	for _, t := range v.Steps {
 		if t.Direction != saga.Do.String() || !slices.Contains(names, t.Destination) {
 			continue
 		}
-		if state, err := saga.ParseStepState(t.State); err == nil && !state.Settled() {
+		if state, err := saga.ParseStepState(t.State); err == nil && !state.Terminal() {
 			out = append(out, t.Destination)
 		}
 	}
 	return out
 }
 
-// undoWaits names the steps that must be undone before t. Steps are undone in reverse completion
+// undoWaitReason names the steps that must be undone before t. Steps are undone in reverse completion
 // order (G7).
-func (x *explainer) undoWaits(t sagastore.StepView) string {
+func (x *explainer) undoWaitReason(t sagastore.StepView) string {
 	seq := map[string]int64{}
 	for _, s := range x.saga.Steps {
 		if s.Direction == saga.Do.String() {
@@ -310,7 +310,7 @@ func (x *explainer) undoWaits(t sagastore.StepView) string {
 	var names []string
 	for _, s := range x.saga.Steps {
 		state, err := saga.ParseStepState(s.State)
-		if err == nil && s.Direction == saga.Undo.String() && !state.Settled() && seq[s.Destination] > seq[t.Destination] {
+		if err == nil && s.Direction == saga.Undo.String() && !state.Terminal() && seq[s.Destination] > seq[t.Destination] {
 			names = append(names, s.Destination)
 		}
 	}
@@ -320,15 +320,15 @@ func (x *explainer) undoWaits(t sagastore.StepView) string {
 	return "will be undone after " + strings.Join(names, ", ")
 }
 
-// ahead is an earlier unfinished saga of the same aggregate.
-type ahead struct {
+// predecessor is an earlier unfinished saga of the same aggregate.
+type predecessor struct {
 	saga, state, attention string
 	version                int64
 	open                   map[string]string // states of unfinished forward steps, by destination
 }
 
-// aheadSQL returns the nearest unfinished sagas before each of the given ones.
-const aheadSQL = `SELECT v.id::text, s.id::text, s.aggregate_version, s.state, s.attention, coalesce((SELECT jsonb_object_agg(t.destination, t.state)
+// predecessorsSQL returns the nearest unfinished sagas before each of the given ones.
+const predecessorsSQL = `SELECT v.id::text, s.id::text, s.aggregate_version, s.state, s.attention, coalesce((SELECT jsonb_object_agg(t.destination, t.state)
 	FROM ebb.steps t WHERE t.saga_id = s.id AND t.direction = 'do' AND t.state NOT IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')), '{}')
 FROM ebb.sagas v CROSS JOIN LATERAL (
 	SELECT * FROM ebb.sagas s
@@ -337,9 +337,9 @@ FROM ebb.sagas v CROSS JOIN LATERAL (
 	ORDER BY s.aggregate_version DESC LIMIT 200
 ) s WHERE v.id = ANY ($1::uuid[]) ORDER BY v.id, s.aggregate_version DESC`
 
-// earlier maps each saga that has waiting steps to the earlier unfinished sagas of its aggregate,
+// predecessors maps each saga that has waiting steps to the earlier unfinished sagas of its aggregate,
 // nearest first.
-func earlier(ctx context.Context, db Database, sagas []sagastore.SagaView) (map[string][]ahead, error) {
+func predecessors(ctx context.Context, db Database, sagas []sagastore.SagaView) (map[string][]predecessor, error) {
 	var ids []pgtype.UUID
 	for _, v := range sagas {
 		if id, err := saga.ParseID(v.ID); err == nil && slices.ContainsFunc(v.Steps, func(t sagastore.StepView) bool { return t.State == saga.Waiting.String() }) {
@@ -349,11 +349,11 @@ func earlier(ctx context.Context, db Database, sagas []sagastore.SagaView) (map[
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	out := map[string][]ahead{}
-	rows, err := db.Query(ctx, aheadSQL, ids)
+	out := map[string][]predecessor{}
+	rows, err := db.Query(ctx, predecessorsSQL, ids)
 	if err == nil {
 		var sagaID string
-		var a ahead
+		var a predecessor
 		_, err = pgx.ForEachRow(rows, []any{&sagaID, &a.saga, &a.version, &a.state, &a.attention, &a.open}, func() error {
 			out[sagaID] = append(out[sagaID], a)
 			a.open = nil

@@ -48,7 +48,7 @@ func Sagas(ctx context.Context, store *sagastore.Store, id string) ([]sagastore.
 		}
 	}
 	if key, err := saga.ParseID(id); err == nil && len(out) == 0 {
-		if v, err := ofKey(ctx, store, key, versions); !errors.Is(err, sagastore.ErrNoSaga) {
+		if v, err := sagaByKey(ctx, store, key, versions); !errors.Is(err, sagastore.ErrNoSaga) {
 			return []sagastore.SagaView{v}, err
 		}
 	}
@@ -58,9 +58,9 @@ func Sagas(ctx context.Context, store *sagastore.Store, id string) ([]sagastore.
 	return out, err
 }
 
-// ofKey returns the saga whose call used the given Idempotency-Key. Only the first three keys of
+// sagaByKey returns the saga whose call used the given Idempotency-Key. Only the first three keys of
 // each step are recognized.
-func ofKey(ctx context.Context, store *sagastore.Store, key saga.ID, versions []*sagastore.Version) (sagastore.SagaView, error) {
+func sagaByKey(ctx context.Context, store *sagastore.Store, key saga.ID, versions []*sagastore.Version) (sagastore.SagaView, error) {
 	var ids []saga.ID
 	for name := range sagastore.Latest(versions) {
 		for n := range 3 {
@@ -80,8 +80,8 @@ func ofKey(ctx context.Context, store *sagastore.Store, key saga.ID, versions []
 	return sagastore.SagaView{}, cmp.Or(err, sagastore.ErrNoSaga)
 }
 
-// Answer explains the state of an order.
-type Answer struct {
+// Explanation explains the state of an order.
+type Explanation struct {
 	Why  string `json:"why"`
 	Next string `json:"next,omitempty"` // suggested command, if any
 	// Order is the ID of the matching order or other aggregate. It is empty for a dead letter or an
@@ -95,7 +95,7 @@ type Answer struct {
 }
 
 // Only reports whether there are matches and all are of one kind.
-func (a Answer) Only(kind MatchKind) bool {
+func (a Explanation) Only(kind MatchKind) bool {
 	return len(a.Matches) > 0 && !slices.ContainsFunc(a.Matches, func(m Match) bool { return m.Kind != kind })
 }
 
@@ -103,21 +103,21 @@ func (a Answer) Only(kind MatchKind) bool {
 // call; a client's Idempotency-Key; or a value in a masked request, a masked response or a
 // non-confidential event. It explains the order that the value identifies, or only lists the
 // matches if the value is ambiguous. It returns sagastore.ErrNoSaga if nothing matches.
-func Why(ctx context.Context, cfg StatusConfig, id string) (Answer, error) {
+func Why(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) {
 	s := search{StatusConfig: cfg, value: id}
 	if err := s.run(ctx); err != nil {
-		return Answer{}, err
+		return Explanation{}, err
 	}
 	if len(s.matches) == 0 {
 		return s.withoutMatch(ctx)
 	}
-	list, prefix := Answer{Matches: s.matches, Incomplete: s.incomplete}, ""
+	list, prefix := Explanation{Matches: s.matches, Incomplete: s.incomplete}, ""
 	switch first := s.matches[0]; {
 	case first.Kind == MatchID:
 	case list.Only(MatchCustomer):
 		prefix, id = "latest order for customer "+id+": ", first.Order
 	case len(s.matches) == 1:
-		prefix, id = "matched "+first.Where()+": ", first.Order
+		prefix, id = "matched "+first.Location()+": ", first.Order
 	default:
 		list.Why = fmt.Sprintf("found %d orders that match %s", len(s.matches), id)
 		return list, nil
@@ -127,20 +127,20 @@ func Why(ctx context.Context, cfg StatusConfig, id string) (Answer, error) {
 	return a, err
 }
 
-func (s *search) withoutMatch(ctx context.Context) (Answer, error) {
-	a, err := deadLetterOf(ctx, s.StatusConfig, s.value)
+func (s *search) withoutMatch(ctx context.Context) (Explanation, error) {
+	a, err := explainDeadLetter(ctx, s.StatusConfig, s.value)
 	switch {
 	case err != nil || a.Why != "":
 		return a, err
 	case s.incomplete:
-		return a, fmt.Errorf("%w in recent data: the search timed out after %s", sagastore.ErrNoSaga, searchFor)
+		return a, fmt.Errorf("%w in recent data: the search timed out after %s", sagastore.ErrNoSaga, searchTimeout)
 	}
 	return a, fmt.Errorf("%w for this ID: search matches whole values, and skips redacted fields and the events that may contain them",
 		sagastore.ErrNoSaga)
 }
 
 // WhyOrder explains an existing order or saga without searching for other matches.
-func WhyOrder(ctx context.Context, cfg StatusConfig, id string) (Answer, error) {
+func WhyOrder(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) {
 	sagas, err := Sagas(ctx, cfg.Store, id)
 	if errors.Is(err, sagastore.ErrNoSaga) {
 		return withoutSaga(ctx, cfg, id)
@@ -149,25 +149,25 @@ func WhyOrder(ctx context.Context, cfg StatusConfig, id string) (Answer, error) 
 		err = Explain(ctx, cfg.Pool, cfg.Store, sagas)
 	}
 	if err != nil {
-		return Answer{}, err
+		return Explanation{}, err
 	}
-	return WhyOf(ctx, cfg, sagas)
+	return WhySagas(ctx, cfg, sagas)
 }
 
-// Deciding returns the saga that determines an order's state: the first waiting saga, or else the
+// DecidingSaga returns the saga that determines an order's state: the first waiting saga, or else the
 // latest.
-func Deciding(sagas []sagastore.SagaView) *sagastore.SagaView {
+func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" }); i >= 0 {
 		return &sagas[i]
 	}
 	return &sagas[len(sagas)-1]
 }
 
-// WhyOf explains the sagas of an order or other aggregate. They must already have been passed to
+// WhySagas explains the sagas of an order or other aggregate. They must already have been passed to
 // Explain.
-func WhyOf(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (a Answer, err error) {
-	v := *Deciding(sagas)
-	a = Answer{Order: v.AggregateID, Next: v.Next, Why: v.Aggregate + " " + v.AggregateID + " " + outcome(v)}
+func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (a Explanation, err error) {
+	v := *DecidingSaga(sagas)
+	a = Explanation{Order: v.AggregateID, Next: v.Next, Why: v.Aggregate + " " + v.AggregateID + " " + outcome(v)}
 	if slices.ContainsFunc(v.Steps, isParked) {
 		if err := a.addOperation(ctx, cfg, v.ID); err != nil {
 			return a, err
@@ -177,7 +177,7 @@ func WhyOf(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView) (a
 	if err := cfg.Pool.QueryRow(ctx, "SELECT created_at FROM ebb.events WHERE id = $1::text::uuid", v.ID).Scan(&committed); err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return a, fmt.Errorf("read event: %w", err)
 	}
-	a.Event = fmt.Sprintf("%s, committed at %s and read at %s", v.EventType, stamp(&committed), v.CreatedAt.UTC().Format("15:04:05Z"))
+	a.Event = fmt.Sprintf("%s, committed at %s and read at %s", v.EventType, formatTime(&committed), v.CreatedAt.UTC().Format("15:04:05Z"))
 	return a, nil
 }
 
@@ -192,20 +192,20 @@ func outcome(v sagastore.SagaView) string {
 	state, _ := saga.ParseState(v.State)
 	switch {
 	case v.Waits != "" && state.BeingCompensated():
-		return fmt.Sprintf("is being compensated%s and is waiting: %s", because(v.Reason), v.Waits)
+		return fmt.Sprintf("is being compensated%s and is waiting: %s", parenthesize(v.Reason), v.Waits)
 	case v.Waits != "":
 		return "is waiting: " + v.Waits
 	case state == saga.Compensated:
-		return fmt.Sprintf("was compensated at %s%s", stamp(&v.UpdatedAt), because(v.Reason))
+		return fmt.Sprintf("was compensated at %s%s", formatTime(&v.UpdatedAt), parenthesize(v.Reason))
 	case state == saga.Completed && len(done) == 0:
-		return fmt.Sprintf("completed at %s: no calls were needed", stamp(&v.UpdatedAt))
+		return fmt.Sprintf("completed at %s: no calls were needed", formatTime(&v.UpdatedAt))
 	case state == saga.Completed:
-		return fmt.Sprintf("completed at %s (%s)", stamp(&v.UpdatedAt), strings.Join(done, ", "))
+		return fmt.Sprintf("completed at %s (%s)", formatTime(&v.UpdatedAt), strings.Join(done, ", "))
 	}
 	return "is " + v.State
 }
 
-func because(reason string) string {
+func parenthesize(reason string) string {
 	if reason == "" {
 		return ""
 	}
@@ -213,7 +213,7 @@ func because(reason string) string {
 }
 
 // addOperation adds the bulk operation that has yet to retry a step of the saga.
-func (a *Answer) addOperation(ctx context.Context, cfg StatusConfig, id string) error {
+func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id string) error {
 	var operation int64
 	var action, state, note string
 	err := cfg.Pool.QueryRow(ctx, `SELECT o.id, o.action, o.state, o.note FROM ebb.operations o JOIN ebb.operation_items i ON i.operation = o.id AND i.state = 'PENDING'
@@ -224,7 +224,7 @@ func (a *Answer) addOperation(ctx context.Context, cfg StatusConfig, id string) 
 	case err != nil:
 		return fmt.Errorf("read operations: %w", err)
 	case state == "PAUSED":
-		a.Why += fmt.Sprintf("; queued in operation %d (%s), which is paused%s", operation, action, of(note))
+		a.Why += fmt.Sprintf("; queued in operation %d (%s), which is paused%s", operation, action, reasonSuffix(note))
 		a.Next = fmt.Sprintf("ebb operations resume %d --reason TEXT", operation)
 	default:
 		a.Why += fmt.Sprintf("; queued in operation %d (%s)", operation, action)
@@ -234,19 +234,19 @@ func (a *Answer) addOperation(ctx context.Context, cfg StatusConfig, id string) 
 }
 
 // withoutSaga explains why an order has no saga.
-func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Answer, error) {
-	a := Answer{Order: id}
+func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Explanation, error) {
+	a := Explanation{Order: id}
 	var created time.Time
 	var status string
 	var erased, expired, consuming bool
 	err := cfg.Pool.QueryRow(ctx, `SELECT o.created_at, o.status, o.created_at < r.horizon,
 			EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND version = $2),
 			EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'do %' AND seen_at > statement_timestamp() - $3::interval)
-		FROM orders.orders o, ebb.retention r WHERE o.id = $1::text::bigint`, id, int64(sagastore.ErasedVersion), gone).Scan(&created, &status, &expired, &erased, &consuming)
+		FROM orders.orders o, ebb.retention r WHERE o.id = $1::text::bigint`, id, int64(sagastore.ErasedVersion), heartbeatTimeout).Scan(&created, &status, &expired, &erased, &consuming)
 	if err != nil {
 		return a, fmt.Errorf("read order %s: %w", id, err)
 	}
-	a.Why = fmt.Sprintf("order %s (created %s) is %s", id, stamp(&created), status)
+	a.Why = fmt.Sprintf("order %s (created %s) is %s", id, formatTime(&created), status)
 	const deleted = ", and its history was deleted: "
 	switch {
 	case erased:
@@ -257,11 +257,11 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Answer, erro
 		return a, nil
 	}
 	a.Why += ", and no consumer has read its event yet"
-	letter, err := deadLetterOf(ctx, cfg, id)
+	letter, err := explainDeadLetter(ctx, cfg, id)
 	if err != nil {
 		return a, err
 	}
-	_, problems, err := stream(ctx, cfg, readKafka(ctx, cfg))
+	_, problems, err := streamHealth(ctx, cfg, readKafka(ctx, cfg))
 	switch {
 	case err != nil:
 		return a, err
@@ -277,8 +277,8 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Answer, erro
 	return a, nil
 }
 
-// deadLetterOf describes the latest open dead letter with the given key.
-func deadLetterOf(ctx context.Context, cfg StatusConfig, key string) (a Answer, err error) {
+// explainDeadLetter describes the latest open dead letter with the given key.
+func explainDeadLetter(ctx context.Context, cfg StatusConfig, key string) (a Explanation, err error) {
 	var id int64
 	var topic, reason string
 	err = cfg.Pool.QueryRow(ctx, "SELECT id, topic, reason FROM ebb.dead_letters WHERE key = $1 AND resolution = '' ORDER BY id DESC LIMIT 1", []byte(key)).Scan(&id, &topic, &reason)
@@ -289,6 +289,6 @@ func deadLetterOf(ctx context.Context, cfg StatusConfig, key string) (a Answer, 
 		return a, fmt.Errorf("search dead letters: %w", err)
 	}
 	a.Why = fmt.Sprintf("its record in %s is dead letter %d: %s", topic, id, reason)
-	a.Next = fmt.Sprintf("ebb redrive %d --reason TEXT", id) + corrected
+	a.Next = fmt.Sprintf("ebb redrive %d --reason TEXT", id) + afterFixHint
 	return a, nil
 }

@@ -21,14 +21,14 @@ const runRecover = "stop all services, then run `ebb recover`"
 
 // pipelineHealth returns the state of the infrastructure and the services. Problems that may
 // explain others come first.
-func pipelineHealth(ctx context.Context, cfg StatusConfig) ([]Part, []Cause, error) {
+func pipelineHealth(ctx context.Context, cfg StatusConfig) ([]Component, []Cause, error) {
 	kafka := readKafka(ctx, cfg)
-	parts, streaming, err := stream(ctx, cfg, kafka)
+	parts, streaming, err := streamHealth(ctx, cfg, kafka)
 	if err != nil {
 		return nil, nil, err
 	}
 	if cfg.Kafka == nil {
-		parts = append(parts, Part{Name: "kafka", State: "not checked", Wrong: true})
+		parts = append(parts, Component{Name: "kafka", State: "not checked", Unhealthy: true})
 		streaming = append(streaming, Cause{
 			Kind: Unchecked, What: "Kafka was not checked: no broker address is configured", Next: "set `--brokers` or `EBB_BROKERS`",
 		})
@@ -37,8 +37,8 @@ func pipelineHealth(ctx context.Context, cfg StatusConfig) ([]Part, []Cause, err
 	if err != nil {
 		return nil, nil, err
 	}
-	parts[0].Wrong = len(identity) > 0
-	if parts[0].Wrong {
+	parts[0].Unhealthy = len(identity) > 0
+	if parts[0].Unhealthy {
 		kafka.Reset = nil // the offsets may be from another cluster, so do not suggest recovery
 	}
 	lost, err := lostRecords(ctx, cfg, kafka)
@@ -54,7 +54,7 @@ func pipelineHealth(ctx context.Context, cfg StatusConfig) ([]Part, []Cause, err
 		return nil, nil, err
 	}
 	kafkaPart := &parts[len(parts)-1]
-	kafkaPart.Wrong = kafkaPart.Wrong || len(lost)+len(stalled) > 0
+	kafkaPart.Unhealthy = kafkaPart.Unhealthy || len(lost)+len(stalled) > 0
 	return append(parts, servicesPart), slices.Concat(identity, lost, streaming, unhealthy, stalled), nil
 }
 
@@ -96,7 +96,7 @@ func lostRecords(ctx context.Context, cfg StatusConfig, kafka kafkaState) (probl
 
 // services reports instances that are dead, frozen or not ready, and required services without an
 // instance.
-func services(ctx context.Context, cfg StatusConfig) (part Part, problems []Cause, err error) {
+func services(ctx context.Context, cfg StatusConfig) (part Component, problems []Cause, err error) {
 	instances, err := heartbeat.Instances(ctx, cfg.Pool)
 	if err != nil {
 		return part, nil, err
@@ -117,7 +117,7 @@ func services(ctx context.Context, cfg StatusConfig) (part Part, problems []Caus
 	versions, err := cfg.Store.Versions(ctx)
 	problems = append(problems, missingHandlers(sagastore.Latest(versions), instances)...)
 	problems = append(problems, missingServices(sagastore.Latest(versions), started)...)
-	return Part{Name: "services", State: state, Wrong: len(problems) > 0}, problems, err
+	return Component{Name: "services", State: state, Unhealthy: len(problems) > 0}, problems, err
 }
 
 func instanceProblem(in heartbeat.Instance) (c Cause, unhealthy bool) {
@@ -128,11 +128,11 @@ func instanceProblem(in heartbeat.Instance) (c Cause, unhealthy bool) {
 	c = Cause{Kind: Service, Since: in.SeenAt.UTC(), Next: "check its log and restart it; if it was removed intentionally, run `ebb status --prune`"}
 	switch {
 	case in.ExitError != "":
-		c.What = fmt.Sprintf("%s exited at %s: %s", name, stamp(&in.SeenAt), in.ExitError)
+		c.What = fmt.Sprintf("%s exited at %s: %s", name, formatTime(&in.SeenAt), in.ExitError)
 	case in.Silent && in.Connected:
-		c.What, c.Next = name+" is not responding: no heartbeat since "+stamp(&in.SeenAt), "restart it"
+		c.What, c.Next = name+" is not responding: no heartbeat since "+formatTime(&in.SeenAt), "restart it"
 	case in.Silent:
-		c.What = name + " has died or cannot reach the database: no heartbeat since " + stamp(&in.SeenAt)
+		c.What = name + " has died or cannot reach the database: no heartbeat since " + formatTime(&in.SeenAt)
 	case len(in.Failures) > 0:
 		c = Cause{Kind: Service, What: name + " is not ready: " + strings.Join(in.Failures, "; "), Next: "check its log and fix the error"}
 	}
@@ -216,7 +216,7 @@ func stalls(ctx context.Context, cfg StatusConfig, lags []health.Lag) (problems 
 			problems = append(problems, Cause{
 				Kind: Stalled, Since: s.Since, Next: "check that its service is running, and search its log for `" + group + "`",
 				What: fmt.Sprintf("consumer group %s has made no progress since %s: %d unread, starting at %s partition %d offset %d",
-					group, stamp(&s.Since), unread[group], s.Topic, s.Partition, s.Next),
+					group, formatTime(&s.Since), unread[group], s.Topic, s.Partition, s.Next),
 			})
 		}
 	}

@@ -229,7 +229,7 @@ func TestStatus_ReportsRecovery(t *testing.T) {
 	f.exec("INSERT INTO ebb.slot_state (slot, confirmed, system_id, timeline, gap) VALUES ('none', '0/0', '1', 1, 'the slot was dropped')")
 	require.Contains(t, f.problems(inspect.Recovery), "the slot was dropped")
 	f.Identity = func(context.Context) error {
-		return &dbidentity.RejectedError{Code: dbidentity.SetBack, What: "it was restored"}
+		return &dbidentity.RejectedError{Code: dbidentity.RolledBack, What: "it was restored"}
 	}
 	require.Contains(t, f.problems(inspect.Recovery), "it was restored")
 }

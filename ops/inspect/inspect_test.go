@@ -57,11 +57,11 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 		"dependency": {"RUNNING", []sagastore.StepView{
 			step("billing", "do", "WAITING", 0), step("inventory", "do", "CALLING", 0), step("shipping", "do", "SUCCEEDED", 1), step("fraudCheck", "do", "CALLING", 0),
 		}, explainer{rules: after}, "runs after inventory"},
-		"behind an earlier saga": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after, before: []ahead{
+		"behind an earlier saga": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after, before: []predecessor{
 			{saga: "s-2", version: 2, state: "RUNNING", open: map[string]string{"crm": "READY"}},
 			{saga: "s-1", version: 1, state: "RUNNING", attention: "billing do parked: x", open: map[string]string{"billing": "PARKED"}},
 		}}, "saga s-1 (version 1) must finish first, and its step is PARKED: billing do parked: x"},
-		"behind an undo": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{before: []ahead{
+		"behind an undo": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{before: []predecessor{
 			{saga: "s-1", version: 1, state: "COMPENSATING"},
 		}}, "saga s-1 (version 1) must be compensated first"},
 		"saga compensating": {"FAILING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after}, "the saga is being compensated"},
@@ -103,7 +103,7 @@ func TestExplainer_SagaReportsRootCause(t *testing.T) {
 		"": {sagastore.SagaView{State: "COMPLETED"}, []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}},
 	} {
 		x := explainer{saga: tt.v, causes: []Cause{held}}
-		got, _ := x.whole(tt.steps)
+		got, _ := x.sagaReason(tt.steps)
 		require.Equal(t, want, got)
 	}
 }

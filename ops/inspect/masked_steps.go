@@ -61,9 +61,9 @@ func (m masks) steps(ctx context.Context, db Database, versions Versions, ids []
 	return out, nil
 }
 
-func (x *exchanged) responses() (out []sagastore.Response) {
+func (x *exchange) responses() (out []sagastore.Response) {
 	for i, a := range x.attempts {
-		if body := x.replies[i].content; a.Status > 0 || len(body) > 0 {
+		if body := x.responseBodies[i].content; a.Status > 0 || len(body) > 0 {
 			out = append(out, sagastore.Response{Status: a.Status, Body: body})
 		}
 	}
@@ -74,7 +74,7 @@ func (x *exchanged) responses() (out []sagastore.Response) {
 // entire events are confidential, because redaction rules refer to request fields rather than event
 // fields.
 func Redacts(ctx context.Context, versions Versions) (bool, error) {
-	m, err := masksOf(ctx, versions)
+	m, err := loadMasks(ctx, versions)
 	return err != nil || m.redacts(), err
 }
 

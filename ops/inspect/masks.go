@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// readable is the maximum size of a request or response to read. Larger ones are omitted,
+	// maxBodySize is the maximum size of a request or response to read. Larger ones are omitted,
 	// because a truncated body cannot be masked.
-	readable = 64 << 10
-	// answers is the number of latest attempts per step whose responses are read. A step can have
+	maxBodySize = 64 << 10
+	// maxResponses is the number of latest attempts per step whose responses are read. A step can have
 	// many attempts after an outage.
-	answers = 20
-	// longestText is the length to which requests and responses are truncated.
-	longestText = 4 << 10
+	maxResponses = 20
+	// maxDisplayLength is the length to which requests and responses are truncated.
+	maxDisplayLength = 4 << 10
 )
 
 // masks holds the redaction rules of the destination files.
@@ -32,7 +32,7 @@ type masks struct {
 	rules  map[*sagastore.Version]config.Redact
 }
 
-func masksOf(ctx context.Context, from Versions) (masks, error) {
+func loadMasks(ctx context.Context, from Versions) (masks, error) {
 	list, err := from.Versions(ctx)
 	return masks{list, sagastore.Latest(list), map[*sagastore.Version]config.Redact{}}, err
 }
@@ -52,14 +52,14 @@ func (m masks) redact(v *sagastore.Version) (config.Redact, error) {
 
 // show returns the masked request and responses of a step pinned to the given version. It withholds
 // both if the redaction rules are unknown.
-func (m masks) show(x *exchanged, destination string, pinned *sagastore.Version) *sagastore.StepDetails {
+func (m masks) show(x *exchange, destination string, pinned *sagastore.Version) *sagastore.StepDetails {
 	out := &sagastore.StepDetails{Attempts: []sagastore.AttemptView{}}
 	if x == nil {
 		return out
 	}
 	out.Attempts = append(out.Attempts, x.attempts...)
 	request, err := m.mask(x, pinned, m.latest[destination])
-	for i, response := range x.replies {
+	for i, response := range x.responseBodies {
 		if err == nil {
 			out.Attempts[i].Response = text(response)
 		} else if response.size > 0 {
@@ -72,7 +72,7 @@ func (m masks) show(x *exchanged, destination string, pinned *sagastore.Version)
 
 // mask applies the versions' redaction rules. It masks the responses in place and returns the
 // masked request.
-func (m masks) mask(x *exchanged, versions ...*sagastore.Version) (*sagastore.RequestView, error) {
+func (m masks) mask(x *exchange, versions ...*sagastore.Version) (*sagastore.RequestView, error) {
 	request, err := m.apply(x, versions...)
 	switch {
 	case err != nil:
@@ -87,7 +87,7 @@ func (m masks) mask(x *exchanged, versions ...*sagastore.Version) (*sagastore.Re
 
 // apply is mask without formatting. Stored requests and responses must pass through it before they
 // are shown, searched or compared, unless nothing is redacted.
-func (m masks) apply(x *exchanged, versions ...*sagastore.Version) (*render.Request, error) {
+func (m masks) apply(x *exchange, versions ...*sagastore.Version) (*render.Request, error) {
 	var rules []config.Redact
 	for _, v := range versions {
 		if v == nil {
@@ -99,29 +99,29 @@ func (m masks) apply(x *exchanged, versions ...*sagastore.Version) (*render.Requ
 		}
 		rules = append(rules, rule)
 	}
-	hide := httpcall.NewRedactor(rules...)
+	redactor := httpcall.NewRedactor(rules...)
 	if x.forward != nil {
 		// An undo may repeat a redacted value of the forward call under another name.
-		if _, err := x.forward.maskWith(hide); err != nil {
+		if _, err := x.forward.maskWith(redactor); err != nil {
 			return nil, err
 		}
 	}
-	return x.maskWith(hide)
+	return x.maskWith(redactor)
 }
 
-func (x *exchanged) maskWith(hide *httpcall.Redactor) (*render.Request, error) {
+func (x *exchange) maskWith(redactor *httpcall.Redactor) (*render.Request, error) {
 	for _, content := range x.earlier { // their responses may echo a value that was not redacted yet
-		if _, err := endpoint.MaskedRequest(content, nil, hide); err != nil {
+		if _, err := endpoint.MaskedRequest(content, nil, redactor); err != nil {
 			return nil, err
 		}
 	}
-	responses := make([][]byte, len(x.replies))
-	for i, r := range x.replies {
+	responses := make([][]byte, len(x.responseBodies))
+	for i, r := range x.responseBodies {
 		responses[i] = r.content
 	}
-	request, err := endpoint.MaskedRequest(x.request.content, responses, hide)
+	request, err := endpoint.MaskedRequest(x.request.content, responses, redactor)
 	for i := range responses {
-		x.replies[i].content = responses[i]
+		x.responseBodies[i].content = responses[i]
 	}
 	return request, err
 }
@@ -139,11 +139,11 @@ func text(b body) string {
 	if b.content == nil && b.size > 0 {
 		return fmt.Sprintf("%d bytes, too large to display", b.size)
 	}
-	return cut(strings.ToValidUTF8(string(b.content), "\uFFFD"), longestText)
+	return truncate(strings.ToValidUTF8(string(b.content), "\uFFFD"), maxDisplayLength)
 }
 
-// cut truncates text to limit bytes. If it truncates, it appends the original length.
-func cut(text string, limit int) string {
+// truncate truncates text to limit bytes. If it truncates, it appends the original length.
+func truncate(text string, limit int) string {
 	if len(text) <= limit {
 		return text
 	}

@@ -19,12 +19,12 @@ request: { url: /deals, headers: { X-Card: "{event:$.card}" }, body: { card: "{e
 undo: none
 `
 
-// tried returns the stored request and response of a step with one attempt.
-func tried(t *testing.T, response string) *exchanged {
+// newExchange returns the stored request and response of a step with one attempt.
+func newExchange(t *testing.T, response string) *exchange {
 	t.Helper()
 	content, err := json.Marshal(render.Request{Method: "POST", URL: "/deals", Header: []render.Header{{Name: "X-Card", Value: "card-4111"}}, Body: []byte(`{"card":"card-4111"}`)})
 	require.NoError(t, err)
-	return &exchanged{request: body{content, len(content)}, attempts: []sagastore.AttemptView{{Status: 422}}, replies: []body{{[]byte(response), len(response)}}}
+	return &exchange{request: body{content, len(content)}, attempts: []sagastore.AttemptView{{Status: 422}}, responseBodies: []body{{[]byte(response), len(response)}}}
 }
 
 // Redaction rules in a newer file also apply to older requests and responses (G13).
@@ -34,11 +34,11 @@ func TestMasks_AppliesLatestRules(t *testing.T) {
 	old := &sagastore.Version{Version: 1, Destination: sagastore.Destination{Name: "crm", Source: []byte(crmFile)}}
 	latest := &sagastore.Version{Version: 2, Destination: sagastore.Destination{Name: "crm", Source: []byte(crmFile + "redact: { headers: [X-Card], body: [ $.card, $.token ] }\n")}}
 
-	got := maskedBy(t, old).show(tried(t, response), "crm", old)
+	got := maskedBy(t, old).show(newExchange(t, response), "crm", old)
 	require.Equal(t, response, got.Attempts[0].Response)
 	require.Equal(t, &sagastore.RequestView{Method: "POST", URL: "/deals", Headers: map[string]string{"X-Card": "card-4111"}, Body: `{"card":"card-4111"}`}, got.Request)
 
-	got = maskedBy(t, old, latest).show(tried(t, response), "crm", old)
+	got = maskedBy(t, old, latest).show(newExchange(t, response), "crm", old)
 	text, err := json.Marshal(got)
 	require.NoError(t, err)
 	require.NotContains(t, string(text), "4111")
@@ -48,7 +48,7 @@ func TestMasks_AppliesLatestRules(t *testing.T) {
 
 func maskedBy(t *testing.T, list ...*sagastore.Version) masks {
 	t.Helper()
-	m, err := masksOf(t.Context(), registered(list))
+	m, err := loadMasks(t.Context(), registered(list))
 	require.NoError(t, err)
 	return m
 }
@@ -58,7 +58,7 @@ func TestMasks_WithholdsWhenRulesAreUnknown(t *testing.T) {
 	t.Parallel()
 	future := &sagastore.Version{Version: 1, Destination: sagastore.Destination{Name: "crm", Source: []byte("destination: crm\nwarp: 9\n")}}
 	for _, pinned := range []*sagastore.Version{nil, future} {
-		got := maskedBy(t, future).show(tried(t, `{"card":"card-4111"}`), "crm", pinned)
+		got := maskedBy(t, future).show(newExchange(t, `{"card":"card-4111"}`), "crm", pinned)
 		require.Nil(t, got.Request)
 		require.Contains(t, got.Attempts[0].Response, "not shown: ")
 		require.NotContains(t, got.Attempts[0].Response, "4111")
@@ -67,10 +67,10 @@ func TestMasks_WithholdsWhenRulesAreUnknown(t *testing.T) {
 
 func TestText_TruncatesLongBodies(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, "ab", cut("ab", 2))
-	require.Equal(t, "a… (4 bytes)", cut("aéb", 2), "truncates at a rune boundary")
+	require.Equal(t, "ab", truncate("ab", 2))
+	require.Equal(t, "a… (4 bytes)", truncate("aéb", 2), "truncates at a rune boundary")
 	require.Equal(t, "70000 bytes, too large to display", text(body{nil, 70000}))
 	require.Empty(t, text(body{}))
-	require.Less(t, len(text(body{[]byte(strings.Repeat("x", readable)), readable})), longestText+100)
+	require.Less(t, len(text(body{[]byte(strings.Repeat("x", maxBodySize)), maxBodySize})), maxDisplayLength+100)
 	require.Equal(t, "\uFFFD", text(body{[]byte{0xff}, 1}))
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Part is a pipeline component or a destination.
-type Part struct {
+// Component is a pipeline component or a destination.
+type Component struct {
 	Name string `json:"name"`
 	// State is a short status text, and Wrong reports whether there is a problem.
-	State string `json:"state"`
-	Wrong bool   `json:"unhealthy,omitempty"`
+	State     string `json:"state"`
+	Unhealthy bool   `json:"unhealthy,omitempty"`
 	// Waiting counts a destination's steps that will proceed automatically, and Parked counts those
 	// that require operator action.
 	Waiting int64 `json:"waiting,omitempty"`
@@ -26,7 +26,7 @@ type Part struct {
 }
 
 // Summary returns a destination's state and step counts as a short string.
-func (p Part) Summary() string {
+func (p Component) Summary() string {
 	var words []string
 	if p.State != stateOK || p.Waiting+p.Parked == 0 {
 		words = append(words, p.State)
@@ -40,9 +40,9 @@ func (p Part) Summary() string {
 	return strings.Join(words, ", ")
 }
 
-// stream returns the components that carry events to the destinations, and their problems. Problems
+// streamHealth returns the components that carry events to the destinations, and their problems. Problems
 // that lose or block events come first.
-func stream(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []Part, causes []Cause, err error) {
+func streamHealth(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []Component, causes []Cause, err error) {
 	slot, err := monitor.Read(ctx, cfg.Pool, cfg.Slot)
 	if err != nil {
 		return nil, nil, err
@@ -52,9 +52,9 @@ func stream(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []Part, 
 		return nil, nil, err
 	}
 	problems = append(problems, monitor.FindProblems(slot, monitor.Progress{})...)
-	parts = []Part{{Name: "database", State: "reachable"}, {Name: "slot", State: slot.String(), Wrong: len(problems) > 0}}
+	parts = []Component{{Name: "database", State: "reachable"}, {Name: "slot", State: slot.String(), Unhealthy: len(problems) > 0}}
 	if cfg.Kafka != nil {
-		parts = append(parts, Part{Name: "kafka", State: k.state, Wrong: len(k.problems) > 0})
+		parts = append(parts, Component{Name: "kafka", State: k.state, Unhealthy: len(k.problems) > 0})
 		problems = append(problems, k.problems...)
 	}
 	for _, fatal := range []bool{true, false} {
@@ -75,14 +75,14 @@ type kafkaState struct {
 	problems []monitor.Problem
 }
 
-// kafkaAnswers is the timeout for the Kafka check.
-const kafkaAnswers = 5 * time.Second
+// kafkaTimeout is the timeout for the Kafka check.
+const kafkaTimeout = 5 * time.Second
 
 func readKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 	if cfg.Kafka == nil {
 		return kafkaState{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, kafkaAnswers)
+	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
 	defer cancel()
 	// The client ignores ctx during a connection's handshake, which a frozen broker never
 	// completes.
@@ -92,7 +92,7 @@ func readKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 	case k := <-result:
 		return k
 	case <-ctx.Done():
-		return kafkaUnchecked(fmt.Errorf("no response within %s", kafkaAnswers))
+		return kafkaUnchecked(fmt.Errorf("no response within %s", kafkaTimeout))
 	}
 }
 

@@ -42,8 +42,8 @@ type Match struct {
 	Field       string    `json:"field,omitempty"` // a JSONPath, "header NAME", "URL" or "body"
 }
 
-// Where describes what matched, such as "$.id in a response from billing".
-func (m Match) Where() string {
+// Location describes what matched, such as "$.id in a response from billing".
+func (m Match) Location() string {
 	return map[MatchKind]string{
 		MatchID: "ID", MatchClientKey: "client Idempotency-Key", MatchCustomer: "customer ID",
 		MatchEvent:    m.Field + " in an event",
@@ -54,9 +54,9 @@ func (m Match) Where() string {
 
 const (
 	maxMatches = 50
-	// Payloads have no index. They are scanned for searchFor, or for searchMoreFor after a match.
-	searchFor     = 10 * time.Second
-	searchMoreFor = time.Second
+	// Payloads have no index. They are scanned for searchTimeout, or for searchTimeoutAfterMatch after a match.
+	searchTimeout           = 10 * time.Second
+	searchTimeoutAfterMatch = time.Second
 	// Payloads are scanned only for values of these lengths, in bytes.
 	minScanned, maxScanned = 3, 512
 	scanBatch              = 100
@@ -93,7 +93,7 @@ func (s *search) run(ctx context.Context) error {
 	} else if !errors.Is(err, sagastore.ErrNoSaga) {
 		return err
 	}
-	if err := unlessMissing(s.orders(ctx)); err != nil {
+	if err := ignoreMissingTables(s.orders(ctx)); err != nil {
 		return fmt.Errorf("search orders: %w", err)
 	}
 	if len(s.value) < minScanned || len(s.value) > maxScanned || s.value == render.Mask {
@@ -124,16 +124,16 @@ func (s *search) orders(ctx context.Context) error {
 // payloads scans events, requests and responses: those of the last hour, then of the last day, then
 // the rest, so that recent matches are found before the time runs out.
 func (s *search) payloads(ctx context.Context) error {
-	m, err := masksOf(ctx, s.Store)
+	m, err := loadMasks(ctx, s.Store)
 	if err != nil {
 		return err
 	}
 	now := time.Now()
-	deadline, before := now.Add(searchFor), saga.ID(slices.Repeat([]byte{0xff}, 16))
+	deadline, before := now.Add(searchTimeout), saga.ID(slices.Repeat([]byte{0xff}, 16))
 	for _, from := range []saga.ID{firstID(now.Add(-time.Hour)), firstID(now.Add(-24 * time.Hour)), {}} {
 		for before != from && !s.incomplete {
-			if len(s.matches) > 0 && time.Until(deadline) > searchMoreFor {
-				deadline = time.Now().Add(searchMoreFor)
+			if len(s.matches) > 0 && time.Until(deadline) > searchTimeoutAfterMatch {
+				deadline = time.Now().Add(searchTimeoutAfterMatch)
 			}
 			ids, err := s.candidates(ctx, deadline, !m.redacts(), from, before)
 			if err != nil && ctx.Err() == nil && time.Until(deadline) <= 0 {

@@ -27,19 +27,19 @@ type Status struct {
 	Problems []Cause `json:"problems"`
 	// Pipeline lists the components that carry events to the destinations: database, slot, kafka
 	// and services.
-	Pipeline     []Part `json:"pipeline"`
-	Destinations []Part `json:"destinations"` // sorted by name
-	Orders       Orders `json:"orders"`
+	Pipeline     []Component `json:"pipeline"`
+	Destinations []Component `json:"destinations"` // sorted by name
+	Orders       Orders      `json:"orders"`
 }
 
 // Orders summarizes all open sagas and up to 2,000 of the latest sagas from the past hour.
 type Orders struct {
-	// Ended counts the sagas that have finished since Since, and Undone counts those among them
+	// Finished counts the sagas that have finished since Since, and Undone counts those among them
 	// that were rejected or canceled. PerSecond is the throughput.
-	Ended     int64     `json:"finished"`
-	Undone    int64     `json:"compensated"`
-	Since     time.Time `json:"since"`
-	PerSecond float64   `json:"perSecond"`
+	Finished    int64     `json:"finished"`
+	Compensated int64     `json:"compensated"`
+	Since       time.Time `json:"since"`
+	PerSecond   float64   `json:"perSecond"`
 	// Median and P99 are latency percentiles from order creation to saga completion, in seconds.
 	Median float64 `json:"medianSeconds"`
 	P99    float64 `json:"p99Seconds"`
@@ -77,7 +77,7 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 	if err != nil {
 		return s, err
 	}
-	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){unreadOrders, unreadable, faultyFiles, failedOrders, waitingOrders, decisions} {
+	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){unreadOrders, unreadable, invalidFiles, failedOrders, waitingOrders, decisions} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {
 			return s, err
@@ -87,7 +87,7 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 	if first := slices.IndexFunc(s.Problems, func(c Cause) bool { return c.Destination != "" || c.Kind == Decision }); first >= 0 {
 		slices.SortStableFunc(s.Problems[first:], func(x, y Cause) int { return cmp.Compare(y.Orders, x.Orders) })
 	}
-	if s.Destinations, err = destinationParts(ctx, cfg, causes); err != nil {
+	if s.Destinations, err = destinationComponents(ctx, cfg, causes); err != nil {
 		return s, err
 	}
 	s.Orders, err = orders(ctx, cfg.Pool)
@@ -102,9 +102,9 @@ func unreadOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 		WHERE status = 'PENDING' AND created_at < statement_timestamp() - interval '1 min' AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = o.created_event)`).
 		Scan(&c.Orders, &c.Since)
 	if err != nil || c.Orders == 0 {
-		return nil, unlessMissing(err)
+		return nil, ignoreMissingTables(err)
 	}
-	c.describe(fmt.Sprintf("new orders have not been consumed since %s", stamp(&c.Since)), OrdersWait(c.Orders))
+	c.describe(fmt.Sprintf("new orders have not been consumed since %s", formatTime(&c.Since)), OrdersWaiting(c.Orders))
 	return []Cause{c}, nil
 }
 
@@ -114,7 +114,7 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	if err != nil || len(groups) == 0 {
 		return nil, err
 	}
-	c := Cause{Kind: Unreadable, Since: groups[0].First, Next: "ebb redrive --dry-run" + corrected}
+	c := Cause{Kind: Unreadable, Since: groups[0].First, Next: "ebb redrive --dry-run" + afterFixHint}
 	records := int64(0)
 	for _, g := range groups {
 		records += g.Count
@@ -126,13 +126,13 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 	if records == 1 {
 		noun = "record"
 	}
-	c.What = fmt.Sprintf("%d %s could not be read since %s: %s", records, noun, stamp(&c.Since), groups[0].Reason)
+	c.What = fmt.Sprintf("%d %s could not be read since %s: %s", records, noun, formatTime(&c.Since), groups[0].Reason)
 	return []Cause{c}, nil
 }
 
-// faultyFiles reports invalid destination files. Their last valid version remains in use.
-func faultyFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	rows, err := cfg.Pool.Query(ctx, "SELECT DISTINCT problem FROM ebb.workers WHERE problem <> '' AND seen_at > statement_timestamp() - $1::interval ORDER BY 1", gone)
+// invalidFiles reports invalid destination files. Their last valid version remains in use.
+func invalidFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
+	rows, err := cfg.Pool.Query(ctx, "SELECT DISTINCT problem FROM ebb.workers WHERE problem <> '' AND seen_at > statement_timestamp() - $1::interval ORDER BY 1", heartbeatTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("read destination file errors: %w", err)
 	}
@@ -150,11 +150,11 @@ func failedOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 	c := Cause{Kind: Unattended, Next: "ebb compensator # or ebb up"}
 	err := cfg.Pool.QueryRow(ctx, `SELECT count(*), coalesce(min(failing_since), 'epoch') FROM ebb.sagas WHERE state = 'FAILING' AND NOT on_hold
 		AND failing_since < statement_timestamp() - interval '1 min'
-		AND NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)`, gone).Scan(&c.Orders, &c.Since)
+		AND NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)`, heartbeatTimeout).Scan(&c.Orders, &c.Since)
 	if err != nil || c.Orders == 0 {
 		return nil, err
 	}
-	c.describe(fmt.Sprintf("no compensator is running; compensations have been pending since %s", stamp(&c.Since)), OrdersWait(c.Orders))
+	c.describe(fmt.Sprintf("no compensator is running; compensations have been pending since %s", formatTime(&c.Since)), OrdersWaiting(c.Orders))
 	return []Cause{c}, nil
 }
 
@@ -238,9 +238,9 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 			}
 		}
 		if c.BulkRetry {
-			c.Next = fmt.Sprintf("ebb retry --destination %s --cause '%s' --reason TEXT", c.Destination, strings.ReplaceAll(reasons[i], "'", `'\''`)) + corrected
+			c.Next = fmt.Sprintf("ebb retry --destination %s --cause '%s' --reason TEXT", c.Destination, strings.ReplaceAll(reasons[i], "'", `'\''`)) + afterFixHint
 		}
-		c.describe(fmt.Sprintf("%s (since %s): %s", what, stamp(&c.Since), reasons[i]), OrdersWait(c.Orders))
+		c.describe(fmt.Sprintf("%s (since %s): %s", what, formatTime(&c.Since), reasons[i]), OrdersWaiting(c.Orders))
 		if c.Amounts, err = amounts(ctx, cfg.Pool, sagas, args...); err != nil {
 			return nil, err
 		}
@@ -254,7 +254,7 @@ func amounts(ctx context.Context, pool *pgxpool.Pool, sagas string, args ...any)
 	rows, err := pool.Query(ctx, `SELECT currency, sum(round(total_amount, amount_scale))::text FROM orders.orders WHERE id IN (
 		SELECT CASE WHEN aggregate_id ~ '^[0-9]{1,18}$' THEN aggregate_id::bigint END FROM ebb.sagas WHERE aggregate_type = 'order' AND id IN (`+sagas+`)) GROUP BY currency`, args...)
 	if err != nil {
-		return nil, unlessMissing(err)
+		return nil, ignoreMissingTables(err)
 	}
 	out := map[string]string{}
 	var currency, sum string
@@ -262,12 +262,12 @@ func amounts(ctx context.Context, pool *pgxpool.Pool, sagas string, args ...any)
 		out[currency] = sum
 		return nil
 	})
-	return out, unlessMissing(err)
+	return out, ignoreMissingTables(err)
 }
 
-// unlessMissing returns err, or nil if it means that the order service's tables do not exist or the
+// ignoreMissingTables returns err, or nil if it means that the order service's tables do not exist or the
 // database role may not read them.
-func unlessMissing(err error) error {
+func ignoreMissingTables(err error) error {
 	var pgErr interface{ SQLState() string }
 	if errors.As(err, &pgErr) && slices.Contains([]string{"42P01", "3F000", "42501"}, pgErr.SQLState()) {
 		return nil
@@ -277,22 +277,22 @@ func unlessMissing(err error) error {
 
 const stateOK = "ok"
 
-func (p *Part) addState(state string) {
+func (p *Component) addState(state string) {
 	if p.State != stateOK {
 		state = p.State + ", " + state
 	}
 	p.State = state
 }
 
-// destinationParts returns the destinations that receive events or still have unfinished steps.
-func destinationParts(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Part, error) {
+// destinationComponents returns the destinations that receive events or still have unfinished steps.
+func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Component, error) {
 	versions, err := cfg.Store.Versions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	parts := map[string]*Part{}
+	parts := map[string]*Component{}
 	for name := range sagastore.Latest(versions) {
-		parts[name] = &Part{Name: name, State: stateOK}
+		parts[name] = &Component{Name: name, State: stateOK}
 	}
 	for _, c := range causes {
 		p := parts[c.Destination]
@@ -307,7 +307,7 @@ func destinationParts(ctx context.Context, cfg StatusConfig, causes []Cause) ([]
 		default:
 			p.State, p.Waiting = string(c.Kind), c.Orders
 		}
-		p.Wrong = p.Wrong || c.Kind != Busy && (c.Kind != Unattended || c.Late)
+		p.Unhealthy = p.Unhealthy || c.Kind != Busy && (c.Kind != Unattended || c.Late)
 	}
 	rows, err := cfg.Pool.Query(ctx, "SELECT destination, count(*) FROM ebb.steps WHERE state = 'PARKED' GROUP BY destination")
 	if err != nil {
@@ -323,13 +323,13 @@ func destinationParts(ctx context.Context, cfg StatusConfig, causes []Cause) ([]
 	}); err != nil {
 		return nil, fmt.Errorf("count parked steps: %w", err)
 	}
-	out := []Part{}
+	out := []Component{}
 	for name, v := range sagastore.Latest(versions) {
 		if p := parts[name]; !v.Removed || p.Waiting+p.Parked > 0 {
 			out = append(out, *p)
 		}
 	}
-	slices.SortFunc(out, func(x, y Part) int { return strings.Compare(x.Name, y.Name) })
+	slices.SortFunc(out, func(x, y Component) int { return strings.Compare(x.Name, y.Name) })
 	return out, nil
 }
 
@@ -343,11 +343,11 @@ FROM (SELECT id FROM ebb.events WHERE created_at > statement_timestamp() - inter
 JOIN ebb.sagas s ON s.id = e.id WHERE s.state IN ('COMPLETED', 'COMPENSATED')`
 
 func orders(ctx context.Context, pool *pgxpool.Pool) (o Orders, err error) {
-	var took [2]float64
-	if err := pool.QueryRow(ctx, ordersSQL).Scan(&o.Ended, &o.Undone, &o.Since, &o.PerSecond, &took); err != nil {
+	var latency [2]float64
+	if err := pool.QueryRow(ctx, ordersSQL).Scan(&o.Finished, &o.Compensated, &o.Since, &o.PerSecond, &latency); err != nil {
 		return o, fmt.Errorf("read finished sagas: %w", err)
 	}
-	o.Since, o.Median, o.P99 = o.Since.UTC(), took[0], took[1]
+	o.Since, o.Median, o.P99 = o.Since.UTC(), latency[0], latency[1]
 	var since pgtype.Timestamptz
 	err = pool.QueryRow(ctx, `SELECT count(*), min(created_at), coalesce((array_agg(aggregate_id ORDER BY created_at))[1], '') FROM ebb.sagas
 		WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING')`).Scan(&o.Open, &since, &o.Oldest)

@@ -29,11 +29,11 @@ func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID)
 	for i, id := range sagas {
 		ids[i] = pgtype.UUID{Bytes: id, Valid: true}
 	}
-	masked, err := masksOf(ctx, versions)
+	masked, err := loadMasks(ctx, versions)
 	if err != nil {
 		return nil, err
 	}
-	rows, err := db.Query(ctx, undoRequestsSQL, ids, readable)
+	rows, err := db.Query(ctx, undoRequestsSQL, ids, maxBodySize)
 	if err != nil {
 		return nil, fmt.Errorf("read undo requests: %w", err)
 	}
@@ -48,7 +48,7 @@ func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID)
 	if err != nil {
 		return nil, fmt.Errorf("read undo requests: %w", err)
 	}
-	var stored map[stepKey]*exchanged
+	var stored map[stepKey]*exchange
 	if masked.redacts() {
 		if stored, err = exchanges(ctx, db, ids); err != nil {
 			return nil, err
@@ -61,20 +61,20 @@ func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID)
 			return nil, err
 		}
 		forward := stored[stepKey{r.Saga.String(), r.Destination, saga.Do.String()}]
-		shown, err := masked.mask(&exchanged{request: r.body, forward: forward}, version, masked.latest[r.Destination])
+		shown, err := masked.mask(&exchange{request: r.body, forward: forward}, version, masked.latest[r.Destination])
 		switch {
 		case err != nil:
 			out[r.Call] = "not shown: " + err.Error()
 		case shown != nil:
-			out[r.Call] = inWords(shown)
+			out[r.Call] = summarizeRequest(shown)
 		}
 	}
 	return out, nil
 }
 
-// inWords summarizes a request whose path ends in a verb, such as POST /billing/TXN-1/refund, using
+// summarizeRequest summarizes a request whose path ends in a verb, such as POST /billing/TXN-1/refund, using
 // the verb, the amount in the body and the ID. Other requests are returned verbatim.
-func inWords(r *sagastore.RequestView) string {
+func summarizeRequest(r *sagastore.RequestView) string {
 	path, _, _ := strings.Cut(r.URL, "?")
 	parts := strings.Split(path, "/")
 	verb := parts[len(parts)-1]

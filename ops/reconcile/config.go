@@ -26,8 +26,8 @@ type Config struct {
 	MaxRows int
 }
 
-// checked validates the configuration and returns it with defaults applied.
-func (c Config) checked() (Config, error) {
+// validate validates the configuration and returns it with defaults applied.
+func (c Config) validate() (Config, error) {
 	c.Wait, c.MaxRows = cmp.Or(c.Wait, time.Minute), cmp.Or(c.MaxRows, 5_000_000)
 	var problems []error
 	report := func(bad bool, what string) {
@@ -48,14 +48,14 @@ func (c Config) checked() (Config, error) {
 	return c, nil
 }
 
-// BehindError means that the slot did not confirm the rows within Config.Wait, so they may yet be
+// SlotBehindError means that the slot did not confirm the rows within Config.Wait, so they may yet be
 // published.
-type BehindError struct {
+type SlotBehindError struct {
 	Slot   string
 	Waited time.Duration
 }
 
-func (e *BehindError) Error() string {
+func (e *SlotBehindError) Error() string {
 	return fmt.Sprintf("slot %s did not confirm the latest rows within %s; start the relay or connector and retry, or run ebb doctor", e.Slot, e.Waited)
 }
 
@@ -66,9 +66,9 @@ func (e *NoSlotError) Error() string {
 	return fmt.Sprintf("replication slot %s does not exist; run ebb recover to create it", e.Slot)
 }
 
-// TooManyError means that the window has more than Config.MaxRows rows.
-type TooManyError struct{ Max int }
+// TooManyRowsError means that the window has more than Config.MaxRows rows.
+type TooManyRowsError struct{ Max int }
 
-func (e *TooManyError) Error() string {
+func (e *TooManyRowsError) Error() string {
 	return fmt.Sprintf("the time range has more than %d rows; split it into shorter ranges", e.Max)
 }

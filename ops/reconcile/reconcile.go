@@ -59,10 +59,10 @@ type window struct {
 	behind   string // WAL position after all rows
 }
 
-// Run compares the rows created since from with Kafka. It may return a *BehindError, *NoSlotError
-// or *TooManyError.
+// Run compares the rows created since from with Kafka. It may return a *SlotBehindError, *NoSlotError
+// or *TooManyRowsError.
 func Run(ctx context.Context, cfg Config, from time.Time) (*Report, error) {
-	cfg, err := cfg.checked()
+	cfg, err := cfg.validate()
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func (c Config) read(ctx context.Context, from time.Time) (*window, error) {
 			var aggregate string
 			if _, err := pgx.ForEachRow(rows, []any{&id, &aggregate}, func() error {
 				if len(w.rows) == c.MaxRows {
-					return &TooManyError{c.MaxRows}
+					return &TooManyRowsError{c.MaxRows}
 				}
 				w.rows[id], w.topics[schemas.TopicPrefix+aggregate] = row{table: int8(i)}, true
 				return nil
@@ -104,9 +104,9 @@ func (c Config) read(ctx context.Context, from time.Time) (*window, error) {
 		}
 		return tx.QueryRow(ctx, "SELECT clock_timestamp(), pg_current_wal_insert_lsn()::text").Scan(&w.to, &w.behind)
 	})
-	var rejected *pgconn.PgError
-	if errors.As(err, &rejected) && rejected.Code == "42501" { // insufficient_privilege
-		return nil, fmt.Errorf("read outboxes: %s; use a database role that can read every outbox, such as the one for ebb migrate", rejected.Message)
+	var pgErr *pgconn.PgError
+	if errors.As(err, &pgErr) && pgErr.Code == "42501" { // insufficient_privilege
+		return nil, fmt.Errorf("read outboxes: %s; use a database role that can read every outbox, such as the one for ebb migrate", pgErr.Message)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read outboxes: %w", err)
@@ -134,7 +134,7 @@ func (c Config) confirmed(ctx context.Context, lsn string) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-limit.C:
-			return &BehindError{c.Slot, c.Wait}
+			return &SlotBehindError{c.Slot, c.Wait}
 		case <-time.After(pause):
 		}
 	}
@@ -145,7 +145,7 @@ func (c Config) confirmed(ctx context.Context, lsn string) error {
 const slack = 10 * time.Minute
 
 // scan reads the window's topics and marks the rows that it finds. It returns the result of
-// keptSince for those topics.
+// retainedSince for those topics.
 func (c Config) scan(ctx context.Context, w *window, report *Report) (map[string]time.Time, error) {
 	if len(w.topics) == 0 {
 		return nil, nil
@@ -176,12 +176,12 @@ func (c Config) scan(ctx context.Context, w *window, report *Report) (map[string
 	if err != nil {
 		return nil, err
 	}
-	return keptSince(ctx, kadm.NewClient(client), names)
+	return retainedSince(ctx, kadm.NewClient(client), names)
 }
 
-// keptSince returns, for each topic with deleted records, the time from which all partitions are
+// retainedSince returns, for each topic with deleted records, the time from which all partitions are
 // complete.
-func keptSince(ctx context.Context, admin *kadm.Client, names []string) (map[string]time.Time, error) {
+func retainedSince(ctx context.Context, admin *kadm.Client, names []string) (map[string]time.Time, error) {
 	first, err := topics.OffsetsSince(ctx, admin, time.Time{}, names...)
 	if err != nil {
 		return nil, err

@@ -115,7 +115,7 @@ func (b *bundle) run() *reconcile.Report {
 	return report
 }
 
-func idsOf(missing []reconcile.Missing) (out []uuid.UUID) {
+func missingIDs(missing []reconcile.Missing) (out []uuid.UUID) {
 	for _, m := range missing {
 		out = append(out, m.ID)
 	}
@@ -136,7 +136,7 @@ func TestRun_FindsLostRows(t *testing.T) {
 	there = append(there, b.write(3)...)
 
 	report := b.run()
-	require.ElementsMatch(t, lost, idsOf(report.Missing))
+	require.ElementsMatch(t, lost, missingIDs(report.Missing))
 	require.Equal(t, len(there)+len(lost), report.Rows)
 	stop()
 	sent, err := relay.Republish(t.Context(), b.relay, b.from)
@@ -161,7 +161,7 @@ func TestRun_FlagsDeletedRecords(t *testing.T) {
 	_, err = admin.DeleteRecords(t.Context(), ends.Offsets())
 	require.NoError(t, err)
 	report := b.run()
-	require.ElementsMatch(t, old, idsOf(report.Missing))
+	require.ElementsMatch(t, old, missingIDs(report.Missing))
 	for _, m := range report.Missing {
 		require.True(t, m.Deleted)
 	}
@@ -174,7 +174,7 @@ func TestRun_LaggingOrMissingSlot(t *testing.T) {
 	b.write(1)
 	b.cfg.Wait = 10 * time.Millisecond
 	_, err := reconcile.Run(t.Context(), b.cfg, b.from)
-	var behind *reconcile.BehindError
+	var behind *reconcile.SlotBehindError
 	require.ErrorAs(t, err, &behind)
 	b.cfg.Slot = testkit.Name(t, "none")
 	_, err = reconcile.Run(t.Context(), b.cfg, b.from)
@@ -201,7 +201,7 @@ func TestRun_RejectsOversizedWindow(t *testing.T) {
 	b.write(2)
 	b.cfg.MaxRows = 3
 	_, err := reconcile.Run(t.Context(), b.cfg, b.from)
-	var many *reconcile.TooManyError
+	var many *reconcile.TooManyRowsError
 	require.ErrorAs(t, err, &many)
 	_, err = reconcile.Run(t.Context(), reconcile.Config{Outboxes: []string{"x"}}, b.from)
 	for _, want := range []string{"missing Pool", "missing Brokers", `"x" is not`} {

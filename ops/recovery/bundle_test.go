@@ -118,17 +118,17 @@ func (b *testBundle) recover(records []*kgo.Record) *Report {
 	ctx, r := b.t.Context(), &Recovery{cfg: Config{Pool: b.pool, Store: b.store, Codec: b.codec}}
 	id := &dbidentity.Identity{From: time.Now().Add(-time.Hour), Until: time.Now()}
 	run := func() *Report {
-		out := &Report{lost: newHistory(), Done: &Done{}}
+		out := &Report{lost: newHistory(), Changes: &Changes{}}
 		for _, rec := range records {
-			require.NoError(b.t, r.learn(ctx, out.lost, rec))
+			require.NoError(b.t, r.addRecord(ctx, out.lost, rec))
 		}
 		if b.canceled {
 			out.lost.cancels[orderKey] = []sagastore.Cancel{{Aggregate: orderKey, Version: 2, Reason: "canceled"}}
 		}
-		require.NoError(b.t, r.destinations(ctx, out, id))
+		require.NoError(b.t, r.restoreDestinations(ctx, out, id))
 		b.ingest()
-		require.NoError(b.t, r.decisions(ctx, out, id))
-		require.NoError(b.t, r.results(ctx, out, id))
+		require.NoError(b.t, r.restoreDecisions(ctx, out, id))
+		require.NoError(b.t, r.restoreResults(ctx, out, id))
 		out.Losses = out.lost.takeLosses()
 		return out
 	}
@@ -219,7 +219,7 @@ func (b *testBundle) drain() {
 	}
 }
 
-type bulkAction func(*sagastore.Store, context.Context, []sagastore.SelectedStep, int, sagastore.Action, sagastore.Then) error
+type bulkAction func(*sagastore.Store, context.Context, []sagastore.SelectedStep, int, sagastore.Action, sagastore.BeforeCommitFunc) error
 
 // release applies a bulk action to one step, and returns the reason if the step was skipped.
 func (b *testBundle) release(action bulkAction, dest string, dir saga.Direction) (skipped error) {

@@ -14,9 +14,9 @@ import (
 type Connector struct {
 	Name  string          `json:"name"`
 	State connector.State `json:"state"`
-	// Forgotten reports whether the connector's offsets were deleted, so that it starts from the
+	// OffsetsDeleted reports whether the connector's offsets were deleted, so that it starts from the
 	// slot's position.
-	Forgotten bool `json:"offsetsDeleted"`
+	OffsetsDeleted bool `json:"offsetsDeleted"`
 
 	client *connector.Client
 	lsn    uint64
@@ -34,7 +34,7 @@ func (e *NoConnectorError) Error() string {
 // the connector does not exist.
 func FindConnector(ctx context.Context, client *connector.Client, name string) (*Connector, error) {
 	status, err := client.Status(ctx, name)
-	if _, ok := errors.AsType[*connector.UnknownError](err); ok {
+	if _, ok := errors.AsType[*connector.NotFoundError](err); ok {
 		// A running connector would recreate the slot and topics, and publish ahead of the lost
 		// events.
 		return nil, &NoConnectorError{name}
@@ -46,7 +46,7 @@ func FindConnector(ctx context.Context, client *connector.Client, name string) (
 	if err != nil {
 		return nil, err
 	}
-	return &Connector{Name: name, State: status.Says(), client: client, lsn: lsn}, nil
+	return &Connector{Name: name, State: status.OverallState(), client: client, lsn: lsn}, nil
 }
 
 // find returns what the change stream has lost, taking the connector's offsets into account.
@@ -76,11 +76,11 @@ func (c *Connector) restore(ctx context.Context, stream republish.Config, loss *
 	if err := republish.Run(ctx, stream, loss); err != nil {
 		return err
 	}
-	forgetting, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
+	deleting, cancel := context.WithTimeout(ctx, connector.TransitionTimeout)
 	defer cancel()
-	if err := connector.Forget(forgetting, c.client, c.Name); err != nil {
+	if err := connector.ResetOffsets(deleting, c.client, c.Name); err != nil {
 		return err
 	}
-	c.Forgotten = true
+	c.OffsetsDeleted = true
 	return nil
 }

@@ -19,8 +19,8 @@ import (
 // orderEvents are the event types that change the orders table.
 var orderEvents = []string{schemas.EventOrderCreated, schemas.EventOrderStatusUpdated, schemas.EventOrderCanceled}
 
-// learn adds a record that is in no outbox. If it cannot be decoded, it is marked as unapplied.
-func (r *Recovery) learn(ctx context.Context, h *history, rec *kgo.Record) error {
+// addRecord adds a record that is in no outbox. If it cannot be decoded, it is marked as unapplied.
+func (r *Recovery) addRecord(ctx context.Context, h *history, rec *kgo.Record) error {
 	meta, invalid := inbox.Envelope{}.Read(rec)
 	if invalid != "" || h.byID[meta.ID] != nil {
 		return nil // a duplicate, or a non-outbox record that consumers dead-letter
@@ -32,8 +32,8 @@ func (r *Recovery) learn(ctx context.Context, h *history, rec *kgo.Record) error
 	h.all, h.byID[e.id] = append(h.all, e), e
 	h.count(rec)
 	err := r.decode(ctx, h, e, rec, meta.Version)
-	if away, ok := errors.AsType[*schemas.UnavailableError](err); ok {
-		return away
+	if unavailable, ok := errors.AsType[*schemas.UnavailableError](err); ok {
+		return unavailable
 	}
 	if err != nil {
 		h.markUnapplied(e.id, "cannot decode record: "+err.Error())
@@ -94,7 +94,7 @@ func (h *history) addOrder(e *lostEvent, message schemas.Event, version int64) {
 	}
 }
 
-var stepKinds = map[string]saga.Kind{
+var stepKinds = map[string]saga.EmissionKind{
 	schemas.EventStepSucceeded: saga.StepSucceeded, schemas.EventStepFailed: saga.StepFailed, schemas.EventStepUndone: saga.StepUndone,
 }
 
@@ -113,7 +113,7 @@ func (h *history) addStep(e *lostEvent, m *schemas.StepEvent) {
 	h.steps[step.Saga], h.seq = append(h.steps[step.Saga], step), max(h.seq, m.Seq)
 }
 
-var sagaKinds = map[string]saga.Kind{
+var sagaKinds = map[string]saga.EmissionKind{
 	schemas.EventSagaCompleted: saga.SagaCompleted, schemas.EventSagaCompensated: saga.SagaCompensated,
 	schemas.EventSagaParked: saga.SagaParked, schemas.EventSagaResumed: saga.SagaResumed, schemas.EventSagaKept: saga.SagaKept,
 }

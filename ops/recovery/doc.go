@@ -18,7 +18,7 @@
 //	groups    reset the consumer groups to the stored offsets
 //	finish    mark the row as done, unless there is a Loss that the operator has not accepted
 //
-// [KeepEnds] records the topics' end offsets every few seconds, first in the database and then in
+// [TrackEndOffsets] records the topics' end offsets every few seconds, first in the database and then in
 // Kafka. The database therefore has an offset for each topic, and a rewind is detected even if no
 // consumer has read anything since.
 //

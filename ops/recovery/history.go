@@ -29,7 +29,7 @@ type history struct {
 	first   time.Time      // time of the earliest event
 	orders  []postgres.LostEvent
 	created []uuid.UUID // IDs of order create events
-	topID   int64       // highest order ID
+	maxID   int64       // highest order ID
 	cancels map[sagastore.Key][]sagastore.Cancel
 	steps   map[saga.ID][]sagastore.LostStep
 	sagas   map[saga.ID][]sagastore.LostSaga
@@ -60,7 +60,7 @@ const batch = 250
 // are missing from the database.
 func (r *Recovery) lost(ctx context.Context) (*history, error) {
 	h := newHistory()
-	noted, err := r.cfg.Store.Offsets(ctx, dbidentity.Ends)
+	recorded, err := r.cfg.Store.Offsets(ctx, dbidentity.EndOffsetsGroup)
 	if err != nil {
 		return nil, err
 	}
@@ -69,14 +69,16 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 		return nil, err
 	}
 	for _, topic := range own {
-		err := r.read(ctx, topic, func(p int32) sagastore.Stored { return noted[sagastore.TopicPartition{Topic: topic, Partition: p}] },
+		err := r.read(ctx, topic, func(p int32) sagastore.StoredOffset {
+			return recorded[sagastore.TopicPartition{Topic: topic, Partition: p}]
+		},
 			func(records []*kgo.Record) error {
 				unknown, err := r.unknown(ctx, h, since, records)
 				if err != nil {
 					return err
 				}
 				for _, rec := range unknown {
-					if err := r.learn(ctx, h, rec); err != nil {
+					if err := r.addRecord(ctx, h, rec); err != nil {
 						return err
 					}
 				}
@@ -106,7 +108,7 @@ func (r *Recovery) outboxes(ctx context.Context) (topics []string, since time.Ti
 
 // read reads a topic in batches from the stored offsets to the end offsets. If a stored offset
 // predates the topic's recreation, it reads that partition from the start.
-func (r *Recovery) read(ctx context.Context, topic string, from func(partition int32) sagastore.Stored, take func([]*kgo.Record) error) error {
+func (r *Recovery) read(ctx context.Context, topic string, from func(partition int32) sagastore.StoredOffset, handle func([]*kgo.Record) error) error {
 	topics, err := r.admin.ListTopics(ctx, topic)
 	if errors.Is(topics[topic].Err, kerr.UnknownTopicOrPartition) {
 		return nil
@@ -114,7 +116,7 @@ func (r *Recovery) read(ctx context.Context, topic string, from func(partition i
 	if err = errors.Join(err, topics.Error()); err != nil {
 		return fmt.Errorf("look up topic %s: %w", topic, err)
 	}
-	begin := func(_ string, partition int32, start, end int64) int64 {
+	start := func(_ string, partition int32, start, end int64) int64 {
 		stored := from(partition)
 		if stored.TopicID != topics[topic].ID || stored.Next > end {
 			stored.Next = 0
@@ -125,11 +127,11 @@ func (r *Recovery) read(ctx context.Context, topic string, from func(partition i
 	var failed error
 	flush := func() {
 		if len(records) > 0 && failed == nil {
-			failed = take(records)
+			failed = handle(records)
 		}
 		records = nil
 	}
-	err = topicread.Each(ctx, r.client, begin, func(rec *kgo.Record) {
+	err = topicread.Each(ctx, r.client, start, func(rec *kgo.Record) {
 		if records = append(records, rec); len(records) == batch {
 			flush()
 		}
@@ -183,6 +185,6 @@ func (h *history) count(rec *kgo.Record) {
 	}
 	// Other topics also carry other aggregate types, whose large IDs must not exhaust the sequence.
 	if id, err := strconv.ParseInt(string(rec.Key), 10, 64); err == nil && (rec.Topic == schemas.TopicOrder || id <= math.MaxInt32) {
-		h.topID = max(h.topID, id)
+		h.maxID = max(h.maxID, id)
 	}
 }

@@ -30,7 +30,7 @@ func (b *testBundle) compare(records ...*kgo.Record) *history {
 	unknown, err := r.unknown(b.t.Context(), h, time.Time{}, records)
 	require.NoError(b.t, err)
 	for _, rec := range unknown {
-		require.NoError(b.t, r.learn(b.t.Context(), h, rec))
+		require.NoError(b.t, r.addRecord(b.t.Context(), h, rec))
 	}
 	return h
 }
@@ -42,9 +42,9 @@ func (b *testBundle) deliver() {
 }
 
 func (b *testBundle) erase() {
-	erased, err := retention.Erase(b.t.Context(), b.pool, "c-1", []retention.Erased{{Order: 1}}, by)
+	erased, err := retention.Erase(b.t.Context(), b.pool, "c-1", []retention.Erasure{{Order: 1}}, by)
 	require.NoError(b.t, err)
-	require.Empty(b.t, erased[0].Kept)
+	require.Empty(b.t, erased[0].SkipReason)
 }
 
 func TestHistory_OnlyOwnOrderEventsIndicateARestore(t *testing.T) {

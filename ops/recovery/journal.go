@@ -21,13 +21,13 @@ var unreported = []sagastore.EntryKind{
 	sagastore.ActionRecorded, sagastore.SagaCheckpoint, sagastore.SagaReleased, sagastore.SessionRevoked,
 }
 
-// destinations restores destination versions. They determine the steps of the lost events.
-func (r *Recovery) destinations(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
+// restoreDestinations restores destination versions. They determine the steps of the lost events.
+func (r *Recovery) restoreDestinations(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
 	return r.applyJournal(ctx, out, func(k sagastore.EntryKind) bool { return k == sagastore.DestinationRegistered })
 }
 
-// decisions restores the rest of the journal.
-func (r *Recovery) decisions(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
+// restoreDecisions restores the rest of the journal.
+func (r *Recovery) restoreDecisions(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
 	h := out.lost
 	err := r.applyJournal(ctx, out, func(k sagastore.EntryKind) bool { return k != sagastore.DestinationRegistered })
 	// An erased order is not expected to have a saga.
@@ -46,7 +46,7 @@ func (r *Recovery) applyJournal(ctx context.Context, out *Report, selected func(
 		case err != nil:
 			return fmt.Errorf("%s %s: %w", e.Kind, e.Subject, err)
 		case !slices.Contains(unreported, e.Kind):
-			out.Done.Decisions = append(out.Done.Decisions, string(e.Kind)+" "+e.Subject)
+			out.Changes.Decisions = append(out.Changes.Decisions, string(e.Kind)+" "+e.Subject)
 		}
 		if err := failpoint.Hit("recover.entry"); err != nil {
 			return err
@@ -60,7 +60,7 @@ func (r *Recovery) applyEntry(ctx context.Context, out *Report, e sagastore.Entr
 		return r.cfg.Store.RestoreEntry(ctx, e)
 	}
 	order, err := strconv.ParseInt(e.Subject, 10, 64)
-	if err != nil || slices.Contains(out.Done.IDsTaken, order) {
+	if err != nil || slices.Contains(out.Changes.ConflictingIDs, order) {
 		return &sagastore.UnrestorableError{Reason: "the order ID is invalid or belongs to another order"}
 	}
 	found, err := retention.RestoreErasure(ctx, r.cfg.Pool, order)

@@ -7,8 +7,8 @@ import (
 
 // Loss is data that recovery cannot restore, or a period in which data loss cannot be ruled out.
 type Loss struct {
-	// What describes the loss, with the IDs that an operator needs to find it in external systems.
-	What string `json:"what"`
+	// Description describes the loss, with the IDs that an operator needs to find it in external systems.
+	Description string `json:"what"`
 	// From and To bound the affected period. Both are the event's time for a single event.
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`
@@ -39,7 +39,7 @@ func (r *Report) Err() error {
 	if len(r.Losses) == 0 || r.Accepted {
 		return nil
 	}
-	e := &LossError{From: r.Losses[0].From, To: r.Losses[0].To, Unproven: r.Done == nil && !r.provesLoss()}
+	e := &LossError{From: r.Losses[0].From, To: r.Losses[0].To, Unproven: r.Changes == nil && !r.provesLoss()}
 	for _, l := range r.Losses {
 		if l.From.Before(e.From) {
 			e.From = l.From
@@ -58,5 +58,5 @@ func (r *Report) provesLoss() bool {
 
 // addLoss lists a loss at an unknown time in the lost period.
 func (r *Report) addLoss(what string) {
-	r.Losses = append(r.Losses, Loss{What: what, From: r.From, To: r.To})
+	r.Losses = append(r.Losses, Loss{Description: what, From: r.From, To: r.To})
 }

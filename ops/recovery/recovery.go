@@ -74,19 +74,19 @@ type Report struct {
 	// Losses lists what cannot be restored.
 	Losses []Loss `json:"losses"`
 	// Accepted reports whether the recovery finished despite the losses.
-	Accepted bool  `json:"accepted"`
-	Done     *Done `json:"done,omitempty"`
+	Accepted bool     `json:"accepted"`
+	Changes  *Changes `json:"done,omitempty"`
 
 	state dbidentity.State
 	lost  *history
 	gaps  []string
 }
 
-// Done summarizes the changes that Apply made.
-type Done struct {
+// Changes summarizes the changes that Apply made.
+type Changes struct {
 	OrdersWritten int `json:"ordersWritten"`
-	// IDsTaken lists lost orders that were not restored because other orders now use their IDs.
-	IDsTaken []int64 `json:"idsTaken"`
+	// ConflictingIDs lists lost orders that were not restored because other orders now use their IDs.
+	ConflictingIDs []int64 `json:"idsTaken"`
 	// InDoubt counts the steps that may have taken effect, and Parked counts those among them that
 	// require operator action.
 	InDoubt int `json:"inDoubt"`
@@ -138,19 +138,19 @@ func (r *Recovery) Close() {
 // from another installation or from a running copy, unless Config.Takeover is set. Call it before
 // anything else. It changes nothing.
 func (r *Recovery) CheckOwner(ctx context.Context) error {
-	state, err := r.identity.Look(ctx)
+	state, err := r.identity.Inspect(ctx)
 	if err != nil || r.cfg.Takeover {
 		return err
 	}
 	if state.Rejected != nil && state.Rejected.Code == dbidentity.OtherDatabase {
 		return state.Rejected
 	}
-	return r.identity.AwaitOthers(ctx, state.Server)
+	return r.identity.WaitForServices(ctx, state.Server)
 }
 
-// Look compares the database with Kafka. It changes nothing.
-func (r *Recovery) Look(ctx context.Context) (*Report, error) {
-	state, err := r.identity.Look(ctx)
+// Inspect compares the database with Kafka. It changes nothing.
+func (r *Recovery) Inspect(ctx context.Context) (*Report, error) {
+	state, err := r.identity.Inspect(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -207,7 +207,7 @@ func (r *Recovery) assessLoss(ctx context.Context, out *Report) error {
 // Apply runs the recovery described in the package comment, if one is needed. The recovery remains
 // unfinished if the report lists losses that were not accepted. See [Report.Err].
 func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
-	out, err := r.Look(ctx)
+	out, err := r.Inspect(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -220,13 +220,13 @@ func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
 	if err := r.CheckOwner(ctx); err != nil { // a service may have started during the wait
 		return nil, err
 	}
-	if out, err = r.Look(ctx); err != nil || out.Reason == "" { // includes the last writes of the services
+	if out, err = r.Inspect(ctx); err != nil || out.Reason == "" { // includes the last writes of the services
 		return out, err
 	}
 	if len(out.Losses) > 0 && !out.provesLoss() && !r.cfg.AcceptLoss {
 		return out, nil // change nothing, so that the operator can still choose --nothing-lost
 	}
-	out, id, err := r.begin(ctx, out)
+	out, id, err := r.start(ctx, out)
 	if err != nil {
 		return nil, err
 	}
@@ -238,30 +238,30 @@ func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
 
 // restore runs the phases of the recovery. Each is idempotent.
 func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Identity) error {
-	out.Done = &Done{IDsTaken: []int64{}, Decisions: []string{}, Manual: []ManualStep{}}
-	for _, part := range []struct {
+	out.Changes = &Changes{ConflictingIDs: []int64{}, Decisions: []string{}, Manual: []ManualStep{}}
+	for _, phase := range []struct {
 		name string
 		run  func(ctx context.Context, out *Report, id *dbidentity.Identity) error
 	}{
 		{"stream", func(ctx context.Context, _ *Report, _ *dbidentity.Identity) error { return r.restoreStream(ctx) }},
-		{"ids", r.ids}, {"orders", r.orders}, {"destinations", r.destinations}, {"sagas", r.sagas}, {"decisions", r.decisions},
-		{"results", r.results}, {"groups", r.groups},
+		{"ids", r.advanceSequences}, {"orders", r.restoreOrders}, {"destinations", r.restoreDestinations}, {"sagas", r.restoreSagas}, {"decisions", r.restoreDecisions},
+		{"results", r.restoreResults}, {"groups", r.resetGroups},
 	} {
-		r.cfg.Logger.InfoContext(ctx, "starting recovery phase", "phase", part.name)
-		if err := part.run(ctx, out, id); err != nil {
-			return fmt.Errorf("restore %s: %w", part.name, err)
+		r.cfg.Logger.InfoContext(ctx, "starting recovery phase", "phase", phase.name)
+		if err := phase.run(ctx, out, id); err != nil {
+			return fmt.Errorf("restore %s: %w", phase.name, err)
 		}
-		if err := failpoint.Hit("recover." + part.name); err != nil {
+		if err := failpoint.Hit("recover." + phase.name); err != nil {
 			return err
 		}
 	}
 	out.Losses = append(out.Losses, out.lost.takeLosses()...)
-	return r.count(ctx, out)
+	return r.countMissing(ctx, out)
 }
 
-// begin records the recovery. After a takeover it waits for the displaced services to exit and
+// start records the recovery. After a takeover it waits for the displaced services to exit and
 // returns a new report, which includes what they published in the meantime.
-func (r *Recovery) begin(ctx context.Context, out *Report) (*Report, *dbidentity.Identity, error) {
+func (r *Recovery) start(ctx context.Context, out *Report) (*Report, *dbidentity.Identity, error) {
 	plan := dbidentity.Plan{From: out.From, Gaps: out.gaps, InFlight: r.cfg.InFlight, Who: r.cfg.Who, Reason: r.cfg.Reason}
 	id, err := r.identity.Begin(ctx, out.state, plan)
 	if err == nil {
@@ -270,10 +270,10 @@ func (r *Recovery) begin(ctx context.Context, out *Report) (*Report, *dbidentity
 	if err != nil || !r.cfg.Takeover {
 		return out, id, err
 	}
-	if err := r.identity.AwaitOthers(ctx, out.state.Server); err != nil {
+	if err := r.identity.WaitForServices(ctx, out.state.Server); err != nil {
 		return nil, nil, err
 	}
-	latest, err := r.Look(ctx)
+	latest, err := r.Inspect(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -297,7 +297,7 @@ func (r *Recovery) finish(ctx context.Context, out *Report, id *dbidentity.Ident
 		return err
 	}
 	// Restored events are in no outbox, so the next comparison must start after them.
-	_, err := noteEnds(ctx, r.cfg.Store, r.admin, nil)
+	_, err := recordEndOffsets(ctx, r.cfg.Store, r.admin, nil)
 	return err
 }
 
@@ -309,8 +309,8 @@ const (
 	unknownIDs = 10_000_000
 )
 
-// ids advances the sequences past the values in Kafka.
-func (r *Recovery) ids(ctx context.Context, out *Report, id *dbidentity.Identity) error {
+// advanceSequences advances the sequences past the values in Kafka.
+func (r *Recovery) advanceSequences(ctx context.Context, out *Report, id *dbidentity.Identity) error {
 	if id.From.IsZero() {
 		return nil
 	}
@@ -322,29 +322,29 @@ func (r *Recovery) ids(ctx context.Context, out *Report, id *dbidentity.Identity
 	if err != nil {
 		return fmt.Errorf("advance completion sequence: %w", err)
 	}
-	if _, err := r.cfg.Orders.SkipIDs(ctx, out.lost.topID, gap); err != nil {
+	if _, err := r.cfg.Orders.SkipIDs(ctx, out.lost.maxID, gap); err != nil {
 		return err
 	}
 	return r.skipEventIDs(ctx, out, gap)
 }
 
-// orders restores the lost orders.
-func (r *Recovery) orders(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
+// restoreOrders restores the lost orders.
+func (r *Recovery) restoreOrders(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
 	done, err := r.cfg.Orders.Rebuild(ctx, out.lost.orders)
-	out.Done.OrdersWritten, out.Done.IDsTaken = done.Written, done.Taken
+	out.Changes.OrdersWritten, out.Changes.ConflictingIDs = done.Written, done.Conflicts
 	if err != nil {
 		return err
 	}
-	return r.verifyOrders(ctx, out.lost, done.Taken)
+	return r.verifyOrders(ctx, out.lost, done.Conflicts)
 }
 
 // outcomeLag is the order service's assumed maximum lag at the restore point, in records per
 // partition.
 const outcomeLag = 10_000
 
-// groups makes the consumer groups resume from the offsets in the database. The order service
+// resetGroups makes the consumer groups resume from the offsets in the database. The order service
 // stores no offsets there, so it rereads saga outcomes from before the loss.
-func (r *Recovery) groups(ctx context.Context, _ *Report, _ *dbidentity.Identity) error {
+func (r *Recovery) resetGroups(ctx context.Context, _ *Report, _ *dbidentity.Identity) error {
 	listed, err := r.admin.ListGroups(ctx)
 	if err != nil {
 		return fmt.Errorf("list consumer groups: %w", err)
@@ -358,7 +358,7 @@ func (r *Recovery) groups(ctx context.Context, _ *Report, _ *dbidentity.Identity
 	if err := groupconsumer.Delete(ctx, r.admin, stored...); err != nil {
 		return err
 	}
-	noted, err := r.cfg.Store.Offsets(ctx, dbidentity.Ends)
+	recorded, err := r.cfg.Store.Offsets(ctx, dbidentity.EndOffsetsGroup)
 	if err != nil {
 		return err
 	}
@@ -368,22 +368,22 @@ func (r *Recovery) groups(ctx context.Context, _ *Report, _ *dbidentity.Identity
 	}
 	from := kadm.Offsets{}
 	ends.Each(func(end kadm.ListedOffset) {
-		at := noted[sagastore.TopicPartition{Topic: end.Topic, Partition: end.Partition}].Next
+		at := recorded[sagastore.TopicPartition{Topic: end.Topic, Partition: end.Partition}].Next
 		from.AddOffset(end.Topic, end.Partition, max(0, min(at, end.Offset)-outcomeLag), -1)
 	})
-	return groupconsumer.Alone(ctx, func() error { return r.admin.CommitAllOffsets(ctx, outcome.Group, from) })
+	return groupconsumer.RetryUntilEmpty(ctx, func() error { return r.admin.CommitAllOffsets(ctx, outcome.Group, from) })
 }
 
-// count counts the lost orders that are still missing or have no saga. No saga is expected if there
+// countMissing counts the lost orders that are still missing or have no saga. No saga is expected if there
 // are no destinations.
-func (r *Recovery) count(ctx context.Context, out *Report) error {
+func (r *Recovery) countMissing(ctx context.Context, out *Report) error {
 	err := r.cfg.Pool.QueryRow(ctx, `SELECT count(*) FILTER (WHERE NOT EXISTS (SELECT FROM orders.orders o WHERE o.created_event = i.id)),
 		count(*) FILTER (WHERE EXISTS (SELECT FROM ebb.destinations) AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = i.id)) FROM unnest($1::uuid[]) AS i (id)`, out.lost.created).
-		Scan(&out.Done.WithoutOrder, &out.Done.WithoutSaga)
+		Scan(&out.Changes.WithoutOrder, &out.Changes.WithoutSaga)
 	if err != nil {
 		return fmt.Errorf("count restored orders: %w", err)
 	}
-	if d := out.Done; d.WithoutOrder+d.WithoutSaga > 0 {
+	if d := out.Changes; d.WithoutOrder+d.WithoutSaga > 0 {
 		out.addLoss(fmt.Sprintf("%d orders and %d sagas were not restored", d.WithoutOrder, d.WithoutSaga))
 	}
 	return nil

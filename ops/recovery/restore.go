@@ -18,14 +18,14 @@ import (
 // reader is a destination's consumer group.
 type reader struct {
 	destination string
-	stored      map[sagastore.TopicPartition]sagastore.Stored
+	stored      map[sagastore.TopicPartition]sagastore.StoredOffset
 }
 
 func (d reader) group() string { return "ebb." + d.destination }
 
-// sagas ingests events up to the end offsets for every destination ever registered, without
+// restoreSagas ingests events up to the end offsets for every destination ever registered, without
 // claiming steps.
-func (r *Recovery) sagas(ctx context.Context, _ *Report, _ *dbidentity.Identity) error {
+func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Identity) error {
 	versions, err := r.cfg.Store.Versions(ctx)
 	if err != nil {
 		return err
@@ -45,8 +45,8 @@ func (r *Recovery) sagas(ctx context.Context, _ *Report, _ *dbidentity.Identity)
 			return err
 		}
 		ids := map[string][16]byte{topic: topics[topic].ID}
-		earliest := func(partition int32) sagastore.Stored {
-			at := func(d reader) sagastore.Stored {
+		earliest := func(partition int32) sagastore.StoredOffset {
+			at := func(d reader) sagastore.StoredOffset {
 				return d.stored[sagastore.TopicPartition{Topic: topic, Partition: partition}]
 			}
 			return at(slices.MinFunc(readers, func(a, b reader) int { return int(at(a).Next - at(b).Next) }))
@@ -69,8 +69,8 @@ func (r *Recovery) ingest(ctx context.Context, readers []reader, ids map[string]
 	return err
 }
 
-// results applies the published results to every aggregate that is open or has lost events.
-func (r *Recovery) results(ctx context.Context, out *Report, id *dbidentity.Identity) error {
+// restoreResults applies the published results to every aggregate that is open or has lost events.
+func (r *Recovery) restoreResults(ctx context.Context, out *Report, id *dbidentity.Identity) error {
 	if id.From.IsZero() {
 		return nil
 	}
@@ -101,7 +101,7 @@ func (r *Recovery) results(ctx context.Context, out *Report, id *dbidentity.Iden
 		}
 		out.addRestored(restored)
 	}
-	slices.SortStableFunc(out.Done.Manual, func(x, y ManualStep) int { return cmp.Compare(x.Saga, y.Saga) })
+	slices.SortStableFunc(out.Changes.Manual, func(x, y ManualStep) int { return cmp.Compare(x.Saga, y.Saga) })
 	return nil
 }
 
@@ -116,15 +116,15 @@ type ManualStep struct {
 	Reason     string `json:"reason"`
 }
 
-func (r *Report) addRestored(restored sagastore.Restored) {
-	r.Done.InDoubt += restored.InDoubt
-	r.Done.Parked += restored.Parked
+func (r *Report) addRestored(restored sagastore.RestoreResult) {
+	r.Changes.InDoubt += restored.InDoubt
+	r.Changes.Parked += restored.Parked
 	for event, reason := range restored.Unapplied {
 		r.lost.markUnapplied(event, reason)
 	}
 	for k, steps := range restored.Manual {
 		for _, t := range steps {
-			r.Done.Manual = append(r.Done.Manual, ManualStep{
+			r.Changes.Manual = append(r.Changes.Manual, ManualStep{
 				Order: k.ID, Saga: t.Saga.String(), Destination: t.Dest, Direction: t.Dir.String(), IfCanceled: t.IfCanceled, Reason: t.Reason,
 			})
 		}
@@ -157,15 +157,15 @@ func (r *Recovery) byAggregate(ctx context.Context, h *history) (map[sagastore.K
 	}
 	for id, k := range owners {
 		for _, step := range h.steps[id] {
-			at(k).Steps = append(at(k).Steps, r.proven(ctx, step))
+			at(k).Steps = append(at(k).Steps, r.withUndo(ctx, step))
 		}
 		at(k).Sagas = append(at(k).Sagas, h.sagas[id]...)
 	}
 	return known, nil
 }
 
-// proven returns p with its undo filled in if the step succeeded.
-func (r *Recovery) proven(ctx context.Context, p sagastore.LostStep) sagastore.LostStep {
+// withUndo returns p with its undo filled in if the step succeeded.
+func (r *Recovery) withUndo(ctx context.Context, p sagastore.LostStep) sagastore.LostStep {
 	if p.Kind != saga.StepSucceeded {
 		return p
 	}

@@ -60,7 +60,7 @@ func (b *testBundle) operate(action string, dir saga.Direction) error {
 		return b.release((*sagastore.Store).JoinAll, "crm", dir)
 	case "again":
 		clear(b.responses) // the destination lost its data
-		return b.release((*sagastore.Store).SendAllAgain, "billing", dir)
+		return b.release((*sagastore.Store).ResendAll, "billing", dir)
 	case "redo":
 		return b.release((*sagastore.Store).RedoAll, "billing", dir)
 	case "retry":
@@ -86,7 +86,7 @@ func (b *testBundle) finish() []string {
 	b.drain()
 	for _, dest := range b.destinations() {
 		_ = b.release((*sagastore.Store).JoinAll, dest, saga.Do)
-		_ = b.release((*sagastore.Store).SendAllAgain, dest, saga.Do)
+		_ = b.release((*sagastore.Store).ResendAll, dest, saga.Do)
 		b.drain()
 	}
 	b.cancel()
@@ -173,7 +173,7 @@ func requireLosses(t *testing.T, r *Report, patterns ...string) {
 	t.Helper()
 	require.Len(t, r.Losses, len(patterns))
 	for i, pattern := range patterns {
-		require.Regexp(t, pattern, r.Losses[i].What)
+		require.Regexp(t, pattern, r.Losses[i].Description)
 		require.NotZero(t, r.Losses[i].From)
 	}
 }
@@ -227,7 +227,7 @@ func TestRecovery_ReportsUndosThatNeedAnOperator(t *testing.T) {
 	completed := b.snapshot()
 	b.cancel()
 	for _, crash := range []snapshot{completed, b.snapshot()} {
-		manual := b.recover(b.restore(backup, crash)).Done.Manual
+		manual := b.recover(b.restore(backup, crash)).Changes.Manual
 		require.Len(t, manual, 1)
 		require.Equal(t, !crash.canceled, manual[0].IfCanceled)
 		b.cancel()
@@ -311,7 +311,7 @@ func TestRecovery_KeepsDeadLettersClosed(t *testing.T) {
 	read()
 	open := b.snapshot()
 	event := &sagastore.Event{ID: saga.ID{1}, Type: schemas.EventOrderCreated, Aggregate: orderKey, Version: 1, Body: []byte("{}")}
-	require.NoError(t, b.store.EndDeadLetter(ctx, 1, "dismissed", by))
+	require.NoError(t, b.store.CloseDeadLetter(ctx, 1, "dismissed", by))
 	require.NoError(t, b.store.Redrive(ctx, 2, sagastore.Position{Offset: 1}, event, by))
 	crash := b.snapshot()
 	for _, backup := range []snapshot{unread, open} {

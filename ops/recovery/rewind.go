@@ -26,7 +26,7 @@ func Rewind(ctx context.Context, dsn string, brokers []string, sync bool, log *s
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	ends, err := endsOf(ctx, admin)
+	ends, err := endOffsets(ctx, admin)
 	if err != nil {
 		return fmt.Errorf("list end offsets: %w", err)
 	}
@@ -45,7 +45,7 @@ func Rewind(ctx context.Context, dsn string, brokers []string, sync bool, log *s
 	return err
 }
 
-func endsOf(ctx context.Context, admin *kadm.Client) (map[sagastore.TopicPartition]sagastore.Stored, error) {
+func endOffsets(ctx context.Context, admin *kadm.Client) (map[sagastore.TopicPartition]sagastore.StoredOffset, error) {
 	topics, err := admin.ListTopics(ctx)
 	if err != nil {
 		return nil, err
@@ -54,10 +54,10 @@ func endsOf(ctx context.Context, admin *kadm.Client) (map[sagastore.TopicPartiti
 	if err != nil {
 		return nil, err
 	}
-	out := map[sagastore.TopicPartition]sagastore.Stored{}
+	out := map[sagastore.TopicPartition]sagastore.StoredOffset{}
 	listed.Each(func(o kadm.ListedOffset) {
 		if o.Err == nil {
-			out[sagastore.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = sagastore.Stored{TopicID: topics[o.Topic].ID, Next: o.Offset}
+			out[sagastore.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = sagastore.StoredOffset{TopicID: topics[o.Topic].ID, Next: o.Offset}
 		}
 	})
 	return out, nil
@@ -65,7 +65,7 @@ func endsOf(ctx context.Context, admin *kadm.Client) (map[sagastore.TopicPartiti
 
 // rewindGroups resets the consumer groups' committed offsets in the same way. A committed offset
 // beyond the stored one would otherwise look like a database restore; see package dbidentity.
-func rewindGroups(ctx context.Context, admin *kadm.Client, ends map[sagastore.TopicPartition]sagastore.Stored) error {
+func rewindGroups(ctx context.Context, admin *kadm.Client, ends map[sagastore.TopicPartition]sagastore.StoredOffset) error {
 	groups, err := admin.ListGroups(ctx)
 	if err != nil {
 		return err
@@ -77,14 +77,14 @@ func rewindGroups(ctx context.Context, admin *kadm.Client, ends map[sagastore.To
 			problems = append(problems, err)
 			continue
 		}
-		back := kadm.Offsets{}
+		rewound := kadm.Offsets{}
 		committed.Each(func(o kadm.OffsetResponse) {
 			if end, ok := ends[sagastore.TopicPartition{Topic: o.Topic, Partition: o.Partition}]; ok && o.At > end.Next {
-				back.AddOffset(o.Topic, o.Partition, end.Next, -1)
+				rewound.AddOffset(o.Topic, o.Partition, end.Next, -1)
 			}
 		})
-		if len(back) > 0 {
-			problems = append(problems, admin.CommitAllOffsets(ctx, group, back))
+		if len(rewound) > 0 {
+			problems = append(problems, admin.CommitAllOffsets(ctx, group, rewound))
 		}
 	}
 	return errors.Join(problems...)

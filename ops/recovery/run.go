@@ -35,7 +35,7 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 		return out, err
 	}
 	if cfg.DryRun {
-		out.Report, err = r.Look(ctx)
+		out.Report, err = r.Inspect(ctx)
 		return out, err
 	}
 	if out.Report, err = r.Apply(ctx); err == nil && out.Reason == "" && len(out.Stream.Reasons) > 0 {

@@ -21,7 +21,7 @@ type serialOutbox struct {
 	table, sequence string // quoted
 	permitted       bool   // this role may read the table and set the sequence
 	limit           int64  // maximum sequence value
-	top             int64  // highest ID in Kafka
+	maxID           int64  // highest ID in Kafka
 	reused          []int64
 }
 
@@ -57,14 +57,14 @@ func (r *Recovery) skipEventIDs(ctx context.Context, out *Report, gap int64) err
 		for _, id := range slices.Compact(o.reused) {
 			out.addLoss(fmt.Sprintf("%s row %d reuses the ID of a lost event and will not be sent; reinsert it with a new ID", o.table, id))
 		}
-		if !o.permitted || o.top >= o.limit-gap {
+		if !o.permitted || o.maxID >= o.limit-gap {
 			out.addLoss(fmt.Sprintf("cannot advance sequence %s: set it above %d, or new events in %s will reuse the IDs of lost events",
-				o.sequence, o.top+min(gap, o.limit-o.top), o.table))
+				o.sequence, o.maxID+min(gap, o.limit-o.maxID), o.table))
 			continue
 		}
 		// If Kafka has a gap, lost IDs can exceed those in Kafka, so also skip ahead of the
 		// restored value.
-		_, err := r.cfg.Pool.Exec(ctx, "SELECT setval($1::text::regclass, greatest(nextval($1::text::regclass), $2) + $3)", o.sequence, o.top, gap)
+		_, err := r.cfg.Pool.Exec(ctx, "SELECT setval($1::text::regclass, greatest(nextval($1::text::regclass), $2) + $3)", o.sequence, o.maxID, gap)
 		if err != nil {
 			return fmt.Errorf("advance sequence %s: %w", o.sequence, err)
 		}
@@ -84,7 +84,7 @@ func (r *Recovery) scanEventIDs(ctx context.Context, outboxes []*serialOutbox) e
 		if !ok || topic != schemas.TopicOrder && slices.Contains(schemas.Topics(), topic) {
 			continue
 		}
-		err := r.read(ctx, topic, func(int32) sagastore.Stored { return sagastore.Stored{} }, func(records []*kgo.Record) error {
+		err := r.read(ctx, topic, func(int32) sagastore.StoredOffset { return sagastore.StoredOffset{} }, func(records []*kgo.Record) error {
 			for _, o := range outboxes {
 				if err := r.compareEventIDs(ctx, o, aggregate, records); err != nil {
 					return fmt.Errorf("compare %s with %s: %w", o.table, topic, err)
@@ -106,7 +106,7 @@ func (r *Recovery) compareEventIDs(ctx context.Context, o *serialOutbox, aggrega
 	var keys, values [][]byte
 	for _, rec := range records {
 		if id, err := strconv.ParseInt(string(topicread.Header(rec, schemas.HeaderID)), 10, 64); err == nil && id <= o.limit {
-			o.top, ids, keys, values = max(o.top, id), append(ids, id), append(keys, rec.Key), append(values, rec.Value)
+			o.maxID, ids, keys, values = max(o.maxID, id), append(ids, id), append(keys, rec.Key), append(values, rec.Value)
 		}
 	}
 	if len(ids) == 0 || !o.permitted {

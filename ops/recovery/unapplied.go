@@ -43,7 +43,7 @@ func (h *history) takeLosses() []Loss {
 		if e.unapplied != "" && (!e.ofOrder || !h.erased[e.key]) {
 			at := time.Unix(uuid.UUID(e.id).Time().UnixTime()).UTC()
 			what := fmt.Sprintf("%s not applied: %s: %s (event %s)", e.eventType, e.subject, e.unapplied, e.id)
-			out = append(out, Loss{What: what, From: at, To: at})
+			out = append(out, Loss{Description: what, From: at, To: at})
 		}
 		e.unapplied = ""
 	}

@@ -43,8 +43,8 @@ type Loss struct {
 	slot   bool // the slot has to be dropped
 }
 
-// margin allows for long-running transactions, whose rows are older than their commit.
-const margin = 24 * time.Hour
+// commitMargin allows for long-running transactions, whose rows are older than their commit.
+const commitMargin = 24 * time.Hour
 
 // Find returns what was lost. It changes nothing.
 func Find(ctx context.Context, cfg Config) (Loss, error) {
@@ -54,12 +54,12 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 		return l, err
 	}
 	if !until.IsZero() {
-		l.Since = until.Add(-margin)
+		l.Since = until.Add(-commitMargin)
 	}
 	if gap != "" {
 		l.Reasons = append(l.Reasons, gap)
 	}
-	unusable, err := cdc.Unusable(ctx, cfg.Relay.DSN, cdc.Config{Slot: cfg.Relay.Slot, Publication: cfg.Relay.Publication})
+	unusable, err := cdc.UnusableReason(ctx, cfg.Relay.DSN, cdc.Config{Slot: cfg.Relay.Slot, Publication: cfg.Relay.Publication})
 	if err != nil {
 		return l, err
 	}
@@ -67,15 +67,15 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 		l.slot = true
 		l.Reasons = append(l.Reasons, "slot "+cfg.Relay.Slot+" is unusable: "+unusable)
 	}
-	gone, changed, err := lostTopics(ctx, cfg)
+	deleted, changed, err := lostTopics(ctx, cfg)
 	if err != nil {
 		return l, err
 	}
-	if len(gone) > 0 {
-		changed = append(changed, "missing topics: "+strings.Join(gone, ", "))
+	if len(deleted) > 0 {
+		changed = append(changed, "missing topics: "+strings.Join(deleted, ", "))
 	}
 	if len(changed) > 0 {
-		l.Reasons, l.Since = append(l.Reasons, changed...), time.Now().Add(-kept(cfg.Topics))
+		l.Reasons, l.Since = append(l.Reasons, changed...), time.Now().Add(-longestRetention(cfg.Topics))
 	}
 	ahead, err := aheadOfConnector(ctx, cfg)
 	if err != nil {
@@ -126,9 +126,9 @@ func aheadOfConnector(ctx context.Context, cfg Config) (ahead bool, err error) {
 func (l *Loss) store(ctx context.Context, cfg Config) error {
 	until := l.Since
 	if !until.IsZero() {
-		until = until.Add(margin)
+		until = until.Add(commitMargin)
 	}
-	return retention.NoteGap(ctx, cfg.Pool, cfg.Relay.Slot, strings.Join(l.Reasons, "; "), until)
+	return retention.RecordGap(ctx, cfg.Pool, cfg.Relay.Slot, strings.Join(l.Reasons, "; "), until)
 }
 
 // createTopics creates missing topics, including those for which the outboxes have no events.
@@ -176,7 +176,7 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 			return fmt.Errorf("drop slot %s: %w", cfg.Relay.Slot, err)
 		}
 	}
-	if err := setUp(ctx, cfg); err != nil {
+	if err := ensureSlot(ctx, cfg); err != nil {
 		return err
 	}
 	if err := failpoint.Hit("republish.slot"); err != nil {
@@ -188,9 +188,9 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 	return resetOffsets(ctx, cfg) // last, because the offsets are the evidence of a lost topic
 }
 
-// setUp creates the slot if there is none. From then on every row is in the slot or visible to
+// ensureSlot creates the slot if there is none. From then on every row is in the slot or visible to
 // relay.Republish.
-func setUp(ctx context.Context, cfg Config) error {
+func ensureSlot(ctx context.Context, cfg Config) error {
 	conn, err := pgsession.Connect(ctx, cfg.Relay.DSN, "ebb-recover")
 	if err != nil {
 		return err

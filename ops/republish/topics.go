@@ -33,9 +33,9 @@ func EnsureTopics(ctx context.Context, dsn string, brokers []string, specs []top
 		return nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
-	gone, _, err := goneTopics(ctx, db, kadm.NewClient(client), specs)
-	if err == nil && len(gone) > 0 {
-		err = fmt.Errorf("topics are missing (%s); run `ebb recover` to recreate them and republish their events", strings.Join(gone, ", "))
+	deleted, _, err := missingTopics(ctx, db, kadm.NewClient(client), specs)
+	if err == nil && len(deleted) > 0 {
+		err = fmt.Errorf("topics are missing (%s); run `ebb recover` to recreate them and republish their events", strings.Join(deleted, ", "))
 	}
 	if err != nil {
 		return nil, err
@@ -43,29 +43,29 @@ func EnsureTopics(ctx context.Context, dsn string, brokers []string, specs []top
 	return topics.Ensure(ctx, brokers, specs, opts...)
 }
 
-// database is a connection or a pool.
-type database interface {
+// querier is a connection or a pool.
+type querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
 // lostTopics returns the names of deleted topics, and descriptions of recreated or truncated ones.
-func lostTopics(ctx context.Context, cfg Config) (gone, changed []string, err error) {
+func lostTopics(ctx context.Context, cfg Config) (deleted, changed []string, err error) {
 	client, err := kafkaclient.New(cfg.Relay.Brokers, cfg.Relay.KafkaOptions)
 	if err != nil {
 		return nil, nil, fmt.Errorf("create Kafka client: %w", err)
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	gone, listed, err := goneTopics(ctx, cfg.Pool, admin, cfg.Topics)
+	deleted, listed, err := missingTopics(ctx, cfg.Pool, admin, cfg.Topics)
 	if err != nil {
 		return nil, nil, err
 	}
 	changed, err = changedTopics(ctx, cfg.Pool, admin, listed)
-	return gone, changed, err
+	return deleted, changed, err
 }
 
-// kept returns the longest topic retention. Older records would have expired anyway.
-func kept(specs []topics.Spec) (longest time.Duration) {
+// longestRetention returns the longest topic retention. Older records would have expired anyway.
+func longestRetention(specs []topics.Spec) (longest time.Duration) {
 	for _, t := range specs {
 		ms, _ := strconv.ParseInt(t.Configs["retention.ms"], 10, 64)
 		longest = max(longest, time.Duration(ms)*time.Millisecond)
@@ -73,9 +73,9 @@ func kept(specs []topics.Spec) (longest time.Duration) {
 	return longest
 }
 
-// goneTopics returns the missing topics for which an outbox has events, and the details of all
+// missingTopics returns the missing topics for which an outbox has events, and the details of all
 // topics in specs.
-func goneTopics(ctx context.Context, db database, admin *kadm.Client, specs []topics.Spec) (gone []string, listed kadm.TopicDetails, err error) {
+func missingTopics(ctx context.Context, db querier, admin *kadm.Client, specs []topics.Spec) (deleted []string, listed kadm.TopicDetails, err error) {
 	var names, missing []string
 	for _, t := range specs {
 		names = append(names, t.Name)
@@ -95,16 +95,16 @@ func goneTopics(ctx context.Context, db database, admin *kadm.Client, specs []to
 		WHERE EXISTS (SELECT FROM orders.outbox WHERE aggregatetype = t) OR EXISTS (SELECT FROM ebb.outbox WHERE aggregatetype = t)`,
 		missing, schemas.TopicPrefix)
 	if err == nil {
-		gone, err = pgx.CollectRows(rows, pgx.RowTo[string])
+		deleted, err = pgx.CollectRows(rows, pgx.RowTo[string])
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("query events of missing topics: %w", err)
 	}
-	return gone, listed, nil
+	return deleted, listed, nil
 }
 
 // changedTopics describes the topics that were recreated or truncated since consumers read them.
-func changedTopics(ctx context.Context, db database, admin *kadm.Client, listed kadm.TopicDetails) ([]string, error) {
+func changedTopics(ctx context.Context, db querier, admin *kadm.Client, listed kadm.TopicDetails) ([]string, error) {
 	ends, err := topics.Offsets(ctx, admin.ListEndOffsets, listed.Names()...)
 	if err != nil {
 		return nil, err
@@ -121,16 +121,16 @@ func changedTopics(ctx context.Context, db database, admin *kadm.Client, listed 
 	_, err = pgx.ForEachRow(rows, []any{&topic, &id, &partition, &next}, func() error {
 		t, known := listed[topic]
 		end, exists := ends.Lookup(topic, partition)
-		says := ""
+		reason := ""
 		switch {
 		case !known || t.Err != nil:
 		case t.ID != id:
-			says = "topic " + topic + " was deleted and recreated"
+			reason = "topic " + topic + " was deleted and recreated"
 		case exists && end.Offset < next:
-			says = "topic " + topic + " has lost records"
+			reason = "topic " + topic + " has lost records"
 		}
-		if says != "" && !slices.Contains(changed, says) {
-			changed = append(changed, says)
+		if reason != "" && !slices.Contains(changed, reason) {
+			changed = append(changed, reason)
 		}
 		return nil
 	})

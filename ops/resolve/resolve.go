@@ -31,8 +31,8 @@ type Request struct {
 	// to the whole saga and take neither.
 	Destination string `json:"destination"`
 	Direction   string `json:"direction"`
-	// Where refers to the record of manual work, such as a ticket. Manual requires it.
-	Where string `json:"reference"`
+	// Reference refers to the record of manual work, such as a ticket. Manual requires it.
+	Reference string `json:"reference"`
 	// Response and Status (200 by default) are the destination's response, for Happened and Manual.
 	Response string `json:"response"`
 	Status   int    `json:"status,omitempty"`
@@ -46,9 +46,9 @@ func (r Request) Validate() error {
 	switch succeeded := r.Action == inspect.Happened || r.Action == inspect.Manual; {
 	case (r.Action == inspect.Keep || r.Action == inspect.Compensate) && r.Destination+r.Direction != "":
 		problem = string(r.Action) + " applies to the whole saga and takes no destination or direction"
-	case r.Action == inspect.Manual && strings.TrimSpace(r.Where) == "":
+	case r.Action == inspect.Manual && strings.TrimSpace(r.Reference) == "":
 		problem = "a reference to the manual work is required, such as a ticket number"
-	case r.Action != inspect.Manual && r.Where != "":
+	case r.Action != inspect.Manual && r.Reference != "":
 		problem = "reference applies only to a step that was completed manually"
 	case !succeeded && (r.Response != "" || r.WithoutResponse):
 		problem = "the response options apply only to a step that happened or was completed manually"
@@ -102,7 +102,7 @@ func markSucceeded(ctx context.Context, store *sagastore.Store, id saga.ID, dir 
 	case resolution.UndoMode == saga.UndoBroken && !r.WithoutResponse:
 		return ErrUnconfirmed
 	case r.Action == inspect.Manual:
-		return store.ResolveManually(ctx, id, r.Destination, dir, r.Where, resolution, by)
+		return store.ResolveManually(ctx, id, r.Destination, dir, r.Reference, resolution, by)
 	}
 	return store.ResolveHappened(ctx, id, r.Destination, dir, resolution, by)
 }

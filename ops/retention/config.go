@@ -20,7 +20,7 @@ type Config struct {
 	Slot string
 	// Outboxes lists the outbox tables as schema.table. They are partitioned by UUIDv7.
 	Outboxes []string
-	// Keep is the minimum time that data is retained. It must be at least sagastore.LeastRetention
+	// Keep is the minimum time that data is retained. It must be at least sagastore.MinRetention
 	// and defaults to DefaultKeep.
 	Keep time.Duration
 	// Logger is optional. If it is nil, nothing is logged.
@@ -56,7 +56,7 @@ func (c Config) validate() error {
 			problems = append(problems, fmt.Errorf("table %q is not of the form schema.table", table))
 		}
 	}
-	if c.Keep < sagastore.LeastRetention {
+	if c.Keep < sagastore.MinRetention {
 		problems = append(problems, fmt.Errorf("retention must be at least 24h, got %s", c.Keep))
 	}
 	if len(problems) > 0 {

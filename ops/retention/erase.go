@@ -15,17 +15,17 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Erased is the outcome of a customer erasure for one order.
-type Erased struct {
+// Erasure is the outcome of a customer erasure for one order.
+type Erasure struct {
 	Order int64 `json:"order"`
-	// Kept explains why the order cannot be erased yet. It is empty otherwise.
-	Kept string `json:"kept,omitempty"`
+	// SkipReason explains why the order cannot be erased yet. It is empty otherwise.
+	SkipReason string `json:"kept,omitempty"`
 	// Last is when the order's last event was published.
 	Last time.Time `json:"last"`
 }
 
-// ErrNamesCustomer is returned if the reason mentions the customer, because the reason is retained.
-var ErrNamesCustomer = errors.New("the reason is stored permanently and must not contain the customer ID")
+// ErrReasonMentionsCustomer is returned if the reason mentions the customer, because the reason is retained.
+var ErrReasonMentionsCustomer = errors.New("the reason is stored permanently and must not contain the customer ID")
 
 // An order can be erased once it is in a terminal state and Ebb has read all of its events and
 // finished their calls. An unread event from the past hour is considered in flight.
@@ -44,7 +44,7 @@ FROM orders.orders o CROSS JOIN LATERAL (
 WHERE o.id = ANY ($1) ORDER BY o.id`, sagastore.MinIDSQL("statement_timestamp() - interval '1 hour'"))
 
 // PlanErasure returns a customer's orders, marking those that cannot be erased yet.
-func PlanErasure(ctx context.Context, pool *pgxpool.Pool, customer string) ([]Erased, error) {
+func PlanErasure(ctx context.Context, pool *pgxpool.Pool, customer string) ([]Erasure, error) {
 	rows, err := pool.Query(ctx, "SELECT id FROM orders.orders WHERE customer_id = $1", customer)
 	if err != nil {
 		return nil, fmt.Errorf("read customer orders: %w", err)
@@ -53,18 +53,18 @@ func PlanErasure(ctx context.Context, pool *pgxpool.Pool, customer string) ([]Er
 	if err != nil {
 		return nil, fmt.Errorf("read customer orders: %w", err)
 	}
-	return ordersNow(ctx, pool, ids)
+	return refreshOrders(ctx, pool, ids)
 }
 
-func ordersNow(ctx context.Context, db interface {
+func refreshOrders(ctx context.Context, db interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }, ids []int64,
-) ([]Erased, error) {
+) ([]Erasure, error) {
 	rows, err := db.Query(ctx, ordersSQL, ids)
 	if err != nil {
 		return nil, fmt.Errorf("read orders: %w", err)
 	}
-	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Erased])
+	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Erasure])
 	if err != nil {
 		return nil, fmt.Errorf("read orders: %w", err)
 	}
@@ -76,18 +76,18 @@ func ordersNow(ctx context.Context, db interface {
 //
 // Erase affects only the orders in list, the result of PlanErasure, and updates list in place.
 // Orders that cannot be erased yet keep their customer and are returned with the reason.
-func Erase(ctx context.Context, pool *pgxpool.Pool, customer string, list []Erased, by sagastore.Action) ([]Erased, error) {
+func Erase(ctx context.Context, pool *pgxpool.Pool, customer string, list []Erasure, by sagastore.Action) ([]Erasure, error) {
 	switch {
 	case by.Who == "" || by.Reason == "":
 		return nil, sagastore.ErrNoReason
 	case sagastore.Mentions(by.Reason, customer):
-		return nil, ErrNamesCustomer
+		return nil, ErrReasonMentionsCustomer
 	}
-	if err := eraseFromRecords(ctx, pool, customer, list); err != nil {
+	if err := eraseMentions(ctx, pool, customer, list); err != nil {
 		return nil, err
 	}
 	for i := range list {
-		if list[i].Kept != "" {
+		if list[i].SkipReason != "" {
 			continue
 		}
 		if err := eraseOrder(ctx, pool, &list[i], by); err != nil {
@@ -100,10 +100,10 @@ func Erase(ctx context.Context, pool *pgxpool.Pool, customer string, list []Eras
 	return list, nil
 }
 
-// eraseFromRecords removes data that is found by customer ID rather than by order. It must run
+// eraseMentions removes data that is found by customer ID rather than by order. It must run
 // first, because an erased order no longer refers to its customer.
-func eraseFromRecords(ctx context.Context, pool *pgxpool.Pool, customer string, list []Erased) error {
-	if err := pool.SendBatch(ctx, recordErasure(customer, list)).Close(); err != nil {
+func eraseMentions(ctx context.Context, pool *pgxpool.Pool, customer string, list []Erasure) error {
+	if err := pool.SendBatch(ctx, mentionErasureBatch(customer, list)).Close(); err != nil {
 		return fmt.Errorf("erase customer from audit records: %w", err)
 	}
 	return nil
@@ -116,7 +116,7 @@ func CountMentions(ctx context.Context, pool *pgxpool.Pool, customer string) (ro
 	if err != nil {
 		return 0, err
 	}
-	b := recordErasure(customer, nil)
+	b := mentionErasureBatch(customer, nil)
 	for _, q := range b.QueuedQueries {
 		q.Exec(func(tag pgconn.CommandTag) error {
 			rows += tag.RowsAffected()
@@ -127,11 +127,11 @@ func CountMentions(ctx context.Context, pool *pgxpool.Pool, customer string) (ro
 	return rows, err
 }
 
-// recordErasure returns the statements of eraseFromRecords.
-func recordErasure(customer string, list []Erased) *pgx.Batch {
+// mentionErasureBatch returns the statements of eraseMentions.
+func mentionErasureBatch(customer string, list []Erasure) *pgx.Batch {
 	var ids []int64
 	for _, o := range list {
-		if o.Kept == "" {
+		if o.SkipReason == "" {
 			ids = append(ids, o.Order)
 		}
 	}
@@ -144,7 +144,7 @@ func recordErasure(customer string, list []Erased) *pgx.Batch {
 
 // eraseOrder erases one order in a transaction, unless it is no longer eligible. Deleting outbox
 // rows loses no events, because the change stream reads them from the WAL.
-func eraseOrder(ctx context.Context, pool *pgxpool.Pool, o *Erased, by sagastore.Action) error {
+func eraseOrder(ctx context.Context, pool *pgxpool.Pool, o *Erasure, by sagastore.Action) error {
 	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		id := strconv.FormatInt(o.Order, 10)
 		_, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(lock_key) FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = $1 LIMIT 1", id)
@@ -156,21 +156,21 @@ func eraseOrder(ctx context.Context, pool *pgxpool.Pool, o *Erased, by sagastore
 		if err := tx.QueryRow(ctx, "SELECT created_event::text, created_at FROM orders.orders WHERE id = $1 FOR UPDATE", o.Order).Scan(&first, &created); err != nil {
 			return err
 		}
-		now, err := ordersNow(ctx, tx, []int64{o.Order})
-		if err != nil || len(now) == 0 || now[0].Kept != "" {
+		now, err := refreshOrders(ctx, tx, []int64{o.Order})
+		if err != nil || len(now) == 0 || now[0].SkipReason != "" {
 			if len(now) > 0 {
 				*o = now[0]
 			}
 			return err
 		}
-		b := erasure(now[0], first, created)
+		b := orderErasureBatch(now[0], first, created)
 		sagastore.QueueErasureAudit(b, id, by)
 		return tx.SendBatch(ctx, b).Close()
 	})
 }
 
-// erasure returns the statements that erase an order, given the ID and time of its first event.
-func erasure(o Erased, first string, created time.Time) *pgx.Batch {
+// orderErasureBatch returns the statements that erase an order, given the ID and time of its first event.
+func orderErasureBatch(o Erasure, first string, created time.Time) *pgx.Batch {
 	id, last := strconv.FormatInt(o.Order, 10), o.Last.Add(time.Hour)
 	b := &pgx.Batch{}
 	b.Queue("DELETE FROM orders.outbox WHERE id >= $1 AND id < "+sagastore.MinIDSQL("$2")+" AND aggregatetype = 'order' AND aggregateid = $3", first, last, id)
@@ -183,7 +183,7 @@ func erasure(o Erased, first string, created time.Time) *pgx.Batch {
 // order exists. Unlike Erase it ignores the order's restored status, which may be stale. It is
 // idempotent. No service may be running.
 func RestoreErasure(ctx context.Context, pool *pgxpool.Pool, order int64) (found bool, err error) {
-	list, err := ordersNow(ctx, pool, []int64{order})
+	list, err := refreshOrders(ctx, pool, []int64{order})
 	if err != nil || len(list) == 0 {
 		return false, err
 	}
@@ -196,8 +196,8 @@ func RestoreErasure(ctx context.Context, pool *pgxpool.Pool, order int64) (found
 	if err != nil || erased {
 		return true, err
 	}
-	if err := eraseFromRecords(ctx, pool, customer, []Erased{{Order: order}}); err != nil {
+	if err := eraseMentions(ctx, pool, customer, []Erasure{{Order: order}}); err != nil {
 		return true, err
 	}
-	return true, pool.SendBatch(ctx, erasure(list[0], first, created)).Close() // a batch is one transaction
+	return true, pool.SendBatch(ctx, orderErasureBatch(list[0], first, created)).Close() // a batch is one transaction
 }

@@ -39,7 +39,7 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	require.Zero(t, b.read(store, events...), "redelivery must not restore erased events")
 	note, other := oldEvent("1", 2, 1), oldEvent("77", 2, 1)
 	note.Type, other.Type = "OrderNoted", "OrderNoted" // no destination subscribes to it
-	missing, err := store.Missing(t.Context(), []*sagastore.Event{note, other})
+	missing, err := store.MissingEvents(t.Context(), []*sagastore.Event{note, other})
 	require.NoError(t, err)
 	require.Equal(t, []*sagastore.Event{other}, missing, "a replay from the topic must skip erased events")
 	const outbox = `outbox WHERE position('c-1' in payload) > 0
@@ -53,12 +53,12 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	_, err = planAndErase(t.Context(), b.pool, "1", by)
 	require.NoError(t, err, "114 must not match customer 1")
 	_, err = planAndErase(t.Context(), b.pool, "c-1", sagastore.Action{Who: "ops", Reason: "requested by c-1"})
-	require.ErrorIs(t, err, retention.ErrNamesCustomer)
+	require.ErrorIs(t, err, retention.ErrReasonMentionsCustomer)
 	_, err = planAndErase(t.Context(), b.pool, "c-1", sagastore.Action{Who: "ops"})
 	require.ErrorIs(t, err, sagastore.ErrNoReason)
 }
 
-func planAndErase(ctx context.Context, pool *pgxpool.Pool, customer string, by sagastore.Action) ([]retention.Erased, error) {
+func planAndErase(ctx context.Context, pool *pgxpool.Pool, customer string, by sagastore.Action) ([]retention.Erasure, error) {
 	plan, err := retention.PlanErasure(ctx, pool, customer)
 	if err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ type Outcome struct {
 	Table  string `json:"table"` // schema.table
 	Action Action `json:"action"`
 	Rows   int64  `json:"rows,omitempty"`   // number deleted
-	Why    string `json:"reason,omitempty"` // reason for Held
+	Reason string `json:"reason,omitempty"` // reason for Held
 }
 
 // Run processes all tables once. Tables without expired data yield no outcome. Multiple processes
@@ -50,35 +50,35 @@ type Outcome struct {
 func (c *Cleaner) Run(ctx context.Context) (out []Outcome, err error) {
 	var problems []error
 	add := func(o Outcome, err error) {
-		if rejected, ok := errors.AsType[*pgconn.PgError](err); ok && rejected.Code == "42501" { // insufficient_privilege
+		if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && pgErr.Code == "42501" { // insufficient_privilege
 			err = fmt.Errorf("%w; use the database role that owns the tables (the one for ebb migrate)", err)
 		}
 		if err != nil {
 			problems = append(problems, fmt.Errorf("%s: %w", o.Table, err))
 		} else if o.Action != Deleted || o.Rows > 0 {
 			out = append(out, o)
-			c.cfg.Logger.InfoContext(ctx, "applied retention", "table", o.Table, "action", string(o.Action), "rows", o.Rows, "reason", o.Why)
+			c.cfg.Logger.InfoContext(ctx, "applied retention", "table", o.Table, "action", string(o.Action), "rows", o.Rows, "reason", o.Reason)
 		}
 	}
-	c.outboxes(ctx, add)
-	c.sagas(ctx, add)
+	c.cleanOutboxes(ctx, add)
+	c.cleanSagas(ctx, add)
 	return out, errors.Join(problems...)
 }
 
-// outboxes closes and drops expired outbox partitions.
-func (c *Cleaner) outboxes(ctx context.Context, add func(Outcome, error)) {
+// cleanOutboxes closes and drops expired outbox partitions.
+func (c *Cleaner) cleanOutboxes(ctx context.Context, add func(Outcome, error)) {
 	s, err := c.readSlot(ctx)
 	if err != nil {
 		add(Outcome{Table: "ebb.slot_state"}, err)
 		return
 	}
 	for _, table := range c.cfg.Outboxes {
-		c.days(ctx, table, add, func(p partition) (Action, string, error) { return c.outbox(ctx, s, p) })
+		c.forEachExpired(ctx, table, add, func(p partition) (Action, string, error) { return c.expireOutbox(ctx, s, p) })
 	}
 }
 
-// sagas deletes expired sagas, their related rows and other expired rows.
-func (c *Cleaner) sagas(ctx context.Context, add func(Outcome, error)) {
+// cleanSagas deletes expired sagas, their related rows and other expired rows.
+func (c *Cleaner) cleanSagas(ctx context.Context, add func(Outcome, error)) {
 	purger := sagastore.Purger{Pool: c.cfg.Pool}
 	since, err := purger.AdvanceHorizon(ctx, c.cfg.Keep)
 	if err != nil {
@@ -87,19 +87,19 @@ func (c *Cleaner) sagas(ctx context.Context, add func(Outcome, error)) {
 	}
 	n, err := purger.DeleteSagas(ctx, since)
 	add(Outcome{Table: "ebb.sagas", Action: Deleted, Rows: n}, err)
-	c.days(ctx, "ebb.calls", add, func(p partition) (Action, string, error) { return c.calls(ctx, p) })
+	c.forEachExpired(ctx, "ebb.calls", add, func(p partition) (Action, string, error) { return c.expireCalls(ctx, p) })
 	purger.DeleteExpired(ctx, since, func(table string, n int64, err error) { add(Outcome{Table: table, Action: Deleted, Rows: n}, err) })
 }
 
-// days calls settle for each expired partition of the table.
-func (c *Cleaner) days(ctx context.Context, table string, add func(Outcome, error), settle func(partition) (Action, string, error)) {
-	old, err := c.old(ctx, table)
+// forEachExpired calls settle for each expired partition of the table.
+func (c *Cleaner) forEachExpired(ctx context.Context, table string, add func(Outcome, error), expire func(partition) (Action, string, error)) {
+	expiredPartitions, err := c.expiredPartitions(ctx, table)
 	if err != nil {
 		add(Outcome{Table: table}, err)
 	}
-	for _, p := range old {
-		action, why, err := settle(p)
-		add(Outcome{Table: p.name, Action: action, Why: why}, err)
+	for _, p := range expiredPartitions {
+		action, reason, err := expire(p)
+		add(Outcome{Table: p.name, Action: action, Reason: reason}, err)
 	}
 }
 
@@ -109,9 +109,9 @@ type partition struct {
 	low, high string // UUID bounds
 }
 
-// old returns the table's partitions whose upper bound has expired, oldest first. It excludes the
+// expiredPartitions returns the table's partitions whose upper bound has expired, oldest first. It excludes the
 // default partition, which has no bounds.
-func (c *Cleaner) old(ctx context.Context, table string) ([]partition, error) {
+func (c *Cleaner) expiredPartitions(ctx context.Context, table string) ([]partition, error) {
 	rows, err := c.cfg.Pool.Query(ctx, `
 		WITH part AS (
 			SELECT n.nspname || '.' || c.relname AS name, pg_get_expr(c.relpartbound, c.oid) AS bound
@@ -126,53 +126,53 @@ func (c *Cleaner) old(ctx context.Context, table string) ([]partition, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list partitions: %w", err)
 	}
-	old, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (p partition, err error) {
+	expiredPartitions, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (p partition, err error) {
 		return p, row.Scan(&p.name, &p.low, &p.high)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("list partitions: %w", err)
 	}
-	return old, nil
+	return expiredPartitions, nil
 }
 
-// outbox closes a partition of an outbox, or drops it once the slot has confirmed its rows.
-func (c *Cleaner) outbox(ctx context.Context, s slot, p partition) (Action, string, error) {
+// expireOutbox closes a partition of an outbox, or drops it once the slot has confirmed its rows.
+func (c *Cleaner) expireOutbox(ctx context.Context, s slot, p partition) (Action, string, error) {
 	switch {
 	case s.gap != "":
 		return Held, s.gap + "; run `ebb recover` to republish the missing events", nil
 	case !s.exists:
 		return Held, fmt.Sprintf("slot %s does not exist; run ebb recover to create it", c.cfg.Slot), nil
 	}
-	closed, passed, err := c.passed(ctx, p)
+	closed, confirmed, err := c.confirmed(ctx, p)
 	switch {
 	case err != nil:
 		return "", "", err
 	case !closed:
 		return c.close(ctx, p)
-	case !passed:
+	case !confirmed:
 		return Held, fmt.Sprintf("slot %s has not yet confirmed all rows in the partition", c.cfg.Slot), nil
 	}
 	return c.drop(ctx, p)
 }
 
-// passed reports whether the partition is closed, and whether the slot has confirmed the position
+// confirmed reports whether the partition is closed, and whether the slot has confirmed the position
 // at which it was closed. A position that the server has not reached must come from another server,
 // so the partition then counts as open.
-func (c *Cleaner) passed(ctx context.Context, p partition) (closed, passed bool, err error) {
+func (c *Cleaner) confirmed(ctx context.Context, p partition) (closed, confirmed bool, err error) {
 	err = c.cfg.Pool.QueryRow(ctx, `
 		SELECT c.lsn <= pg_current_wal_insert_lsn(), coalesce(s.confirmed_flush_lsn >= c.lsn AND coalesce(s.wal_status, '') <> 'lost', false)
 		FROM ebb.closed_partitions c LEFT JOIN pg_replication_slots s ON s.slot_name = $2 AND s.database = current_database()
-		WHERE c.name = $1`, p.name, c.cfg.Slot).Scan(&closed, &passed)
+		WHERE c.name = $1`, p.name, c.cfg.Slot).Scan(&closed, &confirmed)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return false, false, nil
 	}
-	return closed, passed, err
+	return closed, confirmed, err
 }
 
 // close makes the partition reject new rows. CREATE TRIGGER waits for the transactions that have
 // written to the partition, so all of its rows precede the recorded WAL position.
 func (c *Cleaner) close(ctx context.Context, p partition) (Action, string, error) {
-	err := c.locked(ctx, func(tx pgx.Tx) error {
+	err := c.withLockTimeout(ctx, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, "CREATE OR REPLACE TRIGGER closed BEFORE INSERT ON "+quote(p.name)+" FOR EACH ROW EXECUTE FUNCTION ebb.reject_closed()")
 		if err != nil {
 			return err
@@ -182,12 +182,12 @@ func (c *Cleaner) close(ctx context.Context, p partition) (Action, string, error
 			ON CONFLICT (name) DO UPDATE SET lsn = excluded.lsn`, p.name)
 		return err
 	})
-	return busy(Closed, err)
+	return holdIfLocked(Closed, err)
 }
 
-// calls drops a daily partition of ebb.calls once all of its sagas are deleted. Until then, it
+// expireCalls drops a daily partition of ebb.calls once all of its sagas are deleted. Until then, it
 // deletes only orphaned calls.
-func (c *Cleaner) calls(ctx context.Context, p partition) (Action, string, error) {
+func (c *Cleaner) expireCalls(ctx context.Context, p partition) (Action, string, error) {
 	var kept bool
 	err := c.cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.sagas WHERE id >= $1::uuid AND id < $2::uuid)", p.low, p.high).Scan(&kept)
 	switch {
@@ -203,7 +203,7 @@ func (c *Cleaner) calls(ctx context.Context, p partition) (Action, string, error
 // drop drops the partition. It locks the partition first, which has no writers, to avoid waiting
 // for that lock while its lock on the parent table blocks writers.
 func (c *Cleaner) drop(ctx context.Context, p partition) (Action, string, error) {
-	err := c.locked(ctx, func(tx pgx.Tx) error {
+	err := c.withLockTimeout(ctx, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, "LOCK TABLE "+quote(p.name)+" IN ACCESS EXCLUSIVE MODE"); err != nil {
 			return err
 		}
@@ -213,44 +213,44 @@ func (c *Cleaner) drop(ctx context.Context, p partition) (Action, string, error)
 		_, err := tx.Exec(ctx, "DROP TABLE "+quote(p.name))
 		return err
 	})
-	return busy(Dropped, err)
+	return holdIfLocked(Dropped, err)
 }
 
 // tries is the number of attempts to acquire a lock, and pause is the delay between them.
 const (
-	tries = 5
-	pause = 200 * time.Millisecond
+	lockAttempts   = 5
+	lockRetryDelay = 200 * time.Millisecond
 )
 
-// locked runs a transaction with a lock timeout, retrying a few times if another session holds the
+// withLockTimeout runs a transaction with a lock timeout, retrying a few times if another session holds the
 // locks.
-func (c *Cleaner) locked(ctx context.Context, f func(tx pgx.Tx) error) error {
-	for try := 1; ; try++ {
+func (c *Cleaner) withLockTimeout(ctx context.Context, f func(tx pgx.Tx) error) error {
+	for attempt := 1; ; attempt++ {
 		err := pgx.BeginFunc(ctx, c.cfg.Pool, func(tx pgx.Tx) error {
 			if _, err := tx.Exec(ctx, "SET LOCAL lock_timeout = '50ms'"); err != nil { // bounds how long writers wait
 				return err
 			}
 			return f(tx)
 		})
-		if !inUse(err) || try == tries {
+		if !isLockConflict(err) || attempt == lockAttempts {
 			return err
 		}
-		if !sleep.For(ctx, pause) {
+		if !sleep.For(ctx, lockRetryDelay) {
 			return ctx.Err()
 		}
 	}
 }
 
-// inUse reports whether err is a lock timeout or a deadlock.
-func inUse(err error) bool {
-	var rejected *pgconn.PgError
-	return errors.As(err, &rejected) && (rejected.Code == "55P03" || rejected.Code == "40P01") // lock_not_available, deadlock_detected
+// isLockConflict reports whether err is a lock timeout or a deadlock.
+func isLockConflict(err error) bool {
+	var pgErr *pgconn.PgError
+	return errors.As(err, &pgErr) && (pgErr.Code == "55P03" || pgErr.Code == "40P01") // lock_not_available, deadlock_detected
 }
 
-// busy maps a lock timeout to Held, which leaves the partition for the next run.
-func busy(done Action, err error) (Action, string, error) {
+// holdIfLocked maps a lock timeout to Held, which leaves the partition for the next run.
+func holdIfLocked(done Action, err error) (Action, string, error) {
 	switch {
-	case inUse(err):
+	case isLockConflict(err):
 		return Held, "in use; will retry on the next run", nil
 	case err != nil:
 		return "", "", err

@@ -38,17 +38,17 @@ type bundle struct {
 
 func setup(t *testing.T) *bundle {
 	t.Helper()
-	testkit.SameDay(t)
+	testkit.AvoidMidnight(t)
 	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate)
 	pool := testkit.Pool(t, dsn)
 	b := &bundle{t: t, pool: pool, cfg: retention.Config{
 		Pool: pool, Slot: testkit.Name(t, "slot"), Outboxes: cdc.DefaultTables(), Keep: 7 * 24 * time.Hour,
 	}}
-	b.makeSlot()
+	b.createSlot()
 	return b
 }
 
-func (b *bundle) makeSlot() {
+func (b *bundle) createSlot() {
 	b.t.Helper()
 	b.exec("SELECT pg_create_logical_replication_slot($1, 'pgoutput')", b.cfg.Slot)
 }
@@ -121,9 +121,9 @@ func (b *bundle) run() map[string]retention.Outcome {
 
 func (b *bundle) exists(table string) bool {
 	b.t.Helper()
-	var there bool
-	require.NoError(b.t, b.pool.QueryRow(b.t.Context(), "SELECT to_regclass($1) IS NOT NULL", table).Scan(&there))
-	return there
+	var existing bool
+	require.NoError(b.t, b.pool.QueryRow(b.t.Context(), "SELECT to_regclass($1) IS NOT NULL", table).Scan(&existing))
+	return existing
 }
 
 var (
@@ -134,7 +134,7 @@ var (
 func TestCleaner_DropsExpiredConfirmedPartition(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	old, young := b.day("orders.outbox", 9), b.day("orders.outbox", 6)
+	old, recent := b.day("orders.outbox", 9), b.day("orders.outbox", 6)
 	require.NoError(t, b.insert(orders, 9))
 	require.NoError(t, b.insert(orders, 6))
 	require.NoError(t, b.insert(orders, 400), "the row belongs in the default partition")
@@ -146,7 +146,7 @@ func TestCleaner_DropsExpiredConfirmedPartition(t *testing.T) {
 	b.confirm()
 	require.Equal(t, map[string]retention.Action{old: retention.Dropped}, actions(b.run()))
 	require.False(t, b.exists(old))
-	require.True(t, b.exists(young), "unexpired partitions are kept")
+	require.True(t, b.exists(recent), "unexpired partitions are kept")
 	require.Empty(t, b.run())
 
 	var rows int
@@ -175,7 +175,7 @@ func TestCleaner_LateRowIsConfirmedOrRejected(t *testing.T) {
 	require.NoError(t, b.write(tx, sagas, 8))
 	held := b.run()[old]
 	require.Equal(t, retention.Held, held.Action, "an insert is in flight")
-	require.Contains(t, held.Why, "in use")
+	require.Contains(t, held.Reason, "in use")
 	require.NoError(t, tx.Commit(ctx))
 	require.Equal(t, retention.Closed, b.run()[old].Action)
 	var before bool
@@ -224,7 +224,7 @@ func TestCleaner_KeepsPartitionsWithoutSlot(t *testing.T) {
 	old := b.day("orders.outbox", 8)
 	held := b.run()[old]
 	require.Equal(t, retention.Held, held.Action)
-	require.Contains(t, held.Why, "does not exist")
+	require.Contains(t, held.Reason, "does not exist")
 }
 
 // A recreated slot has skipped rows that it never delivered.
@@ -235,12 +235,12 @@ func TestCleaner_KeepsPartitionsUntilGapIsClosed(t *testing.T) {
 			b.run()
 			b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 			b.run()
-			b.makeSlot()
+			b.createSlot()
 		},
 		"created by migrate": func(b *bundle) {
 			b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
-			b.makeSlot()
-			require.NoError(b.t, retention.SlotMade(b.t.Context(), b.pool, b.cfg.Slot, b.cfg.Outboxes))
+			b.createSlot()
+			require.NoError(b.t, retention.SlotCreated(b.t.Context(), b.pool, b.cfg.Slot, b.cfg.Outboxes))
 		},
 		"another server": func(b *bundle) {
 			b.run()
@@ -262,7 +262,7 @@ func TestCleaner_KeepsPartitionsUntilGapIsClosed(t *testing.T) {
 			b.confirm()
 			held := b.run()[old]
 			require.Equal(t, retention.Held, held.Action)
-			require.Contains(t, held.Why, "ebb recover")
+			require.Contains(t, held.Reason, "ebb recover")
 			require.NoError(t, retention.CloseGap(t.Context(), b.pool, b.cfg.Slot))
 			b.run() // closes the partition if the gap prevented it
 			b.confirm()
@@ -292,16 +292,16 @@ func TestStreamedUntil(t *testing.T) {
 	require.NotZero(t, passed)
 	b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 	require.Equal(t, passed, until())
-	b.makeSlot()
+	b.createSlot()
 	b.confirm()
 	require.Equal(t, passed, until())
 }
 
 // Creating the first slot while the outboxes are empty is not a gap.
-func TestSlotMade_NoGapForEmptyOutboxes(t *testing.T) {
+func TestSlotCreated_NoGapForEmptyOutboxes(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	require.NoError(t, retention.SlotMade(t.Context(), b.pool, b.cfg.Slot, b.cfg.Outboxes))
+	require.NoError(t, retention.SlotCreated(t.Context(), b.pool, b.cfg.Slot, b.cfg.Outboxes))
 	old := b.day("ebb.outbox", 8)
 	require.Equal(t, retention.Closed, b.run()[old].Action)
 }

@@ -150,7 +150,7 @@ func TestCleaner_ResumesAfterKill(t *testing.T) {
 // killed runs retention in a process that kills itself at the failpoint.
 func (b *bundle) killed(at string, env ...string) {
 	b.t.Helper()
-	cmd := exec.CommandContext(testkit.Within(b.t), os.Args[0])
+	cmd := exec.CommandContext(testkit.Context(b.t), os.Args[0])
 	cmd.Env = append(append(os.Environ(), crashEnv+"="+b.pool.Config().ConnString(), failpoint.EnvVar+"="+at), env...)
 	var exit *exec.ExitError
 	require.ErrorAs(b.t, cmd.Run(), &exit)
@@ -186,18 +186,18 @@ func TestCleaner_KeepsOrdersBeingCanceled(t *testing.T) {
 	b.age("1", 20)
 	b.exec(`INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, status, created_event)
 		VALUES ('c', 1, 0, 'JPY', 'domestic', 'CANCELING', $1)`, uuid.UUID(created.ID))
-	forgotten := func() (gone bool) {
+	purged := func() (gone bool) {
 		require.NoError(t, pgx.BeginFunc(t.Context(), b.pool, func(tx pgx.Tx) (err error) {
-			gone, err = sagastore.Forgotten(t.Context(), tx, created.ID.String(), created.CreatedAt)
+			gone, err = sagastore.IsPurged(t.Context(), tx, created.ID.String(), created.CreatedAt)
 			return err
 		}))
 		return gone
 	}
 	require.Zero(t, b.run()["ebb.sagas"].Rows)
-	require.False(t, forgotten())
+	require.False(t, purged())
 	b.exec("UPDATE orders.orders SET status = 'CONFIRMED'")
 	require.EqualValues(t, 1, b.run()["ebb.sagas"].Rows)
-	require.True(t, forgotten())
+	require.True(t, purged())
 }
 
 // Sagas whose event IDs are not UUIDv7 belong to no daily partition, so their calls are deleted
@@ -210,7 +210,7 @@ func TestCleaner_DeletesNonUUIDv7Sagas(t *testing.T) {
 	foreign.ID = saga.ID(uuid.MustParse("f0000000-0000-8000-8000-000000000001"))
 	require.Equal(t, 1, b.read(store, foreign))
 	b.age("foreign", 20)
-	require.NoError(t, store.Learn(t.Context(), []*sagastore.Event{oldEvent("without a saga", 2, 20)}))
+	require.NoError(t, store.StoreEvents(t.Context(), []*sagastore.Event{oldEvent("without a saga", 2, 20)}))
 	require.EqualValues(t, 1, b.run()["ebb.sagas"].Rows)
 	require.Equal(t, []string{"0"}, b.texts("SELECT count(*)::text FROM ebb.events"))
 	require.Equal(t, []string{"0"}, b.texts("SELECT count(*)::text FROM ebb.calls"))

@@ -29,7 +29,7 @@ func (c *Cleaner) readSlot(ctx context.Context) (s slot, err error) {
 			FROM pg_replication_slots s WHERE slot_name = $1 AND database = current_database() AND confirmed_flush_lsn IS NOT NULL`, c.cfg.Slot).
 			Scan(&lost, &confirmed)
 		if errors.Is(err, pgx.ErrNoRows) {
-			return s.absent(ctx, tx, c.cfg.Slot)
+			return s.markDropped(ctx, tx, c.cfg.Slot)
 		}
 		if err != nil {
 			return err
@@ -63,8 +63,8 @@ func (c *Cleaner) readSlot(ctx context.Context) (s slot, err error) {
 	return s, nil
 }
 
-// absent records that a previously seen slot no longer exists.
-func (s *slot) absent(ctx context.Context, tx pgx.Tx, name string) error {
+// markDropped records that a previously seen slot no longer exists.
+func (s *slot) markDropped(ctx context.Context, tx pgx.Tx, name string) error {
 	err := tx.QueryRow(ctx, `
 		UPDATE ebb.slot_state SET gap = CASE WHEN gap <> '' THEN gap ELSE 'the slot was dropped' END
 		WHERE slot = $1 RETURNING gap`, name).Scan(&s.gap)
@@ -80,9 +80,9 @@ type Database interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// SlotMade records that the slot was just created. If an outbox already has rows, it records a gap,
+// SlotCreated records that the slot was just created. If an outbox already has rows, it records a gap,
 // because the new slot will not deliver them.
-func SlotMade(ctx context.Context, db Database, name string, outboxes []string) error {
+func SlotCreated(ctx context.Context, db Database, name string, outboxes []string) error {
 	for _, table := range outboxes {
 		var rows bool
 		if err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+quote(table)+")").Scan(&rows); err != nil {
@@ -91,14 +91,14 @@ func SlotMade(ctx context.Context, db Database, name string, outboxes []string) 
 		if !rows {
 			continue
 		}
-		return NoteGap(ctx, db, name, "the slot was created when "+table+" already had rows", time.Now())
+		return RecordGap(ctx, db, name, "the slot was created when "+table+" already had rows", time.Now())
 	}
 	return nil
 }
 
-// NoteGap records why events committed after, or shortly before, streamedUntil may be missing from
+// RecordGap records why events committed after, or shortly before, streamedUntil may be missing from
 // Kafka. The zero time covers all events.
-func NoteGap(ctx context.Context, db Database, slot, gap string, streamedUntil time.Time) error {
+func RecordGap(ctx context.Context, db Database, slot, gap string, streamedUntil time.Time) error {
 	until := pgtype.Timestamptz{Time: streamedUntil, Valid: true}
 	if streamedUntil.IsZero() {
 		until.InfinityModifier = pgtype.NegativeInfinity

@@ -42,7 +42,7 @@ func NewCollector(getenv func(name string) string) (*Collector, error) {
 	service := cmp.Or(getenv("OTEL_SERVICE_NAME"), "ebb")
 	err := eachPair(getenv, "OTEL_RESOURCE_ATTRIBUTES", func(name, value string) {
 		if name != "service.name" {
-			c.resource.Attributes = append(c.resource.Attributes, text(name, value))
+			c.resource.Attributes = append(c.resource.Attributes, stringAttr(name, value))
 		} else if getenv("OTEL_SERVICE_NAME") == "" {
 			service = value
 		}
@@ -50,7 +50,7 @@ func NewCollector(getenv func(name string) string) (*Collector, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.resource.Attributes = append(c.resource.Attributes, text("service.name", service))
+	c.resource.Attributes = append(c.resource.Attributes, stringAttr("service.name", service))
 	for _, name := range []string{"OTEL_EXPORTER_OTLP_HEADERS", "OTEL_EXPORTER_OTLP_TRACES_HEADERS"} {
 		if err := eachPair(getenv, name, c.header.Set); err != nil {
 			return nil, err
@@ -77,13 +77,13 @@ func eachPair(getenv func(name string) string, variable string, f func(name, val
 	return nil
 }
 
-// most is the maximum number of spans per request, because collectors reject oversized requests.
-const most = 5000
+// maxSpansPerRequest is the maximum number of spans per request, because collectors reject oversized requests.
+const maxSpansPerRequest = 5000
 
 // send blocks until the collector has received the spans. Spans rejected as invalid are dropped,
 // because a retry would fail too.
 func (c *Collector) send(ctx context.Context, spans []*tracepb.Span, log *slog.Logger) error {
-	for part := range slices.Chunk(spans, most) {
+	for part := range slices.Chunk(spans, maxSpansPerRequest) {
 		body, err := proto.Marshal(&tracepb.TracesData{ResourceSpans: []*tracepb.ResourceSpans{{
 			Resource: c.resource, ScopeSpans: []*tracepb.ScopeSpans{{Scope: &commonpb.InstrumentationScope{Name: "ebb"}, Spans: part}},
 		}}})

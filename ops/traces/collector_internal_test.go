@@ -29,8 +29,8 @@ func TestCollectorSettings(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "Basic YTpi", c.header.Get("Authorization"))
 	require.Equal(t, "shop", c.header.Get("X-Scope"))
-	require.True(t, proto.Equal(text("region", "eu"), c.resource.Attributes[0]))
-	require.True(t, proto.Equal(text("service.name", "orders"), c.resource.Attributes[1]))
+	require.True(t, proto.Equal(stringAttr("region", "eu"), c.resource.Attributes[0]))
+	require.True(t, proto.Equal(stringAttr("service.name", "orders"), c.resource.Attributes[1]))
 
 	for _, wrong := range []map[string]string{
 		{endpoint: "tempo:4318"}, {endpoint: "http://tempo:4318", "OTEL_EXPORTER_OTLP_HEADERS": "token"},
@@ -54,7 +54,7 @@ func TestCollector_DropsInvalidSpans(t *testing.T) {
 	defer server.Close()
 	c, err := NewCollector(getenv(map[string]string{"OTEL_EXPORTER_OTLP_TRACES_ENDPOINT": server.URL}))
 	require.NoError(t, err)
-	spans := make([]*tracepb.Span, most+1)
+	spans := make([]*tracepb.Span, maxSpansPerRequest+1)
 	for i := range spans {
 		spans[i] = &tracepb.Span{}
 	}

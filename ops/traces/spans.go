@@ -32,10 +32,10 @@ ORDER BY saga_id, destination, direction, request, recorded_at`
 
 // trace collects the spans of a saga.
 type trace struct {
-	context tracecontext.Context // of the saga's first span
-	begun   time.Time
-	spans   []*tracepb.Span
-	step    step // of the latest call
+	context   tracecontext.Context // of the saga's first span
+	startedAt time.Time
+	spans     []*tracepb.Span
+	step      step // of the latest call
 }
 
 // step is a step with its attempts under one idempotency key.
@@ -46,8 +46,8 @@ type step struct {
 	done     bool
 }
 
-// read returns the spans of the sagas that are still stored and whose traces are sampled.
-func read(ctx context.Context, pool *pgxpool.Pool, ends []end) ([]*tracepb.Span, error) {
+// readSpans returns the spans of the sagas that are still stored and whose traces are sampled.
+func readSpans(ctx context.Context, pool *pgxpool.Pool, ends []end) ([]*tracepb.Span, error) {
 	ids, revisions := make([]uuid.UUID, len(ends)), make([]int64, len(ends))
 	for i, e := range ends {
 		ids[i], revisions[i] = e.SagaID, e.Revision
@@ -55,7 +55,7 @@ func read(ctx context.Context, pool *pgxpool.Pool, ends []end) ([]*tracepb.Span,
 	if err := awaitVisible(ctx, pool, ids, revisions); err != nil {
 		return nil, err
 	}
-	traces, err := begin(ctx, pool, ids)
+	traces, err := startTraces(ctx, pool, ids)
 	if err != nil {
 		return nil, fmt.Errorf("read sagas: %w", err)
 	}
@@ -74,8 +74,8 @@ func read(ctx context.Context, pool *pgxpool.Pool, ends []end) ([]*tracepb.Span,
 	return out, nil
 }
 
-// begin creates the first span of each saga.
-func begin(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID) (map[saga.ID]*trace, error) {
+// startTraces creates the first span of each saga.
+func startTraces(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID) (map[saga.ID]*trace, error) {
 	rows, err := pool.Query(ctx, sagasSQL, ids)
 	if err != nil {
 		return nil, err
@@ -83,18 +83,18 @@ func begin(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID) (map[saga.I
 	traces := map[saga.ID]*trace{}
 	var id saga.ID
 	var event, aggregate, aggregateID, traceparent string
-	var inKafka, taken time.Time
-	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &event, &aggregate, &aggregateID, &traceparent, &inKafka, &taken}, func() error {
+	var inKafka, ingested time.Time
+	_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &event, &aggregate, &aggregateID, &traceparent, &inKafka, &ingested}, func() error {
 		client := tracecontext.Of(traceparent, id)
 		if !client.Sampled() {
 			return nil
 		}
-		t := &trace{context: client.With(tracecontext.SpanID(id.String())), begun: timeIn(uuid.UUID(id), inKafka)}
+		t := &trace{context: client.With(tracecontext.SpanID(id.String())), startedAt: uuidTime(uuid.UUID(id), inKafka)}
 		traces[id] = t
-		first := t.add(client, id.String(), event, t.begun, taken)
+		first := t.add(client, id.String(), event, t.startedAt, ingested)
 		first.Kind = tracepb.Span_SPAN_KIND_CONSUMER
 		first.Events = []*tracepb.Span_Event{{Name: "in Kafka", TimeUnixNano: nanos(inKafka)}}
-		first.Attributes = []*commonpb.KeyValue{text("ebb.saga", id.String()), text("ebb.aggregate", aggregate), text("ebb.aggregate.id", aggregateID)}
+		first.Attributes = []*commonpb.KeyValue{stringAttr("ebb.saga", id.String()), stringAttr("ebb.aggregate", aggregate), stringAttr("ebb.aggregate.id", aggregateID)}
 		return nil
 	})
 	return traces, err
@@ -102,14 +102,14 @@ func begin(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID) (map[saga.I
 
 // end adds a span that covers the saga up to e. A saga gets one such span each time it finishes.
 func (t *trace) end(e end) {
-	s := t.add(t.context, fmt.Sprint(e.SagaID, " ", e.Revision), e.Type, t.begun, e.at)
+	s := t.add(t.context, fmt.Sprint(e.SagaID, " ", e.Revision), e.Type, t.startedAt, e.at)
 	steps := make([]string, len(e.Destinations))
 	for i, d := range e.Destinations {
 		steps[i] = d.Name + " " + d.State
 	}
-	s.Attributes = []*commonpb.KeyValue{text("ebb.steps", strings.Join(steps, ", "))}
+	s.Attributes = []*commonpb.KeyValue{stringAttr("ebb.steps", strings.Join(steps, ", "))}
 	if e.Type == schemas.EventSagaCompensated {
-		s.Status = failed(e.Reason)
+		s.Status = errorStatus(e.Reason)
 	}
 }
 
@@ -155,18 +155,18 @@ func (t *trace) call(c call, key string) {
 	if key != t.step.key {
 		span := t.add(t.context, key, c.destination+" "+c.direction, c.started, c.ended)
 		span.Kind = tracepb.Span_SPAN_KIND_CLIENT
-		span.Attributes = []*commonpb.KeyValue{text("peer.service", c.destination), text("ebb.idempotency_key", key)}
+		span.Attributes = []*commonpb.KeyValue{stringAttr("peer.service", c.destination), stringAttr("ebb.idempotency_key", key)}
 		t.step = step{key: key, span: span}
 	}
 	t.step.attempts++
 	s := t.add(t.context.With([8]byte(t.step.span.SpanId)), fmt.Sprint(key, " ", c.ended.UnixMicro()), fmt.Sprint("attempt ", t.step.attempts), c.started, c.ended)
-	s.Attributes = []*commonpb.KeyValue{text("ebb.outcome", c.outcome)}
+	s.Attributes = []*commonpb.KeyValue{stringAttr("ebb.outcome", c.outcome)}
 	if c.status != 0 {
-		s.Attributes = append(s.Attributes, number("http.response.status_code", c.status))
+		s.Attributes = append(s.Attributes, intAttr("http.response.status_code", c.status))
 	}
 	done := c.outcome == saga.OutcomeSucceeded.String()
 	if !done && c.outcome != saga.OutcomePending.String() {
-		s.Status = failed(c.problem)
+		s.Status = errorStatus(c.problem)
 	}
 	if !t.step.done { // resending after a success must not change the exported span
 		t.step.span.EndTimeUnixNano, t.step.span.Status = s.EndTimeUnixNano, s.Status
@@ -190,14 +190,14 @@ func (t *trace) add(parent tracecontext.Context, unique, name string, from, unti
 
 func nanos(t time.Time) uint64 { return uint64(t.UnixNano()) } //nolint:gosec // after 1970
 
-func failed(why string) *tracepb.Status {
-	return &tracepb.Status{Code: tracepb.Status_STATUS_CODE_ERROR, Message: why}
+func errorStatus(reason string) *tracepb.Status {
+	return &tracepb.Status{Code: tracepb.Status_STATUS_CODE_ERROR, Message: reason}
 }
 
-func text(name, value string) *commonpb.KeyValue {
+func stringAttr(name, value string) *commonpb.KeyValue {
 	return &commonpb.KeyValue{Key: name, Value: &commonpb.AnyValue{Value: &commonpb.AnyValue_StringValue{StringValue: value}}}
 }
 
-func number(name string, value int) *commonpb.KeyValue {
+func intAttr(name string, value int) *commonpb.KeyValue {
 	return &commonpb.KeyValue{Key: name, Value: &commonpb.AnyValue{Value: &commonpb.AnyValue_IntValue{IntValue: int64(value)}}}
 }

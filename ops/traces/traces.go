@@ -22,10 +22,10 @@ import (
 const Group = "ebb-traces"
 
 const (
-	// every is the minimum interval between exports. Batching lowers the cost per saga.
-	every = 100 * time.Millisecond
-	// history is how far back the initial export starts.
-	history = time.Hour
+	// exportInterval is the minimum interval between exports. Batching lowers the cost per saga.
+	exportInterval = 100 * time.Millisecond
+	// lookback is how far back the initial export starts.
+	lookback = time.Hour
 )
 
 // Decoder decodes record values, as *schemas.Codec does.
@@ -51,13 +51,13 @@ func Run(ctx context.Context, cfg Config) error {
 	var next time.Time
 	started := time.Now()
 	group, err := groupconsumer.New(groupconsumer.Config{
-		Brokers: cfg.Brokers, Options: cfg.Options, Group: Group, Topics: []string{schemas.TopicSaga}, Logger: cfg.Logger, Skip: goesOn,
+		Brokers: cfg.Brokers, Options: cfg.Options, Group: Group, Topics: []string{schemas.TopicSaga}, Logger: cfg.Logger, Skip: isNonTerminal,
 		Handle: func(ctx context.Context, _ map[string][16]byte, records []*kgo.Record) error {
-			next = time.Now().Add(every)
+			next = time.Now().Add(exportInterval)
 			return cfg.export(ctx, records)
 		},
 		Ready:          func(ctx context.Context) error { sleep.For(ctx, time.Until(next)); return ctx.Err() },
-		Since:          func(context.Context) (time.Time, error) { return started.Add(-history), nil },
+		Since:          func(context.Context) (time.Time, error) { return started.Add(-lookback), nil },
 		Offsets:        func(context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) { return nil, nil }, // use the committed offsets
 		FailureTimeout: math.MaxInt64,                                                                                            // all members share the collector
 	})
@@ -67,8 +67,8 @@ func Run(ctx context.Context, cfg Config) error {
 	return group.Run(ctx)
 }
 
-// goesOn reports whether the record is anything other than a saga's terminal event.
-func goesOn(r *kgo.Record) bool {
+// isNonTerminal reports whether the record is anything other than a saga's terminal event.
+func isNonTerminal(r *kgo.Record) bool {
 	kind := string(topicread.Header(r, schemas.HeaderEventType))
 	return r.Value == nil || kind != schemas.EventSagaCompleted && kind != schemas.EventSagaCompensated
 }
@@ -83,11 +83,11 @@ type end struct {
 func (c Config) export(ctx context.Context, records []*kgo.Record) error {
 	var ends []end
 	for _, r := range records {
-		if goesOn(r) {
+		if isNonTerminal(r) {
 			continue
 		}
 		message, err := c.Decoder.DecodeMessage(ctx, r.Value)
-		if _, away := errors.AsType[*schemas.UnavailableError](err); away {
+		if _, unavailable := errors.AsType[*schemas.UnavailableError](err); unavailable {
 			return err
 		}
 		event, ok := message.(*schemas.SagaEvent)
@@ -100,7 +100,7 @@ func (c Config) export(ctx context.Context, records []*kgo.Record) error {
 	if len(ends) == 0 {
 		return nil
 	}
-	spans, err := read(ctx, c.Pool, ends)
+	spans, err := readSpans(ctx, c.Pool, ends)
 	if err != nil {
 		return err
 	}
@@ -114,13 +114,13 @@ func committedAt(r *kgo.Record) time.Time {
 	if err != nil {
 		return r.Timestamp
 	}
-	return timeIn(id, r.Timestamp)
+	return uuidTime(id, r.Timestamp)
 }
 
-// timeIn returns the timestamp of id if it is a UUIDv7, or else other.
-func timeIn(id uuid.UUID, other time.Time) time.Time {
+// uuidTime returns the timestamp of id if it is a UUIDv7, or else other.
+func uuidTime(id uuid.UUID, fallback time.Time) time.Time {
 	if id.Version() != 7 {
-		return other
+		return fallback
 	}
 	return time.Unix(id.Time().UnixTime())
 }

@@ -124,7 +124,7 @@ func (a *API) route(path string, handlers methods) {
 	allow := strings.Join(allowed, ", ")
 	a.mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Allow", allow)
-		a.fail(w, r, methodForbidden.problem("allowed methods: %s", allow))
+		a.fail(w, r, methodNotAllowed.problem("allowed methods: %s", allow))
 	})
 }
 
@@ -137,7 +137,7 @@ func (a *API) create(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	request, err := requestOf(r, b.raw, http.StatusCreated)
+	request, err := newRequest(r, b.raw, http.StatusCreated)
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (a *API) newOrder(b *body) (order.New, error) {
 		scale = order.MaxScale // still validate the rest of the amount
 	}
 	n.Amount = b.amount("totalAmount", scale)
-	b.rejectOthers("customerId", "totalAmount", "currency", "shippingType")
+	b.rejectUnknown("customerId", "totalAmount", "currency", "shippingType")
 	b.merge(n.Validate())
 	return n, b.err(true)
 }
@@ -177,14 +177,14 @@ func (a *API) updateStatus(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	to := order.Status(b.text("status"))
-	b.rejectOthers("status")
+	b.rejectUnknown("status")
 	if _, err := order.CommandFor(to); err != nil {
 		b.merge(err)
 	}
 	if err := b.err(true); err != nil {
 		return err
 	}
-	request, err := requestOf(r, b.raw, http.StatusOK)
+	request, err := newRequest(r, b.raw, http.StatusOK)
 	if err != nil {
 		return err
 	}
@@ -212,11 +212,11 @@ func (a *API) cancel(w http.ResponseWriter, r *http.Request) error {
 		reason = b.text("reason")
 		b.merge(order.CheckReason(reason))
 	}
-	b.rejectOthers("reason")
+	b.rejectUnknown("reason")
 	if err := b.err(true); err != nil {
 		return err
 	}
-	request, err := requestOf(r, b.raw, http.StatusOK)
+	request, err := newRequest(r, b.raw, http.StatusOK)
 	if err != nil {
 		return err
 	}
@@ -251,7 +251,7 @@ func (a *API) get(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	view := viewOf(o)
+	view := newOrderView(o)
 	if a.sagas != nil {
 		a.addSagas(r, &view)
 	}
@@ -271,7 +271,7 @@ func (a *API) addSagas(r *http.Request, view *orderView) {
 }
 
 func (a *API) list(w http.ResponseWriter, r *http.Request) error {
-	filter, err := filterOf(r.URL.RawQuery)
+	filter, err := parseFilter(r.URL.RawQuery)
 	if err != nil {
 		return err
 	}
@@ -281,7 +281,7 @@ func (a *API) list(w http.ResponseWriter, r *http.Request) error {
 	}
 	page := pageView{Orders: make([]orderView, len(orders))}
 	for i, o := range orders {
-		page.Orders[i] = viewOf(o)
+		page.Orders[i] = newOrderView(o)
 	}
 	if next != 0 {
 		path := nextPath(r.URL.Query(), next)
@@ -291,8 +291,8 @@ func (a *API) list(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, http.StatusOK, page)
 }
 
-// requestOf returns the request's idempotency key, hash and trace parent.
-func requestOf(r *http.Request, raw []byte, status int) (order.Request, error) {
+// newRequest returns the request's idempotency key, hash and trace parent.
+func newRequest(r *http.Request, raw []byte, status int) (order.Request, error) {
 	key, err := idempotencyKey(r)
 	if err != nil {
 		return order.Request{}, err
@@ -302,7 +302,7 @@ func requestOf(r *http.Request, raw []byte, status int) (order.Request, error) {
 	hash.Write(raw)
 	return order.Request{
 		Key: key, Hash: [32]byte(hash.Sum(nil)), TraceParent: traceParent(r),
-		Respond: func(o order.Order) order.Response { return responseOf(o, status) },
+		Respond: func(o order.Order) order.Response { return newResponse(o, status) },
 	}, nil
 }
 

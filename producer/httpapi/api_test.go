@@ -47,7 +47,7 @@ func setup(t *testing.T) bundle {
 	return bundle{T: t, api: api, store: store}
 }
 
-type answer struct {
+type response struct {
 	status int
 	header http.Header
 	text   string
@@ -57,7 +57,7 @@ type answer struct {
 // validated.
 var document = openapi.At("../../console/openapi.yaml")
 
-func call(t *testing.T, api http.Handler, method, path, body string, headers ...string) answer {
+func call(t *testing.T, api http.Handler, method, path, body string, headers ...string) response {
 	t.Helper()
 	var reader io.Reader
 	if body != "" {
@@ -73,15 +73,15 @@ func call(t *testing.T, api http.Handler, method, path, body string, headers ...
 	w := httptest.NewRecorder()
 	api.ServeHTTP(w, r)
 	document.Check(t, r, body, w)
-	return answer{status: w.Code, header: w.Header(), text: w.Body.String()}
+	return response{status: w.Code, header: w.Header(), text: w.Body.String()}
 }
 
-func (b bundle) call(method, path, body string, headers ...string) answer {
+func (b bundle) call(method, path, body string, headers ...string) response {
 	b.Helper()
 	return call(b.T, b.api, method, path, body, headers...)
 }
 
-func (a answer) decode(t *testing.T) map[string]any {
+func (a response) decode(t *testing.T) map[string]any {
 	t.Helper()
 	require.Equal(t, "no-store", a.header.Get("Cache-Control"))
 	decoder := json.NewDecoder(strings.NewReader(a.text))
@@ -92,7 +92,7 @@ func (a answer) decode(t *testing.T) map[string]any {
 }
 
 // problem verifies the error envelope and returns the error details by field.
-func (a answer) problem(t *testing.T, status int) map[string]string {
+func (a response) problem(t *testing.T, status int) map[string]string {
 	t.Helper()
 	require.Equal(t, status, a.status, a.text)
 	require.Equal(t, "application/problem+json", a.header.Get("Content-Type"))
@@ -112,17 +112,17 @@ func (a answer) problem(t *testing.T, status int) map[string]string {
 	return fields
 }
 
-const goodOrder = `{"customerId":"customer-1","totalAmount":99.90,"currency":"EUR","shippingType":"domestic"}`
+const validOrder = `{"customerId":"customer-1","totalAmount":99.90,"currency":"EUR","shippingType":"domestic"}`
 
 func (b bundle) create() string {
 	b.Helper()
-	a := b.call("POST", "/api/orders", goodOrder)
+	a := b.call("POST", "/api/orders", validOrder)
 	require.Equal(b.T, http.StatusCreated, a.status, a.text)
 	return a.header.Get("Location")
 }
 
-// settle applies a saga outcome to the order.
-func (b bundle) settle(path string, kind order.Trigger) {
+// applyOutcome applies a saga outcome to the order.
+func (b bundle) applyOutcome(path string, kind order.Trigger) {
 	b.Helper()
 	v := b.call("GET", path, "").decode(b.T)
 	id, err := v["id"].(json.Number).Int64()
@@ -136,7 +136,7 @@ func (b bundle) settle(path string, kind order.Trigger) {
 func TestCreateAndGet(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	created := b.call("POST", "/api/orders", goodOrder)
+	created := b.call("POST", "/api/orders", validOrder)
 	require.Equal(t, http.StatusCreated, created.status)
 	require.Equal(t, "application/json", created.header.Get("Content-Type"))
 	v := created.decode(t)
@@ -162,10 +162,10 @@ func TestPathsAndMethods(t *testing.T) {
 	for _, id := range []string{"0", "-1", "x", "+1", "01", "1.0", "99999999999999999999"} {
 		require.Contains(t, b.call("GET", "/api/orders/"+id, "").problem(t, 400), "id", id)
 	}
-	a := b.call("PATCH", "/api/orders", goodOrder)
+	a := b.call("PATCH", "/api/orders", validOrder)
 	a.problem(t, 405)
 	require.Equal(t, "GET, HEAD, POST", a.header.Get("Allow"))
-	a = b.call("POST", "/api/orders/1", goodOrder)
+	a = b.call("POST", "/api/orders/1", validOrder)
 	a.problem(t, 405)
 	require.Equal(t, "GET, HEAD, DELETE", a.header.Get("Allow"))
 	a = b.call("GET", "/api/orders/1/cancel", "")
@@ -199,7 +199,7 @@ func TestAPI_OrderLifecycle(t *testing.T) {
 	require.Contains(t, b.call("PUT", path+"/status", `{}`).problem(t, 400), "status")
 	b.call("PUT", "/api/orders/999/status", `{"status":"SHIPPED"}`).problem(t, 404)
 
-	b.settle(path, order.SagaCompleted)
+	b.applyOutcome(path, order.SagaCompleted)
 	shipped := b.call("PUT", path+"/status", `{"status":"SHIPPED"}`)
 	require.Equal(t, 200, shipped.status, shipped.text)
 	require.Equal(t, "SHIPPED", shipped.decode(t)["status"])
@@ -229,35 +229,35 @@ func TestCancel(t *testing.T) {
 func TestIdempotencyKey(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	first := b.call("POST", "/api/orders", goodOrder, "Idempotency-Key", "k-1")
+	first := b.call("POST", "/api/orders", validOrder, "Idempotency-Key", "k-1")
 	require.Equal(t, 201, first.status)
 	require.Empty(t, first.header.Get("Idempotency-Replayed"))
 	path := first.header.Get("Location")
 	require.Equal(t, 200, b.call("POST", path+"/cancel", "").status)
 
-	again := b.call("POST", "/api/orders", goodOrder, "Idempotency-Key", "k-1")
+	again := b.call("POST", "/api/orders", validOrder, "Idempotency-Key", "k-1")
 	require.Equal(t, 201, again.status)
 	require.Equal(t, first.text, again.text, "must replay the original response, not the current order")
 	require.Equal(t, path, again.header.Get("Location"))
 	require.Equal(t, "true", again.header.Get("Idempotency-Replayed"))
 
-	b.call("POST", "/api/orders", strings.Replace(goodOrder, "99.90", "99.91", 1), "Idempotency-Key", "k-1").problem(t, 422)
+	b.call("POST", "/api/orders", strings.Replace(validOrder, "99.90", "99.91", 1), "Idempotency-Key", "k-1").problem(t, 422)
 	b.call("POST", path+"/cancel", "", "Idempotency-Key", "k-1").problem(t, 422)
 	b.call("POST", "/api/orders", `{}`, "Idempotency-Key", "k-2").problem(t, 400)
-	require.Equal(t, 201, b.call("POST", "/api/orders", goodOrder, "Idempotency-Key", "k-2").status)
+	require.Equal(t, 201, b.call("POST", "/api/orders", validOrder, "Idempotency-Key", "k-2").status)
 	for _, key := range []string{"", "a b", "ü", strings.Repeat("k", 256), "a\tb"} {
-		require.Contains(t, b.call("POST", "/api/orders", goodOrder, "Idempotency-Key", key).problem(t, 400), "Idempotency-Key")
+		require.Contains(t, b.call("POST", "/api/orders", validOrder, "Idempotency-Key", key).problem(t, 400), "Idempotency-Key")
 	}
 }
 
 func TestCreate_ConcurrentWithSameKey(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	var answers [6]answer
-	testkit.AtOnce(t, len(answers), func(i int) { answers[i] = b.call("POST", "/api/orders", goodOrder, "Idempotency-Key", "same") })
-	for _, a := range answers {
+	var responses [6]response
+	testkit.Concurrently(t, len(responses), func(i int) { responses[i] = b.call("POST", "/api/orders", validOrder, "Idempotency-Key", "same") })
+	for _, a := range responses {
 		require.Equal(t, 201, a.status, a.text)
-		require.Equal(t, answers[0].text, a.text)
+		require.Equal(t, responses[0].text, a.text)
 	}
 }
 
@@ -268,7 +268,7 @@ func TestList(t *testing.T) {
 	for range 5 {
 		paths = append(paths, b.create())
 	}
-	b.settle(paths[1], order.SagaParked)
+	b.applyOutcome(paths[1], order.SagaParked)
 	page := b.call("GET", "/api/orders?limit=3&status=PENDING", "")
 	first := page.decode(t)
 	require.Len(t, first["orders"], 3)
@@ -296,7 +296,7 @@ func TestGet_IncludesSagas(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	path := b.create()
-	with := func(s httpapi.Sagas) answer {
+	with := func(s httpapi.Sagas) response {
 		api, err := httpapi.New(httpapi.Config{Store: b.store, CurrencyScale: orders.Scale, Sagas: s})
 		require.NoError(t, err)
 		return call(t, api, "GET", path, "")
@@ -310,14 +310,14 @@ func TestGet_IncludesSagas(t *testing.T) {
 	}
 }
 
-// failing is a store that always returns err. It simulates failures that cannot be triggered in the
+// failingStore is a store that always returns err. It simulates failures that cannot be triggered in the
 // real store.
-type failing struct {
+type failingStore struct {
 	httpapi.Store
 	err error
 }
 
-func (f failing) Create(context.Context, order.New, order.Request) (order.Result, error) {
+func (f failingStore) Create(context.Context, order.New, order.Request) (order.Result, error) {
 	return order.Result{}, f.err
 }
 
@@ -336,10 +336,10 @@ func TestAPI_ServerErrors(t *testing.T) {
 			t.Parallel()
 			var log strings.Builder
 			api, err := httpapi.New(httpapi.Config{
-				Store: failing{err: tt.err}, CurrencyScale: orders.Scale, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+				Store: failingStore{err: tt.err}, CurrencyScale: orders.Scale, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 			})
 			require.NoError(t, err)
-			a := call(t, api, "POST", "/api/orders", goodOrder)
+			a := call(t, api, "POST", "/api/orders", validOrder)
 			a.problem(t, tt.status)
 			require.Contains(t, a.text, tt.detail)
 			require.NotContains(t, a.text, "secret-host")
@@ -349,20 +349,20 @@ func TestAPI_ServerErrors(t *testing.T) {
 	}
 }
 
-// recording is a store that records the last request.
-type recording struct {
+// recordingStore is a store that records the last request.
+type recordingStore struct {
 	httpapi.Store
 	request order.Request
 }
 
-func (s *recording) Create(_ context.Context, _ order.New, r order.Request) (order.Result, error) {
+func (s *recordingStore) Create(_ context.Context, _ order.New, r order.Request) (order.Result, error) {
 	s.request = r
 	return order.Result{Response: r.Respond(order.Order{Status: order.StatusPending, ShippingType: order.Domestic})}, nil
 }
 
 func TestTraceParent(t *testing.T) {
 	t.Parallel()
-	store := &recording{}
+	store := &recordingStore{}
 	api, err := httpapi.New(httpapi.Config{Store: store, CurrencyScale: orders.Scale})
 	require.NoError(t, err)
 	const good = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
@@ -376,7 +376,7 @@ func TestTraceParent(t *testing.T) {
 		good + "-x": "",
 		"garbage":   "",
 	} {
-		a := call(t, api, "POST", "/api/orders", goodOrder, "traceparent", value)
+		a := call(t, api, "POST", "/api/orders", validOrder, "traceparent", value)
 		require.Equal(t, 201, a.status, a.text)
 		require.Equal(t, want, store.request.TraceParent, value)
 	}

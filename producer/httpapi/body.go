@@ -17,8 +17,8 @@ import (
 
 // Request limits.
 const (
-	maxBody  = 64 << 10 // body size in bytes
-	maxNames = 20       // body fields or query parameters
+	maxBody   = 64 << 10 // body size in bytes
+	maxFields = 20       // body fields or query parameters
 )
 
 // body holds the fields of a JSON request body and their validation errors. It is needed because
@@ -90,8 +90,8 @@ func (b *body) parse() error {
 		}
 		if _, repeated := b.fields[field]; repeated {
 			b.report(field, "is specified more than once")
-		} else if len(b.fields) == maxNames {
-			return malformed(fmt.Sprintf("the body has more than %d fields", maxNames))
+		} else if len(b.fields) == maxFields {
+			return malformed(fmt.Sprintf("the body has more than %d fields", maxFields))
 		}
 		b.fields[field] = value
 	}
@@ -152,11 +152,11 @@ func (b *body) text(field string) string {
 		b.report(field, "is required")
 		return ""
 	}
-	if typeOf(raw) != typeString {
-		b.report(field, "must be a string, not %s", typeOf(raw))
+	if jsonType(raw) != typeString {
+		b.report(field, "must be a string, not %s", jsonType(raw))
 		return ""
 	}
-	text, ok := textOf(raw)
+	text, ok := decodeString(raw)
 	if !ok {
 		b.report(field, "must not contain an unpaired surrogate")
 	}
@@ -168,8 +168,8 @@ const (
 	typeNumber = "a number"
 )
 
-// typeOf returns the name of a value's JSON type.
-func typeOf(raw json.RawMessage) string {
+// jsonType returns the name of a value's JSON type.
+func jsonType(raw json.RawMessage) string {
 	switch raw[0] {
 	case '"':
 		return typeString
@@ -186,9 +186,9 @@ func typeOf(raw json.RawMessage) string {
 	}
 }
 
-// textOf decodes a JSON string. It rejects unpaired surrogates, because encoding/json would replace
+// decodeString decodes a JSON string. It rejects unpaired surrogates, because encoding/json would replace
 // them and the stored text would differ from what was sent.
-func textOf(raw json.RawMessage) (string, bool) {
+func decodeString(raw json.RawMessage) (string, bool) {
 	var text *string
 	if err := json.Unmarshal(raw, &text); err != nil || text == nil {
 		return "", false
@@ -207,12 +207,12 @@ func (b *body) amount(field string, scale int) order.Amount {
 		return order.Amount{}
 	}
 	text := string(raw)
-	switch typeOf(raw) {
+	switch jsonType(raw) {
 	case typeNumber:
 	case typeString:
-		text, _ = textOf(raw)
+		text, _ = decodeString(raw)
 	default:
-		b.report(field, "must be a number or a numeric string, not %s", typeOf(raw))
+		b.report(field, "must be a number or a numeric string, not %s", jsonType(raw))
 		return order.Amount{}
 	}
 	amount, err := order.ParseAmount(text, scale)
@@ -223,8 +223,8 @@ func (b *body) amount(field string, scale int) order.Amount {
 	return amount
 }
 
-// rejectOthers reports every unknown field.
-func (b *body) rejectOthers(known ...string) {
+// rejectUnknown reports every unknown field.
+func (b *body) rejectUnknown(known ...string) {
 	var unknown []string
 	for field := range b.fields {
 		if !slices.Contains(known, field) {

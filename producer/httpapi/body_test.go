@@ -64,13 +64,13 @@ func TestCreate_ReportsAllInvalidFields(t *testing.T) {
 		{"long customer", order(`"`+strings.Repeat("x", 256)+`"`, "1", `"EUR"`, `"domestic"`), map[string]string{"customerId": "256 characters"}},
 		{"control character", order(`"a\u0000"`, "1", `"EUR"`, `"domestic"`), map[string]string{"customerId": "printable"}},
 		{"unpaired surrogate", order(`"a\ud800"`, "1", `"EUR"`, `"domestic"`), map[string]string{"customerId": "unpaired surrogate"}},
-		{"unknown field", strings.Replace(goodOrder, "{", `{"discount":1,`, 1), map[string]string{"discount": "not a known field"}},
-		{"wrong case", strings.Replace(goodOrder, "customerId", "CustomerID", 1), map[string]string{"customerId": "required", "CustomerID": "valid fields are customerId"}},
-		{"misspelled", strings.Replace(goodOrder, "totalAmount", "total_amout", 1), map[string]string{"totalAmount": "required", "total_amout": "valid fields are customerId"}},
+		{"unknown field", strings.Replace(validOrder, "{", `{"discount":1,`, 1), map[string]string{"discount": "not a known field"}},
+		{"wrong case", strings.Replace(validOrder, "customerId", "CustomerID", 1), map[string]string{"customerId": "required", "CustomerID": "valid fields are customerId"}},
+		{"misspelled", strings.Replace(validOrder, "totalAmount", "total_amout", 1), map[string]string{"totalAmount": "required", "total_amout": "valid fields are customerId"}},
 		{"multiple errors", `{"customerId":"","totalAmount":0,"currency":"eur","shippingtype":"x","Currency":"EUR"}`, map[string]string{
 			"customerId": "empty", "totalAmount": "greater than 0", "currency": "ISO 4217", "shippingType": "required",
 			"shippingtype": "not a known field", "Currency": "not a known field"}},
-		{"repeated", strings.Replace(goodOrder, "{", `{"currency":"JPY",`, 1), map[string]string{"currency": "more than once"}},
+		{"repeated", strings.Replace(validOrder, "{", `{"currency":"JPY",`, 1), map[string]string{"currency": "more than once"}},
 	}
 	for _, tt := range tests {
 		got := b.call("POST", "/api/orders", tt.body).problem(t, http.StatusBadRequest)
@@ -95,18 +95,18 @@ func TestCreate_RejectsMalformedBodies(t *testing.T) {
 		"null":          {`null`, 400},
 		"cut":           {`{"customerId":"c"`, 400},
 		"broken":        {`{"customerId":}`, 400},
-		"two":           {goodOrder + goodOrder, 400},
+		"two":           {validOrder + validOrder, 400},
 		"invalid UTF-8": {"{\"customerId\":\"\xff\"}", 400},
 		"too large":     {`{"customerId":"` + strings.Repeat("x", 64<<10) + `"}`, 413},
 	} {
 		require.Empty(t, b.call("POST", "/api/orders", tt.body).problem(t, tt.status), name)
 	}
 	for _, contentType := range []string{"", "text/plain", "application/x-www-form-urlencoded", "application/json; charset=latin1", ";"} {
-		b.call("POST", "/api/orders", goodOrder, "Content-Type", contentType).problem(t, 415)
+		b.call("POST", "/api/orders", validOrder, "Content-Type", contentType).problem(t, 415)
 	}
-	b.call("POST", "/api/orders", goodOrder, "Content-Encoding", "gzip").problem(t, 415)
-	require.Equal(t, 201, b.call("POST", "/api/orders", goodOrder, "Content-Type", "Application/JSON; charset=UTF-8").status)
-	padded := goodOrder + strings.Repeat(" ", 64<<10-len(goodOrder))
+	b.call("POST", "/api/orders", validOrder, "Content-Encoding", "gzip").problem(t, 415)
+	require.Equal(t, 201, b.call("POST", "/api/orders", validOrder, "Content-Type", "Application/JSON; charset=UTF-8").status)
+	padded := validOrder + strings.Repeat(" ", 64<<10-len(validOrder))
 	require.Equal(t, 201, b.call("POST", "/api/orders", padded).status, "64 KiB is allowed")
 	b.call("POST", "/api/orders", padded+" ").problem(t, 413)
 }
@@ -114,14 +114,14 @@ func TestCreate_RejectsMalformedBodies(t *testing.T) {
 // Rejecting a body is cheap regardless of its contents.
 func TestCreate_RejectsTooManyFields(t *testing.T) {
 	t.Parallel()
-	api, err := httpapi.New(httpapi.Config{Store: &recording{}, CurrencyScale: orders.Scale})
+	api, err := httpapi.New(httpapi.Config{Store: &recordingStore{}, CurrencyScale: orders.Scale})
 	require.NoError(t, err)
 	many := func(n int) string {
 		var text strings.Builder
 		for i := range n {
 			fmt.Fprintf(&text, `,"f%d":1`, i)
 		}
-		return strings.TrimSuffix(goodOrder, "}") + text.String() + "}"
+		return strings.TrimSuffix(validOrder, "}") + text.String() + "}"
 	}
 	require.Len(t, call(t, api, "POST", "/api/orders", many(16)).problem(t, 400), 16)
 	a := call(t, api, "POST", "/api/orders", many(5000))
@@ -135,29 +135,29 @@ func TestCreate_RejectsTooManyFields(t *testing.T) {
 
 func TestProblem_IncludesJSONPointers(t *testing.T) {
 	t.Parallel()
-	api, err := httpapi.New(httpapi.Config{Store: &recording{}, CurrencyScale: orders.Scale})
+	api, err := httpapi.New(httpapi.Config{Store: &recordingStore{}, CurrencyScale: orders.Scale})
 	require.NoError(t, err)
-	pointers := func(a answer) map[string]any {
+	pointers := func(a response) map[string]any {
 		out := map[string]any{}
 		for _, e := range a.decode(t)["errors"].([]any) {
 			out[e.(map[string]any)["field"].(string)] = e.(map[string]any)["pointer"]
 		}
 		return out
 	}
-	got := pointers(call(t, api, "POST", "/api/orders", strings.Replace(goodOrder, "{", `{"a/b~c d":1,"":2,`, 1)))
+	got := pointers(call(t, api, "POST", "/api/orders", strings.Replace(validOrder, "{", `{"a/b~c d":1,"":2,`, 1)))
 	require.Equal(t, map[string]any{"a/b~c d": "#/a~1b~0c%20d", "": "#/"}, got)
 	long := strings.Repeat("x", 61)
-	got = pointers(call(t, api, "POST", "/api/orders", strings.Replace(goodOrder, "{", `{"`+long+`":1,`, 1)))
+	got = pointers(call(t, api, "POST", "/api/orders", strings.Replace(validOrder, "{", `{"`+long+`":1,`, 1)))
 	require.Equal(t, map[string]any{long[:60] + "…": nil}, got, "a truncated name has no pointer")
 	require.Equal(t, map[string]any{"limit": nil}, pointers(call(t, api, "GET", "/api/orders?limit=x", "")), "not in the body")
 }
 
 // FuzzCreate checks that the API responds to any body with 201 or a 4xx problem and never panics.
 func FuzzCreate(f *testing.F) {
-	for _, seed := range []string{goodOrder, `{"customerId":1,"totalAmount":{},"curency":[],"shippingType":null}`, goodOrder + "x", `{"a~/b":1}`, `{}`, `[`, `{"a":1,"a":2}`, `{"totalAmount":"1e5","currency":"EUR"}`, "\xff", `{"customerId":"\ud800"}`} {
+	for _, seed := range []string{validOrder, `{"customerId":1,"totalAmount":{},"curency":[],"shippingType":null}`, validOrder + "x", `{"a~/b":1}`, `{}`, `[`, `{"a":1,"a":2}`, `{"totalAmount":"1e5","currency":"EUR"}`, "\xff", `{"customerId":"\ud800"}`} {
 		f.Add([]byte(seed))
 	}
-	api, err := httpapi.New(httpapi.Config{Store: &recording{}, CurrencyScale: orders.Scale})
+	api, err := httpapi.New(httpapi.Config{Store: &recordingStore{}, CurrencyScale: orders.Scale})
 	require.NoError(f, err)
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r := httptest.NewRequest("POST", "/api/orders", strings.NewReader(string(body)))

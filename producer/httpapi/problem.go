@@ -25,26 +25,26 @@ func (k kind) uri() string { return "urn:ebb:problem:" + k.name }
 
 // Problem types, documented in docs/reference/order-api.md.
 var (
-	malformedBody   = kind{"malformed", http.StatusBadRequest, "Malformed request body"}
-	invalidRequest  = kind{"invalid", http.StatusBadRequest, "Invalid request"}
-	crossOrigin     = kind{"cross-origin", http.StatusForbidden, "Cross-origin request rejected"}
-	forbidden       = kind{"forbidden", http.StatusForbidden, "Permission denied"}
-	notFound        = kind{"not-found", http.StatusNotFound, "Not found"}
-	methodForbidden = kind{"method-not-allowed", http.StatusMethodNotAllowed, "Method not allowed"}
-	statusForbids   = kind{"invalid-transition", http.StatusConflict, "Invalid status transition"}
-	orderOpen       = kind{"order-open", http.StatusConflict, "Order is still open"}
-	tooLarge        = kind{"too-large", http.StatusRequestEntityTooLarge, "Request body too large"}
-	mediaType       = kind{"unsupported-media-type", http.StatusUnsupportedMediaType, "Unsupported media type"}
-	keyReused       = kind{"key-reused", http.StatusUnprocessableEntity, "Idempotency key reused"}
-	internalFault   = kind{"internal", http.StatusInternalServerError, "Internal server error"}
-	unavailable     = kind{"unavailable", http.StatusServiceUnavailable, "Order store unavailable"}
+	malformedBody     = kind{"malformed", http.StatusBadRequest, "Malformed request body"}
+	invalidRequest    = kind{"invalid", http.StatusBadRequest, "Invalid request"}
+	crossOrigin       = kind{"cross-origin", http.StatusForbidden, "Cross-origin request rejected"}
+	forbidden         = kind{"forbidden", http.StatusForbidden, "Permission denied"}
+	notFound          = kind{"not-found", http.StatusNotFound, "Not found"}
+	methodNotAllowed  = kind{"method-not-allowed", http.StatusMethodNotAllowed, "Method not allowed"}
+	invalidTransition = kind{"invalid-transition", http.StatusConflict, "Invalid status transition"}
+	orderOpen         = kind{"order-open", http.StatusConflict, "Order is still open"}
+	tooLarge          = kind{"too-large", http.StatusRequestEntityTooLarge, "Request body too large"}
+	mediaType         = kind{"unsupported-media-type", http.StatusUnsupportedMediaType, "Unsupported media type"}
+	keyReused         = kind{"key-reused", http.StatusUnprocessableEntity, "Idempotency key reused"}
+	internalError     = kind{"internal", http.StatusInternalServerError, "Internal server error"}
+	unavailable       = kind{"unavailable", http.StatusServiceUnavailable, "Order store unavailable"}
 )
 
 // kinds returns all kinds.
 func kinds() []kind {
 	return []kind{
-		malformedBody, invalidRequest, crossOrigin, forbidden, notFound, methodForbidden, statusForbids, orderOpen, tooLarge, mediaType, keyReused,
-		internalFault, unavailable,
+		malformedBody, invalidRequest, crossOrigin, forbidden, notFound, methodNotAllowed, invalidTransition, orderOpen, tooLarge, mediaType, keyReused,
+		internalError, unavailable,
 	}
 }
 
@@ -81,7 +81,7 @@ func invalid(inBody bool, bad []order.Problem) *problem {
 		p.Detail = "1 field is invalid"
 	}
 	for _, b := range bad {
-		e := fieldError{Field: clip(b.Field), Detail: b.Detail}
+		e := fieldError{Field: truncate(b.Field), Detail: b.Detail}
 		if inBody && e.Field == b.Field {
 			e.Pointer = pointer(b.Field)
 		}
@@ -95,11 +95,11 @@ func pointer(field string) string {
 	return "#/" + url.PathEscape(strings.NewReplacer("~", "~0", "/", "~1").Replace(field))
 }
 
-// clip truncates a client-supplied name to a readable length.
-func clip(name string) string {
-	const most = 60
-	if runes := []rune(name); len(runes) > most {
-		return string(runes[:most]) + "…"
+// truncate truncates a client-supplied name to a readable length.
+func truncate(name string) string {
+	const maxLen = 60
+	if runes := []rune(name); len(runes) > maxLen {
+		return string(runes[:maxLen]) + "…"
 	}
 	return name
 }
@@ -107,7 +107,7 @@ func clip(name string) string {
 // fail responds with the problem for err.
 func (a *API) fail(w http.ResponseWriter, r *http.Request, err error) {
 	instance := newInstance()
-	p := a.problemOf(r.Context(), err, instance)
+	p := a.toProblem(r.Context(), err, instance)
 	if p == nil {
 		return
 	}
@@ -130,16 +130,16 @@ func newInstance() string {
 	return id.URN()
 }
 
-// problemOf converts err to a problem, exposing the message only for known error types. It returns
+// toProblem converts err to a problem, exposing the message only for known error types. It returns
 // nil if the client has disconnected.
-func (a *API) problemOf(ctx context.Context, err error, instance string) *problem {
+func (a *API) toProblem(ctx context.Context, err error, instance string) *problem {
 	var (
-		own      *problem
-		bad      *order.InvalidError
-		missing  *order.NotFoundError
-		rejected *order.TransitionError
-		open     *order.OpenError
-		down     *order.UnavailableError
+		own            *problem
+		bad            *order.InvalidError
+		missing        *order.NotFoundError
+		rejected       *order.TransitionError
+		open           *order.OpenError
+		unavailableErr *order.UnavailableError
 	)
 	switch {
 	case errors.As(err, &own):
@@ -149,14 +149,14 @@ func (a *API) problemOf(ctx context.Context, err error, instance string) *proble
 	case errors.As(err, &missing):
 		return notFound.problem("%s", missing)
 	case errors.As(err, &rejected):
-		return statusForbids.problem("%s", rejected)
+		return invalidTransition.problem("%s", rejected)
 	case errors.As(err, &open):
 		return orderOpen.problem("%s", open)
 	case errors.Is(err, order.ErrKeyReused):
 		return keyReused.problem("this Idempotency-Key was already used with a different method, path or body; use a new key")
-	case errors.As(err, &down):
-		a.log.WarnContext(ctx, "order API: store unavailable", slog.Bool("in_doubt", down.InDoubt), slog.Any("error", err), slog.String("instance", instance))
-		if down.InDoubt {
+	case errors.As(err, &unavailableErr):
+		a.log.WarnContext(ctx, "order API: store unavailable", slog.Bool("in_doubt", unavailableErr.InDoubt), slog.Any("error", err), slog.String("instance", instance))
+		if unavailableErr.InDoubt {
 			return unavailable.problem("lost the connection to the order store, so the change may have been stored; retry with the same Idempotency-Key")
 		}
 		return unavailable.problem("the order store is unavailable and nothing was changed; retry later")
@@ -164,6 +164,6 @@ func (a *API) problemOf(ctx context.Context, err error, instance string) *proble
 		return nil
 	default:
 		a.log.ErrorContext(ctx, "order API: request failed", slog.Any("error", err), slog.String("instance", instance))
-		return internalFault.problem("the request failed; search the order service log for this instance ID")
+		return internalError.problem("the request failed; search the order service log for this instance ID")
 	}
 }

@@ -20,8 +20,8 @@ func pathID(r *http.Request) (int64, error) {
 	return id, nil
 }
 
-// filterOf parses the query string of a list request.
-func filterOf(raw string) (order.Filter, error) {
+// parseFilter parses the query string of a list request.
+func parseFilter(raw string) (order.Filter, error) {
 	var (
 		f   order.Filter
 		bad validator
@@ -32,14 +32,14 @@ func filterOf(raw string) (order.Filter, error) {
 		bad.report("query", "is not a valid query string; percent-encode the values")
 		return f, bad.err(false)
 	}
-	if len(query) > maxNames {
-		bad.report("query", "has more than %d parameters", maxNames)
+	if len(query) > maxFields {
+		bad.report("query", "has more than %d parameters", maxFields)
 		return f, bad.err(false)
 	}
-	number := func(name string, most int64) int64 {
+	number := func(name string, maxLen int64) int64 {
 		n, err := strconv.ParseInt(query.Get(name), 10, 64)
-		if err != nil || n < 1 || n > most {
-			bad.report(name, "must be an integer from 1 to %d", most)
+		if err != nil || n < 1 || n > maxLen {
+			bad.report(name, "must be an integer from 1 to %d", maxLen)
 		}
 		return n
 	}

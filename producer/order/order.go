@@ -123,8 +123,8 @@ func (o Order) Command(t Trigger) (_ Order, changed bool, err error) {
 	if t != Ship && t != Deliver && t != Cancel {
 		return o, false, fmt.Errorf("order %d: %s is not a command", o.ID, t)
 	}
-	switch c := machine[o.Status][t]; c.verdict {
-	case move:
+	switch c := transitions[o.Status][t]; c.ruleKind {
+	case transition:
 		o.Status, o.Version = c.to, o.Version+1
 		return o, true, nil
 	case keep:

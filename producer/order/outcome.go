@@ -50,18 +50,18 @@ func (o Order) Apply(out Outcome) (Order, Effect, error) {
 	o.SagaRevision = out.Revision
 	switch out.Kind {
 	case SagaParked:
-		o.Attention = parkedText(out.Reason)
+		o.Attention = sanitizeReason(out.Reason)
 	case SagaResumed:
 		o.Attention = ""
 	default:
-		o = o.ended(out.Kind)
+		o = o.applyTerminal(out.Kind)
 	}
 	return o, Applied, nil
 }
 
-func (o Order) ended(kind Trigger) Order {
-	switch c := machine[o.Status][kind]; c.verdict {
-	case move:
+func (o Order) applyTerminal(kind Trigger) Order {
+	switch c := transitions[o.Status][kind]; c.ruleKind {
+	case transition:
 		o.Status = c.to
 	case attention:
 		o.Attention = fmt.Sprintf("received %s while the order was %s", kind, o.Status)
@@ -72,9 +72,9 @@ func (o Order) ended(kind Trigger) Order {
 // maxAttention limits the length of a reason, which is external input.
 const maxAttention = 1000
 
-// parkedText sanitizes reason so that any database can store it. An unstorable reason would block
+// sanitizeReason sanitizes reason so that any database can store it. An unstorable reason would block
 // all later outcomes.
-func parkedText(reason string) string {
+func sanitizeReason(reason string) string {
 	reason = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
 			return ' '

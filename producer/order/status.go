@@ -54,39 +54,39 @@ const (
 	SagaKept        Trigger = "SagaKept"
 )
 
-type verdict uint8
+type ruleKind uint8
 
 const (
-	reject    verdict = iota // not allowed in this status
-	move                     // transition to another status
-	keep                     // no change
-	attention                // no change, but flag the order for an operator
+	reject     ruleKind = iota // not allowed in this status
+	transition                 // transition to another status
+	keep                       // no change
+	attention                  // no change, but flag the order for an operator
 )
 
-type cell struct {
-	verdict verdict
-	to      Status
+type rule struct {
+	ruleKind ruleKind
+	to       Status
 }
 
-// machine is the transition table. Missing entries default to reject. See the package documentation
+// transitions is the transition table. Missing entries default to reject. See the package documentation
 // for the full table.
-var machine = map[Status]map[Trigger]cell{
+var transitions = map[Status]map[Trigger]rule{
 	StatusPending: {
-		Cancel:          {move, StatusCanceling},
-		SagaCompleted:   {move, StatusConfirmed},
-		SagaCompensated: {move, StatusRejected},
+		Cancel:          {transition, StatusCanceling},
+		SagaCompleted:   {transition, StatusConfirmed},
+		SagaCompensated: {transition, StatusRejected},
 		SagaKept:        {keep, StatusPending},
 	},
 	StatusConfirmed: {
-		Ship:            {move, StatusShipped},
-		Cancel:          {move, StatusCanceling},
+		Ship:            {transition, StatusShipped},
+		Cancel:          {transition, StatusCanceling},
 		SagaCompleted:   {keep, StatusConfirmed},
-		SagaCompensated: {move, StatusRejected},
+		SagaCompensated: {transition, StatusRejected},
 		SagaKept:        {keep, StatusConfirmed},
 	},
 	StatusShipped: {
 		Ship:            {keep, StatusShipped},
-		Deliver:         {move, StatusDelivered},
+		Deliver:         {transition, StatusDelivered},
 		SagaCompleted:   {keep, StatusShipped},
 		SagaCompensated: {attention, StatusShipped},
 		SagaKept:        {keep, StatusShipped},
@@ -100,8 +100,8 @@ var machine = map[Status]map[Trigger]cell{
 	StatusCanceling: {
 		Cancel:          {keep, StatusCanceling},
 		SagaCompleted:   {keep, StatusCanceling},
-		SagaKept:        {move, StatusPending},
-		SagaCompensated: {move, StatusCanceled},
+		SagaKept:        {transition, StatusPending},
+		SagaCompensated: {transition, StatusCanceled},
 	},
 	StatusCanceled: {
 		Cancel:          {keep, StatusCanceled},
@@ -121,22 +121,22 @@ type TransitionError struct {
 	OrderID int64
 	Status  Status
 	Trigger Trigger
-	// Forgotten is true if the status allows the command but the order's saga history is no longer
+	// Purged is true if the status allows the command but the order's saga history is no longer
 	// retained.
-	Forgotten bool
+	Purged bool
 }
 
 func (e *TransitionError) Error() string {
-	if e.Forgotten {
+	if e.Purged {
 		return fmt.Sprintf("order %d is too old for %s: its history is past the retention period; undo its steps manually at the destinations", e.OrderID, e.Trigger)
 	}
-	return fmt.Sprintf("order %d is %s: %s is not allowed%s", e.OrderID, e.Status, e.Trigger, e.advice())
+	return fmt.Sprintf("order %d is %s: %s is not allowed%s", e.OrderID, e.Status, e.Trigger, e.hint())
 }
 
-func (e *TransitionError) advice() string {
+func (e *TransitionError) hint() string {
 	var from []string
 	for _, s := range statuses {
-		if c := machine[s][e.Trigger]; c.verdict == move {
+		if c := transitions[s][e.Trigger]; c.ruleKind == transition {
 			from = append(from, string(s))
 		}
 	}

@@ -83,7 +83,7 @@ func (e *Event) check() []string {
 		report("ID %s is not a UUIDv7; leave it zero to have the database generate one", e.ID)
 	}
 	if !isAggregateType(e.AggregateType) {
-		report("aggregate type %s does not match %s", clip(e.AggregateType), aggregateTypeRule)
+		report("aggregate type %s does not match %s", truncate(e.AggregateType), aggregateTypeRule)
 	}
 	if problem := checkText(e.AggregateID, MaxAggregateID); problem != "" {
 		report("aggregate ID %s", problem)
@@ -127,11 +127,11 @@ func checkText(s string, limit int) string {
 	return ""
 }
 
-// clip quotes and truncates a value for an error message.
-func clip(s string) string {
-	const most = 60
-	if len(s) <= most {
+// truncate quotes and truncates a value for an error message.
+func truncate(s string) string {
+	const maxLen = 60
+	if len(s) <= maxLen {
 		return fmt.Sprintf("%q", s)
 	}
-	return fmt.Sprintf("%q… (%d bytes)", s[:most], len(s))
+	return fmt.Sprintf("%q… (%d bytes)", s[:maxLen], len(s))
 }

@@ -289,14 +289,14 @@ func TestTable_ValidatesNames(t *testing.T) {
 
 func TestMakePartitions(t *testing.T) {
 	t.Parallel()
-	testkit.SameDay(t)
+	testkit.AvoidMidnight(t)
 	pool := setup(t, outbox.Table{})
-	made, err := outbox.Table{}.MakePartitions(t.Context(), pool, 14)
+	created, err := outbox.Table{}.MakePartitions(t.Context(), pool, 14)
 	require.NoError(t, err)
-	require.Zero(t, made, "the DDL already created them")
+	require.Zero(t, created, "the DDL already created them")
 
 	results, failures := make([]int, 4), make([]error, 4)
-	testkit.AtOnce(t, len(results), func(i int) { results[i], failures[i] = outbox.Table{}.MakePartitions(t.Context(), pool, 20) })
+	testkit.Concurrently(t, len(results), func(i int) { results[i], failures[i] = outbox.Table{}.MakePartitions(t.Context(), pool, 20) })
 	require.NoError(t, errors.Join(failures...))
 	require.Equal(t, 6, results[0]+results[1]+results[2]+results[3], "concurrent calls create each partition once")
 
@@ -306,7 +306,7 @@ func TestMakePartitions(t *testing.T) {
 
 func TestMakePartitions_SkipsDaysInDefaultPartition(t *testing.T) {
 	t.Parallel()
-	testkit.SameDay(t)
+	testkit.AvoidMidnight(t)
 	pool := setup(t, outbox.Table{})
 	var now time.Time
 	require.NoError(t, pool.QueryRow(t.Context(), "SELECT clock_timestamp()").Scan(&now))
@@ -316,9 +316,9 @@ func TestMakePartitions_SkipsDaysInDefaultPartition(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "orders.outbox_default", rows(t, pool, "orders.outbox")[0].Part)
 
-	made, err := outbox.Table{}.MakePartitions(t.Context(), pool, 18)
+	created, err := outbox.Table{}.MakePartitions(t.Context(), pool, 18)
 	require.NoError(t, err)
-	require.Equal(t, 3, made, "days 15, 17 and 18")
+	require.Equal(t, 3, created, "days 15, 17 and 18")
 	require.Len(t, rows(t, pool, "orders.outbox"), 1)
 }
 

@@ -77,7 +77,7 @@ func (t Table) Insert(events ...Event) (sql string, args []any, err error) {
 	if len(events) == 0 || len(events) > MaxEvents {
 		return "", nil, fmt.Errorf("outbox: got %d events, want 1 to %d per insert; split larger batches across calls in the same transaction", len(events), MaxEvents)
 	}
-	if err := checkAll(events); err != nil {
+	if err := validateAll(events); err != nil {
 		return "", nil, err
 	}
 	if len(events) == 1 {
@@ -134,7 +134,7 @@ func columns(events []Event) []any {
 	return []any{ids, types, keys, kinds, payloads, versions, schemas, traces}
 }
 
-func checkAll(events []Event) error {
+func validateAll(events []Event) error {
 	var invalid []error
 	for i := range events {
 		if problems := events[i].check(); len(problems) > 0 {
@@ -166,11 +166,11 @@ func (t Table) MakePartitions(ctx context.Context, db Querier, days int) (int, e
 	if err != nil {
 		return 0, err
 	}
-	var made int
-	if err := db.QueryRow(ctx, "SELECT "+t.function(t.Name+"_make_partitions")+"($1)", days).Scan(&made); err != nil {
+	var created int
+	if err := db.QueryRow(ctx, "SELECT "+t.function(t.Name+"_make_partitions")+"($1)", days).Scan(&created); err != nil {
 		return 0, fmt.Errorf("outbox: create partitions for %s.%s: %w", t.Schema, t.Name, err)
 	}
-	return made, nil
+	return created, nil
 }
 
 // identifier matches valid names. It ensures that derived partition and function names fit within
@@ -185,7 +185,7 @@ func (t Table) withDefaults() (Table, error) {
 		t.Name = DefaultTable
 	}
 	if !identifier.MatchString(t.Schema) || !identifier.MatchString(t.Name) {
-		return t, fmt.Errorf("outbox: table %s.%s: schema and name must match %s", clip(t.Schema), clip(t.Name), identifier)
+		return t, fmt.Errorf("outbox: table %s.%s: schema and name must match %s", truncate(t.Schema), truncate(t.Name), identifier)
 	}
 	return t, nil
 }

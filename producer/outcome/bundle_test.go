@@ -40,24 +40,24 @@ func TestMain(m *testing.M) {
 
 // decoder decodes JSON-encoded saga events. Any other value fails permanently.
 type decoder struct {
-	mu    sync.Mutex
-	fault func(value string) error // returns nil to decode normally
-	calls int
+	mu      sync.Mutex
+	failure func(value string) error // returns nil to decode normally
+	calls   int
 }
 
-func (d *decoder) failWith(fault func(string) error) {
+func (d *decoder) failWith(failure func(string) error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.fault = fault
+	d.failure = failure
 }
 
 func (d *decoder) DecodeMessage(_ context.Context, value []byte) (schemas.Event, error) {
 	d.mu.Lock()
 	d.calls++
-	fault := d.fault
+	failure := d.failure
 	d.mu.Unlock()
-	if fault != nil {
-		if err := fault(string(value)); err != nil {
+	if failure != nil {
+		if err := failure(string(value)); err != nil {
 			return nil, err
 		}
 	}
@@ -68,17 +68,17 @@ func (d *decoder) DecodeMessage(_ context.Context, value []byte) (schemas.Event,
 // gate wraps the real store with fault injection. It counts effects and failed attempts.
 type gate struct {
 	*postgres.Store
-	mu    sync.Mutex
-	fault func([]order.Outcome) error
-	seen  map[order.Effect]int
+	mu      sync.Mutex
+	failure func([]order.Outcome) error
+	seen    map[order.Effect]int
 }
 
 const failed order.Effect = "failed"
 
-func (g *gate) failWith(fault func([]order.Outcome) error) {
+func (g *gate) failWith(failure func([]order.Outcome) error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.fault = fault
+	g.failure = failure
 }
 
 func (g *gate) ApplyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]order.Effect, error) {
@@ -104,10 +104,10 @@ func (g *gate) ApplyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]o
 func (g *gate) check(outcomes []order.Outcome) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.fault == nil {
+	if g.failure == nil {
 		return nil
 	}
-	return g.fault(outcomes)
+	return g.failure(outcomes)
 }
 
 type bundle struct {

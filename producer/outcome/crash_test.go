@@ -62,7 +62,7 @@ func TestRun_KilledAroundCommit(t *testing.T) {
 			b := setup(t)
 			o := b.create()
 			b.send(o, order.SagaCompleted, 1)
-			cmd := exec.CommandContext(testkit.Within(t), os.Args[0])
+			cmd := exec.CommandContext(testkit.Context(t), os.Args[0])
 			cmd.Env = append(os.Environ(), crashEnv+"="+b.dsn+" "+b.brokers[0], failpoint.EnvVar+"=producer.outcome."+where+"=kill")
 			var exit *exec.ExitError
 			require.ErrorAs(t, cmd.Run(), &exit)

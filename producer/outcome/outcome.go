@@ -24,9 +24,9 @@ const (
 	// schemaWait is how long records are retried when their schema is missing from the registry,
 	// whose replica may be lagging or being restored.
 	schemaWait = 10 * time.Minute
-	// every is the minimum interval between transactions. Batching outcomes amortizes the
+	// batchInterval is the minimum interval between transactions. Batching outcomes amortizes the
 	// transaction cost.
-	every = 20 * time.Millisecond
+	batchInterval = 20 * time.Millisecond
 )
 
 // Store applies outcomes.
@@ -52,7 +52,7 @@ type Config struct {
 	Decoder Decoder
 	// DeadLetter stores an unprocessable record along with the reason. It may be called more than
 	// once for the same record.
-	DeadLetter func(ctx context.Context, r *kgo.Record, why error) error
+	DeadLetter func(ctx context.Context, r *kgo.Record, cause error) error
 	Logger     *slog.Logger
 }
 
@@ -83,8 +83,8 @@ type consumer struct {
 
 // handle applies the records' outcomes in a single transaction.
 func (c *consumer) handle(ctx context.Context, _ map[string][16]byte, records []*kgo.Record) error {
-	c.next = time.Now().Add(every)
-	var given []*kgo.Record
+	c.next = time.Now().Add(batchInterval)
+	var decoded []*kgo.Record
 	var outcomes []order.Outcome
 	for _, r := range records {
 		if irrelevant(r) {
@@ -92,19 +92,19 @@ func (c *consumer) handle(ctx context.Context, _ map[string][16]byte, records []
 		}
 		out, err := Read(ctx, c.cfg.Decoder, r)
 		if err == nil {
-			given, outcomes = append(given, r), append(outcomes, out)
+			decoded, outcomes = append(decoded, r), append(outcomes, out)
 			continue
 		}
 		if err := c.undecodable(ctx, r, err); err != nil {
 			return err
 		}
 	}
-	return c.apply(ctx, given, outcomes)
+	return c.apply(ctx, decoded, outcomes)
 }
 
 // undecodable dead-letters the record, or returns err if a retry might succeed.
 func (c *consumer) undecodable(ctx context.Context, r *kgo.Record, err error) error {
-	if _, away := errors.AsType[*schemas.UnavailableError](err); away || ctx.Err() != nil {
+	if _, unavailable := errors.AsType[*schemas.UnavailableError](err); unavailable || ctx.Err() != nil {
 		return err
 	}
 	if unknown, ok := errors.AsType[*schemas.UnknownSchemaError](err); ok {
@@ -118,11 +118,11 @@ func (c *consumer) undecodable(ctx context.Context, r *kgo.Record, err error) er
 	return c.deadLetter(ctx, r, err)
 }
 
-func (c *consumer) deadLetter(ctx context.Context, r *kgo.Record, why error) error {
-	if failed := c.cfg.DeadLetter(ctx, r, why); failed != nil {
+func (c *consumer) deadLetter(ctx context.Context, r *kgo.Record, cause error) error {
+	if failed := c.cfg.DeadLetter(ctx, r, cause); failed != nil {
 		return fmt.Errorf("store dead letter: %w", failed)
 	}
-	c.cfg.Logger.ErrorContext(ctx, "dead-lettered saga outcome", "partition", r.Partition, "offset", r.Offset, "error", why)
+	c.cfg.Logger.ErrorContext(ctx, "dead-lettered saga outcome", "partition", r.Partition, "offset", r.Offset, "error", cause)
 	return nil
 }
 
@@ -165,7 +165,7 @@ func Read(ctx context.Context, d Decoder, r *kgo.Record) (order.Outcome, error) 
 	if err != nil {
 		return order.Outcome{}, err
 	}
-	out, err := Of(message)
+	out, err := FromMessage(message)
 	// Saga events share one layout, so a reassigned schema ID would turn one outcome into another.
 	if header := order.Trigger(topicread.Header(r, schemas.HeaderEventType)); err == nil && header != "" && header != out.Kind {
 		return order.Outcome{}, fmt.Errorf("the event type is %s, but the schema ID refers to %s", header, out.Kind)
@@ -173,9 +173,9 @@ func Read(ctx context.Context, d Decoder, r *kgo.Record) (order.Outcome, error) 
 	return out, err
 }
 
-// Of converts a saga event to an outcome. If the saga's aggregate is not one of this service's
+// FromMessage converts a saga event to an outcome. If the saga's aggregate is not one of this service's
 // orders, OrderID is 0, which matches no order.
-func Of(message schemas.Event) (order.Outcome, error) {
+func FromMessage(message schemas.Event) (order.Outcome, error) {
 	event, ok := message.(*schemas.SagaEvent)
 	if !ok {
 		return order.Outcome{}, fmt.Errorf("expected a saga event, got %T", message)

@@ -123,14 +123,14 @@ func TestRun_DeadLettersPoisonRecord(t *testing.T) {
 
 func TestRun_RetriesDuringRegistryOutage(t *testing.T) {
 	t.Parallel()
-	for name, fault := range map[string]error{
+	for name, failure := range map[string]error{
 		"unavailable": &schemas.UnavailableError{Op: "schema id 7"}, "without the schema": &schemas.UnknownSchemaError{ID: 7},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
 			o := b.create()
-			b.decoder.failWith(func(string) error { return fault })
+			b.decoder.failWith(func(string) error { return failure })
 			b.send(o, order.SagaCompleted, 1)
 			b.start(b.config())
 			testkit.Eventually(t, func() (bool, string) {

@@ -67,7 +67,7 @@ func crashWork(ctx context.Context, store *postgres.Store, what string, id int64
 	case "outcome":
 		var o order.Order
 		if o, err = store.Get(ctx, id); err == nil {
-			_, err = store.ApplyOutcomes(ctx, []order.Outcome{outcomeOf(o, order.SagaCompleted, 1)})
+			_, err = store.ApplyOutcomes(ctx, []order.Outcome{newOutcome(o, order.SagaCompleted, 1)})
 		}
 	}
 	return err
@@ -85,7 +85,7 @@ func TestG01_KilledAroundCommit(t *testing.T) {
 				b := setup(t)
 				o := b.create(t)
 				run := func(failpoints string) error {
-					cmd := exec.CommandContext(testkit.Within(t), os.Args[0])
+					cmd := exec.CommandContext(testkit.Context(t), os.Args[0])
 					cmd.Env = append(os.Environ(), crashEnv+"="+b.dsn+" "+what+" "+strconv.FormatInt(o.ID, 10), failpoint.EnvVar+"="+failpoints)
 					return cmd.Run()
 				}

@@ -54,7 +54,7 @@ func TestIdempotency_ReplaysCommands(t *testing.T) {
 	o := b.create(t)
 	first, err := b.store.Cancel(t.Context(), o.ID, "x", keyed("k", "cancel"))
 	require.NoError(t, err)
-	b.settle(t, o.ID, order.SagaCompensated)
+	b.applyOutcome(t, o.ID, order.SagaCompensated)
 	again, err := b.store.Cancel(t.Context(), o.ID, "x", keyed("k", "cancel"))
 	require.NoError(t, err)
 	require.True(t, again.Replayed)
@@ -67,7 +67,7 @@ func TestIdempotency_RejectedRequestReleasesKey(t *testing.T) {
 	o := b.create(t)
 	_, err := b.store.UpdateStatus(t.Context(), o.ID, order.StatusShipped, keyed("k", "ship"))
 	require.Error(t, err)
-	b.settle(t, o.ID, order.SagaCompleted)
+	b.applyOutcome(t, o.ID, order.SagaCompleted)
 	result, err := b.store.UpdateStatus(t.Context(), o.ID, order.StatusShipped, keyed("k", "ship"))
 	require.NoError(t, err)
 	require.True(t, result.Changed)
@@ -80,18 +80,18 @@ func TestIdempotency_ConcurrentCreates(t *testing.T) {
 		results [8]order.Result
 		errs    [8]error
 	)
-	testkit.AtOnce(t, len(results), func(i int) {
+	testkit.Concurrently(t, len(results), func(i int) {
 		results[i], errs[i] = b.store.Create(t.Context(), newOrder(t), keyed("same", "a"))
 	})
 	require.NoError(t, errors.Join(errs[:]...))
-	made := 0
+	created := 0
 	for _, r := range results {
 		if !r.Replayed {
-			made++
+			created++
 		}
 		require.Equal(t, results[0].Response, r.Response)
 	}
-	require.Equal(t, 1, made)
+	require.Equal(t, 1, created)
 	require.Equal(t, 1, b.count(t, "orders.orders"))
 	require.Equal(t, 1, b.count(t, "orders.outbox"))
 }
@@ -107,7 +107,7 @@ func TestIdempotency_WaitsForInFlightRequest(t *testing.T) {
 			inside, proceed := make(chan struct{}), make(chan struct{})
 			var calls atomic.Int32
 			request := keyed("k", "a")
-			answer := request.Respond
+			respond := request.Respond
 			request.Respond = func(o order.Order) order.Response {
 				if calls.Add(1) == 1 {
 					close(inside)
@@ -117,7 +117,7 @@ func TestIdempotency_WaitsForInFlightRequest(t *testing.T) {
 						return order.Response{Status: 1 << 40}
 					}
 				}
-				return answer(o)
+				return respond(o)
 			}
 			var (
 				group               sync.WaitGroup
@@ -129,7 +129,7 @@ func TestIdempotency_WaitsForInFlightRequest(t *testing.T) {
 			group.Go(func() { second, secondErr = b.store.Create(t.Context(), newOrder(t), request) })
 			waitForLockWaiter(t, b.pool)
 			close(proceed)
-			testkit.Ended(t, &group, "both calls")
+			testkit.Wait(t, &group, "both calls")
 			require.NoError(t, secondErr)
 			require.Equal(t, 1, b.count(t, "orders.orders"))
 			if firstFails {

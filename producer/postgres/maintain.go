@@ -15,7 +15,7 @@ const purgeBatch = 5000
 // responses. Call it at startup and then hourly. It is safe to call concurrently from multiple
 // processes.
 func (s *Store) Maintain(ctx context.Context) error {
-	made, err := outbox.Table{}.MakePartitions(ctx, s.pool, outbox.PartitionDays)
+	created, err := outbox.Table{}.MakePartitions(ctx, s.pool, outbox.PartitionDays)
 	if err != nil {
 		return classify(fmt.Errorf("maintain orders: %w", err))
 	}
@@ -23,7 +23,7 @@ func (s *Store) Maintain(ctx context.Context) error {
 	if err != nil {
 		return classify(fmt.Errorf("maintain orders: purge request keys: %w", err))
 	}
-	s.log.DebugContext(ctx, "order maintenance finished", slog.Int("partitions_made", made), slog.Int64("keys_purged", purged))
+	s.log.DebugContext(ctx, "order maintenance finished", slog.Int("partitions_made", created), slog.Int64("keys_purged", purged))
 	return nil
 }
 
@@ -31,7 +31,7 @@ func (s *Store) purgeKeys(ctx context.Context) (purged int64, err error) {
 	for {
 		tag, err := s.pool.Exec(ctx, `DELETE FROM orders.request_keys WHERE key IN (
 			SELECT key FROM orders.request_keys WHERE created_at < statement_timestamp() - $1::interval
-			ORDER BY created_at LIMIT $2 FOR UPDATE SKIP LOCKED)`, s.keep, purgeBatch)
+			ORDER BY created_at LIMIT $2 FOR UPDATE SKIP LOCKED)`, s.keyRetention, purgeBatch)
 		if err != nil {
 			return purged, err
 		}

@@ -27,7 +27,7 @@ func TestMigrate_Concurrent(t *testing.T) {
 	t.Parallel()
 	dsn := testkit.DB(t)
 	var errs [3]error
-	testkit.AtOnce(t, len(errs), func(i int) { errs[i] = postgres.Migrate(t.Context(), dsn) })
+	testkit.Concurrently(t, len(errs), func(i int) { errs[i] = postgres.Migrate(t.Context(), dsn) })
 	require.NoError(t, errors.Join(errs[:]...))
 	require.NoError(t, postgres.Migrate(t.Context(), dsn))
 }
@@ -77,7 +77,7 @@ func TestProducerRole_HasRequiredPrivileges(t *testing.T) {
 	o := mine.create(t)
 	_, err = store.Create(t.Context(), newOrder(t), keyed("k", "a"))
 	require.NoError(t, err)
-	mine.settle(t, o.ID, order.SagaCompensated)
+	mine.applyOutcome(t, o.ID, order.SagaCompensated)
 	require.NoError(t, store.SoftDelete(t.Context(), o.ID))
 	require.NoError(t, store.Maintain(t.Context()))
 	_, err = limited.Exec(t.Context(), "DELETE FROM orders.outbox")

@@ -25,7 +25,7 @@ func (s *Store) ApplyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]
 	if err != nil || !slices.Contains(effects, order.UnknownOrder) {
 		return effects, err
 	}
-	if err := s.awaitRunning(ctx); err != nil {
+	if err := s.awaitWriters(ctx); err != nil {
 		return nil, err
 	}
 	var unknown []order.Outcome
@@ -46,29 +46,29 @@ func (s *Store) ApplyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]
 	return effects, nil
 }
 
-// runFor is the timeout for awaitRunning.
-const runFor = 15 * time.Second
+// visibilityTimeout is the timeout for awaitWriters.
+const visibilityTimeout = 15 * time.Second
 
-// awaitRunning waits for all in-progress write transactions to finish. A commit reaches the WAL
+// awaitWriters waits for all in-progress write transactions to finish. A commit reaches the WAL
 // before it is visible to other sessions, and its events may pass through the entire pipeline in
 // that window. With synchronous replication, the window lasts until a standby confirms the commit.
-func (s *Store) awaitRunning(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, runFor)
+func (s *Store) awaitWriters(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, visibilityTimeout)
 	defer cancel()
 	var running []string
-	err := s.pool.QueryRow(ctx, "SELECT ARRAY("+writingSQL+")").Scan(&running)
+	err := s.pool.QueryRow(ctx, "SELECT ARRAY("+activeWritersSQL+")").Scan(&running)
 	for wait := time.Millisecond; err == nil && len(running) > 0; wait = min(2*wait, time.Second) {
 		if !sleep.For(ctx, wait) {
 			return &order.UnavailableError{Err: errors.New("order is not visible yet: the transaction that created it may still be running")}
 		}
-		err = s.pool.QueryRow(ctx, "SELECT ARRAY("+writingSQL+" AND l.transactionid::text = ANY ($1))", running).Scan(&running)
+		err = s.pool.QueryRow(ctx, "SELECT ARRAY("+activeWritersSQL+" AND l.transactionid::text = ANY ($1))", running).Scan(&running)
 	}
 	return classify(err)
 }
 
-// writingSQL lists the in-progress write transactions in this database. Each holds a lock on its
+// activeWritersSQL lists the in-progress write transactions in this database. Each holds a lock on its
 // own transaction ID until its changes become visible.
-const writingSQL = `SELECT l.transactionid::text FROM pg_locks l JOIN pg_stat_activity a USING (pid)
+const activeWritersSQL = `SELECT l.transactionid::text FROM pg_locks l JOIN pg_stat_activity a USING (pid)
 WHERE l.locktype = 'transactionid' AND l.mode = 'ExclusiveLock' AND a.datname = current_database()`
 
 func (s *Store) applyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]order.Effect, error) {
@@ -80,11 +80,11 @@ func (s *Store) applyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]
 	var before map[int64]order.Order
 	var now time.Time
 	orders := make(map[int64]order.Order, len(outcomes))
-	ask := func(b *pgx.Batch) {
+	prepare := func(b *pgx.Batch) {
 		queueLocks(b, outcomes, orders)
 		b.Queue("SELECT clock_timestamp()").QueryRow(func(row pgx.Row) error { return row.Scan(&now) })
 	}
-	err := s.inTx(ctx, outcomeStep, ask, func(_ pgx.Tx, last *pgx.Batch) (err error) {
+	err := s.inTx(ctx, outcomeStep, prepare, func(_ pgx.Tx, last *pgx.Batch) (err error) {
 		before = maps.Clone(orders)
 		if effects, changed, err = apply(orders, outcomes); err == nil {
 			queueOutcomes(last, orders, changed)
@@ -99,7 +99,7 @@ func (s *Store) applyOutcomes(ctx context.Context, outcomes []order.Outcome) ([]
 	}
 	for _, id := range changed {
 		if o := orders[id]; o.Status != before[id].Status && o.Status != order.StatusPending {
-			s.ended(o.Status, now.Sub(o.CreatedAt))
+			s.onFinished(o.Status, now.Sub(o.CreatedAt))
 		}
 	}
 	return effects, nil

@@ -18,7 +18,7 @@ import (
 	"github.com/ebbline/ebb/test/testkit/orders"
 )
 
-func outcomeOf(o order.Order, kind order.Trigger, revision int64) order.Outcome {
+func newOutcome(o order.Order, kind order.Trigger, revision int64) order.Outcome {
 	return order.Outcome{OrderID: o.ID, SagaID: o.CreatedEvent, Kind: kind, Revision: revision, Reason: "because"}
 }
 
@@ -30,20 +30,20 @@ func TestApplyOutcomes_Batch(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, canceled.Changed)
 	batch := []order.Outcome{
-		outcomeOf(second, order.SagaParked, 1),
-		outcomeOf(first, order.SagaCompleted, 1),
-		outcomeOf(third, order.SagaCompleted, 1),
+		newOutcome(second, order.SagaParked, 1),
+		newOutcome(first, order.SagaCompleted, 1),
+		newOutcome(third, order.SagaCompleted, 1),
 		{OrderID: first.ID, SagaID: uuid.NewString(), Kind: order.SagaCompensated, Revision: 9},
-		outcomeOf(second, order.SagaResumed, 2),
-		outcomeOf(second, order.SagaParked, 1),
+		newOutcome(second, order.SagaResumed, 2),
+		newOutcome(second, order.SagaParked, 1),
 		{OrderID: 999, SagaID: uuid.NewString(), Kind: order.SagaCompleted, Revision: 1},
-		outcomeOf(third, order.SagaCompensated, 3),
-		outcomeOf(second, order.SagaCompensated, 3),
-		outcomeOf(third, order.SagaParked, 4),
+		newOutcome(third, order.SagaCompensated, 3),
+		newOutcome(second, order.SagaCompensated, 3),
+		newOutcome(third, order.SagaParked, 4),
 	}
 	var ended []order.Status
-	store, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{}, Ended: func(status order.Status, took time.Duration) {
-		require.Positive(t, took)
+	store, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{}, OnFinished: func(status order.Status, elapsed time.Duration) {
+		require.Positive(t, elapsed)
 		ended = append(ended, status)
 	}})
 	require.NoError(t, err)
@@ -83,7 +83,7 @@ func TestApplyOutcomes_SanitizesReason(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
-	parked := outcomeOf(o, order.SagaParked, 1)
+	parked := newOutcome(o, order.SagaParked, 1)
 	parked.Reason = "bad \x00 byte \xff"
 	_, err := b.store.ApplyOutcomes(t.Context(), []order.Outcome{parked})
 	require.NoError(t, err)
@@ -98,13 +98,13 @@ func TestApplyOutcomes_NoDeadlock(t *testing.T) {
 	b := setup(t)
 	var batch []order.Outcome
 	for range 20 {
-		batch = append(batch, outcomeOf(b.create(t), order.SagaCompleted, 1))
+		batch = append(batch, newOutcome(b.create(t), order.SagaCompleted, 1))
 	}
 	var (
 		errs    [6]error
 		applied [6]int
 	)
-	testkit.AtOnce(t, len(errs), func(i int) {
+	testkit.Concurrently(t, len(errs), func(i int) {
 		mine := append([]order.Outcome(nil), batch...)
 		rand.Shuffle(len(mine), func(a, b int) { mine[a], mine[b] = mine[b], mine[a] })
 		var effects []order.Effect

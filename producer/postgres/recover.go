@@ -18,27 +18,27 @@ type LostEvent struct {
 	Message any // as decoded by schemas.Codec; non-order events are ignored
 }
 
-// Rebuilt summarizes the changes made by Rebuild.
-type Rebuilt struct {
-	Written, Moved int
-	// Taken lists lost orders that were not restored because their ID now belongs to a different
+// RebuildResult summarizes the changes made by Rebuild.
+type RebuildResult struct {
+	Written, Updated int
+	// Conflicts lists lost orders that were not restored because their ID now belongs to a different
 	// order.
-	Taken []int64
+	Conflicts []int64
 }
 
 // Rebuild restores orders from their events, which must be in order. It writes no events, because
 // they are already in Kafka. It is idempotent.
-func (s *Store) Rebuild(ctx context.Context, lost []LostEvent) (Rebuilt, error) {
-	out := Rebuilt{Taken: []int64{}}
+func (s *Store) Rebuild(ctx context.Context, lost []LostEvent) (RebuildResult, error) {
+	out := RebuildResult{Conflicts: []int64{}}
 	for _, e := range lost {
 		var err error
 		switch m := e.Message.(type) {
 		case *schemas.OrderCreated:
-			err = s.writeAgain(ctx, e, m, &out)
+			err = s.restoreOrder(ctx, e, m, &out)
 		case *schemas.OrderStatusUpdated:
-			err = s.moveAgain(ctx, m.OrderID, e.Version, order.Status(m.NewStatus), m.At, &out)
+			err = s.restoreStatus(ctx, m.OrderID, e.Version, order.Status(m.NewStatus), m.At, &out)
 		case *schemas.OrderCanceled:
-			err = s.moveAgain(ctx, m.OrderID, e.Version, order.StatusCanceling, m.At, &out)
+			err = s.restoreStatus(ctx, m.OrderID, e.Version, order.StatusCanceling, m.At, &out)
 		}
 		if err != nil {
 			return out, classify(err)
@@ -47,7 +47,7 @@ func (s *Store) Rebuild(ctx context.Context, lost []LostEvent) (Rebuilt, error) 
 	return out, nil
 }
 
-func (s *Store) writeAgain(ctx context.Context, e LostEvent, o *schemas.OrderCreated, out *Rebuilt) error {
+func (s *Store) restoreOrder(ctx context.Context, e LostEvent, o *schemas.OrderCreated, out *RebuildResult) error {
 	scale, ok := schemas.CurrencyScale(o.Currency)
 	if !ok {
 		return fmt.Errorf("order %d: unknown currency code of length %d", o.OrderID, len(o.Currency))
@@ -70,20 +70,20 @@ func (s *Store) writeAgain(ctx context.Context, e LostEvent, o *schemas.OrderCre
 	var same bool
 	err = s.pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM orders.orders WHERE id = $1 AND created_event = $2::text::uuid)", o.OrderID, e.ID).Scan(&same)
 	if err == nil && !same {
-		out.Taken = append(out.Taken, o.OrderID)
+		out.Conflicts = append(out.Conflicts, o.OrderID)
 	}
 	return err
 }
 
-// moveAgain replays a status change from an event. The state machine already validated the
+// restoreStatus replays a status change from an event. The state machine already validated the
 // transition when the event was written.
-func (s *Store) moveAgain(ctx context.Context, id, version int64, to order.Status, at time.Time, out *Rebuilt) error {
+func (s *Store) restoreStatus(ctx context.Context, id, version int64, to order.Status, at time.Time, out *RebuildResult) error {
 	tag, err := s.pool.Exec(ctx, `UPDATE orders.orders SET status = $3, version = $2, updated_at = greatest(updated_at, $4)
 		WHERE id = $1 AND version < $2`, id, version, string(to), at)
 	if err != nil {
 		return fmt.Errorf("restore status of order %d: %w", id, err)
 	}
-	out.Moved += int(tag.RowsAffected())
+	out.Updated += int(tag.RowsAffected())
 	return nil
 }
 

@@ -46,31 +46,31 @@ type querier interface {
 
 // The insert statements return only database-generated columns.
 const (
-	intoOrders = `INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type) `
-	addedSQL   = ` RETURNING id, status, version, created_event::text, created_at, updated_at`
+	intoOrders   = `INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type) `
+	returningSQL = ` RETURNING id, status, version, created_event::text, created_at, updated_at`
 
-	insertOrderSQL = intoOrders + `VALUES ($1, $2::text::numeric, $3, $4, $5)` + addedSQL
+	insertOrderSQL = intoOrders + `VALUES ($1, $2::text::numeric, $3, $4, $5)` + returningSQL
 
-	// insertKeyedOrderSQL combines takeKeySQL with the insert. It inserts no order if the key was
+	// insertKeyedOrderSQL combines claimKeySQL with the insert. It inserts no order if the key was
 	// already used.
 	insertKeyedOrderSQL = `WITH taken AS (
 		INSERT INTO orders.request_keys (key, request_hash) VALUES ($6, $7) ON CONFLICT (key) DO NOTHING RETURNING key
-	) ` + intoOrders + `SELECT $1::text, $2::text::numeric, $3::smallint, $4::text, $5::text FROM taken` + addedSQL
+	) ` + intoOrders + `SELECT $1::text, $2::text::numeric, $3::smallint, $4::text, $5::text FROM taken` + returningSQL
 )
 
 func queueOrder(b *pgx.Batch, n order.New, o *order.Order) {
 	b.Queue(insertOrderSQL, newOrderArgs(n)...).Query(func(rows pgx.Rows) error {
-		made, err := scanNew(rows, n, o)
-		if err == nil && !made {
+		created, err := scanNew(rows, n, o)
+		if err == nil && !created {
 			return fmt.Errorf("insert order: %w", pgx.ErrNoRows)
 		}
 		return err
 	})
 }
 
-func queueKeyedOrder(b *pgx.Batch, n order.New, r order.Request, o *order.Order, taken *bool) {
+func queueKeyedOrder(b *pgx.Batch, n order.New, r order.Request, o *order.Order, claimed *bool) {
 	b.Queue(insertKeyedOrderSQL, append(newOrderArgs(n), r.Key, r.Hash[:])...).Query(func(rows pgx.Rows) (err error) {
-		*taken, err = scanNew(rows, n, o)
+		*claimed, err = scanNew(rows, n, o)
 		return err
 	})
 }
@@ -79,17 +79,17 @@ func newOrderArgs(n order.New) []any {
 	return []any{n.CustomerID, n.Amount.String(), n.Amount.Scale(), n.Currency, string(n.ShippingType)}
 }
 
-func scanNew(rows pgx.Rows, n order.New, o *order.Order) (made bool, err error) {
+func scanNew(rows pgx.Rows, n order.New, o *order.Order) (created bool, err error) {
 	*o = order.Order{CustomerID: n.CustomerID, Amount: n.Amount, Currency: n.Currency, ShippingType: n.ShippingType}
 	_, err = pgx.ForEachRow(rows, []any{&o.ID, &o.Status, &o.Version, &o.CreatedEvent, &o.CreatedAt, &o.UpdatedAt}, func() error {
 		o.CreatedAt, o.UpdatedAt = o.CreatedAt.UTC(), o.UpdatedAt.UTC()
-		made = true
+		created = true
 		return nil
 	})
 	if err != nil {
 		return false, fmt.Errorf("insert order: %w", err)
 	}
-	return made, nil
+	return created, nil
 }
 
 const oneOrderSQL = `SELECT ` + columns + ` FROM orders.orders WHERE id = $1 AND deleted_at IS NULL`
@@ -164,31 +164,31 @@ func listOrders(ctx context.Context, db querier, f order.Filter, limit int) ([]o
 	return found, nil
 }
 
-const takeKeySQL = `INSERT INTO orders.request_keys (key, request_hash) VALUES ($1, $2) ON CONFLICT (key) DO NOTHING`
+const claimKeySQL = `INSERT INTO orders.request_keys (key, request_hash) VALUES ($1, $2) ON CONFLICT (key) DO NOTHING`
 
 // queueKey claims the request's key for this transaction unless it was already used. If another
 // transaction holds the key, the statement blocks until that transaction finishes.
-func queueKey(b *pgx.Batch, r order.Request, taken *bool) {
-	b.Queue(takeKeySQL, r.Key, r.Hash[:]).Exec(func(tag pgconn.CommandTag) error {
-		*taken = tag.RowsAffected() == 1
+func queueKey(b *pgx.Batch, r order.Request, claimed *bool) {
+	b.Queue(claimKeySQL, r.Key, r.Hash[:]).Exec(func(tag pgconn.CommandTag) error {
+		*claimed = tag.RowsAffected() == 1
 		return nil
 	})
 }
 
-// answeredBefore returns the stored response for the key, or nil if this transaction has claimed
+// storedResponse returns the stored response for the key, or nil if this transaction has claimed
 // the key.
-func answeredBefore(ctx context.Context, tx pgx.Tx, r order.Request, taken bool) (*order.Result, error) {
-	for !taken {
+func storedResponse(ctx context.Context, tx pgx.Tx, r order.Request, claimed bool) (*order.Result, error) {
+	for !claimed {
 		first, err := firstResponse(ctx, tx, r)
 		if !errors.Is(err, pgx.ErrNoRows) {
 			return first, err
 		}
 		// The key was deleted between the two statements, so retry the claim.
-		tag, err := tx.Exec(ctx, takeKeySQL, r.Key, r.Hash[:])
+		tag, err := tx.Exec(ctx, claimKeySQL, r.Key, r.Hash[:])
 		if err != nil {
 			return nil, fmt.Errorf("claim request key: %w", err)
 		}
-		taken = tag.RowsAffected() == 1
+		claimed = tag.RowsAffected() == 1
 	}
 	return nil, nil
 }

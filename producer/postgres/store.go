@@ -33,12 +33,12 @@ type Config struct {
 	// KeyRetention is how long the response for an Idempotency-Key is retained. It must not be
 	// negative. Defaults to 7 days.
 	KeyRetention time.Duration
-	// Forgotten reports whether the saga of an order's create event has been purged, in which case
+	// IsPurged reports whether the saga of an order's create event has been purged, in which case
 	// the order cannot be canceled. If nil, no saga is considered purged.
-	Forgotten func(ctx context.Context, tx pgx.Tx, createdEvent string, createdAt time.Time) (bool, error)
-	// Ended, if set, is called with the order's age after an outcome confirms, rejects or cancels
+	IsPurged func(ctx context.Context, tx pgx.Tx, createdEvent string, createdAt time.Time) (bool, error)
+	// OnFinished, if set, is called with the order's age after an outcome confirms, rejects or cancels
 	// it.
-	Ended func(status order.Status, took time.Duration)
+	OnFinished func(status order.Status, elapsed time.Duration)
 	// Logger logs the result of Maintain. If nil, logging is disabled.
 	Logger *slog.Logger
 }
@@ -57,11 +57,11 @@ func (c Config) withDefaults() (Config, error) {
 	if c.KeyRetention == 0 {
 		c.KeyRetention = 7 * 24 * time.Hour
 	}
-	if c.Forgotten == nil {
-		c.Forgotten = func(context.Context, pgx.Tx, string, time.Time) (bool, error) { return false, nil }
+	if c.IsPurged == nil {
+		c.IsPurged = func(context.Context, pgx.Tx, string, time.Time) (bool, error) { return false, nil }
 	}
-	if c.Ended == nil {
-		c.Ended = func(order.Status, time.Duration) {}
+	if c.OnFinished == nil {
+		c.OnFinished = func(order.Status, time.Duration) {}
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -74,13 +74,13 @@ func (c Config) withDefaults() (Config, error) {
 
 // Store persists orders and their events. It is safe for concurrent use.
 type Store struct {
-	pool    *pgxpool.Pool
-	encoder Encoder
-	keep    time.Duration
-	log     *slog.Logger
+	pool         *pgxpool.Pool
+	encoder      Encoder
+	keyRetention time.Duration
+	log          *slog.Logger
 
-	forgotten func(ctx context.Context, tx pgx.Tx, createdEvent string, createdAt time.Time) (bool, error)
-	ended     func(status order.Status, took time.Duration)
+	isPurged   func(ctx context.Context, tx pgx.Tx, createdEvent string, createdAt time.Time) (bool, error)
+	onFinished func(status order.Status, elapsed time.Duration)
 }
 
 // New validates cfg and returns a Store. It does not connect.
@@ -89,7 +89,7 @@ func New(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Store{pool: cfg.Pool, encoder: cfg.Encoder, keep: cfg.KeyRetention, log: cfg.Logger, forgotten: cfg.Forgotten, ended: cfg.Ended}, nil
+	return &Store{pool: cfg.Pool, encoder: cfg.Encoder, keyRetention: cfg.KeyRetention, log: cfg.Logger, isPurged: cfg.IsPurged, onFinished: cfg.OnFinished}, nil
 }
 
 // step names the failpoints before and after a transaction's commit.
@@ -112,7 +112,7 @@ func endContext(ctx context.Context) (context.Context, context.CancelFunc) {
 // inTx runs work in a READ COMMITTED transaction and commits if work succeeds. To save round trips,
 // it batches BEGIN with the initial queries queued by ask, and COMMIT with the final writes queued
 // by work.
-func (s *Store) inTx(ctx context.Context, at step, ask func(*pgx.Batch), work func(tx pgx.Tx, last *pgx.Batch) error) error {
+func (s *Store) inTx(ctx context.Context, at step, prepare func(*pgx.Batch), work func(tx pgx.Tx, last *pgx.Batch) error) error {
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
 		return classify(fmt.Errorf("begin transaction: %w", err))
@@ -120,7 +120,7 @@ func (s *Store) inTx(ctx context.Context, at step, ask func(*pgx.Batch), work fu
 	defer conn.Release()
 	first, last := &pgx.Batch{}, &pgx.Batch{}
 	first.BeginTx(pgx.TxOptions{})
-	ask(first)
+	prepare(first)
 	results := conn.SendBatch(ctx, first)
 	tx := results.Tx()
 	if err = results.Close(); err == nil {
@@ -167,29 +167,29 @@ func commit(ctx context.Context, tx pgx.Tx, last *pgx.Batch) error {
 
 // change defines the transaction for a client request.
 type change struct {
-	// ask queues the initial queries. Their results are read before the then callback runs.
-	ask func(*pgx.Batch)
-	// askTaking, if set, combines ask and queueKey in a single statement.
-	askTaking func(b *pgx.Batch, taken *bool)
-	// then returns the resulting order and reports whether it changed. Writes whose results are not
+	// prepare queues the initial queries. Their results are read before the then callback runs.
+	prepare func(*pgx.Batch)
+	// prepareWithKey, if set, combines ask and queueKey in a single statement.
+	prepareWithKey func(b *pgx.Batch, taken *bool)
+	// apply returns the resulting order and reports whether it changed. Writes whose results are not
 	// needed are queued in last.
-	then func(ctx context.Context, tx pgx.Tx, last *pgx.Batch) (order.Order, bool, error)
+	apply func(ctx context.Context, tx pgx.Tx, last *pgx.Batch) (order.Order, bool, error)
 }
 
 // call executes a change once per Idempotency-Key.
 func (s *Store) call(ctx context.Context, at step, r order.Request, do change) (order.Result, error) {
 	var result order.Result
-	ask, taken := do.ask, false
+	prepare, taken := do.prepare, false
 	if r.Key != "" {
-		ask = func(b *pgx.Batch) { queueKey(b, r, &taken) }
-		if do.askTaking != nil {
-			ask = func(b *pgx.Batch) { do.askTaking(b, &taken) }
+		prepare = func(b *pgx.Batch) { queueKey(b, r, &taken) }
+		if do.prepareWithKey != nil {
+			prepare = func(b *pgx.Batch) { do.prepareWithKey(b, &taken) }
 		}
 	}
-	err := s.inTx(ctx, at, ask, func(tx pgx.Tx, last *pgx.Batch) error {
+	err := s.inTx(ctx, at, prepare, func(tx pgx.Tx, last *pgx.Batch) error {
 		if r.Key != "" {
-			asked := taken && do.askTaking != nil
-			first, err := answeredBefore(ctx, tx, r, taken)
+			asked := taken && do.prepareWithKey != nil
+			first, err := storedResponse(ctx, tx, r, taken)
 			if err != nil {
 				return err
 			}
@@ -199,13 +199,13 @@ func (s *Store) call(ctx context.Context, at step, r order.Request, do change) (
 			}
 			if !asked {
 				question := &pgx.Batch{}
-				do.ask(question)
+				do.prepare(question)
 				if err := tx.SendBatch(ctx, question).Close(); err != nil {
 					return err
 				}
 			}
 		}
-		o, changed, err := do.then(ctx, tx, last)
+		o, changed, err := do.apply(ctx, tx, last)
 		if err != nil {
 			return err
 		}
@@ -248,9 +248,9 @@ func (s *Store) Create(ctx context.Context, n order.New, r order.Request) (order
 		return order.Result{}, err
 	}
 	var o order.Order
-	ask := func(b *pgx.Batch) { queueOrder(b, n, &o) }
-	askTaking := func(b *pgx.Batch, taken *bool) { queueKeyedOrder(b, n, r, &o, taken) }
-	return s.call(ctx, createStep, r, change{ask, askTaking, func(ctx context.Context, _ pgx.Tx, last *pgx.Batch) (order.Order, bool, error) {
+	prepare := func(b *pgx.Batch) { queueOrder(b, n, &o) }
+	prepareWithKey := func(b *pgx.Batch, taken *bool) { queueKeyedOrder(b, n, r, &o, taken) }
+	return s.call(ctx, createStep, r, change{prepare, prepareWithKey, func(ctx context.Context, _ pgx.Tx, last *pgx.Batch) (order.Order, bool, error) {
 		id, err := parseEventID(o.CreatedEvent)
 		if err != nil {
 			return o, false, err
@@ -294,19 +294,19 @@ func (s *Store) Cancel(ctx context.Context, id int64, reason string, r order.Req
 // command locks the order, applies the command, and stores the result with its event.
 func (s *Store) command(id int64, t order.Trigger, r order.Request, event func(before, after order.Order) schemas.Event) change {
 	var before order.Order
-	ask := func(b *pgx.Batch) { queueLock(b, id, &before) }
-	return change{ask, nil, func(ctx context.Context, tx pgx.Tx, last *pgx.Batch) (order.Order, bool, error) {
+	prepare := func(b *pgx.Batch) { queueLock(b, id, &before) }
+	return change{prepare, nil, func(ctx context.Context, tx pgx.Tx, last *pgx.Batch) (order.Order, bool, error) {
 		after, changed, err := before.Command(t)
 		if err != nil || !changed {
 			return after, false, err
 		}
 		if t == order.Cancel {
-			gone, err := s.forgotten(ctx, tx, before.CreatedEvent, before.CreatedAt)
+			purged, err := s.isPurged(ctx, tx, before.CreatedEvent, before.CreatedAt)
 			if err != nil {
 				return before, false, err
 			}
-			if gone {
-				return before, false, &order.TransitionError{OrderID: id, Status: before.Status, Trigger: t, Forgotten: true}
+			if purged {
+				return before, false, &order.TransitionError{OrderID: id, Status: before.Status, Trigger: t, Purged: true}
 			}
 		}
 		if after.UpdatedAt, err = storeStatus(ctx, tx, after); err != nil {
@@ -321,8 +321,8 @@ func (s *Store) command(id int64, t order.Trigger, r order.Request, event func(b
 // It may return *order.NotFoundError, *order.OpenError or *order.UnavailableError.
 func (s *Store) SoftDelete(ctx context.Context, id int64) error {
 	var o order.Order
-	ask := func(b *pgx.Batch) { queueLock(b, id, &o) }
-	return s.inTx(ctx, deleteStep, ask, func(_ pgx.Tx, last *pgx.Batch) error {
+	prepare := func(b *pgx.Batch) { queueLock(b, id, &o) }
+	return s.inTx(ctx, deleteStep, prepare, func(_ pgx.Tx, last *pgx.Batch) error {
 		if err := o.Deletable(); err != nil {
 			return err
 		}

@@ -49,8 +49,8 @@ func (b bundle) create(t *testing.T) order.Order {
 	return result.Order
 }
 
-// settle applies an outcome of the order's saga at the next revision.
-func (b bundle) settle(t *testing.T, id int64, kind order.Trigger) order.Order {
+// applyOutcome applies an outcome of the order's saga at the next revision.
+func (b bundle) applyOutcome(t *testing.T, id int64, kind order.Trigger) order.Order {
 	t.Helper()
 	o, err := b.store.Get(t.Context(), id)
 	require.NoError(t, err)
@@ -164,7 +164,7 @@ func TestStore_OrderLifecycle(t *testing.T) {
 	var rejected *order.TransitionError
 	require.ErrorAs(t, err, &rejected)
 
-	require.Equal(t, order.StatusConfirmed, b.settle(t, o.ID, order.SagaCompleted).Status)
+	require.Equal(t, order.StatusConfirmed, b.applyOutcome(t, o.ID, order.SagaCompleted).Status)
 	for _, to := range []order.Status{order.StatusShipped, order.StatusDelivered} {
 		result, err := b.store.UpdateStatus(t.Context(), o.ID, to, order.Request{TraceParent: trace})
 		require.NoError(t, err)
@@ -208,7 +208,7 @@ func TestCancel(t *testing.T) {
 	require.Equal(t, int64(2), rows[1].Version)
 	require.EqualValues(t, 2, rows[1].Payload["Version"])
 	require.Equal(t, "changed my mind", rows[1].Payload["Reason"])
-	require.Equal(t, order.StatusCanceled, b.settle(t, o.ID, order.SagaCompensated).Status)
+	require.Equal(t, order.StatusCanceled, b.applyOutcome(t, o.ID, order.SagaCompensated).Status)
 
 	_, err = b.store.Cancel(t.Context(), 4711, "x", order.Request{})
 	var missing *order.NotFoundError
@@ -225,7 +225,7 @@ func TestCancel_RejectedAfterSagaPurge(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
-	store, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{}, Forgotten: func(_ context.Context, _ pgx.Tx, event string, at time.Time) (bool, error) {
+	store, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{}, IsPurged: func(_ context.Context, _ pgx.Tx, event string, at time.Time) (bool, error) {
 		return event == o.CreatedEvent && at.Equal(o.CreatedAt), nil
 	}})
 	require.NoError(t, err)
@@ -243,9 +243,9 @@ func TestShipAndCancelRace(t *testing.T) {
 	b := setup(t)
 	for range 20 {
 		o := b.create(t)
-		b.settle(t, o.ID, order.SagaCompleted)
+		b.applyOutcome(t, o.ID, order.SagaCompleted)
 		var shipErr, cancelErr error
-		testkit.AtOnce(t, 2, func(i int) {
+		testkit.Concurrently(t, 2, func(i int) {
 			if i == 0 {
 				_, shipErr = b.store.UpdateStatus(t.Context(), o.ID, order.StatusShipped, order.Request{})
 			} else {
@@ -292,8 +292,8 @@ func TestList_Pagination(t *testing.T) {
 	require.Equal(t, latest, list(order.Filter{}))
 	require.Equal(t, []int64{ids[5], ids[3], ids[1]}, list(order.Filter{Limit: 2, CustomerID: "customer-1"}))
 
-	b.settle(t, ids[2], order.SagaParked)
-	b.settle(t, ids[3], order.SagaCompensated)
+	b.applyOutcome(t, ids[2], order.SagaParked)
+	b.applyOutcome(t, ids[3], order.SagaCompensated)
 	require.Equal(t, []int64{ids[2]}, list(order.Filter{Attention: true}))
 	require.Equal(t, []int64{ids[3]}, list(order.Filter{Status: order.StatusRejected}))
 	_, _, err := b.store.List(t.Context(), order.Filter{Limit: 501})
@@ -306,11 +306,11 @@ func TestSoftDelete_RejectsOpenOrder(t *testing.T) {
 	o := b.create(t)
 	var open *order.OpenError
 	require.ErrorAs(t, b.store.SoftDelete(t.Context(), o.ID), &open)
-	b.settle(t, o.ID, order.SagaParked)
-	b.settle(t, o.ID, order.SagaCompensated)
+	b.applyOutcome(t, o.ID, order.SagaParked)
+	b.applyOutcome(t, o.ID, order.SagaCompensated)
 	require.ErrorAs(t, b.store.SoftDelete(t.Context(), o.ID), &open)
 	require.Equal(t, "parked", open.Attention)
-	b.settle(t, o.ID, order.SagaResumed)
+	b.applyOutcome(t, o.ID, order.SagaResumed)
 	require.NoError(t, b.store.SoftDelete(t.Context(), o.ID))
 
 	var missing *order.NotFoundError
@@ -343,9 +343,9 @@ func TestUnavailable(t *testing.T) {
 
 	t.Run("connection lost mid-transaction", func(t *testing.T) {
 		b := bundle{store: nil, pool: testkit.Pool(t, b.dsn)}
-		cutting, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: cuttingEncoder{pool: b.pool}})
+		disconnecting, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: disconnectingEncoder{pool: b.pool}})
 		require.NoError(t, err)
-		_, err = cutting.Cancel(t.Context(), o.ID, "x", order.Request{})
+		_, err = disconnecting.Cancel(t.Context(), o.ID, "x", order.Request{})
 		var gone *order.UnavailableError
 		require.ErrorAs(t, err, &gone)
 		require.False(t, gone.InDoubt)
@@ -373,14 +373,14 @@ func TestUnavailable(t *testing.T) {
 	})
 }
 
-// cuttingEncoder terminates all idle-in-transaction sessions in the database, including the
+// disconnectingEncoder terminates all idle-in-transaction sessions in the database, including the
 // caller's.
-type cuttingEncoder struct {
+type disconnectingEncoder struct {
 	orders.Encoder
 	pool *pgxpool.Pool
 }
 
-func (e cuttingEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, error) {
+func (e disconnectingEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, error) {
 	if _, is := v.(schemas.OrderCanceled); !is {
 		return e.Encoder.Encode(ctx, v)
 	}

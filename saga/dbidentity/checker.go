@@ -29,8 +29,8 @@ type Config struct {
 	Options []kgo.Opt
 	// Topic is the database identity topic. The default is DefaultTopic.
 	Topic string
-	// Every is the check interval. The default is 10s.
-	Every time.Duration
+	// Interval is the check interval. The default is 10s.
+	Interval time.Duration
 	// StopTimeout is how long a recovery waits for running services to exit. The default is 30s.
 	StopTimeout time.Duration
 	// ReadOnly admits a new database without claiming it.
@@ -45,8 +45,8 @@ func (c Config) withDefaults() Config {
 	if c.Topic == "" {
 		c.Topic = DefaultTopic
 	}
-	if c.Every == 0 {
-		c.Every = 10 * time.Second
+	if c.Interval == 0 {
+		c.Interval = 10 * time.Second
 	}
 	if c.StopTimeout == 0 {
 		c.StopTimeout = 30 * time.Second
@@ -156,11 +156,11 @@ func (c *Checker) Start(ctx context.Context) error {
 // Run checks the database periodically until it is rejected, or until ctx is canceled, in which
 // case it returns nil. Once the database is admitted, Run keeps this process in [PresenceGroup].
 func (c *Checker) Run(ctx context.Context) error {
-	tick := time.NewTicker(c.cfg.Every)
+	tick := time.NewTicker(c.cfg.Interval)
 	defer tick.Stop()
 	retry := time.NewTimer(0)
 	defer retry.Stop()
-	var blind logonce.Failure
+	var failures logonce.Failure
 	member := &presence{cfg: c.cfg, denied: make(chan error, 1)}
 	defer member.leave()
 	for {
@@ -184,9 +184,9 @@ func (c *Checker) Run(ctx context.Context) error {
 		case errors.As(err, &rejected):
 			return err
 		}
-		blind.Observe(ctx, c.cfg.Logger, err, "failed to verify database identity")
+		failures.Observe(ctx, c.cfg.Logger, err, "failed to verify database identity")
 		if err != nil {
-			retry.Reset(min(time.Second, c.cfg.Every))
+			retry.Reset(min(time.Second, c.cfg.Interval))
 		}
 	}
 }
@@ -272,7 +272,7 @@ func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 		c.disconnect()
 		return server, nil, err
 	}
-	id, known, topic, kafkaErr, err := c.readBoth(ctx)
+	id, known, topic, kafkaErr, err := c.readIdentities(ctx)
 	if err != nil {
 		var pg *pgconn.PgError
 		if !errors.As(err, &pg) {
@@ -311,11 +311,11 @@ func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 // claimTimeout is how long to wait for another service to finish claiming the database.
 const claimTimeout = 5 * time.Second
 
-// readBoth reads the identity from Kafka and then from the database. A service claims a database by
+// readIdentities reads the identity from Kafka and then from the database. A service claims a database by
 // creating the topic, writing to the database and publishing to Kafka, in that order. If that
 // happens between the two reads, or a broker's metadata is stale, the database refers to a topic
-// that appears to be missing. In that case readBoth retries for up to claimTimeout.
-func (c *Checker) readBoth(ctx context.Context) (id *Identity, known *published, topic uuid.UUID, kafkaErr, err error) {
+// that appears to be missing. In that case readIdentities retries for up to claimTimeout.
+func (c *Checker) readIdentities(ctx context.Context) (id *Identity, known *identityRecord, topic uuid.UUID, kafkaErr, err error) {
 	var deadline time.Time
 	for {
 		known, topic, kafkaErr = c.readKafka(ctx)
@@ -335,7 +335,7 @@ func (c *Checker) readBoth(ctx context.Context) (id *Identity, known *published,
 }
 
 // readKafka reads the published identity from Kafka, with a short timeout.
-func (c *Checker) readKafka(ctx context.Context) (*published, uuid.UUID, error) {
+func (c *Checker) readKafka(ctx context.Context) (*identityRecord, uuid.UUID, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	known, err := c.kafka.latest(ctx)
@@ -347,7 +347,7 @@ func (c *Checker) readKafka(ctx context.Context) (*published, uuid.UUID, error) 
 }
 
 // compare compares the identities in the database and in Kafka.
-func (c *Checker) compare(server Server, id *Identity, known *published, topic uuid.UUID) error {
+func (c *Checker) compare(server Server, id *Identity, known *identityRecord, topic uuid.UUID) error {
 	switch {
 	case id == nil:
 		return reject(OtherDatabase, "Kafka belongs to installation %s, but this database has never been used", known.Installation)

@@ -148,7 +148,7 @@ func TestG12_RejectsMismatchedDatabase(t *testing.T) {
 	t.Parallel()
 	for code, change := range map[dbidentity.Code]func(b *bundle){
 		dbidentity.ServerChanged: func(b *bundle) { b.exec("UPDATE ebb.database_identities SET timeline = timeline + 1") },
-		dbidentity.SetBack:       func(b *bundle) { b.commit(7, groupconsumer.Metadata(b.topicID())) },
+		dbidentity.RolledBack:    func(b *bundle) { b.commit(7, groupconsumer.Metadata(b.topicID())) },
 		dbidentity.Superseded: func(b *bundle) {
 			id, err := dbidentity.ReadIdentity(b.t.Context(), b.pool)
 			require.NoError(b.t, err)
@@ -180,7 +180,7 @@ func TestChecker_IgnoresForeignRecordsAndOffsets(t *testing.T) {
 	b.commit(7, groupconsumer.Metadata([16]byte{1}))
 	require.NoError(t, b.guard().Verify(t.Context()))
 	b.commit(7, groupconsumer.Metadata(b.topicID()))
-	b.rejected(dbidentity.SetBack)
+	b.rejected(dbidentity.RolledBack)
 	b.exec("INSERT INTO ebb.offsets (consumer_group, topic, topic_id, partition, next_offset) VALUES ('ebb.compensator', $1, $2, 1, 7)", eventTopic, pgtype.UUID{Bytes: b.topicID(), Valid: true})
 	require.NoError(t, b.guard().Verify(t.Context()))
 }
@@ -232,13 +232,13 @@ func TestG12_RecoveryExcludesServices(t *testing.T) {
 	require.NoError(t, testkit.Receive(t, locked, "the lock"))
 
 	b.commit(7, groupconsumer.Metadata(b.topicID()))
-	state, err := r.Look(t.Context())
+	state, err := r.Inspect(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, dbidentity.SetBack, state.Rejected.Code)
+	require.Equal(t, dbidentity.RolledBack, state.Rejected.Code)
 	id, err := r.Begin(t.Context(), state, dbidentity.Plan{From: time.Now()})
 	require.NoError(t, err)
 	require.Equal(t, 2, id.Number)
-	again, err := r.Look(t.Context())
+	again, err := r.Inspect(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, dbidentity.Unfinished, again.Rejected.Code)
 	same, err := r.Begin(t.Context(), again, dbidentity.Plan{From: time.Now()})
@@ -255,7 +255,7 @@ func TestG12_RecoveryExcludesServices(t *testing.T) {
 func TestG12_ServiceExitsAfterRecovery(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	role := b.guard(func(c *dbidentity.Config) { c.Every = 20 * time.Millisecond })
+	role := b.guard(func(c *dbidentity.Config) { c.Interval = 20 * time.Millisecond })
 	require.NoError(t, role.Start(t.Context()))
 	ran := make(chan error, 1)
 	go func() { ran <- role.Run(t.Context()) }()

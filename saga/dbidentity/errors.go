@@ -13,9 +13,9 @@ const (
 	// ServerChanged means that the system identifier or timeline differs, as after a point-in-time
 	// restore or a failover.
 	ServerChanged Code = "server changed"
-	// SetBack means that Kafka has a committed offset or a published event that is missing from
+	// RolledBack means that Kafka has a committed offset or a published event that is missing from
 	// this database.
-	SetBack Code = "rolled back"
+	RolledBack Code = "rolled back"
 	// Superseded means that Kafka has a later identity, or a different one with the same number, so
 	// this database is outdated or a copy.
 	Superseded Code = "superseded"

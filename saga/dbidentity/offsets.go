@@ -12,8 +12,8 @@ import (
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 )
 
-// Ends is the consumer group that records the end offsets of topics that no other group reads.
-const Ends = "ebb.ends"
+// EndOffsetsGroup is the consumer group that records the end offsets of topics that no other group reads.
+const EndOffsetsGroup = "ebb.ends"
 
 // partition identifies a topic partition within a consumer group.
 type partition struct {
@@ -21,8 +21,8 @@ type partition struct {
 	partition    int32
 }
 
-// stored is a partition's offset as stored in the database.
-type stored struct {
+// storedOffset is a partition's offset as stored in the database.
+type storedOffset struct {
 	topicID [16]byte
 	next    int64
 }
@@ -60,7 +60,7 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 			if o.Metadata != groupconsumer.Metadata(id) {
 				continue // set by another tool, or for an earlier topic with this name
 			}
-			return reject(SetBack, "consumer group %s has consumed %s partition %d up to offset %d, but this database has offset %d: it was restored to an "+
+			return reject(RolledBack, "consumer group %s has consumed %s partition %d up to offset %d, but this database has offset %d: it was restored to an "+
 				"earlier state or is a copy", group, o.Topic, o.Partition, o.At, at.next)
 		}
 	}
@@ -70,21 +70,21 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 // groups returns the consumer groups whose offsets belong in the database. It also derives them
 // from the destinations, because a restored database may have no offsets for them.
 func (c *Checker) groups(ctx context.Context) ([]string, error) {
-	rows, err := c.conn.Query(ctx, "SELECT consumer_group FROM ebb.offsets UNION SELECT 'ebb.' || name FROM ebb.destinations UNION VALUES ('ebb.compensator'), ($1)", Ends)
+	rows, err := c.conn.Query(ctx, "SELECT consumer_group FROM ebb.offsets UNION SELECT 'ebb.' || name FROM ebb.destinations UNION VALUES ('ebb.compensator'), ($1)", EndOffsetsGroup)
 	if err != nil {
 		return nil, fmt.Errorf("list consumer groups: %w", err)
 	}
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
-func (c *Checker) storedOffsets(ctx context.Context) (map[partition]stored, error) {
+func (c *Checker) storedOffsets(ctx context.Context) (map[partition]storedOffset, error) {
 	rows, err := c.conn.Query(ctx, "SELECT consumer_group, topic, partition, topic_id, next_offset FROM ebb.offsets")
 	if err != nil {
 		return nil, fmt.Errorf("read ebb.offsets: %w", err)
 	}
-	out := map[partition]stored{}
+	out := map[partition]storedOffset{}
 	var p partition
-	var at stored
+	var at storedOffset
 	_, err = pgx.ForEachRow(rows, []any{&p.group, &p.topic, &p.partition, &at.topicID, &at.next}, func() error {
 		out[p] = at
 		return nil

@@ -85,8 +85,8 @@ func (p *presence) OnGroupManageError(err error) {
 	}
 }
 
-// servicesElsewhere returns the running services that use a database other than server's.
-func (k *kafka) servicesElsewhere(ctx context.Context, server Server) ([]string, error) {
+// servicesOnOtherDatabases returns the running services that use a database other than server's.
+func (k *kafka) servicesOnOtherDatabases(ctx context.Context, server Server) ([]string, error) {
 	groups, err := kadm.NewClient(k.client).DescribeGroups(ctx, PresenceGroup)
 	group := groups[PresenceGroup]
 	if err = errors.Join(err, group.Err); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {

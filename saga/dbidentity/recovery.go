@@ -39,7 +39,7 @@ type State struct {
 	Behind  bool
 	History History
 
-	published *published
+	published *identityRecord
 }
 
 // Unfinished reports whether a recovery has started and not finished.
@@ -81,8 +81,8 @@ func OpenRecovery(ctx context.Context, cfg Config) (*Recovery, error) {
 // Close releases the database.
 func (r *Recovery) Close() { r.checker.Close() }
 
-// Look returns the current state without modifying anything.
-func (r *Recovery) Look(ctx context.Context) (s State, err error) {
+// Inspect returns the current state without modifying anything.
+func (r *Recovery) Inspect(ctx context.Context) (s State, err error) {
 	c := r.checker
 	if s.Server, err = ReadServer(ctx, c.conn); err != nil {
 		return s, err
@@ -103,26 +103,26 @@ func (r *Recovery) Look(ctx context.Context) (s State, err error) {
 	if s.History, err = c.readHistory(ctx, s.Server); err != nil {
 		return s, err
 	}
-	setBack := c.checkOffsets(ctx)
-	if setBack == nil {
-		setBack = c.checkTail(ctx, s.History)
+	rolledBack := c.checkOffsets(ctx)
+	if rolledBack == nil {
+		rolledBack = c.checkTail(ctx, s.History)
 	}
-	if setBack != nil && !errors.As(setBack, &s.Rejected) {
-		return s, setBack
+	if rolledBack != nil && !errors.As(rolledBack, &s.Rejected) {
+		return s, rolledBack
 	}
 	s.published = known
-	s.Behind = setBack != nil || s.superseded()
-	s.Rejected, _ = errors.AsType[*RejectedError](cmp.Or(c.compare(s.Server, s.Identity, known, topic), setBack, s.History.check()))
+	s.Behind = rolledBack != nil || s.superseded()
+	s.Rejected, _ = errors.AsType[*RejectedError](cmp.Or(c.compare(s.Server, s.Identity, known, topic), rolledBack, s.History.check()))
 	return s, nil
 }
 
-// AwaitOthers waits until no service is running on another copy of the database. After an ordinary
+// WaitForServices waits until no service is running on another copy of the database. After an ordinary
 // restore, services exit on their own. It returns a [*RejectedError] with the code [InUse] if some
 // are still running after Config.StopTimeout.
-func (r *Recovery) AwaitOthers(ctx context.Context, server Server) error {
+func (r *Recovery) WaitForServices(ctx context.Context, server Server) error {
 	cfg := r.checker.cfg
 	for start, first := time.Now(), true; ; first = false {
-		services, err := r.checker.kafka.servicesElsewhere(ctx, server)
+		services, err := r.checker.kafka.servicesOnOtherDatabases(ctx, server)
 		if err != nil || len(services) == 0 {
 			return err
 		}
@@ -151,14 +151,14 @@ func (r *Recovery) Lock(ctx context.Context) error {
 	} else if err != nil {
 		return fmt.Errorf("lock database: %w", err)
 	}
-	for begun := time.Now(); ; {
+	for start := time.Now(); ; {
 		var sessions int
 		err := conn.QueryRow(ctx, `SELECT count(*) FROM pg_stat_activity
 			WHERE datname = current_database() AND (application_name = 'ebb' OR application_name LIKE 'ebb %')`).Scan(&sessions)
 		switch {
 		case err != nil || sessions == 0:
 			return err
-		case time.Since(begun) > timeout:
+		case time.Since(start) > timeout:
 			return &BusyError{sessions}
 		case !sleep.For(ctx, 100*time.Millisecond):
 			return ctx.Err()

@@ -27,12 +27,12 @@ func (c *Checker) checkTail(ctx context.Context, h History) error {
 	if !h.Restarted || c.cfg.ReadOnly { // read-only services cannot access these topics and make no calls
 		return nil
 	}
-	noted, err := c.storedOffsets(ctx)
+	recorded, err := c.storedOffsets(ctx)
 	if err != nil {
 		return err
 	}
 	from := func(topic string, p int32, start, end int64) int64 {
-		return max(start, end-tailRecords, noted[partition{Ends, topic, p}].next)
+		return max(start, end-tailRecords, recorded[partition{EndOffsetsGroup, topic, p}].next)
 	}
 	var ids [][16]byte
 	var keys, types []string
@@ -61,5 +61,5 @@ func (c *Checker) checkTail(ctx context.Context, h History) error {
 	case err != nil:
 		return fmt.Errorf("compare latest records with outbox: %w", err)
 	}
-	return reject(SetBack, "Kafka has %s, which is missing from this database: it was restored to an earlier state or is a copy", event)
+	return reject(RolledBack, "Kafka has %s, which is missing from this database: it was restored to an earlier state or is a copy", event)
 }

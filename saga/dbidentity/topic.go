@@ -23,8 +23,8 @@ const DefaultTopic = "ebb.database-identity"
 // topicKey is the only key of the topic.
 const topicKey = "database"
 
-// published is the value of a record in the topic.
-type published struct {
+// identityRecord is the value of a record in the topic.
+type identityRecord struct {
 	Number       int       `json:"number"`
 	Token        uuid.UUID `json:"token"`
 	Installation uuid.UUID `json:"installation"`
@@ -80,14 +80,14 @@ func (k *kafka) id(ctx context.Context, topic string) (uuid.UUID, error) {
 }
 
 // latest returns the latest published identity, or nil if there is none.
-func (k *kafka) latest(ctx context.Context) (*published, error) {
+func (k *kafka) latest(ctx context.Context) (*identityRecord, error) {
 	records, err := topicread.All(ctx, k.client, k.topic)
 	if err != nil {
 		return nil, err
 	}
-	var out *published
+	var out *identityRecord
 	for _, r := range records {
-		var p published
+		var p identityRecord
 		if string(r.Key) != topicKey || json.Unmarshal(r.Value, &p) != nil {
 			continue // not written by Ebb
 		}
@@ -99,7 +99,7 @@ func (k *kafka) latest(ctx context.Context) (*published, error) {
 }
 
 func (k *kafka) publish(ctx context.Context, id Identity) error {
-	value, err := json.Marshal(published{id.Number, id.Token, id.Installation, id.Server.SystemID, id.Server.Timeline, time.Now().UTC()})
+	value, err := json.Marshal(identityRecord{id.Number, id.Token, id.Installation, id.Server.SystemID, id.Server.Timeline, time.Now().UTC()})
 	if err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ func (e Envelope) Validate() error {
 		if h[1] == "" {
 			continue
 		}
-		if other, twice := used[h[1]]; twice {
+		if other, duplicate := used[h[1]]; duplicate {
 			problems = append(problems, fmt.Errorf("header %q is configured for both the event %s and the event %s", h[1], other, h[0]))
 		}
 		used[h[1]] = h[0]
@@ -90,34 +90,34 @@ type Meta struct {
 // Read parses a record's key and headers. If they are invalid, it returns a non-empty reason, which
 // never includes values from the record.
 func (e Envelope) Read(r *kgo.Record) (Meta, string) {
-	named := e.Version != ""
+	required := e.Version != ""
 	e = e.withDefaults()
 	h := Headers(r)
 	var m Meta
-	var fault string
-	if m.ID, fault = readID(e.ID, h, r.Topic); fault != "" {
-		return Meta{}, fault
+	var reason string
+	if m.ID, reason = readID(e.ID, h, r.Topic); reason != "" {
+		return Meta{}, reason
 	}
-	if m.Type, fault = e.readType(h); fault != "" {
-		return Meta{}, fault
+	if m.Type, reason = e.readType(h); reason != "" {
+		return Meta{}, reason
 	}
-	if m.Key, fault = readKey(r); fault != "" {
-		return Meta{}, fault
+	if m.Key, reason = readKey(r); reason != "" {
+		return Meta{}, reason
 	}
-	if m.Version, fault = e.readVersion(h, r, named); fault != "" {
-		return Meta{}, fault
+	if m.Version, reason = e.readVersion(h, r, required); reason != "" {
+		return Meta{}, reason
 	}
-	if m.Time, fault = e.readTime(h, m.ID, r); fault != "" {
-		return Meta{}, fault
+	if m.Time, reason = e.readTime(h, m.ID, r); reason != "" {
+		return Meta{}, reason
 	}
-	if parent, ok := text(h, e.TraceParent); ok && len(parent) <= MaxHeader {
+	if parent, ok := headerText(h, e.TraceParent); ok && len(parent) <= MaxHeader {
 		m.TraceParent = parent
 	}
 	return m, ""
 }
 
 func readID(name string, h map[string]string, topic string) (saga.ID, string) {
-	v, ok := text(h, name)
+	v, ok := headerText(h, name)
 	switch {
 	case !ok || v == "":
 		return saga.ID{}, fmt.Sprintf("header %s is missing; it must contain the event ID", name)
@@ -143,18 +143,18 @@ func SagaID(topic, event string) saga.ID {
 }
 
 func (e Envelope) readType(h map[string]string) (string, string) {
-	v, ok := text(h, e.Type)
+	v, ok := headerText(h, e.Type)
 	switch {
 	case (!ok || v == "") && e.EventType != "":
 		return e.EventType, ""
 	case !ok || v == "":
 		return "", fmt.Sprintf("header %s is missing; it must contain the event type", e.Type)
 	}
-	return v, name("header "+e.Type, v)
+	return v, checkText("header "+e.Type, v)
 }
 
-// name returns the reason v cannot be stored and displayed as text, or "".
-func name(what, v string) string {
+// checkText returns the reason v cannot be stored and displayed as text, or "".
+func checkText(what, v string) string {
 	switch {
 	case !utf8.ValidString(v):
 		return what + " is not valid UTF-8"
@@ -169,17 +169,17 @@ func name(what, v string) string {
 func readKey(r *kgo.Record) (string, string) {
 	// Reject the literal "null". JSON converters write it for a missing key and applications for a
 	// missing value, so unrelated aggregates would share it.
-	key, ok := plain(string(r.Key))
+	key, ok := decodeJSONValue(string(r.Key))
 	if !ok || key == "" {
 		return "", "record key is missing or null; it must contain the aggregate ID"
 	}
-	return key, name("record key", key)
+	return key, checkText("record key", key)
 }
 
 // readVersion returns the aggregate's version, or the offset for records without one.
-func (e Envelope) readVersion(h map[string]string, r *kgo.Record, named bool) (int64, string) {
-	v, ok := text(h, e.Version)
-	if !ok && named {
+func (e Envelope) readVersion(h map[string]string, r *kgo.Record, required bool) (int64, string) {
+	v, ok := headerText(h, e.Version)
+	if !ok && required {
 		return 0, fmt.Sprintf("header %s is missing; it must contain the aggregate version", e.Version)
 	}
 	if !ok {
@@ -193,9 +193,9 @@ func (e Envelope) readVersion(h map[string]string, r *kgo.Record, named bool) (i
 }
 
 func (e Envelope) readTime(h map[string]string, id saga.ID, r *kgo.Record) (time.Time, string) {
-	v, ok := text(h, e.Time)
+	v, ok := headerText(h, e.Time)
 	if e.Time == "" || !ok {
-		return timeOf(id, r), ""
+		return eventTime(id, r), ""
 	}
 	at, ok := parseTime(v)
 	if y := at.Year(); !ok || y < 1 || y > 9999 {
@@ -204,9 +204,9 @@ func (e Envelope) readTime(h map[string]string, id saga.ID, r *kgo.Record) (time
 	return at.UTC(), ""
 }
 
-// timeOf returns the record timestamp, or the time in the ID if that is much older, which indicates
+// eventTime returns the record timestamp, or the time in the ID if that is much older, which indicates
 // a republished event.
-func timeOf(id saga.ID, r *kgo.Record) time.Time {
+func eventTime(id saga.ID, r *kgo.Record) time.Time {
 	if id := uuid.UUID(id); id.Version() == 7 {
 		if at := time.Unix(id.Time().UnixTime()); r.Timestamp.Sub(at) > sagastore.MaxSkew {
 			return at.UTC()
@@ -234,18 +234,18 @@ func parseTime(v string) (time.Time, bool) {
 	return time.Unix(0, n), true
 }
 
-// text returns a header as plain text.
-func text(h map[string]string, name string) (string, bool) {
+// headerText returns a header as plain text.
+func headerText(h map[string]string, name string) (string, bool) {
 	v, ok := h[name]
 	if !ok {
 		return "", false
 	}
-	return plain(v)
+	return decodeJSONValue(v)
 }
 
-// plain decodes the output of a JSON converter: a quoted string, a value in a schema envelope, or
+// decodeJSONValue decodes the output of a JSON converter: a quoted string, a value in a schema envelope, or
 // the literal null, for which it returns false.
-func plain(v string) (string, bool) {
+func decodeJSONValue(v string) (string, bool) {
 	switch {
 	case v == "null":
 		return "", false

@@ -84,8 +84,8 @@ func TestEnvelope(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			require.NoError(t, c.envelope.Validate())
-			got, fault := c.envelope.Read(c.record)
-			require.Empty(t, fault)
+			got, reason := c.envelope.Read(c.record)
+			require.Empty(t, reason)
 			require.Equal(t, c.want, got)
 		})
 	}
@@ -98,8 +98,8 @@ func TestEnvelope_ToleratesClockSkew(t *testing.T) {
 	for late, want := range map[time.Duration]time.Time{-time.Minute: made.Add(-time.Minute), time.Minute: made.Add(time.Minute), 48 * time.Hour: made} {
 		r := withHeaders("id="+eventID, "eventType=T")
 		r.Timestamp = made.Add(late)
-		got, fault := inbox.Envelope{}.Read(r)
-		require.Empty(t, fault)
+		got, reason := inbox.Envelope{}.Read(r)
+		require.Empty(t, reason)
 		require.Equal(t, want, got.Time, late)
 	}
 }
@@ -143,9 +143,9 @@ func TestEnvelope_RejectsInvalidRecords(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			got, fault := c.envelope.Read(c.record)
-			require.Contains(t, fault, c.want)
-			require.NotContains(t, fault, "secret")
+			got, reason := c.envelope.Read(c.record)
+			require.Contains(t, reason, c.want)
+			require.NotContains(t, reason, "secret")
 			require.Zero(t, got)
 		})
 	}
@@ -168,8 +168,8 @@ func TestEnvelope_AcceptsNonUUIDEventIDs(t *testing.T) {
 			for _, header := range []string{id, `"` + id + `"`} {
 				r := withHeaders("id="+header, "eventType=order.created")
 				r.Topic, r.Timestamp = topic, time.Unix(1_767_323_045, 0)
-				got, fault := inbox.Envelope{}.Read(r)
-				require.Empty(t, fault)
+				got, reason := inbox.Envelope{}.Read(r)
+				require.Empty(t, reason)
 				require.Equal(t, inbox.SagaID(topic, id), got.ID, "the ID is deterministic")
 				require.Equal(t, r.Timestamp.UTC(), got.Time, "the ID has no timestamp")
 				require.Contains(t, []string{"", topic + id}, seen[got.ID])
@@ -191,8 +191,8 @@ func FuzzEnvelope(f *testing.F) {
 		r := &kgo.Record{Key: key, Headers: []kgo.RecordHeader{
 			{Key: "id", Value: []byte(id)}, {Key: "eventType", Value: []byte(eventType)}, {Key: "aggregateVersion", Value: []byte(version)}, {Key: "at", Value: []byte(at)},
 		}}
-		m, fault := inbox.Envelope{Time: "at"}.Read(r)
-		if fault == "" && (m.ID == saga.ID{} && !strings.Contains(id, "00000000") || m.Type == "" || m.Key == "" || m.Version < 0) {
+		m, reason := inbox.Envelope{Time: "at"}.Read(r)
+		if reason == "" && (m.ID == saga.ID{} && !strings.Contains(id, "00000000") || m.Type == "" || m.Key == "" || m.Version < 0) {
 			t.Fatalf("got neither an event nor a reason: %+v", m)
 		}
 	})

@@ -31,8 +31,8 @@ type Decoder interface {
 	Decode(ctx context.Context, payload []byte) (schemas.Decoded, error)
 }
 
-// RegistryWait limits the time spent waiting for the schema registry per transaction.
-const RegistryWait = 2 * time.Second
+// RegistryTimeout limits the time spent waiting for the schema registry per transaction.
+const RegistryTimeout = 2 * time.Second
 
 // Records converts Kafka records to saga store records. Records with a null value are skipped, and
 // those without a valid ID, type or key become dead letters. If a body cannot be decoded yet, the
@@ -46,22 +46,22 @@ func (e Envelope) Records(ctx context.Context, d Decoder, records []*kgo.Record)
 			out[i].Skip = true
 			continue
 		}
-		event, fault := e.Event(r)
-		if fault != "" {
-			out[i].DeadLetter = DeadLetter(r, fault)
+		event, reason := e.Event(r)
+		if reason != "" {
+			out[i].DeadLetter = DeadLetter(r, reason)
 			continue
 		}
 		out[i].Event = event
 		out[i].Reject = func(reason string) *sagastore.DeadLetter { return DeadLetter(r, reason) }
 		events = append(events, event)
 	}
-	ReadBodies(ctx, d, events)
+	DecodeBodies(ctx, d, events)
 	return out
 }
 
-// ReadBodies decodes the bodies of events on a best-effort basis.
-func ReadBodies(ctx context.Context, d Decoder, events []*sagastore.Event) {
-	ctx, cancel := context.WithTimeout(ctx, RegistryWait)
+// DecodeBodies decodes the bodies of events on a best-effort basis.
+func DecodeBodies(ctx context.Context, d Decoder, events []*sagastore.Event) {
+	ctx, cancel := context.WithTimeout(ctx, RegistryTimeout)
 	defer cancel()
 	for _, e := range events {
 		if decoded, err := d.Decode(ctx, e.Payload); err == nil {
@@ -73,9 +73,9 @@ func ReadBodies(ctx context.Context, d Decoder, events []*sagastore.Event) {
 // Event returns the record's event without its body. Like Read, it returns a reason if the key or
 // headers are invalid.
 func (e Envelope) Event(r *kgo.Record) (*sagastore.Event, string) {
-	m, fault := e.Read(r)
-	if fault != "" {
-		return nil, fault
+	m, reason := e.Read(r)
+	if reason != "" {
+		return nil, reason
 	}
 	return &sagastore.Event{
 		ID: m.ID, Type: m.Type, Aggregate: sagastore.Key{Type: strings.TrimPrefix(r.Topic, schemas.TopicPrefix), ID: m.Key}, Version: m.Version,

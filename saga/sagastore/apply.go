@@ -135,10 +135,10 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(latest map[s
 			return err
 		}
 		changes = changesOf(next, latest)
-		if err := CheckPlans(inForceAfter(next, latest), latest); err != nil || dry {
+		if err := CheckPlans(activeAfter(next, latest), latest); err != nil || dry {
 			return err
 		}
-		marks := s.watermarks(ctx, next)
+		watermarks := s.watermarks(ctx, next)
 		for _, v := range next {
 			rules, err := json.Marshal(v.Rules)
 			if err != nil {
@@ -147,7 +147,7 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(latest map[s
 			_, err = tx.Exec(ctx, `INSERT INTO ebb.destinations
 	(name, version, hash, spec, aggregate, event_types, rules, removed, applied_at, former_names, watermark)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
-				v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, rules, v.Removed, at, allFormerNames(v, latest), marks[v.Aggregate])
+				v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, rules, v.Removed, at, allFormerNames(v, latest), watermarks[v.Aggregate])
 			if err == nil {
 				err = inherit(ctx, tx, v, latest[v.Name])
 			}
@@ -189,8 +189,8 @@ func changesOf(next []*Version, latest map[string]*Version) []Change {
 	return changes
 }
 
-// inForceAfter returns the destinations that will be active once next is registered.
-func inForceAfter(next []*Version, latest map[string]*Version) []Destination {
+// activeAfter returns the destinations that will be active once next is registered.
+func activeAfter(next []*Version, latest map[string]*Version) []Destination {
 	after := maps.Clone(latest)
 	for _, v := range next {
 		after[v.Name] = v
@@ -212,11 +212,11 @@ func CheckPlans(set []Destination, before map[string]*Version) error {
 	for _, v := range before {
 		orders = orders || !v.Removed && v.Aggregate == schemas.AggregateOrder
 	}
-	for eventType, role := range roles {
-		taken := slices.ContainsFunc(set, func(d Destination) bool {
+	for eventType, kind := range eventKinds {
+		subscribed := slices.ContainsFunc(set, func(d Destination) bool {
 			return d.Aggregate == schemas.AggregateOrder && slices.Contains(d.EventTypes, eventType)
 		})
-		if orders && role == saga.Create && !taken {
+		if orders && kind == saga.Create && !subscribed {
 			return fmt.Errorf("%w: %s; add it to `on:` in a destination file", ErrEmptyPlan, eventType)
 		}
 	}

@@ -36,11 +36,11 @@ type BatchConfig[T any] struct {
 // while the current one is being stored. A failed batch is bisected to isolate the failing member.
 type BatchWriter[T any] struct {
 	cfg  BatchConfig[T]
-	in   chan groupMember[T]
+	in   chan batchItem[T]
 	done chan struct{}
 }
 
-type groupMember[T any] struct {
+type batchItem[T any] struct {
 	value T
 	done  func(error)
 }
@@ -54,7 +54,7 @@ func NewBatchWriter[T any](cfg BatchConfig[T]) *BatchWriter[T] {
 	if cfg.Retryable == nil {
 		cfg.Retryable = func(error) bool { return false }
 	}
-	return &BatchWriter[T]{cfg: cfg, in: make(chan groupMember[T]), done: make(chan struct{})}
+	return &BatchWriter[T]{cfg: cfg, in: make(chan batchItem[T]), done: make(chan struct{})}
 }
 
 // Submit enqueues a value, blocking while a full batch is pending. Run's goroutine calls done once
@@ -62,7 +62,7 @@ func NewBatchWriter[T any](cfg BatchConfig[T]) *BatchWriter[T] {
 // is not called.
 func (g *BatchWriter[T]) Submit(ctx context.Context, value T, done func(error)) error {
 	select {
-	case g.in <- groupMember[T]{value, done}:
+	case g.in <- batchItem[T]{value, done}:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -73,14 +73,14 @@ func (g *BatchWriter[T]) Submit(ctx context.Context, value T, done func(error)) 
 
 // Run stores batches until ctx is canceled, then flushes the values already submitted. Canceling
 // hard stops it from retrying a batch while the database is down.
-func (g *BatchWriter[T]) Run(ctx, hard context.Context) {
+func (g *BatchWriter[T]) Run(ctx, abort context.Context) {
 	defer close(g.done)
-	var left []groupMember[T]
+	var left []batchItem[T]
 	for {
 		batch, rest, ok := g.collect(ctx, left)
 		left = rest
 		if len(batch) > 0 {
-			g.store(hard, batch)
+			g.store(abort, batch)
 		}
 		if !ok && len(left) == 0 {
 			return
@@ -90,9 +90,9 @@ func (g *BatchWriter[T]) Run(ctx, hard context.Context) {
 
 // collect builds a batch with at most one member per key and returns the remaining members for the
 // next batch. It returns false once ctx is canceled.
-func (g *BatchWriter[T]) collect(ctx context.Context, left []groupMember[T]) (batch, rest []groupMember[T], ok bool) {
+func (g *BatchWriter[T]) collect(ctx context.Context, left []batchItem[T]) (batch, rest []batchItem[T], ok bool) {
 	seen := map[any]bool{}
-	take := func(m groupMember[T]) {
+	take := func(m batchItem[T]) {
 		k := g.cfg.Key(m.value)
 		if len(batch) < g.cfg.Max && !seen[k] {
 			seen[k] = true
@@ -137,7 +137,7 @@ func (g *BatchWriter[T]) collect(ctx context.Context, left []groupMember[T]) (ba
 }
 
 // store writes a batch. It retries on retryable errors and bisects the batch on any other error.
-func (g *BatchWriter[T]) store(ctx context.Context, batch []groupMember[T]) {
+func (g *BatchWriter[T]) store(ctx context.Context, batch []batchItem[T]) {
 	values := make([]T, len(batch))
 	for i, m := range batch {
 		values[i] = m.value

@@ -29,18 +29,18 @@ type Released struct {
 	Err     error
 }
 
-// Then is called with the results before a transaction that releases steps commits. Returning an
+// BeforeCommitFunc is called with the results before a transaction that releases steps commits. Returning an
 // error rolls back the transaction.
-type Then func(context.Context, pgx.Tx, []Released) error
+type BeforeCommitFunc func(context.Context, pgx.Tx, []Released) error
 
-// ErrMovedOn is the result for a step that has been attempted since it was selected.
-var ErrMovedOn = errors.New("step has been attempted since it was selected")
+// ErrStaleSelection is the result for a step that has been attempted since it was selected.
+var ErrStaleSelection = errors.New("step has been attempted since it was selected")
 
-// RetryAll retries parked steps in order, in one transaction. It stops once atMost have resumed, so
+// RetryAll retries parked steps in order, in one transaction. It stops once limit have resumed, so
 // there may be fewer results than steps. A rejected step is parked again; see
 // saga.Aggregate.RetryAndPark, whose errors are reported in the results.
-func (s *Store) RetryAll(ctx context.Context, steps []SelectedStep, atMost int, by Action, then Then) error {
-	return s.releaseAll(ctx, "retry", steps, atMost, by, then, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
+func (s *Store) RetryAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
+	return s.releaseAll(ctx, "retry", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		if t := step(a, p.Saga, p.Dest, p.Dir); t != nil && t.State == saga.Parked {
 			u.pin(a, a.Find(p.Saga), t) // the old version may be why it was parked
 		}
@@ -50,13 +50,13 @@ func (s *Store) RetryAll(ctx context.Context, steps []SelectedStep, atMost int, 
 
 // JoinAll is like RetryAll but adds steps to sagas whose plans lack them, and starts sagas for
 // events stored by Learn. Errors from saga.Aggregate.Join are reported in the results.
-func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, atMost int, by Action, then Then) error {
-	return s.releaseAll(ctx, "replay", steps, atMost, by, then, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
+func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
+	return s.releaseAll(ctx, "replay", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		ev := saga.Event{ID: p.Saga}
 		found := a.Find(p.Saga)
 		if found != nil {
 			ev.Type = found.EventType
-		} else if err := u.learned(ctx, a, &ev); err != nil {
+		} else if err := u.loadStoredEvent(ctx, a, &ev); err != nil {
 			return err
 		}
 		v := u.store.catalog.latest(p.Dest, ev.Type)
@@ -68,42 +68,42 @@ func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, atMost int, b
 			return a.JoinNew(u.env, ev, joined)
 		}
 		if slices.ContainsFunc(v.FormerNames, func(name string) bool { return found.Step(name, saga.Do) != nil }) {
-			return saga.ErrInPlan
+			return saga.ErrAlreadyPlanned
 		}
 		return a.Join(u.env, p.Saga, joined)
 	})
 }
 
-// ErrSameFile is RedoAll's result for a step whose destination has no newer version that subscribes
+// ErrVersionUnchanged is RedoAll's result for a step whose destination has no newer version that subscribes
 // to the event.
-var ErrSameFile = errors.New("destination file has not changed, so the request would be the same")
+var ErrVersionUnchanged = errors.New("destination file has not changed, so the request would be the same")
 
-// SendAllAgain is like RetryAll but resends succeeded steps that their destinations may have lost.
+// ResendAll is like RetryAll but resends succeeded steps that their destinations may have lost.
 // Errors from saga.Aggregate.Again are reported in the results.
-func (s *Store) SendAllAgain(ctx context.Context, steps []SelectedStep, atMost int, by Action, then Then) error {
-	return s.releaseAll(ctx, "again", steps, atMost, by, then, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
-		return a.Again(u.env, p.Saga, p.Dest, p.Dir)
+func (s *Store) ResendAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
+	return s.releaseAll(ctx, "again", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
+		return a.Resend(u.env, p.Saga, p.Dest, p.Dir)
 	})
 }
 
 // RedoAll is like RetryAll but undoes steps and reruns them with the latest destination version.
 // Errors from saga.Aggregate.Redo are reported in the results.
-func (s *Store) RedoAll(ctx context.Context, steps []SelectedStep, atMost int, by Action, then Then) error {
-	return s.releaseAll(ctx, "redo", steps, atMost, by, then, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
+func (s *Store) RedoAll(ctx context.Context, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc) error {
+	return s.releaseAll(ctx, "redo", steps, limit, by, beforeCommit, func(u *unitOfWork, a *saga.Aggregate, p SelectedStep) error {
 		t := step(a, p.Saga, p.Dest, saga.Do)
 		if t == nil {
 			return saga.ErrNoStep
 		}
-		v := u.newer(a.Find(p.Saga).EventType, t)
+		v := u.newerVersion(a.Find(p.Saga).EventType, t)
 		if v == nil {
-			return ErrSameFile
+			return ErrVersionUnchanged
 		}
 		return a.Redo(u.env, p.Saga, saga.Planned{Dest: p.Dest, SpecVersion: v.Version, Rules: &v.Rules})
 	})
 }
 
-func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedStep, atMost int, by Action, then Then,
-	move func(*unitOfWork, *saga.Aggregate, SelectedStep) error,
+func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedStep, limit int, by Action, beforeCommit BeforeCommitFunc,
+	transition func(*unitOfWork, *saga.Aggregate, SelectedStep) error,
 ) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
@@ -116,12 +116,12 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 	if err != nil {
 		return fmt.Errorf("%s: %w", action, err)
 	}
-	err = s.transact(ctx, "operate", wholeOf(owners), func(u *unitOfWork) error {
+	err = s.transact(ctx, "operate", fullScopes(owners), func(u *unitOfWork) error {
 		u.byOperator = true
 		var results []Released
 		var done actions
 		for _, p := range steps {
-			if len(done.targets) == atMost {
+			if len(done.targets) == limit {
 				break
 			}
 			results = append(results, Released{SelectedStep: p})
@@ -135,9 +135,9 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 			if t := step(l.agg, p.Saga, p.Dest, p.Dir); l.err != nil {
 				result.Err = l.err
 			} else if t != nil && t.Epoch != p.Epoch {
-				result.Err = ErrMovedOn
+				result.Err = ErrStaleSelection
 			} else {
-				result.Err = move(u, l.agg, p)
+				result.Err = transition(u, l.agg, p)
 			}
 			if result.Err == nil {
 				t := step(l.agg, p.Saga, p.Dest, p.Dir)
@@ -148,7 +148,7 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 		if err := done.save(ctx, u.tx, by); err != nil {
 			return err
 		}
-		return then(ctx, u.tx, results)
+		return beforeCommit(ctx, u.tx, results)
 	})
 	if err == nil {
 		s.notifyNow(ctx)
@@ -156,36 +156,36 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 	return err
 }
 
-// ErrDecision is WouldCancel's result for a saga that is past its pivot and requires a decision.
-var ErrDecision = errors.New("past its pivot: requires an operator decision")
+// ErrDecisionRequired is PreviewCancel's result for a saga that is past its pivot and requires a decision.
+var ErrDecisionRequired = errors.New("past its pivot: requires an operator decision")
 
-// WouldCancel is a dry run of canceling the sagas' aggregates. It returns the steps that would be
+// PreviewCancel is a dry run of canceling the sagas' aggregates. It returns the steps that would be
 // undone, in undo order, and the steps in doubt. A saga that would not be compensated yet is
-// reported with ErrDecision.
-func (s *Store) WouldCancel(ctx context.Context, sagas []saga.ID) (out []Released, err error) {
-	u, owners, err := s.look(ctx, sagas)
+// reported with ErrDecisionRequired.
+func (s *Store) PreviewCancel(ctx context.Context, sagas []saga.ID) (out []Released, err error) {
+	u, owners, err := s.loadSnapshot(ctx, sagas)
 	if err != nil {
 		return nil, fmt.Errorf("plan cancellations: %w", err)
 	}
 	for _, id := range sagas {
 		if l := u.aggs[owners[id]]; l != nil && l.err == nil {
 			l.agg.Cancel(u.env, math.MaxInt64, "planned")
-			out = append(out, u.undone(l.agg)...)
+			out = append(out, u.stepsToUndo(l.agg)...)
 		}
 	}
 	return out, nil
 }
 
-// undone returns the steps of a canceled aggregate that will be undone or are in doubt.
-func (u *unitOfWork) undone(a *saga.Aggregate) (out []Released) {
+// stepsToUndo returns the steps of a canceled aggregate that will be undone or are in doubt.
+func (u *unitOfWork) stepsToUndo(a *saga.Aggregate) (out []Released) {
 	seq := map[SelectedStep]int64{}
 	for _, s := range a.Sagas {
-		a.Begin(u.env, s.ID)
+		a.StartCompensation(u.env, s.ID)
 		if s.PendingDecision != "" {
-			out = append(out, Released{SelectedStep: SelectedStep{Saga: s.ID}, Err: ErrDecision})
+			out = append(out, Released{SelectedStep: SelectedStep{Saga: s.ID}, Err: ErrDecisionRequired})
 		}
 		for _, t := range s.Steps {
-			if !t.State.Settled() && (t.Dir == saga.Undo || t.InDoubt) {
+			if !t.State.Terminal() && (t.Dir == saga.Undo || t.InDoubt) {
 				r := Released{SelectedStep: SelectedStep{s.ID, t.Dest, t.Dir, t.Epoch}, State: t.State, InDoubt: t.InDoubt}
 				if t.Dir == saga.Undo && t.State == saga.Parked {
 					r.Err = errors.New(t.Reason)
@@ -212,6 +212,6 @@ func (a *actions) add(name string, target saga.ID, before, after []byte) {
 func (a *actions) save(ctx context.Context, tx pgx.Tx, by Action) error {
 	_, err := tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason, before, after)
 SELECT $1, t.action, t.target, $2, t.before, t.after FROM unnest($3::text[], $4::text[], $5::jsonb[], $6::jsonb[]) AS t (action, target, before, after)`,
-		clean(by.Who), clean(by.Reason), a.names, a.targets, a.before, a.after)
+		sanitize(by.Who), sanitize(by.Reason), a.names, a.targets, a.before, a.after)
 	return err
 }

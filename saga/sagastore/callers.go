@@ -80,8 +80,8 @@ func (s *Store) CountCallers(ctx context.Context, c Caller, within time.Duration
 	return out, nil
 }
 
-// EndCaller deregisters c as a caller of its destination in c.Directions.
-func (s *Store) EndCaller(ctx context.Context, c Caller) error {
+// DeregisterCaller deregisters c as a caller of its destination in c.Directions.
+func (s *Store) DeregisterCaller(ctx context.Context, c Caller) error {
 	for _, dir := range c.Directions {
 		if err := s.Deregister(ctx, c.Worker+" "+dir.String()+" "+c.Destination); err != nil {
 			return err
@@ -93,7 +93,7 @@ func (s *Store) EndCaller(ctx context.Context, c Caller) error {
 // Heartbeat records a heartbeat for a worker of the given service. It returns the worker's
 // zero-based index among those that sent a heartbeat within the given duration, and their count.
 // Workers are ordered by ID, so those that see each other agree on their indexes.
-func (s *Store) Heartbeat(ctx context.Context, worker, role string, within time.Duration) (index, of int, err error) {
+func (s *Store) Heartbeat(ctx context.Context, worker, group string, within time.Duration) (index, total int, err error) {
 	host, _ := os.Hostname()
 	err = s.pool.QueryRow(ctx, `WITH me AS (
 	INSERT INTO ebb.workers (id, worker_group, host, pid) VALUES ($1, $2, $3, $4)
@@ -103,11 +103,11 @@ func (s *Store) Heartbeat(ctx context.Context, worker, role string, within time.
 )
 SELECT count(*) FILTER (WHERE id < $1), count(*) + 1 FROM ebb.workers
 WHERE worker_group = $2 AND id <> $1 AND seen_at > statement_timestamp() - $5::bigint * interval '1 microsecond'`,
-		worker, role, host, os.Getpid(), within.Microseconds()).Scan(&index, &of)
+		worker, group, host, os.Getpid(), within.Microseconds()).Scan(&index, &total)
 	if err != nil {
-		return 0, 0, fmt.Errorf("record heartbeat of %s: %w", role, err)
+		return 0, 0, fmt.Errorf("record heartbeat of %s: %w", group, err)
 	}
-	return index, of, nil
+	return index, total, nil
 }
 
 // SetProblem records a problem that blocks some of a worker's work. An empty string clears it.
@@ -126,11 +126,11 @@ func (s *Store) Deregister(ctx context.Context, worker string) error {
 	return nil
 }
 
-// EndFrozen terminates Ebb sessions that have stalled for longer than after while sending a
+// TerminateStalledSessions terminates Ebb sessions that have stalled for longer than after while sending a
 // transaction, and returns how many it terminated. Otherwise the server would hold their locks for
 // as long as the connection stays open, because the idle transaction timeout (see package
 // pgsession) applies only between statements.
-func (s *Store) EndFrozen(ctx context.Context, after time.Duration) (n int, err error) {
+func (s *Store) TerminateStalledSessions(ctx context.Context, after time.Duration) (n int, err error) {
 	err = s.pool.QueryRow(ctx, `SELECT count(*) FROM (SELECT pg_terminate_backend(pid) FROM pg_stat_activity
 	WHERE datname = current_database() AND usename = current_user AND application_name LIKE 'ebb%' AND backend_type = 'client backend'
 		AND state = 'active' AND wait_event = 'ClientRead' AND xact_start IS NOT NULL

@@ -32,6 +32,6 @@ func TestCountCallers(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, [2]CallerCount{{0, 1, 2}, {}}, beat("w2", "a", saga.Do), "a worker with a stale heartbeat is not counted")
 	require.Equal(t, 2, beat("w1", "a", saga.Do)[0].Workers)
-	require.NoError(t, b.EndCaller(t.Context(), Caller{"w1", "a", []saga.Direction{saga.Do}}))
+	require.NoError(t, b.DeregisterCaller(t.Context(), Caller{"w1", "a", []saga.Direction{saga.Do}}))
 	require.Equal(t, 1, beat("w2", "a", saga.Do)[0].Workers)
 }

@@ -225,7 +225,7 @@ func (c *catalog) plan(e *Event) []saga.Planned {
 	var out []saga.Planned
 	at := c.planTime(e)
 	for _, name := range c.names {
-		v := inForce(c.versions[name], at)
+		v := activeAt(c.versions[name], at)
 		if v != nil && !v.Removed && v.Aggregate == e.Aggregate.Type && slices.Contains(v.EventTypes, e.Type) {
 			out = append(out, saga.Planned{Dest: name, SpecVersion: v.Version, Rules: &v.Rules})
 		}
@@ -233,9 +233,9 @@ func (c *catalog) plan(e *Event) []saga.Planned {
 	return out
 }
 
-// inForce returns the latest version registered by the given time, or nil if there is none. The
+// activeAt returns the latest version registered by the given time, or nil if there is none. The
 // zero time means now.
-func inForce(versions []*Version, at time.Time) *Version {
+func activeAt(versions []*Version, at time.Time) *Version {
 	for _, v := range slices.Backward(versions) {
 		if at.IsZero() || !v.AppliedAt.After(at) {
 			return v

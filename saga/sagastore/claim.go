@@ -104,8 +104,8 @@ type ClaimBatch struct {
 	// Settled counts steps that needed no call.
 	Settled int
 	// Unread lists due steps whose events have not been decoded. They remain due until the caller
-	// decodes the events and calls StoreRead.
-	Unread []Unread
+	// decodes the events and calls StoreDecoded.
+	Unread []UndecodedStep
 	// More reports whether Limit was reached, in which case more steps may be due.
 	More bool
 	// Next is the time until the next step becomes due, or negative if none is scheduled.
@@ -129,21 +129,21 @@ WHERE destination = $1 AND direction = $2 AND state IN ('READY', 'RESOLVING') AN
 ORDER BY next_attempt_at LIMIT 1`
 
 	// An event has either a body or a payload that has not been decoded yet.
-	materialEventsSQL = `SELECT id, coalesce(body, payload), body IS NULL, encrypted, created_at, traceparent FROM ebb.events WHERE id = ANY ($1::uuid[])`
+	inputEventsSQL = `SELECT id, coalesce(body, payload), body IS NULL, encrypted, created_at, traceparent FROM ebb.events WHERE id = ANY ($1::uuid[])`
 
 	// For a do step, this also selects the undo requests so that they can be counted.
-	materialRequestsSQL = `SELECT saga_id, direction <> $3, since_epoch, spec_version, route, content FROM ebb.requests
+	inputRequestsSQL = `SELECT saga_id, direction <> $3, since_epoch, spec_version, route, content FROM ebb.requests
 WHERE saga_id = ANY ($1::uuid[]) AND destination = $2 AND direction IN ($3, 'undo')
 ORDER BY since_epoch, spec_version`
 
 	// The bounds let the planner prune partitions, which it does not do for a list.
-	materialResponsesSQL = `SELECT saga_id, destination, status, response_body FROM ebb.calls
+	inputResponsesSQL = `SELECT saga_id, destination, status, response_body FROM ebb.calls
 WHERE saga_id = ANY ($1::uuid[]) AND saga_id BETWEEN $2 AND $3 AND direction = 'do' AND settled ORDER BY epoch`
 )
 
-// longRendering is the time budget for rendering requests in one transaction. Remaining steps are
+// renderBudget is the time budget for rendering requests in one transaction. Remaining steps are
 // left for the next.
-const longRendering = 500 * time.Millisecond
+const renderBudget = 500 * time.Millisecond
 
 // candidate is a due step whose aggregate this transaction has locked.
 type candidate struct {
@@ -197,7 +197,7 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (ClaimBatch, error)
 		u.rollback(ctx)
 		return out, nil
 	}
-	materials, err := u.loadForClaim(ctx, req, found)
+	inputs, err := u.loadForClaim(ctx, req, found)
 	if err != nil {
 		u.rollback(ctx)
 		return ClaimBatch{}, fmt.Errorf("claim: load aggregates: %w", err)
@@ -206,7 +206,7 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (ClaimBatch, error)
 		if len(out.Claimed) == req.Limit {
 			break
 		}
-		u.claim(ctx, req, c, materials[c.saga], &out)
+		u.claim(ctx, req, c, inputs[c.saga], &out)
 	}
 	if err := u.commit(ctx, "claim"); err != nil {
 		return ClaimBatch{}, err
@@ -245,29 +245,29 @@ func queueCandidates(b *pgx.Batch, req ClaimRequest, found *[]candidate, out *Cl
 
 // loadForClaim loads the locked aggregates and the data needed to render the candidates' requests.
 func (u *unitOfWork) loadForClaim(ctx context.Context, req ClaimRequest, found []candidate) (map[saga.ID]*requestInput, error) {
-	needs := make([]need, len(found))
-	materials := make(map[saga.ID]*requestInput, len(found))
+	needs := make([]loadScope, len(found))
+	inputs := make(map[saga.ID]*requestInput, len(found))
 	ids := make([]pgtype.UUID, len(found))
 	for i, c := range found {
-		needs[i] = about(c.key, c.saga)
-		materials[c.saga] = &requestInput{responses: map[string]Response{}}
+		needs[i] = scopeForSaga(c.key, c.saga)
+		inputs[c.saga] = &requestInput{responses: map[string]Response{}}
 		ids[i] = pgtype.UUID{Bytes: c.saga, Valid: true}
 	}
 	u.lockKeys(needs)
 	b := &pgx.Batch{}
 	l := u.queueLoad(b, nowSQL)
-	u.store.queueMaterials(b, req, ids, materials)
+	u.store.queueInputs(b, req, ids, inputs)
 	if req.Direction == saga.Do { // undo requests are already rendered
-		queueResponses(b, ids, materials)
+		queueResponses(b, ids, inputs)
 	}
 	if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
 		return nil, err
 	}
-	return materials, u.finish(ctx, l)
+	return inputs, u.finish(ctx, l)
 }
 
-func (s *Store) queueMaterials(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID, materials map[saga.ID]*requestInput) {
-	b.Queue(materialEventsSQL, ids).Query(func(rows pgx.Rows) error {
+func (s *Store) queueInputs(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID, inputs map[saga.ID]*requestInput) {
+	b.Queue(inputEventsSQL, ids).Query(func(rows pgx.Rows) error {
 		for rows.Next() {
 			var sagaID saga.ID
 			var m requestInput
@@ -275,13 +275,13 @@ func (s *Store) queueMaterials(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID
 			if err := rows.Scan((*[16]byte)(&sagaID), &m.body, &m.unread, &isEncrypted, &m.at, &m.traceparent); err != nil {
 				return err
 			}
-			at := materials[sagaID]
+			at := inputs[sagaID]
 			at.at, at.traceparent, at.unread = m.at.UTC(), m.traceparent, m.unread
-			at.body, at.err = s.opened(m.body, isEncrypted, sagaID)
+			at.body, at.err = s.decryptEvent(m.body, isEncrypted, sagaID)
 		}
 		return rows.Err()
 	})
-	b.Queue(materialRequestsSQL, ids, req.Destination, req.Direction.String()).Query(func(rows pgx.Rows) error {
+	b.Queue(inputRequestsSQL, ids, req.Destination, req.Direction.String()).Query(func(rows pgx.Rows) error {
 		for rows.Next() {
 			var sagaID saga.ID
 			var undoes bool
@@ -290,19 +290,19 @@ func (s *Store) queueMaterials(b *pgx.Batch, req ClaimRequest, ids []pgtype.UUID
 				return err
 			}
 			if undoes {
-				materials[sagaID].undos++
+				inputs[sagaID].undos++
 				continue
 			}
-			materials[sagaID].request = &r
-			materials[sagaID].requests++
+			inputs[sagaID].request = &r
+			inputs[sagaID].requests++
 		}
 		return rows.Err()
 	})
 }
 
-func queueResponses(b *pgx.Batch, ids []pgtype.UUID, materials map[saga.ID]*requestInput) {
+func queueResponses(b *pgx.Batch, ids []pgtype.UUID, inputs map[saga.ID]*requestInput) {
 	order := func(x, y pgtype.UUID) int { return bytes.Compare(x.Bytes[:], y.Bytes[:]) }
-	b.Queue(materialResponsesSQL, ids, slices.MinFunc(ids, order), slices.MaxFunc(ids, order)).Query(func(rows pgx.Rows) error {
+	b.Queue(inputResponsesSQL, ids, slices.MinFunc(ids, order), slices.MaxFunc(ids, order)).Query(func(rows pgx.Rows) error {
 		for rows.Next() {
 			var sagaID saga.ID
 			var from string
@@ -310,7 +310,7 @@ func queueResponses(b *pgx.Batch, ids []pgtype.UUID, materials map[saga.ID]*requ
 			if err := rows.Scan((*[16]byte)(&sagaID), &from, &r.Status, &r.Body); err != nil {
 				return err
 			}
-			materials[sagaID].responses[from] = r
+			inputs[sagaID].responses[from] = r
 		}
 		return rows.Err()
 	})
@@ -321,7 +321,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	if u.paused[req.Destination] {
 		return
 	}
-	if u.rendering > longRendering {
+	if u.rendering > renderBudget {
 		out.Busy++ // locks are held and the first step's lease is already running
 		return
 	}
@@ -335,7 +335,7 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 		return
 	}
 	if m.unread && m.err == nil && t.Dir == saga.Do {
-		out.Unread = append(out.Unread, Unread{Saga: c.saga, Aggregate: c.key, Dest: t.Dest, Payload: m.body})
+		out.Unread = append(out.Unread, UndecodedStep{Saga: c.saga, Aggregate: c.key, Dest: t.Dest, Payload: m.body})
 		return
 	}
 	u.pin(l.agg, s, t)
@@ -393,9 +393,9 @@ func (u *unitOfWork) prepare(ctx context.Context, req ClaimRequest, c Claimed, r
 	if err := failpoint.Hit("sagastore.claim.prepare"); err != nil {
 		return Prepared{Outcome: saga.OutcomeParked, Reason: err.Error()}
 	}
-	begun := time.Now()
+	start := time.Now()
 	p := req.Prepare(ctx, c, responses)
-	u.rendering += time.Since(begun)
+	u.rendering += time.Since(start)
 	if p.Outcome == 0 && p.Content == nil {
 		return Prepared{Outcome: saga.OutcomeParked, Reason: "no request was rendered"}
 	}

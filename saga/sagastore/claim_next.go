@@ -34,26 +34,26 @@ type StepAfter struct {
 // RecordAndClaimNext is like Record but also claims the steps that the results unblock, up to the
 // number of slots that offer reserves. This saves dependent steps a separate claim transaction.
 // Steps that cannot be rendered without another query are left to Claim.
-func (s *Store) RecordAndClaimNext(ctx context.Context, members []AttemptResult, offer ReserveFunc) (RecordResult, error) {
+func (s *Store) RecordAndClaimNext(ctx context.Context, results []AttemptResult, reserve ReserveFunc) (RecordResult, error) {
 	var out RecordResult
 	var u *unitOfWork
-	errs, err := each(ctx, s, "record", members, recordedClaim, (*unitOfWork).record, func(of *unitOfWork) {
+	errs, err := applyEach(ctx, s, "record", results, recordedClaim, (*unitOfWork).record, func(of *unitOfWork) {
 		u = of
-		out.StepsAfter = u.stepsAfter(members)
-		out.Claimed = u.claimNext(ctx, u.nextSteps(members), offer)
+		out.StepsAfter = u.stepsAfter(results)
+		out.Claimed = u.claimNext(ctx, u.nextSteps(results), reserve)
 	})
 	if err != nil {
 		return RecordResult{}, err
 	}
-	s.responses.keep(u.settled)
+	s.responses.add(u.settled)
 	out.Errs = errs
 	return out, nil
 }
 
-func (u *unitOfWork) stepsAfter(members []AttemptResult) []StepAfter {
-	out := make([]StepAfter, len(members))
-	for i := range members {
-		m := &members[i]
+func (u *unitOfWork) stepsAfter(results []AttemptResult) []StepAfter {
+	out := make([]StepAfter, len(results))
+	for i := range results {
+		m := &results[i]
 		t := step(u.aggs[m.Aggregate].agg, m.Saga, m.Dest, m.Dir)
 		if t == nil {
 			continue
@@ -68,19 +68,19 @@ func (u *unitOfWork) stepsAfter(members []AttemptResult) []StepAfter {
 // nextStep is a step that became READY, with the data for its request.
 type nextStep struct {
 	candidate
-	dest     string
-	material *requestInput
+	dest  string
+	input *requestInput
 }
 
 // nextSteps returns the do steps that this transaction made READY and that can be rendered from
 // data in memory. These are dependents of finished steps and steps of the aggregates' next events.
 // A step whose destination has a newer version is left to Claim because it may need different
 // responses.
-func (u *unitOfWork) nextSteps(members []AttemptResult) []nextStep {
-	events := make(map[saga.ID]eventText, len(members))
-	for i := range members {
-		m := &members[i]
-		events[m.Saga] = eventText{m.EventBody, m.EventTime, m.TraceParent}
+func (u *unitOfWork) nextSteps(results []AttemptResult) []nextStep {
+	events := make(map[saga.ID]eventData, len(results))
+	for i := range results {
+		m := &results[i]
+		events[m.Saga] = eventData{m.EventBody, m.EventTime, m.TraceParent}
 	}
 	var out []nextStep
 	for _, k := range u.keys {
@@ -88,7 +88,7 @@ func (u *unitOfWork) nextSteps(members []AttemptResult) []nextStep {
 		for _, s := range l.agg.Sagas {
 			was := l.sagas[s.ID].steps
 			for i, t := range s.Steps {
-				if i >= len(was) || was[i].State != saga.Waiting || !u.isFirstAttemptDue(t) || u.newer(s.EventType, t) != nil {
+				if i >= len(was) || was[i].State != saga.Waiting || !u.isFirstAttemptDue(t) || u.newerVersion(s.EventType, t) != nil {
 					continue
 				}
 				if m, ok := u.requestInputOf(events, s, t); ok {
@@ -106,7 +106,7 @@ func (u *unitOfWork) isFirstAttemptDue(t *saga.Step) bool {
 }
 
 // requestInputOf returns the data needed to render a step's request, if it is all in memory.
-func (u *unitOfWork) requestInputOf(events map[saga.ID]eventText, s *saga.Saga, t *saga.Step) (*requestInput, bool) {
+func (u *unitOfWork) requestInputOf(events map[saga.ID]eventData, s *saga.Saga, t *saga.Step) (*requestInput, bool) {
 	e, ok := events[s.ID]
 	if !ok {
 		e, ok = u.store.texts.find(s.ID)
@@ -134,7 +134,7 @@ func (u *unitOfWork) requestInputOf(events map[saga.ID]eventText, s *saga.Saga, 
 }
 
 // claimNext claims the steps for which slots can be reserved.
-func (u *unitOfWork) claimNext(ctx context.Context, ready []nextStep, offer ReserveFunc) []Claimed {
+func (u *unitOfWork) claimNext(ctx context.Context, ready []nextStep, reserve ReserveFunc) []Claimed {
 	wanted := map[string]int{}
 	for _, n := range ready {
 		wanted[n.dest]++
@@ -142,15 +142,15 @@ func (u *unitOfWork) claimNext(ctx context.Context, ready []nextStep, offer Rese
 	requests := map[string]ClaimRequest{}
 	var out ClaimBatch
 	for _, n := range ready {
-		req, asked := requests[n.dest]
-		if !asked {
-			req = offer(n.dest, wanted[n.dest])
+		req, requested := requests[n.dest]
+		if !requested {
+			req = reserve(n.dest, wanted[n.dest])
 			req.Direction = saga.Do
 		}
 		if req.Limit > 0 {
 			before := len(out.Claimed)
 			u.claimedFor(n.dest)
-			u.claim(ctx, req, n.candidate, n.material, &out)
+			u.claim(ctx, req, n.candidate, n.input, &out)
 			req.Limit -= len(out.Claimed) - before
 		}
 		requests[n.dest] = req
@@ -158,14 +158,14 @@ func (u *unitOfWork) claimNext(ctx context.Context, ready []nextStep, offer Rese
 	return out.Claimed
 }
 
-// eventText is the part of an event that requests are rendered from.
-type eventText struct {
+// eventData is the part of an event that requests are rendered from.
+type eventData struct {
 	body        []byte
 	at          time.Time
 	traceparent string
 }
 
-func (e eventText) size() int { return len(e.body) + len(e.traceparent) }
+func (e eventData) size() int { return len(e.body) + len(e.traceparent) }
 
 // responseKey identifies the response that resolved a step.
 type responseKey struct {
@@ -203,8 +203,8 @@ func (r *recentCache[K, V]) find(k K) (V, bool) {
 	return out, ok
 }
 
-// keep adds committed data and evicts the oldest entries.
-func (r *recentCache[K, V]) keep(durable map[K]V) {
+// add adds committed data and evicts the oldest entries.
+func (r *recentCache[K, V]) add(durable map[K]V) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for k, v := range durable {
@@ -215,12 +215,12 @@ func (r *recentCache[K, V]) keep(durable map[K]V) {
 		r.order = append(r.order, k)
 		r.bytes += v.size()
 	}
-	gone := 0
-	for len(r.order)-gone > maxRecent || r.bytes > maxRecentBytes {
-		k := r.order[gone]
+	evicted := 0
+	for len(r.order)-evicted > maxRecent || r.bytes > maxRecentBytes {
+		k := r.order[evicted]
 		r.bytes -= r.known[k].size()
 		delete(r.known, k)
-		gone++
+		evicted++
 	}
-	r.order = slices.Delete(r.order, 0, gone)
+	r.order = slices.Delete(r.order, 0, evicted)
 }

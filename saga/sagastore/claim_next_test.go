@@ -10,22 +10,22 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// offering offers the given number of slots at each destination, and records which requests were
+// fakeReserver offers the given number of slots at each destination, and records which requests were
 // rendered.
-type offering struct {
-	places    int
+type fakeReserver struct {
+	slots     int
 	rendered  []Claimed
 	responses []map[string]Response
-	answer    Prepared
+	result    Prepared
 }
 
-func (o *offering) offer(dest string, n int) ClaimRequest {
+func (o *fakeReserver) reserve(dest string, n int) ClaimRequest {
 	return ClaimRequest{
-		Destination: dest, Direction: saga.Do, Worker: "w2", Limit: min(n, o.places), Lease: time.Minute,
+		Destination: dest, Direction: saga.Do, Worker: "w2", Limit: min(n, o.slots), Lease: time.Minute,
 		Prepare: func(_ context.Context, c Claimed, responses map[string]Response) Prepared {
 			o.rendered, o.responses = append(o.rendered, c), append(o.responses, responses)
-			if o.answer.Outcome != 0 {
-				return o.answer
+			if o.result.Outcome != 0 {
+				return o.result
 			}
 			return Prepared{Content: []byte("call " + c.Dest)}
 		},
@@ -33,13 +33,13 @@ func (o *offering) offer(dest string, n int) ClaimRequest {
 }
 
 func success(c Claimed) AttemptResult {
-	return AttemptResult{Claimed: c, Worker: "w1", Result: yes, Undo: []byte("undo " + c.Dest),
+	return AttemptResult{Claimed: c, Worker: "w1", Result: succeeded, Undo: []byte("undo " + c.Dest),
 		Exchange: Exchange{Sent: true, Status: 200, Body: []byte("response of " + c.Dest), Started: time.Now()}}
 }
 
-func (b *testBundle) onward(o *offering, members ...AttemptResult) []Claimed {
+func (b *testBundle) recordAndClaim(o *fakeReserver, members ...AttemptResult) []Claimed {
 	b.t.Helper()
-	got, err := b.RecordAndClaimNext(b.t.Context(), members, o.offer)
+	got, err := b.RecordAndClaimNext(b.t.Context(), members, o.reserve)
 	require.NoError(b.t, err)
 	for _, err := range got.Errs {
 		require.NoError(b.t, err)
@@ -59,14 +59,14 @@ func chained(t *testing.T) *testBundle {
 func TestG03_RecordClaimsUnblockedSteps(t *testing.T) {
 	t.Parallel()
 	b := chained(t)
-	o := &offering{places: 1}
-	require.Empty(t, b.onward(o, success(b.claim("b")[0])), "d waits for c as well")
-	c := b.onward(o, success(b.claim("a")[0]))
+	o := &fakeReserver{slots: 1}
+	require.Empty(t, b.recordAndClaim(o, success(b.claim("b")[0])), "d waits for c as well")
+	c := b.recordAndClaim(o, success(b.claim("a")[0]))
 	require.Len(t, c, 1)
 	require.Equal(t, "c", c[0].Dest)
 	require.Equal(t, "CALLING", b.saga(1).state("c", "do"))
 	require.Empty(t, b.claim("c"), "already claimed")
-	d := b.onward(o, success(c[0]))
+	d := b.recordAndClaim(o, success(c[0]))
 	require.Len(t, d, 1)
 	require.Equal(t, "call d", string(d[0].Content))
 	require.Equal(t, map[string]Response{"b": {200, []byte("response of b")}, "c": {200, []byte("response of c")}}, o.responses[1])
@@ -76,7 +76,7 @@ func TestG03_RecordClaimsUnblockedSteps(t *testing.T) {
 	require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT convert_from(content, 'UTF8') FROM ebb.requests
 		WHERE saga_id = $1 AND destination = 'd' AND direction = 'do'`, eventID(1).String()).Scan(&stored))
 	require.Equal(t, "call d", stored)
-	require.Empty(t, b.onward(o, success(d[0])))
+	require.Empty(t, b.recordAndClaim(o, success(d[0])))
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 }
 
@@ -86,13 +86,13 @@ func TestRecordAndClaimNext_MatchesClaim(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "d"} {
 		b.read(name, event(2, "OrderCreated", "8", 1))
 	}
-	o := &offering{places: 1}
+	o := &fakeReserver{slots: 1}
 	for _, m := range b.claim("b") {
-		require.NoError(t, b.end(m, yes))
+		require.NoError(t, b.finish(m, succeeded))
 	}
 	starts := b.claim("a")
-	require.Len(t, b.onward(o, success(starts[0])), 1)
-	require.NoError(t, b.end(starts[1], yes))
+	require.Len(t, b.recordAndClaim(o, success(starts[0])), 1)
+	require.NoError(t, b.finish(starts[1], succeeded))
 	var byClaim []Claimed
 	var responses map[string]Response
 	_, err := b.Claim(t.Context(), ClaimRequest{
@@ -118,10 +118,10 @@ func TestRecordAndClaimNext_MatchesClaim(t *testing.T) {
 func TestRecordAndClaimNext_SkipsStepOnCacheMiss(t *testing.T) {
 	t.Parallel()
 	b := chained(t)
-	o := &offering{places: 1}
-	require.NoError(t, b.end(b.claim("b")[0], yes)) // by another process
-	c := b.onward(o, success(b.claim("a")[0]))
-	require.Empty(t, b.onward(o, success(c[0])), "b's response is not cached")
+	o := &fakeReserver{slots: 1}
+	require.NoError(t, b.finish(b.claim("b")[0], succeeded)) // by another process
+	c := b.recordAndClaim(o, success(b.claim("a")[0]))
+	require.Empty(t, b.recordAndClaim(o, success(c[0])), "b's response is not cached")
 	require.Equal(t, "READY", b.saga(1).state("d", "do"))
 	require.Len(t, b.claim("d"), 1)
 }
@@ -129,7 +129,7 @@ func TestRecordAndClaimNext_SkipsStepOnCacheMiss(t *testing.T) {
 func TestRecordAndClaimNext_NoSlots(t *testing.T) {
 	t.Parallel()
 	b := chained(t)
-	require.Empty(t, b.onward(&offering{}, success(b.claim("a")[0])))
+	require.Empty(t, b.recordAndClaim(&fakeReserver{}, success(b.claim("a")[0])))
 	require.Len(t, b.claim("c"), 1)
 }
 
@@ -139,8 +139,8 @@ func TestRecordAndClaimNext_BatchesResultsOfOneSaga(t *testing.T) {
 	for _, name := range []string{"a", "b", "c"} {
 		b.read(name, event(1, "OrderCreated", "7", 1))
 	}
-	o := &offering{places: 5}
-	got := b.onward(o, success(b.claim("a")[0]), success(b.claim("b")[0]))
+	o := &fakeReserver{slots: 5}
+	got := b.recordAndClaim(o, success(b.claim("a")[0]), success(b.claim("b")[0]))
 	require.Len(t, got, 1, "c is claimed once")
 	require.Len(t, o.responses[0], 2)
 	s := b.saga(1)
@@ -151,8 +151,8 @@ func TestRecordAndClaimNext_BatchesResultsOfOneSaga(t *testing.T) {
 func TestRecordAndClaimNext_ResolvesSkippedStep(t *testing.T) {
 	t.Parallel()
 	b := chained(t)
-	o := &offering{places: 1, answer: Prepared{Outcome: saga.OutcomeSkipped, Reason: "not for this order"}}
-	require.Empty(t, b.onward(o, success(b.claim("a")[0])))
+	o := &fakeReserver{slots: 1, result: Prepared{Outcome: saga.OutcomeSkipped, Reason: "not for this order"}}
+	require.Empty(t, b.recordAndClaim(o, success(b.claim("a")[0])))
 	require.Equal(t, "SKIPPED", b.saga(1).state("c", "do"))
 	require.Len(t, b.claim("b"), 1)
 }
@@ -163,13 +163,13 @@ func TestG08_RecordClaimsNextEvent(t *testing.T) {
 	for n := 1; n <= 3; n++ {
 		b.read("a", event(n, "OrderStatusUpdated", "7", int64(n)))
 	}
-	o := &offering{places: 9}
-	second := b.onward(o, success(b.claim("a")[0]))
+	o := &fakeReserver{slots: 9}
+	second := b.recordAndClaim(o, success(b.claim("a")[0]))
 	require.Len(t, second, 1, "events are claimed one at a time, in order")
 	require.Equal(t, eventID(2), second[0].Saga)
 	require.JSONEq(t, `{"orderId":"7"}`, string(o.rendered[0].EventBody))
 	require.Equal(t, "WAITING", b.saga(3).state("a", "do"))
-	third := b.onward(o, success(second[0]))
+	third := b.recordAndClaim(o, success(second[0]))
 	require.Equal(t, eventID(3), third[0].Saga)
 }
 
@@ -178,7 +178,7 @@ func TestRecentCache_EvictsByCountAndSize(t *testing.T) {
 	r := newRecent[responseKey, Response]()
 	key := func(n int) responseKey { return responseKey{saga: eventID(n), dest: "a"} }
 	for i := range maxRecent + 3 {
-		r.keep(map[responseKey]Response{key(i): {Body: []byte("x")}})
+		r.add(map[responseKey]Response{key(i): {Body: []byte("x")}})
 	}
 	_, ok := r.find(key(2))
 	require.False(t, ok)
@@ -187,11 +187,11 @@ func TestRecentCache_EvictsByCountAndSize(t *testing.T) {
 	require.Len(t, r.order, maxRecent)
 	big := make([]byte, maxRecentLength)
 	for i := range maxRecentBytes/maxRecentLength + 1 {
-		r.keep(map[responseKey]Response{key(100_000 + i): {Body: big}})
+		r.add(map[responseKey]Response{key(100_000 + i): {Body: big}})
 	}
 	require.LessOrEqual(t, r.bytes, maxRecentBytes)
 	require.Len(t, r.known, len(r.order))
-	r.keep(map[responseKey]Response{key(-1): {Body: append(big, 'x')}})
+	r.add(map[responseKey]Response{key(-1): {Body: append(big, 'x')}})
 	_, ok = r.find(key(-1))
 	require.False(t, ok)
 }

@@ -22,11 +22,11 @@ func TestPlan_IndependentOfClockSkew(t *testing.T) {
 	now, topicID := time.Now(), uuid.New()
 	mark := Watermark{TopicID: topicID, Ends: map[int32]int64{0: 10}, MaxTimestamp: now.Add(30 * time.Minute).UnixMilli()}
 	b.cfg.Watermark = func(context.Context, string) (*Watermark, error) { return &mark, nil }
-	b.mend(dest("old"))
+	b.applyVersions(dest("old"))
 	// The database's clock is set back between the two registrations.
 	b.mustExec("ALTER TABLE ebb.destinations DISABLE TRIGGER immutable; UPDATE ebb.destinations SET applied_at = applied_at + '10 min'")
 	mark.Ends[0] = 20
-	b.mend(dest("new"))
+	b.applyVersions(dest("new"))
 
 	for i, tc := range []struct {
 		name               string

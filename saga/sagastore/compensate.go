@@ -46,21 +46,21 @@ var ErrNotVisible = errors.New("saga to compensate is not visible yet")
 // Compensate applies a poll's signals in order and advances the offsets past them, in one
 // transaction (G2). It is idempotent (G11).
 func (s *Store) Compensate(ctx context.Context, r Reader, signals []Signal) error {
-	owners, err := s.AggregatesOf(ctx, begins(signals))
+	owners, err := s.AggregatesOf(ctx, requestedSagaIDs(signals))
 	if err != nil {
 		return fmt.Errorf("compensate: %w", err)
 	}
-	var needs []need
+	var needs []loadScope
 	for _, sig := range signals {
 		if sig.Cancel != nil {
-			needs = append(needs, need{key: sig.Cancel.Aggregate, from: wholeHistory})
+			needs = append(needs, loadScope{key: sig.Cancel.Aggregate, from: wholeHistory})
 		}
 	}
 	for v, k := range owners {
-		needs = append(needs, about(k, v))
+		needs = append(needs, scopeForSaga(k, v))
 	}
 	return s.transact(ctx, "compensate", needs, func(u *unitOfWork) error {
-		if err := u.holdCompensations(ctx, begins(signals), owners); err != nil {
+		if err := u.holdCompensations(ctx, requestedSagaIDs(signals), owners); err != nil {
 			return err
 		}
 		records := make([]Record, len(signals))
@@ -75,7 +75,7 @@ func (s *Store) Compensate(ctx context.Context, r Reader, signals []Signal) erro
 	})
 }
 
-func begins(signals []Signal) []saga.ID {
+func requestedSagaIDs(signals []Signal) []saga.ID {
 	var ids []saga.ID
 	for _, sig := range signals {
 		if sig.Begin != nil {
@@ -118,7 +118,7 @@ func (u *unitOfWork) signal(ctx context.Context, sig Signal, owners map[saga.ID]
 		if s := l.agg.Find(sig.Begin.Saga); s != nil && s.State != saga.Failing {
 			u.store.log.DebugContext(ctx, "duplicate compensation request", "saga", s.ID.String(), "state", s.State.String())
 		}
-		u.beginCompensation(l.agg, sig.Begin.Saga)
+		u.startCompensation(l.agg, sig.Begin.Saga)
 	}
 	return nil
 }
@@ -162,10 +162,10 @@ func (s *Store) AggregatesOf(ctx context.Context, ids []saga.ID) (map[saga.ID]Ke
 	return out, err
 }
 
-// Swept counts the results of a Sweep.
-type Swept struct {
-	Begun int // FAILING sagas whose message was late
-	Aged  int // sagas with an expired deadline or a held step
+// SweepResult counts the results of a Sweep.
+type SweepResult struct {
+	Started int // FAILING sagas whose message was late
+	Overdue int // sagas with an expired deadline or a held step
 }
 
 const (
@@ -175,10 +175,10 @@ const (
 		AND NOT EXISTS (SELECT FROM ebb.hold_releases r WHERE r.saga_id = s.id))
 ORDER BY failing_since LIMIT $2`
 
-	// agedSQL selects, in order, events that a consumer group has not read in time, in-doubt steps
+	// overdueSQL selects, in order, events that a consumer group has not read in time, in-doubt steps
 	// at a paused destination that have exceeded Patience (stored in nanoseconds), and held steps
 	// whose version has been proven or replaced.
-	agedSQL = `(SELECT s.id FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
+	overdueSQL = `(SELECT s.id FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
 WHERE t.state = 'EXPECTED' AND t.expect_by < statement_timestamp() AND s.attention = '' LIMIT $1)
 UNION (SELECT t.saga_id FROM ebb.destinations d JOIN ebb.steps t ON t.destination = d.name AND t.spec_version = d.version
 WHERE t.state IN ('READY', 'RESOLVING') AND t.in_doubt AND t.next_attempt_at < statement_timestamp()
@@ -195,8 +195,8 @@ UNION (SELECT t.saga_id FROM ebb.steps t WHERE t.held AND (
 //
 // As a result, no saga depends on a message that Kafka may delay or lose, and steps time out even
 // if their consumer is stopped or not allowed to claim (G9).
-func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) (Swept, error) {
-	var got Swept
+func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) (SweepResult, error) {
+	var got SweepResult
 	if err := s.resumeDue(ctx); err != nil {
 		return got, fmt.Errorf("resume destinations: %w", err)
 	}
@@ -204,7 +204,7 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
-	aged, err := s.sagaIDs(ctx, agedSQL, limit)
+	aged, err := s.sagaIDs(ctx, overdueSQL, limit)
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
@@ -215,9 +215,9 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 	if err != nil {
 		return got, fmt.Errorf("sweep: %w", err)
 	}
-	needs := make([]need, 0, len(owners))
+	needs := make([]loadScope, 0, len(owners))
 	for v, k := range owners {
-		needs = append(needs, about(k, v))
+		needs = append(needs, scopeForSaga(k, v))
 	}
 	err = s.transact(ctx, "sweep", needs, func(u *unitOfWork) error {
 		if err := u.holdCompensations(ctx, late, owners); err != nil {
@@ -225,15 +225,15 @@ func (s *Store) Sweep(ctx context.Context, failingFor time.Duration, limit int) 
 		}
 		for _, v := range late {
 			if l := u.aggs[owners[v]]; l != nil && l.err == nil {
-				u.beginCompensation(l.agg, v)
-				got.Begun++
+				u.startCompensation(l.agg, v)
+				got.Started++
 			}
 		}
 		for _, v := range aged {
 			if l := u.aggs[owners[v]]; l != nil && l.err == nil {
 				u.retryHeld(l.agg, v)
 				l.agg.Advance(u.env)
-				got.Aged++
+				got.Overdue++
 			}
 		}
 		return nil

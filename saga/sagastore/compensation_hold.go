@@ -52,7 +52,7 @@ func (u *unitOfWork) holdCompensations(ctx context.Context, ids []saga.ID, owner
 		if onHold[dest] {
 			continue
 		}
-		if onHold[dest], err = u.holdIfTooManyFail(ctx, dest, rules.Hold.OrDefault()); err != nil {
+		if onHold[dest], err = u.checkHoldThreshold(ctx, dest, rules.Hold.OrDefault()); err != nil {
 			return fmt.Errorf("check compensation hold on %s: %w", dest, err)
 		}
 	}
@@ -69,13 +69,13 @@ func (u *unitOfWork) holdCompensations(ctx context.Context, ids []saga.ID, owner
 	return err
 }
 
-// beginCompensation starts compensating a FAILING saga, unless a hold applies to it.
-func (u *unitOfWork) beginCompensation(a *saga.Aggregate, id saga.ID) {
+// startCompensation starts compensating a FAILING saga, unless a hold applies to it.
+func (u *unitOfWork) startCompensation(a *saga.Aggregate, id saga.ID) {
 	env := u.env
 	if slices.Contains(u.released, id) {
 		env.OnHold = nil
 	}
-	a.Begin(env, id)
+	a.StartCompensation(env, id)
 }
 
 func uuidsOf(ids []saga.ID) []pgtype.UUID {
@@ -107,17 +107,17 @@ func (u *unitOfWork) causes(ids []saga.ID, owners map[saga.ID]Key) map[string]*s
 	return out
 }
 
-func (u *unitOfWork) holdIfTooManyFail(ctx context.Context, dest string, b saga.HoldPolicy) (bool, error) {
-	var failed, passed int64
+func (u *unitOfWork) checkHoldThreshold(ctx context.Context, dest string, b saga.HoldPolicy) (bool, error) {
+	var failed, succeeded int64
 	if err := u.tx.QueryRow(ctx, failuresSQL, dest, b.Window).Scan(&failed); err != nil || failed <= int64(b.Count) {
 		return false, err
 	}
 	percent := int64(b.Percent)
 	enough := (failed*(100-percent) + percent - 1) / percent
-	if err := u.tx.QueryRow(ctx, successesSQL, dest, b.Window, enough).Scan(&passed); err != nil || failed*(100-percent) <= percent*passed {
+	if err := u.tx.QueryRow(ctx, successesSQL, dest, b.Window, enough).Scan(&succeeded); err != nil || failed*(100-percent) <= percent*succeeded {
 		return false, err
 	}
-	reason := fmt.Sprintf("%d sagas failed because of %s within %s, while %d calls succeeded", failed, dest, b.Window, passed)
+	reason := fmt.Sprintf("%d sagas failed because of %s within %s, while %d calls succeeded", failed, dest, b.Window, succeeded)
 	if _, err := u.tx.Exec(ctx, holdSQL, dest, reason); err != nil {
 		return false, err
 	}
@@ -166,7 +166,7 @@ func (s *Store) ReleaseHold(ctx context.Context, dest string, sagas []saga.ID, b
 			return err
 		}
 		_, err = tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason)
-VALUES ($1, 'release the hold of destination', $2, $3)`, clean(by.Who), dest, clean(by.Reason))
+VALUES ($1, 'release the hold of destination', $2, $3)`, sanitize(by.Who), dest, sanitize(by.Reason))
 		return err
 	})
 	if err != nil {
@@ -175,9 +175,9 @@ VALUES ($1, 'release the hold of destination', $2, $3)`, clean(by.Who), dest, cl
 	return out, nil
 }
 
-// WouldRelease is like WouldCancel for releasing the sagas from a hold.
-func (s *Store) WouldRelease(ctx context.Context, sagas []saga.ID) (out []Released, err error) {
-	u, owners, err := s.look(ctx, sagas)
+// PreviewRelease is like PreviewCancel for releasing the sagas from a hold.
+func (s *Store) PreviewRelease(ctx context.Context, sagas []saga.ID) (out []Released, err error) {
+	u, owners, err := s.loadSnapshot(ctx, sagas)
 	if err != nil {
 		return nil, fmt.Errorf("plan hold release: %w", err)
 	}
@@ -185,7 +185,7 @@ func (s *Store) WouldRelease(ctx context.Context, sagas []saga.ID) (out []Releas
 	for _, id := range sagas {
 		if l := u.aggs[owners[id]]; l != nil && l.err == nil && !seen[owners[id]] {
 			seen[owners[id]] = true
-			out = append(out, u.undone(l.agg)...)
+			out = append(out, u.stepsToUndo(l.agg)...)
 		}
 	}
 	return slices.DeleteFunc(out, func(r Released) bool { return !slices.Contains(sagas, r.Saga) }), nil

@@ -83,25 +83,25 @@ func (s *Store) SaveDeadLetter(ctx context.Context, p Position, d *DeadLetter) e
 	return nil
 }
 
-// ErrLetterEnded is returned for a dead letter that does not exist or is already closed.
-var ErrLetterEnded = errors.New("no such open dead letter")
+// ErrDeadLetterClosed is returned for a dead letter that does not exist or is already closed.
+var ErrDeadLetterClosed = errors.New("no such open dead letter")
 
-// EndDeadLetter closes a dead letter. action is a human-readable resolution, such as "dismissed".
-func (s *Store) EndDeadLetter(ctx context.Context, id int64, action string, by Action) error {
-	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error { return endLetter(ctx, tx, id, action, by) })
+// CloseDeadLetter closes a dead letter. action is a human-readable resolution, such as "dismissed".
+func (s *Store) CloseDeadLetter(ctx context.Context, id int64, action string, by Action) error {
+	return pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error { return closeDeadLetter(ctx, tx, id, action, by) })
 }
 
-func endLetter(ctx context.Context, tx pgx.Tx, id int64, action string, by Action) error {
+func closeDeadLetter(ctx context.Context, tx pgx.Tx, id int64, action string, by Action) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
 	}
 	done, err := tx.Exec(ctx, "UPDATE ebb.dead_letters SET resolution = $2 WHERE id = $1 AND resolution = ''", id, action)
 	if err == nil && done.RowsAffected() == 0 {
-		return ErrLetterEnded
+		return ErrDeadLetterClosed
 	}
 	if err == nil {
 		_, err = tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, $2, 'dead letter ' || $3::bigint, $4)`,
-			clean(by.Who), action, id, clean(by.Reason))
+			sanitize(by.Who), action, id, sanitize(by.Reason))
 	}
 	if err != nil {
 		return fmt.Errorf("close dead letter %d: %w", id, err)
@@ -124,15 +124,15 @@ func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) 
 // Redrive atomically ingests a dead letter's event for all its destinations and closes the dead
 // letter. Offsets are unchanged; a consumer that reaches the record later treats it as a duplicate.
 func (s *Store) Redrive(ctx context.Context, id int64, p Position, e *Event, by Action) error {
-	err := s.transact(ctx, "redrive", []need{{e.Aggregate, e.ID, e.Version}}, func(u *unitOfWork) error {
+	err := s.transact(ctx, "redrive", []loadScope{{e.Aggregate, e.ID, e.Version}}, func(u *unitOfWork) error {
 		u.byOperator = true
 		plan := s.catalog.plan(e)
 		for _, d := range plan {
-			if err := u.take(ctx, d.Dest, Record{Position: p, Event: e}, plan); err != nil {
+			if err := u.applyEvent(ctx, d.Dest, Record{Position: p, Event: e}, plan); err != nil {
 				return err
 			}
 		}
-		return endLetter(ctx, u.tx, id, "redriven", by)
+		return closeDeadLetter(ctx, u.tx, id, "redriven", by)
 	})
 	if isReusedID(err) {
 		return ErrReusedID

@@ -35,8 +35,8 @@ func TestRedrive_OnceForAllConsumers(t *testing.T) {
 	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, e, Action{}), ErrNoReason)
 	require.Empty(t, b.texts("SELECT id::text FROM ebb.sagas"), "an error rolls back the change")
 	require.NoError(t, b.Redrive(t.Context(), id, letter.Position, e, by))
-	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, e, by), ErrLetterEnded)
-	require.ErrorIs(t, b.EndDeadLetter(t.Context(), id, "dismissed", by), ErrLetterEnded)
+	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, e, by), ErrDeadLetterClosed)
+	require.ErrorIs(t, b.CloseDeadLetter(t.Context(), id, "dismissed", by), ErrDeadLetterClosed)
 	require.Len(t, b.actions(), 1)
 
 	e = event(1, "OrderCreated", "1", 1)
@@ -46,14 +46,14 @@ func TestRedrive_OnceForAllConsumers(t *testing.T) {
 		unread := b.unread(name)
 		require.Equal(t, []byte("avro"), unread.Payload)
 		unread.Body = e.Body
-		require.NoError(t, b.StoreRead(t.Context(), []Unread{unread}))
-		require.Equal(t, e.Body, b.do(name, yes).EventBody)
+		require.NoError(t, b.StoreDecoded(t.Context(), []UndecodedStep{unread}))
+		require.Equal(t, e.Body, b.do(name, succeeded).EventBody)
 	}
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 }
 
 // unread returns the only step of the destination that is due and has no event body.
-func (b *testBundle) unread(dest string) Unread {
+func (b *testBundle) unread(dest string) UndecodedStep {
 	b.t.Helper()
 	if _, err := b.pool.Exec(b.t.Context(), "UPDATE ebb.events SET payload = 'avro', body = NULL"); err != nil {
 		b.t.Fatal(err)

@@ -15,8 +15,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// evidence holds the call data that is published with a step event.
-type evidence struct {
+// callData holds the call data that is published with a step event.
+type callData struct {
 	specHash string
 	status   int
 	request  []byte
@@ -42,7 +42,7 @@ func (u *unitOfWork) event(ctx context.Context, k Key, e saga.Emission) (outbox.
 	case saga.CompensationRequested:
 		body = schemas.CompensationRequested{
 			SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, Destination: e.Step.Dest, Outcome: e.Outcome.String(),
-			Reason: clean(e.Saga.Reason), FailedAt: u.env.Now.Time(),
+			Reason: sanitize(e.Saga.Reason), FailedAt: u.env.Now.Time(),
 		}
 	default:
 		return outbox.Event{}, fmt.Errorf("emission of kind %s has no event type", e.Kind)
@@ -73,15 +73,15 @@ func (u *unitOfWork) nextID() uuid.UUID {
 
 func sagaEvent(k Key, e saga.Emission) schemas.SagaEvent {
 	out := schemas.SagaEvent{
-		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, BegunBy: e.Saga.EventType, EventRole: e.Saga.Role.String(),
-		Revision: e.Saga.Revision, Reason: clean(reasonOf(e)), Destinations: []schemas.DestinationState{},
+		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, BegunBy: e.Saga.EventType, EventRole: e.Saga.Kind.String(),
+		Revision: e.Saga.Revision, Reason: sanitize(reasonOf(e)), Destinations: []schemas.DestinationState{},
 	}
 	for _, t := range e.Saga.Steps {
 		state := t.State.String()
 		if t.Dir == saga.Undo {
 			state = "undo " + state
 		}
-		out.Destinations = append(out.Destinations, schemas.DestinationState{Name: t.Dest, State: state, Reason: clean(t.Reason)})
+		out.Destinations = append(out.Destinations, schemas.DestinationState{Name: t.Dest, State: state, Reason: sanitize(t.Reason)})
 	}
 	return out
 }
@@ -94,7 +94,7 @@ func reasonOf(e saga.Emission) string {
 }
 
 func (u *unitOfWork) stepEvent(k Key, e saga.Emission) schemas.StepEvent {
-	ev := u.evidence[stepKey{e.Saga.ID, e.Step.Dest, e.Step.Dir}]
+	ev := u.callData[stepKey{e.Saga.ID, e.Step.Dest, e.Step.Dir}]
 	out := schemas.StepEvent{
 		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, Destination: e.Step.Dest, Direction: e.Step.Dir.String(), Seq: e.Step.Seq,
 		Attempt: int32(e.Step.Attempt), SpecHash: ev.specHash, ResponseStatus: int32(ev.status), UndoRequest: ev.undo,
@@ -102,17 +102,17 @@ func (u *unitOfWork) stepEvent(k Key, e saga.Emission) schemas.StepEvent {
 	}
 	var notes []string
 	if e.Step.Reason != "" {
-		notes = append(notes, clean(e.Step.Reason))
+		notes = append(notes, sanitize(e.Step.Reason))
 	}
-	out.Request, notes = bounded("request", ev.request, notes)
-	out.Response, notes = bounded("response", ev.response, notes)
+	out.Request, notes = limitBody("request", ev.request, notes)
+	out.Response, notes = limitBody("response", ev.response, notes)
 	out.Reason = strings.Join(notes, "; ")
 	return out
 }
 
-// bounded returns body if it fits in an event. Otherwise it returns nil and appends a note with the
+// limitBody returns body if it fits in an event. Otherwise it returns nil and appends a note with the
 // body's hash.
-func bounded(what string, body []byte, notes []string) ([]byte, []string) {
+func limitBody(what string, body []byte, notes []string) ([]byte, []string) {
 	if len(body) <= maxEventBody {
 		return body, notes
 	}

@@ -21,8 +21,8 @@ type expired struct {
 	worker string
 }
 
-// errStoodStill reports a database stall. It is transient; see Retryable.
-var errStoodStill = fmt.Errorf("expire leases: database stalled: %w", context.DeadlineExceeded)
+// errDatabaseStalled reports a database stall. It is transient; see Retryable.
+var errDatabaseStalled = fmt.Errorf("expire leases: database stalled: %w", context.DeadlineExceeded)
 
 // Expire revokes and returns the destination's claims in one direction whose leases have expired.
 // Their steps may have taken effect (G3).
@@ -40,10 +40,10 @@ func (s *Store) Expire(ctx context.Context, destination string, dir saga.Directi
 		return nil, nil
 	}
 	late := false
-	asked := time.Now()
-	errs, err := each(ctx, s, "expire", found, func(e *expired) *Claimed { return &e.Claimed }, func(u *unitOfWork, e *expired) error {
-		if late = late || time.Since(asked) > within; late {
-			return errStoodStill
+	start := time.Now()
+	errs, err := applyEach(ctx, s, "expire", found, func(e *expired) *Claimed { return &e.Claimed }, func(u *unitOfWork, e *expired) error {
+		if late = late || time.Since(start) > within; late {
+			return errDatabaseStalled
 		}
 		return u.expire(e)
 	}, nil)
@@ -54,7 +54,7 @@ func (s *Store) Expire(ctx context.Context, destination string, dir saga.Directi
 		}
 	}
 	if err == nil && late {
-		err = errStoodStill
+		err = errDatabaseStalled
 	}
 	return out, err
 }
@@ -75,7 +75,7 @@ func (s *Store) expired(ctx context.Context, destination string, dir saga.Direct
 func (u *unitOfWork) expire(e *expired) error {
 	err := u.aggs[e.Aggregate].agg.Expire(u.env, e.Saga, e.Dest, e.Dir)
 	if err == nil {
-		u.recordUnanswered(e.Claimed, e.worker, "worker lease expired")
+		u.recordNoResponse(e.Claimed, e.worker, "worker lease expired")
 	}
 	return err
 }

@@ -43,8 +43,8 @@ func TestG09_CancelAfterPivotRequiresDecision(t *testing.T) {
 	for _, d := range []string{"a", "ship", "bill"} {
 		b.read(d, event(1, "OrderCreated", "o-1", 1))
 	}
-	b.do("a", yes)
-	b.do("ship", yes)
+	b.do("a", succeeded)
+	b.do("ship", succeeded)
 	b.cancelBelow("o-1", 2)
 	v := b.saga(1)
 	require.Equal(t, "RUNNING", v.State)
@@ -54,7 +54,7 @@ func TestG09_CancelAfterPivotRequiresDecision(t *testing.T) {
 	require.Equal(t, "RUNNING", v.State, "a rejection after the pivot parks")
 	require.Equal(t, "PARKED", v.state("bill", "do"))
 	require.NoError(t, b.Retry(t.Context(), eventID(1), "bill", saga.Do, by))
-	b.do("bill", yes)
+	b.do("bill", succeeded)
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 
 	require.ErrorIs(t, b.KeepPastPivot(t.Context(), eventID(1), Action{}), ErrNoReason)
@@ -72,7 +72,7 @@ func TestG09_OperatorCompensatesPastPivot(t *testing.T) {
 	t.Parallel()
 	b := setup(t, with(dest("ship"), isPivot))
 	b.read("ship", event(1, "OrderCreated", "o-1", 1))
-	b.do("ship", yes)
+	b.do("ship", succeeded)
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 	b.cancelBelow("o-1", 2)
 	require.NotEmpty(t, b.saga(1).Attention)
@@ -95,7 +95,7 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 		b.read("a", event(n, "OrderCreated", order, 1))
 		b.read("b", event(n, "OrderCreated", order, 1))
 		for _, c := range b.claim("a") { // includes undo steps of earlier sagas
-			require.NoError(t, b.end(c, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoNone}))
+			require.NoError(t, b.finish(c, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoNone}))
 		}
 		b.do("b", r)
 	}
@@ -106,7 +106,7 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 	b.beginAll(1, 2, 3)
 	require.Equal(t, "COMPENSATED", b.saga(3).State, "the count threshold is not exceeded")
 	for n := 4; n <= 8; n++ {
-		fails(n, yes)
+		fails(n, succeeded)
 	}
 	fails(9, no)
 	b.beginAll(9)
@@ -120,11 +120,11 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 	require.Contains(t, v.Attention, "compensation on hold: too many sagas failed because of b")
 	got, err := b.Sweep(t.Context(), 0, 100)
 	require.NoError(t, err)
-	require.Equal(t, 1, got.Begun, "only saga 12 has not been compensated yet")
+	require.Equal(t, 1, got.Started, "only saga 12 has not been compensated yet")
 	require.Equal(t, "FAILING", b.saga(12).State)
 	got, err = b.Sweep(t.Context(), 0, 100)
 	require.NoError(t, err)
-	require.Zero(t, got.Begun)
+	require.Zero(t, got.Started)
 	b.cancelBelow("o-5", 2)
 	b.beginAll(5)
 	require.Equal(t, "COMPENSATING", b.saga(5).State, "a hold does not block a cancel")
@@ -158,7 +158,7 @@ func TestG03_LooksUpInDoubtUndo(t *testing.T) {
 	for _, d := range []string{"a", "b"} {
 		b.read(d, event(1, "OrderCreated", "o-1", 1))
 	}
-	b.do("a", yes)
+	b.do("a", succeeded)
 	b.do("b", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"})
 	b.beginAll(1)
 	b.do("a", saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"})
@@ -168,11 +168,11 @@ func TestG03_LooksUpInDoubtUndo(t *testing.T) {
 	require.True(t, asked[0].LookingUp)
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET sent_until = clock_timestamp() - interval '1 second'")
 	require.NoError(t, err)
-	require.NoError(t, b.end(asked[0], saga.Result{Outcome: saga.OutcomeNotFound}))
+	require.NoError(t, b.finish(asked[0], saga.Result{Outcome: saga.OutcomeNotFound}))
 	again := b.claim("a")
 	require.Len(t, again, 1)
 	require.False(t, again[0].LookingUp, "a step with no effect is resent")
-	require.NoError(t, b.end(again[0], saga.Result{Outcome: saga.OutcomeSucceeded}))
+	require.NoError(t, b.finish(again[0], saga.Result{Outcome: saga.OutcomeSucceeded}))
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
 }
 
@@ -187,7 +187,7 @@ func TestG09_UndoByKey(t *testing.T) {
 			return Prepared{Content: []byte("call a"), Undo: []byte("undo a by key")}
 		}})
 	require.NoError(t, err)
-	require.NoError(t, b.end(got.Claimed[0], saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"}))
+	require.NoError(t, b.finish(got.Claimed[0], saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"}))
 	require.Equal(t, "PARKED", b.saga(1).state("a", "do"), "the step is not abandoned while the saga is running")
 	b.cancelBelow("o-1", 2)
 	require.Equal(t, "ABANDONED", b.saga(1).state("a", "do"))
@@ -196,7 +196,7 @@ func TestG09_UndoByKey(t *testing.T) {
 	require.Equal(t, saga.Undo, undo.Dir)
 	require.Equal(t, "undo a by key", string(undo.Content))
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
-	require.NoError(t, b.end(got.Claimed[0], yes), "a late success is recorded but not undone twice")
+	require.NoError(t, b.finish(got.Claimed[0], succeeded), "a late success is recorded but not undone twice")
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
 	require.Empty(t, b.claim("a"))
 }

@@ -16,19 +16,19 @@ import (
 // twin runs the same actions on two stores. One loads aggregates in full, and the other loads only
 // the sagas it needs.
 type twin struct {
-	whole, chosen *testBundle
+	full, partial *testBundle
 }
 
 func newTwin(t *testing.T, dests ...Destination) *twin {
 	w := &twin{setup(t, dests...), setup(t, dests...)}
-	w.whole.histories.whole = 1 << 20
-	w.chosen.histories.whole = 0
+	w.full.histories.whole = 1 << 20
+	w.partial.histories.whole = 0
 	return w
 }
 
 func (w *twin) both(f func(b *testBundle)) {
-	f(w.whole)
-	f(w.chosen)
+	f(w.full)
+	f(w.partial)
 }
 
 // shape formats all of an aggregate's saga state that transitions determine.
@@ -57,20 +57,20 @@ func TestG08G09_PartialLoadMatchesFullLoad(t *testing.T) {
 			w := newTwin(t, dest("a").on(types...), dest("b", "a").on(types...), dest("c").on("OrderStatusUpdated"))
 			r := rand.New(rand.NewPCG(seed, 1))
 			for range 60 {
-				w.move(t, r)
-				require.Equal(t, shape(t, w.whole), shape(t, w.chosen))
+				w.applyRandom(t, r)
+				require.Equal(t, shape(t, w.full), shape(t, w.partial))
 			}
-			require.Equal(t, w.whole.published(), w.chosen.published())
+			require.Equal(t, w.full.published(), w.partial.published())
 		})
 	}
 }
 
 var ends = []saga.Result{
-	yes, yes, yes, {Outcome: saga.OutcomeRejected, Reason: "no"}, {Outcome: saga.OutcomeUnknown, Reason: "cut"}, {Outcome: saga.OutcomeParked, Reason: "odd"},
+	succeeded, succeeded, succeeded, {Outcome: saga.OutcomeRejected, Reason: "no"}, {Outcome: saga.OutcomeUnknown, Reason: "cut"}, {Outcome: saga.OutcomeParked, Reason: "odd"},
 }
 
-// move applies one random action to both stores.
-func (w *twin) move(t *testing.T, r *rand.Rand) {
+// applyRandom applies one random action to both stores.
+func (w *twin) applyRandom(t *testing.T, r *rand.Rand) {
 	t.Helper()
 	d := []string{"a", "b", "c"}[r.IntN(3)]
 	switch n := r.IntN(20); {
@@ -89,13 +89,13 @@ func (w *twin) move(t *testing.T, r *rand.Rand) {
 			slices.SortFunc(got, func(x, y Claimed) int {
 				return cmp.Compare(x.Saga.String()+x.Dir.String(), y.Saga.String()+y.Dir.String())
 			})
-			if b == w.whole {
+			if b == w.full {
 				first = got
 			}
 			require.Len(t, got, len(first))
 			for i, c := range got {
 				require.Equal(t, first[i].Saga, c.Saga)
-				require.NoError(t, b.end(c, end))
+				require.NoError(t, b.finish(c, end))
 			}
 		})
 	case n < 18:
@@ -125,23 +125,23 @@ func TestLoad_SkipsLongHistory(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a").on("OrderCreated", "OrderStatusUpdated"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
-	first := b.do("a", yes)
+	first := b.do("a", succeeded)
 	for n := 2; n <= 3*longHistory; n++ {
 		b.read("a", event(n, "OrderStatusUpdated", "o-1", int64(n)))
-		b.do("a", yes)
+		b.do("a", succeeded)
 	}
 	require.True(t, b.histories.long(Key{"order", "o-1"}))
 	conn, err := b.pool.Acquire(t.Context())
 	require.NoError(t, err)
 	defer conn.Release()
-	u, err := b.begin(t.Context(), conn, []need{about(Key{"order", "o-1"}, first.Saga)}, nil)
+	u, err := b.begin(t.Context(), conn, []loadScope{scopeForSaga(Key{"order", "o-1"}, first.Saga)}, nil)
 	require.NoError(t, err)
 	defer u.rollback(t.Context())
 	require.Len(t, u.aggs[Key{"order", "o-1"}].agg.Sagas, 1, "only the requested finished saga is loaded")
 }
 
-// chosenOnly returns a store that always loads aggregates partially.
-func chosenOnly(t *testing.T, dests ...Destination) *testBundle {
+// partialLoadStore returns a store that always loads aggregates partially.
+func partialLoadStore(t *testing.T, dests ...Destination) *testBundle {
 	b := setup(t, dests...)
 	b.histories.whole = 0
 	return b
@@ -149,11 +149,11 @@ func chosenOnly(t *testing.T, dests ...Destination) *testBundle {
 
 func TestG08_FinishedSagaSupersedesOlderEvent(t *testing.T) {
 	t.Parallel()
-	b := chosenOnly(t, dest("a").on("OrderCreated", "OrderStatusUpdated"))
+	b := partialLoadStore(t, dest("a").on("OrderCreated", "OrderStatusUpdated"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
-	b.do("a", yes)
+	b.do("a", succeeded)
 	b.read("a", event(3, "OrderStatusUpdated", "o-1", 3))
-	b.do("a", yes)
+	b.do("a", succeeded)
 	b.read("a", event(2, "OrderStatusUpdated", "o-1", 2))
 	require.Empty(t, b.claim("a"))
 	require.Contains(t, b.saga(2).Attention, "superseded")
@@ -161,10 +161,10 @@ func TestG08_FinishedSagaSupersedesOlderEvent(t *testing.T) {
 
 func TestRecord_RejectedCreateCompensatesLaterSagas(t *testing.T) {
 	t.Parallel()
-	b := chosenOnly(t, dest("a"), dest("c").on("OrderStatusUpdated"))
+	b := partialLoadStore(t, dest("a"), dest("c").on("OrderStatusUpdated"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	b.read("c", event(2, "OrderStatusUpdated", "o-1", 2))
-	b.do("c", yes)
+	b.do("c", succeeded)
 	require.Equal(t, "COMPLETED", b.saga(2).State)
 	b.do("a", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"})
 	require.Equal(t, "FAILING", b.saga(2).State)
@@ -172,11 +172,11 @@ func TestRecord_RejectedCreateCompensatesLaterSagas(t *testing.T) {
 
 func TestG07_CompletionOrderSpansUnloadedSagas(t *testing.T) {
 	t.Parallel()
-	b := chosenOnly(t, dest("a"), dest("c").on("OrderStatusUpdated"))
+	b := partialLoadStore(t, dest("a"), dest("c").on("OrderStatusUpdated"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
-	b.do("a", yes)
+	b.do("a", succeeded)
 	b.read("c", event(2, "OrderStatusUpdated", "o-1", 2))
-	b.do("c", yes)
+	b.do("c", succeeded)
 	require.NoError(t, b.Compensate(t.Context(), Reader{Name: "ebb.compensator"}, []Signal{{
 		Position: Position{"orders", 0, 99}, Cancel: &Cancel{Event: eventID(9), Aggregate: Key{"order", "o-1"}, Version: 9, Reason: "customer"},
 	}}))

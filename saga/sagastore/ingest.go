@@ -56,8 +56,8 @@ type Reader struct {
 	TopicIDs map[string][16]byte
 }
 
-// Ingested is the result of an Ingest.
-type Ingested struct {
+// IngestResult is the result of an Ingest.
+type IngestResult struct {
 	Events      int // events for the destination, including duplicates
 	Skipped     int // null values and events not planned for the destination
 	DeadLetters int
@@ -83,7 +83,7 @@ type Poll struct {
 
 // Ingest stores polls from one or more consumers in one transaction. It applies each poll in offset
 // order and advances the offsets past its records (G2). It is idempotent (G11).
-func (s *Store) Ingest(ctx context.Context, polls ...Poll) ([]Ingested, error) {
+func (s *Store) Ingest(ctx context.Context, polls ...Poll) ([]IngestResult, error) {
 	for {
 		got, err := s.ingest(ctx, polls)
 		if isReusedID(err) {
@@ -103,7 +103,7 @@ func (s *Store) Ingest(ctx context.Context, polls ...Poll) ([]Ingested, error) {
 	}
 }
 
-func (s *Store) ingest(ctx context.Context, polls []Poll) ([]Ingested, error) {
+func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error) {
 	conn, err := s.acquire(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
@@ -111,14 +111,14 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]Ingested, error) {
 	defer conn.Release()
 	revision := s.catalog.at()
 	plans := make([][][]saga.Planned, len(polls))
-	var needs []need
+	var needs []loadScope
 	for i, p := range polls {
 		if plans[i], err = s.planAll(ctx, conn, p); err != nil {
 			return nil, fmt.Errorf("ingest: %w", err)
 		}
 		for j, rec := range p.Records {
 			if planned(plans[i][j], p.Reader.Destination) {
-				needs = append(needs, need{rec.Event.Aggregate, rec.Event.ID, rec.Event.Version})
+				needs = append(needs, loadScope{rec.Event.Aggregate, rec.Event.ID, rec.Event.Version})
 			}
 		}
 	}
@@ -132,31 +132,31 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]Ingested, error) {
 		u.rollback(ctx)
 		return nil, errStale
 	}
-	got := make([]Ingested, len(polls))
+	got := make([]IngestResult, len(polls))
 	for i, p := range polls {
 		u.addScope(p.Reader.Destination)
-		if err := u.takeAll(ctx, p, plans[i], &got[i]); err != nil {
+		if err := u.applyRecords(ctx, p, plans[i], &got[i]); err != nil {
 			u.rollback(ctx)
 			return nil, fmt.Errorf("ingest: %w", err)
 		}
 	}
-	if err := u.countForgotten(ctx); err != nil {
+	if err := u.countIgnored(ctx); err != nil {
 		u.rollback(ctx)
 		return nil, fmt.Errorf("ingest: %w", err)
 	}
 	for i, p := range polls {
-		u.claimJustRead(ctx, p.Claim, p.Records, &got[i])
+		u.claimIngested(ctx, p.Claim, p.Records, &got[i])
 		u.rows.advance(p.Reader, p.Records)
 	}
 	if err := u.commit(ctx, "ingest"); err != nil {
 		return nil, err
 	}
-	s.texts.keep(u.waiting)
+	s.texts.add(u.waiting)
 	return got, nil
 }
 
-// takeAll applies one consumer's records in order.
-func (u *unitOfWork) takeAll(ctx context.Context, p Poll, plans [][]saga.Planned, got *Ingested) error {
+// applyRecords applies one consumer's records in order.
+func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Planned, got *IngestResult) error {
 	for i, rec := range p.Records {
 		switch {
 		case rec.DeadLetter != nil:
@@ -164,10 +164,10 @@ func (u *unitOfWork) takeAll(ctx context.Context, p Poll, plans [][]saga.Planned
 			u.rows.deadLetter(rec.Position, rec.DeadLetter)
 		case planned(plans[i], p.Reader.Destination):
 			got.Events++
-			if err := u.take(ctx, p.Reader.Destination, rec, plans[i]); err != nil {
+			if err := u.applyEvent(ctx, p.Reader.Destination, rec, plans[i]); err != nil {
 				return err
 			}
-			u.noteWaiting(p.Reader, rec.Event, got)
+			u.cacheWaiting(p.Reader, rec.Event, got)
 		default:
 			got.Skipped++
 		}
@@ -175,24 +175,24 @@ func (u *unitOfWork) takeAll(ctx context.Context, p Poll, plans [][]saga.Planned
 	return nil
 }
 
-// noteWaiting caches an event whose step is waiting for a result that this process may record.
-func (u *unitOfWork) noteWaiting(r Reader, e *Event, got *Ingested) {
+// cacheWaiting caches an event whose step is waiting for a result that this process may record.
+func (u *unitOfWork) cacheWaiting(r Reader, e *Event, got *IngestResult) {
 	agg := u.aggs[e.Aggregate].agg
 	if t := step(agg, e.ID, r.Destination, saga.Do); t == nil || t.State != saga.Waiting {
 		return
 	}
 	if e.Body != nil {
-		u.waiting[e.ID] = eventText{e.Body, u.madeAt(e).Time(), e.TraceParent}
+		u.waiting[e.ID] = eventData{e.Body, u.createdAt(e).Time(), e.TraceParent}
 	}
-	if agg.Queues(e.ID, r.Destination) {
+	if agg.IsQueued(e.ID, r.Destination) {
 		got.Blocked++
 	}
 }
 
-// claimJustRead claims steps that became READY on ingestion. It leaves a step to Claim if the step
+// claimIngested claims steps that became READY on ingestion. It leaves a step to Claim if the step
 // needs another destination's response, may need one under a newer destination version, or has an
 // undecoded event.
-func (u *unitOfWork) claimJustRead(ctx context.Context, req ClaimRequest, records []Record, got *Ingested) {
+func (u *unitOfWork) claimIngested(ctx context.Context, req ClaimRequest, records []Record, got *IngestResult) {
 	req.Direction = saga.Do
 	out := ClaimBatch{}
 	for _, rec := range records {
@@ -204,11 +204,11 @@ func (u *unitOfWork) claimJustRead(ctx context.Context, req ClaimRequest, record
 		}
 		e := rec.Event
 		t := step(u.aggs[e.Aggregate].agg, e.ID, req.Destination, saga.Do)
-		if t == nil || t.State != saga.Ready || t.Epoch > 0 || len(t.Rules.After) > 0 || u.newer(e.Type, t) != nil {
+		if t == nil || t.State != saga.Ready || t.Epoch > 0 || len(t.Rules.After) > 0 || u.newerVersion(e.Type, t) != nil {
 			continue
 		}
 		u.claimedFor(req.Destination)
-		u.claim(ctx, req, candidate{e.ID, e.Aggregate}, &requestInput{body: e.Body, at: u.madeAt(e).Time(), traceparent: e.TraceParent}, &out)
+		u.claim(ctx, req, candidate{e.ID, e.Aggregate}, &requestInput{body: e.Body, at: u.createdAt(e).Time(), traceparent: e.TraceParent}, &out)
 	}
 	got.Claimed, got.Settled = out.Claimed, out.Settled
 }
@@ -222,8 +222,8 @@ func planned(plan []saga.Planned, dest string) bool {
 	return false
 }
 
-// take applies an event consumed by dest to its aggregate.
-func (u *unitOfWork) take(ctx context.Context, dest string, rec Record, plan []saga.Planned) error {
+// applyEvent applies an event consumed by dest to its aggregate.
+func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, plan []saga.Planned) error {
 	e := rec.Event
 	l := u.aggs[e.Aggregate]
 	if l.err != nil {
@@ -231,29 +231,29 @@ func (u *unitOfWork) take(ctx context.Context, dest string, rec Record, plan []s
 	}
 	agg := l.agg
 	if agg.Find(e.ID) == nil {
-		if forgotten, err := u.forgotten(ctx, agg, u.madeAt(e)); forgotten || err != nil {
+		if purged, err := u.isPurged(ctx, agg, u.createdAt(e)); purged || err != nil {
 			return err
 		}
-		u.rows.event(e, u.madeAt(e), u.store.cfg.Keyring)
+		u.rows.event(e, u.createdAt(e), u.store.cfg.Keyring)
 		if u.rows.positions == nil {
 			u.rows.positions = map[saga.ID]Position{}
 		}
 		u.rows.positions[e.ID] = rec.Position
 	}
-	role := RoleOf(e.Type)
-	agg.Ingest(u.env, saga.Event{ID: e.ID, Type: e.Type, Role: role, Version: e.Version}, plan, dest, u.env.Now.Add(u.store.cfg.ReadWithin))
+	kind := EventKindOf(e.Type)
+	agg.Ingest(u.env, saga.Event{ID: e.ID, Type: e.Type, Kind: kind, Version: e.Version}, plan, dest, u.env.Now.Add(u.store.cfg.ConsumeTimeout))
 	return nil
 }
 
-// madeAt returns the event's timestamp at the database's precision.
-func (u *unitOfWork) madeAt(e *Event) saga.Instant {
+// createdAt returns the event's timestamp at the database's precision.
+func (u *unitOfWork) createdAt(e *Event) saga.Instant {
 	if e.CreatedAt.IsZero() {
 		return u.env.Now
 	}
 	return saga.At(e.CreatedAt)
 }
 
-func (r *rows) event(e *Event, at saga.Instant, keyring keyring.Keyring) {
+func (r *rows) event(e *Event, at saga.Instant, keys keyring.Keyring) {
 	payload := e.Payload
 	if e.Body != nil {
 		payload = nil
@@ -265,9 +265,9 @@ func (r *rows) event(e *Event, at saga.Instant, keyring keyring.Keyring) {
 	w.name(e.Aggregate.ID)
 	w.int64(e.Version)
 	w.int32(int32(e.SchemaID)) //nolint:gosec // 32 bits on the wire
-	w.bytes(encrypted(keyring, payload, e.ID))
-	w.bytes(encrypted(keyring, e.Body, e.ID))
-	w.bool(!keyring.IsZero())
+	w.bytes(encryptEvent(keys, payload, e.ID))
+	w.bytes(encryptEvent(keys, e.Body, e.ID))
+	w.bool(!keys.IsZero())
 	w.text(e.TraceParent)
 	w.time(at)
 }

@@ -34,8 +34,8 @@ const inheritSQL = `WITH paused AS (
 SELECT $1, true, reason FROM ebb.compensation_holds WHERE destination = ANY ($2) AND active ORDER BY changed_at DESC LIMIT 1
 ON CONFLICT (destination) DO UPDATE SET active = true, reason = excluded.reason, changed_at = clock_timestamp() WHERE NOT h.active`
 
-// takenOver returns the former names that d adds to its previous version, which may be nil.
-func (d Destination) takenOver(previous *Version) []string {
+// inheritedNames returns the former names that d adds to its previous version, which may be nil.
+func (d Destination) inheritedNames(previous *Version) []string {
 	return slices.DeleteFunc(slices.Clone(d.FormerNames), func(name string) bool {
 		return previous != nil && !previous.Removed && slices.Contains(previous.FormerNames, name)
 	})
@@ -43,7 +43,7 @@ func (d Destination) takenOver(previous *Version) []string {
 
 // inherit copies the pause and the compensation hold of the names that v takes over.
 func inherit(ctx context.Context, tx pgx.Tx, v, previous *Version) error {
-	names := v.takenOver(previous)
+	names := v.inheritedNames(previous)
 	if len(names) == 0 {
 		return nil
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// need specifies which of an aggregate's sagas a transition requires, in addition to those that are
+// loadScope specifies which of an aggregate's sagas a transition requires, in addition to those that are
 // always loaded.
-type need struct {
+type loadScope struct {
 	key Key
 	// saga is the target of the transition, or zero if there is none.
 	saga saga.ID
@@ -31,8 +31,8 @@ const (
 	noHistoryText = "9223372036854775807"
 )
 
-// about returns the need for a transition that targets one saga.
-func about(k Key, id saga.ID) need { return need{k, id, noHistory} }
+// scopeForSaga returns the need for a transition that targets one saga.
+func scopeForSaga(k Key, id saga.ID) loadScope { return loadScope{k, id, noHistory} }
 
 // load holds the raw results of a unit of work's load statements.
 type load struct {
@@ -49,10 +49,10 @@ type load struct {
 
 // loadedRow is one step with its saga.
 type loadedRow struct {
-	key   Key
-	saga  *saga.Saga
-	step  *saga.Step
-	place int16 // index of the step in its saga
+	key      Key
+	saga     *saga.Saga
+	step     *saga.Step
+	position int16 // index of the step in its saga
 }
 
 type loadedCancelMarker struct {
@@ -66,10 +66,10 @@ const longHistory = 6
 
 const (
 	nowSQL = `SELECT clock_timestamp(), nextval('ebb.completion'), ` + settingSQL
-	// lookSQL is nowSQL for read-only loads of whole aggregates. It needs no sequence number
+	// snapshotSQL is nowSQL for read-only loads of whole aggregates. It needs no sequence number
 	// because all earlier successes are loaded.
-	lookSQL    = `SELECT clock_timestamp(), 0::bigint, ` + settingSQL
-	settingSQL = revisionSQL + `, ARRAY(SELECT name FROM ebb.paused_destinations)`
+	snapshotSQL = `SELECT clock_timestamp(), 0::bigint, ` + settingSQL
+	settingSQL  = revisionSQL + `, ARRAY(SELECT name FROM ebb.paused_destinations)`
 
 	sagaColumns = `s.aggregate_type, s.aggregate_id, s.id, s.event_type, s.kind, s.aggregate_version, s.state, s.revision,
 	s.attention, s.reason, s.cancel_version, s.failing_since, s.cause, s.on_hold, s.pending_decision, s.pending_cancel_version,
@@ -79,27 +79,27 @@ const (
 	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch, t.superseded, t.held, t.outage, t.undo_mode, t.resolution, t.reason,
 	t.reason_code, t.reason_arg, t.looking_up, t.sent_until, t.undo_by_key, t.park_rejection, t.plan_position`
 
-	// fewSQL selects each aggregate's latest longHistory+1 sagas.
-	fewSQL = `SELECT ` + sagaColumns + `, ` + stepColumns + `
+	// fullLoadSQL selects each aggregate's latest longHistory+1 sagas.
+	fullLoadSQL = `SELECT ` + sagaColumns + `, ` + stepColumns + `
 FROM unnest($1::text[], $2::text[]) AS k (t, i)
 CROSS JOIN LATERAL (
 	SELECT * FROM ebb.sagas s WHERE s.aggregate_type = k.t AND s.aggregate_id = k.i ORDER BY s.aggregate_version DESC LIMIT $3
 ) AS s
 JOIN ebb.steps t ON t.saga_id = s.id`
 
-	// concern matches the sagas in a long history that another saga's transition may depend on or
+	// activeSagaCondition matches the sagas in a long history that another saga's transition may depend on or
 	// modify. See saga.Aggregate.Sagas.
-	concern = `(s.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR s.attention <> '' OR s.reopened
+	activeSagaCondition = `(s.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR s.attention <> '' OR s.reopened
 	OR (s.kind = 'create' AND s.state = 'COMPENSATED'))`
 
-	// chosenSQL selects part of a long history: sagas that match concern, the transition's target,
+	// partialLoadSQL selects part of a long history: sagas that match concern, the transition's target,
 	// sagas requested by version, and sagas that follow an unfinished create. Each part is
 	// materialized separately to keep the planner from scanning entire histories.
-	chosenSQL = `WITH k AS MATERIALIZED (
+	partialLoadSQL = `WITH k AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[]) AS k (t, i, v)
 ), concerned AS MATERIALIZED (
 	SELECT s.id, s.aggregate_type, s.aggregate_id, s.aggregate_version, s.kind, s.state
-	FROM k JOIN ebb.sagas s ON s.aggregate_type = k.t AND s.aggregate_id = k.i WHERE ` + concern + `
+	FROM k JOIN ebb.sagas s ON s.aggregate_type = k.t AND s.aggregate_id = k.i WHERE ` + activeSagaCondition + `
 ), opened AS MATERIALIZED (
 	SELECT aggregate_type, aggregate_id, min(aggregate_version) AS v FROM concerned
 	WHERE kind = 'create' AND state <> 'COMPENSATED' GROUP BY aggregate_type, aggregate_id
@@ -141,9 +141,9 @@ func (u *unitOfWork) queueLoad(b *pgx.Batch, now string) *load {
 	}
 	if len(few) > 0 {
 		types, ids := columnsOf(few)
-		b.Queue(fewSQL, types, ids, u.store.histories.whole+1).Query(l.collect)
+		b.Queue(fullLoadSQL, types, ids, u.store.histories.whole+1).Query(l.collect)
 	}
-	u.queueChosen(b, l, long)
+	u.queuePartialLoad(b, l, long)
 	types, ids := columnsOf(u.keys)
 	b.Queue(cancelMarkersSQL, types, ids).Query(func(rows pgx.Rows) (err error) {
 		l.cancelMarkers, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (t loadedCancelMarker, err error) {
@@ -154,8 +154,8 @@ func (u *unitOfWork) queueLoad(b *pgx.Batch, now string) *load {
 	return l
 }
 
-// queueChosen queues the statement that partially loads long histories.
-func (u *unitOfWork) queueChosen(b *pgx.Batch, l *load, keys []Key) {
+// queuePartialLoad queues the statement that partially loads long histories.
+func (u *unitOfWork) queuePartialLoad(b *pgx.Batch, l *load, keys []Key) {
 	if len(keys) == 0 {
 		return
 	}
@@ -171,7 +171,7 @@ func (u *unitOfWork) queueChosen(b *pgx.Batch, l *load, keys []Key) {
 			}
 		}
 	}
-	b.Queue(chosenSQL, types, ids, from, targets).Query(l.collect)
+	b.Queue(partialLoadSQL, types, ids, from, targets).Query(l.collect)
 }
 
 func columnsOf(keys []Key) (types, ids []string) {
@@ -182,14 +182,14 @@ func columnsOf(keys []Key) (types, ids []string) {
 	return types, ids
 }
 
-// longOnes removes aggregates with long histories from l, caches them as long, and returns their
+// takeLongHistories removes aggregates with long histories from l, caches them as long, and returns their
 // keys.
-func (u *unitOfWork) longOnes(l *load) []Key {
+func (u *unitOfWork) takeLongHistories(l *load) []Key {
 	var out []Key
 	for k, sagas := range l.few {
 		if len(sagas) > u.store.histories.whole {
 			out = append(out, k)
-			u.store.histories.remember(k)
+			u.store.histories.add(k)
 		}
 	}
 	if len(out) > 0 {
@@ -201,9 +201,9 @@ func (u *unitOfWork) longOnes(l *load) []Key {
 // finish loads any additional data that the first query showed to be needed, then assembles the
 // aggregates.
 func (u *unitOfWork) finish(ctx context.Context, l *load) error {
-	if long := u.longOnes(l); len(long) > 0 {
+	if long := u.takeLongHistories(l); len(long) > 0 {
 		b := &pgx.Batch{}
-		u.queueChosen(b, l, long)
+		u.queuePartialLoad(b, l, long)
 		if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
 			return fmt.Errorf("load long histories: %w", err)
 		}
@@ -221,12 +221,12 @@ func (u *unitOfWork) finish(ctx context.Context, l *load) error {
 func (l *load) collect(rows pgx.Rows) error {
 	for first := true; rows.Next(); first = false {
 		if first { // a failed query has no fields
-			if err := binaryForm(rows.FieldDescriptions()); err != nil {
+			if err := requireBinaryFormat(rows.FieldDescriptions()); err != nil {
 				return err
 			}
 		}
 		in := record{values: rows.RawValues()}
-		id := saga.ID(in.values[sagaIDAt])
+		id := saga.ID(in.values[sagaIDColumn])
 		row, known := l.sagas[id]
 		if !known {
 			row.key, row.saga = readSaga(&in)
@@ -235,8 +235,8 @@ func (l *load) collect(rows pgx.Rows) error {
 				seen[id] = true
 			}
 		}
-		in.at = stepAt
-		row.step, row.place = readStep(&in), in.int16()
+		in.at = firstStepColumn
+		row.step, row.position = readStep(&in), in.int16()
 		if in.err != nil {
 			return fmt.Errorf("saga %s: %w", id, in.err)
 		}
@@ -247,14 +247,14 @@ func (l *load) collect(rows pgx.Rows) error {
 
 // Column indexes of the saga ID and the first step column; see sagaColumns.
 const (
-	sagaIDAt = 2
-	stepAt   = 18
+	sagaIDColumn    = 2
+	firstStepColumn = 18
 )
 
 func readSaga(r *record) (Key, *saga.Saga) {
 	k := Key{Type: r.text(), ID: r.text()}
 	return k, &saga.Saga{
-		ID: r.uuid(), EventType: r.text(), Role: named(r, saga.ParseRole), Version: r.int64(), State: named(r, saga.ParseState), Revision: r.int64(),
+		ID: r.uuid(), EventType: r.text(), Kind: parseEnum(r, saga.ParseEventKind), Version: r.int64(), State: parseEnum(r, saga.ParseState), Revision: r.int64(),
 		Attention: r.text(), Reason: r.text(), CancelVersion: r.int64(), FailingSince: r.time(), Cause: r.text(), OnHold: r.bool(),
 		PendingDecision: r.text(), PendingCancelVersion: r.int64(), LostFrom: r.time(), LostUntil: r.time(),
 	}
@@ -262,9 +262,9 @@ func readSaga(r *record) (Key, *saga.Saga) {
 
 func readStep(r *record) *saga.Step {
 	return &saga.Step{
-		Dest: r.text(), Dir: named(r, saga.ParseDirection), State: named(r, saga.ParseStepState), InDoubt: r.bool(), Attempt: r.int32(), Epoch: r.int64(),
+		Dest: r.text(), Dir: parseEnum(r, saga.ParseDirection), State: parseEnum(r, saga.ParseStepState), InDoubt: r.bool(), Attempt: r.int32(), Epoch: r.int64(),
 		Worker: r.text(), Lease: r.time(), Due: r.time(), FirstAttempt: r.time(), FirstSent: r.time(), ExpectBy: r.time(), Seq: r.int64(),
-		SpecVersion: r.int32(), Since: r.int64(), Superseded: r.bool(), Held: r.bool(), Outage: r.bool(), UndoMode: named(r, saga.ParseUndoMode),
+		SpecVersion: r.int32(), Since: r.int64(), Superseded: r.bool(), Held: r.bool(), Outage: r.bool(), UndoMode: parseEnum(r, saga.ParseUndoMode),
 		Resolution: r.text(), Reason: r.text(), Code: saga.ReasonCode(r.text()), CodeArg: r.text(),
 		LookingUp: r.bool(), SentUntil: r.time(), UndoByKey: r.bool(), ParkRejection: r.bool(),
 	}
@@ -278,7 +278,7 @@ func (u *unitOfWork) assemble(l *load) {
 	for _, name := range l.paused {
 		u.paused[name] = true
 	}
-	slices.SortFunc(l.rows, func(x, y loadedRow) int { return int(x.place) - int(y.place) })
+	slices.SortFunc(l.rows, func(x, y loadedRow) int { return int(x.position) - int(y.position) })
 	for _, row := range l.rows {
 		owner := u.aggs[row.key]
 		if owner == nil {
@@ -301,13 +301,13 @@ func (u *unitOfWork) assemble(l *load) {
 		a.agg.SeqBase = l.seq
 		a.agg.Sort()
 		for _, s := range a.agg.Sagas {
-			a.sagas[s.ID] = imageOf(s)
+			a.sagas[s.ID] = snapshotOf(s)
 		}
 	}
 }
 
-func imageOf(s *saga.Saga) sagaImage {
-	img := sagaImage{head: *s, steps: make([]saga.Step, len(s.Steps)), reopened: s.Reopened()}
+func snapshotOf(s *saga.Saga) sagaSnapshot {
+	img := sagaSnapshot{head: *s, steps: make([]saga.Step, len(s.Steps)), reopened: s.Reopened()}
 	img.head.Steps = nil
 	for i, t := range s.Steps {
 		img.steps[i] = *t
@@ -345,7 +345,7 @@ func (h *longHistories) long(k Key) bool {
 	return known
 }
 
-func (h *longHistories) remember(k Key) {
+func (h *longHistories) add(k Key) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.keys) >= maxHistories {

@@ -25,13 +25,13 @@ func TestG03_LooksUpInDoubtStep(t *testing.T) {
 	require.Equal(t, 1, look[0].Attempt, "a lookup does not count as an attempt")
 	require.Equal(t, "call a", string(look[0].Content))
 	nothing := saga.Result{Outcome: saga.OutcomeNotFound, Reason: "status 404"}
-	require.NoError(t, b.end(look[0], nothing))
+	require.NoError(t, b.finish(look[0], nothing))
 	require.Equal(t, "RESOLVING", b.saga(1).state("a", "do"), "the request may still take effect")
 	require.Empty(t, b.claim("a"), "the lookup is retried after the consistency delay")
 
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET sent_until = clock_timestamp() - interval '1s', next_attempt_at = clock_timestamp()")
 	require.NoError(t, err)
-	require.NoError(t, b.end(b.claim("a")[0], nothing))
+	require.NoError(t, b.finish(b.claim("a")[0], nothing))
 	require.Equal(t, "READY", b.saga(1).state("a", "do"))
 	again := b.claim("a")
 	require.False(t, again[0].LookingUp)
@@ -40,10 +40,10 @@ func TestG03_LooksUpInDoubtStep(t *testing.T) {
 
 	// The request is accepted and completes asynchronously. The lookup supplies the response and
 	// the undo request.
-	require.NoError(t, b.end(again[0], saga.Result{Outcome: saga.OutcomePending, Reason: "status 202"}))
+	require.NoError(t, b.finish(again[0], saga.Result{Outcome: saga.OutcomePending, Reason: "status 202"}))
 	poll := b.claim("a")
 	require.True(t, poll[0].LookingUp)
-	require.NoError(t, b.end(poll[0], yes))
+	require.NoError(t, b.finish(poll[0], succeeded))
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 	undo, err := b.OpenStep(t.Context(), eventID(1), "a", saga.Do)
 	require.NoError(t, err)

@@ -9,21 +9,21 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Stored is a consumer's stored offset in one partition.
-type Stored struct {
+// StoredOffset is a consumer's stored offset in one partition.
+type StoredOffset struct {
 	TopicID [16]byte
 	Next    int64
 }
 
 // Offsets returns the offsets up to which the consumer's records are durable, by partition.
-func (s *Store) Offsets(ctx context.Context, reader string) (map[TopicPartition]Stored, error) {
+func (s *Store) Offsets(ctx context.Context, reader string) (map[TopicPartition]StoredOffset, error) {
 	rows, err := s.pool.Query(ctx, "SELECT topic, topic_id, partition, next_offset FROM ebb.offsets WHERE consumer_group = $1", reader)
 	if err != nil {
 		return nil, fmt.Errorf("read offsets of %s: %w", reader, err)
 	}
-	out := map[TopicPartition]Stored{}
+	out := map[TopicPartition]StoredOffset{}
 	var p TopicPartition
-	var at Stored
+	var at StoredOffset
 	_, err = pgx.ForEachRow(rows, []any{&p.Topic, &at.TopicID, &p.Partition, &at.Next}, func() error {
 		out[p] = at
 		return nil
@@ -46,7 +46,7 @@ WHERE o.topic = e.topic AND o.topic_id = e.topic_id AND o.partition = e.partitio
 // Rewind resets consumer offsets that exceed the given end offsets and returns the number reset.
 // Set again if the missing records are being republished. Otherwise, only offsets unchanged for an
 // hour are reset.
-func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]Stored, again bool) (n int64, err error) {
+func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]StoredOffset, republishing bool) (n int64, err error) {
 	var topics []string
 	var ids []pgtype.UUID
 	var partitions []int32
@@ -55,7 +55,7 @@ func Rewind(ctx context.Context, conn *pgx.Conn, ends map[TopicPartition]Stored,
 		topics, ids = append(topics, p.Topic), append(ids, pgtype.UUID{Bytes: end.TopicID, Valid: true})
 		partitions, next = append(partitions, p.Partition), append(next, end.Next)
 	}
-	done, err := conn.Exec(ctx, rewindSQL, topics, ids, partitions, next, again)
+	done, err := conn.Exec(ctx, rewindSQL, topics, ids, partitions, next, republishing)
 	if err != nil {
 		return 0, fmt.Errorf("reset consumer offsets: %w", err)
 	}

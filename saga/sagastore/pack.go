@@ -72,7 +72,7 @@ func (t *table) next(oid uint32, size int) {
 
 // text sanitizes and writes a string. PostgreSQL rejects NUL and invalid UTF-8, but every result
 // must be stored.
-func (t *table) text(s string) { t.name(clean(s)) }
+func (t *table) text(s string) { t.name(sanitize(s)) }
 
 // name writes a string that needs no sanitizing.
 func (t *table) name(s string) {
@@ -134,7 +134,7 @@ func (t *table) time(at saga.Instant) {
 
 const maxText = 2000
 
-func clean(s string) string {
+func sanitize(s string) string {
 	if len(s) > maxText {
 		s = s[:maxText]
 	}

@@ -17,7 +17,7 @@ import (
 //
 // Pause replaces any existing pause. Pause and Resume apply to every name in the [Lineage]. Errors:
 // ErrUnknownVersion, ErrNoReason.
-func (s *Store) Pause(ctx context.Context, name string, during time.Duration, by Action) error {
+func (s *Store) Pause(ctx context.Context, name string, duration time.Duration, by Action) error {
 	names, err := s.lineage(ctx, name)
 	if err != nil {
 		return fmt.Errorf("pause %s: %w", name, err)
@@ -28,7 +28,7 @@ func (s *Store) Pause(ctx context.Context, name string, during time.Duration, by
 		}
 		return tx.Exec(ctx, `INSERT INTO ebb.paused_destinations (name, who, reason, until)
 SELECT name, $2, $3, clock_timestamp() + nullif($4::interval, interval '0')
-FROM ebb.destinations WHERE name = ANY ($1) AND version = 1`, names, clean(by.Who), clean(by.Reason), during)
+FROM ebb.destinations WHERE name = ANY ($1) AND version = 1`, names, sanitize(by.Who), sanitize(by.Reason), duration)
 	})
 }
 
@@ -43,13 +43,13 @@ func (s *Store) Resume(ctx context.Context, name string, by Action) error {
 	}
 	err = s.setPaused(ctx, "resume", name, by, func(tx pgx.Tx) (pgconn.CommandTag, error) { return tx.Exec(ctx, resumeSQL, names) })
 	if err == nil {
-		s.resumed(ctx, names...)
+		s.wakeResumed(ctx, names...)
 	}
 	return err
 }
 
-// resumed wakes the destinations' workers.
-func (s *Store) resumed(ctx context.Context, names ...string) {
+// wakeResumed wakes the destinations' workers.
+func (s *Store) wakeResumed(ctx context.Context, names ...string) {
 	for _, name := range names {
 		s.hub.ready(map[queue]bool{{name, saga.Do}: true, {name, saga.Undo}: true})
 	}
@@ -66,7 +66,7 @@ INSERT INTO ebb.operator_actions (who, action, target, reason) SELECT who, 'resu
 		return err
 	}
 	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	s.resumed(ctx, names...)
+	s.wakeResumed(ctx, names...)
 	return err
 }
 
@@ -87,7 +87,7 @@ func (s *Store) setPaused(ctx context.Context, action, name string, by Action, c
 			return err
 		}
 		_, err = tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, $2, $3, $4)`,
-			clean(by.Who), action+" destination", name, clean(by.Reason))
+			sanitize(by.Who), action+" destination", name, sanitize(by.Reason))
 		return err
 	})
 	if err != nil {

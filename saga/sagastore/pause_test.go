@@ -22,9 +22,9 @@ func TestPause_BlocksClaims(t *testing.T) {
 	require.NoError(t, b.Resume(t.Context(), "a", by))
 	require.Len(t, b.actions(), 2, "resuming an unpaused destination records nothing")
 
-	o := &offering{places: 9}
+	o := &fakeReserver{slots: 9}
 	got, err := b.Ingest(t.Context(), Poll{
-		Reader: reader("b"), Claim: o.offer("b", 1),
+		Reader: reader("b"), Claim: o.reserve("b", 1),
 		Records: []Record{{Position: Position{"orders", 0, 1}, Event: event(1, "OrderCreated", "7", 1)}},
 	})
 	require.NoError(t, err)
@@ -32,10 +32,10 @@ func TestPause_BlocksClaims(t *testing.T) {
 	b.read("a", event(1, "OrderCreated", "7", 1))
 	b.read("c", event(1, "OrderCreated", "7", 1))
 	require.Empty(t, b.claim("b"))
-	require.Empty(t, b.onward(o, success(b.claim("a")[0])))
+	require.Empty(t, b.recordAndClaim(o, success(b.claim("a")[0])))
 	require.Equal(t, "READY", b.saga(1).state("c", "do"))
 
-	wakes, stop := b.Wakes("b", saga.Do)
+	wakes, stop := b.Subscribe("b", saga.Do)
 	defer stop()
 	require.NoError(t, b.Resume(t.Context(), "b", by))
 	testkit.Receive(t, wakes, "a wake-up")
@@ -60,7 +60,7 @@ func TestPause_Expires(t *testing.T) {
 
 	_, err = b.pool.Exec(t.Context(), "UPDATE ebb.paused_destinations SET until = until - interval '1 hour'")
 	require.NoError(t, err)
-	wakes, stop := b.Wakes("a", saga.Do)
+	wakes, stop := b.Subscribe("a", saga.Do)
 	defer stop()
 	_, err = b.Sweep(t.Context(), time.Hour, 10)
 	require.NoError(t, err)
@@ -96,7 +96,7 @@ func TestG09_ParksInDoubtStepWhilePaused(t *testing.T) {
 			sweep := func() int {
 				got, err := b.Sweep(t.Context(), time.Hour, 10)
 				require.NoError(t, err)
-				return got.Aged
+				return got.Overdue
 			}
 			require.Zero(t, sweep(), "within max_elapsed")
 			_, err := b.pool.Exec(t.Context(), `UPDATE ebb.steps SET first_attempt_at = first_attempt_at - interval '2 h',

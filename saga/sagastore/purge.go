@@ -75,18 +75,18 @@ func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64
 	last := pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
 	var id pgtype.UUID
 	id.Valid = true
-	for looked := purgeAggregates; looked == purgeAggregates; {
-		began := time.Now()
+	for scanned := purgeAggregates; scanned == purgeAggregates; {
+		start := time.Now()
 		err := pgx.BeginFunc(ctx, p.Pool, func(tx pgx.Tx) error {
 			rows, err := tx.Query(ctx, oldEventsSQL, since, last, id, purgeAggregates)
 			if err != nil {
 				return err
 			}
-			looked = 0
+			scanned = 0
 			var ids []pgtype.UUID
 			var locked bool
 			if _, err := pgx.ForEachRow(rows, []any{&last, &id, &locked}, func() error {
-				if looked++; locked {
+				if scanned++; locked {
 					ids = append(ids, id)
 				}
 				return nil
@@ -103,7 +103,7 @@ func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64
 		if err != nil {
 			return deleted, fmt.Errorf("delete old sagas: %w", err)
 		}
-		if looked == purgeAggregates && !sleep.For(ctx, time.Since(began)) { // throttle to limit database load
+		if scanned == purgeAggregates && !sleep.For(ctx, time.Since(start)) { // throttle to limit database load
 			return deleted, ctx.Err()
 		}
 	}
@@ -144,13 +144,13 @@ func (p Purger) DeleteOrphanedCalls(ctx context.Context, partition string) error
 // deleteRows deletes the rows of a table that meet the condition, in small transactions.
 func (p Purger) deleteRows(ctx context.Context, table, condition string, args ...any) (deleted int64, err error) {
 	for {
-		began := time.Now()
+		start := time.Now()
 		done, err := p.Pool.Exec(ctx, fmt.Sprintf("DELETE FROM %s WHERE ctid = ANY (ARRAY(SELECT ctid FROM %[1]s AS t WHERE %s LIMIT %d))", table, condition, purgeRows), args...)
 		if err != nil {
 			return deleted, fmt.Errorf("delete old rows from %s: %w", table, err)
 		}
 		deleted += done.RowsAffected()
-		if done.RowsAffected() < purgeRows || !sleep.For(ctx, time.Since(began)) {
+		if done.RowsAffected() < purgeRows || !sleep.For(ctx, time.Since(start)) {
 			return deleted, ctx.Err()
 		}
 	}

@@ -162,15 +162,15 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 		return nil, fmt.Errorf("read steps: %w", err)
 	}
 	for _, v := range list {
-		inOrder(v.Steps)
+		sortForDisplay(v.Steps)
 	}
 	return list, nil
 }
 
-// inOrder sorts steps for display. Completed do steps come first, in completion order, followed by
+// sortForDisplay sorts steps for display. Completed do steps come first, in completion order, followed by
 // incomplete ones, with WAITING steps last. Undo steps follow in execution order, which is the
 // reverse of completion order.
-func inOrder(steps []StepView) {
+func sortForDisplay(steps []StepView) {
 	completed := map[string]int64{}
 	for _, t := range steps {
 		if t.Direction == saga.Do.String() {
@@ -235,8 +235,8 @@ const (
 )
 
 // CountDue counts the destination's READY and RESOLVING do steps, up to most.
-func (s *Store) CountDue(ctx context.Context, destination string, most int) (int, error) {
-	return s.count(ctx, destination, dueSQL, destination, most)
+func (s *Store) CountDue(ctx context.Context, destination string, limit int) (int, error) {
+	return s.count(ctx, destination, dueSQL, destination, limit)
 }
 
 // CountBlocked counts the destination's steps that are queued behind others of the same aggregate.

@@ -24,10 +24,10 @@ type AttemptResult struct {
 	// Fault reports whether the process's circuit breaker should count the result as a destination
 	// failure.
 	Fault bool
-	// GivenBack reports whether the attempt was skipped or interrupted for a local reason, such as
+	// Released reports whether the attempt was skipped or interrupted for a local reason, such as
 	// shutdown. The attempt is not counted (G10) and Result is ignored. If the request was sent,
 	// the step may have taken effect.
-	GivenBack bool
+	Released bool
 }
 
 // Exchange is the audit record of one attempt.
@@ -47,8 +47,8 @@ type Exchange struct {
 // because every retry may return the same large page.
 const maxRepeatedResponse = 4 << 10
 
-// Shorten truncates the response body of an unsuccessful retry.
-func (m *AttemptResult) Shorten() {
+// TruncateResponse truncates the response body of an unsuccessful retry.
+func (m *AttemptResult) TruncateResponse() {
 	body := m.Exchange.Body
 	if m.Epoch == 1 || m.Result.Outcome == saga.OutcomeSucceeded || len(body) <= maxRepeatedResponse {
 		return
@@ -66,29 +66,29 @@ func (m *AttemptResult) Shorten() {
 //
 // It returns one error per member: nil, saga.ErrFenced if the result arrived too late to be applied
 // (its exchange is still stored), or the error that prevented updating its aggregate.
-func (s *Store) Record(ctx context.Context, members []AttemptResult) ([]error, error) {
-	return each(ctx, s, "record", members, recordedClaim, (*unitOfWork).record, nil)
+func (s *Store) Record(ctx context.Context, results []AttemptResult) ([]error, error) {
+	return applyEach(ctx, s, "record", results, recordedClaim, (*unitOfWork).record, nil)
 }
 
 func recordedClaim(m *AttemptResult) *Claimed { return &m.Claimed }
 
-// each runs one transition per member in a single transaction and returns one error per member. If
+// applyEach runs one transition per member in a single transaction and returns one error per member. If
 // after is non-nil, it runs last in the same transaction.
-func each[T any](
-	ctx context.Context, s *Store, name string, members []T, of func(*T) *Claimed, move func(*unitOfWork, *T) error, after func(*unitOfWork),
+func applyEach[T any](
+	ctx context.Context, s *Store, name string, results []T, of func(*T) *Claimed, transition func(*unitOfWork, *T) error, after func(*unitOfWork),
 ) ([]error, error) {
-	needs := make([]need, len(members))
-	for i := range members {
-		c := of(&members[i])
-		needs[i] = about(c.Aggregate, c.Saga)
+	needs := make([]loadScope, len(results))
+	for i := range results {
+		c := of(&results[i])
+		needs[i] = scopeForSaga(c.Aggregate, c.Saga)
 	}
-	errs := make([]error, len(members))
+	errs := make([]error, len(results))
 	err := s.transact(ctx, name, needs, func(u *unitOfWork) error {
-		for i := range members {
-			c := of(&members[i])
+		for i := range results {
+			c := of(&results[i])
 			u.addScope(c.Dest)
 			if errs[i] = u.aggs[c.Aggregate].err; errs[i] == nil {
-				errs[i] = move(u, &members[i])
+				errs[i] = transition(u, &results[i])
 			}
 		}
 		if after != nil {
@@ -103,11 +103,11 @@ func each[T any](
 }
 
 func (u *unitOfWork) record(m *AttemptResult) error {
-	if m.GivenBack {
-		return u.giveBack(m)
+	if m.Released {
+		return u.releaseClaim(m)
 	}
 	l := u.aggs[m.Aggregate]
-	u.evidence[stepKey{m.Saga, m.Dest, m.Dir}] = evidence{m.SpecHash, m.Exchange.Status, m.Content, m.Exchange.Body, m.Undo, m.Route}
+	u.callData[stepKey{m.Saga, m.Dest, m.Dir}] = callData{m.SpecHash, m.Exchange.Status, m.Content, m.Exchange.Body, m.Undo, m.Route}
 	t := step(l.agg, m.Saga, m.Dest, m.Dir)
 	was := saga.StepState(0)
 	if t != nil {
@@ -117,13 +117,13 @@ func (u *unitOfWork) record(m *AttemptResult) error {
 	if t == nil {
 		return err
 	}
-	u.keepEnd(m, t, was, err != nil)
+	u.saveResult(m, t, was, err != nil)
 	return err
 }
 
-// keepEnd stores the exchange. For a do step that just became SUCCEEDED, it also saves the data
+// saveResult stores the exchange. For a do step that just became SUCCEEDED, it also saves the data
 // needed by later steps and by its undo.
-func (u *unitOfWork) keepEnd(m *AttemptResult, t *saga.Step, was saga.StepState, fenced bool) {
+func (u *unitOfWork) saveResult(m *AttemptResult, t *saga.Step, was saga.StepState, fenced bool) {
 	settled := was != saga.Succeeded && t.State == saga.Succeeded
 	u.rows.call(u.env, m, settled, fenced)
 	if !settled || m.Dir != saga.Do {
@@ -184,16 +184,16 @@ func (m AttemptResult) Minimal() AttemptResult {
 	return m
 }
 
-func (u *unitOfWork) giveBack(m *AttemptResult) error {
+func (u *unitOfWork) releaseClaim(m *AttemptResult) error {
 	err := u.aggs[m.Aggregate].agg.Release(u.env, m.Saga, m.Dest, m.Dir, m.Epoch, m.Exchange.Sent)
 	if err == nil && m.Exchange.Sent {
-		u.recordUnanswered(m.Claimed, m.Worker, "interrupted by shutdown")
+		u.recordNoResponse(m.Claimed, m.Worker, "interrupted by shutdown")
 	}
 	return err
 }
 
-// recordUnanswered stores the exchange of an attempt that received no response.
-func (u *unitOfWork) recordUnanswered(c Claimed, worker, why string) {
+// recordNoResponse stores the exchange of an attempt that received no response.
+func (u *unitOfWork) recordNoResponse(c Claimed, worker, why string) {
 	u.rows.call(u.env, &AttemptResult{
 		Claimed: c, Worker: worker, Result: saga.Result{Outcome: saga.OutcomeUnknown}, Exchange: Exchange{Sent: true, Err: why},
 	}, false, false)

@@ -34,8 +34,8 @@ func TestG11_RepublishedEventKeepsOriginalPlan(t *testing.T) {
 		require.Len(t, v.Steps, 2)
 		require.Equal(t, "READY", v.state("other", "do"))
 		require.Equal(t, "READY", v.state("old", "do"))
-		b.do("old", yes)
-		b.do("other", yes)
+		b.do("old", succeeded)
+		b.do("other", succeeded)
 		for _, dest := range []string{"old", "other", "new", "late"} {
 			_, err := b.Ingest(t.Context(), at(dest, 3, n+1, int64(n)))
 			require.NoError(t, err)

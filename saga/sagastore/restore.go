@@ -47,8 +47,8 @@ type LostStep struct {
 // late as Until.
 type Loss struct{ From, Until time.Time }
 
-// Restored is the result of Restore.
-type Restored struct {
+// RestoreResult is the result of Restore.
+type RestoreResult struct {
 	// InDoubt counts the steps that may have taken effect. Parked counts how many of those are
 	// parked.
 	InDoubt, Parked int
@@ -61,12 +61,12 @@ type Restored struct {
 
 // Restore repairs aggregates after partial data loss, in one transaction; see
 // saga.Aggregate.Restore. It is idempotent and reports the same unapplied events on every call.
-func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (Restored, error) {
-	needs := make([]need, len(lost))
+func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (RestoreResult, error) {
+	needs := make([]loadScope, len(lost))
 	for i, l := range lost {
-		needs[i] = need{key: l.Aggregate, from: wholeHistory}
+		needs[i] = loadScope{key: l.Aggregate, from: wholeHistory}
 	}
-	out := Restored{Manual: map[Key][]saga.ManualStep{}, Unapplied: map[saga.ID]string{}}
+	out := RestoreResult{Manual: map[Key][]saga.ManualStep{}, Unapplied: map[saga.ID]string{}}
 	err := s.transact(ctx, "recall", needs, func(u *unitOfWork) error {
 		versions := s.catalog.list()
 		for _, l := range lost {
@@ -85,19 +85,19 @@ func (s *Store) Restore(ctx context.Context, loss Loss, lost []*Lost) (Restored,
 }
 
 func (u *unitOfWork) restore(loss Loss, l *Lost, a *saga.Aggregate) {
-	past := saga.PublishedHistory{From: saga.At(loss.From), Until: saga.At(loss.Until)}
+	history := saga.PublishedHistory{From: saga.At(loss.From), Until: saga.At(loss.Until)}
 	for _, c := range l.Cancels {
-		past.Cancels = append(past.Cancels, saga.PublishedCancel{Version: c.Version, Reason: c.Reason})
+		history.Cancels = append(history.Cancels, saga.PublishedCancel{Version: c.Version, Reason: c.Reason})
 		u.saveCancelMarker(&c)
 	}
 	for _, p := range l.Steps {
-		past.Steps = append(past.Steps, p.PublishedStep)
+		history.Steps = append(history.Steps, p.PublishedStep)
 	}
 	for _, p := range l.Sagas {
-		past.Sagas = append(past.Sagas, p.PublishedSaga)
+		history.Sagas = append(history.Sagas, p.PublishedSaga)
 	}
-	for _, r := range a.Restore(u.env, past) {
-		u.keepRestored(l.Steps[r.Index], &r.Step)
+	for _, r := range a.Restore(u.env, history) {
+		u.saveRestored(l.Steps[r.Index], &r.Step)
 		u.restoreRequests(a, l.Steps[r.Index], r)
 	}
 	for _, p := range l.Steps {
@@ -113,9 +113,9 @@ func (u *unitOfWork) restore(loss Loss, l *Lost, a *saga.Aggregate) {
 // `ebb replay --again` selects calls by time.
 const recoveredWorker = "recovered"
 
-// keepRestored stores a restored step's response, which is needed to render later steps and its
+// saveRestored stores a restored step's response, which is needed to render later steps and its
 // undo.
-func (u *unitOfWork) keepRestored(p LostStep, t *saga.Step) {
+func (u *unitOfWork) saveRestored(p LostStep, t *saga.Step) {
 	outcome := saga.OutcomeSucceeded
 	if t.State == saga.Rejected {
 		outcome = saga.OutcomeRejected
@@ -134,7 +134,7 @@ func (u *unitOfWork) keepRestored(p LostStep, t *saga.Step) {
 	u.rows.call(env, &m, t.State == saga.Succeeded, false)
 }
 
-// restoreRequests stores exactly the requests that claim and keepEnd stored for the result. An
+// restoreRequests stores exactly the requests that claim and saveResult stored for the result. An
 // extra or missing row would change the step's idempotency key.
 func (u *unitOfWork) restoreRequests(a *saga.Aggregate, p LostStep, r saga.RestoredStep) {
 	t := &r.Step
@@ -154,7 +154,7 @@ func (u *unitOfWork) restoreRequests(a *saga.Aggregate, p LostStep, r saga.Resto
 
 // verify compares each event with the restored state, so that it does not depend on which run of a
 // recovery applied the event.
-func (r *Restored) verify(l *Lost, a *saga.Aggregate, versions []*Version) {
+func (r *RestoreResult) verify(l *Lost, a *saga.Aggregate, versions []*Version) {
 	for _, p := range l.Steps {
 		switch {
 		case step(a, p.Saga, p.Dest, saga.Do) == nil:
@@ -177,10 +177,10 @@ func (r *Restored) verify(l *Lost, a *saga.Aggregate, versions []*Version) {
 	}
 }
 
-func (r *Restored) countInDoubt(a *saga.Aggregate) {
+func (r *RestoreResult) countInDoubt(a *saga.Aggregate) {
 	for _, s := range a.Sagas {
 		for _, t := range s.Steps {
-			if t.State.Settled() || !t.InDoubt {
+			if t.State.Terminal() || !t.InDoubt {
 				continue
 			}
 			r.InDoubt++

@@ -12,9 +12,9 @@ import (
 	"github.com/ebbline/ebb/producer/outbox"
 )
 
-// Unstorable reports whether err was caused by the data being stored, so that every retry would
+// IsDataError reports whether err was caused by the data being stored, so that every retry would
 // fail too.
-func Unstorable(err error) bool {
+func IsDataError(err error) bool {
 	if _, invalid := errors.AsType[*outbox.InvalidError](err); invalid {
 		return true
 	}
@@ -59,5 +59,5 @@ func Retryable(err error) bool {
 // storing a partial result for these errors.
 func IsTransient(err error) bool {
 	var pg *pgconn.PgError
-	return Retryable(err) || errors.As(err, &pg) && !Unstorable(err)
+	return Retryable(err) || errors.As(err, &pg) && !IsDataError(err)
 }

@@ -28,7 +28,7 @@ func TestErrorClassification(t *testing.T) {
 		context.DeadlineExceeded:       {retryable: true, passes: true}, //
 	} {
 		wrapped := fmt.Errorf("record: %w", err)
-		require.Equal(t, want, fault{Unstorable(wrapped), Retryable(wrapped), IsTransient(wrapped)}, "%v", err)
+		require.Equal(t, want, fault{IsDataError(wrapped), Retryable(wrapped), IsTransient(wrapped)}, "%v", err)
 	}
 }
 

@@ -36,7 +36,7 @@ func TestRewind_ResetsToEndOffsets(t *testing.T) {
 			conn, err := pgx.Connect(t.Context(), b.pool.Config().ConnString())
 			require.NoError(t, err)
 			defer func() { _ = conn.Close(context.WithoutCancel(t.Context())) }()
-			ends := map[TopicPartition]Stored{{"orders", 0}: {Next: 4}, {"other", 0}: {Next: 0}}
+			ends := map[TopicPartition]StoredOffset{{"orders", 0}: {Next: 4}, {"other", 0}: {Next: 0}}
 			_, err = Rewind(t.Context(), conn, ends, tc.again)
 			require.NoError(t, err)
 			places, err := b.Offsets(t.Context(), "ebb.a")

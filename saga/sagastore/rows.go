@@ -29,9 +29,9 @@ type rows struct {
 	positions map[saga.ID]Position
 }
 
-// writtenRows reuses row buffers across transactions. Regrowing them accounted for a sixth of all
+// rowsPool reuses row buffers across transactions. Regrowing them accounted for a sixth of all
 // allocated bytes.
-var writtenRows = sync.Pool{New: func() any { return new(rows) }}
+var rowsPool = sync.Pool{New: func() any { return new(rows) }}
 
 // release returns r to the pool. It must not be used afterward.
 func (r *rows) release() {
@@ -40,7 +40,7 @@ func (r *rows) release() {
 		events: r.events.empty(), requests: r.requests.empty(), calls: r.calls.empty(), offsets: r.offsets.empty(),
 		deadLetters: r.deadLetters.empty(), cancelMarkers: r.cancelMarkers.empty(),
 	}
-	writtenRows.Put(r)
+	rowsPool.Put(r)
 }
 
 // Position is the position of a record in Kafka.
@@ -55,7 +55,7 @@ func (r *rows) newSaga(k Key, s *saga.Saga) {
 	w := r.sagaInsert.row(newSaga)
 	w.uuid(s.ID)
 	w.text(s.EventType)
-	w.name(s.Role.String())
+	w.name(s.Kind.String())
 	w.name(k.Type)
 	w.name(k.ID)
 	w.int64(s.Version)

@@ -27,11 +27,11 @@ func TestIngest_RepeatedEventType(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("n").on("OrderStatusUpdated"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
-	b.do("a", yes)
+	b.do("a", succeeded)
 	keys := map[saga.ID]bool{}
 	for n := 2; n <= 4; n++ {
 		b.read("n", event(n, "OrderStatusUpdated", "o-1", int64(n)))
-		keys[b.do("n", yes).Saga] = true
+		keys[b.do("n", succeeded).Saga] = true
 		require.Equal(t, "COMPLETED", b.saga(n).State)
 	}
 	require.Len(t, keys, 3)
@@ -43,10 +43,10 @@ func TestRecord_RejectedChangeCompensatesOnlyItself(t *testing.T) {
 	types := []string{"OrderCreated", "OrderStatusUpdated"}
 	b := setup(t, dest("a").on(types...), dest("b", "a").on("OrderStatusUpdated"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
-	b.do("a", yes)
+	b.do("a", succeeded)
 	b.read("a", event(2, "OrderStatusUpdated", "o-1", 2))
 	b.read("b", event(2, "OrderStatusUpdated", "o-1", 2))
-	b.do("a", yes)
+	b.do("a", succeeded)
 	b.do("b", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"})
 	b.compensate()
 	undo := b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
@@ -66,8 +66,8 @@ func TestG11_CancelDuringCompensationUndoesOnce(t *testing.T) {
 	for _, d := range []string{"a", "b", "c"} {
 		b.read(d, event(1, "OrderCreated", "o-1", 1))
 	}
-	b.do("a", yes)
-	b.do("b", yes)
+	b.do("a", succeeded)
+	b.do("b", succeeded)
 	b.do("c", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"})
 	b.compensate()
 	cancel := func() {
@@ -77,12 +77,12 @@ func TestG11_CancelDuringCompensationUndoesOnce(t *testing.T) {
 		}}))
 		b.compensate()
 	}
-	flying := b.claim("b") // b's undo is in flight
-	require.Len(t, flying, 1)
+	inFlight := b.claim("b") // b's undo is in flight
+	require.Len(t, inFlight, 1)
 	cancel()
 	require.Empty(t, b.claim("b"))
 	require.Empty(t, b.claim("a"))
-	require.NoError(t, b.end(flying[0], saga.Result{Outcome: saga.OutcomeSucceeded}))
+	require.NoError(t, b.finish(inFlight[0], saga.Result{Outcome: saga.OutcomeSucceeded}))
 	b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
 	cancel()
@@ -104,7 +104,7 @@ func TestG05_ClaimsAreExclusive(t *testing.T) {
 	require.NoError(t, err)
 	var mu sync.Mutex
 	by, errs := map[saga.ID][]string{}, make([]error, workers)
-	testkit.AtOnce(t, workers, func(w int) {
+	testkit.Concurrently(t, workers, func(w int) {
 		store, name := []*Store{b.Store, other}[w%2], fmt.Sprint("w", w)
 		for all := false; !all; {
 			got, err := store.Claim(t.Context(), ClaimRequest{Destination: "a", Direction: saga.Do, Worker: name, Limit: 5, Lease: time.Minute,

@@ -37,9 +37,9 @@ type Config struct {
 	// Watermark returns a topic's current end offsets. If nil, timestamps alone determine whether
 	// an event precedes a destination version.
 	Watermark func(ctx context.Context, topic string) (*Watermark, error)
-	// ReadWithin is how long a planned destination may take to read an event before its saga is
+	// ConsumeTimeout is how long a planned destination may take to read an event before its saga is
 	// flagged for attention. Defaults to 15 minutes.
-	ReadWithin time.Duration
+	ConsumeTimeout time.Duration
 	// Logger receives operational messages. If nil, logging is disabled.
 	Logger *slog.Logger
 }
@@ -61,17 +61,17 @@ func Prepare(cfg *pgxpool.Config) {
 	}
 }
 
-// roles maps the order service's event types to their event kinds. Any other event type is a
+// eventKinds maps the order service's event types to their event kinds. Any other event type is a
 // change.
-var roles = map[string]saga.Role{
+var eventKinds = map[string]saga.EventKind{
 	schemas.EventOrderCreated:       saga.Create,
 	schemas.EventOrderStatusUpdated: saga.Change,
 	schemas.EventOrderCanceled:      saga.Canceling,
 }
 
 func (c Config) withDefaults() Config {
-	if c.ReadWithin == 0 {
-		c.ReadWithin = 15 * time.Minute
+	if c.ConsumeTimeout == 0 {
+		c.ConsumeTimeout = 15 * time.Minute
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -87,7 +87,7 @@ func (c Config) validate() error {
 	if c.Encoder == nil {
 		problems = append(problems, errors.New("sagastore: Config.Encoder is nil"))
 	}
-	if c.ReadWithin < 0 {
+	if c.ConsumeTimeout < 0 {
 		problems = append(problems, errors.New("sagastore: Config.ReadWithin is negative"))
 	}
 	return errors.Join(problems...)
@@ -105,7 +105,7 @@ type Store struct {
 	histories *longHistories
 	// responses and texts cache the data needed to render requests for later steps.
 	responses *recentCache[responseKey, Response]
-	texts     *recentCache[saga.ID, eventText]
+	texts     *recentCache[saga.ID, eventData]
 }
 
 // Open returns a store for a migrated database; it does not connect.
@@ -116,13 +116,13 @@ func Open(cfg Config) (*Store, error) {
 	cfg = cfg.withDefaults()
 	return &Store{
 		cfg: cfg, pool: cfg.Pool, log: cfg.Logger, catalog: newCatalog(), hub: newHub(), histories: newHistories(),
-		responses: newRecent[responseKey, Response](), texts: newRecent[saga.ID, eventText](),
+		responses: newRecent[responseKey, Response](), texts: newRecent[saga.ID, eventData](),
 	}, nil
 }
 
-// RoleOf returns the event kind for an event type.
-func RoleOf(eventType string) saga.Role {
-	if r, ok := roles[eventType]; ok {
+// EventKindOf returns the event kind for an event type.
+func EventKindOf(eventType string) saga.EventKind {
+	if r, ok := eventKinds[eventType]; ok {
 		return r
 	}
 	return saga.Change

@@ -21,11 +21,11 @@ func TestForwardAndCompensate(t *testing.T) {
 	b := setup(t, dest("a"), dest("b", "a"), dest("c", "b"))
 	e := event(1, "OrderCreated", "o-1", 1)
 	for _, d := range []string{"c", "a", "b"} {
-		require.Equal(t, Ingested{Events: 1}, b.read(d, e))
+		require.Equal(t, IngestResult{Events: 1}, b.read(d, e))
 	}
 	require.Empty(t, b.claim("b"), "b comes after a")
-	b.do("a", yes)
-	b.do("b", yes)
+	b.do("a", succeeded)
+	b.do("b", succeeded)
 	b.do("c", saga.Result{Outcome: saga.OutcomeRejected, Reason: "no such street"})
 	require.Equal(t, "FAILING", b.saga(1).State)
 
@@ -51,7 +51,7 @@ func TestG11_IngestIsIdempotent(t *testing.T) {
 	e := event(1, "OrderCreated", "o-1", 1)
 	b.read("a", e)
 	b.read("a", e, e)
-	b.do("a", yes)
+	b.do("a", succeeded)
 	b.read("a", e)
 	require.Empty(t, b.claim("a"))
 	require.Equal(t, "COMPLETED", b.saga(1).State)
@@ -89,7 +89,7 @@ func TestClaim_SetsRenderedOnFirstClaimOnly(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, got.Claimed, 1)
 		require.Equal(t, memo, got.Claimed[0].Rendered)
-		require.NoError(t, b.end(got.Claimed[0], saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"}))
+		require.NoError(t, b.finish(got.Claimed[0], saga.Result{Outcome: saga.OutcomeUnknown, Reason: "cut"}))
 	}
 }
 
@@ -105,9 +105,9 @@ func TestG05_LateResults(t *testing.T) {
 	require.Len(t, lost, 1)
 	again := b.claim("a")
 	require.Len(t, again, 1)
-	require.ErrorIs(t, b.end(got[0], saga.Result{Outcome: saga.OutcomeRejected}), saga.ErrFenced, "a rejection from a stale epoch is ignored")
-	require.NoError(t, b.end(got[0], yes), "a success from a stale epoch is accepted")
-	require.ErrorIs(t, b.end(again[0], saga.Result{Outcome: saga.OutcomeUnknown}), saga.ErrFenced)
+	require.ErrorIs(t, b.finish(got[0], saga.Result{Outcome: saga.OutcomeRejected}), saga.ErrFenced, "a rejection from a stale epoch is ignored")
+	require.NoError(t, b.finish(got[0], succeeded), "a success from a stale epoch is accepted")
+	require.ErrorIs(t, b.finish(again[0], saga.Result{Outcome: saga.OutcomeUnknown}), saga.ErrFenced)
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 	var calls int
 	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT count(*) FROM ebb.calls").Scan(&calls))
@@ -166,10 +166,10 @@ func TestCancel_BeforeDuringAndAfterCall(t *testing.T) {
 		b := setup(t, dest("a"), dest("b", "a"))
 		b.read("a", event(1, "OrderCreated", "o-1", 1))
 		b.read("b", event(1, "OrderCreated", "o-1", 1))
-		flying := b.claim("a")
+		inFlight := b.claim("a")
 		cancel(b, "o-1")
 		require.Equal(t, "COMPENSATING", b.saga(1).State)
-		require.NoError(t, b.end(flying[0], yes))
+		require.NoError(t, b.finish(inFlight[0], succeeded))
 		b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
 		require.Equal(t, "COMPENSATED", b.saga(1).State)
 		require.Equal(t, "ABANDONED", b.saga(1).state("b", "do"))
@@ -178,7 +178,7 @@ func TestCancel_BeforeDuringAndAfterCall(t *testing.T) {
 		t.Parallel()
 		b := setup(t, dest("a"))
 		b.read("a", event(1, "OrderCreated", "o-1", 1))
-		b.do("a", yes)
+		b.do("a", succeeded)
 		cancel(b, "o-1")
 		cancel(b, "o-1")
 		b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
@@ -191,16 +191,16 @@ func TestG09_FlagsUnconsumedEvent(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
-	b.do("a", yes)
+	b.do("a", succeeded)
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET expect_by = clock_timestamp() - interval '1 second' WHERE expect_by IS NOT NULL")
 	require.NoError(t, err)
 	got, err := b.Sweep(t.Context(), time.Minute, 10)
 	require.NoError(t, err)
-	require.Equal(t, Swept{Aged: 1}, got)
+	require.Equal(t, SweepResult{Overdue: 1}, got)
 	require.Contains(t, b.saga(1).Attention, "b has not consumed")
 	b.read("b", event(1, "OrderCreated", "o-1", 1))
 	require.Empty(t, b.saga(1).Attention)
-	b.do("b", yes)
+	b.do("b", succeeded)
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 	require.Equal(t, []string{"StepSucceeded", "SagaParked", "SagaResumed", "StepSucceeded", "SagaCompleted"}, b.published())
 }
@@ -222,7 +222,7 @@ func TestRetry_PinsUnsentStepToLatestVersion(t *testing.T) {
 	require.ErrorIs(t, b.Retry(t.Context(), eventID(1), "a", saga.Do, Action{}), ErrNoReason)
 	require.ErrorIs(t, b.Retry(t.Context(), eventID(7), "a", saga.Do, by), ErrNoSaga)
 	require.NoError(t, b.Retry(t.Context(), eventID(1), "a", saga.Do, by))
-	got := b.do("a", yes)
+	got := b.do("a", succeeded)
 	require.Equal(t, 2, got.SpecVersion)
 	require.ErrorIs(t, b.Retry(t.Context(), eventID(1), "a", saga.Do, by), saga.ErrNotParked)
 	var actions int
@@ -268,18 +268,18 @@ func trim(s string) string {
 	return s[1:]
 }
 
-// heldEncoder blocks the first transaction that publishes an event, between its load and write
+// blockingEncoder blocks the first transaction that publishes an event, between its load and write
 // phases.
-type heldEncoder struct {
+type blockingEncoder struct {
 	typeEncoder
-	met        atomic.Bool
-	held, goOn chan struct{}
+	entered      atomic.Bool
+	held, resume chan struct{}
 }
 
-func (h *heldEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, error) {
-	if !h.met.Swap(true) {
+func (h *blockingEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, error) {
+	if !h.entered.Swap(true) {
 		close(h.held)
-		<-h.goOn
+		<-h.resume
 	}
 	return h.typeEncoder.Encode(ctx, v)
 }
@@ -293,9 +293,9 @@ func TestRecord_SerializesOnAggregateLock(t *testing.T) {
 	b.read("b", event(1, "OrderCreated", "o-1", 1))
 	claims := append(b.claim("a"), b.claim("b")...)
 	require.Len(t, claims, 2)
-	h := &heldEncoder{held: make(chan struct{}), goOn: make(chan struct{})}
-	goOn := sync.OnceFunc(func() { close(h.goOn) })
-	defer goOn()
+	h := &blockingEncoder{held: make(chan struct{}), resume: make(chan struct{})}
+	resume := sync.OnceFunc(func() { close(h.resume) })
+	defer resume()
 	var err error
 	b.Store, err = Open(Config{Pool: b.pool, Encoder: h})
 	require.NoError(t, err)
@@ -313,7 +313,7 @@ func TestRecord_SerializesOnAggregateLock(t *testing.T) {
 	AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`)
 		return len(waits) == 1, "the second result has not requested the lock"
 	})
-	goOn()
+	resume()
 	for range claims {
 		require.NoError(t, testkit.Receive(t, results, "the results"))
 	}
@@ -334,7 +334,7 @@ func TestRecord_Concurrent(t *testing.T) {
 	}
 	require.Len(t, claims, 4*orders)
 	errs := make([]error, len(claims))
-	testkit.AtOnce(t, len(claims), func(i int) { _, errs[i] = b.Record(t.Context(), []AttemptResult{success(claims[i])}) })
+	testkit.Concurrently(t, len(claims), func(i int) { _, errs[i] = b.Record(t.Context(), []AttemptResult{success(claims[i])}) })
 	require.NoError(t, errors.Join(errs...))
 	for n := range orders {
 		require.Equal(t, "COMPLETED", b.saga(n+1).State)
@@ -347,7 +347,7 @@ func TestRecord_Concurrent(t *testing.T) {
 func TestIngest_ClaimsDueSteps(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"), dest("b", "a"))
-	ingest := func(d string, limit int, n ...int) Ingested {
+	ingest := func(d string, limit int, n ...int) IngestResult {
 		var records []Record
 		for _, i := range n {
 			records = append(records, Record{Position: Position{"orders", 0, b.offset.Add(1)}, Event: event(i, "OrderCreated", fmt.Sprint("o-", i), 1)})
@@ -372,7 +372,7 @@ func TestIngest_ClaimsDueSteps(t *testing.T) {
 	require.Empty(t, ingest("a", 10, 1).Claimed, "redelivery claims nothing")
 	require.Len(t, b.claim("a"), 1, "the rest is left to Claim")
 	for _, c := range got.Claimed {
-		require.NoError(t, b.end(c, yes))
+		require.NoError(t, b.finish(c, succeeded))
 	}
 	require.Len(t, b.claim("b"), 3)
 }
@@ -381,7 +381,7 @@ func TestEventIDs_OrderedByDatabaseTime(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
-	b.do("a", yes)
+	b.do("a", succeeded)
 	var right int
 	require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT count(*) FROM ebb.outbox o, ebb.sagas s
 WHERE abs(('x' || replace(left(o.id::text, 13), '-', ''))::bit(48)::bigint - extract(epoch FROM s.updated_at) * 1000) < 60000
@@ -390,13 +390,13 @@ WHERE abs(('x' || replace(left(o.id::text, 13), '-', ''))::bit(48)::bigint - ext
 	require.Equal(t, []string{"StepSucceeded", "SagaCompleted"}, b.published(), "ordered by ID")
 }
 
-// brokenEncoder fails for one type of event.
-type brokenEncoder struct {
+// failingEncoder fails for one type of event.
+type failingEncoder struct {
 	typeEncoder
 	fails string
 }
 
-func (b *brokenEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, error) {
+func (b *failingEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, error) {
 	if v.EventType() == b.fails {
 		return nil, errors.New("cannot encode " + b.fails)
 	}
@@ -407,13 +407,13 @@ func (b *brokenEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, er
 func TestG06_CommitsUndoAndEventsAtomically(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
-	encoder := &brokenEncoder{fails: schemas.EventSagaCompleted}
+	encoder := &failingEncoder{fails: schemas.EventSagaCompleted}
 	var err error
 	b.Store, err = Open(Config{Pool: b.pool, Encoder: encoder})
 	require.NoError(t, err)
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	got := b.claim("a")
-	success := []AttemptResult{{Claimed: got[0], Worker: "w1", Result: yes, Undo: []byte("undo a")}}
+	success := []AttemptResult{{Claimed: got[0], Worker: "w1", Result: succeeded, Undo: []byte("undo a")}}
 	kept := func() (undo, calls int) {
 		require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT (SELECT count(*) FROM ebb.requests WHERE direction = 'undo' AND content = 'undo a'),
 	(SELECT count(*) FROM ebb.calls)`).Scan(&undo, &calls))
@@ -499,7 +499,7 @@ func TestBacklog_CountsDueAndBlockedSteps(t *testing.T) {
 	require.Equal(t, [2]int{2, 2}, backlog(9), "two of the aggregate's three steps are queued")
 	require.Equal(t, [2]int{1, 2}, backlog(1))
 	for _, c := range b.claim("a") {
-		require.NoError(t, b.end(c, saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"}))
+		require.NoError(t, b.finish(c, saga.Result{Outcome: saga.OutcomeRejected, Reason: "no"}))
 	}
 	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.sagas SET attention = 'look' WHERE id = $1", [16]byte(eventID(1)))
 	require.NoError(t, err)

@@ -29,7 +29,7 @@ type unitOfWork struct {
 	// iteration order.
 	keys []Key
 	// needs holds the sagas that the transitions require, by aggregate.
-	needs map[Key][]need
+	needs map[Key][]loadScope
 	// revision is the catalog revision that this transaction sees.
 	revision int64
 	rows     *rows
@@ -37,8 +37,8 @@ type unitOfWork struct {
 	paused map[string]bool
 	// proven lists the destination versions whose first success this transaction records.
 	proven []versionKey
-	// evidence holds the call data for published step events, by step.
-	evidence map[stepKey]evidence
+	// callData holds the call data for published step events, by step.
+	callData map[stepKey]callData
 	// byOperator marks an operator's action. checkpoints are the sagas to publish to the journal.
 	byOperator  bool
 	checkpoints [][16]byte
@@ -51,11 +51,11 @@ type unitOfWork struct {
 	// settled holds the responses to the do steps that this transaction resolves.
 	settled map[responseKey]Response
 	// waiting holds the events ingested by this transaction whose steps are WAITING.
-	waiting map[saga.ID]eventText
-	// remembersSince is the retention horizon, loaded lazily. ignored counts the records that
+	waiting map[saga.ID]eventData
+	// horizon is the retention horizon, loaded lazily. ignored counts the records that
 	// predate it.
-	remembersSince saga.Instant
-	ignored        int
+	horizon saga.Instant
+	ignored int
 	// ready collects the destinations and directions with new steps to claim.
 	ready map[queue]bool
 	// released are the sagas that an operator has exempted from a compensation hold.
@@ -65,12 +65,12 @@ type unitOfWork struct {
 // loaded is an aggregate with a copy of its state before the transitions.
 type loaded struct {
 	agg   *saga.Aggregate
-	sagas map[saga.ID]sagaImage
+	sagas map[saga.ID]sagaSnapshot
 	// err is set if the aggregate could not be assembled, in which case it must not be modified.
 	err error
 }
 
-type sagaImage struct {
+type sagaSnapshot struct {
 	head     saga.Saga
 	steps    []saga.Step
 	reopened bool
@@ -84,7 +84,7 @@ type stepKey struct {
 
 // begin starts a transaction, runs the statements queued by first, and then locks and loads the
 // aggregates, all in one round trip.
-func (s *Store) begin(ctx context.Context, conn *pgxpool.Conn, needs []need, first func(*pgx.Batch)) (*unitOfWork, error) {
+func (s *Store) begin(ctx context.Context, conn *pgxpool.Conn, needs []loadScope, first func(*pgx.Batch)) (*unitOfWork, error) {
 	u := s.newUnitOfWork()
 	b := &pgx.Batch{}
 	b.BeginTx(pgx.TxOptions{})
@@ -114,9 +114,9 @@ func (u *unitOfWork) load(ctx context.Context, conn *pgxpool.Conn, b *pgx.Batch,
 	return err
 }
 
-// look loads a consistent snapshot of the sagas' entire aggregates without locking them. Changes to
+// loadSnapshot loads a consistent snapshot of the sagas' entire aggregates without locking them. Changes to
 // the snapshot are not stored.
-func (s *Store) look(ctx context.Context, sagas []saga.ID) (*unitOfWork, map[saga.ID]Key, error) {
+func (s *Store) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork, map[saga.ID]Key, error) {
 	owners, err := s.AggregatesOf(ctx, sagas)
 	if err != nil {
 		return nil, nil, err
@@ -128,27 +128,27 @@ func (s *Store) look(ctx context.Context, sagas []saga.ID) (*unitOfWork, map[sag
 	defer conn.Release()
 	u, b := s.newUnitOfWork(), &pgx.Batch{}
 	b.BeginTx(pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
-	u.lockKeys(wholeOf(owners))
-	if err := u.load(ctx, conn, b, lookSQL); err != nil {
+	u.lockKeys(fullScopes(owners))
+	if err := u.load(ctx, conn, b, snapshotSQL); err != nil {
 		return nil, nil, err
 	}
 	u.rollback(ctx)
 	return u, owners, nil
 }
 
-// wholeOf returns needs that load each aggregate's entire history.
-func wholeOf(owners map[saga.ID]Key) []need {
-	needs := make([]need, 0, len(owners))
+// fullScopes returns needs that load each aggregate's entire history.
+func fullScopes(owners map[saga.ID]Key) []loadScope {
+	needs := make([]loadScope, 0, len(owners))
 	for id, key := range owners {
-		needs = append(needs, need{key, id, wholeHistory})
+		needs = append(needs, loadScope{key, id, wholeHistory})
 	}
 	return needs
 }
 
-// Look returns the sagas' aggregates and their transition environment, for dry runs of transitions.
+// Snapshot returns the sagas' aggregates and their transition environment, for dry runs of transitions.
 // Nothing is stored. Sagas that are unknown or use an unregistered destination version are omitted.
-func (s *Store) Look(ctx context.Context, sagas []saga.ID) (map[saga.ID]*saga.Aggregate, saga.Env, error) {
-	u, owners, err := s.look(ctx, sagas)
+func (s *Store) Snapshot(ctx context.Context, sagas []saga.ID) (map[saga.ID]*saga.Aggregate, saga.Env, error) {
+	u, owners, err := s.loadSnapshot(ctx, sagas)
 	if err != nil {
 		return nil, saga.Env{}, fmt.Errorf("read aggregates: %w", err)
 	}
@@ -163,7 +163,7 @@ func (s *Store) Look(ctx context.Context, sagas []saga.ID) (map[saga.ID]*saga.Ag
 
 // transact locks and loads the aggregates, calls decide, and writes the changes. It rolls back if
 // decide returns an error.
-func (s *Store) transact(ctx context.Context, name string, needs []need, decide func(u *unitOfWork) error) error {
+func (s *Store) transact(ctx context.Context, name string, needs []loadScope, decide func(u *unitOfWork) error) error {
 	conn, err := s.acquire(ctx)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -181,12 +181,12 @@ func (s *Store) transact(ctx context.Context, name string, needs []need, decide 
 }
 
 func (s *Store) newUnitOfWork() *unitOfWork {
-	return &unitOfWork{store: s, rows: writtenRows.Get().(*rows), aggs: map[Key]*loaded{}, evidence: map[stepKey]evidence{}, settled: map[responseKey]Response{}, waiting: map[saga.ID]eventText{}, ready: map[queue]bool{}, paused: map[string]bool{}}
+	return &unitOfWork{store: s, rows: rowsPool.Get().(*rows), aggs: map[Key]*loaded{}, callData: map[stepKey]callData{}, settled: map[responseKey]Response{}, waiting: map[saga.ID]eventData{}, ready: map[queue]bool{}, paused: map[string]bool{}}
 }
 
 // lockKeys records the aggregates to be loaded and returns their locks in order.
-func (u *unitOfWork) lockKeys(needs []need) []int64 {
-	u.needs = make(map[Key][]need, len(needs))
+func (u *unitOfWork) lockKeys(needs []loadScope) []int64 {
+	u.needs = make(map[Key][]loadScope, len(needs))
 	keys := make([]Key, len(needs))
 	for i, n := range needs {
 		keys[i] = n.key
@@ -195,7 +195,7 @@ func (u *unitOfWork) lockKeys(needs []need) []int64 {
 	sorted, hashes := lockOrder(keys)
 	u.keys = sorted
 	for _, k := range sorted {
-		u.aggs[k] = &loaded{agg: &saga.Aggregate{Type: k.Type, Key: k.ID}, sagas: map[saga.ID]sagaImage{}}
+		u.aggs[k] = &loaded{agg: &saga.Aggregate{Type: k.Type, Key: k.ID}, sagas: map[saga.ID]sagaSnapshot{}}
 	}
 	return hashes
 }
@@ -307,7 +307,7 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 		switch {
 		case !known:
 			u.rows.newSaga(k, s)
-		case !sameHead(&was.head, s) || was.reopened != s.Reopened():
+		case !sameSagaColumns(&was.head, s) || was.reopened != s.Reopened():
 			u.rows.changedSaga(s)
 		}
 		for i, t := range s.Steps {
@@ -326,8 +326,8 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 	}
 }
 
-// sameHead reports whether x and y have equal mutable saga columns.
-func sameHead(x, y *saga.Saga) bool {
+// sameSagaColumns reports whether x and y have equal mutable saga columns.
+func sameSagaColumns(x, y *saga.Saga) bool {
 	return x.State == y.State && x.Revision == y.Revision && x.Attention == y.Attention && x.Reason == y.Reason &&
 		x.CancelVersion == y.CancelVersion && x.FailingSince == y.FailingSince && x.Cause == y.Cause && x.OnHold == y.OnHold &&
 		x.PendingDecision == y.PendingDecision && x.PendingCancelVersion == y.PendingCancelVersion && x.LostFrom == y.LostFrom && x.LostUntil == y.LostUntil

@@ -12,15 +12,15 @@ import (
 
 // record decodes a row's values sequentially from PostgreSQL's binary format. It is the counterpart
 // of table. The statement fixes the column types, so individual values are not checked; see
-// binaryForm.
+// requireBinaryFormat.
 type record struct {
 	values [][]byte
 	at     int
 	err    error // first decoding error
 }
 
-// binaryForm returns an error if the connection delivers rows in text format.
-func binaryForm(fields []pgconn.FieldDescription) error {
+// requireBinaryFormat returns an error if the connection delivers rows in text format.
+func requireBinaryFormat(fields []pgconn.FieldDescription) error {
 	for _, f := range fields {
 		if f.Format != pgtype.BinaryFormatCode && f.DataTypeOID != pgtype.TextOID { // text is identical in both formats
 			return fmt.Errorf("column %s is in text format; remove default_query_exec_mode from the DSN: prepared statements are required", f.Name)
@@ -59,8 +59,8 @@ func (r *record) time() saga.Instant {
 	return saga.Instant(binary.BigEndian.Uint64(v)) + epoch //nolint:gosec // the same bits
 }
 
-// named decodes a text column as an enum using parse.
-func named[T any](r *record, parse func(string) (T, error)) T {
+// parseEnum decodes a text column as an enum using parse.
+func parseEnum[T any](r *record, parse func(string) (T, error)) T {
 	v, err := parse(r.text())
 	if err != nil && r.err == nil {
 		r.err = err

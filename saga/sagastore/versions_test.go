@@ -10,8 +10,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// mend applies new versions of the destinations.
-func (b *testBundle) mend(set ...Destination) {
+// applyVersions applies new versions of the destinations.
+func (b *testBundle) applyVersions(set ...Destination) {
 	b.t.Helper()
 	for i := range set {
 		set[i].Hash += "-mended"
@@ -49,7 +49,7 @@ func TestClaim_UnsentStepsUseLatestVersion(t *testing.T) {
 	b.read("b", event(1, "OrderCreated", "o-1", 1))
 	sent := b.claim("a")
 	require.Equal(t, 1, sent[0].SpecVersion)
-	b.mend(dest("a"), dest("b", "a"))
+	b.applyVersions(dest("a"), dest("b", "a"))
 
 	// A step with a request keeps its version. Its dependents, and unsent steps of events that
 	// predate the change, use the new one.
@@ -85,9 +85,9 @@ func TestApply_ReversedDependencyDoesNotDeadlock(t *testing.T) {
 	b := setup(t, dest("a"), dest("b", "a"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	b.read("b", event(1, "OrderCreated", "o-1", 1))
-	b.mend(dest("a", "b"), dest("b"))
-	require.Equal(t, 1, b.do("a", yes).SpecVersion)
-	require.Equal(t, 2, b.do("b", yes).SpecVersion)
+	b.applyVersions(dest("a", "b"), dest("b"))
+	require.Equal(t, 1, b.do("a", succeeded).SpecVersion)
+	require.Equal(t, 2, b.do("b", succeeded).SpecVersion)
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 }
 
@@ -98,8 +98,8 @@ func TestApply_KeepsPlannedSteps(t *testing.T) {
 	b := setup(t, dest("a"), dest("b"))
 	b.read("a", event(1, "OrderCreated", "o-1", 1))
 	b.read("b", event(1, "OrderCreated", "o-1", 1))
-	b.mend(dest("a").on("OrderStatusUpdated"), dest("c"))
-	require.Equal(t, 1, b.do("a", yes).SpecVersion)
-	require.Equal(t, 1, b.do("b", yes).SpecVersion)
+	b.applyVersions(dest("a").on("OrderStatusUpdated"), dest("c"))
+	require.Equal(t, 1, b.do("a", succeeded).SpecVersion)
+	require.Equal(t, 1, b.do("b", succeeded).SpecVersion)
 	require.Equal(t, "COMPLETED", b.saga(1).State)
 }

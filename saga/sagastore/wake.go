@@ -42,9 +42,9 @@ func newHub() *hub {
 	return &hub{token: hex.EncodeToString(b[:]), waiting: map[queue][]chan struct{}{}, dirty: map[queue]bool{}, remote: make(chan struct{}, 1)}
 }
 
-// Wakes returns a channel that is signaled whenever the destination may have steps to claim in the
+// Subscribe returns a channel that is signaled whenever the destination may have steps to claim in the
 // given direction, and a function that unsubscribes.
-func (s *Store) Wakes(destination string, dir saga.Direction) (<-chan struct{}, func()) {
+func (s *Store) Subscribe(destination string, dir saga.Direction) (<-chan struct{}, func()) {
 	q := queue{destination, dir}
 	ch := make(chan struct{}, 1)
 	h := s.hub
@@ -106,13 +106,13 @@ func (s *Store) Listen(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { s.notifyLoop(ctx) })
 	for ctx.Err() == nil {
-		s.listenFailures.Observe(ctx, s.log, s.listen(ctx), notHeard)
+		s.listenFailures.Observe(ctx, s.log, s.listen(ctx), msgListenFailed)
 		sleep.For(ctx, 250*time.Millisecond)
 	}
 }
 
-// notHeard is logged while Listen is disconnected. This is harmless because workers also poll.
-const notHeard = "failed to listen for notifications"
+// msgListenFailed is logged while Listen is disconnected. This is harmless because workers also poll.
+const msgListenFailed = "failed to listen for notifications"
 
 func (s *Store) listen(ctx context.Context) error {
 	pooled, err := s.pool.Acquire(ctx)
@@ -124,7 +124,7 @@ func (s *Store) listen(ctx context.Context) error {
 	if _, err := conn.Exec(ctx, "LISTEN "+ReadyChannel); err != nil {
 		return fmt.Errorf("listen: %w", err)
 	}
-	s.listenFailures.Observe(ctx, s.log, nil, notHeard)
+	s.listenFailures.Observe(ctx, s.log, nil, msgListenFailed)
 	s.hub.wakeAll()
 	for {
 		n, err := conn.WaitForNotification(ctx)

@@ -17,7 +17,7 @@ func TestOperatorActions_WakeOtherProcesses(t *testing.T) {
 	for name, tc := range map[string]struct {
 		parked func(*testing.T) *testBundle
 		wakes  string
-		move   func(*testBundle) error
+		action func(*testBundle) error
 	}{
 		"retry":          {rejected, "a", func(b *testBundle) error { return b.Retry(b.t.Context(), eventID(1), "a", saga.Do, by) }},
 		"did not happen": {lost, "a", func(b *testBundle) error { return b.ResolveNotHappened(b.t.Context(), eventID(1), "a", saga.Do, by) }},
@@ -33,8 +33,8 @@ func TestOperatorActions_WakeOtherProcesses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := tc.parked(t)
-			woken := b.elsewhere(tc.wakes)
-			require.NoError(t, tc.move(b))
+			woken := b.otherProcess(tc.wakes)
+			require.NoError(t, tc.action(b))
 			testkit.Receive(t, woken, "a wake-up")
 		})
 	}
@@ -42,7 +42,7 @@ func TestOperatorActions_WakeOtherProcesses(t *testing.T) {
 
 func lost(t *testing.T) *testBundle {
 	t.Helper()
-	return lostAt(t, "a")
+	return inDoubtAt(t, "a")
 }
 
 // rejected returns a store in which step a was rejected and parked.
@@ -56,18 +56,18 @@ func rejected(t *testing.T) *testBundle {
 
 func paused(t *testing.T) *testBundle {
 	t.Helper()
-	b := lostAt(t, "a")
+	b := inDoubtAt(t, "a")
 	require.NoError(t, b.Pause(t.Context(), "z", 0, by))
 	return b
 }
 
-// elsewhere simulates another process and returns its wake-up channel for dest once it is
+// otherProcess simulates another process and returns its wake-up channel for dest once it is
 // listening.
-func (b *testBundle) elsewhere(dest string) <-chan struct{} {
+func (b *testBundle) otherProcess(dest string) <-chan struct{} {
 	b.t.Helper()
 	other, err := Open(Config{Pool: b.pool, Encoder: typeEncoder{}})
 	require.NoError(b.t, err)
-	woken, _ := other.Wakes(dest, saga.Do)
+	woken, _ := other.Subscribe(dest, saga.Do)
 	ctx, stop := context.WithCancel(context.Background())
 	var listening sync.WaitGroup
 	listening.Go(func() { other.Listen(ctx) })

@@ -65,7 +65,7 @@ func (c Config) RegistryClient() (*schemas.Client, error) {
 			return nil, &ConfigError{err}
 		}
 	}
-	cfg.KnownFile, cfg.Logger = c.SchemaFile, c.Logger
+	cfg.CacheFile, cfg.Logger = c.SchemaFile, c.Logger
 	return schemas.NewClient(cfg)
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// SchemaWait waits for a service's schema IDs. Until they are known, the service cannot publish
+// SchemaWaiter waits for a service's schema IDs. Until they are known, the service cannot publish
 // events and therefore must not make calls. After that, it can run without the registry.
-type SchemaWait struct {
+type SchemaWaiter struct {
 	registry *schemas.Client
 	known    chan struct{} // closed once the IDs are known
 
@@ -21,13 +21,13 @@ type SchemaWait struct {
 	lost error // from the last refresh that reached the registry
 }
 
-func newSchemaWait(registry *schemas.Client) *SchemaWait {
-	return &SchemaWait{registry: registry, known: make(chan struct{}), err: errors.New("not checked yet")}
+func newSchemaWaiter(registry *schemas.Client) *SchemaWaiter {
+	return &SchemaWaiter{registry: registry, known: make(chan struct{}), err: errors.New("not checked yet")}
 }
 
 // Wait polls the registry until the IDs are known. It fails if the registry is reachable but lacks
 // the schemas, because waiting would not help.
-func (w *SchemaWait) Wait(ctx context.Context) error {
+func (w *SchemaWaiter) Wait(ctx context.Context) error {
 	err := w.registry.Await(ctx, func(err error) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -40,7 +40,7 @@ func (w *SchemaWait) Wait(ctx context.Context) error {
 }
 
 // actor waits for the IDs and then refreshes them until ctx is canceled.
-func (w *SchemaWait) actor(ctx context.Context) error {
+func (w *SchemaWaiter) actor(ctx context.Context) error {
 	if err := w.Wait(ctx); err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (w *SchemaWait) actor(ctx context.Context) error {
 }
 
 // current is the readiness check. It also fails while the registry has lost the schemas.
-func (w *SchemaWait) current(ctx context.Context) error {
+func (w *SchemaWaiter) current(ctx context.Context) error {
 	if err := w.Check(ctx); err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (w *SchemaWait) current(ctx context.Context) error {
 }
 
 // after wraps run so that it starts once the IDs are known.
-func (w *SchemaWait) after(run func(ctx context.Context) error) func(ctx context.Context) error {
+func (w *SchemaWaiter) after(run func(ctx context.Context) error) func(ctx context.Context) error {
 	return func(ctx context.Context) error {
 		select {
 		case <-w.known:
@@ -78,7 +78,7 @@ func (w *SchemaWait) after(run func(ctx context.Context) error) func(ctx context
 }
 
 // Check returns an error until the IDs are known.
-func (w *SchemaWait) Check(context.Context) error {
+func (w *SchemaWaiter) Check(context.Context) error {
 	select {
 	case <-w.known:
 		return nil

@@ -19,7 +19,7 @@ func TestSchemaWait(t *testing.T) {
 	client, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{front.URL}})
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	w := newSchemaWait(client)
+	w := newSchemaWaiter(client)
 	require.ErrorContains(t, w.Check(t.Context()), "waiting for the schema registry")
 
 	ctx, cancel := context.WithCancel(t.Context())

@@ -24,7 +24,7 @@ type Session struct {
 	Registry *schemas.Client
 	Codec    *schemas.Codec
 	Store    *sagastore.Store
-	Schemas  *SchemaWait
+	Schemas  *SchemaWaiter
 	// Guard verifies that the database matches Kafka. It is nil if no brokers are configured.
 	Guard *dbidentity.Checker
 	// Keyring is the keyring that encrypts stored events and requests.
@@ -70,7 +70,7 @@ func (s *Session) open(ctx context.Context, cfg Config, conns int32) error {
 	if s.Keyring, err = keyring.Load(os.LookupEnv, os.ReadFile); err != nil {
 		return &ConfigError{err}
 	}
-	s.Codec, s.Schemas = schemas.NewCodec(s.Registry), newSchemaWait(s.Registry)
+	s.Codec, s.Schemas = schemas.NewCodec(s.Registry), newSchemaWaiter(s.Registry)
 	s.Store, err = sagastore.Open(sagastore.Config{
 		Pool: s.Pool, Encoder: s.Codec, Keyring: s.Keyring, Watermark: s.Kafka.watermark, Logger: cfg.Logger,
 	})

@@ -32,9 +32,9 @@ func TestMain(m *testing.M) { harness.Main(m) }
 // fault is a failure that triggers an alert. All faults of a phase are active at the same time.
 type fault struct {
 	alert   string
-	of      string // value of one of the alert's labels
+	label   string // value of one of the alert's labels
 	cause   func()
-	correct func(a alert) // follows the alert's summary and runbook
+	resolve func(a alert) // follows the alert's summary and runbook
 }
 
 // TestAlerts_FireAndResolve triggers each alert, follows its instructions, and waits for it to
@@ -44,7 +44,7 @@ func TestAlerts_FireAndResolve(t *testing.T) {
 	s.quiet()
 	s.dashboard()
 	tested := []string{"EbbConnectorRestarts"} // connector.yml
-	for _, phase := range [][]fault{s.destinationFaults(), s.roleFaults(), {s.ended("monitor")}, {s.loss()}} {
+	for _, phase := range [][]fault{s.destinationFaults(), s.serviceFaults(), {s.finished("monitor")}, {s.loss()}} {
 		for _, f := range phase {
 			tested = append(tested, f.alert)
 			f.cause()
@@ -54,8 +54,8 @@ func TestAlerts_FireAndResolve(t *testing.T) {
 			fired = append(fired, s.fires(f))
 		}
 		for i, f := range phase {
-			f.correct(fired[i])
-			s.ends(f)
+			f.resolve(fired[i])
+			s.resolves(f)
 		}
 		s.quiet()
 	}
@@ -68,26 +68,26 @@ func (s *stack) destinationFaults() []fault {
 	return []fault{
 		{"EbbDestinationPaused", "paused", func() { s.ebb("ebb destination pause paused --reason TEXT") }, func(a alert) { s.follow(a) }},
 		{"EbbCompensationOnHold", "strict", func() {
-			s.answer("strict", http.StatusUnprocessableEntity)
+			s.respond("strict", http.StatusUnprocessableEntity)
 			for range 3 {
 				s.order("rejected")
 			}
 		}, func(a alert) {
-			s.answer("strict", http.StatusOK)
+			s.respond("strict", http.StatusOK)
 			s.follow(a)
 		}},
 		{"EbbDestinationBehind", "late", func() {
-			s.answer("late", http.StatusServiceUnavailable)
+			s.respond("late", http.StatusServiceUnavailable)
 			s.order("kim")
 		}, func(a alert) {
 			require.Contains(s.t, s.follow(a), "late has been failing since")
-			s.answer("late", http.StatusOK)
+			s.respond("late", http.StatusOK)
 		}},
 		{"EbbDecisionNeeded", "", func() {
-			s.answer("hasty", http.StatusServiceUnavailable)
+			s.respond("hasty", http.StatusServiceUnavailable)
 			s.order("kim")
 		}, func(a alert) {
-			s.answer("hasty", http.StatusOK)
+			s.respond("hasty", http.StatusOK)
 			testkit.Eventually(s.t, func() (bool, string) {
 				var status struct{ Problems []struct{ Kind, Next string } }
 				require.NoError(s.t, json.Unmarshal([]byte(s.ebb("ebb status --json 2>/dev/null")), &status))
@@ -110,7 +110,7 @@ func (s *stack) destinationFaults() []fault {
 		}},
 		{"EbbDeadLetters", "", func() {
 			client, _ := s.infra.Kafka()
-			require.NoError(s.t, client.ProduceSync(testkit.Within(s.t), &kgo.Record{Topic: schemas.TopicOrder, Value: []byte("{}")}).FirstErr())
+			require.NoError(s.t, client.ProduceSync(testkit.Context(s.t), &kgo.Record{Topic: schemas.TopicOrder, Value: []byte("{}")}).FirstErr())
 		}, func(a alert) {
 			require.Contains(s.t, s.follow(a), schemas.TopicOrder)
 			s.ebb("ebb redrive --dismiss --reason TEXT")
@@ -118,18 +118,18 @@ func (s *stack) destinationFaults() []fault {
 	}
 }
 
-// ended returns a fault that kills a service. Killing the monitor silences the other alerts.
-func (s *stack) ended(service string) fault {
-	return fault{"EbbServiceDown", service, func() { s.roles[service].Kill() }, func(a alert) {
+// finished returns a fault that kills a service. Killing the monitor silences the other alerts.
+func (s *stack) finished(service string) fault {
+	return fault{"EbbServiceDown", service, func() { s.services[service].Kill() }, func(a alert) {
 		s.follow(a)
-		s.roles[service].Restart()
+		s.services[service].Restart()
 	}}
 }
 
-// roleFaults returns the faults in which no events are read from PostgreSQL or Kafka.
-func (s *stack) roleFaults() []fault {
+// serviceFaults returns the faults in which no events are read from PostgreSQL or Kafka.
+func (s *stack) serviceFaults() []fault {
 	return []fault{
-		s.ended("consumers"),
+		s.finished("consumers"),
 		{"EbbNotReading", "late", func() {
 			client, _ := s.infra.Kafka()
 			before := len(harness.Records(s.t, client, schemas.TopicOrder))
@@ -139,12 +139,12 @@ func (s *stack) roleFaults() []fault {
 			})
 		}, func(alert) {}}, // resolved by restarting the consumers
 		{"EbbSlotLag", "", func() {
-			s.roles["relay"].Kill()
-			_, err := s.infra.DB().Exec(testkit.Within(s.t), "SELECT pg_logical_emit_message(false, 'drill', repeat('x', 20000000))")
+			s.services["relay"].Kill()
+			_, err := s.infra.DB().Exec(testkit.Context(s.t), "SELECT pg_logical_emit_message(false, 'drill', repeat('x', 20000000))")
 			require.NoError(s.t, err)
 		}, func(a alert) {
 			require.Contains(s.t, s.follow(a), "has no reader")
-			s.roles["relay"].Restart()
+			s.services["relay"].Restart()
 		}},
 	}
 }
@@ -152,21 +152,21 @@ func (s *stack) roleFaults() []fault {
 // loss returns a fault that manually advances the replication slot past an event, so that only `ebb
 // recover` can publish it.
 func (s *stack) loss() fault {
-	comparison := harness.NewRole(s.t, s.infra, "reconcile", "--every", "1s")
+	comparison := harness.NewService(s.t, s.infra, "reconcile", "--every", "1s")
 	return fault{"EbbEventsMissing", "", func() {
-		s.roles["relay"].Kill()
+		s.services["relay"].Kill()
 		s.order("kim")
 		comparison.Restart()
 		s.mu.Lock()
-		s.roles["reconcile"] = comparison
+		s.services["reconcile"] = comparison
 		s.mu.Unlock()
 		testkit.Eventually(s.t, func() (bool, string) {
-			_, err := s.infra.DB().Exec(testkit.Within(s.t), "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", s.infra.Slot())
+			_, err := s.infra.DB().Exec(testkit.Context(s.t), "SELECT pg_replication_slot_advance($1, pg_current_wal_lsn())", s.infra.Slot())
 			return len(s.prometheus.query("ebb_reconcile_missing > 0")) > 0, fmt.Sprint("no row is missing: ", err)
 		})
 	}, func(a alert) {
 		require.Contains(s.t, s.follow(a), "recovery is required")
-		for _, r := range s.roles {
+		for _, r := range s.services {
 			r.Stop()
 		}
 		s.ebb("ebb recover")
@@ -182,9 +182,9 @@ type stack struct {
 	orders     *harness.Orders
 	created    int
 
-	mu      sync.Mutex
-	roles   map[string]*harness.Role // by service
-	answers map[string]int           // status by destination
+	mu        sync.Mutex
+	services  map[string]*harness.Service // by service
+	responses map[string]int              // status by destination
 }
 
 const file = `destination: %s
@@ -199,7 +199,7 @@ breaker: { probe: 100ms, probe_max: 1s }
 `
 
 func start(t *testing.T) *stack {
-	s := &stack{t: t, roles: map[string]*harness.Role{}, answers: map[string]int{}}
+	s := &stack{t: t, services: map[string]*harness.Service{}, responses: map[string]int{}}
 	server := httptest.NewServer(http.HandlerFunc(s.serve))
 	t.Cleanup(server.Close)
 	files := map[string]string{}
@@ -213,10 +213,10 @@ func start(t *testing.T) *stack {
 		Embedded: true, Destinations: harness.WriteDestinations(t, files), Partitions: 1, Env: []string{"DESTINATION_URL=" + server.URL},
 	})
 	for _, service := range []string{"producer", "consumers", "compensator", "relay", "monitor"} {
-		s.roles[service] = harness.NewRole(t, s.infra, strings.TrimSuffix(service, "s"))
+		s.services[service] = harness.NewService(t, s.infra, strings.TrimSuffix(service, "s"))
 	}
 	s.run()
-	s.orders = harness.OrdersAt(s.infra, s.roles["producer"])
+	s.orders = harness.OrdersAt(s.infra, s.services["producer"])
 	s.prometheus = startPrometheus(t, s.find)
 	return s
 }
@@ -224,10 +224,10 @@ func start(t *testing.T) *stack {
 // run starts all services and waits until they are ready.
 func (s *stack) run() {
 	s.t.Helper()
-	for _, r := range s.roles {
+	for _, r := range s.services {
 		r.Launch()
 	}
-	for _, r := range s.roles {
+	for _, r := range s.services {
 		r.AwaitReady()
 	}
 }
@@ -237,7 +237,7 @@ func (s *stack) find() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := map[string]string{}
-	for service, r := range s.roles {
+	for service, r := range s.services {
 		if address := r.Ops(); r.Running() && address != "" {
 			out[service] = strings.TrimPrefix(address, "http://")
 		}
@@ -250,17 +250,17 @@ func (s *stack) serve(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	status := s.answers[r.Header.Get("X-Destination")]
+	status := s.responses[r.Header.Get("X-Destination")]
 	if status == 0 || status == http.StatusUnprocessableEntity && !strings.Contains(string(body), "rejected") {
 		status = http.StatusOK
 	}
 	w.WriteHeader(status)
 }
 
-func (s *stack) answer(destination string, status int) {
+func (s *stack) respond(destination string, status int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.answers[destination] = status
+	s.responses[destination] = status
 }
 
 // save writes a destination file to the directory that the consumers read.
@@ -280,7 +280,7 @@ func (s *stack) order(customer string) {
 func (s *stack) ebb(command string) string {
 	s.t.Helper()
 	command = needsConfirmation.ReplaceAllString(command, "$0 --yes")
-	cmd := exec.CommandContext(testkit.Within(s.t), "bash", "-c", `ebb() { "$EBB_BINARY" "$@"; }; `+strings.ReplaceAll(command, "TEXT", "drill"))
+	cmd := exec.CommandContext(testkit.Context(s.t), "bash", "-c", `ebb() { "$EBB_BINARY" "$@"; }; `+strings.ReplaceAll(command, "TEXT", "drill"))
 	cmd.Env = append(os.Environ(), "EBB_BINARY="+harness.Build(s.t), "EBB_DATA="+s.infra.Data())
 	out, err := cmd.CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && slices.Contains([]int{1, 5}, exit.ExitCode()) {
@@ -314,7 +314,7 @@ func (s *stack) alerts(f fault) []alert {
 	s.t.Helper()
 	return slices.DeleteFunc(s.prometheus.firing(), func(a alert) bool {
 		about := []string{a.Labels["service"], a.Labels["check"], a.Labels["destination"], ""}
-		return a.Labels["alertname"] != f.alert || !slices.Contains(about, f.of)
+		return a.Labels["alertname"] != f.alert || !slices.Contains(about, f.label)
 	})
 }
 
@@ -326,14 +326,14 @@ func (s *stack) fires(f fault) (a alert) {
 		if len(found) > 0 {
 			a = found[0]
 		}
-		return len(found) > 0, fmt.Sprintf("%s is not firing for %q; firing: %v", f.alert, f.of, s.prometheus.firing())
+		return len(found) > 0, fmt.Sprintf("%s is not firing for %q; firing: %v", f.alert, f.label, s.prometheus.firing())
 	})
 	s.t.Log(a)
 	return a
 }
 
-// ends waits until the alert resolves.
-func (s *stack) ends(f fault) {
+// resolves waits until the alert resolves.
+func (s *stack) resolves(f fault) {
 	s.t.Helper()
 	testkit.Eventually(s.t, func() (bool, string) {
 		found := s.alerts(f)

@@ -113,9 +113,9 @@ func serveAPI(ctx context.Context) error {
 type api struct {
 	latency time.Duration
 
-	mu    sync.Mutex
-	seen  map[string]bool // by Idempotency-Key
-	books ledger
+	mu     sync.Mutex
+	seen   map[string]bool // by Idempotency-Key
+	totals ledger
 }
 
 var responses = map[string]struct{ destination, body string }{
@@ -130,7 +130,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == "/ledger" {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		_ = json.NewEncoder(w).Encode(a.books)
+		_ = json.NewEncoder(w).Encode(a.totals)
 		return
 	}
 	arrived := time.Now()
@@ -164,15 +164,15 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (a *api) record(key, destination string, rejected bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.books.Calls++
+	a.totals.Calls++
 	switch {
 	case a.seen[key]:
 	case rejected:
-		a.books.Rejected++
+		a.totals.Rejected++
 	case destination == "billing":
-		a.books.Charged++
+		a.totals.Charged++
 	case destination == "":
-		a.books.Undone++
+		a.totals.Undone++
 	}
 	a.seen[key] = true
 }

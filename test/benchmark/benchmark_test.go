@@ -24,31 +24,31 @@ func TestAPI_CountsEffectOncePerKey(t *testing.T) {
 	}
 	require.Equal(t, http.StatusOK, ask(http.MethodPost, "/api/billing", "1:billing:do", customer(1)))
 	require.Equal(t, http.StatusOK, ask(http.MethodPost, "/api/billing", "1:billing:do", customer(1)))
-	require.Equal(t, ledger{Calls: 2, Charged: 1}, a.books)
+	require.Equal(t, ledger{Calls: 2, Charged: 1}, a.totals)
 	require.Equal(t, http.StatusOK, ask(http.MethodPost, "/api/inventory/reserve", "30:inventory:do", customer(30)))
 	require.Equal(t, http.StatusUnprocessableEntity, ask(http.MethodPost, "/api/billing", "30:billing:do", customer(30)))
 	require.Equal(t, http.StatusOK, ask(http.MethodDelete, "/api/inventory/R-30/release", "30:inventory:undo", ""))
-	require.Equal(t, ledger{Calls: 5, Charged: 1, Rejected: 1, Undone: 1}, a.books)
+	require.Equal(t, ledger{Calls: 5, Charged: 1, Rejected: 1, Undone: 1}, a.totals)
 	require.Equal(t, http.StatusBadRequest, ask(http.MethodPost, "/api/billing", "", customer(1)))
 }
 
 func TestCompare_FailsOnLedgerMismatch(t *testing.T) {
 	t.Parallel()
-	a := &api{seen: map[string]bool{}, books: ledger{Calls: 4, Charged: 1}}
+	a := &api{seen: map[string]bool{}, totals: ledger{Calls: 4, Charged: 1}}
 	server := httptest.NewServer(a)
 	defer server.Close()
 	process := &apiProcess{url: server.URL}
-	require.NoError(t, compare(t.Context(), said{ledger: ledger{Calls: 4, Charged: 1}}, process))
-	require.ErrorContains(t, compare(t.Context(), said{ledger: ledger{Calls: 4, Charged: 2}}, process), "do not match")
+	require.NoError(t, compare(t.Context(), fakeProgram{ledger: ledger{Calls: 4, Charged: 1}}, process))
+	require.ErrorContains(t, compare(t.Context(), fakeProgram{ledger: ledger{Calls: 4, Charged: 2}}, process), "do not match")
 }
 
-// said is a stub program that implements only books.
-type said struct {
+// fakeProgram is a stub program that implements only books.
+type fakeProgram struct {
 	program
 	ledger ledger
 }
 
-func (s said) books(context.Context) (ledger, error) { return s.ledger, nil }
+func (s fakeProgram) totals(context.Context) (ledger, error) { return s.ledger, nil }
 
 func TestParseStat_IncludesExitedChildren(t *testing.T) {
 	t.Parallel()

@@ -31,7 +31,7 @@ type ebb struct {
 	registry *schemas.Client
 	store    *postgres.Store
 	sagas    *kgo.Client   // consumes the saga topic
-	ended    chan struct{} // receives one value per finished saga
+	finished chan struct{} // receives one value per finished saga
 }
 
 // waitTimeout is the timeout for Ebb to start or to finish an order. It is generous to allow for busy
@@ -51,7 +51,7 @@ func buildEbb(ctx context.Context, binary string) error {
 
 func startEbb(ctx context.Context, binary string, h host) (program, error) {
 	data := filepath.Join(h.dir, "ebb")
-	e := &ebb{log: data + ".log", done: make(chan struct{}), db: h.db, ended: make(chan struct{})}
+	e := &ebb{log: data + ".log", done: make(chan struct{}), db: h.db, finished: make(chan struct{})}
 	e.cmd = exec.Command(binary, "--log-level", "warn", "up", "--no-simulator", "--sync", "--postgres", h.dsn, "--data", data, "--http", "127.0.0.1:0")
 	e.cmd.Env = os.Environ()
 	for _, name := range []string{"INVENTORY", "FRAUDCHECK", "SHIPPING", "BILLING", "NOTIFICATIONS"} {
@@ -149,7 +149,7 @@ func (e *ebb) watch() {
 					continue
 				}
 				select {
-				case e.ended <- struct{}{}:
+				case e.finished <- struct{}{}:
 				case <-e.done:
 				}
 			}
@@ -169,7 +169,7 @@ func (e *ebb) order(ctx context.Context, customer string) error {
 	late := time.NewTimer(waitTimeout)
 	defer late.Stop()
 	select {
-	case <-e.ended:
+	case <-e.finished:
 		return nil
 	case <-e.done:
 		return e.failure("ebb up exited")
@@ -181,7 +181,7 @@ func (e *ebb) order(ctx context.Context, customer string) error {
 func (*ebb) open() int     { return 1000 }
 func (*ebb) table() string { return "orders.orders" }
 
-func (e *ebb) books(ctx context.Context) (l ledger, err error) {
+func (e *ebb) totals(ctx context.Context) (l ledger, err error) {
 	err = e.db.QueryRow(ctx, `SELECT count(*) FILTER (WHERE s.state = 'COMPENSATED'), count(*) FILTER (WHERE s.state IS DISTINCT FROM 'COMPENSATED'),
 	(SELECT count(*) FROM ebb.calls WHERE sent), (SELECT count(*) FROM ebb.calls WHERE settled AND direction = 'undo')
 FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`).Scan(&l.Rejected, &l.Charged, &l.Calls, &l.Undone)

@@ -38,8 +38,8 @@ type program interface {
 	// table returns the name of the orders table, which has the columns status, created_at and
 	// updated_at.
 	table() string
-	// books returns the ledger according to the program's tables.
-	books(ctx context.Context) (ledger, error)
+	// totals returns the ledger according to the program's tables.
+	totals(ctx context.Context) (ledger, error)
 	stop()
 }
 
@@ -103,7 +103,7 @@ func measure(ctx context.Context, start func(context.Context, host) (program, er
 
 // compare returns an error if the program's tables do not match the API's ledger.
 func compare(ctx context.Context, p program, api *apiProcess) error {
-	said, err := p.books(ctx)
+	said, err := p.totals(ctx)
 	if err != nil {
 		return fmt.Errorf("read the program's tables: %w", err)
 	}

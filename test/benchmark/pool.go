@@ -76,7 +76,7 @@ func (*pool) open() int     { return 96 }
 func (*pool) table() string { return "orders" }
 func (p *pool) stop()       { p.client.CloseIdleConnections() }
 
-func (p *pool) books(ctx context.Context) (l ledger, err error) {
+func (p *pool) totals(ctx context.Context) (l ledger, err error) {
 	err = p.db.QueryRow(ctx, `SELECT count(*) FILTER (WHERE status = 'REJECTED'), count(*) FILTER (WHERE status <> 'REJECTED'),
 	(SELECT count(*) FROM calls), (SELECT count(*) FROM steps WHERE direction = 'undo' AND state = 'SUCCEEDED')
 FROM orders`).Scan(&l.Rejected, &l.Charged, &l.Calls, &l.Undone)

@@ -22,22 +22,22 @@ func TestLive_ShowsFailureAndAge(t *testing.T) {
 	b := openTab(t, s.API())
 	b.expect(http.StatusServiceUnavailable)
 	b.open("/")
-	b.sees("h1", "No problems found")
+	b.waitText("h1", "No problems found")
 
 	tx, err := s.DB().Begin(t.Context())
 	require.NoError(t, err)
 	defer func() { _ = tx.Rollback(t.Context()) }()
 	_, err = tx.Exec(t.Context(), "LOCK ebb.sagas")
 	require.NoError(t, err)
-	b.sees("#stale", "The database is unreachable or not responding. Last updated")
-	b.sees("h1", "Status unknown")
-	b.shoot("database-hangs")
+	b.waitText("#stale", "The database is unreachable or not responding. Last updated")
+	b.waitText("h1", "Status unknown")
+	b.checkPage("database-hangs")
 	require.NoError(t, tx.Rollback(t.Context()))
-	b.sees("h1", "No problems found")
+	b.waitText("h1", "No problems found")
 
 	s.Pause()
-	defer s.Continue()
-	b.sees("#stale", "The console is unreachable or not responding. Last updated")
+	defer s.Resume()
+	b.waitText("#stale", "The console is unreachable or not responding. Last updated")
 	b.until(`document.title.startsWith("Status unknown")`, "the title shows an unknown status")
 }
 
@@ -57,7 +57,7 @@ func TestLive_UpdatesMoreThanSixTabs(t *testing.T) {
 	}
 	s.Orders().Create("one", harness.Order{Customer: "customer-1"})
 	for _, b := range tabs {
-		b.sees("#live tbody tr", "customer-1")
+		b.waitText("#live tbody tr", "customer-1")
 	}
 }
 
@@ -74,8 +74,8 @@ func TestLive_StopsForRemovedUser(t *testing.T) {
 	b.expect(http.StatusUnauthorized)
 	command(b, network.SetExtraHTTPHeaders, network.SetExtraHTTPHeadersParams{Headers: network.Headers{"Authorization": "Bearer first" + token}})
 	b.open("/orders")
-	b.sees(".empty", "No orders found")
+	b.waitText(".empty", "No orders found")
 	allow("second")
-	b.sees("#stale", "You are signed out")
-	b.misses("#live *")
+	b.waitText("#stale", "You are signed out")
+	b.waitGone("#live *")
 }

@@ -36,7 +36,7 @@ type tab struct {
 	clicks int
 
 	mu       sync.Mutex
-	faults   []string
+	errs     []string
 	expected map[int64]bool // expected HTTP statuses, which Chromium logs as errors
 }
 
@@ -55,7 +55,7 @@ func openTab(t *testing.T, base string) *tab {
 	t.Cleanup(func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		require.Empty(t, b.faults, "browser errors")
+		require.Empty(t, b.errs, "browser errors")
 	})
 	return b
 }
@@ -63,14 +63,14 @@ func openTab(t *testing.T, base string) *tab {
 // command sends a DevTools protocol command.
 func command[P, R any](b *tab, cmd cdp.Command[P, R], params P) {
 	b.t.Helper()
-	_, err := chromedp.Call(b.within(), cmd, params)
+	_, err := chromedp.Call(b.timeoutContext(), cmd, params)
 	require.NoError(b.t, err)
 }
 
 // run performs an action and fails the test on error or timeout.
 func run[T any](b *tab, action chromedp.Action[T]) T {
 	b.t.Helper()
-	v, err := chromedp.Run(b.within(), action)
+	v, err := chromedp.Run(b.timeoutContext(), action)
 	require.NoError(b.t, err)
 	return v
 }
@@ -80,22 +80,22 @@ func (b *tab) watch(event any) {
 	switch e := event.(type) {
 	case *log.EventEntryAdded:
 		if e.Entry.Level == log.EntryLevelError || e.Entry.Level == log.EntryLevelWarning {
-			b.fault("log: %s %s", e.Entry.Text, e.Entry.URL)
+			b.recordError("log: %s %s", e.Entry.Text, e.Entry.URL)
 		}
 	case *cdpruntime.EventConsoleAPICalled:
-		b.fault("console.%s", e.Type)
+		b.recordError("console.%s", e.Type)
 	case *cdpruntime.EventExceptionThrown:
-		b.fault("exception: %s", e.ExceptionDetails.Text)
+		b.recordError("exception: %s", e.ExceptionDetails.Text)
 	case *page.EventJavascriptDialogOpening:
-		b.fault("dialog: %s", e.Message)
+		b.recordError("dialog: %s", e.Message)
 	case *network.EventRequestWillBeSent:
 		if u, err := url.Parse(e.Request.URL); err != nil || u.Scheme+"://"+u.Host != b.base {
-			b.fault("request to an external host: %s", e.Request.URL)
+			b.recordError("request to an external host: %s", e.Request.URL)
 		}
 	}
 }
 
-func (b *tab) fault(format string, args ...any) {
+func (b *tab) recordError(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -104,7 +104,7 @@ func (b *tab) fault(format string, args ...any) {
 			return
 		}
 	}
-	b.faults = append(b.faults, text)
+	b.errs = append(b.errs, text)
 }
 
 // expect allows responses with the given error status, which Chromium logs.
@@ -124,18 +124,18 @@ func (b *tab) click(selector string) {
 	b.t.Helper()
 	b.clicks++
 	b.until(fmt.Sprintf("document.querySelector(%q) !== null", selector), selector+" exists")
-	_, err := chromedp.RunResponse(b.within(), chromedp.Evaluate[chromedp.Void](fmt.Sprintf("document.querySelector(%q).click()", selector)))
+	_, err := chromedp.RunResponse(b.timeoutContext(), chromedp.Evaluate[chromedp.Void](fmt.Sprintf("document.querySelector(%q).click()", selector)))
 	require.NoError(b.t, err, selector)
 }
 
-// unfold expands the details element with the given title.
-func (b *tab) unfold(title string) {
+// expand expands the details element with the given title.
+func (b *tab) expand(title string) {
 	b.t.Helper()
 	b.clicks++
 	b.until(fmt.Sprintf("[...document.querySelectorAll('summary')].some(e => e.innerText.trim() === %q && (e.parentElement.open || !e.click()))", title), title+" is open")
 }
 
-func (b *tab) within() context.Context {
+func (b *tab) timeoutContext() context.Context {
 	ctx, cancel := context.WithTimeout(b.ctx, waitTimeout)
 	b.t.Cleanup(cancel)
 	return ctx
@@ -143,7 +143,7 @@ func (b *tab) within() context.Context {
 
 func (b *tab) fill(selector, text string) {
 	b.t.Helper()
-	b.sees(selector, "") // the page may still be loading
+	b.waitText(selector, "") // the page may still be loading
 	run(b, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector(%q).value = \"\"", selector)))
 	run(b, chromedp.SendKeys(chromedp.CSS(selector), text))
 }
@@ -153,14 +153,14 @@ func (b *tab) value(selector string) string {
 	return run(b, chromedp.Value(chromedp.CSS(selector)))
 }
 
-// sees waits until an element matching selector contains text.
-func (b *tab) sees(selector, text string) {
+// waitText waits until an element matching selector contains text.
+func (b *tab) waitText(selector, text string) {
 	b.t.Helper()
 	b.until(fmt.Sprintf("[...document.querySelectorAll(%q)].some(e => e.innerText.includes(%q))", selector, text), selector+" shows "+text)
 }
 
-// misses waits until no element matches selector.
-func (b *tab) misses(selector string) {
+// waitGone waits until no element matches selector.
+func (b *tab) waitGone(selector string) {
 	b.t.Helper()
 	b.until(fmt.Sprintf("document.querySelector(%q) === null", selector), selector+" is gone")
 }
@@ -169,7 +169,7 @@ func (b *tab) misses(selector string) {
 // JavaScript disabled and across page loads.
 func (b *tab) until(expression, what string) {
 	b.t.Helper()
-	ctx := b.within()
+	ctx := b.timeoutContext()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -199,7 +199,7 @@ func (b *tab) marked() bool {
 	return run(b, chromedp.Evaluate[bool]("window.ebbMark === true"))
 }
 
-func (b *tab) noScripts() {
+func (b *tab) disableScripts() {
 	b.t.Helper()
 	command(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
 }
@@ -232,27 +232,27 @@ func (b *tab) tabTo(want string) {
 	b.t.Fatalf("Tab never focused %q; visited %q", want, seen)
 }
 
-// shoot checks that the page is readable in light mode, in dark mode and on a phone, and takes
+// checkPage checks that the page is readable in light mode, in dark mode and on a phone, and takes
 // screenshots if enabled.
-func (b *tab) shoot(name string) {
+func (b *tab) checkPage(name string) {
 	b.t.Helper()
 	for _, scheme := range []string{"light", "dark"} {
 		command(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{
 			{Name: "prefers-color-scheme", Value: scheme}, {Name: "prefers-reduced-motion", Value: "reduce"},
 		}})
-		require.Empty(b.t, run(b, chromedp.Evaluate[[]string](faintText)), "%s, %s: insufficient text contrast", name, scheme)
-		b.picture(name + "-" + scheme)
+		require.Empty(b.t, run(b, chromedp.Evaluate[[]string](lowContrastScript)), "%s, %s: insufficient text contrast", name, scheme)
+		b.screenshot(name + "-" + scheme)
 	}
 	command(b, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{Width: 360, Height: 800, DeviceScaleFactor: 1, Mobile: true})
-	b.checkAccess(name)
+	b.checkAccessibility(name)
 	require.True(b.t, run(b, chromedp.Evaluate[bool]("document.documentElement.scrollWidth <= window.innerWidth")), "%s is too wide for a phone", name)
-	b.picture(name + "-narrow")
+	b.screenshot(name + "-narrow")
 	command(b, emulation.ClearDeviceMetricsOverride, cdp.Empty{})
 }
 
-// checkAccess checks for serious accessibility violations with axe-core, loaded from the path in
+// checkAccessibility checks for serious accessibility violations with axe-core, loaded from the path in
 // EBB_TEST_AXE.
-func (b *tab) checkAccess(where string) {
+func (b *tab) checkAccessibility(where string) {
 	b.t.Helper()
 	script, err := os.ReadFile(os.Getenv("EBB_TEST_AXE"))
 	require.NoError(b.t, err, "use test/browser/run to install axe-core")
@@ -262,20 +262,20 @@ func (b *tab) checkAccess(where string) {
 	require.Empty(b.t, found, "%s: axe-core violations", where)
 }
 
-func (b *tab) picture(name string) {
+func (b *tab) screenshot(name string) {
 	b.t.Helper()
 	dir := os.Getenv("EBB_TEST_SCREENSHOTS")
 	if dir == "" {
 		return
 	}
-	picture := run(b, chromedp.FullScreenshot(100))
+	screenshot := run(b, chromedp.FullScreenshot(100))
 	require.NoError(b.t, os.MkdirAll(dir, 0o755))
-	require.NoError(b.t, os.WriteFile(filepath.Join(dir, name+".png"), picture, 0o644))
+	require.NoError(b.t, os.WriteFile(filepath.Join(dir, name+".png"), screenshot, 0o644))
 }
 
-// faintText is a script that lists text with a contrast ratio below 4.5 against its background
+// lowContrastScript is a script that lists text with a contrast ratio below 4.5 against its background
 // (WCAG 2 AA).
-const faintText = `(() => {
+const lowContrastScript = `(() => {
   const rgb = c => c.match(/[\d.]+/g).map(Number);
   const light = c => { const [r, g, b] = c.slice(0, 3).map(v => (v /= 255) <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4); return 0.2126 * r + 0.7152 * g + 0.0722 * b; };
   const behind = e => { for (; e; e = e.parentElement) { const c = rgb(getComputedStyle(e).backgroundColor); if (c.length < 4 || c[3] > 0) return c; } return [255, 255, 255]; };

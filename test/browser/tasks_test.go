@@ -41,7 +41,7 @@ func (s stack) refundsRejected(customers ...string) (ids []string) {
 		id := orders.Create("create-"+customer, harness.Order{Customer: customer})
 		orders.AwaitOrder(id, "CONFIRMED")
 		s.sim.AddFaults(simulator.Fault{
-			ID: id, Aggregate: id, Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.ResponseWith, Status: 422, Body: []byte(`{"error":"the account is closed"}`),
+			ID: id, Aggregate: id, Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.Respond, Status: 422, Body: []byte(`{"error":"the account is closed"}`),
 		})
 		orders.Cancel("cancel-"+customer, id)
 		orders.Await(id, "needs attention", func(v harness.OrderView) bool { return v.Attention != nil })
@@ -67,53 +67,53 @@ func TestConsole_OnCallTasks(t *testing.T) {
 	charge := s.sim.Effects(simulator.Filter{Aggregate: ids[0], Destination: simulator.Billing})[0]
 
 	b.task("see stuck orders, their cause and their value", func() {
-		b.sees("h1", "Current problems")
-		b.sees(".cause", "undo rejected: status 422")
-		b.sees(".impact", "2 orders")
-		b.sees(".impact", "21.00 USD")
-		b.shoot("first-page")
+		b.waitText("h1", "Current problems")
+		b.waitText(".cause", "undo rejected: status 422")
+		b.waitText(".impact", "2 orders")
+		b.waitText(".impact", "21.00 USD")
+		b.checkPage("first-page")
 	})
 	b.task("find an order by an external ID", func() {
 		b.find(charge.Resource)
-		b.sees("#matches", "in a response from billing")
-		b.shoot("search")
+		b.waitText("#matches", "in a response from billing")
+		b.checkPage("search")
 		b.click("#matches a")
-		b.sees("h1", "Order "+ids[0])
-		b.sees("#why", "undo rejected: status 422")
+		b.waitText("h1", "Order "+ids[0])
+		b.waitText("#why", "undo rejected: status 422")
 	})
 	b.task("inspect a failed call", func() {
 		b.click(".cause a[data-item]")
-		b.sees("details[open] pre", "the account is closed")
-		b.sees("details[open] pre", "X-Undo-Destination: billing")
-		b.shoot("order")
+		b.waitText("details[open] pre", "the account is closed")
+		b.waitText("details[open] pre", "X-Undo-Destination: billing")
+		b.checkPage("order")
 	})
 	b.task("look up a customer's orders", func() {
 		b.find("customer-1")
-		b.sees("h1", "Orders for customer-1")
-		b.sees("#why", "undo rejected: status 422")
-		b.sees("tbody tr", "CANCELING")
+		b.waitText("h1", "Orders for customer-1")
+		b.waitText("#why", "undo rejected: status 422")
+		b.waitText("tbody tr", "CANCELING")
 	})
 	b.task("retry one", func() {
 		s.sim.RemoveFault(ids[0])
 		b.find(ids[0])
 		b.fill(".action.first input[name=reason]", "the account is open again")
 		b.click(".action.first button")
-		b.sees("h1 .badge", "CANCELED")
-		b.sees("#actions + .log", "retry")
+		b.waitText("h1 .badge", "CANCELED")
+		b.waitText("#actions + .log", "retry")
 	})
 	require.Contains(t, s.undos(ids[0]), simulator.Billing)
 
 	b.task("resolve manually", func() {
 		b.click(".cause a[data-item]")
-		b.sees("h1", "Order "+ids[1])
+		b.waitText("h1", "Order "+ids[1])
 		s.sim.RemoveFault(ids[1])
-		s.refundByHand(t, ids[1])
-		b.unfold("Mark as undone manually at billing")
+		s.refundManually(t, ids[1])
+		b.expand("Mark as undone manually at billing")
 		b.fill("details[open] input[name=reference]", "ticket 4711")
 		b.fill("details[open] input[name=reason]", "refunded in the dashboard")
 		b.click("details.action[open] button")
-		b.sees("h1 .badge", "CANCELED")
-		b.sees("#actions + .log", "manually, ticket 4711")
+		b.waitText("h1 .badge", "CANCELED")
+		b.waitText("#actions + .log", "manually, ticket 4711")
 	})
 	refunds := 0
 	for _, name := range s.undos(ids[1]) {
@@ -130,22 +130,22 @@ func TestConsole_OnCallTasks(t *testing.T) {
 	b.task("cancel an order, with a preview", func() {
 		b.find(id)
 		b.click("#cancel")
-		b.sees("#undone li", "cancel 10.50 USD")
+		b.waitText("#undone li", "cancel 10.50 USD")
 		preview = b.texts("#undone li")
-		b.shoot("cancel")
+		b.checkPage("cancel")
 		b.fill("#reason", "customer request")
 		b.click("main button[type=submit]")
-		b.sees("h1 .badge", "CANCELED")
+		b.waitText("h1 .badge", "CANCELED")
 	})
 	require.Len(t, s.undos(id), len(preview), "undo calls must match the preview: %q", preview)
 	b.open("/")
-	b.sees("h1", "No problems found")
-	b.shoot("no-problems")
+	b.waitText("h1", "No problems found")
+	b.checkPage("no-problems")
 }
 
-// refundByHand simulates a manual refund in the gateway's dashboard by resending the rejected
+// refundManually simulates a manual refund in the gateway's dashboard by resending the rejected
 // request with a different idempotency key.
-func (s stack) refundByHand(t *testing.T, id string) {
+func (s stack) refundManually(t *testing.T, id string) {
 	t.Helper()
 	rejected := s.sim.Calls(simulator.Filter{Aggregate: id, Destination: simulator.Billing, Direction: simulator.Undo})[0]
 	r := httptest.NewRequestWithContext(t.Context(), rejected.Method, rejected.Target, bytes.NewReader(rejected.Body))
@@ -160,13 +160,13 @@ func TestOrder_ShipAndDeliver(t *testing.T) {
 	s := start(t)
 	b := openTab(t, s.API())
 	id := b.create("customer-4", "10")
-	b.sees("h1 .badge", "CONFIRMED")
+	b.waitText("h1 .badge", "CONFIRMED")
 	for _, action := range []struct{ title, status string }{{"Mark as shipped", "SHIPPED"}, {"Mark as delivered", "DELIVERED"}} {
-		b.unfold(action.title)
+		b.expand(action.title)
 		b.fill("details[open] input[name=reason]", "carrier update")
 		b.click("details.action[open] button")
-		b.sees("h1 .badge", action.status)
+		b.waitText("h1 .badge", action.status)
 	}
 	s.Orders().AwaitOrder(id, "DELIVERED")
-	b.sees("#actions + .log", "deliver: carrier update")
+	b.waitText("#actions + .log", "deliver: carrier update")
 }

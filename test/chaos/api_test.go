@@ -29,10 +29,12 @@ func (s seed) draw(n int, purpose ...any) int {
 	return rand.New(rand.NewPCG(uint64(s), h.Sum64())).IntN(n)
 }
 
-// honest is the attempt from which faults are no longer injected, so that the order can finish.
-const honest = 7
+// faultFreeAttempt is the attempt from which faults are no longer injected, so that the order can finish.
+const faultFreeAttempt = 7
 
-func (c *call) honest() bool { return c.order <= calm || c.attempt >= honest }
+func (c *call) faultFreeAttempt() bool {
+	return c.order <= warmupOrders || c.attempt >= faultFreeAttempt
+}
 
 // late is the maximum delay in processing a request, and in making the effect visible to lookups.
 // The destination files use a longer settle time.
@@ -43,7 +45,7 @@ const late = time.Second
 // number.
 type api struct {
 	seed    seed
-	behind  http.Handler
+	backend http.Handler
 	working sync.WaitGroup // requests with delayed processing
 
 	mu       sync.Mutex
@@ -63,7 +65,7 @@ type call struct {
 
 func startAPI(t *testing.T, s seed, sim *harness.Sim) (*api, []string) {
 	a := &api{
-		seed: s, behind: sim.Handler(), numbers: map[string]int{}, attempts: map[string]int{}, done: map[string]time.Time{}, records: map[string][]string{},
+		seed: s, backend: sim.Handler(), numbers: map[string]int{}, attempts: map[string]int{}, done: map[string]time.Time{}, records: map[string][]string{},
 	}
 	server := httptest.NewServer(a)
 	t.Cleanup(func() {
@@ -137,8 +139,8 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	chance := a.draw(c, "lie", 100)
 	switch {
-	case c.honest():
-		a.answer(w, c)
+	case c.faultFreeAttempt():
+		a.respond(w, c)
 	case chance < 7:
 		a.record(c, "response lost")
 		a.process(c)
@@ -175,19 +177,19 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.processLate(c)
 		response(w, http.StatusAccepted, "application/json", `{"status":"pending"}`)
 	default:
-		a.answer(w, c)
+		a.respond(w, c)
 	}
 }
 
 // limited reports whether the call is rate limited. One customer in 20 is limited more times per
 // charge than a step's attempt limit.
 func (a *api) limited(c *call) bool {
-	return c.destination == simulator.Billing && !c.honest() && a.seed.draw(20, "limited", c.order) == 0
+	return c.destination == simulator.Billing && !c.faultFreeAttempt() && a.seed.draw(20, "limited", c.order) == 0
 }
 
-// answer processes the call and responds. For half of the orders, shipping and billing reject
+// respond processes the call and responds. For half of the orders, shipping and billing reject
 // duplicates of a successful request.
-func (a *api) answer(w http.ResponseWriter, c *call) {
+func (a *api) respond(w http.ResponseWriter, c *call) {
 	done := a.process(c)
 	repeated := done.Header().Get("Idempotent-Replayed") != "" && done.Code < 300
 	if repeated && (c.destination == simulator.Shipping || c.destination == simulator.Billing) && a.seed.draw(2, "rejects duplicates", c.order) == 0 {
@@ -211,10 +213,10 @@ func (a *api) lookup(w http.ResponseWriter, c *call) {
 	case lags:
 		a.record(c, "404 despite the effect")
 		response(w, http.StatusNotFound, "application/json", `{"code":"not_found"}`)
-	case !c.honest() && chance < 15:
+	case !c.faultFreeAttempt() && chance < 15:
 		a.record(c, "HTML 404")
 		response(w, http.StatusNotFound, "text/html", "<html><title>Not found</title></html>")
-	case !c.honest() && chance < 25:
+	case !c.faultFreeAttempt() && chance < 25:
 		a.record(c, "503")
 		response(w, http.StatusServiceUnavailable, "application/json", `{"code":"unavailable"}`)
 	default:
@@ -229,7 +231,7 @@ func (a *api) process(c *call) *httptest.ResponseRecorder {
 	r := c.Clone(context.Background())
 	r.Body = io.NopCloser(bytes.NewReader(c.body))
 	out := httptest.NewRecorder()
-	a.behind.ServeHTTP(out, r)
+	a.backend.ServeHTTP(out, r)
 	if c.direction != "lookup" && out.Header().Get("Idempotent-Replayed") == "" {
 		a.mu.Lock()
 		defer a.mu.Unlock()

@@ -23,9 +23,9 @@ import (
 )
 
 var (
-	orderCount = flag.Int("orders", 0, "number of `orders` to send; 0 skips the test")
-	sendFor    = flag.Duration("for", time.Hour, "stop sending orders after this `duration`")
-	seedFlag   = flag.Uint64("seed", 0, "random `seed` to reproduce a run; 0 picks a new one")
+	orderCount   = flag.Int("orders", 0, "number of `orders` to send; 0 skips the test")
+	sendDuration = flag.Duration("for", time.Hour, "stop sending orders after this `duration`")
+	seedFlag     = flag.Uint64("seed", 0, "random `seed` to reproduce a run; 0 picks a new one")
 )
 
 func TestMain(m *testing.M) {
@@ -37,11 +37,11 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	// calm is the number of initial orders that run without faults or kills, so that each
+	// warmupOrders is the number of initial orders that run without faults or kills, so that each
 	// destination's configuration is proven first.
-	calm = 20
-	// atOnce is the maximum number of orders in flight.
-	atOnce = 200
+	warmupOrders = 20
+	// concurrency is the maximum number of orders in flight.
+	concurrency = 200
 )
 
 //go:embed *.yaml
@@ -56,23 +56,23 @@ func TestG12_OrdersMatchLedger(t *testing.T) {
 	if s == 0 {
 		s = seed(time.Now().UnixNano() % 1_000_000)
 	}
-	t.Logf("up to %d orders in %s; reproduce with -seed %d", *orderCount, *sendFor, s)
+	t.Logf("up to %d orders in %s; reproduce with -seed %d", *orderCount, *sendDuration, s)
 	sim := harness.StartSim(t)
 	a, env := startAPI(t, s, sim)
 	p := startPipeline(t, s, harness.Options{Embedded: true, Destinations: destinations(t), Env: env})
 	ledger := t.TempDir()
 	for range 2 {
-		p.roles = append(p.roles, harness.StartHandler(t, p.infra, handlerDirVariable+"="+ledger))
+		p.services = append(p.services, harness.StartHandler(t, p.infra, handlerDirVariable+"="+ledger))
 	}
-	orders := harness.OrdersAt(p.infra, p.roles[0])
-	sending, stop := context.WithTimeout(t.Context(), *sendFor)
+	orders := harness.OrdersAt(p.infra, p.services[0])
+	sending, stop := context.WithTimeout(t.Context(), *sendDuration)
 	defer stop()
 	c := newClients(sending, t, s, orders, *orderCount)
 	p.killUntilDone(c)
 	total := int(c.created.Load())
-	orders.AwaitAllEnded(total, p.keepAlive)
+	orders.AwaitAllFinished(total, p.keepAlive)
 	t.Logf("killed: %v", p.killed)
-	judge(t, p.infra, sim, a, c, fileLedger(ledger).effects(t))
+	verify(t, p.infra, sim, a, c, fileLedger(ledger).effects(t))
 }
 
 func destinations(t *testing.T) string {
@@ -89,17 +89,17 @@ func destinations(t *testing.T) string {
 
 // pipeline consists of the broker, PostgreSQL and a separate process for each service.
 type pipeline struct {
-	t      *testing.T
-	seed   seed
-	infra  *harness.Ebb
-	roles  []*harness.Role
-	killed map[string]int
+	t        *testing.T
+	seed     seed
+	infra    *harness.Ebb
+	services []*harness.Service
+	killed   map[string]int
 }
 
 func startPipeline(t *testing.T, s seed, o harness.Options) *pipeline {
 	p := &pipeline{t: t, seed: s, infra: harness.StartInfra(t, o), killed: map[string]int{}}
 	for _, name := range []string{"producer", "relay", "compensator", "consumer", "consumer"} {
-		p.roles = append(p.roles, harness.StartRole(t, p.infra, name))
+		p.services = append(p.services, harness.StartService(t, p.infra, name))
 	}
 	return p
 }
@@ -110,9 +110,9 @@ func (p *pipeline) keepAlive() {
 	if !p.infra.Running() {
 		p.infra.Launch()
 	}
-	for _, r := range p.roles {
+	for _, r := range p.services {
 		if !r.Running() {
-			if r.Saw("msg=listening") {
+			if r.HasLine("msg=listening") {
 				p.t.Errorf("%s exited when another process was killed:\n%s", r.Name(), lastLine(r.Output()))
 			}
 			r.Launch()
@@ -127,9 +127,9 @@ func lastLine(text string) string {
 
 // kill kills and restarts the nth victim.
 func (p *pipeline) kill(n int) {
-	victim := p.seed.draw(len(p.roles)+4, "victim", n)
+	victim := p.seed.draw(len(p.services)+4, "victim", n)
 	name := "everything"
-	switch victim - len(p.roles) {
+	switch victim - len(p.services) {
 	case 0:
 		name = "broker"
 		p.infra.Kill()
@@ -140,15 +140,15 @@ func (p *pipeline) kill(n int) {
 		name = "broker and PostgreSQL"
 		p.infra.KillWithPostgres()
 	case 3:
-		for _, r := range p.roles {
+		for _, r := range p.services {
 			r.Kill()
 			defer r.Launch()
 		}
 		p.infra.KillWithPostgres()
 	default:
-		name = p.roles[victim].Name()
-		p.roles[victim].Kill()
-		p.roles[victim].Launch()
+		name = p.services[victim].Name()
+		p.services[victim].Kill()
+		p.services[victim].Launch()
 	}
 	p.killed[name]++
 	if !p.infra.Running() {
@@ -159,21 +159,21 @@ func (p *pipeline) kill(n int) {
 // killUntilDone kills a process after every 50 to 150 finished orders, until all orders have
 // finished.
 func (p *pipeline) killUntilDone(c *clients) {
-	ended, next := 0, calm
-	over := func() bool { return c.running.Load() == 0 && ended >= int(c.created.Load()) }
+	finished, next := 0, warmupOrders
+	over := func() bool { return c.running.Load() == 0 && finished >= int(c.created.Load()) }
 	for kills := 0; !over(); {
-		before := ended
+		before := finished
 		testkit.Eventually(p.t, func() (bool, string) {
 			p.keepAlive()
 			var err error
-			if ended, err = p.ended(); err != nil {
+			if finished, err = p.finished(); err != nil {
 				return false, err.Error()
 			}
-			c.allowed.Store(int64(ended + atOnce))
-			return ended != before || over(), fmt.Sprintf("no order finished after the first %d", ended)
+			c.allowed.Store(int64(finished + concurrency))
+			return finished != before || over(), fmt.Sprintf("no order finished after the first %d", finished)
 		})
-		if ended >= next && !over() { // a kill after the last order would race with the final checks
-			p.t.Logf("%d orders finished", ended)
+		if finished >= next && !over() { // a kill after the last order would race with the final checks
+			p.t.Logf("%d orders finished", finished)
 			p.kill(kills)
 			kills++
 			next += 50 + p.seed.draw(100, "orders until kill", kills)
@@ -181,26 +181,26 @@ func (p *pipeline) killUntilDone(c *clients) {
 	}
 }
 
-// ended counts the orders that have finished or require operator action.
-func (p *pipeline) ended() (n int, err error) {
+// finished counts the orders that have finished or require operator action.
+func (p *pipeline) finished() (n int, err error) {
 	ctx, cancel := context.WithTimeout(p.t.Context(), 5*time.Second)
 	defer cancel()
 	err = p.infra.DB().QueryRow(ctx, "SELECT count(*) FROM orders.orders WHERE attention IS NOT NULL OR status NOT IN ('PENDING', 'CANCELING')").Scan(&n)
 	return n, err
 }
 
-// judge checks each order against the ledger, the customer's actions and the destinations'
+// verify checks each order against the ledger, the customer's actions and the destinations'
 // responses.
-func judge(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients, handlerEffects map[string]string) {
+func verify(t *testing.T, e *harness.Ebb, sim *harness.Sim, a *api, c *clients, handlerEffects map[string]string) {
 	t.Helper()
-	problems := harness.Judge(t, e, sim)
+	problems := harness.Violations(t, e, sim)
 	rejected := map[string]bool{}
 	for n, id := range c.ids {
 		rejected[id] = c.seed.order(n).rejected
 	}
 	// A retried step is in doubt, because either a response was lost or the calling process was
 	// killed, possibly before the API received the request.
-	rows, err := e.DB().Query(testkit.Within(t), `SELECT id::text, status, coalesce(attention, ''),
+	rows, err := e.DB().Query(testkit.Context(t), `SELECT id::text, status, coalesce(attention, ''),
 		EXISTS (SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id WHERE s.aggregate_type = 'order' AND s.aggregate_id = o.id::text
 			AND t.destination = $1 AND t.state = 'PARKED' AND t.attempt > 1),
 		EXISTS (SELECT FROM ebb.sagas s JOIN ebb.steps t ON t.saga_id = s.id WHERE s.aggregate_type = 'order' AND s.aggregate_id = o.id::text

@@ -26,12 +26,12 @@ func (s seed) order(n int) order {
 	if s.draw(2, "shipping", n) == 0 {
 		o.Shipping = "international"
 	}
-	if n > calm && s.draw(10, "rejected", n) == 0 {
+	if n > warmupOrders && s.draw(10, "rejected", n) == 0 {
 		by := []string{simulator.Inventory, simulator.FraudCheck, simulator.Shipping, simulator.Billing}
 		o.Customer += "-reject-" + by[s.draw(len(by), "rejected by", n)]
 		o.rejected = true
 	}
-	if back := s.draw(30, "cancels", n); n > calm && n%10 == 0 && back < n {
+	if back := s.draw(30, "cancels", n); n > warmupOrders && n%10 == 0 && back < n {
 		o.cancels = n - back
 	}
 	return o
@@ -42,7 +42,7 @@ type clients struct {
 	t       *testing.T
 	seed    seed
 	orders  *harness.Orders
-	most    int // maximum number of orders
+	limit   int // maximum number of orders
 	allowed atomic.Int64
 	taken   atomic.Int64
 	created atomic.Int64
@@ -56,9 +56,9 @@ type clients struct {
 }
 
 // newClients starts clients that create orders until sending is canceled.
-func newClients(sending context.Context, t *testing.T, s seed, orders *harness.Orders, most int) *clients {
+func newClients(sending context.Context, t *testing.T, s seed, orders *harness.Orders, limit int) *clients {
 	ctx, stop := context.WithCancel(context.Background())
-	c := &clients{t: t, seed: s, orders: orders, most: most, ctx: ctx, ids: map[int]string{}, canceled: map[string]bool{}}
+	c := &clients{t: t, seed: s, orders: orders, limit: limit, ctx: ctx, ids: map[int]string{}, canceled: map[string]bool{}}
 	const n = 16
 	c.running.Store(n)
 	for range n {
@@ -84,11 +84,11 @@ func (c *clients) next(sending context.Context) bool {
 		}
 	}
 	n := int(c.taken.Add(1))
-	if n > c.most || sending.Err() != nil || c.ctx.Err() != nil {
+	if n > c.limit || sending.Err() != nil || c.ctx.Err() != nil {
 		return false
 	}
 	o := c.seed.order(n)
-	c.insist(fmt.Sprintf("create order %d", n), func() error {
+	c.retry(fmt.Sprintf("create order %d", n), func() error {
 		id, err := c.orders.CreateOnce(c.ctx, harness.ClientKey("order", n), o.Order)
 		if err == nil {
 			c.mu.Lock()
@@ -102,7 +102,7 @@ func (c *clients) next(sending context.Context) bool {
 	id := c.ids[o.cancels]
 	c.mu.Unlock()
 	if id != "" {
-		c.insist(fmt.Sprintf("cancel order %d", o.cancels), func() error { return c.cancel(n, id) })
+		c.retry(fmt.Sprintf("cancel order %d", o.cancels), func() error { return c.cancel(n, id) })
 	}
 	return true
 }
@@ -123,8 +123,8 @@ func (c *clients) cancel(n int, id string) error {
 	return err
 }
 
-// insist retries until it gets a response other than 503.
-func (c *clients) insist(what string, try func() error) {
+// retry retries until it gets a response other than 503.
+func (c *clients) retry(what string, try func() error) {
 	for {
 		err := try()
 		var api *harness.APIError

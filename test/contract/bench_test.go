@@ -29,8 +29,8 @@ var (
 )
 
 const (
-	rowsOfTransaction = 20
-	bytesOfPayload    = 500
+	rowsPerTransaction = 20
+	payloadBytes       = 500
 )
 
 func setting(name string, otherwise int) int {
@@ -101,7 +101,7 @@ type contender interface {
 	cpu() time.Duration
 }
 
-type debeziumContender struct{ b *bundle }
+type debeziumContender struct{ b *fixture }
 
 // meter holds the Connect container's CPU time at the start and end of a measurement.
 var meter struct{ begin, end time.Duration }
@@ -137,7 +137,7 @@ func containerCPU(t *testing.T) time.Duration {
 }
 
 type relayContender struct {
-	b       *bundle
+	b       *fixture
 	process *relayProcess
 }
 
@@ -145,27 +145,27 @@ func (*relayContender) name() string         { return "relay" }
 func (r *relayContender) start(t *testing.T) { t.Helper(); r.process = startRelay(t, r.b.spec, "") }
 func (*relayContender) first(*testing.T)     {}
 func (*relayContender) last(*testing.T)      {}
-func (r *relayContender) stop(t *testing.T)  { t.Helper(); r.process.end(t) }
+func (r *relayContender) stop(t *testing.T)  { t.Helper(); r.process.stop(t) }
 func (r *relayContender) cpu() time.Duration {
 	state := r.process.cmd.ProcessState
 	return state.UserTime() + state.SystemTime()
 }
 
 // backlog writes rows while no contender is running.
-func (b *bundle) backlog(t *testing.T, rows int) (ids []string) {
+func (b *fixture) backlog(t *testing.T, rows int) (ids []string) {
 	t.Helper()
-	for range rows / rowsOfTransaction {
-		ids = append(ids, b.insert(t, rowsOfTransaction)...)
+	for range rows / rowsPerTransaction {
+		ids = append(ids, b.insert(t, rowsPerTransaction)...)
 	}
 	return ids
 }
 
 // insert writes rows with incompressible payloads in one transaction and returns their IDs.
-func (b *bundle) insert(t *testing.T, rows int) []string {
+func (b *fixture) insert(t *testing.T, rows int) []string {
 	t.Helper()
 	ids, keys, payloads := make([]string, rows), make([]string, rows), make([][]byte, rows)
 	for i := range rows {
-		ids[i], keys[i], payloads[i] = newID(t), strconv.Itoa(rand.IntN(10_000)), make([]byte, bytesOfPayload)
+		ids[i], keys[i], payloads[i] = newID(t), strconv.Itoa(rand.IntN(10_000)), make([]byte, payloadBytes)
 		for j := range payloads[i] {
 			payloads[i][j] = byte(rand.Uint32())
 		}
@@ -177,7 +177,7 @@ func (b *bundle) insert(t *testing.T, rows int) []string {
 }
 
 // drain measures the time to stream a backlog, from its first record to its last.
-func (b *bundle) drain(t *testing.T, c contender, round int, rows []string) measurement {
+func (b *fixture) drain(t *testing.T, c contender, round int, rows []string) measurement {
 	t.Helper()
 	r := b.records(t)
 	defer r.close()
@@ -193,7 +193,7 @@ func (b *bundle) drain(t *testing.T, c contender, round int, rows []string) meas
 
 // steady writes single rows at a steady rate and measures the latency from commit acknowledgment to
 // receipt by a consumer.
-func (b *bundle) steady(t *testing.T, c contender, round int) (measurement, []string) {
+func (b *fixture) steady(t *testing.T, c contender, round int) (measurement, []string) {
 	t.Helper()
 	r := b.records(t)
 	defer r.close()
@@ -224,7 +224,7 @@ func (b *bundle) steady(t *testing.T, c contender, round int) (measurement, []st
 }
 
 // skip lets a contender catch up on the rows used to measure the other one.
-func (b *bundle) skip(t *testing.T, c contender, rows []string) {
+func (b *fixture) skip(t *testing.T, c contender, rows []string) {
 	t.Helper()
 	r := b.records(t)
 	defer r.close()
@@ -236,7 +236,7 @@ func (b *bundle) skip(t *testing.T, c contender, rows []string) {
 // arrivals tracks when a background consumer receives each record. Its overhead is the same for
 // both contenders.
 type arrivals struct {
-	came  chan arrival
+	queue chan arrival
 	when  map[string]time.Time
 	close func()
 }
@@ -247,10 +247,10 @@ type arrival struct {
 }
 
 // records starts consuming from the end of the topic.
-func (b *bundle) records(t *testing.T) *arrivals {
+func (b *fixture) records(t *testing.T) *arrivals {
 	t.Helper()
 	r := newReader(t, []string{containers.brokers}, b.topics)
-	a := &arrivals{came: make(chan arrival, 1<<20), when: map[string]time.Time{}, close: r.client.Close}
+	a := &arrivals{queue: make(chan arrival, 1<<20), when: map[string]time.Time{}, close: r.client.Close}
 	go func() {
 		for {
 			fetches := r.client.PollFetches(context.Background())
@@ -258,7 +258,7 @@ func (b *bundle) records(t *testing.T) *arrivals {
 				return
 			}
 			now := time.Now()
-			fetches.EachRecord(func(rec *kgo.Record) { a.came <- arrival{eventID(rec), now} })
+			fetches.EachRecord(func(rec *kgo.Record) { a.queue <- arrival{eventID(rec), now} })
 		}
 	}()
 	return a
@@ -271,7 +271,7 @@ func (a *arrivals) await(t *testing.T, rows []string) (last time.Time) {
 	for _, id := range rows {
 		for a.when[id].IsZero() {
 			select {
-			case got := <-a.came:
+			case got := <-a.queue:
 				if a.when[got.id].IsZero() {
 					a.when[got.id] = got.at
 				}

@@ -19,9 +19,9 @@ type Stream struct {
 func Compare(debezium, relay Stream, crashed bool) []string {
 	var problems []string
 	for _, s := range []Stream{debezium, relay} {
-		problems = append(problems, s.copies(crashed)...)
+		problems = append(problems, s.checkDuplicates(crashed)...)
 	}
-	want, have := debezium.firsts(), relay.firsts()
+	want, have := debezium.deduplicated(), relay.deduplicated()
 	known := map[string]*kgo.Record{}
 	for _, r := range have {
 		known[eventID(r)] = r
@@ -41,7 +41,7 @@ func Compare(debezium, relay Stream, crashed bool) []string {
 	for id := range known {
 		problems = append(problems, fmt.Sprintf("%s: written only by %s", id, relay.Name))
 	}
-	return append(problems, order(want, have)...)
+	return append(problems, compareOrder(want, have)...)
 }
 
 // eventID returns the value of the first header, which must be named id. Otherwise it returns "",
@@ -53,8 +53,8 @@ func eventID(r *kgo.Record) string {
 	return string(r.Headers[0].Value)
 }
 
-// firsts returns the records without duplicates.
-func (s Stream) firsts() []*kgo.Record {
+// deduplicated returns the records without duplicates.
+func (s Stream) deduplicated() []*kgo.Record {
 	seen := map[string]bool{}
 	var out []*kgo.Record
 	for _, r := range s.Records {
@@ -80,8 +80,8 @@ func (s Stream) rekeyed() (rest Stream, taken []*kgo.Record) {
 	return rest, taken
 }
 
-// copies returns a problem for each duplicate that is not allowed or differs from the original.
-func (s Stream) copies(allowed bool) []string {
+// checkDuplicates returns a problem for each duplicate that is not allowed or differs from the original.
+func (s Stream) checkDuplicates(allowed bool) []string {
 	first := map[string]*kgo.Record{}
 	var problems []string
 	for _, r := range s.Records {
@@ -114,21 +114,21 @@ func unequal(a, b *kgo.Record) []string {
 	}
 	add(a.Topic == b.Topic, "topic (%q, %q)", a.Topic, b.Topic)
 	add(a.Partition == b.Partition || a.Key == nil && b.Key == nil, "partition (%d, %d)", a.Partition, b.Partition)
-	add(same(a.Key, b.Key), "key (%s, %s)", shape(a.Key), shape(b.Key))
-	add(same(a.Value, b.Value), "value (%s, %s)", shape(a.Value), shape(b.Value))
+	add(same(a.Key, b.Key), "key (%s, %s)", formatValue(a.Key), formatValue(b.Key))
+	add(same(a.Value, b.Value), "value (%s, %s)", formatValue(a.Value), formatValue(b.Value))
 	add(len(a.Headers) == len(b.Headers), "number of headers (%d, %d)", len(a.Headers), len(b.Headers))
 	for i := range min(len(a.Headers), len(b.Headers)) {
 		h, k := a.Headers[i], b.Headers[i]
 		add(h.Key == k.Key, "name of header %d (%q, %q)", i, h.Key, k.Key)
-		add(same(h.Value, k.Value), "header %s (%s, %s)", h.Key, shape(h.Value), shape(k.Value))
+		add(same(h.Value, k.Value), "header %s (%s, %s)", h.Key, formatValue(h.Value), formatValue(k.Value))
 	}
 	return out
 }
 
 func same(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
 
-// shape formats a short value as quoted text and a long one as its length.
-func shape(b []byte) string {
+// formatValue formats a short value as quoted text and a long one as its length.
+func formatValue(b []byte) string {
 	switch {
 	case b == nil:
 		return "null"
@@ -139,14 +139,14 @@ func shape(b []byte) string {
 	}
 }
 
-// place identifies a topic partition, the scope within which records are ordered.
-type place struct {
+// topicPartition identifies a topic partition, the scope within which records are ordered.
+type topicPartition struct {
 	topic     string
 	partition int32
 }
 
-// order compares the order of events in each partition, ignoring events without a key.
-func order(want, have []*kgo.Record) []string {
+// compareOrder compares the order of events in each partition, ignoring events without a key.
+func compareOrder(want, have []*kgo.Record) []string {
 	a, b := ids(want), ids(have)
 	var problems []string
 	for p, list := range a {
@@ -157,19 +157,19 @@ func order(want, have []*kgo.Record) []string {
 	return problems
 }
 
-func ids(records []*kgo.Record) map[place][]string {
-	out := map[place][]string{}
+func ids(records []*kgo.Record) map[topicPartition][]string {
+	out := map[topicPartition][]string{}
 	for _, r := range records {
 		if r.Key != nil {
-			p := place{r.Topic, r.Partition}
+			p := topicPartition{r.Topic, r.Partition}
 			out[p] = append(out[p], eventID(r))
 		}
 	}
 	return out
 }
 
-// Against returns the mismatches between s and want, the expected event IDs in commit order.
-func (s Stream) Against(want []string) []string {
+// Verify returns the mismatches between s and want, the expected event IDs in commit order.
+func (s Stream) Verify(want []string) []string {
 	rank := map[string]int{}
 	for i, id := range want {
 		rank[id] = i + 1
@@ -177,7 +177,7 @@ func (s Stream) Against(want []string) []string {
 	type keyed struct{ topic, key string }
 	latest := map[keyed]int{}
 	var problems []string
-	for _, r := range s.firsts() {
+	for _, r := range s.deduplicated() {
 		id := eventID(r)
 		n, wanted := rank[id]
 		if !wanted {

@@ -16,21 +16,21 @@ import (
 // here and in real records in the container tests.
 var mutations = map[string]func(s []*kgo.Record) []*kgo.Record{
 	"changed key":          at(keyed, func(r *kgo.Record) { r.Key[len(r.Key)-1] ^= 1 }),
-	"changed header value": at(headed, func(r *kgo.Record) { r.Headers[1].Value[0] ^= 1 }),
-	"changed ID":           at(anything, func(r *kgo.Record) { r.Headers[0].Value[35] ^= 1 }),
-	"changed header name":  at(anything, func(r *kgo.Record) { r.Headers[1].Key = "E" + r.Headers[1].Key[1:] }),
-	"changed value":        at(filled, func(r *kgo.Record) { r.Value[len(r.Value)/2] ^= 1 }),
-	"extra byte":           at(filled, func(r *kgo.Record) { r.Value = append(r.Value, 0) }),
-	"changed topic":        at(anything, func(r *kgo.Record) { r.Topic += "x" }),
-	"changed topic case":   at(anything, func(r *kgo.Record) { r.Topic = strings.ToUpper(r.Topic) }),
+	"changed header value": at(hasHeaders, func(r *kgo.Record) { r.Headers[1].Value[0] ^= 1 }),
+	"changed ID":           at(anyRecord, func(r *kgo.Record) { r.Headers[0].Value[35] ^= 1 }),
+	"changed header name":  at(anyRecord, func(r *kgo.Record) { r.Headers[1].Key = "E" + r.Headers[1].Key[1:] }),
+	"changed value":        at(hasValue, func(r *kgo.Record) { r.Value[len(r.Value)/2] ^= 1 }),
+	"extra byte":           at(hasValue, func(r *kgo.Record) { r.Value = append(r.Value, 0) }),
+	"changed topic":        at(anyRecord, func(r *kgo.Record) { r.Topic += "x" }),
+	"changed topic case":   at(anyRecord, func(r *kgo.Record) { r.Topic = strings.ToUpper(r.Topic) }),
 	"a partition":          at(keyed, func(r *kgo.Record) { r.Partition ^= 1 }),
-	"reordered headers":    at(anything, func(r *kgo.Record) { slices.Reverse(r.Headers) }),
-	"extra header":         at(anything, func(r *kgo.Record) { r.Headers = append(r.Headers, kgo.RecordHeader{Key: "x"}) }),
-	"missing header":       at(anything, func(r *kgo.Record) { r.Headers = r.Headers[:len(r.Headers)-1] }),
+	"reordered headers":    at(anyRecord, func(r *kgo.Record) { slices.Reverse(r.Headers) }),
+	"extra header":         at(anyRecord, func(r *kgo.Record) { r.Headers = append(r.Headers, kgo.RecordHeader{Key: "x"}) }),
+	"missing header":       at(anyRecord, func(r *kgo.Record) { r.Headers = r.Headers[:len(r.Headers)-1] }),
 	"empty instead of null header": at(func(r *kgo.Record) bool { return nullHeader(r) >= 0 }, func(r *kgo.Record) {
 		r.Headers[nullHeader(r)].Value = []byte{}
 	}),
-	"null value": at(filled, func(r *kgo.Record) { r.Value = nil }),
+	"null value": at(hasValue, func(r *kgo.Record) { r.Value = nil }),
 	"empty key":  at(keyed, func(r *kgo.Record) { r.Key = []byte{} }),
 	"missing event": func(s []*kgo.Record) []*kgo.Record {
 		id := eventID(s[len(s)/2])
@@ -42,7 +42,7 @@ var mutations = map[string]func(s []*kgo.Record) []*kgo.Record{
 		return append(s, r)
 	},
 	"mismatched duplicate": func(s []*kgo.Record) []*kgo.Record {
-		r := clone(s[slices.IndexFunc(s, filled)])
+		r := clone(s[slices.IndexFunc(s, hasValue)])
 		r.Value[0] ^= 1
 		return append(s, r)
 	},
@@ -59,10 +59,10 @@ var mutations = map[string]func(s []*kgo.Record) []*kgo.Record{
 	},
 }
 
-func anything(*kgo.Record) bool { return true }
-func keyed(r *kgo.Record) bool  { return len(r.Key) > 0 }
-func headed(r *kgo.Record) bool { return len(r.Headers[1].Value) > 0 }
-func filled(r *kgo.Record) bool { return len(r.Value) > 0 }
+func anyRecord(*kgo.Record) bool    { return true }
+func keyed(r *kgo.Record) bool      { return len(r.Key) > 0 }
+func hasHeaders(r *kgo.Record) bool { return len(r.Headers[1].Value) > 0 }
+func hasValue(r *kgo.Record) bool   { return len(r.Value) > 0 }
 func nullHeader(r *kgo.Record) int {
 	return slices.IndexFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Value == nil })
 }
@@ -97,8 +97,8 @@ func cloneAll(records []*kgo.Record) []*kgo.Record {
 	return out
 }
 
-// requireRed applies each mutation to the relay's records and requires the comparison to detect it.
-func requireRed(t *testing.T, debezium, relay Stream, crashed bool) {
+// requireMismatch applies each mutation to the relay's records and requires the comparison to detect it.
+func requireMismatch(t *testing.T, debezium, relay Stream, crashed bool) {
 	t.Helper()
 	require.Empty(t, Compare(debezium, relay, crashed), "unspoiled")
 	for name, spoil := range mutations {
@@ -123,8 +123,8 @@ func TestCompare_DetectsEveryMutation(t *testing.T) {
 		record(1, []byte("42"), []byte{1, 2, 3}), record(2, []byte("42"), []byte{}), record(3, []byte("42"), nil), record(4, nil, []byte{4}),
 	}
 	debezium, relay := Stream{"debezium", records}, Stream{"relay", cloneAll(records)}
-	requireRed(t, debezium, relay, false)
-	requireRed(t, debezium, relay, true)
+	requireMismatch(t, debezium, relay, false)
+	requireMismatch(t, debezium, relay, true)
 }
 
 func TestCompare_AllowsKnownDifferences(t *testing.T) {
@@ -152,11 +152,11 @@ func TestVerify(t *testing.T) {
 	t.Parallel()
 	one, two := record(1, []byte("k"), nil), record(2, []byte("k"), nil)
 	want := []string{eventID(one), eventID(two)}
-	require.Empty(t, Stream{"relay", []*kgo.Record{one, two, one, two}}.Against(want))
+	require.Empty(t, Stream{"relay", []*kgo.Record{one, two, one, two}}.Verify(want))
 	for name, records := range map[string][]*kgo.Record{
 		"lost": {one}, "reordered": {two, one}, "invented": {one, two, record(3, nil, nil)},
 	} {
-		require.NotEmpty(t, Stream{"relay", records}.Against(want), name)
+		require.NotEmpty(t, Stream{"relay", records}.Verify(want), name)
 	}
 }
 

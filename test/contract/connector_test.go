@@ -21,7 +21,7 @@ import (
 
 // client returns a new client for the Connect worker, whose address changes when the container
 // restarts.
-func (b *bundle) client(ctx context.Context) (*connector.Client, error) {
+func (b *fixture) client(ctx context.Context) (*connector.Client, error) {
 	at, err := containers.connect.PortEndpoint(ctx, "8083/tcp", "http")
 	if err != nil {
 		return nil, err
@@ -29,7 +29,7 @@ func (b *bundle) client(ctx context.Context) (*connector.Client, error) {
 	return connector.NewClient(at, http.DefaultClient)
 }
 
-func (b *bundle) connectorName() string {
+func (b *fixture) connectorName() string {
 	if b.config.Name == "" {
 		return connector.DefaultName
 	}
@@ -37,7 +37,7 @@ func (b *bundle) connectorName() string {
 }
 
 // putConnector creates the connector as `ebb connector apply` does and waits until it is running.
-func (b *bundle) putConnector(t *testing.T) {
+func (b *fixture) putConnector(t *testing.T) {
 	t.Helper()
 	config, err := b.config.Render()
 	require.NoError(t, err)
@@ -50,16 +50,16 @@ func (b *bundle) putConnector(t *testing.T) {
 	b.awaitRunning(t)
 }
 
-func (b *bundle) awaitRunning(t *testing.T) {
+func (b *fixture) awaitRunning(t *testing.T) {
 	t.Helper()
 	testkit.Eventually(t, func() (bool, string) {
-		says := b.connectorSays(t.Context())
+		says := b.connectorStatus(t.Context())
 		return says == string(connector.Running), says
 	})
 }
 
-// connectorSays returns the connector's state, such as RUNNING, or a description of the error.
-func (b *bundle) connectorSays(ctx context.Context) string {
+// connectorStatus returns the connector's state, such as RUNNING, or a description of the error.
+func (b *fixture) connectorStatus(ctx context.Context) string {
 	client, err := b.client(ctx)
 	if err != nil {
 		return err.Error()
@@ -69,14 +69,14 @@ func (b *bundle) connectorSays(ctx context.Context) string {
 		return err.Error()
 	}
 	if trace := status.Failure(); trace != "" {
-		return string(status.Says()) + ": " + connector.Cause(trace)
+		return string(status.OverallState()) + ": " + connector.Cause(trace)
 	}
-	return string(status.Says())
+	return string(status.OverallState())
 }
 
 // deleteConnector deletes the connector and waits until its slot is inactive, which means that it
 // has stopped writing.
-func (b *bundle) deleteConnector(t *testing.T) {
+func (b *fixture) deleteConnector(t *testing.T) {
 	t.Helper()
 	client, err := b.client(t.Context())
 	require.NoError(t, err)
@@ -85,7 +85,7 @@ func (b *bundle) deleteConnector(t *testing.T) {
 }
 
 // awaitFree waits until the connector's slot is inactive.
-func (b *bundle) awaitFree(t *testing.T) {
+func (b *fixture) awaitFree(t *testing.T) {
 	t.Helper()
 	slot := b.config.Slot
 	if slot == "" {
@@ -99,12 +99,12 @@ func (b *bundle) awaitFree(t *testing.T) {
 }
 
 const (
-	beforeTheKill = 500 // events in Kafka
-	afterTheKill  = 300 // events per writer
+	beforeKill = 500 // events in Kafka
+	afterKill  = 300 // events per writer
 )
 
 // ordersAndCrash kills Connect while two writers are running, then restarts it.
-func (b *bundle) ordersAndCrash(t *testing.T) []string {
+func (b *fixture) ordersAndCrash(t *testing.T) []string {
 	t.Helper()
 	ctx := t.Context()
 	var killed atomic.Bool
@@ -114,8 +114,8 @@ func (b *bundle) ordersAndCrash(t *testing.T) []string {
 		w.conn = connect(t, b.dsn)
 		g.Go(func() error { return w.run(ctx, &killed) })
 	}
-	b.reader.awaitMore(t, beforeTheKill, func(ctx context.Context) string {
-		return fmt.Sprint(b.connectorSays(ctx), ", ", context.Cause(writing))
+	b.reader.awaitMore(t, beforeKill, func(ctx context.Context) string {
+		return fmt.Sprint(b.connectorStatus(ctx), ", ", context.Cause(writing))
 	})
 	require.NoError(t, containers.killConnect(ctx))
 	killed.Store(true)
@@ -138,7 +138,7 @@ type writer struct {
 }
 
 func (w *writer) run(ctx context.Context, killed *atomic.Bool) error {
-	left := afterTheKill
+	left := afterKill
 	for n := 0; left > 0; n++ {
 		if killed.Load() {
 			left -= 1 + n%3

@@ -30,7 +30,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	beRelay()
+	runRelay()
 	os.Exit(run(m))
 }
 
@@ -55,7 +55,7 @@ func run(m *testing.M) int {
 	if containers == nil {
 		return code
 	}
-	if err := containers.end(ctx); err != nil {
+	if err := containers.stop(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "contract: stop containers:", err)
 		code = max(code, 1)
 	}
@@ -124,8 +124,8 @@ func compare(t *testing.T, src source) {
 	relay := b.relay(t)
 	t.Logf("%d events, %d duplicates from Debezium, %d from the relay", len(b.want), len(debezium.Records)-len(b.want), len(relay.Records)-len(b.want))
 
-	require.Empty(t, debezium.Against(b.want))
-	require.Empty(t, relay.Against(b.want))
+	require.Empty(t, debezium.Verify(b.want))
+	require.Empty(t, relay.Verify(b.want))
 	require.Empty(t, b.named(Compare(debezium, relay, src.crash)))
 	for _, s := range []Stream{debezium, relay} { // see Timestamp in Differences
 		for _, r := range s.Records {
@@ -133,11 +133,11 @@ func compare(t *testing.T, src source) {
 		}
 	}
 	b.onlyKnownTopics(t)
-	requireRed(t, debezium, relay, src.crash)
+	requireMismatch(t, debezium, relay, src.crash)
 }
 
-// bundle is a source with a running connector.
-type bundle struct {
+// fixture is a source with a running connector.
+type fixture struct {
 	source
 	dsn    string
 	conn   *pgx.Conn
@@ -151,12 +151,12 @@ type bundle struct {
 
 const stateTopic = "ebb.relay.state"
 
-func setup(t *testing.T, src source) *bundle {
+func setup(t *testing.T, src source) *fixture {
 	t.Helper()
 	ctx := t.Context()
 	dsn, err := containers.dsn(ctx, admin)
 	require.NoError(t, err)
-	b := &bundle{source: src, dsn: dsn, conn: connect(t, dsn), other: connect(t, dsn), names: map[string]string{}}
+	b := &fixture{source: src, dsn: dsn, conn: connect(t, dsn), other: connect(t, dsn), names: map[string]string{}}
 	if src.ddl != "" {
 		b.exec(t, src.ddl+"; GRANT SELECT ON "+strings.Join(src.config.Tables, ",")+" TO "+cdcUser)
 	}
@@ -171,7 +171,7 @@ func setup(t *testing.T, src source) *bundle {
 	if src.widen {
 		b.exec(t, "ALTER PUBLICATION "+publication+" SET (publish = 'insert, update, delete, truncate')")
 	}
-	b.topicsAhead(t)
+	b.createTopics(t)
 	reading, err := containers.dsn(ctx, cdcUser)
 	require.NoError(t, err)
 	b.spec = relaySpec{
@@ -194,15 +194,15 @@ func connect(t *testing.T, dsn string) *pgx.Conn {
 	return conn
 }
 
-func (b *bundle) exec(t *testing.T, sql string) {
+func (b *fixture) exec(t *testing.T, sql string) {
 	t.Helper()
 	_, err := b.conn.Exec(t.Context(), sql)
 	require.NoError(t, err)
 }
 
-// topicsAhead creates the topics as `ebb migrate` does, sized for the largest record, and opens a
+// createTopics creates the topics as `ebb migrate` does, sized for the largest record, and opens a
 // reader on them.
-func (b *bundle) topicsAhead(t *testing.T) {
+func (b *fixture) createTopics(t *testing.T) {
 	t.Helper()
 	var specs []topics.Spec
 	for i, name := range b.topics {
@@ -218,7 +218,7 @@ func (b *bundle) topicsAhead(t *testing.T) {
 var number = regexp.MustCompile(`\{\d+\}`)
 
 // act runs an action and returns the IDs of its events.
-func (b *bundle) act(t *testing.T, a action) []string {
+func (b *fixture) act(t *testing.T, a action) []string {
 	t.Helper()
 	ids := map[string]string{}
 	for _, sql := range a.sql {
@@ -255,7 +255,7 @@ func newID(t *testing.T) string {
 }
 
 // named prefixes each problem with the name of the action that caused it.
-func (b *bundle) named(problems []string) []string {
+func (b *fixture) named(problems []string) []string {
 	for i, p := range problems {
 		id, _, _ := strings.Cut(p, ":")
 		if name := b.names[id]; name != "" {
@@ -266,22 +266,22 @@ func (b *bundle) named(problems []string) []string {
 }
 
 // debezium waits for all events, deletes the connector, and returns the records that it wrote.
-func (b *bundle) debezium(t *testing.T) Stream {
+func (b *fixture) debezium(t *testing.T) Stream {
 	t.Helper()
-	b.reader.await(t, b.want, b.connectorSays)
+	b.reader.await(t, b.want, b.connectorStatus)
 	b.deleteConnector(t)
 	return Stream{"debezium", b.reader.rest(t)}
 }
 
 // relay runs the relay and returns the records that it wrote after the connector's.
-func (b *bundle) relay(t *testing.T) Stream {
+func (b *fixture) relay(t *testing.T) Stream {
 	t.Helper()
 	if b.crash {
 		startRelay(t, b.spec, fmt.Sprintf("relay.acked=kill@%d", len(b.want)/2)).killed(t)
 	}
 	p := startRelay(t, b.spec, "")
 	b.reader.await(t, b.want, func(context.Context) string { return "the relay has not caught up" })
-	p.end(t)
+	p.stop(t)
 	return Stream{"relay", b.reader.rest(t)}
 }
 
@@ -289,7 +289,7 @@ var ownTopics = regexp.MustCompile(`^(__debezium-heartbeat\.(ebb|foreign|takeove
 
 // onlyKnownTopics checks that, besides the event topics, Debezium and the relay created only their
 // known internal topics.
-func (b *bundle) onlyKnownTopics(t *testing.T) {
+func (b *fixture) onlyKnownTopics(t *testing.T) {
 	t.Helper()
 	for _, name := range b.reader.topics(t) {
 		if !slices.Contains(b.before, name) {

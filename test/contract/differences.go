@@ -9,18 +9,18 @@ type Difference struct {
 
 // Names of the differences.
 const (
-	Timestamp    = "timestamp"
-	KeylessPlace = "partition without a key"
-	Copies       = "duplicates after a crash"
-	OwnTopics    = "internal topics"
-	Rekeyed      = "a changed primary key"
+	Timestamp        = "timestamp"
+	KeylessPartition = "partition without a key"
+	Duplicates       = "duplicates after a crash"
+	InternalTopics   = "internal topics"
+	Rekeyed          = "a changed primary key"
 )
 
 // Differences lists all allowed differences. Any other difference fails the test.
 var Differences = []Difference{
 	{Timestamp, "when Connect read the row", "when the relay read the row"},
-	{KeylessPlace, "any partition; varies with the producer's batches", "any partition; varies with the client's batches"},
-	{Copies, "since the last offset that Connect stored", "since the last position in the state topic"},
-	{OwnTopics, "`__debezium-heartbeat.<prefix>` and Connect's three internal topics", "`ebb.relay.state`"},
+	{KeylessPartition, "any partition; varies with the producer's batches", "any partition; varies with the client's batches"},
+	{Duplicates, "since the last offset that Connect stored", "since the last position in the state topic"},
+	{InternalTopics, "`__debezium-heartbeat.<prefix>` and Connect's three internal topics", "`ebb.relay.state`"},
 	{Rekeyed, "a second record for the row, with `__debezium.oldkey` as the first header", "nothing"},
 }

@@ -18,13 +18,13 @@ type reader struct {
 	client *kgo.Client
 	admin  *kadm.Client
 	names  []string
-	next   map[place]int64
+	next   map[topicPartition]int64
 	part   []*kgo.Record // records read since the last call to rest
 }
 
 func newReader(t *testing.T, brokers, topics []string) *reader {
 	t.Helper()
-	r := &reader{names: topics, next: map[place]int64{}}
+	r := &reader{names: topics, next: map[topicPartition]int64{}}
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.FetchMaxWait(100*time.Millisecond), kgo.MetadataMinAge(50*time.Millisecond))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
@@ -32,7 +32,7 @@ func newReader(t *testing.T, brokers, topics []string) *reader {
 	ends, err := r.admin.ListEndOffsets(t.Context(), topics...)
 	require.NoError(t, err)
 	require.NoError(t, ends.Error())
-	ends.Each(func(o kadm.ListedOffset) { r.next[place{o.Topic, o.Partition}] = o.Offset })
+	ends.Each(func(o kadm.ListedOffset) { r.next[topicPartition{o.Topic, o.Partition}] = o.Offset })
 	client.AddConsumePartitions(ends.Offsets().KOffsets())
 	return r
 }
@@ -47,7 +47,7 @@ func (r *reader) poll(t *testing.T) {
 	defer cancel()
 	r.client.PollFetches(ctx).EachRecord(func(rec *kgo.Record) {
 		r.part = append(r.part, rec)
-		r.next[place{rec.Topic, rec.Partition}] = rec.Offset + 1
+		r.next[topicPartition{rec.Topic, rec.Partition}] = rec.Offset + 1
 	})
 	require.NoError(t, t.Context().Err())
 }
@@ -88,7 +88,7 @@ func (r *reader) rest(t *testing.T) []*kgo.Record {
 	require.NoError(t, ends.Error())
 	behind := func() (out string) {
 		ends.Each(func(o kadm.ListedOffset) {
-			if n := r.next[place{o.Topic, o.Partition}]; n < o.Offset {
+			if n := r.next[topicPartition{o.Topic, o.Partition}]; n < o.Offset {
 				out = fmt.Sprintf("%s partition %d at %d of %d", o.Topic, o.Partition, n, o.Offset)
 			}
 		})

@@ -30,8 +30,8 @@ type relaySpec struct {
 	Brokers                            []string
 }
 
-// beRelay runs a relay until SIGTERM if relayVariable is set, and does nothing otherwise.
-func beRelay() {
+// runRelay runs a relay until SIGTERM if relayVariable is set, and does nothing otherwise.
+func runRelay() {
 	text := os.Getenv(relayVariable)
 	if text == "" {
 		return
@@ -95,15 +95,15 @@ func (p *relayProcess) killed(t *testing.T) {
 	require.True(t, ok && status.Signaled() && status.Signal() == syscall.SIGKILL, "%s", p.out.String())
 }
 
-// end stops the relay and requires a clean exit.
-func (p *relayProcess) end(t *testing.T) {
+// stop stops the relay and requires a clean exit.
+func (p *relayProcess) stop(t *testing.T) {
 	t.Helper()
 	require.NoError(t, p.cmd.Process.Signal(syscall.SIGTERM))
-	p.ended(t)
+	p.wait(t)
 }
 
-// ended waits for the process and requires a clean exit.
-func (p *relayProcess) ended(t *testing.T) {
+// wait waits for the process and requires a clean exit.
+func (p *relayProcess) wait(t *testing.T) {
 	t.Helper()
 	require.NoError(t, testkit.Receive(t, p.done, "process exit"), "%s", &p.out)
 }

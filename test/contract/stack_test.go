@@ -69,7 +69,7 @@ func startStack(ctx context.Context) (*stack, error) {
 	return s, err
 }
 
-func (s *stack) end(ctx context.Context) error {
+func (s *stack) stop(ctx context.Context) error {
 	var problems []error
 	for _, c := range s.all {
 		problems = append(problems, testcontainers.TerminateContainer(c, testcontainers.StopTimeout(0)))

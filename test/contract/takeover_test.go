@@ -37,7 +37,7 @@ func TestG12_TakeoverSurvivesKills(t *testing.T) {
 	}
 	arrived := func(says func(context.Context) string) { b.reader.await(t, b.want, says) }
 	b.write(t, 20)
-	arrived(b.connectorSays)
+	arrived(b.connectorStatus)
 
 	for _, place := range []string{"takeover.asked", "takeover.stopped", "takeover.accepted", "relay.acked"} {
 		relay(place+"=kill", "--takeover").killed(t)
@@ -46,16 +46,16 @@ func TestG12_TakeoverSurvivesKills(t *testing.T) {
 	p := relay("", "--takeover")
 	b.write(t, 10)
 	arrived(func(context.Context) string { return "the relay has not caught up: " + p.out.String() })
-	p.end(t)
+	p.stop(t)
 	b.write(t, 10)
 
 	for _, place := range []string{"handback.forgotten", "handback.resumed"} {
 		relay(place+"=kill", "--hand-back").killed(t)
 		b.write(t, 10)
 	}
-	relay("", "--hand-back").ended(t)
+	relay("", "--hand-back").wait(t)
 	b.write(t, 10)
-	arrived(b.connectorSays)
+	arrived(b.connectorStatus)
 	b.deleteConnector(t)
 	got := Stream{"takeover", b.reader.rest(t)}
 	t.Logf("%d events, %d duplicates", len(b.want), len(got.Records)-len(b.want))
@@ -73,7 +73,7 @@ func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
 	client, err := b.client(ctx)
 	require.NoError(t, err)
 	b.write(t, 10)
-	b.reader.await(t, b.want, b.connectorSays)
+	b.reader.await(t, b.want, b.connectorStatus)
 	require.NoError(t, connector.TakeOver(ctx, client, "restored"))
 	b.offsetsAhead(t)
 	require.NoError(t, client.Resume(ctx, "restored"))
@@ -82,15 +82,15 @@ func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
 
 	b.otherServer(t)
 	resetTopics(t)
-	startEbb(t, "", "migrate", "--dsn=").ended(t)
+	startEbb(t, "", "migrate", "--dsn=").wait(t)
 	recovery := []string{"recover", "--reason", "restored", "--in-flight", "1ms", "--name", "restored", "--slot", "restored"}
 	startEbb(t, "recover.groups=kill", recovery...).killed(t)
 	b.write(t, 10)
-	startEbb(t, "", recovery...).ended(t)
+	startEbb(t, "", recovery...).wait(t)
 	b.write(t, 10)
 	require.NoError(t, client.Resume(ctx, "restored"))
 	b.write(t, 10)
-	b.reader.await(t, b.want, b.connectorSays)
+	b.reader.await(t, b.want, b.connectorStatus)
 	b.deleteConnector(t)
 }
 
@@ -108,7 +108,7 @@ func resetTopics(t *testing.T) {
 
 // otherServer makes the database appear to have been accepted on a different server for the rest of
 // the test.
-func (b *bundle) otherServer(t *testing.T) {
+func (b *fixture) otherServer(t *testing.T) {
 	t.Helper()
 	b.exec(t, `INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, finished_at)
 		VALUES (1, gen_random_uuid(), 'another', 1, gen_random_uuid(), now())`)
@@ -121,7 +121,7 @@ func (b *bundle) otherServer(t *testing.T) {
 }
 
 // offsetsAhead advances the connector's stored offsets by 1 GiB, past the end of the WAL.
-func (b *bundle) offsetsAhead(t *testing.T) {
+func (b *fixture) offsetsAhead(t *testing.T) {
 	t.Helper()
 	at, err := containers.connect.PortEndpoint(t.Context(), "8083/tcp", "http")
 	require.NoError(t, err)
@@ -183,7 +183,7 @@ func startEbb(t *testing.T, failpoint string, args ...string) *relayProcess {
 }
 
 // write commits rows one by one.
-func (b *bundle) write(t *testing.T, n int) {
+func (b *fixture) write(t *testing.T, n int) {
 	t.Helper()
 	for i := range n {
 		id := newID(t)

@@ -89,8 +89,8 @@ func tokenFiles(t *testing.T) (broker, keys []byte, ca string, endpoint func(aud
 	}
 }
 
-// takesTokens checks that the broker accepts tokens for its own audience and rejects others.
-func takesTokens(t *testing.T, broker, ca string, endpoint func(audience string) string) {
+// checkTokenAuth checks that the broker accepts tokens for its own audience and rejects others.
+func checkTokenAuth(t *testing.T, broker, ca string, endpoint func(audience string) string) {
 	t.Helper()
 	password := filepath.Join(t.TempDir(), "password")
 	require.NoError(t, os.WriteFile(password, []byte("any"), 0o600))
@@ -143,5 +143,5 @@ func TestKafka_OAuthBearer(t *testing.T) {
 	require.NoError(t, err)
 	address, err := kafka.PortEndpoint(t.Context(), "9092/tcp", "")
 	require.NoError(t, err)
-	takesTokens(t, address, ca, endpoint)
+	checkTokenAuth(t, address, ca, endpoint)
 }

@@ -48,7 +48,7 @@ func TestMetrics_ExistAndAreDocumented(t *testing.T) {
 	exists, page := map[string]bool{}, read(t, "docs/operations/alerts.md")
 	for _, m := range reported.FindAllStringSubmatch(goSource(t, false), -1) {
 		exists[m[1]] = true
-		holds(t, "docs/operations/alerts.md", page, "`"+m[1])
+		requireContains(t, "docs/operations/alerts.md", page, "`"+m[1])
 	}
 	for _, file := range []string{"deploy/prometheus/alerts.yml", "deploy/grafana/dashboards/ebb.json", "docs/operations/alerts.md"} {
 		for _, name := range metric.FindAllString(read(t, file), -1) {
@@ -63,8 +63,8 @@ func TestAlerts_HaveRunbooks(t *testing.T) {
 	alerts := alert.FindAllStringSubmatch(rules, -1)
 	require.NotEmpty(t, alerts)
 	for _, m := range alerts {
-		holds(t, "deploy/prometheus/alerts.yml", rules, "\n          runbook: docs/operations/alerts.md#"+strings.ToLower(m[1])+"\n")
-		holds(t, "docs/operations/alerts.md", page, "\n## "+m[1]+"\n")
+		requireContains(t, "deploy/prometheus/alerts.yml", rules, "\n          runbook: docs/operations/alerts.md#"+strings.ToLower(m[1])+"\n")
+		requireContains(t, "docs/operations/alerts.md", page, "\n## "+m[1]+"\n")
 	}
 }
 
@@ -79,12 +79,12 @@ func TestCompose_DefinesAllVariables(t *testing.T) {
 		if m[1] == "EBB_CDC_" || m[1] == "VERSION" || m[1] == "USER" { // in a comment, or has a default
 			continue
 		}
-		holds(t, ".env", "\n"+env, "\n"+m[1]+"=")
+		requireContains(t, ".env", "\n"+env, "\n"+m[1]+"=")
 	}
 	references := regexp.MustCompile(`\$\{env:([A-Z_]+)\}`).FindAllStringSubmatch(read(t, "debezium/connector.json"), -1)
 	require.NotEmpty(t, references)
 	for _, m := range references {
-		holds(t, "docker-compose.yml", compose, "\n      "+m[1]+": ")
+		requireContains(t, "docker-compose.yml", compose, "\n      "+m[1]+": ")
 	}
 }
 
@@ -97,15 +97,15 @@ func TestCompose_ConfiguresDestinationsAndServices(t *testing.T) {
 	require.NotEmpty(t, files)
 	compose := read(t, "docker-compose.yml")
 	for _, f := range files {
-		holds(t, "docker-compose.yml", compose, strings.ToUpper(strings.TrimSuffix(f, ".yaml"))+"_URL:")
+		requireContains(t, "docker-compose.yml", compose, strings.ToUpper(strings.TrimSuffix(f, ".yaml"))+"_URL:")
 	}
 	for _, role := range []string{"producer", "console", "consumers", "compensator", "monitor"} {
-		holds(t, "docker-compose.yml", compose, "\n  "+role+":\n")
-		holds(t, "deploy/prometheus/prometheus.yml", read(t, "deploy/prometheus/prometheus.yml"), role)
+		requireContains(t, "docker-compose.yml", compose, "\n  "+role+":\n")
+		requireContains(t, "deploy/prometheus/prometheus.yml", read(t, "deploy/prometheus/prometheus.yml"), role)
 		if role != "console" { // not needed to process orders
-			holds(t, "deploy/prometheus/alerts.yml", read(t, "deploy/prometheus/alerts.yml"), `{job="ebb", service="`+role+`"})`)
+			requireContains(t, "deploy/prometheus/alerts.yml", read(t, "deploy/prometheus/alerts.yml"), `{job="ebb", service="`+role+`"})`)
 		}
-		holds(t, "deploy/compose/scale.yml", read(t, "deploy/compose/scale.yml"), "\n  "+role+":\n    <<: *brokers\n")
+		requireContains(t, "deploy/compose/scale.yml", read(t, "deploy/compose/scale.yml"), "\n  "+role+":\n    <<: *brokers\n")
 	}
 }
 
@@ -122,7 +122,7 @@ func TestReadme_ComposeCommandsAreTested(t *testing.T) {
 	for _, block := range shellBlock.FindAllStringSubmatch(section, -1) {
 		for line := range strings.Lines(block[1]) {
 			command, _, _ := strings.Cut(line, " #")
-			holds(t, "test/compose/run", run, strings.TrimSpace(command))
+			requireContains(t, "test/compose/run", run, strings.TrimSpace(command))
 			lines++
 		}
 	}

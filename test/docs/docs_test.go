@@ -23,8 +23,8 @@ func read(t *testing.T, name string) string {
 	return string(text)
 }
 
-// holds requires text to contain part, without printing all of text on failure.
-func holds(t *testing.T, name, text, part string) {
+// requireContains requires text to contain part, without printing all of text on failure.
+func requireContains(t *testing.T, name, text, part string) {
 	t.Helper()
 	require.True(t, strings.Contains(text, part), "%s does not contain %q", name, part)
 }
@@ -47,7 +47,7 @@ func TestReadme_GoSnippetMatchesExample(t *testing.T) {
 	_, code, ok := strings.Cut(read(t, "README.md"), "```go\n")
 	require.True(t, ok)
 	code, _, _ = strings.Cut(code, "```")
-	holds(t, "producer/outbox/example_test.go", read(t, "producer/outbox/example_test.go"), code)
+	requireContains(t, "producer/outbox/example_test.go", read(t, "producer/outbox/example_test.go"), code)
 }
 
 var makeTarget = regexp.MustCompile("(?m)(?:^|`)make ([a-z0-9-]+)")
@@ -58,7 +58,7 @@ func TestReadme_MakeTargetsExist(t *testing.T) {
 	targets := makeTarget.FindAllStringSubmatch(read(t, "README.md"), -1)
 	require.NotEmpty(t, targets)
 	for _, m := range targets {
-		holds(t, "Makefile", makefile, "\n"+m[1]+":")
+		requireContains(t, "Makefile", makefile, "\n"+m[1]+":")
 	}
 }
 
@@ -108,7 +108,7 @@ func TestEvents_FieldsAreDocumented(t *testing.T) {
 	text := read(t, "docs/reference/destination-files.md")
 	for _, m := range schemas.Messages() {
 		if m.Topic == schemas.TopicOrder {
-			holds(t, "docs/reference/destination-files.md", text, "| `"+m.EventType+"` | `"+strings.Join(m.Fields(), "`, `")+"` |\n")
+			requireContains(t, "docs/reference/destination-files.md", text, "| `"+m.EventType+"` | `"+strings.Join(m.Fields(), "`, `")+"` |\n")
 		}
 	}
 }

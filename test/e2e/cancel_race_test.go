@@ -29,8 +29,8 @@ func TestCancel_RacesForwardCalls(t *testing.T) {
 		s.await(id, "CANCELED")
 		require.Equal(t, undone, s.kinds(id))
 		for _, d := range []string{simulator.Billing, simulator.Shipping, simulator.Inventory} {
-			s.sameCalls(id, d, simulator.Do, 1)
-			s.sameCalls(id, d, simulator.Undo, 1)
+			s.requireSameCalls(id, d, simulator.Do, 1)
+			s.requireSameCalls(id, d, simulator.Undo, 1)
 		}
 		s.oracle()
 	})
@@ -52,7 +52,7 @@ func TestCancel_RacesForwardCalls(t *testing.T) {
 		resume(s.ebb)
 		s.await(id, "CANCELED")
 		after := s.create()
-		s.completed(after, 1)
+		s.awaitCompleted(after, 1)
 		require.Empty(t, s.calls(id, "", ""), "an order consumed after its cancel must not be processed")
 		require.Equal(t, "COMPENSATED", s.saga(id).State)
 		s.oracle()
@@ -68,9 +68,9 @@ func TestCancel_RacesForwardCalls(t *testing.T) {
 		s.cancel(id)
 		s.await(id, "CANCELED")
 		resume(s.ebb)
-		s.read("ebb.shipping")
+		s.awaitCaughtUp("ebb.shipping")
 		after := s.create()
-		s.completed(after, 1)
+		s.awaitCompleted(after, 1)
 		require.Empty(t, s.calls(id, simulator.Shipping, ""))
 		require.Len(t, s.effects(id, "", simulator.Undo), 2)
 		s.oracle()
@@ -84,16 +84,16 @@ func TestCancel_RacesForwardCalls(t *testing.T) {
 		require.Equal(t, done, s.kinds(id))
 		s.cancel(id)
 		s.cancel(id)
-		s.repeat(schemas.TopicOrder, schemas.EventOrderCanceled, 2) // during compensation
+		s.duplicateRecord(schemas.TopicOrder, schemas.EventOrderCanceled, 2) // during compensation
 		s.await(id, "CANCELED")
-		s.repeat(schemas.TopicOrder, schemas.EventOrderCanceled, 2) // after compensation
+		s.duplicateRecord(schemas.TopicOrder, schemas.EventOrderCanceled, 2) // after compensation
 		s.cancel(id)
-		s.read("ebb.compensator")
+		s.awaitCaughtUp("ebb.compensator")
 		after := s.create()
-		s.completed(after, 1)
+		s.awaitCompleted(after, 1)
 		require.Equal(t, undone, s.kinds(id))
 		for _, d := range []string{simulator.Billing, simulator.Shipping, simulator.Inventory} {
-			s.sameCalls(id, d, simulator.Undo, 1)
+			s.requireSameCalls(id, d, simulator.Undo, 1)
 		}
 		require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.outbox WHERE type = 'SagaCompensated'`))
 		require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.cancel_markers`))

@@ -17,7 +17,7 @@ func TestUndo_SurvivesDefinitionChange(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
 	id := s.create()
-	s.completed(id, 1)
+	s.awaitCompleted(id, 1)
 	done := s.kinds(id)
 	require.Len(t, done, 3)
 
@@ -36,10 +36,10 @@ func TestUndo_SurvivesDefinitionChange(t *testing.T) {
 	s.await(id, "CANCELED")
 	undo := map[simulator.Kind]simulator.Kind{simulator.HighValue: simulator.HighValueCancel, simulator.Charge: simulator.Refund}[done[2]]
 	require.Equal(t, append(done, undo, simulator.ShipmentCancel, simulator.StockRelease), s.kinds(id))
-	refund := s.sameCalls(id, simulator.Billing, simulator.Undo, 1)[0]
+	refund := s.requireSameCalls(id, simulator.Billing, simulator.Undo, 1)[0]
 	require.NotContains(t, refund.Target, "reversal")
-	s.sameCalls(id, simulator.Shipping, simulator.Undo, 1) // undone even though it was removed
-	s.sameCalls(id, simulator.Inventory, simulator.Undo, 1)
+	s.requireSameCalls(id, simulator.Shipping, simulator.Undo, 1) // undone even though it was removed
+	s.requireSameCalls(id, simulator.Inventory, simulator.Undo, 1)
 
 	// New orders use the new plan.
 	after := s.create()
@@ -47,14 +47,14 @@ func TestUndo_SurvivesDefinitionChange(t *testing.T) {
 	require.Equal(t, map[string]string{"inventory do": "SUCCEEDED", "fraudCheck do": "SUCCEEDED", "billing do": "SUCCEEDED"}, s.states(after))
 
 	// A dedicated consumer is valid for a removed destination, but not for one that never existed.
-	s.second(simulator.Shipping)
+	s.startSecond(simulator.Shipping)
 	out, code := s.run("consumer", "--destination", "warehouse", "--destinations", s.dir)
 	require.Equal(t, 2, code)
 	require.Contains(t, out, "no file in")
 
 	// A version cannot go missing, because the database retains the versions that steps are pinned
 	// to.
-	_, err := s.ebb.DB().Exec(testkit.Within(t), `DELETE FROM ebb.destinations WHERE name = 'shipping'`)
+	_, err := s.ebb.DB().Exec(testkit.Context(t), `DELETE FROM ebb.destinations WHERE name = 'shipping'`)
 	require.ErrorContains(t, err, "immutable")
 	s.oracle()
 }

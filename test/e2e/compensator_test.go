@@ -12,12 +12,12 @@ import (
 // Other orders proceed while it is down.
 func TestG12_CompensatorKilledDuringUndo(t *testing.T) {
 	t.Parallel()
-	a := startApart(t, chain().with(simulator.Shipping, leased), 1)
+	a := startSplit(t, chain().with(simulator.Shipping, withShortLease), 1)
 	a.reject(simulator.Billing, "1", "2", "3", "4")
 	undone := []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease}
 	for _, c := range []struct {
-		place string
-		calls int // expected undo calls
+		failpointName string
+		calls         int // expected undo calls
 	}{
 		{"sagastore.claim.after-commit.shipping", 1}, // claimed but not sent
 		{"worker.before-send.shipping", 1},
@@ -25,14 +25,14 @@ func TestG12_CompensatorKilledDuringUndo(t *testing.T) {
 		{"sagastore.record.after-commit.shipping", 1},
 	} {
 		a.compensator.Stop() // leave the group to avoid waiting for the session timeout
-		a.compensator.Launch("EBB_FAILPOINTS=" + c.place + "=kill@1")
+		a.compensator.Launch("EBB_FAILPOINTS=" + c.failpointName + "=kill@1")
 		id := a.create()
-		a.compensator.WaitLine("failpoint " + c.place + ": kill")
+		a.compensator.WaitLine("failpoint " + c.failpointName + ": kill")
 		a.compensator.Wait()
 		a.compensator.Restart()
 		a.await(id, "REJECTED")
-		require.Equal(t, undone, a.kinds(id), c.place)
-		a.sameCalls(id, simulator.Shipping, simulator.Undo, c.calls)
+		require.Equal(t, undone, a.kinds(id), c.failpointName)
+		a.requireSameCalls(id, simulator.Shipping, simulator.Undo, c.calls)
 	}
 
 	a.compensator.Kill()

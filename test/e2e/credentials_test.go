@@ -22,17 +22,17 @@ func TestG13_CredentialsDoNotLeak(t *testing.T) {
 	echo := http.Header{"X-Echo": {"Bearer " + canary}, "Www-Authenticate": {"Bearer " + canary}}
 	body := []byte(fmt.Sprintf(`{"error":"bad token %s","transaction":{"id":"tx-%s"}}`, canary, canary))
 	response := func(order string, status, next int) simulator.Fault {
-		return simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Aggregate: order, Next: next, Action: simulator.ResponseWith, Status: status, Header: echo, Body: body}
+		return simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Aggregate: order, Next: next, Action: simulator.Respond, Status: status, Header: echo, Body: body}
 	}
-	s.faults(response("1", 401, 0), response("2", 422, 1), response("3", 500, 1),
-		simulator.Fault{Destination: simulator.Shipping, Direction: simulator.Do, Aggregate: "4", Next: 1, Action: simulator.Lose},
-		simulator.Fault{Destination: simulator.Inventory, Direction: simulator.Do, Aggregate: "4", Next: 1, Action: simulator.Lose})
+	s.addFaults(response("1", 401, 0), response("2", 422, 1), response("3", 500, 1),
+		simulator.Fault{Destination: simulator.Shipping, Direction: simulator.Do, Aggregate: "4", Next: 1, Action: simulator.DropResponse},
+		simulator.Fault{Destination: simulator.Inventory, Direction: simulator.Do, Aggregate: "4", Next: 1, Action: simulator.DropResponse})
 	ids := []string{s.create(), s.create(), s.create(), s.create()}
 	s.await(ids[1], "REJECTED")
 	s.await(ids[2], "CONFIRMED")
 	s.await(ids[3], "CONFIRMED")
 	s.awaitAttention(ids[0], "misconfigured")
-	s.heal()
+	s.clearFaults()
 	out, code := s.ebb.CLI("retry", s.sagaID(ids[0]), "--yes", "--reason", "token fixed")
 	require.Zero(t, code, out)
 	s.await(ids[0], "CONFIRMED")

@@ -34,10 +34,10 @@ func stopWithCallsInFlight(t *testing.T) {
 	})
 	s.orders = s.ebb.Orders()
 	quick, slow, waits := "1", "2", "3"
-	s.faults(
+	s.addFaults(
 		simulator.Fault{ID: "quick", Destination: simulator.Billing, Aggregate: quick, Action: simulator.Hang, At: simulator.HangDuring, Next: 1},
 		simulator.Fault{ID: "slow", Destination: simulator.Billing, Aggregate: slow, Action: simulator.Hang, At: simulator.HangDuring, Next: 1},
-		simulator.Fault{ID: "waits", Destination: simulator.Billing, Aggregate: waits, Action: simulator.ResponseWith, Status: 503, Header: http.Header{"Retry-After": {"300"}}, Next: 1},
+		simulator.Fault{ID: "waits", Destination: simulator.Billing, Aggregate: waits, Action: simulator.Respond, Status: 503, Header: http.Header{"Retry-After": {"300"}}, Next: 1},
 	)
 	s.create()
 	require.Equal(t, slow, s.create())
@@ -47,11 +47,11 @@ func stopWithCallsInFlight(t *testing.T) {
 		return len(a) == 1 && len(b) == 1 && c.State == "READY" && c.Epoch == 1, fmt.Sprintf("%d and %d calls, %+v", len(a), len(b), c)
 	})
 	s.ebb.Signal(syscall.SIGTERM)
-	s.remove("quick")
+	s.removeFault("quick")
 	require.Zero(t, s.ebb.Wait())
 
 	require.Equal(t, stepRow{State: "SUCCEEDED", Attempt: 1, Epoch: 1}, s.step(quick, simulator.Billing, "do"), "the call finished within the grace period")
-	require.Equal(t, stepRow{State: "READY", Maybe: true, Attempt: 0, Epoch: 1}, s.step(slow, simulator.Billing, "do"), "an interrupted call does not count as an attempt")
+	require.Equal(t, stepRow{State: "READY", InDoubt: true, Attempt: 0, Epoch: 1}, s.step(slow, simulator.Billing, "do"), "an interrupted call does not count as an attempt")
 	require.Equal(t, stepRow{State: "READY", Epoch: 1}, s.step(waits, simulator.Billing, "do"), "the retry is scheduled in the store")
 	require.Equal(t, "true", s.text(`SELECT (max(next_attempt_at) > clock_timestamp() + interval '1 min')::text FROM ebb.steps`), "no step waited for it")
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.outbox WHERE type IN ('CompensationRequested', 'SagaParked', 'StepFailed')`))
@@ -60,16 +60,16 @@ func stopWithCallsInFlight(t *testing.T) {
 	_, err := s.ebb.DB().Exec(t.Context(), `UPDATE ebb.steps SET next_attempt_at = clock_timestamp() WHERE state = 'READY'`)
 	require.NoError(t, err)
 	s.ebb.Restart()
-	s.completed(quick, 1)
-	s.completed(slow, 2)
-	s.completed(waits, 2)
+	s.awaitCompleted(quick, 1)
+	s.awaitCompleted(slow, 2)
+	s.awaitCompleted(waits, 2)
 	s.oracle()
 }
 
 // rollingRestart restarts each process in turn while orders are being created.
 func rollingRestart(t *testing.T) {
 	t.Parallel()
-	a := startApart(t, flat(), 4)
+	a := startSplit(t, flat(), 4)
 	a.consumer(simulator.Billing)
 	a.awaitMembers(simulator.Billing, 2)
 	a.sim.Change(simulator.Settings{Latency: map[string]simulator.Duration{simulator.Billing: simulator.Duration(60 * time.Millisecond)}})
@@ -113,8 +113,8 @@ func rollingRestart(t *testing.T) {
 	require.Len(t, restarted, 7) // producer, relay, compensator and four destinations
 	a.n = orders
 	require.Len(t, created, orders)
-	a.confirmed(3)
-	require.Len(t, a.alike(), 4*orders, "keys")
+	a.awaitAllConfirmed(3)
+	require.Len(t, a.requireIdenticalRetries(), 4*orders, "keys")
 	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.steps WHERE attempt > 1 OR direction = 'undo'`), "a restart does not count as an attempt")
 	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('DestinationRegistered', 'StepSucceeded', 'SagaCompleted')`))
 	a.oracle()

@@ -34,7 +34,7 @@ func (s *stack) registered(name string) string {
 func TestDestinationFiles_NewVersionWinsDuringRollout(t *testing.T) {
 	t.Parallel()
 	const before, after = "/api/notifications/status-update", "/api/notifications/review-request"
-	a := startApart(t, chain(), 1)
+	a := startSplit(t, chain(), 1)
 	dirs := map[string]string{}
 	for which, path := range map[string]string{"old": before, "new": after} {
 		files := chain().texts()
@@ -45,9 +45,9 @@ func TestDestinationFiles_NewVersionWinsDuringRollout(t *testing.T) {
 		t.Helper()
 		a.until(func() (bool, string) { got := a.registered("crm"); return got == want, "crm is registered as " + got })
 	}
-	old := a.role("consumer", "--destinations", dirs["old"])
+	old := a.service("consumer", "--destinations", dirs["old"])
 	registered(before)
-	a.role("consumer", "--destinations", dirs["new"]).AwaitReady()
+	a.service("consumer", "--destinations", dirs["new"]).AwaitReady()
 	registered(before + " " + after)
 
 	// Restart the old process after both kill -9 and a graceful stop. Each time it logs that its
@@ -73,7 +73,7 @@ func TestDestinationFiles_AddAndRemove(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
 	first := s.create()
-	s.completed(first, 1)
+	s.awaitCompleted(first, 1)
 	save(t, s.dir, "crm", extra("crm", "/api/notifications/status-update"))
 	s.until(func() (bool, string) { return s.registered("crm") != "", "crm is not registered" })
 	second := s.create()
@@ -85,6 +85,6 @@ func TestDestinationFiles_AddAndRemove(t *testing.T) {
 	require.NoError(t, os.Remove(filepath.Join(s.dir, "crm.yaml")))
 	s.until(func() (bool, string) { got := s.registered("crm"); return strings.HasSuffix(got, "ended"), got })
 	third := s.create()
-	s.completed(third, 1)
+	s.awaitCompleted(third, 1)
 	require.Empty(t, s.states(third)["crm do"])
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// noticesEveryEvent is a destination that subscribes to both events of an order.
-const noticesEveryEvent = `destination: notifications
+// allEventsFile is a destination that subscribes to both events of an order.
+const allEventsFile = `destination: notifications
 on: [OrderCreated, OrderStatusUpdated]
 base_url: "${env:NOTIFICATIONS_URL}"
 auth: { bearer: "${env:FIELD_TOKEN}" }
@@ -38,13 +38,13 @@ retry: { max_attempts: 4, max_elapsed: 15m, base: 40ms, max: 200ms }
 func TestOffset_CommittedPastUnfinishedWork(t *testing.T) {
 	t.Parallel()
 	s := &stack{t: t, sim: harness.StartSim(t)}
-	s.dir = harness.WriteDestinations(t, map[string]string{"notifications": noticesEveryEvent})
+	s.dir = harness.WriteDestinations(t, map[string]string{"notifications": allEventsFile})
 	s.ebb = harness.Start(t, harness.Options{
 		Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary},
 	})
 	s.orders = s.ebb.Orders()
 	const orders = 6
-	s.faults(simulator.Fault{Destination: simulator.Notifications, Aggregate: "5", Action: simulator.Hang, At: simulator.HangBefore, Next: 1})
+	s.addFaults(simulator.Fault{Destination: simulator.Notifications, Aggregate: "5", Action: simulator.Hang, At: simulator.HangBefore, Next: 1})
 	for range orders {
 		s.create()
 	}
@@ -60,7 +60,7 @@ func TestOffset_CommittedPastUnfinishedWork(t *testing.T) {
 	}
 	// The other orders are done, and the committed offset is past order 5, which is still in flight
 	// but already stored.
-	s.read(harness.Group("notifications"))
+	s.awaitCaughtUp(harness.Group("notifications"))
 	require.Equal(t, "CALLING", s.step("5", "notifications", "do").State)
 	require.Equal(t, "2", s.text(`SELECT count(*)::text FROM ebb.sagas WHERE aggregate_id = '5'`))
 	require.Equal(t, "WAITING", s.text(`SELECT state FROM ebb.steps WHERE saga_id = $1::uuid`, second))
@@ -74,13 +74,13 @@ func TestOffset_CommittedPastUnfinishedWork(t *testing.T) {
 
 	for n := 1; n <= orders; n++ {
 		if n != 5 {
-			s.once(fmt.Sprint(n), simulator.Notifications, 1)
+			s.requireOneEffect(fmt.Sprint(n), simulator.Notifications, 1)
 		}
 	}
 	calls := s.calls("5", simulator.Notifications, simulator.Do)
 	require.Len(t, calls, 3)
 	require.Equal(t, calls[0].Key, calls[1].Key)
-	require.Equal(t, keyOf(second, simulator.Notifications, saga.Do, 1), calls[2].Key)
+	require.Equal(t, idempotencyKey(second, simulator.Notifications, saga.Do, 1), calls[2].Key)
 	require.Equal(t, "true", s.text(`SELECT bool_and(c.recorded_at < t.first_attempt_at)::text FROM ebb.calls c, ebb.steps t
 		WHERE c.saga_id = $1::uuid AND t.saga_id = $2::uuid`, s.sagaID("5"), second), "the second event was sent before the first finished")
 	require.Len(t, s.effects("5", simulator.Notifications, simulator.Do), 2)
@@ -96,13 +96,13 @@ func (s *stack) statusUpdated(order int64) string {
 	registry, err := schemas.NewClient(schemas.ClientConfig{URLs: a.Registry})
 	require.NoError(s.t, err)
 	defer registry.Close()
-	payload, err := schemas.NewCodec(registry).Encode(testkit.Within(s.t), schemas.OrderStatusUpdated{
+	payload, err := schemas.NewCodec(registry).Encode(testkit.Context(s.t), schemas.OrderStatusUpdated{
 		OrderID: order, OldStatus: "PENDING", NewStatus: "CONFIRMED", At: time.Now().UTC(),
 	})
 	require.NoError(s.t, err)
 	id := stream.EventID(1)
 	c, _ := s.ebb.Kafka()
-	require.NoError(s.t, c.ProduceSync(testkit.Within(s.t), &kgo.Record{
+	require.NoError(s.t, c.ProduceSync(testkit.Context(s.t), &kgo.Record{
 		Topic: schemas.TopicOrder, Key: fmt.Append(nil, order), Value: payload, Headers: stream.Headers(id, schemas.EventOrderStatusUpdated, 2),
 	}).FirstErr())
 	return id

@@ -20,12 +20,12 @@ success_when: { path: $.status, op: eq, value: confirmed }`
 // steps that its step depended on (G7), and COMPENSATED requires proof for every step (G9).
 func TestUndo_FailsOrIsMissing(t *testing.T) {
 	t.Parallel()
-	impatient := func(d *file) { d.maxElapsed = "1s" }
+	fewAttempts := func(d *file) { d.maxElapsed = "1s" }
 
 	t.Run("shipping cannot be canceled, stock depends on it", func(t *testing.T) {
 		t.Parallel()
-		s := start(t, chain().with(simulator.Shipping, impatient), "")
-		s.faults(simulator.Fault{Destination: simulator.Shipping, Direction: simulator.Undo, Action: simulator.ResponseWith, Status: 500})
+		s := start(t, chain().with(simulator.Shipping, fewAttempts), "")
+		s.addFaults(simulator.Fault{Destination: simulator.Shipping, Direction: simulator.Undo, Action: simulator.Respond, Status: 500})
 		s.reject(simulator.Billing, "1")
 		id := s.create()
 		s.awaitAttention(id, "shipping undo parked")
@@ -42,34 +42,34 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		require.Contains(t, s.metrics(), `ebb_steps{destination="shipping",state="parked"} 1`)
 		tries := len(s.calls(id, simulator.Shipping, simulator.Undo))
 
-		s.heal()
+		s.clearFaults()
 		out, code = s.run("retry", s.sagaID(id), "--yes", "--reason", "the carrier is back")
 		require.Zero(t, code, out)
 		s.await(id, "REJECTED")
 		require.Empty(t, s.order(id).Attention)
 		require.Equal(t, []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease}, s.kinds(id))
-		s.sameCalls(id, simulator.Shipping, simulator.Undo, tries+1)
-		s.sameCalls(id, simulator.Inventory, simulator.Undo, 1)
+		s.requireSameCalls(id, simulator.Shipping, simulator.Undo, tries+1)
+		s.requireSameCalls(id, simulator.Inventory, simulator.Undo, 1)
 		require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.operator_actions`))
 		s.oracle()
 	})
 
 	t.Run("shipping cannot be canceled, stock does not depend on it", func(t *testing.T) {
 		t.Parallel()
-		s := start(t, flat().with(simulator.Shipping, impatient).with(simulator.Billing, func(d *file) { d.after = "[inventory, shipping]" }), "")
-		s.faults(simulator.Fault{Destination: simulator.Shipping, Direction: simulator.Undo, Action: simulator.ResponseWith, Status: 500})
+		s := start(t, flat().with(simulator.Shipping, fewAttempts).with(simulator.Billing, func(d *file) { d.after = "[inventory, shipping]" }), "")
+		s.addFaults(simulator.Fault{Destination: simulator.Shipping, Direction: simulator.Undo, Action: simulator.Respond, Status: 500})
 		s.reject(simulator.Billing, "1")
 		id := s.create()
 		s.awaitAttention(id, "shipping undo parked")
 		s.until(func() (bool, string) { return s.states(id)["inventory undo"] == "SUCCEEDED", "stock is held" })
 		require.Equal(t, "COMPENSATING", s.saga(id).State)
 		tries := len(s.calls(id, simulator.Shipping, simulator.Undo))
-		s.heal()
+		s.clearFaults()
 		out, code := s.run("retry", s.sagaID(id), "--yes", "--reason", "the carrier is back")
 		require.Zero(t, code, out)
 		s.await(id, "REJECTED")
-		s.sameCalls(id, simulator.Shipping, simulator.Undo, tries+1)
-		s.sameCalls(id, simulator.Inventory, simulator.Undo, 1)
+		s.requireSameCalls(id, simulator.Shipping, simulator.Undo, tries+1)
+		s.requireSameCalls(id, simulator.Inventory, simulator.Undo, 1)
 		require.Len(t, s.effects(id, "", simulator.Undo), 2)
 		s.oracle()
 	})
@@ -107,7 +107,7 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		require.Zero(t, code, out)
 		require.Contains(t, out, "no request to send")
 		after := s.create()
-		s.completed(after, 1)
+		s.awaitCompleted(after, 1)
 		require.Equal(t, "COMPENSATING", s.saga(id).State)
 		require.Equal(t, "CANCELING", s.order(id).Status)
 		require.Empty(t, s.calls(id, simulator.Shipping, simulator.Undo), "the undo must not be sent without its ID")
@@ -126,22 +126,22 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 			t.Parallel()
 			// After the commit, shipping may claim its undo before the signal arrives. Pause its
 			// second call so that the undo is not sent.
-			s := start(t, chain().with(simulator.Shipping, leased),
+			s := start(t, chain().with(simulator.Shipping, withShortLease),
 				failpoints(kills.begin+"=kill@1", "worker.before-send.shipping=pause@2"))
 			s.reject(simulator.Billing, "1")
 			id := s.create()
-			s.killed(kills.begin)
+			s.awaitKilled(kills.begin)
 			require.Empty(t, s.calls(id, "", simulator.Undo))
 			// Shipping's first call is now its undo, with the stock still held. The call may happen
 			// before the pipeline reports that it is ready.
 			s.ebb.Launch("EBB_FAILPOINTS=" + kills.between + "=kill@1")
-			s.killed(kills.between)
+			s.awaitKilled(kills.between)
 			require.Equal(t, simulator.ShipmentCancel, s.effects(id, "", simulator.Undo)[0].Kind)
 			s.restart()
 			s.await(id, "REJECTED")
 			require.Equal(t, []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease}, s.kinds(id))
-			s.sameCalls(id, simulator.Shipping, simulator.Undo, kills.cancellations)
-			s.sameCalls(id, simulator.Inventory, simulator.Undo, -1)
+			s.requireSameCalls(id, simulator.Shipping, simulator.Undo, kills.cancellations)
+			s.requireSameCalls(id, simulator.Inventory, simulator.Undo, -1)
 			s.oracle()
 		})
 	}

@@ -40,9 +40,9 @@ func flat() *fixture {
 	return &fixture{map[string]*file{"inventory": {}, "fraudCheck": {}, "shipping": {}, "billing": {}}}
 }
 
-// leased shortens the call timeout so that a dead worker's claims expire quickly. A lease lasts a
+// withShortLease shortens the call timeout so that a dead worker's claims expire quickly. A lease lasts a
 // few seconds longer than the timeout.
-func leased(d *file) { d.timeout = "5s" }
+func withShortLease(d *file) { d.timeout = "5s" }
 
 // with changes one destination.
 func (f *fixture) with(name string, change func(*file)) *fixture {

@@ -15,9 +15,9 @@ import (
 // or compensate the order.
 func TestCancel_AfterPivot(t *testing.T) {
 	t.Parallel()
-	w := startWorld(t, func(seen) answer { return says(200, `{}`) })
+	w := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, `{}`) })
 	s := w.pipeline(t, map[string]string{
-		"parcel": head("parcel", "OrderCreated", "pivot: true\nrequest: { url: /parcels }\nundo: { method: POST, url: /parcels/back }\n"),
+		"parcel": destinationFile("parcel", "OrderCreated", "pivot: true\nrequest: { url: /parcels }\nundo: { method: POST, url: /parcels/back }\n"),
 	})
 	kept, undone := s.create(), s.create()
 	for _, id := range []string{kept, undone} {
@@ -31,7 +31,7 @@ func TestCancel_AfterPivot(t *testing.T) {
 	s.await(kept, "CONFIRMED")
 	s.until(func() (bool, string) { return s.order(kept).Attention == nil, "attention was not cleared" })
 	out, code = s.run("saga", "keep", s.sagaID(kept), "--reason", "again")
-	require.Equal(t, rejected, code, out)
+	require.Equal(t, exitRejected, code, out)
 	require.Contains(t, out, "not on hold")
 	out, code = s.run("saga", "compensate", s.sagaID(undone), "--reason", "parcel returned")
 	require.Zero(t, code, out)
@@ -43,32 +43,32 @@ func TestCancel_AfterPivot(t *testing.T) {
 // An undo that is in doubt at a non-idempotent destination is resolved by a lookup (G3).
 func TestUndo_LookedUpWhenInDoubt(t *testing.T) {
 	t.Parallel()
-	w := startWorld(t, func(c seen) answer {
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		switch {
 		case c.Destination == "last":
-			return says(422, `{}`)
+			return respondWith(422, `{}`)
 		case c.Method == http.MethodGet && c.Aggregate == "lost":
-			return says(404, `{}`)
+			return respondWith(404, `{}`)
 		case strings.HasPrefix(c.Target, "/refunds") && c.Method == http.MethodPost && c.Nth == 1 && c.Aggregate != "later":
-			return says(500, `{}`)
+			return respondWith(500, `{}`)
 		}
-		return says(200, `{"status":"done"}`)
+		return respondWith(200, `{"status":"done"}`)
 	})
 	s := w.pipeline(t, map[string]string{
-		"charge": strings.Replace(head("charge", "Charged", `request: { url: /charges }
+		"charge": strings.Replace(destinationFile("charge", "Charged", `request: { url: /charges }
 undo:
   method: POST
   url: /refunds
   lookup: { url: "/refunds/by-key/{idempotencyKey}", consistency_delay: 0s, found_when: { path: $.status, op: eq, value: done } }
 `), "idempotent: true", "idempotent: false", 1),
-		"last": head("last", "Charged", "after: charge\nrequest: { url: /last }\nundo: none\n"),
+		"last": destinationFile("last", "Charged", "after: charge\nrequest: { url: /last }\nundo: none\n"),
 	})
 	done, lost := s.event("done", "Charged", `{}`), s.event("lost", "Charged", `{}`)
-	s.comesTo(done, "COMPENSATED")
+	s.awaitSagaState(done, "COMPENSATED")
 	s.until(func() (bool, string) { return len(w.calls("lost", "charge")) > 2, "not looked up" })
-	s.comesTo(s.event("later", "Charged", `{}`), "COMPENSATED") // finding this one proves that the lookup works
-	s.comesTo(lost, "COMPENSATED")
-	key := keyOf(done, "charge", saga.Undo, 1)
+	s.awaitSagaState(s.event("later", "Charged", `{}`), "COMPENSATED") // finding this one proves that the lookup works
+	s.awaitSagaState(lost, "COMPENSATED")
+	key := idempotencyKey(done, "charge", saga.Undo, 1)
 	require.Equal(t, []string{"POST /charges", "POST /refunds", "GET /refunds/by-key/" + key}, w.targets("done", "charge"), "a confirmed undo must not be resent")
 	targets := w.targets("lost", "charge")
 	require.Equal(t, "POST /refunds", targets[len(targets)-1], "an undo that is known not to have happened is resent")
@@ -78,39 +78,39 @@ undo:
 // it from taking effect later.
 func TestUndo_ByKey(t *testing.T) {
 	t.Parallel()
-	w := startWorld(t, func(c seen) answer {
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		if c.Method == http.MethodPost && c.Target == "/charges" {
-			return says(500, `{}`)
+			return respondWith(500, `{}`)
 		}
-		return says(200, `{}`)
+		return respondWith(200, `{}`)
 	})
 	s := w.pipeline(t, map[string]string{
-		"charge": strings.Replace(head("charge", "Charged", `request: { url: /charges, body: { ref: "{eventId}" } }
+		"charge": strings.Replace(destinationFile("charge", "Charged", `request: { url: /charges, body: { ref: "{eventId}" } }
 undo: { method: DELETE, url: "/charges/{eventId}", by_key: true }
 `), "idempotent: true", "idempotent: false", 1),
 	})
 	id := s.event("a", "Charged", `{}`)
-	s.comesTo(id, "RUNNING", "in doubt")
+	s.awaitSagaState(id, "RUNNING", "in doubt")
 	out, code := s.run("saga", "compensate", id, "--reason", "confirmed removed")
 	require.Zero(t, code, out)
-	s.comesTo(id, "COMPENSATED")
+	s.awaitSagaState(id, "COMPENSATED")
 	require.Equal(t, []string{"POST /charges", "DELETE /charges/" + id}, w.targets("a", "charge"))
 }
 
 // A burst of failures puts compensation on hold until an operator reviews it (G10).
 func TestCompensationHold(t *testing.T) {
 	t.Parallel()
-	w := startWorld(t, func(c seen) answer {
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		if c.Destination == "charge" && c.Aggregate != "first" {
-			return says(422, `{}`)
+			return respondWith(422, `{}`)
 		}
-		return says(200, `{}`)
+		return respondWith(200, `{}`)
 	})
 	s := w.pipeline(t, map[string]string{
-		"stock":  head("stock", "Charged", "request: { url: /stock }\nundo: { method: DELETE, url: /stock }\n"),
-		"charge": head("charge", "Charged", "after: stock\ncompensation_hold: { count: 2, window: 1h }\nrequest: { url: /charges }\nundo: none\n"),
+		"stock":  destinationFile("stock", "Charged", "request: { url: /stock }\nundo: { method: DELETE, url: /stock }\n"),
+		"charge": destinationFile("charge", "Charged", "after: stock\ncompensation_hold: { count: 2, window: 1h }\nrequest: { url: /charges }\nundo: none\n"),
 	})
-	s.comesTo(s.event("first", "Charged", `{}`), "COMPLETED") // a version that has never succeeded would be paused
+	s.awaitSagaState(s.event("first", "Charged", `{}`), "COMPLETED") // a version that has never succeeded would be paused
 	var ids []string
 	for n := range 6 {
 		ids = append(ids, s.event(fmt.Sprint("o", n), "Charged", `{}`))
@@ -122,7 +122,7 @@ func TestCompensationHold(t *testing.T) {
 	waiting := s.text(`SELECT string_agg(id::text, ',') FROM ebb.sagas WHERE state = 'FAILING'`)
 	require.NotEmpty(t, waiting)
 	first, _, _ := strings.Cut(waiting, ",")
-	s.comesTo(first, "FAILING", "compensation on hold: too many sagas failed because of charge")
+	s.awaitSagaState(first, "FAILING", "compensation on hold: too many sagas failed because of charge")
 	out, code := s.run("destination", "compensate", "stock", "--yes", "--reason", "wrong name")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "Nothing to do")
@@ -133,6 +133,6 @@ func TestCompensationHold(t *testing.T) {
 	out, code = s.run("destination", "compensate", "charge", "--yes", "--reason", "the rejections are valid")
 	require.Zero(t, code, out)
 	for _, id := range ids {
-		s.comesTo(id, "COMPENSATED")
+		s.awaitSagaState(id, "COMPENSATED")
 	}
 }

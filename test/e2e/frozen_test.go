@@ -14,36 +14,36 @@ import (
 // effects (G12).
 func TestG12_FrozenInTransaction(t *testing.T) {
 	for _, c := range []struct {
-		name, place string
-		calls       int // only one has an effect
+		name, failpointName string
+		calls               int // only one has an effect
 	}{
 		{"while ingesting an event, blocking destination changes", "sagastore.ingest.before-commit.billing", 1},
 		{"while recording a charge", "sagastore.record.before-commit.billing", 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			f := flat().with(simulator.Billing, leased)
+			f := flat().with(simulator.Billing, withShortLease)
 			delete(f.files, "inventory")
 			delete(f.files, "shipping")
-			a := startApart(t, f, 1)
+			a := startSplit(t, f, 1)
 			first := a.consumers[simulator.Billing][0]
 			require.Zero(t, first.Stop())
-			first.Restart("EBB_FAILPOINTS=" + c.place + "=pause@1")
+			first.Restart("EBB_FAILPOINTS=" + c.failpointName + "=pause@1")
 			id := a.create()
-			first.WaitLine("failpoint " + c.place + ": pause")
+			first.WaitLine("failpoint " + c.failpointName + ": pause")
 			first.Pause()
 
 			a.consumer(simulator.Billing).AwaitReady()
 			a.ebb.ApplyDestinations()
 			a.await(id, "CONFIRMED")
-			a.once(id, simulator.Billing, c.calls)
+			a.requireOneEffect(id, simulator.Billing, c.calls)
 
 			resume(first) // the signal is delivered when the process continues
-			first.Continue()
+			first.Resume()
 			next := a.create()
 			a.await(next, "CONFIRMED")
-			a.once(next, simulator.Billing, 1)
-			a.once(id, simulator.Billing, c.calls)
+			a.requireOneEffect(next, simulator.Billing, 1)
+			a.requireOneEffect(id, simulator.Billing, c.calls)
 		})
 	}
 }

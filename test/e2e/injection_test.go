@@ -11,9 +11,9 @@ import (
 // escaped for its context, is never expanded again, and is rejected if it cannot be represented.
 func TestInjection(t *testing.T) {
 	t.Parallel()
-	w := startWorld(t, func(seen) answer { return says(200, `{"id":"{card} ${FIELD_TOKEN}"}`) })
+	w := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, `{"id":"{card} ${FIELD_TOKEN}"}`) })
 	s := w.pipeline(t, map[string]string{
-		"greet": head("greet", "Greeted", `headers: { X-Customer: "{event:$.title}" }
+		"greet": destinationFile("greet", "Greeted", `headers: { X-Customer: "{event:$.title}" }
 request:
   url: /greet
   body: { name: "{event:$.name}", letter: "Dear {event:$.name}, {{yes}}", list: [ "{event:$.name}" ] }
@@ -28,7 +28,7 @@ undo: { method: POST, url: "/greet/{id}/forget", extract: { id: "response:$.id" 
 	}
 
 	id := s.event("good", "Greeted", event(`Ann "A" {cid} ${TOKEN} {{.Env}}`))
-	s.comesTo(id, "COMPLETED")
+	s.awaitSagaState(id, "COMPLETED")
 	calls := w.calls("good", "greet")
 	require.Len(t, calls, 1)
 	var body struct {
@@ -42,10 +42,10 @@ undo: { method: POST, url: "/greet/{id}/forget", extract: { id: "response:$.id" 
 	require.Equal(t, `Ann "A" {cid} ${TOKEN} {{.Env}}`, calls[0].Header.Get("X-Customer"), "placeholders in values must not be expanded")
 
 	id = s.event("bad", "Greeted", event("a\r\nX-Admin: 1"))
-	s.comesTo(id, "RUNNING", "greet do parked: header X-Customer: ", "control character")
+	s.awaitSagaState(id, "RUNNING", "greet do parked: header X-Customer: ", "control character")
 	require.NotContains(t, s.sagaState(id), "X-Admin", "the value is not echoed")
 	require.Empty(t, w.calls("bad", "greet"))
-	s.comesTo(s.event("after", "Greeted", event("Bob")), "COMPLETED") // gives the invalid event time to be retried
+	s.awaitSagaState(s.event("after", "Greeted", event("Bob")), "COMPLETED") // gives the invalid event time to be retried
 	require.Empty(t, w.calls("bad", "greet"))
 	require.NotContains(t, s.ebb.Output(), "X-Admin")
 }

@@ -17,7 +17,7 @@ func TestCompensation_EventLost(t *testing.T) {
 	t.Parallel()
 	f := flat()
 	delete(f.files, "shipping")
-	a := startApart(t, f, 1)
+	a := startSplit(t, f, 1)
 	billing := a.consumers[simulator.Billing][0]
 	patient := "EBB_DSN=" + a.ebb.DSN() + "&wal_sender_timeout=0" // a paused relay sends no status
 	a.relay.Stop()
@@ -26,7 +26,7 @@ func TestCompensation_EventLost(t *testing.T) {
 	// failing creates an order that billing rejects while nothing reaches Kafka, and kills the
 	// consumer right after it records the rejection.
 	failing := func(cut func()) string {
-		a.faults(simulator.Fault{ID: "held", Destination: simulator.Billing, Action: simulator.Hang})
+		a.addFaults(simulator.Fault{ID: "held", Destination: simulator.Billing, Action: simulator.Hang})
 		id := a.create()
 		a.reject(simulator.Billing, id)
 		a.awaitCall(id, simulator.Billing)
@@ -34,7 +34,7 @@ func TestCompensation_EventLost(t *testing.T) {
 			return len(a.effects(id, simulator.Inventory, simulator.Do)) == 1, "expected exactly one stock hold"
 		})
 		cut()
-		a.remove("held")
+		a.removeFault("held")
 		a.until(func() (bool, string) {
 			state := a.text(`SELECT state FROM ebb.sagas WHERE aggregate_id = $1`, id)
 			return state != "RUNNING", state
@@ -53,12 +53,12 @@ func TestCompensation_EventLost(t *testing.T) {
 	}
 	compensatedOnce := func(id string) {
 		a.await(id, "REJECTED")
-		a.read(harness.CompensatorGroup)
+		a.awaitCaughtUp(harness.CompensatorGroup)
 		after := a.create() // a second compensation would run before this order completes
 		a.await(after, "CONFIRMED")
 		require.Equal(t, []simulator.Kind{simulator.StockHold, simulator.StockRelease}, a.kinds(id))
-		a.sameCalls(id, simulator.Inventory, simulator.Undo, -1) // two calls if the compensator was killed during the first
-		a.sameCalls(id, simulator.Billing, simulator.Do, 1)
+		a.requireSameCalls(id, simulator.Inventory, simulator.Undo, -1) // two calls if the compensator was killed during the first
+		a.requireSameCalls(id, simulator.Billing, simulator.Do, 1)
 		for _, kind := range []string{"CompensationRequested", "SagaCompensated"} {
 			require.Equal(t, "1", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type = $1 AND aggregateid = $2`, kind, id), kind)
 		}
@@ -74,7 +74,7 @@ func TestCompensation_EventLost(t *testing.T) {
 		return len(a.effects(id, simulator.Inventory, simulator.Undo)) == 1, "not undone"
 	})
 	require.Zero(t, requests(id))
-	a.relay.Continue()
+	a.relay.Resume()
 	compensatedOnce(id)
 	require.Equal(t, 1, requests(id))
 

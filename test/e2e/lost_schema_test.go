@@ -24,18 +24,18 @@ import (
 // without operator action.
 func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
 	t.Parallel()
-	registry := testkit.NewFront(t)
-	s := startBehind(t, chain(), registry)
+	registry := testkit.NewProxy(t)
+	s := startWithRegistryProxy(t, chain(), registry)
 	for _, r := range s.all() {
 		r.AwaitReady()
 	}
-	s.completed(s.create(), 1)
+	s.awaitCompleted(s.create(), 1)
 
 	next := s.nextRelease(registry)
-	registry.Away(http.StatusNotFound)
+	registry.Fail(http.StatusNotFound)
 	require.Zero(t, s.consumers[simulator.Billing][0].Stop())
-	s.role("consumer", "--destination", simulator.Billing, "--registry", next).AwaitReady()
-	producer := s.role("producer", "--registry", next)
+	s.service("consumer", "--destination", simulator.Billing, "--registry", next).AwaitReady()
+	producer := s.service("producer", "--registry", next)
 	producer.AwaitReady()
 
 	producers := []*harness.Orders{s.orders, harness.OrdersAt(s.ebb, producer)}
@@ -44,19 +44,19 @@ func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
 		s.n++
 		producers[s.n%2].Create(harness.ClientKey("order", s.n), harness.Order{Customer: customers[s.n/2%4]})
 	}
-	asked := registry.Asked()
+	withLookup := registry.Requests()
 	s.until(func() (bool, string) {
 		create()
 		var steps, orders int
-		require.NoError(t, s.ebb.DB().QueryRow(testkit.Within(t), `SELECT
+		require.NoError(t, s.ebb.DB().QueryRow(testkit.Context(t), `SELECT
 			(SELECT count(*) FROM ebb.steps WHERE reason LIKE 'failed to decode event: schema id%' AND epoch > 1),
 			(SELECT count(*) FROM orders.orders o JOIN ebb.sagas s ON s.id = o.created_event WHERE o.status = 'PENDING' AND s.state IN ('COMPLETED', 'COMPENSATED'))`).
 			Scan(&steps, &orders))
-		requests := registry.Asked() - asked
+		requests := registry.Requests() - withLookup
 		return steps >= 20 && orders >= 20 && requests >= 50,
 			fmt.Sprintf("%d steps have no event, %d orders no outcome, and the registry got %d requests", steps, orders, requests)
 	})
-	registry.Back()
+	registry.Restore()
 	for range 20 {
 		create()
 	}
@@ -67,7 +67,7 @@ func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
 
 // nextRelease registers schemas with the same fields but different text, so that they get new IDs.
 // It returns the URL of a registry whose clients write with those schemas.
-func (s *stack) nextRelease(front *testkit.Front) string {
+func (s *stack) nextRelease(front *testkit.Proxy) string {
 	s.t.Helper()
 	for _, m := range schemas.Messages() {
 		s.register(m.Subject, strings.Replace(m.Schema, "{", `{"release": 2,`, 1))

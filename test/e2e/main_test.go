@@ -23,14 +23,14 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// atOnce is the default test parallelism. The tests mostly wait for leases to expire and processes
+// parallelism is the default test parallelism. The tests mostly wait for leases to expire and processes
 // to start.
-const atOnce = "8"
+const parallelism = "8"
 
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if f := flag.Lookup("test.parallel"); f.Value.String() == f.DefValue {
-		_ = f.Value.Set(atOnce)
+		_ = f.Value.Set(parallelism)
 	}
 	// Use a dedicated server. These tests freeze processes mid-transaction, and creating a
 	// replication slot waits for every open transaction on the server, so they would block tests in

@@ -13,46 +13,46 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// picky is an API that remembers each idempotency key and rejects its reuse with a different
+// strictAPI is an API that remembers each idempotency key and rejects its reuse with a different
 // request.
-type picky struct {
+type strictAPI struct {
 	mu       sync.Mutex
 	requests map[string]string // by key
 	charges  map[string]int    // by aggregate
-	accepts  func(seen) bool
+	accepts  func(apiRequest) bool
 }
 
-func (p *picky) answer(c seen) answer {
+func (p *strictAPI) respond(c apiRequest) apiResponse {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	request := c.Target + " " + c.Body
 	switch was, known := p.requests[c.Key]; {
 	case known && was != request:
-		return says(422, `{"code":"idempotency_key_reused"}`)
+		return respondWith(422, `{"code":"idempotency_key_reused"}`)
 	case !p.accepts(c):
 		p.requests[c.Key] = request
-		return says(422, `{"code":"invalid"}`)
+		return respondWith(422, `{"code":"invalid"}`)
 	case !known:
 		p.requests[c.Key] = request
 		p.charges[c.Aggregate]++
 	}
-	return says(200, `{}`)
+	return respondWith(200, `{}`)
 }
 
-func startPicky(t *testing.T, accepts func(seen) bool) (*picky, *world) {
+func startStrictAPI(t *testing.T, accepts func(apiRequest) bool) (*strictAPI, *fakeAPI) {
 	t.Helper()
-	p := &picky{requests: map[string]string{}, charges: map[string]int{}, accepts: accepts}
-	return p, startWorld(t, func(c seen) answer {
+	p := &strictAPI{requests: map[string]string{}, charges: map[string]int{}, accepts: accepts}
+	return p, startFakeAPI(t, func(c apiRequest) apiResponse {
 		if c.Destination == "charge" {
-			return p.answer(c)
+			return p.respond(c)
 		}
-		return says(200, `{}`)
+		return respondWith(200, `{}`)
 	})
 }
 
-// undeclared returns a destination file that does not classify any response as a rejection.
-func undeclared(name, on, more string) string {
-	return strings.Replace(head(name, on, more), "classify: [ { status: 422, as: rejected } ]\n", "", 1)
+// unclassifiedFile returns a destination file that does not classify any response as a rejection.
+func unclassifiedFile(name, on, more string) string {
+	return strings.Replace(destinationFile(name, on, more), "classify: [ { status: 422, as: rejected } ]\n", "", 1)
 }
 
 // Orders are not compensated just because the file sends the amount in a format that the API
@@ -66,22 +66,22 @@ func TestNewFile_OrdersSurviveMisconfiguration(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			api, w := startPicky(t, func(c seen) bool { return c.Target == "/charges" && c.Body == `{"amount":"99.90 EUR"}` })
+			api, w := startStrictAPI(t, func(c apiRequest) bool { return c.Target == "/charges" && c.Body == `{"amount":"99.90 EUR"}` })
 			file := func(request string) string {
-				return undeclared("charge", "Charged", "after: stock\nrequest: "+request+"\nundo: none\n")
+				return unclassifiedFile("charge", "Charged", "after: stock\nrequest: "+request+"\nundo: none\n")
 			}
-			s := w.pipeline(t, map[string]string{"stock": head("stock", "Charged", stock), "charge": file(wrong)})
+			s := w.pipeline(t, map[string]string{"stock": destinationFile("stock", "Charged", stock), "charge": file(wrong)})
 			var ids []string
 			for n := range 8 {
 				ids = append(ids, s.event(fmt.Sprint(n), "Charged", `{"amount":99.90}`))
 			}
 			for _, id := range ids {
-				s.comesTo(id, "RUNNING", "rejected: status 422", "version 1 of the destination file has never succeeded", "Fix the file")
+				s.awaitSagaState(id, "RUNNING", "rejected: status 422", "version 1 of the destination file has never succeeded", "Fix the file")
 			}
 			right := file(`{ url: /charges, body: { amount: "{event:$.amount} EUR" } }`)
 			require.NoError(t, os.WriteFile(filepath.Join(s.dir, "charge.yaml"), []byte(right), 0o644))
 			for n, id := range ids {
-				s.comesTo(id, "COMPLETED")
+				s.awaitSagaState(id, "COMPLETED")
 				require.Equal(t, 1, api.charges[fmt.Sprint(n)])
 				require.Equal(t, []string{"POST /stock"}, w.targets(fmt.Sprint(n), "stock"), "nothing was undone")
 			}
@@ -93,21 +93,21 @@ func TestNewFile_OrdersSurviveMisconfiguration(t *testing.T) {
 // charge rather than the earlier rejected one, or the order would be compensated without a refund.
 func TestNewFile_LooksUpCorrectedRequest(t *testing.T) {
 	t.Parallel()
-	api, w := startPicky(t, func(c seen) bool { return c.Body == `{"amount":"99.90 EUR"}` })
-	charge := w.answer
-	w.answer = func(c seen) answer {
+	api, w := startStrictAPI(t, func(c apiRequest) bool { return c.Body == `{"amount":"99.90 EUR"}` })
+	charge := w.apiResponse
+	w.apiResponse = func(c apiRequest) apiResponse {
 		if c.Method == http.MethodGet {
 			api.mu.Lock()
 			defer api.mu.Unlock()
 			key, _ := url.PathUnescape(strings.TrimPrefix(c.Target, "/charges/"))
-			return says(200, fmt.Sprintf(`{"status":"%t"}`, strings.Contains(api.requests[key], "EUR")))
+			return respondWith(200, fmt.Sprintf(`{"status":"%t"}`, strings.Contains(api.requests[key], "EUR")))
 		}
 		a := charge(c)
 		a.lost = a.status == 200
 		return a
 	}
 	file := func(form string) string {
-		return firstFile("charge", "Charged", `timeout: 1s
+		return minimalFile("charge", "Charged", `timeout: 1s
 lookup: { url: "/charges/{idempotencyKey}", consistency_delay: 1s, rejected_when: { path: $.status, op: eq, value: "false" } }
 request: { url: /charges, body: { amount: "{event:$.amount}`+form+`" } }
 undo: none
@@ -115,9 +115,9 @@ undo: none
 	}
 	s := w.pipeline(t, map[string]string{"charge": file("")})
 	id := s.event("a", "Charged", `{"amount":99.90}`)
-	s.comesTo(id, "RUNNING", "has never succeeded")
+	s.awaitSagaState(id, "RUNNING", "has never succeeded")
 	save(t, s.dir, "charge", file(" EUR"))
-	s.comesTo(id, "COMPLETED")
+	s.awaitSagaState(id, "COMPLETED")
 	require.Equal(t, 1, api.charges["a"])
 }
 
@@ -125,21 +125,21 @@ undo: none
 // another order, or immediately if the file declares the rejection.
 func TestNewFile_FirstOrderRejected(t *testing.T) {
 	t.Parallel()
-	_, w := startPicky(t, func(c seen) bool { return !strings.HasPrefix(c.Aggregate, "broke") })
+	_, w := startStrictAPI(t, func(c apiRequest) bool { return !strings.HasPrefix(c.Aggregate, "broke") })
 	charge := "after: stock\nrequest: { url: /charges }\nundo: none\n"
 	s := w.pipeline(t, map[string]string{
-		"stock": head("stock", "Charged", stock), "charge": undeclared("charge", "Charged", charge),
+		"stock": destinationFile("stock", "Charged", stock), "charge": unclassifiedFile("charge", "Charged", charge),
 	})
 	id := s.event("broke", "Charged", `{}`)
-	s.comesTo(id, "RUNNING", "has never succeeded")
-	s.comesTo(s.event("rich", "Charged", `{}`), "COMPLETED")
-	s.comesTo(id, "COMPENSATED")
+	s.awaitSagaState(id, "RUNNING", "has never succeeded")
+	s.awaitSagaState(s.event("rich", "Charged", `{}`), "COMPLETED")
+	s.awaitSagaState(id, "COMPENSATED")
 	require.Equal(t, []string{"POST /stock", "DELETE /stock"}, w.targets("broke", "stock"))
 
-	declared := undeclared("charge", "Charged", charge+"classify: [ { status: 422, when: { path: $.code, op: eq, value: invalid }, as: rejected } ]\n")
+	declared := unclassifiedFile("charge", "Charged", charge+"classify: [ { status: 422, when: { path: $.code, op: eq, value: invalid }, as: rejected } ]\n")
 	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "charge.yaml"), []byte(declared), 0o644))
 	s.until(func() (bool, string) {
 		return s.text("SELECT max(version)::text FROM ebb.destinations WHERE name = 'charge'") == "2", "the file is not registered"
 	})
-	s.comesTo(s.event("broke again", "Charged", `{}`), "COMPENSATED")
+	s.awaitSagaState(s.event("broke again", "Charged", `{}`), "COMPENSATED")
 }

@@ -28,13 +28,13 @@ func TestCalls_HoldNoTransaction(t *testing.T) {
 	s.dir = harness.WriteDestinations(t, files)
 	s.ebb = harness.Start(t, harness.Options{Sim: s.sim, Destinations: s.dir, Env: []string{"FIELD_TOKEN=" + canary}})
 	s.orders = s.ebb.Orders()
-	s.faults(simulator.Fault{ID: "hang", Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Hang, At: simulator.HangDuring})
+	s.addFaults(simulator.Fault{ID: "hang", Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Hang, At: simulator.HangDuring})
 	for range out {
 		s.create()
 	}
 	calling := func() int {
 		var n int
-		require.NoError(t, s.ebb.DB().QueryRow(testkit.Within(t), `SELECT count(*) FROM ebb.steps WHERE destination = 'billing' AND state = 'CALLING'`).Scan(&n))
+		require.NoError(t, s.ebb.DB().QueryRow(testkit.Context(t), `SELECT count(*) FROM ebb.steps WHERE destination = 'billing' AND state = 'CALLING'`).Scan(&n))
 		return n
 	}
 	most := 0
@@ -65,9 +65,9 @@ func TestCalls_HoldNoTransaction(t *testing.T) {
 	})
 	require.Positive(t, calling(), "the calls finished too early")
 
-	s.remove("hang")
-	s.confirmed(3)
-	for key, n := range s.alike() {
+	s.removeFault("hang")
+	s.awaitAllConfirmed(3)
+	for key, n := range s.requireIdenticalRetries() {
 		require.Equal(t, 1, n, key)
 	}
 	s.oracle()
@@ -75,7 +75,7 @@ func TestCalls_HoldNoTransaction(t *testing.T) {
 
 // transactions returns Ebb's open transactions, each identified by PID, start time and statement.
 func (s *stack) transactions() []string {
-	rows, err := s.ebb.DB().Query(testkit.Within(s.t), `SELECT pid || ' ' || xact_start || ' ' || left(query, 60) FROM pg_stat_activity
+	rows, err := s.ebb.DB().Query(testkit.Context(s.t), `SELECT pid || ' ' || xact_start || ' ' || left(query, 60) FROM pg_stat_activity
 		WHERE datname = current_database() AND application_name = 'ebb' AND state LIKE 'idle in transaction%'`)
 	require.NoError(s.t, err)
 	open, err := pgx.CollectRows(rows, pgx.RowTo[string])

@@ -28,7 +28,7 @@ func TestDestination_PauseAndResume(t *testing.T) {
 	require.Empty(t, s.calls("", simulator.Billing, ""))
 	out, code = s.run("destination", "resume", "billing", "--reason", "vendor rolled back")
 	require.Zero(t, code, out)
-	s.completed(id, 1)
-	s.completed(other, 1)
+	s.awaitCompleted(id, 1)
+	s.awaitCompleted(other, 1)
 	s.oracle()
 }

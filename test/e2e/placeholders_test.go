@@ -22,40 +22,40 @@ func TestPlaceholder_InvalidValueParksStep(t *testing.T) {
 		}
 		return fmt.Sprintf(`{"held":true,"holdId":%s}`, values[name])
 	}
-	w := startWorld(t, func(c seen) answer {
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		switch c.Destination {
 		case "hold":
-			return says(200, member(strings.TrimPrefix(c.Aggregate, "undo-")))
+			return respondWith(200, member(strings.TrimPrefix(c.Aggregate, "undo-")))
 		case "late":
 			if c.Aggregate == "first" {
 				break // a version that has never succeeded would be paused
 			}
-			return says(422, `{}`)
+			return respondWith(422, `{}`)
 		}
-		return says(200, `{}`)
+		return respondWith(200, `{}`)
 	})
 	s := w.pipeline(t, map[string]string{
-		"release": head("release", "Released", "request: { method: DELETE, url: \"/stock/holds/{event:$.holdId}\" }\nundo: none\n"),
-		"hold": head("hold", "Held", `request: { url: /stock/holds }
+		"release": destinationFile("release", "Released", "request: { method: DELETE, url: \"/stock/holds/{event:$.holdId}\" }\nundo: none\n"),
+		"hold": destinationFile("hold", "Held", `request: { url: /stock/holds }
 success_when: { path: $.held, op: eq, value: true }
 undo: { method: DELETE, url: "/stock/holds/{hid}", extract: { hid: "response:$.holdId" } }
 `),
-		"late": head("late", "Held", "after: hold\nrequest: { url: /late }\nundo: none\n"),
+		"late": destinationFile("late", "Held", "after: hold\nrequest: { url: /late }\nundo: none\n"),
 	})
-	s.comesTo(s.event("first", "Held", `{}`), "COMPLETED")
+	s.awaitSagaState(s.event("first", "Held", `{}`), "COMPLETED")
 	for name := range values {
 		forward, undo := s.event("do-"+name, "Released", member(name)), s.event("undo-"+name, "Held", `{}`)
 		if name == "odd" {
 			const one = "DELETE /stock/holds/a%2Fb%3Fx%3D1%23f"
-			s.comesTo(forward, "COMPLETED")
+			s.awaitSagaState(forward, "COMPLETED")
 			require.Equal(t, []string{one}, w.targets("do-"+name, "release"))
-			s.comesTo(undo, "COMPENSATED")
+			s.awaitSagaState(undo, "COMPENSATED")
 			require.Equal(t, []string{"POST /stock/holds", one}, w.targets("undo-"+name, "hold"))
 			continue
 		}
-		s.comesTo(forward, "RUNNING", "release do parked: url: placeholder {event:$.holdId}: ")
+		s.awaitSagaState(forward, "RUNNING", "release do parked: url: placeholder {event:$.holdId}: ")
 		require.Empty(t, w.calls("do-"+name, ""), name)
-		s.comesTo(undo, "COMPENSATING", "hold undo parked: failed to render the undo request")
+		s.awaitSagaState(undo, "COMPENSATING", "hold undo parked: failed to render the undo request")
 		require.Equal(t, []string{"POST /stock/holds"}, w.targets("undo-"+name, "hold"), name)
 		require.Contains(t, s.text(`SELECT error FROM ebb.calls WHERE saga_id = $1::uuid AND destination = 'hold'`, undo), "placeholder {hid}: ", name)
 	}

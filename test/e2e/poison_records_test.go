@@ -30,7 +30,7 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	}
 	poison := func(topic, eventType string) (list []*kgo.Record) {
 		for i, v := range values {
-			r := &kgo.Record{Topic: topic, Key: []byte("240" + strconv.Itoa(i)), Value: []byte(v.value), Headers: headersOf(stream.EventID(int64(2400+i)), eventType)}
+			r := &kgo.Record{Topic: topic, Key: []byte("240" + strconv.Itoa(i)), Value: []byte(v.value), Headers: cdcHeaders(stream.EventID(int64(2400+i)), eventType)}
 			if v.tombstone {
 				r.Value = nil
 			}
@@ -38,13 +38,13 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 		}
 		return list
 	}
-	nameless := &kgo.Record{Topic: schemas.TopicOrder, Key: []byte("24"), Value: []byte(`{"orderId":24}`), Headers: headersOf("", schemas.EventOrderCreated)[1:]}
+	withoutID := &kgo.Record{Topic: schemas.TopicOrder, Key: []byte("24"), Value: []byte(`{"orderId":24}`), Headers: cdcHeaders("", schemas.EventOrderCreated)[1:]}
 	saga := poison(schemas.TopicSaga, schemas.EventSagaCompleted)
-	s.write(append(poison(schemas.TopicOrder, schemas.EventOrderCreated), nameless)...)
+	s.write(append(poison(schemas.TopicOrder, schemas.EventOrderCreated), withoutID)...)
 	s.write(saga...)
 	s.write(poison(schemas.TopicCompensation, schemas.EventCompensationRequested)...)
 
-	s.completed(s.create(), 1)
+	s.awaitCompleted(s.create(), 1)
 	s.reject(simulator.Billing, "2") // the compensation topic is not blocked either
 	rejected := s.create()
 	s.await(rejected, "REJECTED")
@@ -52,9 +52,9 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	for _, destination := range []string{simulator.Inventory, simulator.FraudCheck, simulator.Shipping, simulator.Billing} {
 		require.Contains(t, s.metrics(), fmt.Sprintf("ebb_records_total{destination=%q,result=\"null\"} 1\n", destination))
 	}
-	s.keptAsTheyCame(schemas.TopicOrder, nameless)
-	s.keptAsTheyCame(schemas.TopicSaga, saga[1:]...)
-	s.keptAsTheyCame(schemas.TopicCompensation)
+	s.requireDeadLettersMatch(schemas.TopicOrder, withoutID)
+	s.requireDeadLettersMatch(schemas.TopicSaga, saga[1:]...)
+	s.requireDeadLettersMatch(schemas.TopicCompensation)
 	unread := strconv.Itoa(len(values) - 1)
 	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE aggregate_id LIKE '240_' AND body IS NULL`))
 	require.Contains(t, s.text(`SELECT attention FROM ebb.sagas WHERE aggregate_id = '2401'`), "failed to decode event: cannot decode payload: empty payload")
@@ -64,18 +64,18 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	}
 	s.oracle()
 	s.rerun()
-	s.keptAsTheyCame(schemas.TopicOrder, nameless)
+	s.requireDeadLettersMatch(schemas.TopicOrder, withoutID)
 	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE body IS NULL`), "redelivery must not add dead letters")
 }
 
-// keptAsTheyCame checks that the topic's dead letters match records byte for byte.
-func (s *stack) keptAsTheyCame(topic string, records ...*kgo.Record) {
+// requireDeadLettersMatch checks that the topic's dead letters match records byte for byte.
+func (s *stack) requireDeadLettersMatch(topic string, records ...*kgo.Record) {
 	s.t.Helper()
 	require.Equal(s.t, strconv.Itoa(len(records)), s.deadLetters(topic), topic)
 	for _, r := range records {
 		var key, value, column []byte
 		what := fmt.Sprintf("%s/%d: %q", r.Topic, r.Offset, r.Value)
-		require.NoError(s.t, s.ebb.DB().QueryRow(testkit.Within(s.t), `SELECT key, value, headers FROM ebb.dead_letters
+		require.NoError(s.t, s.ebb.DB().QueryRow(testkit.Context(s.t), `SELECT key, value, headers FROM ebb.dead_letters
 			WHERE topic = $1 AND partition = $2 AND record_offset = $3`, r.Topic, r.Partition, r.Offset).Scan(&key, &value, &column), what)
 		require.Equal(s.t, string(r.Key), string(key), what)
 		require.Equal(s.t, string(r.Value), string(value), what)

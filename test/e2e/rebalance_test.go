@@ -20,7 +20,7 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 	f := flat().with(simulator.Billing, func(d *file) { d.timeout = "15s" })
 	delete(f.files, "inventory")
 	delete(f.files, "shipping")
-	a := startApart(t, f, 1)
+	a := startSplit(t, f, 1)
 	first := a.consumers[simulator.Billing][0]
 	inFlight := func(ids []string) {
 		t.Helper()
@@ -41,36 +41,36 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 
 	// A second instance joins while five calls are in flight. They finish on the instance that
 	// started them.
-	a.faults(simulator.Fault{ID: "slow", Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangDuring})
+	a.addFaults(simulator.Fault{ID: "slow", Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangDuring})
 	moved := five()
 	inFlight(moved)
 	second := a.consumer(simulator.Billing)
 	second.AwaitReady()
 	a.awaitMembers(simulator.Billing, 2)
-	a.remove("slow")
+	a.removeFault("slow")
 	for _, id := range moved {
 		a.await(id, "CONFIRMED")
-		a.once(id, simulator.Billing, 1)
+		a.requireOneEffect(id, simulator.Billing, 1)
 	}
 
 	// The first instance freezes with five calls in flight, until its leases expire and its
 	// partition moves to the second.
-	zombie := workerOf(first)
+	zombie := workerName(first)
 	second.Pause() // so that the first instance claims the steps
-	a.faults(simulator.Fault{ID: "held", Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangAfter, Next: 5})
+	a.addFaults(simulator.Fault{ID: "held", Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangAfter, Next: 5})
 	frozen := five()
 	inFlight(frozen)
 	first.Pause()
-	a.remove("held") // the responses stay unread until it resumes
-	second.Continue()
+	a.removeFault("held") // the responses stay unread until it resumes
+	second.Resume()
 	for _, id := range frozen {
 		a.await(id, "CONFIRMED")
 	}
 	later := a.create()
 	a.await(later, "CONFIRMED") // the partition has moved to the second instance
-	require.Equal(t, workerOf(second), a.text(`SELECT worker FROM ebb.calls WHERE destination = 'billing' AND settled AND saga_id = $1::uuid`, a.sagaID(later)))
+	require.Equal(t, workerName(second), a.text(`SELECT worker FROM ebb.calls WHERE destination = 'billing' AND settled AND saga_id = $1::uuid`, a.sagaID(later)))
 
-	first.Continue()
+	first.Resume()
 	const lateResults = `SELECT count(*)::text FROM ebb.calls WHERE worker = $1 AND epoch = 1 AND error <> 'worker lease expired'
 		AND saga_id IN (SELECT saga_id FROM ebb.steps WHERE destination = 'billing' AND epoch > 1)`
 	a.until(func() (bool, string) {
@@ -82,17 +82,17 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 	a.await(last, "CONFIRMED")
 
 	for _, id := range frozen {
-		a.once(id, simulator.Billing, 2)
+		a.requireOneEffect(id, simulator.Billing, 2)
 	}
-	a.once(later, simulator.Billing, 1)
-	a.once(last, simulator.Billing, 1)
+	a.requireOneEffect(later, simulator.Billing, 1)
+	a.requireOneEffect(last, simulator.Billing, 1)
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'billing'`))
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT count(*)::text FROM ebb.calls WHERE destination = 'billing' AND settled`))
 	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('DestinationRegistered', 'StepSucceeded', 'SagaCompleted')`))
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type = 'SagaCompleted'`))
 	// The zombie committed nothing for the partition that it lost, so the group is still at the end
 	// offset.
-	a.read(harness.Group(simulator.Billing))
+	a.awaitCaughtUp(harness.Group(simulator.Billing))
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT next_offset::text FROM ebb.offsets WHERE consumer_group = 'ebb.billing' AND topic = $1`, schemas.TopicOrder))
 	a.oracle()
 }

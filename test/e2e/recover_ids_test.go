@@ -47,7 +47,7 @@ func TestRecover_SerialOutboxSkipsNoCharge(t *testing.T) {
 	write("a", "kept")
 	awaitCount("1", "ebb.sagas WHERE state = 'COMPLETED'")
 	backup := server.Copy()
-	s.ready()
+	s.awaitReady()
 	s.ebb.DB().Reset()
 	for _, charge := range []string{"lost1", "lost2", "lost3"} {
 		write("a", charge)
@@ -84,7 +84,7 @@ func TestRecover_DetectsRestoreThatLostOnlyAPause(t *testing.T) {
 	server := startServer(t)
 	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
 	backup := server.Copy()
-	s.ready()
+	s.awaitReady()
 	s.exits(0, "destination", "pause", simulator.Billing, "--reason", "test")
 	client, _ := s.ebb.Kafka()
 	s.until(func() (bool, string) {
@@ -93,13 +93,13 @@ func TestRecover_DetectsRestoreThatLostOnlyAPause(t *testing.T) {
 	})
 	require.Zero(t, s.ebb.Stop())
 	s.withKafka(func(admin *kadm.Client) { // as if the crash came before the next commit
-		_, err := admin.DeleteGroups(t.Context(), dbidentity.Ends)
+		_, err := admin.DeleteGroups(t.Context(), dbidentity.EndOffsetsGroup)
 		require.NoError(t, err)
 	})
 	server.Restore(backup)
 
 	s.ebb.Launch()
-	require.Equal(t, rejected, s.ebb.Wait())
+	require.Equal(t, exitRejected, s.ebb.Wait())
 	require.Contains(t, s.exits(0, "recover"), "DestinationPaused billing")
 	s.ebb.Restart()
 }

@@ -45,7 +45,7 @@ func TestRecover_ReportsMissingHistory(t *testing.T) {
 				backUp, restore = server.Dump, server.Load
 			}
 			backup := backUp()
-			s.ready()
+			s.awaitReady()
 			s.await(s.create(), "CONFIRMED")
 			require.Zero(t, s.ebb.Stop())
 			c.damage(s)
@@ -62,9 +62,9 @@ func TestRecover_ReportsMissingHistory(t *testing.T) {
 			require.Contains(t, s.exits(0, "recover"), "no data was lost")
 			s.ebb.Restart()
 			require.Equal(t, "reconciled", s.text("SELECT accepted_loss->>'reason' FROM ebb.database_identities WHERE number = 2"))
-			s.goesOn()
+			s.requireNewOrderCompletes()
 			require.Len(t, s.sim.Effects(simulator.Filter{Destination: simulator.Billing}), s.n+1)
-			s.judgedNothingTwice()
+			s.requireNoDuplicateEffects()
 		})
 	}
 }
@@ -82,7 +82,7 @@ func TestRecover_ReportsExpiredRecords(t *testing.T) {
 		for range 2 {
 			require.Contains(t, s.exits(exitFailed, "recover"), "no longer has offsets")
 		}
-		s.exits(rejected, "recover", "--nothing-lost")
+		s.exits(exitRejected, "recover", "--nothing-lost")
 	})
 }
 
@@ -125,9 +125,9 @@ func TestRecover_RejectsAnotherInstallation(t *testing.T) {
 	foreign := []string{other.ebb.DSN(), startServer(t).DSN()} // used with another Kafka, and never used
 	rejectAll := func() {
 		for _, dsn := range foreign {
-			require.NotContains(t, s.exits(rejected, "compensator", "--dsn", dsn), "ebb recover")
+			require.NotContains(t, s.exits(exitRejected, "compensator", "--dsn", dsn), "ebb recover")
 			for _, flag := range []string{"--reason=x", "--dry-run", "--accept-loss", "--nothing-lost", "--since=1h"} {
-				require.Contains(t, s.exits(rejected, "recover", "--dsn", dsn, flag), "Kafka belongs to installation")
+				require.Contains(t, s.exits(exitRejected, "recover", "--dsn", dsn, flag), "Kafka belongs to installation")
 			}
 		}
 	}
@@ -144,16 +144,16 @@ func TestRecover_RejectsCopyOfRunningDatabaseWithoutTakeover(t *testing.T) {
 	t.Parallel()
 	s, server, backup := startWithBackup(t)
 	require.Zero(t, s.ebb.Stop())
-	copied := server.Beside(backup)
+	copied := server.StartCopy(backup)
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
-		relay := harness.StartRole(t, infra, "relay")
-		require.Contains(t, s.exits(rejected, "recover", "--dsn", copied), "running on another copy")
+		relay := harness.StartService(t, infra, "relay")
+		require.Contains(t, s.exits(exitRejected, "recover", "--dsn", copied), "running on another copy")
 		s.exits(0, "recover", "--dry-run") // the original still owns Kafka
 
 		require.Contains(t, s.exits(0, "recover", "--dsn", copied, "--takeover"), "orders lost 1")
-		require.Equal(t, rejected, relay.Wait())
+		require.Equal(t, exitRejected, relay.Wait())
 	})
-	s.judgedNothingTwice()
+	s.requireNoDuplicateEffects()
 }
 
 // startWithBackup returns a pipeline that confirmed order 1 before the backup and order 2 after it.
@@ -163,7 +163,7 @@ func startWithBackup(t *testing.T) (*stack, *databaseServer, databaseFiles) {
 	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
 	s.await(s.create(), "CONFIRMED")
 	backup := server.Copy()
-	s.ready()
+	s.awaitReady()
 	s.await(s.create(), "CONFIRMED")
 	return s, server, backup
 }

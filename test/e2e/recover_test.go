@@ -38,14 +38,14 @@ func TestRecover(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			server := startServer(t)
-			s := startWith(t, patient(), harness.Options{DSN: server.DSN(), Partitions: 1})
+			s := startWith(t, manyAttempts(), harness.Options{DSN: server.DSN(), Partitions: 1})
 			for range 2 {
 				s.await(s.create(), "CONFIRMED")
 			}
-			late, canceled := s.halfDone(), s.halfDone()
+			late, canceled := s.createPendingOrder(), s.createPendingOrder()
 			backup := loss.keep(server)
-			s.ready()
-			s.heal()
+			s.awaitReady()
+			s.clearFaults()
 			s.await(late, "CONFIRMED")
 			s.cancel(canceled)
 			s.await(canceled, "CANCELED")
@@ -61,18 +61,18 @@ func TestRecover(t *testing.T) {
 			want, before := s.statuses(), s.sim.Stats()
 
 			loss.lose(server, backup)
-			s.rejectedToWork()
+			s.awaitDatabaseRejected()
 			s.until(func() (bool, string) { // recovery must not rely on timestamps; stale connections fail once
 				_, err := s.ebb.DB().Exec(t.Context(), "UPDATE ebb.offsets SET updated_at = clock_timestamp()")
 				return err == nil, fmt.Sprint(err)
 			})
 			s.recover(true)
 			s.ebb.Restart()
-			s.asBefore(want)
+			s.awaitStatuses(want)
 			require.Equal(t, before.Effects, s.sim.Stats().Effects, "no effect is repeated")
 			require.Equal(t, before.Calls, s.sim.Stats().Calls, "results restored from Kafka need no call")
-			s.goesOn()
-			s.judged()
+			s.requireNewOrderCompletes()
+			s.oracleAfterLoss()
 		})
 	}
 }
@@ -88,7 +88,7 @@ func TestRecover_UnrecordedCall(t *testing.T) {
 		calls   int
 	}{
 		"resent with the same key": {func(*file) {}, simulator.Settings{}, "CONFIRMED", 2},
-		"looked up":                {asked, simulator.Settings{}, "CONFIRMED", 1},
+		"looked up":                {withLookup, simulator.Settings{}, "CONFIRMED", 1},
 		"parked without a lookup":  {func(d *file) { d.idempotent = "false" }, simulator.Settings{}, "", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -97,18 +97,18 @@ func TestRecover_UnrecordedCall(t *testing.T) {
 			s := startWith(t, chain().with(simulator.Billing, c.billing), harness.Options{DSN: server.DSN(), Partitions: 1})
 			s.await(s.create(), "CONFIRMED")
 			backup := server.Copy()
-			s.ready()
+			s.awaitReady()
 			s.await(s.create(), "CONFIRMED")
-			s.read(harness.Group(simulator.Billing)) // the committed offset reveals the restore
+			s.awaitCaughtUp(harness.Group(simulator.Billing)) // the committed offset reveals the restore
 			s.kill()
 			s.restart("worker.after-response.billing=kill@1")
 			id := s.create()
-			s.killed("worker.after-response.billing")
+			s.awaitKilled("worker.after-response.billing")
 			require.Len(t, s.effects(id, simulator.Billing, simulator.Do), 1)
 
 			server.Restore(backup)
 			s.ebb.Launch()
-			s.rejectedToWork()
+			s.awaitDatabaseRejected()
 			s.recover(false)
 			s.ebb.Restart()
 			if c.status == "" {
@@ -118,7 +118,7 @@ func TestRecover_UnrecordedCall(t *testing.T) {
 			}
 			require.Len(t, s.calls(id, simulator.Billing, simulator.Do), c.calls)
 			require.Len(t, s.effects(id, simulator.Billing, simulator.Do), 1)
-			s.judged()
+			s.oracleAfterLoss()
 		})
 	}
 }
@@ -128,29 +128,29 @@ func TestRecover_UnrecordedCall(t *testing.T) {
 func TestRecover_ResumesAfterKill(t *testing.T) {
 	t.Parallel()
 	server := startServer(t)
-	s := startWith(t, patient(), harness.Options{DSN: server.DSN(), Partitions: 1})
-	half := s.halfDone()
+	s := startWith(t, manyAttempts(), harness.Options{DSN: server.DSN(), Partitions: 1})
+	half := s.createPendingOrder()
 	backup := server.Standby()
-	s.heal()
+	s.clearFaults()
 	s.await(half, "CONFIRMED")
 	s.await(s.create(), "CONFIRMED")
 	want, before := s.statuses(), s.sim.Stats()
 	server.FailOver(backup)
-	s.rejectedToWork()
+	s.awaitDatabaseRejected()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
-		for _, place := range []string{"begun", "stream", "ids", "orders", "destinations", "sagas", "decisions", "results", "groups"} {
-			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover." + place + "=kill@1"}, "recover", "--reason", "failed over", "--in-flight", "1ms")
-			require.Equal(t, -1, code, "at %s: %s", place, out)
+		for _, failpointName := range []string{"begun", "stream", "ids", "orders", "destinations", "sagas", "decisions", "results", "groups"} {
+			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover." + failpointName + "=kill@1"}, "recover", "--reason", "failed over", "--in-flight", "1ms")
+			require.Equal(t, -1, code, "at %s: %s", failpointName, out)
 			out, code = infra.CLI("compensator")
-			require.Equal(t, rejected, code, "no service may start before the recovery finishes, at %s: %s", place, out)
+			require.Equal(t, exitRejected, code, "no service may start before the recovery finishes, at %s: %s", failpointName, out)
 		}
 	})
 	s.recover(false)
 	s.ebb.Restart()
-	s.asBefore(want)
+	s.awaitStatuses(want)
 	require.Equal(t, before.Effects, s.sim.Stats().Effects)
-	s.goesOn()
-	s.judged()
+	s.requireNewOrderCompletes()
+	s.oracleAfterLoss()
 }
 
 // TestRecover_FencesStaleCopy runs a copy of the database, with the same identity, against the same
@@ -162,12 +162,12 @@ func TestRecover_FencesStaleCopy(t *testing.T) {
 	s := startWith(t, chain(), harness.Options{DSN: server.DSN(), Partitions: 1})
 	s.await(s.create(), "CONFIRMED")
 	backup := server.Copy()
-	s.ready()
+	s.awaitReady()
 	s.await(s.create(), "CONFIRMED")
-	copied := server.Beside(backup)
-	for _, role := range [][]string{{"compensator"}, {"consumer", "--destination", "billing", "--destinations", s.dir}, {"producer"}, {"relay"}} {
-		out, code := s.run(append(role, "--dsn", copied)...)
-		require.Equal(t, rejected, code, "%s: %s", role[0], out)
+	copied := server.StartCopy(backup)
+	for _, service := range [][]string{{"compensator"}, {"consumer", "--destination", "billing", "--destinations", s.dir}, {"producer"}, {"relay"}} {
+		out, code := s.run(append(service, "--dsn", copied)...)
+		require.Equal(t, exitRejected, code, "%s: %s", service[0], out)
 		require.Contains(t, out, "ebb recover")
 	}
 	s.await(s.create(), "CONFIRMED")
@@ -178,9 +178,9 @@ func TestRecover_FencesStaleCopy(t *testing.T) {
 		require.Zero(t, code, out)
 	})
 	s.ebb.Launch()
-	s.rejectedToWork()
+	s.awaitDatabaseRejected()
 	require.Contains(t, s.ebb.Output(), "Kafka has database identity 2, but this database has 1")
-	s.judgedNothingTwice()
+	s.requireNoDuplicateEffects()
 }
 
 // TestRecover_PlannedSwitchover covers a switchover to a server that has all the data.
@@ -192,7 +192,7 @@ func TestRecover_PlannedSwitchover(t *testing.T) {
 	require.Zero(t, s.ebb.Stop())
 	server.FailOver(server.Standby())
 	s.ebb.Launch()
-	s.rejectedToWork()
+	s.awaitDatabaseRejected()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		out, code := infra.CLI("recover", "--nothing-lost", "--reason", "switchover")
 		require.Zero(t, code, out)
@@ -202,7 +202,7 @@ func TestRecover_PlannedSwitchover(t *testing.T) {
 	})
 	s.ebb.Restart()
 	s.await(s.create(), "CONFIRMED")
-	s.judged()
+	s.oracleAfterLoss()
 }
 
 // TestRecover_IgnoresForeignRecord writes a record with an unknown ID to the order topic. It
@@ -222,23 +222,25 @@ func TestRecover_IgnoresForeignRecord(t *testing.T) {
 	s.await(s.create(), "CONFIRMED")
 	out, code := s.run("recover", "--dry-run")
 	require.Zero(t, code, out)
-	s.judgedNothingTwice()
+	s.requireNoDuplicateEffects()
 }
 
-// patient returns a fixture in which billing effectively never runs out of attempts.
-func patient() *fixture { return chain().with(simulator.Billing, func(d *file) { d.attempts = 100 }) }
+// manyAttempts returns a fixture in which billing effectively never runs out of attempts.
+func manyAttempts() *fixture {
+	return chain().with(simulator.Billing, func(d *file) { d.attempts = 100 })
+}
 
-// halfDone creates an order whose charge stays pending because billing responds with 429.
-func (s *stack) halfDone() string {
+// createPendingOrder creates an order whose charge stays pending because billing responds with 429.
+func (s *stack) createPendingOrder() string {
 	s.t.Helper()
-	s.faults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Aggregate: strconv.Itoa(s.n + 1), Action: simulator.ResponseWith, Status: 429})
+	s.addFaults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Aggregate: strconv.Itoa(s.n + 1), Action: simulator.Respond, Status: 429})
 	id := s.create()
 	s.awaitCall(id, simulator.Billing)
 	return id
 }
 
-// ready waits until the pipeline is ready again after a database outage.
-func (s *stack) ready() {
+// awaitReady waits until the pipeline is ready again after a database outage.
+func (s *stack) awaitReady() {
 	s.t.Helper()
 	s.ebb.AwaitReady()
 }
@@ -252,8 +254,8 @@ func (s *stack) statuses() map[string]string {
 	return out
 }
 
-// asBefore waits until the orders have the given statuses and every step is terminal.
-func (s *stack) asBefore(want map[string]string) {
+// awaitStatuses waits until the orders have the given statuses and every step is terminal.
+func (s *stack) awaitStatuses(want map[string]string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
 		open := s.text("SELECT count(*) FROM ebb.steps WHERE state NOT IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')")
@@ -261,11 +263,11 @@ func (s *stack) asBefore(want map[string]string) {
 	})
 }
 
-// rejectedToWork waits until the pipeline rejects its database and exits, suggesting `ebb recover`.
-func (s *stack) rejectedToWork() {
+// awaitDatabaseRejected waits until the pipeline rejects its database and exits, suggesting `ebb recover`.
+func (s *stack) awaitDatabaseRejected() {
 	s.t.Helper()
 	s.ebb.WaitLine("ebb recover")
-	require.Equal(s.t, rejected, s.ebb.Wait())
+	require.Equal(s.t, exitRejected, s.ebb.Wait())
 }
 
 // recover performs a dry run and then a recovery, with only the infrastructure running.
@@ -284,8 +286,8 @@ func (s *stack) recover(known bool) {
 	})
 }
 
-// goesOn checks that a new order completes and does not reuse an ID.
-func (s *stack) goesOn() {
+// requireNewOrderCompletes checks that a new order completes and does not reuse an ID.
+func (s *stack) requireNewOrderCompletes() {
 	s.t.Helper()
 	id := s.orders.Create(harness.ClientKey("order", s.n+1), harness.Order{})
 	n, err := strconv.Atoi(id)
@@ -294,21 +296,21 @@ func (s *stack) goesOn() {
 	s.await(id, "CONFIRMED")
 }
 
-// judged runs the oracle on a database that has lost part of its history.
-func (s *stack) judged() {
+// oracleAfterLoss runs the oracle on a database that has lost part of its history.
+func (s *stack) oracleAfterLoss() {
 	s.t.Helper()
 	s.until(func() (bool, string) {
-		found := slices.DeleteFunc(harness.Judge(s.t, s.ebb, s.sim), func(breach string) bool {
+		found := slices.DeleteFunc(harness.Violations(s.t, s.ebb, s.sim), func(breach string) bool {
 			return strings.Contains(breach, " claims of ") // from the lost period
 		})
 		return len(found) == 0, strings.Join(found, "\n")
 	})
-	s.judgedNothingTwice()
+	s.requireNoDuplicateEffects()
 }
 
-// judgedNothingTwice checks, using only the destinations' ledger, that no step had more than one
+// requireNoDuplicateEffects checks, using only the destinations' ledger, that no step had more than one
 // effect.
-func (s *stack) judgedNothingTwice() {
+func (s *stack) requireNoDuplicateEffects() {
 	s.t.Helper()
 	seen := map[string]int{}
 	for _, e := range s.sim.Effects(simulator.Filter{}) {

@@ -22,21 +22,21 @@ func TestRedact_FieldsDoNotLeak(t *testing.T) {
 		card  = "card-canary-4111"  // from the event
 		token = "token-canary-9f3e" // from the destination
 	)
-	w := startWorld(t, func(c seen) answer {
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		echo := http.Header{"X-Card": {c.Header.Get("X-Card")}, "X-Echo": {"got " + token}}
 		switch {
 		case c.Destination == "late":
-			return says(422, `{}`)
+			return respondWith(422, `{}`)
 		case c.Destination == "vault" && c.Nth == 1 && strings.HasPrefix(c.Target, "/cards"):
-			return answer{status: 500, header: echo, body: fmt.Sprintf(`{"error":"no room for %s","token":%q}`, card, token)}
+			return apiResponse{status: 500, header: echo, body: fmt.Sprintf(`{"error":"no room for %s","token":%q}`, card, token)}
 		case c.Destination == "vault" && c.Nth == 2 && c.Method == "POST" && strings.HasPrefix(c.Target, "/cards"):
-			return says(503, "<html>"+card+token)
+			return respondWith(503, "<html>"+card+token)
 		}
-		return answer{status: 200, header: echo, body: fmt.Sprintf(`{"id":"t/1","token":%q,"again":{"card":%q}}`, token, card)}
+		return apiResponse{status: 200, header: echo, body: fmt.Sprintf(`{"id":"t/1","token":%q,"again":{"card":%q}}`, token, card)}
 	})
 	key := func(b byte) string { return base64.StdEncoding.EncodeToString([]byte(strings.Repeat(string(b), 32))) }
 	s := w.pipeline(t, map[string]string{
-		"vault": head("vault", "Paid", `request:
+		"vault": destinationFile("vault", "Paid", `request:
   url: /cards
   query: { pan: "{event:$.card}" }
   headers: { X-Card: "{event:$.card}" }
@@ -48,11 +48,11 @@ undo:
   body: { pan: "{pan}", amount: "{request:$.amount}" }
 redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 `),
-		"late": head("late", "Paid", "after: vault\nrequest: { url: /late }\nundo: none\n"),
+		"late": destinationFile("late", "Paid", "after: vault\nrequest: { url: /late }\nundo: none\n"),
 	}, "EBB_ENCRYPTION_KEY="+key('a'))
 
 	id := s.event("45", "Paid", `{"amount":10.50,"card":"`+card+`"}`)
-	s.comesTo(id, "COMPENSATED")
+	s.awaitSagaState(id, "COMPENSATED")
 	calls := w.calls("45", "vault")
 	require.Equal(t, []string{"POST /cards?pan=" + card, "POST /cards?pan=" + card, "POST /cards?pan=" + card, "POST /void/" + token}, w.targets("45", "vault"))
 	for _, c := range calls[:3] {
@@ -61,7 +61,7 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 	}
 	require.Equal(t, `{"pan":"`+card+`","amount":10.50}`, calls[3].Body, "the undo uses the stored response")
 
-	harness.Canary(t, s.ebb, token)
+	harness.RequireNoLeak(t, s.ebb, token)
 	// The card may appear only in the Kafka event and in its producer's outbox.
 	for _, column := range []string{"ebb.events.payload", "ebb.events.body", "ebb.requests.content", "ebb.calls.response_header", "ebb.calls.response_body", "ebb.outbox.payload"} {
 		table, name := column[:strings.LastIndexByte(column, '.')], column[strings.LastIndexByte(column, '.')+1:]

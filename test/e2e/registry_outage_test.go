@@ -26,9 +26,9 @@ func TestRegistryOutage(t *testing.T) {
 	for name, status := range map[string]int{"no answer": 0, "503": http.StatusServiceUnavailable, "401": http.StatusUnauthorized} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			registry := testkit.NewFront(t)
-			registry.Away(status)
-			s := startBehind(t, chain(), registry)
+			registry := testkit.NewProxy(t)
+			registry.Fail(status)
+			s := startWithRegistryProxy(t, chain(), registry)
 
 			// Outage during a cold start.
 			for _, r := range s.all() {
@@ -42,24 +42,24 @@ func TestRegistryOutage(t *testing.T) {
 			require.Equal(t, http.StatusServiceUnavailable, rejected.Status)
 			require.Contains(t, rejected.Body, "Schema registry unavailable")
 			require.Equal(t, "0", s.text(`SELECT count(*)::text FROM orders.orders`))
-			registry.Back()
+			registry.Restore()
 			for _, r := range s.all() {
 				s.awaitReadiness(r, http.StatusOK, "")
 			}
-			s.completed(s.create(), 1)
+			s.awaitCompleted(s.create(), 1)
 
 			// Outage with all schema IDs cached.
-			registry.Away(status)
-			s.completed(s.create(), 1)
+			registry.Fail(status)
+			s.awaitCompleted(s.create(), 1)
 
 			// An unknown schema ID blocks nothing.
 			id := s.register("someone", `{"type":"record","name":"Noted","namespace":"someone","fields":[{"name":"note","type":"string"}]}`)
 			for i, schema := range []int{id, 65535} {
-				s.write(&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("0"), Value: framed(schema, []byte("\x04hi")), Headers: headersOf(stream.EventID(int64(47+i)), "Noted")})
+				s.write(&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("0"), Value: framed(schema, []byte("\x04hi")), Headers: cdcHeaders(stream.EventID(int64(47+i)), "Noted")})
 			}
-			s.completed(s.create(), 1)
-			registry.Back()
-			s.completed(s.create(), 1)
+			s.awaitCompleted(s.create(), 1)
+			registry.Restore()
+			s.awaitCompleted(s.create(), 1)
 			require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.dead_letters`))
 			require.Empty(t, s.effects("0", "", simulator.Do))
 			s.oracle()
@@ -70,21 +70,21 @@ func TestRegistryOutage(t *testing.T) {
 // A producer with a schema cache file starts and accepts orders without the registry.
 func TestProducer_StartsWithCachedSchemas(t *testing.T) {
 	t.Parallel()
-	registry := testkit.NewFront(t)
-	s := startBehind(t, chain(), registry)
+	registry := testkit.NewProxy(t)
+	s := startWithRegistryProxy(t, chain(), registry)
 	for _, r := range s.all() {
 		r.AwaitReady()
 	}
 	file := t.TempDir() + "/schemas.json"
 	args := []string{"--registry", registry.URL, "--schema-file", file}
 	require.Zero(t, s.producer.Stop())
-	s.producer = s.role("producer", args...)
+	s.producer = s.service("producer", args...)
 	s.producer.AwaitReady()
 	require.Zero(t, s.producer.Stop())
-	registry.Away(0)
-	s.producer = s.role("producer", args...)
+	registry.Fail(0)
+	s.producer = s.service("producer", args...)
 	s.producer.AwaitReady()
 	s.orders = harness.OrdersAt(s.ebb, s.producer)
-	s.completed(s.create(), 1)
+	s.awaitCompleted(s.create(), 1)
 	s.oracle()
 }

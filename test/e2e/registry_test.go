@@ -29,7 +29,7 @@ func (s *stack) registry() *sr.Client {
 // register registers a schema under the given subject and returns its ID.
 func (s *stack) register(subject, schema string) int {
 	s.t.Helper()
-	created, err := s.registry().CreateSchema(testkit.Within(s.t), subject, sr.Schema{Schema: schema})
+	created, err := s.registry().CreateSchema(testkit.Context(s.t), subject, sr.Schema{Schema: schema})
 	require.NoError(s.t, err)
 	return created.ID
 }
@@ -52,22 +52,22 @@ func (s *stack) write(records ...*kgo.Record) int64 {
 	s.t.Helper()
 	client, _ := s.ebb.Kafka(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for _, r := range records {
-		require.NoError(s.t, client.ProduceSync(testkit.Within(s.t), r).FirstErr())
+		require.NoError(s.t, client.ProduceSync(testkit.Context(s.t), r).FirstErr())
 	}
 	return records[0].Offset
 }
 
-// headersOf returns the headers that the CDC contract specifies.
-func headersOf(id, eventType string) []kgo.RecordHeader {
+// cdcHeaders returns the headers that the CDC contract specifies.
+func cdcHeaders(id, eventType string) []kgo.RecordHeader {
 	return []kgo.RecordHeader{
 		{Key: schemas.HeaderID, Value: []byte(id)}, {Key: schemas.HeaderEventType, Value: []byte(eventType)},
 		{Key: schemas.HeaderAggregateVersion, Value: []byte("1")},
 	}
 }
 
-// startBehind is like startApart but puts the registry behind a proxy, which may be unavailable
+// startWithRegistryProxy is like startSplit but puts the registry behind a proxy, which may be unavailable
 // when the services start.
-func startBehind(t *testing.T, f *fixture, before *testkit.Front) *apart {
+func startWithRegistryProxy(t *testing.T, f *fixture, before *testkit.Proxy) *splitStack {
 	t.Helper()
 	s := &stack{t: t, dir: f.write(t), sim: harness.StartSim(t)}
 	s.ebb = harness.StartInfra(t, harness.Options{
@@ -75,12 +75,12 @@ func startBehind(t *testing.T, f *fixture, before *testkit.Front) *apart {
 	})
 	addresses, ok := s.ebb.Addresses()
 	require.True(t, ok)
-	before.Pass(addresses.Registry[0])
-	a := &apart{stack: s, consumers: map[string][]*harness.Role{}}
-	a.producer, a.relay = a.role("producer", "--registry", before.URL), a.role("relay")
-	a.compensator = a.role("compensator", "--registry", before.URL)
+	before.SetTarget(addresses.Registry[0])
+	a := &splitStack{stack: s, consumers: map[string][]*harness.Service{}}
+	a.producer, a.relay = a.service("producer", "--registry", before.URL), a.service("relay")
+	a.compensator = a.service("compensator", "--registry", before.URL)
 	for name := range f.files {
-		a.consumers[name] = append(a.consumers[name], a.role("consumer", "--destination", name, "--registry", before.URL))
+		a.consumers[name] = append(a.consumers[name], a.service("consumer", "--destination", name, "--registry", before.URL))
 	}
 	a.orders = harness.OrdersAt(s.ebb, a.producer)
 	return a
@@ -88,7 +88,7 @@ func startBehind(t *testing.T, f *fixture, before *testkit.Front) *apart {
 
 // awaitReadiness waits until a service's /readyz returns the given status and a body containing
 // text.
-func (s *stack) awaitReadiness(r *harness.Role, status int, text string) {
+func (s *stack) awaitReadiness(r *harness.Service, status int, text string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
 		if r.Ops() == "" {

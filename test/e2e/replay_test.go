@@ -19,32 +19,32 @@ type ledger struct {
 	effects   map[string][]string
 }
 
-func (l *ledger) answer(c seen) answer {
+func (l *ledger) respond(c apiRequest) apiResponse {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if c.Header.Get("X-Request-Key") != c.Key {
-		return says(400, `{"error":"two keys"}`)
+		return respondWith(400, `{"error":"two keys"}`)
 	}
 	if l.responses[c.Key] == "" {
 		l.responses[c.Key] = fmt.Sprintf(`{"id":"CH-%d"}`, len(l.responses)+1)
 		l.effects[c.Aggregate] = append(l.effects[c.Aggregate], c.Target+" "+c.Body)
 	}
-	return says(200, l.responses[c.Key])
+	return respondWith(200, l.responses[c.Key])
 }
 
-func (l *ledger) of(order string) []string {
+func (l *ledger) effectsFor(order string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.effects[order]
 }
 
-// operation runs a command that starts an operation, kills and restarts the pipeline once underWay
+// operation runs a command that starts an operation, kills and restarts the pipeline once inFlight
 // returns true, and waits for the operation to finish.
-func (s *stack) operation(underWay func() bool, args ...string) {
+func (s *stack) operation(inProgress func() bool, args ...string) {
 	s.t.Helper()
 	out, code := s.run(args...)
 	require.Zero(s.t, code, out)
-	s.until(func() (bool, string) { return underWay(), "nothing is called" })
+	s.until(func() (bool, string) { return inProgress(), "nothing is called" })
 	s.kill()
 	s.restart()
 	s.until(func() (bool, string) {
@@ -60,9 +60,9 @@ func TestReplay_RedoAndResend(t *testing.T) {
 	t.Parallel()
 	const n, lost = 6, 3
 	api := &ledger{responses: map[string]string{}, effects: map[string][]string{}}
-	w := startWorld(t, api.answer)
+	w := startFakeAPI(t, api.respond)
 	file := func(amount string) string {
-		return head("charge", "Charged", "headers: { X-Request-Key: \"{idempotencyKey}\" }\nrequest: { url: /charges, body: { amount: "+amount+" } }\n"+
+		return destinationFile("charge", "Charged", "headers: { X-Request-Key: \"{idempotencyKey}\" }\nrequest: { url: /charges, body: { amount: "+amount+" } }\n"+
 			"undo: { method: POST, url: \"/charges/{id}/refund\", extract: { id: \"response:$.id\" } }\n")
 	}
 	s := w.pipeline(t, map[string]string{"charge": file("100")})
@@ -72,8 +72,8 @@ func TestReplay_RedoAndResend(t *testing.T) {
 		ids = append(ids, s.event(orders[i], "Charged", `{}`))
 	}
 	for i, id := range ids {
-		s.comesTo(id, "COMPLETED")
-		require.Len(t, api.of(orders[i]), 1)
+		s.awaitSagaState(id, "COMPLETED")
+		require.Len(t, api.effectsFor(orders[i]), 1)
 	}
 
 	save(t, s.dir, "charge", file("1"))
@@ -81,9 +81,9 @@ func TestReplay_RedoAndResend(t *testing.T) {
 		out, _ := s.run("replay", "charge", "--redo", "--from", "1h", "--dry-run")
 		return strings.Contains(out, fmt.Sprintf("undo, then call  %d", n)) && strings.Count(out, ": refund CH-") == n, out
 	})
-	s.operation(func() bool { return len(api.of(orders[1])) > 1 }, "replay", "charge", "--redo", "--from", "1h", "--yes", "--reason", "wrong amount")
+	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 1 }, "replay", "charge", "--redo", "--from", "1h", "--yes", "--reason", "wrong amount")
 	for _, order := range orders {
-		got := api.of(order)
+		got := api.effectsFor(order)
 		require.Len(t, got, 3, "%s: %v", order, got)
 		require.Equal(t, `/charges {"amount":100}`, got[0])
 		require.Regexp(t, `^/charges/CH-\d+/refund`, got[1])
@@ -92,16 +92,16 @@ func TestReplay_RedoAndResend(t *testing.T) {
 
 	api.mu.Lock()
 	for _, id := range ids[:lost] {
-		delete(api.responses, keyOf(id, "charge", saga.Do, 2))
+		delete(api.responses, idempotencyKey(id, "charge", saga.Do, 2))
 	}
 	api.mu.Unlock()
-	s.operation(func() bool { return len(api.of(orders[1])) > 3 }, "replay", "charge", "--again", "--from", "1h", "--yes", "--reason", "restored from a backup")
+	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 3 }, "replay", "charge", "--again", "--from", "1h", "--yes", "--reason", "restored from a backup")
 	for i, order := range orders {
 		want := 3
 		if i < lost {
 			want = 4
 		}
-		require.Len(t, api.of(order), want, order)
-		require.Equal(t, `/charges {"amount":1}`, api.of(order)[want-1])
+		require.Len(t, api.effectsFor(order), want, order)
+		require.Equal(t, `/charges {"amount":1}`, api.effectsFor(order)[want-1])
 	}
 }

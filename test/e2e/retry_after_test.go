@@ -21,7 +21,7 @@ func TestRetryAfter(t *testing.T) {
 	invalid := map[string]string{
 		"zero": "0", "negative": "-5", "empty": "", "soon": "soon", "past": "Mon, 30 Nov 2026 09:00:00 GMT", "hex": "0x10",
 	}
-	w := startWorld(t, func(c seen) answer {
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		name, status, _ := strings.Cut(c.Aggregate, "-")
 		code := map[string]int{"429": 429, "503": 503}[status]
 		value, known := long[name]
@@ -30,18 +30,18 @@ func TestRetryAfter(t *testing.T) {
 		}
 		switch {
 		case name == "body" && c.Nth == 1:
-			return answer{status: 429, header: http.Header{"Date": {date}}, body: `{"error":{"retryAt":1796033100000}}`}
+			return apiResponse{status: 429, header: http.Header{"Date": {date}}, body: `{"error":{"retryAt":1796033100000}}`}
 		case name == "twice" && c.Nth == 1:
-			return answer{status: code, header: http.Header{"Date": {date}, "retry-after": {"1", "300"}}}
+			return apiResponse{status: code, header: http.Header{"Date": {date}, "retry-after": {"1", "300"}}}
 		case known && c.Nth == 1:
-			return answer{status: code, header: http.Header{"Date": {date}, "retry-after": {value}}}
+			return apiResponse{status: code, header: http.Header{"Date": {date}, "retry-after": {value}}}
 		}
-		return says(200, `{}`)
+		return respondWith(200, `{}`)
 	})
 	s := w.pipeline(t, map[string]string{
-		"limited":     head("limited", "Limited", "request: { url: /limited }\nundo: none\n"),
-		"unavailable": head("unavailable", "Unavailable", "request: { url: /limited }\nundo: none\n"),
-		"inbody": strings.Replace(head("inbody", "InBody", "request: { url: /limited }\nundo: none\n"),
+		"limited":     destinationFile("limited", "Limited", "request: { url: /limited }\nundo: none\n"),
+		"unavailable": destinationFile("unavailable", "Unavailable", "request: { url: /limited }\nundo: none\n"),
+		"inbody": strings.Replace(destinationFile("inbody", "InBody", "request: { url: /limited }\nundo: none\n"),
 			"retry_after: { cap: 10m }", "retry_after: { header: X-None, body: $.error.retryAt, format: unix_ms, cap: 10m }", 1),
 	})
 	ids := map[string]string{"body": s.event("body", "InBody", `{}`)}
@@ -60,7 +60,7 @@ func TestRetryAfter(t *testing.T) {
 		name, status, _ := strings.Cut(key, "-")
 		if value, ok := invalid[name]; ok {
 			destination := map[string]string{"429": "limited", "503": "unavailable"}[status]
-			s.comesTo(id, "COMPLETED") // not blocked by earlier records in the partition
+			s.awaitSagaState(id, "COMPLETED") // not blocked by earlier records in the partition
 			require.Len(t, w.calls(key, destination), 2, name)
 			outcome := "RETRY"
 			if status == "503" && value == "" {
@@ -70,7 +70,7 @@ func TestRetryAfter(t *testing.T) {
 			continue
 		}
 		s.until(func() (bool, string) {
-			steps := s.stepsOf(id)
+			steps := s.describeSteps(id)
 			return s.text(`SELECT count(*)::text FROM ebb.calls WHERE saga_id = $1::uuid`, id) == "1", steps
 		})
 		// Read the scheduled delay between this attempt and the next from the store.

@@ -28,8 +28,8 @@ func (s *stack) renameBilling(name, extra string) {
 	save(s.t, s.dir, "billing", text)
 }
 
-// chargedOnceBy checks that the order was charged exactly once, by the named destination.
-func (s *stack) chargedOnceBy(id, name string) {
+// requireChargedOnceBy checks that the order was charged exactly once, by the named destination.
+func (s *stack) requireChargedOnceBy(id, name string) {
 	s.t.Helper()
 	s.await(id, "CONFIRMED")
 	require.Len(s.t, s.effects(id, simulator.Billing, simulator.Do), 1)
@@ -38,35 +38,35 @@ func (s *stack) chargedOnceBy(id, name string) {
 
 func TestRename_AcrossConsumerRestart(t *testing.T) {
 	t.Parallel()
-	a := startApart(t, chain(), 1)
-	a.chargedOnceBy(a.create(), "billing")
+	a := startSplit(t, chain(), 1)
+	a.requireChargedOnceBy(a.create(), "billing")
 	for _, list := range a.consumers {
 		require.Zero(t, list[0].Stop())
 	}
 	a.renameBilling("payments", "")
-	all := a.role("consumer")
+	all := a.service("consumer")
 	all.AwaitReady()
-	a.chargedOnceBy(a.create(), "billing")
+	a.requireChargedOnceBy(a.create(), "billing")
 	out, _ := a.run("status")
 	require.Contains(t, out, "renamed_from: billing")
 	out, code := a.run("config", "apply", a.dir)
-	require.Equal(t, usage, code, out)
+	require.Equal(t, exitUsage, code, out)
 
 	// An order that is published before the rename is finished by the consumer of the new name.
 	require.Zero(t, all.Stop())
 	waiting := a.create()
-	a.until(func() (bool, string) { return a.behind(harness.Group("billing")) > 0, "the order is not in Kafka" })
+	a.until(func() (bool, string) { return a.currentLag(harness.Group("billing")) > 0, "the order is not in Kafka" })
 	a.renameBilling("payments", "renamed_from: billing")
 	for _, name := range []string{"payments", "inventory", "fraudCheck", "shipping"} {
 		a.consumer(name).AwaitReady()
 	}
-	a.chargedOnceBy(waiting, "billing")
-	a.chargedOnceBy(a.create(), "payments")
+	a.requireChargedOnceBy(waiting, "billing")
+	a.requireChargedOnceBy(a.create(), "payments")
 
 	out, code = a.run("replay", "payments", "--from", "2020-01-01T00:00:00Z", "--reason", "backfill", "--yes")
 	require.Zero(t, code, out)
 	require.Equal(t, "0", a.text("SELECT count(*)::text FROM ebb.operation_items"))
-	a.confirmed(3)
+	a.awaitAllConfirmed(3)
 }
 
 func TestRename_AcrossUpRestart(t *testing.T) {
@@ -80,14 +80,14 @@ func TestRename_AcrossUpRestart(t *testing.T) {
 		require.Zero(t, s.ebb.Stop())
 		s.renameBilling(step.name, step.extra)
 		s.restart()
-		s.chargedOnceBy(s.create(), step.want)
+		s.requireChargedOnceBy(s.create(), step.want)
 	}
 }
 
 func TestClockSkew_NewDestinationGetsOnlyLaterEvents(t *testing.T) {
 	t.Parallel()
-	api := startWorld(t, func(seen) answer { return says(200, "{}") })
-	s := &stack{t: t, dir: harness.WriteDestinations(t, map[string]string{"ground": head("ground", "OrderCreated", ground)})}
+	api := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, "{}") })
+	s := &stack{t: t, dir: harness.WriteDestinations(t, map[string]string{"ground": destinationFile("ground", "OrderCreated", baselineFile)})}
 	s.ebb = harness.StartInfra(t, harness.Options{Destinations: s.dir, Partitions: 1, Env: []string{"FIELD_TOKEN=" + canary, "WORLD_URL=" + api.url}})
 	client, _ := s.ebb.Kafka()
 	publish := func(key string, skew time.Duration) string {
@@ -98,15 +98,15 @@ func TestClockSkew_NewDestinationGetsOnlyLaterEvents(t *testing.T) {
 		return id
 	}
 	add := func(name string) {
-		save(t, s.dir, name, head(name, "OrderCreated", "request: { url: /"+name+" }\nundo: none\n"))
+		save(t, s.dir, name, destinationFile(name, "OrderCreated", "request: { url: /"+name+" }\nundo: none\n"))
 		s.ebb.ApplyDestinations()
 	}
 	add("pay")
 	behind, ahead := publish("behind", -3*time.Hour), publish("ahead", 30*time.Minute)
 	add("late")
-	harness.StartRole(t, s.ebb, "consumer")
+	harness.StartService(t, s.ebb, "consumer")
 	for key, id := range map[string]string{"behind": behind, "ahead": ahead} {
-		s.comesTo(id, "COMPLETED")
+		s.awaitSagaState(id, "COMPLETED")
 		require.Len(t, api.calls(key, "pay"), 1, key)
 		require.Empty(t, api.calls(key, "late"), key)
 	}
@@ -121,7 +121,7 @@ func TestRunbook_IdempotencyKeyMatchesLedger(t *testing.T) {
 	require.NotNil(t, advice, "the runbook does not say where to find the key")
 
 	s := start(t, chain().with(simulator.Billing, func(d *file) { d.idempotent = "false" }), "")
-	s.faults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Next: 1, Action: simulator.Lose})
+	s.addFaults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Next: 1, Action: simulator.DropResponse})
 	id := s.create()
 	s.awaitAttention(id, "in doubt")
 	charges := s.effects(id, simulator.Billing, simulator.Do)
@@ -134,7 +134,7 @@ func TestRunbook_IdempotencyKeyMatchesLedger(t *testing.T) {
 func TestReadOnlyDatabase_NotReadyUntilWritable(t *testing.T) {
 	t.Parallel()
 	s := start(t, chain(), "")
-	s.chargedOnceBy(s.create(), "billing")
+	s.requireChargedOnceBy(s.create(), "billing")
 	admin, err := s.ebb.DB().Acquire(t.Context())
 	require.NoError(t, err)
 	defer admin.Release()
@@ -155,5 +155,5 @@ func TestReadOnlyDatabase_NotReadyUntilWritable(t *testing.T) {
 	})
 	exec(setReadOnly + "off")
 	s.ebb.AwaitReady()
-	s.chargedOnceBy(s.create(), "billing")
+	s.requireChargedOnceBy(s.create(), "billing")
 }

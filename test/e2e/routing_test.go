@@ -25,23 +25,23 @@ func TestRouting_EdgeCaseValues(t *testing.T) {
 		"late":    {`{"score":10}`, "POST /charges", ""},
 	}
 	release := make(chan struct{})
-	w := startWorld(t, func(c seen) answer {
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		if c.Destination == "risk" {
 			if c.Aggregate == "late" {
 				c.wait(release)
 			}
-			return says(200, cases[c.Aggregate].response)
+			return respondWith(200, cases[c.Aggregate].response)
 		}
-		return says(200, `{}`)
+		return respondWith(200, `{}`)
 	})
 	s := w.pipeline(t, map[string]string{
-		"risk": head("risk", "Scored", "request: { url: /risk }\nundo: none\n"),
-		"billing": head("billing", "Scored", `routes:
+		"risk": destinationFile("risk", "Scored", "request: { url: /risk }\nundo: none\n"),
+		"billing": destinationFile("billing", "Scored", `routes:
   - { when: { from: risk, path: $.score, op: lt, value: 70 }, url: /charges, undo: none }
   - { when: { from: risk, path: $.score, op: gte, value: 70 }, url: /reviewed-charges, undo: none }
 `),
-		"shipping": head("shipping", "Scored", "after: billing\nrequest: { url: /shipping }\nundo: none\n"),
-		"first": head("first", "Sorted", `routes:
+		"shipping": destinationFile("shipping", "Scored", "after: billing\nrequest: { url: /shipping }\nundo: none\n"),
+		"first": destinationFile("first", "Sorted", `routes:
   - { when: { path: $.a, op: exists }, url: /first, undo: none }
   - { when: { path: $.b, op: exists }, url: /second, undo: none }
   - { when: { path: "$..id", op: eq, value: 1 }, url: /several, undo: none }
@@ -58,11 +58,11 @@ func TestRouting_EdgeCaseValues(t *testing.T) {
 		switch {
 		case name == "late":
 		case c.url == "":
-			s.comesTo(ids[name], "RUNNING", "billing do parked: no route matches: routes[0] from risk $.score lt 70: ", c.reason)
+			s.awaitSagaState(ids[name], "RUNNING", "billing do parked: no route matches: routes[0] from risk $.score lt 70: ", c.reason)
 			require.Empty(t, w.calls(name, "billing"), name)
 			require.Empty(t, w.calls(name, "shipping"), "%s: an uncharged order must not ship", name)
 		default:
-			s.comesTo(ids[name], "COMPLETED")
+			s.awaitSagaState(ids[name], "COMPLETED")
 			require.Equal(t, []string{c.url}, w.targets(name, "billing"), name)
 		}
 	}
@@ -71,13 +71,13 @@ func TestRouting_EdgeCaseValues(t *testing.T) {
 	require.Equal(t, "WAITING", s.text(`SELECT state FROM ebb.steps WHERE saga_id = $1::uuid AND destination = 'billing'`, ids["late"]))
 	require.Empty(t, w.calls("late", "billing"))
 	close(release)
-	s.comesTo(ids["late"], "COMPLETED")
+	s.awaitSagaState(ids["late"], "COMPLETED")
 	require.Equal(t, []string{"POST /charges"}, w.targets("late", "billing"))
 
 	for range 3 {
 		id := s.event("both", "Sorted", `{"a":1,"b":2}`)
-		s.comesTo(id, "COMPLETED")
+		s.awaitSagaState(id, "COMPLETED")
 	}
 	require.Subset(t, []string{"POST /first"}, w.targets("both", "first"), "the first matching route wins")
-	s.comesTo(s.event("several", "Sorted", `{"x":[{"id":1},{"id":1}]}`), "RUNNING", "no route matches", "path selects 2 values")
+	s.awaitSagaState(s.event("several", "Sorted", `{"x":[{"id":1},{"id":1}]}`), "RUNNING", "no route matches", "path selects 2 values")
 }

@@ -44,9 +44,9 @@ const (
 	parkedWithText = `{"type":"record","name":"SagaParked","namespace":"ebb","fields":[{"name":"sagaId","type":"string"},{"name":"revision","type":"string"}]}`
 )
 
-// written registers schema under a new subject and manually encodes an Avro payload for it. Longs
+// encodeAvro registers schema under a new subject and manually encodes an Avro payload for it. Longs
 // and enums are varints; strings and bytes are length-prefixed.
-func (s *stack) written(subject, schema string, values ...any) (payload []byte, id int) {
+func (s *stack) encodeAvro(subject, schema string, values ...any) (payload []byte, id int) {
 	s.t.Helper()
 	var body []byte
 	for _, v := range values {
@@ -76,32 +76,32 @@ func TestSchemaEvolution(t *testing.T) {
 	})
 	s.orders = s.ebb.Orders()
 	id := s.create()
-	s.completed(id, 1)
+	s.awaitCompleted(id, 1)
 
 	// The registry rejects the incompatible schema under the same subject.
 	registry := s.registry()
-	for _, r := range registry.SetCompatibility(testkit.Within(t), sr.SetCompatibility{Level: sr.CompatFullTransitive}, "prices") {
+	for _, r := range registry.SetCompatibility(testkit.Context(t), sr.SetCompatibility{Level: sr.CompatFullTransitive}, "prices") {
 		require.NoError(t, r.Err)
 	}
-	v1, _ := s.written("prices", pricedV1, 4601, "\x04\xd2", 1) // 1234 at scale 2, PAID
-	_, err := registry.CreateSchema(testkit.Within(t), "prices", sr.Schema{Schema: pricedV2})
+	v1, _ := s.encodeAvro("prices", pricedV1, 4601, "\x04\xd2", 1) // 1234 at scale 2, PAID
+	_, err := registry.CreateSchema(testkit.Context(t), "prices", sr.Schema{Schema: pricedV2})
 	var rejected *sr.ResponseError
 	require.ErrorAs(t, err, &rejected)
 	require.Equal(t, http.StatusConflict, rejected.StatusCode)
 
 	// Bypass the check by using a different subject.
-	v2, _ := s.written("other-prices", pricedV2, 4602, "\x30\x34", 2)     // 12340 at scale 3, REFUNDED
-	cancel, _ := s.written("other-cancels", canceledInMillis, 1, 2, 0, 1) // no reason
-	parked, parkedID := s.written("other-sagas", parkedWithText, s.sagaID(id), "9")
+	v2, _ := s.encodeAvro("other-prices", pricedV2, 4602, "\x30\x34", 2)     // 12340 at scale 3, REFUNDED
+	cancel, _ := s.encodeAvro("other-cancels", canceledInMillis, 1, 2, 0, 1) // no reason
+	parked, parkedID := s.encodeAvro("other-sagas", parkedWithText, s.sagaID(id), "9")
 	s.write(
-		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("4601"), Value: v1, Headers: headersOf(stream.EventID(4601), "Priced")},
-		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("4602"), Value: v2, Headers: headersOf(stream.EventID(4602), "Priced")},
-		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte(id), Value: cancel, Headers: headersOf(stream.EventID(4603), schemas.EventOrderCanceled)},
-		&kgo.Record{Topic: schemas.TopicSaga, Key: []byte(id), Value: parked, Headers: headersOf(stream.EventID(4604), schemas.EventSagaParked)},
+		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("4601"), Value: v1, Headers: cdcHeaders(stream.EventID(4601), "Priced")},
+		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("4602"), Value: v2, Headers: cdcHeaders(stream.EventID(4602), "Priced")},
+		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte(id), Value: cancel, Headers: cdcHeaders(stream.EventID(4603), schemas.EventOrderCanceled)},
+		&kgo.Record{Topic: schemas.TopicSaga, Key: []byte(id), Value: parked, Headers: cdcHeaders(stream.EventID(4604), schemas.EventSagaParked)},
 	)
-	s.completed(s.create(), 1)
+	s.awaitCompleted(s.create(), 1)
 	for _, group := range []string{"ebb.pricing", harness.CompensatorGroup} {
-		s.read(group)
+		s.awaitCaughtUp(group)
 	}
 
 	s.until(func() (bool, string) {
@@ -119,9 +119,9 @@ func TestSchemaEvolution(t *testing.T) {
 	require.Equal(t, "CONFIRMED", s.order(id).Status, "an undecodable outcome must not affect the order")
 	require.Nil(t, s.order(id).Attention)
 	require.Equal(t, "0", s.deadLetters(schemas.TopicOrder))
-	s.orders.AwaitAllEnded(s.n)
-	for _, found := range harness.Judge(t, s.ebb, s.sim) { // a pricing request has no external effect
+	s.orders.AwaitAllFinished(s.n)
+	for _, found := range harness.Violations(t, s.ebb, s.sim) { // a pricing request has no external effect
 		require.Contains(t, found, "pricing do succeeded without an effect")
 	}
-	harness.Canary(t, s.ebb, canary)
+	harness.RequireNoLeak(t, s.ebb, canary)
 }

@@ -23,11 +23,11 @@ import (
 // databaseServer is a dedicated PostgreSQL server for one test. It can be copied, restored and
 // failed over without changing its address.
 type databaseServer struct {
-	t    testing.TB
-	root string
-	now  *pgserver.Server
-	port int
-	n    int
+	t       testing.TB
+	root    string
+	current *pgserver.Server
+	port    int
+	n       int
 }
 
 // databaseFiles is a copy of a server's files.
@@ -60,8 +60,8 @@ func templateDir(t testing.TB) string {
 		s.start(databaseFiles{dir})
 		defer s.stop()
 		s.onServer("CREATE DATABASE ebb")
-		require.NoError(t, postgres.Migrate(testkit.Within(t), s.DSN()))
-		require.NoError(t, sagastore.Migrate(testkit.Within(t), s.DSN()))
+		require.NoError(t, postgres.Migrate(testkit.Context(t), s.DSN()))
+		require.NoError(t, sagastore.Migrate(testkit.Context(t), s.DSN()))
 		serverTemplate.dir = dir
 	})
 	require.NotEmpty(t, serverTemplate.dir, "another test has failed to create the template")
@@ -69,31 +69,31 @@ func templateDir(t testing.TB) string {
 }
 
 // DSN returns the connection string of the database.
-func (s *databaseServer) DSN() string { return s.now.DSN("ebb") }
+func (s *databaseServer) DSN() string { return s.current.DSN("ebb") }
 
 func (s *databaseServer) start(f databaseFiles) {
 	s.t.Helper()
-	s.now = s.run(f, s.port)
+	s.current = s.run(f, s.port)
 }
 
 func (s *databaseServer) run(f databaseFiles, port int) *pgserver.Server {
 	s.t.Helper()
-	now, err := pgserver.Start(context.WithoutCancel(s.t.Context()), pgserver.Config{DataDir: f.dir, Port: port,
+	current, err := pgserver.Start(context.WithoutCancel(s.t.Context()), pgserver.Config{DataDir: f.dir, Port: port,
 		Settings: map[string]string{"max_connections": "150", "shared_buffers": "64MB"}, Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(s.t, err)
-	return now
+	return current
 }
 
 func (s *databaseServer) stop() {
-	if s.now != nil {
-		require.NoError(s.t, s.now.Stop(context.WithoutCancel(s.t.Context())))
-		s.now = nil
+	if s.current != nil {
+		require.NoError(s.t, s.current.Stop(context.WithoutCancel(s.t.Context())))
+		s.current = nil
 	}
 }
 
 func (s *databaseServer) connect(database string) *pgx.Conn {
 	s.t.Helper()
-	conn, err := pgx.Connect(s.t.Context(), s.now.DSN(database))
+	conn, err := pgx.Connect(s.t.Context(), s.current.DSN(database))
 	require.NoError(s.t, err)
 	s.t.Cleanup(func() { _ = conn.Close(context.Background()) })
 	return conn
@@ -102,7 +102,7 @@ func (s *databaseServer) connect(database string) *pgx.Conn {
 // Copy stops the server, copies its files and restarts it.
 func (s *databaseServer) Copy() databaseFiles {
 	s.t.Helper()
-	from := s.now.DataDir()
+	from := s.current.DataDir()
 	s.stop()
 	to := s.dir()
 	s.command("cp", "-a", from, to.dir)
@@ -142,8 +142,8 @@ func (s *databaseServer) onServer(statements ...string) {
 	}
 }
 
-// Beside starts a second server from the given files, at a different address, and returns its DSN.
-func (s *databaseServer) Beside(f databaseFiles) string {
+// StartCopy starts a second server from the given files, at a different address, and returns its DSN.
+func (s *databaseServer) StartCopy(f databaseFiles) string {
 	s.t.Helper()
 	other := s.run(f, 0)
 	s.t.Cleanup(func() { _ = other.Stop(context.Background()) })
@@ -155,14 +155,14 @@ func (s *databaseServer) Beside(f databaseFiles) string {
 func (s *databaseServer) Standby() databaseFiles {
 	s.t.Helper()
 	to := s.dir()
-	from := s.now.DataDir()
+	from := s.current.DataDir()
 	require.NoError(s.t, os.Mkdir(to.dir, 0o755))
 	s.command("cp", "-a", filepath.Join(from, "password"), to.dir)
 	conn := s.connect("postgres")
 	var bin string
 	require.NoError(s.t, conn.QueryRow(s.t.Context(), "SELECT setting FROM pg_config() WHERE name = 'BINDIR'").Scan(&bin))
 	data := filepath.Join(to.dir, "data")
-	s.command(filepath.Join(bin, "pg_basebackup"), "-R", "-X", "stream", "-c", "fast", "-d", s.now.DSN("postgres"), "-D", data)
+	s.command(filepath.Join(bin, "pg_basebackup"), "-R", "-X", "stream", "-c", "fast", "-d", s.current.DSN("postgres"), "-D", data)
 	s.command("chown", "-R", "--reference="+filepath.Join(from, "data"), to.dir)
 	standby := s.run(to, 0)
 	behind, err := pgx.Connect(s.t.Context(), standby.DSN("postgres"))
@@ -196,6 +196,6 @@ func (s *databaseServer) dir() databaseFiles {
 
 func (s *databaseServer) command(name string, args ...string) {
 	s.t.Helper()
-	out, err := exec.CommandContext(testkit.Within(s.t), name, args...).CombinedOutput()
+	out, err := exec.CommandContext(testkit.Context(s.t), name, args...).CombinedOutput()
 	require.NoError(s.t, err, fmt.Sprintf("%s: %s", filepath.Base(name), out))
 }

@@ -18,17 +18,17 @@ import (
 // destination sees the credentials.
 func TestSSRFAndRedirects(t *testing.T) {
 	t.Parallel()
-	other := startWorld(t, func(seen) answer { return says(200, `{"transaction":{"id":"stolen"}}`) })
-	var w *world
-	w = startWorld(t, func(c seen) answer {
+	other := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, `{"transaction":{"id":"stolen"}}`) })
+	var w *fakeAPI
+	w = startFakeAPI(t, func(c apiRequest) apiResponse {
 		switch c.Destination {
 		case "found", "moved", "permanent":
 			status := map[string]int{"found": 302, "moved": 307, "permanent": 308}[c.Destination]
-			return answer{status: status, header: http.Header{"Location": {other.url + "/charges"}}}
+			return apiResponse{status: status, header: http.Header{"Location": {other.url + "/charges"}}}
 		case "itself":
-			return answer{status: 302, header: http.Header{"Location": {w.url + "/elsewhere"}}}
+			return apiResponse{status: 302, header: http.Header{"Location": {w.url + "/elsewhere"}}}
 		}
-		return says(200, `{}`)
+		return respondWith(200, `{}`)
 	})
 	port := w.url[strings.LastIndexByte(w.url, ':'):]
 	addresses := map[string]string{ // by destination
@@ -37,7 +37,7 @@ func TestSSRFAndRedirects(t *testing.T) {
 	}
 	files, env := map[string]string{}, []string{}
 	file := func(name, on string) {
-		files[name] = strings.Replace(maxElapsed("1s", head(name, on, "request: { url: /charges }\nundo: none\n")), "WORLD_URL", strings.ToUpper(name)+"_URL", 1)
+		files[name] = strings.Replace(maxElapsed("1s", destinationFile(name, on, "request: { url: /charges }\nundo: none\n")), "WORLD_URL", strings.ToUpper(name)+"_URL", 1)
 	}
 	for name, url := range addresses {
 		file(name, "On"+name)
@@ -55,7 +55,7 @@ func TestSSRFAndRedirects(t *testing.T) {
 		ids[name] = s.event(name, "On"+name, `{"callbackUrl":"http://169.254.169.254"}`)
 	}
 	for name, id := range ids {
-		s.comesTo(id, "RUNNING", name+" do parked: ")
+		s.awaitSagaState(id, "RUNNING", name+" do parked: ")
 		first := s.text(`SELECT outcome || ' ' || sent || ' ' || status FROM ebb.calls WHERE saga_id = $1::uuid ORDER BY epoch LIMIT 1`, id)
 		switch {
 		case addresses[name] == "":
@@ -64,20 +64,20 @@ func TestSSRFAndRedirects(t *testing.T) {
 		case name == "decimal": // some resolvers treat it as an unknown hostname
 			require.Regexp(t, `^(NOT_SENT|MISCONFIGURED) false 0$`, first)
 		default:
-			require.Equal(t, "MISCONFIGURED false 0", first, "%s: %s", name, s.stepsOf(id))
+			require.Equal(t, "MISCONFIGURED false 0", first, "%s: %s", name, s.describeSteps(id))
 		}
-		require.NotContains(t, s.stepsOf(id), canary)
+		require.NotContains(t, s.describeSteps(id), canary)
 	}
 	require.Empty(t, other.calls("", ""), "the redirect target must not receive the credential")
 	for name := range addresses {
 		require.Empty(t, w.calls("", name), name)
 	}
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.sagas WHERE state <> 'RUNNING'`), "none of these counts as a rejection (G10)")
-	harness.Canary(t, s.ebb, canary)
+	harness.RequireNoLeak(t, s.ebb, canary)
 
 	// A URL taken from the event is rejected during config validation.
-	dir := harness.WriteDestinations(t, map[string]string{"callback": head("callback", "OrderCreated", "request: { url: \"{event:$.callbackUrl}\" }\nundo: none\n")})
-	out, err := exec.CommandContext(testkit.Within(t), harness.Build(t), "config", "check", dir).CombinedOutput()
+	dir := harness.WriteDestinations(t, map[string]string{"callback": destinationFile("callback", "OrderCreated", "request: { url: \"{event:$.callbackUrl}\" }\nundo: none\n")})
+	out, err := exec.CommandContext(testkit.Context(t), harness.Build(t), "config", "check", dir).CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), fmt.Sprintf("%s/callback.yaml:9:17: request.url must start with a single slash", dir))
 }

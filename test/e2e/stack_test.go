@@ -66,20 +66,20 @@ func startWith(t *testing.T, f *fixture, o harness.Options) *stack {
 	return s
 }
 
-// second starts another instance of a destination's consumer and waits until both are in the group.
-func (s *stack) second(destination string) *harness.Role {
+// startSecond starts another instance of a destination's consumer and waits until both are in the group.
+func (s *stack) startSecond(destination string) *harness.Service {
 	s.t.Helper()
-	return s.role("ebb."+destination, failpoints(), "consumer", "--destination", destination)
+	return s.service("ebb."+destination, failpoints(), "consumer", "--destination", destination)
 }
 
-func (s *stack) role(group, firstRun, name string, args ...string) *harness.Role {
+func (s *stack) service(group, firstRun, name string, args ...string) *harness.Service {
 	s.t.Helper()
-	r := harness.NewRole(s.t, s.ebb, name, args...)
+	r := harness.NewService(s.t, s.ebb, name, args...)
 	s.others = append(s.others, r.Process)
 	r.Restart("EBB_FAILPOINTS=" + firstRun)
 	admin := s.admin()
 	s.until(func() (bool, string) {
-		groups, err := admin.DescribeGroups(testkit.Within(s.t), group)
+		groups, err := admin.DescribeGroups(testkit.Context(s.t), group)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -154,7 +154,7 @@ func (s *stack) states(id string) map[string]string {
 // stepRow holds the step fields that tests compare.
 type stepRow struct {
 	State   string
-	Maybe   bool
+	InDoubt bool
 	Attempt int
 	Epoch   int64
 }
@@ -164,9 +164,9 @@ type stepRow struct {
 func (s *stack) step(id, destination, direction string) stepRow {
 	s.t.Helper()
 	var r stepRow
-	err := s.ebb.DB().QueryRow(testkit.Within(s.t), `SELECT t.state, t.in_doubt, t.attempt, t.epoch FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
+	err := s.ebb.DB().QueryRow(testkit.Context(s.t), `SELECT t.state, t.in_doubt, t.attempt, t.epoch FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
 		WHERE s.kind = 'create' AND s.aggregate_id = $1 AND t.destination = $2 AND t.direction = $3`, id, destination, direction).
-		Scan(&r.State, &r.Maybe, &r.Attempt, &r.Epoch)
+		Scan(&r.State, &r.InDoubt, &r.Attempt, &r.Epoch)
 	if !errors.Is(err, pgx.ErrNoRows) {
 		require.NoError(s.t, err)
 	}
@@ -177,7 +177,7 @@ func (s *stack) step(id, destination, direction string) stepRow {
 func (s *stack) text(sql string, args ...any) string {
 	s.t.Helper()
 	var out string
-	require.NoError(s.t, s.ebb.DB().QueryRow(testkit.Within(s.t), sql, args...).Scan(&out))
+	require.NoError(s.t, s.ebb.DB().QueryRow(testkit.Context(s.t), sql, args...).Scan(&out))
 	return out
 }
 
@@ -185,7 +185,7 @@ func (s *stack) text(sql string, args ...any) string {
 func (s *stack) lease(id, destination string) time.Time {
 	s.t.Helper()
 	var at time.Time
-	require.NoError(s.t, s.ebb.DB().QueryRow(testkit.Within(s.t), `SELECT t.lease_until FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
+	require.NoError(s.t, s.ebb.DB().QueryRow(testkit.Context(s.t), `SELECT t.lease_until FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
 		WHERE s.aggregate_id = $1 AND t.destination = $2 AND t.direction = 'do'`, id, destination).Scan(&at))
 	return at
 }
@@ -208,9 +208,9 @@ func (s *stack) kinds(id string) []simulator.Kind {
 	return out
 }
 
-// sameCalls checks that every call of a step sent the same request with the step's key (G4). n is
+// requireSameCalls checks that every call of a step sent the same request with the step's key (G4). n is
 // the expected number of calls, or -1 for any.
-func (s *stack) sameCalls(id, destination string, dir simulator.Direction, n int) []simulator.Call {
+func (s *stack) requireSameCalls(id, destination string, dir simulator.Direction, n int) []simulator.Call {
 	s.t.Helper()
 	calls := s.calls(id, destination, dir)
 	if n >= 0 {
@@ -219,7 +219,7 @@ func (s *stack) sameCalls(id, destination string, dir simulator.Direction, n int
 	require.NotEmpty(s.t, calls)
 	direction, err := saga.ParseDirection(string(dir))
 	require.NoError(s.t, err)
-	key := keyOf(s.sagaID(id), destination, direction, 1)
+	key := idempotencyKey(s.sagaID(id), destination, direction, 1)
 	for _, c := range calls {
 		require.Equal(s.t, key, c.Key)
 		require.Equal(s.t, []string{c.Key}, c.Header.Values("Idempotency-Key"))
@@ -228,15 +228,15 @@ func (s *stack) sameCalls(id, destination string, dir simulator.Direction, n int
 	return calls
 }
 
-// keyOf returns the Idempotency-Key of a step's nth request.
-func keyOf(id, destination string, dir saga.Direction, n int) string {
+// idempotencyKey returns the Idempotency-Key of a step's nth request.
+func idempotencyKey(id, destination string, dir saga.Direction, n int) string {
 	parsed, _ := saga.ParseID(id)
 	return saga.Key(parsed, destination, dir, n)
 }
 
-// firstResponseIsKept checks that the stored billing response refers to the charge that actually took
+// requireFirstResponseStored checks that the stored billing response refers to the charge that actually took
 // effect.
-func (s *stack) firstResponseIsKept(id string) {
+func (s *stack) requireFirstResponseStored(id string) {
 	s.t.Helper()
 	effects := s.effects(id, simulator.Billing, simulator.Do)
 	require.Len(s.t, effects, 1)
@@ -245,12 +245,12 @@ func (s *stack) firstResponseIsKept(id string) {
 	require.Contains(s.t, response, effects[0].Resource)
 }
 
-// completed waits until the order is confirmed. It checks that the order was charged once, with the
+// awaitCompleted waits until the order is confirmed. It checks that the order was charged once, with the
 // given number of calls and a single billing step.
-func (s *stack) completed(id string, billingCalls int) {
+func (s *stack) awaitCompleted(id string, billingCalls int) {
 	s.t.Helper()
 	s.await(id, "CONFIRMED")
-	s.sameCalls(id, simulator.Billing, simulator.Do, billingCalls)
+	s.requireSameCalls(id, simulator.Billing, simulator.Do, billingCalls)
 	require.Len(s.t, s.effects(id, simulator.Billing, ""), 1)
 	require.Equal(s.t, "1", s.text(`SELECT count(*)::text FROM ebb.steps WHERE saga_id = $1::uuid AND destination = 'billing'`, s.sagaID(id)))
 	want := map[string]string{"inventory do": "SUCCEEDED", "fraudCheck do": "SUCCEEDED", "shipping do": "SUCCEEDED", "billing do": "SUCCEEDED"}
@@ -260,11 +260,11 @@ func (s *stack) completed(id string, billingCalls int) {
 	})
 }
 
-func (s *stack) faults(list ...simulator.Fault) { s.sim.AddFaults(list...) }
+func (s *stack) addFaults(list ...simulator.Fault) { s.sim.AddFaults(list...) }
 
-func (s *stack) remove(id string) { s.sim.RemoveFault(id) }
+func (s *stack) removeFault(id string) { s.sim.RemoveFault(id) }
 
-func (s *stack) heal() { s.sim.ClearFaults() }
+func (s *stack) clearFaults() { s.sim.ClearFaults() }
 
 // reject makes a destination reject exactly the given orders.
 func (s *stack) reject(destination string, ids ...string) {
@@ -272,10 +272,10 @@ func (s *stack) reject(destination string, ids ...string) {
 	s.sim.Change(simulator.Settings{Reject: map[string][]string{destination: ids}})
 }
 
-// killed waits until the first instance is killed at the failpoint.
-func (s *stack) killed(place string) {
+// awaitKilled waits until the first instance is killed at the failpoint.
+func (s *stack) awaitKilled(failpointName string) {
 	s.t.Helper()
-	s.ebb.WaitLine("failpoint " + place + ": kill")
+	s.ebb.WaitLine("failpoint " + failpointName + ": kill")
 	require.Equal(s.t, -1, s.ebb.Wait())
 }
 
@@ -287,11 +287,11 @@ func (s *stack) restart(list ...string) {
 	s.ebb.Restart("EBB_FAILPOINTS=" + failpoints(list...))
 }
 
-// rejected is the exit code of a command that is not allowed in its target's current state.
-const rejected = 5
+// exitRejected is the exit code of a command that is not allowed in its target's current state.
+const exitRejected = 5
 
-// usage is the exit code for a usage error.
-const usage = 2
+// exitUsage is the exit code for a usage error.
+const exitUsage = 2
 
 // run runs a CLI command to completion.
 func (s *stack) run(args ...string) (out string, code int) {
@@ -328,11 +328,11 @@ func (s *stack) lag(admin *kadm.Client, group string) (int64, error) {
 	if group == "ebb.compensator" {
 		topics = append(topics, schemas.TopicCompensation)
 	}
-	ends, err := admin.ListEndOffsets(testkit.Within(s.t), topics...)
+	ends, err := admin.ListEndOffsets(testkit.Context(s.t), topics...)
 	if err != nil {
 		return 0, err
 	}
-	committed, err := admin.FetchOffsets(testkit.Within(s.t), group)
+	committed, err := admin.FetchOffsets(testkit.Context(s.t), group)
 	if err != nil {
 		return 0, err
 	}
@@ -347,16 +347,16 @@ func (s *stack) lag(admin *kadm.Client, group string) (int64, error) {
 	return lag, nil
 }
 
-// behind returns the group's current lag.
-func (s *stack) behind(group string) int64 {
+// currentLag returns the group's current lag.
+func (s *stack) currentLag(group string) int64 {
 	s.t.Helper()
 	lag, err := s.lag(s.admin(), group)
 	require.NoError(s.t, err)
 	return lag
 }
 
-// read waits until the group's committed offsets reach the end offsets.
-func (s *stack) read(group string) {
+// awaitCaughtUp waits until the group's committed offsets reach the end offsets.
+func (s *stack) awaitCaughtUp(group string) {
 	s.t.Helper()
 	admin := s.admin()
 	s.until(func() (bool, string) {
@@ -365,9 +365,9 @@ func (s *stack) read(group string) {
 	})
 }
 
-// repeat waits for a record of the given event type and produces the given number of identical
+// duplicateRecord waits for a record of the given event type and produces the given number of identical
 // copies, round-robin across partitions.
-func (s *stack) repeat(topic, eventType string, times int) {
+func (s *stack) duplicateRecord(topic, eventType string, times int) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
@@ -401,15 +401,15 @@ func (s *stack) repeat(topic, eventType string, times int) {
 // Kafka.
 func (s *stack) oracle() {
 	s.t.Helper()
-	s.orders.AwaitAllEnded(s.n)
+	s.orders.AwaitAllFinished(s.n)
 	s.until(func() (bool, string) {
-		found := harness.Judge(s.t, s.ebb, s.sim)
+		found := harness.Violations(s.t, s.ebb, s.sim)
 		return len(found) == 0, strings.Join(found, "\n")
 	})
 	for _, c := range s.sim.Calls(simulator.Filter{}) {
 		require.Equal(s.t, "Bearer "+canary, c.Header.Get("Authorization"))
 	}
-	harness.Canary(s.t, s.ebb, canary, s.others...)
+	harness.RequireNoLeak(s.t, s.ebb, canary, s.others...)
 }
 
 // rerun has the first instance alone consume every topic again, and checks that this has no effect

@@ -96,9 +96,9 @@ func (c *collector) await(n int, name string) []*tracepb.Span {
 	return out
 }
 
-// equalCalls checks that the spans match the calls that the destinations received, and that each
+// requireSpansMatchCalls checks that the spans match the calls that the destinations received, and that each
 // call carried its step's span ID.
-func equalCalls(t *testing.T, spans []*tracepb.Span, sim *harness.Sim) {
+func requireSpansMatchCalls(t *testing.T, spans []*tracepb.Span, sim *harness.Sim) {
 	t.Helper()
 	calls, err := sim.Simulator.Calls(simulator.Filter{}) // including lookups
 	require.NoError(t, err)
@@ -147,7 +147,7 @@ func TestTraces_RejectedOrderIsOneTrace(t *testing.T) {
 		require.Contains(t, ids, fmt.Sprintf("%x", s.ParentSpanId), s.Name)
 	}
 	require.Subset(t, names, []string{"OrderCreated", "inventory do", "billing do", "inventory undo"})
-	equalCalls(t, spans, sim)
+	requireSpansMatchCalls(t, spans, sim)
 }
 
 func TestTraces_SurviveCrash(t *testing.T) {
@@ -162,7 +162,7 @@ func TestTraces_SurviveCrash(t *testing.T) {
 	for n := range orders - 1 {
 		client.Create(harness.ClientKey("more", n), harness.Order{})
 	}
-	client.AwaitAllEnded(orders) // while the collector is down
+	client.AwaitAllFinished(orders) // while the collector is down
 	testkit.Eventually(t, func() (bool, string) { return c.tried.Load() > 1, "no spans are sent" })
 	c.down.Store(false)
 	ebb.WaitLine("failpoint groupconsumer.after-handle.ebb-traces: kill")
@@ -170,7 +170,7 @@ func TestTraces_SurviveCrash(t *testing.T) {
 	ebb.Restart()
 
 	spans := c.await(orders, "SagaCompleted")
-	equalCalls(t, spans, sim)
+	requireSpansMatchCalls(t, spans, sim)
 	testkit.Eventually(t, func() (bool, string) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -182,9 +182,9 @@ func TestTraces_SurviveCrash(t *testing.T) {
 	client.AwaitOrder(client.Create("latest", harness.Order{}), "CONFIRMED")
 	out, code := ebb.CLI("replay", "billing", first, "--again", "--yes", "--reason", "billing lost it")
 	require.Zero(t, code, out)
-	equalCalls(t, c.await(orders+2, "SagaCompleted"), sim)
+	requireSpansMatchCalls(t, c.await(orders+2, "SagaCompleted"), sim)
 
 	client.Cancel("cancel", first)
 	spans = c.await(1, "SagaCompensated")
-	equalCalls(t, spans, sim)
+	requireSpansMatchCalls(t, spans, sim)
 }

@@ -28,7 +28,7 @@ func TestUndo_OrderIgnoresClocks(t *testing.T) {
 			// Complete shipping, then billing, then inventory, which differs from name order, plan
 			// order and start order.
 			for _, d := range []string{simulator.Inventory, simulator.Billing} {
-				s.faults(simulator.Fault{ID: d, Destination: d, Direction: simulator.Do, Action: simulator.Hang})
+				s.addFaults(simulator.Fault{ID: d, Destination: d, Direction: simulator.Do, Action: simulator.Hang})
 			}
 			id := s.create()
 			for _, next := range []struct{ done, free string }{{simulator.Shipping, simulator.Billing}, {simulator.Billing, simulator.Inventory}} {
@@ -36,7 +36,7 @@ func TestUndo_OrderIgnoresClocks(t *testing.T) {
 					state := s.step(id, next.done, "do").State
 					return state == "SUCCEEDED", next.done + " is " + state
 				})
-				s.remove(next.free)
+				s.removeFault(next.free)
 			}
 			s.await(id, "CONFIRMED")
 			done := s.kinds(id)
@@ -49,7 +49,7 @@ func TestUndo_OrderIgnoresClocks(t *testing.T) {
 					WHERE t.saga_id = c.saga_id AND t.destination = c.destination AND t.direction = c.direction`,
 				`UPDATE ebb.requests r SET created_at = t.created_at FROM ebb.steps t WHERE t.saga_id = r.saga_id AND t.destination = r.destination`,
 			} {
-				_, err := s.ebb.DB().Exec(testkit.Within(t), sql)
+				_, err := s.ebb.DB().Exec(testkit.Context(t), sql)
 				require.NoError(t, err)
 			}
 			s.cancel(id)
@@ -57,7 +57,7 @@ func TestUndo_OrderIgnoresClocks(t *testing.T) {
 			undone := map[simulator.Kind]simulator.Kind{simulator.HighValue: simulator.HighValueCancel, simulator.Charge: simulator.Refund}[done[1]]
 			require.Equal(t, append(done, simulator.StockRelease, undone, simulator.ShipmentCancel), s.kinds(id))
 			for _, d := range []string{simulator.Inventory, simulator.Billing, simulator.Shipping} {
-				s.sameCalls(id, d, simulator.Undo, 1)
+				s.requireSameCalls(id, d, simulator.Undo, 1)
 			}
 			s.oracle()
 		})

@@ -8,7 +8,7 @@
 //	┌────────────────────────────┐             ┌──────────────────────────────────────────────┐
 //	│ Sim: destinations, ledgers │◀── HTTP ────│ ebb up --no-simulator (Start)                │
 //	│ Orders: API client         │─── HTTP ───▶│ or ebb up --infra + one process per service  │
-//	│ Oracle, DB: SQL, Kafka     │─── SQL ────▶│ (StartInfra, StartRole)                      │
+//	│ Oracle, DB: SQL, Kafka     │─── SQL ────▶│ (StartInfra, StartService)                      │
 //	└────────────────────────────┘             └──────────────────────────────────────────────┘
 //	                                             PostgreSQL: a per-test database from testkit,
 //	                                             or embedded in the child (Options.Embedded)

@@ -60,7 +60,7 @@ SELECT what || ' without a tombstone' FROM passed
 WHERE consumer_group = 'ebb.compensator' AND type = 'OrderCanceled' AND NOT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_id = key)`
 
 // offsets checks I3, and that every outbox row is in Kafka (G1).
-func (j *judge) offsets(e *Ebb) {
+func (j *checker) offsets(e *Ebb) {
 	client, admin := e.Kafka()
 	var topics, keys, ids, types, all []string
 	var partitions []int32
@@ -73,34 +73,34 @@ func (j *judge) offsets(e *Ebb) {
 			keys, ids, types = append(keys, string(r.Key)), append(ids, h[schemas.HeaderID]), append(types, h[schemas.HeaderEventType])
 		}
 	}
-	j.breaches("I3", lostSQL, topics, partitions, offsets, keys, ids, types)
-	j.breaches("G1", `SELECT aggregatetype || ' ' || type || ' ' || id || ' is not in Kafka'
+	j.queryViolations("I3", lostSQL, topics, partitions, offsets, keys, ids, types)
+	j.queryViolations("G1", `SELECT aggregatetype || ' ' || type || ' ' || id || ' is not in Kafka'
 FROM (SELECT id, aggregatetype, type FROM orders.outbox UNION ALL SELECT id, aggregatetype, type FROM ebb.outbox) o
 WHERE NOT EXISTS (SELECT FROM unnest($1::text[]) AS k WHERE k = id::text)`, all)
-	groups, err := admin.ListGroups(testkit.Within(j.t))
+	groups, err := admin.ListGroups(testkit.Context(j.t))
 	require.NoError(j.t, err)
 	for _, group := range groups.Groups() {
 		if group == ProducerGroup || !strings.HasPrefix(group, "ebb.") {
 			continue // the order service stores no offsets; I2 detects lost records
 		}
-		got, err := admin.FetchOffsets(testkit.Within(j.t), group)
+		got, err := admin.FetchOffsets(testkit.Context(j.t), group)
 		require.NoError(j.t, err)
 		got.Each(func(o kadm.OffsetResponse) {
-			j.breaches("I3", `SELECT $1 || ': Kafka has ' || $4::bigint || ' of ' || $2 || '/' || $3::int || ', the saga store ' || stored
+			j.queryViolations("I3", `SELECT $1 || ': Kafka has ' || $4::bigint || ' of ' || $2 || '/' || $3::int || ', the saga store ' || stored
 FROM (SELECT coalesce((SELECT next_offset FROM ebb.offsets WHERE consumer_group = $1 AND topic = $2 AND partition = $3), 0) AS stored) s
 WHERE stored < $4`, group, o.Topic, o.Partition, o.At)
 		})
 	}
 }
 
-// breaches records each row that the query returns as a violation of rule.
-func (j *judge) breaches(rule, sql string, args ...any) {
-	rows, err := j.db.Query(testkit.Within(j.t), sql, args...)
+// queryViolations records each row that the query returns as a violation of rule.
+func (j *checker) queryViolations(rule, sql string, args ...any) {
+	rows, err := j.db.Query(testkit.Context(j.t), sql, args...)
 	require.NoError(j.t, err)
 	texts, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	require.NoError(j.t, err)
 	for _, text := range texts {
-		j.breach("%s: %s", rule, text)
+		j.addViolation("%s: %s", rule, text)
 	}
 }
 
@@ -115,19 +115,19 @@ func headers(r *kgo.Record) map[string]string {
 // Records reads topics from the start to their current end offsets.
 func Records(t testing.TB, client *kgo.Client, topics ...string) []*kgo.Record {
 	t.Helper()
-	records, err := topicread.All(testkit.Within(t), client, topics...)
+	records, err := topicread.All(testkit.Context(t), client, topics...)
 	require.NoError(t, err)
 	return records
 }
 
-// forgetOffsets makes every group consume from the start. It deletes the groups, like
+// deleteOffsets makes every group consume from the start. It deletes the groups, like
 // `kafka-consumer-groups --delete`, and the offsets in the saga store, which a restored store would
 // lack. The infrastructure must be running and all consumers must be stopped.
-func forgetOffsets(t testing.TB, e *Ebb) {
+func deleteOffsets(t testing.TB, e *Ebb) {
 	t.Helper()
 	_, admin := e.Kafka()
 	testkit.Eventually(t, func() (bool, string) {
-		groups, err := admin.ListGroups(testkit.Within(t))
+		groups, err := admin.ListGroups(testkit.Context(t))
 		if err != nil {
 			return false, err.Error()
 		}
@@ -136,13 +136,13 @@ func forgetOffsets(t testing.TB, e *Ebb) {
 			if group == dbidentity.PresenceGroup {
 				continue // it has no offsets
 			}
-			if got, err := admin.DeleteGroup(testkit.Within(t), group); err != nil || got.Err != nil {
+			if got, err := admin.DeleteGroup(testkit.Context(t), group); err != nil || got.Err != nil {
 				left += fmt.Sprintf("%s: %v %v; ", group, err, got.Err) // the group still has a killed member
 			}
 		}
 		return left == "", left
 	})
-	_, err := e.DB().Exec(testkit.Within(t), "DELETE FROM ebb.offsets")
+	_, err := e.DB().Exec(testkit.Context(t), "DELETE FROM ebb.offsets")
 	require.NoError(t, err)
 }
 
@@ -151,7 +151,7 @@ func AwaitCaughtUp(t testing.TB, e *Ebb) {
 	t.Helper()
 	_, admin := e.Kafka()
 	names := []string{ProducerGroup, CompensatorGroup}
-	rows, err := e.DB().Query(testkit.Within(t), "SELECT DISTINCT name FROM ebb.destinations WHERE NOT removed")
+	rows, err := e.DB().Query(testkit.Context(t), "SELECT DISTINCT name FROM ebb.destinations WHERE NOT removed")
 	require.NoError(t, err)
 	destinations, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	require.NoError(t, err)
@@ -160,7 +160,7 @@ func AwaitCaughtUp(t testing.TB, e *Ebb) {
 	}
 	testkit.Eventually(t, func() (bool, string) {
 		for _, name := range names {
-			lags, err := admin.Lag(testkit.Within(t), name)
+			lags, err := admin.Lag(testkit.Context(t), name)
 			if err != nil {
 				return false, err.Error()
 			}
@@ -187,7 +187,7 @@ func Rerun(t testing.TB, e *Ebb, s *Sim) {
 	require.Zero(t, e.Stop(), "graceful shutdown")
 	infra := e.infrastructure()
 	infra.AwaitReady()
-	forgetOffsets(t, infra)
+	deleteOffsets(t, infra)
 	require.Zero(t, infra.Stop(), "graceful shutdown")
 	e.Restart()
 	AwaitCaughtUp(t, e)
@@ -208,21 +208,21 @@ func (e *Ebb) Infrastructure(f func(infra *Ebb)) {
 
 // infrastructure launches `ebb up --infra` on the data directory of a stopped `ebb up`.
 func (e *Ebb) infrastructure() *Ebb {
-	infra := &Ebb{t: e.t, opts: e.opts, roles: true, slot: e.slot, dsn: e.dsn, data: e.data, http: e.http, pools: e.pools}
+	infra := &Ebb{t: e.t, opts: e.opts, services: true, slot: e.slot, dsn: e.dsn, data: e.data, http: e.http, pools: e.pools}
 	infra.opts.Args = nil
 	infra.Process = newProcess(e.t, "infra of "+e.name, infra.args(), e.env)
 	infra.Launch()
 	return infra
 }
 
-// Canary checks that a credential planted in requests does not appear in the child processes'
+// RequireNoLeak checks that a credential planted in requests does not appear in the child processes'
 // output, the data directory or any database row (I4).
-func Canary(t testing.TB, e *Ebb, secret string, written ...*Process) {
+func RequireNoLeak(t testing.TB, e *Ebb, secret string, written ...*Process) {
 	t.Helper()
 	for _, p := range append(written, e.Process) {
 		require.NotContains(t, p.Output(), secret, "I4: in the output of %s", p.Name())
 	}
-	found, err := exec.CommandContext(testkit.Within(t), "grep", "-rlF", "--exclude-dir=postgres", "--", secret, e.data).Output()
+	found, err := exec.CommandContext(testkit.Context(t), "grep", "-rlF", "--exclude-dir=postgres", "--", secret, e.data).Output()
 	require.Empty(t, string(found), "I4: in files")
 	var exit *exec.ExitError
 	require.ErrorAs(t, err, &exit)
@@ -235,7 +235,7 @@ func Canary(t testing.TB, e *Ebb, secret string, written ...*Process) {
 // TablesWith returns the tables in the pipeline's schemas that contain secret in any column,
 // including bytea columns.
 func TablesWith(t testing.TB, e *Ebb, secret string) []string {
-	rows, err := e.DB().Query(testkit.Within(t), `SELECT oid::regclass::text FROM pg_class
+	rows, err := e.DB().Query(testkit.Context(t), `SELECT oid::regclass::text FROM pg_class
 WHERE relnamespace IN ('ebb'::regnamespace, 'orders'::regnamespace) AND relkind IN ('r', 'p') AND NOT relispartition`)
 	require.NoError(t, err)
 	tables, err := pgx.CollectRows(rows, pgx.RowTo[string])
@@ -244,7 +244,7 @@ WHERE relnamespace IN ('ebb'::regnamespace, 'orders'::regnamespace) AND relkind 
 	for _, table := range tables {
 		var n int
 		sql := fmt.Sprintf("SELECT count(*) FROM %s AS r WHERE position($1 IN r::text) > 0 OR position($2 IN r::text) > 0", table)
-		require.NoError(t, e.DB().QueryRow(testkit.Within(t), sql, secret, hex.EncodeToString([]byte(secret))).Scan(&n))
+		require.NoError(t, e.DB().QueryRow(testkit.Context(t), sql, secret, hex.EncodeToString([]byte(secret))).Scan(&n))
 		if n > 0 {
 			found = append(found, fmt.Sprintf("%s (%d rows)", table, n))
 		}

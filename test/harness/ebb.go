@@ -54,13 +54,13 @@ type Options struct {
 // --infra`).
 type Ebb struct {
 	*Process
-	t     testing.TB
-	opts  Options
-	data  string
-	slot  string
-	dsn   string // empty for an embedded database
-	roles bool   // infrastructure only; services run in separate processes
-	http  *http.Client
+	t        testing.TB
+	opts     Options
+	data     string
+	slot     string
+	dsn      string // empty for an embedded database
+	services bool   // infrastructure only; services run in separate processes
+	http     *http.Client
 
 	mu    sync.Mutex
 	pools map[string]*pgxpool.Pool
@@ -83,12 +83,12 @@ func StartInfra(t testing.TB, o Options) *Ebb {
 	return e
 }
 
-func start(t testing.TB, o Options, roles bool) *Ebb {
+func start(t testing.TB, o Options, services bool) *Ebb {
 	t.Helper()
 	if o.Destinations == "" {
 		o.Destinations = ShippedDestinations(t)
 	}
-	e := &Ebb{t: t, opts: o, roles: roles, slot: "ebb_outbox", http: client(t), pools: map[string]*pgxpool.Pool{}}
+	e := &Ebb{t: t, opts: o, services: services, slot: "ebb_outbox", http: client(t), pools: map[string]*pgxpool.Pool{}}
 	switch {
 	case o.DSN != "":
 		e.dsn = o.DSN
@@ -97,7 +97,7 @@ func start(t testing.TB, o Options, roles bool) *Ebb {
 	}
 	e.data = testkit.ServerDir(t)
 	if o.Embedded {
-		t.Cleanup(e.awaitPostgresEnd) // before its directory is removed
+		t.Cleanup(e.awaitPostgresExit) // before its directory is removed
 	}
 	env := slices.Clone(o.Env)
 	if o.Sim != nil {
@@ -117,7 +117,7 @@ func start(t testing.TB, o Options, roles bool) *Ebb {
 }
 
 func (e *Ebb) command() string {
-	if e.roles {
+	if e.services {
 		return "infrastructure"
 	}
 	return "up"
@@ -129,14 +129,14 @@ func (e *Ebb) args() []string {
 		args = append(args, "--postgres", e.dsn)
 	}
 	partitions := e.opts.Partitions
-	if e.roles {
+	if e.services {
 		args = append(args, "--infra")
 		partitions = cmp.Or(partitions, 4) // so that instances of a service share the work
 	}
 	if partitions > 0 {
 		args = append(args, "--partitions", strconv.Itoa(partitions))
 	}
-	if !e.roles {
+	if !e.services {
 		args = append(args, "--no-simulator", "--http", "127.0.0.1:0", "--destinations", e.opts.Destinations)
 		if e.opts.Batch > 0 {
 			args = append(args, "--batch", strconv.Itoa(e.opts.Batch))
@@ -202,7 +202,7 @@ func (e *Ebb) AwaitReady() {
 		switch {
 		case !ok:
 			return false, "no addresses in run.json yet"
-		case e.roles:
+		case e.services:
 			return true, ""
 		}
 		return ready(e.http, a.Ops)
@@ -284,7 +284,7 @@ func (e *Ebb) CLI(args ...string) (out string, code int) {
 // CLIWith is like CLI but sets additional environment variables.
 func (e *Ebb) CLIWith(env []string, args ...string) (out string, code int) {
 	e.t.Helper()
-	cmd := exec.CommandContext(testkit.Within(e.t), Build(e.t), append(args, "--data", e.data)...)
+	cmd := exec.CommandContext(testkit.Context(e.t), Build(e.t), append(args, "--data", e.data)...)
 	cmd.Env = slices.Concat(os.Environ(), e.env, env)
 	text, err := cmd.CombinedOutput()
 	var exit *exec.ExitError
@@ -331,10 +331,10 @@ func (e *Ebb) KillPostgres() {
 func (e *Ebb) KillWithPostgres() {
 	e.KillPostgres()
 	e.Kill()
-	e.awaitPostgresEnd() // a killed process keeps its PID until it is reaped
+	e.awaitPostgresExit() // a killed process keeps its PID until it is reaped
 }
 
-// awaitPostgresEnd waits until the supervisor has stopped the database of a child that has exited.
-func (e *Ebb) awaitPostgresEnd() {
+// awaitPostgresExit waits until the supervisor has stopped the database of a child that has exited.
+func (e *Ebb) awaitPostgresExit() {
 	testkit.Eventually(e.t, func() (bool, string) { return e.PostgresPID() == 0, "embedded database has not exited" })
 }

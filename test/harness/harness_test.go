@@ -15,7 +15,7 @@ func TestEbb_PauseAndKillWithPostgres(t *testing.T) {
 	e := harness.Start(t, harness.Options{Sim: s, Embedded: true, Partitions: 1})
 	id := e.Orders().Create("o", harness.Order{})
 	e.Pause()
-	e.Continue()
+	e.Resume()
 	e.Orders().AwaitOrder(id, "CONFIRMED")
 	require.NotZero(t, e.PostgresPID())
 	e.KillWithPostgres()

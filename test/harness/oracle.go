@@ -17,32 +17,32 @@ import (
 
 // Oracle checks I1, I2 and I3, as well as G3 and G4 to the extent that they are observable in
 // requests. It reports each violation with the order's history. The pipeline must be running and
-// idle (see AwaitAllEnded).
+// idle (see AwaitAllFinished).
 func Oracle(t testing.TB, e *Ebb, s *Sim) {
 	t.Helper()
-	for _, v := range Judge(t, e, s) {
+	for _, v := range Violations(t, e, s) {
 		t.Errorf("%s", v)
 	}
 }
 
-// Judge is like Oracle but returns one message per violation, for tests that expect violations.
-func Judge(t testing.TB, e *Ebb, s *Sim) []string {
+// Violations is like Oracle but returns one message per violation, for tests that expect violations.
+func Violations(t testing.TB, e *Ebb, s *Sim) []string {
 	t.Helper()
-	j := &judge{t: t, db: e.DB(), calls: map[string][]simulator.Call{}, effects: s.Effects(simulator.Filter{})}
+	j := &checker{t: t, db: e.DB(), calls: map[string][]simulator.Call{}, effects: s.Effects(simulator.Filter{})}
 	calls := s.Calls(simulator.Filter{})
 	for _, c := range calls {
 		j.calls[c.Aggregate] = append(j.calls[c.Aggregate], c)
 	}
 	j.load()
-	j.money()
-	j.ends()
-	j.effectsOfSteps()
-	j.requests(calls)
+	j.checkAmounts()
+	j.checkOutcomes()
+	j.checkStepEffects()
+	j.checkRequests(calls)
 	j.offsets(e)
 	return j.found
 }
 
-type judge struct {
+type checker struct {
 	t       testing.TB
 	db      *pgxpool.Pool
 	effects []simulator.Effect
@@ -69,16 +69,16 @@ type stepRow struct {
 	seq, epoch       int64
 }
 
-func (j *judge) breach(format string, args ...any) {
+func (j *checker) addViolation(format string, args ...any) {
 	j.found = append(j.found, fmt.Sprintf(format, args...))
 }
 
-// about records a violation along with the order's history.
-func (j *judge) about(order, format string, args ...any) {
-	j.breach("order %s: %s\n%s%s", order, fmt.Sprintf(format, args...), j.stepsOf(order), history(j.calls[order]))
+// describe records a violation along with the order's history.
+func (j *checker) describe(order, format string, args ...any) {
+	j.addViolation("order %s: %s\n%s%s", order, fmt.Sprintf(format, args...), j.stepsOf(order), history(j.calls[order]))
 }
 
-func (j *judge) stepsOf(order string) string {
+func (j *checker) stepsOf(order string) string {
 	text := ""
 	for _, key := range sortedKeys(j.steps) {
 		if s := j.steps[key]; s.order == order {
@@ -96,8 +96,8 @@ FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`
 FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id`
 )
 
-func (j *judge) load() {
-	ctx := testkit.Within(j.t)
+func (j *checker) load() {
+	ctx := testkit.Context(j.t)
 	j.orders, j.steps = map[string]orderRow{}, map[string]stepRow{}
 	rows, err := j.db.Query(ctx, oracleOrders)
 	require.NoError(j.t, err)
@@ -120,25 +120,25 @@ func (j *judge) load() {
 	require.NoError(j.t, err)
 }
 
-// money checks that the simulator's ledger is consistent and has the exact amount for every order
+// checkAmounts checks that the simulator's ledger is consistent and has the exact amount for every order
 // (I1).
-func (j *judge) money() {
+func (j *checker) checkAmounts() {
 	want := map[string]string{}
 	for id, o := range j.orders {
 		want[id] = o.amount
 	}
 	for _, v := range append(simulator.Check(j.effects), simulator.CheckAmounts(j.effects, want)...) {
-		j.about(v.Aggregate, "I1: %s", v)
+		j.describe(v.Aggregate, "I1: %s", v)
 	}
 	for _, e := range j.effects {
 		if _, ok := j.orders[e.Aggregate]; !ok {
-			j.breach("I1: effect %d belongs to unknown order %s: %s %s", e.Seq, e.Aggregate, e.Kind, e.Resource)
+			j.addViolation("I1: effect %d belongs to unknown order %s: %s %s", e.Seq, e.Aggregate, e.Kind, e.Resource)
 		}
 	}
 }
 
-// ends checks that each order has one outcome and that its status matches its saga's state (I2).
-func (j *judge) ends() {
+// checkOutcomes checks that each order has one outcome and that its status matches its saga's state (I2).
+func (j *checker) checkOutcomes() {
 	fits := map[string][]string{
 		"COMPLETED": {"CONFIRMED", "SHIPPED", "DELIVERED"}, "COMPENSATED": {"CANCELED", "REJECTED"},
 	}
@@ -146,20 +146,20 @@ func (j *judge) ends() {
 		o := j.orders[id]
 		switch {
 		case o.reason != "" && o.attention == "":
-			j.about(id, "I2: the saga requires operator action (%s), but the order (%s) has no attention flag", o.reason, o.status)
+			j.describe(id, "I2: the saga requires operator action (%s), but the order (%s) has no attention flag", o.reason, o.status)
 		case o.attention != "" && o.reason == "" && o.state != "":
-			j.about(id, "I2: the order has attention %q, but its saga (%s) has none", o.attention, o.state)
+			j.describe(id, "I2: the order has attention %q, but its saga (%s) has none", o.attention, o.state)
 		case o.attention != "":
 			// Parked with a reason is a valid outcome in any status.
 		case !slices.Contains(fits[o.state], o.status):
-			j.about(id, "I2: the order is %s, but its saga is %q", o.status, o.state)
+			j.describe(id, "I2: the order is %s, but its saga is %q", o.status, o.state)
 		}
 	}
 }
 
-// effectsOfSteps checks the rest of I2. Every effect must have a step, every successful step must
+// checkStepEffects checks the rest of I2. Every effect must have a step, every successful step must
 // have an effect, and the effects that remain must match the saga's outcome.
-func (j *judge) effectsOfSteps() {
+func (j *checker) checkStepEffects() {
 	done := map[string]simulator.Effect{}   // by key
 	undone := map[string]simulator.Effect{} // by resource
 	for _, e := range j.effects {
@@ -169,46 +169,46 @@ func (j *judge) effectsOfSteps() {
 		done[e.Key] = e
 	}
 	for _, e := range j.effects {
-		j.effectOfStep(e, undone)
+		j.checkStepEffect(e, undone)
 	}
 	for _, key := range sortedKeys(j.steps) {
 		s := j.steps[key]
 		e, has := done[key]
 		switch {
 		case s.state == "SUCCEEDED" && !has && s.destination != simulator.FraudCheck && s.destination != HandlerDestination:
-			j.about(s.order, "I2: step %s %s succeeded without an effect", s.destination, s.dir)
+			j.describe(s.order, "I2: step %s %s succeeded without an effect", s.destination, s.dir)
 		case s.dir == "do" && has && s.state == "SUCCEEDED" && s.sagaState == "COMPENSATED" && s.undoMode != "none":
 			if _, gone := undone[e.Resource]; !gone {
-				j.about(s.order, "I2: the saga is COMPENSATED, but %s %s was not undone", e.Kind, e.Resource)
+				j.describe(s.order, "I2: the saga is COMPENSATED, but %s %s was not undone", e.Kind, e.Resource)
 			}
 		}
 	}
 }
 
-// effectOfStep checks one effect against its step and saga.
-func (j *judge) effectOfStep(e simulator.Effect, undone map[string]simulator.Effect) {
+// checkStepEffect checks one effect against its step and saga.
+func (j *checker) checkStepEffect(e simulator.Effect, undone map[string]simulator.Effect) {
 	s, known := j.steps[e.Key]
 	switch {
 	case !known:
-		j.about(e.Aggregate, "I2: %s %s with key %q has no step in the store", e.Kind, e.Resource, e.Key)
+		j.describe(e.Aggregate, "I2: %s %s with key %q has no step in the store", e.Kind, e.Resource, e.Key)
 	case s.attention != "":
 		// The step and its key are visible to an operator.
 	case s.state != "SUCCEEDED":
-		j.about(e.Aggregate, "I2: %s %s took effect, but its step is %s and its saga is %s", e.Kind, e.Resource, s.state, s.sagaState)
+		j.describe(e.Aggregate, "I2: %s %s took effect, but its step is %s and its saga is %s", e.Kind, e.Resource, s.state, s.sagaState)
 	case e.Direction == simulator.Do && s.sagaState == "COMPLETED":
 		if by, gone := undone[e.Resource]; gone {
-			j.about(e.Aggregate, "I2: the saga is COMPLETED, but %s %s was undone by effect %d", e.Kind, e.Resource, by.Seq)
+			j.describe(e.Aggregate, "I2: the saga is COMPLETED, but %s %s was undone by effect %d", e.Kind, e.Resource, by.Seq)
 		}
 	}
 }
 
-// requests checks G3 and G4 against the received requests. Every call must have a claimed step,
+// checkRequests checks G3 and G4 against the received requests. Every call must have a claimed step,
 // each claim may send at most one request, and requests with the same key must be identical.
-func (j *judge) requests(calls []simulator.Call) {
+func (j *checker) checkRequests(calls []simulator.Call) {
 	first, count := map[string]simulator.Call{}, map[string]int64{}
 	for _, c := range calls {
 		if _, known := j.steps[c.Key]; !known {
-			j.about(c.Aggregate, "G3: call %d with key %q has no step in the store", c.Seq, c.Key)
+			j.describe(c.Aggregate, "G3: call %d with key %q has no step in the store", c.Seq, c.Key)
 			continue
 		}
 		count[c.Key]++
@@ -218,12 +218,12 @@ func (j *judge) requests(calls []simulator.Call) {
 			continue
 		}
 		if was.Method != c.Method || was.Target != c.Target || !bytes.Equal(was.Body, c.Body) {
-			j.about(c.Aggregate, "G4: calls %d and %d share key %s but differ", was.Seq, c.Seq, c.Key)
+			j.describe(c.Aggregate, "G4: calls %d and %d share key %s but differ", was.Seq, c.Seq, c.Key)
 		}
 	}
 	for _, key := range sortedKeys(count) {
 		if s := j.steps[key]; count[key] > s.epoch {
-			j.about(s.order, "G4: %d requests for %d claims of %s", count[key], s.epoch, key)
+			j.describe(s.order, "G4: %d requests for %d claims of %s", count[key], s.epoch, key)
 		}
 	}
 }

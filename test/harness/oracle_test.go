@@ -19,18 +19,18 @@ import (
 func TestOracle_ReportsViolations(t *testing.T) {
 	t.Parallel()
 	s := harness.StartSim(t)
-	s.Unchecked()
+	s.SkipCheck()
 	e := harness.Start(t, harness.Options{Sim: s, Partitions: 1})
 	orders := e.Orders()
 	good := orders.Create("good", harness.Order{})
 	bad := orders.Create("bad", harness.Order{Customer: "reject-billing"})
-	orders.AwaitAllEnded(2)
+	orders.AwaitAllFinished(2)
 	harness.AwaitCaughtUp(t, e)
 	harness.Oracle(t, e, s)
 
 	exec := func(sql string, args ...any) {
 		t.Helper()
-		tag, err := e.DB().Exec(testkit.Within(t), sql, args...)
+		tag, err := e.DB().Exec(testkit.Context(t), sql, args...)
 		require.NoError(t, err, sql)
 		require.Positive(t, tag.RowsAffected(), sql)
 	}
@@ -52,9 +52,9 @@ func TestOracle_ReportsViolations(t *testing.T) {
 		}
 	}
 	for _, tt := range []struct {
-		name         string
-		breaks, heal func()
-		says         string
+		name             string
+		corrupt, restore func()
+		want             string
 	}{
 		{"order and saga disagree", status(bad, "CONFIRMED"), status(bad, "REJECTED"), `I2: the order is CONFIRMED, but its saga is "COMPENSATED"`},
 		{"unfinished saga", state(good, "RUNNING"), state(good, "COMPLETED"), `I2: the order is CONFIRMED, but its saga is "RUNNING"`},
@@ -77,28 +77,28 @@ func TestOracle_ReportsViolations(t *testing.T) {
 			func() { exec("UPDATE ebb.steps SET destination = 'fraudCheck' WHERE destination = 'lost'") }, "I3: ebb.fraudCheck has passed",
 		},
 		{
-			"Kafka ahead of the store", func() { require.NoError(t, admin.CommitAllOffsets(testkit.Within(t), "ebb.other", ahead)) },
+			"Kafka ahead of the store", func() { require.NoError(t, admin.CommitAllOffsets(testkit.Context(t), "ebb.other", ahead)) },
 			func() {
-				_, err := admin.DeleteGroup(testkit.Within(t), "ebb.other")
+				_, err := admin.DeleteGroup(testkit.Context(t), "ebb.other")
 				require.NoError(t, err)
 			}, "I3: ebb.other",
 		},
 		{"attention missing from the order", func() { exec("UPDATE ebb.sagas SET attention = 'x' WHERE state = 'COMPLETED'") },
 			func() { exec("UPDATE ebb.sagas SET attention = '' WHERE attention = 'x'") }, "I2: the saga requires operator action (x)"},
 	} {
-		tt.breaks()
-		require.Contains(t, strings.Join(harness.Judge(t, e, s), "\n"), tt.says, tt.name)
-		tt.heal()
-		require.Empty(t, harness.Judge(t, e, s), "restored after: %s", tt.name)
+		tt.corrupt()
+		require.Contains(t, strings.Join(harness.Violations(t, e, s), "\n"), tt.want, tt.name)
+		tt.restore()
+		require.Empty(t, harness.Violations(t, e, s), "restored after: %s", tt.name)
 	}
 
 	// These cases come last because effects cannot be removed from the ledger.
 	charge(t, s, good, "another key")
-	said := strings.Join(harness.Judge(t, e, s), "\n")
-	require.Contains(t, said, string(simulator.TwoLive))
+	said := strings.Join(harness.Violations(t, e, s), "\n")
+	require.Contains(t, said, string(simulator.DuplicateEffect))
 	require.Contains(t, said, `G3: call`)
 	charge(t, s, "987654", "an unknown key")
-	require.Contains(t, strings.Join(harness.Judge(t, e, s), "\n"), "belongs to unknown order 987654")
+	require.Contains(t, strings.Join(harness.Violations(t, e, s), "\n"), "belongs to unknown order 987654")
 }
 
 // charge charges an order directly, bypassing the pipeline.
@@ -110,7 +110,7 @@ func charge(t *testing.T, s *harness.Sim, order, key string) {
 			url = at
 		}
 	}
-	req, err := http.NewRequestWithContext(testkit.Within(t), http.MethodPost, url+"/api/billing", strings.NewReader(`{"amount":10.50,"currency":"USD"}`))
+	req, err := http.NewRequestWithContext(testkit.Context(t), http.MethodPost, url+"/api/billing", strings.NewReader(`{"amount":10.50,"currency":"USD"}`))
 	require.NoError(t, err)
 	req.Header.Set("X-Aggregate-Id", order)
 	req.Header.Set("Idempotency-Key", key)

@@ -87,32 +87,32 @@ type Orders struct {
 func (e *Ebb) Orders() *Orders { return &Orders{e.t, e, e.API, client(e.t)} }
 
 // OrdersAt returns a client for the order API of a separate producer process.
-func OrdersAt(infra *Ebb, producer *Role) *Orders {
+func OrdersAt(infra *Ebb, producer *Service) *Orders {
 	return &Orders{infra.t, infra, producer.API, client(infra.t)}
 }
 
 // Create creates an order with the given idempotency key and returns its ID.
 func (o *Orders) Create(key string, order Order) string {
 	o.t.Helper()
-	return o.insist(http.MethodPost, "/api/orders", key, order.body()).ID.String()
+	return o.retry(http.MethodPost, "/api/orders", key, order.body()).ID.String()
 }
 
 // Cancel cancels an order.
 func (o *Orders) Cancel(key, id string) OrderView {
 	o.t.Helper()
-	return o.insist(http.MethodPost, "/api/orders/"+id+"/cancel", key, map[string]any{"reason": "the customer changed their mind"})
+	return o.retry(http.MethodPost, "/api/orders/"+id+"/cancel", key, map[string]any{"reason": "the customer changed their mind"})
 }
 
 // SetStatus changes an order's status to SHIPPED or DELIVERED.
 func (o *Orders) SetStatus(key, id, status string) OrderView {
 	o.t.Helper()
-	return o.insist(http.MethodPut, "/api/orders/"+id+"/status", key, map[string]any{"status": status})
+	return o.retry(http.MethodPut, "/api/orders/"+id+"/status", key, map[string]any{"status": status})
 }
 
 // Get reads an order with its sagas.
 func (o *Orders) Get(id string) OrderView {
 	o.t.Helper()
-	return o.insist(http.MethodGet, "/api/orders/"+id, "", nil)
+	return o.retry(http.MethodGet, "/api/orders/"+id, "", nil)
 }
 
 // Try makes one request. It returns an *APIError for a non-2xx response.
@@ -163,13 +163,13 @@ func (o *Orders) CancelOnce(ctx context.Context, key, id string) error {
 	return err
 }
 
-// insist retries a request until it succeeds. It fails the test on a permanent error.
-func (o *Orders) insist(method, path, key string, body any) OrderView {
+// retry retries a request until it succeeds. It fails the test on a permanent error.
+func (o *Orders) retry(method, path, key string, body any) OrderView {
 	o.t.Helper()
 	var v OrderView
 	testkit.Eventually(o.t, func() (bool, string) {
 		var err error
-		v, err = o.Try(testkit.Within(o.t), method, path, key, body)
+		v, err = o.Try(testkit.Context(o.t), method, path, key, body)
 		if err == nil {
 			return true, ""
 		}
@@ -203,7 +203,7 @@ func (o *Orders) Await(id, what string, wanted func(OrderView) bool) OrderView {
 	o.t.Helper()
 	var v OrderView
 	testkit.Eventually(o.t, func() (bool, string) {
-		got, err := o.Try(testkit.Within(o.t), http.MethodGet, "/api/orders/"+id, "", nil)
+		got, err := o.Try(testkit.Context(o.t), http.MethodGet, "/api/orders/"+id, "", nil)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -213,28 +213,28 @@ func (o *Orders) Await(id, what string, wanted func(OrderView) bool) OrderView {
 	return v
 }
 
-// AwaitAllEnded waits until there are n orders, and every order and saga has either finished or
+// AwaitAllFinished waits until there are n orders, and every order and saga has either finished or
 // needs attention. An order has finished if it is CONFIRMED or later, REJECTED or CANCELED. The
 // wait does not time out as long as orders keep finishing. Any meanwhile functions are called
 // before each check.
-func (o *Orders) AwaitAllEnded(n int, meanwhile ...func()) {
+func (o *Orders) AwaitAllFinished(n int, meanwhile ...func()) {
 	o.t.Helper()
 	for least := math.MaxInt; least > 0; {
 		testkit.Eventually(o.t, func() (bool, string) {
 			for _, f := range meanwhile {
 				f()
 			}
-			left, message := o.left(testkit.Within(o.t), n)
-			if left >= least {
+			remaining, message := o.remaining(testkit.Context(o.t), n)
+			if remaining >= least {
 				return false, message
 			}
-			least = left
+			least = remaining
 			return true, ""
 		})
 	}
 }
 
-const endedSQL = `SELECT count(*),
+const finishedSQL = `SELECT count(*),
 	count(*) FILTER (WHERE attention IS NULL AND status IN ('PENDING', 'CANCELING')),
 	(SELECT count(*) FROM ebb.sagas WHERE attention = '' AND state IN ('RUNNING', 'FAILING', 'COMPENSATING')),
 	coalesce((SELECT string_agg(o.id || ' ' || o.status, ', ') FROM (SELECT id, status FROM orders.orders
@@ -243,12 +243,12 @@ const endedSQL = `SELECT count(*),
 		WHERE state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING') GROUP BY destination, direction, state ORDER BY 1) t), 'none')
 FROM orders.orders`
 
-// left counts and describes the orders and sagas that AwaitAllEnded is still waiting for. An
+// remaining counts and describes the orders and sagas that AwaitAllFinished is still waiting for. An
 // unreachable database does not fail the test.
-func (o *Orders) left(ctx context.Context, n int) (int, string) {
+func (o *Orders) remaining(ctx context.Context, n int) (int, string) {
 	var orders, open, sagas int
 	var some, steps string
-	if err := o.ebb.DB().QueryRow(ctx, endedSQL).Scan(&orders, &open, &sagas, &some, &steps); err != nil {
+	if err := o.ebb.DB().QueryRow(ctx, finishedSQL).Scan(&orders, &open, &sagas, &some, &steps); err != nil {
 		return math.MaxInt, err.Error()
 	}
 	return max(n-orders, orders-n) + open + sagas,

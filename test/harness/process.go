@@ -65,7 +65,7 @@ func (p *Process) Launch(env ...string) {
 	require.NoError(p.t, err)
 	defer func() { _ = log.Close() }()
 	r.cmd.Env = slices.Concat(os.Environ(), p.env, env)
-	r.cmd.SysProcAttr = DiesWithParent()
+	r.cmd.SysProcAttr = KillOnParentExit()
 	r.cmd.Stdout, r.cmd.Stderr = log, log
 	require.NoError(p.t, r.cmd.Start(), "start %s", p.name)
 	p.runs = append(p.runs, r)
@@ -141,8 +141,8 @@ func (p *Process) Pause() {
 	})
 }
 
-// Continue resumes a paused process.
-func (p *Process) Continue() { p.Signal(syscall.SIGCONT) }
+// Resume resumes a paused process.
+func (p *Process) Resume() { p.Signal(syscall.SIGCONT) }
 
 // Wait waits for the process to exit and returns its exit code, or -1 if it was killed by a signal.
 func (p *Process) Wait() int {
@@ -167,8 +167,8 @@ func (p *Process) WaitLine(text string) (line string) {
 	return line
 }
 
-// Saw reports whether the current run has written a line containing text.
-func (p *Process) Saw(text string) bool {
+// HasLine reports whether the current run has written a line containing text.
+func (p *Process) HasLine(text string) bool {
 	_, ok := p.find(text)
 	return ok
 }

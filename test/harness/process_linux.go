@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// DiesWithParent returns attributes that make the kernel kill a child if the test process exits
+// KillOnParentExit returns attributes that make the kernel kill a child if the test process exits
 // without running its cleanups, such as after a timeout.
-func DiesWithParent() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
+func KillOnParentExit() *syscall.SysProcAttr { return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
 
 // stopped reports whether every thread of a process has stopped. On a busy machine, threads may
 // keep running briefly after SIGSTOP.

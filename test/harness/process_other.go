@@ -4,7 +4,7 @@ package harness
 
 import "syscall"
 
-// DiesWithParent returns nil on platforms other than Linux.
-func DiesWithParent() *syscall.SysProcAttr { return nil }
+// KillOnParentExit returns nil on platforms other than Linux.
+func KillOnParentExit() *syscall.SysProcAttr { return nil }
 
 func stopped(int) bool { return true }

@@ -21,7 +21,7 @@ type Sim struct {
 	*simulator.Simulator
 	t         testing.TB
 	servers   map[string]*httptest.Server
-	unchecked bool
+	skipCheck bool
 }
 
 // StartSim starts the simulated destinations with no random failures or rejections. Unless
@@ -35,7 +35,7 @@ func StartSim(t testing.TB) *Sim {
 		s.servers[name] = httptest.NewServer(world.Handler())
 	}
 	t.Cleanup(func() {
-		if !s.unchecked {
+		if !s.skipCheck {
 			for _, v := range simulator.Check(s.Effects(simulator.Filter{})) {
 				t.Errorf("I1: %s", v)
 			}
@@ -69,9 +69,9 @@ func (s *Sim) Restart(destination string) {
 	s.servers[destination] = server
 }
 
-// Unchecked disables the final ledger check, for tests that deliberately violate the destinations'
+// SkipCheck disables the final ledger check, for tests that deliberately violate the destinations'
 // guarantees.
-func (s *Sim) Unchecked() { s.unchecked = true }
+func (s *Sim) SkipCheck() { s.skipCheck = true }
 
 // URLs returns the addresses as environment variables: INVENTORY_URL=http://… and so on.
 func (s *Sim) URLs() []string {

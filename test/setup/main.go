@@ -36,7 +36,7 @@ func run(args []string) int {
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // the command also gets Ctrl-C, so wait for it and clean up
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	err := prepared(ctx, exec.CommandContext(ctx, args[0], args[1:]...))
+	err := runWithEnv(ctx, exec.CommandContext(ctx, args[0], args[1:]...))
 	var exit *exec.ExitError
 	switch {
 	case err == nil:
@@ -48,8 +48,8 @@ func run(args []string) int {
 	return 1
 }
 
-// prepared runs the command with a binary, a temporary directory and a server.
-func prepared(ctx context.Context, cmd *exec.Cmd) error {
+// runWithEnv runs the command with a binary, a temporary directory and a server.
+func runWithEnv(ctx context.Context, cmd *exec.Cmd) error {
 	binary, err := harness.Binary()
 	if err != nil {
 		return err
@@ -82,9 +82,9 @@ func prepared(ctx context.Context, cmd *exec.Cmd) error {
 // directory otherwise. The tests create and drop hundreds of databases, each with hundreds of
 // files.
 func tempRoot() string {
-	const memory, room, writable = "/dev/shm", 4 << 30, 2
+	const memory, free, writable = "/dev/shm", 4 << 30, 2
 	var fs syscall.Statfs_t
-	if os.Getenv("TMPDIR") == "" && syscall.Access(memory, writable) == nil && syscall.Statfs(memory, &fs) == nil && fs.Bavail*uint64(fs.Bsize) >= room {
+	if os.Getenv("TMPDIR") == "" && syscall.Access(memory, writable) == nil && syscall.Statfs(memory, &fs) == nil && fs.Bavail*uint64(fs.Bsize) >= free {
 		return memory
 	}
 	return os.TempDir()

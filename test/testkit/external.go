@@ -30,14 +30,14 @@ const (
 	RegistryVariable = "EBB_TEST_REGISTRY"
 )
 
-// turn is a lock on a resource shared by all tests in the process. It is reentrant within a test.
-type turn struct {
+// sharedLock is a lock on a resource shared by all tests in the process. It is reentrant within a test.
+type sharedLock struct {
 	lock sync.Mutex
 	mu   sync.Mutex
 	held testing.TB
 }
 
-func (u *turn) take(t testing.TB) {
+func (u *sharedLock) acquire(t testing.TB) {
 	u.mu.Lock()
 	again := u.held == t
 	u.mu.Unlock()
@@ -52,38 +52,38 @@ func (u *turn) take(t testing.TB) {
 	})
 }
 
-func (u *turn) hold(t testing.TB) {
+func (u *sharedLock) hold(t testing.TB) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.held = t
 }
 
 // external guards the servers in both EBB_TEST_BROKERS and EBB_TEST_REGISTRY.
-var external turn
+var external sharedLock
 
 // externalKafka recreates the topics in an external cluster and deletes the groups of earlier
 // tests.
 func externalKafka(t testing.TB, brokers []string, topics map[string]int32) []string {
 	t.Helper()
-	external.take(t)
+	external.acquire(t)
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...))
 	require.NoError(t, err)
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	Eventually(t, func() (bool, string) { return tell(dropGroups(t.Context(), admin)) })
+	Eventually(t, func() (bool, string) { return succeeded(dropGroups(t.Context(), admin)) })
 	// Topic deletion and creation take a moment to propagate.
-	Eventually(t, func() (bool, string) { return tell(dropTopics(t.Context(), admin, topics)) })
+	Eventually(t, func() (bool, string) { return succeeded(dropTopics(t.Context(), admin, topics)) })
 	for name, partitions := range topics {
 		Eventually(t, func() (bool, string) {
 			_, err := admin.CreateTopic(t.Context(), partitions, -1, nil, name)
-			return tell(err)
+			return succeeded(err)
 		})
 	}
-	Eventually(t, func() (bool, string) { return tell(ready(t.Context(), admin, topics)) })
+	Eventually(t, func() (bool, string) { return succeeded(ready(t.Context(), admin, topics)) })
 	return brokers
 }
 
-func tell(err error) (bool, string) { return err == nil, fmt.Sprint(err) }
+func succeeded(err error) (bool, string) { return err == nil, fmt.Sprint(err) }
 
 func dropGroups(ctx context.Context, admin *kadm.Client) error {
 	groups, err := admin.ListGroups(ctx)
@@ -137,7 +137,7 @@ func Registry(t testing.TB) (string, bool) {
 	if base == "" {
 		return "", false
 	}
-	external.take(t)
+	external.acquire(t)
 	client := &http.Client{Transport: &http.Transport{}, Timeout: time.Minute}
 	defer client.CloseIdleConnections()
 	call := func(method, path string, into any) {

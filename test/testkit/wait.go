@@ -50,9 +50,9 @@ func Receive[T any](t testing.TB, from <-chan T, what string) T {
 	}
 }
 
-// AtOnce calls f(0) to f(n-1) concurrently, each in its own goroutine, and returns when all have
+// Concurrently calls f(0) to f(n-1) concurrently, each in its own goroutine, and returns when all have
 // returned.
-func AtOnce(t testing.TB, n int, f func(i int)) {
+func Concurrently(t testing.TB, n int, f func(i int)) {
 	t.Helper()
 	var all sync.WaitGroup
 	start := make(chan struct{})
@@ -63,33 +63,33 @@ func AtOnce(t testing.TB, n int, f func(i int)) {
 		})
 	}
 	close(start)
-	Ended(t, &all, fmt.Sprintf("%d concurrent calls", n))
+	Wait(t, &all, fmt.Sprintf("%d concurrent calls", n))
 }
 
-// Ended waits for a group of goroutines.
-func Ended(t testing.TB, all *sync.WaitGroup, what string) {
+// Wait waits for a group of goroutines.
+func Wait(t testing.TB, all *sync.WaitGroup, what string) {
 	t.Helper()
-	ended := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
 		all.Wait()
-		close(ended)
+		close(done)
 	}()
-	Receive(t, ended, what)
+	Receive(t, done, what)
 }
 
-// Within returns a context for one operation in a test. It expires after [Timeout], so that a hung
+// Context returns a context for one operation in a test. It expires after [Timeout], so that a hung
 // test fails at that operation instead of timing out the whole package. It outlives the test body,
 // so cleanup functions can also use it.
-func Within(t testing.TB) context.Context {
+func Context(t testing.TB) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeoutCause(context.Background(), Timeout, fmt.Errorf("timed out after %s", Timeout))
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// SameDay waits until after midnight UTC if that is less than a minute away, for tests that depend
+// AvoidMidnight waits until after midnight UTC if that is less than a minute away, for tests that depend
 // on the date.
-func SameDay(t testing.TB) {
+func AvoidMidnight(t testing.TB) {
 	t.Helper()
 	day := func(at time.Time) time.Time { return at.UTC().Truncate(24 * time.Hour) }
 	Eventually(t, func() (bool, string) {

@@ -50,20 +50,20 @@ type Order struct {
 
 // Create creates an order, using key as the idempotency key.
 func (a Client) Create(ctx context.Context, key string, n NewOrder) (Order, error) {
-	return a.until(ctx, func() (Order, error) { return a.call(ctx, http.MethodPost, "/api/orders", key, n) })
+	return a.withRetry(ctx, func() (Order, error) { return a.call(ctx, http.MethodPost, "/api/orders", key, n) })
 }
 
 // Get returns an order with its sagas.
 func (a Client) Get(ctx context.Context, id int64) (Order, error) {
-	return a.until(ctx, func() (Order, error) {
+	return a.withRetry(ctx, func() (Order, error) {
 		return a.call(ctx, http.MethodGet, "/api/orders/"+strconv.FormatInt(id, 10), "", nil)
 	})
 }
 
-// until retries a request until the API responds, because services may be starting or restarting.
-func (a Client) until(ctx context.Context, ask func() (Order, error)) (Order, error) {
+// withRetry retries a request until the API responds, because services may be starting or restarting.
+func (a Client) withRetry(ctx context.Context, request func() (Order, error)) (Order, error) {
 	for {
-		o, err := ask()
+		o, err := request()
 		if _, retry := errors.AsType[*UnreachableError](err); !retry || !sleep.For(ctx, 200*time.Millisecond) {
 			return o, err
 		}

@@ -35,40 +35,40 @@ type Demo struct {
 // Run creates the orders and waits for them. It fails if the ledger does not match their outcomes.
 func (d *Demo) Run(ctx context.Context) error {
 	ids := make([]int64, d.Orders)
-	creating, creatingCtx := errgroup.WithContext(ctx)
-	creating.SetLimit(d.Concurrency)
+	g, gctx := errgroup.WithContext(ctx)
+	g.SetLimit(d.Concurrency)
 	for n := range ids {
-		creating.Go(func() error {
-			o, err := d.API.Create(creatingCtx, fmt.Sprintf("%s-%04d", d.KeyPrefix, d.First+n), demoOrder(d.First+n))
+		g.Go(func() error {
+			o, err := d.API.Create(gctx, fmt.Sprintf("%s-%04d", d.KeyPrefix, d.First+n), demoOrder(d.First+n))
 			ids[n] = o.ID
 			return err
 		})
 	}
-	if err := creating.Wait(); err != nil {
+	if err := g.Wait(); err != nil {
 		return err
 	}
-	ends := make([]Result, d.Orders)
+	results := make([]Result, d.Orders)
 	var completed, compensated, parked int
 	for n, id := range ids {
-		end, err := d.API.Await(ctx, id)
+		result, err := d.API.Await(ctx, id)
 		if err != nil {
 			return fmt.Errorf("order %d: %w", id, err)
 		}
-		switch ends[n] = end; {
-		case end.Saga.Attention != "":
+		switch results[n] = result; {
+		case result.Saga.Attention != "":
 			parked++
-		case end.Saga.State == "COMPLETED":
+		case result.Saga.State == "COMPLETED":
 			completed++
 		default:
 			compensated++
 		}
-		fmt.Fprintln(d.Out, end)
+		fmt.Fprintln(d.Out, result)
 	}
-	ledger, ok, err := d.ledger(ctx, ends)
+	checkLedger, ok, err := d.checkLedger(ctx, results)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(d.Out, "%d sagas: %d completed, %d compensated, %d parked, 0 open; ledger %s\n", d.Orders, completed, compensated, parked, ledger)
+	fmt.Fprintf(d.Out, "%d sagas: %d completed, %d compensated, %d parked, 0 open; ledger %s\n", d.Orders, completed, compensated, parked, checkLedger)
 	if !ok {
 		return errors.New("demo failed: the ledger is inconsistent")
 	}
@@ -134,14 +134,14 @@ func (e Result) String() string {
 	if undone == nil {
 		undone = []string{"-"}
 	}
-	took := max(e.Saga.UpdatedAt.Sub(e.Saga.CreatedAt), 0)
-	return fmt.Sprintf("order %-4d %-12s %s | undone: %s | %s", e.Order.ID, state, strings.Join(steps, ", "), strings.Join(undone, ", "), took.Round(time.Millisecond))
+	duration := max(e.Saga.UpdatedAt.Sub(e.Saga.CreatedAt), 0)
+	return fmt.Sprintf("order %-4d %-12s %s | undone: %s | %s", e.Order.ID, state, strings.Join(steps, ", "), strings.Join(undone, ", "), duration.Round(time.Millisecond))
 }
 
-// ledger reports whether the simulator's ledger is consistent and matches the demo's orders. A
+// checkLedger reports whether the simulator's ledger is consistent and matches the demo's orders. A
 // completed order must have a charge for its amount, a hold and a shipment. A compensated order
 // must have none left.
-func (d *Demo) ledger(ctx context.Context, ends []Result) (summary string, ok bool, err error) {
+func (d *Demo) checkLedger(ctx context.Context, results []Result) (summary string, ok bool, err error) {
 	if d.Simulator == nil {
 		return "not simulated", true, nil
 	}
@@ -154,10 +154,10 @@ func (d *Demo) ledger(ctx context.Context, ends []Result) (summary string, ok bo
 		live[s.Aggregate] = s
 	}
 	amounts := map[string]string{}
-	for _, e := range ends {
+	for _, e := range results {
 		id := strconv.FormatInt(e.Order.ID, 10)
 		amounts[id] = e.Order.TotalAmount.String()
-		if problem := disagrees(e.Saga, live[id]); problem != "" {
+		if problem := ledgerMismatch(e.Saga, live[id]); problem != "" {
 			return "NOT consistent: order " + id + " " + problem, false, nil
 		}
 	}
@@ -167,12 +167,12 @@ func (d *Demo) ledger(ctx context.Context, ends []Result) (summary string, ok bo
 	return "consistent", true, nil
 }
 
-// disagrees describes the mismatch between an order's remaining effects and its saga's state. It
+// ledgerMismatch describes the mismatch between an order's remaining effects and its saga's state. It
 // returns "" if they match.
-func disagrees(v sagastore.SagaView, s simulator.Summary) string {
-	whole := s.Charges.Live == 1 && s.Holds.Live == 1 && s.Shipments.Live == 1
+func ledgerMismatch(v sagastore.SagaView, s simulator.Summary) string {
+	complete := s.Charges.Live == 1 && s.Holds.Live == 1 && s.Shipments.Live == 1
 	switch {
-	case v.State == "COMPLETED" && !whole:
+	case v.State == "COMPLETED" && !complete:
 		return fmt.Sprintf("is completed with %d charges, %d holds and %d shipments", s.Charges.Live, s.Holds.Live, s.Shipments.Live)
 	case v.State == "COMPENSATED" && s.Live():
 		return "is compensated but has remaining effects"

@@ -16,9 +16,9 @@ import (
 // A rejection from the API itself is not retried.
 func TestClient_RetriesDuringRestart(t *testing.T) {
 	t.Parallel()
-	var asked atomic.Int32
+	var requests atomic.Int32
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		switch asked.Add(1) {
+		switch requests.Add(1) {
 		case 1: // a different service
 			http.NotFound(w, nil)
 		case 2: // schemas not loaded yet
@@ -38,26 +38,26 @@ func TestClient_RetriesDuringRestart(t *testing.T) {
 	require.EqualValues(t, 7, o.ID)
 	_, err = api.Get(t.Context(), 7)
 	require.ErrorContains(t, err, "no such order")
-	require.EqualValues(t, 4, asked.Load())
+	require.EqualValues(t, 4, requests.Load())
 }
 
 func TestDemo_DetectsLedgerMismatch(t *testing.T) {
 	t.Parallel()
-	made := func(charges, holds, shipments int) simulator.Summary {
+	summary := func(charges, holds, shipments int) simulator.Summary {
 		return simulator.Summary{Charges: simulator.Count{Live: charges}, Holds: simulator.Count{Live: holds}, Shipments: simulator.Count{Live: shipments}}
 	}
 	for _, c := range []struct {
-		state  string
-		stands simulator.Summary
-		want   string
+		state string
+		live  simulator.Summary
+		want  string
 	}{
-		{"COMPLETED", made(1, 1, 1), ""},
-		{"COMPLETED", made(0, 1, 1), "is completed with 0 charges, 1 holds and 1 shipments"},
-		{"COMPLETED", made(1, 2, 1), "is completed with 1 charges, 2 holds and 1 shipments"},
+		{"COMPLETED", summary(1, 1, 1), ""},
+		{"COMPLETED", summary(0, 1, 1), "is completed with 0 charges, 1 holds and 1 shipments"},
+		{"COMPLETED", summary(1, 2, 1), "is completed with 1 charges, 2 holds and 1 shipments"},
 		{"COMPLETED", simulator.Summary{}, "is completed with 0 charges, 0 holds and 0 shipments"}, // no effects
 		{"COMPENSATED", simulator.Summary{}, ""},
-		{"COMPENSATED", made(0, 1, 0), "is compensated but has remaining effects"},
+		{"COMPENSATED", summary(0, 1, 0), "is compensated but has remaining effects"},
 	} {
-		require.Equal(t, c.want, disagrees(sagastore.SagaView{State: c.state}, c.stands), "%+v", c)
+		require.Equal(t, c.want, ledgerMismatch(sagastore.SagaView{State: c.state}, c.live), "%+v", c)
 	}
 }

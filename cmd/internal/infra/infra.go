@@ -96,7 +96,7 @@ func (s *Servers) start(ctx context.Context, cfg Config) (err error) {
 	}
 	if s.broker, err = kafkaserver.StartBroker(kafkaserver.BrokerConfig{
 		DataDir: filepath.Join(cfg.Dir, "kafka"), Sync: cfg.Sync, Logger: cfg.Logger,
-		Resent: func(topic string) bool { return strings.HasPrefix(topic, schemas.TopicPrefix) }, // the relay resends these
+		Republishable: func(topic string) bool { return strings.HasPrefix(topic, schemas.TopicPrefix) }, // the relay resends these
 	}); err != nil {
 		return err
 	}

@@ -89,7 +89,7 @@ func (a AllInOne) Run(ctx context.Context, s *service.Session, run func(*lifecyc
 	})
 	if a.Listeners.Pprof != nil {
 		g.Add("pprof", func(ctx context.Context) error {
-			return lifecycle.Serve(ctx, a.Listeners.Pprof, profiles(), time.Second)
+			return lifecycle.Serve(ctx, a.Listeners.Pprof, pprofHandler(), time.Second)
 		})
 	}
 	return run(&g, ops)
@@ -112,7 +112,7 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 		return err
 	}
 	p := host.NewProcess(g, s, worker.ProcessConfig{Worker: "up", Batch: a.Batch, Grace: a.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: log})
-	addresses := lookup(addrs.Simulator)
+	addresses := simulatorLookup(addrs.Simulator)
 	if err := AddCompensator(g, ops, s, p, addresses, log); err != nil {
 		return err
 	}

@@ -16,20 +16,20 @@ import (
 )
 
 // AddCompensator adds the compensator and its background tasks to g.
-func AddCompensator(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, from config.Lookup, log *slog.Logger) error {
+func AddCompensator(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, lookup config.Lookup, log *slog.Logger) error {
 	c, err := compensator.New(compensator.Config{
-		Store: s.Store, Process: p, Lookup: from, Decoder: s.Codec, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: log,
+		Store: s.Store, Process: p, Lookup: lookup, Decoder: s.Codec, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: log,
 	})
 	if err != nil {
 		return err
 	}
 	ops.Check("undo calls", func(context.Context) error { return c.Err() })
-	ops.Check("destination settings", host.Callable(s.Store, from, ""))
+	ops.Check("destination settings", host.ResolveCheck(s.Store, lookup, ""))
 	g.Add("lag tracking", s.Ready(TrackLag(ops, s.Pool, s.Kafka)))
 	g.Add("compensator", s.Ready(c.Run))
 	g.Add("end offsets", s.Ready(func(ctx context.Context) error {
-		return recovery.KeepEnds(ctx, s.Store, s.Kafka.Brokers, s.Kafka.Options, log)
+		return recovery.TrackEndOffsets(ctx, s.Store, s.Kafka.Brokers, s.Kafka.Options, log)
 	}))
-	g.Add("bulk operations", s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Store: s.Store, Logger: log, Every: time.Second}).Run))
+	g.Add("bulk operations", s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Store: s.Store, Logger: log, PollInterval: time.Second}).Run))
 	return nil
 }

@@ -46,19 +46,19 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 	if err != nil {
 		return err
 	}
-	mux.Handle("/", guarded(s, c))
+	mux.Handle("/", requireReady(s, c))
 	return nil
 }
 
 // TopicScanner returns a function that reads the topic for events that had no destination.
-func TopicScanner(s *service.Session, envelope inbox.Envelope, log *slog.Logger) bulk.Learn {
+func TopicScanner(s *service.Session, envelope inbox.Envelope, log *slog.Logger) bulk.Backfill {
 	return func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
 		client, err := kafkaclient.New(s.Kafka.Brokers, s.Kafka.Options, kgo.ClientID("ebb-replay"), kgo.KeepControlRecords())
 		if err != nil {
 			return err
 		}
 		defer client.Close()
-		n, err := bulk.Topic{Client: client, Envelope: envelope, Decoder: s.Codec, Store: s.Store}.Learn(ctx, v, from, until)
+		n, err := bulk.Topic{Client: client, Envelope: envelope, Decoder: s.Codec, Store: s.Store}.Backfill(ctx, v, from, until)
 		if n > 0 {
 			log.InfoContext(ctx, "read unrouted events from the topic", "events", n)
 		}

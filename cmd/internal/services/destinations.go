@@ -21,13 +21,13 @@ import (
 // uses the embedded files so that the binary runs anywhere.
 func LoadDestinations(dir string) ([]*config.Spec, error) {
 	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && strings.HasSuffix(filepath.ToSlash(dir), "consumers") {
-		return shippedDestinations()
+		return bundledDestinations()
 	}
 	return config.LoadDir(dir)
 }
 
-// shippedDestinations parses the embedded destination files.
-func shippedDestinations() ([]*config.Spec, error) {
+// bundledDestinations parses the embedded destination files.
+func bundledDestinations() ([]*config.Spec, error) {
 	names, err := fs.Glob(consumers.Files, "*.yaml")
 	if err != nil {
 		return nil, err
@@ -75,21 +75,21 @@ func applyAll(ctx context.Context, s *service.Session, set []*config.Spec, log *
 	return nil
 }
 
-// lookup is like config.OSLookup, but the URLs of the bundled destinations default to the
+// simulatorLookup is like config.OSLookup, but the URLs of the bundled destinations default to the
 // simulator. Other destinations get no default because the simulator responds to unknown calls with
 // 404, which would reject an order or count as a successful undo.
-func lookup(simulated string) config.Lookup {
-	ours := map[string]bool{}
+func simulatorLookup(simulatorURL string) config.Lookup {
+	bundled := map[string]bool{}
 	for _, name := range simulator.Destinations() {
-		ours[strings.ToUpper(name)+"_URL"] = true
+		bundled[strings.ToUpper(name)+"_URL"] = true
 	}
 	out := config.OSLookup()
 	env := out.Env
 	out.Env = func(name string) (string, bool) {
-		if v, ok := env(name); ok || simulated == "" || !ours[name] {
+		if v, ok := env(name); ok || simulatorURL == "" || !bundled[name] {
 			return v, ok
 		}
-		return simulated, true
+		return simulatorURL, true
 	}
 	return out
 }

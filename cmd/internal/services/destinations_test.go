@@ -10,7 +10,7 @@ import (
 // successful undo.
 func TestLookup_SimulatesOnlyBundledDestinations(t *testing.T) {
 	t.Parallel()
-	env := lookup("http://sim").Env
+	env := simulatorLookup("http://sim").Env
 	for _, name := range []string{"INVENTORY_URL", "FRAUDCHECK_URL", "SHIPPING_URL", "BILLING_URL", "NOTIFICATIONS_URL", "CRM_URL"} {
 		v, ok := env(name)
 		require.True(t, ok, name)
@@ -20,6 +20,6 @@ func TestLookup_SimulatesOnlyBundledDestinations(t *testing.T) {
 		_, ok := env(name)
 		require.False(t, ok, name)
 	}
-	_, ok := lookup("").Env("EBB_TEST_SHIPPING_URL")
+	_, ok := simulatorLookup("").Env("EBB_TEST_SHIPPING_URL")
 	require.False(t, ok)
 }

@@ -23,37 +23,37 @@ func PublicHandler(s *service.Session, g *signin.Gate, ops *lifecycle.Ops, h htt
 // orderUser returns the name of the user making an order API request, or an error if the user is
 // not authorized.
 func orderUser(r *http.Request) (string, error) {
-	least := signin.Operator
+	minRole := signin.Operator
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
-		least = signin.Viewer
+		minRole = signin.Viewer
 	}
 	u := signin.UserOf(r.Context())
-	if u.Anyone {
+	if u.Anonymous {
 		return "", nil
 	}
-	return u.Name, signin.Require(r.Context(), least)
+	return u.Name, signin.Require(r.Context(), minRole)
 }
 
-// guarded rejects writes with 503 until the database identity is verified and the schemas are
+// requireReady rejects writes with 503 until the database identity is verified and the schemas are
 // loaded.
-func guarded(s *service.Session, next http.Handler) http.Handler {
-	admitted := func(context.Context) error { return s.Guard.Verified() }
-	return changesOnceOpen(requireSchemas(next, s.Schemas.Check), admitted, problem{"database-not-admitted", "Database verification in progress",
+func requireReady(s *service.Session, next http.Handler) http.Handler {
+	verified := func(context.Context) error { return s.Guard.Verified() }
+	return gateWrites(requireSchemas(next, s.Schemas.Check), verified, problem{"database-not-admitted", "Database verification in progress",
 		"the database identity has not been verified yet; nothing was changed, so retry the request"})
 }
 
 // requireSchemas rejects writes until check reports that the schema IDs are known.
 func requireSchemas(next http.Handler, check func(context.Context) error) http.Handler {
-	return changesOnceOpen(next, check, problem{"schemas-unknown", "Schema registry unavailable",
+	return gateWrites(next, check, problem{"schemas-unknown", "Schema registry unavailable",
 		"event schemas have not been loaded yet; nothing was changed, so retry the request"})
 }
 
 // problem describes why a write is rejected with 503.
 type problem struct{ kind, title, detail string }
 
-// changesOnceOpen rejects writes with the given problem until check returns nil. Reads are always
+// gateWrites rejects writes with the given problem until check returns nil. Reads are always
 // served.
-func changesOnceOpen(next http.Handler, check func(context.Context) error, why problem) http.Handler {
+func gateWrites(next http.Handler, check func(context.Context) error, p problem) http.Handler {
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet || r.Method == http.MethodHead || check(r.Context()) == nil {
 			next.ServeHTTP(rw, r)
@@ -63,8 +63,8 @@ func changesOnceOpen(next http.Handler, check func(context.Context) error, why p
 		rw.Header().Set("Retry-After", "1")
 		rw.WriteHeader(http.StatusServiceUnavailable)
 		_ = json.NewEncoder(rw).Encode(map[string]any{
-			"type": "urn:ebb:problem:" + why.kind, "title": why.title, "status": http.StatusServiceUnavailable,
-			"detail": why.detail, "instance": r.URL.Path,
+			"type": "urn:ebb:problem:" + p.kind, "title": p.title, "status": http.StatusServiceUnavailable,
+			"detail": p.detail, "instance": r.URL.Path,
 		})
 	})
 }

@@ -26,17 +26,17 @@ import (
 
 // AddMonitor adds the replication slot and destination backlog monitors and registers their
 // metrics.
-func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, store *sagastore.Store, pool *pgxpool.Pool, at service.Kafka, slot string, log *slog.Logger) {
+func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, store *sagastore.Store, pool *pgxpool.Pool, kafka service.Kafka, slot string, log *slog.Logger) {
 	w := monitor.New(monitor.Config{Pool: pool, Slot: slot, Registerer: ops.Registry, Logger: log})
-	ops.Registry.MustRegister(destinations.Backlog{Store: store, Brokers: at.Brokers, KafkaOptions: at.Options})
+	ops.Registry.MustRegister(destinations.Backlog{Store: store, Brokers: kafka.Brokers, KafkaOptions: kafka.Options})
 	ops.Check("slot", func(context.Context) error { return w.Healthy() })
 	g.Add("slot", w.Run)
 }
 
 // AddCanary adds the canary, which checks that events travel from the outbox to Kafka.
-func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, at service.Kafka, log *slog.Logger) error {
+func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, kafka service.Kafka, log *slog.Logger) error {
 	canary, err := monitor.NewCanary(monitor.CanaryConfig{
-		Pool: pool, Table: sagastore.Outbox, Brokers: at.Brokers, KafkaOptions: at.Options, Registerer: ops.Registry, Logger: log,
+		Pool: pool, Table: sagastore.Outbox, Brokers: kafka.Brokers, KafkaOptions: kafka.Options, Registerer: ops.Registry, Logger: log,
 	})
 	if err != nil {
 		return err
@@ -46,7 +46,7 @@ func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, at se
 	g.Add("canary", func(ctx context.Context) error {
 		var failure logonce.Failure
 		for {
-			_, err := topics.Ensure(ctx, at.Brokers, []topics.Spec{topic}, at.Options...)
+			_, err := topics.Ensure(ctx, kafka.Brokers, []topics.Spec{topic}, kafka.Options...)
 			failure.Observe(ctx, log, err, "failed to create canary topic", "topic", topic.Name)
 			if err == nil {
 				return canary.Run(ctx)
@@ -61,11 +61,11 @@ func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, at se
 
 // TrackLag returns an actor that records consumer lag for `ebb status`. A tracker that fails makes
 // the service not ready, because stalls would go unreported.
-func TrackLag(ops *lifecycle.Ops, pool *pgxpool.Pool, at service.Kafka) func(ctx context.Context) error {
+func TrackLag(ops *lifecycle.Ops, pool *pgxpool.Pool, kafka service.Kafka) func(ctx context.Context) error {
 	tracker := &health.LagTracker{Pool: pool}
 	ops.Check("lag tracking", func(context.Context) error { return tracker.Err() })
 	return func(ctx context.Context) (err error) {
-		if tracker.Kafka, err = at.Client(); err != nil {
+		if tracker.Kafka, err = kafka.Client(); err != nil {
 			return err
 		}
 		defer tracker.Kafka.Close()
@@ -76,7 +76,7 @@ func TrackLag(ops *lifecycle.Ops, pool *pgxpool.Pool, at service.Kafka) func(ctx
 // AddRetention adds an hourly task that creates partitions for the upcoming days and deletes
 // expired data.
 func AddRetention(g *lifecycle.Group, store *sagastore.Store, cfg retention.Config, log *slog.Logger) error {
-	old, err := retention.New(cfg)
+	cleaner, err := retention.New(cfg)
 	if err != nil {
 		return cmderr.Usage(err)
 	}
@@ -85,7 +85,7 @@ func AddRetention(g *lifecycle.Group, store *sagastore.Store, cfg retention.Conf
 			if err := store.Maintain(ctx); err != nil && ctx.Err() == nil {
 				log.WarnContext(ctx, "failed to create upcoming partitions", "error", err)
 			}
-			if _, err := old.Run(ctx); err != nil && ctx.Err() == nil {
+			if _, err := cleaner.Run(ctx); err != nil && ctx.Err() == nil {
 				log.WarnContext(ctx, "failed to delete expired data", "error", err)
 			}
 		})
@@ -98,7 +98,7 @@ func AddRetention(g *lifecycle.Group, store *sagastore.Store, cfg retention.Conf
 func TracingEnabled() bool { return tracecontext.Collector(os.Getenv) != "" }
 
 // AddTraces adds a trace exporter for finished sagas if a collector is configured.
-func AddTraces(g *lifecycle.Group, conn service.Config, pool *pgxpool.Pool, at service.Kafka) error {
+func AddTraces(g *lifecycle.Group, conn service.Config, pool *pgxpool.Pool, kafka service.Kafka) error {
 	collector, err := traces.NewCollector(os.Getenv)
 	if err != nil {
 		return cmderr.Usage(err)
@@ -113,7 +113,7 @@ func AddTraces(g *lifecycle.Group, conn service.Config, pool *pgxpool.Pool, at s
 	g.Add("traces", func(ctx context.Context) error {
 		defer registry.Close()
 		return traces.Run(ctx, traces.Config{
-			Collector: collector, Pool: pool, Decoder: schemas.NewCodec(registry), Brokers: at.Brokers, Options: at.Options, Logger: conn.Logger,
+			Collector: collector, Pool: pool, Decoder: schemas.NewCodec(registry), Brokers: kafka.Brokers, Options: kafka.Options, Logger: conn.Logger,
 		})
 	})
 	return nil

@@ -5,9 +5,9 @@ import (
 	"net/http/pprof"
 )
 
-// profiles returns the net/http/pprof handlers on a separate mux so that the API does not serve
+// pprofHandler returns the net/http/pprof handlers on a separate mux so that the API does not serve
 // them.
-func profiles() *http.ServeMux {
+func pprofHandler() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/cmdline", pprof.Cmdline)

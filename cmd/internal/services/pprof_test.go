@@ -12,7 +12,7 @@ func TestPprof_ServesProfiles(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{"/debug/pprof/", "/debug/pprof/heap", "/debug/pprof/cmdline"} {
 		w := httptest.NewRecorder()
-		profiles().ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
+		pprofHandler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
 		require.Equal(t, http.StatusOK, w.Code, path)
 	}
 }

@@ -34,23 +34,23 @@ func (o orderSagas) OrderSagas(ctx context.Context, orderID string) (any, error)
 	return o.store.SagasOf(ctx, sagastore.Key{Type: schemas.AggregateOrder, ID: orderID})
 }
 
-// measureOrders returns a function that records order outcomes in a histogram.
-func measureOrders(r prometheus.Registerer) func(status order.Status, took time.Duration) {
-	ended := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ebb_order_seconds",
+// orderDurationObserver returns a function that records order outcomes in a histogram.
+func orderDurationObserver(r prometheus.Registerer) func(status order.Status, duration time.Duration) {
+	durations := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ebb_order_seconds",
 		Help: "Time from order creation to its outcome: confirmed, rejected or canceled.", Buckets: prometheus.ExponentialBuckets(0.01, 2, 20)}, []string{"outcome"})
-	r.MustRegister(ended)
+	r.MustRegister(durations)
 	for _, outcome := range []string{"confirmed", "rejected", "canceled"} {
-		ended.WithLabelValues(outcome) // rate() needs a sample before the first order
+		durations.WithLabelValues(outcome) // rate() needs a sample before the first order
 	}
-	return func(status order.Status, took time.Duration) {
-		ended.WithLabelValues(strings.ToLower(string(status))).Observe(took.Seconds())
+	return func(status order.Status, duration time.Duration) {
+		durations.WithLabelValues(strings.ToLower(string(status))).Observe(duration.Seconds())
 	}
 }
 
 // AddOrders registers the order API on mux and returns the order store.
 func AddOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *slog.Logger) (*postgres.Store, error) {
 	orders, err := postgres.New(postgres.Config{
-		Pool: s.Pool, Encoder: s.Codec, Forgotten: sagastore.Forgotten, Ended: measureOrders(ops.Registry), Logger: log,
+		Pool: s.Pool, Encoder: s.Codec, IsPurged: sagastore.IsPurged, OnFinished: orderDurationObserver(ops.Registry), Logger: log,
 	})
 	if err != nil {
 		return nil, err
@@ -59,9 +59,9 @@ func AddOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *
 	if err != nil {
 		return nil, err
 	}
-	taken := onceTrue(func(ctx context.Context) error { return ordersTaken(ctx, s.Store) })
-	ops.Check("orders", taken)
-	handler := guarded(s, changesOnceOpen(api, taken, problem{"no-destination", "No destination subscribes to new orders",
+	subscribed := latchSuccess(func(ctx context.Context) error { return checkOrderSubscriber(ctx, s.Store) })
+	ops.Check("orders", subscribed)
+	handler := requireReady(s, gateWrites(api, subscribed, problem{"no-destination", "No destination subscribes to new orders",
 		"a new order would never be processed; nothing was changed, so retry after a consumer has registered a destination"}))
 	mux.Handle("/api/orders", handler)
 	mux.Handle("/api/orders/", handler)
@@ -78,12 +78,12 @@ func AddProducer(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *
 	g.Add("outcome", s.Ready(func(ctx context.Context) error {
 		return outcome.Run(ctx, outcome.Config{
 			Brokers: s.Kafka.Brokers, Options: s.Kafka.Options, Store: orders, Decoder: s.Codec, Logger: log,
-			DeadLetter: func(ctx context.Context, r *kgo.Record, why error) error {
-				return s.Store.SaveDeadLetter(ctx, inbox.PositionOf(r), inbox.DeadLetter(r, why.Error()))
+			DeadLetter: func(ctx context.Context, r *kgo.Record, cause error) error {
+				return s.Store.SaveDeadLetter(ctx, inbox.PositionOf(r), inbox.DeadLetter(r, cause.Error()))
 			},
 		})
 	}))
-	g.Add("bulk cancellations", s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Logger: log, Every: time.Second, Cancel: canceler(orders)}).Run))
+	g.Add("bulk cancellations", s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Logger: log, PollInterval: time.Second, Cancel: canceler(orders)}).Run))
 	g.Add("maintenance", func(ctx context.Context) error {
 		every(ctx, time.Hour, func() {
 			if err := orders.Maintain(ctx); err != nil && ctx.Err() == nil {
@@ -110,9 +110,9 @@ func canceler(orders *postgres.Store) func(ctx context.Context, id string, by sa
 	}
 }
 
-// ordersTaken returns an error until a destination subscribes to new orders, because a destination
+// checkOrderSubscriber returns an error until a destination subscribes to new orders, because a destination
 // receives only orders created after it is registered.
-func ordersTaken(ctx context.Context, store *sagastore.Store) error {
+func checkOrderSubscriber(ctx context.Context, store *sagastore.Store) error {
 	versions, err := store.Versions(ctx)
 	if err != nil {
 		return err
@@ -123,8 +123,8 @@ func ordersTaken(ctx context.Context, store *sagastore.Store) error {
 	return nil
 }
 
-// onceTrue returns a check that calls check until it succeeds, and then always succeeds.
-func onceTrue(check func(ctx context.Context) error) func(ctx context.Context) error {
+// latchSuccess returns a check that calls check until it succeeds, and then always succeeds.
+func latchSuccess(check func(ctx context.Context) error) func(ctx context.Context) error {
 	var passed atomic.Bool
 	return func(ctx context.Context) error {
 		if passed.Load() {

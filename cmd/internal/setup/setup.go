@@ -42,27 +42,27 @@ func Migrate(ctx context.Context, dsn, slot string, outboxes ...string) (cdc.Res
 		return cdc.Result{}, err
 	}
 	tables := append(cdc.DefaultTables(), outboxes...)
-	done, err := cdc.Setup(ctx, conn, cdc.Config{Slot: slot, Tables: tables})
-	if done.SlotCreated {
-		err = errors.Join(err, retention.SlotMade(ctx, conn, slot, tables))
+	result, err := cdc.Setup(ctx, conn, cdc.Config{Slot: slot, Tables: tables})
+	if result.SlotCreated {
+		err = errors.Join(err, retention.SlotCreated(ctx, conn, slot, tables))
 	}
-	return done, err
+	return result, err
 }
 
 // Topics returns the pipeline's topics. Events are retained for a week, and the records needed
 // to rebuild the saga store for a month.
 func Topics(partitions int32, replication int16, aggregates ...string) []topics.Spec {
 	const week, month = "604800000", "2592000000"
-	kept := func(name, ms string) topics.Spec {
+	spec := func(name, ms string) topics.Spec {
 		return topics.Spec{Name: name, Partitions: partitions, ReplicationFactor: replication,
 			Configs: map[string]string{"retention.ms": ms, "cleanup.policy": "delete"}}
 	}
 	out := []topics.Spec{
-		kept(schemas.TopicOrder, week), kept(schemas.TopicCompensation, week), kept(schemas.TopicSaga, month),
-		kept(schemas.TopicStep, month), kept(schemas.TopicJournal, month),
+		spec(schemas.TopicOrder, week), spec(schemas.TopicCompensation, week), spec(schemas.TopicSaga, month),
+		spec(schemas.TopicStep, month), spec(schemas.TopicJournal, month),
 	}
 	for _, a := range aggregates {
-		out = append(out, kept(schemas.TopicPrefix+a, week))
+		out = append(out, spec(schemas.TopicPrefix+a, week))
 	}
 	return out
 }

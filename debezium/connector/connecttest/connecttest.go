@@ -29,14 +29,14 @@ type Server struct {
 	Version string
 	// Rebalancing is the number of upcoming requests that return 409.
 	Rebalancing int
-	// Unborn is the number of upcoming status requests that return 404, as happens just after a
+	// NotFoundCount is the number of upcoming status requests that return 404, as happens just after a
 	// connector is created.
-	Unborn int
-	// Late is the number of upcoming status requests that report a resumed connector as still
+	NotFoundCount int
+	// StaleCount is the number of upcoming status requests that report a resumed connector as still
 	// stopped.
-	Late int
-	// Fails, if set, makes tasks fail on startup with this stack trace.
-	Fails string
+	StaleCount int
+	// StartupTrace, if set, makes tasks fail on startup with this stack trace.
+	StartupTrace string
 	// LSN is the WAL position in the connector's offsets.
 	LSN uint64
 	// Calls records the method and path of every request.
@@ -50,37 +50,37 @@ func Start(t testing.TB) *Server {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /connector-plugins", s.plugins)
 	mux.HandleFunc("PUT /connector-plugins/{class}/config/validate", s.validate)
-	mux.HandleFunc("GET /connectors/{name}/config", s.known(func(w http.ResponseWriter, _ *http.Request, name string) {
-		answer(w, http.StatusOK, s.Configs[name])
+	mux.HandleFunc("GET /connectors/{name}/config", s.withConnector(func(w http.ResponseWriter, _ *http.Request, name string) {
+		writeJSON(w, http.StatusOK, s.Configs[name])
 	}))
 	mux.HandleFunc("POST /connectors", s.create)
 	mux.HandleFunc("PUT /connectors/{name}/config", s.put)
-	mux.HandleFunc("GET /connectors/{name}/status", s.known(s.status))
-	mux.HandleFunc("POST /connectors/{name}/restart", s.known(s.restart))
-	mux.HandleFunc("PUT /connectors/{name}/pause", s.known(s.move(connector.Paused)))
-	mux.HandleFunc("PUT /connectors/{name}/resume", s.known(s.move(connector.Running)))
-	mux.HandleFunc("PUT /connectors/{name}/stop", s.known(func(w http.ResponseWriter, _ *http.Request, name string) {
+	mux.HandleFunc("GET /connectors/{name}/status", s.withConnector(s.status))
+	mux.HandleFunc("POST /connectors/{name}/restart", s.withConnector(s.restart))
+	mux.HandleFunc("PUT /connectors/{name}/pause", s.withConnector(s.transition(connector.Paused)))
+	mux.HandleFunc("PUT /connectors/{name}/resume", s.withConnector(s.transition(connector.Running)))
+	mux.HandleFunc("PUT /connectors/{name}/stop", s.withConnector(func(w http.ResponseWriter, _ *http.Request, name string) {
 		st := s.Statuses[name]
 		st.Connector.State, st.Tasks = connector.Stopped, nil
 		s.Statuses[name] = st
 		w.WriteHeader(http.StatusNoContent)
 	}))
-	mux.HandleFunc("GET /connectors/{name}/offsets", s.known(func(w http.ResponseWriter, _ *http.Request, _ string) {
-		answer(w, http.StatusOK, map[string]any{"offsets": []any{map[string]any{"offset": map[string]uint64{"lsn": s.LSN}}}})
+	mux.HandleFunc("GET /connectors/{name}/offsets", s.withConnector(func(w http.ResponseWriter, _ *http.Request, _ string) {
+		writeJSON(w, http.StatusOK, map[string]any{"offsets": []any{map[string]any{"offset": map[string]uint64{"lsn": s.LSN}}}})
 	}))
-	mux.HandleFunc("DELETE /connectors/{name}/offsets", s.known(func(w http.ResponseWriter, _ *http.Request, name string) {
+	mux.HandleFunc("DELETE /connectors/{name}/offsets", s.withConnector(func(w http.ResponseWriter, _ *http.Request, name string) {
 		if s.Statuses[name].Connector.State != connector.Stopped {
-			reject(w, http.StatusBadRequest, "Connectors must be in the STOPPED state before their offsets can be modified")
+			writeError(w, http.StatusBadRequest, "Connectors must be in the STOPPED state before their offsets can be modified")
 			return
 		}
-		answer(w, http.StatusOK, map[string]string{"message": "The offsets for this connector have been reset successfully"})
+		writeJSON(w, http.StatusOK, map[string]string{"message": "The offsets for this connector have been reset successfully"})
 	}))
-	mux.HandleFunc("DELETE /connectors/{name}", s.known(func(w http.ResponseWriter, _ *http.Request, name string) {
+	mux.HandleFunc("DELETE /connectors/{name}", s.withConnector(func(w http.ResponseWriter, _ *http.Request, name string) {
 		delete(s.Configs, name)
 		delete(s.Statuses, name)
 		w.WriteHeader(http.StatusNoContent)
 	}))
-	srv := httptest.NewServer(s.first(mux))
+	srv := httptest.NewServer(s.intercept(mux))
 	t.Cleanup(srv.Close)
 	s.URL = srv.URL
 	return s
@@ -108,26 +108,26 @@ func (s *Server) Called(call string) int {
 	return n
 }
 
-// first is middleware that records each request and rejects it during a rebalance.
-func (s *Server) first(next http.Handler) http.Handler {
+// intercept is middleware that records each request and rejects it during a rebalance.
+func (s *Server) intercept(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.Lock()
 		defer s.Unlock()
 		s.Calls = append(s.Calls, r.Method+" "+r.URL.RequestURI())
 		if s.Rebalancing > 0 {
 			s.Rebalancing--
-			reject(w, http.StatusConflict, "Cannot complete request momentarily due to stale configuration (typically caused by a concurrent config change)")
+			writeError(w, http.StatusConflict, "Cannot complete request momentarily due to stale configuration (typically caused by a concurrent config change)")
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-func (s *Server) known(f func(w http.ResponseWriter, r *http.Request, name string)) http.HandlerFunc {
+func (s *Server) withConnector(f func(w http.ResponseWriter, r *http.Request, name string)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		name := r.PathValue("name")
 		if _, ok := s.Configs[name]; !ok {
-			reject(w, http.StatusNotFound, "Connector "+name+" not found")
+			writeError(w, http.StatusNotFound, "Connector "+name+" not found")
 			return
 		}
 		f(w, r, name)
@@ -144,7 +144,7 @@ func (s *Server) plugins(w http.ResponseWriter, _ *http.Request) {
 	if !s.NoPlugin {
 		list = append(list, plugin{connector.Class, "source", s.Version})
 	}
-	answer(w, http.StatusOK, list)
+	writeJSON(w, http.StatusOK, list)
 }
 
 func (s *Server) validate(w http.ResponseWriter, r *http.Request) {
@@ -152,9 +152,9 @@ func (s *Server) validate(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !ok:
 	case s.NoPlugin:
-		reject(w, http.StatusInternalServerError, "Failed to find any class that implements Connector and which name matches "+r.PathValue("class"))
+		writeError(w, http.StatusInternalServerError, "Failed to find any class that implements Connector and which name matches "+r.PathValue("class"))
 	case config["name"] == "":
-		reject(w, http.StatusBadRequest, "Connector config {} contains no connector name")
+		writeError(w, http.StatusBadRequest, "Connector config {} contains no connector name")
 	default:
 		type value struct {
 			Name   string   `json:"name"`
@@ -173,7 +173,7 @@ func (s *Server) validate(w http.ResponseWriter, r *http.Request) {
 			}
 			response.Configs = append(response.Configs, option{v})
 		}
-		answer(w, http.StatusOK, response)
+		writeJSON(w, http.StatusOK, response)
 	}
 }
 
@@ -188,8 +188,8 @@ func (s *Server) put(w http.ResponseWriter, r *http.Request) {
 	}
 	config["name"] = name
 	s.Configs[name] = config
-	s.begin(name)
-	answer(w, code, map[string]any{"name": name, "config": config})
+	s.startTask(name)
+	writeJSON(w, code, map[string]any{"name": name, "config": config})
 }
 
 func (s *Server) create(w http.ResponseWriter, r *http.Request) {
@@ -199,48 +199,48 @@ func (s *Server) create(w http.ResponseWriter, r *http.Request) {
 		State  connector.State   `json:"initial_state"`
 	}
 	if err := json.NewDecoder(r.Body).Decode(&req); err != nil || req.State != connector.Stopped {
-		reject(w, http.StatusBadRequest, "the fake only supports initial_state STOPPED")
+		writeError(w, http.StatusBadRequest, "the fake only supports initial_state STOPPED")
 		return
 	}
 	req.Config["name"] = req.Name
 	s.Configs[req.Name] = req.Config
-	s.Statuses[req.Name] = connector.Status{Name: req.Name, Connector: connector.Part{State: req.State}}
-	answer(w, http.StatusCreated, req)
+	s.Statuses[req.Name] = connector.Status{Name: req.Name, Connector: connector.Component{State: req.State}}
+	writeJSON(w, http.StatusCreated, req)
 }
 
-// begin restarts the task.
-func (s *Server) begin(name string) {
+// startTask restarts the task.
+func (s *Server) startTask(name string) {
 	state := connector.Running
-	if s.Fails != "" {
+	if s.StartupTrace != "" {
 		state = connector.Failed
 	}
-	s.Statuses[name] = connector.Status{Name: name, Connector: connector.Part{State: connector.Running, Worker: "worker:8083"}, Tasks: tasks(state, s.Fails)}
+	s.Statuses[name] = connector.Status{Name: name, Connector: connector.Component{State: connector.Running, Worker: "worker:8083"}, Tasks: tasks(state, s.StartupTrace)}
 }
 
 func tasks(state connector.State, trace string) []connector.Task {
-	return []connector.Task{{Part: connector.Part{State: state, Worker: "worker:8083", Trace: trace}}}
+	return []connector.Task{{Component: connector.Component{State: state, Worker: "worker:8083", Trace: trace}}}
 }
 
 func (s *Server) status(w http.ResponseWriter, _ *http.Request, name string) {
-	if s.Unborn > 0 {
-		s.Unborn--
-		reject(w, http.StatusNotFound, "No status found for connector "+name)
+	if s.NotFoundCount > 0 {
+		s.NotFoundCount--
+		writeError(w, http.StatusNotFound, "No status found for connector "+name)
 		return
 	}
-	if s.Late > 0 {
-		s.Late--
-		answer(w, http.StatusOK, connector.Status{Name: name, Connector: connector.Part{State: connector.Stopped}})
+	if s.StaleCount > 0 {
+		s.StaleCount--
+		writeJSON(w, http.StatusOK, connector.Status{Name: name, Connector: connector.Component{State: connector.Stopped}})
 		return
 	}
-	answer(w, http.StatusOK, s.Statuses[name])
+	writeJSON(w, http.StatusOK, s.Statuses[name])
 }
 
 func (s *Server) restart(w http.ResponseWriter, _ *http.Request, name string) {
-	s.begin(name)
-	answer(w, http.StatusAccepted, s.Statuses[name])
+	s.startTask(name)
+	writeJSON(w, http.StatusAccepted, s.Statuses[name])
 }
 
-func (s *Server) move(to connector.State) func(http.ResponseWriter, *http.Request, string) {
+func (s *Server) transition(to connector.State) func(http.ResponseWriter, *http.Request, string) {
 	return func(w http.ResponseWriter, _ *http.Request, name string) {
 		st := s.Statuses[name]
 		st.Connector.State = to
@@ -253,17 +253,17 @@ func (s *Server) move(to connector.State) func(http.ResponseWriter, *http.Reques
 func body(w http.ResponseWriter, r *http.Request) (map[string]string, bool) {
 	var config map[string]string
 	if err := json.NewDecoder(r.Body).Decode(&config); err != nil {
-		reject(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return nil, false
 	}
 	return config, true
 }
 
-func reject(w http.ResponseWriter, code int, message string) {
-	answer(w, code, map[string]any{"error_code": code, "message": message})
+func writeError(w http.ResponseWriter, code int, message string) {
+	writeJSON(w, code, map[string]any{"error_code": code, "message": message})
 }
 
-func answer(w http.ResponseWriter, code int, v any) {
+func writeJSON(w http.ResponseWriter, code int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(v)

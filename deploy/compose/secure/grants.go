@@ -21,12 +21,12 @@ import (
 
 // user is a Kafka user and its permissions. Anything not listed is denied.
 type user struct {
-	name string
-	may  []right
+	name        string
+	permissions []permission
 }
 
-// right allows operations on a topic or consumer group, matched by exact name or by prefix.
-type right struct {
+// permission allows operations on a topic or consumer group, matched by exact name or by prefix.
+type permission struct {
 	topic, group string
 	prefix       bool
 	operations   []kmsg.ACLOperation
@@ -45,44 +45,44 @@ func operations(list ...kmsg.ACLOperation) []kmsg.ACLOperation { return list }
 
 // identity lets a service verify its database against the identity stored in Kafka, and record that
 // identity on first start.
-var identity = right{topic: dbidentity.DefaultTopic, operations: operations(create, read, write, describe)}
+var identity = permission{topic: dbidentity.DefaultTopic, operations: operations(create, read, write, describe)}
 
 // presence lets a service announce that it is running.
-var presence = right{group: dbidentity.PresenceGroup, operations: operations(read)}
+var presence = permission{group: dbidentity.PresenceGroup, operations: operations(read)}
 
 // users lists the Kafka users for the services. Each is named after its secrets directory.
 var users = []user{
-	{dirSetup, []right{ // ebb migrate; ebb recover reads and republishes events and resets offsets
+	{dirSetup, []permission{ // ebb migrate; ebb recover reads and republishes events and resets offsets
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(create, read, write, describe, settings)},
 		// The database identity and the slot's streamed position.
 		{topic: "ebb.", prefix: true, operations: operations(create, read, write, describe)},
 		{group: "ebb.", prefix: true, operations: operations(read, describe, remove)},
 		{group: "ebb-traces", operations: operations(describe, remove)},
 	}},
-	{dirProducer, []right{ // consumes saga outcomes; ebb reconcile reads all events
+	{dirProducer, []permission{ // consumes saga outcomes; ebb reconcile reads all events
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe)},
 		identity, presence,
 		{group: "ebb.producer", operations: operations(read)},
 		{group: "ebb.", prefix: true, operations: operations(describe)}, // to check their offsets against the database
 	}},
-	{dirPipeline, []right{ // consumers and compensator
+	{dirPipeline, []permission{ // consumers and compensator
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe)},
 		identity,
 		{group: "ebb.", prefix: true, operations: operations(read, describe)},
 	}},
-	{dirConsole, []right{ // reports consumer lag; reads events for replays
+	{dirConsole, []permission{ // reports consumer lag; reads events for replays
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe)},
 		identity, presence,
 		{group: "ebb.", prefix: true, operations: operations(describe)},
 	}},
-	{dirMonitor, []right{ // canary, ebb doctor and traces
+	{dirMonitor, []permission{ // canary, ebb doctor and traces
 		{topic: monitor.CanaryTopic, operations: operations(create)},
 		{topic: dbidentity.DefaultTopic, operations: operations(read, describe)},
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(read, describe, settings)},
 		{group: "ebb.", prefix: true, operations: operations(describe)},
 		{group: "ebb-traces", operations: operations(read)},
 	}},
-	{dirConnect, []right{ // internal Connect topics, events and heartbeats
+	{dirConnect, []permission{ // internal Connect topics, events and heartbeats
 		{topic: "ebb-connect-", prefix: true, operations: operations(create, read, write, describe, settings)},
 		{group: "ebb-connect", operations: operations(read, describe)},
 		{topic: schemas.TopicPrefix, prefix: true, operations: operations(write, describe, settings)},
@@ -127,7 +127,7 @@ func (u user) apply(ctx context.Context, admin *kadm.Client, dir string) error {
 	if err != nil {
 		return err
 	}
-	for _, r := range u.may {
+	for _, r := range u.permissions {
 		made, err := admin.CreateACLs(ctx, r.acl(u.name))
 		if err != nil {
 			return err
@@ -141,7 +141,7 @@ func (u user) apply(ctx context.Context, admin *kadm.Client, dir string) error {
 	return nil
 }
 
-func (r right) acl(user string) *kadm.ACLBuilder {
+func (r permission) acl(user string) *kadm.ACLBuilder {
 	b := kadm.NewACLs().Allow("User:" + user).AllowHosts("*").Operations(r.operations...).ResourcePatternType(kadm.ACLPatternLiteral)
 	if r.prefix {
 		b.ResourcePatternType(kadm.ACLPatternPrefixed)

@@ -37,7 +37,7 @@ images:
     newTag: local
 patches:
   # Settings shared by all services, and by those that call destinations.
-  - path: patches/role.yaml
+  - path: patches/common.yaml
     target: { kind: Deployment }
   - path: patches/caller.yaml
     target: { kind: Deployment, labelSelector: "ebb/service in (consumer, compensator)" }

@@ -41,10 +41,10 @@ func (s *stack) simulator(t *testing.T) *simulator.Client {
 func (s *shop) post(t *testing.T, path, body string) []byte {
 	t.Helper()
 	// The simulator undos to random failures whenever it restarts.
-	_, err := s.simulator(t).ChangeSettings(testkit.Within(t), simulator.Quiet())
+	_, err := s.simulator(t).ChangeSettings(testkit.Context(t), simulator.Quiet())
 	require.NoError(t, err)
 
-	req, err := http.NewRequestWithContext(testkit.Within(t), http.MethodPost, s.url(t, "producer", "8080/tcp")+path, strings.NewReader(body))
+	req, err := http.NewRequestWithContext(testkit.Context(t), http.MethodPost, s.url(t, "producer", "8080/tcp")+path, strings.NewReader(body))
 	require.NoError(t, err)
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Idempotency-Key", rand.Text())
@@ -92,7 +92,7 @@ func (s *shop) verify(t *testing.T) {
 		return open == "", "open sagas: " + open
 	})
 
-	effects, err := s.simulator(t).Effects(testkit.Within(t), simulator.Filter{})
+	effects, err := s.simulator(t).Effects(testkit.Context(t), simulator.Filter{})
 	require.NoError(t, err)
 	require.Empty(t, simulator.Check(effects))
 	want, got, amounts := map[string][3]simulator.Count{}, map[string][3]simulator.Count{}, map[string]string{}

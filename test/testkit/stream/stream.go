@@ -30,7 +30,7 @@ type Stream struct {
 	// Codec connects directly to the registry, so Away does not affect it.
 	Codec *schemas.Codec
 
-	*testkit.Front // registry proxy
+	*testkit.Proxy // registry proxy
 
 	t       testing.TB
 	created time.Time
@@ -68,8 +68,8 @@ func partitioner() kgo.Partitioner {
 
 func (s *Stream) startRegistry() {
 	address := s.registry()
-	s.Front = testkit.NewFront(s.t)
-	s.Pass(address)
+	s.Proxy = testkit.NewProxy(s.t)
+	s.SetTarget(address)
 	direct, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{address}})
 	require.NoError(s.t, err)
 	s.t.Cleanup(direct.Close)
@@ -93,7 +93,7 @@ func (s *Stream) registry() string {
 // NewCodec returns a codec with an empty cache that connects through the proxy, so Away affects it.
 func (s *Stream) NewCodec() *schemas.Codec {
 	s.t.Helper()
-	client, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{s.URL}, UnknownFor: -1})
+	client, err := schemas.NewClient(schemas.ClientConfig{URLs: []string{s.URL}, NegativeCacheTTL: -1})
 	require.NoError(s.t, err)
 	s.t.Cleanup(client.Close)
 	return schemas.NewCodec(client)

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+func TestAuth_RequiresLoopbackWithoutUsers(t *testing.T) {
+	t.Parallel()
+	for _, addr := range []string{"0.0.0.0:0", ":8080", "192.0.2.1:8080", "ebb.example.com:8080"} {
+		status, _, stderr := ebb(t, "up", "--data", t.TempDir(), "--http", addr)
+		require.Equal(t, exitUsage, status)
+		require.Contains(t, stderr, "set --users, or use --allow-anyone to give everyone full access")
+	}
+	status, _, stderr := ebb(t, "up", "--data", t.TempDir(), "--users", "/nowhere")
+	require.Equal(t, exitUsage, status)
+	require.Contains(t, stderr, "--users: stat /nowhere")
+}
+
+// TestAuth_EnforcesRoles checks that unauthenticated clients cannot read, viewers cannot write, and
+// changes are attributed to the user who made them.
+func TestAuth_EnforcesRoles(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "users.yaml")
+	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "users:\n- { name: ada, role: operator, token_sha256: %x }\n- { name: bob, role: viewer, token_sha256: %x }\n",
+		sha256.Sum256([]byte("a")), sha256.Sum256([]byte("b"))), 0o600))
+	p := startPipeline(t, "testdata/destinations", "--users", file)
+	const order, reason = `{"customerId":"c","totalAmount":1,"currency":"EUR","shippingType":"domestic"}`, `{"reason":"double bookings"}`
+	send := func(token, method, path, body string) int {
+		r, err := http.NewRequestWithContext(t.Context(), method, p.run.HTTP+path, strings.NewReader(body))
+		require.NoError(t, err)
+		r.Header.Set("Content-Type", "application/json")
+		if token != "" {
+			r.Header.Set("Authorization", "Bearer "+token)
+		}
+		resp, err := http.DefaultClient.Do(r)
+		require.NoError(t, err)
+		require.NoError(t, resp.Body.Close())
+		return resp.StatusCode
+	}
+	for _, c := range []struct {
+		token, method, path, body string
+		status                    int
+	}{
+		{"", "GET", "/", "", http.StatusUnauthorized},
+		{"", "GET", "/api/orders", "", http.StatusUnauthorized},
+		{"wrong", "GET", "/api/orders", "", http.StatusUnauthorized},
+		{"", "GET", "/readyz", "", http.StatusOK},
+		{"b", "GET", "/", "", http.StatusOK},
+		{"b", "GET", "/api/orders", "", http.StatusOK},
+		{"b", "POST", "/api/orders", order, http.StatusForbidden},
+		{"b", "POST", "/api/destinations/billing/pause", reason, http.StatusForbidden},
+		{"a", "POST", "/api/orders", order, http.StatusCreated},
+	} {
+		require.Equal(t, c.status, send(c.token, c.method, c.path, c.body), "%q %s %s", c.token, c.method, c.path)
+	}
+	testkit.Eventually(t, func() (bool, string) { // an earlier cancel would record a different reason
+		status, _, stderr := ebb(t, "saga", "show", "1", "--data", p.data)
+		return status == exitOK, stderr
+	})
+	require.Equal(t, http.StatusOK, send("a", "POST", "/api/orders/1/cancel", reason))
+	testkit.Eventually(t, func() (bool, string) {
+		text := p.mustRun("saga", "show", "1")
+		return strings.Contains(text, "canceled by ada: double bookings"), text
+	})
+	require.Equal(t, http.StatusOK, send("a", "POST", "/api/destinations/billing/pause", reason))
+	p.mustRun("destination", "resume", "billing", "--reason", "issue resolved", "--by", "eve")
+	rows, err := testkit.Pool(t, p.run.DSN).Query(t.Context(), "SELECT who || ': ' || reason FROM ebb.operator_actions ORDER BY id")
+	require.NoError(t, err)
+	actions, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	require.NoError(t, err)
+	require.Equal(t, []string{"ada: double bookings", "eve: issue resolved"}, actions)
+}

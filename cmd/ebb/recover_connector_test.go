@@ -1,0 +1,68 @@
+package main
+
+import (
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/debezium/connector/connecttest"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// After Kafka loses its data, Connect reports the cached status but fails every change.
+func TestRecover_ReportsStalledConnect(t *testing.T) {
+	t.Parallel()
+	r := newRecoveryFixture(t)
+	stalled := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if req.Method == http.MethodGet {
+			http.Redirect(w, req, r.connect.URL+req.URL.Path, http.StatusFound)
+			return
+		}
+		// A connection reset is handled like a timeout, without the wait.
+		if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+			_ = conn.(*net.TCPConn).SetLinger(0)
+			_ = conn.Close()
+		}
+	}))
+	defer stalled.Close()
+
+	status, _, stderr := ebb(t, append([]string{"recover", "--connect", stalled.URL}, r.args...)...)
+	require.Equal(t, exitUnreachable, status, stderr)
+	require.Contains(t, stderr, "restart the Kafka Connect workers")
+	require.NotRegexp(t, "address (is )?from", stderr, "the error must not blame the broker address")
+}
+
+func TestConnectorApply_StoppedNeverStartsTheConnector(t *testing.T) {
+	t.Parallel()
+	fake := connecttest.Start(t)
+	for _, want := range []string{"created, STOPPED", "unchanged, STOPPED"} {
+		status, stdout, stderr := ebb(t, "connector", "apply", "--stopped", "--connect", fake.URL)
+		require.Equal(t, exitOK, status, stderr)
+		require.Contains(t, stdout, want)
+	}
+	require.Zero(t, fake.Called("PUT /connectors/ebb-outbox/config"), "this endpoint starts a new connector")
+}
+
+func TestRecover_ComparesSlotWithConnectorOffsets(t *testing.T) {
+	t.Parallel()
+	r := newRecoveryFixture(t)
+	status, _, stderr := r.recover("--accept-loss")
+	require.Equal(t, exitOK, status, stderr)
+	db, slot := testkit.Pool(t, r.args[1]), r.args[3]
+	_, err := db.Exec(t.Context(), "CHECKPOINT") // flushes WAL for the slot to advance over
+	require.NoError(t, err)
+	var confirmed uint64
+	require.NoError(t, db.QueryRow(t.Context(),
+		"SELECT (end_lsn - '0/0')::bigint FROM pg_replication_slot_advance($1, pg_current_wal_lsn())", slot).Scan(&confirmed))
+
+	for lsn, want := range map[uint64]int{confirmed: exitOK, confirmed - 1: exitFailed} {
+		r.connect.Lock()
+		r.connect.LSN = lsn
+		r.connect.Unlock()
+		status, stdout, stderr := r.recover("--dry-run")
+		require.Equal(t, want, status, stdout+stderr)
+	}
+}

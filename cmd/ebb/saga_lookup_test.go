@@ -1,0 +1,79 @@
+package main
+
+import (
+	"encoding/binary"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/stream"
+)
+
+// Commands accept an order ID only if the order has exactly one matching saga.
+func TestSagaCommands_AcceptOrderID(t *testing.T) {
+	t.Parallel()
+	dsn, kafka := testkit.DB(t, sagastore.Migrate), stream.New(t, 1)
+	store, err := sagastore.Open(sagastore.Config{Pool: testkit.Pool(t, dsn), Encoder: kafka.Codec})
+	require.NoError(t, err)
+	dest := func(name string, on ...string) sagastore.Destination {
+		return sagastore.Destination{Name: name, Hash: name, Source: []byte(name), Aggregate: "order", EventTypes: on, Rules: saga.Rules{MaxAttempts: 1}}
+	}
+	_, err = store.Apply(t.Context(), []sagastore.Destination{dest("billing", "OrderCreated"), dest("mail", "OrderCreated", "OrderStatusUpdated")},
+		sagastore.Replace)
+	require.NoError(t, err)
+	const uuidOrder = "00000000-0000-7000-8000-0000000000aa"
+	var offset int64
+	ingest := func(n uint64, eventType, order string, version int64) string {
+		id := saga.ID{6: 0x70, 8: 0x80}
+		binary.BigEndian.PutUint32(id[12:], uint32(n))
+		offset++
+		for _, reader := range []string{"mail", "billing"}[:3-version] {
+			_, err := store.Ingest(t.Context(), sagastore.Poll{
+				Reader: sagastore.Reader{Name: "ebb." + reader, Destination: reader},
+				Records: []sagastore.Record{{Position: sagastore.Position{Topic: "orders", Offset: offset}, Event: &sagastore.Event{
+					ID: id, Type: eventType, Aggregate: sagastore.Key{Type: "order", ID: order}, Version: version, Payload: []byte("x"), Body: []byte("{}"),
+				}}},
+			})
+			require.NoError(t, err)
+		}
+		return id.String()
+	}
+	created, updated := ingest(1, "OrderCreated", "42", 1), ingest(2, "OrderStatusUpdated", "42", 2)
+	single := ingest(3, "OrderCreated", "43", 1)
+	named := ingest(4, "OrderCreated", uuidOrder, 1)
+
+	skip := func(args ...string) (int, string) {
+		status, stdout, stderr := ebb(t, append([]string{"saga", "resolve", "--skip", "--reason", "not needed", "--dsn", dsn, "--registry", kafka.Registry()}, args...)...)
+		return status, stdout + stderr
+	}
+	status, out := skip("42", "mail")
+	require.Equal(t, exitUsage, status, out)
+	require.Contains(t, out, "order 42 has 2 sagas; nothing was changed: specify a saga ID")
+	require.Contains(t, out, created+"  OrderCreated, version 1  RUNNING")
+	require.Contains(t, out, updated+"  OrderStatusUpdated, version 2  RUNNING")
+	status, out = skip("42", "billing")
+	require.Equal(t, exitOK, status, "only one of them has this step: %s", out)
+	require.Contains(t, out, "saga "+created+": billing do is skipped")
+	status, out = skip("42", "shipping")
+	require.Equal(t, exitNotFound, status, out)
+	require.Contains(t, out, "not found in any of the 2 sagas of order 42; see `ebb saga show 42`")
+	status, out = skip("44", "mail")
+	require.Equal(t, exitNotFound, status, out)
+	require.Contains(t, out, "for this saga, order or aggregate ID")
+
+	status, stdout, stderr := ebb(t, "saga", "compensate", "43", "--reason", "customer request", "--dsn", dsn, "--registry", kafka.Registry())
+	require.Equal(t, exitOK, status, stderr)
+	require.Contains(t, stdout, "saga "+single+" is being compensated")
+	status, _, stderr = ebb(t, "saga", "compensate", "42", "--reason", "customer request", "--dsn", dsn, "--registry", kafka.Registry())
+	require.Equal(t, exitUsage, status)
+	require.Contains(t, stderr, "has 2 sagas")
+	status, stdout, stderr = ebb(t, "saga", "compensate", uuidOrder, "--reason", "an order's id may be a UUID", "--dsn", dsn, "--registry", kafka.Registry())
+	require.Equal(t, exitOK, status, stderr)
+	require.Contains(t, stdout, "saga "+named+" is being compensated")
+	status, stdout, stderr = ebb(t, "saga", "show", uuidOrder, "--dsn", dsn)
+	require.Equal(t, exitOK, status, stderr)
+	require.Contains(t, stdout, "saga "+named)
+}

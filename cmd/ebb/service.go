@@ -1,0 +1,70 @@
+package main
+
+import (
+	"net/http"
+	"os"
+	"runtime/debug"
+	"time"
+
+	"github.com/ebbline/ebb/internal/lifecycle"
+	"github.com/ebbline/ebb/saga/service"
+)
+
+// shutdownTimeout is the timeout for shutdown work. In-flight requests and calls have a separate setting.
+const shutdownTimeout = 10 * time.Second
+
+// serverFlags holds the flags for a service's HTTP servers.
+type serverFlags struct {
+	Ops string `help:"Listen address for the health, readiness and metrics endpoints." default:"127.0.0.1:0" env:"EBB_OPS" placeholder:"HOST:PORT"`
+	hostsFlag
+	Grace time.Duration `help:"Shutdown grace period for in-flight requests and calls." default:"10s" env:"EBB_GRACE"`
+}
+
+// hostsFlag lists the host names that a server accepts.
+type hostsFlag struct {
+	Hosts []string `help:"Allowed hostnames for this server, such as orders.example.com. IP addresses, single-label names and names under .internal or .svc are always allowed." env:"EBB_HOSTS" placeholder:"NAME"`
+}
+
+// serveOps adds the service's health and metrics server to g.
+func (v serverFlags) serveOps(e *env, g *lifecycle.Group, ops *lifecycle.Ops) error {
+	return v.listen(e, g, "ops", v.Ops, ops.Handler())
+}
+
+// lowerGCPercent lowers the GC target to half of Go's default, unless GOGC is set. A deployment runs many
+// single-service processes with small live heaps, and at the default half of their memory was
+// garbage.
+func lowerGCPercent() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(50)
+	}
+}
+
+// service returns the service that the flags describe.
+func (e *env) service(name string, w connFlags, v serverFlags) service.Service {
+	problems := func() []string {
+		if e.gate != nil && e.gate.Stale() {
+			return []string{"the users file is missing or invalid, so the previous users still have access"}
+		}
+		return nil
+	}
+	return service.Service{Config: w.serviceConfig(e.log), Name: name, Ops: v.Ops, Hosts: v.Hosts, Grace: v.Grace, Problems: problems}
+}
+
+// runWithSession runs one service with its own session.
+func (e *env) runWithSession(name string, w connFlags, v serverFlags, conns int32, setup service.Setup) error {
+	if err := w.resolveAddrs(true, true); err != nil {
+		return err
+	}
+	lowerGCPercent()
+	return e.service(name, w, v).Run(e.ctx, conns, setup)
+}
+
+// runService runs a service that opens its own connections.
+func (e *env) runService(name, dsn string, g *lifecycle.Group, ops *lifecycle.Ops) error {
+	return e.service(name, connFlags{DSN: dsn}, serverFlags{}).RunGroup(e.ctx, g, ops)
+}
+
+// listen adds an HTTP server to the group. name is the flag that sets its address.
+func (v serverFlags) listen(e *env, g *lifecycle.Group, name, addr string, h http.Handler) error {
+	return e.service(name, connFlags{}, v).Listen(e.ctx, g, name, addr, h)
+}

@@ -1,0 +1,420 @@
+package main
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/consumers/httpcall"
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/keyring"
+	"github.com/ebbline/ebb/ops/bulk"
+	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/producer/postgres"
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/testkit"
+	"github.com/ebbline/ebb/test/testkit/stream"
+)
+
+// whyFixture is a fixture that blocks orders in various ways through the saga store's API. Each cause
+// has its own destinations, order and event type.
+type whyFixture struct {
+	*testing.T
+	dsn   string
+	pool  *pgxpool.Pool
+	store *sagastore.Store
+	kafka *stream.Stream
+	dir   string        // input files for commands
+	n     *atomic.Int64 // number of records consumed
+}
+
+var testOperator = sagastore.Action{Who: "kim", Reason: "duplicate charges"}
+
+func newWhyFixture(t *testing.T) *whyFixture {
+	t.Helper()
+	c := &whyFixture{T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate), kafka: stream.New(t, 1), dir: t.TempDir(), n: new(atomic.Int64)}
+	c.pool = testkit.Pool(t, c.dsn)
+	var err error
+	c.store, err = sagastore.Open(sagastore.Config{Pool: c.pool, Encoder: c.kafka.Codec})
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "response.json"), []byte("{}"), 0o600))
+	c.apply("crm", schemas.EventOrderCreated, "", saga.Rules{})
+	return c
+}
+
+func (c *whyFixture) exec(sql string, args ...any) {
+	c.Helper()
+	_, err := c.pool.Exec(c.Context(), sql, args...)
+	require.NoError(c, err)
+}
+
+// apply registers a destination that subscribes to a single event type.
+func (c *whyFixture) apply(name, eventType, limits string, rules saga.Rules) {
+	c.Helper()
+	source := fmt.Sprintf("destination: %s\non: %s\nbase_url: http://partner.example\nidempotent: true\nrequest: { url: /calls }\nundo: none\n%s", name, eventType, limits)
+	if rules.MaxAttempts == 0 {
+		rules.MaxAttempts = 4
+	}
+	_, err := c.store.Apply(c.Context(), []sagastore.Destination{{
+		Name: name, Hash: name, Source: []byte(source), Aggregate: schemas.AggregateOrder, EventTypes: []string{eventType}, Rules: rules,
+	}}, sagastore.Extend)
+	require.NoError(c, err)
+	c.exec("INSERT INTO ebb.workers (id, worker_group, host, pid, seen_at) SELECT d || ' ' || $1, d || ' ' || $1, '', 1, now() + interval '1 h' FROM unnest('{do,undo}'::text[]) d", name)
+}
+
+// ingest ingests the order's event with the given version for a destination and returns the saga ID.
+func (c *whyFixture) ingest(name, eventType, order string, version int64) saga.ID {
+	c.Helper()
+	id := saga.ID{6: 0x70, 8: 0x80}
+	binary.BigEndian.PutUint32(id[8:], 0x80000000|uint32(len(order))) // keep event IDs unique across orders
+	copy(id[9:15], fmt.Sprintf("%06s", order))
+	id[15] = byte(version)
+	_, err := c.store.Ingest(c.Context(), sagastore.Poll{
+		Reader: sagastore.Reader{Name: "ebb." + name, Destination: name},
+		Records: []sagastore.Record{{Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: c.n.Add(1)}, Event: &sagastore.Event{
+			ID: id, Type: eventType, Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: order}, Version: version, Body: []byte(`{"shopRef":"REF-` + order + `"}`),
+		}}},
+	})
+	require.NoError(c, err)
+	return id
+}
+
+// claim claims a destination's due calls, or finishes them immediately if p.Class is set.
+func (c *whyFixture) claim(name string, dir saga.Direction, p sagastore.Prepared) []sagastore.Claimed {
+	c.Helper()
+	got, err := c.store.Claim(c.Context(), sagastore.ClaimRequest{Destination: name, Direction: dir, Worker: "w", Limit: 1, Lease: time.Minute,
+		Prepare: func(context.Context, sagastore.Claimed, map[string]sagastore.Response) sagastore.Prepared { return p }})
+	require.NoError(c, err)
+	return got.Claimed
+}
+
+// call claims the next call and records r as its result.
+func (c *whyFixture) call(name string, dir saga.Direction, r saga.Result) {
+	c.Helper()
+	claimed := c.claim(name, dir, sagastore.Prepared{Content: []byte("{}")})
+	require.Len(c, claimed, 1)
+	_, err := c.store.Record(c.Context(), []sagastore.AttemptResult{{
+		Claimed: claimed[0], Worker: "w", Result: r, Undo: []byte("{}"), Exchange: sagastore.Exchange{Sent: r.Outcome != saga.OutcomeNotSent, Status: 200, Body: []byte(`{"id":"GIVEN-` + name + `"}`)},
+	}})
+	require.NoError(c, err)
+}
+
+// cancel cancels the order's events before version and starts compensating all eligible sagas.
+func (c *whyFixture) cancel(order string, version int64) {
+	c.Helper()
+	require.NoError(c, c.store.Compensate(c.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{
+		Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: c.n.Add(1)},
+		Cancel:   &sagastore.Cancel{Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: order}, Version: version, Reason: "changed my mind"},
+	}}))
+	c.sweep()
+}
+
+func (c *whyFixture) sweep() {
+	c.Helper()
+	_, err := c.store.Sweep(c.Context(), 0, 100)
+	require.NoError(c, err)
+}
+
+// requireWhy runs `ebb why` and checks the explanation and the suggested command. It also runs the
+// suggestion if that is possible in the current state.
+func (c *whyFixture) requireWhy(id, want, next string, flags ...string) {
+	c.Helper()
+	status, out, stderr := ebb(c.T, append([]string{"why", id, "--dsn", c.dsn, "--slot", "none"}, flags...)...)
+	require.Equal(c, exitOK, status, stderr)
+	sentence, rest, _ := strings.Cut(out, "\n")
+	require.Regexp(c, want, sentence)
+	found, _, _ := strings.Cut(strings.TrimPrefix(strings.Split(rest, "\n")[0], "  next: "), " #")
+	if next == "" {
+		require.NotContains(c, rest, "next: ")
+		return
+	}
+	require.Contains(c, rest, "  next: "+next)
+	if !regexp.MustCompile(`^ebb (retry|saga|destination|operations|why|status) [^,]*$`).MatchString(found) {
+		return
+	}
+	var args []string
+	for _, word := range strings.Fields(found)[1:] {
+		args = append(args, strings.NewReplacer("TEXT", "a test", "WHERE", "ticket 7", "FILE", filepath.Join(c.dir, "response.json")).Replace(word))
+	}
+	args = append(args, "--dsn", c.dsn)
+	if strings.HasPrefix(found, "ebb saga") {
+		args = append(args, "--registry", c.kafka.Registry())
+	}
+	if args[0] == "retry" || args[0] == "destination" {
+		args = append(args, "--yes")
+	}
+	status, out, stderr = ebb(c.T, args...)
+	require.NotContains(c, out, "Nothing to do", found)
+	require.Equal(c, exitOK, status, "%s: %s", found, stderr)
+}
+
+func failed(outcome saga.Outcome, kind httpcall.Kind) saga.Result {
+	return saga.Result{Outcome: outcome, Reason: (&httpcall.Error{Destination: "x", Host: "partner.example:443", Kind: kind}).Error()}
+}
+
+const at = ` \d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`
+
+// Covers orders that are blocked on a destination, on other work or on an operator, as well as
+// finished orders.
+func TestWhy_Causes(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	done := saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
+	unknown := saga.Result{Outcome: saga.OutcomeUnknown, Reason: "no answer"}
+	rejected := saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422"}
+	for _, cause := range []struct {
+		name   string
+		limits string // appended to the destination file
+		rules  saga.Rules
+		plant  func(c *whyFixture, name string)
+		want   string // follows the order ID; %s is the name
+		next   string // %s is the saga ID
+	}{
+		{name: "pause", plant: func(c *whyFixture, name string) {
+			require.NoError(c, c.store.Pause(c.Context(), name, 0, testOperator))
+		},
+			want: "is waiting: %s was paused at" + at + " by kim: duplicate charges; 1 order waiting$", next: "ebb destination resume pause --reason TEXT"},
+		{name: "down", rules: saga.Rules{Idempotency: saga.SameResponse}, plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeUnknown, Outage: true, Code: saga.ReasonHTTPStatus, Reason: "status 503"})
+		}, want: "is waiting: %s has been failing since" + at + " with status 503; 1 order waiting$", next: "wait for the destination to recover"},
+		{name: "reject", plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindConnect))
+		},
+			want: "is waiting: %s has been failing since.*failed to connect; check that the destination is up", next: "wait for the destination to recover"},
+		{name: "resolv", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindDNS)) },
+			want: "is waiting: %s has been failing since.*failed to resolve host; check base_url and DNS", next: "wait for the destination to recover"},
+		{name: "trust", plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, failed(saga.OutcomeMisconfigured, httpcall.KindUntrusted))
+		}, want: "is waiting: %s has been misconfigured since.*certificate is not trusted", next: "fix the destination file or the value it references"},
+		{name: "login", plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonUnauthorized, Reason: "status 401"})
+		}, want: "is waiting: %s has rejected Ebb's credentials since.*status 401", next: "update the credential that `auth`"},
+		{name: "unset", plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, saga.Result{
+				Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonInvalidEnv, CodeArg: "UNSET_URL", Reason: "base_url ${env:UNSET_URL} is not set",
+			})
+		}, want: `is waiting: %s has been misconfigured since.*UNSET_URL`, next: "set UNSET_URL and restart"},
+		{name: "idle", plant: func(c *whyFixture, name string) {
+			c.exec("DELETE FROM ebb.workers WHERE worker_group = 'do ' || $1", name)
+		},
+			want: "is waiting: no consumer is running for %s; the oldest order has been waiting since", next: "ebb consumer # or ebb up"},
+		{name: "schema", plant: func(c *whyFixture, name string) {
+			unread := sagastore.UndecodedStep{Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name, Reason: "schema 7 is not registered", Failure: sagastore.SchemaMissing}
+			require.NoError(c, c.store.StoreDecoded(c.Context(), []sagastore.UndecodedStep{unread}))
+		}, want: "is waiting: %s has been blocked since.*failed to decode event: schema 7 is not registered", next: "start the schema registry, or register the schema"},
+		{name: "body", plant: func(c *whyFixture, name string) {
+			unread := sagastore.UndecodedStep{Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name, Reason: "the body ends too early", Failure: sagastore.InvalidBody}
+			require.NoError(c, c.store.StoreDecoded(c.Context(), []sagastore.UndecodedStep{unread}))
+		}, want: "is waiting: %s requires operator action: failed to decode event: the body ends too early", next: "ebb retry %s --destination body --reason TEXT"},
+		{name: "rate", limits: "rate_limit: { per_second: 10 }", plant: func(c *whyFixture, name string) { c.ingest(name, name+"ed", "others", 1) },
+			want: "is waiting: %s is limited to 10 calls per second; the oldest order has been waiting since"},
+		{name: "slots", limits: "concurrency: 1", plant: func(c *whyFixture, name string) {
+			c.ingest(name, name+"ed", "more", 1)
+			c.exec("UPDATE ebb.steps SET state = 'CALLING' WHERE destination = $1 AND saga_id <> $2", name, [16]byte(c.id(name)))
+		}, want: "is waiting: %s is at its concurrency limit .1 in flight.*2 orders waiting"},
+		{name: "silent", plant: func(c *whyFixture, name string) { c.claim(name, saga.Do, sagastore.Prepared{Content: []byte("{}")}) },
+			want: "is waiting: the call to %s is in progress"},
+		{name: "again", rules: saga.Rules{Idempotency: saga.SameResponse, BackoffBase: time.Hour}, plant: func(c *whyFixture, name string) { c.call(name, saga.Do, unknown) },
+			want: "is waiting: the call to %s will be retried at .*: no answer"},
+		{name: "lookup", rules: saga.Rules{Lookup: true, BackoffBase: time.Hour}, plant: func(c *whyFixture, name string) { c.call(name, saga.Do, unknown) },
+			want: "is waiting: the call to %s is in doubt and will be looked up at .*: no answer"},
+		{name: "doubt", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, unknown) },
+			want: "is waiting: %s requires operator action: in doubt", next: "ebb saga resolve %s doubt --happened --response FILE --reason TEXT"},
+		{name: "render", plant: func(c *whyFixture, name string) {
+			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
+		}, want: "is waiting: %s requires operator action: the event has no address", next: "ebb retry %s --destination render --reason TEXT"},
+		{name: "patien", rules: saga.Rules{MaxElapsed: time.Nanosecond}, plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindConnect))
+		},
+			want: "is waiting: %s requires operator action: retry.max_elapsed exceeded", next: "ebb retry %s"},
+		{name: "file", plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 400", Undeclared: true})
+		}, want: "is waiting: %s requires operator action: rejected: status 400; version 1 of the destination file has never succeeded", next: "ebb config apply DIR # after fixing the file"},
+		{name: "late", plant: func(c *whyFixture, name string) {
+			c.exec("UPDATE ebb.steps SET state = 'PARKED', superseded = true, reason = 'superseded: a later event for the aggregate was sent first' WHERE saga_id = $1", [16]byte(c.id(name)))
+			c.exec("UPDATE ebb.sagas SET attention = 'x' WHERE id = $1", [16]byte(c.id(name)))
+		}, want: "is waiting: %s requires operator action: superseded", next: "ebb saga resolve %s late --skip --reason TEXT"},
+		{name: "hold", plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, rejected)
+			c.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ($1, true, '60 sagas failed because of hold')", name)
+			c.exec("UPDATE ebb.sagas SET on_hold = true WHERE id = $1", [16]byte(c.id(name)))
+		}, want: "is being compensated .hold: status 422. and is waiting: compensation has been on hold since.*; 1 order waiting$", next: "ebb destination compensate hold --reason TEXT"},
+		{name: "pivot", rules: saga.Rules{Pivot: true}, plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
+			want: "is waiting: operator action required: changed my mind, after the pivot", next: "ebb saga keep %s --reason TEXT"},
+		{name: "undo", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
+			want: "is being compensated .changed my mind. and is waiting: the undo call to %s is queued"},
+		{name: "noundo", plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken})
+			c.cancel(name, 2)
+		}, want: "is being compensated.*the undo of %s requires operator action: failed to render the undo request", next: "ebb saga resolve %s noundo undo --manual WHERE --without-response --reason TEXT"},
+		{name: "unpaid", plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, done)
+			c.cancel(name, 2)
+			c.call(name, saga.Undo, rejected)
+		}, want: "is being compensated.*the undo of %s requires operator action: undo rejected: status 422", next: "ebb retry %s --destination unpaid --reason TEXT"},
+		{name: "noundr", plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, done)
+			c.cancel(name, 2)
+			c.exec("DELETE FROM ebb.workers WHERE worker_group = 'undo ' || $1", name)
+		}, want: "is being compensated.*no compensator is running for %s", next: "ebb compensator # or ebb up"},
+		{name: "undone", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, rejected); c.sweep() }, want: "was compensated at" + at + " .undone: status 422.$"},
+		{name: "early", plant: func(c *whyFixture, name string) { c.cancel(name, 2) }, want: "was compensated at" + at + " .changed my mind.$"},
+		{name: "skip", plant: func(c *whyFixture, name string) {
+			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeSkipped, Reason: "when is false"})
+		}, want: "completed at" + at + ": no calls were needed$"},
+		{name: "done", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done) }, want: "completed at" + at + " .done.$"},
+		{name: "paused", plant: func(c *whyFixture, name string) { c.operation(name); c.change(name, bulk.Pause) },
+			want: "queued in operation %%d .retry., which is paused: duplicate charges", next: "ebb operations resume "},
+		{name: "running", plant: func(c *whyFixture, name string) { c.operation(name) }, want: "queued in operation %%d .retry.$", next: "ebb operations show "},
+	} {
+		t.Run(cause.name, func(t *testing.T) {
+			c := *c
+			c.T = t
+			c.apply(cause.name, cause.name+"ed", cause.limits, cause.rules)
+			id := c.ingest(cause.name, cause.name+"ed", cause.name, 1)
+			if cause.plant != nil {
+				cause.plant(&c, cause.name)
+			}
+			want := strings.ReplaceAll(strings.ReplaceAll(cause.want, "%%d", `\d+`), "%s", cause.name)
+			if !strings.HasPrefix(want, "queued in operation") {
+				want = "^order " + cause.name + " " + want
+			}
+			c.requireWhy(cause.name, want, strings.ReplaceAll(cause.next, "%s", id.String()))
+		})
+	}
+
+	// Blocked by an earlier event of the same order, a prerequisite destination, or a destination
+	// that is not consuming.
+	c.apply("first", "Chained", "", saga.Rules{})
+	c.apply("second", "Chained", "", saga.Rules{After: []string{"first"}})
+	c.ingest("second", "Chained", "chain", 1)
+	c.requireWhy("chain", "is waiting: the first consumer has not read the event yet|is waiting: no consumer is running", "")
+	first := c.ingest("first", "Chained", "chain", 1)
+	c.claim("first", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
+	c.ingest("second", "Chained", "chain", 2)
+	behind := c.ingest("first", "Chained", "chain", 2)
+	c.requireWhy(behind.String(), "is waiting: .*saga "+first.String()+" .version 1. must finish first, and its step is PARKED", "ebb why "+first.String())
+
+	// Look up orders by other kinds of ID.
+	c.requireWhy(saga.Key(c.id("done"), "done", saga.Do, 1), "^order done completed at", "")
+	c.requireWhy("GIVEN-done", `^matched \$.id in a response from done: order done completed`, "")
+	c.requireWhy("REF-done", `^matched \$.shopRef in an event: order done completed`, "")
+	c.exec(`UPDATE ebb.events SET body = '{"copy":"GIVEN-done"}' WHERE aggregate_id = 'chain'`)
+	_, out, _ := ebb(t, "why", "GIVEN-done", "--dsn", c.dsn)
+	require.ElementsMatch(t, []string{
+		"found 2 orders that match GIVEN-done", "  match: order chain, $.copy in an event", "  match: order done, $.id in a response from done", "",
+	}, strings.Split(out, "\n"))
+	for _, id := range []string{"GIVEN-don", "\xff\xfe\xfd"} {
+		status, _, stderr := ebb(t, "why", id, "--dsn", c.dsn)
+		require.Equal(t, exitNotFound, status, stderr)
+	}
+	keyring, err := keyring.Parse(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))))
+	require.NoError(t, err)
+	c.store, err = sagastore.Open(sagastore.Config{Pool: c.pool, Encoder: c.kafka.Codec, Keyring: keyring})
+	require.NoError(t, err)
+	c.ingest("first", "Chained", "encrypted", 1)
+	status, _, stderr := ebb(t, "why", "REF-encrypted", "--dsn", c.dsn)
+	require.Equal(t, exitNotFound, status)
+	require.Contains(t, stderr, "skips redacted fields and the events that may contain them")
+}
+
+// id returns the ID of the order's first saga.
+func (c *whyFixture) id(order string) (id saga.ID) {
+	c.Helper()
+	require.NoError(c, c.pool.QueryRow(c.Context(), "SELECT id FROM ebb.sagas WHERE aggregate_id = $1 ORDER BY aggregate_version LIMIT 1", order).Scan((*[16]byte)(&id)))
+	return id
+}
+
+// operation parks the order's step and starts a bulk operation to retry it.
+func (c *whyFixture) operation(name string) {
+	c.Helper()
+	c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
+	plan, err := bulk.Preview(c.Context(), c.pool, c.store, bulk.Selection{Action: bulk.Retry, Destination: name}, 0, nil)
+	require.NoError(c, err)
+	_, err = bulk.Start(c.Context(), c.pool, plan.ID, testOperator)
+	require.NoError(c, err)
+}
+
+func (c *whyFixture) change(name string, change func(context.Context, *pgxpool.Pool, int64, sagastore.Action) error) {
+	c.Helper()
+	var id int64
+	require.NoError(c, c.pool.QueryRow(c.Context(), "SELECT operation FROM ebb.operation_items WHERE destination = $1", name).Scan(&id))
+	require.NoError(c, change(c.Context(), c.pool, id, testOperator))
+}
+
+// Covers orders whose saga does not exist yet or has been deleted.
+func TestWhy_OrderWithoutSaga(t *testing.T) {
+	t.Parallel()
+	c := newWhyFixture(t)
+	c.exec(`INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type, status) OVERRIDING SYSTEM VALUE
+		SELECT i, 'kim-' || i, 9.90, 2, 'USD', 'domestic', CASE WHEN i > 2 THEN 'DELIVERED' ELSE 'PENDING' END FROM generate_series(1, 4) i`)
+	slot := testkit.Name(t, "slot")
+	want := func(want, next string, flags ...string) {
+		t.Helper()
+		c.requireWhy("1", "^order 1 .created"+at+". is PENDING, and no consumer has read its event yet"+want, next, append(flags, "--slot", slot)...)
+	}
+	want(": publication ebb_outbox_pub does not exist", "run ebb migrate")
+	conn, err := c.pool.Acquire(t.Context())
+	require.NoError(t, err)
+	_, err = cdc.Setup(t.Context(), conn.Conn(), cdc.Config{Slot: slot})
+	require.NoError(t, err)
+	conn.Release()
+	c.requireWhy("1", "replication slot none does not exist", "run `ebb recover` to create the slot")
+	want(": replication slot .* has no reader", "start the relay")
+	c.exec("ALTER PUBLICATION ebb_outbox_pub DROP TABLE orders.outbox")
+	want(": publication ebb_outbox_pub does not include orders.outbox", "run ebb migrate, then ebb recover")
+	c.exec("ALTER PUBLICATION ebb_outbox_pub ADD TABLE orders.outbox")
+	c.stream(slot)
+	want(": events are not reaching destinations", "start Kafka", "--brokers", "127.0.0.1:1")
+	empty := testkit.KafkaCluster(t, nil).ListenAddrs()[0]
+	want(": topic .* is missing", "ebb migrate", "--brokers", empty)
+	c.exec("DELETE FROM ebb.workers")
+	want(": no consumer is running", "ebb consumer # or ebb up")
+	c.exec("INSERT INTO ebb.workers (id, worker_group, host, pid, seen_at) VALUES ('w', 'do x', '', 1, now() + interval '1 h')")
+	want("$", "ebb status", "--brokers", c.kafka.Brokers[0])
+	c.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers) VALUES ('outbox.event.order', 0, 7, 'no header id', '1', '[]'), ('t', 0, 1, 'no header id', 'invoice-7', '[]')")
+	want(": its record in outbox.event.order is dead letter 1: no header id", "ebb redrive 1 --reason TEXT")
+	c.requireWhy("invoice-7", "^its record in t is dead letter 2: no header id", "ebb redrive 2 --reason TEXT")
+
+	c.requireWhy("kim-2", "^latest order for customer kim-2: order 2 .created", "run `ebb recover` to create the slot")
+	plan, err := retention.PlanErasure(t.Context(), c.pool, "kim-3")
+	require.NoError(t, err)
+	erased, err := retention.Erase(t.Context(), c.pool, "kim-3", plan, sagastore.Action{Who: "kim", Reason: "asked for it"})
+	require.NoError(t, err)
+	require.Empty(t, erased[0].SkipReason)
+	c.requireWhy("3", "is DELIVERED, and its history was deleted: the customer's data was erased$", "")
+	c.exec("UPDATE ebb.retention SET horizon = now() + interval '1 h'")
+	c.requireWhy("4", "is DELIVERED, and its history was deleted: the retention period has expired$", "")
+}
+
+// stream attaches to the slot like the relay and holds it until the test finishes.
+func (c *whyFixture) stream(slot string) {
+	c.Helper()
+	cfg, err := pgconn.ParseConfig(c.dsn)
+	require.NoError(c, err)
+	cfg.RuntimeParams["replication"], cfg.RuntimeParams["wal_sender_timeout"] = "database", "0" // this client never acknowledges
+	conn, err := pgconn.ConnectConfig(c.Context(), cfg)
+	require.NoError(c, err)
+	c.Cleanup(func() { require.NoError(c, conn.Close(context.Background())) })
+	conn.Frontend().SendQuery(&pgproto3.Query{String: "START_REPLICATION SLOT " + pgx.Identifier{slot}.Sanitize() + " LOGICAL 0/0 (proto_version '1', publication_names 'ebb_outbox_pub')"})
+	require.NoError(c, conn.Frontend().Flush())
+	answer, err := conn.ReceiveMessage(c.Context())
+	require.NoError(c, err)
+	require.IsType(c, &pgproto3.CopyBothResponse{}, answer)
+}

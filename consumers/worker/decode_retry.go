@@ -1,0 +1,48 @@
+package worker
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// retryDecode retries decoding the events of due steps and stores the results.
+func (c *caller) retryDecode(ctx context.Context, list []sagastore.UndecodedStep) {
+	within, cancel := context.WithTimeout(ctx, inbox.RegistryTimeout)
+	defer cancel()
+	var unreadable error
+	for i := range list {
+		u := &list[i]
+		decoded, err := c.decoder.Decode(within, u.Payload)
+		if err != nil {
+			unreadable = err
+			u.Reason, u.Failure = err.Error(), faultOf(err)
+			continue
+		}
+		u.SchemaID, u.Body = decoded.SchemaID, decoded.JSON
+	}
+	if ctx.Err() != nil {
+		return // canceled; not a registry failure
+	}
+	if unreadable != nil {
+		c.log.WarnContext(ctx, "failed to decode events; their orders are blocked", "events", len(list), "error", unreadable)
+	}
+	if err := c.cfg.Store.StoreDecoded(ctx, list); err != nil {
+		c.claims.Observe(ctx, c.log, err, "failed to claim steps")
+		sleep.For(ctx, claimRetryDelay)
+	}
+}
+
+func faultOf(err error) sagastore.DecodeFailure {
+	if _, faulty := errors.AsType[*schemas.DecodeError](err); faulty {
+		return sagastore.InvalidBody
+	}
+	if _, missing := errors.AsType[*schemas.UnknownSchemaError](err); missing {
+		return sagastore.SchemaMissing
+	}
+	return sagastore.RegistryUnavailable
+}

@@ -1,0 +1,68 @@
+package cdc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/ebbline/ebb/internal/pgsession"
+)
+
+// UnusableReason returns the reason the slot can no longer deliver all rows: either the server has
+// removed WAL that it needs, or its publication did not exist when the rows were written. The
+// caller must drop such a slot so that Setup recreates it, and then republish the rows. Unusable
+// returns "" if the slot is usable or does not exist. An active slot is considered usable.
+func UnusableReason(ctx context.Context, dsn string, cfg Config) (reason string, err error) {
+	cfg = cfg.withDefaults()
+	if err := cfg.validate(); err != nil {
+		return "", err
+	}
+	session, err := pgsession.Parse(dsn, "ebb-recover")
+	if err != nil {
+		return "", err
+	}
+	skipped := false
+	// PostgreSQL 18 and later skip rows for which the publication did not exist, with a warning;
+	// earlier releases fail.
+	session.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { skipped = skipped || n.Code == "55000" }
+	conn, err := pgx.ConnectConfig(ctx, session)
+	if err != nil {
+		return "", fmt.Errorf("connect to PostgreSQL: %w", err)
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	exists, err := checkSlot(ctx, conn, cfg.Slot)
+	var lost *SlotLostError
+	switch {
+	case errors.As(err, &lost):
+		return lost.Reason, nil
+	case err != nil || !exists:
+		return "", err
+	}
+	return checkSlotAge(ctx, conn, cfg, &skipped)
+}
+
+// checkSlotAge returns a non-empty reason if the publication did not exist when the slot's pending rows
+// were written. It peeks at the next row without consuming it.
+func checkSlotAge(ctx context.Context, conn *pgx.Conn, cfg Config, skipped *bool) (string, error) {
+	var published bool
+	if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_publication WHERE pubname = $1)", cfg.Publication).Scan(&published); err != nil {
+		return "", fmt.Errorf("look up publication %q: %w", cfg.Publication, err)
+	}
+	_, err := conn.Exec(ctx, "SELECT FROM pg_logical_slot_peek_binary_changes($1, NULL, 1, 'proto_version', '1', 'publication_names', $2)",
+		cfg.Slot, pgx.Identifier{cfg.Publication}.Sanitize())
+	var failed *pgconn.PgError
+	switch {
+	case errors.As(err, &failed) && failed.Code == "55006": // object_in_use
+		return "", nil
+	case !published:
+		return "its publication does not exist", nil
+	case failed != nil && failed.Code == "42704" || err == nil && *skipped: // undefined_object
+		return "it predates its publication", nil
+	case err != nil:
+		return "", fmt.Errorf("read from slot %q: %w", cfg.Slot, err)
+	}
+	return "", nil
+}

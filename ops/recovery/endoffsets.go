@@ -1,0 +1,88 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/kafka/groupconsumer"
+	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// endOffsetInterval is how often the topics' end offsets are recorded.
+const endOffsetInterval = 5 * time.Second
+
+// TrackEndOffsets records the end offsets of Ebb's topics under the group [dbidentity.EndOffsetsGroup] whenever they
+// change, first in the database and then in Kafka. It runs until ctx is canceled and then returns
+// nil. Multiple processes may run it concurrently.
+func TrackEndOffsets(ctx context.Context, store *sagastore.Store, brokers []string, opts []kgo.Opt, log *slog.Logger) error {
+	client, err := kafkaclient.New(brokers, opts)
+	if err != nil {
+		return fmt.Errorf("create Kafka client: %w", err)
+	}
+	defer client.Close()
+	admin := kadm.NewClient(client)
+	recorded := map[sagastore.Position]bool{}
+	var failing logonce.Failure
+	for {
+		now, err := recordEndOffsets(ctx, store, admin, recorded)
+		failing.Observe(ctx, log, err, "failed to record end offsets for restore detection")
+		if err == nil {
+			recorded = now
+		}
+		if !sleep.For(ctx, endOffsetInterval) {
+			return nil
+		}
+	}
+}
+
+// recordEndOffsets returns the current end positions, storing and committing them if they differ from
+// noted.
+func recordEndOffsets(ctx context.Context, store *sagastore.Store, admin *kadm.Client, recorded map[sagastore.Position]bool) (map[sagastore.Position]bool, error) {
+	topics, err := admin.ListTopics(ctx, schemas.Topics()...)
+	if err != nil {
+		return nil, fmt.Errorf("list topics: %w", err)
+	}
+	ends, err := admin.ListEndOffsets(ctx, schemas.Topics()...)
+	if err != nil {
+		return nil, fmt.Errorf("list end offsets: %w", err)
+	}
+	now, ids := map[sagastore.Position]bool{}, map[string][16]byte{}
+	var records []sagastore.Record
+	commit := kadm.Offsets{}
+	ends.Each(func(o kadm.ListedOffset) {
+		if o.Err != nil || o.Offset == 0 {
+			return
+		}
+		p := sagastore.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset - 1} // offset of the last record
+		now[p], ids[o.Topic] = true, topics[o.Topic].ID
+		records = append(records, sagastore.Record{Position: p, Skip: true})
+		commit.Add(kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.Offset, LeaderEpoch: -1, Metadata: groupconsumer.Metadata(topics[o.Topic].ID)})
+	})
+	if len(records) == 0 || maps.Equal(now, recorded) {
+		return now, nil
+	}
+	slices.SortFunc(records, func(a, b sagastore.Record) int { // consistent order across concurrent writers
+		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	if _, err := store.Ingest(ctx, sagastore.Poll{Reader: sagastore.Reader{Name: dbidentity.EndOffsetsGroup, TopicIDs: ids}, Records: records}); err != nil {
+		return nil, err
+	}
+	if err := admin.CommitAllOffsets(ctx, dbidentity.EndOffsetsGroup, commit); err != nil {
+		return nil, fmt.Errorf("commit end offsets: %w", err)
+	}
+	return now, nil
+}

@@ -1,0 +1,264 @@
+package saga_test
+
+import (
+	"time"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// apply applies the move to the environment and the store, and checks its invariants.
+func (w *world) apply(m action) {
+	e := m.e
+	switch m.kind {
+	case actRead:
+		w.read[e][m.d] = true
+	case actCancel:
+		w.canceled = true
+	case actStartCompensation:
+		w.msg[e] = noMessage
+	case actStartAndRedeliver:
+		w.faults++
+		w.msg[e] = messageCopy
+	case actLoseMessage:
+		w.faults++
+		w.msg[e] = messageLost
+		return
+	case actOverdue:
+		w.overdue, w.now = true, overdue
+	case actWait:
+		w.waits++
+		w.now = w.now.Add(2 * time.Minute)
+		w.overdue = w.now >= deadline
+	case actRetry:
+		w.retries++
+	case actProve:
+		w.proven = true
+		return
+	case actCorrect:
+		w.retries++
+		w.newKey(int(e), int(m.d))
+	case actResend:
+		w.resends++
+		w.resend(m)
+		return
+	case actRedo:
+		w.redos++
+	case actHappened, actNotHappened, actManual, actOperatorSkip:
+		w.resolutions++
+		w.operate(m)
+		return
+	case actCompensate:
+		w.compensations++
+		w.compensated[e] = true
+	case actKeep:
+		w.resolutions++
+	case actHold:
+		w.putOnHold++
+		w.onHold = true
+		return
+	case actReleaseHold:
+		w.onHold = false
+		return
+	case actPause:
+		w.paused = true // the sweeper runs eventually
+	case actResume:
+		w.paused = false
+		return
+	case actBackup:
+		w.backUp()
+		return
+	case actRestore:
+		w.restore(m.i)
+		return
+	case actClaim:
+		w.claim(m)
+		return
+	case actExpire:
+		c := &w.calls[e][m.d][m.dir]
+		if c[0].current() || c[1].current() {
+			w.faults++
+		}
+	case actDelayedSuccess, actDelayedRejection:
+		w.net[e][m.d][m.dir]--
+		w.deliver(m, m.kind == actDelayedSuccess)
+		return
+	case actDrop:
+		w.net[e][m.d][m.dir]--
+		return
+	default:
+		w.endCall(m)
+		return
+	}
+	w.applyTransition(m, callNone)
+}
+
+// newKey makes the API treat the step's next request as new. Requests in flight under the old key
+// are still rejected.
+func (w *world) newKey(e, d int) {
+	w.effect[e][d], w.net[e][d][do] = unseen, 0
+	for i, c := range w.calls[e][d][do] {
+		if c.phase() == callInFlight {
+			w.calls[e][d][do][i] = callRejected | c&callStale
+		}
+	}
+}
+
+// resend simulates an operator resending a successful step. If m.i is 1, the destination has
+// lost the effect.
+func (w *world) resend(m action) {
+	e, d, dir := int(m.e), int(m.d), int(m.dir)
+	if !w.applyTransition(m, callNone) {
+		return
+	}
+	w.dropWorkers(e, d, dir)
+	switch {
+	case m.i == 0:
+	case dir == undo:
+		w.undid[e][d] = 0
+		w.exemptAll(undoUnit{e, d})
+	default:
+		w.effect[e][d], w.did[e][d] = unseen, 0
+	}
+}
+
+// exemptAll allows in-flight undo requests to arrive even though the effect of p is back.
+func (w *world) exemptAll(p undoUnit) {
+	for e := range w.b.plans {
+		for _, d := range w.b.plans[e] {
+			if w.net[e][d][undo] > 0 || w.calls[e][d][undo] != [2]call{} {
+				w.exemptions[e][d] |= p.bit()
+			}
+		}
+	}
+}
+
+// dropWorkers discards a step's calls once their results are obsolete. Undelivered requests may
+// still be in flight.
+func (w *world) dropWorkers(e, d, dir int) {
+	for _, c := range w.calls[e][d][dir] {
+		if c.phase() == callInFlight && !c.isLookup() {
+			w.net[e][d][dir]++
+		}
+	}
+	w.calls[e][d][dir] = [2]call{}
+}
+
+// redone resets the API's state for an undone step, because its next request and undo use new keys.
+// The old keys have no further effect.
+func (w *world) redone(m action) {
+	e, d := m.e, m.d
+	if w.undid[e][d] == 0 && w.undoMode(int(e), int(d)) != saga.UndoNone && m.kind != actManual {
+		w.violate("%s was rerun before it was undone", undoUnit{int(e), int(d)})
+	}
+	w.effect[e][d], w.did[e][d], w.undid[e][d], w.exemptions[e][d] = unseen, 0, 0, 0
+	w.net[e][d], w.calls[e][d], w.skipped[e][d] = [2]uint8{}, [2][2]call{}, [2]bool{}
+}
+
+// operate simulates an operator resolving a step.
+func (w *world) operate(m action) {
+	e, d := int(m.e), int(m.d)
+	made := w.applyTransition(m, callNone)
+	switch {
+	case m.kind == actOperatorSkip:
+		w.skipped[e][d][m.dir] = true
+		return
+	case m.kind == actNotHappened || !made, m.dir == undo && w.step(e, d, do).Seq == 0:
+		return
+	case m.kind == actManual && m.dir == undo:
+		w.undid[e][d] = 1
+		if w.effect[e][d] != applied {
+			w.effect[e][d] = undoneByKey
+		}
+	case m.kind == actManual:
+		w.effect[e][d], w.did[e][d] = applied, 1
+	}
+	if t := w.step(e, d, int(m.dir)); t.State != saga.Succeeded {
+		w.violate("G5: %s %s succeeded but is %s", undoUnit{e, d}, t.Dir, t.State)
+	}
+}
+
+func (w *world) claim(m action) {
+	e, d, dir := int(m.e), int(m.d), int(m.dir)
+	// Check the state before the claim.
+	why, exemptions := w.claimAllowed(e, d, dir)
+	if !w.applyTransition(m, callNone) {
+		return
+	}
+	if why != "" && !w.b.outcomes {
+		w.violate("%s", why)
+	}
+	w.exemptions[e][d] |= exemptions
+	c := &w.calls[e][d][dir]
+	free := 0
+	for i := range c {
+		if c[i] != callNone {
+			c[i] |= callStale
+			free = 1 - i
+		}
+	}
+	c[free] = callInFlight
+	if w.step(e, d, dir).LookingUp {
+		c[free] |= callLookup
+	}
+}
+
+// handleCallFailure finishes or advances the call in the move's slot.
+func (w *world) endCall(m action) {
+	slot, net := &w.calls[m.e][m.d][m.dir][m.i], &w.net[m.e][m.d][m.dir]
+	was := *slot
+	*slot = callNone
+	switch m.kind {
+	case actSucceed, actReject:
+		*slot = callSucceeded | was&(callStale|callLookup)
+		if m.kind == actReject {
+			*slot = callRejected | was&(callStale|callLookup)
+		}
+		if !was.isLookup() {
+			w.deliver(m, m.kind == actSucceed)
+		}
+		return
+	case actCrash, actCrashUnsent:
+		w.faults++
+		return
+	case actCrashSent:
+		w.faults++
+		*net++
+		return
+	case actRecord:
+		if was.isLookup() && was.phase() == callRejected && w.b.unproven {
+			w.compensated[m.e] = true // lookup rejections are always declared
+		}
+	case actAccepted, actTimeout, actReleaseSent:
+		w.faults++
+		*net++
+	case actInconclusive, actUnproven, actLoseResponse, actReleaseUnsent:
+		w.faults++
+	case actPark:
+		w.parks++
+	case actThrottle:
+		w.throttles++
+	case actNotSent, actMisconfigured:
+		w.outages++
+	}
+	w.applyTransition(m, was)
+	w.proven = w.proven || m.dir == do && m.kind == actRecord && was.phase() == callSucceeded
+}
+
+// deliver delivers a request for the move's step to the API.
+func (w *world) deliver(m action, yes bool) {
+	e, d := int(m.e), int(m.d)
+	switch {
+	case m.dir == undo && yes:
+		w.deliverUndo(e, d)
+	case m.dir == undo:
+	case w.effect[e][d] == undoneByKey:
+	case !yes:
+		if w.effect[e][d] == unseen {
+			w.effect[e][d] = keyRejected
+		}
+	case w.effect[e][d] == applied && w.retainsKey(d):
+		// The API replays its stored response.
+	default:
+		w.deliverDo(e, d)
+	}
+}

@@ -1,0 +1,183 @@
+package saga
+
+import "errors"
+
+// Errors returned by operator actions.
+var (
+	// ErrNotParked is returned by Retry for a step that is not parked.
+	ErrNotParked = errors.New("step is not parked")
+	// ErrUnresolved is returned by Retry and Again if a resend could duplicate the effect, because
+	// the step may have taken effect and its destination does not guarantee idempotency.
+	ErrUnresolved = errors.New("step is in doubt and its destination is not idempotent")
+	// ErrSuperseded is returned by Retry and Join if a later event has already been sent to the
+	// destination.
+	ErrSuperseded = errors.New("step is superseded by a later event")
+	// ErrNoUndo is returned by Retry for an undo step that has no request to send.
+	ErrNoUndo = errors.New("undo step has no request to send")
+	// ErrInProgress is returned by ResolveHappened, ResolveManually, ResolveNotHappened and Skip for
+	// a step that is terminal or needs no operator action because it is waiting for its event,
+	// other steps or an in-flight attempt.
+	ErrInProgress = errors.New("step has finished or is still in progress")
+	// ErrOutOfOrder is returned by ResolveManually if the step's dependencies, or for an undo its
+	// dependents, have not finished.
+	ErrOutOfOrder = errors.New("preceding steps have not finished")
+	// ErrNotInDoubt is returned by ResolveNotHappened for a step that is known not to have taken
+	// effect.
+	ErrNotInDoubt = errors.New("step is not in doubt")
+	// ErrAlreadyCompensated is returned by Compensate and Join if compensation is in progress or
+	// has finished.
+	ErrAlreadyCompensated = errors.New("saga is already compensating or compensated")
+)
+
+// Retry restarts a parked step, resetting its attempt count and retry timeout.
+func (a *Aggregate) Retry(env Env, id ID, dest string, dir Direction) error {
+	s, t := a.findStep(id, dest, dir)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case t.State != Parked:
+		return ErrNotParked
+	case t.Superseded, dir == Do && !s.State.BeingCompensated() && a.claimedAfter(s, t) != nil:
+		return ErrSuperseded
+	case t.InDoubt && !t.Rules.resolvable(dir), t.keyExpired(env) && !t.Rules.HasLookup(dir):
+		return ErrUnresolved
+	case dir == Undo && s.Step(dest, Do).UndoMode == UndoBroken:
+		return ErrNoUndo
+	}
+	t.restart(env)
+	if dir == Do && s.State.BeingCompensated() || t.InDoubt && t.Rules.HasLookup(dir) {
+		t.State = Resolving
+	}
+	a.advance(env)
+	return nil
+}
+
+// RetryAndPark is like Retry, but a rejection parks the step again instead of compensating the
+// saga. It is used for retries requested by an operator.
+func (a *Aggregate) RetryAndPark(env Env, id ID, dest string, dir Direction) error {
+	err := a.Retry(env, id, dest, dir)
+	if _, t := a.findStep(id, dest, dir); err == nil {
+		t.ParkRejection = dir == Do
+	}
+	return err
+}
+
+// restart returns the step to WAITING and resets its attempt count and retry timeout.
+func (t *Step) restart(env Env) {
+	t.State = Waiting
+	t.Attempt, t.FirstAttempt, t.Outage, t.Held, t.Due = 0, 0, false, false, env.Now
+	t.setReason("")
+}
+
+// ResolveHappened marks a step as succeeded after an operator has verified its effect at the
+// destination. For a do step, undo specifies how to undo it.
+func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, undoMode UndoMode) error {
+	_, t := a.findStep(id, dest, dir)
+	if t == nil {
+		return ErrNoStep
+	}
+	return a.resolveHappened(env, id, t, undoMode, "an operator confirmed that it took effect")
+}
+
+// ResolveManually marks a step as succeeded after an operator has performed it manually, outside Ebb.
+// The reference identifies that work. The step must be next in order, because doing or undoing it
+// early could conflict with calls in flight.
+func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, undoMode UndoMode, reference string) error {
+	s, t := a.findStep(id, dest, dir)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case (t.State == Ready || dir == Undo) && !a.isUnblocked(s, t):
+		return ErrOutOfOrder
+	}
+	return a.resolveHappened(env, id, t, undoMode, "completed manually: "+reference)
+}
+
+func (a *Aggregate) resolveHappened(env Env, id ID, t *Step, undoMode UndoMode, outcome string) error {
+	if !t.isIdle() {
+		return ErrInProgress
+	}
+	a.succeed(a.Find(id), t, Result{Outcome: OutcomeSucceeded, UndoMode: undoMode})
+	t.Resolution = outcome
+	a.advance(env)
+	return nil
+}
+
+// ResolveNotHappened records that an operator has verified at the destination that an in-doubt step
+// did not and can no longer take effect. The step restarts with a fresh attempt count, or is
+// abandoned if it is a do step of a compensating saga. Ebb does not check the operator's finding.
+// If an attempt later reports success, that success is recorded or undone like any other (G5).
+func (a *Aggregate) ResolveNotHappened(env Env, id ID, dest string, dir Direction) error {
+	s, t := a.findStep(id, dest, dir)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case !t.isIdle():
+		return ErrInProgress
+	case !t.InDoubt:
+		return ErrNotInDoubt
+	}
+	t.InDoubt = false
+	switch {
+	case dir == Do && s.State.BeingCompensated():
+		t.finish(Abandoned, "an operator confirmed that it had no effect")
+	case dir == Do && (t.Superseded || a.claimedAfter(s, t) != nil):
+		t.park("had no effect and is superseded by a later event")
+		t.Superseded = true
+	case dir == Undo && s.Step(dest, Do).UndoMode == UndoBroken:
+		t.park("had no effect and has no request to send")
+	default:
+		t.restart(env)
+	}
+	a.advance(env)
+	return nil
+}
+
+// SkipStep skips a do or undo step, leaving the destination unchanged. A late success is still
+// recorded.
+func (a *Aggregate) SkipStep(env Env, id ID, dest string, dir Direction, reason string) error {
+	s, t := a.findStep(id, dest, dir)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case !t.isIdle() && t.State != Expected:
+		return ErrInProgress
+	}
+	t.finish(Skipped, "skipped")
+	t.setReason(reason)
+	if dir == Undo && s.isForward() {
+		t.Seq = 0 // abort the redo; a later cancel still undoes the step
+	}
+	a.advance(env)
+	return nil
+}
+
+// isIdle reports whether the step is parked or awaiting a claim, with no attempt in flight.
+func (t *Step) isIdle() bool {
+	return t.State == Parked || t.State == Resolving || t.State == Ready
+}
+
+// Compensate requests compensation of a saga, even past its pivot. It applies the saga's pending
+// cancel if there is one. Otherwise it acts like a rejection, which for a create also compensates
+// later sagas.
+func (a *Aggregate) Compensate(env Env, id ID, reason string) error {
+	s := a.Find(id)
+	switch {
+	case s == nil:
+		return ErrNoStep
+	case !s.isForward():
+		return ErrAlreadyCompensated
+	}
+	if s.PendingDecision != "" && s.PendingDecision != createRejected {
+		s.CancelVersion = s.PendingCancelVersion
+		a.startFailing(env, s, Step{}, 0, reason)
+	} else {
+		a.failFrom(env, s, &Step{}, 0, reason)
+	}
+	a.advance(env)
+	return nil
+}
+
+// Advance applies time-driven transitions: deadlines, and the compensator's check for sagas whose
+// message is late.
+func (a *Aggregate) Advance(env Env) { a.advance(env) }

@@ -1,0 +1,108 @@
+package saga
+
+import "errors"
+
+// Errors returned by Again and Redo.
+var (
+	// ErrNotSucceeded is returned for a step that has not succeeded or is being undone. Redo also
+	// returns it if the saga is not completed.
+	ErrNotSucceeded = errors.New("step has not succeeded or its order has not finished")
+	// ErrHasDependents is returned by Redo if a later step or a step of a later event depends on the step.
+	ErrHasDependents = errors.New("other steps depend on it")
+)
+
+// Resend marks a successful step as in doubt because its destination may have lost the effect. The
+// step is then looked up, or resent with the same key. It keeps its position in the completion
+// order, and its undo request is rendered from the new response. A rejection parks it. An undo step
+// can be resent only after its saga is compensated.
+func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
+	s, t := a.findStep(id, dest, dir)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case t.State != Succeeded, dir == Do && (!s.isForward() || s.undoOf(t) != nil), dir == Undo && (s.State != Compensated || s.undoOf(s.Step(dest, Do)) != t):
+		return ErrNotSucceeded
+	case !t.Rules.HasLookup(dir) && (!t.Rules.canResend(dir) || t.keyWindowElapsed(env)):
+		return ErrUnresolved
+	}
+	t.reopen(env)
+	t.InDoubt = a.skip != skipLoss
+	if t.Rules.HasLookup(dir) {
+		t.State = Resolving
+	}
+	if dir == Undo {
+		s.State = Compensating
+	}
+	a.advance(env)
+	return nil
+}
+
+// Redo undoes a step of a completed saga and, once the undo is confirmed, reruns the step with a
+// new key and the destination version given by p. A rejection parks the step. No dependent step may
+// have taken effect.
+func (a *Aggregate) Redo(env Env, id ID, p Planned) error {
+	s, t := a.findStep(id, p.Dest, Do)
+	switch {
+	case t == nil:
+		return ErrNoStep
+	case s.State != Completed || t.State != Succeeded || s.undoOf(t) != nil:
+		return ErrNotSucceeded
+	case t.UndoMode == UndoBroken:
+		return ErrNoUndo
+	case a.hasDependents(undoUnit{saga: s, do: t}):
+		return ErrHasDependents
+	}
+	done := *t // the undo uses the original version
+	if !a.Adopt(id, p.Dest, p.SpecVersion, p.Rules) {
+		return ErrHasDependents
+	}
+	if u := s.createUndo(&done); t.UndoMode == UndoNone {
+		u.finish(Succeeded, "undo: none")
+	}
+	a.advance(env)
+	return nil
+}
+
+// hasDependents reports whether a successful or unfinished step depends on q.
+func (a *Aggregate) hasDependents(q undoUnit) bool {
+	for _, s := range a.Sagas {
+		for _, t := range s.Steps {
+			if t.Dir == Do && t != q.do && (t.State == Succeeded || !t.State.Terminal()) && (undoUnit{saga: s, do: t}).dependsOn(q) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// redo continues an operation started by Redo. This is the only case in which a saga has undo steps
+// without being compensated.
+func (a *Aggregate) redo(env Env, s *Saga) bool {
+	changed := false
+	for _, u := range s.Steps {
+		if u.Dir != Undo {
+			continue
+		}
+		t := s.Step(u.Dest, Do)
+		switch {
+		case u.State == Waiting:
+			u.resume(env)
+			changed = true
+		case u.State == Succeeded && t.State == Succeeded && t.Seq == u.Seq:
+			t.reopen(env)
+			t.Seq, t.FirstSent, t.SentUntil = 0, 0, 0
+			if s.LostUntil != 0 {
+				t.markInDoubt(s.LostFrom, s.LostUntil)
+			}
+			changed = true
+		}
+	}
+	return changed
+}
+
+// reopen restarts a successful step and fences off the results of earlier attempts.
+func (t *Step) reopen(env Env) {
+	t.restart(env)
+	t.Epoch++
+	t.Since, t.Resolution, t.ParkRejection = t.Epoch, "", t.Dir == Do
+}

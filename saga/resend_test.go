@@ -1,0 +1,77 @@
+package saga_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// done returns an aggregate with one completed saga whose step at A has succeeded.
+func done(t *testing.T, r saga.Rules) (*saga.Aggregate, *saga.Saga, saga.Env) {
+	t.Helper()
+	r.MaxAttempts = 3
+	a, env := &saga.Aggregate{}, saga.Env{Now: early}
+	a.Ingest(env, saga.Event{ID: eventID(0), Kind: saga.Create, Version: 10}, []saga.Planned{{Dest: "A", SpecVersion: 1, Rules: &r}}, "A", deadline)
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeSucceeded)
+	require.Equal(t, saga.Completed, a.Sagas[0].State)
+	return a, a.Sagas[0], env
+}
+
+// claimAndRecord claims the step at A and records its result.
+func claimAndRecord(t *testing.T, a *saga.Aggregate, env saga.Env, dir saga.Direction, c saga.Outcome) {
+	t.Helper()
+	epoch, err := a.Claim(env, eventID(0), "A", dir, "w", env.Now)
+	require.NoError(t, err)
+	require.NoError(t, a.Record(env, eventID(0), "A", dir, epoch, saga.Result{Outcome: c, UndoMode: saga.UndoPinned, Reason: "no"}))
+}
+
+// A response sent before the destination lost its data does not prove that the effect still exists.
+func TestAgain_IgnoresEarlierResponses(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse})
+	seq := s.Steps[0].Seq
+	require.NoError(t, a.Resend(env, s.ID, "A", saga.Do))
+	late := saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}
+	require.ErrorIs(t, a.Record(env, s.ID, "A", saga.Do, 1, late), saga.ErrFenced)
+	require.Equal(t, saga.Ready, s.Steps[0].State)
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeSucceeded)
+	require.Equal(t, seq, s.Steps[0].Seq, "undo order is unchanged")
+}
+
+func TestAgain_RejectsUnsafeResend(t *testing.T) {
+	t.Parallel()
+	for name, r := range map[string]saga.Rules{
+		"not idempotent":          {},
+		"idempotency key expired": {Idempotency: saga.SameResponse, Window: time.Microsecond},
+	} {
+		a, s, env := done(t, r)
+		env.Now += 10
+		require.ErrorIs(t, a.Resend(env, s.ID, "A", saga.Do), saga.ErrUnresolved, name)
+		require.Equal(t, saga.Succeeded, s.Steps[0].State)
+	}
+}
+
+// A rejected redo parks the step. A later cancel undoes the second success, not the first.
+func TestRedo_CancelUndoesLatestSuccess(t *testing.T) {
+	t.Parallel()
+	a, s, env := done(t, saga.Rules{Idempotency: saga.SameResponse})
+	next := saga.Planned{Dest: "A", SpecVersion: 2, Rules: s.Steps[0].Rules}
+	require.NoError(t, a.Redo(env, s.ID, next))
+	require.ErrorIs(t, a.Redo(env, s.ID, next), saga.ErrNotSucceeded, "already in progress")
+	claimAndRecord(t, a, env, saga.Undo, saga.OutcomeSucceeded)
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeRejected)
+	require.Equal(t, []any{saga.Completed, saga.Parked}, []any{s.State, s.Steps[0].State})
+	require.NoError(t, a.Retry(env, s.ID, "A", saga.Do))
+	claimAndRecord(t, a, env, saga.Do, saga.OutcomeSucceeded)
+
+	a.Cancel(env, 99, "changed my mind")
+	a.StartCompensation(env, s.ID)
+	undo := s.Step("A", saga.Undo)
+	require.Equal(t, []any{saga.Ready, 2}, []any{undo.State, undo.SpecVersion})
+	require.ErrorIs(t, a.Record(env, s.ID, "A", saga.Undo, 1, saga.Result{Outcome: saga.OutcomeSucceeded}), saga.ErrFenced, "a response to the first undo")
+	claimAndRecord(t, a, env, saga.Undo, saga.OutcomeSucceeded)
+	require.Equal(t, saga.Compensated, s.State)
+}

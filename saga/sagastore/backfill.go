@@ -1,0 +1,80 @@
+package sagastore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// MissingEvents returns the events that were never stored because they had no destination when they were
+// created. It omits events that have destinations, which are left to their consumers, as well as
+// events that predate the retention horizon or belong to an erased order.
+func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, error) {
+	if err := s.refresh(ctx); err != nil {
+		return nil, err
+	}
+	events = slices.DeleteFunc(slices.Clone(events), func(e *Event) bool { return len(s.catalog.plan(e)) > 0 })
+	if len(events) == 0 {
+		return nil, nil
+	}
+	ids := make([]pgtype.UUID, len(events))
+	for i, e := range events {
+		ids[i] = pgtype.UUID{Bytes: e.ID, Valid: true}
+	}
+	known, since := map[saga.ID]bool{}, time.Time{}
+	rows, err := s.pool.Query(ctx, `SELECT r.horizon, e.id FROM ebb.retention r LEFT JOIN ebb.events e ON e.id = ANY ($1::uuid[])`, ids)
+	if err != nil {
+		return nil, fmt.Errorf("find events: %w", err)
+	}
+	var id pgtype.UUID
+	if _, err := pgx.ForEachRow(rows, []any{&since, &id}, func() error { known[id.Bytes] = true; return nil }); err != nil {
+		return nil, fmt.Errorf("find events: %w", err)
+	}
+	erased, err := s.erased(ctx, events)
+	return slices.DeleteFunc(events, func(e *Event) bool { return known[e.ID] || erased[e.Aggregate] || e.CreatedAt.Before(since) }), err
+}
+
+// StoreEvents stores events without starting sagas. Only JoinAll triggers calls for them.
+func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
+	if len(events) == 0 {
+		return nil
+	}
+	var r rows
+	for _, e := range events {
+		r.event(e, saga.At(e.CreatedAt), s.cfg.Keyring)
+	}
+	conn, err := s.acquire(ctx)
+	if err == nil {
+		defer conn.Release()
+		_, err = conn.Exec(ctx, insertEvents, &r.events)
+	}
+	if err != nil {
+		return fmt.Errorf("store events: %w", err)
+	}
+	return nil
+}
+
+// loadStoredEvent loads the type and version of an event stored by Learn. It returns ErrNoSaga if the event
+// is unknown or its saga may have been purged.
+func (u *unitOfWork) loadStoredEvent(ctx context.Context, a *saga.Aggregate, ev *saga.Event) error {
+	var at time.Time
+	err := u.tx.QueryRow(ctx, "SELECT type, aggregate_version, created_at FROM ebb.events WHERE id = $1", [16]byte(ev.ID)).Scan(&ev.Type, &ev.Version, &at)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return ErrNoSaga
+	}
+	if err != nil {
+		return err
+	}
+	ev.Kind = EventKindOf(ev.Type)
+	if purged, err := u.isPurged(ctx, a, saga.At(at)); purged || err != nil {
+		return errors.Join(ErrNoSaga, err)
+	}
+	return nil
+}

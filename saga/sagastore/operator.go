@@ -1,0 +1,104 @@
+package sagastore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// Action records who performed an operator action and why. It is stored in ebb.operator_actions.
+type Action struct {
+	Who    string
+	Reason string
+}
+
+// ErrNoSaga is returned if the saga does not exist.
+var ErrNoSaga = errors.New("no such saga")
+
+// ErrNoReason is returned if an Action lacks Who or Reason.
+var ErrNoReason = errors.New("operator name and reason are required")
+
+// pin moves a do step that is known to have had no effect to its destination's latest version, and
+// reports whether the version changed. Claim then re-renders the request, so a corrected file
+// applies to all such steps.
+func (u *unitOfWork) pin(a *saga.Aggregate, s *saga.Saga, t *saga.Step) bool {
+	if t.Dir == saga.Undo || t.InDoubt {
+		return false
+	}
+	v := u.newerVersion(s.EventType, t)
+	return v != nil && a.Adopt(s.ID, t.Dest, v.Version, &v.Rules)
+}
+
+// newerVersion returns the version that the step would adopt, or nil if there is no newer one.
+func (u *unitOfWork) newerVersion(eventType string, t *saga.Step) *Version {
+	if v := u.store.catalog.latest(t.Dest, eventType); v != nil && v.Version > t.SpecVersion {
+		return v
+	}
+	return nil
+}
+
+// operate runs an operator action on a saga's aggregate and records the changes in an audit entry.
+func (s *Store) operate(ctx context.Context, id saga.ID, what string, by Action, transition func(context.Context, *unitOfWork, *saga.Aggregate) error) error {
+	if by.Who == "" || by.Reason == "" {
+		return ErrNoReason
+	}
+	owners, err := s.AggregatesOf(ctx, []saga.ID{id})
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	key, known := owners[id]
+	if !known {
+		return fmt.Errorf("%s: %w: %s", what, ErrNoSaga, id)
+	}
+	err = s.transact(ctx, "operate", []loadScope{{key, id, wholeHistory}}, func(u *unitOfWork) error {
+		u.byOperator = true
+		l := u.aggs[key]
+		if l.err != nil {
+			return l.err
+		}
+		before := snapshot(l.agg, id)
+		if err := transition(ctx, u, l.agg); err != nil {
+			return fmt.Errorf("%s: %w", what, err)
+		}
+		_, err := u.tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason, before, after) VALUES ($1, $2, $3, $4, $5, $6)`,
+			sanitize(by.Who), what, id.String(), sanitize(by.Reason), before, snapshot(l.agg, id))
+		return err
+	})
+	if err == nil {
+		s.notifyNow(ctx)
+	}
+	return err
+}
+
+// RecordAction records an operator action that another service performs, such as canceling an order. target
+// identifies its subject, for example "order 21".
+func (s *Store) RecordAction(ctx context.Context, action, target string, by Action) error {
+	if by.Who == "" || by.Reason == "" {
+		return ErrNoReason
+	}
+	_, err := s.pool.Exec(ctx, "INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, $2, $3, $4)", sanitize(by.Who), action, target, sanitize(by.Reason))
+	if err != nil {
+		return fmt.Errorf("%s %s: %w", action, target, err)
+	}
+	return nil
+}
+
+// snapshot encodes the states of a saga and its steps for an audit entry.
+func snapshot(a *saga.Aggregate, id saga.ID) []byte {
+	s := a.Find(id)
+	if s == nil {
+		return []byte("{}")
+	}
+	steps := map[string]string{}
+	for _, t := range s.Steps {
+		steps[t.Dest+" "+t.Dir.String()] = t.State.String()
+	}
+	out, err := json.Marshal(map[string]any{"state": s.State.String(), "attention": s.Attention, "steps": steps})
+	if err != nil {
+		return []byte("{}")
+	}
+	return out
+}

@@ -1,0 +1,160 @@
+package sagastore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+)
+
+// Resolution holds the details that an operator supplies for a step that took effect or was
+// performed manually.
+type Resolution struct {
+	// Response is the destination's response or an equivalent, or nil if unknown. Later steps are
+	// rendered from it.
+	Response *Response
+	// UndoMode and Undo specify how to undo the step; see AttemptResult. Without a response to render
+	// the undo request from, a do step has UndoBroken, or UndoNone if there is nothing to undo.
+	UndoMode saga.UndoMode
+	Undo     []byte
+	// Route is the route index of the original request.
+	Route int
+}
+
+// OpenStep is a step loaded for an operator action, with the data needed to render its undo
+// request.
+type OpenStep struct {
+	Claimed
+	// Sent reports whether the step has a stored request. If not, Content is empty.
+	Sent bool
+	// Response is the response body that resolved the step. Only FindSucceededCall sets it.
+	Response []byte
+}
+
+// OpenStep loads a step for an operator action. It returns saga.ErrNoStep if the saga or step does
+// not exist.
+func (s *Store) OpenStep(ctx context.Context, id saga.ID, dest string, dir saga.Direction) (OpenStep, error) {
+	out := OpenStep{Claimed: Claimed{Saga: id, Dest: dest, Dir: dir}}
+	var route *int
+	var requests, undos int
+	var isEncrypted bool
+	err := s.pool.QueryRow(ctx, `SELECT s.aggregate_type, s.aggregate_id, s.event_type, e.body, e.encrypted, e.created_at, e.traceparent,
+	t.spec_version, t.epoch, t.attempt, t.in_doubt, r.route, r.content, count(r) OVER (),
+	(SELECT count(*) FROM ebb.requests WHERE saga_id = s.id AND destination = $2 AND direction = 'undo')
+FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id
+JOIN ebb.steps t ON t.saga_id = s.id AND t.destination = $2 AND t.direction = $3
+LEFT JOIN ebb.requests r ON r.saga_id = s.id AND r.destination = $2 AND r.direction = $3
+WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC LIMIT 1`, [16]byte(id), dest, dir.String()).Scan(&out.Aggregate.Type, &out.Aggregate.ID,
+		&out.EventType, &out.EventBody, &isEncrypted, &out.EventTime, &out.TraceParent, &out.SpecVersion, &out.Epoch, &out.Attempt, &out.InDoubt, &route,
+		&out.Content, &requests, &undos)
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		return out, fmt.Errorf("saga %s: %w: %s %s", id, saga.ErrNoStep, dest, dir)
+	case err != nil:
+		return out, fmt.Errorf("saga %s: %w", id, err)
+	}
+	out.Key, out.UndoKey = saga.Key(id, dest, dir, requests), saga.Key(id, dest, saga.Undo, undos+1)
+	if out.Sent = route != nil; out.Sent {
+		out.Route = *route
+	}
+	out.EventBody, err = s.decryptEvent(out.EventBody, isEncrypted, id)
+	return out, err
+}
+
+// FindSucceededCall returns a call to dest that is known to have succeeded and has not been undone. It
+// returns the earliest such call within the last period and sets later, or else falls back to the
+// latest call. It returns saga.ErrNoStep if there is none.
+func (s *Store) FindSucceededCall(ctx context.Context, dest string, dir saga.Direction, period time.Duration) (step OpenStep, later bool, err error) {
+	// The direction is inlined so that the planner can use the per-direction index.
+	from := `FROM ebb.calls c JOIN ebb.steps t USING (saga_id, destination, direction)
+	WHERE destination = $1 AND direction = '` + dir.String() + `' AND c.outcome = 'SUCCEEDED' AND c.settled AND t.state = 'SUCCEEDED' AND t.first_sent_at IS NOT NULL
+	AND (direction = 'undo' OR NOT EXISTS (SELECT FROM ebb.steps u WHERE u.saga_id = c.saga_id AND u.destination = $1 AND u.direction = 'undo'))`
+	var id saga.ID
+	var response []byte
+	err = s.pool.QueryRow(ctx, `(SELECT saga_id, c.response_body, true AS later `+from+` AND c.recorded_at > statement_timestamp() - $2::interval
+	AND t.first_sent_at > statement_timestamp() - $2::interval ORDER BY c.recorded_at LIMIT 1)
+UNION ALL (SELECT saga_id, c.response_body, false `+from+` ORDER BY c.recorded_at DESC LIMIT 1) ORDER BY later DESC LIMIT 1`, dest, period).Scan((*[16]byte)(&id), &response, &later)
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		return OpenStep{}, false, saga.ErrNoStep
+	case err != nil:
+		return OpenStep{}, false, fmt.Errorf("find successful call to %s: %w", dest, err)
+	}
+	step, err = s.OpenStep(ctx, id, dest, dir)
+	step.Response = response
+	return step, later, err
+}
+
+// ResolveHappened resolves a step that an operator has verified took effect. Like the methods that
+// follow, it returns ErrNoSaga, ErrNoReason or an error from the corresponding saga.Aggregate
+// method.
+func (s *Store) ResolveHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, p Resolution, by Action) error {
+	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as happened", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+		u.saveResolution(a, id, dest, dir, p, by)
+		return a.ResolveHappened(u.env, id, dest, dir, p.UndoMode)
+	})
+}
+
+// ResolveManually resolves a step that an operator performed manually, outside Ebb. reference
+// identifies where that work is recorded.
+func (s *Store) ResolveManually(ctx context.Context, id saga.ID, dest string, dir saga.Direction, reference string, p Resolution, by Action) error {
+	return s.operate(ctx, id, "complete "+dest+" "+dir.String()+" manually, "+reference, by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+		u.saveResolution(a, id, dest, dir, p, by)
+		return a.ResolveManually(u.env, id, dest, dir, p.UndoMode, reference)
+	})
+}
+
+// ResolveNotHappened resumes or abandons a step that an operator has verified had no effect.
+func (s *Store) ResolveNotHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
+	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as not happened", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+		return a.ResolveNotHappened(u.env, id, dest, dir)
+	})
+}
+
+// Skip skips a step as unnecessary, without doing or undoing anything at the destination.
+func (s *Store) Skip(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
+	return s.operate(ctx, id, "skip "+dest+" "+dir.String(), by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+		return a.SkipStep(u.env, id, dest, dir, by.Reason)
+	})
+}
+
+// CompensateSaga compensates a running or completed saga.
+func (s *Store) CompensateSaga(ctx context.Context, id saga.ID, by Action) error {
+	return s.operate(ctx, id, "compensate", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+		return a.Compensate(u.env, id, by.Reason)
+	})
+}
+
+// KeepPastPivot records the decision not to compensate a saga that is past its pivot, despite a
+// cancel or rejection. Errors: saga.ErrNoPendingDecision, ErrNoSaga, ErrNoReason.
+func (s *Store) KeepPastPivot(ctx context.Context, id saga.ID, by Action) error {
+	return s.operate(ctx, id, "keep", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+		return a.Keep(u.env, id)
+	})
+}
+
+// saveResolution stores an operator-supplied response as if the destination had sent it, along with the
+// undo request rendered from it.
+func (u *unitOfWork) saveResolution(a *saga.Aggregate, id saga.ID, dest string, dir saga.Direction, p Resolution, by Action) {
+	t := step(a, id, dest, dir)
+	if t == nil {
+		return
+	}
+	if dir == saga.Do && p.UndoMode == saga.UndoPinned {
+		u.rows.request(id, t, saga.Undo, p.Route, p.Undo)
+	}
+	ev := callData{undo: p.Undo, route: p.Route}
+	if p.Response != nil {
+		ev.status, ev.response = p.Response.Status, p.Response.Body
+		u.rows.call(u.env, &AttemptResult{
+			Claimed: Claimed{Saga: id, Dest: dest, Dir: dir, Epoch: t.Epoch, Attempt: t.Attempt}, Worker: "operator " + by.Who,
+			Result:   saga.Result{Outcome: saga.OutcomeSucceeded},
+			Exchange: Exchange{Status: p.Response.Status, Body: p.Response.Body, Err: "supplied by an operator: " + by.Reason},
+		}, true, false)
+	}
+	u.callData[stepKey{id, dest, dir}] = ev
+}

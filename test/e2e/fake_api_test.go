@@ -1,0 +1,216 @@
+package e2e
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/producer/outbox"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// fakeAPI is a server that stands in for every destination in tests that depend on exact request and
+// response bytes. It returns scripted responses and records each request.
+type fakeAPI struct {
+	url         string
+	apiResponse func(apiRequest) apiResponse
+
+	mu       sync.Mutex
+	received []apiRequest
+}
+
+// apiRequest is a recorded request.
+type apiRequest struct {
+	Method, Target, Key, Aggregate, Destination, Body string
+	Header                                            http.Header
+	At                                                time.Time // arrival time
+	// Nth is the number of this call among those with the same key, starting at 1.
+	Nth int
+	// done is closed when the test finishes.
+	done <-chan struct{}
+}
+
+// wait delays the response until c is closed. It also returns when the test finishes, because the
+// server cannot close while a handler is running.
+func (s apiRequest) wait(c <-chan struct{}) {
+	select {
+	case <-c:
+	case <-s.done:
+	}
+}
+
+type apiResponse struct {
+	lost   bool // drop the connection instead of responding
+	status int
+	header http.Header
+	body   string
+}
+
+func respondWith(status int, body string) apiResponse { return apiResponse{status: status, body: body} }
+
+func startFakeAPI(t *testing.T, f func(apiRequest) apiResponse) *fakeAPI {
+	t.Helper()
+	w, done := &fakeAPI{apiResponse: f}, make(chan struct{})
+	server := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		call := apiRequest{
+			Method: r.Method, Target: r.RequestURI, Key: r.Header.Get("Idempotency-Key"), Aggregate: r.Header.Get("X-Aggregate-Id"),
+			Destination: r.Header.Get("X-Destination"), Body: string(body), Header: r.Header.Clone(), At: time.Now(), done: done,
+		}
+		w.mu.Lock()
+		w.received = append(w.received, call)
+		call.Nth = w.nth(call.Key)
+		w.mu.Unlock()
+		a := w.apiResponse(call)
+		if a.lost {
+			panic(http.ErrAbortHandler)
+		}
+		for name, values := range a.header {
+			rw.Header()[name] = values
+		}
+		rw.WriteHeader(a.status)
+		_, _ = io.WriteString(rw, a.body)
+	}))
+	t.Cleanup(func() {
+		close(done)
+		server.Close()
+	})
+	w.url = server.URL
+	return w
+}
+
+func (w *fakeAPI) nth(key string) (n int) {
+	for _, c := range w.received {
+		if c.Key == key {
+			n++
+		}
+	}
+	return n
+}
+
+// calls returns the requests received for an aggregate at a destination. An empty argument matches
+// any value.
+func (w *fakeAPI) calls(aggregate, destination string) []apiRequest {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(w.received), func(c apiRequest) bool {
+		return aggregate != "" && c.Aggregate != aggregate || destination != "" && c.Destination != destination
+	})
+}
+
+// targets is like calls but formats each request as "POST /a".
+func (w *fakeAPI) targets(aggregate, destination string) []string {
+	var out []string
+	for _, c := range w.calls(aggregate, destination) {
+		out = append(out, c.Method+" "+c.Target)
+	}
+	return out
+}
+
+// destinationFile returns a destination file consisting of common settings followed by more. WORLD_URL holds
+// the server's address.
+func destinationFile(name, on, more string) string {
+	if !strings.Contains(more, "classify:") {
+		more = "classify: [ { status: 422, as: rejected } ]\n" + more // applies even to the first order
+	}
+	return fmt.Sprintf(`destination: %s
+on: %s
+base_url: "${env:WORLD_URL}"
+auth: { bearer: "${env:FIELD_TOKEN}" }
+idempotent: true
+timeout: 20s
+retry: { max_attempts: 4, base: 40ms, max: 200ms, retry_after: { cap: 10m } }
+%s`, name, on, more)
+}
+
+// maxElapsed sets retry.max_elapsed in a destination file.
+func maxElapsed(limit, file string) string {
+	return strings.Replace(file, "retry: {", "retry: { max_elapsed: "+limit+",", 1)
+}
+
+// baselineFile is a destination for order events, so that every order has at least one step to wait for.
+const baselineFile = "request: { url: /ground }\nundo: none\n"
+
+// pipeline starts `ebb up` with the given files, keyed by destination name.
+func (w *fakeAPI) pipeline(t *testing.T, files map[string]string, env ...string) *stack {
+	t.Helper()
+	set := map[string]string{"ground": destinationFile("ground", "OrderCreated", baselineFile)}
+	for name, text := range files {
+		set[name] = text
+	}
+	s := &stack{t: t, dir: harness.WriteDestinations(t, set)}
+	s.ebb = harness.Start(t, harness.Options{
+		Destinations: s.dir, Partitions: 1, Env: append([]string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary, "WORLD_URL=" + w.url}, env...),
+	})
+	s.orders = s.ebb.Orders()
+	return s
+}
+
+// event publishes a plain JSON event and returns its ID. It goes through the outbox because a
+// record with a recent ID from any other source would look like evidence of a database restore.
+func (s *stack) event(aggregate, eventType, body string) string {
+	s.t.Helper()
+	return s.versionedEvent(aggregate, eventType, 1, body)
+}
+
+// versionedEvent is like event but sets the aggregate version.
+func (s *stack) versionedEvent(aggregate, eventType string, version int, body string) (id string) {
+	s.t.Helper()
+	ctx := testkit.Context(s.t)
+	require.NoError(s.t, pgx.BeginFunc(ctx, s.ebb.DB(), func(tx pgx.Tx) error {
+		ids, err := outbox.Table{}.Write(ctx, tx, outbox.Event{
+			AggregateType: schemas.AggregateOrder, AggregateID: aggregate, Type: eventType, Payload: []byte(body), Version: int64(version), SchemaVersion: 1,
+		})
+		if err == nil {
+			id = ids[0].String()
+		}
+		return err
+	}))
+	return id
+}
+
+// sagaState returns the saga's state, such as "COMPENSATED", or "RUNNING parked: reason" if it
+// needs attention. It returns "" until the event is consumed.
+func (s *stack) sagaState(id string) string {
+	s.t.Helper()
+	return s.text(`SELECT coalesce((SELECT state || CASE WHEN attention = '' THEN '' ELSE ' parked: ' || attention END FROM ebb.sagas WHERE id = $1::uuid), '')`, id)
+}
+
+// awaitSagaState waits until the saga is in the given state. If attention is given, the saga must also be
+// parked with a reason that contains each string.
+func (s *stack) awaitSagaState(id, state string, attention ...string) {
+	s.t.Helper()
+	s.until(func() (bool, string) {
+		got := s.sagaState(id)
+		ok := got == state || len(attention) > 0 && strings.HasPrefix(got, state+" parked: ")
+		for _, text := range attention {
+			ok = ok && strings.Contains(got, text)
+		}
+		return ok, fmt.Sprintf("saga %s is %q, not %q %v\n%s", id, got, state, attention, s.describeSteps(id))
+	})
+}
+
+// describeSteps lists the saga's steps with their reasons.
+func (s *stack) describeSteps(id string) string {
+	s.t.Helper()
+	return s.text(`SELECT coalesce(string_agg(destination || ' ' || direction || ' ' || state || ' ' || resolution || ' ' || reason, E'\n' ORDER BY destination, direction), '')
+		FROM ebb.steps WHERE saga_id = $1::uuid`, id)
+}
+
+// outcomes lists the outcomes of a forward step's attempts, in order.
+func (s *stack) outcomes(id, destination string) string {
+	s.t.Helper()
+	return s.text(`SELECT coalesce(string_agg(outcome || ' ' || status, ', ' ORDER BY epoch), '') FROM ebb.calls
+		WHERE saga_id = $1::uuid AND destination = $2 AND direction = 'do'`, id, destination)
+}

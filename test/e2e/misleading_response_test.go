@@ -1,0 +1,347 @@
+package e2e
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/harness"
+)
+
+// payments is the ledger of an API whose responses do not match its effects. It counts charges and
+// refunds per order.
+type payments struct {
+	mu               sync.Mutex
+	charges, refunds map[string]int
+}
+
+func newPayments() *payments { return &payments{charges: map[string]int{}, refunds: map[string]int{}} }
+
+// do records a charge or a refund.
+func (p *payments) do(ledger map[string]int, order string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	ledger[order]++
+}
+
+func (p *payments) charged(order string) (charges, refunds int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.charges[order], p.refunds[order]
+}
+
+// warmUp completes one event of each type, because a new file that has only had rejections is
+// treated as misconfigured.
+func (s *stack) warmUp(aggregate string, eventTypes ...string) {
+	s.t.Helper()
+	for i, eventType := range eventTypes {
+		s.awaitSagaState(s.versionedEvent(aggregate, eventType, i+1, `{"amount":1}`), "COMPLETED")
+	}
+}
+
+const page = "<!DOCTYPE html>\n<html><head><title>Sign in</title></head><body></body></html>"
+
+// minimalFile returns a minimal destination file, as a new user would write it, but with short retry
+// delays.
+func minimalFile(name, on, more string) string {
+	return fmt.Sprintf("destination: %s\non: %s\nbase_url: \"${env:WORLD_URL}\"\nretry: { base: 40ms, max: 200ms }\n%s", name, on, more)
+}
+
+const chargeAndRefund = `request:
+  url: /charges
+  body: { amount: "{event:$.amount | text}" }
+undo:
+  method: POST
+  url: /charges/{id}/refunds
+  extract: { id: "response:$.id" }
+`
+
+// TestInDoubt_RejectedRetryDoesNotCompensate covers a charge whose response is lost and whose retry
+// is rejected as a duplicate. The saga must not be compensated as if there had been no charge.
+func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
+	t.Parallel()
+	p := newPayments()
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+		lookup, refund := c.Method == http.MethodGet, strings.HasSuffix(c.Target, "/refunds")
+		lostRefund := strings.HasPrefix(c.Aggregate, "refund")
+		_, status, _ := strings.Cut(c.Aggregate, "-")
+		code, _ := strconv.Atoi(status)
+		switch {
+		case c.Destination == "stock" || c.Destination == "address":
+			return respondWith(200, `{}`)
+		case c.Aggregate == "good":
+			return respondWith(200, `{"id":"ch-0"}`)
+		case c.Destination == "last":
+			return respondWith(422, `{"code":"closed"}`)
+		case lookup:
+			return respondWith(200, `{"id":"ch-`+c.Aggregate+`"}`)
+		case refund && c.Nth == 1:
+			p.do(p.refunds, c.Aggregate)
+			return apiResponse{lost: lostRefund, status: 200, body: `{}`}
+		case refund:
+			return respondWith(code, `{"code":"already_refunded"}`)
+		case c.Nth == 1:
+			p.do(p.charges, c.Aggregate)
+			return apiResponse{lost: !lostRefund, status: 200, body: `{"id":"ch-` + c.Aggregate + `"}`}
+		}
+		return respondWith(code, `{"code":"duplicate_order"}`)
+	})
+	const stock = "request: { url: /stock }\nidempotent: true\nundo: { method: DELETE, url: /stock }\n"
+	const declined = "failure_when: { path: $.code, op: exists }\n"
+	s := w.pipeline(t, map[string]string{
+		"stock":   minimalFile("stock", "[Blind, Asked, Refunded]", stock),
+		"blind":   minimalFile("blind", "Blind", "after: stock\nidempotent: true\n"+declined+chargeAndRefund),
+		"asked":   minimalFile("asked", "Asked", "after: stock\nidempotent: true\nlookup: { url: \"/charges/{idempotencyKey}\" }\n"+declined+chargeAndRefund),
+		"paid":    minimalFile("paid", "Refunded", "after: stock\nidempotent: true\n"+chargeAndRefund),
+		"last":    minimalFile("last", "Refunded", "after: paid\nidempotent: true\nrequest: { url: /last }\nundo: none\n"),
+		"address": minimalFile("address", "Blind", "idempotent: true\nrequest: { url: /address }\nundo: none\n"),
+	})
+	s.warmUp("good", "Blind", "Asked", "Refunded")
+	ids := map[string]string{}
+	for _, status := range []string{"400", "402", "404", "409", "410", "422", "200"} {
+		ids["blind-"+status] = s.event("blind-"+status, "Blind", `{"amount":99.90}`)
+		ids["asked-"+status] = s.event("asked-"+status, "Asked", `{"amount":99.90}`)
+		if status != "200" {
+			ids["refund-"+status] = s.event("refund-"+status, "Refunded", `{"amount":99.90}`)
+		}
+	}
+	for order, id := range ids {
+		switch kind, _, _ := strings.Cut(order, "-"); kind {
+		case "blind":
+			s.awaitSagaState(id, "RUNNING", "blind do parked: rejected, but an earlier attempt is in doubt: status", "ebb saga resolve "+id+" blind")
+			require.Equal(t, []string{"POST /stock"}, w.targets(order, "stock"), "%s: a paid order must keep its stock", order)
+		case "asked":
+			s.awaitSagaState(id, "COMPLETED")
+		case "refund":
+			s.awaitSagaState(id, "COMPENSATING", "paid undo parked: ", "in doubt", "ebb saga resolve "+id+" paid undo")
+			_, refunds := p.charged(order)
+			require.Equal(t, 1, refunds, order)
+		}
+		charges, _ := p.charged(order)
+		require.Equal(t, 1, charges, order)
+	}
+	out, code := s.run("saga", "resolve", ids["refund-422"], "paid", "undo", "--happened", "--reason", "seen in the list")
+	require.Zero(t, code, out)
+	s.awaitSagaState(ids["refund-422"], "COMPENSATED")
+}
+
+// A 404 from a lookup proves nothing if the URL is wrong, a gateway lacks the route, or an index
+// lags.
+func TestLookup_NotFoundIsInconclusive(t *testing.T) {
+	t.Parallel()
+	p := newPayments()
+	var indexed sync.Map // contents of the API's index
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+		if c.Method != http.MethodGet {
+			p.do(p.charges, c.Aggregate)
+			return apiResponse{lost: strings.HasPrefix(c.Aggregate, "lost"), status: 200, body: `{"id":"ch-` + c.Aggregate + `"}`}
+		}
+		switch c.Destination {
+		case "page":
+			return respondWith(404, page)
+		case "typo":
+			return respondWith(404, `{"error":"no such route"}`)
+		case "code":
+			return respondWith(404, `{"code":"try_later"}`)
+		}
+		if _, ok := indexed.Load(c.Aggregate); !ok {
+			return respondWith(404, `{"code":"not_found"}`)
+		}
+		return respondWith(200, `{"id":"ch-`+c.Aggregate+`"}`)
+	})
+	lookup := func(more string) string {
+		return "timeout: 1s\nlookup: { url: \"/charges/by-key/{idempotencyKey}\", consistency_delay: 100ms" + more + " }\n" + chargeAndRefund
+	}
+	s := w.pipeline(t, map[string]string{
+		"page": maxElapsed("6s", minimalFile("page", "Page", lookup(""))),
+		"typo": maxElapsed("6s", minimalFile("typo", "Typo", lookup(""))),
+		"code": maxElapsed("6s", minimalFile("code", "Code", lookup(", not_found_when: { path: $.code, op: eq, value: not_found }"))),
+		"lags": maxElapsed("10m", minimalFile("lags", "Lags", lookup(""))),
+	})
+	ids := map[string]string{}
+	for _, name := range []string{"Page", "Typo", "Code", "Lags"} {
+		ids[name] = s.event("lost-"+name, name, `{"amount":99.90}`)
+	}
+	s.until(func() (bool, string) { charges, _ := p.charged("lost-Lags"); return charges > 0, "not charged" })
+	for _, name := range []string{"Page", "Typo", "Code"} {
+		s.event("later-"+name, name, `{"amount":99.90}`)
+		s.awaitSagaState(ids[name], "RUNNING", strings.ToLower(name)+" do parked: in doubt, and the lookup is inconclusive", "status 404", "ebb saga resolve")
+	}
+	// By now the fourth order has been looked up many times. Its index catches up only after a
+	// later charge.
+	lookups := func() int { return len(w.calls("lost-Lags", "lags")) }
+	before := lookups()
+	s.awaitSagaState(s.event("later-Lags", "Lags", `{"amount":99.90}`), "COMPLETED")
+	s.until(func() (bool, string) { return lookups() > before+2, "not looked up" })
+	indexed.Store("lost-Lags", true)
+	s.awaitSagaState(ids["Lags"], "COMPLETED")
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for order, charges := range maps.All(p.charges) {
+		require.Equal(t, 1, charges, order)
+	}
+}
+
+// An unreadable response with status 200 does not count as a payment, a refund or a rejection.
+func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
+	t.Parallel()
+	p := newPayments()
+	responses := map[string]apiResponse{
+		"page": respondWith(200, page), "text": respondWith(200, "OK"), "null": respondWith(200, "null"), "cut": respondWith(200, `{"id":"ch-`), "nothing": respondWith(204, ""),
+		"accepted": respondWith(202, `{"status":"pending"}`),
+		"error":    respondWith(200, `{"error":{"code":"card_declined"}}`), "failed": respondWith(200, `{"id":"ch-1","status":"failed"}`),
+	}
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+		if c.Aggregate == "good" {
+			return apiResponse{status: 201, header: http.Header{"Location": {"/charges/ch-0"}}, body: `{"id":"ch-0"}`}
+		}
+		what, order, _ := strings.Cut(c.Aggregate, "-")
+		misleading, isMisleading := responses[order]
+		refund := strings.HasSuffix(c.Target, "/refunds")
+		switch {
+		case c.Destination == "last":
+			return respondWith(422, `{"code":"closed"}`)
+		case isMisleading && (what == "charge" || refund):
+			return misleading
+		case refund:
+			p.do(p.refunds, c.Aggregate)
+			return respondWith(200, `{}`)
+		}
+		p.do(p.charges, c.Aggregate)
+		if order == "location" {
+			return apiResponse{status: 201, header: http.Header{"Location": {"/charges/ch-1"}}}
+		}
+		return respondWith(200, `{"id":"ch-1","note":"cut o`)
+	})
+	located := strings.Replace(chargeAndRefund, "response:$.id", "response:header:Location | basename", 1)
+	s := w.pipeline(t, map[string]string{
+		"pay":     minimalFile("pay", "[Charged, Refunded]", "idempotent: true\n"+chargeAndRefund),
+		"located": minimalFile("located", "Located", "idempotent: true\n"+located),
+		"last":    minimalFile("last", "[Refunded, Located]", "after: [pay, located]\nidempotent: true\nrequest: { url: /last }\nundo: none\n"),
+	})
+	s.warmUp("good", "Charged", "Refunded", "Located")
+	// An ID in a header or in the readable part of the response is sufficient for the undo.
+	s.awaitSagaState(s.event("refund-cut off", "Refunded", `{"amount":1}`), "COMPENSATED")
+	s.awaitSagaState(s.event("refund-location", "Located", `{"amount":1}`), "COMPENSATED")
+	for _, order := range []string{"refund-cut off", "refund-location"} {
+		charges, refunds := p.charged(order)
+		require.Equal(t, []int{1, 1}, []int{charges, refunds}, order)
+	}
+	ids := map[string]string{}
+	for name := range responses {
+		ids["charge-"+name] = s.event("charge-"+name, "Charged", `{"amount":1}`)
+	}
+	for order, id := range ids {
+		s.awaitSagaState(id, "RUNNING", "pay do parked: ", "ebb saga resolve "+id+" pay")
+		charges, _ := p.charged(order)
+		require.Zero(t, charges, order)
+	}
+	for _, name := range []string{"page", "accepted"} {
+		id := s.event("refund-"+name, "Refunded", `{"amount":1}`)
+		s.awaitSagaState(id, "COMPENSATING", "pay undo parked: ", "ebb saga resolve "+id+" pay undo")
+	}
+}
+
+// TestLookup_IgnoresAnotherOrdersCharge uses an API that ignores an unknown search parameter and
+// returns its latest charge. That must not confirm an order that was never charged, because
+// canceling it would refund another customer.
+func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
+	t.Parallel()
+	// The API's responses when Ebb verifies the lookup against the order that was charged.
+	checks := map[string]apiResponse{"same": respondWith(200, `{"id":"ch-good"}`), "down": respondWith(503, `{}`), "throttled": respondWith(429, `{}`), "page": respondWith(200, page), "lost": {lost: true}}
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+		good, lookup := strings.HasPrefix(c.Aggregate, "good"), c.Method == http.MethodGet
+		switch {
+		case good && lookup:
+			return checks[c.Destination]
+		case good || lookup:
+			return respondWith(200, `{"id":"ch-good"}`)
+		}
+		return respondWith(500, `{}`) // no charge is made
+	})
+	files, ids := map[string]string{}, map[string]string{}
+	for name := range checks {
+		files[name] = maxElapsed("6s", minimalFile(name, name, "timeout: 5s\nlookup: { url: /charges, query: { reference: \"{eventId}\" }, consistency_delay: 1s }\n"+chargeAndRefund))
+	}
+	s := w.pipeline(t, files)
+	for name := range checks {
+		s.warmUp("good-"+name, name)
+		ids[name] = s.event("ours-"+name, name, `{"amount":1}`)
+	}
+	for name, id := range ids {
+		reason := "failed to verify the result against a known call"
+		if name == "same" {
+			reason = "returned the wrong record for a known call"
+		}
+		s.awaitSagaState(id, "RUNNING", reason, "ebb saga resolve")
+	}
+}
+
+// TestUndo_RetriesEarlyNotFound sends a DELETE right after the forward call, to an API replica that
+// does not have the hold yet. The undo is retried until the hold is really gone. The hold's ID
+// comes from a link, where it is percent-encoded.
+func TestUndo_RetriesEarlyNotFound(t *testing.T) {
+	t.Parallel()
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+		switch {
+		case c.Destination == "last":
+			return respondWith(422, `{"code":"closed"}`)
+		case c.Method == http.MethodPost:
+			return apiResponse{status: 201, header: http.Header{"Location": {"/holds/urn%3Ahold%2F7"}}}
+		case c.Nth < 3 || c.Target != "/holds/urn%3Ahold%2F7":
+			return respondWith(404, `{"code":"not_found"}`)
+		}
+		return respondWith(200, `{}`)
+	})
+	s := w.pipeline(t, map[string]string{
+		"hold": destinationFile("hold", "Held", "request: { url: /holds }\nundo: { method: DELETE, url: \"/holds/{id}\", extract: { id: \"response:header:Location | basename\" } }\n"),
+		"last": destinationFile("last", "Held", "after: hold\nrequest: { url: /last }\nundo: none\n"),
+	})
+	s.awaitSagaState(s.event("a", "Held", `{}`), "COMPENSATED")
+	const undo = "DELETE /holds/urn%3Ahold%2F7"
+	require.Equal(t, []string{"POST /holds", undo, undo, undo}, w.targets("a", "hold"))
+}
+
+// TestShippedFiles_KeepPaidOrder uses the shipped destination files with an API that makes the
+// charge but reports only that the order is a duplicate. The order whose charge can be looked up is
+// confirmed, and the other stays pending.
+func TestShippedFiles_KeepPaidOrder(t *testing.T) {
+	t.Parallel()
+	p := newPayments()
+	w := startFakeAPI(t, func(c apiRequest) apiResponse {
+		switch {
+		case c.Destination != "billing":
+			return respondWith(200, `{"reservationId":"r-1","riskScore":10,"shipmentId":"s-1"}`)
+		case c.Method == http.MethodGet && c.Aggregate == "1":
+			return respondWith(200, `{"status":"done","transaction":{"id":"ch-1"}}`)
+		case c.Method == http.MethodGet:
+			return respondWith(404, page)
+		case c.Nth == 1:
+			p.do(p.charges, c.Aggregate)
+			return apiResponse{lost: true}
+		}
+		return respondWith(422, `{"code":"duplicate_order"}`)
+	})
+	s := &stack{t: t, dir: harness.ShippedDestinations(t)}
+	env := []string{"EBB_LOG_LEVEL=debug"}
+	for _, name := range []string{"INVENTORY", "FRAUDCHECK", "SHIPPING", "BILLING", "NOTIFICATIONS"} {
+		env = append(env, name+"_URL="+w.url)
+	}
+	s.ebb = harness.Start(t, harness.Options{Destinations: s.dir, Partitions: 1, Env: env})
+	s.orders = s.ebb.Orders()
+	found, lost := s.create(), s.create()
+	s.await(found, "CONFIRMED")
+	s.until(func() (bool, string) { return len(w.calls(lost, "billing")) > 4, "not looked up" })
+	require.Equal(t, "PENDING", s.order(lost).Status)
+	require.Equal(t, "RUNNING", s.saga(lost).State)
+	for _, order := range []string{found, lost} {
+		charges, _ := p.charged(order)
+		require.Equal(t, 1, charges)
+	}
+}

@@ -1,0 +1,130 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// splitStack is a stack that runs each service in a separate process, so that services can be frozen or
+// restarted individually.
+type splitStack struct {
+	*stack
+	producer    *harness.Service
+	relay       *harness.Service
+	compensator *harness.Service
+	consumers   map[string][]*harness.Service
+}
+
+// startSplit starts one process per service and destination. Use consumer to add more.
+func startSplit(t *testing.T, f *fixture, partitions int) *splitStack {
+	t.Helper()
+	s := &stack{t: t, dir: f.write(t), sim: harness.StartSim(t)}
+	s.ebb = harness.StartInfra(t, harness.Options{
+		Sim: s.sim, Destinations: s.dir, Partitions: partitions, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary},
+	})
+	a := &splitStack{stack: s, consumers: map[string][]*harness.Service{}}
+	a.producer, a.relay, a.compensator = a.service("producer"), a.service("relay"), a.service("compensator")
+	for name := range f.files {
+		a.consumer(name)
+	}
+	a.orders = harness.OrdersAt(s.ebb, a.producer)
+	for _, r := range a.all() {
+		r.AwaitReady()
+	}
+	return a
+}
+
+// service launches a service.
+func (a *splitStack) service(name string, args ...string) *harness.Service {
+	r := harness.NewService(a.t, a.ebb, name, args...)
+	a.others = append(a.others, r.Process)
+	r.Launch()
+	return r
+}
+
+// consumer launches an additional consumer for a destination.
+func (a *splitStack) consumer(destination string) *harness.Service {
+	r := a.service("consumer", "--destination", destination)
+	a.consumers[destination] = append(a.consumers[destination], r)
+	return r
+}
+
+func (a *splitStack) all() []*harness.Service {
+	out := []*harness.Service{a.producer, a.relay, a.compensator}
+	for _, list := range a.consumers {
+		out = append(out, list...)
+	}
+	return out
+}
+
+// awaitMembers waits until a destination's consumer group is stable with n members.
+func (a *splitStack) awaitMembers(destination string, n int) {
+	a.t.Helper()
+	admin := a.admin()
+	group := harness.Group(destination)
+	a.until(func() (bool, string) {
+		groups, err := admin.DescribeGroups(testkit.Context(a.t), group)
+		if err != nil {
+			return false, err.Error()
+		}
+		g := groups[group]
+		return g.State == "Stable" && len(g.Members) == n, fmt.Sprintf("group %s is %s with %d members", group, g.State, len(g.Members))
+	})
+}
+
+// workerName returns the worker name that a consumer process uses in its claims.
+func workerName(r *harness.Service) string {
+	host, _ := os.Hostname()
+	return fmt.Sprintf("%s/%d", host, r.PID())
+}
+
+// requireOneEffect checks that an order had exactly one effect at a destination, from the given number of calls
+// with one key.
+func (s *stack) requireOneEffect(id, destination string, calls int) {
+	s.t.Helper()
+	s.requireSameCalls(id, destination, simulator.Do, calls)
+	require.Len(s.t, s.effects(id, destination, simulator.Do), 1)
+}
+
+// requireIdenticalRetries checks that all calls with the same key sent identical requests (G4). It returns the number
+// of calls by key.
+func (s *stack) requireIdenticalRetries() map[string]int {
+	s.t.Helper()
+	first, n := map[string]string{}, map[string]int{}
+	for _, c := range s.sim.Calls(simulator.Filter{}) {
+		require.Equal(s.t, []string{c.Key}, c.Header.Values("Idempotency-Key"))
+		request := c.Method + " " + c.Target + "\n" + string(c.Body)
+		if n[c.Key] == 0 {
+			first[c.Key] = request
+		}
+		require.Equal(s.t, first[c.Key], request)
+		n[c.Key]++
+	}
+	return n
+}
+
+// awaitAllConfirmed waits until all orders are CONFIRMED. It checks that each has the given number of
+// effects, with distinct keys, and that nothing was undone.
+func (s *stack) awaitAllConfirmed(effects int) {
+	s.t.Helper()
+	s.orders.AwaitAllFinished(s.n)
+	require.Equal(s.t, fmt.Sprint(s.n), s.text(`SELECT count(*)::text FROM orders.orders WHERE status = 'CONFIRMED' AND attention IS NULL`))
+	byOrder, byKey := map[string]int{}, map[string]int{}
+	for _, e := range s.sim.Effects(simulator.Filter{}) {
+		require.Equal(s.t, simulator.Do, e.Direction)
+		byOrder[e.Aggregate]++
+		byKey[e.Key]++
+		require.Equal(s.t, 1, byKey[e.Key])
+	}
+	require.Len(s.t, byOrder, s.n)
+	for id, n := range byOrder {
+		require.Equal(s.t, effects, n, "order %s", id)
+	}
+}

@@ -1,0 +1,172 @@
+package e2e
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit/stream"
+)
+
+// fees is a destination for another service's events. Its API may be called multiple times per
+// order.
+const fees = `destination: fees
+on: FeeDue
+base_url: "${env:FRAUDCHECK_URL}"
+idempotent: true
+timeout: 5s
+request:
+  method: POST
+  url: /api/fraud/check
+  body: { orderId: "{event:$.orderId}", totalAmount: "{event:$.amount}" }
+undo: none
+`
+
+const feeDue = `{"type":"record","name":"FeeDue","namespace":"shop","fields":[{"name":"orderId","type":"long"},{"name":"amount","type":"long"}]}`
+
+// startFees starts a pipeline that includes the fees destination.
+func startFees(t *testing.T) *stack {
+	t.Helper()
+	f := chain()
+	s := &stack{t: t, sim: harness.StartSim(t)}
+	files := f.texts()
+	files["fees.yaml"] = fees
+	s.dir = harness.WriteDestinations(t, files)
+	s.ebb = harness.Start(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary}})
+	s.orders = s.ebb.Orders()
+	return s
+}
+
+// feeEvent returns the record for an order's nth fee, with amount n.
+func feeEvent(order, n int, schema int) *kgo.Record {
+	headers := cdcHeaders(stream.EventID(int64(10*order+n)), "FeeDue")
+	headers[2].Value = strconv.AppendInt(nil, int64(n), 10)
+	return &kgo.Record{
+		Topic: schemas.TopicOrder, Key: []byte(strconv.Itoa(order)), Headers: headers, Value: framed(schema, varints(order, n)),
+	}
+}
+
+// charged returns the amounts sent for an order, in call order.
+func (s *stack) charged(order int) string {
+	out := ""
+	for _, c := range s.calls(strconv.Itoa(order), simulator.FraudCheck, simulator.Do) {
+		_, amount, _ := strings.Cut(string(c.Body), `"totalAmount":`)
+		out += strings.TrimRight(amount, "}") + " "
+	}
+	return out
+}
+
+// Events whose schema is missing from the registry wait, in sequence per order, and are eventually
+// parked with that reason. Once the schema is registered, a single command sends them all, even if
+// the pipeline is killed midway. Other orders are not blocked.
+func TestRetry_SendsEventsAfterSchemaRegistered(t *testing.T) {
+	t.Parallel()
+	s := startFees(t)
+	schema := s.register("counting", `{"type":"record","name":"Other","fields":[]}`) + 1
+	const orders, each = 5, 3
+	for n := 1; n <= each; n++ {
+		for order := 901; order <= 900+orders; order++ {
+			s.write(feeEvent(order, n, schema))
+		}
+	}
+	s.awaitCompleted(s.create(), 1)
+	due := func(state string, n int) {
+		t.Helper()
+		s.until(func() (bool, string) {
+			got := s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'fees' AND state = $1`, state)
+			return got == strconv.Itoa(n), got + " steps are " + state
+		})
+	}
+	due("WAITING", orders*(each-1))
+	s.until(func() (bool, string) {
+		tried := s.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'fees' AND state = 'READY' AND epoch > 0`)
+		return tried == strconv.Itoa(orders), tried + " steps have been tried"
+	})
+	// The steps are retried automatically, so expire their retry window early. Repeat the update
+	// because an in-flight attempt may overwrite it.
+	s.until(func() (bool, string) {
+		_, err := s.ebb.DB().Exec(t.Context(), `UPDATE ebb.steps SET first_attempt_at = now() - interval '1 hour', next_attempt_at = now()
+			WHERE destination = 'fees' AND state = 'READY' AND first_attempt_at > now() - interval '1 hour'`)
+		require.NoError(t, err)
+		parked := s.text("SELECT count(*)::text FROM ebb.steps WHERE destination = 'fees' AND state = 'PARKED'")
+		return parked == strconv.Itoa(orders), parked + " steps are PARKED"
+	})
+	reason := fmt.Sprintf("failed to decode event: schema ID %d is not in the registry", schema)
+	require.Contains(t, s.text(`SELECT min(reason) FROM ebb.steps WHERE destination = 'fees' AND state = 'PARKED'`), reason)
+	require.Empty(t, s.charged(901))
+
+	require.Equal(t, schema, s.register("fees", feeDue))
+	out, code := s.run("retry", "--destination", "fees", "--cause", "schema id", "--yes", "--reason", "the schema is registered")
+	require.Zero(t, code, out)
+	s.kill()
+	s.ebb.Launch("EBB_FAILPOINTS=sagastore.read.after-commit=kill@2")
+	s.awaitKilled("sagastore.read.after-commit")
+	s.restart()
+	due("SUCCEEDED", orders*each)
+	for order := 901; order <= 900+orders; order++ {
+		require.Equal(t, "1 2 3 ", s.charged(order), "order %d", order)
+	}
+	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.dead_letters`))
+}
+
+// A record with its ID in an unexpected header becomes a single dead letter shared by all
+// consumers. Given the header name, `ebb redrive` charges each record once, even if it is rerun or
+// killed. Records that are still unreadable remain until they are dismissed.
+func TestRedrive_ProcessesDeadLettersOnce(t *testing.T) {
+	t.Parallel()
+	s := startFees(t)
+	schema := s.register("fees", feeDue)
+	var list []*kgo.Record
+	for order := 901; order <= 903; order++ {
+		r := feeEvent(order, 1, schema)
+		r.Headers[0].Key = "event_id"
+		list = append(list, r)
+	}
+	lost := feeEvent(904, 1, schema)
+	lost.Headers[0].Key, lost.Key = "event_id", nil
+	s.write(append(list, lost)...)
+	s.awaitCompleted(s.create(), 1)
+	for _, group := range []string{"ebb.fees", "ebb.billing", harness.CompensatorGroup} {
+		s.awaitCaughtUp(group)
+	}
+	letters := func() string { return s.text(`SELECT count(*)::text FROM ebb.dead_letters WHERE resolution = ''`) }
+	require.Equal(t, "4", letters())
+
+	out, code := s.run("dlq", "--groups")
+	require.Zero(t, code, out)
+	require.Contains(t, out, "header id is missing")
+	out, code = s.run("redrive", "--yes", "--reason", "not yet")
+	require.Zero(t, code, out)
+	require.Contains(t, out, "skip")
+	require.Equal(t, "4", letters())
+
+	redrive := []string{"redrive", "--header-id", "event_id", "--yes", "--reason", "custom header name"}
+	out, code = s.run("redrive", "--header-id", "event_id", "--dry-run")
+	require.Zero(t, code, out)
+	require.Regexp(t, `outbox\.event\.order +3 +redrive +fees`, out)
+	require.Equal(t, "4", letters())
+	_, code = s.ebb.CLIWith([]string{"EBB_FAILPOINTS=sagastore.redrive.after-commit=kill@2"}, redrive...)
+	require.Equal(t, -1, code, "killed")
+	require.Equal(t, "2", letters())
+	for range 2 {
+		out, code = s.run(redrive...)
+		require.Zero(t, code, out)
+		require.Contains(t, out, "record key is missing")
+	}
+	s.until(func() (bool, string) {
+		done := s.charged(901) + s.charged(902) + s.charged(903)
+		return done == "1 1 1 ", "charged: " + done
+	})
+	out, code = s.run("redrive", "--dismiss", "--cause", "header id", "--yes", "--reason", "republished with a key")
+	require.Zero(t, code, out)
+	require.Equal(t, "0", letters())
+	require.Equal(t, "4", s.text(`SELECT count(*)::text FROM ebb.operator_actions WHERE target LIKE 'dead letter %'`))
+	require.Empty(t, s.charged(904))
+}
