@@ -149,11 +149,20 @@ func TestCompensator_PoisonRecordsDoNotBlock(t *testing.T) {
 		{Topic: schemas.TopicCompensation, Key: []byte("1"), Headers: h},
 		{Topic: schemas.TopicCompensation, Key: []byte("1"), Value: []byte("{"), Headers: h},
 		{Topic: schemas.TopicCompensation, Key: []byte("1"), Value: []byte{0, 0, 0, 0xff, 0xff, 1}, Headers: h},
-		{Topic: schemas.TopicOrder, Key: []byte("1"), Value: []byte("{"), Headers: stream.Headers(stream.EventID(53), schemas.EventOrderCreated, 1)},
-		{Topic: schemas.TopicOrder, Key: []byte("8"), Value: []byte("{"), Headers: stream.Headers(stream.EventID(54), schemas.EventOrderCanceled, 3)}, // a cancel
-		{Topic: schemas.TopicOrder, Key: cancel.Key, Value: cancel.Value, Headers: cancel.Headers[1:]},                                                // dead letter: no ID
+		{
+			Topic: schemas.TopicOrder, Key: []byte("1"), Value: []byte("{"),
+			Headers: stream.Headers(stream.EventID(53), schemas.EventOrderCreated, 1),
+		},
+		// a cancel
+		{
+			Topic: schemas.TopicOrder, Key: []byte("8"), Value: []byte("{"),
+			Headers: stream.Headers(stream.EventID(54), schemas.EventOrderCanceled, 3),
+		},
+		// dead letter: no ID
+		{Topic: schemas.TopicOrder, Key: cancel.Key, Value: cancel.Value, Headers: cancel.Headers[1:]},
 		b.kafka.Record(stream.EventID(55), 1, schemas.CompensationRequested{ // unknown saga: skipped
-			SagaID: uuid.MustParse(stream.EventID(4000)), AggregateID: "4000", Destination: "billing", Outcome: "REJECTED", FailedAt: time.Now().UTC(),
+			SagaID: uuid.MustParse(stream.EventID(4000)), AggregateID: "4000", Destination: "billing",
+			Outcome: "REJECTED", FailedAt: time.Now().UTC(),
 		}, 4000),
 	}
 	b.kafka.Write(list...)
@@ -216,7 +225,8 @@ func TestG11_ReplayIsNoOp(t *testing.T) {
 func TestCompensator_FutureTimestampDoesNotBlockPartition(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	request := b.kafka.Record(stream.EventID(101), 1, schemas.CompensationRequested{SagaID: uuid.New(), Outcome: "REJECTED", FailedAt: time.Now()}, 1)
+	request := b.kafka.Record(stream.EventID(101),
+		1, schemas.CompensationRequested{SagaID: uuid.New(), Outcome: "REJECTED", FailedAt: time.Now()}, 1)
 	request.Timestamp = time.Now().Add(50 * time.Minute)
 	b.kafka.Write(request)
 	b.start(longInterval)

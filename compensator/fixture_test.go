@@ -45,7 +45,10 @@ func setup(t *testing.T) *fixture {
 	after.After = []string{"stock"}
 	set := []sagastore.Destination{
 		{Name: "stock", Hash: "s1", Source: []byte("stock"), Aggregate: "order", EventTypes: []string{schemas.EventOrderCreated}, Rules: rules},
-		{Name: "billing", Hash: "b1", Source: []byte("billing"), Aggregate: "order", EventTypes: []string{schemas.EventOrderCreated}, Rules: after},
+		{
+			Name: "billing", Hash: "b1", Source: []byte("billing"), Aggregate: "order",
+			EventTypes: []string{schemas.EventOrderCreated}, Rules: after,
+		},
 	}
 	_, err = store.Apply(t.Context(), set, sagastore.Replace)
 	require.NoError(t, err)
@@ -59,7 +62,8 @@ const longInterval = time.Hour
 func (b *fixture) start(failingFor time.Duration, change ...func(*compensator.Config)) *running {
 	b.t.Helper()
 	cfg := compensator.Config{
-		Store: b.store, Process: b.process("compensator"), Decoder: b.kafka.Codec, Brokers: b.kafka.Brokers, SweepInterval: 10 * time.Millisecond, StalledAfter: failingFor,
+		Store: b.store, Process: b.process("compensator"), Decoder: b.kafka.Codec, Brokers: b.kafka.Brokers,
+		SweepInterval: 10 * time.Millisecond, StalledAfter: failingFor,
 		KafkaOptions: []kgo.Opt{kgo.FetchMaxWait(50 * time.Millisecond), kgo.MetadataMinAge(50 * time.Millisecond)},
 		Logger:       slog.New(slog.DiscardHandler),
 	}
@@ -106,7 +110,8 @@ func (b *fixture) read(dest string, order int64) {
 			ID: id, Type: schemas.EventOrderCreated, Aggregate: key(order), Version: 1, Payload: []byte("{}"), Body: []byte("{}"),
 		},
 	}
-	_, err = b.store.Ingest(b.t.Context(), sagastore.Poll{Reader: sagastore.Reader{Name: "ebb." + dest, Destination: dest}, Records: []sagastore.Record{rec}})
+	_, err = b.store.Ingest(b.t.Context(),
+		sagastore.Poll{Reader: sagastore.Reader{Name: "ebb." + dest, Destination: dest}, Records: []sagastore.Record{rec}})
 	require.NoError(b.t, err)
 }
 
@@ -137,7 +142,10 @@ func (b *fixture) claim(dest string, dir saga.Direction) sagastore.Claimed {
 // end stores the result of an attempt.
 func (b *fixture) end(c sagastore.Claimed, outcome saga.Outcome) {
 	b.t.Helper()
-	m := sagastore.AttemptResult{Claimed: c, Worker: "w1", Result: saga.Result{Outcome: outcome, Reason: "status 422"}, Exchange: sagastore.Exchange{Sent: true, Status: 200}}
+	m := sagastore.AttemptResult{
+		Claimed: c, Worker: "w1", Result: saga.Result{Outcome: outcome, Reason: "status 422"},
+		Exchange: sagastore.Exchange{Sent: true, Status: 200},
+	}
 	if outcome == saga.OutcomeSucceeded {
 		m.Result.Reason, m.Result.UndoMode, m.Undo = "", saga.UndoPinned, []byte("undo "+c.Dest)
 	}
@@ -177,7 +185,8 @@ func (b *fixture) completed(order int64) {
 // between the two partitions.
 func (b *fixture) relay(times int) {
 	b.t.Helper()
-	rows, err := b.pool.Query(b.t.Context(), "SELECT id::text, aggregateid, payload, version FROM ebb.outbox WHERE type = 'CompensationRequested' ORDER BY id")
+	rows, err := b.pool.Query(b.t.Context(),
+		"SELECT id::text, aggregateid, payload, version FROM ebb.outbox WHERE type = 'CompensationRequested' ORDER BY id")
 	require.NoError(b.t, err)
 	var id, order string
 	var payload []byte

@@ -137,7 +137,8 @@ func TestG07_UndoesInReverseOrder(t *testing.T) {
 			b.relay(1)
 			b.await(1, "COMPENSATED")
 			run.end()
-			require.Equal(t, []string{"POST /stock", "POST /billing", "POST /shipping", "DELETE /shipping", "DELETE /billing", "DELETE /stock"}, l.all())
+			require.Equal(t, []string{"POST /stock", "POST /billing", "POST /shipping", "DELETE /shipping", "DELETE /billing", "DELETE /stock"},
+				l.all())
 		})
 	}
 }

@@ -69,13 +69,23 @@ func (c *Console) actionForms(ctx context.Context, o *order.Order, sagas []sagas
 	}
 	page := "/orders/" + o.Number()
 	if allows(order.Ship) {
-		out = append(out, actionForm{AvailableAction: inspect.AvailableAction{Title: "Mark as shipped", Description: "Updates the order and notifies subscribed destinations."}, Path: page + "/ship"})
+		out = append(out, actionForm{
+			AvailableAction: inspect.AvailableAction{
+				Title: "Mark as shipped", Description: "Updates the order and notifies subscribed destinations.",
+			}, Path: page + "/ship",
+		})
 	}
 	if allows(order.Deliver) {
-		out = append(out, actionForm{AvailableAction: inspect.AvailableAction{Title: "Mark as delivered", Description: "Updates the order and notifies subscribed destinations."}, Path: page + "/deliver"})
+		out = append(out, actionForm{
+			AvailableAction: inspect.AvailableAction{
+				Title: "Mark as delivered", Description: "Updates the order and notifies subscribed destinations.",
+			}, Path: page + "/deliver",
+		})
 	}
 	if allows(order.Cancel) {
-		out = append(out, actionForm{AvailableAction: inspect.AvailableAction{Action: inspect.Cancel, Title: "Cancel order…"}, Path: page + "/cancel"})
+		out = append(out, actionForm{
+			AvailableAction: inspect.AvailableAction{Action: inspect.Cancel, Title: "Cancel order…"}, Path: page + "/cancel",
+		})
 	}
 	return out, nil
 }

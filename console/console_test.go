@@ -148,7 +148,8 @@ func (b fixture) applyOutcome(path string, kind order.Trigger) {
 	require.NoError(b.T, err)
 	o, err := b.orders.Get(b.Context(), id)
 	require.NoError(b.T, err)
-	_, err = b.orders.ApplyOutcomes(b.Context(), []order.Outcome{{OrderID: id, SagaID: o.CreatedEvent, Kind: kind, Revision: o.SagaRevision + 1, Reason: "billing do parked: <why>"}})
+	_, err = b.orders.ApplyOutcomes(b.Context(),
+		[]order.Outcome{{OrderID: id, SagaID: o.CreatedEvent, Kind: kind, Revision: o.SagaRevision + 1, Reason: "billing do parked: <why>"}})
 	require.NoError(b.T, err)
 }
 
@@ -162,7 +163,8 @@ func TestOrderForm_CreatesOrder(t *testing.T) {
 	require.Len(t, key, 2)
 
 	path := b.create("key", key[1], "customerId", " customer-7 ", "totalAmount", "0012.5", "currency", "eur")
-	require.Equal(t, path, b.create("key", key[1], "customerId", "customer-7", "totalAmount", "12.50"), "resubmitting the form must not create a duplicate")
+	require.Equal(t, path, b.create("key", key[1], "customerId", "customer-7", "totalAmount", "12.50"),
+		"resubmitting the form must not create a duplicate")
 	shown := b.get(path)
 	require.Equal(t, 200, shown.status)
 	require.Contains(t, shown.text, "customer-7")
@@ -190,7 +192,9 @@ func TestOrderForm_ReportsInvalidFields(t *testing.T) {
 	} {
 		require.Contains(t, a.text, text)
 	}
-	for amount, problem := range map[string]string{"0.001": "3 decimal places, the limit is 2", "-1": "negative", "0": "greater than 0", "": "not a decimal"} {
+	for amount, problem := range map[string]string{
+		"0.001": "3 decimal places, the limit is 2", "-1": "negative", "0": "greater than 0", "": "not a decimal",
+	} {
 		require.Contains(t, b.post("/orders", form("totalAmount", amount)).text, problem, amount)
 	}
 	require.Contains(t, b.post("/orders", form("totalAmount", "1.5", "currency", "JPY")).text, "the limit is 0")
@@ -261,7 +265,8 @@ func TestAssets_Immutable(t *testing.T) {
 		require.NotRegexp(t, `(?i)https?://[^w]|@import|url\(`, a.text, "asset references an external resource")
 		types[m[2]] = a.header.Get("Content-Type")
 	}
-	require.Equal(t, map[string]string{"css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8", "svg": "image/svg+xml"}, types)
+	require.Equal(t, map[string]string{"css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8", "svg": "image/svg+xml"},
+		types)
 }
 
 func TestRoles_ViewerIsReadOnly(t *testing.T) {

@@ -103,7 +103,8 @@ func (b fixture) observe(sagaID string, guesses []string) map[string]string {
 		compare("/pay/{event:$.pan}", "/pay/"+guess)
 		compare("{event:$.pin}", guess)
 		compare("{event:$.pin}", fmt.Sprintf("{event:$[?search(@,'%s')]}", guess))
-		compare("undo:", fmt.Sprintf("failure_when: { any: [{ path: $.token, op: eq, value: %q }, { path: $.echo, op: eq, value: %[1]q }] }\nundo:", guess))
+		compare("undo:",
+			fmt.Sprintf("failure_when: { any: [{ path: $.token, op: eq, value: %q }, { path: $.echo, op: eq, value: %[1]q }] }\nundo:", guess))
 	}
 	compare(payWhen, "when: { path: $.pan, op: lt, value: 5000000000000000 }\n")
 	compare("{event:$.pin}", "{event:$.pin | number}")

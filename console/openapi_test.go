@@ -63,7 +63,8 @@ func TestAPI_AcceptsJSON(t *testing.T) {
 		{"/api/deadletters/redrive", `{"reason":"the header is right now"}`, `preview`, 400},
 		{"/api/simulator", `{"rates":{"billing.charge":"0.5"},"reason":"a test"}`, `"billing.charge":"0.5"`, 200},
 	} {
-		r := httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Name: "kim", Role: signin.Admin}), "POST", c.path, strings.NewReader(c.body))
+		r := httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Name: "kim", Role: signin.Admin}),
+			"POST", c.path, strings.NewReader(c.body))
 		r.Header.Set("Content-Type", "application/json")
 		w := httptest.NewRecorder()
 		b.console.ServeHTTP(w, r)
@@ -72,7 +73,8 @@ func TestAPI_AcceptsJSON(t *testing.T) {
 		document.Check(t, r, c.body, w)
 	}
 	for _, path := range []string{
-		"/api/status", "/api/why/1", "/api/operations", "/api/operations/1", "/api/destinations", "/api/destinations/inventory", "/api/deadletters", "/api/simulator",
+		"/api/status", "/api/why/1", "/api/operations", "/api/operations/1", "/api/destinations",
+		"/api/destinations/inventory", "/api/deadletters", "/api/simulator",
 		"/api/plan?action=cancel&from=1h", "/api/openapi.yaml",
 	} {
 		require.Equal(t, 200, b.get(path).status, path)

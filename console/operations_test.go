@@ -89,7 +89,10 @@ func TestDeadLetters_ShowAndDismiss(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	for offset := range int64(2) {
-		r := &kgo.Record{Topic: schemas.TopicOrder, Offset: offset, Key: []byte("<7>"), Value: []byte("\x00\x01<script>"), Headers: []kgo.RecordHeader{{Key: "eventType", Value: []byte("OrderCreated")}}}
+		r := &kgo.Record{
+			Topic: schemas.TopicOrder, Offset: offset, Key: []byte("<7>"), Value: []byte("\x00\x01<script>"),
+			Headers: []kgo.RecordHeader{{Key: "eventType", Value: []byte("OrderCreated")}},
+		}
 		require.NoError(t, b.sagas.SaveDeadLetter(t.Context(), inbox.PositionOf(r), inbox.DeadLetter(r, "no header id")))
 	}
 	list := b.get("/deadletters").text
@@ -97,7 +100,9 @@ func TestDeadLetters_ShowAndDismiss(t *testing.T) {
 	require.Contains(t, list, `href="/deadletters/redrive?topic=outbox.event.order&amp;cause=no%20header%20id"`)
 	require.Contains(t, b.get("/deadletters/1").text, "00 01 3c 73 63 72 69 70")
 	require.Contains(t, b.get("/deadletters/redrive?cause=no+header").text, "These records are still unreadable")
-	ended := b.post("/api/deadletters/dismiss", url.Values{"plan": {planIn(t, b.get("/deadletters/redrive?cause=no+header").text)}, "reason": {"a test"}})
+	ended := b.post("/api/deadletters/dismiss", url.Values{
+		"plan": {planIn(t, b.get("/deadletters/redrive?cause=no+header").text)}, "reason": {"a test"},
+	})
 	require.Equal(t, 303, ended.status, ended.text)
 	require.Contains(t, b.get("/deadletters").text, "No dead letters")
 	require.Contains(t, b.get("/api/deadletters/dismiss").text, `"items":0`)
@@ -107,7 +112,8 @@ func TestSimulator_SetRates(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.Contains(t, b.get("/simulator").text, `name="rates[billing.charge]"`)
-	require.Equal(t, 303, b.post("/api/simulator", url.Values{"rates[billing.charge]": {"0.25"}, "rejections[shipping]": {"1"}, "reason": {"a test"}}).status)
+	require.Equal(t,
+		303, b.post("/api/simulator", url.Values{"rates[billing.charge]": {"0.25"}, "rejections[shipping]": {"1"}, "reason": {"a test"}}).status)
 	now := b.simulator.Settings()
 	require.Equal(t, "0.25", now.Rates["billing.charge"].String())
 	require.Equal(t, "1", now.Rejections["shipping"].String())

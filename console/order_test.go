@@ -43,12 +43,14 @@ func (b fixture) parked(reason string) (page string) {
 	require.NoError(b, err)
 	number, err := strconv.ParseInt(path.Base(page), 10, 64)
 	require.NoError(b, err)
-	_, err = b.sagas.Ingest(b.Context(), sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.inventory", Destination: "inventory"}, Records: []sagastore.Record{{
-		Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: number},
-		Event: &sagastore.Event{
-			ID: id, Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: "order", ID: path.Base(page)}, Version: 1, Body: []byte("{}"), CreatedAt: time.Now(),
-		},
-	}}})
+	_, err = b.sagas.Ingest(b.Context(),
+		sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.inventory", Destination: "inventory"}, Records: []sagastore.Record{{
+			Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: number},
+			Event: &sagastore.Event{
+				ID: id, Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: "order", ID: path.Base(page)},
+				Version: 1, Body: []byte("{}"), CreatedAt: time.Now(),
+			},
+		}}})
 	require.NoError(b, err)
 	got, err := b.sagas.Claim(b.Context(), sagastore.ClaimRequest{
 		Destination: "inventory", Direction: saga.Do, Worker: "w", Limit: 1, Lease: time.Minute,
@@ -59,7 +61,8 @@ func (b fixture) parked(reason string) (page string) {
 	require.NoError(b, err)
 	require.Len(b, got.Claimed, 1)
 	_, err = b.sagas.Record(b.Context(), []sagastore.AttemptResult{{
-		Claimed: got.Claimed[0], Worker: "w", Result: saga.Result{Outcome: saga.OutcomeParked, Reason: reason}, Exchange: sagastore.Exchange{Sent: true},
+		Claimed: got.Claimed[0], Worker: "w", Result: saga.Result{Outcome: saga.OutcomeParked, Reason: reason},
+		Exchange: sagastore.Exchange{Sent: true},
 	}})
 	require.NoError(b, err)
 	return page
@@ -83,7 +86,9 @@ func TestOrderPage_ShowsAndResolvesParkedStep(t *testing.T) {
 	b := setup(t)
 	page := b.parked("status 409: no such article")
 	text := b.get(page).text
-	for _, want := range []string{"inventory requires operator action: status 409: no such article", "ebb retry ", "PARKED", "<rect", "Idempotency-Key"} {
+	for _, want := range []string{
+		"inventory requires operator action: status 409: no such article", "ebb retry ", "PARKED", "<rect", "Idempotency-Key",
+	} {
 		require.Contains(t, text, want)
 	}
 	require.Less(t, strings.Index(text, "Retry inventory"), strings.Index(text, "Cancel order"), "cancel is listed last")
@@ -131,7 +136,8 @@ func TestOrderPage_DisablesForbiddenActions(t *testing.T) {
 	b := setup(t)
 	page := b.parked("why")
 	w := httptest.NewRecorder()
-	b.console.ServeHTTP(w, httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Name: "v", Role: signin.Viewer}), "GET", page, nil))
+	b.console.ServeHTTP(w, httptest.NewRequestWithContext(signin.WithUser(t.Context(), signin.User{Name: "v", Role: signin.Viewer}),
+		"GET", page, nil))
 	require.Contains(t, w.Body.String(), "<fieldset disabled>")
 	require.Contains(t, w.Body.String(), "You need the operator role")
 	require.NotContains(t, b.get(page).text, "<fieldset disabled>")
@@ -171,7 +177,9 @@ func TestFind_RedirectsByID(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	page := b.create("customerId", "customer-9")
-	for id, want := range map[string]string{path.Base(page): page, " " + path.Base(page) + " ": page, "customer-9": "/orders?customer=customer-9"} {
+	for id, want := range map[string]string{
+		path.Base(page): page, " " + path.Base(page) + " ": page, "customer-9": "/orders?customer=customer-9",
+	} {
 		a := b.get("/find?id=" + url.QueryEscape(id))
 		require.Equal(t, 303, a.status, a.text)
 		require.Equal(t, want, a.header.Get("Location"), id)

@@ -43,7 +43,8 @@ type tab struct {
 
 // Tabs returns the top-level navigation links.
 func (f layoutData) Tabs() []tab {
-	tabs := []tab{{Path: "/", Text: "Status"}, {Path: "/orders", Text: "Orders"}, {Path: "/operations", Text: "Operations"}, {Path: "/destinations", Text: "Destinations"},
+	tabs := []tab{{Path: "/", Text: "Status"}, {Path: "/orders", Text: "Orders"},
+		{Path: "/operations", Text: "Operations"}, {Path: "/destinations", Text: "Destinations"},
 		{Path: "/deadletters", Text: "Dead letters"}}
 	if f.Simulator {
 		tabs = append(tabs, tab{Path: "/simulator", Text: "Simulator"})
@@ -103,7 +104,9 @@ type reasonInput struct {
 func (in reasonInput) reason() string { return in.Reason }
 
 // actionHandler returns a handler for an action. It decodes the input from a form or a JSON object.
-func actionHandler[In interface{ reason() string }](do func(c *Console, r *http.Request, in In, by sagastore.Action) (actionResult, error)) handler {
+func actionHandler[In interface{ reason() string }](
+	do func(c *Console, r *http.Request, in In, by sagastore.Action) (actionResult, error),
+) handler {
 	return func(c *Console, w http.ResponseWriter, r *http.Request) error {
 		var in In
 		isForm, err := readInput(r, &in)

@@ -28,27 +28,38 @@ import (
 // 1,000 are unfinished, so a query for them must scan all the others unless it has a dedicated
 // index. %[1]d is the number of orders, and nth(i) is the UUIDv7 of the ith.
 var manySagas = map[string]string{
-	"orders.orders": `INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency, shipping_type, status, created_event, saga_revision, created_at, updated_at)
-	SELECT 'customer-' || i %% 100000, 10 + i %% 90, 2, 'EUR', 'domestic', CASE WHEN i <= 1000 THEN 'PENDING' WHEN i %% 50 = 0 THEN 'REJECTED' ELSE 'CONFIRMED' END, bench.nth(i), 1,
+	"orders.orders": `INSERT INTO orders.orders (customer_id, total_amount, amount_scale, currency,
+		shipping_type, status, created_event, saga_revision, created_at, updated_at)
+	SELECT 'customer-' || i %% 100000, 10 + i %% 90, 2, 'EUR', 'domestic', CASE WHEN i <= 1000 THEN 'PENDING'
+		WHEN i %% 50 = 0 THEN 'REJECTED' ELSE 'CONFIRMED' END, bench.nth(i), 1,
 		bench.at(i), bench.at(i) FROM generate_series(1, %[1]d::bigint) i`,
 	"ebb.events": `INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, body, encrypted, created_at)
-	SELECT bench.nth(i), 'OrderCreated', 'order', i::text, 1, 1, convert_to('{"orderId":' || i || ',"customerId":"customer-' || i %% 100000 || '","totalAmount":"49.90"}', 'UTF8'), false, bench.at(i)
+	SELECT bench.nth(i), 'OrderCreated', 'order', i::text, 1, 1,
+		convert_to('{"orderId":' || i || ',"customerId":"customer-' || i %% 100000 || '","totalAmount":"49.90"}', 'UTF8'), false, bench.at(i)
 	FROM generate_series(1, %[1]d::bigint) i`,
-	"ebb.calls_default": `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, outcome, status, response_header, response_body, started_at, duration_us, recorded_at)
-	SELECT bench.nth(i), 'billing', 'do', 1, 1, 'worker-1', true, true, false, 'SUCCEEDED', 200, 'Content-Type: application/json', convert_to('{"chargeId":"ch_' || i || '"}', 'UTF8'),
+	"ebb.calls_default": `INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced,
+		outcome, status, response_header, response_body, started_at, duration_us, recorded_at)
+	SELECT bench.nth(i), 'billing', 'do', 1, 1, 'worker-1', true, true, false, 'SUCCEEDED', 200,
+		'Content-Type: application/json', convert_to('{"chargeId":"ch_' || i || '"}', 'UTF8'),
 		bench.at(i), 5000, bench.at(i) FROM generate_series(1, %[1]d::bigint) i`,
-	"ebb.sagas": `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, cause, attention, lock_key, topic, partition, record_offset, created_at, updated_at)
+	"ebb.sagas": `INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision,
+		cause, attention, lock_key, topic, partition, record_offset, created_at, updated_at)
 	SELECT bench.nth(i), 'OrderCreated', 'create', 'order', i::text, 1,
-		CASE WHEN i > 1000 THEN CASE WHEN i %% 50 = 0 THEN 'COMPENSATED' ELSE 'COMPLETED' END WHEN i %% 10 = 1 THEN 'FAILING' WHEN i %% 10 = 2 THEN 'COMPENSATING' ELSE 'RUNNING' END, 1,
-		CASE WHEN i %% 50 = 0 THEN 'billing' ELSE '' END, CASE WHEN i %% 100 = 3 AND i < 1000 THEN 'billing do parked: status 422' ELSE '' END, i, 'outbox.event.order', 0, i, bench.at(i), bench.at(i)
+		CASE WHEN i > 1000 THEN CASE WHEN i %% 50 = 0 THEN 'COMPENSATED' ELSE 'COMPLETED' END WHEN i %% 10 = 1 THEN 'FAILING'
+			WHEN i %% 10 = 2 THEN 'COMPENSATING' ELSE 'RUNNING' END, 1,
+		CASE WHEN i %% 50 = 0 THEN 'billing' ELSE '' END, CASE WHEN i %% 100 = 3 AND i < 1000 THEN 'billing do parked: status 422'
+			ELSE '' END, i, 'outbox.event.order', 0, i, bench.at(i), bench.at(i)
 	FROM generate_series(1, %[1]d::bigint) i`,
-	"ebb.steps": `INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version, state, outage, reason, next_attempt_at, created_at, updated_at)
-	SELECT bench.nth(i), 'billing', 'do', 0, 1, CASE WHEN i > 1000 THEN 'SUCCEEDED' WHEN i %% 100 = 3 THEN 'PARKED' ELSE 'READY' END, i <= 1000, 'status 503', now(), bench.at(i), bench.at(i)
+	"ebb.steps": `INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version,
+		state, outage, reason, next_attempt_at, created_at, updated_at)
+	SELECT bench.nth(i), 'billing', 'do', 0, 1, CASE WHEN i > 1000 THEN 'SUCCEEDED' WHEN i %% 100 = 3 THEN 'PARKED'
+		ELSE 'READY' END, i <= 1000, 'status 503', now(), bench.at(i), bench.at(i)
 	FROM generate_series(1, %[1]d::bigint) i`,
 }
 
 const manyHelpers = `CREATE SCHEMA bench;
-CREATE FUNCTION bench.at(n bigint) RETURNS timestamptz LANGUAGE sql STABLE AS $$ SELECT timestamptz '%[2]s' - (%[1]d - n) * interval '30 days' / %[1]d $$;
+CREATE FUNCTION bench.at(n bigint) RETURNS timestamptz LANGUAGE sql STABLE AS $$
+	SELECT timestamptz '%[2]s' - (%[1]d - n) * interval '30 days' / %[1]d $$;
 CREATE FUNCTION bench.nth(n bigint) RETURNS uuid LANGUAGE sql STABLE AS
 	$$ SELECT (lpad(to_hex((extract(epoch FROM bench.at(n)) * 1000)::bigint), 12, '0') || '70008' || lpad(to_hex(n), 15, '0'))::uuid $$;
 INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules) VALUES ('billing', 1, 'x',
@@ -94,11 +105,14 @@ func BenchmarkManySagas(b *testing.B) {
 	require.NoError(b, err)
 	store, err := postgres.New(postgres.Config{Pool: pool, Encoder: orders.Encoder{}})
 	require.NoError(b, err)
-	handler := newConsole(b, console.Config{StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}, Orders: store, CurrencyScale: orders.Scale})
+	handler := newConsole(b,
+		console.Config{StatusConfig: inspect.StatusConfig{Pool: pool, Store: sagas, Slot: "none"}, Orders: store, CurrencyScale: orders.Scale})
 	viewer := signin.WithUser(b.Context(), signin.User{Role: signin.Viewer})
 	for name, path := range map[string]string{
-		"status page": "/", "ebb status": "/api/status", "ebb why": "/api/why/" + strconv.Itoa(n/2), "ebb why by customer": "/api/why/customer-77",
-		"ebb why by recent external ID": "/api/why/ch_" + strconv.Itoa(n-n/100), "ebb why by old external ID": "/api/why/ch_" + strconv.Itoa(n/2), "orders": "/orders",
+		"status page": "/", "ebb status": "/api/status", "ebb why": "/api/why/" + strconv.Itoa(n/2),
+		"ebb why by customer":           "/api/why/customer-77",
+		"ebb why by recent external ID": "/api/why/ch_" + strconv.Itoa(n-n/100),
+		"ebb why by old external ID":    "/api/why/ch_" + strconv.Itoa(n/2), "orders": "/orders",
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

@@ -48,7 +48,8 @@ func serveDocument(_ *Console, w http.ResponseWriter, _ *http.Request) error {
 // and "content".
 func loadTemplates() (map[string]*template.Template, error) {
 	funcs := template.FuncMap{
-		"asset": asset, "lower": strings.ToLower, "utc": utc, "clock": clock, "iso": iso, "span": formatDuration, "seconds": seconds, "hour": hour, "remedy": remedyOf, "marked": formatHint, "cut": splitReason, "age": age, "took": attemptDuration, "pretty": pretty,
+		"asset": asset, "lower": strings.ToLower, "utc": utc, "clock": clock, "iso": iso, "span": formatDuration, "seconds": seconds,
+		"hour": hour, "remedy": remedyOf, "marked": formatHint, "cut": splitReason, "age": age, "took": attemptDuration, "pretty": pretty,
 	}
 	pages, err := fs.Glob(files, "templates/*.html")
 	if err != nil {
@@ -106,7 +107,9 @@ func formatDuration(d time.Duration) string {
 		name  string
 		size  time.Duration
 		below time.Duration
-	}{{"ms", time.Millisecond, time.Second}, {"s", time.Second, time.Minute}, {"min", time.Minute, time.Hour}, {"h", time.Hour, 48 * time.Hour}} {
+	}{
+		{"ms", time.Millisecond, time.Second}, {"s", time.Second, time.Minute}, {"min", time.Minute, time.Hour}, {"h", time.Hour, 48 * time.Hour},
+	} {
 		if d < unit.below {
 			return decimal(d, unit.size) + "\u00a0" + unit.name
 		}

@@ -148,7 +148,10 @@ func earlier(x, y time.Time) time.Time {
 
 // axisLength rounds d up to a readable length, so that a growing axis is rarely rescaled.
 func axisLength(d time.Duration) time.Duration {
-	for _, unit := range []time.Duration{time.Millisecond, 10 * time.Millisecond, 100 * time.Millisecond, time.Second, 10 * time.Second, time.Minute, 10 * time.Minute, time.Hour, 12 * time.Hour} {
+	for _, unit := range []time.Duration{
+		time.Millisecond, 10 * time.Millisecond, 100 * time.Millisecond, time.Second, 10 * time.Second,
+		time.Minute, 10 * time.Minute, time.Hour, 12 * time.Hour,
+	} {
 		for _, n := range []time.Duration{1, 2, 4} {
 			if d <= n*unit {
 				return n * unit

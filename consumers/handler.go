@@ -73,7 +73,9 @@ func codecError(outcome saga.Outcome, operation string, err error) error {
 	return classified(outcome, 0, fmt.Errorf("%s: %w", operation, err), "failed to "+operation)
 }
 
-var errEmptyOutput = &gocall.Error{Outcome: saga.OutcomeUnknown, Summary: "empty output; return consumers.ErrNotFound if there is no record"}
+var errEmptyOutput = &gocall.Error{
+	Outcome: saga.OutcomeUnknown, Summary: "empty output; return consumers.ErrNotFound if there is no record",
+}
 
 // adapt converts a typed handler to one that takes and returns JSON.
 func adapt[In, Out any](h Handler[In, Out]) gocall.Handler {

@@ -186,7 +186,8 @@ func (t *Step) resolveHint(id ID) string {
 	if t.Dir == Undo {
 		step, response = t.Dest+" undo", ""
 	}
-	return "; search the destination for the Idempotency-Key shown by `ebb saga show " + id.String() + "`, then run `ebb saga resolve " + id.String() + " " + step +
+	return "; search the destination for the Idempotency-Key shown by `ebb saga show " + id.String() +
+		"`, then run `ebb saga resolve " + id.String() + " " + step +
 		" --reason TEXT` with --not-happened, or with --happened" + response
 }
 

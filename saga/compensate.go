@@ -122,7 +122,8 @@ func (p undoUnit) open() bool { return p.do.State == Resolving || p.do.State == 
 
 // stuck reports whether the unit is currently unable to make progress.
 func (p undoUnit) stuck() bool {
-	return p.open() || p.saga.isOnHold() || p.undo != nil && !p.undo.State.Terminal() && (p.undo.State == Parked || p.undo.State == Resolving || p.undo.Outage)
+	return p.open() || p.saga.isOnHold() || p.undo != nil && !p.undo.State.Terminal() &&
+		(p.undo.State == Parked || p.undo.State == Resolving || p.undo.Outage)
 }
 
 // dependsOn reports whether p depends on q: p follows q in its plan, or belongs to a later event at

@@ -17,7 +17,10 @@ const (
 	SagaKept
 )
 
-var emissionKindNames = [...]string{"", "SagaCompleted", "SagaCompensated", "SagaParked", "SagaResumed", "CompensationRequested", "StepSucceeded", "StepFailed", "StepUndone", "SagaKept"}
+var emissionKindNames = [...]string{
+	"", "SagaCompleted", "SagaCompensated", "SagaParked", "SagaResumed", "CompensationRequested",
+	"StepSucceeded", "StepFailed", "StepUndone", "SagaKept",
+}
 
 func (k EmissionKind) String() string { return name(emissionKindNames[:], int(k)) }
 

@@ -122,7 +122,8 @@ func (w *world) encodeStore(out []byte) []byte {
 			s = &saga.Saga{}
 		}
 		out = append(out,
-			byte(s.State)|bit(s.CancelVersion != 0, 3)|bit(s.Attention != "", 4)|bit(s.PendingDecision != "", 5)|bit(s.PendingCancelVersion != 0, 6)|bit(s.OnHold, 7),
+			byte(s.State)|bit(s.CancelVersion != 0, 3)|bit(s.Attention != "", 4)|bit(s.PendingDecision != "",
+				5)|bit(s.PendingCancelVersion != 0, 6)|bit(s.OnHold, 7),
 			bit(s.Cause != "", 0)|bit(s.LostUntil != 0, 1))
 		for _, d := range w.b.plans[e] {
 			for dir := range directions {
@@ -227,7 +228,8 @@ func (w *world) decodeStep(in string, e, d int, dir saga.Direction) saga.Step {
 	t := saga.Step{
 		Dest: destNames[d], Dir: dir, State: saga.StepState(bits & 15), InDoubt: bits&flagInDoubt != 0,
 		Superseded: bits&flagSuperseded != 0, Outage: bits&flagOutage != 0,
-		LookingUp: in[1]&flagLookingUp != 0, ParkRejection: in[1]&flagParks != 0, Held: in[1]&flagHeld != 0, Seq: int64(in[2]), SpecVersion: 1, Rules: &w.rules[d],
+		LookingUp: in[1]&flagLookingUp != 0, ParkRejection: in[1]&flagParks != 0, Held: in[1]&flagHeld != 0,
+		Seq: int64(in[2]), SpecVersion: 1, Rules: &w.rules[d],
 	}
 	if t.State == flagUndoByKey {
 		t.State, t.UndoByKey = saga.Abandoned, true

@@ -139,7 +139,9 @@ func (w *world) known(level uint8) saga.PublishedHistory {
 			case t.Dir == saga.Undo && t.State == saga.Succeeded && level == publishedAll:
 				p.Kind, p.Seq, p.Redo = saga.StepUndone, t.Seq, t.Code == saga.ReasonUndoneByRedo
 				if p.Redo { // between two successes
-					done := saga.PublishedStep{Saga: s.ID, Dest: t.Dest, Kind: saga.StepSucceeded, Seq: t.Seq, UndoMode: w.undoMode(eventIndex(s), destIndex(t.Dest))}
+					done := saga.PublishedStep{
+						Saga: s.ID, Dest: t.Dest, Kind: saga.StepSucceeded, Seq: t.Seq, UndoMode: w.undoMode(eventIndex(s), destIndex(t.Dest)),
+					}
 					out.Steps = append([]saga.PublishedStep{done, p}, out.Steps...)
 					continue
 				}
@@ -161,7 +163,8 @@ func (w *world) known(level uint8) saga.PublishedHistory {
 		case saga.Compensated:
 			out.Sagas = append(out.Sagas, saga.PublishedSaga{ID: s.ID, Kind: saga.SagaCompensated, Revision: s.Revision})
 		case saga.Failing, saga.Compensating:
-			out.Sagas = append(out.Sagas, saga.PublishedSaga{ID: s.ID, Kind: saga.CompensationRequested, Revision: s.Revision, Reason: "no", Cause: s.Cause})
+			out.Sagas = append(out.Sagas,
+				saga.PublishedSaga{ID: s.ID, Kind: saga.CompensationRequested, Revision: s.Revision, Reason: "no", Cause: s.Cause})
 		}
 	}
 	return out

@@ -65,8 +65,10 @@ var actionNames = [...]string{
 	"", "reads", "cancel", "start compensation", "start compensation, with redelivery:", "message lost:", "claim", "cannot render",
 	"nothing to send", "API succeeds", "API rejects", "record", "response lost", "crash after response", "timeout, request in flight",
 	"crash, request in flight", "crash before send", "shutdown before send", "shutdown after send", "API throttles", "no connection",
-	"misconfigured", "lease expires", "accepted", "lookup is inconclusive", "lookup finds nothing", "lookup finds nothing, unreliably", "delayed request succeeds", "delayed request rejected", "delayed request lost",
-	"held step resumes", "operator retries", "operator confirms effect", "operator confirms no effect", "operator completes manually", "operator skips",
+	"misconfigured", "lease expires", "accepted", "lookup is inconclusive", "lookup finds nothing", "lookup finds nothing, unreliably",
+	"delayed request succeeds", "delayed request rejected", "delayed request lost",
+	"held step resumes", "operator retries", "operator confirms effect", "operator confirms no effect",
+	"operator completes manually", "operator skips",
 	"operator compensates", "operator keeps", "too many sagas fail", "deadline passes", "time passes", "operator releases the hold",
 	"operator pauses", "operator resumes",
 	"backup", "restore, published:", "the files succeed", "the file is corrected",
@@ -108,7 +110,10 @@ func (m action) pack() uint32 {
 }
 
 func unpack(n uint32) action {
-	return action{kind: actionKind(n), e: uint8(n >> 8 & 15), d: uint8(n >> 12 & 15), dir: uint8(n >> 16 & 1), i: uint8(n>>17&1 | n>>19&1<<1), healthy: n>>18&1 != 0}
+	return action{
+		kind: actionKind(n), e: uint8(n >> 8 & 15), d: uint8(n >> 12 & 15), dir: uint8(n >> 16 & 1),
+		i: uint8(n>>17&1 | n>>19&1<<1), healthy: n>>18&1 != 0,
+	}
 }
 
 // optional reports whether the move may never happen, such as an operator action. Optional moves do

@@ -53,7 +53,8 @@ func pending(t, u *saga.Step) bool {
 // held reports whether p is blocked, either directly or by a blocked dependent (G7).
 func (w *world) held(p undoUnit, t, u *saga.Step) bool {
 	s := w.saga(p.e)
-	if open(t) || s.OnHold && s.State == saga.Failing || u != nil && !u.State.Terminal() && (u.State == saga.Parked || u.State == saga.Resolving || u.Outage) {
+	if open(t) || s.OnHold && s.State == saga.Failing || u != nil && !u.State.Terminal() &&
+		(u.State == saga.Parked || u.State == saga.Resolving || u.Outage) {
 		return true
 	}
 	found := false
@@ -187,7 +188,8 @@ func (w *world) deliverUndo(e, d int) {
 	}
 	own := w.step(e, d, do)
 	w.eachUnit(func(p undoUnit, t, u *saga.Step) {
-		stands := w.effect[p.e][p.d] == applied && w.undid[p.e][p.d] == 0 && w.undoMode(p.e, p.d) != saga.UndoNone && !w.skippedByOperator(p.e, p.d)
+		stands := w.effect[p.e][p.d] == applied && w.undid[p.e][p.d] == 0 && w.undoMode(p.e,
+			p.d) != saga.UndoNone && !w.skippedByOperator(p.e, p.d)
 		switch {
 		case p == me || !stands || w.exemptions[e][d]&p.bit() != 0:
 		case w.dependsOn(p, me):
@@ -294,7 +296,8 @@ func (w *world) checkScope(stands func(*saga.Saga) bool) {
 			w.violate("e%d is canceled and %s", eventIndex(s)+1, s.State)
 		case compensatedCreate && stands(s):
 			w.violate("e%d is %s, its create was compensated", eventIndex(s)+1, s.State)
-		case !compensatedCreate && (s.State.BeingCompensated() || s.State == saga.Compensated) && !w.cancels(s) && !w.compensated[eventIndex(s)] &&
+		case !compensatedCreate && (s.State.BeingCompensated() || s.State == saga.Compensated) &&
+			!w.cancels(s) && !w.compensated[eventIndex(s)] &&
 			(!w.rejected(s) || w.b.unproven && !w.proven):
 			w.violate("e%d is %s for no reason", eventIndex(s)+1, s.State)
 		}
@@ -325,7 +328,8 @@ func (w *world) checkEnd(s *saga.Saga, e int) {
 		}
 		standing := w.effect[e][d] == applied && w.undid[e][d] == 0
 		switch {
-		case s.State == saga.Completed && t.State.Terminal() && !w.isRedone(s, d) && !standing && t.State != saga.Skipped && !t.Rules.IgnoreRejections:
+		case s.State == saga.Completed && t.State.Terminal() && !w.isRedone(s,
+			d) && !standing && t.State != saga.Skipped && !t.Rules.IgnoreRejections:
 			w.violate("G9: e%d is COMPLETED without its effect at %s", e+1, destName(d))
 		case s.State == saga.Compensated && standing && w.undoMode(e, d) != saga.UndoNone && !w.skippedByOperator(e, d):
 			w.violate("G9: e%d is COMPENSATED, its effect at %s remains", e+1, destName(d))

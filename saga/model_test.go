@@ -178,12 +178,15 @@ func TestG09_OperatorResolvesStuckSteps(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
-		"2 faults, 1 resolution":                            orders(faults(2), resolutions(1)),
-		"1 fault, 1 park, 2 resolutions":                    orders(faults(1), parks(1, 1), resolutions(2), plans(ab, []int{0, 1})),
-		"2 faults, not idempotent, 2 resolutions":           orders(plans(ab, []int{0, 1}), faults(2), resolutions(2), idempotency(saga.NotIdempotent)),
-		"1 fault, repartitioned, 1 park, 1 resolution":      orders(faults(1), repartitioned, parks(1, 0), resolutions(1)),
-		"B never consumes, 1 resolution":                    orders(resolutions(1), func(b *bounds) { b.never[1] = true }),
-		"1 fault, an operator compensates, 1 resolution":    orders(faults(1), resolutions(1), plans(ab, []int{0, 1}), func(b *bounds) { b.compensations = 1 }),
+		"2 faults, 1 resolution":         orders(faults(2), resolutions(1)),
+		"1 fault, 1 park, 2 resolutions": orders(faults(1), parks(1, 1), resolutions(2), plans(ab, []int{0, 1})),
+		"2 faults, not idempotent, 2 resolutions": orders(plans(ab, []int{0, 1}),
+			faults(2), resolutions(2), idempotency(saga.NotIdempotent)),
+		"1 fault, repartitioned, 1 park, 1 resolution": orders(faults(1), repartitioned, parks(1, 0), resolutions(1)),
+		"B never consumes, 1 resolution":               orders(resolutions(1), func(b *bounds) { b.never[1] = true }),
+		"1 fault, an operator compensates, 1 resolution": orders(faults(1), resolutions(1), plans(ab, []int{0, 1}), func(b *bounds) {
+			b.compensations = 1
+		}),
 		"an operator compensates, two events, 1 resolution": orders(resolutions(1), func(b *bounds) { b.compensations = 2 }),
 	})
 }
@@ -214,7 +217,8 @@ func TestG09_LateSteps(t *testing.T) {
 	t.Parallel()
 	late := func(d int) func(*bounds) { return func(b *bounds) { b.late[d], b.throttles = true, 1 } }
 	checkAll(t, map[string]bounds{
-		"C joins late, two events":  orders(faults(1), plans([]saga.Rules{after(), after(), after("A")}, []int{0, 2}, []int{0, 2}), late(2), oneAttempt),
+		"C joins late, two events": orders(faults(1), plans([]saga.Rules{after(), after(), after("A")}, []int{0, 2}, []int{0, 2}),
+			late(2), oneAttempt),
 		"A joins late, B was first": orders(faults(1), plans([]saga.Rules{after(), after("A")}, []int{0, 1}), late(0), oneAttempt),
 	})
 }
@@ -237,11 +241,12 @@ func TestRecord_HoldsRejectionOfUnprovenVersion(t *testing.T) {
 func TestG09_NoCompensationPastPivot(t *testing.T) {
 	t.Parallel()
 	checkAll(t, map[string]bounds{
-		"1 fault, A is the pivot, an operator keeps":             orders(faults(1), pivot(0), resolutions(1)),
-		"1 fault, A is the pivot, an operator compensates":       orders(faults(1), pivot(0), func(b *bounds) { b.compensations = 1 }),
-		"1 fault, B is the pivot of e1, retried, cancel":         orders(faults(1), pivot(1), parks(0, 1), cancelAt(15)),
-		"2 faults, A and B in parallel, A is the pivot":          orders(faults(2), independent, pivot(0), resolutions(1)),
-		"not idempotent, lookups, A is the pivot, 2 resolutions": orders(faults(1), pivot(0), lookup, idempotency(saga.NotIdempotent), resolutions(2)),
+		"1 fault, A is the pivot, an operator keeps":       orders(faults(1), pivot(0), resolutions(1)),
+		"1 fault, A is the pivot, an operator compensates": orders(faults(1), pivot(0), func(b *bounds) { b.compensations = 1 }),
+		"1 fault, B is the pivot of e1, retried, cancel":   orders(faults(1), pivot(1), parks(0, 1), cancelAt(15)),
+		"2 faults, A and B in parallel, A is the pivot":    orders(faults(2), independent, pivot(0), resolutions(1)),
+		"not idempotent, lookups, A is the pivot, 2 resolutions": orders(faults(1), pivot(0),
+			lookup, idempotency(saga.NotIdempotent), resolutions(2)),
 	})
 }
 
@@ -261,10 +266,12 @@ func TestG03_LookupResolvesInDoubtUndo(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
-		"2 faults, not idempotent":                    orders(faults(2), lookup, undoLookup, idempotency(saga.NotIdempotent)),
-		"3 faults, not idempotent, one event":         orders(plans(ab, []int{0, 1}), faults(3), lookup, undoLookup, idempotency(saga.NotIdempotent)),
-		"2 faults, rejects resends":                   orders(faults(2), undoLookup, idempotency(saga.Idempotent)),
-		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt, parks(1, 1), resolutions(1), lookup, undoLookup, idempotency(saga.NotIdempotent)),
+		"2 faults, not idempotent": orders(faults(2), lookup, undoLookup, idempotency(saga.NotIdempotent)),
+		"3 faults, not idempotent, one event": orders(plans(ab, []int{0, 1}), faults(3),
+			lookup, undoLookup, idempotency(saga.NotIdempotent)),
+		"2 faults, rejects resends": orders(faults(2), undoLookup, idempotency(saga.Idempotent)),
+		"2 faults, one attempt, 1 park, 1 resolution": orders(plans(ab, []int{0, 1}), faults(2), oneAttempt,
+			parks(1, 1), resolutions(1), lookup, undoLookup, idempotency(saga.NotIdempotent)),
 	})
 }
 
@@ -278,9 +285,10 @@ func TestG09_PausedInDoubtStepsPark(t *testing.T) {
 	t.Parallel()
 	ab := []saga.Rules{after(), after("A")}
 	checkAll(t, map[string]bounds{
-		"1 fault, two events":               orders(faults(1), maxElapsedExpires, pausable),
-		"2 faults, idempotent":              orders(plans(ab, []int{0, 1}), faults(2), maxElapsedExpires, pausable),
-		"2 faults, lookups, not idempotent": orders(plans(ab, []int{0, 1}), faults(2), lookup, undoLookup, idempotency(saga.NotIdempotent), maxElapsedExpires, pausable),
+		"1 fault, two events":  orders(faults(1), maxElapsedExpires, pausable),
+		"2 faults, idempotent": orders(plans(ab, []int{0, 1}), faults(2), maxElapsedExpires, pausable),
+		"2 faults, lookups, not idempotent": orders(plans(ab, []int{0, 1}), faults(2), lookup, undoLookup,
+			idempotency(saga.NotIdempotent), maxElapsedExpires, pausable),
 	})
 }
 
@@ -305,13 +313,14 @@ func TestG12_LostHistory(t *testing.T) {
 	t.Parallel()
 	ab := func(b *bounds) { plans([]saga.Rules{after(), after("A")}, []int{0, 1})(b) }
 	checkAll(t, map[string]bounds{
-		"idempotent, one event":         orders(loss, ab),
-		"idempotent, two events":        orders(loss, cancelAt(0)),
-		"not idempotent, one event":     orders(loss, ab, idempotency(saga.NotIdempotent)),
-		"not idempotent, 1 fault":       orders(loss, ab, idempotency(saga.NotIdempotent), faults(1), cancelAt(0)),
-		"lookups, one event":            orders(loss, ab, idempotency(saga.NotIdempotent), lookup, undoLookup),
-		"lookups, 1 fault":              orders(loss, ab, idempotency(saga.NotIdempotent), lookup, undoLookup, faults(1), cancelAt(0)),
-		"lookups, two events":           orders(loss, plans([]saga.Rules{after()}, []int{0}, []int{0}), idempotency(saga.NotIdempotent), lookup, undoLookup),
+		"idempotent, one event":     orders(loss, ab),
+		"idempotent, two events":    orders(loss, cancelAt(0)),
+		"not idempotent, one event": orders(loss, ab, idempotency(saga.NotIdempotent)),
+		"not idempotent, 1 fault":   orders(loss, ab, idempotency(saga.NotIdempotent), faults(1), cancelAt(0)),
+		"lookups, one event":        orders(loss, ab, idempotency(saga.NotIdempotent), lookup, undoLookup),
+		"lookups, 1 fault":          orders(loss, ab, idempotency(saga.NotIdempotent), lookup, undoLookup, faults(1), cancelAt(0)),
+		"lookups, two events": orders(loss, plans([]saga.Rules{after()}, []int{0}, []int{0}),
+			idempotency(saga.NotIdempotent), lookup, undoLookup),
 		"undone by key, not idempotent": orders(loss, ab, idempotency(saga.NotIdempotent), undoByKey),
 		"rejects resends":               orders(loss, ab, idempotency(saga.Idempotent)),
 		"in parallel, A is the pivot":   orders(loss, independent, pivot(0)),

@@ -33,9 +33,11 @@ func TestRetry(t *testing.T) {
 		err    error
 		want   saga.StepState
 	}{
-		"parked step":                   {state: saga.Running, dir: saga.Do, want: saga.Ready},
-		"in doubt":                      {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.InDoubt = true }, want: saga.Ready},
-		"resolved during compensation":  {state: saga.Compensating, dir: saga.Do, change: func(t *saga.Step) { t.InDoubt = true }, want: saga.Resolving},
+		"parked step": {state: saga.Running, dir: saga.Do, want: saga.Ready},
+		"in doubt":    {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.InDoubt = true }, want: saga.Ready},
+		"resolved during compensation": {state: saga.Compensating, dir: saga.Do, change: func(t *saga.Step) {
+			t.InDoubt = true
+		}, want: saga.Resolving},
 		"late step of a completed saga": {state: saga.Completed, dir: saga.Do, want: saga.Ready},
 		"undo step":                     {state: saga.Compensating, dir: saga.Undo, want: saga.Ready},
 		"not parked": {state: saga.Running, dir: saga.Do, change: func(t *saga.Step) { t.State = saga.Waiting },
@@ -165,7 +167,8 @@ func TestG11_CancelBeforeIngest(t *testing.T) {
 // undone if the saga was compensated.
 func TestG05_FencedResultsAndLateSuccess(t *testing.T) {
 	t.Parallel()
-	for _, outcome := range []saga.Outcome{saga.OutcomeSkipped, saga.OutcomeRejected, saga.OutcomeRetry, saga.OutcomeNotSent, saga.OutcomeUnknown,
+	for _, outcome := range []saga.Outcome{saga.OutcomeSkipped, saga.OutcomeRejected,
+		saga.OutcomeRetry, saga.OutcomeNotSent, saga.OutcomeUnknown,
 		saga.OutcomeMisconfigured, saga.OutcomeParked} {
 		for _, epoch := range []int64{0, 4, 6} {
 			a, step := attempt(saga.Running, saga.Do, &saga.Rules{Idempotency: saga.SameResponse, MaxAttempts: 3}, false, 1)
@@ -185,7 +188,8 @@ func TestG05_FencedResultsAndLateSuccess(t *testing.T) {
 	step.State = saga.Rejected
 	w.saga(0).State = saga.Compensated
 	w.agg.TakeEmissions()
-	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do, 0, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}))
+	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do,
+		0, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}))
 	require.Equal(t, saga.Succeeded, step.State)
 	require.Equal(t, saga.Compensating, w.saga(0).State, "the saga is compensated again")
 	require.Equal(t, saga.Ready, w.step(0, 0, undo).State)
@@ -229,7 +233,8 @@ func TestEmissions_AreSnapshots(t *testing.T) {
 	w.ingest(0, 0)
 	_, err := w.agg.Claim(w.env(), eventID(0), "A", saga.Do, "w", early)
 	require.NoError(t, err)
-	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do, 1, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}))
+	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do,
+		1, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned}))
 	done := w.agg.TakeEmissions()
 	require.Equal(t, []saga.EmissionKind{saga.StepSucceeded, saga.SagaCompleted}, kinds(done))
 	require.Equal(t, int64(1), done[0].Step.Seq)
@@ -283,17 +288,27 @@ func TestResolve_OperatorActions(t *testing.T) {
 		step     saga.StepState
 		wantText string
 	}{
-		"happened":                      {resolveHappened, saga.Running, saga.Do, inDoubt, nil, saga.Succeeded, "an operator confirmed that it took effect"},
-		"happened, during compensation": {resolveHappened, saga.Compensating, saga.Do, inDoubt, nil, saga.Succeeded, "an operator confirmed that it took effect"},
-		"undo happened":                 {resolveHappened, saga.Compensating, saga.Undo, inDoubt, nil, saga.Succeeded, "an operator confirmed that it took effect"},
-		"resolving":                     {resolveHappened, saga.Compensating, saga.Do, in(saga.Resolving), nil, saga.Succeeded, "an operator confirmed that it took effect"},
-		"attempt in flight":             {resolveHappened, saga.Running, saga.Do, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
-		"already terminal":              {resolveHappened, saga.Running, saga.Do, in(saga.Rejected), saga.ErrInProgress, saga.Rejected, ""},
+		"happened": {
+			resolveHappened, saga.Running, saga.Do, inDoubt, nil, saga.Succeeded, "an operator confirmed that it took effect",
+		},
+		"happened, during compensation": {
+			resolveHappened, saga.Compensating, saga.Do, inDoubt, nil, saga.Succeeded, "an operator confirmed that it took effect",
+		},
+		"undo happened": {
+			resolveHappened, saga.Compensating, saga.Undo, inDoubt, nil, saga.Succeeded, "an operator confirmed that it took effect",
+		},
+		"resolving": {
+			resolveHappened, saga.Compensating, saga.Do, in(saga.Resolving), nil, saga.Succeeded, "an operator confirmed that it took effect",
+		},
+		"attempt in flight": {resolveHappened, saga.Running, saga.Do, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
+		"already terminal":  {resolveHappened, saga.Running, saga.Do, in(saga.Rejected), saga.ErrInProgress, saga.Rejected, ""},
 
-		"not happened":                      {resolveNotHappened, saga.Running, saga.Do, inDoubt, nil, saga.Ready, ""},
-		"not happened, during compensation": {resolveNotHappened, saga.Compensating, saga.Do, inDoubt, nil, saga.Abandoned, "an operator confirmed that it had no effect"},
-		"undo not happened":                 {resolveNotHappened, saga.Compensating, saga.Undo, inDoubt, nil, saga.Ready, ""},
-		"not happened, not in doubt":        {resolveNotHappened, saga.Running, saga.Do, nil, saga.ErrNotInDoubt, saga.Parked, ""},
+		"not happened": {resolveNotHappened, saga.Running, saga.Do, inDoubt, nil, saga.Ready, ""},
+		"not happened, during compensation": {
+			resolveNotHappened, saga.Compensating, saga.Do, inDoubt, nil, saga.Abandoned, "an operator confirmed that it had no effect",
+		},
+		"undo not happened":          {resolveNotHappened, saga.Compensating, saga.Undo, inDoubt, nil, saga.Ready, ""},
+		"not happened, not in doubt": {resolveNotHappened, saga.Running, saga.Do, nil, saga.ErrNotInDoubt, saga.Parked, ""},
 		"not happened, superseded": {resolveNotHappened, saga.Running, saga.Do, func(t *saga.Step) { t.InDoubt, t.Superseded = true, true },
 			nil, saga.Parked, ""},
 		"not happened, attempt in flight": {resolveNotHappened, saga.Running, saga.Do, in(saga.Calling), saga.ErrInProgress, saga.Calling, ""},
@@ -354,7 +369,8 @@ func TestRecord_ReasonNamesRejectingDestination(t *testing.T) {
 	w.ingest(0, 0)
 	epoch, err := w.agg.Claim(w.env(), eventID(0), "A", saga.Do, "w", early)
 	require.NoError(t, err)
-	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do, epoch, saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422"}))
+	require.NoError(t, w.agg.Record(w.env(), eventID(0), "A", saga.Do, epoch,
+		saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 422"}))
 	require.Equal(t, saga.Failing, w.saga(0).State)
 	require.Equal(t, "A: status 422", w.saga(0).Reason)
 	require.Equal(t, "status 422", w.step(0, 0, do).Reason)

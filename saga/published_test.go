@@ -50,7 +50,8 @@ func (w *world) checkAction(m action) (requested uint8) {
 			if (t.State == saga.Ready || t.State == saga.Resolving) && t.Due == 0 {
 				w.violate("G9: %s %s is %s and never due", undoUnit{e, destIndex(t.Dest)}, t.Dir, t.State)
 			}
-			if was.inDoubt&inDoubtBit(t) != 0 && !t.InDoubt && m.kind != actRecord && m.kind != actSkip && m.kind != actNotFound && !m.resolves(e, t) && !t.UndoByKey {
+			if was.inDoubt&inDoubtBit(t) != 0 && !t.InDoubt && m.kind != actRecord && m.kind != actSkip &&
+				m.kind != actNotFound && !m.resolves(e, t) && !t.UndoByKey {
 				w.violate("G3: %s %s was in doubt, but %q cleared the flag", undoUnit{e, destIndex(t.Dest)}, t.Dir, m)
 			}
 		}
@@ -70,7 +71,8 @@ func (w *world) checkForward(m action) {
 			continue
 		}
 		was := &w.was[e]
-		if was.past && (was.state == saga.Running || was.state == saga.Completed) && s.State.BeingCompensated() && !(m.kind == actCompensate && int(m.e) == e) {
+		if was.past && (was.state == saga.Running || was.state == saga.Completed) &&
+			s.State.BeingCompensated() && !(m.kind == actCompensate && int(m.e) == e) {
 			w.violate("e%d is past its pivot, and %q compensates it", e+1, m)
 		}
 		if w.onHold && was.state == saga.Failing && s.State == saga.Compensating && s.Cause != "" {

@@ -20,7 +20,8 @@ func (a *Aggregate) Resend(env Env, id ID, dest string, dir Direction) error {
 	switch {
 	case t == nil:
 		return ErrNoStep
-	case t.State != Succeeded, dir == Do && (!s.isForward() || s.undoOf(t) != nil), dir == Undo && (s.State != Compensated || s.undoOf(s.Step(dest, Do)) != t):
+	case t.State != Succeeded, dir == Do && (!s.isForward() || s.undoOf(t) != nil),
+		dir == Undo && (s.State != Compensated || s.undoOf(s.Step(dest, Do)) != t):
 		return ErrNotSucceeded
 	case !t.Rules.HasLookup(dir) && (!t.Rules.canResend(dir) || t.keyWindowElapsed(env)):
 		return ErrUnresolved

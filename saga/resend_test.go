@@ -14,7 +14,8 @@ func done(t *testing.T, r saga.Rules) (*saga.Aggregate, *saga.Saga, saga.Env) {
 	t.Helper()
 	r.MaxAttempts = 3
 	a, env := &saga.Aggregate{}, saga.Env{Now: early}
-	a.Ingest(env, saga.Event{ID: eventID(0), Kind: saga.Create, Version: 10}, []saga.Planned{{Dest: "A", SpecVersion: 1, Rules: &r}}, "A", deadline)
+	a.Ingest(env, saga.Event{ID: eventID(0), Kind: saga.Create, Version: 10},
+		[]saga.Planned{{Dest: "A", SpecVersion: 1, Rules: &r}}, "A", deadline)
 	claimAndRecord(t, a, env, saga.Do, saga.OutcomeSucceeded)
 	require.Equal(t, saga.Completed, a.Sagas[0].State)
 	return a, a.Sagas[0], env
@@ -71,7 +72,8 @@ func TestRedo_CancelUndoesLatestSuccess(t *testing.T) {
 	a.StartCompensation(env, s.ID)
 	undo := s.Step("A", saga.Undo)
 	require.Equal(t, []any{saga.Ready, 2}, []any{undo.State, undo.SpecVersion})
-	require.ErrorIs(t, a.Record(env, s.ID, "A", saga.Undo, 1, saga.Result{Outcome: saga.OutcomeSucceeded}), saga.ErrFenced, "a response to the first undo")
+	require.ErrorIs(t, a.Record(env, s.ID, "A", saga.Undo, 1, saga.Result{Outcome: saga.OutcomeSucceeded}),
+		saga.ErrFenced, "a response to the first undo")
 	claimAndRecord(t, a, env, saga.Undo, saga.OutcomeSucceeded)
 	require.Equal(t, saga.Compensated, s.State)
 }

@@ -89,7 +89,8 @@ func finishAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Ru
 	var err error
 	switch {
 	case end.outcome != 0:
-		err = a.Record(env, eventID(0), "A", dir, 5, saga.Result{Outcome: end.outcome, Reason: "why", Healthy: end.healthy, UndoMode: saga.UndoPinned, Undeclared: end.unproven})
+		err = a.Record(env, eventID(0), "A", dir,
+			5, saga.Result{Outcome: end.outcome, Reason: "why", Healthy: end.healthy, UndoMode: saga.UndoPinned, Undeclared: end.unproven})
 	case end.name == "lease expired":
 		err = a.Expire(env, eventID(0), "A", dir)
 	default:

@@ -124,7 +124,9 @@ const (
 	Abandoned
 )
 
-var stepNames = [...]string{"", "EXPECTED", "WAITING", "READY", "CALLING", "RESOLVING", "PARKED", "SUCCEEDED", "SKIPPED", "REJECTED", "ABANDONED"}
+var stepNames = [...]string{
+	"", "EXPECTED", "WAITING", "READY", "CALLING", "RESOLVING", "PARKED", "SUCCEEDED", "SKIPPED", "REJECTED", "ABANDONED",
+}
 
 func (s StepState) String() string { return name(stepNames[:], int(s)) }
 

@@ -41,7 +41,9 @@ func TestParseID(t *testing.T) {
 }
 
 func FuzzParseID(f *testing.F) {
-	for _, seed := range []string{"", "0198c2f4-7a3b-7c11-9d2e-0a1b2c3d4e5f", "0198C2F4-7A3B-7C11-9D2E-0A1B2C3D4E5F", strings.Repeat("-", 36), strings.Repeat("é", 18)} {
+	for _, seed := range []string{
+		"", "0198c2f4-7a3b-7c11-9d2e-0a1b2c3d4e5f", "0198C2F4-7A3B-7C11-9D2E-0A1B2C3D4E5F", strings.Repeat("-", 36), strings.Repeat("é", 18),
+	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -125,7 +127,9 @@ func TestNames(t *testing.T) {
 
 func TestRulesText(t *testing.T) {
 	t.Parallel()
-	for text, want := range map[string]saga.Idempotency{"none": saga.NotIdempotent, "idempotent": saga.Idempotent, "same_response": saga.SameResponse} {
+	for text, want := range map[string]saga.Idempotency{
+		"none": saga.NotIdempotent, "idempotent": saga.Idempotent, "same_response": saga.SameResponse,
+	} {
 		var got saga.Idempotency
 		require.NoError(t, got.UnmarshalText([]byte(text)))
 		require.Equal(t, want, got)

@@ -333,7 +333,8 @@ func (w *world) String() string {
 	for e := range w.b.plans {
 		for _, d := range w.b.plans[e] {
 			if w.effect[e][d] != unseen || w.undid[e][d] > 0 {
-				fmt.Fprintf(&b, "API: e%d %s %s, undone %d times\n", e+1, destName(d), [...]string{"unseen", "done", "rejected", "buried"}[w.effect[e][d]], w.undid[e][d])
+				fmt.Fprintf(&b, "API: e%d %s %s, undone %d times\n",
+					e+1, destName(d), [...]string{"unseen", "done", "rejected", "buried"}[w.effect[e][d]], w.undid[e][d])
 			}
 		}
 	}

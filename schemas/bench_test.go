@@ -22,7 +22,9 @@ func BenchmarkCodec(b *testing.B) {
 	}
 	codec := schemas.NewCodec(client)
 	amount := big.NewRat(1234567890, 100)
-	order := &schemas.OrderCreated{OrderID: 1, CustomerID: "customer-123", TotalAmount: amount, Currency: "USD", ShippingType: "domestic", CreatedAt: at}
+	order := &schemas.OrderCreated{
+		OrderID: 1, CustomerID: "customer-123", TotalAmount: amount, Currency: "USD", ShippingType: "domestic", CreatedAt: at,
+	}
 	payload, err := codec.Encode(b.Context(), order)
 	if err != nil {
 		b.Fatal(err)
@@ -34,7 +36,8 @@ func BenchmarkCodec(b *testing.B) {
 		}
 	})
 	step := schemas.StepEvent{
-		Type: schemas.EventStepSucceeded, AggregateID: "1", Destination: "billing", Direction: "do", Request: make([]byte, 800), Response: make([]byte, 80),
+		Type: schemas.EventStepSucceeded, AggregateID: "1", Destination: "billing", Direction: "do",
+		Request: make([]byte, 800), Response: make([]byte, 80),
 		UndoRequest: make([]byte, 700),
 	}
 	b.Run("encode a step", func(b *testing.B) {

@@ -75,7 +75,8 @@ func TestCacheFile_SurvivesRestart(t *testing.T) {
 		require.Contains(t, string(text), "ebb.OrderCreated", "the file is replaced")
 	})
 	t.Run("the registry takes precedence over the file", func(t *testing.T) {
-		require.NoError(t, os.WriteFile(path, []byte(`{"registry":"`+registry.url+`","subjects":{},"schemas":{"999":{"schema":"\"int\""}}}`), 0o600))
+		require.NoError(t, os.WriteFile(path,
+			[]byte(`{"registry":"`+registry.url+`","subjects":{},"schemas":{"999":{"schema":"\"int\""}}}`), 0o600))
 		_, err := schemas.NewCodec(newCachingCodec(t, registry.url, path)).Decode(t.Context(), wire(999, []byte{0}))
 		var unknown *schemas.UnknownSchemaError
 		require.ErrorAs(t, err, &unknown)

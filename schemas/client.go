@@ -225,7 +225,8 @@ func (c *Client) cachedID(ctx context.Context, m *message, unavailable error) (a
 	if !ok {
 		return nil, unavailable
 	}
-	c.log.WarnContext(ctx, "schemas: registry unavailable, using cached schema ID", "subject", m.Subject, "schema_id", id, "error", unavailable)
+	c.log.WarnContext(ctx, "schemas: registry unavailable, using cached schema ID",
+		"subject", m.Subject, "schema_id", id, "error", unavailable)
 	c.cacheID(m, id)
 	return id, nil
 }

@@ -217,7 +217,9 @@ func TestDecode_ReturnsContextError(t *testing.T) {
 func TestSchemaReferences(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
-	registry.register(t, "money", sr.Schema{Schema: `{"type":"record","name":"Money","namespace":"t","fields":[{"name":"cents","type":"long"}]}`})
+	registry.register(t, "money", sr.Schema{
+		Schema: `{"type":"record","name":"Money","namespace":"t","fields":[{"name":"cents","type":"long"}]}`,
+	})
 	registry.register(t, "line", sr.Schema{
 		Schema:     `{"type":"record","name":"Line","namespace":"t","fields":[{"name":"price","type":"t.Money"}]}`,
 		References: []sr.SchemaReference{{Name: "t.Money", Subject: "money", Version: 1}},
@@ -236,7 +238,8 @@ func TestSchemaReferences(t *testing.T) {
 func TestDecode_RejectsNonAvroSchema(t *testing.T) {
 	t.Parallel()
 	registry := newRegistry(t)
-	id := registry.register(t, "j", sr.Schema{Schema: `{"$schema":"http://json-schema.org/draft-07/schema#","type":"object"}`, Type: sr.TypeJSON})
+	id := registry.register(t,
+		"j", sr.Schema{Schema: `{"$schema":"http://json-schema.org/draft-07/schema#","type":"object"}`, Type: sr.TypeJSON})
 	_, err := schemas.NewCodec(newClient(t, registry.url)).Decode(t.Context(), wire(id, []byte{2}))
 	var decode *schemas.DecodeError
 	require.ErrorAs(t, err, &decode)

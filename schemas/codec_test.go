@@ -50,12 +50,18 @@ func samples(t *testing.T) map[string]struct {
 		{Name: "billing", State: "SUCCEEDED"},
 		{Name: "shipping", State: "REJECTED", Reason: "no \"stock\" <here>"},
 	}
-	const sagaJSON = `{"sagaId":"` + sagaText + `","aggregateId":"42","eventType":"OrderCreated","eventRole":"create","revision":3,"reason":null,` +
+	const sagaJSON = `{"sagaId":"` + sagaText +
+		`","aggregateId":"42","eventType":"OrderCreated","eventRole":"create","revision":3,"reason":null,` +
 		`"destinations":[{"name":"billing","state":"SUCCEEDED","reason":null},{"name":"shipping","state":"REJECTED","reason":"no \"stock\" <here>"}]}`
 	saga := func(eventType string) sample {
-		return sample{schemas.SagaEvent{Type: eventType, SagaID: sagaID, AggregateID: "42", BegunBy: "OrderCreated", EventRole: "create", Revision: 3, Destinations: states}, sagaJSON}
+		return sample{
+			schemas.SagaEvent{
+				Type: eventType, SagaID: sagaID, AggregateID: "42", BegunBy: "OrderCreated", EventRole: "create", Revision: 3, Destinations: states,
+			}, sagaJSON,
+		}
 	}
-	const stepJSON = `{"sagaId":"` + sagaText + `","aggregateId":"42","destination":"billing","direction":"do","seq":7,"attempt":2,"specHash":"ab12",` +
+	const stepJSON = `{"sagaId":"` + sagaText +
+		`","aggregateId":"42","destination":"billing","direction":"do","seq":7,"attempt":2,"specHash":"ab12",` +
 		`"request":"AAH/","response":"","responseStatus":200,"undoRequest":null,"reason":null,"generation":0,"route":0,"redo":false}`
 	step := func(eventType string) sample {
 		return sample{schemas.StepEvent{Type: eventType,
@@ -64,13 +70,19 @@ func samples(t *testing.T) map[string]struct {
 		}, stepJSON}
 	}
 	return map[string]sample{
-		"OrderCreated": {orderCreated(t), `{"orderId":9007199254740993,"customerId":"customer-123","totalAmount":12345678.90,"currency":"USD","shippingType":"domestic","createdAt":"2025-08-04T18:00:00.123456Z"}`},
+		"OrderCreated": {
+			orderCreated(t),
+			`{"orderId":9007199254740993,"customerId":"customer-123","totalAmount":12345678.90,"currency":"USD","shippingType":"domestic","createdAt":"2025-08-04T18:00:00.123456Z"}`,
+		},
 		"OrderStatusUpdated": {schemas.OrderStatusUpdated{OrderID: 1, OldStatus: "PENDING", NewStatus: "CONFIRMED", At: at},
 			`{"orderId":1,"oldStatus":"PENDING","newStatus":"CONFIRMED","at":"2025-08-04T18:00:00.123456Z"}`},
 		"OrderCanceled": {schemas.OrderCanceled{OrderID: -1, Version: 2, Reason: "changed mind", By: "ada", At: at},
 			`{"orderId":-1,"version":2,"reason":"changed mind","by":"ada","at":"2025-08-04T18:00:00.123456Z"}`},
-		"CompensationRequested": {schemas.CompensationRequested{SagaID: sagaID, AggregateID: "42", Destination: "billing", Outcome: "REJECTED", Reason: "card declined", FailedAt: at},
-			`{"sagaId":"` + sagaText + `","aggregateId":"42","destination":"billing","outcome":"REJECTED","reason":"card declined","failedAt":"2025-08-04T18:00:00.123456Z"}`},
+		"CompensationRequested": {schemas.CompensationRequested{
+			SagaID: sagaID, AggregateID: "42", Destination: "billing", Outcome: "REJECTED", Reason: "card declined", FailedAt: at,
+		},
+			`{"sagaId":"` + sagaText +
+				`","aggregateId":"42","destination":"billing","outcome":"REJECTED","reason":"card declined","failedAt":"2025-08-04T18:00:00.123456Z"}`},
 		"SagaCompleted":   saga("SagaCompleted"),
 		"SagaCompensated": saga("SagaCompensated"),
 		"SagaParked":      saga("SagaParked"),
@@ -114,9 +126,12 @@ func TestRoundTrip(t *testing.T) {
 func TestDecode_OtherSchemaVersions(t *testing.T) {
 	t.Parallel()
 	codec, registry := newCodec(t)
-	newer := strings.Replace(message(t, "OrderCanceled").Schema, `"fields": [`, `"fields": [{"name":"channel","type":"string","default":"web"},`, 1)
+	newer := strings.Replace(message(t, "OrderCanceled").Schema, `"fields": [`,
+		`"fields": [{"name":"channel","type":"string","default":"web"},`, 1)
 	registry.seed(t, 500, newer)
-	body, err := twmb.MustParse(newer).Encode(map[string]any{"channel": "phone", "orderId": 5, "version": 2, "reason": nil, "by": nil, "at": at})
+	body, err := twmb.MustParse(newer).Encode(map[string]any{
+		"channel": "phone", "orderId": 5, "version": 2, "reason": nil, "by": nil, "at": at,
+	})
 	require.NoError(t, err)
 
 	got, err := codec.DecodeMessage(t.Context(), wire(500, body))
@@ -125,14 +140,16 @@ func TestDecode_OtherSchemaVersions(t *testing.T) {
 
 	generic, err := codec.Decode(t.Context(), wire(500, body))
 	require.NoError(t, err)
-	require.JSONEq(t, `{"channel":"phone","orderId":5,"version":2,"reason":null,"by":null,"at":"2025-08-04T18:00:00.123456Z"}`, string(generic.JSON))
+	require.JSONEq(t, `{"channel":"phone","orderId":5,"version":2,"reason":null,"by":null,"at":"2025-08-04T18:00:00.123456Z"}`,
+		string(generic.JSON))
 }
 
 func TestGoldenBytes(t *testing.T) {
 	t.Parallel()
 	codec, _ := newCodec(t)
 	id := message(t, "OrderStatusUpdated")
-	payload, err := codec.Encode(t.Context(), schemas.OrderStatusUpdated{OrderID: 1, OldStatus: "A", NewStatus: "BC", At: time.UnixMicro(64).UTC()})
+	payload, err := codec.Encode(t.Context(),
+		schemas.OrderStatusUpdated{OrderID: 1, OldStatus: "A", NewStatus: "BC", At: time.UnixMicro(64).UTC()})
 	require.NoError(t, err)
 	require.Equal(t, "ebb.OrderStatusUpdated", id.FullName)
 	require.Equal(t, "00"+"00000002"+"02"+"0241"+"044243"+"8001", hex.EncodeToString(payload))
@@ -154,13 +171,15 @@ func TestEncode_RejectsInvalidValues(t *testing.T) {
 		return o
 	}
 	for name, v := range map[string]schemas.Event{
-		"over-precise":      change(func(o *schemas.OrderCreated) { o.TotalAmount = big.NewRat(1, 3) }),
-		"five digits":       change(func(o *schemas.OrderCreated) { o.TotalAmount = big.NewRat(1, 100000) }),
-		"too many digits":   change(func(o *schemas.OrderCreated) { o.TotalAmount = big.NewRat(1e15, 1) }),
-		"no amount":         change(func(o *schemas.OrderCreated) { o.TotalAmount = nil }),
-		"no time":           change(func(o *schemas.OrderCreated) { o.CreatedAt = time.Time{} }),
-		"bad UTF-8":         change(func(o *schemas.OrderCreated) { o.CustomerID = "a\xff" }),
-		"nested bad UTF-8":  schemas.SagaEvent{Type: schemas.EventSagaParked, SagaID: sagaID, Destinations: []schemas.DestinationState{{Name: "\xff"}}},
+		"over-precise":    change(func(o *schemas.OrderCreated) { o.TotalAmount = big.NewRat(1, 3) }),
+		"five digits":     change(func(o *schemas.OrderCreated) { o.TotalAmount = big.NewRat(1, 100000) }),
+		"too many digits": change(func(o *schemas.OrderCreated) { o.TotalAmount = big.NewRat(1e15, 1) }),
+		"no amount":       change(func(o *schemas.OrderCreated) { o.TotalAmount = nil }),
+		"no time":         change(func(o *schemas.OrderCreated) { o.CreatedAt = time.Time{} }),
+		"bad UTF-8":       change(func(o *schemas.OrderCreated) { o.CustomerID = "a\xff" }),
+		"nested bad UTF-8": schemas.SagaEvent{
+			Type: schemas.EventSagaParked, SagaID: sagaID, Destinations: []schemas.DestinationState{{Name: "\xff"}},
+		},
 		"mismatched type":   schemas.SagaEvent{Type: schemas.EventStepFailed, SagaID: sagaID},
 		"no type":           schemas.SagaEvent{SagaID: sagaID},
 		"larger than 1 MiB": schemas.StepEvent{Type: schemas.EventStepFailed, SagaID: sagaID, Request: make([]byte, schemas.MaxPayload)},

@@ -41,7 +41,9 @@ func TestCompatible(t *testing.T) {
 			record(`{"name":"a","type":{"type":"long","logicalType":"timestamp-micros"}}`),
 			record(`{"name":"a","type":{"type":"long","logicalType":"timestamp-millis"}}`), false,
 		},
-		"micros to long": {record(`{"name":"a","type":{"type":"long","logicalType":"timestamp-micros"}}`), record(`{"name":"a","type":"long"}`), false},
+		"micros to long": {
+			record(`{"name":"a","type":{"type":"long","logicalType":"timestamp-micros"}}`), record(`{"name":"a","type":"long"}`), false,
+		},
 		"unit within a union": {
 			record(`{"name":"a","type":["null",{"type":"long","logicalType":"timestamp-micros"}],"default":null}`),
 			record(`{"name":"a","type":["null",{"type":"long","logicalType":"timestamp-millis"}],"default":null}`), false,
@@ -80,10 +82,15 @@ func TestValidate(t *testing.T) {
 		"default null":                 {schemas.Source{Text: record(`{"name":"a","type":["null","string"],"default":null}`)}, true},
 		"default string null":          {schemas.Source{Text: record(`{"name":"a","type":["null","string"],"default":"null"}`)}, false},
 		"default string null, variant": {schemas.Source{Text: record(`{"name":"a","type":["string","null"],"default":"null"}`)}, false},
-		"nested string null":           {schemas.Source{Text: record(`{"name":"r","type":{"type":"array","items":` + `{"type":"record","name":"I","fields":[{"name":"a","type":["string","null"],"default":"null"}]}` + `}}`)}, false},
-		"reference":                    {schemas.Source{Text: record(`{"name":"a","type":"t.Ref"}`), References: []string{ref}}, true},
-		"reference missing":            {schemas.Source{Text: record(`{"name":"a","type":"t.Ref"}`)}, false},
-		"reference broken":             {schemas.Source{Text: record(`{"name":"a","type":"t.Ref"}`), References: []string{"{"}}, false},
+		"nested string null": {
+			schemas.Source{
+				Text: record(`{"name":"r","type":{"type":"array","items":` +
+					`{"type":"record","name":"I","fields":[{"name":"a","type":["string","null"],"default":"null"}]}` + `}}`),
+			}, false,
+		},
+		"reference":         {schemas.Source{Text: record(`{"name":"a","type":"t.Ref"}`), References: []string{ref}}, true},
+		"reference missing": {schemas.Source{Text: record(`{"name":"a","type":"t.Ref"}`)}, false},
+		"reference broken":  {schemas.Source{Text: record(`{"name":"a","type":"t.Ref"}`), References: []string{"{"}}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -79,9 +79,11 @@ func checkStruct(t *testing.T, path string, s *twmb.SchemaNode, goType reflect.T
 func checkType(t *testing.T, path string, s *twmb.SchemaNode, goType reflect.Type) {
 	t.Helper()
 	want, ok := map[string]reflect.Type{
-		"string": reflect.TypeFor[string](), "long": reflect.TypeFor[int64](), "int": reflect.TypeFor[int32](), "bytes": reflect.TypeFor[[]byte](),
-		"bytes decimal": reflect.TypeFor[*big.Rat](), "long timestamp-micros": reflect.TypeFor[time.Time](), "string uuid": reflect.TypeFor[uuid.UUID](),
-		"boolean": reflect.TypeFor[bool](),
+		"string": reflect.TypeFor[string](), "long": reflect.TypeFor[int64](),
+		"int": reflect.TypeFor[int32](), "bytes": reflect.TypeFor[[]byte](),
+		"bytes decimal": reflect.TypeFor[*big.Rat](), "long timestamp-micros": reflect.TypeFor[time.Time](),
+		"string uuid": reflect.TypeFor[uuid.UUID](),
+		"boolean":     reflect.TypeFor[bool](),
 	}[strings.TrimSpace(s.Type+" "+s.LogicalType)]
 	switch s.Type {
 	case "array":

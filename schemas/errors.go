@@ -122,7 +122,8 @@ func (e *IncompatibleError) Error() string {
 	if e.Version != 0 {
 		with = fmt.Sprintf("version %d", e.Version)
 	}
-	return fmt.Sprintf("schema for subject %s is not compatible with %s: %s; give new fields a default and keep the old ones, or use a new event type", e.Subject, with, e.Detail)
+	return fmt.Sprintf("schema for subject %s is not compatible with %s: %s; give new fields a default and keep the old ones, "+
+		"or use a new event type", e.Subject, with, e.Detail)
 }
 
 // EncodeError means that a value cannot be encoded with its schema.

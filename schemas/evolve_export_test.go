@@ -83,7 +83,8 @@ func (e *evolution) field(f fieldNode, n *node, path string) error {
 	if !ok {
 		for _, other := range n.fields {
 			if slices.Contains(other.aliases, f.name) {
-				return fmt.Errorf("%s: field was renamed to %s; the old schema lacks the alias and would read the default instead of the value", path, other.name)
+				return fmt.Errorf("%s: field was renamed to %s; the old schema lacks the alias and would read the default instead of the value",
+					path, other.name)
 			}
 		}
 		return fmt.Errorf("%s: field was removed or renamed; the old schema would read the default instead of a value", path)

@@ -43,24 +43,63 @@ type pair struct {
 var evolutions = []pair{
 	{"doc changed", record(fieldA), record(`{"name":"a","type":"string","doc":"x"}`), "", true, "registries still store it as a new version"},
 	{"field with default added", record(fieldA), record(fieldA + "," + optional), "", true, "old readers skip it, new ones use the default"},
-	{"default added to a field", record(fieldA), record(`{"name":"a","type":"string","default":""}`), "", true, "not used: every version writes the field"},
+	{
+		"default added to a field", record(fieldA), record(`{"name":"a","type":"string","default":""}`),
+		"", true, "not used: every version writes the field",
+	},
 	{"field moved", record(fieldA + "," + optional), record(optional + "," + fieldA), "", true, "fields are matched by name"},
-	{"symbol added, with a default symbol", enum(`"symbols":["NEW","PAID"],"default":"NEW"`), enum(`"symbols":["NEW","PAID","REFUNDED"],"default":"NEW"`), "", true, "old readers use the default symbol, as the schema defines"},
+	{
+		"symbol added, with a default symbol", enum(`"symbols":["NEW","PAID"],"default":"NEW"`),
+		enum(`"symbols":["NEW","PAID","REFUNDED"],"default":"NEW"`), "", true, "old readers use the default symbol, as the schema defines",
+	},
 	{"uuid to string", typed(`{"type":"string","logicalType":"uuid"}`), typed(`"string"`), "", true, "both are strings"},
 
-	{"field without default added", record(fieldA), record(fieldA + `,{"name":"b","type":"string"}`), "b: reader field has no default", false, "old data does not have it"},
-	{"required field dropped", record(fieldA + `,{"name":"b","type":"string"}`), record(fieldA), "b: reader field has no default", false, "old readers need it"},
-	{"optional field dropped", record(fieldA + "," + optional), record(fieldA), "removed or renamed", true, "old readers would mistake the default for a value; keep the field and deprecate it in its doc"},
-	{"field renamed without alias", record(fieldA), record(`{"name":"b","type":"string"}`), "reader field has no default", false, "old readers need the old name"},
-	{"optional field renamed without alias", record(optional), record(`{"name":"c","type":["null","string"],"default":null}`), "removed or renamed", true, "each version would read its default instead of the other's value"},
-	{"field renamed with alias", record(fieldA), record(`{"name":"b","type":"string","aliases":["a"]}`), "reader field has no default", false, "old readers do not know the alias"},
-	{"optional field renamed with alias", record(optional), record(`{"name":"c","type":["null","string"],"default":null,"aliases":["b"]}`), "renamed to c", true, "old readers do not know the alias and would use their default"},
+	{
+		"field without default added", record(fieldA), record(fieldA + `,{"name":"b","type":"string"}`),
+		"b: reader field has no default", false, "old data does not have it",
+	},
+	{
+		"required field dropped", record(fieldA + `,{"name":"b","type":"string"}`), record(fieldA),
+		"b: reader field has no default", false, "old readers need it",
+	},
+	{
+		"optional field dropped", record(fieldA + "," + optional), record(fieldA), "removed or renamed", true,
+		"old readers would mistake the default for a value; keep the field and deprecate it in its doc",
+	},
+	{
+		"field renamed without alias", record(fieldA), record(`{"name":"b","type":"string"}`),
+		"reader field has no default", false, "old readers need the old name",
+	},
+	{
+		"optional field renamed without alias", record(optional), record(`{"name":"c","type":["null","string"],"default":null}`),
+		"removed or renamed", true, "each version would read its default instead of the other's value",
+	},
+	{
+		"field renamed with alias", record(fieldA), record(`{"name":"b","type":"string","aliases":["a"]}`),
+		"reader field has no default", false, "old readers do not know the alias",
+	},
+	{
+		"optional field renamed with alias", record(optional), record(`{"name":"c","type":["null","string"],"default":null,"aliases":["b"]}`),
+		"renamed to c", true, "old readers do not know the alias and would use their default",
+	},
 	{"record renamed", record(fieldA), strings.Replace(record(fieldA), `"R"`, `"S"`, 1), "names do not match", false, "different type"},
-	{"namespace changed", record(fieldA), strings.Replace(record(fieldA), `"t"`, `"u"`, 1), "renamed from t.R", true, "records are identified by full name"},
-	{"symbol added", enum(`"symbols":["NEW","PAID"]`), enum(`"symbols":["NEW","PAID","REFUNDED"]`), `"REFUNDED" not in reader`, false, "old readers fail on the new symbol, often long after the release"},
+	{
+		"namespace changed", record(fieldA), strings.Replace(record(fieldA), `"t"`, `"u"`, 1),
+		"renamed from t.R", true, "records are identified by full name",
+	},
+	{
+		"symbol added", enum(`"symbols":["NEW","PAID"]`), enum(`"symbols":["NEW","PAID","REFUNDED"]`), `"REFUNDED" not in reader`,
+		false, "old readers fail on the new symbol, often long after the release",
+	},
 	{"symbol dropped", enum(`"symbols":["NEW","PAID"]`), enum(`"symbols":["NEW"]`), `"PAID" not in reader`, false, "old data contains it"},
-	{"symbol dropped, with a default symbol", enum(`"symbols":["NEW","PAID"],"default":"NEW"`), enum(`"symbols":["NEW"],"default":"NEW"`), "PAID was removed", true, "old data would be read as the default symbol"},
-	{"default symbol changed", enum(`"symbols":["NEW","PAID"],"default":"NEW"`), enum(`"symbols":["NEW","PAID"],"default":"PAID"`), "default symbol changed", true, "an unknown symbol would decode differently"},
+	{
+		"symbol dropped, with a default symbol", enum(`"symbols":["NEW","PAID"],"default":"NEW"`), enum(`"symbols":["NEW"],"default":"NEW"`),
+		"PAID was removed", true, "old data would be read as the default symbol",
+	},
+	{
+		"default symbol changed", enum(`"symbols":["NEW","PAID"],"default":"NEW"`), enum(`"symbols":["NEW","PAID"],"default":"PAID"`),
+		"default symbol changed", true, "an unknown symbol would decode differently",
+	},
 	{"int to long", typed(`"int"`), typed(`"long"`), "int", false, "values may overflow in old readers"},
 	{"long to int", typed(`"long"`), typed(`"int"`), "long", false, "old data does not fit"},
 	{"long to double", typed(`"long"`), typed(`"double"`), "double", false, "loses precision"},
@@ -68,21 +107,51 @@ var evolutions = []pair{
 	{"null allowed", typed(`"string"`), typed(`["null","string"]`), "null", false, "old readers cannot read null"},
 	{"null forbidden", typed(`["null","string"]`), typed(`"string"`), "null", false, "old data contains null"},
 	{"branch added", typed(`["null","string"]`), typed(`["null","string","long"]`), "branch", false, "old readers cannot read the new branch"},
-	{"branches reordered", typed(`["null","string"]`), typed(`["string","null"]`), "were reordered", true, "a field's default must match the first branch"},
-	{"numeric branches reordered", typed(`["float","double"]`), typed(`["double","float"]`), "were reordered", true, "a number may resolve to a different branch and lose precision"},
-	{"default changed", record(`{"name":"a","type":"int","default":1}`), record(`{"name":"a","type":"int","default":2}`), "default changed", true, "data without the field would decode differently"},
-	{"default removed", record(`{"name":"a","type":"int","default":1}`), record(`{"name":"a","type":"int"}`), "default changed", true, "data without the field could not be read"},
+	{
+		"branches reordered", typed(`["null","string"]`), typed(`["string","null"]`), "were reordered",
+		true, "a field's default must match the first branch",
+	},
+	{
+		"numeric branches reordered", typed(`["float","double"]`), typed(`["double","float"]`), "were reordered",
+		true, "a number may resolve to a different branch and lose precision",
+	},
+	{
+		"default changed", record(`{"name":"a","type":"int","default":1}`), record(`{"name":"a","type":"int","default":2}`),
+		"default changed", true, "data without the field would decode differently",
+	},
+	{
+		"default removed", record(`{"name":"a","type":"int","default":1}`), record(`{"name":"a","type":"int"}`),
+		"default changed", true, "data without the field could not be read",
+	},
 	{"scale changed", decimal(2), decimal(3), "precision or scale", false, "12.34 would become 1.234"},
-	{"precision changed", decimal(2), strings.Replace(decimal(2), `:9`, `:12`, 1), "precision or scale", false, "Avro requires equal precision; old readers reject more digits"},
+	{
+		"precision changed", decimal(2), strings.Replace(decimal(2), `:9`, `:12`, 1), "precision or scale",
+		false, "Avro requires equal precision; old readers reject more digits",
+	},
 	{"decimal to bytes", decimal(2), typed(`"bytes"`), "logical type changed", true, "an amount would become base64"},
 	{"decimal to text", decimal(2), typed(`"string"`), "logical type changed", true, "an amount would become unreadable text"},
-	{"microseconds to milliseconds", long("timestamp-micros"), long("timestamp-millis"), "logical type changed", true, "times would be off by a factor of 1000"},
-	{"instant to local time", long("timestamp-micros"), long("local-timestamp-micros"), "logical type changed", true, "times would be off by a time zone"},
+	{
+		"microseconds to milliseconds", long("timestamp-micros"), long("timestamp-millis"),
+		"logical type changed", true, "times would be off by a factor of 1000",
+	},
+	{
+		"instant to local time", long("timestamp-micros"), long("local-timestamp-micros"),
+		"logical type changed", true, "times would be off by a time zone",
+	},
 	{"instant to number", long("timestamp-micros"), typed(`"long"`), "logical type changed", true, "a time would become a number in JSON"},
-	{"amount to plain decimal", decimal(2), strings.Replace(decimal(2), `"scale"`, `"ebb.money":false,"scale"`, 1), "ebb.money", true, "12.30 would become 12.3000"},
-	{"fixed size changed", typed(`{"type":"fixed","name":"F","size":4}`), typed(`{"type":"fixed","name":"F","size":5}`), "size", false, "subsequent bytes would be misread"},
+	{
+		"amount to plain decimal", decimal(2), strings.Replace(decimal(2), `"scale"`, `"ebb.money":false,"scale"`, 1),
+		"ebb.money", true, "12.30 would become 12.3000",
+	},
+	{
+		"fixed size changed", typed(`{"type":"fixed","name":"F","size":4}`), typed(`{"type":"fixed","name":"F","size":5}`),
+		"size", false, "subsequent bytes would be misread",
+	},
 	{"array to map", typed(`{"type":"array","items":"int"}`), typed(`{"type":"map","values":"int"}`), "array", false, "different type"},
-	{"null default as a string", record(fieldA), record(fieldA + `,{"name":"b","type":["string","null"],"default":"null"}`), `the string "null"`, true, "the default is a string instead of null"},
+	{
+		"null default as a string", record(fieldA), record(fieldA + `,{"name":"b","type":["string","null"],"default":"null"}`),
+		`the string "null"`, true, "the default is a string instead of null",
+	},
 }
 
 // Unsafe changes are rejected even if Avro's resolution rules allow them.

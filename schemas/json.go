@@ -305,7 +305,9 @@ func (w *jsonWriter) decimal(n *node, r *big.Rat, scale int) *DecodeError {
 func (w *jsonWriter) number(r *big.Rat, scale int) *DecodeError {
 	text, err := FormatDecimal(r, scale)
 	if err != nil {
-		return &DecodeError{Reason: ReasonPrecision, Offset: -1, Detail: fmt.Sprintf("amount exceeds the %d fraction digits of its currency", scale)}
+		return &DecodeError{
+			Reason: ReasonPrecision, Offset: -1, Detail: fmt.Sprintf("amount exceeds the %d fraction digits of its currency", scale),
+		}
 	}
 	w.out = append(w.out, text...)
 	return nil

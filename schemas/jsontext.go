@@ -186,7 +186,9 @@ func (w *jsonWalk) number() *DecodeError {
 		return nil
 	}
 	if e, err := strconv.Atoi(string(w.text[exponent:w.at])); err != nil || e > MaxExponent || e < -MaxExponent {
-		return &DecodeError{Reason: ReasonTooLarge, Offset: begin, Detail: fmt.Sprintf("exponent must be between -%d and %d", MaxExponent, MaxExponent)}
+		return &DecodeError{
+			Reason: ReasonTooLarge, Offset: begin, Detail: fmt.Sprintf("exponent must be between -%d and %d", MaxExponent, MaxExponent),
+		}
 	}
 	return nil
 }

@@ -112,7 +112,8 @@ func readReleases(files fs.FS, root string) (map[string][]Release, error) {
 		for v := 1; v <= len(versions); v++ {
 			text, err := fs.ReadFile(files, path.Join(root, subject, fmt.Sprintf("v%d.avsc", v)))
 			if err != nil {
-				return nil, fmt.Errorf("released schemas: %s has %d files, which should be v1.avsc to v%d.avsc: %w", subject, len(versions), len(versions), err)
+				return nil, fmt.Errorf("released schemas: %s has %d files, which should be v1.avsc to v%d.avsc: %w",
+					subject, len(versions), len(versions), err)
 			}
 			out[subject] = append(out[subject], Release{v, string(text)})
 		}
@@ -127,7 +128,8 @@ type UnreleasedError struct {
 }
 
 func (e *UnreleasedError) Error() string {
-	return fmt.Sprintf("schema for subject %s is not released; if the change is intended, run `go test ./schemas -run Released -update` and commit schemas/released/%s/v%d.avsc", e.Subject, e.Subject, e.Version)
+	return fmt.Sprintf("schema for subject %s is not released; if the change is intended, "+
+		"run `go test ./schemas -run Released -update` and commit schemas/released/%s/v%d.avsc", e.Subject, e.Subject, e.Version)
 }
 
 func compact(schema string) (string, error) {

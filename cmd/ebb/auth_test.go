@@ -32,8 +32,9 @@ func TestAuth_RequiresLoopbackWithoutUsers(t *testing.T) {
 func TestAuth_EnforcesRoles(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "users.yaml")
-	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "users:\n- { name: ada, role: operator, token_sha256: %x }\n- { name: bob, role: viewer, token_sha256: %x }\n",
-		sha256.Sum256([]byte("a")), sha256.Sum256([]byte("b"))), 0o600))
+	require.NoError(t, os.WriteFile(file,
+		fmt.Appendf(nil, "users:\n- { name: ada, role: operator, token_sha256: %x }\n- { name: bob, role: viewer, token_sha256: %x }\n",
+			sha256.Sum256([]byte("a")), sha256.Sum256([]byte("b"))), 0o600))
 	p := startPipeline(t, "testdata/destinations", "--users", file)
 	const order, reason = `{"customerId":"c","totalAmount":1,"currency":"EUR","shippingType":"domestic"}`, `{"reason":"double bookings"}`
 	send := func(token, method, path, body string) int {

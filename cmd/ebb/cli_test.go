@@ -37,7 +37,10 @@ func TestExitCodes(t *testing.T) {
 func TestCLI_UnreachableAddress(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
-	stale := runfile.File{PID: 1 << 30, HTTP: "http://" + unreachableAddr, Simulator: "http://" + unreachableAddr, DSN: "postgres://postgres:secret@" + unreachableAddr + "/ebb", Registry: []string{"http://" + unreachableAddr}}
+	stale := runfile.File{
+		PID: 1 << 30, HTTP: "http://" + unreachableAddr, Simulator: "http://" + unreachableAddr,
+		DSN: "postgres://postgres:secret@" + unreachableAddr + "/ebb", Registry: []string{"http://" + unreachableAddr},
+	}
 	require.NoError(t, stale.Write(data))
 	for _, args := range [][]string{
 		{"simulator", "ledger", "--url", "http://" + unreachableAddr},

@@ -26,10 +26,11 @@ func (c *compensatorCmd) Run(e *env) error {
 	if err := c.resolveAddrs(true, true); err != nil {
 		return err
 	}
-	return e.runWithSession(heartbeat.Compensator, c.withSchemaFile(c.connFlags), c.serverFlags, 8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
-		p := host.NewProcess(g, s, worker.ProcessConfig{
-			Worker: host.ProcessName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: e.log,
+	return e.runWithSession(heartbeat.Compensator, c.withSchemaFile(c.connFlags), c.serverFlags,
+		8, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
+			p := host.NewProcess(g, s, worker.ProcessConfig{
+				Worker: host.ProcessName(), Grace: c.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: e.log,
+			})
+			return services.AddCompensator(g, ops, s, p, config.OSLookup(), e.log)
 		})
-		return services.AddCompensator(g, ops, s, p, config.OSLookup(), e.log)
-	})
 }

@@ -80,7 +80,9 @@ func TestBulkCommands_Prompt(t *testing.T) {
 		command, err := parser.Parse([]string{"retry", "--destination", "crm", "--reason", "test", "--dsn", c.dsn})
 		require.NoError(t, err)
 		var out strings.Builder
-		err = command.Run(&env{ctx: t.Context(), log: slog.New(slog.DiscardHandler), stdout: &out, stderr: &out, operator: "ops", terminal: answer})
+		err = command.Run(&env{
+			ctx: t.Context(), log: slog.New(slog.DiscardHandler), stdout: &out, stderr: &out, operator: "ops", terminal: answer,
+		})
 		require.Contains(t, out.String(), "Retry 1 step? [y/N]")
 		return err
 	}

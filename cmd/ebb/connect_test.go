@@ -34,7 +34,9 @@ func TestCLI_FailsFastOnUnreachableServer(t *testing.T) {
 		"the simulator": {map[string]string{"EBB_SIMULATOR_URL": "http://" + unreachableAddr}, []string{"simulator rates", "simulator ledger"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for variable, value := range map[string]string{"EBB_DSN": dsn, "EBB_REGISTRY_URL": "http://" + unreachableAddr, "EBB_BROKERS": unreachableAddr, "EBB_DATA": data} {
+			for variable, value := range map[string]string{
+				"EBB_DSN": dsn, "EBB_REGISTRY_URL": "http://" + unreachableAddr, "EBB_BROKERS": unreachableAddr, "EBB_DATA": data,
+			} {
 				t.Setenv(variable, value)
 			}
 			for variable, value := range c.set {

@@ -26,7 +26,8 @@ type connectFlags struct {
 
 func (p connectFlags) client() (*connector.Client, error) {
 	if p.Connect == "" {
-		return nil, cmderr.Usage(errors.New("missing Kafka Connect URL: set EBB_CONNECT_URL or use --connect; `ebb up` does not use Kafka Connect"))
+		return nil,
+			cmderr.Usage(errors.New("missing Kafka Connect URL: set EBB_CONNECT_URL or use --connect; `ebb up` does not use Kafka Connect"))
 	}
 	client, err := connector.NewClient(p.Connect, &http.Client{Timeout: time.Minute})
 	if err != nil {

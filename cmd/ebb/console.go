@@ -27,15 +27,17 @@ func (c *consoleCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	return e.runWithSession("console", c.withSchemaFile(c.connFlags), c.serverFlags, 10, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
-		mux := http.NewServeMux()
-		orders, err := services.AddOrders(ops, mux, s, e.log)
-		if err != nil {
-			return err
-		}
-		if err := services.AddConsole(mux, s, orders, services.ConsoleConfig{Slot: c.slot(c.connFlags), Simulator: c.Simulator, Envelope: c.envelope()}, e.log); err != nil {
-			return err
-		}
-		return c.listen(e, g, "http", c.HTTP, services.PublicHandler(s, gate, ops, mux))
-	})
+	return e.runWithSession("console", c.withSchemaFile(c.connFlags), c.serverFlags,
+		10, func(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session) error {
+			mux := http.NewServeMux()
+			orders, err := services.AddOrders(ops, mux, s, e.log)
+			if err != nil {
+				return err
+			}
+			if err := services.AddConsole(mux, s, orders,
+				services.ConsoleConfig{Slot: c.slot(c.connFlags), Simulator: c.Simulator, Envelope: c.envelope()}, e.log); err != nil {
+				return err
+			}
+			return c.listen(e, g, "http", c.HTTP, services.PublicHandler(s, gate, ops, mux))
+		})
 }

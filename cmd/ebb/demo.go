@@ -56,7 +56,8 @@ func (c *demoCmd) Run(e *env) error {
 	if _, err := api.Get(probeCtx, 1); cmderr.Is[*demo.UnreachableError](err) { // the order need not exist
 		return err
 	}
-	ctx, cancel := context.WithTimeoutCause(e.ctx, c.Timeout, fmt.Errorf("some orders did not finish within %s; see `ebb saga list --state RUNNING`", c.Timeout))
+	ctx, cancel := context.WithTimeoutCause(e.ctx, c.Timeout,
+		fmt.Errorf("some orders did not finish within %s; see `ebb saga list --state RUNNING`", c.Timeout))
 	defer cancel()
 	d := demo.Demo{Orders: c.Orders, First: c.First, KeyPrefix: "demo", Concurrency: 8, API: api, Simulator: sim, Out: e.stdout}
 	err = d.Run(ctx)

@@ -51,11 +51,17 @@ func (c *doctorCmd) Run(e *env) error {
 	}
 	d := doctor.New(config)
 	defer d.Close(e.ctx)
-	findings := doctor.Run(e.ctx, append(d.Groups(), doctor.Group{ID: "destinations", Where: "destination files in " + c.Destinations, Checks: []doctor.Check{
-		{ID: "destinations.applied", OKMessage: "registered destinations match their files", Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.checkDestinations(ctx, e) }},
-	}}, doctor.Group{ID: "status", Where: "running pipeline", Checks: []doctor.Check{
-		{ID: "status", OKMessage: "ebb status reports no problems", Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.status(ctx, e) }},
-	}}))
+	findings := doctor.Run(e.ctx,
+		append(d.Groups(), doctor.Group{ID: "destinations", Where: "destination files in " + c.Destinations, Checks: []doctor.Check{
+			{
+				ID: "destinations.applied", OKMessage: "registered destinations match their files",
+				Run: func(ctx context.Context) ([]doctor.Finding, error) { return c.checkDestinations(ctx, e) },
+			},
+		}}, doctor.Group{ID: "status", Where: "running pipeline", Checks: []doctor.Check{
+			{ID: "status", OKMessage: "ebb status reports no problems", Run: func(ctx context.Context) ([]doctor.Finding, error) {
+				return c.status(ctx, e)
+			}},
+		}}))
 	if err := e.ctx.Err(); err != nil {
 		return err
 	}

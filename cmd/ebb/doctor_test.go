@@ -62,7 +62,8 @@ func TestDoctor_RunningPipeline(t *testing.T) {
 func TestService_RejectsUnmigratedDatabase(t *testing.T) {
 	t.Parallel()
 	s := testkit.DB(t)
-	status, _, stderr := ebb(t, "compensator", "--dsn", s, "--brokers", "127.0.0.1:1", "--registry", "http://127.0.0.1:1", "--data", t.TempDir())
+	status, _, stderr := ebb(t, "compensator", "--dsn", s, "--brokers", "127.0.0.1:1",
+		"--registry", "http://127.0.0.1:1", "--data", t.TempDir())
 	require.Equal(t, exitFailed, status)
 	require.Contains(t, stderr, "tables are missing")
 	require.Contains(t, stderr, "ebb migrate")

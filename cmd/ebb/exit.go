@@ -44,7 +44,8 @@ func (e *notFoundError) Unwrap() error { return e.error }
 // exitCode returns the exit code for an error.
 func exitCode(err error) int {
 	switch {
-	case cmderr.Is[*cmderr.UsageError](err), cmderr.Is[*lifecycle.AddrInUseError](err), cmderr.Is[*connector.ValidationError](err), cmderr.Is[*reconcile.TooManyRowsError](err),
+	case cmderr.Is[*cmderr.UsageError](err), cmderr.Is[*lifecycle.AddrInUseError](err),
+		cmderr.Is[*connector.ValidationError](err), cmderr.Is[*reconcile.TooManyRowsError](err),
 		cmderr.Is[*auth.SettingError](err), cmderr.Is[*service.ConfigError](err), cmderr.Is[*destinations.UnknownError](err),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL):
 		return exitUsage
@@ -52,10 +53,12 @@ func exitCode(err error) int {
 		cmderr.Is[*connector.UnreachableError](err), cmderr.Is[*auth.RejectedError](err), cmderr.Is[*auth.UnreachableError](err),
 		errors.Is(err, dbidentity.ErrNotVerified), cmderr.Is[*demo.UnreachableError](err):
 		return exitUnreachable
-	case cmderr.Is[*notFoundError](err), cmderr.Is[*connector.NotFoundError](err), cmderr.Is[*reconcile.NoSlotError](err), bulk.IsNotFound(err),
+	case cmderr.Is[*notFoundError](err), cmderr.Is[*connector.NotFoundError](err),
+		cmderr.Is[*reconcile.NoSlotError](err), bulk.IsNotFound(err),
 		cmderr.Is[*recovery.NoConnectorError](err):
 		return exitNotFound
-	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err), cmderr.Is[*failover.SlotInUseError](err),
+	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err),
+		cmderr.Is[*failover.SlotInUseError](err),
 		errors.Is(err, recovery.ErrContradicted), errors.Is(err, setup.ErrOldData), errors.Is(err, errOrdersSkipped):
 		return exitRejected
 	}

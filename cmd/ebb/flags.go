@@ -26,5 +26,7 @@ type recordFlags struct {
 }
 
 func (f recordFlags) envelope() inbox.Envelope {
-	return inbox.Envelope{ID: f.HeaderID, Type: f.HeaderType, EventType: f.EventType, Version: f.HeaderVersion, Time: f.HeaderTime, TraceParent: f.HeaderTrace}
+	return inbox.Envelope{
+		ID: f.HeaderID, Type: f.HeaderType, EventType: f.EventType, Version: f.HeaderVersion, Time: f.HeaderTime, TraceParent: f.HeaderTrace,
+	}
 }

@@ -29,12 +29,18 @@ func TestHTTP_RejectsCrossSiteRequests(t *testing.T) {
 		require.NoError(t, resp.Body.Close())
 		return resp.StatusCode
 	}
-	for _, url := range []string{p.run.HTTP + "/api/orders", p.run.HTTP + "/", p.run.Ops + "/metrics", p.run.Simulator + "/simulator/effects", p.run.Registry[0] + "/subjects"} {
+	for _, url := range []string{
+		p.run.HTTP + "/api/orders", p.run.HTTP + "/", p.run.Ops + "/metrics",
+		p.run.Simulator + "/simulator/effects", p.run.Registry[0] + "/subjects",
+	} {
 		require.Equal(t, http.StatusOK, send(http.MethodGet, url, ""), url)
 		require.Equal(t, http.StatusMisdirectedRequest, send(http.MethodGet, url, "evil.example"), url)
 	}
-	for _, url := range []string{p.run.HTTP + "/api/orders/1/cancel", p.run.HTTP + "/orders", p.run.Simulator + "/api/billing", p.run.Registry[0] + "/subjects/s/versions"} {
-		require.Equal(t, http.StatusForbidden, send(http.MethodPost, url, "", "Origin", "https://evil.example", "Content-Type", "text/plain"), url)
+	for _, url := range []string{
+		p.run.HTTP + "/api/orders/1/cancel", p.run.HTTP + "/orders", p.run.Simulator + "/api/billing", p.run.Registry[0] + "/subjects/s/versions",
+	} {
+		require.Equal(t, http.StatusForbidden,
+			send(http.MethodPost, url, "", "Origin", "https://evil.example", "Content-Type", "text/plain"), url)
 	}
 	require.Equal(t, http.StatusNotFound, send(http.MethodGet, p.run.HTTP+"/metrics", ""), "metrics are not public")
 }

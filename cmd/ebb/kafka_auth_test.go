@@ -22,7 +22,8 @@ func TestKafkaAuth_FailsFast(t *testing.T) {
 	t.Setenv("EBB_DSN", "postgres://nobody@127.0.0.1:1/none")
 	t.Setenv("EBB_REGISTRY_URL", "http://127.0.0.1:1")
 	for _, args := range [][]string{
-		{"migrate", "--dsn="}, {"config", "apply", harness.ShippedDestinations(t)}, {"producer"}, {"compensator"}, {"relay"}, {"monitor"}, {"reconcile"},
+		{"migrate", "--dsn="}, {"config", "apply", harness.ShippedDestinations(t)}, {"producer"},
+		{"compensator"}, {"relay"}, {"monitor"}, {"reconcile"},
 		{"consumer", "--destination", "billing", "--destinations", harness.ShippedDestinations(t)},
 	} {
 		status, _, stderr := ebb(t, args...)

@@ -106,7 +106,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if exited >= 0 { // help or the version was printed
 		return exited
 	}
-	e := &env{ctx: ctx, log: c.logTo(stderr), logTo: c.logTo, stdout: stdout, stderr: stderr, json: c.JSON || slices.Contains(args, "--json"), operator: cmp.Or(c.By, osUser())}
+	e := &env{
+		ctx: ctx, log: c.logTo(stderr), logTo: c.logTo, stdout: stdout, stderr: stderr,
+		json: c.JSON || slices.Contains(args, "--json"), operator: cmp.Or(c.By, osUser()),
+	}
 	if err != nil {
 		return e.fail(cmderr.Usage(fmt.Errorf("%w; see `%s --help`", err, helpCommand(err))))
 	}

@@ -33,13 +33,15 @@ func TestCLI_UsageErrorHints(t *testing.T) {
 		args []string
 		want string
 	}{
-		"unknown command":             {[]string{"upp"}, "see `ebb --help`"},
-		"file instead of a directory": {[]string{"config", "check", "../../consumers/billing.yaml"}, "billing.yaml is not a directory: pass ../../consumers instead,"},
-		"unknown flag":                {[]string{"up", "--demoo", "3"}, "--demoo"},
-		"exit without demo":           {[]string{"up", "--exit"}, "--exit requires --demo N"},
-		"bad destination file":        {[]string{"config", "check", bad}, "x.yaml:2:1"},
-		"missing address":             {[]string{"migrate", "--data", dir}, "set EBB_DSN"},
-		"unknown log level":           {[]string{"saga", "list", "--log-level", "loud"}, "log-level"},
+		"unknown command": {[]string{"upp"}, "see `ebb --help`"},
+		"file instead of a directory": {
+			[]string{"config", "check", "../../consumers/billing.yaml"}, "billing.yaml is not a directory: pass ../../consumers instead,",
+		},
+		"unknown flag":         {[]string{"up", "--demoo", "3"}, "--demoo"},
+		"exit without demo":    {[]string{"up", "--exit"}, "--exit requires --demo N"},
+		"bad destination file": {[]string{"config", "check", bad}, "x.yaml:2:1"},
+		"missing address":      {[]string{"migrate", "--data", dir}, "set EBB_DSN"},
+		"unknown log level":    {[]string{"saga", "list", "--log-level", "loud"}, "log-level"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

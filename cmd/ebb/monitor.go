@@ -82,7 +82,8 @@ func (c *monitorCmd) Run(e *env) error {
 			return err
 		}
 		w := monitor.NewConnector(monitor.ConnectorConfig{
-			Client: client, Pool: pool, Name: c.Name, Slot: c.slot(c.connFlags), Rules: connector.Rules{FrozenAfter: c.Frozen}, Registerer: ops.Registry, Logger: e.log,
+			Client: client, Pool: pool, Name: c.Name, Slot: c.slot(c.connFlags), Rules: connector.Rules{FrozenAfter: c.Frozen},
+			Registerer: ops.Registry, Logger: e.log,
 		})
 		ops.Check("connector", func(context.Context) error { return w.Healthy() })
 		g.Add("connector", w.Run)

@@ -52,7 +52,9 @@ func printOperations(w io.Writer, all []bulk.Operation) {
 		}
 		rows[i] = append(rows[i], formatTime(o.CreatedAt), o.Who, o.Selection)
 	}
-	printTable(w, "operations", []string{"ID", "ACTION", "STATE", "ITEMS", "PENDING", "RELEASED", "SUCCEEDED", "FAILED", "SKIPPED", "CREATED", "OPERATOR", "SELECTION"}, rows)
+	printTable(w, "operations", []string{
+		"ID", "ACTION", "STATE", "ITEMS", "PENDING", "RELEASED", "SUCCEEDED", "FAILED", "SKIPPED", "CREATED", "OPERATOR", "SELECTION",
+	}, rows)
 }
 
 type operationsShowCmd struct {
@@ -86,7 +88,8 @@ func printOperation(w io.Writer, o bulk.Progress) {
 	if o.Note != "" {
 		fmt.Fprintf(w, "  %s\n", escape(o.Note))
 	}
-	fmt.Fprintf(w, "  %d total: %d pending, %d released, %d succeeded, %d failed, %d skipped\n", o.Items, o.Pending, o.Released, o.Succeeded, o.Failed, o.Skipped)
+	fmt.Fprintf(w, "  %d total: %d pending, %d released, %d succeeded, %d failed, %d skipped\n",
+		o.Items, o.Pending, o.Released, o.Succeeded, o.Failed, o.Skipped)
 	if o.WaitingFor != "" {
 		fmt.Fprintf(w, "  waiting %s\n", escape(o.WaitingFor))
 	}

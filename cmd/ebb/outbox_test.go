@@ -41,7 +41,8 @@ func TestUp_DeliversExternalOutbox(t *testing.T) {
 		require.NoError(t, err)
 	}
 	const insert = "INSERT INTO shop.outbox (aggregatetype, aggregateid, type, payload) VALUES ('shop', 'o-1', 'order.created', "
-	exec(`CREATE SCHEMA shop; CREATE TABLE shop.outbox (id bigserial PRIMARY KEY, aggregatetype varchar(255) NOT NULL, aggregateid varchar(255) NOT NULL,
+	exec(`CREATE SCHEMA shop; CREATE TABLE shop.outbox (id bigserial PRIMARY KEY,
+		aggregatetype varchar(255) NOT NULL, aggregateid varchar(255) NOT NULL,
 		type varchar(255) NOT NULL, payload jsonb)`)
 	p.mustRun("migrate", "--outbox", "shop.outbox", "--slot", p.slot)
 	exec(insert + `'{"orderId": 9007199254740993, "total": 12.30}')`)

@@ -256,8 +256,10 @@ $`, p.mustRun("cancel", "1", "--dry-run"))
 		text, _ := p.requireExit(exitFailed, "status", "--json")
 		golden(t, "status.shape", shape(parseJSONLines(t, text)...))
 		text, _ = p.requireExit(exitFailed, "status")
-		require.Regexp(t, `billing requires operator action \(since .*\): no route matches.*; 1 order waiting, 7.00 USD\n  next: ebb retry \S+ --destination billing --reason TEXT`, text)
-		require.Regexp(t, `\ndatabase +reachable\nslot +`+p.slot+` is active, .*\nkafka +\d+ unread records\nservices +1 of 1 ready\ndestinations  billing .1 parked., inventory\norders +1 open, 2 finished since .*; oldest open order is 3, since `, text)
+		require.Regexp(t,
+			`billing requires operator action \(since .*\): no route matches.*; 1 order waiting, 7.00 USD\n  next: ebb retry \S+ --destination billing --reason TEXT`, text)
+		require.Regexp(t, `\ndatabase +reachable\nslot +`+p.slot+
+			` is active, .*\nkafka +\d+ unread records\nservices +1 of 1 ready\ndestinations  billing .1 parked., inventory\norders +1 open, 2 finished since .*; oldest open order is 3, since `, text)
 		require.Contains(t, p.status("--brokers", unreachableAddr), "events are not reaching destinations: ")
 	})
 	t.Run("dead letters", func(t *testing.T) { p.testDeadLetters(t) })
@@ -358,8 +360,10 @@ func (p *pipeline) testParkedStep(t *testing.T) {
 	require.Contains(t, p.mustRun("retry", id, "--destination", "inventory", "--reason", "confirmed with the vendor"), "Nothing to do")
 	p.requireExit(exitNotFound, "retry", "77777", "--yes", "--reason", "confirmed with the vendor")
 	p.requireExit(exitUsage, "retry", "--yes", "--reason", "confirmed with the vendor")
-	require.Regexp(t, `^DESTINATION +EFFECT +STEPS +REASON\nbilling +already done +\d+ +-\nNothing to do.\n$`, p.mustRun("replay", "billing", "--from", "1h", "--dry-run"))
-	require.Regexp(t, `billing +skip +\d+ +destination file has not changed`, p.mustRun("replay", "billing", "--redo", "--from", "1h", "--dry-run"))
+	require.Regexp(t, `^DESTINATION +EFFECT +STEPS +REASON\nbilling +already done +\d+ +-\nNothing to do.\n$`,
+		p.mustRun("replay", "billing", "--from", "1h", "--dry-run"))
+	require.Regexp(t, `billing +skip +\d+ +destination file has not changed`,
+		p.mustRun("replay", "billing", "--redo", "--from", "1h", "--dry-run"))
 	p.requireExit(exitUsage, "replay", "billing", "--yes", "--reason", "confirmed with the vendor")
 	p.requireExit(exitNotFound, "replay", "nobody", "--from", "1h", "--dry-run")
 	p.requireExit(exitRejected, "operations", "pause", operation, "--reason", "too late")

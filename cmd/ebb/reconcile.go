@@ -52,8 +52,9 @@ func (c *reconcileCmd) Run(e *env) error {
 	defer pool.Close()
 	compare := func(ctx context.Context) (*reconcile.Report, error) {
 		return reconcile.Run(ctx, reconcile.Config{
-			Pool: pool, Brokers: kafka.Brokers, KafkaOptions: kafka.Options, Slot: c.slot(c.connFlags), Outboxes: append([]string{"orders.outbox", "ebb.outbox"}, c.Outbox...),
-			Wait: c.Wait,
+			Pool: pool, Brokers: kafka.Brokers, KafkaOptions: kafka.Options, Slot: c.slot(c.connFlags),
+			Outboxes: append([]string{"orders.outbox", "ebb.outbox"}, c.Outbox...),
+			Wait:     c.Wait,
 		}, time.Now().Add(-c.Since))
 	}
 	if c.Every > 0 {

@@ -24,7 +24,8 @@ func TestReconcile_RunningPipeline(t *testing.T) {
 	pool := testkit.Pool(t, p.run.DSN)
 	for _, sql := range []string{
 		"ALTER PUBLICATION ebb_outbox_pub DROP TABLE ebb.outbox",
-		`INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version) VALUES (ebb.uuid7(), 'saga', '1', 'X', '', 0, 1)`,
+		`INSERT INTO ebb.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+			VALUES (ebb.uuid7(), 'saga', '1', 'X', '', 0, 1)`,
 		"ALTER PUBLICATION ebb_outbox_pub ADD TABLE ebb.outbox",
 	} {
 		_, err := pool.Exec(t.Context(), sql)

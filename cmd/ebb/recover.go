@@ -147,7 +147,9 @@ func (c *recoverCmd) session(e *env) (*service.Session, error) {
 	return e.dialer(w).Session(e.ctx, 4)
 }
 
-func (c *recoverCmd) recover(e *env, s *service.Session, cdc *recovery.Connector, republishConfig republish.Config) (recovery.Result, error) {
+func (c *recoverCmd) recover(
+	e *env, s *service.Session, cdc *recovery.Connector, republishConfig republish.Config,
+) (recovery.Result, error) {
 	orders, err := postgres.New(postgres.Config{Pool: s.Pool, Encoder: s.Codec, Logger: e.log})
 	if err != nil {
 		return recovery.Result{}, err
@@ -178,7 +180,8 @@ func printRecovered(w io.Writer, r recovery.Result) {
 	case !lost: // a prior recovery was killed just before exiting, or the relay is streaming
 		fmt.Fprintf(w, "connector %s is stopped: run `ebb relay --hand-back` to resume it from the slot, unless you use the relay\n", c.Name)
 	case c.OffsetsDeleted:
-		fmt.Fprintf(w, "connector %s is stopped and its offsets were deleted: run `ebb connector restart` to resume it, unless you use the relay\n", c.Name)
+		fmt.Fprintf(w,
+			"connector %s is stopped and its offsets were deleted: run `ebb connector restart` to resume it, unless you use the relay\n", c.Name)
 	default:
 		fmt.Fprintf(w, "connector %s is %s: it will be stopped and its offsets deleted\n", c.Name, c.State)
 	}

@@ -37,7 +37,9 @@ func newRecoveryFixture(t *testing.T) *recoveryFixture {
 	registry, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: t.TempDir() + "/registry.jsonl"})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = registry.Close() })
-	r := &recoveryFixture{t, connecttest.Start(t), []string{"--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()}}
+	r := &recoveryFixture{
+		t, connecttest.Start(t), []string{"--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()},
+	}
 	for _, args := range [][]string{
 		{"migrate", "--dsn", dsn, "--slot", slot, "--brokers", brokers[0], "--registry", registry.URL()},
 		{"connector", "apply", "--connect", r.connect.URL},
@@ -64,7 +66,8 @@ func (r *recoveryFixture) recover(args ...string) (status int, stdout, stderr st
 func (r *recoveryFixture) crashAt(point string) {
 	r.t.Helper()
 	binary := harness.Build(r.t) // build before the command's timeout starts
-	cmd := exec.CommandContext(testkit.Context(r.t), binary, append([]string{"recover", "--connect", r.connect.URL, "--reason", "restored"}, r.args...)...)
+	cmd := exec.CommandContext(testkit.Context(r.t), binary,
+		append([]string{"recover", "--connect", r.connect.URL, "--reason", "restored"}, r.args...)...)
 	cmd.Env = append(os.Environ(), "EBB_FAILPOINTS="+point+"=kill")
 	out, err := cmd.CombinedOutput()
 	var exit *exec.ExitError
@@ -109,7 +112,8 @@ func TestRecover_StopsConnector(t *testing.T) {
 	require.Equal(t, exitOK, status, stderr)
 	status, stdout, stderr = r.recover("--reason", "again", "--json")
 	require.Equal(t, exitOK, status, stderr)
-	require.Equal(t, map[string]any{"name": "ebb-outbox", "state": "RUNNING", "offsetsDeleted": false}, parseJSONLines(t, stdout)[0]["connector"])
+	require.Equal(t, map[string]any{"name": "ebb-outbox", "state": "RUNNING", "offsetsDeleted": false},
+		parseJSONLines(t, stdout)[0]["connector"])
 	require.Equal(t, connector.Running, r.state(), "the connector is untouched if the database is healthy")
 }
 

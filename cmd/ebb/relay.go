@@ -77,7 +77,8 @@ func (c *relayCmd) takeOver(e *env, kafka service.Kafka) error {
 	if err != nil {
 		return err
 	}
-	return failover.ToRelay(e.ctx, client, c.Name, relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: kafka.Brokers, KafkaOptions: kafka.Options}, e.log)
+	return failover.ToRelay(e.ctx, client, c.Name,
+		relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: kafka.Brokers, KafkaOptions: kafka.Options}, e.log)
 }
 
 // handBack resumes the connector at the slot's position, where the relay stopped.
@@ -89,5 +90,7 @@ func (c *relayCmd) handBack(e *env) error {
 	if err := failover.ToConnector(e.ctx, client, c.Name, c.DSN, c.Slot); err != nil {
 		return err
 	}
-	return printOne(e, connectorChange{c.Name, "hand back"}, func(w io.Writer, m connectorChange) { fmt.Fprintf(w, "connector %s resumed\n", m.Name) })
+	return printOne(e, connectorChange{c.Name, "hand back"}, func(w io.Writer, m connectorChange) {
+		fmt.Fprintf(w, "connector %s resumed\n", m.Name)
+	})
 }

@@ -28,7 +28,8 @@ func TestRetention_KeepsUnstreamedRows(t *testing.T) {
 	require.Equal(t, "no expired data\n", once())
 	pool := testkit.Pool(t, dsn)
 	for _, sql := range []string{
-		`CREATE TABLE orders.outbox_20200101 PARTITION OF orders.outbox FOR VALUES FROM ('016f5e66-e800-0000-0000-000000000000') TO ('016f638d-4400-0000-0000-000000000000')`,
+		`CREATE TABLE orders.outbox_20200101 PARTITION OF orders.outbox FOR
+			VALUES FROM ('016f5e66-e800-0000-0000-000000000000') TO ('016f638d-4400-0000-0000-000000000000')`,
 		`INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
 			VALUES ('016f5e66-e801-7000-8000-000000000000', 'order', '1', 'OrderCreated', '\x00', 1, 1)`,
 		`SELECT pg_drop_replication_slot('` + slot + `')`,

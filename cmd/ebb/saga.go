@@ -68,7 +68,10 @@ func (c *sagaListCmd) Run(e *env) error {
 	return printList(e, sagas, func(w io.Writer, sagas []sagastore.SagaView) {
 		rows := make([][]string, len(sagas))
 		for i, s := range sagas {
-			rows[i] = []string{s.ID, s.EventType, s.AggregateID, strconv.FormatInt(s.Version, 10), s.State, stepProgress(s.Steps), formatTime(s.CreatedAt), orDash(s.Waits)}
+			rows[i] = []string{
+				s.ID, s.EventType, s.AggregateID, strconv.FormatInt(s.Version, 10), s.State,
+				stepProgress(s.Steps), formatTime(s.CreatedAt), orDash(s.Waits),
+			}
 		}
 		printTable(w, "sagas", []string{"ID", "EVENT", "ORDER", "VERSION", "STATE", "STEPS", "CREATED", "BLOCKER"}, rows)
 		if len(sagas) == c.Limit {

@@ -62,7 +62,9 @@ type stepArgs struct {
 
 // in reports whether s contains the selected step.
 func (c *stepArgs) in(s sagastore.SagaView) bool {
-	return slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.Destination == c.Destination && t.Direction == c.Direction })
+	return slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool {
+		return t.Destination == c.Destination && t.Direction == c.Direction
+	})
 }
 
 // actionResult is the output of an operator action.
@@ -125,7 +127,9 @@ Examples:
 }
 
 func (c *sagaResolveCmd) Run(e *env) error {
-	r := resolve.Request{Destination: c.Destination, Direction: c.Direction, Reference: c.Manual, Status: c.Status, WithoutResponse: c.WithoutResponse}
+	r := resolve.Request{
+		Destination: c.Destination, Direction: c.Direction, Reference: c.Manual, Status: c.Status, WithoutResponse: c.WithoutResponse,
+	}
 	var action, message string
 	switch {
 	case c.Happened:
@@ -146,7 +150,8 @@ func (c *sagaResolveCmd) Run(e *env) error {
 	}
 	id, err := c.apply(e, c.in, r)
 	if errors.Is(err, resolve.ErrUnconfirmed) {
-		return cmderr.Usage(fmt.Errorf("%w; pass it with --response FILE, or accept a manual undo with --without-response", resolve.ErrUnconfirmed))
+		return cmderr.Usage(fmt.Errorf("%w; pass it with --response FILE, or accept a manual undo with --without-response",
+			resolve.ErrUnconfirmed))
 	}
 	if err != nil {
 		return err

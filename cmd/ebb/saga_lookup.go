@@ -26,7 +26,8 @@ func findSaga(ctx context.Context, store *sagastore.Store, name string, match fu
 	}
 	switch len(matches) {
 	case 0:
-		return saga.ID{}, fmt.Errorf("%w: not found in any of the %d sagas of order %s; see `ebb saga show %s`", saga.ErrNoStep, len(views), escape(name), escape(name))
+		return saga.ID{}, fmt.Errorf("%w: not found in any of the %d sagas of order %s; see `ebb saga show %s`",
+			saga.ErrNoStep, len(views), escape(name), escape(name))
 	case 1:
 		return saga.ParseID(matches[0].ID)
 	}

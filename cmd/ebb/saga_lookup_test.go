@@ -19,9 +19,12 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	store, err := sagastore.Open(sagastore.Config{Pool: testkit.Pool(t, dsn), Encoder: kafka.Codec})
 	require.NoError(t, err)
 	dest := func(name string, on ...string) sagastore.Destination {
-		return sagastore.Destination{Name: name, Hash: name, Source: []byte(name), Aggregate: "order", EventTypes: on, Rules: saga.Rules{MaxAttempts: 1}}
+		return sagastore.Destination{
+			Name: name, Hash: name, Source: []byte(name), Aggregate: "order", EventTypes: on, Rules: saga.Rules{MaxAttempts: 1},
+		}
 	}
-	_, err = store.Apply(t.Context(), []sagastore.Destination{dest("billing", "OrderCreated"), dest("mail", "OrderCreated", "OrderStatusUpdated")},
+	_, err = store.Apply(t.Context(),
+		[]sagastore.Destination{dest("billing", "OrderCreated"), dest("mail", "OrderCreated", "OrderStatusUpdated")},
 		sagastore.Replace)
 	require.NoError(t, err)
 	const uuidOrder = "00000000-0000-7000-8000-0000000000aa"
@@ -34,7 +37,8 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 			_, err := store.Ingest(t.Context(), sagastore.Poll{
 				Reader: sagastore.Reader{Name: "ebb." + reader, Destination: reader},
 				Records: []sagastore.Record{{Position: sagastore.Position{Topic: "orders", Offset: offset}, Event: &sagastore.Event{
-					ID: id, Type: eventType, Aggregate: sagastore.Key{Type: "order", ID: order}, Version: version, Payload: []byte("x"), Body: []byte("{}"),
+					ID: id, Type: eventType, Aggregate: sagastore.Key{Type: "order", ID: order},
+					Version: version, Payload: []byte("x"), Body: []byte("{}"),
 				}}},
 			})
 			require.NoError(t, err)
@@ -46,7 +50,8 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	named := ingest(4, "OrderCreated", uuidOrder, 1)
 
 	skip := func(args ...string) (int, string) {
-		status, stdout, stderr := ebb(t, append([]string{"saga", "resolve", "--skip", "--reason", "not needed", "--dsn", dsn, "--registry", kafka.Registry()}, args...)...)
+		status, stdout, stderr := ebb(t,
+			append([]string{"saga", "resolve", "--skip", "--reason", "not needed", "--dsn", dsn, "--registry", kafka.Registry()}, args...)...)
 		return status, stdout + stderr
 	}
 	status, out := skip("42", "mail")
@@ -70,7 +75,8 @@ func TestSagaCommands_AcceptOrderID(t *testing.T) {
 	status, _, stderr = ebb(t, "saga", "compensate", "42", "--reason", "customer request", "--dsn", dsn, "--registry", kafka.Registry())
 	require.Equal(t, exitUsage, status)
 	require.Contains(t, stderr, "has 2 sagas")
-	status, stdout, stderr = ebb(t, "saga", "compensate", uuidOrder, "--reason", "an order's id may be a UUID", "--dsn", dsn, "--registry", kafka.Registry())
+	status, stdout, stderr = ebb(t, "saga", "compensate", uuidOrder, "--reason",
+		"an order's id may be a UUID", "--dsn", dsn, "--registry", kafka.Registry())
 	require.Equal(t, exitOK, status, stderr)
 	require.Contains(t, stdout, "saga "+named+" is being compensated")
 	status, stdout, stderr = ebb(t, "saga", "show", uuidOrder, "--dsn", dsn)

@@ -21,7 +21,8 @@ func printSagas(w io.Writer, sagas []sagastore.SagaView) {
 		}
 		fmt.Fprintf(w, "saga %s  %s of order %s, version %d  %s\n", s.ID, s.EventType, escape(s.AggregateID), s.Version, s.State)
 		fmt.Fprintf(w, "  started %s, updated %s\n", formatTime(s.CreatedAt), formatTime(s.UpdatedAt))
-		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.State == saga.Parked.String() }) { // a parked step prints this itself
+		// a parked step prints this itself
+		if !slices.ContainsFunc(s.Steps, func(t sagastore.StepView) bool { return t.State == saga.Parked.String() }) {
 			printLine(w, "  ", "attention", s.Attention)
 		}
 		printLine(w, "  ", "reason", s.Reason)
@@ -123,7 +124,8 @@ func printAttempt(w io.Writer, start time.Time, a sagastore.AttemptView) {
 	if a.Status > 0 {
 		status = fmt.Sprintf("status %d", a.Status)
 	}
-	line := fmt.Sprintf("      attempt %d  %s  +%s  %s  %s  took %s", a.Attempt, formatTime(a.StartedAt), roundMillis(a.StartedAt.Sub(start)), a.Outcome, status,
+	line := fmt.Sprintf("      attempt %d  %s  +%s  %s  %s  took %s",
+		a.Attempt, formatTime(a.StartedAt), roundMillis(a.StartedAt.Sub(start)), a.Outcome, status,
 		formatLatency(micros(a.Micros)))
 	if !a.Sent {
 		line += "  not sent"

@@ -13,13 +13,14 @@ import (
 func TestPrintSagas_ShowsResponses(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", 1000)
-	sagas := []sagastore.SagaView{{Steps: []sagastore.StepView{{Destination: "crm", Direction: "do", State: "REJECTED", StepDetails: &sagastore.StepDetails{
-		Request: &sagastore.RequestView{Method: "POST", URL: "/vouchers", Headers: map[string]string{"X-Card": "***"}, Body: `{"order":7}`},
-		Attempts: []sagastore.AttemptView{
-			{Outcome: "UNKNOWN", Status: 500, Response: long}, {Outcome: "REJECTED", Status: 422, Response: "{\"error\":\"no vouchers\x1b[2J\"}"},
-			{Outcome: "SUCCEEDED", Status: 200, Response: `{"id":"v-1"}`},
-		},
-	}}}}}
+	sagas := []sagastore.SagaView{{Steps: []sagastore.StepView{{Destination: "crm", Direction: "do",
+		State: "REJECTED", StepDetails: &sagastore.StepDetails{
+			Request: &sagastore.RequestView{Method: "POST", URL: "/vouchers", Headers: map[string]string{"X-Card": "***"}, Body: `{"order":7}`},
+			Attempts: []sagastore.AttemptView{
+				{Outcome: "UNKNOWN", Status: 500, Response: long}, {Outcome: "REJECTED", Status: 422, Response: "{\"error\":\"no vouchers\x1b[2J\"}"},
+				{Outcome: "SUCCEEDED", Status: 200, Response: `{"id":"v-1"}`},
+			},
+		}}}}}
 	var out strings.Builder
 	printSagas(&out, sagas)
 	require.Contains(t, out.String(), "      request: POST /vouchers {\"order\":7}\n        X-Card: ***\n")

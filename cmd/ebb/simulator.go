@@ -186,7 +186,9 @@ func (c *simulatorRatesCmd) change() (simulator.Settings, error) {
 		problems = append(problems, err)
 		return r
 	}
-	out := simulator.Settings{Rates: map[string]simulator.Rate{}, Rejections: map[string]simulator.Rate{}, Latency: map[string]simulator.Duration{}}
+	out := simulator.Settings{
+		Rates: map[string]simulator.Rate{}, Rejections: map[string]simulator.Rate{}, Latency: map[string]simulator.Duration{},
+	}
 	if c.Quiet {
 		out.Rates["*"], out.Rejections["*"] = 0, 0
 	}

@@ -68,7 +68,8 @@ func TestUp_ReportsLockHolder(t *testing.T) {
 	require.NoError(t, runfile.File{PID: 1 << 30, HTTP: "http://127.0.0.1:1"}.Write(dir))
 	status, _, stderr := ebb(t, "up", "--data", dir)
 	require.Equal(t, exitUsage, status)
-	require.Equal(t, "ebb: another ebb instance is using "+dir+": stop it, or choose another directory with --data\n", stderr, "the run file is stale")
+	require.Equal(t, "ebb: another ebb instance is using "+dir+": stop it, or choose another directory with --data\n",
+		stderr, "the run file is stale")
 
 	require.NoError(t, runfile.File{PID: os.Getpid(), HTTP: "http://127.0.0.1:1"}.Write(dir))
 	_, _, stderr = ebb(t, "up", "--data", dir)

@@ -48,7 +48,9 @@ var testOperator = sagastore.Action{Who: "kim", Reason: "duplicate charges"}
 
 func newWhyFixture(t *testing.T) *whyFixture {
 	t.Helper()
-	c := &whyFixture{T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate), kafka: stream.New(t, 1), dir: t.TempDir(), n: new(atomic.Int64)}
+	c := &whyFixture{
+		T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate), kafka: stream.New(t, 1), dir: t.TempDir(), n: new(atomic.Int64),
+	}
 	c.pool = testkit.Pool(t, c.dsn)
 	var err error
 	c.store, err = sagastore.Open(sagastore.Config{Pool: c.pool, Encoder: c.kafka.Codec})
@@ -67,7 +69,8 @@ func (c *whyFixture) exec(sql string, args ...any) {
 // apply registers a destination that subscribes to a single event type.
 func (c *whyFixture) apply(name, eventType, limits string, rules saga.Rules) {
 	c.Helper()
-	source := fmt.Sprintf("destination: %s\non: %s\nbase_url: http://partner.example\nidempotent: true\nrequest: { url: /calls }\nundo: none\n%s", name, eventType, limits)
+	source := fmt.Sprintf("destination: %s\non: %s\nbase_url: http://partner.example\nidempotent: true\n"+
+		"request: { url: /calls }\nundo: none\n%s", name, eventType, limits)
 	if rules.MaxAttempts == 0 {
 		rules.MaxAttempts = 4
 	}
@@ -75,7 +78,8 @@ func (c *whyFixture) apply(name, eventType, limits string, rules saga.Rules) {
 		Name: name, Hash: name, Source: []byte(source), Aggregate: schemas.AggregateOrder, EventTypes: []string{eventType}, Rules: rules,
 	}}, sagastore.Extend)
 	require.NoError(c, err)
-	c.exec("INSERT INTO ebb.workers (id, worker_group, host, pid, seen_at) SELECT d || ' ' || $1, d || ' ' || $1, '', 1, now() + interval '1 h' FROM unnest('{do,undo}'::text[]) d", name)
+	c.exec("INSERT INTO ebb.workers (id, worker_group, host, pid, seen_at) SELECT d || ' ' || $1, d || ' ' || $1, "+
+		"'', 1, now() + interval '1 h' FROM unnest('{do,undo}'::text[]) d", name)
 }
 
 // ingest ingests the order's event with the given version for a destination and returns the saga ID.
@@ -88,7 +92,8 @@ func (c *whyFixture) ingest(name, eventType, order string, version int64) saga.I
 	_, err := c.store.Ingest(c.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "ebb." + name, Destination: name},
 		Records: []sagastore.Record{{Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: c.n.Add(1)}, Event: &sagastore.Event{
-			ID: id, Type: eventType, Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: order}, Version: version, Body: []byte(`{"shopRef":"REF-` + order + `"}`),
+			ID: id, Type: eventType, Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: order},
+			Version: version, Body: []byte(`{"shopRef":"REF-` + order + `"}`),
 		}}},
 	})
 	require.NoError(c, err)
@@ -110,7 +115,8 @@ func (c *whyFixture) call(name string, dir saga.Direction, r saga.Result) {
 	claimed := c.claim(name, dir, sagastore.Prepared{Content: []byte("{}")})
 	require.Len(c, claimed, 1)
 	_, err := c.store.Record(c.Context(), []sagastore.AttemptResult{{
-		Claimed: claimed[0], Worker: "w", Result: r, Undo: []byte("{}"), Exchange: sagastore.Exchange{Sent: r.Outcome != saga.OutcomeNotSent, Status: 200, Body: []byte(`{"id":"GIVEN-` + name + `"}`)},
+		Claimed: claimed[0], Worker: "w", Result: r, Undo: []byte("{}"),
+		Exchange: sagastore.Exchange{Sent: r.Outcome != saga.OutcomeNotSent, Status: 200, Body: []byte(`{"id":"GIVEN-` + name + `"}`)},
 	}})
 	require.NoError(c, err)
 }
@@ -120,7 +126,9 @@ func (c *whyFixture) cancel(order string, version int64) {
 	c.Helper()
 	require.NoError(c, c.store.Compensate(c.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{
 		Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: c.n.Add(1)},
-		Cancel:   &sagastore.Cancel{Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: order}, Version: version, Reason: "changed my mind"},
+		Cancel: &sagastore.Cancel{
+			Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: order}, Version: version, Reason: "changed my mind",
+		},
 	}}))
 	c.sweep()
 }
@@ -150,7 +158,8 @@ func (c *whyFixture) requireWhy(id, want, next string, flags ...string) {
 	}
 	var args []string
 	for _, word := range strings.Fields(found)[1:] {
-		args = append(args, strings.NewReplacer("TEXT", "a test", "WHERE", "ticket 7", "FILE", filepath.Join(c.dir, "response.json")).Replace(word))
+		args = append(args,
+			strings.NewReplacer("TEXT", "a test", "WHERE", "ticket 7", "FILE", filepath.Join(c.dir, "response.json")).Replace(word))
 	}
 	args = append(args, "--dsn", c.dsn)
 	if strings.HasPrefix(found, "ebb saga") {
@@ -189,19 +198,24 @@ func TestWhy_Causes(t *testing.T) {
 		{name: "pause", plant: func(c *whyFixture, name string) {
 			require.NoError(c, c.store.Pause(c.Context(), name, 0, testOperator))
 		},
-			want: "is waiting: %s was paused at" + at + " by kim: duplicate charges; 1 order waiting$", next: "ebb destination resume pause --reason TEXT"},
+			want: "is waiting: %s was paused at" + at + " by kim: duplicate charges; 1 order waiting$",
+			next: "ebb destination resume pause --reason TEXT"},
 		{name: "down", rules: saga.Rules{Idempotency: saga.SameResponse}, plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeUnknown, Outage: true, Code: saga.ReasonHTTPStatus, Reason: "status 503"})
-		}, want: "is waiting: %s has been failing since" + at + " with status 503; 1 order waiting$", next: "wait for the destination to recover"},
+		}, want: "is waiting: %s has been failing since" + at + " with status 503; 1 order waiting$",
+			next: "wait for the destination to recover"},
 		{name: "reject", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindConnect))
 		},
-			want: "is waiting: %s has been failing since.*failed to connect; check that the destination is up", next: "wait for the destination to recover"},
+			want: "is waiting: %s has been failing since.*failed to connect; check that the destination is up",
+			next: "wait for the destination to recover"},
 		{name: "resolv", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, failed(saga.OutcomeNotSent, httpcall.KindDNS)) },
-			want: "is waiting: %s has been failing since.*failed to resolve host; check base_url and DNS", next: "wait for the destination to recover"},
+			want: "is waiting: %s has been failing since.*failed to resolve host; check base_url and DNS",
+			next: "wait for the destination to recover"},
 		{name: "trust", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, failed(saga.OutcomeMisconfigured, httpcall.KindUntrusted))
-		}, want: "is waiting: %s has been misconfigured since.*certificate is not trusted", next: "fix the destination file or the value it references"},
+		}, want: "is waiting: %s has been misconfigured since.*certificate is not trusted",
+			next: "fix the destination file or the value it references"},
 		{name: "login", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeMisconfigured, Code: saga.ReasonUnauthorized, Reason: "status 401"})
 		}, want: "is waiting: %s has rejected Ebb's credentials since.*status 401", next: "update the credential that `auth`"},
@@ -215,14 +229,24 @@ func TestWhy_Causes(t *testing.T) {
 		},
 			want: "is waiting: no consumer is running for %s; the oldest order has been waiting since", next: "ebb consumer # or ebb up"},
 		{name: "schema", plant: func(c *whyFixture, name string) {
-			unread := sagastore.UndecodedStep{Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name, Reason: "schema 7 is not registered", Failure: sagastore.SchemaMissing}
+			unread := sagastore.UndecodedStep{
+				Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name,
+				Reason: "schema 7 is not registered", Failure: sagastore.SchemaMissing,
+			}
 			require.NoError(c, c.store.StoreDecoded(c.Context(), []sagastore.UndecodedStep{unread}))
-		}, want: "is waiting: %s has been blocked since.*failed to decode event: schema 7 is not registered", next: "start the schema registry, or register the schema"},
+		}, want: "is waiting: %s has been blocked since.*failed to decode event: schema 7 is not registered",
+			next: "start the schema registry, or register the schema"},
 		{name: "body", plant: func(c *whyFixture, name string) {
-			unread := sagastore.UndecodedStep{Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name, Reason: "the body ends too early", Failure: sagastore.InvalidBody}
+			unread := sagastore.UndecodedStep{
+				Saga: c.id(name), Aggregate: sagastore.Key{Type: "order", ID: name}, Dest: name,
+				Reason: "the body ends too early", Failure: sagastore.InvalidBody,
+			}
 			require.NoError(c, c.store.StoreDecoded(c.Context(), []sagastore.UndecodedStep{unread}))
-		}, want: "is waiting: %s requires operator action: failed to decode event: the body ends too early", next: "ebb retry %s --destination body --reason TEXT"},
-		{name: "rate", limits: "rate_limit: { per_second: 10 }", plant: func(c *whyFixture, name string) { c.ingest(name, name+"ed", "others", 1) },
+		}, want: "is waiting: %s requires operator action: failed to decode event: the body ends too early",
+			next: "ebb retry %s --destination body --reason TEXT"},
+		{name: "rate", limits: "rate_limit: { per_second: 10 }", plant: func(c *whyFixture, name string) {
+			c.ingest(name, name+"ed", "others", 1)
+		},
 			want: "is waiting: %s is limited to 10 calls per second; the oldest order has been waiting since"},
 		{name: "slots", limits: "concurrency: 1", plant: func(c *whyFixture, name string) {
 			c.ingest(name, name+"ed", "more", 1)
@@ -230,9 +254,13 @@ func TestWhy_Causes(t *testing.T) {
 		}, want: "is waiting: %s is at its concurrency limit .1 in flight.*2 orders waiting"},
 		{name: "silent", plant: func(c *whyFixture, name string) { c.claim(name, saga.Do, sagastore.Prepared{Content: []byte("{}")}) },
 			want: "is waiting: the call to %s is in progress"},
-		{name: "again", rules: saga.Rules{Idempotency: saga.SameResponse, BackoffBase: time.Hour}, plant: func(c *whyFixture, name string) { c.call(name, saga.Do, unknown) },
+		{name: "again", rules: saga.Rules{Idempotency: saga.SameResponse, BackoffBase: time.Hour}, plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, unknown)
+		},
 			want: "is waiting: the call to %s will be retried at .*: no answer"},
-		{name: "lookup", rules: saga.Rules{Lookup: true, BackoffBase: time.Hour}, plant: func(c *whyFixture, name string) { c.call(name, saga.Do, unknown) },
+		{name: "lookup", rules: saga.Rules{Lookup: true, BackoffBase: time.Hour}, plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, unknown)
+		},
 			want: "is waiting: the call to %s is in doubt and will be looked up at .*: no answer"},
 		{name: "doubt", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, unknown) },
 			want: "is waiting: %s requires operator action: in doubt", next: "ebb saga resolve %s doubt --happened --response FILE --reason TEXT"},
@@ -245,35 +273,46 @@ func TestWhy_Causes(t *testing.T) {
 			want: "is waiting: %s requires operator action: retry.max_elapsed exceeded", next: "ebb retry %s"},
 		{name: "file", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeRejected, Reason: "status 400", Undeclared: true})
-		}, want: "is waiting: %s requires operator action: rejected: status 400; version 1 of the destination file has never succeeded", next: "ebb config apply DIR # after fixing the file"},
+		}, want: "is waiting: %s requires operator action: rejected: status 400; version 1 of the destination file has never succeeded",
+			next: "ebb config apply DIR # after fixing the file"},
 		{name: "late", plant: func(c *whyFixture, name string) {
-			c.exec("UPDATE ebb.steps SET state = 'PARKED', superseded = true, reason = 'superseded: a later event for the aggregate was sent first' WHERE saga_id = $1", [16]byte(c.id(name)))
+			c.exec("UPDATE ebb.steps SET state = 'PARKED', superseded = true, reason = 'superseded: "+
+				"a later event for the aggregate was sent first' WHERE saga_id = $1", [16]byte(c.id(name)))
 			c.exec("UPDATE ebb.sagas SET attention = 'x' WHERE id = $1", [16]byte(c.id(name)))
 		}, want: "is waiting: %s requires operator action: superseded", next: "ebb saga resolve %s late --skip --reason TEXT"},
 		{name: "hold", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, rejected)
 			c.exec("INSERT INTO ebb.compensation_holds (destination, active, reason) VALUES ($1, true, '60 sagas failed because of hold')", name)
 			c.exec("UPDATE ebb.sagas SET on_hold = true WHERE id = $1", [16]byte(c.id(name)))
-		}, want: "is being compensated .hold: status 422. and is waiting: compensation has been on hold since.*; 1 order waiting$", next: "ebb destination compensate hold --reason TEXT"},
-		{name: "pivot", rules: saga.Rules{Pivot: true}, plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
+		}, want: "is being compensated .hold: status 422. and is waiting: compensation has been on hold since.*; 1 order waiting$",
+			next: "ebb destination compensate hold --reason TEXT"},
+		{name: "pivot", rules: saga.Rules{Pivot: true}, plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, done)
+			c.cancel(name, 2)
+		},
 			want: "is waiting: operator action required: changed my mind, after the pivot", next: "ebb saga keep %s --reason TEXT"},
 		{name: "undo", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done); c.cancel(name, 2) },
 			want: "is being compensated .changed my mind. and is waiting: the undo call to %s is queued"},
 		{name: "noundo", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoBroken})
 			c.cancel(name, 2)
-		}, want: "is being compensated.*the undo of %s requires operator action: failed to render the undo request", next: "ebb saga resolve %s noundo undo --manual WHERE --without-response --reason TEXT"},
+		}, want: "is being compensated.*the undo of %s requires operator action: failed to render the undo request",
+			next: "ebb saga resolve %s noundo undo --manual WHERE --without-response --reason TEXT"},
 		{name: "unpaid", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 			c.call(name, saga.Undo, rejected)
-		}, want: "is being compensated.*the undo of %s requires operator action: undo rejected: status 422", next: "ebb retry %s --destination unpaid --reason TEXT"},
+		}, want: "is being compensated.*the undo of %s requires operator action: undo rejected: status 422",
+			next: "ebb retry %s --destination unpaid --reason TEXT"},
 		{name: "noundr", plant: func(c *whyFixture, name string) {
 			c.call(name, saga.Do, done)
 			c.cancel(name, 2)
 			c.exec("DELETE FROM ebb.workers WHERE worker_group = 'undo ' || $1", name)
 		}, want: "is being compensated.*no compensator is running for %s", next: "ebb compensator # or ebb up"},
-		{name: "undone", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, rejected); c.sweep() }, want: "was compensated at" + at + " .undone: status 422.$"},
+		{name: "undone", plant: func(c *whyFixture, name string) {
+			c.call(name, saga.Do, rejected)
+			c.sweep()
+		}, want: "was compensated at" + at + " .undone: status 422.$"},
 		{name: "early", plant: func(c *whyFixture, name string) { c.cancel(name, 2) }, want: "was compensated at" + at + " .changed my mind.$"},
 		{name: "skip", plant: func(c *whyFixture, name string) {
 			c.claim(name, saga.Do, sagastore.Prepared{Outcome: saga.OutcomeSkipped, Reason: "when is false"})
@@ -281,7 +320,9 @@ func TestWhy_Causes(t *testing.T) {
 		{name: "done", plant: func(c *whyFixture, name string) { c.call(name, saga.Do, done) }, want: "completed at" + at + " .done.$"},
 		{name: "paused", plant: func(c *whyFixture, name string) { c.operation(name); c.change(name, bulk.Pause) },
 			want: "queued in operation %%d .retry., which is paused: duplicate charges", next: "ebb operations resume "},
-		{name: "running", plant: func(c *whyFixture, name string) { c.operation(name) }, want: "queued in operation %%d .retry.$", next: "ebb operations show "},
+		{name: "running", plant: func(c *whyFixture, name string) {
+			c.operation(name)
+		}, want: "queued in operation %%d .retry.$", next: "ebb operations show "},
 	} {
 		t.Run(cause.name, func(t *testing.T) {
 			c := *c
@@ -309,7 +350,8 @@ func TestWhy_Causes(t *testing.T) {
 	c.claim("first", saga.Do, sagastore.Prepared{Outcome: saga.OutcomeParked, Reason: "the event has no address"})
 	c.ingest("second", "Chained", "chain", 2)
 	behind := c.ingest("first", "Chained", "chain", 2)
-	c.requireWhy(behind.String(), "is waiting: .*saga "+first.String()+" .version 1. must finish first, and its step is PARKED", "ebb why "+first.String())
+	c.requireWhy(behind.String(), "is waiting: .*saga "+first.String()+" .version 1. must finish first, and its step is PARKED",
+		"ebb why "+first.String())
 
 	// Look up orders by other kinds of ID.
 	c.requireWhy(saga.Key(c.id("done"), "done", saga.Do, 1), "^order done completed at", "")
@@ -318,7 +360,8 @@ func TestWhy_Causes(t *testing.T) {
 	c.exec(`UPDATE ebb.events SET body = '{"copy":"GIVEN-done"}' WHERE aggregate_id = 'chain'`)
 	_, out, _ := ebb(t, "why", "GIVEN-done", "--dsn", c.dsn)
 	require.ElementsMatch(t, []string{
-		"found 2 orders that match GIVEN-done", "  match: order chain, $.copy in an event", "  match: order done, $.id in a response from done", "",
+		"found 2 orders that match GIVEN-done", "  match: order chain, $.copy in an event",
+		"  match: order done, $.id in a response from done", "",
 	}, strings.Split(out, "\n"))
 	for _, id := range []string{"GIVEN-don", "\xff\xfe\xfd"} {
 		status, _, stderr := ebb(t, "why", id, "--dsn", c.dsn)
@@ -337,7 +380,8 @@ func TestWhy_Causes(t *testing.T) {
 // id returns the ID of the order's first saga.
 func (c *whyFixture) id(order string) (id saga.ID) {
 	c.Helper()
-	require.NoError(c, c.pool.QueryRow(c.Context(), "SELECT id FROM ebb.sagas WHERE aggregate_id = $1 ORDER BY aggregate_version LIMIT 1", order).Scan((*[16]byte)(&id)))
+	require.NoError(c, c.pool.QueryRow(c.Context(), "SELECT id FROM ebb.sagas WHERE aggregate_id = $1 ORDER BY aggregate_version LIMIT 1",
+		order).Scan((*[16]byte)(&id)))
 	return id
 }
 
@@ -367,7 +411,8 @@ func TestWhy_OrderWithoutSaga(t *testing.T) {
 	slot := testkit.Name(t, "slot")
 	want := func(want, next string, flags ...string) {
 		t.Helper()
-		c.requireWhy("1", "^order 1 .created"+at+". is PENDING, and no consumer has read its event yet"+want, next, append(flags, "--slot", slot)...)
+		c.requireWhy("1", "^order 1 .created"+at+". is PENDING, and no consumer has read its event yet"+want,
+			next, append(flags, "--slot", slot)...)
 	}
 	want(": publication ebb_outbox_pub does not exist", "run ebb migrate")
 	conn, err := c.pool.Acquire(t.Context())
@@ -388,7 +433,8 @@ func TestWhy_OrderWithoutSaga(t *testing.T) {
 	want(": no consumer is running", "ebb consumer # or ebb up")
 	c.exec("INSERT INTO ebb.workers (id, worker_group, host, pid, seen_at) VALUES ('w', 'do x', '', 1, now() + interval '1 h')")
 	want("$", "ebb status", "--brokers", c.kafka.Brokers[0])
-	c.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers) VALUES ('outbox.event.order', 0, 7, 'no header id', '1', '[]'), ('t', 0, 1, 'no header id', 'invoice-7', '[]')")
+	c.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers) VALUES ('outbox.event.order', " +
+		"0, 7, 'no header id', '1', '[]'), ('t', 0, 1, 'no header id', 'invoice-7', '[]')")
 	want(": its record in outbox.event.order is dead letter 1: no header id", "ebb redrive 1 --reason TEXT")
 	c.requireWhy("invoice-7", "^its record in t is dead letter 2: no header id", "ebb redrive 2 --reason TEXT")
 
@@ -412,7 +458,10 @@ func (c *whyFixture) stream(slot string) {
 	conn, err := pgconn.ConnectConfig(c.Context(), cfg)
 	require.NoError(c, err)
 	c.Cleanup(func() { require.NoError(c, conn.Close(context.Background())) })
-	conn.Frontend().SendQuery(&pgproto3.Query{String: "START_REPLICATION SLOT " + pgx.Identifier{slot}.Sanitize() + " LOGICAL 0/0 (proto_version '1', publication_names 'ebb_outbox_pub')"})
+	conn.Frontend().SendQuery(&pgproto3.Query{
+		String: "START_REPLICATION SLOT " + pgx.Identifier{slot}.Sanitize() +
+			" LOGICAL 0/0 (proto_version '1', publication_names 'ebb_outbox_pub')",
+	})
 	require.NoError(c, conn.Frontend().Flush())
 	answer, err := conn.ReceiveMessage(c.Context())
 	require.NoError(c, err)

@@ -104,7 +104,8 @@ func TestWhy_ExplainsWaitingOrders(t *testing.T) {
 	ends("COMPLETED", waiting...)
 
 	var unread string
-	err := testkit.Pool(t, p.run.DSN).QueryRow(t.Context(), "UPDATE orders.orders SET id = DEFAULT WHERE id = 1 RETURNING id::text").Scan(&unread)
+	err := testkit.Pool(t, p.run.DSN).QueryRow(t.Context(),
+		"UPDATE orders.orders SET id = DEFAULT WHERE id = 1 RETURNING id::text").Scan(&unread)
 	require.NoError(t, err)
 	p.requireExit(exitNotFound, "saga", "show", unread)
 	require.Regexp(t, "order "+unread+" .created .* is CONFIRMED, and no consumer has read its event yet", p.mustRun("why", unread))

@@ -101,7 +101,8 @@ func (g *Gate) signOut(w http.ResponseWriter, r *http.Request, o *openID) {
 	if s, ok := o.session(r); ok {
 		if err := g.Revocations.Revoke(r.Context(), s.ID); err != nil {
 			g.Logger.ErrorContext(r.Context(), "failed to revoke session", "user", s.Subject, "error", err)
-			respond(w, r, http.StatusServiceUnavailable, "Sign-out failed because the database is unavailable. You are still signed in. Try again.", "/")
+			respond(w, r, http.StatusServiceUnavailable,
+				"Sign-out failed because the database is unavailable. You are still signed in. Try again.", "/")
 			return
 		}
 	}

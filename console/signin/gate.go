@@ -57,7 +57,8 @@ func (g *Gate) current() *users {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	info, err := os.Stat(g.UsersFile)
-	if err == nil && g.failure == "" && os.SameFile(info, g.loadedInfo) && info.ModTime().Equal(g.loadedInfo.ModTime()) && info.Size() == g.loadedInfo.Size() {
+	if err == nil && g.failure == "" && os.SameFile(info,
+		g.loadedInfo) && info.ModTime().Equal(g.loadedInfo.ModTime()) && info.Size() == g.loadedInfo.Size() {
 		return g.users
 	}
 	var changed *users

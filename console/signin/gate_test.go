@@ -150,7 +150,10 @@ proxy: { header: X-Forwarded-User, from: [%s] }`
 	}{
 		{trusted, []string{"X-Forwarded-User", "ada@example.com", "Authorization", "Basic YWRhOnB3"}, http.StatusOK, "ada@example.com operator"},
 		{trusted, []string{"X-Forwarded-User", "bob@example.com"}, http.StatusForbidden, `"bob@example.com" has no role`},
-		{trusted, []string{"X-Forwarded-User", "ada@example.com", "X-Forwarded-User", "bob@example.com"}, http.StatusUnauthorized, "not signed in"},
+		{
+			trusted, []string{"X-Forwarded-User", "ada@example.com", "X-Forwarded-User", "bob@example.com"},
+			http.StatusUnauthorized, "not signed in",
+		},
 		{trusted, nil, http.StatusUnauthorized, "not signed in"},
 		{foreign, []string{"X-Forwarded-User", "ada@example.com"}, http.StatusUnauthorized, "not signed in"},
 	} {
@@ -173,9 +176,12 @@ func TestNewGate_RejectsInvalidUsersFile(t *testing.T) {
 		user + "proxy: { from: [10.1] }": `proxy.from: invalid network "10.1"; use CIDR notation`,
 		user + "openid: { client: ebb }": "openid.issuer is required",
 		user + "openid: { url: ebb }":    `openid.url: invalid URL "ebb"; use Ebb's public URL`,
-		user + "openid: { issuer: https://a.example, client: ebb, secret_file: /nowhere, url: https://ebb.example }": "openid.secret_file: file is unreadable",
-		"users: [{ name: ada, role: admin, token_sha256: hunter2 }]":                                                 "use the 64 hex digits that sha256sum prints",
-		"users: [{ group: ops, role: admin, token_sha256: " + hash("x") + " }]":                                      "a group cannot have a token",
+		user + "openid: { issuer: https://a.example, client: ebb, secret_file: /nowhere, url: " +
+			"https://ebb.example }": "openid.secret_file: file is unreadable",
+		"users: [{ name: ada, role: admin, " +
+			"token_sha256: hunter2 }]": "use the 64 hex digits that sha256sum prints",
+		"users: [{ group: ops, role: admin, token_sha256: " + hash("x") +
+			" }]": "a group cannot have a token",
 	} {
 		_, err := signin.NewGate(config(write(t, "%s", text)))
 		require.ErrorContains(t, err, want)

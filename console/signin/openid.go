@@ -66,7 +66,8 @@ func (o *openID) parse() error {
 		check(o.Issuer != "", "openid.issuer is required; set it to the identity provider's URL"),
 		check(o.Client != "", "openid.client is required; set it to the OAuth client ID"),
 		check(o.SecretFile != "", "openid.secret_file is required; set it to the path of the client secret file"),
-		check(err == nil && at.Host != "" && strings.Trim(at.Path, "/") == "", "openid.url: invalid URL %q; use Ebb's public URL, such as https://ebb.example.com", o.URL),
+		check(err == nil && at.Host != "" && strings.Trim(at.Path, "/") == "",
+			"openid.url: invalid URL %q; use Ebb's public URL, such as https://ebb.example.com", o.URL),
 	)
 	if problems != nil {
 		return problems
@@ -226,7 +227,8 @@ func (o *openID) readSignedCookie(r *http.Request, name string, content any) boo
 		return false
 	}
 	var claims jwt.Claims
-	return token.Claims(o.key, &claims, content) == nil && claims.ValidateWithLeeway(jwt.Expected{AnyAudience: jwt.Audience{name}, Time: time.Now()}, 0) == nil
+	return token.Claims(o.key, &claims,
+		content) == nil && claims.ValidateWithLeeway(jwt.Expected{AnyAudience: jwt.Audience{name}, Time: time.Now()}, 0) == nil
 }
 
 func (o *openID) setCookie(w http.ResponseWriter, name, value string, seconds int) {

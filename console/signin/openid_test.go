@@ -44,7 +44,9 @@ func start(t *testing.T) *stack {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)
 	p := &identityProvider{}
-	discovery := &oidctest.Server{PublicKeys: []oidctest.PublicKey{{PublicKey: key.Public(), KeyID: "k", Algorithm: "ES256"}}, Algorithms: []string{"ES256"}}
+	discovery := &oidctest.Server{
+		PublicKeys: []oidctest.PublicKey{{PublicKey: key.Public(), KeyID: "k", Algorithm: "ES256"}}, Algorithms: []string{"ES256"},
+	}
 	mux := http.NewServeMux()
 	mux.Handle("/", discovery)
 	mux.HandleFunc("/auth", func(w http.ResponseWriter, r *http.Request) {
@@ -57,7 +59,8 @@ func start(t *testing.T) *stack {
 	discovery.SetIssuer(provider.URL)
 	mux.HandleFunc("/token", func(w http.ResponseWriter, r *http.Request) {
 		id, secret, _ := r.BasicAuth()
-		if id != "ebb" || secret != "s3cret" || r.FormValue("code") != "code" || oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) != p.challenge {
+		if id != "ebb" || secret != "s3cret" || r.FormValue("code") != "code" ||
+			oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) != p.challenge {
 			w.WriteHeader(http.StatusBadRequest)
 			_, _ = io.WriteString(w, "rejected: "+r.Form.Encode()) // some providers echo the request
 			return

@@ -166,13 +166,16 @@ func (p *fileParser) authKind(kind AuthKind, val *node) Auth {
 	case AuthBasic:
 		b := p.fields(val, "auth.basic", "user", "password")
 		p.requireKeys(b, val.pos, "auth.basic", "user", "password")
-		return Auth{Kind: AuthBasic, User: p.secret(b.get("user"), "auth.basic.user"), Value: p.credential(b.get("password"), "auth.basic.password")}
+		return Auth{
+			Kind: AuthBasic, User: p.secret(b.get("user"), "auth.basic.user"), Value: p.credential(b.get("password"), "auth.basic.password"),
+		}
 	case AuthHeader:
 		h := p.fields(val, "auth.header", "name", "value")
 		p.requireKeys(h, val.pos, "auth.header", "name", "value")
 		name, _ := p.text(h.get("name"), "auth.header.name")
 		if name != "" && (!validHeaderName(name) || isStandardHeader(name)) {
-			p.add(h.get("name").pos, fmt.Sprintf("auth.header.name cannot be %q", truncate(name)), "use the header that the API expects, such as X-Api-Key")
+			p.add(h.get("name").pos, fmt.Sprintf("auth.header.name cannot be %q", truncate(name)),
+				"use the header that the API expects, such as X-Api-Key")
 		}
 		return Auth{Kind: AuthHeader, Header: name, Value: p.credential(h.get("value"), "auth.header.value")}
 	}
@@ -183,7 +186,10 @@ func (p *fileParser) oauth2(n *node) Auth {
 	const keyPath = "auth.oauth2"
 	m := p.fields(n, keyPath, "token_url", "client_id", "client_secret", "scope", "audience", "send")
 	p.requireKeys(m, n.pos, keyPath, "token_url", "client_id", "client_secret")
-	a := Auth{Kind: AuthOAuth2, User: p.secret(m.get("client_id"), keyPath+".client_id"), Value: p.credential(m.get("client_secret"), keyPath+".client_secret")}
+	a := Auth{
+		Kind: AuthOAuth2, User: p.secret(m.get("client_id"), keyPath+".client_id"),
+		Value: p.credential(m.get("client_secret"), keyPath+".client_secret"),
+	}
 	a.OAuth2.TokenURL = p.address(m.get("token_url"), keyPath+".token_url", "https://login.example.com/oauth2/token")
 	a.OAuth2.InBody = choice(p.reader, m.get("send"), keyPath+".send", "header", "body") == "body"
 	for _, s := range p.names(m.get("scope"), keyPath+".scope", nameRule{validScope, "use printable ASCII characters, as in orders:write"}) {
@@ -206,7 +212,9 @@ func validScope(text string) bool {
 func (p *fileParser) clientTLS(n *node) *ClientTLS {
 	m := p.fields(n, "auth.mtls", "cert", "key", "ca")
 	p.requireKeys(m, n.pos, "auth.mtls", "cert", "key")
-	return &ClientTLS{Cert: p.pem(m.get("cert"), "auth.mtls.cert"), Key: p.pem(m.get("key"), "auth.mtls.key"), CA: p.pem(m.get("ca"), "auth.mtls.ca")}
+	return &ClientTLS{
+		Cert: p.pem(m.get("cert"), "auth.mtls.cert"), Key: p.pem(m.get("key"), "auth.mtls.key"), CA: p.pem(m.get("ca"), "auth.mtls.ca"),
+	}
 }
 
 // pem parses the location of PEM data, given as a file path or a reference.

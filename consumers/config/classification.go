@@ -179,9 +179,11 @@ func (p *fileParser) rule(n *node, keyPath, example string) (Rule, bool) {
 	}
 	switch r.As {
 	case saga.OutcomeRejected:
-		p.warn(n.pos, keyPath+" treats a server error as a rejection: a call that took effect would not be undone", "add a when condition that matches only rejections, or use as: unknown")
+		p.warn(n.pos, keyPath+" treats a server error as a rejection: a call that took effect would not be undone",
+			"add a when condition that matches only rejections, or use as: unknown")
 	case saga.OutcomeRetry:
-		p.warn(n.pos, keyPath+" treats a server error as retryable: a call that took effect could be duplicated or never undone", "use as: unknown")
+		p.warn(n.pos, keyPath+" treats a server error as retryable: a call that took effect could be duplicated or never undone",
+			"use as: unknown")
 	case saga.OutcomeSucceeded:
 		p.warn(n.pos, keyPath+" treats a server error as a success", "add a when condition that matches only successes, or use as: unknown")
 	}
@@ -199,7 +201,8 @@ func (p *fileParser) statuses(n *node, keyPath string) []StatusRange {
 			out = append(out, r)
 			continue
 		}
-		p.add(item.pos, fmt.Sprintf("%s cannot be %s", keyPath, describe(item)), `use status codes from 100 to 599, such as 409, "4xx" or "500-504"`)
+		p.add(item.pos, fmt.Sprintf("%s cannot be %s", keyPath, describe(item)),
+			`use status codes from 100 to 599, such as 409, "4xx" or "500-504"`)
 	}
 	if len(items) == 0 {
 		p.add(n.pos, keyPath+" is an empty list", "add a status code, or remove the key")
@@ -230,7 +233,8 @@ func (p *fileParser) unreachableRules(rules []Rule, keyPath string) {
 	for i := 1; i < len(rules); i++ {
 		for j := range i {
 			if coversStatuses(rules[j], rules[i]) && covers(rules[j].When, rules[i].When) {
-				p.add(rules[i].Pos, fmt.Sprintf("%s[%d] is unreachable: %s[%d] at line %d always matches first", keyPath, i, keyPath, j, rules[j].Pos.Line),
+				p.add(rules[i].Pos, fmt.Sprintf("%s[%d] is unreachable: %s[%d] at line %d always matches first",
+					keyPath, i, keyPath, j, rules[j].Pos.Line),
 					"put the more specific rule first, or remove one")
 				break
 			}

@@ -70,8 +70,12 @@ func TestParse_Auth(t *testing.T) {
 	requireRedacted(t, live)
 
 	env["TOKEN_URL"] = "https://login/token?x=canary"
-	_, err = s.Resolve(config.Lookup{Env: func(name string) (string, bool) { v, ok := env[name]; return v, ok }, File: func(string) ([]byte, error) { return []byte("x"), nil }})
-	require.EqualError(t, err, "destination stock: auth.oauth2.token_url ${env:TOKEN_URL} has a query or fragment; only scheme, host and path are allowed")
+	_, err = s.Resolve(config.Lookup{Env: func(name string) (string, bool) {
+		v, ok := env[name]
+		return v, ok
+	}, File: func(string) ([]byte, error) { return []byte("x"), nil }})
+	require.EqualError(t, err,
+		"destination stock: auth.oauth2.token_url ${env:TOKEN_URL} has a query or fragment; only scheme, host and path are allowed")
 }
 
 func requireRedacted(t *testing.T, values ...any) {

@@ -166,7 +166,8 @@ func (p *fileParser) leaf(m *node, keyPath string, response bool) *Condition {
 	if from := m.get("from"); from != nil && !response {
 		text, ok := p.text(from, keyPath+".from")
 		if ok && !validName(text) {
-			p.add(from.pos, fmt.Sprintf("%s.from %q is not a destination's name", keyPath, truncate(text)), "write the name of another file's destination")
+			p.add(from.pos, fmt.Sprintf("%s.from %q is not a destination's name", keyPath, truncate(text)),
+				"write the name of another file's destination")
 		} else if ok {
 			c.From = text
 			p.spec.from = append(p.spec.from, named{text, from.pos})
@@ -224,7 +225,8 @@ func (p *fileParser) literal(c *Condition, m *node, keyPath string) {
 	case kindString:
 		c.Value = Literal{Kind: LiteralText, Text: val.text}
 	default:
-		p.add(val.pos, fmt.Sprintf("%s.value must be text, a number, true, false or null, not %s", keyPath, val.kind), "compare one field at a time, with all or any around")
+		p.add(val.pos, fmt.Sprintf("%s.value must be text, a number, true, false or null, not %s", keyPath, val.kind),
+			"compare one field at a time, with all or any around")
 		return
 	}
 	if c.Op.ordered() && c.Value.Kind != LiteralNumber {

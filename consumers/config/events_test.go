@@ -16,13 +16,24 @@ func TestEventWarnings(t *testing.T) {
 		on, body string
 		want     []string
 	}{
-		"known type and field":    {"OrderCreated", "{event:$.customerId}", nil},
-		"whole event":             {"OrderCreated", "{event:$}", nil},
-		"misspelled type":         {"OrderCreate", "{event:$.customer}", []string{`x.yaml:2:5: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`}},
-		"custom type":             {"InvoiceIssued", "{event:$.due}", []string{`x.yaml:2:5: unknown event type "InvoiceIssued" (ignore this warning if your own outbox publishes it)`}},
-		"misspelled field":        {"OrderCreated", "{event:$.customer}", []string{`x.yaml:6:32: unknown field $.customer in OrderCreated (did you mean "customerId"?)`}},
+		"known type and field": {"OrderCreated", "{event:$.customerId}", nil},
+		"whole event":          {"OrderCreated", "{event:$}", nil},
+		"misspelled type": {
+			"OrderCreate", "{event:$.customer}", []string{`x.yaml:2:5: unknown event type "OrderCreate" (did you mean "OrderCreated"?)`},
+		},
+		"custom type": {
+			"InvoiceIssued", "{event:$.due}", []string{
+				`x.yaml:2:5: unknown event type "InvoiceIssued" (ignore this warning if your own outbox publishes it)`,
+			},
+		},
+		"misspelled field": {
+			"OrderCreated", "{event:$.customer}", []string{`x.yaml:6:32: unknown field $.customer in OrderCreated (did you mean "customerId"?)`},
+		},
 		"field in one event type": {"[OrderCreated, OrderCanceled]", "{event:$.reason}", nil},
-		"field in no event type":  {"[OrderCreated, OrderCanceled]", "{event:$.x}", []string{`x.yaml:6:32: unknown field $.x in OrderCreated, OrderCanceled (allowed: customerId, orderId, reason)`}},
+		"field in no event type": {
+			"[OrderCreated, OrderCanceled]",
+			"{event:$.x}", []string{`x.yaml:6:32: unknown field $.x in OrderCreated, OrderCanceled (allowed: customerId, orderId, reason)`},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -48,7 +59,8 @@ func TestEventWarnings_SkipsOtherAggregates(t *testing.T) {
 
 func TestEventWarnings_ChecksConditions(t *testing.T) {
 	t.Parallel()
-	s, err := config.Parse("x.yaml", []byte(file("x", "E", "when: { path: $.sort, op: eq, value: a }\nfailure_when: { path: $.other, op: exists }")))
+	s, err := config.Parse("x.yaml",
+		[]byte(file("x", "E", "when: { path: $.sort, op: eq, value: a }\nfailure_when: { path: $.other, op: exists }")))
 	require.NoError(t, err)
 	found := s.EventWarnings(map[string][]string{"E": {"kind"}})
 	require.Len(t, found, 1, "response conditions are not checked")

@@ -78,7 +78,8 @@ func (p *fileParser) contentType(n *node, headers []Header, keyPath string) stri
 	}
 	media, _, err := mime.ParseMediaType(text)
 	if err != nil || media != "application/json" && !strings.HasSuffix(media, "+json") {
-		p.add(n.pos, fmt.Sprintf("%s cannot be %q: only JSON is supported", keyPath, truncate(text)), "use application/json or a +json media type")
+		p.add(n.pos, fmt.Sprintf("%s cannot be %q: only JSON is supported", keyPath, truncate(text)),
+			"use application/json or a +json media type")
 		return ""
 	}
 	for _, h := range headers {

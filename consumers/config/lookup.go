@@ -43,11 +43,13 @@ func (p *fileParser) lookup(n *node, keyPath string, common []Header) *LookupCal
 	in := func(key string) scope { return scope{keyPath: keyPath + "." + key, sources: lookupSources} }
 	out := &LookupCall{ConsistencyDelay: p.duration(m.get("consistency_delay"), keyPath+".consistency_delay", 30*time.Second, 0, 24*time.Hour)}
 	if out.ConsistencyDelay < time.Second {
-		p.warn(keyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: an in-flight request could be mistaken for a lost one", keyPath, out.ConsistencyDelay), "set it to at least the destination's maximum processing time")
+		p.warn(keyPos(m, "consistency_delay"), fmt.Sprintf("%s.consistency_delay is %s: an in-flight request could be mistaken for a lost one",
+			keyPath, out.ConsistencyDelay), "set it to at least the destination's maximum processing time")
 	}
 	out.Call.Method = p.method(m.get("method"), keyPath+".method", "GET")
 	if method := out.Call.Method; method != "GET" {
-		p.add(keyPos(m, "method"), fmt.Sprintf("%s.method cannot be %s: lookups must be read-only", keyPath, method), "use method: GET, or remove it")
+		p.add(keyPos(m, "method"), fmt.Sprintf("%s.method cannot be %s: lookups must be read-only", keyPath, method),
+			"use method: GET, or remove it")
 	}
 	if m.get("url") != nil {
 		out.Call.URL = p.url(m.get("url"), in("url"))

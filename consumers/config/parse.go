@@ -114,7 +114,9 @@ func (p *fileParser) rules(root *node) {
 	r := &p.spec.Rules
 	p.spec.Timeout = p.duration(root.get("timeout"), "timeout", 30*time.Second, 10*time.Millisecond, 10*time.Minute)
 	r.IgnoreRejections = choice(p.reader, root.get("on_rejected"), "on_rejected", "compensate", "ignore") == "ignore"
-	p.spec.Otherwise = map[string]saga.Outcome{"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected}[choice(p.reader, root.get("otherwise"), "otherwise", "park", "skip", "reject")]
+	p.spec.Otherwise = map[string]saga.Outcome{
+		"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected,
+	}[choice(p.reader, root.get("otherwise"), "otherwise", "park", "skip", "reject")]
 	r.Pivot = p.boolean(root.get("pivot"), "pivot")
 	p.limits(root)
 	p.retry(root.get("retry"))
@@ -138,7 +140,9 @@ func (p *fileParser) limits(root *node) {
 }
 
 // durationAtLeast parses a duration of up to 24 hours that must be at least floor.
-func (p *fileParser) durationAtLeast(m *node, keyPath string, fallback, low time.Duration, lower string, floor time.Duration) time.Duration {
+func (p *fileParser) durationAtLeast(
+	m *node, keyPath string, fallback, low time.Duration, lower string, floor time.Duration,
+) time.Duration {
 	n := m.get(lastSegment(keyPath))
 	d := p.duration(n, keyPath, max(fallback, floor), low, 24*time.Hour)
 	if d < floor {
@@ -167,9 +171,10 @@ func (p *fileParser) retry(n *node) {
 	r.BackoffMax = p.durationAtLeast(m, "retry.max", 5*time.Minute, time.Millisecond, "retry.base", r.BackoffBase)
 	after := p.fields(m.get("retry_after"), "retry.retry_after", "header", "body", "format", "fallback", "cap")
 	p.spec.RetryAfter = RetryAfter{
-		Header:   "Retry-After",
-		Body:     p.path(after.get("body"), "retry.retry_after.body"),
-		Format:   choice(p.reader, after.get("format"), "retry.retry_after.format", WaitAuto, WaitSeconds, WaitMilliseconds, WaitUnix, WaitUnixMillis, WaitHTTPDate, WaitISO8601),
+		Header: "Retry-After",
+		Body:   p.path(after.get("body"), "retry.retry_after.body"),
+		Format: choice(p.reader, after.get("format"), "retry.retry_after.format", WaitAuto, WaitSeconds,
+			WaitMilliseconds, WaitUnix, WaitUnixMillis, WaitHTTPDate, WaitISO8601),
 		Fallback: p.duration(after.get("fallback"), "retry.retry_after.fallback", 0, 0, 24*time.Hour),
 		Cap:      p.duration(after.get("cap"), "retry.retry_after.cap", 10*time.Minute, time.Millisecond, 24*time.Hour),
 	}
@@ -210,7 +215,8 @@ func (p *fileParser) idempotent(root *node) {
 		}
 		r.Window = p.duration(m.get("window"), "idempotent.window", 0, time.Second, 365*24*time.Hour)
 		if r.Window > 0 && r.MaxElapsed > r.Window {
-			p.warn(n.pos, fmt.Sprintf("retry.max_elapsed of %s is longer than the idempotency window of %s", r.MaxElapsed, r.Window), "set retry.max_elapsed to the window or less")
+			p.warn(n.pos, fmt.Sprintf("retry.max_elapsed of %s is longer than the idempotency window of %s", r.MaxElapsed, r.Window),
+				"set retry.max_elapsed to the window or less")
 		}
 	default:
 		p.add(n.pos, fmt.Sprintf("idempotent cannot be %s", describe(n)), "allowed: true, false, { same_response: true }, { window: 24h }")

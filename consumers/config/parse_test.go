@@ -97,9 +97,11 @@ routes:
 	require.True(t, s.Rules.IgnoreRejections)
 	require.Equal(t, saga.OutcomeRejected, s.Otherwise)
 	require.Equal(t, config.Limits{
-		Concurrency: 3, RateInterval: 2 * time.Second, RateBurst: 2, BreakerThreshold: 7, ProbeInterval: 500 * time.Millisecond, ProbeMax: 10 * time.Second,
+		Concurrency: 3, RateInterval: 2 * time.Second, RateBurst: 2, BreakerThreshold: 7,
+		ProbeInterval: 500 * time.Millisecond, ProbeMax: 10 * time.Second,
 	}, s.Limits)
-	require.Equal(t, config.RetryAfter{Header: "X-Wait", Format: config.WaitAuto, Fallback: 30 * time.Second, Cap: 2 * time.Minute}, s.RetryAfter)
+	require.Equal(t, config.RetryAfter{Header: "X-Wait", Format: config.WaitAuto, Fallback: 30 * time.Second, Cap: 2 * time.Minute},
+		s.RetryAfter)
 	require.Equal(t, "PUT", s.Routes[0].Call.Method)
 	require.Equal(t, "PATCH", s.Routes[1].Call.Method)
 	require.Len(t, s.Routes[0].Call.Headers, 2, "request.headers replaces a common one")
@@ -115,65 +117,203 @@ func TestParseProblems(t *testing.T) {
 		old, new string
 		want     string // formatted problem
 	}{
-		"unknown key":                  {"idempotent: true", "idempotant: true", `stock.yaml:4:1: unknown key "idempotant" (did you mean "idempotent"?)`},
-		"password as a key":            {"idempotent: true", "auth: { hunter2 }", `stock.yaml:4:9: unknown key in auth (allowed: mtls, bearer, basic, header, oauth2)`},
-		"unknown nested key":           {"method: POST", "metod: POST", `stock.yaml:6:3: unknown key "metod" in request (did you mean "method"?)`},
-		"pivot of the wrong type":      {"idempotent: true", "idempotent: true\npivot: {}", `stock.yaml:5:8: pivot must be true or false, not a mapping (use pivot: true, or remove it)`},
-		"duplicate key":                {"idempotent: true", "idempotent: true\non: X", `stock.yaml:5:1: duplicate key "on" (first defined at line 2)`},
-		"wrong type":                   {"on: OrderCreated", "on: 5", `stock.yaml:2:5: on must be a string, not a number (quote it)`},
-		"no destination":               {"destination: stock", "after: x", `stock.yaml:1:1: destination is required (add destination: NAME)`},
-		"bad name":                     {"destination: stock", "destination: a:b", `stock.yaml:1:14: invalid name "a:b" in destination (use letters, digits, - and _, starting with a letter, as in billing)`},
-		"bad name in list":             {"on: OrderCreated", `on: ["a\nb"]`, `stock.yaml:2:6: invalid name "a\nb" in on (use the published event type, such as OrderCreated: up to 200 bytes, no control characters)`},
-		"duplicate list entry":         {"on: OrderCreated", "on: [A, A]", `stock.yaml:2:9: on lists "A" twice (remove the duplicate)`},
-		"duration without unit":        {"idempotent: true", "timeout: 5", `stock.yaml:4:10: timeout has no unit (add ms, s, m or h, as in 5s)`},
-		"bad duration":                 {"idempotent: true", "timeout: soon", `stock.yaml:4:10: timeout must be a duration, not "soon" (use a value such as 500ms, 5s, 10m or 24h)`},
-		"duration range":               {"idempotent: true", "timeout: 24h", `stock.yaml:4:10: timeout must be between 10ms and 10m0s, got 24h0m0s (use timeout: 10m0s)`},
-		"bad integer":                  {"idempotent: true", "concurrency: 1.5", `stock.yaml:4:14: concurrency must be an integer, not "1.5" (example: concurrency: 16)`},
-		"integer range":                {"idempotent: true", "concurrency: 0", `stock.yaml:4:14: concurrency must be between 1 and 10000, got 0 (use concurrency: 1)`},
-		"bad rate":                     {"idempotent: true", "rate_limit: { per_second: -1 }", `stock.yaml:4:27: rate_limit.per_second must be a positive number, not "-1" (use a value such as 50, or 0.5 for one call every two seconds)`},
-		"bad choice":                   {"idempotent: true", "on_rejected: compensat", `stock.yaml:4:14: on_rejected cannot be "compensat" (did you mean "compensate"?)`},
-		"bad idempotent":               {"idempotent: true", "idempotent: sometimes", `stock.yaml:4:13: idempotent cannot be "sometimes" (allowed: true, false, { same_response: true }, { window: 24h })`},
-		"max below base":               {"idempotent: true", "retry: { base: 5s, max: 1s }", `stock.yaml:4:25: retry.max (1s) is less than retry.base (5s) (increase retry.max or decrease retry.base)`},
-		"no undo":                      {valid[strings.Index(valid, "undo:"):], "", `stock.yaml:1:1: undo is required (add an undo with a method and url, or set undo: none)`},
-		"undo of the wrong type":       {valid[strings.Index(valid, "undo:"):], "undo: nothing\n", `stock.yaml:9:7: undo cannot be "nothing" (add an undo with a method and url, or set undo: none)`},
-		"undo without method":          {"  method: DELETE\n", "", `stock.yaml:10:3: undo.method is required (add the method key)`},
-		"undefined placeholder":        {"{hid}", "{hod}", `stock.yaml:11:8: placeholder {hod} in undo.url is not defined (did you mean {hid}?)`},
-		"response in a request":        {"{event:$.orderId}", "{response:$.id}", `stock.yaml:8:20: placeholder {response:$.id} in request.body: there is no "response" here (allowed: event, from)`},
-		"misspelled source":            {"{event:$.orderId}", "{evnt:$.orderId}", `stock.yaml:8:20: placeholder {evnt:$.orderId} in request.body: there is no "evnt" here (did you mean "event"?)`},
-		"bad path":                     {"$.orderId", "$.order[", `stock.yaml:8:20: placeholder {event:$.order[} in request.body: JSONPath $.order[: unexpected eof at position 9 (use RFC 9535 syntax, such as $.lines[0].id)`},
-		"path without dollar":          {"$.orderId", "orderId", `stock.yaml:8:20: placeholder {event:orderId} in request.body: JSONPath must start with $ (use $.orderId)`},
-		"numbers in a filter":          {"$.orderId", "$.l[?@.n > 5].id", `stock.yaml:8:20: placeholder {event:$.l[?@.n > 5].id} in request.body: JSONPath filter compares numbers, which would be rounded to floating point (compare with a string, true, false or null, or use a condition with op)`},
-		"lone brace":                   {"{event:$.orderId}", "{event:$.orderId", `stock.yaml:8:20: request.body has a brace without its partner (write {{ or }} for a literal brace)`},
-		"secret in a body":             {"{event:$.orderId}", "${env:TOKEN}", `stock.yaml:8:20: request.body holds a ${…} reference, which would be stored with each request (references belong in base_url and auth)`},
-		"secret in the file":           {"idempotent: true", "auth: { bearer: s3cr3t-canary }", `stock.yaml:4:17: auth.bearer must not be a hardcoded secret (use ${env:NAME} or ${file:PATH})`},
-		"two auth methods":             {"idempotent: true", `auth: { bearer: "${env:A}", basic: {} }`, `stock.yaml:4:9: auth must have one method, found 2 (use bearer, basic, header or oauth2, optionally with mtls)`},
-		"bad reference":                {"${env:STOCK_URL}", "${vault:X}", `stock.yaml:3:11: base_url has a reference that is neither ${env:NAME} nor ${file:PATH} (use ${env:NAME} or ${file:PATH})`},
-		"credentials in url":           {"${env:STOCK_URL}", "https://u:canary@h", `stock.yaml:3:11: base_url contains credentials; move them to auth (example: https://api.example.com/v1)`},
-		"no base_url":                  {"base_url: \"${env:STOCK_URL}\"\n", "", `stock.yaml:1:1: base_url is required (example: base_url: "${env:STOCK_URL}")`},
-		"absolute url":                 {"url: /holds\n", "url: https://x/holds\n", `stock.yaml:7:8: request.url must start with a single slash (put the scheme, host and path prefix in base_url)`},
-		"network path":                 {"url: /holds\n", "url: //x/holds\n", `stock.yaml:7:8: request.url must start with a single slash (put the scheme, host and path prefix in base_url)`},
-		"dot segment":                  {"url: /holds\n", "url: /a/%2e%2e/b\n", `stock.yaml:7:8: request.url has a . or .. segment or a backslash (percent-encode special characters, and use placeholders only in path segments and query values)`},
-		"space in url":                 {"url: /holds\n", "url: /a b\n", `stock.yaml:7:8: request.url contains invalid character ' ' (percent-encode special characters, and use placeholders only in path segments and query values)`},
-		"query name":                   {"url: /holds\n", "url: \"/a?{eventId}=1\"\n", `stock.yaml:7:8: request.url has a placeholder in a query parameter name (percent-encode special characters, and use placeholders only in path segments and query values)`},
-		"reserved header":              {"idempotent: true", "headers: { x-event-id: a }", `stock.yaml:4:12: header x-event-id in headers is set by Ebb (remove it)`},
-		"credential header":            {"idempotent: true", "headers: { Authorization: canary }", `stock.yaml:4:12: header Authorization in headers would store a credential in the database (use auth with ${env:NAME})`},
-		"bad method":                   {"method: POST", "method: POTS", `stock.yaml:6:11: request.method cannot be "POTS" (did you mean "POST"?)`},
-		"body on GET":                  {"method: POST", "method: GET", `stock.yaml:8:11: request.body is not allowed with GET (use query parameters instead)`},
-		"hex number":                   {`"{event:$.orderId}"`, "0x1f", `stock.yaml:8:20: "0x1f" is not a valid JSON number (use decimal notation, or quote it to make it a string)`},
-		"unknown operator":             {"idempotent: true", `when: { path: "$.a", op: equals, value: 1 }`, `stock.yaml:4:26: unknown operator "equals" in when (allowed: eq, ne, gt, gte, lt, lte, contains, exists)`},
-		"misspelled operator":          {"idempotent: true", `when: { path: "$.a", op: gtt, value: 1 }`, `stock.yaml:4:26: unknown operator "gtt" in when (did you mean "gt"?)`},
-		"gt on a string":               {"idempotent: true", `when: { path: "$.a", op: gt, value: "5" }`, `stock.yaml:4:37: when: gt compares numbers, and the value is a string (write 5 without quotes)`},
-		"missing value":                {"idempotent: true", `when: { path: "$.a", op: eq }`, `stock.yaml:4:26: when: eq needs a value (add value:)`},
-		"value of exists":              {"idempotent: true", `when: { path: "$.a", op: exists, value: 1 }`, `stock.yaml:4:41: when: exists takes no value (remove value, or use not for absence)`},
-		"mixed condition":              {"idempotent: true", `when: { all: [], op: eq }`, `stock.yaml:4:9: when mixes all with other keys (nest them under all or any)`},
-		"empty all":                    {"idempotent: true", `when: { all: [] }`, `stock.yaml:4:14: when.all must be a list of conditions (write - { path: $.a, op: eq, value: b })`},
-		"otherwise":                    {"idempotent: true", "otherwise: skip", `stock.yaml:4:1: otherwise requires routes (without routes, the step is skipped if its condition is false)`},
-		"depends on itself":            {"idempotent: true", "after: stock", `stock.yaml:4:8: stock cannot depend on itself (remove it)`},
-		"unknown alias":                {"idempotent: true", "retry: *retry", `stock.yaml:4:8: alias refers to an undefined anchor (define the anchor with &name before using it)`},
-		"YAML tag":                     {"idempotent: true", "timeout: !!str 5s", `stock.yaml:4:10: YAML tags are not supported (quote the value to make it a string)`},
-		"reserved extract name":        {"{ hid: \"response:$.holdId\" }", "{ hid: \"response:$.holdId\", eventId: \"event:$.a\" }", `stock.yaml:12:40: undo.extract: {eventId} is a reserved placeholder (choose another name)`},
-		"extract without source":       {"response:$.holdId", "$.holdId", `stock.yaml:12:19: undo.extract.hid has no source prefix (use request:$.path, response:$.path or event:$.path)`},
-		"extract of an unknown source": {"response:$.holdId", "reply:$.holdId", `stock.yaml:12:19: placeholder {reply:$.holdId} in undo.extract.hid: there is no "reply" here (allowed: event, request, response)`},
+		"unknown key": {
+			"idempotent: true", "idempotant: true", `stock.yaml:4:1: unknown key "idempotant" (did you mean "idempotent"?)`,
+		},
+		"password as a key": {
+			"idempotent: true", "auth: { hunter2 }", `stock.yaml:4:9: unknown key in auth (allowed: mtls, bearer, basic, header, oauth2)`,
+		},
+		"unknown nested key": {
+			"method: POST", "metod: POST", `stock.yaml:6:3: unknown key "metod" in request (did you mean "method"?)`,
+		},
+		"pivot of the wrong type": {
+			"idempotent: true", "idempotent: true\npivot: {}",
+			`stock.yaml:5:8: pivot must be true or false, not a mapping (use pivot: true, or remove it)`,
+		},
+		"duplicate key": {
+			"idempotent: true", "idempotent: true\non: X", `stock.yaml:5:1: duplicate key "on" (first defined at line 2)`,
+		},
+		"wrong type":     {"on: OrderCreated", "on: 5", `stock.yaml:2:5: on must be a string, not a number (quote it)`},
+		"no destination": {"destination: stock", "after: x", `stock.yaml:1:1: destination is required (add destination: NAME)`},
+		"bad name": {
+			"destination: stock", "destination: a:b",
+			`stock.yaml:1:14: invalid name "a:b" in destination (use letters, digits, - and _, starting with a letter, as in billing)`,
+		},
+		"bad name in list": {
+			"on: OrderCreated", `on: ["a\nb"]`,
+			`stock.yaml:2:6: invalid name "a\nb" in on (use the published event type, such as OrderCreated: up to 200 bytes, no control characters)`,
+		},
+		"duplicate list entry":  {"on: OrderCreated", "on: [A, A]", `stock.yaml:2:9: on lists "A" twice (remove the duplicate)`},
+		"duration without unit": {"idempotent: true", "timeout: 5", `stock.yaml:4:10: timeout has no unit (add ms, s, m or h, as in 5s)`},
+		"bad duration": {
+			"idempotent: true", "timeout: soon",
+			`stock.yaml:4:10: timeout must be a duration, not "soon" (use a value such as 500ms, 5s, 10m or 24h)`,
+		},
+		"duration range": {
+			"idempotent: true", "timeout: 24h", `stock.yaml:4:10: timeout must be between 10ms and 10m0s, got 24h0m0s (use timeout: 10m0s)`,
+		},
+		"bad integer": {
+			"idempotent: true", "concurrency: 1.5", `stock.yaml:4:14: concurrency must be an integer, not "1.5" (example: concurrency: 16)`,
+		},
+		"integer range": {
+			"idempotent: true", "concurrency: 0", `stock.yaml:4:14: concurrency must be between 1 and 10000, got 0 (use concurrency: 1)`,
+		},
+		"bad rate": {
+			"idempotent: true", "rate_limit: { per_second: -1 }",
+			`stock.yaml:4:27: rate_limit.per_second must be a positive number, not "-1" (use a value such as 50, or 0.5 for one call every two seconds)`,
+		},
+		"bad choice": {
+			"idempotent: true", "on_rejected: compensat", `stock.yaml:4:14: on_rejected cannot be "compensat" (did you mean "compensate"?)`,
+		},
+		"bad idempotent": {
+			"idempotent: true", "idempotent: sometimes",
+			`stock.yaml:4:13: idempotent cannot be "sometimes" (allowed: true, false, { same_response: true }, { window: 24h })`,
+		},
+		"max below base": {
+			"idempotent: true", "retry: { base: 5s, max: 1s }",
+			`stock.yaml:4:25: retry.max (1s) is less than retry.base (5s) (increase retry.max or decrease retry.base)`,
+		},
+		"no undo": {
+			valid[strings.Index(valid, "undo:"):], "", `stock.yaml:1:1: undo is required (add an undo with a method and url, or set undo: none)`,
+		},
+		"undo of the wrong type": {
+			valid[strings.Index(valid, "undo:"):], "undo: nothing\n",
+			`stock.yaml:9:7: undo cannot be "nothing" (add an undo with a method and url, or set undo: none)`,
+		},
+		"undo without method":   {"  method: DELETE\n", "", `stock.yaml:10:3: undo.method is required (add the method key)`},
+		"undefined placeholder": {"{hid}", "{hod}", `stock.yaml:11:8: placeholder {hod} in undo.url is not defined (did you mean {hid}?)`},
+		"response in a request": {
+			"{event:$.orderId}", "{response:$.id}",
+			`stock.yaml:8:20: placeholder {response:$.id} in request.body: there is no "response" here (allowed: event, from)`,
+		},
+		"misspelled source": {
+			"{event:$.orderId}", "{evnt:$.orderId}",
+			`stock.yaml:8:20: placeholder {evnt:$.orderId} in request.body: there is no "evnt" here (did you mean "event"?)`,
+		},
+		"bad path": {
+			"$.orderId", "$.order[",
+			`stock.yaml:8:20: placeholder {event:$.order[} in request.body: JSONPath $.order[: unexpected eof at position 9 (use RFC 9535 syntax, such as $.lines[0].id)`,
+		},
+		"path without dollar": {
+			"$.orderId", "orderId", `stock.yaml:8:20: placeholder {event:orderId} in request.body: JSONPath must start with $ (use $.orderId)`,
+		},
+		"numbers in a filter": {
+			"$.orderId", "$.l[?@.n > 5].id",
+			`stock.yaml:8:20: placeholder {event:$.l[?@.n > 5].id} in request.body: JSONPath filter compares numbers, which would be rounded to floating point (compare with a string, true, false or null, or use a condition with op)`,
+		},
+		"lone brace": {
+			"{event:$.orderId}", "{event:$.orderId",
+			`stock.yaml:8:20: request.body has a brace without its partner (write {{ or }} for a literal brace)`,
+		},
+		"secret in a body": {
+			"{event:$.orderId}", "${env:TOKEN}",
+			`stock.yaml:8:20: request.body holds a ${…} reference, which would be stored with each request (references belong in base_url and auth)`,
+		},
+		"secret in the file": {
+			"idempotent: true", "auth: { bearer: s3cr3t-canary }",
+			`stock.yaml:4:17: auth.bearer must not be a hardcoded secret (use ${env:NAME} or ${file:PATH})`,
+		},
+		"two auth methods": {
+			"idempotent: true", `auth: { bearer: "${env:A}", basic: {} }`,
+			`stock.yaml:4:9: auth must have one method, found 2 (use bearer, basic, header or oauth2, optionally with mtls)`,
+		},
+		"bad reference": {
+			"${env:STOCK_URL}", "${vault:X}",
+			`stock.yaml:3:11: base_url has a reference that is neither ${env:NAME} nor ${file:PATH} (use ${env:NAME} or ${file:PATH})`,
+		},
+		"credentials in url": {
+			"${env:STOCK_URL}", "https://u:canary@h",
+			`stock.yaml:3:11: base_url contains credentials; move them to auth (example: https://api.example.com/v1)`,
+		},
+		"no base_url": {
+			"base_url: \"${env:STOCK_URL}\"\n", "", `stock.yaml:1:1: base_url is required (example: base_url: "${env:STOCK_URL}")`,
+		},
+		"absolute url": {
+			"url: /holds\n", "url: https://x/holds\n",
+			`stock.yaml:7:8: request.url must start with a single slash (put the scheme, host and path prefix in base_url)`,
+		},
+		"network path": {
+			"url: /holds\n", "url: //x/holds\n",
+			`stock.yaml:7:8: request.url must start with a single slash (put the scheme, host and path prefix in base_url)`,
+		},
+		"dot segment": {
+			"url: /holds\n", "url: /a/%2e%2e/b\n",
+			`stock.yaml:7:8: request.url has a . or .. segment or a backslash (percent-encode special characters, and use placeholders only in path segments and query values)`,
+		},
+		"space in url": {
+			"url: /holds\n", "url: /a b\n",
+			`stock.yaml:7:8: request.url contains invalid character ' ' (percent-encode special characters, and use placeholders only in path segments and query values)`,
+		},
+		"query name": {
+			"url: /holds\n", "url: \"/a?{eventId}=1\"\n",
+			`stock.yaml:7:8: request.url has a placeholder in a query parameter name (percent-encode special characters, and use placeholders only in path segments and query values)`,
+		},
+		"reserved header": {
+			"idempotent: true", "headers: { x-event-id: a }", `stock.yaml:4:12: header x-event-id in headers is set by Ebb (remove it)`,
+		},
+		"credential header": {
+			"idempotent: true", "headers: { Authorization: canary }",
+			`stock.yaml:4:12: header Authorization in headers would store a credential in the database (use auth with ${env:NAME})`,
+		},
+		"bad method": {
+			"method: POST", "method: POTS", `stock.yaml:6:11: request.method cannot be "POTS" (did you mean "POST"?)`,
+		},
+		"body on GET": {
+			"method: POST", "method: GET", `stock.yaml:8:11: request.body is not allowed with GET (use query parameters instead)`,
+		},
+		"hex number": {
+			`"{event:$.orderId}"`, "0x1f",
+			`stock.yaml:8:20: "0x1f" is not a valid JSON number (use decimal notation, or quote it to make it a string)`,
+		},
+		"unknown operator": {
+			"idempotent: true", `when: { path: "$.a", op: equals, value: 1 }`,
+			`stock.yaml:4:26: unknown operator "equals" in when (allowed: eq, ne, gt, gte, lt, lte, contains, exists)`,
+		},
+		"misspelled operator": {
+			"idempotent: true", `when: { path: "$.a", op: gtt, value: 1 }`, `stock.yaml:4:26: unknown operator "gtt" in when (did you mean "gt"?)`,
+		},
+		"gt on a string": {
+			"idempotent: true", `when: { path: "$.a", op: gt, value: "5" }`,
+			`stock.yaml:4:37: when: gt compares numbers, and the value is a string (write 5 without quotes)`,
+		},
+		"missing value": {
+			"idempotent: true", `when: { path: "$.a", op: eq }`, `stock.yaml:4:26: when: eq needs a value (add value:)`,
+		},
+		"value of exists": {
+			"idempotent: true", `when: { path: "$.a", op: exists, value: 1 }`,
+			`stock.yaml:4:41: when: exists takes no value (remove value, or use not for absence)`,
+		},
+		"mixed condition": {
+			"idempotent: true", `when: { all: [], op: eq }`, `stock.yaml:4:9: when mixes all with other keys (nest them under all or any)`,
+		},
+		"empty all": {
+			"idempotent: true", `when: { all: [] }`,
+			`stock.yaml:4:14: when.all must be a list of conditions (write - { path: $.a, op: eq, value: b })`,
+		},
+		"otherwise": {
+			"idempotent: true", "otherwise: skip",
+			`stock.yaml:4:1: otherwise requires routes (without routes, the step is skipped if its condition is false)`,
+		},
+		"depends on itself": {"idempotent: true", "after: stock", `stock.yaml:4:8: stock cannot depend on itself (remove it)`},
+		"unknown alias": {
+			"idempotent: true", "retry: *retry",
+			`stock.yaml:4:8: alias refers to an undefined anchor (define the anchor with &name before using it)`,
+		},
+		"YAML tag": {
+			"idempotent: true", "timeout: !!str 5s", `stock.yaml:4:10: YAML tags are not supported (quote the value to make it a string)`,
+		},
+		"reserved extract name": {
+			"{ hid: \"response:$.holdId\" }", "{ hid: \"response:$.holdId\", eventId: \"event:$.a\" }",
+			`stock.yaml:12:40: undo.extract: {eventId} is a reserved placeholder (choose another name)`,
+		},
+		"extract without source": {
+			"response:$.holdId", "$.holdId",
+			`stock.yaml:12:19: undo.extract.hid has no source prefix (use request:$.path, response:$.path or event:$.path)`,
+		},
+		"extract of an unknown source": {
+			"response:$.holdId", "reply:$.holdId",
+			`stock.yaml:12:19: placeholder {reply:$.holdId} in undo.extract.hid: there is no "reply" here (allowed: event, request, response)`,
+		},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -288,8 +428,9 @@ func TestParse_RejectsMalformedDocuments(t *testing.T) {
 		"unclosed":      "a: [",
 		"tab":           "a:\n\t- b",
 		"too large":     "a: " + strings.Repeat("x", 70_000),
-		"many aliases":  "a: &a [1,1,1,1,1,1,1,1,1,1]\nb: &b [*a,*a,*a,*a,*a,*a,*a,*a,*a,*a]\nc: &c [*b,*b,*b,*b,*b,*b,*b,*b,*b,*b]\nd: &d [*c,*c,*c,*c,*c,*c,*c,*c,*c,*c]\ne: [*d,*d,*d,*d]\n",
-		"too deep":      strings.Repeat("[", 5_000) + strings.Repeat("]", 5_000),
+		"many aliases": "a: &a [1,1,1,1,1,1,1,1,1,1]\nb: &b [*a,*a,*a,*a,*a,*a,*a,*a,*a,*a]\nc: &c [*b,*b,*b,*b,*b,*b,*b,*b,*b,*b]\n" +
+			"d: &d [*c,*c,*c,*c,*c,*c,*c,*c,*c,*c]\ne: [*d,*d,*d,*d]\n",
+		"too deep": strings.Repeat("[", 5_000) + strings.Repeat("]", 5_000),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -320,7 +461,8 @@ func TestResolve(t *testing.T) {
 	require.Equal(t, []string{"k canary-123"}, live.Secrets)
 	encoded, err := json.Marshal(live)
 	require.NoError(t, err)
-	shown := fmt.Sprintf("%v %+v %#v %s %+v %s %s", live, live, live, *live, struct{ inner *config.Connection }{live}, slog.AnyValue(live), encoded)
+	shown := fmt.Sprintf("%v %+v %#v %s %+v %s %s",
+		live, live, live, *live, struct{ inner *config.Connection }{live}, slog.AnyValue(live), encoded)
 	require.NotContains(t, string(s.Source)+s.Hash+shown, "canary")
 	require.NotContains(t, shown, "stock.example.com", "a URL may contain a secret")
 
@@ -370,7 +512,8 @@ func TestResolve(t *testing.T) {
 func TestParseNumber(t *testing.T) {
 	t.Parallel()
 	for _, c := range [][2]string{
-		{"69.999999999999999", "70"}, {"9007199254740992", "9007199254740993"}, {"123456789012345678901234567890", "123456789012345678901234567891"}, {"1e-999", "1e-99"},
+		{"69.999999999999999", "70"}, {"9007199254740992", "9007199254740993"},
+		{"123456789012345678901234567890", "123456789012345678901234567891"}, {"1e-999", "1e-99"},
 	} {
 		x, ok := config.ParseNumber(c[0])
 		require.True(t, ok, c[0])
@@ -384,7 +527,8 @@ func TestParseNumber(t *testing.T) {
 		require.Zero(t, x.Cmp(y), same)
 	}
 	for _, bad := range []string{
-		"", "-", "+1", "01", ".5", "1.", "1e", "1e+", "0x1", "1_0", " 1", "1 ", "1 2", "NaN", "1e1000000000", "1e+1000", strings.Repeat("9", 2000),
+		"", "-", "+1", "01", ".5", "1.", "1e", "1e+", "0x1", "1_0", " 1", "1 ", "1 2", "NaN",
+		"1e1000000000", "1e+1000", strings.Repeat("9", 2000),
 	} {
 		_, ok := config.ParseNumber(bad)
 		require.False(t, ok, bad)

@@ -47,7 +47,8 @@ func parsePath(text string) (p Path, message, suggestion string) {
 	}
 	query, err := jsonpath.Parse(text)
 	if err != nil {
-		return Path{}, "JSONPath " + truncate(text) + ": " + strings.TrimPrefix(err.Error(), "jsonpath: "), "use RFC 9535 syntax, such as $.lines[0].id"
+		return Path{}, "JSONPath " + truncate(text) + ": " + strings.TrimPrefix(err.Error(),
+			"jsonpath: "), "use RFC 9535 syntax, such as $.lines[0].id"
 	}
 	if tooComplex(query.String()) {
 		return Path{}, "JSONPath is too complex",

@@ -105,7 +105,8 @@ func (r *reader) boolean(n *node, keyPath string) bool {
 	case n == nil:
 		return false
 	case n.kind != kindBool:
-		r.add(n.pos, fmt.Sprintf("%s must be true or false, not %s", keyPath, describe(n)), fmt.Sprintf("use %s: true, or remove it", lastSegment(keyPath)))
+		r.add(n.pos, fmt.Sprintf("%s must be true or false, not %s", keyPath, describe(n)),
+			fmt.Sprintf("use %s: true, or remove it", lastSegment(keyPath)))
 		return false
 	}
 	return n.text == "true"
@@ -119,11 +120,13 @@ func (r *reader) integer(n *node, keyPath string, fallback, maxValue int) int {
 	}
 	value, err := strconv.Atoi(n.text)
 	if n.kind != kindNumber || err != nil {
-		r.add(n.pos, fmt.Sprintf("%s must be an integer, not %s", keyPath, describe(n)), fmt.Sprintf("example: %s: %d", lastSegment(keyPath), fallback))
+		r.add(n.pos, fmt.Sprintf("%s must be an integer, not %s", keyPath, describe(n)),
+			fmt.Sprintf("example: %s: %d", lastSegment(keyPath), fallback))
 		return fallback
 	}
 	if value < 1 || value > maxValue {
-		r.add(n.pos, fmt.Sprintf("%s must be between 1 and %d, got %d", keyPath, maxValue, value), fmt.Sprintf("use %s: %d", lastSegment(keyPath), min(max(value, 1), maxValue)))
+		r.add(n.pos, fmt.Sprintf("%s must be between 1 and %d, got %d", keyPath, maxValue, value),
+			fmt.Sprintf("use %s: %d", lastSegment(keyPath), min(max(value, 1), maxValue)))
 		return fallback
 	}
 	return value
@@ -144,7 +147,8 @@ func (r *reader) duration(n *node, keyPath string, fallback, low, high time.Dura
 		return fallback
 	}
 	if value < low || value > high {
-		r.add(n.pos, fmt.Sprintf("%s must be between %s and %s, got %s", keyPath, low, high, value), fmt.Sprintf("use %s: %s", lastSegment(keyPath), min(max(value, low), high)))
+		r.add(n.pos, fmt.Sprintf("%s must be between %s and %s, got %s", keyPath, low, high, value),
+			fmt.Sprintf("use %s: %s", lastSegment(keyPath), min(max(value, low), high)))
 		return fallback
 	}
 	return value
@@ -157,7 +161,8 @@ func (r *reader) interval(n *node, keyPath string) time.Duration {
 	}
 	perSecond, ok := ParseNumber(n.text)
 	if n.kind != kindNumber || !ok || perSecond.Sign() <= 0 {
-		r.add(n.pos, fmt.Sprintf("%s must be a positive number, not %s", keyPath, describe(n)), "use a value such as 50, or 0.5 for one call every two seconds")
+		r.add(n.pos, fmt.Sprintf("%s must be a positive number, not %s", keyPath, describe(n)),
+			"use a value such as 50, or 0.5 for one call every two seconds")
 		return 0
 	}
 	nanos := perSecond.Quo(big.NewRat(int64(time.Second), 1), perSecond)
@@ -229,7 +234,10 @@ func nameLike(example string) nameRule {
 // record is accepted.
 var (
 	eventTypes = nameRule{validEventType, "use the published event type, such as OrderCreated: up to 200 bytes, no control characters"}
-	aggregates = nameRule{regexp.MustCompile(`^[A-Za-z0-9._-]{1,200}$`).MatchString, "use the value of the outbox's aggregatetype column: letters, digits, ., _ and -"}
+	aggregates = nameRule{
+		regexp.MustCompile(`^[A-Za-z0-9._-]{1,200}$`).MatchString,
+		"use the value of the outbox's aggregatetype column: letters, digits, ., _ and -",
+	}
 )
 
 // defaultAggregate is the aggregate of the order service.

@@ -105,7 +105,8 @@ func TestReference_ListsEveryKey(t *testing.T) {
 		require.NoError(t, os.WriteFile(reference, []byte(head+keysStartMarker+tableOf(keys, rows)+keysEndMarker+tail), 0o600))
 		return
 	}
-	require.Equal(t, slices.Sorted(maps.Keys(keys)), slices.Sorted(maps.Keys(rows)), "update the table with: go test ./consumers/config -run Reference -update")
+	require.Equal(t, slices.Sorted(maps.Keys(keys)), slices.Sorted(maps.Keys(rows)),
+		"update the table with: go test ./consumers/config -run Reference -update")
 	for key, value := range keys {
 		require.NotEmpty(t, rows[key].meaning, "%s has no description in %s", key, reference)
 		if value != "" {

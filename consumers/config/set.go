@@ -59,7 +59,8 @@ func (c *setChecker) references(s *Spec) {
 		if other == nil || slices.ContainsFunc(s.EventTypes, other.subscribesTo) {
 			continue
 		}
-		c.add(s, n.pos, fmt.Sprintf("from refers to %q, which shares no event type with %q", n.name, s.Name), "subscribe both to the same event type, or remove the reference")
+		c.add(s, n.pos, fmt.Sprintf("from refers to %q, which shares no event type with %q", n.name, s.Name),
+			"subscribe both to the same event type, or remove the reference")
 	}
 	for _, r := range s.reads {
 		c.redacted(s, r)
@@ -74,7 +75,8 @@ func (c *setChecker) redacted(s *Spec, r upstreamRead) {
 	}
 	for _, path := range other.Redact.Body {
 		if overlaps(path, r.path) {
-			c.add(s, r.pos, fmt.Sprintf("from reads %s of %q, which %s redacts before it is stored", r.path, r.name, other.File), "use another field, or stop redacting this one")
+			c.add(s, r.pos, fmt.Sprintf("from reads %s of %q, which %s redacts before it is stored", r.path, r.name, other.File),
+				"use another field, or stop redacting this one")
 			return
 		}
 	}

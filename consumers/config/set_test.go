@@ -48,7 +48,9 @@ func TestCheckSet(t *testing.T) {
 		},
 		"from with no shared event type": {
 			map[string]string{"a.yaml": file("a", "E", `when: { from: b, path: "$.x", op: exists }`), "b.yaml": file("b", "F", "")},
-			[]string{`a.yaml:5:15: from refers to "b", which shares no event type with "a" (subscribe both to the same event type, or remove the reference)`},
+			[]string{
+				`a.yaml:5:15: from refers to "b", which shares no event type with "a" (subscribe both to the same event type, or remove the reference)`,
+			},
 		},
 		"cycle": {
 			map[string]string{

@@ -55,7 +55,8 @@ func (p *fileParser) cutForms(text string, pos Pos, in scope) (string, []Form) {
 		form := strings.TrimSpace(text[i+1:])
 		known := []string{string(AsText), string(AsNumber), string(Basename)}
 		if !slices.Contains(known, form) {
-			p.add(pos, fmt.Sprintf("placeholder {%s} in %s: there is no form %q", truncate(text), in.keyPath, truncate(form)), didYouMean(form, known))
+			p.add(pos, fmt.Sprintf("placeholder {%s} in %s: there is no form %q", truncate(text), in.keyPath, truncate(form)),
+				didYouMean(form, known))
 		}
 		text, forms = text[:i], append([]Form{Form(form)}, forms...)
 	}
@@ -216,7 +217,8 @@ func (p *fileParser) ref(text string, pos Pos, in scope) *Ref {
 		ref.From, path, _ = strings.Cut(path, ":")
 	}
 	if !slices.Contains(in.sources, source) {
-		p.add(pos, fmt.Sprintf("placeholder {%s} in %s: there is no %q here", truncate(text), in.keyPath, truncate(source)), didYouMean(source, in.sources))
+		p.add(pos, fmt.Sprintf("placeholder {%s} in %s: there is no %q here", truncate(text), in.keyPath, truncate(source)),
+			didYouMean(source, in.sources))
 		return nil
 	}
 	if ref.Source == SourceFrom {
@@ -228,7 +230,8 @@ func (p *fileParser) ref(text string, pos Pos, in scope) *Ref {
 	}
 	if header, ok := strings.CutPrefix(path, "header:"); ok && ref.Source == SourceResponse {
 		if ref.Header = header; !validHeaderName(header) {
-			p.add(pos, fmt.Sprintf("placeholder {%s} in %s: %q is not a header name", truncate(text), in.keyPath, truncate(header)), "write for example {response:header:Location}")
+			p.add(pos, fmt.Sprintf("placeholder {%s} in %s: %q is not a header name", truncate(text), in.keyPath, truncate(header)),
+				"write for example {response:header:Location}")
 		}
 		return ref
 	}

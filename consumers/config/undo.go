@@ -63,7 +63,8 @@ func (p *fileParser) extract(n *node, keyPath string) map[string]*Ref {
 		out[entry.key] = nil // defined but invalid
 		switch {
 		case !validName(entry.key):
-			p.add(entry.pos, fmt.Sprintf("%s: invalid name %q", keyPath, truncate(entry.key)), "use letters, digits, - and _, starting with a letter")
+			p.add(entry.pos, fmt.Sprintf("%s: invalid name %q", keyPath, truncate(entry.key)),
+				"use letters, digits, - and _, starting with a letter")
 			continue
 		case slices.Contains(metaNames, entry.key):
 			p.add(entry.pos, fmt.Sprintf("%s: {%s} is a reserved placeholder", keyPath, entry.key), "choose another name")
@@ -74,7 +75,8 @@ func (p *fileParser) extract(n *node, keyPath string) map[string]*Ref {
 			continue
 		}
 		if !strings.Contains(text, ":") {
-			p.add(entry.val.pos, fmt.Sprintf("%s.%s has no source prefix", keyPath, entry.key), "use request:$.path, response:$.path or event:$.path")
+			p.add(entry.val.pos, fmt.Sprintf("%s.%s has no source prefix", keyPath, entry.key),
+				"use request:$.path, response:$.path or event:$.path")
 			continue
 		}
 		if ref := p.ref(text, entry.val.pos, scope{keyPath: keyPath + "." + entry.key, sources: undoSources}); ref != nil {

@@ -45,7 +45,8 @@ func (p *fileParser) query(n *node, u *URL, in scope) {
 	for _, pair := range n.pairs {
 		in.keyPath = keyPath + "." + pair.key
 		if pair.key == "" || strings.ContainsAny(pair.key, "{}") {
-			p.add(pair.pos, fmt.Sprintf("key %q in %s is empty or has a brace", truncate(pair.key), keyPath), "placeholders are allowed in values only")
+			p.add(pair.pos, fmt.Sprintf("key %q in %s is empty or has a brace", truncate(pair.key), keyPath),
+				"placeholders are allowed in values only")
 			continue
 		}
 		value, ok := p.headerValue(pair.val, in)

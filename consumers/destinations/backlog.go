@@ -27,13 +27,19 @@ type Backlog struct {
 var (
 	perDestination = []string{"destination"}
 
-	oldestDesc      = prometheus.NewDesc("ebb_oldest_step_seconds", "Age of the oldest step that is due, in flight or being looked up.", perDestination, nil)
-	stepsDesc       = prometheus.NewDesc("ebb_steps", "Number of steps that are due (ready), in flight (calling) or require operator action (parked).", []string{"destination", "state"}, nil)
-	pausedDesc      = prometheus.NewDesc("ebb_destination_paused", "Whether an operator has paused the destination (1) or not (0).", perDestination, nil)
-	onHoldDesc      = prometheus.NewDesc("ebb_destination_on_hold", "Whether compensation is on hold because too many sagas failed at the destination (1) or not (0).", perDestination, nil)
-	unreadDesc      = prometheus.NewDesc("ebb_unread_records", "Consumer lag of the destination, counting only records older than ten seconds.", perDestination, nil)
+	oldestDesc = prometheus.NewDesc("ebb_oldest_step_seconds",
+		"Age of the oldest step that is due, in flight or being looked up.", perDestination, nil)
+	stepsDesc = prometheus.NewDesc("ebb_steps",
+		"Number of steps that are due (ready), in flight (calling) or require operator action (parked).", []string{"destination", "state"}, nil)
+	pausedDesc = prometheus.NewDesc("ebb_destination_paused",
+		"Whether an operator has paused the destination (1) or not (0).", perDestination, nil)
+	onHoldDesc = prometheus.NewDesc("ebb_destination_on_hold",
+		"Whether compensation is on hold because too many sagas failed at the destination (1) or not (0).", perDestination, nil)
+	unreadDesc = prometheus.NewDesc("ebb_unread_records",
+		"Consumer lag of the destination, counting only records older than ten seconds.", perDestination, nil)
 	deadLettersDesc = prometheus.NewDesc("ebb_dead_letters", "Number of dead letters that have not been redriven or dismissed.", nil, nil)
-	sagasDesc       = prometheus.NewDesc("ebb_sagas", "Number of sagas that are in progress (open) or require operator action (attention).", []string{"state"}, nil)
+	sagasDesc       = prometheus.NewDesc("ebb_sagas", "Number of sagas that are in progress (open) or require operator action (attention).",
+		[]string{"state"}, nil)
 )
 
 // Describe implements prometheus.Collector.
@@ -125,7 +131,9 @@ func topicOf(versions []*sagastore.Version) string {
 
 // unread counts the records between a destination's stored offsets and the given end offsets. A
 // partition with no stored offset is counted from the time the destination was added.
-func (b Backlog) unread(ctx context.Context, admin *kadm.Client, versions []*sagastore.Version, ends kadm.ListedOffsets) (n int64, err error) {
+func (b Backlog) unread(
+	ctx context.Context, admin *kadm.Client, versions []*sagastore.Version, ends kadm.ListedOffsets,
+) (n int64, err error) {
 	topic := topicOf(versions)
 	read, err := b.Store.Offsets(ctx, "ebb."+versions[0].Name)
 	if err != nil {

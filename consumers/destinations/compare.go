@@ -57,7 +57,8 @@ func parse(files []config.File, canEncrypt bool) (dir, []config.Problem) {
 		first := f.files[s.Name]
 		switch {
 		case first != nil:
-			problems = append(problems, config.Problem{File: s.File, Line: 1, Column: 1, Message: fmt.Sprintf("destination %q is already defined in %s", s.Name, first.File)})
+			problems = append(problems,
+				config.Problem{File: s.File, Line: 1, Column: 1, Message: fmt.Sprintf("destination %q is already defined in %s", s.Name, first.File)})
 		default:
 			f.files[s.Name] = s
 		}

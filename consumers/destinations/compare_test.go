@@ -14,7 +14,8 @@ import (
 // file returns a destination file whose content varies with n.
 func file(t testing.TB, name string, n int, after ...string) config.File {
 	t.Helper()
-	text := fmt.Sprintf("destination: %s\non: OrderCreated\nbase_url: http://v%d\nidempotent: true\nrequest: { method: POST, url: /%[1]s }\nundo: none\n", name, n)
+	text := fmt.Sprintf("destination: %s\non: OrderCreated\nbase_url: http://v%d\nidempotent: true\n"+
+		"request: { method: POST, url: /%[1]s }\nundo: none\n", name, n)
 	for _, a := range after {
 		text += "after: " + a + "\n"
 	}

@@ -272,7 +272,8 @@ func (f *Dir) logDrift(ctx context.Context, registered history, seen map[string]
 		switch {
 		case file.present && file.version < latest.Version:
 			f.cfg.Logger.WarnContext(ctx, "ignoring outdated destination file", "name", name,
-				"file", file.version, "active", latest.Version, "next", "edit the file while this process is running, or run `ebb config apply "+f.cfg.Dir+"`")
+				"file", file.version, "active", latest.Version,
+				"next", "edit the file while this process is running, or run `ebb config apply "+f.cfg.Dir+"`")
 		case !file.present && !latest.Removed:
 			f.cfg.Logger.WarnContext(ctx, "destination has no local file but remains active", "name", name,
 				"next", "to remove it, run `ebb config apply --prune "+f.cfg.Dir+"`")

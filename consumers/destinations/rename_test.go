@@ -42,18 +42,23 @@ func TestDir_RenameKeepsOneDestinationActive(t *testing.T) {
 		"old file kept":     {{"new", files{pay, declared}, "pay", true}},
 		"invalid new file":  {{"first", files{charge("payments", "after: typo")}, "pay", true}, {"first", files{payments}, "payments", false}},
 		"undone":            {{"new", files{declared}, "payments", false}, {"new", files{pay}, "pay", false}},
-		"renamed back":      {{"new", files{declared}, "payments", false}, {"back", files{charge("pay", "renamed_from: payments")}, "pay", false}},
-		"two successors":    {{"first", files{declared, yaml("psp", "http://psp", "/intents", "renamed_from: pay")}, "pay", true}},
-		"split":             {{"first", files{declared, charge("psp", "renamed_from: pay\ndistinct_from: payments")}, "payments psp", false}},
+		"renamed back": {
+			{"new", files{declared}, "payments", false}, {"back", files{charge("pay", "renamed_from: payments")}, "pay", false},
+		},
+		"two successors": {{"first", files{declared, yaml("psp", "http://psp", "/intents", "renamed_from: pay")}, "pay", true}},
+		"split":          {{"first", files{declared, charge("psp", "renamed_from: pay\ndistinct_from: payments")}, "payments psp", false}},
 		"other path": {
 			{"all", files{moved}, "pay", true}, {"all", files{moved, yaml("crm", "http://crm", "/deals", "")}, "pay", true},
 			{"all", files{yaml("payments", "http://psp", "/intents", "renamed_from: pay")}, "payments", false},
 		},
-		"to a Go handler":       {{"all", files{{Path: "p.yaml", Data: []byte("destination: payments\non: OrderCreated\nhandler: go")}}, "pay", true}},
+		"to a Go handler": {
+			{"all", files{{Path: "p.yaml", Data: []byte("destination: payments\non: OrderCreated\nhandler: go")}}, "pay", true},
+		},
 		"other path, distinct":  {{"all", files{yaml("crm", "http://crm", "/deals", "distinct_from: pay")}, "crm pay", false}},
 		"other path, file kept": {{"all", files{pay, moved}, "pay payments", false}},
 		"old file returns": {
-			{"first", files{declared}, "payments", false}, {"first", files{moved}, "payments", false}, {"first", files{moved, pay}, "payments", true},
+			{"first", files{declared}, "payments", false}, {"first", files{moved}, "payments", false},
+			{"first", files{moved, pay}, "payments", true},
 			{"first", files{moved, charge("pay", "distinct_from: payments")}, "pay payments", false},
 		},
 		"rolling": {

@@ -64,7 +64,9 @@ func benchmarkStep(b *testing.B, text []byte, address string) {
 			`"createdAt":"2026-05-01T08:00:00.123456Z","card":"` + card + `","amount":49.90}`),
 		EventTime: time.Now(), TraceParent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
 	}
-	responses := map[string]sagastore.Response{"fraudCheck": {Status: 200, Body: []byte(`{"checkId":"FRC-1","riskScore":12,"decision":"approve"}`)}}
+	responses := map[string]sagastore.Response{
+		"fraudCheck": {Status: 200, Body: []byte(`{"checkId":"FRC-1","riskScore":12,"decision":"approve"}`)},
+	}
 	b.ReportAllocs()
 	for b.Loop() {
 		p := h.Prepare(b.Context(), c, responses)
@@ -84,7 +86,8 @@ func startServer(b *testing.B, body string) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(b, err)
 	b.Cleanup(func() { _ = listener.Close() })
-	response := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nDate: Fri, 01 May 2026 08:00:00 GMT\r\nContent-Length: %d\r\n\r\n%s",
+	response := fmt.Appendf(nil,
+		"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nDate: Fri, 01 May 2026 08:00:00 GMT\r\nContent-Length: %d\r\n\r\n%s",
 		len(body), body)
 	go func() {
 		for {

@@ -23,7 +23,9 @@ func Difference(oldSpec, newSpec *config.Spec, c sagastore.Claimed, responses ma
 
 // MaskedDifference is Difference for a step whose event the caller may not read. It uses the masked
 // request instead of c.EventBody; see render.DoMasked. sent is nil if that request is unavailable.
-func MaskedDifference(oldSpec, newSpec *config.Spec, c sagastore.Claimed, sent *render.Request, responses map[string]sagastore.Response) string {
+func MaskedDifference(
+	oldSpec, newSpec *config.Spec, c sagastore.Claimed, sent *render.Request, responses map[string]sagastore.Response,
+) string {
 	if sent == nil {
 		return "not compared: the stored request cannot be masked"
 	}

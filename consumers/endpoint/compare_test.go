@@ -34,8 +34,9 @@ func TestDifference(t *testing.T) {
 		"POST → PUT":             "different method",
 		"/charges → /payments":   "different address",
 		"totalAmount → currency": "different body",
-		"undo: none → success_when: { path: $.status, op: eq, value: ok }\nundo: none": "status 200 is classified as REJECTED instead of SUCCEEDED",
-		"request: → when: { path: $.currency, op: eq, value: EUR }\nrequest:":          "no call: when is false",
+		"undo: none → success_when: { path: $.status, op: eq, value: " +
+			"ok }\nundo: none": "status 200 is classified as REJECTED instead of SUCCEEDED",
+		"request: → when: { path: $.currency, op: eq, value: EUR }\nrequest:": "no call: when is false",
 	} {
 		from, to, _ := strings.Cut(change, " → ")
 		require.Contains(t, endpoint.Difference(was, parse(strings.Replace(baseSpec, from, to, 1)), c, responses), want, change)

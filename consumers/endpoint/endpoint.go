@@ -28,7 +28,9 @@ type Store interface {
 	Versions(ctx context.Context) ([]*sagastore.Version, error)
 	// FindSucceededCall returns a call that is known to have succeeded, preferring one made within the last
 	// period.
-	FindSucceededCall(ctx context.Context, dest string, dir saga.Direction, period time.Duration) (step sagastore.OpenStep, later bool, err error)
+	FindSucceededCall(
+		ctx context.Context, dest string, dir saga.Direction, period time.Duration,
+	) (step sagastore.OpenStep, later bool, err error)
 }
 
 // Config configures an HTTP endpoint.
@@ -105,7 +107,9 @@ const claimAhead = time.Second
 // Calls returns the worker configuration for the latest spec.
 func (h *HTTP) Calls() worker.Destination {
 	s := h.cfg.Live
-	out := worker.Destination{Name: s.Name, Aggregate: s.Aggregate, Endpoint: h, Timeout: s.Timeout, LeaseMargin: leaseMargin, Limits: s.Limits}
+	out := worker.Destination{
+		Name: s.Name, Aggregate: s.Aggregate, Endpoint: h, Timeout: s.Timeout, LeaseMargin: leaseMargin, Limits: s.Limits,
+	}
 	if s.Handler {
 		out.LookupLease = maxFinds*s.Timeout + leaseMargin
 	}
@@ -173,8 +177,9 @@ func (h *HTTP) redactor(s *config.Spec) *httpcall.Redactor {
 
 func input(c sagastore.Claimed) render.Input {
 	return render.Input{
-		Event: c.EventBody, EventID: c.Saga.String(), EventType: c.EventType, AggregateID: c.Aggregate.ID, CreatedAt: createdAt(c.Saga, c.EventTime),
-		Key: c.Key,
+		Event: c.EventBody, EventID: c.Saga.String(), EventType: c.EventType, AggregateID: c.Aggregate.ID,
+		CreatedAt: createdAt(c.Saga, c.EventTime),
+		Key:       c.Key,
 	}
 }
 
@@ -222,7 +227,8 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 		return h.lookup(ctx, s, c, request)
 	}
 	x := h.sender.Send(ctx, httpcall.Attempt{
-		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Direction: c.Dir, Deadline: c.Deadline, InDoubt: c.InDoubt, Classification: classificationOf(s, c),
+		Request: request, Key: c.Key, Traceparent: h.traceparent(c), Direction: c.Dir, Deadline: c.Deadline,
+		InDoubt: c.InDoubt, Classification: classificationOf(s, c),
 		// A destination that replays responses returns 409 only while the first call is in
 		// progress.
 		LastAttempt:   c.Attempt >= s.Rules.MaxAttempts && s.Rules.Idempotency != saga.SameResponse,
@@ -243,7 +249,9 @@ func specErrorResult(err error) sagastore.AttemptResult {
 // missing encryption key is treated as a configuration error.
 func requestErrorResult(err error) sagastore.AttemptResult {
 	if _, missing := errors.AsType[*keyring.KeyError](err); missing {
-		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "failed to decrypt stored request: " + err.Error()}, Fault: true}
+		return sagastore.AttemptResult{
+			Result: saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: "failed to decrypt stored request: " + err.Error()}, Fault: true,
+		}
 	}
 	return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: "failed to decode stored request: " + err.Error()}}
 }
@@ -261,7 +269,9 @@ func classificationOf(s *config.Spec, c sagastore.Claimed) config.Classification
 }
 
 // result converts an exchange into the result to store, including the undo request on success.
-func (h *HTTP) result(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange) sagastore.AttemptResult {
+func (h *HTTP) result(
+	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange,
+) sagastore.AttemptResult {
 	redactor := h.redactor(s)
 	redactor.Learn(request)
 	done := x.Outcome == saga.OutcomeSucceeded && c.Dir == saga.Do
@@ -352,7 +362,8 @@ func (h *HTTP) undo(
 		reason = out.Reason
 	}
 	reason = "failed to render undo: " + reason
-	h.cfg.Logger.WarnContext(ctx, "step cannot be undone automatically", slog.String("destination", c.Dest), slog.String("key", c.Key), slog.String("reason", reason))
+	h.cfg.Logger.WarnContext(ctx, "step cannot be undone automatically", slog.String("destination", c.Dest),
+		slog.String("key", c.Key), slog.String("reason", reason))
 	return saga.UndoBroken, nil, reason
 }
 
@@ -375,7 +386,9 @@ func missedDeadline(x httpcall.Exchange) bool {
 
 // Destination converts a spec to the form that `ebb config apply` registers.
 func Destination(s *config.Spec) sagastore.Destination {
-	return sagastore.Destination{Name: s.Name, Hash: s.Hash, Source: s.Source, Aggregate: s.Aggregate, EventTypes: s.EventTypes, Rules: s.Rules}
+	return sagastore.Destination{
+		Name: s.Name, Hash: s.Hash, Source: s.Source, Aggregate: s.Aggregate, EventTypes: s.EventTypes, Rules: s.Rules,
+	}
 }
 
 // ResolutionOf is like HTTP.Resolve, but uses only the step's pinned version and needs no live

@@ -154,7 +154,8 @@ func (b *fixture) prepareFor(h *endpoint.HTTP, aggregate string) sagastore.Prepa
 
 func attempt(dir saga.Direction, content []byte) sagastore.Claimed {
 	return sagastore.Claimed{
-		Saga: id, Key: "e:vault:" + dir.String(), Dest: "vault", Dir: dir, SpecVersion: 1, Content: content, EventType: "OrderCreated", Aggregate: sagastore.Key{Type: "order", ID: "7"},
+		Saga: id, Key: "e:vault:" + dir.String(), Dest: "vault", Dir: dir, SpecVersion: 1, Content: content,
+		EventType: "OrderCreated", Aggregate: sagastore.Key{Type: "order", ID: "7"},
 		EventBody: []byte(`{"orderId":7}`), EventTime: time.Now(), Deadline: time.Now().Add(time.Minute),
 	}
 }

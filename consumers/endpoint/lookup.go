@@ -54,7 +54,9 @@ func (h *HTTP) lookup(ctx context.Context, s *config.Spec, c sagastore.Claimed, 
 
 // sendLookup looks up the request of c, using the deadline and trace of attempt. The outcome is
 // OutcomeParked if the lookup cannot be rendered.
-func (h *HTTP) sendLookup(ctx context.Context, s *config.Spec, attempt, c sagastore.Claimed, request render.Request) (httpcall.Exchange, saga.Result) {
+func (h *HTTP) sendLookup(
+	ctx context.Context, s *config.Spec, attempt, c sagastore.Claimed, request render.Request,
+) (httpcall.Exchange, saga.Result) {
 	file, lookupCall := h.withLookup(s), h.withLookup(s).Lookup
 	if c.Dir == saga.Undo {
 		file, lookupCall = s, nil
@@ -71,7 +73,8 @@ func (h *HTTP) sendLookup(ctx context.Context, s *config.Spec, attempt, c sagast
 	}
 	out.Request.Header = append(out.Request.Header, render.Header{Name: "Cache-Control", Value: "no-cache"})
 	x := h.sender.Send(ctx, httpcall.Attempt{
-		Request: out.Request, Key: saga.Key(c.Saga, "lookup of "+c.Dest, c.Dir, 1), Traceparent: h.traceparent(attempt), Direction: saga.Do, Deadline: attempt.Deadline,
+		Request: out.Request, Key: saga.Key(c.Saga, "lookup of "+c.Dest, c.Dir, 1), Traceparent: h.traceparent(attempt),
+		Direction: saga.Do, Deadline: attempt.Deadline,
 	})
 	return x, lookupResult(lookupCall, x)
 }
@@ -102,7 +105,9 @@ func (h *HTTP) trustsNotFound(ctx context.Context, s *config.Spec, c sagastore.C
 }
 
 // findKnown looks up a call that is known to have succeeded, within c's deadline.
-func (h *HTTP) findKnown(ctx context.Context, s *config.Spec, c sagastore.Claimed, known sagastore.OpenStep) (request render.Request, x httpcall.Exchange, found bool) {
+func (h *HTTP) findKnown(
+	ctx context.Context, s *config.Spec, c sagastore.Claimed, known sagastore.OpenStep,
+) (request render.Request, x httpcall.Exchange, found bool) {
 	request, err := h.decodeRequest(known.Claimed)
 	if err != nil {
 		return request, x, false
@@ -115,7 +120,9 @@ func (h *HTTP) findKnown(ctx context.Context, s *config.Spec, c sagastore.Claime
 // respond to an unrecognized query with all records or none. The record must therefore contain the
 // ID that the undo reads, and looking up another call with a known ID must return that ID rather
 // than this record's.
-func (h *HTTP) verifyRecord(ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, found render.Response) string {
+func (h *HTTP) verifyRecord(
+	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, found render.Response,
+) string {
 	undo := s.Undo(request.Route)
 	if undo == nil || len(undo.ReadsResponse) == 0 {
 		return ""
@@ -150,7 +157,9 @@ func (h *HTTP) verifyRecord(ctx context.Context, s *config.Spec, c sagastore.Cla
 
 // mapResponse converts a lookup response into the original call's response. If that fails, it returns
 // the lookup response unchanged, with the reason in note.
-func (h *HTTP) mapResponse(s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange) (response []byte, note string) {
+func (h *HTTP) mapResponse(
+	s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange,
+) (response []byte, note string) {
 	file := h.withLookup(s)
 	if file.Lookup.Map == nil {
 		return x.Body, ""
@@ -165,7 +174,8 @@ func (h *HTTP) mapResponse(s *config.Spec, c sagastore.Claimed, request render.R
 // effect, so a rendering failure is only recorded in note, and surfaces when the missing part is
 // needed.
 func (h *HTTP) reconstructResponse(
-	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange, redactor *httpcall.Redactor, out *sagastore.AttemptResult,
+	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange,
+	redactor *httpcall.Redactor, out *sagastore.AttemptResult,
 ) (response []byte, note string) {
 	response, note = h.mapResponse(s, c, request, x)
 	var broken string

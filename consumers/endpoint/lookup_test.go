@@ -15,7 +15,8 @@ import (
 
 func lookupOf(t *testing.T, keys string) *config.LookupCall {
 	t.Helper()
-	s, err := config.Parse("t.yaml", []byte("destination: x\non: E\nbase_url: http://h\nrequest: { url: /a }\nundo: none\nlookup: { url: /a/b"+keys+" }\n"))
+	s, err := config.Parse("t.yaml",
+		[]byte("destination: x\non: E\nbase_url: http://h\nrequest: { url: /a }\nundo: none\nlookup: { url: /a/b"+keys+" }\n"))
 	require.NoError(t, err)
 	return s.Lookup
 }

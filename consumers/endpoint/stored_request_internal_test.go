@@ -36,7 +36,9 @@ func FuzzStored(f *testing.F) {
 		if fields {
 			r.Header = []render.Header{{Name: name, Value: value}, {Name: "X-Secret", Value: "secret"}}
 		}
-		for _, redactor := range []*httpcall.Redactor{httpcall.NewRedactor(), httpcall.NewRedactor(config.Redact{Headers: []string{"X-Secret"}})} {
+		for _, redactor := range []*httpcall.Redactor{
+			httpcall.NewRedactor(), httpcall.NewRedactor(config.Redact{Headers: []string{"X-Secret"}}),
+		} {
 			c := sagastore.Claimed{Dest: "a", Dir: saga.Do, Rendered: renderedRequest(r)}
 			c.Content, err = h.encodeRequest(r, redactor, c, c.Dir)
 			require.NoError(t, err)
@@ -63,7 +65,11 @@ func FuzzJSON(f *testing.F) {
 		body = bytes.TrimSpace(body)
 		for _, s := range []stored{
 			{},
-			{Encrypted: a, Request: render.Request{Method: a, Base: b, URL: a + b, Header: []render.Header{{Name: a, Value: b}, {Name: b}}, Body: body, Route: 7}},
+			{
+				Encrypted: a, Request: render.Request{
+					Method: a, Base: b, URL: a + b, Header: []render.Header{{Name: a, Value: b}, {Name: b}}, Body: body, Route: 7,
+				},
+			},
 			{Request: render.Request{Header: []render.Header{}, Route: -1}},
 		} {
 			var got stored

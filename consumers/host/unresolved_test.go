@@ -14,7 +14,8 @@ import (
 // After a restart, a missing variable is reported immediately, before it blocks any orders.
 func TestWarnUnresolved_WarnsOnMissingVariable(t *testing.T) {
 	t.Parallel()
-	file, err := config.Parse("files/loyalty.yaml", []byte("destination: loyalty\non: OrderCreated\nbase_url: ${env:LOYALTY_URL}\nidempotent: true\nrequest: { url: /a }\nundo: none\n"))
+	file, err := config.Parse("files/loyalty.yaml",
+		[]byte("destination: loyalty\non: OrderCreated\nbase_url: ${env:LOYALTY_URL}\nidempotent: true\nrequest: { url: /a }\nundo: none\n"))
 	require.NoError(t, err)
 	logs := &testkit.Log{}
 	set := map[string]string{}
@@ -24,7 +25,9 @@ func TestWarnUnresolved_WarnsOnMissingVariable(t *testing.T) {
 	}
 	start()
 	require.Equal(t, 1, strings.Count(logs.String(), "\n"))
-	for _, want := range []string{"calls to destination loyalty are blocked", "set the environment variable LOYALTY_URL", "files/loyalty.yaml", "restart this process"} {
+	for _, want := range []string{
+		"calls to destination loyalty are blocked", "set the environment variable LOYALTY_URL", "files/loyalty.yaml", "restart this process",
+	} {
 		require.Contains(t, logs.String(), want)
 	}
 

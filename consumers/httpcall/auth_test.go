@@ -34,7 +34,8 @@ import (
 // environment.
 func resolver(t *testing.T, auth string, env *sync.Map) func() (*config.Connection, error) {
 	t.Helper()
-	s, err := config.Parse("t.yaml", []byte("destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\nauth: "+auth+"\nrequest: { url: /a }\nundo: none\n"))
+	s, err := config.Parse("t.yaml",
+		[]byte("destination: billing\non: E\nbase_url: \"${env:URL}\"\nidempotent: true\nauth: "+auth+"\nrequest: { url: /a }\nundo: none\n"))
 	require.NoError(t, err)
 	return func() (*config.Connection, error) {
 		return s.Resolve(config.Lookup{File: os.ReadFile, Env: func(name string) (string, bool) {
@@ -104,7 +105,9 @@ func TestOAuth2(t *testing.T) {
 		require.NotContains(t, string(x.Body), "canary", "the token must be scrubbed")
 	}
 	require.EqualValues(t, 1, w.asked.Load(), "concurrent calls share one token")
-	require.Equal(t, "ebb%3A1|canary-secret%261|audience=billing&grant_type=client_credentials&scope=orders+refunds|application/x-www-form-urlencoded", w.form.Load())
+	require.Equal(t,
+		"ebb%3A1|canary-secret%261|audience=billing&grant_type=client_credentials&scope=orders+refunds|application/x-www-form-urlencoded",
+		w.form.Load())
 
 	w.latest.Store("revoked")
 	require.Equal(t, saga.OutcomeMisconfigured, s.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
@@ -117,7 +120,8 @@ func TestOAuth2(t *testing.T) {
 
 	body := w.sender(t, ", send: body")
 	require.Equal(t, saga.OutcomeSucceeded, body.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
-	require.Equal(t, "||audience=billing&client_id=ebb%3A1&client_secret=rotated&grant_type=client_credentials&scope=orders+refunds|application/x-www-form-urlencoded", w.form.Load())
+	require.Equal(t,
+		"||audience=billing&client_id=ebb%3A1&client_secret=rotated&grant_type=client_credentials&scope=orders+refunds|application/x-www-form-urlencoded", w.form.Load())
 }
 
 func TestOAuth2Failures(t *testing.T) {
@@ -135,16 +139,25 @@ func TestOAuth2Failures(t *testing.T) {
 		kind     httpcall.Kind
 		want     string
 	}{
-		"wrong secret":         {classification(401, `{"error":"invalid_client","error_description":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 401 invalid_client"},
-		"unknown error":        {classification(400, `{"error":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 400"},
-		"redirect":             {classification(302, ""), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 302"},
-		"down":                 {classification(503, "canary-secret"), saga.OutcomeNotSent, httpcall.KindToken, "status 503"},
-		"rate limited":         {classification(429, ""), saga.OutcomeNotSent, httpcall.KindToken, "status 429"},
-		"not JSON":             {classification(200, "canary-secret"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"no token":             {classification(200, "{}"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"token with a newline": {classification(200, `{"access_token":"a\r\nX: y"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
-		"not a bearer":         {classification(200, `{"access_token":"x","token_type":"mac"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "not a bearer"},
-		"cut":                  {func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, saga.OutcomeNotSent, httpcall.KindConnClosed, "failed to get an access token"},
+		"wrong secret": {
+			classification(401, `{"error":"invalid_client","error_description":"canary-secret"}`),
+			saga.OutcomeMisconfigured, httpcall.KindSetup, "status 401 invalid_client",
+		},
+		"unknown error": {classification(400, `{"error":"canary-secret"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 400"},
+		"redirect":      {classification(302, ""), saga.OutcomeMisconfigured, httpcall.KindSetup, "status 302"},
+		"down":          {classification(503, "canary-secret"), saga.OutcomeNotSent, httpcall.KindToken, "status 503"},
+		"rate limited":  {classification(429, ""), saga.OutcomeNotSent, httpcall.KindToken, "status 429"},
+		"not JSON":      {classification(200, "canary-secret"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"no token":      {classification(200, "{}"), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token"},
+		"token with a newline": {
+			classification(200, `{"access_token":"a\r\nX: y"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "no usable access_token",
+		},
+		"not a bearer": {
+			classification(200, `{"access_token":"x","token_type":"mac"}`), saga.OutcomeMisconfigured, httpcall.KindSetup, "not a bearer",
+		},
+		"cut": {func(http.ResponseWriter) {
+			panic(http.ErrAbortHandler)
+		}, saga.OutcomeNotSent, httpcall.KindConnClosed, "failed to get an access token"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -181,7 +194,10 @@ func newAuthority(t *testing.T, name string) *authority {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true}
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(time.Hour),
+		IsCA: true, BasicConstraintsValid: true,
+	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	require.NoError(t, err)
 	cert, err := x509.ParseCertificate(der)

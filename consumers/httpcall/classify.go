@@ -87,7 +87,9 @@ func classifyByBody(classification config.Classification, x Exchange) saga.Resul
 	case success != nil && x.Response.Matches(success):
 		return saga.Result{Outcome: saga.OutcomeSucceeded}
 	case success != nil && x.Response.PendingField() != "":
-		return saga.Result{Outcome: saga.OutcomePending, InDoubt: true, Reason: "field " + x.Response.PendingField() + " indicates a pending result"}
+		return saga.Result{
+			Outcome: saga.OutcomePending, InDoubt: true, Reason: "field " + x.Response.PendingField() + " indicates a pending result",
+		}
 	case success != nil && x.Response.HasAnyField(success):
 		return saga.Result{Outcome: saga.OutcomeRejected, Reason: "success_when did not match"}
 	case success != nil:
@@ -117,7 +119,8 @@ func classifyByStatus(a Attempt, x Exchange) saga.Result {
 		}
 		// A missing resource needs no undo, but the response must come from the API, because a
 		// gateway without the route also returns 404.
-		if a.Direction == saga.Undo && a.Request.Method == http.MethodDelete && !isPage && (status == http.StatusGone || x.Response.IsComplete()) {
+		if a.Direction == saga.Undo && a.Request.Method == http.MethodDelete && !isPage &&
+			(status == http.StatusGone || x.Response.IsComplete()) {
 			return saga.Result{Outcome: saga.OutcomeSucceeded}
 		}
 	case http.StatusFound, http.StatusSeeOther:

@@ -12,12 +12,14 @@ import (
 
 // statuses mirrors the full status table in the reference documentation, for a forward POST.
 var statuses = map[saga.Outcome][]int{
-	saga.OutcomeSucceeded:     {200, 201, 204, 206, 299},
-	saga.OutcomePending:       {202},
-	saga.OutcomeRejected:      {400, 402, 404, 409, 410, 422},
-	saga.OutcomeRetry:         {423, 425, 429},
-	saga.OutcomeUnknown:       {100, 101, 207, 408, 499, 500, 502, 503, 504, 505, 507, 520, 599, 600, 999},
-	saga.OutcomeMisconfigured: {300, 301, 302, 303, 304, 307, 308, 401, 403, 405, 406, 407, 411, 412, 413, 414, 415, 418, 421, 426, 428, 431, 451, 501},
+	saga.OutcomeSucceeded: {200, 201, 204, 206, 299},
+	saga.OutcomePending:   {202},
+	saga.OutcomeRejected:  {400, 402, 404, 409, 410, 422},
+	saga.OutcomeRetry:     {423, 425, 429},
+	saga.OutcomeUnknown:   {100, 101, 207, 408, 499, 500, 502, 503, 504, 505, 507, 520, 599, 600, 999},
+	saga.OutcomeMisconfigured: {
+		300, 301, 302, 303, 304, 307, 308, 401, 403, 405, 406, 407, 411, 412, 413, 414, 415, 418, 421, 426, 428, 431, 451, 501,
+	},
 }
 
 func isInDoubt(outcome saga.Outcome, status int) bool {
@@ -113,7 +115,10 @@ func TestClassify_SpecialCases(t *testing.T) {
 		{"failure result code", saga.Do, "POST", 200, body(`{"return_code":"SUCCESS","result_code":"FAIL"}`), saga.OutcomeUnknown},
 		{"zero error code", saga.Do, "POST", 200, body(`{"error_code":"0000","id":"7"}`), saga.OutcomeSucceeded},
 		{"no error", saga.Do, "POST", 200, body(`{"id":"7","status":"paid","error":null,"errors":[],"success":true}`), saga.OutcomeSucceeded},
-		{"proxy page with Retry-After", saga.Do, "POST", 503, func(a *httpcall.Attempt, x *httpcall.Exchange) { wait(a, x); body(page)(a, x) }, saga.OutcomeUnknown},
+		{"proxy page with Retry-After", saga.Do, "POST", 503, func(a *httpcall.Attempt, x *httpcall.Exchange) {
+			wait(a, x)
+			body(page)(a, x)
+		}, saga.OutcomeUnknown},
 		{"plain text without conditions", saga.Do, "POST", 200, body("OK"), saga.OutcomeSucceeded},
 		{"200 in doubt", saga.Do, "POST", 200, inDoubt, saga.OutcomeSucceeded},
 	} {

@@ -67,7 +67,8 @@ func ParseAllowPrivate(value string) ([]netip.Prefix, error) {
 	for _, entry := range strings.Split(value, ",") {
 		prefix, err := netip.ParsePrefix(strings.TrimSpace(entry))
 		if err != nil {
-			return nil, fmt.Errorf("%s: invalid CIDR %q; use 1 for all private networks, or a list such as 10.0.0.0/8,127.0.0.0/8", EnvAllowPrivate, strings.TrimSpace(entry))
+			return nil, fmt.Errorf("%s: invalid CIDR %q; use 1 for all private networks, or a list such as 10.0.0.0/8,127.0.0.0/8",
+				EnvAllowPrivate, strings.TrimSpace(entry))
 		}
 		out = append(out, prefix.Masked())
 	}
@@ -112,7 +113,9 @@ func (g egressPolicy) check(host, address string, cleartext bool) error {
 			}
 		}
 		if containsAddr(internalRanges, a) && !containsAddr(g.allow, a) && !namesAddress(host, a) {
-			return &blockedAddressError{addr, "in a loopback or private network", "set " + EnvAllowPrivate + " to allow it, or use the IP address in base_url"}
+			return &blockedAddressError{
+				addr, "in a loopback or private network", "set " + EnvAllowPrivate + " to allow it, or use the IP address in base_url",
+			}
 		}
 		if cleartext && !containsAddr(internalRanges, a) {
 			return &blockedAddressError{addr, "public, so credentials require TLS", "use https:// in base_url"}
@@ -153,7 +156,9 @@ func containsAddr(ranges []netip.Prefix, addr netip.Addr) bool {
 }
 
 // dial returns a dial function that enforces the policy.
-func (g egressPolicy) dial(timeout time.Duration, resolver *net.Resolver) func(ctx context.Context, network, address string) (net.Conn, error) {
+func (g egressPolicy) dial(
+	timeout time.Duration, resolver *net.Resolver,
+) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {

@@ -67,17 +67,21 @@ func TestEgress_ChecksResolvedAddress(t *testing.T) {
 	loopback, err := httpcall.ParseAllowPrivate("127.0.0.1/32")
 	require.NoError(t, err)
 
-	open := newSender(t, httpcall.Config{Resolve: connectionResolver(t, base, ""), AllowPrivate: loopback, Resolver: fakeResolver(t, "127.0.0.1", "127.0.0.2")})
+	open := newSender(t, httpcall.Config{
+		Resolve: connectionResolver(t, base, ""), AllowPrivate: loopback, Resolver: fakeResolver(t, "127.0.0.1", "127.0.0.2"),
+	})
 	require.Equal(t, saga.OutcomeSucceeded, open.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
 	x := open.Send(t.Context(), attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, "same host, different address: %v", x.Err)
 	require.False(t, x.Sent)
 	require.Equal(t, httpcall.KindAddress, kindOf(t, x.Err))
 
-	x = newSender(t, httpcall.Config{Resolve: connectionResolver(t, base, ""), Resolver: fakeResolver(t, "127.0.0.1")}).Send(t.Context(), attempt("POST", "/a", `{}`))
+	x = newSender(t, httpcall.Config{Resolve: connectionResolver(t, base, ""), Resolver: fakeResolver(t, "127.0.0.1")}).Send(t.Context(),
+		attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeMisconfigured, x.Outcome)
-	require.EqualError(t, x.Err, "call billing at api.example.test:"+port+": address is not allowed: resolved address 127.0.0.1 is in a loopback or private network; "+
-		"set EBB_ALLOW_PRIVATE to allow it, or use the IP address in base_url")
+	require.EqualError(t, x.Err,
+		"call billing at api.example.test:"+port+": address is not allowed: resolved address 127.0.0.1 is in a loopback or private network; "+
+			"set EBB_ALLOW_PRIVATE to allow it, or use the IP address in base_url")
 	require.Len(t, w.seen(), 1)
 }
 
@@ -87,8 +91,12 @@ func TestEgress_RejectsCleartextCredentials(t *testing.T) {
 	t.Parallel()
 	all, err := httpcall.ParseAllowPrivate("true")
 	require.NoError(t, err)
-	for base, want := range map[string]string{"http://api.example.test": "must use https:// to send credentials", "http://billing": "credentials require TLS"} {
-		x := newSender(t, httpcall.Config{Resolve: connectionResolver(t, base, `auth: { bearer: "${env:TOKEN}" }`), AllowPrivate: all, Resolver: fakeResolver(t, "203.0.113.7")}).
+	for base, want := range map[string]string{
+		"http://api.example.test": "must use https:// to send credentials", "http://billing": "credentials require TLS",
+	} {
+		x := newSender(t, httpcall.Config{
+			Resolve: connectionResolver(t, base, `auth: { bearer: "${env:TOKEN}" }`), AllowPrivate: all, Resolver: fakeResolver(t, "203.0.113.7"),
+		}).
 			Send(t.Context(), attempt("POST", "/a", `{}`))
 		require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, base)
 		require.ErrorContains(t, x.Err, want)
@@ -106,7 +114,8 @@ func TestEgress_RejectsForbiddenAddresses(t *testing.T) {
 		"http://[fe80::1]":                     "link-local",
 		"http://0.0.0.0:80":                    "unspecified",
 	} {
-		x := newSender(t, httpcall.Config{Resolve: connectionResolver(t, base, ""), AllowPrivate: all}).Send(t.Context(), attempt("GET", "/latest/meta-data", ""))
+		x := newSender(t, httpcall.Config{Resolve: connectionResolver(t, base, ""), AllowPrivate: all}).Send(t.Context(),
+			attempt("GET", "/latest/meta-data", ""))
 		require.Equal(t, saga.OutcomeMisconfigured, x.Outcome, "%s: %v", base, x.Err)
 		require.ErrorContains(t, x.Err, want)
 		require.False(t, x.Sent)

@@ -98,7 +98,8 @@ func kindOf(ctx context.Context, err error) Kind {
 		return KindCanceled
 	case ctx.Err() != nil:
 		return KindTimeout
-	case is[*tls.CertificateVerificationError](err), is[x509.UnknownAuthorityError](err), is[x509.HostnameError](err), is[x509.CertificateInvalidError](err):
+	case is[*tls.CertificateVerificationError](err), is[x509.UnknownAuthorityError](err),
+		is[x509.HostnameError](err), is[x509.CertificateInvalidError](err):
 		return KindUntrusted
 	case isOperation && operation.Op == "remote error" && rejectsCertificate(operation.Err):
 		return KindClientCert

@@ -87,5 +87,6 @@ func TestParseAllowPrivate(t *testing.T) {
 		require.Empty(t, got)
 	}
 	_, err := ParseAllowPrivate("10.0.0.0/8,yes")
-	require.EqualError(t, err, `EBB_ALLOW_PRIVATE: invalid CIDR "yes"; use 1 for all private networks, or a list such as 10.0.0.0/8,127.0.0.0/8`)
+	require.EqualError(t, err,
+		`EBB_ALLOW_PRIVATE: invalid CIDR "yes"; use 1 for all private networks, or a list such as 10.0.0.0/8,127.0.0.0/8`)
 }

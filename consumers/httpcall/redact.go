@@ -166,7 +166,9 @@ func newScrubber(secrets []string) scrubber {
 			continue // the other encodings escape even less
 		}
 		quoted, err := json.Marshal(secret)
-		for _, form := range []string{url.QueryEscape(secret), url.PathEscape(secret), config.EscapeURL(secret), strings.Trim(string(quoted), `"`)} {
+		for _, form := range []string{
+			url.QueryEscape(secret), url.PathEscape(secret), config.EscapeURL(secret), strings.Trim(string(quoted), `"`),
+		} {
 			if err == nil && form != secret {
 				s.forms = append(s.forms, form)
 			}

@@ -13,7 +13,8 @@ import (
 
 func redact(t *testing.T, text string) config.Redact {
 	t.Helper()
-	s, err := config.Parse("t.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\nredact: "+text+"\n"))
+	s, err := config.Parse("t.yaml",
+		[]byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\nredact: "+text+"\n"))
 	require.NoError(t, err)
 	return s.Redact
 }
@@ -23,7 +24,9 @@ func TestRedactor(t *testing.T) {
 	r := httpcall.NewRedactor(redact(t, "{ headers: [X-Card], body: [ $.card, $.token ] }"), config.Redact{})
 	do := render.Request{
 		Method: "POST", URL: "/cards/4111%201111%201111?x=1", Body: []byte(`{"card":"4111 1111 1111","note":"of 4111 1111 1111","n":1}`),
-		Header: []render.Header{{Name: "x-card", Value: "canary-header"}, {Name: "X-Copy", Value: "is canary-header"}, {Name: "X-Event-Id", Value: "e1"}},
+		Header: []render.Header{
+			{Name: "x-card", Value: "canary-header"}, {Name: "X-Copy", Value: "is canary-header"}, {Name: "X-Event-Id", Value: "e1"},
+		},
 	}
 	view, hidden := r.Request(do)
 	require.True(t, hidden)
@@ -33,7 +36,8 @@ func TestRedactor(t *testing.T) {
 	}, view)
 	require.Contains(t, string(do.Body), "4111", "the original request must not change")
 
-	header, body := r.Response(http.Header{"X-Card": {"canary-response"}, "Echo": {"canary-header"}, "Etag": {"v"}}, []byte(`{"id":7,"token":"tok-12345","echo":"4111 1111 1111"}`))
+	header, body := r.Response(http.Header{"X-Card": {"canary-response"}, "Echo": {"canary-header"}, "Etag": {"v"}},
+		[]byte(`{"id":7,"token":"tok-12345","echo":"4111 1111 1111"}`))
 	require.Equal(t, http.Header{"X-Card": {"***"}, "Echo": {"***"}, "Etag": {"v"}}, header)
 	require.Equal(t, `{"id":7,"token":"***","echo":"***"}`, string(body))
 

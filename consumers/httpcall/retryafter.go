@@ -112,7 +112,9 @@ func sinceEpoch(text string, unit time.Duration, now time.Time) time.Duration {
 // zone is ambiguous.
 var (
 	httpDates = []string{http.TimeFormat, time.RFC850, time.ANSIC}
-	isoTimes  = []string{time.RFC3339Nano, "2006-01-02T15:04:05.999999999Z0700", "20060102T150405.999999999Z07:00", "20060102T150405.999999999Z0700"}
+	isoTimes  = []string{
+		time.RFC3339Nano, "2006-01-02T15:04:05.999999999Z0700", "20060102T150405.999999999Z07:00", "20060102T150405.999999999Z0700",
+	}
 )
 
 // until returns the delay until the time in text, or 0 if it matches none of the layouts.

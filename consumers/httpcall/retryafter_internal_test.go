@@ -15,7 +15,8 @@ import (
 func TestReadRetryHint(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 11, 30, 20, 0, 0, 0, time.UTC)
-	body, err := config.Parse("x.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\nretry: { retry_after: { body: $.error.retryIn } }\n"))
+	body, err := config.Parse("x.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\n"+
+		"request: { url: /a }\nundo: none\nretry: { retry_after: { body: $.error.retryIn } }\n"))
 	require.NoError(t, err)
 	path := body.RetryAfter.Body
 	for name, c := range map[string]struct {
@@ -47,34 +48,39 @@ func TestReadRetryHint(t *testing.T) {
 		"word":                         {config.WaitAuto, []string{"soon"}, "", "", 0, true},
 		"past":                         {config.WaitAuto, []string{"Mon, 30 Nov 2026 19:59:07 GMT"}, "", "", -53 * time.Second, true},
 		"twice":                        {config.WaitAuto, []string{"2", "soon", "5"}, "", "", 5 * time.Second, true},
-		"server clock is behind":       {config.WaitAuto, []string{"Mon, 30 Nov 2026 19:50:07 GMT"}, "", "Mon, 30 Nov 2026 19:50:00 GMT", 7 * time.Second, true},
-		"server clock is ahead":        {config.WaitAuto, []string{"Mon, 30 Nov 2026 20:10:07 GMT"}, "", "Mon, 30 Nov 2026 20:10:00 GMT", 7 * time.Second, true},
-		"invalid Date header":          {config.WaitAuto, []string{"Mon, 30 Nov 2026 20:00:07 GMT"}, "", "today", 7 * time.Second, true},
-		"a Unix time is not guessed":   {config.WaitAuto, []string{"1790000000"}, "", "", 1790000000 * time.Second, true},
-		"unix":                         {config.WaitUnix, []string{"1796068807"}, "", "", 7 * time.Second, true},
-		"unix with server clock":       {config.WaitUnix, []string{"1796068207"}, "", "Mon, 30 Nov 2026 19:50:00 GMT", 7 * time.Second, true},
-		"unix milliseconds":            {config.WaitUnixMillis, []string{"1796068807250"}, "", "", 7250 * time.Millisecond, true},
-		"unix overflow":                {config.WaitUnix, []string{"99999999999999999999"}, "", "", maxDuration, true},
-		"date in unix format":          {config.WaitUnix, []string{"Mon, 30 Nov 2026 20:00:07 GMT"}, "", "", 0, true},
-		"milliseconds":                 {config.WaitMilliseconds, []string{"1500"}, "", "", 1500 * time.Millisecond, true},
-		"only seconds":                 {config.WaitSeconds, []string{"Mon, 30 Nov 2026 20:00:07 GMT"}, "", "", 0, true},
-		"only dates":                   {config.WaitHTTPDate, []string{"7"}, "", "", 0, true},
-		"only ISO":                     {config.WaitISO8601, []string{"7"}, "", "", 0, true},
-		"overflow":                     {config.WaitAuto, []string{"99999999999999999999999"}, "", "", maxDuration, true},
-		"body":                         {config.WaitAuto, nil, `{"error":{"retryIn":3}}`, "", 3 * time.Second, true},
-		"body text":                    {config.WaitAuto, nil, `{"error":{"retryIn":"2026-11-30T20:00:03Z"}}`, "", 3 * time.Second, true},
-		"body with exponent":           {config.WaitAuto, nil, `{"error":{"retryIn":3e2}}`, "", 0, true},
-		"body after an empty header":   {config.WaitAuto, []string{""}, `{"error":{"retryIn":3}}`, "", 3 * time.Second, true},
-		"header before body":           {config.WaitAuto, []string{"2"}, `{"error":{"retryIn":3}}`, "", 2 * time.Second, true},
-		"no body field":                {config.WaitAuto, nil, `{"error":{}}`, "", 0, false},
-		"body null":                    {config.WaitAuto, nil, `{"error":{"retryIn":null}}`, "", 0, false},
-		"body is not JSON":             {config.WaitAuto, nil, `slow down`, "", 0, false},
+		"server clock is behind": {
+			config.WaitAuto, []string{"Mon, 30 Nov 2026 19:50:07 GMT"}, "", "Mon, 30 Nov 2026 19:50:00 GMT", 7 * time.Second, true,
+		},
+		"server clock is ahead": {
+			config.WaitAuto, []string{"Mon, 30 Nov 2026 20:10:07 GMT"}, "", "Mon, 30 Nov 2026 20:10:00 GMT", 7 * time.Second, true,
+		},
+		"invalid Date header":        {config.WaitAuto, []string{"Mon, 30 Nov 2026 20:00:07 GMT"}, "", "today", 7 * time.Second, true},
+		"a Unix time is not guessed": {config.WaitAuto, []string{"1790000000"}, "", "", 1790000000 * time.Second, true},
+		"unix":                       {config.WaitUnix, []string{"1796068807"}, "", "", 7 * time.Second, true},
+		"unix with server clock":     {config.WaitUnix, []string{"1796068207"}, "", "Mon, 30 Nov 2026 19:50:00 GMT", 7 * time.Second, true},
+		"unix milliseconds":          {config.WaitUnixMillis, []string{"1796068807250"}, "", "", 7250 * time.Millisecond, true},
+		"unix overflow":              {config.WaitUnix, []string{"99999999999999999999"}, "", "", maxDuration, true},
+		"date in unix format":        {config.WaitUnix, []string{"Mon, 30 Nov 2026 20:00:07 GMT"}, "", "", 0, true},
+		"milliseconds":               {config.WaitMilliseconds, []string{"1500"}, "", "", 1500 * time.Millisecond, true},
+		"only seconds":               {config.WaitSeconds, []string{"Mon, 30 Nov 2026 20:00:07 GMT"}, "", "", 0, true},
+		"only dates":                 {config.WaitHTTPDate, []string{"7"}, "", "", 0, true},
+		"only ISO":                   {config.WaitISO8601, []string{"7"}, "", "", 0, true},
+		"overflow":                   {config.WaitAuto, []string{"99999999999999999999999"}, "", "", maxDuration, true},
+		"body":                       {config.WaitAuto, nil, `{"error":{"retryIn":3}}`, "", 3 * time.Second, true},
+		"body text":                  {config.WaitAuto, nil, `{"error":{"retryIn":"2026-11-30T20:00:03Z"}}`, "", 3 * time.Second, true},
+		"body with exponent":         {config.WaitAuto, nil, `{"error":{"retryIn":3e2}}`, "", 0, true},
+		"body after an empty header": {config.WaitAuto, []string{""}, `{"error":{"retryIn":3}}`, "", 3 * time.Second, true},
+		"header before body":         {config.WaitAuto, []string{"2"}, `{"error":{"retryIn":3}}`, "", 2 * time.Second, true},
+		"no body field":              {config.WaitAuto, nil, `{"error":{}}`, "", 0, false},
+		"body null":                  {config.WaitAuto, nil, `{"error":{"retryIn":null}}`, "", 0, false},
+		"body is not JSON":           {config.WaitAuto, nil, `slow down`, "", 0, false},
 	} {
 		h := http.Header{"Retry-After": c.values}
 		if c.date != "" {
 			h.Set("Date", c.date)
 		}
-		got := readRetryHint(h, render.NewResponse(nil, []byte(c.body)), config.RetryAfter{Header: "retry-AFTER", Body: path, Format: c.format}, now)
+		got := readRetryHint(h, render.NewResponse(nil, []byte(c.body)),
+			config.RetryAfter{Header: "retry-AFTER", Body: path, Format: c.format}, now)
 		require.Equal(t, max(c.want, 0), max(got.wait, 0), name)
 		require.Equal(t, c.asked, got.present, name)
 	}
@@ -96,7 +102,10 @@ func FuzzReadWait(f *testing.F) {
 	}
 	now := time.Date(2026, 11, 30, 20, 0, 0, 0, time.UTC)
 	f.Fuzz(func(t *testing.T, value string) {
-		for _, format := range []config.WaitFormat{config.WaitAuto, config.WaitSeconds, config.WaitMilliseconds, config.WaitUnix, config.WaitUnixMillis, config.WaitHTTPDate, config.WaitISO8601} {
+		for _, format := range []config.WaitFormat{
+			config.WaitAuto, config.WaitSeconds, config.WaitMilliseconds, config.WaitUnix,
+			config.WaitUnixMillis, config.WaitHTTPDate, config.WaitISO8601,
+		} {
 			w := retryHint{wait: readWait(value, format, now)}
 			wait := w.bounded(config.RetryAfter{Cap: time.Minute})
 			require.GreaterOrEqual(t, wait, time.Duration(0))

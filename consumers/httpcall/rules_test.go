@@ -12,7 +12,8 @@ import (
 
 func classification(t *testing.T, keys string) config.Classification {
 	t.Helper()
-	s, err := config.Parse("t.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n"+keys))
+	s, err := config.Parse("t.yaml",
+		[]byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\n"+keys))
 	require.NoError(t, err)
 	return s.Routes[0].Call.Classification
 }
@@ -73,7 +74,8 @@ classify:
 
 	a := newAttempt(saga.Do, "POST")
 	a.Classification, a.InDoubt = rules, true
-	require.Equal(t, saga.Result{Outcome: saga.OutcomeRetry, InDoubt: true, Code: saga.ReasonHTTPStatus, Reason: "status 418"}, httpcall.Classify(a, completeExchange(418, "")),
+	require.Equal(t, saga.Result{Outcome: saga.OutcomeRetry, InDoubt: true, Code: saga.ReasonHTTPStatus, Reason: "status 418"},
+		httpcall.Classify(a, completeExchange(418, "")),
 		"an in-doubt step stays in doubt")
 
 	a = newAttempt(saga.Do, "POST")
@@ -83,7 +85,8 @@ classify:
 	gone := newAttempt(saga.Undo, "DELETE")
 	require.Equal(t, saga.OutcomeSucceeded, httpcall.Classify(gone, completeExchange(404, `{}`)).Outcome)
 	gone.Classification = classification(t, "classify: [ { status: 404, as: rejected } ]")
-	require.Equal(t, saga.OutcomeRejected, httpcall.Classify(gone, completeExchange(404, `{}`)).Outcome, "an undo rule overrides the DELETE default")
+	require.Equal(t, saga.OutcomeRejected, httpcall.Classify(gone, completeExchange(404, `{}`)).Outcome,
+		"an undo rule overrides the DELETE default")
 }
 
 func TestPendingRules(t *testing.T) {

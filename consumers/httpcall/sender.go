@@ -80,7 +80,9 @@ func NewSender(cfg Config) *Sender {
 	// The token endpoint is a different host, so it does not get the client certificate.
 	forTokens := cfg.transport(cfg.TLS)
 	forTokens.DisableKeepAlives = true
-	return &Sender{cfg: cfg, transport: cfg.transport(cfg.TLS), created: time.Now(), tokens: newTokenCache(forTokens, min(connectTimeout, cfg.Timeout))}
+	return &Sender{
+		cfg: cfg, transport: cfg.transport(cfg.TLS), created: time.Now(), tokens: newTokenCache(forTokens, min(connectTimeout, cfg.Timeout)),
+	}
 }
 
 // Close closes idle connections without interrupting calls in flight.

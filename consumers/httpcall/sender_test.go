@@ -55,24 +55,45 @@ func TestSend_Responses(t *testing.T) {
 		kind     httpcall.Kind // "" for a complete response
 		size     int
 	}{
-		"success":                     {okResponse, saga.OutcomeSucceeded, "", 2},
-		"largest":                     {"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big[1:], saga.OutcomeSucceeded, "", httpcall.MaxBody},
-		"too large success":           {"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big, saga.OutcomeSucceeded, httpcall.KindTooLarge, httpcall.MaxBody},
-		"too large rejection":         {"HTTP/1.1 422 No\r\nConnection: close\r\n\r\n" + big, saga.OutcomeRejected, httpcall.KindTooLarge, httpcall.MaxBody},
-		"gzip":                        {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello"), saga.OutcomeSucceeded, "", 5},
-		"gzip bomb":                   {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip(strings.Repeat(big, 8)), saga.OutcomeSucceeded, httpcall.KindTooLarge, httpcall.MaxBody},
-		"not gzip":                    {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 20\r\n\r\nhello, hello, hello!", saga.OutcomeUnknown, httpcall.KindMalformed, 0},
-		"truncated gzip":              {"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello")[:20], saga.OutcomeUnknown, httpcall.KindConnClosed, -1},
+		"success": {okResponse, saga.OutcomeSucceeded, "", 2},
+		"largest": {"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big[1:], saga.OutcomeSucceeded, "", httpcall.MaxBody},
+		"too large success": {
+			"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + big, saga.OutcomeSucceeded, httpcall.KindTooLarge, httpcall.MaxBody,
+		},
+		"too large rejection": {
+			"HTTP/1.1 422 No\r\nConnection: close\r\n\r\n" + big, saga.OutcomeRejected, httpcall.KindTooLarge, httpcall.MaxBody,
+		},
+		"gzip": {
+			"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello"), saga.OutcomeSucceeded, "", 5,
+		},
+		"gzip bomb": {
+			"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip(strings.Repeat(big, 8)),
+			saga.OutcomeSucceeded, httpcall.KindTooLarge, httpcall.MaxBody,
+		},
+		"not gzip": {
+			"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 20\r\n\r\nhello, hello, hello!",
+			saga.OutcomeUnknown, httpcall.KindMalformed, 0,
+		},
+		"truncated gzip": {
+			"HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nConnection: close\r\n\r\n" + zip("hello")[:20],
+			saga.OutcomeUnknown, httpcall.KindConnClosed, -1,
+		},
 		"shorter than Content-Length": {"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindConnClosed, 5},
 		"truncated rejection":         {"HTTP/1.1 422 No\r\nContent-Length: 9\r\n\r\nhello", saga.OutcomeUnknown, httpcall.KindConnClosed, 5},
-		"truncated chunks":            {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", saga.OutcomeUnknown, httpcall.KindConnClosed, 5},
-		"not HTTP":                    {"SSH-2.0-canary\r\n\r\n", saga.OutcomeUnknown, httpcall.KindConnClosed, 0},
-		"truncated header":            {"HTTP/1.1 200 OK\r\nContent-Le", saga.OutcomeUnknown, httpcall.KindConnClosed, 0},
-		"header too large":            {"HTTP/1.1 200 OK\r\nX: " + big + "\r\n\r\n", saga.OutcomeUnknown, httpcall.KindConnClosed, 0},
-		"switching protocols":         {"HTTP/1.1 101 Switching Protocols\r\nUpgrade: canary\r\nConnection: Upgrade\r\n\r\n", saga.OutcomeUnknown, httpcall.KindMalformed, 0},
-		"early hints first":           {"HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n" + okResponse, saga.OutcomeSucceeded, "", 2},
-		"redirect":                    {"HTTP/1.1 302 Found\r\nLocation: http://canary.invalid/\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0},
-		"unauthorized":                {"HTTP/1.1 401 No\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0},
+		"truncated chunks": {
+			"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n", saga.OutcomeUnknown, httpcall.KindConnClosed, 5,
+		},
+		"not HTTP":         {"SSH-2.0-canary\r\n\r\n", saga.OutcomeUnknown, httpcall.KindConnClosed, 0},
+		"truncated header": {"HTTP/1.1 200 OK\r\nContent-Le", saga.OutcomeUnknown, httpcall.KindConnClosed, 0},
+		"header too large": {"HTTP/1.1 200 OK\r\nX: " + big + "\r\n\r\n", saga.OutcomeUnknown, httpcall.KindConnClosed, 0},
+		"switching protocols": {
+			"HTTP/1.1 101 Switching Protocols\r\nUpgrade: canary\r\nConnection: Upgrade\r\n\r\n", saga.OutcomeUnknown, httpcall.KindMalformed, 0,
+		},
+		"early hints first": {"HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n" + okResponse, saga.OutcomeSucceeded, "", 2},
+		"redirect": {
+			"HTTP/1.1 302 Found\r\nLocation: http://canary.invalid/\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0,
+		},
+		"unauthorized": {"HTTP/1.1 401 No\r\nContent-Length: 0\r\n\r\n", saga.OutcomeMisconfigured, "", 0},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -159,7 +180,9 @@ func TestHandshakeHang(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer func() { _ = listener.Close() }()
-	s := newSender(t, httpcall.Config{Resolve: connectionResolver(t, "https://"+listener.Addr().String(), ""), Timeout: 100 * time.Millisecond})
+	s := newSender(t, httpcall.Config{
+		Resolve: connectionResolver(t, "https://"+listener.Addr().String(), ""), Timeout: 100 * time.Millisecond,
+	})
 	x := s.Send(t.Context(), attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeNotSent, x.Outcome, x.Err)
 	require.Equal(t, httpcall.KindTimeout, kindOf(t, x.Err))
@@ -203,7 +226,10 @@ func TestTLS(t *testing.T) {
 	require.Equal(t, saga.OutcomeUnknown, x.Outcome)
 	require.True(t, x.Sent)
 
-	old := newSender(t, httpcall.Config{Resolve: connectionResolver(t, server.URL, ""), TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10}})
+	old := newSender(t, httpcall.Config{
+		Resolve: connectionResolver(t, server.URL, ""),
+		TLS:     &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS10},
+	})
 	x = old.Send(t.Context(), attempt("POST", "/a", `{}`))
 	require.Equal(t, saga.OutcomeNotSent, x.Outcome)
 	require.Equal(t, httpcall.KindTLS, kindOf(t, x.Err), x.Err)
@@ -274,7 +300,9 @@ func TestSend_DoesNotLeakSecrets(t *testing.T) {
 	require.Contains(t, string(x.Body), `"note":"kept"`)
 	require.Equal(t, "v1", x.Header.Get("ETag"))
 
-	dead := newSender(t, httpcall.Config{Resolve: connectionResolver(t, "https://nowhere.invalid", `auth: { bearer: "${env:TOKEN}" }`), Logger: logger, Resolver: fakeResolver(t)})
+	dead := newSender(t, httpcall.Config{
+		Resolve: connectionResolver(t, "https://nowhere.invalid", `auth: { bearer: "${env:TOKEN}" }`), Logger: logger, Resolver: fakeResolver(t),
+	})
 	x = dead.Send(t.Context(), attempt("POST", "/a?api_key=canary", `{"card":"canary"}`))
 	require.Equal(t, saga.OutcomeNotSent, x.Outcome)
 	require.ErrorContains(t, x.Err, "nowhere.invalid")
@@ -301,7 +329,8 @@ func TestFromSpec(t *testing.T) {
 		user, password, _ := r.BasicAuth()
 		_, _ = io.WriteString(w, user+" "+fmt.Sprint(len(password)))
 	})
-	s, err := config.Parse("t.yaml", []byte("destination: crm\non: E\nbase_url: \"${env:URL}\"\nauth: { basic: { user: ebb, password: \"${file:/p}\" } }\nrequest: { url: /a }\nundo: none\n"))
+	s, err := config.Parse("t.yaml", []byte("destination: crm\non: E\nbase_url: \"${env:URL}\"\n"+
+		"auth: { basic: { user: ebb, password: \"${file:/p}\" } }\nrequest: { url: /a }\nundo: none\n"))
 	require.NoError(t, err)
 	sender := httpcall.NewSender(httpcall.FromSpec(s, config.Lookup{
 		Env:  func(string) (string, bool) { return server.URL, true },

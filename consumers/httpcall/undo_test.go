@@ -21,8 +21,10 @@ func TestSend_UndoUsesSameRules(t *testing.T) {
 		do, undo         saga.Outcome
 		wait             time.Duration
 	}{
-		"hangs":               {"POST", "", saga.OutcomeUnknown, saga.OutcomeUnknown, 0},
-		"with Retry-After":    {"POST", "HTTP/1.1 429 Slow\r\nRetry-After: 7\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRetry, saga.OutcomeRetry, 7 * time.Second},
+		"hangs": {"POST", "", saga.OutcomeUnknown, saga.OutcomeUnknown, 0},
+		"with Retry-After": {
+			"POST", "HTTP/1.1 429 Slow\r\nRetry-After: 7\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRetry, saga.OutcomeRetry, 7 * time.Second,
+		},
 		"without Retry-After": {"POST", "HTTP/1.1 429 Slow\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRetry, saga.OutcomeRetry, 30 * time.Second},
 		"404 on POST":         {"POST", "HTTP/1.1 404 Gone\r\nContent-Length: 0\r\n\r\n", saga.OutcomeRejected, saga.OutcomeRejected, 0},
 		"404 on DELETE":       {"DELETE", "HTTP/1.1 404 Gone\r\nContent-Length: 2\r\n\r\n{}", saga.OutcomeRejected, saga.OutcomeSucceeded, 0},
@@ -41,7 +43,8 @@ func TestSend_UndoUsesSameRules(t *testing.T) {
 			})
 			defer close(release)
 			cfg := httpcall.Config{
-				Resolve: connectionResolver(t, w.url(), ""), RetryAfter: config.RetryAfter{Header: "Retry-After", Fallback: 30 * time.Second, Cap: time.Minute},
+				Resolve:    connectionResolver(t, w.url(), ""),
+				RetryAfter: config.RetryAfter{Header: "Retry-After", Fallback: 30 * time.Second, Cap: time.Minute},
 			}
 			for direction, want := range map[saga.Direction]saga.Outcome{saga.Do: c.do, saga.Undo: c.undo} {
 				a := attempt(c.method, "/a", "")

@@ -212,7 +212,8 @@ func TestRequestBytes(t *testing.T) {
 		require.Contains(t, head, "\r\nAuthorization: Bearer canary-token")
 		require.NotContains(t, lower, "transfer-encoding")
 		require.NotContains(t, lower, "expect:")
-		require.Equal(t, m.method == "DELETE" && m.body != "", strings.Contains(lower, "\r\nconnection: close"), "a DELETE with a body closes the connection")
+		require.Equal(t, m.method == "DELETE" && m.body != "", strings.Contains(lower, "\r\nconnection: close"),
+			"a DELETE with a body closes the connection")
 		switch {
 		case m.body != "":
 			require.Contains(t, lower, "\r\ncontent-length: 7")
@@ -285,18 +286,36 @@ func TestSend_FailsBeforeSending(t *testing.T) {
 		outcome saga.Outcome
 		cause   error
 	}{
-		"rejected":             {base: "http://127.0.0.1:1", kind: httpcall.KindConnect, outcome: saga.OutcomeNotSent},
-		"unknown host":         {base: "http://billing.invalid", kind: httpcall.KindDNS, outcome: saga.OutcomeNotSent},
-		"server without TLS":   {base: strings.Replace(w.url(), "http:", "https:", 1), kind: httpcall.KindConnClosed, outcome: saga.OutcomeNotSent},
-		"canceled":             {base: w.url(), ctx: canceled, kind: httpcall.KindCanceled, outcome: saga.OutcomeNotSent, cause: context.Canceled},
-		"deadline passed":      {base: w.url(), change: func(a *httpcall.Attempt) { a.Deadline = time.Now().Add(-time.Millisecond) }, kind: httpcall.KindDeadline, outcome: saga.OutcomeNotSent},
-		"wall-clock time":      {base: w.url(), change: func(a *httpcall.Attempt) { a.Deadline = time.Now().Add(time.Hour).Round(0) }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"no key":               {base: w.url(), change: func(a *httpcall.Attempt) { a.Key = "" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"bad key":              {base: w.url(), change: func(a *httpcall.Attempt) { a.Key = "a\r\nb" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"address not set":      {base: "", kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"URL outside base_url": {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.URL = "@evil.example/x" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"fragment":             {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.URL = "/x#y" }, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
-		"invalid in header":    {base: w.url(), change: func(a *httpcall.Attempt) { a.Request.Header[0].Value = "a\nb" }, kind: httpcall.KindConnClosed, outcome: saga.OutcomeNotSent},
+		"rejected":     {base: "http://127.0.0.1:1", kind: httpcall.KindConnect, outcome: saga.OutcomeNotSent},
+		"unknown host": {base: "http://billing.invalid", kind: httpcall.KindDNS, outcome: saga.OutcomeNotSent},
+		"server without TLS": {
+			base: strings.Replace(w.url(), "http:", "https:", 1), kind: httpcall.KindConnClosed, outcome: saga.OutcomeNotSent,
+		},
+		"canceled": {
+			base: w.url(), ctx: canceled, kind: httpcall.KindCanceled, outcome: saga.OutcomeNotSent, cause: context.Canceled,
+		},
+		"deadline passed": {base: w.url(), change: func(a *httpcall.Attempt) {
+			a.Deadline = time.Now().Add(-time.Millisecond)
+		}, kind: httpcall.KindDeadline, outcome: saga.OutcomeNotSent},
+		"wall-clock time": {base: w.url(), change: func(a *httpcall.Attempt) {
+			a.Deadline = time.Now().Add(time.Hour).Round(0)
+		}, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"no key": {base: w.url(), change: func(a *httpcall.Attempt) {
+			a.Key = ""
+		}, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"bad key": {base: w.url(), change: func(a *httpcall.Attempt) {
+			a.Key = "a\r\nb"
+		}, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"address not set": {base: "", kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"URL outside base_url": {base: w.url(), change: func(a *httpcall.Attempt) {
+			a.Request.URL = "@evil.example/x"
+		}, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"fragment": {base: w.url(), change: func(a *httpcall.Attempt) {
+			a.Request.URL = "/x#y"
+		}, kind: httpcall.KindSetup, outcome: saga.OutcomeMisconfigured},
+		"invalid in header": {base: w.url(), change: func(a *httpcall.Attempt) {
+			a.Request.Header[0].Value = "a\nb"
+		}, kind: httpcall.KindConnClosed, outcome: saga.OutcomeNotSent},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {

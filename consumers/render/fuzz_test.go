@@ -16,7 +16,9 @@ import (
 // FuzzPlaceholder puts any text into every place and checks that it stays
 // where it was put.
 func FuzzPlaceholder(f *testing.F) {
-	for _, seed := range []string{"h-1", "", " ", "..", "%2e%2e%2f", "a/b?x=1#f", "{cid}", "${env:X}", "\r\nX: 1", "\"\\", "é\u2028", "\x00", "//h/x", "@h", "[::1]"} {
+	for _, seed := range []string{
+		"h-1", "", " ", "..", "%2e%2e%2f", "a/b?x=1#f", "{cid}", "${env:X}", "\r\nX: 1", "\"\\", "é\u2028", "\x00", "//h/x", "@h", "[::1]",
+	} {
 		f.Add(seed)
 	}
 	s := parse(f, `

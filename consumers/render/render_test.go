@@ -58,7 +58,9 @@ undo:
 	require.Zero(t, r.Outcome, r.Reason)
 	require.Equal(t, "/orders/9007199254740993/charges?amount=12345678.90", r.Request.URL)
 	require.Equal(t, "9007199254740993", header(r.Request, "X-Order"))
-	require.Equal(t, `{"id":9007199254740993,"amount":12345678.90,"jpy":5800,"kwd":1.234,"fixed":1.10,"text":"order 9007199254740993: 12345678.90"}`, string(r.Request.Body))
+	require.Equal(t,
+		`{"id":9007199254740993,"amount":12345678.90,"jpy":5800,"kwd":1.234,"fixed":1.10,"text":"order 9007199254740993: 12345678.90"}`,
+		string(r.Request.Body))
 	require.Equal(t, "${env:URL}", r.Request.Base, "the base URL stays unresolved")
 
 	undo := render.Undo(s, in, r.Request, render.NewResponse(nil, []byte(`{"charge":{"id":634866135153775564}}`)))
@@ -269,7 +271,9 @@ routes:
 		require.Contains(t, r.Reason, "no route matches: routes[0] from fraudCheck $.riskScore lt 70: "+want)
 	}
 	require.Contains(t, render.Do(s, input(`{}`)).Reason, "no response from fraudCheck is recorded")
-	for otherwise, want := range map[string]saga.Outcome{"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected} {
+	for otherwise, want := range map[string]saga.Outcome{
+		"park": saga.OutcomeParked, "skip": saga.OutcomeSkipped, "reject": saga.OutcomeRejected,
+	} {
 		require.Equal(t, want, render.Do(parse(t, routes+"otherwise: "+otherwise+"\n"), input(`{}`)).Outcome)
 	}
 
@@ -398,18 +402,36 @@ func TestShippedFiles(t *testing.T) {
 	abroad := strings.Replace(order, "domestic", "international", 1)
 	cases := []struct{ name, event, risk, response, url, body, undoURL, undoBody string }{
 		{"inventory", order, "", `{"reservationId":"RES-17-1"}`, "/api/inventory/reserve", order, "/api/inventory/RES-17-1/release", ""},
-		{"fraudCheck", order, "", `{}`, "/api/fraud/check", `{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR"}`, "", ""},
-		{"shipping", order, "", `{"shipmentId":"SHIP-1"}`, "/api/domestic-shipping", `{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR","shippingType":"domestic"}`,
-			"/api/domestic-shipping/SHIP-1/cancel", `{"shipmentId":"SHIP-1","orderId":9007199254740993,"customerId":"c-1","reason":"payment_failed"}`},
-		{"shipping", abroad, "", `{"shipmentId":"SHIP-2"}`, "/api/international-shipping", `{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR","shippingType":"international"}`,
-			"/api/international-shipping/SHIP-2/cancel", `{"shipmentId":"SHIP-2","orderId":9007199254740993,"customerId":"c-1","reason":"payment_failed"}`},
-		{"billing", order, `{"riskScore":25}`, `{"transaction":{"id":"TXN-1"}}`, "/api/billing", `{"orderId":9007199254740993,"customerId":"c-1","amount":99.90,"currency":"EUR"}`,
+		{
+			"fraudCheck", order, "", `{}`, "/api/fraud/check",
+			`{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR"}`, "", "",
+		},
+		{"shipping", order, "", `{"shipmentId":"SHIP-1"}`, "/api/domestic-shipping",
+			`{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR","shippingType":"domestic"}`,
+			"/api/domestic-shipping/SHIP-1/cancel",
+			`{"shipmentId":"SHIP-1","orderId":9007199254740993,"customerId":"c-1","reason":"payment_failed"}`},
+		{"shipping", abroad, "", `{"shipmentId":"SHIP-2"}`, "/api/international-shipping",
+			`{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR","shippingType":"international"}`,
+			"/api/international-shipping/SHIP-2/cancel",
+			`{"shipmentId":"SHIP-2","orderId":9007199254740993,"customerId":"c-1","reason":"payment_failed"}`},
+		{"billing", order, `{"riskScore":25}`, `{"transaction":{"id":"TXN-1"}}`, "/api/billing",
+			`{"orderId":9007199254740993,"customerId":"c-1","amount":99.90,"currency":"EUR"}`,
 			"/api/billing/TXN-1/refund", `{"transactionId":"TXN-1","amount":99.90,"currency":"EUR","reason":"order_failed"}`},
-		{"billing", order, `{"riskScore":75}`, `{"processingId":"HV-1"}`, "/api/high-value-processing", `{"orderId":9007199254740993,"customerId":"c-1","amount":99.90,"currency":"EUR"}`,
+		{"billing", order, `{"riskScore":75}`, `{"processingId":"HV-1"}`, "/api/high-value-processing",
+			`{"orderId":9007199254740993,"customerId":"c-1","amount":99.90,"currency":"EUR"}`,
 			"/api/high-value-processing/HV-1/cancel", `{"processingId":"HV-1","amount":99.90,"currency":"EUR","reason":"order_failed"}`},
-		{"notifications", `{"orderId":1,"oldStatus":"PENDING","newStatus":"SHIPPED","at":"T"}`, "", `{}`, "/api/notifications/shipping-confirmation", `{"orderId":1,"oldStatus":"PENDING","newStatus":"SHIPPED","timestamp":"T"}`, "", ""},
-		{"notifications", `{"orderId":1,"oldStatus":"SHIPPED","newStatus":"DELIVERED","at":"T"}`, "", `{}`, "/api/notifications/review-request", `{"orderId":1,"oldStatus":"SHIPPED","newStatus":"DELIVERED","timestamp":"T"}`, "", ""},
-		{"notifications", `{"orderId":1,"oldStatus":"PENDING","newStatus":"CONFIRMED","at":"T"}`, "", `{}`, "/api/notifications/status-update", `{"orderId":1,"oldStatus":"PENDING","newStatus":"CONFIRMED","timestamp":"T"}`, "", ""},
+		{
+			"notifications", `{"orderId":1,"oldStatus":"PENDING","newStatus":"SHIPPED","at":"T"}`, "", `{}`,
+			"/api/notifications/shipping-confirmation", `{"orderId":1,"oldStatus":"PENDING","newStatus":"SHIPPED","timestamp":"T"}`, "", "",
+		},
+		{
+			"notifications", `{"orderId":1,"oldStatus":"SHIPPED","newStatus":"DELIVERED","at":"T"}`, "", `{}`, "/api/notifications/review-request",
+			`{"orderId":1,"oldStatus":"SHIPPED","newStatus":"DELIVERED","timestamp":"T"}`, "", "",
+		},
+		{
+			"notifications", `{"orderId":1,"oldStatus":"PENDING","newStatus":"CONFIRMED","at":"T"}`, "", `{}`, "/api/notifications/status-update",
+			`{"orderId":1,"oldStatus":"PENDING","newStatus":"CONFIRMED","timestamp":"T"}`, "", "",
+		},
 	}
 	for _, c := range cases {
 		s := load(c.name)
@@ -441,7 +463,8 @@ request: { method: POST, url: "/orders/{event:$.orderId}", body: { orderId: "{ev
 when: { path: "$.shippingType", op: eq, value: domestic }
 undo: none
 `)
-	in := input(`{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR","shippingType":"domestic","createdAt":"2026-05-01T08:00:00Z"}`)
+	in := input(
+		`{"orderId":9007199254740993,"customerId":"c-1","totalAmount":99.90,"currency":"EUR","shippingType":"domestic","createdAt":"2026-05-01T08:00:00Z"}`)
 	b.ReportAllocs()
 	for b.Loop() {
 		if r := render.Do(s, in); r.Outcome != 0 {

@@ -90,8 +90,13 @@ func (r Response) Unreadable(refs []*config.Ref) string {
 
 // Status values that indicate a failed or pending call, lowercased and reduced to letters.
 var (
-	failureStatuses = []string{"error", "fail", "failed", "failure", "decline", "declined", "denied", "rejected", "refused", "partial", "partiallycaptured", "partiallyrefunded"}
-	pendingStatuses = []string{"pending", "processing", "inprogress", "queued", "submitted", "accepted", "onhold", "authorized", "requiresaction", "requirescapture"}
+	failureStatuses = []string{
+		"error", "fail", "failed", "failure", "decline", "declined", "denied", "rejected",
+		"refused", "partial", "partiallycaptured", "partiallyrefunded",
+	}
+	pendingStatuses = []string{
+		"pending", "processing", "inprogress", "queued", "submitted", "accepted", "onhold", "authorized", "requiresaction", "requirescapture",
+	}
 )
 
 // FailureField returns the name of a field that indicates a full or partial failure, or "" if there

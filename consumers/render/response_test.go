@@ -14,7 +14,8 @@ import (
 
 func redaction(t testing.TB, paths string) []config.Path {
 	t.Helper()
-	s, err := config.Parse("t.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\nredact: { body: "+paths+" }\n"))
+	s, err := config.Parse("t.yaml",
+		[]byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a }\nundo: none\nredact: { body: "+paths+" }\n"))
 	require.NoError(t, err)
 	return s.Redact.Body
 }
@@ -63,7 +64,9 @@ func TestRedact(t *testing.T) {
 
 func FuzzRedact(f *testing.F) {
 	paths := redaction(f, `[ $.card, "$..pin", "$.list[1:]" ]`)
-	for _, seed := range []string{`{"card":"canary-value"}`, `{"a":[{"pin":{"x":"canary-value"}}]}`, `{"list":[1,{"card":2}],"card":null}`, `[`, ``} {
+	for _, seed := range []string{
+		`{"card":"canary-value"}`, `{"a":[{"pin":{"x":"canary-value"}}]}`, `{"list":[1,{"card":2}],"card":null}`, `[`, ``,
+	} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
@@ -80,9 +83,12 @@ func FuzzRedact(f *testing.F) {
 // TestDo_RejectsMaskedValues: what is not kept cannot be read by a later destination.
 func TestDo_RejectsMaskedValues(t *testing.T) {
 	t.Parallel()
-	s, err := config.Parse("t.yaml", []byte("destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a, body: { v: \"{from:vault:$.card}\" } }\nundo: none\n"))
+	s, err := config.Parse("t.yaml", []byte(
+		"destination: x\non: E\nbase_url: http://h\nidempotent: true\nrequest: { url: /a, body: { v: \"{from:vault:$.card}\" } }\nundo: none\n"))
 	require.NoError(t, err)
-	out := render.Do(s, render.Input{Event: []byte(`{}`), Responses: map[string]render.Response{"vault": render.NewResponse(nil, []byte(`{"card":"***"}`))}})
+	out := render.Do(s, render.Input{
+		Event: []byte(`{}`), Responses: map[string]render.Response{"vault": render.NewResponse(nil, []byte(`{"card":"***"}`))},
+	})
 	require.Equal(t, saga.OutcomeParked, out.Outcome)
 	require.Contains(t, out.Reason, "vault redacts this value")
 }

@@ -115,7 +115,10 @@ func TestHealthSignalOf(t *testing.T) {
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: c}, Fault: fault, Exchange: sagastore.Exchange{Status: status}}
 	}
 	for want, ends := range map[healthSignal][]sagastore.AttemptResult{
-		signalResponse:   {of(saga.OutcomeSucceeded, false, 200), of(saga.OutcomeRejected, false, 422), of(saga.OutcomeRetry, false, 429), of(saga.OutcomeUnknown, false, 408)},
+		signalResponse: {
+			of(saga.OutcomeSucceeded, false, 200), of(saga.OutcomeRejected, false, 422),
+			of(saga.OutcomeRetry, false, 429), of(saga.OutcomeUnknown, false, 408),
+		},
 		signalFailure:    {of(saga.OutcomeMisconfigured, true, 401), of(saga.OutcomeNotSent, true, 0)},
 		signalNoResponse: {of(saga.OutcomeUnknown, false, 0), of(saga.OutcomeParked, false, 0)},
 	} {

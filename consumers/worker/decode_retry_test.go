@@ -20,7 +20,9 @@ import (
 // schema. When it recovers, they resume automatically in event order.
 func TestG10_WaitsForSchemaRegistry(t *testing.T) {
 	t.Parallel()
-	for name, status := range map[string]int{"no response": 0, "503": http.StatusServiceUnavailable, "401": http.StatusUnauthorized, "schema lost": http.StatusNotFound} {
+	for name, status := range map[string]int{
+		"no response": 0, "503": http.StatusServiceUnavailable, "401": http.StatusUnauthorized, "schema lost": http.StatusNotFound,
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t, func(d *sagastore.Destination) { d.EventTypes = append(d.EventTypes, schemas.EventOrderStatusUpdated) })
@@ -28,7 +30,8 @@ func TestG10_WaitsForSchemaRegistry(t *testing.T) {
 			run := b.start(func(c *settings) { c.Decoder = b.kafka.NewCodec() })
 			b.create(1, 3)
 			for order := range int64(3) {
-				b.kafka.Event(stream.EventID(order+11), 2, schemas.OrderStatusUpdated{OrderID: order + 1, OldStatus: "A", NewStatus: "B", At: time.Now().UTC()}, order+1)
+				b.kafka.Event(stream.EventID(order+11),
+					2, schemas.OrderStatusUpdated{OrderID: order + 1, OldStatus: "A", NewStatus: "B", At: time.Now().UTC()}, order+1)
 			}
 			b.until(func() (bool, string) {
 				n := b.count("SELECT count(*) FROM ebb.steps WHERE reason LIKE 'failed to decode event: schema%' AND epoch > 1")

@@ -51,7 +51,8 @@ func setupOn(t *testing.T, partitions int32, change ...func(*sagastore.Destinati
 	require.NoError(t, err)
 	b.store = store
 	d := sagastore.Destination{
-		Name: destination, Hash: "v1", Source: []byte("destination: billing"), Aggregate: "order", EventTypes: []string{schemas.EventOrderCreated},
+		Name: destination, Hash: "v1", Source: []byte("destination: billing"), Aggregate: "order",
+		EventTypes: []string{schemas.EventOrderCreated},
 		Rules: saga.Rules{
 			Idempotency: saga.SameResponse, MaxAttempts: 4,
 			BackoffBase: 5 * time.Millisecond, BackoffMax: 20 * time.Millisecond, MaxElapsed: time.Hour,
@@ -183,7 +184,8 @@ func (b *fixture) step(order int64) step {
 	b.t.Helper()
 	var s step
 	err := b.pool.QueryRow(context.Background(), `SELECT state, reason, attempt, epoch, in_doubt FROM ebb.steps
-		WHERE saga_id = $1 AND destination = $2 AND direction = 'do'`, stream.EventID(order), destination).Scan(&s.State, &s.Reason, &s.Attempt, &s.Epoch, &s.Maybe)
+		WHERE saga_id = $1 AND destination = $2 AND direction = 'do'`, stream.EventID(order), destination).Scan(&s.State,
+		&s.Reason, &s.Attempt, &s.Epoch, &s.Maybe)
 	require.NoError(b.t, err)
 	return s
 }
@@ -258,8 +260,9 @@ func (w *fakeEndpoint) succeed(c sagastore.Claimed) sagastore.AttemptResult {
 	defer w.mu.Unlock()
 	w.effects[c.Key] = 1
 	return sagastore.AttemptResult{
-		Result: saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned},
-		Undo:   []byte("refund " + c.Aggregate.ID), Exchange: sagastore.Exchange{Sent: true, Status: 200, Body: []byte(`{"id":"ch-` + c.Aggregate.ID + `"}`)},
+		Result:   saga.Result{Outcome: saga.OutcomeSucceeded, UndoMode: saga.UndoPinned},
+		Undo:     []byte("refund " + c.Aggregate.ID),
+		Exchange: sagastore.Exchange{Sent: true, Status: 200, Body: []byte(`{"id":"ch-` + c.Aggregate.ID + `"}`)},
 	}
 }
 

@@ -20,14 +20,17 @@ func logResult(ctx context.Context, log *slog.Logger, m *sagastore.AttemptResult
 // logLost logs an attempt that was not made or whose result is unknown to this process. The step
 // resumes afterward.
 func logLost(ctx context.Context, log *slog.Logger, m *sagastore.Claimed, reason string) {
-	logAttempt(ctx, log, &sagastore.AttemptResult{Claimed: *m, Result: saga.Result{Outcome: saga.OutcomeUnknown, Reason: reason}}, sagastore.StepAfter{})
+	logAttempt(ctx, log, &sagastore.AttemptResult{Claimed: *m, Result: saga.Result{Outcome: saga.OutcomeUnknown, Reason: reason}},
+		sagastore.StepAfter{})
 }
 
 // logAttempt logs an attempt. It omits the request and response, which are available, masked, in
 // the saga store. log must already have the destination attribute.
 func logAttempt(ctx context.Context, log *slog.Logger, m *sagastore.AttemptResult, step sagastore.StepAfter) {
-	log.Log(ctx, levelOf(m.Result.Outcome, step.State), "attempt finished", "saga", m.Saga.String(), "aggregate", m.Aggregate.ID, "direction", m.Dir.String(),
-		"attempt", m.Epoch, "lookup", m.LookingUp, "outcome", m.Result.Outcome.String(), "status", m.Exchange.Status, "state", step.State.String(),
+	log.Log(ctx, levelOf(m.Result.Outcome, step.State), "attempt finished", "saga", m.Saga.String(),
+		"aggregate", m.Aggregate.ID, "direction", m.Dir.String(),
+		"attempt", m.Epoch, "lookup", m.LookingUp, "outcome", m.Result.Outcome.String(),
+		"status", m.Exchange.Status, "state", step.State.String(),
 		"wait", step.Wait, "reason", m.Result.Reason)
 }
 

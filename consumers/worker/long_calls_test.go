@@ -40,7 +40,8 @@ func TestConsumer_StaysInGroupDuringLongCalls(t *testing.T) {
 			b.create(next, next)
 			next++
 		}
-		return next > orders && b.fakeEndpoint.done() == orders-stuck && time.Since(out) > session+session/2, fmt.Sprintf("%d done", b.fakeEndpoint.done())
+		return next > orders && b.fakeEndpoint.done() == orders-stuck && time.Since(out) > session+session/2, fmt.Sprintf("%d done",
+			b.fakeEndpoint.done())
 	})
 	require.Equal(t, members, b.members(), "the member never left")
 	b.fakeEndpoint.unblock()

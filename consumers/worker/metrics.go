@@ -17,9 +17,12 @@ type Metrics struct {
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{
 		calls: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ebb_call_seconds",
-			Help: "Duration of destination calls in seconds, by direction (do, undo) and outcome.", Buckets: prometheus.ExponentialBuckets(0.005, 2, 14)},
+			Help:    "Duration of destination calls in seconds, by direction (do, undo) and outcome.",
+			Buckets: prometheus.ExponentialBuckets(0.005, 2, 14)},
 			[]string{"destination", "direction", "outcome"}),
-		records: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "ebb_records_total", Help: "Number of records consumed from Kafka, by result."},
+		records: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "ebb_records_total", Help: "Number of records consumed from Kafka, by result.",
+		},
 			[]string{"destination", "result"}),
 	}
 	reg.MustRegister(m.calls, m.records)

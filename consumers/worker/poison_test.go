@@ -42,7 +42,10 @@ func poisons() []poison {
 	return []poison{
 		{"null", func(r *kgo.Record) { r.Value = nil }, "null", ""},
 		{"null without key or headers", func(r *kgo.Record) { r.Key, r.Value, r.Headers = nil, nil, nil }, "null", ""},
-		{"truncated, unsubscribed type", func(r *kgo.Record) { value(`{"a"`)(r); header(schemas.HeaderEventType, []byte("SomethingElse"))(r) }, skipped, ""},
+		{"truncated, unsubscribed type", func(r *kgo.Record) {
+			value(`{"a"`)(r)
+			header(schemas.HeaderEventType, []byte("SomethingElse"))(r)
+		}, skipped, ""},
 
 		{"empty", value(""), event, "empty payload"},
 		{"whitespace", value(" \n"), event, "empty payload"},
@@ -196,7 +199,8 @@ func TestConsumer_ThirdPartyOutbox(t *testing.T) {
 	write := func(order int64, value string) {
 		id := stream.EventID(order)
 		b.kafka.Write(&kgo.Record{Topic: schemas.TopicOrder, Key: orderKey(order), Value: []byte(value), Headers: []kgo.RecordHeader{
-			{Key: "event_id", Value: []byte(`"` + id + `"`)}, {Key: "event_name", Value: []byte(schemas.EventOrderCreated)}, {Key: "made", Value: []byte(made)},
+			{Key: "event_id", Value: []byte(`"` + id + `"`)}, {Key: "event_name", Value: []byte(schemas.EventOrderCreated)},
+			{Key: "made", Value: []byte(made)},
 		}})
 	}
 	const body = `{"orderId":9007199254740993,"totalAmount":0.10,"note":"\u00e9"}`

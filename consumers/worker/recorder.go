@@ -128,7 +128,8 @@ func (r *recorder) recordMinimal(ctx context.Context, m sagastore.AttemptResult,
 	if m.Result.Outcome != saga.OutcomeSucceeded {
 		return cause
 	}
-	r.log.ErrorContext(ctx, "failed to store full result; storing a minimal one", "destination", m.Dest, "saga", m.Saga.String(), "error", cause)
+	r.log.ErrorContext(ctx, "failed to store full result; storing a minimal one",
+		"destination", m.Dest, "saga", m.Saga.String(), "error", cause)
 	errs, err := r.store.Record(ctx, []sagastore.AttemptResult{m.Minimal()})
 	if err != nil {
 		return err

@@ -43,7 +43,8 @@ func TestRecorder_StoresArbitraryResponses(t *testing.T) {
 	run.end()
 	for n, body := range bodies {
 		var requireStored []byte
-		require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT response_body FROM ebb.calls WHERE saga_id = $1 AND settled", stream.EventID(int64(n))).Scan(&requireStored))
+		require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT response_body FROM ebb.calls WHERE saga_id = $1 AND settled",
+			stream.EventID(int64(n))).Scan(&requireStored))
 		require.Equal(t, body, string(requireStored), "body %d", n)
 	}
 	require.NotContains(t, b.logs.String(), "failed to store full result")
@@ -75,7 +76,8 @@ func TestRecorder_FallsBackToMinimalSuccess(t *testing.T) {
 	_, err = b.store.Sweep(t.Context(), 0, 10)
 	require.NoError(t, err)
 	b.until(func() (bool, string) {
-		return b.count("SELECT count(*) FROM ebb.sagas WHERE id = $1 AND state = 'COMPENSATING' AND attention <> ''", stream.EventID(odd)) == 1, "no attention"
+		return b.count("SELECT count(*) FROM ebb.sagas WHERE id = $1 AND state = 'COMPENSATING' AND attention <> ''",
+			stream.EventID(odd)) == 1, "no attention"
 	})
 	run.end()
 	require.Equal(t, orders, b.fakeEndpoint.count(), "an undo without its request must not run")

@@ -83,7 +83,8 @@ func (s *shared) leave(ctx context.Context, dir saga.Direction) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.grace)
 	defer cancel()
-	if err := s.store.DeregisterCaller(ctx, sagastore.Caller{Worker: s.worker, Destination: s.name, Directions: []saga.Direction{dir}}); err != nil {
+	if err := s.store.DeregisterCaller(ctx,
+		sagastore.Caller{Worker: s.worker, Destination: s.name, Directions: []saga.Direction{dir}}); err != nil {
 		s.log.DebugContext(ctx, "failed to deregister process; its heartbeat will expire", "error", err)
 	}
 }
@@ -91,7 +92,8 @@ func (s *shared) leave(ctx context.Context, dir saga.Direction) {
 // updateShare counts the processes that call the destination and recomputes this process's share of
 // its limits. The share is unchanged if the database is unavailable.
 func (s *shared) updateShare(ctx context.Context) {
-	seen, err := s.store.CountCallers(ctx, sagastore.Caller{Worker: s.worker, Destination: s.name, Directions: s.running}, heartbeatTimeout, s.limits.Concurrency)
+	seen, err := s.store.CountCallers(ctx, sagastore.Caller{Worker: s.worker, Destination: s.name, Directions: s.running},
+		heartbeatTimeout, s.limits.Concurrency)
 	s.counts.Observe(ctx, s.log, err, "failed to count destination workers")
 	if err != nil {
 		return

@@ -39,7 +39,8 @@ func TestSlotsForUndo(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			seen := sagastore.Callers{
-				Forward: sagastore.CallerCount{Workers: 1, Work: c.forward}, Undo: sagastore.CallerCount{Workers: 1, Work: c.undo}, At: time.Unix(c.at, 0),
+				Forward: sagastore.CallerCount{Workers: 1, Work: c.forward},
+				Undo:    sagastore.CallerCount{Workers: 1, Work: c.undo}, At: time.Unix(c.at, 0),
 			}
 			require.Equal(t, c.forUndo, slotsForUndo(c.slots, seen))
 			both := []saga.Direction{saga.Do, saga.Undo}

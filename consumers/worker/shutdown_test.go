@@ -182,7 +182,9 @@ func TestG11_ReclaimsExpiredLease(t *testing.T) {
 	}}
 	got, err := b.store.Ingest(t.Context(), sagastore.Poll{
 		Reader: sagastore.Reader{Name: "other", Destination: destination}, Records: records,
-		Claim: sagastore.ClaimRequest{Destination: destination, Direction: saga.Do, Worker: "dead", Limit: 1, Lease: 50 * time.Millisecond, Prepare: b.fakeEndpoint.Prepare},
+		Claim: sagastore.ClaimRequest{
+			Destination: destination, Direction: saga.Do, Worker: "dead", Limit: 1, Lease: 50 * time.Millisecond, Prepare: b.fakeEndpoint.Prepare,
+		},
 	})
 	require.NoError(t, err)
 	require.Len(t, got[0].Claimed, 1)

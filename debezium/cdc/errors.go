@@ -33,7 +33,8 @@ func (e *SlotPredatesPublicationError) Error() string {
 type SlotLostError struct{ Slot, Reason string }
 
 func (e *SlotLostError) Error() string {
-	return fmt.Sprintf("slot %q is lost (%s): events in the removed WAL were not streamed; run `ebb recover` to recreate it and republish them", e.Slot, e.Reason)
+	return fmt.Sprintf("slot %q is lost (%s): events in the removed WAL were not streamed; "+
+		"run `ebb recover` to recreate it and republish them", e.Slot, e.Reason)
 }
 
 // SlotError indicates that the slot exists but belongs to another database or output plugin.

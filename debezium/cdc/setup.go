@@ -107,7 +107,8 @@ func checkSlot(ctx context.Context, conn *pgx.Conn, name string) (bool, error) {
 	var plugin, database, lost string
 	var sameDB bool
 	err := conn.QueryRow(ctx, `
-		SELECT coalesce(plugin, ''), coalesce(database, ''), CASE WHEN wal_status = 'lost' THEN 'wal_status lost' ELSE coalesce(to_jsonb(s) ->> 'invalidation_reason', '') END,
+		SELECT coalesce(plugin, ''), coalesce(database, ''), CASE WHEN wal_status = 'lost' THEN 'wal_status lost'
+			ELSE coalesce(to_jsonb(s) ->> 'invalidation_reason', '') END,
 			database = current_database()
 		FROM pg_replication_slots s WHERE slot_name = $1`, name).Scan(&plugin, &database, &lost, &sameDB)
 	switch {
@@ -118,7 +119,9 @@ func checkSlot(ctx context.Context, conn *pgx.Conn, name string) (bool, error) {
 	case plugin != "pgoutput":
 		return false, &SlotError{Slot: name, Reason: fmt.Sprintf("its output plugin is %q, not pgoutput: choose another slot name", plugin)}
 	case !sameDB:
-		return false, &SlotError{Slot: name, Reason: fmt.Sprintf("it belongs to database %q; slot names are server-wide, so choose a different name", database)}
+		return false, &SlotError{
+			Slot: name, Reason: fmt.Sprintf("it belongs to database %q; slot names are server-wide, so choose a different name", database),
+		}
 	case lost != "":
 		return false, &SlotLostError{Slot: name, Reason: lost}
 	}
@@ -209,7 +212,8 @@ func grantReader(ctx context.Context, conn *pgx.Conn, cfg Config, result *Result
 	reader := pgx.Identifier{cfg.Reader}.Sanitize()
 	for _, table := range missing {
 		schema, _, _ := strings.Cut(table, ".")
-		sql := fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON %s TO %s", pgx.Identifier{schema}.Sanitize(), reader, sanitizeTables([]string{table}), reader)
+		sql := fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON %s TO %s",
+			pgx.Identifier{schema}.Sanitize(), reader, sanitizeTables([]string{table}), reader)
 		if _, err := conn.Exec(ctx, sql); err != nil {
 			return fmt.Errorf("grant role %q read access to %s: %w", cfg.Reader, table, err)
 		}

@@ -48,7 +48,8 @@ func UnusableReason(ctx context.Context, dsn string, cfg Config) (reason string,
 // were written. It peeks at the next row without consuming it.
 func checkSlotAge(ctx context.Context, conn *pgx.Conn, cfg Config, skipped *bool) (string, error) {
 	var published bool
-	if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_publication WHERE pubname = $1)", cfg.Publication).Scan(&published); err != nil {
+	if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_publication WHERE pubname = $1)",
+		cfg.Publication).Scan(&published); err != nil {
 		return "", fmt.Errorf("look up publication %q: %w", cfg.Publication, err)
 	}
 	_, err := conn.Exec(ctx, "SELECT FROM pg_logical_slot_peek_binary_changes($1, NULL, 1, 'proto_version', '1', 'publication_names', $2)",

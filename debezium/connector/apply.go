@@ -72,7 +72,8 @@ func AwaitRunning(ctx context.Context, client *Client, name string, timeout time
 			return status, &FailedError{Name: name, Cause: Cause(status.Failure())}
 		}
 		if !sleep.For(ctx, 200*time.Millisecond) {
-			return status, fmt.Errorf("connector %s is not running after %s (state: %s); see `ebb doctor`", name, timeout, cmp.Or(string(status.OverallState()), "-"))
+			return status, fmt.Errorf("connector %s is not running after %s (state: %s); see `ebb doctor`",
+				name, timeout, cmp.Or(string(status.OverallState()), "-"))
 		}
 	}
 }

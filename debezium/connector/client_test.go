@@ -64,7 +64,8 @@ func TestClient_ConnectorLifecycle(t *testing.T) {
 	require.Equal(t, connector.Failed, status.OverallState())
 	require.Equal(t, "inner: why", connector.Cause(status.Failure()))
 	require.NoError(t, c.Restart(t.Context(), name, true))
-	require.Equal(t, 1, fake.Called("POST /connectors/ebb-outbox/restart?includeTasks=true&onlyFailed=true")-1, "one request precedes the connector's creation")
+	require.Equal(t, 1, fake.Called("POST /connectors/ebb-outbox/restart?includeTasks=true&onlyFailed=true")-1,
+		"one request precedes the connector's creation")
 	require.NoError(t, c.Delete(t.Context(), name))
 	require.ErrorAs(t, c.Delete(t.Context(), name), &unknown)
 }

@@ -94,7 +94,8 @@ func (c Config) Render() (map[string]string, error) {
 	var problems []error
 	for _, key := range slices.Sorted(maps.Keys(c.Set)) {
 		if want := out[key]; !overridable.MatchString(key) && c.Set[key] != want {
-			problems = append(problems, fmt.Errorf("%s cannot be %q: any value other than %q can lose, alter or delay events", key, c.Set[key], want))
+			problems = append(problems,
+				fmt.Errorf("%s cannot be %q: any value other than %q can lose, alter or delay events", key, c.Set[key], want))
 		}
 	}
 	maps.Copy(out, c.Set)
@@ -103,9 +104,10 @@ func (c Config) Render() (map[string]string, error) {
 
 // overridable matches the options that are safe to override because they cannot cause events to be lost,
 // altered or blocked.
-var overridable = regexp.MustCompile(`^(name|(database|driver|topic\.creation|errors\.log|retriable|max|custom)\..*|(poll|status\.update)\.interval\.ms|` +
-	`slot\.(failover|max\.retries|retry\.delay\.ms)|transforms\.outbox\.table\.field\.event\.(id|key|payload)|` +
-	`producer\.override\.(batch|buffer|linger|compression|max\.request|metadata|security|sasl|ssl)\..*)$`)
+var overridable = regexp.MustCompile(
+	`^(name|(database|driver|topic\.creation|errors\.log|retriable|max|custom)\..*|(poll|status\.update)\.interval\.ms|` +
+		`slot\.(failover|max\.retries|retry\.delay\.ms)|transforms\.outbox\.table\.field\.event\.(id|key|payload)|` +
+		`producer\.override\.(batch|buffer|linger|compression|max\.request|metadata|security|sasl|ssl)\..*)$`)
 
 // UnsafeOptions returns the options in have that could cause events to be lost, altered or blocked. Each
 // Change goes from the actual value to the expected one.
@@ -166,7 +168,8 @@ func (c Config) router() map[string]string {
 		"transforms.outbox.type":                    "io.debezium.transforms.outbox.EventRouter",
 		"transforms.outbox.predicate":               "isOutbox",
 		"transforms.outbox.route.topic.replacement": schemas.TopicPrefix + "${routedByValue}",
-		"transforms.outbox.table.fields.additional.placement": "type:header:" + schemas.HeaderEventType + ",version:header:" + schemas.HeaderAggregateVersion +
+		"transforms.outbox.table.fields.additional.placement": "type:header:" + schemas.HeaderEventType +
+			",version:header:" + schemas.HeaderAggregateVersion +
 			",schema_version:header:" + schemas.HeaderSchemaVersion + ",traceparent:header",
 		// These columns are optional.
 		"transforms.outbox.table.field.additional.missing": "ignore",

@@ -35,7 +35,8 @@ func TestRender_PredicateMatchesOnlyOutboxes(t *testing.T) {
 	require.NoError(t, err)
 	pattern := regexp.MustCompile("^(?:" + config["predicates.isOutbox.pattern"] + ")$")
 	for topic, want := range map[string]bool{
-		"shop.a.outbox": true, "shop.b.out_box": true, "__debezium-heartbeat.shop": false, "shop.message": false, "shop.a_outbox": false, "shop.a.outbox2": false,
+		"shop.a.outbox": true, "shop.b.out_box": true, "__debezium-heartbeat.shop": false,
+		"shop.message": false, "shop.a_outbox": false, "shop.a.outbox2": false,
 	} {
 		require.Equal(t, want, pattern.MatchString(topic), topic)
 	}
@@ -66,12 +67,14 @@ func TestRender_RejectsUnsafeConfig(t *testing.T) {
 		"database.password is a literal value (7 characters)": {Set: map[string]string{"database.password": secret}},
 		`producer.override.max.in.flight.requests.per.connection cannot be "5": any value other than "1"`: {
 			Set: map[string]string{"producer.override.max.in.flight.requests.per.connection": "5"}},
-		`errors.tolerance cannot be "all"`:                                     {Set: map[string]string{"errors.tolerance": "all"}},
-		"producer.override.sasl.jaas.config is a literal value (7 characters)": {Set: map[string]string{"producer.override.sasl.jaas.config": secret}},
-		`invalid table name "outbox"`:                                          {Tables: []string{"outbox"}},
-		`invalid name "a/b"`:                                                   {Name: "a/b"},
-		`invalid topic prefix "a.b"`:                                           {Prefix: "a.b"},
-		`heartbeat.interval.ms cannot be "0"`:                                  {Set: map[string]string{"heartbeat.interval.ms": "0"}},
+		`errors.tolerance cannot be "all"`: {Set: map[string]string{"errors.tolerance": "all"}},
+		"producer.override.sasl.jaas.config is a literal value (7 characters)": {
+			Set: map[string]string{"producer.override.sasl.jaas.config": secret},
+		},
+		`invalid table name "outbox"`:         {Tables: []string{"outbox"}},
+		`invalid name "a/b"`:                  {Name: "a/b"},
+		`invalid topic prefix "a.b"`:          {Prefix: "a.b"},
+		`heartbeat.interval.ms cannot be "0"`: {Set: map[string]string{"heartbeat.interval.ms": "0"}},
 	} {
 		_, err := c.Render()
 		require.ErrorContains(t, err, want)
@@ -99,7 +102,9 @@ func TestUnsafeOptions(t *testing.T) {
 
 func TestDiff_MasksSecrets(t *testing.T) {
 	t.Parallel()
-	before := map[string]string{"name": "x", "a": "1", "gone": "g", "same": "s", "database.password": "old-secret", "ssl.key.password": "${env:A}"}
+	before := map[string]string{
+		"name": "x", "a": "1", "gone": "g", "same": "s", "database.password": "old-secret", "ssl.key.password": "${env:A}",
+	}
 	after := map[string]string{"a": "2", "new": "n", "same": "s", "database.password": "${env:P}", "ssl.key.password": "${env:B}"}
 	require.Equal(t, []connector.Change{
 		{Key: "a", Before: "1", After: "2"},

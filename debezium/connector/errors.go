@@ -39,7 +39,8 @@ func (e *NotFoundError) Error() string {
 type MissingPluginError struct{ URL, Class string }
 
 func (e *MissingPluginError) Error() string {
-	return fmt.Sprintf("the worker at %s has no plugin %s: use an image with Debezium's PostgreSQL connector, or add it to plugin.path", e.URL, e.Class)
+	return fmt.Sprintf("the worker at %s has no plugin %s: use an image with Debezium's PostgreSQL connector, or add it to plugin.path",
+		e.URL, e.Class)
 }
 
 // Problem is a validation error for a single option.

@@ -156,13 +156,15 @@ func (w *Watchdog) handleFailure(o Observation, trace string) Decision {
 	w.recordFailure(o, cause)
 	if w.failing.count >= w.rules.MaxFailures {
 		return Decision{Hold, fmt.Sprintf("connector failed %d times at %s with the same error: %s; the next event cannot be published: "+
-			"fix the cause (size limits, topic settings, a changed column or table), then run `ebb connector restart`", w.failing.count, LSN(o.Slot.Confirmed), cause)}
+			"fix the cause (size limits, topic settings, a changed column or table), then run `ebb connector restart`",
+			w.failing.count, LSN(o.Slot.Confirmed), cause)}
 	}
 	return w.restartAfterBackoff(o, cause)
 }
 
 func (w *Watchdog) handleFrozen(o Observation) Decision {
-	reason := fmt.Sprintf("connector reports %s, but the slot has been stalled at %s for %s with %d bytes of lag", o.Status.OverallState(), LSN(o.Slot.Confirmed),
+	reason := fmt.Sprintf("connector reports %s, but the slot has been stalled at %s for %s with %d bytes of lag",
+		o.Status.OverallState(), LSN(o.Slot.Confirmed),
 		o.At.Sub(w.advancedAt).Round(time.Second), o.Slot.LagBytes())
 	w.recordFailure(o, "frozen")
 	if w.failing.count >= w.rules.MaxFailures {
@@ -206,9 +208,10 @@ var number = regexp.MustCompile(`[0-9]+`)
 
 // outage matches transient errors that clear once the database recovers or detects that the
 // previous reader is dead.
-var outage = regexp.MustCompile(`(?i)(connection refused|connection attempt failed|connection to .* refused|connection reset|UnknownHostException|` +
-	`SocketTimeoutException|is active for PID|the database system is (starting up|shutting down|in recovery)|terminating connection|` +
-	`remaining connection slots|too many (clients|connections))`)
+var outage = regexp.MustCompile(
+	`(?i)(connection refused|connection attempt failed|connection to .* refused|connection reset|UnknownHostException|` +
+		`SocketTimeoutException|is active for PID|the database system is (starting up|shutting down|in recovery)|terminating connection|` +
+		`remaining connection slots|too many (clients|connections))`)
 
 // LSN formats a WAL position in PostgreSQL notation.
 func LSN(n uint64) string { return fmt.Sprintf("%X/%X", n>>32, n&0xffffffff) }

@@ -103,7 +103,8 @@ func (c *Canary) Healthy() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if waited := c.oldest(); c.problem == nil && waited > c.cfg.MaxLatency {
-		return fmt.Errorf("an event committed %s ago has not reached Kafka: check the slot (ebb doctor) and the relay or connector", waited.Round(time.Second))
+		return fmt.Errorf("an event committed %s ago has not reached Kafka: check the slot (ebb doctor) and the relay or connector",
+			waited.Round(time.Second))
 	}
 	return c.problem
 }
@@ -165,7 +166,8 @@ func (c *Canary) recordArrival(ctx context.Context, r *kgo.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.problem = problem; problem != nil {
-		c.cfg.Logger.ErrorContext(ctx, "canary: record does not match the event", "topic", r.Topic, "partition", r.Partition, "offset", r.Offset, "error", problem)
+		c.cfg.Logger.ErrorContext(ctx, "canary: record does not match the event", "topic", r.Topic,
+			"partition", r.Partition, "offset", r.Offset, "error", problem)
 	}
 	if at, known := c.sent[id]; known { // otherwise a duplicate
 		delete(c.sent, id)
@@ -182,15 +184,20 @@ func verifyRecord(r *kgo.Record) (id string, err error) {
 	}
 	id = have[schemas.HeaderID]
 	if parsed, err := uuid.Parse(id); err != nil || parsed.String() != id {
-		return id, fmt.Errorf("header %s (%d bytes) is not a UUID string: set header.converter to SimpleHeaderConverter", schemas.HeaderID, len(id))
+		return id, fmt.Errorf("header %s (%d bytes) is not a UUID string: set header.converter to SimpleHeaderConverter",
+			schemas.HeaderID, len(id))
 	}
-	for name, want := range map[string]string{schemas.HeaderEventType: canaryType, schemas.HeaderAggregateVersion: "1", schemas.HeaderSchemaVersion: "1"} {
+	for name, want := range map[string]string{
+		schemas.HeaderEventType: canaryType, schemas.HeaderAggregateVersion: "1", schemas.HeaderSchemaVersion: "1",
+	} {
 		if have[name] != want {
-			return id, fmt.Errorf("header %s is not %q: compare transforms.outbox.table.fields.additional.placement with debezium/connector.json", name, want)
+			return id, fmt.Errorf("header %s is not %q: compare transforms.outbox.table.fields.additional.placement with debezium/connector.json",
+				name, want)
 		}
 	}
 	if !bytes.Equal(r.Value, payload()) {
-		return id, fmt.Errorf("record value (%d bytes) differs from the payload: set value.converter to BinaryDataConverter and binary.handling.mode to bytes", len(r.Value))
+		return id, fmt.Errorf("record value (%d bytes) differs from the payload: "+
+			"set value.converter to BinaryDataConverter and binary.handling.mode to bytes", len(r.Value))
 	}
 	return id, nil
 }

@@ -41,7 +41,9 @@ type Connector struct {
 func NewConnector(cfg ConnectorConfig) *Connector {
 	w := &Connector{
 		cfg: cfg, watchdog: connector.NewWatchdog(cfg.Rules), err: errors.New("connector has not been checked yet"),
-		restarts: prometheus.NewCounter(prometheus.CounterOpts{Name: "ebb_connector_restarts_total", Help: "Number of Debezium connector restarts performed by ebb monitor."}),
+		restarts: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "ebb_connector_restarts_total", Help: "Number of Debezium connector restarts performed by ebb monitor.",
+		}),
 	}
 	cfg.Registerer.MustRegister(w.restarts)
 	return w

@@ -45,8 +45,9 @@ func New(cfg Config) *Monitor {
 	}
 	return &Monitor{
 		cfg: cfg, err: errors.New("slot has not been checked yet"),
-		lag:        gauge(cfg.Registerer, "ebb_slot_lag_bytes", "Bytes of WAL that the replication slot's reader has not confirmed."),
-		timeToLoss: gauge(cfg.Registerer, "ebb_slot_seconds_to_loss", "Estimated seconds until PostgreSQL invalidates the slot; +Inf if its lag is not growing."),
+		lag: gauge(cfg.Registerer, "ebb_slot_lag_bytes", "Bytes of WAL that the replication slot's reader has not confirmed."),
+		timeToLoss: gauge(cfg.Registerer, "ebb_slot_seconds_to_loss",
+			"Estimated seconds until PostgreSQL invalidates the slot; +Inf if its lag is not growing."),
 	}
 }
 

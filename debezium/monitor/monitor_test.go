@@ -114,7 +114,8 @@ func start(t *testing.T, run func(ctx context.Context) error) {
 func (p path) canary(t *testing.T, every time.Duration, options ...kgo.Opt) *monitor.Canary {
 	t.Helper()
 	c, err := monitor.NewCanary(monitor.CanaryConfig{
-		Pool: p.pool, Table: outbox.Table{Schema: "o", Name: "outbox"}, Brokers: p.brokers, KafkaOptions: options, Interval: every, MaxLatency: time.Millisecond,
+		Pool: p.pool, Table: outbox.Table{Schema: "o", Name: "outbox"}, Brokers: p.brokers,
+		KafkaOptions: options, Interval: every, MaxLatency: time.Millisecond,
 		Registerer: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
 	})
 	require.NoError(t, err)
@@ -176,7 +177,8 @@ func TestCanary_DetectsAlteredRecords(t *testing.T) {
 			return false, err.Error()
 		}
 		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
-			Topic: monitor.CanaryTopic, Key: []byte(key), Value: []byte("x"), Headers: []kgo.RecordHeader{{Key: "id", Value: []byte(`"` + id + `"`)}},
+			Topic: monitor.CanaryTopic, Key: []byte(key), Value: []byte("x"),
+			Headers: []kgo.RecordHeader{{Key: "id", Value: []byte(`"` + id + `"`)}},
 		}).FirstErr())
 		err := c.Healthy()
 		return err != nil && strings.Contains(err.Error(), "SimpleHeaderConverter"), fmt.Sprint(err)
@@ -191,7 +193,9 @@ func TestMonitor_ToleratesStartingReader(t *testing.T) {
 	exec(t, pool, "SELECT pg_create_logical_replication_slot($1, 'pgoutput')", name)
 	watch := func(every time.Duration) *testkit.Log {
 		logs := &testkit.Log{}
-		g := monitor.New(monitor.Config{Pool: pool, Slot: name, Interval: every, Registerer: prometheus.NewRegistry(), Logger: slog.New(slog.NewTextHandler(logs, nil))})
+		g := monitor.New(monitor.Config{
+			Pool: pool, Slot: name, Interval: every, Registerer: prometheus.NewRegistry(), Logger: slog.New(slog.NewTextHandler(logs, nil)),
+		})
 		start(t, g.Run)
 		testkit.Eventually(t, func() (bool, string) { return g.Healthy() == nil, fmt.Sprint(g.Healthy()) })
 		return logs

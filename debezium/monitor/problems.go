@@ -44,7 +44,8 @@ func FindProblems(s Slot, m Progress) []Problem {
 		return []Problem{{Foreign, true, fmt.Sprintf("replication slot %s has plugin %q and database %q", s.Name, s.Plugin, s.Database),
 			"use --slot to select this database's slot"}}
 	case s.Lost():
-		return []Problem{{Lost, true, fmt.Sprintf("replication slot %s is lost (%s): events in the removed WAL were not streamed", s.Name, reason(s)),
+		return []Problem{{Lost, true,
+			fmt.Sprintf("replication slot %s is lost (%s): events in the removed WAL were not streamed", s.Name, reason(s)),
 			"run `ebb recover` to recreate the slot and publish the missed events; increase max_slot_wal_keep_size"}}
 	}
 	var out []Problem
@@ -53,15 +54,18 @@ func FindProblems(s Slot, m Progress) []Problem {
 			out = append(out, p)
 		}
 	}
-	add(s.ActivePID == 0, Problem{Inactive, false, fmt.Sprintf("replication slot %s has no reader and is retaining %s of WAL", s.Name, formatBytes(s.Retained)),
+	add(s.ActivePID == 0, Problem{Inactive, false,
+		fmt.Sprintf("replication slot %s has no reader and is retaining %s of WAL", s.Name, formatBytes(s.Retained)),
 		"start the relay (ebb relay) or the connector (ebb doctor)"})
 	add(s.LagBytes() > maxLag, Problem{Lagging, false, fmt.Sprintf("replication slot %s is %s behind", s.Name, formatBytes(s.LagBytes())),
 		"run `ebb doctor` to check that the slot's reader is running and Kafka accepts writes"})
-	add(m.Stalled > maxStalled, Problem{Stalled, false, fmt.Sprintf("replication slot %s has not advanced for %s and is %s behind", s.Name, m.Stalled.Round(time.Second), formatBytes(s.LagBytes())),
+	add(m.Stalled > maxStalled, Problem{Stalled, false, fmt.Sprintf("replication slot %s has not advanced for %s and is %s behind",
+		s.Name, m.Stalled.Round(time.Second), formatBytes(s.LagBytes())),
 		"run `ebb connector restart` or restart the relay; a stalled connector can still report RUNNING"})
 	add(atRisk(s, m), Problem{AtRisk, false, fmt.Sprintf("replication slot %s will be lost%s", s.Name, lossETA(s, m)),
 		"let its reader catch up, or raise max_slot_wal_keep_size: ALTER SYSTEM SET max_slot_wal_keep_size = '…'; SELECT pg_reload_conf()"})
-	add(s.OldestTransaction > maxTransaction, Problem{Transaction, false, fmt.Sprintf("a write transaction has been open for %s, which holds back the slot", s.OldestTransaction.Round(time.Second)),
+	add(s.OldestTransaction > maxTransaction, Problem{Transaction, false,
+		fmt.Sprintf("a write transaction has been open for %s, which holds back the slot", s.OldestTransaction.Round(time.Second)),
 		"SELECT pid, usename, xact_start, query FROM pg_stat_activity WHERE backend_xid IS NOT NULL ORDER BY xact_start"})
 	return out
 }
@@ -69,7 +73,8 @@ func FindProblems(s Slot, m Progress) []Problem {
 // atRisk reports whether the slot is at risk of being lost, because its lag is growing too fast or
 // exceeds half of max_slot_wal_keep_size.
 func atRisk(s Slot, m Progress) bool {
-	return s.Status == "unreserved" || m.TimeToLoss > 0 && m.TimeToLoss < minTimeToLoss || s.SafeBytes != nil && int64(s.LagBytes()) > *s.SafeBytes
+	return s.Status == "unreserved" || m.TimeToLoss > 0 && m.TimeToLoss < minTimeToLoss ||
+		s.SafeBytes != nil && int64(s.LagBytes()) > *s.SafeBytes
 }
 
 func lossETA(s Slot, m Progress) string {

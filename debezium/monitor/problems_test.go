@@ -14,7 +14,10 @@ import (
 
 // healthySlot returns a healthy slot.
 func healthySlot() Slot {
-	return Slot{Name: "s", Exists: true, Plugin: "pgoutput", Database: "d", SameDatabase: true, Status: "reserved", ActivePID: 7, Confirmed: 100 << 30, Current: 100<<30 + 512}
+	return Slot{
+		Name: "s", Exists: true, Plugin: "pgoutput", Database: "d", SameDatabase: true, Status: "reserved",
+		ActivePID: 7, Confirmed: 100 << 30, Current: 100<<30 + 512,
+	}
 }
 
 func TestFindProblems(t *testing.T) {
@@ -26,17 +29,21 @@ func TestFindProblems(t *testing.T) {
 		fatal  bool
 		says   string
 	}{
-		"missing":                     {func(s *Slot, _ *Progress) { *s = Slot{Name: "s"} }, Missing, true, "does not exist"},
-		"wrong plugin":                {func(s *Slot, _ *Progress) { s.Plugin = "wal2json" }, Foreign, true, "wal2json"},
-		"wrong database":              {func(s *Slot, _ *Progress) { s.SameDatabase, s.Database = false, "other" }, Foreign, true, "other"},
-		"lost":                        {func(s *Slot, _ *Progress) { s.Status = "lost" }, Lost, true, "wal_status lost"},
-		"invalidated":                 {func(s *Slot, _ *Progress) { s.Reason = "idle_timeout" }, Lost, true, "idle_timeout"},
-		"no reader":                   {func(s *Slot, _ *Progress) { s.ActivePID = 0 }, Inactive, false, "has no reader"},
-		"far behind":                  {func(s *Slot, _ *Progress) { s.Current = s.Confirmed + 3<<30 }, Lagging, false, "3.0 GiB behind"},
-		"still":                       {func(_ *Slot, m *Progress) { m.Stalled = 6 * time.Minute }, Stalled, false, "6m0s"},
-		"unreserved":                  {func(s *Slot, _ *Progress) { s.Status = "unreserved" }, AtRisk, false, "next checkpoint"},
-		"half the limit used":         {func(s *Slot, _ *Progress) { s.SafeBytes, s.Current = bytes(1<<20), s.Confirmed+2<<20 }, AtRisk, false, "another 1.0 MiB"},
-		"ample headroom, fast growth": {func(s *Slot, m *Progress) { s.SafeBytes, m.TimeToLoss = bytes(2<<30), time.Minute }, AtRisk, false, "in 1m0s"},
+		"missing":        {func(s *Slot, _ *Progress) { *s = Slot{Name: "s"} }, Missing, true, "does not exist"},
+		"wrong plugin":   {func(s *Slot, _ *Progress) { s.Plugin = "wal2json" }, Foreign, true, "wal2json"},
+		"wrong database": {func(s *Slot, _ *Progress) { s.SameDatabase, s.Database = false, "other" }, Foreign, true, "other"},
+		"lost":           {func(s *Slot, _ *Progress) { s.Status = "lost" }, Lost, true, "wal_status lost"},
+		"invalidated":    {func(s *Slot, _ *Progress) { s.Reason = "idle_timeout" }, Lost, true, "idle_timeout"},
+		"no reader":      {func(s *Slot, _ *Progress) { s.ActivePID = 0 }, Inactive, false, "has no reader"},
+		"far behind":     {func(s *Slot, _ *Progress) { s.Current = s.Confirmed + 3<<30 }, Lagging, false, "3.0 GiB behind"},
+		"still":          {func(_ *Slot, m *Progress) { m.Stalled = 6 * time.Minute }, Stalled, false, "6m0s"},
+		"unreserved":     {func(s *Slot, _ *Progress) { s.Status = "unreserved" }, AtRisk, false, "next checkpoint"},
+		"half the limit used": {func(s *Slot, _ *Progress) {
+			s.SafeBytes, s.Current = bytes(1<<20), s.Confirmed+2<<20
+		}, AtRisk, false, "another 1.0 MiB"},
+		"ample headroom, fast growth": {func(s *Slot, m *Progress) {
+			s.SafeBytes, m.TimeToLoss = bytes(2<<30), time.Minute
+		}, AtRisk, false, "in 1m0s"},
 		"long transaction":            {func(s *Slot, _ *Progress) { s.OldestTransaction = time.Hour }, Transaction, false, "1h0m0s"},
 		"nothing":                     {func(*Slot, *Progress) {}, "", false, ""},
 		"ample headroom, slow growth": {func(s *Slot, m *Progress) { s.SafeBytes, m.TimeToLoss = bytes(2<<30), 2*time.Hour }, "", false, ""},

@@ -18,10 +18,16 @@ func PublicationProblems(ctx context.Context, db Querier, name string, tables []
 	var right bool
 	var missing []string
 	err := db.QueryRow(ctx, `SELECT pubinsert AND pubviaroot AND NOT (pubupdate OR pubdelete OR pubtruncate), ARRAY(
-			SELECT t FROM unnest($2::text[]) t WHERE NOT EXISTS (SELECT FROM pg_publication_tables WHERE pubname = $1 AND schemaname || '.' || tablename = t))
+			SELECT t FROM unnest($2::text[]) t WHERE NOT EXISTS (SELECT FROM pg_publication_tables
+				WHERE pubname = $1 AND schemaname || '.' || tablename = t))
 		FROM pg_publication WHERE pubname = $1`, name, tables).Scan(&right, &missing)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return []Problem{{Publication, true, fmt.Sprintf("publication %s does not exist: events are not being captured", name), "run ebb migrate, then ebb recover if prompted"}}, nil
+		return []Problem{
+			{
+				Publication, true, fmt.Sprintf("publication %s does not exist: events are not being captured", name),
+				"run ebb migrate, then ebb recover if prompted",
+			},
+		}, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read publication %s: %w", name, err)
@@ -33,7 +39,10 @@ func PublicationProblems(ctx context.Context, db Querier, name string, tables []
 			"publication %s must publish only inserts, via the partition root; otherwise rows are skipped or block the stream", name), fix})
 	}
 	if len(missing) > 0 {
-		out = append(out, Problem{Publication, true, fmt.Sprintf("publication %s does not include %s: their events are not streamed", name, strings.Join(missing, ", ")), fix})
+		out = append(out, Problem{
+			Publication, true, fmt.Sprintf("publication %s does not include %s: their events are not streamed", name, strings.Join(missing, ", ")),
+			fix,
+		})
 	}
 	return out, nil
 }

@@ -175,9 +175,14 @@ func (e *engine) recordFailed(record *kgo.Record, c commit, err error) {
 		return
 	}
 	err = fmt.Errorf("topic %s rejected the record: %w", record.Topic, err)
-	for _, own := range []error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidTopicException, kerr.InvalidRecord, kerr.InvalidTimestamp} {
+	for _, own := range []error{
+		kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidTopicException, kerr.InvalidRecord, kerr.InvalidTimestamp,
+	} {
 		if errors.Is(err, own) {
-			err = &RowError{Table: "an outbox", ID: string(record.Headers[0].Value), LSN: c.lsn, Err: err, fix: "change the topic or its limits (max.message.bytes)"}
+			err = &RowError{
+				Table: "an outbox", ID: string(record.Headers[0].Value), LSN: c.lsn, Err: err,
+				fix: "change the topic or its limits (max.message.bytes)",
+			}
 			break
 		}
 	}

@@ -136,7 +136,8 @@ func TestRun_KeepsConnectionWhileKafkaBlocked(t *testing.T) {
 	b.cfg.MaxRecordBytes, b.cfg.MaxBufferedBytes = 1<<16, 1<<16
 	b.cfg.StatusInterval = 100 * time.Millisecond
 	reader := func() (pid int) {
-		require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT active_pid FROM pg_replication_slots WHERE slot_name = $1", b.cfg.Slot).Scan(&pid))
+		require.NoError(t,
+			b.pool.QueryRow(t.Context(), "SELECT active_pid FROM pg_replication_slots WHERE slot_name = $1", b.cfg.Slot).Scan(&pid))
 		return pid
 	}
 	b.start(t)

@@ -181,17 +181,29 @@ func TestRun_MapsRowsToRecords(t *testing.T) {
 		key   []byte
 		value []byte
 	}{
-		"null payload is a tombstone":         {sql: []string{insert("01", "'k'", "NULL")}, ids: []string{"01"}, key: []byte("k"), value: nil},
-		"empty payload is an empty value":     {sql: []string{insert("01", "'k'", `'\x'`)}, ids: []string{"01"}, key: []byte("k"), value: []byte{}},
-		"null key is no key":                  {sql: []string{insert("01", "NULL", `'\x01'`)}, ids: []string{"01"}, key: nil, value: []byte{1}},
-		"empty key is an empty key":           {sql: []string{insert("01", "''", `'\x01'`)}, ids: []string{"01"}, key: []byte{}, value: []byte{1}},
-		"non-ASCII key is raw UTF-8":          {sql: []string{insert("01", "'заказ-七'", `'\x01'`)}, ids: []string{"01"}, key: []byte("заказ-七"), value: []byte{1}},
-		"1 MiB payload":                       {sql: []string{insert("01", "'k'", `'\x`+big+"'")}, ids: []string{"01"}, key: []byte("k"), value: []byte(strings.Repeat("\xab", 1<<20))},
-		"two rows keep their statement order": {sql: []string{insert("02", "'k'", `'\x01'`) + ";" + insert("01", "'k'", `'\x01'`)}, ids: []string{"02", "01"}, key: []byte("k"), value: []byte{1}},
+		"null payload is a tombstone": {sql: []string{insert("01", "'k'", "NULL")}, ids: []string{"01"}, key: []byte("k"), value: nil},
+		"empty payload is an empty value": {
+			sql: []string{insert("01", "'k'", `'\x'`)}, ids: []string{"01"}, key: []byte("k"), value: []byte{},
+		},
+		"null key is no key": {sql: []string{insert("01", "NULL", `'\x01'`)}, ids: []string{"01"}, key: nil, value: []byte{1}},
+		"empty key is an empty key": {
+			sql: []string{insert("01", "''", `'\x01'`)}, ids: []string{"01"}, key: []byte{}, value: []byte{1},
+		},
+		"non-ASCII key is raw UTF-8": {
+			sql: []string{insert("01", "'заказ-七'", `'\x01'`)}, ids: []string{"01"}, key: []byte("заказ-七"), value: []byte{1},
+		},
+		"1 MiB payload": {
+			sql: []string{insert("01", "'k'", `'\x`+big+"'")}, ids: []string{"01"}, key: []byte("k"), value: []byte(strings.Repeat("\xab", 1<<20)),
+		},
+		"two rows keep their statement order": {
+			sql: []string{insert("02", "'k'", `'\x01'`) + ";" + insert("01", "'k'", `'\x01'`)},
+			ids: []string{"02", "01"}, key: []byte("k"), value: []byte{1},
+		},
 		"an update publishes nothing": {
 			sql: []string{insert("01", "'k'", `'\x01'`), "UPDATE outbox SET type = 'u'"}, ids: []string{"01"}, key: []byte("k"), value: []byte{1}},
 		"a changed primary key publishes nothing": {
-			sql: []string{insert("01", "'k'", `'\x01'`), "UPDATE outbox SET id = gen_random_uuid()"}, ids: []string{"01"}, key: []byte("k"), value: []byte{1}},
+			sql: []string{insert("01", "'k'", `'\x01'`), "UPDATE outbox SET id = gen_random_uuid()"},
+			ids: []string{"01"}, key: []byte("k"), value: []byte{1}},
 		"a delete publishes nothing": {
 			sql: []string{insert("01", "'k'", `'\x01'`), "DELETE FROM outbox"}, ids: []string{"01"}, key: []byte("k"), value: []byte{1}},
 		"a truncate publishes nothing": {
@@ -199,7 +211,8 @@ func TestRun_MapsRowsToRecords(t *testing.T) {
 		"insert and delete in one transaction publish once": {
 			sql: []string{insert("01", "'k'", `'\x01'`) + "; DELETE FROM outbox"}, ids: []string{"01"}, key: []byte("k"), value: []byte{1}},
 		"a rollback publishes nothing": {
-			sql: []string{"BEGIN;" + insert("01", "'k'", `'\x01'`) + "; ROLLBACK", insert("02", "'k'", `'\x02'`)}, ids: []string{"02"}, key: []byte("k"), value: []byte{2}},
+			sql: []string{"BEGIN;" + insert("01", "'k'", `'\x01'`) + "; ROLLBACK", insert("02", "'k'", `'\x02'`)},
+			ids: []string{"02"}, key: []byte("k"), value: []byte{2}},
 		"a rolled back savepoint publishes nothing": {
 			sql: []string{"BEGIN; SAVEPOINT s;" + insert("01", "'k'", `'\x01'`) + "; ROLLBACK TO s;" + insert("02", "'k'", `'\x02'`) + "; COMMIT"},
 			ids: []string{"02"}, key: []byte("k"), value: []byte{2}},

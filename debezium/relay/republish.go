@@ -137,7 +137,8 @@ func publishedOutboxes(ctx context.Context, conn *pgx.Conn, publication string) 
 	}
 	rows, err := conn.Query(ctx, `
 		SELECT c.oid, t.schemaname, t.tablename, array_agg(a.attname ORDER BY a.attnum), array_agg(a.atttypid ORDER BY a.attnum)
-		FROM pg_publication_tables t JOIN pg_namespace n ON n.nspname = t.schemaname JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = t.tablename
+		FROM pg_publication_tables t JOIN pg_namespace n ON n.nspname = t.schemaname
+			JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = t.tablename
 		JOIN pg_attribute a ON a.attrelid = c.oid AND a.attname = ANY($2)
 		WHERE t.pubname = $1 GROUP BY 1, 2, 3 HAVING bool_or(a.attname = 'aggregatetype') ORDER BY 1`, publication, names)
 	if err != nil {

@@ -27,9 +27,11 @@ func TestRepublish_SendsIdenticalRecords(t *testing.T) {
 			r := b.start(t)
 			const n = 50
 			if ddl == goldenTable {
-				b.exec(t, `INSERT INTO outbox SELECT gen_random_uuid(), 'o', i % 7, 'paid', decode('00ff', 'hex'), now() - interval '1 hour', NULL, i, 3 FROM generate_series(1, 50) i`)
+				b.exec(t, `INSERT INTO outbox SELECT gen_random_uuid(), 'o', i % 7, 'paid', decode('00ff', 'hex'),
+					now() - interval '1 hour', NULL, i, 3 FROM generate_series(1, 50) i`)
 			} else {
-				b.exec(t, `INSERT INTO outbox (aggregatetype, aggregateid, type, payload) SELECT 'o', i % 7, 'paid', '{"total": 12.30}' FROM generate_series(1, 50) i`)
+				b.exec(t, `INSERT INTO outbox (aggregatetype, aggregateid, type, payload)
+					SELECT 'o', i % 7, 'paid', '{"total": 12.30}' FROM generate_series(1, 50) i`)
 			}
 			require.EqualValues(t, n, b.countAfterConfirm(t, topic))
 			_, err := relay.Republish(t.Context(), b.cfg, time.Time{})
@@ -56,12 +58,14 @@ func TestRepublish_Since(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{topic: 1})
 	b.exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload, created_at) VALUES
-		('00000000-0000-0000-0000-000000000001', 'o', 'k', 't', '', now() - interval '2 days'), ('00000000-0000-0000-0000-000000000002', 'o', 'k', 't', '', now())`)
+		('00000000-0000-0000-0000-000000000001', 'o', 'k', 't', '', now() - interval '2 days'),
+			('00000000-0000-0000-0000-000000000002', 'o', 'k', 't', '', now())`)
 	sent, err := relay.Republish(t.Context(), b.cfg, time.Now().Add(-24*time.Hour))
 	require.NoError(t, err)
 	require.Equal(t, 1, sent)
 	require.Equal(t, kgo.RecordHeader{Key: "id", Value: []byte("00000000-0000-0000-0000-000000000002")}, b.read(t, topic, 1)[0].Headers[0])
-	b.exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload) VALUES ('00000000-0000-0000-0000-000000000003', 'a b', 'k', 't', '')`)
+	b.exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload)
+		VALUES ('00000000-0000-0000-0000-000000000003', 'a b', 'k', 't', '')`)
 	_, err = relay.Republish(t.Context(), b.cfg, time.Time{})
 	require.ErrorContains(t, err, "00000000-0000-0000-0000-000000000003")
 }

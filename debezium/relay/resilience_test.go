@@ -43,7 +43,8 @@ func TestRun_PartitionsLikeJavaClient(t *testing.T) {
 	t.Parallel()
 	b := setup(t, goldenTable, map[string]int32{"outbox.event.o": 12})
 	b.start(t)
-	b.exec(t, "INSERT INTO outbox (id, aggregatetype, aggregateid) SELECT gen_random_uuid(), 'o', repeat(chr(1 + i * 37), i % 40) || i FROM generate_series(1, 300) i")
+	b.exec(t, "INSERT INTO outbox (id, aggregatetype, aggregateid) SELECT gen_random_uuid(), 'o', "+
+		"repeat(chr(1 + i * 37), i % 40) || i FROM generate_series(1, 300) i")
 	for _, r := range b.read(t, "outbox.event.o", 300) {
 		require.Equal(t, javaPartition(r.Key, 12), r.Partition, "key %q", r.Key)
 	}

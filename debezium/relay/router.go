@@ -173,7 +173,8 @@ func (p *plan) record(row []cell) (_ *kgo.Record, id []byte, err error) {
 	case id == nil:
 		err = errors.New("column id is null")
 	case len(route) == 0 || !validTopic(record.Topic):
-		err = fmt.Errorf("aggregatetype %q is not valid in a topic name: use 1 to %d characters from a-z A-Z 0-9 . _ -", route, maxTopic-len(schemas.TopicPrefix))
+		err = fmt.Errorf("aggregatetype %q is not valid in a topic name: use 1 to %d characters from a-z A-Z 0-9 . _ -",
+			route, maxTopic-len(schemas.TopicPrefix))
 	}
 	return record, id, err
 }

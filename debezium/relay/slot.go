@@ -57,17 +57,20 @@ func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, 
 	// invalidation_reason was added in PostgreSQL 17; to_jsonb yields null on older versions.
 	err = conn.QueryRow(ctx, `
 		SELECT coalesce(plugin, ''), coalesce(database, ''), 
-			CASE WHEN wal_status = 'lost' OR to_jsonb(s) ->> 'invalidation_reason' <> '' THEN concat_ws(', ', wal_status, to_jsonb(s) ->> 'invalidation_reason') ELSE '' END,
+			CASE WHEN wal_status = 'lost'
+				OR to_jsonb(s) ->> 'invalidation_reason' <> '' THEN concat_ws(', ', wal_status, to_jsonb(s) ->> 'invalidation_reason') ELSE '' END,
 			coalesce(active_pid, 0), coalesce(confirmed_flush_lsn, '0/0'), pg_current_wal_flush_lsn()
 		FROM pg_replication_slots s WHERE slot_name = $1`, name).
 		Scan(&plugin, &database, &lost, &s.holder, &s.confirmed, &s.end)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		err = reject(SlotMissing, "replication slot %q does not exist, so events were not streamed; run `ebb recover` to create it and publish them", name)
+		err = reject(SlotMissing,
+			"replication slot %q does not exist, so events were not streamed; run `ebb recover` to create it and publish them", name)
 	case err != nil:
 		err = fmt.Errorf("read slot %q: %w", name, err)
 	case plugin != "pgoutput" || database != system.Database:
-		err = reject(SlotForeign, "replication slot %q has plugin %q and database %q: use a slot created for this database", name, plugin, database)
+		err = reject(SlotForeign, "replication slot %q has plugin %q and database %q: use a slot created for this database",
+			name, plugin, database)
 	case lost != "":
 		err = reject(SlotLost, "replication slot %q is lost (%s): events in the removed WAL were not streamed (see max_slot_wal_keep_size); "+
 			"run `ebb recover` to recreate the slot and republish them", name, lost)

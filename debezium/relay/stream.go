@@ -348,7 +348,8 @@ func (s *stream) skipRow(ctx context.Context, relation uint32, err error) error 
 			return err
 		}
 		if !published || all && errors.Is(bad.Err, errNoOutbox) {
-			cfg.Logger.WarnContext(ctx, "relay: skipped row from a table that is not a published outbox", "table", bad.Table, "id", bad.ID, "reason", bad.Err)
+			cfg.Logger.WarnContext(ctx, "relay: skipped row from a table that is not a published outbox",
+				"table", bad.Table, "id", bad.ID, "reason", bad.Err)
 			return nil
 		}
 		s.engine.relay.setRowError(ctx, bad)

@@ -31,7 +31,8 @@ func TestRun_ThirdPartyOutbox(t *testing.T) {
 		CREATE TABLE outbox (id bigserial PRIMARY KEY, aggregatetype varchar(255) NOT NULL, aggregateid number NOT NULL, type kind NOT NULL,
 			payload jsonb NOT NULL, created_at timestamptz(3) DEFAULT now())`, map[string]int32{topic: 1})
 	b.start(t)
-	b.exec(t, `INSERT INTO outbox (aggregatetype, aggregateid, type, payload) VALUES ('o', 9007199254740993, 'order.paid', '{"total": 12.30}')`)
+	b.exec(t, `INSERT INTO outbox (aggregatetype, aggregateid, type, payload)
+		VALUES ('o', 9007199254740993, 'order.paid', '{"total": 12.30}')`)
 	r := b.read(t, topic, 1)[0]
 	require.Equal(t, "9007199254740993", string(r.Key))
 	require.JSONEq(t, `{"total": 12.30}`, string(r.Value))
@@ -50,14 +51,23 @@ func TestRun_NoRowsSkippedAcrossDDL(t *testing.T) {
 		CREATE TABLE shop_1 PARTITION OF shop FOR VALUES IN ('1')`
 	for name, sql := range map[string][]string{
 		"published while the relay runs": {shop, row("shop", "0"), "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), row("shop", "2")},
-		"renamed":                        {shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), "ALTER TABLE shop RENAME TO events", row("events", "2")},
-		"moved to another schema":        {shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), "CREATE SCHEMA s; ALTER TABLE shop SET SCHEMA s", row("s.shop", "2")},
-		"dropped":                        {shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1") + ";" + row("shop", "2") + "; DROP TABLE shop"},
-		"truncated":                      {shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), "TRUNCATE shop", row("shop", "2")},
-		"column added":                   {shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), "ALTER TABLE shop ADD COLUMN more int DEFAULT 7", row("shop", "2")},
+		"renamed": {
+			shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), "ALTER TABLE shop RENAME TO events", row("events", "2"),
+		},
+		"moved to another schema": {
+			shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), "CREATE SCHEMA s; ALTER TABLE shop SET SCHEMA s", row("s.shop", "2"),
+		},
+		"dropped": {
+			shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1") + ";" + row("shop", "2") + "; DROP TABLE shop",
+		},
+		"truncated": {shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), "TRUNCATE shop", row("shop", "2")},
+		"column added": {
+			shop, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"), "ALTER TABLE shop ADD COLUMN more int DEFAULT 7", row("shop", "2"),
+		},
 		"partition attached": {leaves, "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"),
 			"CREATE TABLE shop_2 (LIKE shop); ALTER TABLE shop ATTACH PARTITION shop_2 FOR VALUES IN ('2')", row("shop", "2")},
-		"published per partition": {leaves, "ALTER PUBLICATION pub SET (publish_via_partition_root = false)", "ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"),
+		"published per partition": {leaves, "ALTER PUBLICATION pub SET (publish_via_partition_root = false)",
+			"ALTER PUBLICATION pub ADD TABLE shop", row("shop", "1"),
 			"CREATE TABLE shop_2 PARTITION OF shop FOR VALUES IN ('2')", row("shop", "2")},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -94,13 +104,21 @@ func TestRun_AllTablesPublication(t *testing.T) {
 func TestRun_BadRowBlocksUntilTableUnpublished(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ table, row, want string }{
-		"not an outbox":          {"id int", "1", "missing column aggregatetype"},
-		"no payload":             {"id int, aggregatetype text, aggregateid text", "1, 'o', 'k'", "column payload does not exist"},
-		"numeric key":            {"id int, aggregatetype text, aggregateid numeric, payload text", "1, 'o', 1.5, ''", "column aggregateid has an unsupported type"},
-		"null ID":                {"id int, aggregatetype text, aggregateid text, payload text", "NULL, 'o', 'k', ''", "column id is null"},
-		"no aggregate type":      {"id int, aggregatetype text, aggregateid text, payload text", "1, NULL, 'k', ''", "is not valid in a topic name"},
-		"invalid aggregate type": {"id int, aggregatetype text, aggregateid text, payload text", "1, 'a b', 'k', ''", `"a b" is not valid in a topic name`},
-		"oversized payload":      {"id int, aggregatetype text, aggregateid text, payload text", "1, 'o', 'k', repeat('x', 70000)", "record size of 700"},
+		"not an outbox": {"id int", "1", "missing column aggregatetype"},
+		"no payload":    {"id int, aggregatetype text, aggregateid text", "1, 'o', 'k'", "column payload does not exist"},
+		"numeric key": {
+			"id int, aggregatetype text, aggregateid numeric, payload text", "1, 'o', 1.5, ''", "column aggregateid has an unsupported type",
+		},
+		"null ID": {"id int, aggregatetype text, aggregateid text, payload text", "NULL, 'o', 'k', ''", "column id is null"},
+		"no aggregate type": {
+			"id int, aggregatetype text, aggregateid text, payload text", "1, NULL, 'k', ''", "is not valid in a topic name",
+		},
+		"invalid aggregate type": {
+			"id int, aggregatetype text, aggregateid text, payload text", "1, 'a b', 'k', ''", `"a b" is not valid in a topic name`,
+		},
+		"oversized payload": {
+			"id int, aggregatetype text, aggregateid text, payload text", "1, 'o', 'k', repeat('x', 70000)", "record size of 700",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -129,7 +147,8 @@ func TestRun_RetriesRejectedRecord(t *testing.T) {
 	setLimit := func(bytes string) { b.topicConfig(t, topic, "max.message.bytes", bytes) }
 	setLimit("1000")
 	r := b.start(t)
-	b.exec(t, "INSERT INTO outbox (id, aggregatetype, payload) SELECT gen_random_uuid(), 'o', string_agg(uuid_send(gen_random_uuid()), '') FROM generate_series(1, 200)")
+	b.exec(t, "INSERT INTO outbox (id, aggregatetype, payload) SELECT gen_random_uuid(), 'o', "+
+		"string_agg(uuid_send(gen_random_uuid()), '') FROM generate_series(1, 200)")
 	b.exec(t, row)
 	r.awaitRowError(t, "max.message.bytes")
 	setLimit("100000")

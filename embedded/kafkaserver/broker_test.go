@@ -88,7 +88,8 @@ func TestBroker_SurvivesRestart(t *testing.T) {
 	require.NoError(t, err)
 	ensure(t, first.Addr(), topics.Spec{Name: "a", Partitions: 3})
 	c := newKafka(t, first.Addr())
-	require.NoError(t, c.ProduceSync(t.Context(), &kgo.Record{Topic: "a", Key: []byte("k"), Value: []byte("v"), Headers: []kgo.RecordHeader{{Key: "id", Value: []byte("1")}}}).FirstErr())
+	require.NoError(t, c.ProduceSync(t.Context(),
+		&kgo.Record{Topic: "a", Key: []byte("k"), Value: []byte("v"), Headers: []kgo.RecordHeader{{Key: "id", Value: []byte("1")}}}).FirstErr())
 	before, err := kadm.NewClient(c).ListTopics(t.Context(), "a")
 	require.NoError(t, err)
 	c.Close()
@@ -193,7 +194,9 @@ func TestStart_RejectsInvalidConfig(t *testing.T) {
 func TestEnsureTopics(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t, t.TempDir())
-	spec := topics.Spec{Name: "a", Partitions: 3, ReplicationFactor: 1, Configs: map[string]string{"retention.ms": "3600000", "cleanup.policy": "delete"}}
+	spec := topics.Spec{
+		Name: "a", Partitions: 3, ReplicationFactor: 1, Configs: map[string]string{"retention.ms": "3600000", "cleanup.policy": "delete"},
+	}
 	results := ensure(t, b.Addr(), spec, topics.Spec{Name: "b", Partitions: 1})
 	require.Equal(t, []topics.Result{
 		{Name: "a", Created: true, Partitions: 3, Wanted: 3}, {Name: "b", Created: true, Partitions: 1, Wanted: 1},
@@ -236,8 +239,11 @@ func TestEnsureTopics_Concurrent(t *testing.T) {
 
 func TestEnsureTopics_Errors(t *testing.T) {
 	t.Parallel()
-	_, err := topics.Ensure(t.Context(), nil, []topics.Spec{{}, {Name: "a"}, {Name: "a", Partitions: 1}, {Name: "b", Partitions: 1, ReplicationFactor: -1}})
-	for _, part := range []string{"no broker", "topic 1 has no name", "a: partition count must be at least 1, got 0", "duplicate topic", "negative"} {
+	_, err := topics.Ensure(t.Context(), nil,
+		[]topics.Spec{{}, {Name: "a"}, {Name: "a", Partitions: 1}, {Name: "b", Partitions: 1, ReplicationFactor: -1}})
+	for _, part := range []string{
+		"no broker", "topic 1 has no name", "a: partition count must be at least 1, got 0", "duplicate topic", "negative",
+	} {
 		require.ErrorContains(t, err, part)
 	}
 	b := startBroker(t, t.TempDir())

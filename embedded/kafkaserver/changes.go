@@ -21,7 +21,8 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("registry file %s, line %d: %s; restore it from a backup, because records refer to its schema IDs", e.Path, e.Line, e.Detail)
+	return fmt.Sprintf("registry file %s, line %d: %s; restore it from a backup, because records refer to its schema IDs",
+		e.Path, e.Line, e.Detail)
 }
 
 // change is one line of the registry file. It adds a schema to a subject.

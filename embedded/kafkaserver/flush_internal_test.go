@@ -62,12 +62,15 @@ func (d *disk) list() []string {
 
 func startOnDisk(t *testing.T, d *disk) (*Broker, *kgo.Client) {
 	t.Helper()
-	b, err := StartBroker(BrokerConfig{DataDir: t.TempDir(), Sync: true, Republishable: func(topic string) bool { return topic == "again" }, flush: d.flush})
+	b, err := StartBroker(BrokerConfig{DataDir: t.TempDir(), Sync: true, Republishable: func(topic string) bool {
+		return topic == "again"
+	}, flush: d.flush})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, b.Close()) })
 	_, err = topics.Ensure(t.Context(), []string{b.Addr()}, []topics.Spec{{Name: "once", Partitions: 1}, {Name: "again", Partitions: 1}})
 	require.NoError(t, err)
-	c, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.MaxProduceRequestsInflightPerBroker(1))
+	c, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.DisableIdempotentWrite(),
+		kgo.RequiredAcks(kgo.AllISRAcks()), kgo.MaxProduceRequestsInflightPerBroker(1))
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	for _, topic := range []string{"once", "again"} { // warm the client's metadata

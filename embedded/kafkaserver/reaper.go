@@ -54,7 +54,10 @@ func startReaper(cluster *kfake.Cluster, addr string, interval time.Duration, lo
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	r := &reaper{log: log, interval: interval, cluster: cluster, client: client, stop: stop, done: make(chan struct{}), deadlines: map[groupMember]memberDeadline{}}
+	r := &reaper{
+		log: log, interval: interval, cluster: cluster, client: client, stop: stop,
+		done: make(chan struct{}), deadlines: map[groupMember]memberDeadline{},
+	}
 	for _, key := range []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup} {
 		observe(cluster, int16(key), func(req kmsg.Request) { r.recordRequest(req, time.Now()) })
 	}

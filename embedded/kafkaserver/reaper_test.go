@@ -21,7 +21,8 @@ func TestReaper_EvictsMemberKilledDuringJoin(t *testing.T) {
 	addr := startBroker(t, t.TempDir()).Addr()
 	ensure(t, addr, topics.Spec{Name: "two", Partitions: 2, ReplicationFactor: 1})
 	alive := newKafka(t, addr, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("two"), kgo.Balancers(kgo.RoundRobinBalancer()),
-		kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(100*time.Millisecond), kgo.RebalanceTimeout(time.Minute), kgo.BlockRebalanceOnPoll())
+		kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(100*time.Millisecond),
+		kgo.RebalanceTimeout(time.Minute), kgo.BlockRebalanceOnPoll())
 	t.Cleanup(alive.CloseAllowingRebalance)
 	producer := newKafka(t, addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	send := func(value string) {

@@ -176,7 +176,8 @@ func (r *Registry) level(w http.ResponseWriter, req *http.Request) {
 		Level sr.CompatibilityLevel `json:"compatibility"`
 	}
 	if err := json.NewDecoder(req.Body).Decode(&want); err != nil || want.Level != sr.CompatFullTransitive {
-		response(w, http.StatusUnprocessableEntity, rejection{42203, "the embedded registry only supports the FULL_TRANSITIVE compatibility level"})
+		response(w, http.StatusUnprocessableEntity,
+			rejection{42203, "the embedded registry only supports the FULL_TRANSITIVE compatibility level"})
 		return
 	}
 	response(w, http.StatusOK, want)

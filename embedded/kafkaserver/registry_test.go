@@ -148,8 +148,12 @@ func TestRegistryCompatibility(t *testing.T) {
 		"string null as default": {[]sr.Schema{record(`{"name":"a","type":["string","null"],"default":"null"}`)}, 422},
 		"not JSON":               {[]sr.Schema{{Schema: `{`}}, 422},
 		"not Avro":               {[]sr.Schema{{Schema: `{}`, Type: sr.TypeJSON}}, 422},
-		"missing reference":      {[]sr.Schema{{Schema: record(`{"name":"a","type":"X"}`).Schema, References: []sr.SchemaReference{{Name: "X", Subject: "x", Version: 1}}}}, 422},
-		"identical schema":       {[]sr.Schema{record(fieldA), record(fieldA, fieldBDefault), record(fieldA)}, 200},
+		"missing reference": {
+			[]sr.Schema{
+				{Schema: record(`{"name":"a","type":"X"}`).Schema, References: []sr.SchemaReference{{Name: "X", Subject: "x", Version: 1}}},
+			}, 422,
+		},
+		"identical schema": {[]sr.Schema{record(fieldA), record(fieldA, fieldBDefault), record(fieldA)}, 200},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -175,7 +179,8 @@ func TestRegistryCompatibility(t *testing.T) {
 func TestRegistryReferences(t *testing.T) {
 	t.Parallel()
 	client := newSR(t, startRegistry(t, filepath.Join(t.TempDir(), "r")).URL())
-	_, err := client.CreateSchema(t.Context(), "money", sr.Schema{Schema: `{"type":"record","name":"Money","fields":[{"name":"cents","type":"long"}]}`})
+	_, err := client.CreateSchema(t.Context(),
+		"money", sr.Schema{Schema: `{"type":"record","name":"Money","fields":[{"name":"cents","type":"long"}]}`})
 	require.NoError(t, err)
 	refs := []sr.SchemaReference{{Name: "Money", Subject: "money", Version: 1}}
 	cart := func(fields string) sr.Schema {
@@ -262,7 +267,9 @@ func TestRegistry_FileInUse(t *testing.T) {
 	_, err := kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: path})
 	var inUse *kafkaserver.InUseError
 	require.ErrorAs(t, err, &inUse)
-	_, err = kafkaserver.StartRegistry(kafkaserver.RegistryConfig{Path: filepath.Join(t.TempDir(), "r"), Addr: strings.TrimPrefix(r.URL(), "http://")})
+	_, err = kafkaserver.StartRegistry(kafkaserver.RegistryConfig{
+		Path: filepath.Join(t.TempDir(), "r"), Addr: strings.TrimPrefix(r.URL(), "http://"),
+	})
 	var taken *kafkaserver.AddrInUseError
 	require.ErrorAs(t, err, &taken)
 }

@@ -110,7 +110,9 @@ func (c *Client) Calls(ctx context.Context, f Filter) ([]Call, error) {
 }
 
 func (f Filter) query() string {
-	return url.Values{"order": {f.Aggregate}, "destination": {f.Destination}, "direction": {string(f.Direction)}, "latest": {strconv.Itoa(f.Latest)}}.Encode()
+	return url.Values{
+		"order": {f.Aggregate}, "destination": {f.Destination}, "direction": {string(f.Direction)}, "latest": {strconv.Itoa(f.Latest)},
+	}.Encode()
 }
 
 func one(rows []Settings, err error) (Settings, error) {

@@ -46,7 +46,8 @@ func (s *Simulator) serveCall(w http.ResponseWriter, r *http.Request) {
 func (x *exchange) describe(body []byte) {
 	h := x.r.Header
 	x.call = Call{
-		At: time.Now().UTC(), Method: x.r.Method, Target: x.r.RequestURI, Header: h, Body: body, Key: h.Get("Idempotency-Key"), Aggregate: h.Get("X-Aggregate-Id"),
+		At: time.Now().UTC(), Method: x.r.Method, Target: x.r.RequestURI, Header: h, Body: body,
+		Key: h.Get("Idempotency-Key"), Aggregate: h.Get("X-Aggregate-Id"),
 	}
 	x.req = request{call: &x.call, fields: map[string]json.RawMessage{}}
 	x.req.op, x.call.Destination, x.req.id = route(x.r.Method, x.r.URL.Path)

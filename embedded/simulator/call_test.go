@@ -109,7 +109,10 @@ func TestFault_MatchesConditions(t *testing.T) {
 	t.Parallel()
 	w := setup(t)
 	w.AddFaults(
-		Fault{ID: "a", Destination: Billing, Direction: Do, Aggregate: "7", Next: 1, Action: Respond, Status: 418, Header: http.Header{"X-A": {"b"}}, Body: []byte("tea")},
+		Fault{
+			ID: "a", Destination: Billing, Direction: Do, Aggregate: "7", Next: 1, Action: Respond,
+			Status: 418, Header: http.Header{"X-A": {"b"}}, Body: []byte("tea"),
+		},
 		Fault{ID: "b", Direction: Lookup, Action: Respond, Status: 503},
 	)
 	require.Equal(t, 200, w.charge(t, "8", "8").status)

@@ -125,7 +125,8 @@ func (c *checker) do(e Effect) {
 	h := &history{created: e}
 	k := liveKey{e.Aggregate, families[e.Kind]}
 	for _, other := range c.live[k] {
-		c.addViolation(DuplicateEffect, e.Aggregate, fmt.Sprintf("%s %s duplicates live resource %s", k.family, e.Resource, other.created.Resource),
+		c.addViolation(DuplicateEffect, e.Aggregate,
+			fmt.Sprintf("%s %s duplicates live resource %s", k.family, e.Resource, other.created.Resource),
 			other.created.Seq, e.Seq)
 	}
 	c.live[k] = append(c.live[k], h)

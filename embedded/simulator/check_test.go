@@ -42,9 +42,12 @@ func TestCheck_DetectsViolations(t *testing.T) {
 		effects []Effect
 		want    []Rule
 	}{
-		"nothing":         {nil, []Rule{}},
-		"done":            {numbered(do(StockHold, "1", "h", ""), do(Shipment, "1", "s", ""), do(Charge, "1", "c", "10.50")), []Rule{}},
-		"compensated":     {numbered(do(StockHold, "1", "h", ""), do(Charge, "1", "c", "10.5"), undo(Refund, "1", "c", "10.50"), undo(StockRelease, "1", "h", "")), []Rule{}},
+		"nothing": {nil, []Rule{}},
+		"done":    {numbered(do(StockHold, "1", "h", ""), do(Shipment, "1", "s", ""), do(Charge, "1", "c", "10.50")), []Rule{}},
+		"compensated": {
+			numbered(do(StockHold, "1", "h", ""), do(Charge, "1", "c", "10.5"), undo(Refund, "1", "c", "10.50"), undo(StockRelease, "1", "h", "")),
+			[]Rule{},
+		},
 		"charged again":   {numbered(do(Charge, "1", "c", "1"), undo(Refund, "1", "c", "1"), do(HighValue, "1", "v", "1")), []Rule{}},
 		"two orders":      {numbered(do(Charge, "1", "c", "1"), do(Charge, "2", "d", "1")), []Rule{}},
 		"messages":        {numbered(do(Notification, "1", "a", ""), do(Notification, "1", "b", "")), []Rule{}},
@@ -55,13 +58,19 @@ func TestCheck_DetectsViolations(t *testing.T) {
 		"refund first":    {numbered(undo(Refund, "1", "c", "1"), do(Charge, "1", "c", "1")), []Rule{UndoBeforeDo}},
 		"wrong undo":      {numbered(do(Charge, "1", "c", "1"), undo(StockRelease, "1", "c", "1")), []Rule{UndoBeforeDo}},
 		"double refund":   {numbered(do(Charge, "1", "c", "1"), undo(Refund, "1", "c", "1"), undo(Refund, "1", "c", "1")), []Rule{UndoneTwice}},
-		"double release":  {numbered(do(StockHold, "1", "h", ""), undo(StockRelease, "1", "h", ""), undo(StockRelease, "1", "h", "")), []Rule{UndoneTwice}},
-		"partial refund":  {numbered(do(Charge, "1", "c", "100"), undo(Refund, "1", "c", "40")), []Rule{WrongAmount}},
-		"one cent more":   {numbered(do(Charge, "1", "c", "90071992547409.93"), undo(Refund, "1", "c", "90071992547409.94")), []Rule{WrongAmount}},
-		"no amount":       {numbered(do(Charge, "1", "c", "")), []Rule{WrongAmount}},
-		"wrong currency":  {numbered(do(Charge, "1", "c", "1"), in(undo(Refund, "1", "c", "1"), "EUR")), []Rule{WrongCurrency}},
-		"another's":       {numbered(do(Charge, "1", "c", "1"), by(undo(Refund, "1", "c", "1"), "2")), []Rule{WrongOrder}},
-		"repeated key":    {numbered(keyed(do(Notification, "1", "a", ""), "k"), keyed(do(Notification, "1", "b", ""), "k")), []Rule{RepeatedKey}},
+		"double release": {
+			numbered(do(StockHold, "1", "h", ""), undo(StockRelease, "1", "h", ""), undo(StockRelease, "1", "h", "")), []Rule{UndoneTwice},
+		},
+		"partial refund": {numbered(do(Charge, "1", "c", "100"), undo(Refund, "1", "c", "40")), []Rule{WrongAmount}},
+		"one cent more": {
+			numbered(do(Charge, "1", "c", "90071992547409.93"), undo(Refund, "1", "c", "90071992547409.94")), []Rule{WrongAmount},
+		},
+		"no amount":      {numbered(do(Charge, "1", "c", "")), []Rule{WrongAmount}},
+		"wrong currency": {numbered(do(Charge, "1", "c", "1"), in(undo(Refund, "1", "c", "1"), "EUR")), []Rule{WrongCurrency}},
+		"another's":      {numbered(do(Charge, "1", "c", "1"), by(undo(Refund, "1", "c", "1"), "2")), []Rule{WrongOrder}},
+		"repeated key": {
+			numbered(keyed(do(Notification, "1", "a", ""), "k"), keyed(do(Notification, "1", "b", ""), "k")), []Rule{RepeatedKey},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -27,29 +27,53 @@ type object = map[string]any
 
 var operations = []operation{
 	{
-		name: "inventory.reserve", rate: 500, retryAfter: 4, method: "POST", path: "/api/inventory/reserve", destination: Inventory, kind: StockHold,
+		name: "inventory.reserve", rate: 500, retryAfter: 4, method: "POST", path: "/api/inventory/reserve",
+		destination: Inventory, kind: StockHold,
 		response: func(_ *request, id string) any { return object{"status": "reserved", "reservationId": id} },
 	},
-	{name: "inventory.release", rate: 1000, retryAfter: 4, method: "DELETE", path: "/api/inventory/{id}/release", destination: Inventory, kind: StockRelease, undoes: StockHold},
-	{name: "fraudCheck.check", rate: 500, retryAfter: 10, method: "POST", path: "/api/fraud/check", destination: FraudCheck, response: riskOf},
-	{name: "shipping.domestic.create", rate: 500, retryAfter: 3, method: "POST", path: "/api/domestic-shipping", destination: Shipping, kind: Shipment, response: shipped},
-	{name: "shipping.domestic.cancel", rate: 1000, retryAfter: 2, method: "POST", path: "/api/domestic-shipping/{id}/cancel", destination: Shipping, kind: ShipmentCancel, undoes: Shipment},
-	{name: "shipping.international.create", rate: 1000, retryAfter: 3, method: "POST", path: "/api/international-shipping", destination: Shipping, kind: Shipment, response: shipped},
-	{name: "shipping.international.cancel", rate: 1000, retryAfter: 3, method: "POST", path: "/api/international-shipping/{id}/cancel", destination: Shipping, kind: ShipmentCancel, undoes: Shipment},
 	{
-		name: "billing.charge", rate: 3000, retryAfter: 5, method: "POST", path: "/api/billing", destination: Billing, kind: Charge, required: []string{"amount"},
+		name: "inventory.release", rate: 1000, retryAfter: 4, method: "DELETE", path: "/api/inventory/{id}/release",
+		destination: Inventory, kind: StockRelease, undoes: StockHold,
+	},
+	{name: "fraudCheck.check", rate: 500, retryAfter: 10, method: "POST", path: "/api/fraud/check", destination: FraudCheck, response: riskOf},
+	{
+		name: "shipping.domestic.create", rate: 500, retryAfter: 3, method: "POST", path: "/api/domestic-shipping",
+		destination: Shipping, kind: Shipment, response: shipped,
+	},
+	{
+		name: "shipping.domestic.cancel", rate: 1000, retryAfter: 2, method: "POST", path: "/api/domestic-shipping/{id}/cancel",
+		destination: Shipping, kind: ShipmentCancel, undoes: Shipment,
+	},
+	{
+		name: "shipping.international.create", rate: 1000, retryAfter: 3, method: "POST", path: "/api/international-shipping",
+		destination: Shipping, kind: Shipment, response: shipped,
+	},
+	{
+		name: "shipping.international.cancel", rate: 1000, retryAfter: 3, method: "POST", path: "/api/international-shipping/{id}/cancel",
+		destination: Shipping, kind: ShipmentCancel, undoes: Shipment,
+	},
+	{
+		name: "billing.charge", rate: 3000, retryAfter: 5, method: "POST", path: "/api/billing",
+		destination: Billing, kind: Charge, required: []string{"amount"},
 		response: func(r *request, id string) any {
 			return object{"status": "success", "transaction": object{"id": id, "amount": r.fields["amount"]}}
 		},
 	},
-	{name: "billing.refund", rate: 1000, retryAfter: 5, method: "POST", path: "/api/billing/{id}/refund", destination: Billing, kind: Refund, undoes: Charge},
 	{
-		name: "highValue.process", rate: 2000, retryAfter: 5, method: "POST", path: "/api/high-value-processing", destination: Billing, kind: HighValue, required: []string{"amount"},
+		name: "billing.refund", rate: 1000, retryAfter: 5, method: "POST", path: "/api/billing/{id}/refund",
+		destination: Billing, kind: Refund, undoes: Charge,
+	},
+	{
+		name: "highValue.process", rate: 2000, retryAfter: 5, method: "POST", path: "/api/high-value-processing",
+		destination: Billing, kind: HighValue, required: []string{"amount"},
 		response: func(r *request, id string) any {
 			return object{"status": "success", "processingId": id, "amount": r.fields["amount"]}
 		},
 	},
-	{name: "highValue.cancel", rate: 1000, retryAfter: 5, method: "POST", path: "/api/high-value-processing/{id}/cancel", destination: Billing, kind: HighValueCancel, undoes: HighValue},
+	{
+		name: "highValue.cancel", rate: 1000, retryAfter: 5, method: "POST", path: "/api/high-value-processing/{id}/cancel",
+		destination: Billing, kind: HighValueCancel, undoes: HighValue,
+	},
 	notification("shipping-confirmation"), notification("review-request"), notification("status-update"),
 	{
 		name: "crm.create", retryAfter: 2, method: "POST", path: "/deals", destination: CRM, kind: Deal, required: []string{"order", "value"},
@@ -62,7 +86,8 @@ var operations = []operation{
 
 func notification(topic string) operation {
 	return operation{
-		name: "notifications.send", retryAfter: 5, method: "POST", path: "/api/notifications/" + topic, destination: Notifications, kind: Notification,
+		name: "notifications.send", retryAfter: 5, method: "POST", path: "/api/notifications/" + topic,
+		destination: Notifications, kind: Notification,
 		required: []string{"orderId", "oldStatus", "newStatus"},
 		response: func(_ *request, id string) any { return object{"status": "sent", "notificationId": id} },
 	}
@@ -92,7 +117,8 @@ func route(method, path string) (op *operation, destination, id string) {
 			return op, op.destination, rest
 		}
 	}
-	if name, key, ok := strings.Cut(strings.TrimPrefix(path, "/api/"), "/by-key/"); ok && method == http.MethodGet && slices.Contains(Destinations(), name) {
+	if name, key, ok := strings.Cut(strings.TrimPrefix(path, "/api/"),
+		"/by-key/"); ok && method == http.MethodGet && slices.Contains(Destinations(), name) {
 		return nil, name, key
 	}
 	return nil, "", ""

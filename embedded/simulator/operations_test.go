@@ -17,9 +17,15 @@ func TestOperations_DoAndUndo(t *testing.T) {
 	}{
 		{"/api/inventory/reserve", `{}`, []string{"reservationId"}, "DELETE /api/inventory/{id}/release", [2]Kind{StockHold, StockRelease}},
 		{"/api/domestic-shipping", `{}`, []string{"shipmentId"}, "POST /api/domestic-shipping/{id}/cancel", [2]Kind{Shipment, ShipmentCancel}},
-		{"/api/international-shipping", `{}`, []string{"shipmentId"}, "POST /api/international-shipping/{id}/cancel", [2]Kind{Shipment, ShipmentCancel}},
+		{
+			"/api/international-shipping", `{}`, []string{"shipmentId"}, "POST /api/international-shipping/{id}/cancel",
+			[2]Kind{Shipment, ShipmentCancel},
+		},
 		{"/api/billing", bill, []string{"transaction", "id"}, "POST /api/billing/{id}/refund", [2]Kind{Charge, Refund}},
-		{"/api/high-value-processing", bill, []string{"processingId"}, "POST /api/high-value-processing/{id}/cancel", [2]Kind{HighValue, HighValueCancel}},
+		{
+			"/api/high-value-processing", bill, []string{"processingId"}, "POST /api/high-value-processing/{id}/cancel",
+			[2]Kind{HighValue, HighValueCancel},
+		},
 		{"/deals", `{"order":7,"value":1.50}`, []string{"id"}, "DELETE /deals/{id}", [2]Kind{Deal, DealDelete}},
 	} {
 		t.Run(c.path, func(t *testing.T) {

@@ -164,7 +164,9 @@ func (s *Simulator) work(r *request, response Response) (*storedResponse, int64,
 	var body any
 	var effect *Effect
 	if s.rejects(r) {
-		response.Status, body = http.StatusUnprocessableEntity, problem{rejections[r.call.Destination], r.call.Destination + " rejected this order"}
+		response.Status, body = http.StatusUnprocessableEntity, problem{
+			rejections[r.call.Destination], r.call.Destination + " rejected this order",
+		}
 	} else {
 		response.Status, body, effect = s.state.process(r)
 	}

@@ -39,7 +39,9 @@ type state struct {
 }
 
 func newState() state {
-	return state{resources: map[string]*resource{}, responses: map[string]*storedResponse{}, attempts: map[string]int{}, rejected: map[string][]string{}}
+	return state{
+		resources: map[string]*resource{}, responses: map[string]*storedResponse{}, attempts: map[string]int{}, rejected: map[string][]string{},
+	}
 }
 
 func (s *state) apply(next line) {

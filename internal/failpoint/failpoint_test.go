@@ -138,7 +138,9 @@ func TestParse(t *testing.T) {
 	require.Equal(t, pause, parsed["b.c-d_e"].action)
 	require.Equal(t, int64(10), parsed["f"].at)
 
-	for _, list := range []string{"a", "a=", "=kill", "a=kill@", "a=kill@0", "a=kill@-1", "a=kill@x", "a=kill,", "a=kill,a=pause", "a b=kill", "a=kill@1@2"} {
+	for _, list := range []string{
+		"a", "a=", "=kill", "a=kill@", "a=kill@0", "a=kill@-1", "a=kill@x", "a=kill,", "a=kill,a=pause", "a b=kill", "a=kill@1@2",
+	} {
 		_, err := parse(list)
 		require.Error(t, err, list)
 	}

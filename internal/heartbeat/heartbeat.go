@@ -117,7 +117,8 @@ const heartbeatSQL = `WITH updated AS (
 ), expired AS ( -- replicas that were scaled down without a clean shutdown
 	DELETE FROM ebb.services WHERE service = $2 AND seen_at < statement_timestamp() - interval '1 hour' AND NOT ` + connectedSQL + `
 )
-INSERT INTO ebb.services (id, service, host, pid, failures, exit_error) SELECT $1, $2, $3, $4, $5, $6 WHERE NOT EXISTS (SELECT FROM updated)`
+INSERT INTO ebb.services (id, service, host, pid, failures, exit_error)
+	SELECT $1, $2, $3, $4, $5, $6 WHERE NOT EXISTS (SELECT FROM updated)`
 
 // replaceSQL removes one instance that died before this one started.
 const replaceSQL = `DELETE FROM ebb.services WHERE id = (

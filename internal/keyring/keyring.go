@@ -123,7 +123,8 @@ func Parse(text string) (Keyring, error) {
 	for i, entry := range strings.Split(strings.ReplaceAll(strings.TrimSpace(text), "\n", ","), ",") {
 		raw, err := decode(strings.TrimSpace(entry))
 		if err != nil || len(raw) != keyBytes {
-			return Keyring{}, fmt.Errorf("%s: key %d must be %d bytes in base64; generate one with: openssl rand -base64 %d", Env, i+1, keyBytes, keyBytes)
+			return Keyring{}, fmt.Errorf("%s: key %d must be %d bytes in base64; generate one with: openssl rand -base64 %d",
+				Env, i+1, keyBytes, keyBytes)
 		}
 		block, err := aes.NewCipher(raw)
 		if err != nil {

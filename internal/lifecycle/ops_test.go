@@ -50,7 +50,9 @@ func TestOps_StatusOmitsDetails(t *testing.T) {
 	o, mux := NewOps(), http.NewServeMux()
 	o.Status(mux)
 	o.Check("database", func(context.Context) error { return errors.New("host=10.0.0.7 user=owner") })
-	for path, want := range map[string]int{"/readyz": http.StatusServiceUnavailable, "/healthz": http.StatusOK, "/metrics": http.StatusNotFound} {
+	for path, want := range map[string]int{
+		"/readyz": http.StatusServiceUnavailable, "/healthz": http.StatusOK, "/metrics": http.StatusNotFound,
+	} {
 		w := httptest.NewRecorder()
 		mux.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
 		require.Equal(t, want, w.Code, path)
@@ -92,7 +94,8 @@ func TestOwnHost_RejectsUnknownHosts(t *testing.T) {
 	for host, want := range map[string]int{
 		"localhost:8080": 200, "127.0.0.1:8080": 200, "[::1]:8080": 200, "[::1]": 200, "::1": 200, "10.2.3.4": 200, "producer:8080": 200, "": 200,
 		"LocalHost.": 200, "ebb-producer.shop.svc.cluster.local:8080": 200, "host.docker.internal": 200, "Orders.Example.com:443": 200,
-		"evil.example:8080": 421, "evil.example.": 421, "127.0.0.1.evil.example": 421, "localhost.evil.example": 421, "xorders.example.com": 421, "evil.example:x:1": 421,
+		"evil.example:8080": 421, "evil.example.": 421, "127.0.0.1.evil.example": 421, "localhost.evil.example": 421,
+		"xorders.example.com": 421, "evil.example:x:1": 421,
 	} {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
 		r.Host = host

@@ -34,7 +34,8 @@ func (s *Failure) Log(ctx context.Context, log *slog.Logger, err error, msg stri
 	switch {
 	case err == nil && s.since.IsZero():
 	case err == nil:
-		log.InfoContext(ctx, "resolved: "+msg, append(args, "duration", time.Since(s.since).Round(time.Millisecond).String(), "failures", s.failures)...)
+		log.InfoContext(ctx, "resolved: "+msg,
+			append(args, "duration", time.Since(s.since).Round(time.Millisecond).String(), "failures", s.failures)...)
 		s.since, s.failures = time.Time{}, 0
 	case s.since.IsZero():
 		log.WarnContext(ctx, msg+"; retrying", append(args, "error", err)...)

@@ -24,5 +24,6 @@ func MissingTables(ctx context.Context, db Database, tables []string) ([]string,
 // TableOID returns an SQL expression for the oid of a table named schema.table, or NULL. Unlike
 // to_regclass it needs no privilege on the schema.
 func TableOID(expression string) string {
-	return "(SELECT named.oid FROM pg_class named JOIN pg_namespace home ON home.oid = named.relnamespace WHERE home.nspname || '.' || named.relname = " + expression + ")"
+	return "(SELECT named.oid FROM pg_class named JOIN pg_namespace home ON home.oid = named.relnamespace " +
+		"WHERE home.nspname || '.' || named.relname = " + expression + ")"
 }

@@ -67,7 +67,8 @@ func TestConnect_OverridesDatabaseDefaults(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close(t.Context()) })
 	var isolation, lock string
-	require.NoError(t, conn.QueryRow(t.Context(), "SELECT current_setting('transaction_isolation'), current_setting('lock_timeout')").Scan(&isolation, &lock))
+	require.NoError(t,
+		conn.QueryRow(t.Context(), "SELECT current_setting('transaction_isolation'), current_setting('lock_timeout')").Scan(&isolation, &lock))
 	require.Equal(t, "read committed", isolation)
 	require.Equal(t, "0", lock)
 }

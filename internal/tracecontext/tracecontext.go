@@ -21,7 +21,8 @@ const sampled = 1
 
 // Parse parses a traceparent of version 00, and reports whether it is valid.
 func Parse(traceparent string) (c Context, ok bool) {
-	if len(traceparent) != 55 || traceparent[:3] != "00-" || traceparent[35] != '-' || traceparent[52] != '-' || strings.ToLower(traceparent) != traceparent {
+	if len(traceparent) != 55 || traceparent[:3] != "00-" || traceparent[35] != '-' ||
+		traceparent[52] != '-' || strings.ToLower(traceparent) != traceparent {
 		return Context{}, false
 	}
 	ids, err := hex.DecodeString(traceparent[3:35] + traceparent[36:52] + traceparent[53:])

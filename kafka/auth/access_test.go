@@ -54,7 +54,8 @@ func (a *authority) sign(t *testing.T, ip string) (cert, key string) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "somebody"}, NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.ParseIP(ip)},
+		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "somebody"},
+		NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.ParseIP(ip)},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, &private.PublicKey, a.key)
 	require.NoError(t, err)
@@ -135,13 +136,25 @@ func TestKafka_Authenticates(t *testing.T) {
 		opts []kfake.Opt
 		env  []string
 	}{
-		"plain":   {nil, nil},
-		"TLS":     {[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.1", nil))}, []string{auth.KafkaCA, ca.file}},
-		"SCRAM":   {[]kfake.Opt{kfake.EnableSASL(), scram}, []string{auth.KafkaUser, "ebb", auth.KafkaPassword, password}},
-		"256":     {[]kfake.Opt{kfake.EnableSASL(), kfake.Superuser(auth.ScramSHA256, "ebb", "let me in")}, []string{auth.KafkaUser, "ebb", auth.KafkaPassword, password, auth.KafkaSASL, auth.ScramSHA256}},
-		"PLAIN":   {[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.1", nil)), kfake.EnableSASL(), kfake.Superuser(auth.Plain, "ebb", "let me in")}, []string{auth.KafkaCA, ca.file, auth.KafkaUser, "ebb", auth.KafkaPassword, password, auth.KafkaSASL, auth.Plain}},
-		"both":    {[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.1", nil)), kfake.EnableSASL(), scram}, []string{auth.KafkaTLS, "true", auth.KafkaCA, ca.file, auth.KafkaUser, "ebb", auth.KafkaPassword, password}},
-		"two-way": {[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.1", clients))}, []string{auth.KafkaCA, ca.file, auth.KafkaCert, ownCert, auth.KafkaKey, ownKey}},
+		"plain": {nil, nil},
+		"TLS":   {[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.1", nil))}, []string{auth.KafkaCA, ca.file}},
+		"SCRAM": {[]kfake.Opt{kfake.EnableSASL(), scram}, []string{auth.KafkaUser, "ebb", auth.KafkaPassword, password}},
+		"256": {
+			[]kfake.Opt{kfake.EnableSASL(), kfake.Superuser(auth.ScramSHA256, "ebb", "let me in")},
+			[]string{auth.KafkaUser, "ebb", auth.KafkaPassword, password, auth.KafkaSASL, auth.ScramSHA256},
+		},
+		"PLAIN": {
+			[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.1", nil)), kfake.EnableSASL(), kfake.Superuser(auth.Plain, "ebb", "let me in")},
+			[]string{auth.KafkaCA, ca.file, auth.KafkaUser, "ebb", auth.KafkaPassword, password, auth.KafkaSASL, auth.Plain},
+		},
+		"both": {
+			[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.1", nil)), kfake.EnableSASL(), scram},
+			[]string{auth.KafkaTLS, "true", auth.KafkaCA, ca.file, auth.KafkaUser, "ebb", auth.KafkaPassword, password},
+		},
+		"two-way": {
+			[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.1", clients))},
+			[]string{auth.KafkaCA, ca.file, auth.KafkaCert, ownCert, auth.KafkaKey, ownKey},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -169,12 +182,16 @@ func TestCheck_ExplainsRejection(t *testing.T) {
 		env  []string
 		fix  string
 	}{
-		"wrong CA":         {[]kfake.Opt{tlsOnly}, []string{auth.KafkaCA, other.file}, "set EBB_KAFKA_CA to the CA file"},
-		"system roots":     {[]kfake.Opt{tlsOnly}, []string{auth.KafkaTLS, "true"}, "set EBB_KAFKA_CA to the CA file"},
-		"wrong hostname":   {[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.2", nil))}, []string{auth.KafkaCA, ca.file}, "the hostnames in EBB_BROKERS"},
+		"wrong CA":     {[]kfake.Opt{tlsOnly}, []string{auth.KafkaCA, other.file}, "set EBB_KAFKA_CA to the CA file"},
+		"system roots": {[]kfake.Opt{tlsOnly}, []string{auth.KafkaTLS, "true"}, "set EBB_KAFKA_CA to the CA file"},
+		"wrong hostname": {
+			[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.2", nil))}, []string{auth.KafkaCA, ca.file}, "the hostnames in EBB_BROKERS",
+		},
 		"plaintext to TLS": {[]kfake.Opt{tlsOnly}, nil, "set EBB_KAFKA_TLS=true and EBB_KAFKA_CA"},
-		"no certificate":   {[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.1", clients))}, []string{auth.KafkaCA, ca.file}, "set EBB_KAFKA_CERT and EBB_KAFKA_KEY"},
-		"no user":          {scram, nil, "set EBB_KAFKA_USER and EBB_KAFKA_PASSWORD_FILE"},
+		"no certificate": {
+			[]kfake.Opt{kfake.TLS(ca.server(t, "127.0.0.1", clients))}, []string{auth.KafkaCA, ca.file}, "set EBB_KAFKA_CERT and EBB_KAFKA_KEY",
+		},
+		"no user": {scram, nil, "set EBB_KAFKA_USER and EBB_KAFKA_PASSWORD_FILE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -234,7 +251,8 @@ func respondingWith(t *testing.T, response string) []string {
 func TestCheck_TLSToPlaintextListener(t *testing.T) {
 	t.Parallel()
 	for _, response := range []string{"", "HTTP/1.1 400 Bad Request\r\n\r\n"} {
-		requireRejected(t, rejection(t, respondingWith(t, response), auth.KafkaTLS, "true"), "unset EBB_KAFKA_TLS, EBB_KAFKA_CA and EBB_KAFKA_CERT")
+		requireRejected(t, rejection(t, respondingWith(t, response), auth.KafkaTLS, "true"),
+			"unset EBB_KAFKA_TLS, EBB_KAFKA_CA and EBB_KAFKA_CERT")
 	}
 }
 

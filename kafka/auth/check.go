@@ -83,7 +83,8 @@ func brokerFix(err error) string {
 		return "invalid user or password: check " + KafkaUser + " and " + KafkaPassword + ", or the token's issuer and audience"
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
 		return "the listener requires a different SASL mechanism: check " + KafkaSASL
-	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
+	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed),
+		errors.Is(err, kerr.ClusterAuthorizationFailed):
 		return "the user in " + KafkaUser + " is not authorized: check its ACLs with kafka-acls --list"
 	}
 	return certificateFix(err, "set "+KafkaCA+" to the CA file for the brokers' certificates",
@@ -132,7 +133,8 @@ func postgresFix(err error) string {
 		return "the server does not support TLS: enable it (ssl = on), or set sslmode=disable in EBB_DSN"
 	}
 	return certificateFix(err, "set the CA for the server's certificate in EBB_DSN: sslmode=verify-full&sslrootcert=FILE",
-		"the host in EBB_DSN must match the server's certificate", "the server requires a client certificate: set sslcert=FILE&sslkey=FILE in EBB_DSN")
+		"the host in EBB_DSN must match the server's certificate",
+		"the server requires a client certificate: set sslcert=FILE&sslkey=FILE in EBB_DSN")
 }
 
 // serverFix returns the fix for an error that the server returns at login.

@@ -41,7 +41,9 @@ func KafkaOptions(lookup Lookup) ([]kgo.Opt, error) {
 		TokenFile: lookup.value(KafkaToken), TokenURL: lookup.value(KafkaTokenURL), Scope: lookup.value(KafkaScope),
 	}
 	if !on && lookup.value(KafkaTLS) != "" && k.encrypted() {
-		return nil, &SettingError{KafkaTLS, "cannot be false when certificates are configured", "unset it, or unset " + KafkaCA + " and " + KafkaCert}
+		return nil, &SettingError{
+			KafkaTLS, "cannot be false when certificates are configured", "unset it, or unset " + KafkaCA + " and " + KafkaCert,
+		}
 	}
 	return k.Options()
 }

@@ -41,7 +41,8 @@ func TestRegistry_ReadsRotatedCAAndPassword(t *testing.T) {
 	server.TLS = next.server(t, "127.0.0.1", nil)
 	server.StartTLS()
 	t.Cleanup(server.Close)
-	cfg, err := auth.Registry([]string{server.URL}, environment(auth.RegistryCA, old.file, auth.RegistryUser, "ebb", auth.RegistryPassword, path))
+	cfg, err := auth.Registry([]string{server.URL},
+		environment(auth.RegistryCA, old.file, auth.RegistryUser, "ebb", auth.RegistryPassword, path))
 	require.NoError(t, err)
 	client, err := schemas.NewClient(cfg)
 	require.NoError(t, err)

@@ -96,7 +96,8 @@ func TestSASL_TokenEndpoint(t *testing.T) {
 
 // This test modifies the environment, so it cannot run in parallel.
 func TestSASL_AWSCredentials(t *testing.T) {
-	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", write(t, "credentials", []byte("[default]\naws_access_key_id = AKID\naws_secret_access_key = s3cret\n")))
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE",
+		write(t, "credentials", []byte("[default]\naws_access_key_id = AKID\naws_secret_access_key = s3cret\n")))
 	t.Setenv("AWS_REGION", "eu-central-1")
 	brokers, sent := accepting(t)
 	opts, err := auth.KafkaOptions(environment(auth.KafkaSASL, auth.MSKIAM))

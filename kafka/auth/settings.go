@@ -82,7 +82,10 @@ func loadCertPool(variable, path string) (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, &SettingError{variable, fmt.Sprintf("no certificate found in %s (%d bytes)", path, len(text)), "use a PEM file that starts with -----BEGIN CERTIFICATE-----"}
+		return nil, &SettingError{
+			variable, fmt.Sprintf("no certificate found in %s (%d bytes)", path, len(text)),
+			"use a PEM file that starts with -----BEGIN CERTIFICATE-----",
+		}
 	}
 	return pool, nil
 }

@@ -24,26 +24,36 @@ func TestKafkaOptions_InvalidSettings(t *testing.T) {
 	password, empty := write(t, "password", []byte("hunter2")), write(t, "empty", []byte("\n"))
 
 	for want, env := range map[string][]string{
-		"EBB_KAFKA_TLS: invalid boolean (3 characters)":             {auth.KafkaTLS, "yes"},
-		"EBB_KAFKA_TLS: cannot be false when certificates":          {auth.KafkaTLS, "false", auth.KafkaCA, ca.file},
-		"EBB_KAFKA_CA: open /nowhere":                               {auth.KafkaCA, "/nowhere"},
-		" (7 bytes); use a PEM file":                                {auth.KafkaCA, password},
-		"EBB_KAFKA_KEY: required":                                   {auth.KafkaCert, cert},
-		"EBB_KAFKA_CERT: required":                                  {auth.KafkaKey, key},
-		"matches the key in EBB_KAFKA_KEY":                          {auth.KafkaCert, cert, auth.KafkaKey, another},
-		"EBB_KAFKA_PASSWORD_FILE: required":                         {auth.KafkaUser, "ebb"},
-		"EBB_KAFKA_PASSWORD_FILE: open /nowhere":                    {auth.KafkaUser, "ebb", auth.KafkaPassword, "/nowhere"},
-		"is empty; write the secret to the file":                    {auth.KafkaUser, "ebb", auth.KafkaPassword, empty},
-		"EBB_KAFKA_USER: required":                                  {auth.KafkaPassword, password},
-		"EBB_KAFKA_SASL: unknown mechanism (5 characters)":          {auth.KafkaUser, "ebb", auth.KafkaPassword, password, auth.KafkaSASL, "scram"},
-		"EBB_KAFKA_SASL: PLAIN sends the secret in plaintext":       {auth.KafkaUser, "ebb", auth.KafkaPassword, password, auth.KafkaSASL, auth.Plain},
+		"EBB_KAFKA_TLS: invalid boolean (3 characters)":    {auth.KafkaTLS, "yes"},
+		"EBB_KAFKA_TLS: cannot be false when certificates": {auth.KafkaTLS, "false", auth.KafkaCA, ca.file},
+		"EBB_KAFKA_CA: open /nowhere":                      {auth.KafkaCA, "/nowhere"},
+		" (7 bytes); use a PEM file":                       {auth.KafkaCA, password},
+		"EBB_KAFKA_KEY: required":                          {auth.KafkaCert, cert},
+		"EBB_KAFKA_CERT: required":                         {auth.KafkaKey, key},
+		"matches the key in EBB_KAFKA_KEY":                 {auth.KafkaCert, cert, auth.KafkaKey, another},
+		"EBB_KAFKA_PASSWORD_FILE: required":                {auth.KafkaUser, "ebb"},
+		"EBB_KAFKA_PASSWORD_FILE: open /nowhere":           {auth.KafkaUser, "ebb", auth.KafkaPassword, "/nowhere"},
+		"is empty; write the secret to the file":           {auth.KafkaUser, "ebb", auth.KafkaPassword, empty},
+		"EBB_KAFKA_USER: required":                         {auth.KafkaPassword, password},
+		"EBB_KAFKA_SASL: unknown mechanism (5 characters)": {
+			auth.KafkaUser, "ebb", auth.KafkaPassword, password, auth.KafkaSASL, "scram",
+		},
+		"EBB_KAFKA_SASL: PLAIN sends the secret in plaintext": {
+			auth.KafkaUser, "ebb", auth.KafkaPassword, password, auth.KafkaSASL, auth.Plain,
+		},
 		"EBB_KAFKA_SASL: OAUTHBEARER sends the secret in plaintext": {auth.KafkaToken, password},
-		"EBB_KAFKA_TOKEN_URL: required":                             {auth.KafkaTLS, "true", auth.KafkaSASL, auth.OAuthBearer, auth.KafkaUser, "ebb", auth.KafkaPassword, password},
-		"EBB_KAFKA_TOKEN_URL: the password would be sent":           {auth.KafkaTLS, "true", auth.KafkaTokenURL, "http://login.example.com", auth.KafkaUser, "ebb", auth.KafkaPassword, password},
-		"EBB_KAFKA_TOKEN_FILE: conflicts with":                      {auth.KafkaTLS, "true", auth.KafkaTokenURL, "https://login.example.com", auth.KafkaToken, password},
-		"EBB_KAFKA_TOKEN_FILE: open /nowhere":                       {auth.KafkaTLS, "true", auth.KafkaToken, "/nowhere"},
-		"EBB_KAFKA_USER: conflicts with the other configured":       {auth.KafkaSASL, auth.MSKIAM, auth.KafkaUser, "ebb"},
-		"EBB_KAFKA_SASL: a token is configured, but":                {auth.KafkaSASL, auth.ScramSHA512, auth.KafkaToken, password},
+		"EBB_KAFKA_TOKEN_URL: required": {
+			auth.KafkaTLS, "true", auth.KafkaSASL, auth.OAuthBearer, auth.KafkaUser, "ebb", auth.KafkaPassword, password,
+		},
+		"EBB_KAFKA_TOKEN_URL: the password would be sent": {
+			auth.KafkaTLS, "true", auth.KafkaTokenURL, "http://login.example.com", auth.KafkaUser, "ebb", auth.KafkaPassword, password,
+		},
+		"EBB_KAFKA_TOKEN_FILE: conflicts with": {
+			auth.KafkaTLS, "true", auth.KafkaTokenURL, "https://login.example.com", auth.KafkaToken, password,
+		},
+		"EBB_KAFKA_TOKEN_FILE: open /nowhere":                 {auth.KafkaTLS, "true", auth.KafkaToken, "/nowhere"},
+		"EBB_KAFKA_USER: conflicts with the other configured": {auth.KafkaSASL, auth.MSKIAM, auth.KafkaUser, "ebb"},
+		"EBB_KAFKA_SASL: a token is configured, but":          {auth.KafkaSASL, auth.ScramSHA512, auth.KafkaToken, password},
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
@@ -81,7 +91,8 @@ func TestRegistry_Authenticates(t *testing.T) {
 		return client.Warm(t.Context())
 	}
 	var missing *schemas.NotRegisteredError
-	require.ErrorAs(t, warm(auth.RegistryCA, ca.file, auth.RegistryUser, "ebb", auth.RegistryPassword, password), &missing, "authentication succeeds and the registry is empty")
+	require.ErrorAs(t, warm(auth.RegistryCA, ca.file, auth.RegistryUser, "ebb", auth.RegistryPassword, password),
+		&missing, "authentication succeeds and the registry is empty")
 	require.ErrorContains(t, warm(auth.RegistryCA, ca.file), "check the registry credentials")
 	require.ErrorContains(t, warm(auth.RegistryCA, other.file), "set EBB_REGISTRY_CA")
 
@@ -99,14 +110,16 @@ func TestRegistry_Authenticates(t *testing.T) {
 func TestExplainPostgres(t *testing.T) {
 	t.Parallel()
 	for want, err := range map[string]error{
-		"or its passfile":                     &pgconn.PgError{Code: "28P01", Message: `password authentication failed for user "ebb"`},
-		"set sslmode=verify-full&sslrootcert": &pgconn.PgError{Code: "28000", Message: `no pg_hba.conf entry for host "10.0.0.1", user "ebb", database "ebb", no encryption`},
-		"check pg_hba.conf":                   &pgconn.PgError{Code: "28000", Message: `role "ebb" is not permitted to log in`},
-		"the database does not exist":         &pgconn.PgError{Code: "3D000", Message: `database "ebb" does not exist`},
-		"enable it (ssl = on)":                errors.New("server refused TLS connection"),
-		"sslmode=verify-full&sslrootcert":     x509.UnknownAuthorityError{},
-		"the host in EBB_DSN":                 x509.HostnameError{Certificate: &x509.Certificate{}, Host: "postgres"},
-		"renew the server's certificate":      x509.CertificateInvalidError{Reason: x509.Expired},
+		"or its passfile": &pgconn.PgError{Code: "28P01", Message: `password authentication failed for user "ebb"`},
+		"set sslmode=verify-full&sslrootcert": &pgconn.PgError{
+			Code: "28000", Message: `no pg_hba.conf entry for host "10.0.0.1", user "ebb", database "ebb", no encryption`,
+		},
+		"check pg_hba.conf":               &pgconn.PgError{Code: "28000", Message: `role "ebb" is not permitted to log in`},
+		"the database does not exist":     &pgconn.PgError{Code: "3D000", Message: `database "ebb" does not exist`},
+		"enable it (ssl = on)":            errors.New("server refused TLS connection"),
+		"sslmode=verify-full&sslrootcert": x509.UnknownAuthorityError{},
+		"the host in EBB_DSN":             x509.HostnameError{Certificate: &x509.Certificate{}, Host: "postgres"},
+		"renew the server's certificate":  x509.CertificateInvalidError{Reason: x509.Expired},
 	} {
 		requireRejected(t, auth.ExplainPostgres(err), want)
 	}

@@ -43,7 +43,10 @@ type fixture struct {
 
 func setup(t *testing.T, partitions int32) *fixture {
 	t.Helper()
-	b := &fixture{t: t, brokers: testkit.Kafka(t, map[string]int32{topic: partitions}), logs: &testkit.Log{}, stored: map[groupconsumer.TopicPartition]groupconsumer.Offset{}}
+	b := &fixture{
+		t: t, brokers: testkit.Kafka(t, map[string]int32{topic: partitions}), logs: &testkit.Log{},
+		stored: map[groupconsumer.TopicPartition]groupconsumer.Offset{},
+	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.MetadataMinAge(50*time.Millisecond))
 	require.NoError(t, err)
@@ -63,8 +66,11 @@ func (b *fixture) produce(partition int32, n int) {
 
 func (b *fixture) config() groupconsumer.Config {
 	return groupconsumer.Config{
-		Brokers: b.brokers, Group: group, Topics: []string{topic}, RetryBackoff: time.Millisecond, Logger: slog.New(slog.NewTextHandler(b.logs, nil)),
-		Options: []kgo.Opt{kgo.FetchMaxWait(50 * time.Millisecond), kgo.MetadataMinAge(50 * time.Millisecond), kgo.MetadataMaxAge(200 * time.Millisecond)},
+		Brokers: b.brokers, Group: group, Topics: []string{topic}, RetryBackoff: time.Millisecond,
+		Logger: slog.New(slog.NewTextHandler(b.logs, nil)),
+		Options: []kgo.Opt{
+			kgo.FetchMaxWait(50 * time.Millisecond), kgo.MetadataMinAge(50 * time.Millisecond), kgo.MetadataMaxAge(200 * time.Millisecond),
+		},
 		Offsets: func(context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
 			b.mu.Lock()
 			defer b.mu.Unlock()
@@ -85,7 +91,9 @@ func (b *fixture) handle(_ context.Context, ids map[string][16]byte, records []*
 	}
 	for _, r := range records {
 		b.handled = append(b.handled, r)
-		b.stored[groupconsumer.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = groupconsumer.Offset{TopicID: ids[r.Topic], Next: r.Offset + 1}
+		b.stored[groupconsumer.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = groupconsumer.Offset{
+			TopicID: ids[r.Topic], Next: r.Offset + 1,
+		}
 	}
 	return nil
 }

@@ -131,7 +131,8 @@ func (c *Consumer) check(ctx context.Context, p TopicPartition, offset Offset, i
 			ErrBeyondEnd, p.Topic, p.Partition, end.Offset, offset.Next)
 	}
 	if start, ok := b.start.Lookup(p.Topic, p.Partition); ok && start.Err == nil && offset.Next < start.Offset {
-		c.cfg.Logger.ErrorContext(ctx, "records were deleted before they were read; compare the outbox with the saga store and increase topic retention",
+		c.cfg.Logger.ErrorContext(ctx,
+			"records were deleted before they were read; compare the outbox with the saga store and increase topic retention",
 			"group", c.cfg.Group, "topic", p.Topic, "partition", p.Partition, "from", offset.Next, "to", start.Offset)
 	}
 	return nil
@@ -173,7 +174,8 @@ func (c *Consumer) checkTopicIDs(ctx context.Context) {
 }
 
 func recreatedError(topic string) error {
-	return fmt.Errorf("%w: %s; its offsets were reset, so compare its records with the saga store and run `ebb recover`", ErrTopicRecreated, topic)
+	return fmt.Errorf("%w: %s; its offsets were reset, so compare its records with the saga store and run `ebb recover`",
+		ErrTopicRecreated, topic)
 }
 
 func (c *Consumer) loadTopicIDs(ctx context.Context, admin *kadm.Client) (map[string][16]byte, error) {

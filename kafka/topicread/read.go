@@ -20,7 +20,8 @@ const idleTimeout = 30 * time.Second
 
 // All returns all records of the topics.
 func All(ctx context.Context, client *kgo.Client, topics ...string) (out []*kgo.Record, err error) {
-	err = Each(ctx, client, func(_ string, _ int32, start, _ int64) int64 { return start }, func(r *kgo.Record) { out = append(out, r) }, topics...)
+	err = Each(ctx, client, func(_ string, _ int32, start, _ int64) int64 { return start },
+		func(r *kgo.Record) { out = append(out, r) }, topics...)
 	return out, err
 }
 
@@ -39,7 +40,8 @@ func Since(ctx context.Context, client *kgo.Client, at time.Time, each func(*kgo
 // Each calls each for every record of the topics, in arrival order. from receives a partition's
 // start and end offsets and returns the offset to read from.
 func Each(
-	ctx context.Context, client *kgo.Client, from func(topic string, partition int32, start, end int64) int64, each func(*kgo.Record), names ...string,
+	ctx context.Context, client *kgo.Client, from func(topic string, partition int32, start, end int64) int64,
+	each func(*kgo.Record), names ...string,
 ) error {
 	admin := kadm.NewClient(client)
 	// List the end offsets first, so that even a concurrently created topic has a start offset for
@@ -76,7 +78,9 @@ func Each(
 
 // drain calls each for every record before the end offsets in left, and removes fully read
 // partitions from left.
-func drain(ctx context.Context, client *kgo.Client, left map[string]map[int32]int64, idleTimeout time.Duration, each func(*kgo.Record)) error {
+func drain(
+	ctx context.Context, client *kgo.Client, left map[string]map[int32]int64, idleTimeout time.Duration, each func(*kgo.Record),
+) error {
 	none := func(_ string, partitions map[int32]int64) bool { return len(partitions) == 0 }
 	for maps.DeleteFunc(left, none); len(left) > 0; maps.DeleteFunc(left, none) {
 		fetches, silent := poll(ctx, client, idleTimeout)

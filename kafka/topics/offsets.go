@@ -18,7 +18,9 @@ import (
 //
 // Just after a broker starts or a topic is created, kadm may report a partition as offset -1 with
 // an error. Offsets retries for up to 30 seconds in that case.
-func Offsets(ctx context.Context, list func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error), names ...string) (kadm.ListedOffsets, error) {
+func Offsets(
+	ctx context.Context, list func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error), names ...string,
+) (kadm.ListedOffsets, error) {
 	ctx, cancel := context.WithTimeout(ctx, visibleTimeout)
 	defer cancel()
 	for {

@@ -169,7 +169,8 @@ func createTopic(ctx context.Context, admin *kadm.Client, spec Spec) (bool, erro
 	case errors.Is(err, kerr.TopicAlreadyExists):
 		return false, nil
 	case errors.Is(err, kerr.InvalidReplicationFactor):
-		return false, fmt.Errorf("topics: create %s: replication factor %d: %w; there are fewer brokers than replicas", spec.Name, spec.ReplicationFactor, err)
+		return false, fmt.Errorf("topics: create %s: replication factor %d: %w; there are fewer brokers than replicas",
+			spec.Name, spec.ReplicationFactor, err)
 	}
 	return false, fmt.Errorf("topics: create %s: %w", spec.Name, err)
 }

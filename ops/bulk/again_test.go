@@ -97,7 +97,8 @@ func TestRedo_RefundsAndChargesOnce(t *testing.T) {
 	const n = 20
 	p := b.charged(n)
 	s := Selection{Action: Redo, Destination: "billing", From: time.Now().Add(-time.Hour)}
-	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Skip, Reason: sagastore.ErrVersionUnchanged.Error(), Steps: n}}, b.plan(s).Steps)
+	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: Skip, Reason: sagastore.ErrVersionUnchanged.Error(), Steps: n}},
+		b.plan(s).Steps)
 	b.applyVersion("2", "billing")
 	plan := b.plan(s)
 	require.Equal(t, []PlannedSteps{{Destination: "billing", Effect: UndoAndDo, Steps: n}}, plan.Steps)

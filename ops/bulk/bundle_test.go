@@ -62,7 +62,10 @@ func open(t testing.TB, dsn string) (*pgxpool.Pool, *sagastore.Store) {
 
 func setup(t testing.TB) *bundle {
 	t.Helper()
-	b := &bundle{TB: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate), calls: map[string]int{}, idempotency: saga.Idempotent, events: []string{schemas.EventOrderCreated}}
+	b := &bundle{
+		TB: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate), calls: map[string]int{},
+		idempotency: saga.Idempotent, events: []string{schemas.EventOrderCreated},
+	}
 	b.pool, b.store = open(t, b.dsn)
 	b.apply("billing")
 	return b
@@ -114,14 +117,16 @@ func (b *bundle) parked(n int) {
 func (b *bundle) read(dest string, first, end int) {
 	b.Helper()
 	_, err := b.pool.Exec(b.Context(), `INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type)
-		OVERRIDING SYSTEM VALUE SELECT i, 'c-' || i % 2, 9.90, 2, 'USD', 'domestic' FROM generate_series($1::int, $2::int - 1) AS i ON CONFLICT DO NOTHING`, first, end)
+		OVERRIDING SYSTEM VALUE SELECT i, 'c-' || i % 2, 9.90, 2, 'USD', 'domestic'
+			FROM generate_series($1::int, $2::int - 1) AS i ON CONFLICT DO NOTHING`, first, end)
 	require.NoError(b, err)
 	var records []sagastore.Record
 	for i := first; i < end; i++ {
 		records = append(records, sagastore.Record{
 			Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: int64(i)},
 			Event: &sagastore.Event{
-				ID: eventID(i), Type: schemas.EventOrderCreated, Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: strconv.Itoa(i)}, Version: 1,
+				ID: eventID(i), Type: schemas.EventOrderCreated,
+				Aggregate: sagastore.Key{Type: schemas.AggregateOrder, ID: strconv.Itoa(i)}, Version: 1,
 				Payload: []byte("{}"), Body: []byte("{}"),
 			},
 		})
@@ -201,7 +206,8 @@ func cancelIn(store *sagastore.Store) func(context.Context, string, sagastore.Ac
 			return "order 3 is SHIPPED", nil
 		}
 		key := sagastore.Key{Type: schemas.AggregateOrder, ID: order}
-		err := store.Compensate(ctx, sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{Cancel: &sagastore.Cancel{Aggregate: key, Version: 2, Reason: by.Reason}}})
+		err := store.Compensate(ctx, sagastore.Reader{Name: "ebb.compensator"},
+			[]sagastore.Signal{{Cancel: &sagastore.Cancel{Aggregate: key, Version: 2, Reason: by.Reason}}})
 		if err == nil {
 			_, err = store.Sweep(ctx, 0, 100)
 		}
@@ -214,7 +220,9 @@ func (b *bundle) run() (stop func()) {
 	b.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	runner := New(Config{Pool: b.pool, Store: b.store, Cancel: cancelIn(b.store), Logger: slog.New(slog.DiscardHandler), PollInterval: 5 * time.Millisecond})
+	runner := New(Config{
+		Pool: b.pool, Store: b.store, Cancel: cancelIn(b.store), Logger: slog.New(slog.DiscardHandler), PollInterval: 5 * time.Millisecond,
+	})
 	go func() { done <- runner.Run(ctx) }()
 	stop = sync.OnceFunc(func() {
 		cancel()

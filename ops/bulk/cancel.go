@@ -14,7 +14,8 @@ import (
 
 const (
 	releaseCancelsSQL = `UPDATE ebb.operation_items SET state = 'RELEASED', batch = $2
-WHERE operation = $1 AND number IN (SELECT number FROM ebb.operation_items WHERE operation = $1 AND state = 'PENDING' ORDER BY number LIMIT $3)`
+WHERE operation = $1 AND number IN (SELECT number FROM ebb.operation_items WHERE operation = $1
+	AND state = 'PENDING' ORDER BY number LIMIT $3)`
 
 	unsentSQL = `SELECT i.number, coalesce(s.aggregate_id, o.id::text, '') FROM ebb.operation_items i
 LEFT JOIN ebb.sagas s ON s.id = i.saga_id LEFT JOIN orders.orders o ON o.created_event = i.saga_id

@@ -173,7 +173,8 @@ func waitReason(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Store,
 	return "for order " + item.Order, nil
 }
 
-const itemsSQL = `SELECT i.saga_id::text, coalesce(s.aggregate_id, (SELECT id::text FROM orders.orders WHERE created_event = i.saga_id), ''),
+const itemsSQL = `SELECT i.saga_id::text, coalesce(s.aggregate_id, (SELECT id::text
+	FROM orders.orders WHERE created_event = i.saga_id), ''),
 	i.destination, i.direction, i.state, i.response, i.reason
 FROM ebb.operation_items i LEFT JOIN ebb.sagas s ON s.id = i.saga_id
 WHERE i.operation = $1 AND i.state = $2 `
@@ -234,7 +235,8 @@ func changeState(ctx context.Context, pool *pgxpool.Pool, id int64, to State, by
 func setState(ctx context.Context, tx pgx.Tx, id int64, to State, note string) error {
 	_, err := tx.Exec(ctx, "UPDATE ebb.operations SET state = $2, note = $3, revision = revision + 1 WHERE id = $1", id, to, note)
 	if err == nil && to == Stopped {
-		_, err = tx.Exec(ctx, `UPDATE ebb.operation_items SET state = 'SKIPPED', reason = 'the operation was stopped' WHERE operation = $1 AND state = 'PENDING'`, id)
+		_, err = tx.Exec(ctx,
+			`UPDATE ebb.operation_items SET state = 'SKIPPED', reason = 'the operation was stopped' WHERE operation = $1 AND state = 'PENDING'`, id)
 	}
 	if err != nil {
 		return fmt.Errorf("operation %d: %w", id, err)

@@ -303,10 +303,11 @@ func (p *planner) simulate(ctx context.Context, steps []sagastore.SelectedStep) 
 	if p.action == Compensate {
 		return p.store.PreviewRelease(ctx, sagaIDs(steps))
 	}
-	err = transitions(p.store)[p.action](ctx, steps, len(steps), sagastore.Action{Who: "plan", Reason: "plan"}, func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {
-		results = r
-		return errDryRun
-	})
+	err = transitions(p.store)[p.action](ctx, steps, len(steps), sagastore.Action{Who: "plan", Reason: "plan"},
+		func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {
+			results = r
+			return errDryRun
+		})
 	if errors.Is(err, errDryRun) {
 		err = nil
 	}
@@ -366,7 +367,8 @@ func (p *planner) seconds(ctx context.Context, items, rate int) (int64, error) {
 const totalsSQL = `SELECT count(*), coalesce(o.currency, ''), coalesce(sum(round(o.total_amount, o.amount_scale))::text, '')
 FROM (SELECT aggregate_type, aggregate_id FROM ebb.events WHERE id = ANY ($1::uuid[])
 	UNION SELECT 'order', id::text FROM orders.orders WHERE created_event = ANY ($1::uuid[])) AS s
-LEFT JOIN orders.orders o ON s.aggregate_type = 'order' AND o.id = CASE WHEN s.aggregate_id ~ '^[0-9]{1,18}$' THEN s.aggregate_id::bigint END
+LEFT JOIN orders.orders o ON s.aggregate_type = 'order' AND o.id = CASE
+	WHEN s.aggregate_id ~ '^[0-9]{1,18}$' THEN s.aggregate_id::bigint END
 GROUP BY o.currency ORDER BY o.currency`
 
 func orderTotals(ctx context.Context, pool *pgxpool.Pool, sagas []pgtype.UUID) ([]Total, error) {

@@ -59,7 +59,8 @@ const (
 	deadLetterIDsSQL = `SELECT id FROM ebb.dead_letters WHERE resolution = '' AND ($1::bigint IS NULL OR id = $1) AND ($2 = '' OR topic = $2)
 	AND strpos(lower(reason), lower($3)) > 0 AND ($4::timestamptz IS NULL OR created_at >= $4) ORDER BY topic, partition, record_offset, id`
 
-	deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
+	deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time
+		FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
 )
 
 // DeadLetterPlan describes what Redrive or Dismiss would do.
@@ -174,7 +175,8 @@ func (r Redriver) record(ctx context.Context, id int64) (*kgo.Record, error) {
 	out := &kgo.Record{}
 	var column []byte
 	var at pgtype.Timestamptz
-	if err := r.Pool.QueryRow(ctx, deadLetterSQL, id).Scan(&out.Topic, &out.Partition, &out.Offset, &out.Key, &column, &out.Value, &at); err != nil {
+	if err := r.Pool.QueryRow(ctx, deadLetterSQL, id).Scan(&out.Topic, &out.Partition,
+		&out.Offset, &out.Key, &column, &out.Value, &at); err != nil {
 		return nil, err
 	}
 	out.Timestamp = at.Time

@@ -23,7 +23,9 @@ func TestReplay_BackfillsMissedEvents(t *testing.T) {
 	require.Equal(t, 1, b.count(steps), "only the new order")
 
 	missed := Selection{Action: Replay, Destination: "shipping", From: time.Now().Add(-time.Hour)}
-	require.Equal(t, []PlannedSteps{{Destination: "shipping", Effect: AlreadyDone, Steps: 1}, {Destination: "shipping", Effect: Call, Steps: n}}, b.plan(missed).Steps)
+	require.Equal(t, []PlannedSteps{
+		{Destination: "shipping", Effect: AlreadyDone, Steps: 1}, {Destination: "shipping", Effect: Call, Steps: n},
+	}, b.plan(missed).Steps)
 	require.Equal(t, 1, b.count(steps), "a plan changes nothing")
 	id, err := b.start(missed, 0)
 	require.NoError(t, err)

@@ -171,8 +171,10 @@ func awaitsStream(ctx context.Context, pool *pgxpool.Pool, a Action) (down bool,
 }
 
 const (
-	finishSQL = `UPDATE ebb.operations SET finished_at = clock_timestamp(), revision = revision + 1, state = CASE state WHEN 'STOPPED' THEN state ELSE 'FINISHED' END
-WHERE id = $1 AND finished_at IS NULL AND NOT EXISTS (SELECT FROM ebb.operation_items WHERE operation = $1 AND state IN ('PENDING', 'RELEASED'))`
+	finishSQL = `UPDATE ebb.operations SET finished_at = clock_timestamp(), revision = revision + 1, state = CASE state
+		WHEN 'STOPPED' THEN state ELSE 'FINISHED' END
+WHERE id = $1 AND finished_at IS NULL AND NOT EXISTS (SELECT FROM ebb.operation_items
+	WHERE operation = $1 AND state IN ('PENDING', 'RELEASED'))`
 
 	// batchResultsSQL returns a batch's response counts and an example failure. A call that the
 	// destination has accepted but not completed counts as a success. Skipped items are not
@@ -183,7 +185,8 @@ FROM (
 	SELECT number, text, succeeded, NOT succeeded AND (responded AND state = 'RELEASED' OR state = 'FAILED') AS failed,
 		NOT responded AND state = 'RELEASED' AND NOT waits AS awaited
 	FROM (
-		SELECT i.number, i.state, i.response NOT IN ('', 'ACCEPTED') AS responded, i.state = 'SUCCEEDED' OR i.response ~ '^(SUCCEEDED|PENDING)' AS succeeded,
+		SELECT i.number, i.state, i.response NOT IN ('', 'ACCEPTED') AS responded, i.state = 'SUCCEEDED'
+			OR i.response ~ '^(SUCCEEDED|PENDING)' AS succeeded,
 			coalesce(t.state = 'WAITING', false) AS waits,
 			concat_ws(': ', nullif(i.destination, ''), nullif(i.response, ''), coalesce(nullif(t.reason, ''), nullif(i.reason, ''))) AS text
 		FROM ebb.operation_items i LEFT JOIN ebb.steps t ON t.saga_id = i.saga_id AND t.destination = i.destination AND t.direction = i.direction
@@ -219,7 +222,8 @@ func (o operation) releaseLimit() int {
 func (r *Runner) stop(ctx context.Context, o operation, reason string) error {
 	err := pgx.BeginFunc(ctx, r.cfg.Pool, func(tx pgx.Tx) error {
 		var same bool
-		if err := tx.QueryRow(ctx, "SELECT revision = $2 FROM ebb.operations WHERE id = $1 FOR UPDATE", o.id, o.revision).Scan(&same); err != nil {
+		if err := tx.QueryRow(ctx, "SELECT revision = $2 FROM ebb.operations WHERE id = $1 FOR UPDATE",
+			o.id, o.revision).Scan(&same); err != nil {
 			return err
 		}
 		if !same {

@@ -33,7 +33,8 @@ func TestRetry_ManySteps(t *testing.T) {
 	require.Equal(t, n, o.Succeeded)
 	orders, calls := b.called()
 	require.Equal(t, []int{n, n}, []int{orders, calls})
-	require.Equal(t, n, b.count("SELECT count(*) FROM ebb.operator_actions WHERE who = 'ops' AND reason = $1 AND action = 'retry billing do'", by.Reason))
+	require.Equal(t, n,
+		b.count("SELECT count(*) FROM ebb.operator_actions WHERE who = 'ops' AND reason = $1 AND action = 'retry billing do'", by.Reason))
 }
 
 func TestRetry_StopsAfterThreeFailures(t *testing.T) {
@@ -155,7 +156,8 @@ func crashChild(dsn string) int {
 	if err != nil {
 		panic(err)
 	}
-	_ = New(Config{Pool: pool, Store: store, Cancel: cancelIn(store), Logger: slog.Default(), PollInterval: time.Millisecond}).Run(context.Background())
+	_ = New(Config{Pool: pool, Store: store, Cancel: cancelIn(store), Logger: slog.Default(), PollInterval: time.Millisecond}).Run(
+		context.Background())
 	return 1
 }
 
@@ -180,7 +182,8 @@ func TestPauseResumeAndStop(t *testing.T) {
 	skipped, err := Items(t.Context(), b.pool, id, "SKIPPED", 10)
 	require.NoError(t, err)
 	require.Equal(t, []Item{{
-		Saga: eventID(30).String(), Order: "30", Destination: "billing", Direction: "do", State: "SKIPPED", Reason: sagastore.ErrStaleSelection.Error(),
+		Saga: eventID(30).String(), Order: "30", Destination: "billing", Direction: "do",
+		State: "SKIPPED", Reason: sagastore.ErrStaleSelection.Error(),
 	}}, skipped)
 	require.ErrorIs(t, Stop(t.Context(), b.pool, id, by), ErrState)
 }

@@ -249,7 +249,8 @@ const parkedStep = `t.state = 'PARKED' AND (@destination = '' OR t.destination =
 // events selects the events that a destination subscribes to. An event that no destination has
 // received has no saga.
 var events = `FROM ebb.events e LEFT JOIN ebb.sagas s ON s.id = e.id
-JOIN (SELECT * FROM ebb.destinations WHERE name = @destination ORDER BY version DESC LIMIT 1) AS d ON e.aggregate_type = d.aggregate AND e.type = ANY (d.event_types)
+JOIN (SELECT * FROM ebb.destinations WHERE name = @destination ORDER BY version DESC LIMIT 1) AS d ON e.aggregate_type = d.aggregate
+	AND e.type = ANY (d.event_types)
 WHERE e.created_at >= @from AND e.created_at < @until AND coalesce(s.state, 'RUNNING') IN ('RUNNING', 'COMPLETED')
 	AND %s (SELECT FROM ebb.steps t WHERE t.saga_id = e.id AND t.destination = ANY (d.former_names || d.name) AND t.direction = 'do')
 	AND ` + byOrder("e")
@@ -257,7 +258,8 @@ WHERE e.created_at >= @from AND e.created_at < @until AND coalesce(s.state, 'RUN
 // selections holds each action's query, which returns the columns of ebb.operation_items from
 // number to epoch. Items are released by ascending number, so an order's earlier events come first.
 var selections = map[Action]string{
-	Retry: `SELECT row_number() OVER (ORDER BY s.aggregate_version, t.updated_at, t.saga_id) AS number, t.saga_id, t.destination, t.direction, t.epoch
+	Retry: `SELECT row_number() OVER (ORDER BY s.aggregate_version, t.updated_at, t.saga_id) AS number,
+		t.saga_id, t.destination, t.direction, t.epoch
 FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
 WHERE ` + parkedStep + ` AND t.updated_at >= @from AND t.updated_at < @until AND ` + byOrder("s"),
 
@@ -281,7 +283,8 @@ WHERE ` + parkedStep + ` AND t.updated_at >= @from AND t.updated_at < @until AND
 		AND NOT EXISTS (SELECT FROM done d WHERE d.saga_id = s.id AND d.direction = 'do')
 )
 SELECT row_number() OVER (ORDER BY l.aggregate_version, l.id) AS number, t.saga_id, t.destination, t.direction, t.epoch
-FROM lost l JOIN ebb.steps t ON t.saga_id = l.id AND t.destination = @destination AND t.direction = l.direction WHERE t.state = 'SUCCEEDED'`,
+FROM lost l JOIN ebb.steps t ON t.saga_id = l.id AND t.destination = @destination
+	AND t.direction = l.direction WHERE t.state = 'SUCCEEDED'`,
 
 	Redo: `SELECT row_number() OVER (ORDER BY e.created_at, s.id) AS number, t.saga_id, t.destination, t.direction, t.epoch
 FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id JOIN ebb.steps t ON t.saga_id = s.id
@@ -292,7 +295,8 @@ WHERE t.destination = @destination AND t.direction = 'do' AND t.state = 'SUCCEED
 	// saga ID. Such orders come last, because canceling them does not show whether undo calls work.
 	Cancel: `SELECT row_number() OVER (ORDER BY unread, created_at, id) AS number, id AS saga_id, '', 'undo', 0 FROM (
 SELECT false AS unread, e.created_at, s.id FROM ebb.events e JOIN ebb.sagas s ON s.id = e.id
-WHERE s.aggregate_type = 'order' AND s.kind = 'create' AND s.state IN ('RUNNING', 'COMPLETED') AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s") + `
+WHERE s.aggregate_type = 'order' AND s.kind = 'create' AND s.state IN ('RUNNING', 'COMPLETED')
+	AND e.created_at >= @from AND e.created_at < @until AND ` + byOrder("s") + `
 	AND (@destination = '' AND @cause = '' OR s.aggregate_id IN (
 		SELECT p.aggregate_id FROM ebb.steps t JOIN ebb.sagas p ON p.id = t.saga_id WHERE p.aggregate_type = 'order' AND ` + parkedStep + `))
 UNION ALL

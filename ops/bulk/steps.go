@@ -11,7 +11,9 @@ import (
 )
 
 // transition is the transition that an operation applies to its steps.
-type transition func(ctx context.Context, steps []sagastore.SelectedStep, releaseLimit int, by sagastore.Action, then sagastore.BeforeCommitFunc) error
+type transition func(
+	ctx context.Context, steps []sagastore.SelectedStep, releaseLimit int, by sagastore.Action, then sagastore.BeforeCommitFunc,
+) error
 
 func transitions(store *sagastore.Store) map[Action]transition {
 	return map[Action]transition{Retry: store.RetryAll, Replay: store.JoinAll, Again: store.ResendAll, Redo: store.RedoAll}
@@ -41,14 +43,16 @@ FROM (
 		CASE WHEN u.state = 'PARKED' THEN 'FAILED' WHEN u.state = 'SKIPPED' THEN 'SKIPPED' WHEN u.state IS NOT NULL THEN 'RELEASED'
 			WHEN t.state = 'SUCCEEDED' THEN 'SUCCEEDED' WHEN t.state IN ('PARKED', 'REJECTED') THEN 'FAILED'
 			WHEN t.state IN ('SKIPPED', 'ABANDONED') OR t.state IS NULL THEN 'SKIPPED' ELSE 'RELEASED' END AS state,
-		CASE WHEN u.state IN ('PARKED', 'SKIPPED') THEN u.reason WHEN t.state IN ('PARKED', 'REJECTED') THEN t.reason WHEN t.state IN ('SKIPPED', 'ABANDONED') THEN t.resolution
+		CASE WHEN u.state IN ('PARKED', 'SKIPPED') THEN u.reason WHEN t.state IN ('PARKED', 'REJECTED') THEN t.reason
+			WHEN t.state IN ('SKIPPED', 'ABANDONED') THEN t.resolution
 			WHEN t.state IS NULL THEN 'its saga has been deleted' ELSE '' END AS reason
 	FROM ebb.operation_items i
 	LEFT JOIN ebb.steps t ON t.saga_id = i.saga_id AND t.destination = i.destination AND t.direction = i.direction
 	LEFT JOIN ebb.steps u ON $2 AND u.saga_id = i.saga_id AND u.destination = i.destination AND u.direction = 'undo' AND t.epoch = i.epoch
 	LEFT JOIN LATERAL (
 		SELECT outcome || CASE WHEN status > 0 THEN ' ' || status ELSE '' END AS response FROM ebb.calls
-		WHERE saga_id = i.saga_id AND destination = i.destination AND direction = i.direction AND epoch > i.epoch AND outcome <> 'NOT_FOUND' AND duration_us > 0
+		WHERE saga_id = i.saga_id AND destination = i.destination AND direction = i.direction
+			AND epoch > i.epoch AND outcome <> 'NOT_FOUND' AND duration_us > 0
 		ORDER BY epoch LIMIT 1
 	) AS c ON true
 	WHERE i.operation = $1 AND i.state = 'RELEASED'

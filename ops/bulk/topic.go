@@ -37,7 +37,8 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 	}
 	readErr := topicread.Since(ctx, t.Client, from, func(r *kgo.Record) {
 		e, fault := t.Envelope.Event(r)
-		if r.Value == nil || fault != "" || !slices.Contains(destination.EventTypes, e.Type) || e.CreatedAt.Before(from) || !until.IsZero() && !e.CreatedAt.Before(until) {
+		if r.Value == nil || fault != "" || !slices.Contains(destination.EventTypes, e.Type) ||
+			e.CreatedAt.Before(from) || !until.IsZero() && !e.CreatedAt.Before(until) {
 			return
 		}
 		found = append(found, e)

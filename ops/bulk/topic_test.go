@@ -25,7 +25,8 @@ func (b *bundle) topic(n, updated int) Topic {
 	write := func(id saga.ID, eventType string, version, order int) {
 		records = append(records, &kgo.Record{
 			Topic: schemas.TopicOrder, Key: []byte(strconv.Itoa(order)), Value: []byte("{}"),
-			Headers: append(stream.Headers(id.String(), eventType, int64(version)), kgo.RecordHeader{Key: "time", Value: []byte(time.Now().Format(time.RFC3339Nano))}),
+			Headers: append(stream.Headers(id.String(), eventType, int64(version)),
+				kgo.RecordHeader{Key: "time", Value: []byte(time.Now().Format(time.RFC3339Nano))}),
 		})
 	}
 	for i := 1; i <= n; i++ {

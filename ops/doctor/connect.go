@@ -41,7 +41,12 @@ func (d *Doctor) checkSchemas(ctx context.Context) ([]Finding, error) {
 	if !errors.As(err, &conflict) {
 		return nil, err
 	}
-	return []Finding{{Level: Error, What: "schemas are incompatible with registered versions: " + oneLine(err), Fix: "make the schemas compatible; run go test ./schemas for details"}}, nil
+	return []Finding{
+		{
+			Level: Error, What: "schemas are incompatible with registered versions: " + oneLine(err),
+			Fix: "make the schemas compatible; run go test ./schemas for details",
+		},
+	}, nil
 }
 
 func (d *Doctor) openConnect(ctx context.Context) (err error) {
@@ -68,7 +73,9 @@ func (d *Doctor) checkPlugin(ctx context.Context) ([]Finding, error) {
 	version, err := d.connect.Version(ctx)
 	var missing *connector.MissingPluginError
 	if errors.As(err, &missing) {
-		return []Finding{{Level: Error, What: err.Error(), Fix: "install debezium-connector-postgres in the worker's plugin.path and restart the worker"}}, nil
+		return []Finding{
+			{Level: Error, What: err.Error(), Fix: "install debezium-connector-postgres in the worker's plugin.path and restart the worker"},
+		}, nil
 	}
 	var major, minor int
 	if _, scanErr := fmt.Sscanf(version, "%d.%d", &major, &minor); err != nil || scanErr != nil || major > 3 || major == 3 && minor >= 7 {
@@ -82,19 +89,35 @@ func (d *Doctor) checkConnectorState(ctx context.Context) ([]Finding, error) {
 	s, err := d.connect.Status(ctx, d.cfg.Connector)
 	switch {
 	case isNoConnector(err):
-		return []Finding{{Level: Error, What: fmt.Sprintf("connector %s does not exist, so no events are published", d.cfg.Connector), Fix: "ebb connector apply"}}, nil
+		return []Finding{
+			{
+				Level: Error, What: fmt.Sprintf("connector %s does not exist, so no events are published", d.cfg.Connector), Fix: "ebb connector apply",
+			},
+		}, nil
 	case err != nil || s.IsRunning():
 		return nil, err
 	case s.Halted():
-		return []Finding{{Level: Warn, What: fmt.Sprintf("the connector is %s; the slot retains new events until it resumes", s.OverallState()), Fix: "ebb connector restart"}}, nil
+		return []Finding{
+			{
+				Level: Warn, What: fmt.Sprintf("the connector is %s; the slot retains new events until it resumes", s.OverallState()),
+				Fix: "ebb connector restart",
+			},
+		}, nil
 	case s.Failure() == "":
-		return []Finding{{Level: Error, What: fmt.Sprintf("the connector is not running (%s, %d tasks)", s.OverallState(), len(s.Tasks)), Fix: "ebb connector restart"}}, nil
+		return []Finding{
+			{
+				Level: Error, What: fmt.Sprintf("the connector is not running (%s, %d tasks)", s.OverallState(), len(s.Tasks)),
+				Fix: "ebb connector restart",
+			},
+		}, nil
 	}
 	fix := "ebb connector restart (ebb monitor does this automatically)"
 	if connector.SlotGone(s.Failure()) {
 		fix = recoverFix
 	}
-	return []Finding{{Level: Error, What: "the connector failed, and Kafka Connect will not restart it: " + connector.Cause(s.Failure()), Fix: fix}}, nil
+	return []Finding{
+		{Level: Error, What: "the connector failed, and Kafka Connect will not restart it: " + connector.Cause(s.Failure()), Fix: fix},
+	}, nil
 }
 
 // checkConnectorConfig compares the connector's config with the one that `ebb connector apply` generates
@@ -115,8 +138,9 @@ func (d *Doctor) checkConnectorConfig(ctx context.Context) ([]Finding, error) {
 	}
 	var out []Finding
 	for _, ch := range want.UnsafeOptions(have) {
-		out = append(out, Finding{Level: Error, What: fmt.Sprintf("%s is %q, expected %q: events may be lost, altered or delayed", ch.Key, ch.Before, ch.After),
-			Fix: "ebb connector apply"})
+		out = append(out, Finding{Level: Error,
+			What: fmt.Sprintf("%s is %q, expected %q: events may be lost, altered or delayed", ch.Key, ch.Before, ch.After),
+			Fix:  "ebb connector apply"})
 	}
 	return out, nil
 }

@@ -114,7 +114,10 @@ func errorFinding(err error) Finding {
 		case "42P01", "42703", "3F000": // undefined table, column or schema
 			return Finding{Level: Skip, What: "not checked: the database is not migrated", Fix: "ebb migrate"}
 		case "42501":
-			return Finding{Level: Error, What: "check failed: " + pgErr.Message, Fix: "run ebb doctor with a database role that has read access, such as the one for ebb migrate"}
+			return Finding{
+				Level: Error, What: "check failed: " + pgErr.Message,
+				Fix: "run ebb doctor with a database role that has read access, such as the one for ebb migrate",
+			}
 		}
 	}
 	return Finding{Level: Error, What: err.Error()}
@@ -193,9 +196,10 @@ func (d *Doctor) Groups() []Group {
 			{"readers", "all unconsumed records are still retained", d.checkOffsets},
 			{"readers.types", "every topic has a subscribed destination", d.checkSubscriptions},
 		}},
-		{"registry", "schema registry " + strings.Join(d.cfg.Registry.URLs, ","), d.openRegistry, "check that the registry is running and that --registry or EBB_REGISTRY_URL is correct", []Check{
-			{"registry.schemas", "all schemas are registered and compatible", d.checkSchemas},
-		}},
+		{"registry", "schema registry " + strings.Join(d.cfg.Registry.URLs, ","), d.openRegistry,
+			"check that the registry is running and that --registry or EBB_REGISTRY_URL is correct", []Check{
+				{"registry.schemas", "all schemas are registered and compatible", d.checkSchemas},
+			}},
 		{"connect", strings.TrimSpace("kafka connect " + d.cfg.Connect), d.openConnect,
 			"check that Kafka Connect is running and that --connect or EBB_CONNECT_URL is correct (default port 8083)", []Check{
 				{"connect.plugin", "a supported Debezium version is installed", d.checkPlugin},

@@ -44,7 +44,9 @@ func TestRun_HealthySetup(t *testing.T) {
 			require.NotEmpty(t, f.Fix, f.ID)
 		}
 	}
-	for _, id := range []string{"publication", "role", "relay", "topics", "readers", "registry.schemas", "connect.plugin", "connector.config"} {
+	for _, id := range []string{
+		"publication", "role", "relay", "topics", "readers", "registry.schemas", "connect.plugin", "connector.config",
+	} {
 		require.True(t, ids[id], id)
 	}
 }
@@ -71,7 +73,9 @@ func TestRun_DetectsProblems(t *testing.T) {
 			"asynchronous commit": {func(b *bundle) {
 				b.exec("ALTER DATABASE " + pgx.Identifier{b.pool.Config().ConnConfig.Database}.Sanitize() + " SET synchronous_commit = off")
 			}, "postgres.synchronous_commit", doctor.Error, "G12"},
-			"missing table": {func(b *bundle) { b.cfg.Tables = append(b.cfg.Tables, "invoices.outbox") }, "postgres.migrated", doctor.Error, "invoices.outbox"},
+			"missing table": {func(b *bundle) {
+				b.cfg.Tables = append(b.cfg.Tables, "invoices.outbox")
+			}, "postgres.migrated", doctor.Error, "invoices.outbox"},
 			"unpublished outbox": {func(b *bundle) { b.exec("ALTER PUBLICATION ebb_outbox_pub DROP TABLE ebb.outbox") },
 				"publication", doctor.Error, "ebb.outbox"},
 			"publication includes updates": {func(b *bundle) { b.exec("ALTER PUBLICATION ebb_outbox_pub SET (publish = 'insert, update')") },
@@ -92,10 +96,12 @@ func TestRun_DetectsProblems(t *testing.T) {
 			"role lacks SELECT": {func(b *bundle) { b.cfg.CDCRole = "pg_monitor" }, "role.select", doctor.Error, "ebb.outbox"},
 			"inactive slot":     {func(*bundle) {}, "slot.inactive", doctor.Warn, "has no reader"},
 			"slot gap": {func(b *bundle) {
-				b.exec("INSERT INTO ebb.slot_state (slot, confirmed, system_id, timeline, gap) VALUES ($1, '0/0', '1', 1, 'the slot was dropped')", b.cfg.Slot)
+				b.exec("INSERT INTO ebb.slot_state (slot, confirmed, system_id, timeline, gap) VALUES ($1, '0/0', '1', 1, 'the slot was dropped')",
+					b.cfg.Slot)
 			}, "slot.gap", doctor.Error, "the slot was dropped"},
 			"dead letter": {func(b *bundle) {
-				b.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers) VALUES ($1, 0, 1, 'header id is missing', '[]')", order)
+				b.exec("INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, "+
+					"headers) VALUES ($1, 0, 1, 'header id is missing', '[]')", order)
 			}, "records.dead", doctor.Warn, "1 dead letters from " + order + ": header id is missing"},
 			"unknown event schema": {func(b *bundle) {
 				b.exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version, state, reason_code, reason)
@@ -109,18 +115,26 @@ func TestRun_DetectsProblems(t *testing.T) {
 				b.connect.Fail(b.cfg.Connector, "org.apache.kafka.ConnectException: x\nCaused by: java.io.Oops: broken")
 			},
 				"connector.state", doctor.Error, "Oops: broken"},
-			"unsafe connector setting": {func(b *bundle) { b.connect.Configs[b.cfg.Connector]["errors.tolerance"] = "all" }, "connector.config", doctor.Error, "errors.tolerance"},
+			"unsafe connector setting": {func(b *bundle) {
+				b.connect.Configs[b.cfg.Connector]["errors.tolerance"] = "all"
+			}, "connector.config", doctor.Error, "errors.tolerance"},
 		},
 		{
 			"no publication": {func(b *bundle) { b.exec("DROP PUBLICATION ebb_outbox_pub") }, "publication", doctor.Error, "ebb_outbox_pub"},
 			"missing role":   {func(b *bundle) { b.cfg.CDCRole = "nobody" }, "role.missing", doctor.Error, "nobody"},
-			"no slot":        {func(b *bundle) { b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot) }, "slot.missing", doctor.Error, "does not exist"},
+			"no slot": {func(b *bundle) {
+				b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
+			}, "slot.missing", doctor.Error, "does not exist"},
 			"missing topic": {func(b *bundle) { b.cfg.Topics["outbox.event.none"] = 0 },
 				"topics.missing", doctor.Error, "outbox.event.none"},
-			"truncated topic":      {func(b *bundle) { b.exec(offset, order, topicID(b), 0, 5) }, "readers.beyond", doctor.Error, "ends at offset 0"},
-			"unregistered schemas": {func(b *bundle) { b.cfg.Registry.URLs = []string{b.emptyRegistry()} }, "registry.schemas", doctor.Error, "missing"},
-			"no Debezium":          {func(b *bundle) { b.connect.NoPlugin = true }, "connect.plugin", doctor.Error, "has no plugin"},
-			"no connector":         {func(b *bundle) { b.cfg.Connector = "other" }, "connector.state", doctor.Error, "other"},
+			"truncated topic": {func(b *bundle) {
+				b.exec(offset, order, topicID(b), 0, 5)
+			}, "readers.beyond", doctor.Error, "ends at offset 0"},
+			"unregistered schemas": {func(b *bundle) {
+				b.cfg.Registry.URLs = []string{b.emptyRegistry()}
+			}, "registry.schemas", doctor.Error, "missing"},
+			"no Debezium":  {func(b *bundle) { b.connect.NoPlugin = true }, "connect.plugin", doctor.Error, "has no plugin"},
+			"no connector": {func(b *bundle) { b.cfg.Connector = "other" }, "connector.state", doctor.Error, "other"},
 		},
 		{
 			"role lacks REPLICATION": {func(b *bundle) { b.cfg.CDCRole = "ebb_cdc" }, "role.replication", doctor.Error, "ebb_cdc"},
@@ -145,14 +159,16 @@ func TestRun_DetectsProblems(t *testing.T) {
 			"unread records near expiry": {func(b *bundle) {
 				b.exec(offset, order, topicID(b), 0, 0)
 				b.alter(order, "retention.ms", "86400000")
-				b.kafka.Write(&kgo.Record{Topic: order, Key: b.keyOf(order), Timestamp: time.Now().Add(-20 * time.Hour)}, &kgo.Record{Topic: order, Key: b.keyOf(order)})
+				b.kafka.Write(&kgo.Record{Topic: order, Key: b.keyOf(order), Timestamp: time.Now().Add(-20 * time.Hour)},
+					&kgo.Record{Topic: order, Key: b.keyOf(order)})
 			}, "readers.lag", doctor.Error, "75% of the retention period"},
 		},
 		{
 			"short topic retention": {func(b *bundle) { b.alter(order, "retention.ms", "60000") }, "topics.retention", doctor.Warn, "1m0s"},
 			"unread records deleted": {func(b *bundle) {
 				b.exec(offset, order, topicID(b), 0, 0)
-				b.kafka.Write(&kgo.Record{Topic: order, Key: []byte("1")}, &kgo.Record{Topic: order, Key: []byte("2")}, &kgo.Record{Topic: order, Key: []byte("3")})
+				b.kafka.Write(&kgo.Record{Topic: order, Key: []byte("1")}, &kgo.Record{Topic: order, Key: []byte("2")},
+					&kgo.Record{Topic: order, Key: []byte("3")})
 				b.deleteRecords(order)
 			}, "readers.lost", doctor.Error, "were deleted before billing read them"},
 			"registry unavailable":      {func(b *bundle) { b.kafka.Fail(503) }, "registry.reachable", doctor.Error, "503"},

@@ -49,7 +49,10 @@ func (d *Doctor) checkTopics(ctx context.Context) ([]Finding, error) {
 	var out []Finding
 	for _, c := range configs {
 		if errors.Is(c.Err, kerr.UnknownTopicOrPartition) {
-			out = append(out, Finding{ID: "topics.missing", Level: Error, What: "topic " + c.Name + " is missing: its first event will block the change stream", Fix: "ebb migrate"})
+			out = append(out, Finding{
+				ID: "topics.missing", Level: Error, What: "topic " + c.Name + " is missing: its first event will block the change stream",
+				Fix: "ebb migrate",
+			})
 			continue
 		}
 		if c.Err != nil {
@@ -65,7 +68,8 @@ func (d *Doctor) checkTopics(ctx context.Context) ([]Finding, error) {
 					Fix: "kafka-configs --alter --entity-type topics --entity-name " + c.Name + " --add-config " + setting})
 			}
 		}
-		report(strings.Contains(settings["cleanup.policy"], "compact"), "compacted", Error, "cleanup.policy=delete", "is compacted: later events for an order overwrite earlier ones")
+		report(strings.Contains(settings["cleanup.policy"], "compact"), "compacted", Error, "cleanup.policy=delete",
+			"is compacted: later events for an order overwrite earlier ones")
 		report(settings["unclean.leader.election.enable"] == "true", "unclean", Error, "unclean.leader.election.enable=false",
 			"allows unclean leader election: acknowledged records can be lost")
 		minRetention, ms := d.cfg.Topics[c.Name], parseSetting(settings["retention.ms"])
@@ -115,7 +119,8 @@ func (d *Doctor) checkOffsets(ctx context.Context) ([]Finding, error) {
 	if d.conn == nil {
 		return nil, Skipped("not checked: requires a database connection")
 	}
-	rows, err := d.conn.Query(ctx, "SELECT consumer_group, topic, topic_id, partition, next_offset FROM ebb.offsets ORDER BY topic, partition, consumer_group")
+	rows, err := d.conn.Query(ctx,
+		"SELECT consumer_group, topic, topic_id, partition, next_offset FROM ebb.offsets ORDER BY topic, partition, consumer_group")
 	if err != nil {
 		return nil, err
 	}
@@ -180,16 +185,20 @@ func (o readOffset) compare(k retainedRange) Finding {
 	case k.id == (kadm.TopicID{}): // missing; the topics check reports it if required
 	case k.id != kadm.TopicID(o.TopicID.Bytes):
 		return Finding{ID: "readers.topics", Level: Error, Fix: recoverFix,
-			What: fmt.Sprintf("topic %s was recreated after %s read it: the stored offsets are invalid, so its consumers will stop", o.Topic, o.Reader)}
+			What: fmt.Sprintf("topic %s was recreated after %s read it: the stored offsets are invalid, so its consumers will stop",
+				o.Topic, o.Reader)}
 	case !exists || o.Next > end.Offset:
 		return Finding{ID: "readers.beyond", Level: Error, Fix: recoverFix,
-			What: fmt.Sprintf("%s ends at offset %d, but %s has read up to %d: Kafka has lost records, so the consumer will stop", at, end.Offset, o.Reader, o.Next)}
+			What: fmt.Sprintf("%s ends at offset %d, but %s has read up to %d: Kafka has lost records, so the consumer will stop",
+				at, end.Offset, o.Reader, o.Next)}
 	case o.Next < start.Offset:
 		return Finding{ID: "readers.lost", Level: Error, Fix: "stop all services, then run ebb recover --since TIME",
 			What: fmt.Sprintf("%d records in %s were deleted before %s read them", start.Offset-o.Next, at, o.Reader)}
 	case expires && o.Next < fresh.Offset:
-		return Finding{ID: "readers.lag", Level: Error, Fix: "start the consumer, or increase retention: kafka-configs --alter --entity-type topics --entity-name " + o.Topic +
-			" --add-config retention.ms=-1", What: fmt.Sprintf("%s has %d unread records in %s that are past 75%% of the retention period", o.Reader, fresh.Offset-o.Next, at)}
+		return Finding{ID: "readers.lag", Level: Error,
+			Fix: "start the consumer, or increase retention: kafka-configs --alter --entity-type topics --entity-name " + o.Topic +
+				" --add-config retention.ms=-1",
+			What: fmt.Sprintf("%s has %d unread records in %s that are past 75%% of the retention period", o.Reader, fresh.Offset-o.Next, at)}
 	}
 	return Finding{}
 }
@@ -230,8 +239,9 @@ func (d *Doctor) checkSubscriptions(ctx context.Context) ([]Finding, error) {
 		if len(eventTypes) == 0 || slices.ContainsFunc(eventTypes, func(t string) bool { return slices.Contains(subscribed, aggregate+" "+t) }) {
 			continue
 		}
-		out = append(out, Finding{Level: Warn, What: fmt.Sprintf("topic %s has events of type %s, but no destination subscribes to them", topic, strings.Join(eventTypes, ", ")),
-			Fix: fmt.Sprintf("to deliver them, add a destination file with aggregate: %s and on: %s", aggregate, eventTypes[0])})
+		out = append(out, Finding{Level: Warn,
+			What: fmt.Sprintf("topic %s has events of type %s, but no destination subscribes to them", topic, strings.Join(eventTypes, ", ")),
+			Fix:  fmt.Sprintf("to deliver them, add a destination file with aggregate: %s and on: %s", aggregate, eventTypes[0])})
 	}
 	return out, nil
 }

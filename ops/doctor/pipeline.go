@@ -39,7 +39,8 @@ func CompareDestinations(dir string, files []config.File, versions []*sagastore.
 	}
 	for name, v := range latest {
 		if !v.Removed {
-			report(Warn, "add its file, or remove the destination with ebb config apply --prune", "%s has no file in this directory but is still registered and receives orders", name)
+			report(Warn, "add its file, or remove the destination with ebb config apply --prune",
+				"%s has no file in this directory but is still registered and receives orders", name)
 		}
 	}
 	return out

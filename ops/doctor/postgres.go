@@ -68,15 +68,18 @@ func checkSettings(has map[string]string) []Finding {
 	}
 	const restart, reload = "then restart the server", "SELECT pg_reload_conf()"
 	report(has["wal_level"] != "logical", Error, "wal_level", "logical", restart, "logical replication is disabled")
-	report(has["synchronous_commit"] == "off", Error, "synchronous_commit", "on", reload+"; also check for ALTER ROLE and ALTER DATABASE overrides",
+	report(has["synchronous_commit"] == "off", Error, "synchronous_commit",
+		"on", reload+"; also check for ALTER ROLE and ALTER DATABASE overrides",
 		"a server crash can lose commits, leaving effects unrecorded (G12)")
 	report(has["fsync"] == "off", Warn, "fsync", "on", reload+"; for ebb up, pass --sync", "a power failure can corrupt the database")
 	report(parseSetting(has["max_slot_wal_keep_size"]) < 0, Warn, "max_slot_wal_keep_size", "50GB", reload,
 		"WAL retention is unlimited, so an inactive slot can fill the disk and stop the database")
 	report(parseSetting(has["idle_replication_slot_timeout"]) > 0, Warn, "idle_replication_slot_timeout", "0", reload,
 		"a longer connector outage invalidates the slot and loses events")
-	locks := parseSetting(has["max_locks_per_transaction"]) * (parseSetting(has["max_connections"]) + parseSetting(has["max_prepared_transactions"]))
-	report(locks < minConcurrentBatches*locksPerBatch, Warn, "max_locks_per_transaction", "128", restart, fmt.Sprintf("transactions that lock %d orders can fail under load", locksPerBatch))
+	locks := parseSetting(has["max_locks_per_transaction"]) * (parseSetting(has["max_connections"]) +
+		parseSetting(has["max_prepared_transactions"]))
+	report(locks < minConcurrentBatches*locksPerBatch, Warn, "max_locks_per_transaction", "128", restart,
+		fmt.Sprintf("transactions that lock %d orders can fail under load", locksPerBatch))
 	return out
 }
 
@@ -101,5 +104,7 @@ func (d *Doctor) checkTables(ctx context.Context) ([]Finding, error) {
 }
 
 func missingTablesFinding(missing []string) Finding {
-	return Finding{ID: "postgres.migrated", Level: Error, What: fmt.Sprintf("tables are missing: %s", strings.Join(missing, ", ")), Fix: "ebb migrate"}
+	return Finding{
+		ID: "postgres.migrated", Level: Error, What: fmt.Sprintf("tables are missing: %s", strings.Join(missing, ", ")), Fix: "ebb migrate",
+	}
 }

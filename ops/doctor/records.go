@@ -29,8 +29,9 @@ WHERE state = 'PARKED' AND reason_code = $1 GROUP BY destination ORDER BY destin
 	var destination, reason string
 	var steps int
 	_, err = pgx.ForEachRow(rows, []any{&destination, &steps, &reason}, func() error {
-		out = append(out, Finding{ID: "records.unread", Level: Warn, What: fmt.Sprintf("%d orders are parked at %s: %s", steps, destination, reason),
-			Fix: fmt.Sprintf(`fix the cause, then run ebb retry --destination %s --cause "failed to decode event" --reason TEXT`, destination)})
+		out = append(out, Finding{ID: "records.unread", Level: Warn,
+			What: fmt.Sprintf("%d orders are parked at %s: %s", steps, destination, reason),
+			Fix:  fmt.Sprintf(`fix the cause, then run ebb retry --destination %s --cause "failed to decode event" --reason TEXT`, destination)})
 		return nil
 	})
 	return out, err

@@ -34,7 +34,8 @@ func findings(problems []monitor.Problem) (out []Finding) {
 
 // publishedTables returns the tables explicitly listed in the publication.
 func (d *Doctor) publishedTables(ctx context.Context) ([]string, error) {
-	rows, err := d.conn.Query(ctx, `SELECT format('%s.%s', n.nspname, c.relname) FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid
+	rows, err := d.conn.Query(ctx,
+		`SELECT format('%s.%s', n.nspname, c.relname) FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid
 		JOIN pg_class c ON c.oid = r.prrelid JOIN pg_namespace n ON n.oid = c.relnamespace WHERE p.pubname = $1`, cdc.DefaultPublication)
 	if err != nil {
 		return nil, err
@@ -44,18 +45,22 @@ func (d *Doctor) publishedTables(ctx context.Context) ([]string, error) {
 
 // checkColumns reports published tables that are not valid outboxes.
 func (d *Doctor) checkColumns(ctx context.Context) ([]Finding, error) {
-	rows, err := d.conn.Query(ctx, `SELECT r.prrelid::regclass::text, string_agg(wanted || CASE WHEN a.attname IS NULL THEN ' is missing' ELSE ' is nullable' END, ', ')
-		FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid CROSS JOIN unnest('{id,aggregatetype,aggregateid,payload}'::text[]) wanted
+	rows, err := d.conn.Query(ctx,
+		`SELECT r.prrelid::regclass::text, string_agg(wanted || CASE WHEN a.attname IS NULL THEN ' is missing' ELSE ' is nullable' END, ', ')
+		FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid CROSS
+			JOIN unnest('{id,aggregatetype,aggregateid,payload}'::text[]) wanted
 		LEFT JOIN pg_attribute a ON a.attrelid = r.prrelid AND a.attname = wanted AND NOT a.attisdropped
-		WHERE p.pubname = $1 AND (a.attname IS NULL OR wanted IN ('id', 'aggregatetype') AND NOT a.attnotnull) GROUP BY 1 ORDER BY 1`, cdc.DefaultPublication)
+		WHERE p.pubname = $1 AND (a.attname IS NULL OR wanted IN ('id', 'aggregatetype') AND NOT a.attnotnull) GROUP BY 1 ORDER BY 1`,
+		cdc.DefaultPublication)
 	if err != nil {
 		return nil, err
 	}
 	var out []Finding
 	var table, violations string
 	_, err = pgx.ForEachRow(rows, []any{&table, &violations}, func() error {
-		out = append(out, Finding{Level: Error, What: fmt.Sprintf("%s is published, but %s: an invalid row will block the change stream", table, violations),
-			Fix: fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s if it is not an outbox; otherwise fix the column", cdc.DefaultPublication, table)})
+		out = append(out, Finding{Level: Error,
+			What: fmt.Sprintf("%s is published, but %s: an invalid row will block the change stream", table, violations),
+			Fix:  fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s if it is not an outbox; otherwise fix the column", cdc.DefaultPublication, table)})
 		return nil
 	})
 	return out, err
@@ -64,7 +69,8 @@ func (d *Doctor) checkColumns(ctx context.Context) ([]Finding, error) {
 // checkPartitions checks that the outboxes and ebb.calls have partitions for the next week. An hourly
 // job creates them two weeks ahead.
 func (d *Doctor) checkPartitions(ctx context.Context) ([]Finding, error) {
-	rows, err := d.conn.Query(ctx, `SELECT t, min(day) FROM unnest($1::text[]) t JOIN pg_class c ON c.relkind = 'p' AND c.oid = `+pgsession.TableOID("t")+`
+	rows, err := d.conn.Query(ctx,
+		`SELECT t, min(day) FROM unnest($1::text[]) t JOIN pg_class c ON c.relkind = 'p' AND c.oid = `+pgsession.TableOID("t")+`
 		CROSS JOIN LATERAL (SELECT to_char((clock_timestamp() AT TIME ZONE 'UTC')::date + i, 'YYYYMMDD') AS day FROM generate_series(0, 7) i) days
 		WHERE `+pgsession.TableOID("t || '_' || day")+` IS NULL GROUP BY t ORDER BY t`, append([]string{"ebb.calls"}, d.cfg.Tables...))
 	if err != nil {
@@ -73,8 +79,9 @@ func (d *Doctor) checkPartitions(ctx context.Context) ([]Finding, error) {
 	var out []Finding
 	var table, day string
 	_, err = pgx.ForEachRow(rows, []any{&table, &day}, func() error {
-		out = append(out, Finding{Level: Warn, What: fmt.Sprintf("%s has no partition for %s: rows go to the default partition, which cannot be dropped", table, day),
-			Fix: "run ebb producer and ebb compensator, which create partitions hourly, or SELECT " + table + "_make_partitions()"})
+		out = append(out, Finding{Level: Warn,
+			What: fmt.Sprintf("%s has no partition for %s: rows go to the default partition, which cannot be dropped", table, day),
+			Fix:  "run ebb producer and ebb compensator, which create partitions hourly, or SELECT " + table + "_make_partitions()"})
 		return nil
 	})
 	return out, err
@@ -88,11 +95,14 @@ func (d *Doctor) checkRole(ctx context.Context) ([]Finding, error) {
 		SELECT r.rolname::text, r.rolreplication OR r.rolsuper OR
 				EXISTS (SELECT FROM pg_roles m WHERE m.rolname = 'rds_replication' AND pg_has_role(r.oid, m.oid, 'member')),
 			ARRAY(SELECT t FROM unnest($2::text[]) t WHERE `+pgsession.TableOID("t")+` IS NOT NULL AND
-				(NOT has_table_privilege(r.oid, `+pgsession.TableOID("t")+`, 'SELECT') OR NOT has_schema_privilege(r.oid, split_part(t, '.', 1), 'USAGE')))
-		FROM pg_roles r WHERE r.rolname = coalesce(nullif($1, ''), current_user)`, d.cfg.CDCRole, d.cfg.Tables).Scan(&name, &replicate, &unreadable)
+				(NOT has_table_privilege(r.oid, `+pgsession.TableOID("t")+`, 'SELECT')
+					OR NOT has_schema_privilege(r.oid, split_part(t, '.', 1), 'USAGE')))
+		FROM pg_roles r WHERE r.rolname = coalesce(nullif($1, ''), current_user)`, d.cfg.CDCRole, d.cfg.Tables).Scan(&name,
+		&replicate, &unreadable)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return []Finding{{ID: "role.missing", Level: Error, What: fmt.Sprintf("role %s does not exist", d.cfg.CDCRole),
-			Fix: fmt.Sprintf("CREATE ROLE %s LOGIN REPLICATION PASSWORD '…' IN ROLE %s", pgx.Identifier{d.cfg.CDCRole}.Sanitize(), cdc.DefaultReader)}}, nil
+			Fix: fmt.Sprintf("CREATE ROLE %s LOGIN REPLICATION PASSWORD '…' IN ROLE %s",
+				pgx.Identifier{d.cfg.CDCRole}.Sanitize(), cdc.DefaultReader)}}, nil
 	}
 	var out []Finding
 	quoted := pgx.Identifier{name}.Sanitize()
@@ -101,8 +111,9 @@ func (d *Doctor) checkRole(ctx context.Context) ([]Finding, error) {
 			Fix: fmt.Sprintf("ALTER ROLE %s REPLICATION; or specify the CDC role with --cdc-role", quoted)})
 	}
 	if len(unreadable) > 0 {
-		out = append(out, Finding{ID: "role.select", Level: Error, What: fmt.Sprintf("role %s cannot read %s", name, strings.Join(unreadable, ", ")),
-			Fix: fmt.Sprintf("GRANT %s TO %s", cdc.DefaultReader, quoted)})
+		out = append(out, Finding{ID: "role.select", Level: Error,
+			What: fmt.Sprintf("role %s cannot read %s", name, strings.Join(unreadable, ", ")),
+			Fix:  fmt.Sprintf("GRANT %s TO %s", cdc.DefaultReader, quoted)})
 	}
 	return out, err
 }
@@ -135,7 +146,9 @@ func (d *Doctor) checkRelay(ctx context.Context) ([]Finding, error) {
 	}
 	err := relay.Preflight(ctx, relay.Config{DSN: d.cfg.DSN, Slot: d.cfg.Slot, Brokers: d.cfg.Brokers, KafkaOptions: d.cfg.KafkaOptions})
 	if relay.IsRejected(err) {
-		return []Finding{{Level: Error, What: err.Error(), Fix: "follow the instructions in the message; ebb relay exits with the same error"}}, nil
+		return []Finding{
+			{Level: Error, What: err.Error(), Fix: "follow the instructions in the message; ebb relay exits with the same error"},
+		}, nil
 	}
 	return nil, err
 }

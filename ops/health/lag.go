@@ -103,7 +103,8 @@ func positions(ctx context.Context, pool *pgxpool.Pool, admin *kadm.Client) (map
 	})
 	var p GroupPartition
 	var at position
-	rows, _ := pool.Query(ctx, "SELECT consumer_group, topic, partition, topic_id, next_offset FROM ebb.offsets") // ForEachRow returns the error
+	// ForEachRow returns the error
+	rows, _ := pool.Query(ctx, "SELECT consumer_group, topic, partition, topic_id, next_offset FROM ebb.offsets")
 	if _, err := pgx.ForEachRow(rows, []any{&p.Group, &p.Topic, &p.Partition, &at.topicID, &at.next}, func() error {
 		out[p] = at
 		return nil

@@ -62,8 +62,9 @@ func AvailableActions(ctx context.Context, db Database, store *sagastore.Store, 
 	ok, err := cancelable(ctx, db, a.Key)
 	if ok {
 		actions = append(actions, AvailableAction{
-			Action: Cancel, Saga: id.String(), Title: "Cancel order", Description: "Cancels the order and undoes its completed steps in reverse order.",
-			Command: "ebb cancel " + a.Key + " --reason TEXT",
+			Action: Cancel, Saga: id.String(), Title: "Cancel order",
+			Description: "Cancels the order and undoes its completed steps in reverse order.",
+			Command:     "ebb cancel " + a.Key + " --reason TEXT",
 		})
 	}
 	return actions, err
@@ -95,10 +96,14 @@ func allowedActions(a *saga.Aggregate, env saga.Env, id saga.ID) []AvailableActi
 		if err != nil {
 			return nil
 		}
-		return []AvailableAction{{Action: action, Saga: id.String(), Title: title, Description: description, Command: command + " " + id.String() + " --reason TEXT"}}
+		return []AvailableAction{
+			{Action: action, Saga: id.String(), Title: title, Description: description, Command: command + " " + id.String() + " --reason TEXT"},
+		}
 	}
-	keep := sagaAction(Keep, "Keep completed steps", "Dismisses the cancellation or rejection. Nothing is undone.", "ebb saga keep", a.Clone().Keep(env, id))
-	undo := sagaAction(Compensate, "Compensate saga", "Undoes the completed steps in reverse order.", "ebb saga compensate", a.Clone().Compensate(env, id, ""))
+	keep := sagaAction(Keep, "Keep completed steps", "Dismisses the cancellation or rejection. Nothing is undone.",
+		"ebb saga keep", a.Clone().Keep(env, id))
+	undo := sagaAction(Compensate, "Compensate saga", "Undoes the completed steps in reverse order.",
+		"ebb saga compensate", a.Clone().Compensate(env, id, ""))
 	if s.PendingDecision != "" {
 		return slices.Concat(keep, undo, parked, others)
 	}
@@ -124,12 +129,15 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 	}
 	add(Retry, "Retry "+name, retryText, "ebb retry "+s.ID.String()+" --destination "+t.Dest, a.Clone().RetryAndPark(env, s.ID, t.Dest, t.Dir))
 	if t.InDoubt { // otherwise it definitely had no effect
-		add(Happened, happened+t.Dest, "Marks the step as succeeded. First confirm that "+t.Dest+" processed the call.", "ebb saga resolve "+step+" --happened"+response,
+		add(Happened, happened+t.Dest, "Marks the step as succeeded. First confirm that "+t.Dest+" processed the call.",
+			"ebb saga resolve "+step+" --happened"+response,
 			a.Clone().ResolveHappened(env, s.ID, t.Dest, t.Dir, saga.UndoBroken))
-		add(NotHappened, notHappened+t.Dest, "Resends the call, or drops it if the order no longer needs it. First confirm that "+t.Dest+" has not processed it and no longer can.",
+		add(NotHappened, notHappened+t.Dest,
+			"Resends the call, or drops it if the order no longer needs it. First confirm that "+t.Dest+" has not processed it and no longer can.",
 			"ebb saga resolve "+step+" --not-happened", a.Clone().ResolveNotHappened(env, s.ID, t.Dest, t.Dir))
 	}
-	add(Manual, manual+t.Dest, "Marks the step as succeeded because you completed it outside Ebb.", "ebb saga resolve "+step+" --manual WHERE --without-response",
+	add(Manual, manual+t.Dest, "Marks the step as succeeded because you completed it outside Ebb.",
+		"ebb saga resolve "+step+" --manual WHERE --without-response",
 		a.Clone().ResolveManually(env, s.ID, t.Dest, t.Dir, saga.UndoBroken, ""))
 	add(Skip, "Skip "+name, "Continues the order without sending this request.", "ebb saga resolve "+step+" --skip",
 		a.Clone().SkipStep(env, s.ID, t.Dest, t.Dir, ""))

@@ -38,11 +38,14 @@ func performAction(ctx context.Context, pool *pgxpool.Pool, store *sagastore.Sto
 	switch m.Action {
 	case inspect.Retry:
 		step := sagastore.SelectedStep{Saga: id, Dest: m.Destination, Dir: dir}
-		err := pool.QueryRow(ctx, "SELECT epoch FROM ebb.steps WHERE saga_id = $1 AND destination = $2 AND direction = $3", [16]byte(id), m.Destination, m.Direction).Scan(&step.Epoch)
+		err := pool.QueryRow(ctx, "SELECT epoch FROM ebb.steps WHERE saga_id = $1 AND destination = $2 AND direction = $3",
+			[16]byte(id), m.Destination, m.Direction).Scan(&step.Epoch)
 		if err != nil {
 			return err
 		}
-		return store.RetryAll(ctx, []sagastore.SelectedStep{step}, 1, by, func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error { return r[0].Err })
+		return store.RetryAll(ctx, []sagastore.SelectedStep{step}, 1, by, func(_ context.Context, _ pgx.Tx, r []sagastore.Released) error {
+			return r[0].Err
+		})
 	case inspect.Happened:
 		return store.ResolveHappened(ctx, id, m.Destination, dir, sagastore.Resolution{UndoMode: saga.UndoPinned, Undo: []byte("undo")}, by)
 	case inspect.NotHappened:
@@ -100,13 +103,16 @@ func (h *history) randomEvent() {
 func (h *history) read(version int64, names ...string) {
 	h.Helper()
 	h.offset++
-	event := sagastore.Event{ID: eventID(10*h.order + version), Type: schemas.EventOrderStatusUpdated, Aggregate: h.key(), Version: version, Body: []byte("{}")}
+	event := sagastore.Event{
+		ID: eventID(10*h.order + version), Type: schemas.EventOrderStatusUpdated, Aggregate: h.key(), Version: version, Body: []byte("{}"),
+	}
 	if version == 1 {
 		event.Type = schemas.EventOrderCreated
 	}
 	record := sagastore.Record{Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: h.offset}, Event: &event}
 	for _, name := range names {
-		_, err := h.store.Ingest(h.Context(), sagastore.Poll{Reader: sagastore.Reader{Name: "ebb." + name, Destination: name}, Records: []sagastore.Record{record}})
+		_, err := h.store.Ingest(h.Context(),
+			sagastore.Poll{Reader: sagastore.Reader{Name: "ebb." + name, Destination: name}, Records: []sagastore.Record{record}})
 		require.NoError(h, err)
 	}
 }
@@ -123,7 +129,8 @@ func (h *history) call(name string, result saga.Result) {
 		})
 		require.NoError(h, err)
 		for _, c := range got.Claimed {
-			_, err := h.store.Record(h.Context(), []sagastore.AttemptResult{{Claimed: c, Worker: "w", Result: result, Undo: []byte("undo"), Exchange: sagastore.Exchange{Sent: true}}})
+			_, err := h.store.Record(h.Context(),
+				[]sagastore.AttemptResult{{Claimed: c, Worker: "w", Result: result, Undo: []byte("undo"), Exchange: sagastore.Exchange{Sent: true}}})
 			require.NoError(h, err)
 		}
 	}
@@ -134,7 +141,8 @@ func (h *history) cancel(version int64) {
 	h.Helper()
 	h.offset++
 	require.NoError(h, h.store.Compensate(h.Context(), sagastore.Reader{Name: "ebb.compensator"}, []sagastore.Signal{{
-		Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: h.offset}, Cancel: &sagastore.Cancel{Event: eventID(0), Aggregate: h.key(), Version: version},
+		Position: sagastore.Position{Topic: schemas.TopicOrder, Offset: h.offset},
+		Cancel:   &sagastore.Cancel{Event: eventID(0), Aggregate: h.key(), Version: version},
 	}}))
 	_, err := h.store.Sweep(h.Context(), 0, 10)
 	require.NoError(h, err)
@@ -158,7 +166,8 @@ func newHistory(t *testing.T) *history {
 		return sagastore.Destination{Name: name, Hash: name, Source: []byte(name), Aggregate: "order", EventTypes: types, Rules: rules}
 	}
 	_, err = h.store.Apply(t.Context(), []sagastore.Destination{
-		dest("once", saga.Rules{Idempotency: saga.SameResponse}), dest("twice", saga.Rules{After: []string{"once"}}), dest("pivot", saga.Rules{Pivot: true, Idempotency: saga.Idempotent}),
+		dest("once", saga.Rules{Idempotency: saga.SameResponse}), dest("twice", saga.Rules{After: []string{"once"}}),
+		dest("pivot", saga.Rules{Pivot: true, Idempotency: saga.Idempotent}),
 	}, sagastore.Replace)
 	require.NoError(t, err)
 	return h
@@ -172,7 +181,8 @@ func TestAvailableActions_ListsCancelLast(t *testing.T) {
 	h.read(1, destinations...)
 	for _, status := range order.Statuses() {
 		_, offered, _ := order.Order{Status: status}.Command(order.Cancel)
-		_, err := h.pool.Exec(t.Context(), `INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type, status) OVERRIDING SYSTEM VALUE
+		_, err := h.pool.Exec(t.Context(),
+			`INSERT INTO orders.orders (id, customer_id, total_amount, amount_scale, currency, shipping_type, status) OVERRIDING SYSTEM VALUE
 			VALUES (1, 'c', 1, 2, 'USD', 'domestic', $1) ON CONFLICT (id) DO UPDATE SET status = $1`, status)
 		require.NoError(t, err)
 		actions, err := inspect.AvailableActions(t.Context(), h.pool, h.store, eventID(11))
@@ -181,7 +191,8 @@ func TestAvailableActions_ListsCancelLast(t *testing.T) {
 		require.Equal(t, offered, last.Action == inspect.Cancel, "%s: %+v", status, actions)
 		require.Equal(t, offered, last.Command == "ebb cancel 1 --reason TEXT")
 	}
-	_, err := h.pool.Exec(t.Context(), "INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, encrypted) VALUES ($1, 'Other', 'order', '1', 9, 1, false)",
+	_, err := h.pool.Exec(t.Context(), "INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, "+
+		"schema_id, encrypted) VALUES ($1, 'Other', 'order', '1', 9, 1, false)",
 		[16]byte(eventID(19)))
 	require.NoError(t, err)
 	_, err = inspect.AvailableActions(t.Context(), h.pool, h.store, eventID(19))
@@ -228,7 +239,9 @@ func (h *history) check(v sagastore.SagaView, seen map[inspect.Action]int) {
 	require.NoError(h, err)
 	try := []inspect.AvailableAction{{Action: sagaActionTypes[h.IntN(len(sagaActionTypes))]}}
 	for _, t := range v.Steps {
-		try = append(try, inspect.AvailableAction{Action: stepActionTypes[h.IntN(len(stepActionTypes))], Destination: t.Destination, Direction: t.Direction})
+		try = append(try, inspect.AvailableAction{
+			Action: stepActionTypes[h.IntN(len(stepActionTypes))], Destination: t.Destination, Direction: t.Direction,
+		})
 		if !t.InDoubt && try[len(try)-1].Action == inspect.Happened {
 			try = try[:len(try)-1] // the store accepts Happened even if the step is not in doubt
 		}

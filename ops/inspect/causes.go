@@ -225,12 +225,15 @@ func (w *backlogRow) cause() Cause {
 	}
 	switch {
 	case w.paused != nil:
-		return newCause(Paused, w.paused, "ebb destination resume "+w.name+" --reason TEXT", "%s was paused at %s by %s: %s", w.name, formatTime(w.paused), w.pausedBy, w.pauseReason)
+		return newCause(Paused, w.paused, "ebb destination resume "+w.name+" --reason TEXT", "%s was paused at %s by %s: %s",
+			w.name, formatTime(w.paused), w.pausedBy, w.pauseReason)
 	case w.failing != nil && w.isMisconfigured && w.code == saga.ReasonUnauthorized:
-		return newCause(Misconfigured, w.failing, "update the credential that `auth` references in the destination file; orders resume automatically",
+		return newCause(Misconfigured, w.failing,
+			"update the credential that `auth` references in the destination file; orders resume automatically",
 			"%s has rejected Ebb's credentials since %s: %s", w.name, formatTime(w.failing), w.reason)
 	case w.failing != nil && w.isMisconfigured:
-		return newCause(Misconfigured, w.failing, w.suggestedFix(), "%s has been misconfigured since %s: %s", w.name, formatTime(w.failing), w.reason)
+		return newCause(Misconfigured, w.failing, w.suggestedFix(), "%s has been misconfigured since %s: %s",
+			w.name, formatTime(w.failing), w.reason)
 	case w.failing != nil && w.code == saga.ReasonUnreadableEvent:
 		return newCause(Stream, w.failing, "start the schema registry, or register the schema; orders resume automatically",
 			"%s has been blocked since %s: %s", w.name, formatTime(w.failing), w.reason)
@@ -239,7 +242,8 @@ func (w *backlogRow) cause() Cause {
 		if w.code == saga.ReasonHTTPStatus || w.code == saga.ReasonUnauthorized {
 			how = " with " + w.reason
 		}
-		return newCause(Failing, w.failing, "wait for the destination to recover, or run `ebb destination pause "+w.name+" --reason TEXT` to stop retrying",
+		return newCause(Failing, w.failing,
+			"wait for the destination to recover, or run `ebb destination pause "+w.name+" --reason TEXT` to stop retrying",
 			"%s has been failing since %s%s", w.name, formatTime(w.failing), how)
 	case w.unattended != "" && destinations.IsHandler(&sagastore.Version{Destination: sagastore.Destination{Source: w.file}}):
 		c.direction = w.unattended
@@ -247,10 +251,12 @@ func (w *backlogRow) cause() Cause {
 			"no process serves the Go handler %s; the oldest order has been waiting since %s", w.name, formatTime(w.since))
 	case w.unattended == "undo":
 		c.direction = w.unattended
-		return newCause(Unattended, w.since, "ebb compensator # or ebb up", "no compensator is running for %s; the oldest order has been waiting since %s", w.name, formatTime(w.since))
+		return newCause(Unattended, w.since, "ebb compensator # or ebb up",
+			"no compensator is running for %s; the oldest order has been waiting since %s", w.name, formatTime(w.since))
 	case w.unattended != "":
 		c.direction = w.unattended
-		return newCause(Unattended, w.since, "ebb consumer # or ebb up", "no consumer is running for %s; the oldest order has been waiting since %s", w.name, formatTime(w.since))
+		return newCause(Unattended, w.since, "ebb consumer # or ebb up",
+			"no consumer is running for %s; the oldest order has been waiting since %s", w.name, formatTime(w.since))
 	}
 	busy, limit := "is busy", "`concurrency` or `rate_limit`"
 	file, err := config.Parse(w.name, w.file)
@@ -261,7 +267,8 @@ func (w *backlogRow) cause() Cause {
 	case file.Limits.RateInterval > 0:
 		busy, limit = fmt.Sprintf("is limited to %.3g calls per second", 1/file.Limits.RateInterval.Seconds()), "`rate_limit`"
 	}
-	return newCause(Busy, w.since, "wait for the backlog to drain, or raise "+limit+" in the destination file", "%s %s; the oldest order has been waiting since %s", w.name, busy, formatTime(w.since))
+	return newCause(Busy, w.since, "wait for the backlog to drain, or raise "+limit+" in the destination file",
+		"%s %s; the oldest order has been waiting since %s", w.name, busy, formatTime(w.since))
 }
 
 func (w *backlogRow) hold() Cause {

@@ -25,17 +25,22 @@ func TestCauses(t *testing.T) {
 	// seed registers a destination with live workers and steps that have waited for an hour.
 	seed := func(name string, steps int, state, direction string, outage bool, reason string) {
 		t.Helper()
-		exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules) VALUES ($1, 1, 'x', '', 'order', '{OrderCreated}', '{}')`, name)
-		exec(`INSERT INTO ebb.workers (id, worker_group, host, pid) SELECT 'w ' || d || $1, d || ' ' || $1, '', 1 FROM unnest('{do,undo}'::text[]) d`, name)
+		exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules)
+			VALUES ($1, 1, 'x', '', 'order', '{OrderCreated}', '{}')`, name)
+		exec(`INSERT INTO ebb.workers (id, worker_group, host, pid) SELECT 'w ' || d || $1, d || ' ' || $1, '', 1
+			FROM unnest('{do,undo}'::text[]) d`, name)
 		for range steps {
-			exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version, outage, reason, created_at, updated_at, next_attempt_at)
+			exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, state, spec_version,
+				outage, reason, created_at, updated_at, next_attempt_at)
 				VALUES ($1, $2, $3, 0, $4, 1, $5, $6, now() - interval '1 h', now() - interval '1 min', now() - interval '50 min')`,
 				uuid.Must(uuid.NewV7()), name, direction, state, outage, reason)
 		}
 	}
 	recordCall := func(name, direction, outcome, ago string) {
-		exec(`INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, outcome, started_at, duration_us, recorded_at)
-			SELECT saga_id, destination, $2, 1, 1, 'w', true, $3 = 'SUCCEEDED', false, $3, now(), 1, now() - $4::interval FROM ebb.steps WHERE destination = $1`, name, direction, outcome, ago)
+		exec(`INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent,
+			settled, fenced, outcome, started_at, duration_us, recorded_at)
+			SELECT saga_id, destination, $2, 1, 1, 'w', true, $3 = 'SUCCEEDED', false, $3, now(), 1, now() - $4::interval
+				FROM ebb.steps WHERE destination = $1`, name, direction, outcome, ago)
 	}
 	seed("quiet", 0, "", "", false, "")
 	seed("crm", 3, "READY", "do", false, "")
@@ -59,8 +64,10 @@ func TestCauses(t *testing.T) {
 	for i, name := range []string{"picky", "strict"} { // strict has accepted an order since
 		seed(name, 1, "SUCCEEDED", "do", false, "")
 		recordCall(name, "do", "SUCCEEDED", []string{"30 min", "10 s"}[i])
-		exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, failing_since, cause, reason, lock_key, topic, partition, record_offset)
-			SELECT gen_random_uuid(), 'OrderCreated', 'create', 'order', $1::text || i, 1, 'COMPENSATED', 1, now() - interval '1 min', $1::text, $1::text || ': status 422', 1, 't', 0, 0
+		exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state,
+			revision, failing_since, cause, reason, lock_key, topic, partition, record_offset)
+			SELECT gen_random_uuid(), 'OrderCreated', 'create', 'order', $1::text || i, 1, 'COMPENSATED', 1,
+				now() - interval '1 min', $1::text, $1::text || ': status 422', 1, 't', 0, 0
 			FROM generate_series(1, 5) i`, name)
 	}
 
@@ -72,16 +79,24 @@ func TestCauses(t *testing.T) {
 		what string
 		next string
 	}{
-		"crm":     {inspect.Paused, `^crm was paused at .*Z by kim: it double-books; 3 orders waiting$`, "ebb destination resume crm --reason TEXT"},
-		"mail":    {inspect.Failing, `^mail has been failing ` + since + ` with status 503; 1 order waiting$`, "ebb destination pause mail"},
-		"fax":     {inspect.Failing, `^fax has been failing ` + since + `: connection refused; 1 order waiting$`, "ebb destination pause fax"},
-		"lone":    {inspect.Busy, `^lone is busy`, "wait for the backlog"},
-		"deals":   {inspect.Busy, `^deals is busy; the oldest order has been waiting ` + since + `; 2 orders waiting$`, "wait for the backlog"},
-		"stamps":  {inspect.Unattended, `^no consumer is running for stamps; the oldest order has been waiting ` + since, "ebb consumer"},
-		"gifts":   {inspect.Unattended, `^no compensator is running for gifts`, "ebb compensator"},
-		"loyalty": {inspect.Misconfigured, `^loyalty has been misconfigured ` + since + `: base_url \$\{env:LOYALTY_URL\} is not set; 2 orders waiting$`, "set LOYALTY_URL"},
-		"bank":    {inspect.Held, `^compensation has been on hold ` + since + `: 9 sagas failed because of bank; no orders waiting$`, "ebb destination compensate bank --reason TEXT"},
-		"picky":   {inspect.Rejecting, `^picky has rejected every order ` + since + `: status 422; 5 orders$`, "ebb destination pause picky"},
+		"crm": {
+			inspect.Paused, `^crm was paused at .*Z by kim: it double-books; 3 orders waiting$`, "ebb destination resume crm --reason TEXT",
+		},
+		"mail":   {inspect.Failing, `^mail has been failing ` + since + ` with status 503; 1 order waiting$`, "ebb destination pause mail"},
+		"fax":    {inspect.Failing, `^fax has been failing ` + since + `: connection refused; 1 order waiting$`, "ebb destination pause fax"},
+		"lone":   {inspect.Busy, `^lone is busy`, "wait for the backlog"},
+		"deals":  {inspect.Busy, `^deals is busy; the oldest order has been waiting ` + since + `; 2 orders waiting$`, "wait for the backlog"},
+		"stamps": {inspect.Unattended, `^no consumer is running for stamps; the oldest order has been waiting ` + since, "ebb consumer"},
+		"gifts":  {inspect.Unattended, `^no compensator is running for gifts`, "ebb compensator"},
+		"loyalty": {
+			inspect.Misconfigured, `^loyalty has been misconfigured ` + since + `: base_url \$\{env:LOYALTY_URL\} is not set; 2 orders waiting$`,
+			"set LOYALTY_URL",
+		},
+		"bank": {
+			inspect.Held, `^compensation has been on hold ` + since + `: 9 sagas failed because of bank; no orders waiting$`,
+			"ebb destination compensate bank --reason TEXT",
+		},
+		"picky": {inspect.Rejecting, `^picky has rejected every order ` + since + `: status 422; 5 orders$`, "ebb destination pause picky"},
 	}
 	require.Len(t, list, len(want))
 	for _, c := range list {

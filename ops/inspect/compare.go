@@ -38,7 +38,8 @@ const (
 	latestStepsSQL = `SELECT e.id, e.aggregate_id, e.type, e.created_at, t.spec_version, e.encrypted,
 	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = e.id AND r.destination = $1 AND r.direction = 'do')
 FROM (SELECT * FROM ebb.events ORDER BY created_at DESC LIMIT 10 * $2::int) e
-JOIN ebb.steps t ON t.saga_id = e.id AND t.destination = $1 AND t.direction = 'do' WHERE t.first_sent_at IS NOT NULL ORDER BY e.created_at DESC LIMIT $2`
+JOIN ebb.steps t ON t.saga_id = e.id AND t.destination = $1 AND t.direction = 'do'
+	WHERE t.first_sent_at IS NOT NULL ORDER BY e.created_at DESC LIMIT $2`
 
 	latestResponsesSQL = `SELECT DISTINCT ON (destination) destination, status, response_body FROM ebb.calls
 WHERE saga_id = $1 AND direction = 'do' AND status > 0 ORDER BY destination, epoch DESC, recorded_at DESC`

@@ -73,7 +73,8 @@ const deadLetterColumns = "id, topic, partition, record_offset, reason, resoluti
 // 1000].
 func DeadLetters(ctx context.Context, pool *pgxpool.Pool, topic string, before int64, limit int) ([]DeadLetter, error) {
 	rows, err := pool.Query(ctx, `SELECT `+deadLetterColumns+` FROM ebb.dead_letters
-WHERE resolution = '' AND ($1 = '' OR topic = $1) AND ($2::bigint = 0 OR id < $2) ORDER BY id DESC LIMIT $3`, topic, before, min(max(limit, 1), 1000))
+WHERE resolution = '' AND ($1 = '' OR topic = $1) AND ($2::bigint = 0 OR id < $2) ORDER BY id DESC LIMIT $3`,
+		topic, before, min(max(limit, 1), 1000))
 	if err != nil {
 		return nil, fmt.Errorf("read dead letters: %w", err)
 	}

@@ -95,13 +95,14 @@ func exchanges(ctx context.Context, db Database, ids []pgtype.UUID) (map[stepKey
 	var b body
 	rows, err := db.Query(ctx, attemptsSQL, ids, maxResponses, maxBodySize)
 	if err == nil {
-		_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&id), &dest, &dir, &a.Epoch, &a.Attempt, &a.Outcome, &a.Status, &a.Sent, &a.Fenced, &a.Settled,
-			&a.Error, &a.Worker, &a.StartedAt, &a.Micros, &b.content, &b.size}, func() error {
-			a.StartedAt = a.StartedAt.UTC()
-			x := current()
-			x.attempts, x.responseBodies = append(x.attempts, a), append(x.responseBodies, b)
-			return nil
-		})
+		_, err = pgx.ForEachRow(rows,
+			[]any{(*[16]byte)(&id), &dest, &dir, &a.Epoch, &a.Attempt, &a.Outcome, &a.Status, &a.Sent, &a.Fenced, &a.Settled,
+				&a.Error, &a.Worker, &a.StartedAt, &a.Micros, &b.content, &b.size}, func() error {
+				a.StartedAt = a.StartedAt.UTC()
+				x := current()
+				x.attempts, x.responseBodies = append(x.attempts, a), append(x.responseBodies, b)
+				return nil
+			})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read attempts: %w", err)

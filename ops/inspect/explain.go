@@ -76,7 +76,8 @@ func noCompensator(ctx context.Context, db Database, sagas []sagastore.SagaView)
 	if !slices.ContainsFunc(sagas, func(v sagastore.SagaView) bool { return v.State == saga.Failing.String() }) {
 		return false, nil
 	}
-	rows, err := db.Query(ctx, "SELECT NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)", heartbeatTimeout)
+	rows, err := db.Query(ctx, "SELECT NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' "+
+		"AND seen_at > statement_timestamp() - $1::interval)", heartbeatTimeout)
 	if err != nil {
 		return false, fmt.Errorf("read workers: %w", err)
 	}
@@ -278,7 +279,8 @@ func (x *explainer) doWaitReason(t sagastore.StepView) (waits, next string) {
 			return fmt.Sprintf("saga %s (version %d) must be compensated first%s", a.saga, a.version, reasonSuffix(a.attention)), "ebb why " + a.saga
 		}
 		if state := a.open[t.Destination]; state != "" {
-			return fmt.Sprintf("saga %s (version %d) must finish first, and its step is %s%s", a.saga, a.version, state, reasonSuffix(a.attention)), "ebb why " + a.saga
+			return fmt.Sprintf("saga %s (version %d) must finish first, and its step is %s%s",
+				a.saga, a.version, state, reasonSuffix(a.attention)), "ebb why " + a.saga
 		}
 	}
 	return "queued behind earlier events", ""
@@ -328,7 +330,8 @@ type predecessor struct {
 }
 
 // predecessorsSQL returns the nearest unfinished sagas before each of the given ones.
-const predecessorsSQL = `SELECT v.id::text, s.id::text, s.aggregate_version, s.state, s.attention, coalesce((SELECT jsonb_object_agg(t.destination, t.state)
+const predecessorsSQL = `SELECT v.id::text, s.id::text, s.aggregate_version, s.state, s.attention,
+	coalesce((SELECT jsonb_object_agg(t.destination, t.state)
 	FROM ebb.steps t WHERE t.saga_id = s.id AND t.direction = 'do' AND t.state NOT IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')), '{}')
 FROM ebb.sagas v CROSS JOIN LATERAL (
 	SELECT * FROM ebb.sagas s
@@ -342,7 +345,8 @@ FROM ebb.sagas v CROSS JOIN LATERAL (
 func predecessors(ctx context.Context, db Database, sagas []sagastore.SagaView) (map[string][]predecessor, error) {
 	var ids []pgtype.UUID
 	for _, v := range sagas {
-		if id, err := saga.ParseID(v.ID); err == nil && slices.ContainsFunc(v.Steps, func(t sagastore.StepView) bool { return t.State == saga.Waiting.String() }) {
+		if id, err := saga.ParseID(v.ID); err == nil && slices.ContainsFunc(v.Steps,
+			func(t sagastore.StepView) bool { return t.State == saga.Waiting.String() }) {
 			ids = append(ids, pgtype.UUID{Bytes: id, Valid: true})
 		}
 	}

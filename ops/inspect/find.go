@@ -174,7 +174,8 @@ func WhySagas(ctx context.Context, cfg StatusConfig, sagas []sagastore.SagaView)
 		}
 	}
 	committed := v.CreatedAt
-	if err := cfg.Pool.QueryRow(ctx, "SELECT created_at FROM ebb.events WHERE id = $1::text::uuid", v.ID).Scan(&committed); err != nil && !errors.Is(err, pgx.ErrNoRows) {
+	if err := cfg.Pool.QueryRow(ctx, "SELECT created_at FROM ebb.events WHERE id = $1::text::uuid", v.ID).Scan(&committed); err != nil &&
+		!errors.Is(err, pgx.ErrNoRows) {
 		return a, fmt.Errorf("read event: %w", err)
 	}
 	a.Event = fmt.Sprintf("%s, committed at %s and read at %s", v.EventType, formatTime(&committed), v.CreatedAt.UTC().Format("15:04:05Z"))
@@ -216,7 +217,8 @@ func parenthesize(reason string) string {
 func (a *Explanation) addOperation(ctx context.Context, cfg StatusConfig, id string) error {
 	var operation int64
 	var action, state, note string
-	err := cfg.Pool.QueryRow(ctx, `SELECT o.id, o.action, o.state, o.note FROM ebb.operations o JOIN ebb.operation_items i ON i.operation = o.id AND i.state = 'PENDING'
+	err := cfg.Pool.QueryRow(ctx,
+		`SELECT o.id, o.action, o.state, o.note FROM ebb.operations o JOIN ebb.operation_items i ON i.operation = o.id AND i.state = 'PENDING'
 		WHERE o.finished_at IS NULL AND i.saga_id = $1::text::uuid ORDER BY o.id DESC LIMIT 1`, id).Scan(&operation, &action, &state, &note)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
@@ -242,7 +244,8 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Explanation,
 	err := cfg.Pool.QueryRow(ctx, `SELECT o.created_at, o.status, o.created_at < r.horizon,
 			EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = 'order' AND aggregate_id = o.id::text AND version = $2),
 			EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'do %' AND seen_at > statement_timestamp() - $3::interval)
-		FROM orders.orders o, ebb.retention r WHERE o.id = $1::text::bigint`, id, int64(sagastore.ErasedVersion), heartbeatTimeout).Scan(&created, &status, &expired, &erased, &consuming)
+		FROM orders.orders o, ebb.retention r WHERE o.id = $1::text::bigint`,
+		id, int64(sagastore.ErasedVersion), heartbeatTimeout).Scan(&created, &status, &expired, &erased, &consuming)
 	if err != nil {
 		return a, fmt.Errorf("read order %s: %w", id, err)
 	}
@@ -281,7 +284,8 @@ func withoutSaga(ctx context.Context, cfg StatusConfig, id string) (Explanation,
 func explainDeadLetter(ctx context.Context, cfg StatusConfig, key string) (a Explanation, err error) {
 	var id int64
 	var topic, reason string
-	err = cfg.Pool.QueryRow(ctx, "SELECT id, topic, reason FROM ebb.dead_letters WHERE key = $1 AND resolution = '' ORDER BY id DESC LIMIT 1", []byte(key)).Scan(&id, &topic, &reason)
+	err = cfg.Pool.QueryRow(ctx, "SELECT id, topic, reason FROM ebb.dead_letters WHERE key = $1 AND resolution "+
+		"= '' ORDER BY id DESC LIMIT 1", []byte(key)).Scan(&id, &topic, &reason)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return a, nil

@@ -125,7 +125,9 @@ func instanceProblem(in heartbeat.Instance) (c Cause, unhealthy bool) {
 	if heartbeat.HandlersOf(in.Service) != nil { // not an ebb command
 		name = strings.TrimPrefix(name, "ebb ")
 	}
-	c = Cause{Kind: Service, Since: in.SeenAt.UTC(), Next: "check its log and restart it; if it was removed intentionally, run `ebb status --prune`"}
+	c = Cause{
+		Kind: Service, Since: in.SeenAt.UTC(), Next: "check its log and restart it; if it was removed intentionally, run `ebb status --prune`",
+	}
 	switch {
 	case in.ExitError != "":
 		c.What = fmt.Sprintf("%s exited at %s: %s", name, formatTime(&in.SeenAt), in.ExitError)

@@ -118,7 +118,8 @@ func (f *healthFixture) storeOffset(partition, next int) {
 	topics, err := kadm.NewClient(f.Kafka).ListTopics(f.Context(), schemas.TopicOrder)
 	require.NoError(f, err)
 	f.exec(`INSERT INTO ebb.offsets (consumer_group, topic, topic_id, partition, next_offset, updated_at)
-		VALUES ('ebb.billing', $1, $2, $3, $4, now() - interval '1 day') ON CONFLICT (consumer_group, topic, partition) DO UPDATE SET next_offset = $4`,
+		VALUES ('ebb.billing', $1, $2, $3, $4, now() - interval '1 day')
+			ON CONFLICT (consumer_group, topic, partition) DO UPDATE SET next_offset = $4`,
 		schemas.TopicOrder, [16]byte(topics[schemas.TopicOrder].ID), partition, next)
 }
 
@@ -170,7 +171,8 @@ func TestStatus_ReportsStalledPartitions(t *testing.T) {
 	require.Empty(t, f.problems(inspect.Stalled), "new records after an idle day")
 
 	f.elapse()
-	require.Regexp(t, `ebb.billing .*: 2 unread, starting at outbox.event.order partition 0 offset 0\n.*ebb.compensator`, f.problems(inspect.Stalled))
+	require.Regexp(t, `ebb.billing .*: 2 unread, starting at outbox.event.order partition 0 offset 0\n.*ebb.compensator`,
+		f.problems(inspect.Stalled))
 	f.storeOffset(0, 1)
 	require.NotContains(t, f.problems(inspect.Stalled), "billing", "it lags but makes progress")
 
@@ -210,7 +212,8 @@ func TestStatus_IgnoresBackpressureWhileCallsSucceed(t *testing.T) {
 	f := newHealthFixture(t)
 	f.produce(schemas.TopicOrder, 0)
 	f.elapse()
-	f.exec(`INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker, sent, settled, fenced, outcome, started_at, duration_us)
+	f.exec(`INSERT INTO ebb.calls (saga_id, destination, direction, epoch, attempt, worker,
+		sent, settled, fenced, outcome, started_at, duration_us)
 		VALUES (ebb.uuid7(), 'billing', 'do', 1, 1, 'w', true, true, false, 'SUCCEEDED', now(), 1)`)
 	require.Contains(t, f.problems(inspect.Stalled), "billing", "calls for other partitions do not excuse a stall")
 	f.exec(`INSERT INTO ebb.steps (saga_id, destination, direction, plan_position, spec_version, state, next_attempt_at)

@@ -39,35 +39,67 @@ func TestExplainer_StepWaitReasons(t *testing.T) {
 		x     explainer
 		want  string
 	}{
-		"unread":                  {"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: busy}, "the billing consumer has not read the event yet"},
-		"unread during outage":    {"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: failing}, "billing has failed"},
-		"destination busy":        {"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: busy}, "billing is busy"},
-		"queued":                  {"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{}, "the call to billing is queued"},
-		"queued during outage":    {"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: failing}, "billing has failed"},
-		"retry during outage":     {"RUNNING", []sagastore.StepView{again}, explainer{causes: failing}, "billing has failed"},
-		"no compensator":          {"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: noUndo}, "the call to billing is queued"},
-		"next attempt":            {"RUNNING", []sagastore.StepView{later}, explainer{}, "the call to billing will be retried at 2026-01-02 03:04:05Z: status 503"},
-		"in flight":               {"RUNNING", []sagastore.StepView{step("billing", "do", "CALLING", 0)}, explainer{causes: busy}, "the call to billing is in progress"},
-		"in doubt without lookup": {"RUNNING", []sagastore.StepView{inDoubt}, explainer{}, "the call to billing will be retried at 2026-01-02 03:04:05Z"},
-		"looked up":               {"RUNNING", []sagastore.StepView{inDoubt}, explainer{rules: &saga.Rules{Lookup: true}}, "the call to billing is in doubt and will be looked up at 2026-01-02 03:04:05Z"},
-		"undo looked up":          {"COMPENSATING", []sagastore.StepView{inDoubtUndo}, explainer{rules: &saga.Rules{UndoLookup: true}}, "the undo call to billing is in doubt and will be looked up at 2026-01-02 03:04:05Z"},
-		"parked":                  {"RUNNING", []sagastore.StepView{parked}, explainer{causes: failing}, "billing requires operator action: status 401"},
-		"settled":                 {"RUNNING", []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}, explainer{}, ""},
-		"unknown state":           {"RUNNING", []sagastore.StepView{step("billing", "do", "NEW", 1)}, explainer{}, ""},
+		"unread": {
+			"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: busy},
+			"the billing consumer has not read the event yet",
+		},
+		"unread during outage": {
+			"RUNNING", []sagastore.StepView{step("billing", "do", "EXPECTED", 0)}, explainer{causes: failing}, "billing has failed",
+		},
+		"destination busy": {
+			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: busy}, "billing is busy",
+		},
+		"queued": {
+			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{}, "the call to billing is queued",
+		},
+		"queued during outage": {
+			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: failing}, "billing has failed",
+		},
+		"retry during outage": {"RUNNING", []sagastore.StepView{again}, explainer{causes: failing}, "billing has failed"},
+		"no compensator": {
+			"RUNNING", []sagastore.StepView{step("billing", "do", "READY", 0)}, explainer{causes: noUndo}, "the call to billing is queued",
+		},
+		"next attempt": {
+			"RUNNING", []sagastore.StepView{later}, explainer{}, "the call to billing will be retried at 2026-01-02 03:04:05Z: status 503",
+		},
+		"in flight": {
+			"RUNNING", []sagastore.StepView{step("billing", "do", "CALLING", 0)}, explainer{causes: busy}, "the call to billing is in progress",
+		},
+		"in doubt without lookup": {
+			"RUNNING", []sagastore.StepView{inDoubt}, explainer{}, "the call to billing will be retried at 2026-01-02 03:04:05Z",
+		},
+		"looked up": {
+			"RUNNING", []sagastore.StepView{inDoubt}, explainer{rules: &saga.Rules{Lookup: true}},
+			"the call to billing is in doubt and will be looked up at 2026-01-02 03:04:05Z",
+		},
+		"undo looked up": {
+			"COMPENSATING", []sagastore.StepView{inDoubtUndo}, explainer{rules: &saga.Rules{UndoLookup: true}},
+			"the undo call to billing is in doubt and will be looked up at 2026-01-02 03:04:05Z",
+		},
+		"parked": {
+			"RUNNING", []sagastore.StepView{parked}, explainer{causes: failing}, "billing requires operator action: status 401",
+		},
+		"settled":       {"RUNNING", []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}, explainer{}, ""},
+		"unknown state": {"RUNNING", []sagastore.StepView{step("billing", "do", "NEW", 1)}, explainer{}, ""},
 		"dependency": {"RUNNING", []sagastore.StepView{
-			step("billing", "do", "WAITING", 0), step("inventory", "do", "CALLING", 0), step("shipping", "do", "SUCCEEDED", 1), step("fraudCheck", "do", "CALLING", 0),
+			step("billing", "do", "WAITING", 0), step("inventory", "do", "CALLING", 0),
+			step("shipping", "do", "SUCCEEDED", 1), step("fraudCheck", "do", "CALLING", 0),
 		}, explainer{rules: after}, "runs after inventory"},
-		"behind an earlier saga": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after, before: []predecessor{
-			{saga: "s-2", version: 2, state: "RUNNING", open: map[string]string{"crm": "READY"}},
-			{saga: "s-1", version: 1, state: "RUNNING", attention: "billing do parked: x", open: map[string]string{"billing": "PARKED"}},
-		}}, "saga s-1 (version 1) must finish first, and its step is PARKED: billing do parked: x"},
+		"behind an earlier saga": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)},
+			explainer{rules: after, before: []predecessor{
+				{saga: "s-2", version: 2, state: "RUNNING", open: map[string]string{"crm": "READY"}},
+				{saga: "s-1", version: 1, state: "RUNNING", attention: "billing do parked: x", open: map[string]string{"billing": "PARKED"}},
+			}}, "saga s-1 (version 1) must finish first, and its step is PARKED: billing do parked: x"},
 		"behind an undo": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{before: []predecessor{
 			{saga: "s-1", version: 1, state: "COMPENSATING"},
 		}}, "saga s-1 (version 1) must be compensated first"},
-		"saga compensating": {"FAILING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after}, "the saga is being compensated"},
-		"no known blocker":  {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{}, "queued behind earlier events"},
+		"saga compensating": {
+			"FAILING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{rules: after}, "the saga is being compensated",
+		},
+		"no known blocker": {"RUNNING", []sagastore.StepView{step("billing", "do", "WAITING", 0)}, explainer{}, "queued behind earlier events"},
 		"undo": {"COMPENSATING", []sagastore.StepView{
-			step("inventory", "undo", "WAITING", 0), step("inventory", "do", "SUCCEEDED", 1), step("shipping", "do", "SUCCEEDED", 2), step("billing", "do", "SUCCEEDED", 3),
+			step("inventory", "undo", "WAITING", 0), step("inventory", "do", "SUCCEEDED", 1),
+			step("shipping", "do", "SUCCEEDED", 2), step("billing", "do", "SUCCEEDED", 3),
 			step("shipping", "undo", "CALLING", 0), step("billing", "undo", "SUCCEEDED", 0),
 		}, explainer{}, "will be undone after shipping"},
 		"undo of another saga": {"COMPENSATING", []sagastore.StepView{
@@ -96,10 +128,20 @@ func TestExplainer_SagaReportsRootCause(t *testing.T) {
 		v     sagastore.SagaView
 		steps []sagastore.StepView
 	}{
-		"inventory has failed":                                {sagastore.SagaView{State: "RUNNING"}, []sagastore.StepView{waiting("billing", "WAITING", "runs after inventory"), waiting("inventory", "READY", "inventory has failed")}},
-		"operator action required: no":                        {sagastore.SagaView{State: "RUNNING"}, []sagastore.StepView{waiting("billing", "READY", "billing is busy"), waiting("inventory", "PARKED", "operator action required: no")}},
-		"compensation is on hold":                             {sagastore.SagaView{State: "FAILING", Cause: "billing"}, []sagastore.StepView{waiting("billing", "WAITING", "nothing")}},
-		"operator action required: a cancel, after the pivot": {sagastore.SagaView{State: "COMPLETED", Attention: "a cancel, after the pivot"}, nil},
+		"inventory has failed": {
+			sagastore.SagaView{State: "RUNNING"},
+			[]sagastore.StepView{waiting("billing", "WAITING", "runs after inventory"), waiting("inventory", "READY", "inventory has failed")},
+		},
+		"operator action required: no": {
+			sagastore.SagaView{State: "RUNNING"},
+			[]sagastore.StepView{waiting("billing", "READY", "billing is busy"), waiting("inventory", "PARKED", "operator action required: no")},
+		},
+		"compensation is on hold": {
+			sagastore.SagaView{State: "FAILING", Cause: "billing"}, []sagastore.StepView{waiting("billing", "WAITING", "nothing")},
+		},
+		"operator action required: a cancel, after the pivot": {
+			sagastore.SagaView{State: "COMPLETED", Attention: "a cancel, after the pivot"}, nil,
+		},
 		"": {sagastore.SagaView{State: "COMPLETED"}, []sagastore.StepView{step("billing", "do", "SUCCEEDED", 1)}},
 	} {
 		x := explainer{saga: tt.v, causes: []Cause{held}}

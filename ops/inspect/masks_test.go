@@ -22,9 +22,14 @@ undo: none
 // newExchange returns the stored request and response of a step with one attempt.
 func newExchange(t *testing.T, response string) *exchange {
 	t.Helper()
-	content, err := json.Marshal(render.Request{Method: "POST", URL: "/deals", Header: []render.Header{{Name: "X-Card", Value: "card-4111"}}, Body: []byte(`{"card":"card-4111"}`)})
+	content, err := json.Marshal(render.Request{
+		Method: "POST", URL: "/deals", Header: []render.Header{{Name: "X-Card", Value: "card-4111"}}, Body: []byte(`{"card":"card-4111"}`),
+	})
 	require.NoError(t, err)
-	return &exchange{request: body{content, len(content)}, attempts: []sagastore.AttemptView{{Status: 422}}, responseBodies: []body{{[]byte(response), len(response)}}}
+	return &exchange{
+		request: body{content, len(content)}, attempts: []sagastore.AttemptView{{Status: 422}},
+		responseBodies: []body{{[]byte(response), len(response)}},
+	}
 }
 
 // Redaction rules in a newer file also apply to older requests and responses (G13).
@@ -32,11 +37,17 @@ func TestMasks_AppliesLatestRules(t *testing.T) {
 	t.Parallel()
 	const response = `{"error":"card-4111 is not ours","token":"t-9f3e77","code":"no vouchers"}`
 	old := &sagastore.Version{Version: 1, Destination: sagastore.Destination{Name: "crm", Source: []byte(crmFile)}}
-	latest := &sagastore.Version{Version: 2, Destination: sagastore.Destination{Name: "crm", Source: []byte(crmFile + "redact: { headers: [X-Card], body: [ $.card, $.token ] }\n")}}
+	latest := &sagastore.Version{
+		Version: 2, Destination: sagastore.Destination{
+			Name: "crm", Source: []byte(crmFile + "redact: { headers: [X-Card], body: [ $.card, $.token ] }\n"),
+		},
+	}
 
 	got := maskedBy(t, old).show(newExchange(t, response), "crm", old)
 	require.Equal(t, response, got.Attempts[0].Response)
-	require.Equal(t, &sagastore.RequestView{Method: "POST", URL: "/deals", Headers: map[string]string{"X-Card": "card-4111"}, Body: `{"card":"card-4111"}`}, got.Request)
+	require.Equal(t, &sagastore.RequestView{
+		Method: "POST", URL: "/deals", Headers: map[string]string{"X-Card": "card-4111"}, Body: `{"card":"card-4111"}`,
+	}, got.Request)
 
 	got = maskedBy(t, old, latest).show(newExchange(t, response), "crm", old)
 	text, err := json.Marshal(got)

@@ -105,7 +105,8 @@ func kafkaUnchecked(err error) kafkaState {
 func queryKafka(ctx context.Context, cfg StatusConfig) kafkaState {
 	if err := cfg.Kafka.Ping(ctx); err != nil {
 		return kafkaState{state: "unreachable", problems: []monitor.Problem{{
-			Fatal: true, What: "events are not reaching destinations: " + err.Error(), Fix: "start Kafka; new orders are still accepted in the meantime",
+			Fatal: true, What: "events are not reaching destinations: " + err.Error(),
+			Fix: "start Kafka; new orders are still accepted in the meantime",
 		}}}
 	}
 	snapshot, err := health.ReadLag(ctx, cfg.Pool, cfg.Kafka)

@@ -77,7 +77,9 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 	if err != nil {
 		return s, err
 	}
-	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){unreadOrders, unreadable, invalidFiles, failedOrders, waitingOrders, decisions} {
+	for _, read := range []func(context.Context, StatusConfig, []Cause) ([]Cause, error){
+		unreadOrders, unreadable, invalidFiles, failedOrders, waitingOrders, decisions,
+	} {
 		found, err := read(ctx, cfg, causes)
 		if err != nil {
 			return s, err
@@ -98,8 +100,10 @@ func ReadStatus(ctx context.Context, cfg StatusConfig) (s Status, err error) {
 // after a minute.
 func unreadOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	c := Cause{Kind: Stream, Next: "run `ebb doctor` to check that events reach Kafka and consumers are running"}
-	err := cfg.Pool.QueryRow(ctx, `SELECT count(*), coalesce(min(created_at), 'epoch') FROM (SELECT * FROM orders.orders ORDER BY id DESC LIMIT 1000) o
-		WHERE status = 'PENDING' AND created_at < statement_timestamp() - interval '1 min' AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = o.created_event)`).
+	err := cfg.Pool.QueryRow(ctx,
+		`SELECT count(*), coalesce(min(created_at), 'epoch') FROM (SELECT * FROM orders.orders ORDER BY id DESC LIMIT 1000) o
+		WHERE status = 'PENDING' AND created_at < statement_timestamp() - interval '1 min'
+			AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = o.created_event)`).
 		Scan(&c.Orders, &c.Since)
 	if err != nil || c.Orders == 0 {
 		return nil, ignoreMissingTables(err)
@@ -132,7 +136,8 @@ func unreadable(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, erro
 
 // invalidFiles reports invalid destination files. Their last valid version remains in use.
 func invalidFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
-	rows, err := cfg.Pool.Query(ctx, "SELECT DISTINCT problem FROM ebb.workers WHERE problem <> '' AND seen_at > statement_timestamp() - $1::interval ORDER BY 1", heartbeatTimeout)
+	rows, err := cfg.Pool.Query(ctx, "SELECT DISTINCT problem FROM ebb.workers WHERE problem <> '' AND seen_at "+
+		"> statement_timestamp() - $1::interval ORDER BY 1", heartbeatTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("read destination file errors: %w", err)
 	}
@@ -148,13 +153,16 @@ func invalidFiles(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, er
 // running.
 func failedOrders(ctx context.Context, cfg StatusConfig, _ []Cause) ([]Cause, error) {
 	c := Cause{Kind: Unattended, Next: "ebb compensator # or ebb up"}
-	err := cfg.Pool.QueryRow(ctx, `SELECT count(*), coalesce(min(failing_since), 'epoch') FROM ebb.sagas WHERE state = 'FAILING' AND NOT on_hold
+	err := cfg.Pool.QueryRow(ctx,
+		`SELECT count(*), coalesce(min(failing_since), 'epoch') FROM ebb.sagas WHERE state = 'FAILING' AND NOT on_hold
 		AND failing_since < statement_timestamp() - interval '1 min'
-		AND NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)`, heartbeatTimeout).Scan(&c.Orders, &c.Since)
+		AND NOT EXISTS (SELECT FROM ebb.workers WHERE worker_group LIKE 'undo %' AND seen_at > statement_timestamp() - $1::interval)`,
+		heartbeatTimeout).Scan(&c.Orders, &c.Since)
 	if err != nil || c.Orders == 0 {
 		return nil, err
 	}
-	c.describe(fmt.Sprintf("no compensator is running; compensations have been pending since %s", formatTime(&c.Since)), OrdersWaiting(c.Orders))
+	c.describe(fmt.Sprintf("no compensator is running; compensations have been pending since %s", formatTime(&c.Since)),
+		OrdersWaiting(c.Orders))
 	return []Cause{c}, nil
 }
 
@@ -178,7 +186,8 @@ func waitingOrders(ctx context.Context, cfg StatusConfig, causes []Cause) (_ []C
 		if causes[i].Amounts, err = amounts(ctx, cfg.Pool, sagas, args...); err != nil {
 			return nil, err
 		}
-		err := cfg.Pool.QueryRow(ctx, "SELECT aggregate_id FROM ebb.sagas WHERE id IN ("+sagas+") ORDER BY created_at, id LIMIT 1", args...).Scan(&causes[i].Oldest)
+		err := cfg.Pool.QueryRow(ctx, "SELECT aggregate_id FROM ebb.sagas WHERE id IN ("+sagas+") ORDER BY created_at, id LIMIT 1",
+			args...).Scan(&causes[i].Oldest)
 		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 			return nil, fmt.Errorf("read oldest order: %w", err)
 		}
@@ -228,7 +237,8 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 		what, sagas, args := "operator action required", "SELECT id FROM ebb.sagas WHERE attention = $1", []any{reasons[i]}
 		c.Next, c.Oldest, c.Reason = v.Next, v.AggregateID, reasons[i]
 		if c.Destination != "" {
-			what, sagas = c.Destination+" requires operator action", "SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' AND reason = $1 AND destination = $2"
+			what, sagas = c.Destination+" requires operator action",
+				"SELECT saga_id FROM ebb.steps WHERE state = 'PARKED' AND reason = $1 AND destination = $2"
 			args = append(args, c.Destination)
 			parked := slices.IndexFunc(v.Steps, func(t sagastore.StepView) bool {
 				return t.Destination == c.Destination && t.State == saga.Parked.String()
@@ -238,7 +248,8 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 			}
 		}
 		if c.BulkRetry {
-			c.Next = fmt.Sprintf("ebb retry --destination %s --cause '%s' --reason TEXT", c.Destination, strings.ReplaceAll(reasons[i], "'", `'\''`)) + afterFixHint
+			c.Next = fmt.Sprintf("ebb retry --destination %s --cause '%s' --reason TEXT",
+				c.Destination, strings.ReplaceAll(reasons[i], "'", `'\''`)) + afterFixHint
 		}
 		c.describe(fmt.Sprintf("%s (since %s): %s", what, formatTime(&c.Since), reasons[i]), OrdersWaiting(c.Orders))
 		if c.Amounts, err = amounts(ctx, cfg.Pool, sagas, args...); err != nil {
@@ -252,7 +263,8 @@ func decisions(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Cause, 
 // selects.
 func amounts(ctx context.Context, pool *pgxpool.Pool, sagas string, args ...any) (map[string]string, error) {
 	rows, err := pool.Query(ctx, `SELECT currency, sum(round(total_amount, amount_scale))::text FROM orders.orders WHERE id IN (
-		SELECT CASE WHEN aggregate_id ~ '^[0-9]{1,18}$' THEN aggregate_id::bigint END FROM ebb.sagas WHERE aggregate_type = 'order' AND id IN (`+sagas+`)) GROUP BY currency`, args...)
+		SELECT CASE WHEN aggregate_id ~ '^[0-9]{1,18}$' THEN aggregate_id::bigint END FROM ebb.sagas WHERE aggregate_type = 'order' AND id IN (`+
+		sagas+`)) GROUP BY currency`, args...)
 	if err != nil {
 		return nil, ignoreMissingTables(err)
 	}
@@ -336,8 +348,10 @@ func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause
 // ordersSQL measures latency from the timestamp in the event ID, if it has one, until the saga
 // finished.
 const ordersSQL = `SELECT count(*), count(*) FILTER (WHERE s.state = 'COMPENSATED'), coalesce(min(s.updated_at), clock_timestamp()),
-	coalesce(count(*) / nullif(extract(epoch FROM clock_timestamp() - min(s.updated_at)), 0), 0)::float, coalesce(percentile_cont('{0.5,0.99}'::float[]) WITHIN GROUP (ORDER BY extract(epoch FROM s.updated_at) -
-		CASE WHEN substr(s.id::text, 15, 1) = '7' AND s.id < '80000000-0000-0000-0000-000000000000' THEN ('x' || left(replace(s.id::text, '-', ''), 12))::bit(48)::bigint / 1000.0
+	coalesce(count(*) / nullif(extract(epoch FROM clock_timestamp() - min(s.updated_at)), 0), 0)::float,
+		coalesce(percentile_cont('{0.5,0.99}'::float[]) WITHIN GROUP (ORDER BY extract(epoch FROM s.updated_at) -
+		CASE WHEN substr(s.id::text, 15, 1) = '7'
+			AND s.id < '80000000-0000-0000-0000-000000000000' THEN ('x' || left(replace(s.id::text, '-', ''), 12))::bit(48)::bigint / 1000.0
 			ELSE extract(epoch FROM s.created_at) END), '{0,0}')
 FROM (SELECT id FROM ebb.events WHERE created_at > statement_timestamp() - interval '1 hour' ORDER BY created_at DESC LIMIT 2000) e
 JOIN ebb.sagas s ON s.id = e.id WHERE s.state IN ('COMPLETED', 'COMPENSATED')`

@@ -36,7 +36,8 @@ func TestStatus_ReportsFailedOrdersAndDeadLetters(t *testing.T) {
 		return out
 	}
 	require.Empty(t, problems())
-	exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version, state, revision, failing_since, lock_key, topic, partition, record_offset)
+	exec(`INSERT INTO ebb.sagas (id, event_type, kind, aggregate_type, aggregate_id, aggregate_version,
+		state, revision, failing_since, lock_key, topic, partition, record_offset)
 		VALUES ($1, 'OrderCreated', 'create', 'order', '7', 1, 'FAILING', 1, now() - interval '5 min', 1, 't', 0, 0)`, uuid.Must(uuid.NewV7()))
 	require.Len(t, problems(), 1)
 	require.Regexp(t, `^no compensator is running; .*; 1 order waiting ebb compensator`, problems()[0])

@@ -19,8 +19,10 @@ type Call struct {
 	Destination string
 }
 
-const undoRequestsSQL = `SELECT DISTINCT ON (saga_id, destination) saga_id, destination, spec_version, CASE WHEN length(content) <= $2 THEN content END, length(content)
-FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) AND direction = 'undo' ORDER BY saga_id, destination, since_epoch DESC, spec_version DESC`
+const undoRequestsSQL = `SELECT DISTINCT ON (saga_id, destination) saga_id, destination, spec_version, CASE
+	WHEN length(content) <= $2 THEN content END, length(content)
+FROM ebb.requests WHERE saga_id = ANY ($1::uuid[]) AND direction = 'undo'
+	ORDER BY saga_id, destination, since_epoch DESC, spec_version DESC`
 
 // Undos describes the undo request for each of the sagas' calls, such as "refund 467.48 USD
 // (TXN-1)". Calls without a known undo request are omitted.

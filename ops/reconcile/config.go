@@ -56,7 +56,8 @@ type SlotBehindError struct {
 }
 
 func (e *SlotBehindError) Error() string {
-	return fmt.Sprintf("slot %s did not confirm the latest rows within %s; start the relay or connector and retry, or run ebb doctor", e.Slot, e.Waited)
+	return fmt.Sprintf("slot %s did not confirm the latest rows within %s; start the relay or connector and retry, or run ebb doctor",
+		e.Slot, e.Waited)
 }
 
 // NoSlotError means that the slot does not exist.

@@ -106,7 +106,8 @@ func (c Config) read(ctx context.Context, from time.Time) (*window, error) {
 	})
 	var pgErr *pgconn.PgError
 	if errors.As(err, &pgErr) && pgErr.Code == "42501" { // insufficient_privilege
-		return nil, fmt.Errorf("read outboxes: %s; use a database role that can read every outbox, such as the one for ebb migrate", pgErr.Message)
+		return nil, fmt.Errorf("read outboxes: %s; use a database role that can read every outbox, such as the one for ebb migrate",
+			pgErr.Message)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read outboxes: %w", err)
@@ -120,7 +121,8 @@ func (c Config) confirmed(ctx context.Context, lsn string) error {
 	defer limit.Stop()
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		var passed bool
-		err := c.Pool.QueryRow(ctx, "SELECT coalesce(confirmed_flush_lsn >= $2::text::pg_lsn, false) FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()",
+		err := c.Pool.QueryRow(ctx, "SELECT coalesce(confirmed_flush_lsn >= $2::text::pg_lsn, "+
+			"false) FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()",
 			c.Slot, lsn).Scan(&passed)
 		switch {
 		case errors.Is(err, pgx.ErrNoRows):
@@ -211,16 +213,18 @@ func (c Config) describe(ctx context.Context, w *window, kept map[string]time.Ti
 		}
 	}
 	for i, table := range c.Outboxes {
-		rows, err := c.Pool.Query(ctx, "SELECT id, aggregatetype, aggregateid, type, version, created_at FROM "+quote(table)+" WHERE id = ANY($1)", lost[i])
+		rows, err := c.Pool.Query(ctx,
+			"SELECT id, aggregatetype, aggregateid, type, version, created_at FROM "+quote(table)+" WHERE id = ANY($1)", lost[i])
 		if err != nil {
 			return fmt.Errorf("read missing rows: %w", err)
 		}
 		m := Missing{Table: table}
-		_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&m.ID), &m.AggregateType, &m.AggregateID, &m.Type, &m.Version, &m.CreatedAt}, func() error {
-			m.Deleted = m.CreatedAt.Before(kept[schemas.TopicPrefix+m.AggregateType])
-			report.Missing = append(report.Missing, m)
-			return nil
-		})
+		_, err = pgx.ForEachRow(rows, []any{(*[16]byte)(&m.ID), &m.AggregateType, &m.AggregateID, &m.Type, &m.Version, &m.CreatedAt},
+			func() error {
+				m.Deleted = m.CreatedAt.Before(kept[schemas.TopicPrefix+m.AggregateType])
+				report.Missing = append(report.Missing, m)
+				return nil
+			})
 		if err != nil {
 			return fmt.Errorf("read missing rows: %w", err)
 		}

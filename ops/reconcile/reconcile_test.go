@@ -85,7 +85,8 @@ func (b *bundle) write(n int) (ids []uuid.UUID) {
 		for i := range n {
 			require.NoError(b.t, pgx.BeginFunc(b.t.Context(), b.pool, func(tx pgx.Tx) error {
 				got, err := target.table.Write(b.t.Context(), tx, outbox.Event{
-					AggregateType: target.aggregate, AggregateID: fmt.Sprint(i), Type: "T", Payload: []byte{0, byte(i)}, Version: int64(i), SchemaVersion: 1,
+					AggregateType: target.aggregate, AggregateID: fmt.Sprint(i), Type: "T",
+					Payload: []byte{0, byte(i)}, Version: int64(i), SchemaVersion: 1,
 				})
 				ids = append(ids, got...)
 				return err
@@ -187,7 +188,8 @@ func TestRun_MissingTopic(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	require.NoError(t, pgx.BeginFunc(t.Context(), b.pool, func(tx pgx.Tx) error {
-		_, err := sagastore.Outbox.Write(t.Context(), tx, outbox.Event{AggregateType: "nowhere", AggregateID: "1", Type: "T", Payload: []byte{1}, Version: 1, SchemaVersion: 1})
+		_, err := sagastore.Outbox.Write(t.Context(), tx,
+			outbox.Event{AggregateType: "nowhere", AggregateID: "1", Type: "T", Payload: []byte{1}, Version: 1, SchemaVersion: 1})
 		return err
 	}))
 	b.lose()

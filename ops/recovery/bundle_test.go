@@ -209,7 +209,8 @@ func (b *testBundle) respond(c sagastore.Claimed) {
 		b.responses[c.Key] = fmt.Sprint("#", len(b.ledger))
 		b.ledger = append(b.ledger, fmt.Sprintf("%s: %s, route %d, key %s", c.Dest, c.Content, c.Route, c.Key))
 	}
-	errs, err := b.store.Record(b.t.Context(), []sagastore.AttemptResult{{Claimed: c, Result: result, Undo: []byte("refund " + b.responses[c.Key])}})
+	errs, err := b.store.Record(b.t.Context(),
+		[]sagastore.AttemptResult{{Claimed: c, Result: result, Undo: []byte("refund " + b.responses[c.Key])}})
 	require.NoError(b.t, err)
 	require.NoError(b.t, errs[0])
 }

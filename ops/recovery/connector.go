@@ -40,7 +40,8 @@ func FindConnector(ctx context.Context, client *connector.Client, name string) (
 		return nil, &NoConnectorError{name}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w; nothing was changed. Run `ebb recover` again when the connector is available, or pass --connect= if you use the relay", err)
+		return nil, fmt.Errorf(
+			"%w; nothing was changed. Run `ebb recover` again when the connector is available, or pass --connect= if you use the relay", err)
 	}
 	lsn, err := client.Position(ctx, name)
 	if err != nil {

@@ -51,7 +51,9 @@ func TrackEndOffsets(ctx context.Context, store *sagastore.Store, brokers []stri
 
 // recordEndOffsets returns the current end positions, storing and committing them if they differ from
 // noted.
-func recordEndOffsets(ctx context.Context, store *sagastore.Store, admin *kadm.Client, recorded map[sagastore.Position]bool) (map[sagastore.Position]bool, error) {
+func recordEndOffsets(
+	ctx context.Context, store *sagastore.Store, admin *kadm.Client, recorded map[sagastore.Position]bool,
+) (map[sagastore.Position]bool, error) {
 	topics, err := admin.ListTopics(ctx, schemas.Topics()...)
 	if err != nil {
 		return nil, fmt.Errorf("list topics: %w", err)
@@ -70,7 +72,9 @@ func recordEndOffsets(ctx context.Context, store *sagastore.Store, admin *kadm.C
 		p := sagastore.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset - 1} // offset of the last record
 		now[p], ids[o.Topic] = true, topics[o.Topic].ID
 		records = append(records, sagastore.Record{Position: p, Skip: true})
-		commit.Add(kadm.Offset{Topic: o.Topic, Partition: o.Partition, At: o.Offset, LeaderEpoch: -1, Metadata: groupconsumer.Metadata(topics[o.Topic].ID)})
+		commit.Add(kadm.Offset{
+			Topic: o.Topic, Partition: o.Partition, At: o.Offset, LeaderEpoch: -1, Metadata: groupconsumer.Metadata(topics[o.Topic].ID),
+		})
 	})
 	if len(records) == 0 || maps.Equal(now, recorded) {
 		return now, nil
@@ -78,7 +82,8 @@ func recordEndOffsets(ctx context.Context, store *sagastore.Store, admin *kadm.C
 	slices.SortFunc(records, func(a, b sagastore.Record) int { // consistent order across concurrent writers
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	if _, err := store.Ingest(ctx, sagastore.Poll{Reader: sagastore.Reader{Name: dbidentity.EndOffsetsGroup, TopicIDs: ids}, Records: records}); err != nil {
+	if _, err := store.Ingest(ctx,
+		sagastore.Poll{Reader: sagastore.Reader{Name: dbidentity.EndOffsetsGroup, TopicIDs: ids}, Records: records}); err != nil {
 		return nil, err
 	}
 	if err := admin.CommitAllOffsets(ctx, dbidentity.EndOffsetsGroup, commit); err != nil {

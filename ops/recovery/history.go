@@ -95,7 +95,8 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 // all events. It omits the order topic if another service owns the orders.
 func (r *Recovery) outboxes(ctx context.Context) (topics []string, since time.Time, err error) {
 	var orders bool
-	err = r.cfg.Pool.QueryRow(ctx, `SELECT horizon, EXISTS (SELECT FROM orders.orders) OR NOT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = $1)
+	err = r.cfg.Pool.QueryRow(ctx,
+		`SELECT horizon, EXISTS (SELECT FROM orders.orders) OR NOT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = $1)
 		FROM ebb.retention`, schemas.AggregateOrder).Scan(&since, &orders)
 	if err != nil {
 		return nil, since, fmt.Errorf("read retention state: %w", err)
@@ -108,7 +109,9 @@ func (r *Recovery) outboxes(ctx context.Context) (topics []string, since time.Ti
 
 // read reads a topic in batches from the stored offsets to the end offsets. If a stored offset
 // predates the topic's recreation, it reads that partition from the start.
-func (r *Recovery) read(ctx context.Context, topic string, from func(partition int32) sagastore.StoredOffset, handle func([]*kgo.Record) error) error {
+func (r *Recovery) read(
+	ctx context.Context, topic string, from func(partition int32) sagastore.StoredOffset, handle func([]*kgo.Record) error,
+) error {
 	topics, err := r.admin.ListTopics(ctx, topic)
 	if errors.Is(topics[topic].Err, kerr.UnknownTopicOrPartition) {
 		return nil

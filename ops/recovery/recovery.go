@@ -244,7 +244,8 @@ func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Iden
 		run  func(ctx context.Context, out *Report, id *dbidentity.Identity) error
 	}{
 		{"stream", func(ctx context.Context, _ *Report, _ *dbidentity.Identity) error { return r.restoreStream(ctx) }},
-		{"ids", r.advanceSequences}, {"orders", r.restoreOrders}, {"destinations", r.restoreDestinations}, {"sagas", r.restoreSagas}, {"decisions", r.restoreDecisions},
+		{"ids", r.advanceSequences}, {"orders", r.restoreOrders}, {"destinations", r.restoreDestinations},
+		{"sagas", r.restoreSagas}, {"decisions", r.restoreDecisions},
 		{"results", r.restoreResults}, {"groups", r.resetGroups},
 	} {
 		r.cfg.Logger.InfoContext(ctx, "starting recovery phase", "phase", phase.name)
@@ -318,7 +319,8 @@ func (r *Recovery) advanceSequences(ctx context.Context, out *Report, id *dbiden
 	if len(id.Gaps) > 0 {
 		gap = unknownIDs
 	}
-	_, err := r.cfg.Pool.Exec(ctx, "SELECT setval('ebb.completion', greatest(nextval('ebb.completion'), $1::bigint) + 1024 * $2::bigint)", out.lost.seq, gap)
+	_, err := r.cfg.Pool.Exec(ctx, "SELECT setval('ebb.completion', greatest(nextval('ebb.completion'), $1::bigint) + 1024 * $2::bigint)",
+		out.lost.seq, gap)
 	if err != nil {
 		return fmt.Errorf("advance completion sequence: %w", err)
 	}
@@ -378,7 +380,8 @@ func (r *Recovery) resetGroups(ctx context.Context, _ *Report, _ *dbidentity.Ide
 // are no destinations.
 func (r *Recovery) countMissing(ctx context.Context, out *Report) error {
 	err := r.cfg.Pool.QueryRow(ctx, `SELECT count(*) FILTER (WHERE NOT EXISTS (SELECT FROM orders.orders o WHERE o.created_event = i.id)),
-		count(*) FILTER (WHERE EXISTS (SELECT FROM ebb.destinations) AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = i.id)) FROM unnest($1::uuid[]) AS i (id)`, out.lost.created).
+		count(*) FILTER (WHERE EXISTS (SELECT FROM ebb.destinations) AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = i.id))
+			FROM unnest($1::uuid[]) AS i (id)`, out.lost.created).
 		Scan(&out.Changes.WithoutOrder, &out.Changes.WithoutSaga)
 	if err != nil {
 		return fmt.Errorf("count restored orders: %w", err)

@@ -57,7 +57,9 @@ func endOffsets(ctx context.Context, admin *kadm.Client) (map[sagastore.TopicPar
 	out := map[sagastore.TopicPartition]sagastore.StoredOffset{}
 	listed.Each(func(o kadm.ListedOffset) {
 		if o.Err == nil {
-			out[sagastore.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = sagastore.StoredOffset{TopicID: topics[o.Topic].ID, Next: o.Offset}
+			out[sagastore.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = sagastore.StoredOffset{
+				TopicID: topics[o.Topic].ID, Next: o.Offset,
+			}
 		}
 	})
 	return out, nil

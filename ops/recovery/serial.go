@@ -64,7 +64,8 @@ func (r *Recovery) skipEventIDs(ctx context.Context, out *Report, gap int64) err
 		}
 		// If Kafka has a gap, lost IDs can exceed those in Kafka, so also skip ahead of the
 		// restored value.
-		_, err := r.cfg.Pool.Exec(ctx, "SELECT setval($1::text::regclass, greatest(nextval($1::text::regclass), $2) + $3)", o.sequence, o.maxID, gap)
+		_, err := r.cfg.Pool.Exec(ctx, "SELECT setval($1::text::regclass, greatest(nextval($1::text::regclass), $2) + $3)",
+			o.sequence, o.maxID, gap)
 		if err != nil {
 			return fmt.Errorf("advance sequence %s: %w", o.sequence, err)
 		}

@@ -37,7 +37,8 @@ func resetOffsets(ctx context.Context, cfg Config) error {
 		Partition     int32
 		Next          int64
 	}
-	rows, _ := cfg.Pool.Query(ctx, "SELECT consumer_group, topic, topic_id, partition, next_offset FROM ebb.offsets") // CollectRows returns the error
+	// CollectRows returns the error
+	rows, _ := cfg.Pool.Query(ctx, "SELECT consumer_group, topic, topic_id, partition, next_offset FROM ebb.offsets")
 	stored, err := pgx.CollectRows(rows, pgx.RowToStructByPos[offset])
 	if err != nil {
 		return fmt.Errorf("read stored offsets: %w", err)

@@ -158,7 +158,8 @@ func Run(ctx context.Context, cfg Config, loss *Loss) error {
 
 func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 	var busy bool
-	err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)", cfg.Relay.Slot).Scan(&busy)
+	err = cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)",
+		cfg.Relay.Slot).Scan(&busy)
 	if err == nil && busy {
 		err = errors.New("the replication slot is in use; stop all services and retry")
 	}

@@ -75,7 +75,9 @@ func longestRetention(specs []topics.Spec) (longest time.Duration) {
 
 // missingTopics returns the missing topics for which an outbox has events, and the details of all
 // topics in specs.
-func missingTopics(ctx context.Context, db querier, admin *kadm.Client, specs []topics.Spec) (deleted []string, listed kadm.TopicDetails, err error) {
+func missingTopics(
+	ctx context.Context, db querier, admin *kadm.Client, specs []topics.Spec,
+) (deleted []string, listed kadm.TopicDetails, err error) {
 	var names, missing []string
 	for _, t := range specs {
 		names = append(names, t.Name)

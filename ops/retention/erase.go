@@ -38,7 +38,8 @@ var ordersSQL = fmt.Sprintf(`SELECT o.id, CASE
 		AND NOT EXISTS (SELECT FROM ebb.events WHERE id = e.id)) THEN 'its last events are on their way: try again in a minute'
 	ELSE '' END, greatest(o.updated_at, s.last)
 FROM orders.orders o CROSS JOIN LATERAL (
-	SELECT coalesce(bool_or(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> '' OR reopened), false) AS open, max(updated_at) AS last
+	SELECT coalesce(bool_or(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> ''
+		OR reopened), false) AS open, max(updated_at) AS last
 	FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = o.id::text
 ) AS s
 WHERE o.id = ANY ($1) ORDER BY o.id`, sagastore.MinIDSQL("statement_timestamp() - interval '1 hour'"))
@@ -147,13 +148,15 @@ func mentionErasureBatch(customer string, list []Erasure) *pgx.Batch {
 func eraseOrder(ctx context.Context, pool *pgxpool.Pool, o *Erasure, by sagastore.Action) error {
 	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		id := strconv.FormatInt(o.Order, 10)
-		_, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(lock_key) FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = $1 LIMIT 1", id)
+		_, err := tx.Exec(ctx,
+			"SELECT pg_advisory_xact_lock(lock_key) FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = $1 LIMIT 1", id)
 		if err != nil {
 			return err
 		}
 		var first string
 		var created time.Time
-		if err := tx.QueryRow(ctx, "SELECT created_event::text, created_at FROM orders.orders WHERE id = $1 FOR UPDATE", o.Order).Scan(&first, &created); err != nil {
+		if err := tx.QueryRow(ctx, "SELECT created_event::text, created_at FROM orders.orders WHERE id = $1 FOR UPDATE", o.Order).Scan(&first,
+			&created); err != nil {
 			return err
 		}
 		now, err := refreshOrders(ctx, tx, []int64{o.Order})
@@ -173,7 +176,8 @@ func eraseOrder(ctx context.Context, pool *pgxpool.Pool, o *Erasure, by sagastor
 func orderErasureBatch(o Erasure, first string, created time.Time) *pgx.Batch {
 	id, last := strconv.FormatInt(o.Order, 10), o.Last.Add(time.Hour)
 	b := &pgx.Batch{}
-	b.Queue("DELETE FROM orders.outbox WHERE id >= $1 AND id < "+sagastore.MinIDSQL("$2")+" AND aggregatetype = 'order' AND aggregateid = $3", first, last, id)
+	b.Queue("DELETE FROM orders.outbox WHERE id >= $1 AND id < "+sagastore.MinIDSQL("$2")+
+		" AND aggregatetype = 'order' AND aggregateid = $3", first, last, id)
 	b.Queue("UPDATE orders.orders SET customer_id = 'erased' WHERE id = $1", o.Order)
 	sagastore.QueueEraseOrder(b, id, first, created, last)
 	return b

@@ -29,13 +29,15 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	for range 2 {
 		b.killed("retention.erased=kill", eraseEnv+"=c-1")
 	}
-	b.exec("INSERT INTO ebb.operations (action, selection, who, reason, rate) VALUES ('cancel', 'order 1 of customer c-1', 'ops', 'c-1 and c-1 c-1, not c-12', 0)")
+	b.exec("INSERT INTO ebb.operations (action, selection, who, reason, rate) VALUES ('cancel', " +
+		"'order 1 of customer c-1', 'ops', 'c-1 and c-1 c-1, not c-12', 0)")
 	by := sagastore.Action{Who: "ops", Reason: "request 114"}
 	left, err := planAndErase(t.Context(), b.pool, "c-1", by)
 	require.NoError(t, err)
 	require.Len(t, left, 2)
 	require.Equal(t, []string{"4"}, b.texts("SELECT count(*)::text FROM orders.orders WHERE customer_id = 'erased' AND total_amount = 1"))
-	require.Equal(t, []string{"4"}, b.texts("SELECT count(*)::text FROM ebb.operator_actions WHERE action = 'erase' AND reason = 'request 114'"))
+	require.Equal(t, []string{"4"},
+		b.texts("SELECT count(*)::text FROM ebb.operator_actions WHERE action = 'erase' AND reason = 'request 114'"))
 	require.Zero(t, b.read(store, events...), "redelivery must not restore erased events")
 	note, other := oldEvent("1", 2, 1), oldEvent("77", 2, 1)
 	note.Type, other.Type = "OrderNoted", "OrderNoted" // no destination subscribes to it
@@ -48,7 +50,8 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 		require.Equal(t, []string{"0"}, b.texts("SELECT count(*)::text FROM ebb."+table), table)
 	}
 
-	require.Equal(t, []string{"order 1 of customer [erased]: [erased] and [erased] [erased], not c-12"}, b.texts("SELECT selection || ': ' || reason FROM ebb.operations"))
+	require.Equal(t, []string{"order 1 of customer [erased]: [erased] and [erased] [erased], not c-12"},
+		b.texts("SELECT selection || ': ' || reason FROM ebb.operations"))
 
 	_, err = planAndErase(t.Context(), b.pool, "1", by)
 	require.NoError(t, err, "114 must not match customer 1")

@@ -92,7 +92,9 @@ func (c *Cleaner) cleanSagas(ctx context.Context, add func(Outcome, error)) {
 }
 
 // forEachExpired calls settle for each expired partition of the table.
-func (c *Cleaner) forEachExpired(ctx context.Context, table string, add func(Outcome, error), expire func(partition) (Action, string, error)) {
+func (c *Cleaner) forEachExpired(
+	ctx context.Context, table string, add func(Outcome, error), expire func(partition) (Action, string, error),
+) {
 	expiredPartitions, err := c.expiredPartitions(ctx, table)
 	if err != nil {
 		add(Outcome{Table: table}, err)
@@ -118,7 +120,8 @@ func (c *Cleaner) expiredPartitions(ctx context.Context, table string) ([]partit
 			FROM pg_inherits i JOIN pg_class c ON c.oid = i.inhrelid JOIN pg_namespace n ON n.oid = c.relnamespace
 			WHERE i.inhparent = (SELECT t.oid FROM pg_class t JOIN pg_namespace s ON s.oid = t.relnamespace WHERE s.nspname || '.' || t.relname = $1)
 		), bounds AS (
-			SELECT name, substring(bound FROM $$FROM \('([0-9a-f-]{36})'\)$$) AS low, substring(bound FROM $$TO \('([0-9a-f-]{36})'\)$$) AS high FROM part
+			SELECT name, substring(bound FROM $$FROM \('([0-9a-f-]{36})'\)$$) AS low, substring(bound
+				FROM $$TO \('([0-9a-f-]{36})'\)$$) AS high FROM part
 		)
 		SELECT name, low, high FROM bounds WHERE low IS NOT NULL
 			AND to_timestamp(('x' || substr(replace(high, '-', ''), 1, 12))::bit(48)::bigint / 1000.0) <= statement_timestamp() - $2::interval
@@ -173,7 +176,8 @@ func (c *Cleaner) confirmed(ctx context.Context, p partition) (closed, confirmed
 // written to the partition, so all of its rows precede the recorded WAL position.
 func (c *Cleaner) close(ctx context.Context, p partition) (Action, string, error) {
 	err := c.withLockTimeout(ctx, func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, "CREATE OR REPLACE TRIGGER closed BEFORE INSERT ON "+quote(p.name)+" FOR EACH ROW EXECUTE FUNCTION ebb.reject_closed()")
+		_, err := tx.Exec(ctx, "CREATE OR REPLACE TRIGGER closed BEFORE INSERT ON "+quote(p.name)+
+			" FOR EACH ROW EXECUTE FUNCTION ebb.reject_closed()")
 		if err != nil {
 			return err
 		}

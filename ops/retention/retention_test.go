@@ -70,7 +70,8 @@ func (b *bundle) day(table string, ago int) string {
 	b.t.Helper()
 	start := today().AddDate(0, 0, -ago)
 	name := table + "_" + start.Format("20060102")
-	b.exec(fmt.Sprintf("CREATE TABLE %s PARTITION OF %s FOR VALUES FROM ('%s') TO ('%s')", name, table, bound(start), bound(start.AddDate(0, 0, 1))))
+	b.exec(fmt.Sprintf("CREATE TABLE %s PARTITION OF %s FOR VALUES FROM ('%s') TO ('%s')",
+		name, table, bound(start), bound(start.AddDate(0, 0, 1))))
 	return name
 }
 
@@ -140,7 +141,8 @@ func TestCleaner_DropsExpiredConfirmedPartition(t *testing.T) {
 	require.NoError(t, b.insert(orders, 400), "the row belongs in the default partition")
 	b.confirm()
 
-	require.Equal(t, map[string]retention.Action{old: retention.Closed}, actions(b.run()), "a confirmed partition must be closed before it is dropped")
+	require.Equal(t, map[string]retention.Action{old: retention.Closed}, actions(b.run()),
+		"a confirmed partition must be closed before it is dropped")
 	require.Equal(t, map[string]retention.Action{old: retention.Held}, actions(b.run()), "the slot has not confirmed the close")
 	require.True(t, b.exists(old))
 	b.confirm()
@@ -179,7 +181,8 @@ func TestCleaner_LateRowIsConfirmedOrRejected(t *testing.T) {
 	require.NoError(t, tx.Commit(ctx))
 	require.Equal(t, retention.Closed, b.run()[old].Action)
 	var before bool
-	require.NoError(t, b.pool.QueryRow(ctx, "SELECT confirmed_flush_lsn < (SELECT lsn FROM ebb.closed_partitions) FROM pg_replication_slots WHERE slot_name = $1",
+	require.NoError(t, b.pool.QueryRow(ctx,
+		"SELECT confirmed_flush_lsn < (SELECT lsn FROM ebb.closed_partitions) FROM pg_replication_slots WHERE slot_name = $1",
 		b.cfg.Slot).Scan(&before))
 	require.True(t, before)
 

@@ -34,7 +34,8 @@ func (b *bundle) openStore() *sagastore.Store {
 	store, err := sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: encoder{}})
 	require.NoError(b.t, err)
 	b.exec(`INSERT INTO ebb.destinations (name, version, hash, spec, aggregate, event_types, rules, applied_at)
-		VALUES ('billing', 1, '', '', 'order', '{OrderCreated,OrderStatusUpdated}', '{"Idempotency":"same_response"}', 'epoch') ON CONFLICT DO NOTHING`)
+		VALUES ('billing', 1, '', '', 'order', '{OrderCreated,OrderStatusUpdated}', '{"Idempotency":"same_response"}', 'epoch')
+			ON CONFLICT DO NOTHING`)
 	return store
 }
 
@@ -65,11 +66,14 @@ func (b *bundle) read(store *sagastore.Store, events ...*sagastore.Event) int {
 			return sagastore.Prepared{Content: []byte("charge")}
 		},
 	}
-	got, err := store.Ingest(b.t.Context(), sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.billing", Destination: "billing"}, Records: records, Claim: claim})
+	got, err := store.Ingest(b.t.Context(),
+		sagastore.Poll{Reader: sagastore.Reader{Name: "ebb.billing", Destination: "billing"}, Records: records, Claim: claim})
 	require.NoError(b.t, err)
 	var results []sagastore.AttemptResult
 	for _, c := range got[0].Claimed {
-		results = append(results, sagastore.AttemptResult{Claimed: c, Result: saga.Result{Outcome: saga.OutcomeSucceeded}, Exchange: sagastore.Exchange{Sent: true, Status: 200}})
+		results = append(results, sagastore.AttemptResult{
+			Claimed: c, Result: saga.Result{Outcome: saga.OutcomeSucceeded}, Exchange: sagastore.Exchange{Sent: true, Status: 200},
+		})
 	}
 	_, err = store.Record(b.t.Context(), results)
 	require.NoError(b.t, err)
@@ -106,7 +110,8 @@ func TestCleaner_DeletedOrdersAreNotReprocessed(t *testing.T) {
 	done := b.run()
 	require.EqualValues(t, 1, done["ebb.sagas"].Rows)
 	require.Equal(t, retention.Held, done[day].Action)
-	require.Equal(t, []string{"changed", "changed", "young"}, b.texts("SELECT aggregate_id FROM ebb.sagas ORDER BY 1"), "an order's sagas are deleted together")
+	require.Equal(t, []string{"changed", "changed", "young"}, b.texts("SELECT aggregate_id FROM ebb.sagas ORDER BY 1"),
+		"an order's sagas are deleted together")
 	for _, table := range []string{"ebb.steps", "ebb.requests", "ebb.calls"} {
 		require.Equal(t, []string{"3"}, b.texts("SELECT count(*)::text FROM "+table), table)
 	}
@@ -220,13 +225,18 @@ func TestCleaner_DeletesNonUUIDv7Sagas(t *testing.T) {
 func TestCleaner_DeletesOtherExpiredRows(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	b.exec("INSERT INTO ebb.operator_actions (at, who, action, target, reason) VALUES (now() - interval '8 days', '', '', '', 'old'), (now(), '', '', '', 'young')")
-	b.exec(`INSERT INTO ebb.operations (action, selection, who, reason, rate, finished_at) VALUES ('retry', '', '', '', 0, now() - interval '8 days'),
+	b.exec("INSERT INTO ebb.operator_actions (at, who, action, target, reason) VALUES (now() - interval '8 days', " +
+		"'', '', '', 'old'), (now(), '', '', '', 'young')")
+	b.exec(`INSERT INTO ebb.operations (action, selection, who, reason, rate, finished_at)
+		VALUES ('retry', '', '', '', 0, now() - interval '8 days'),
 		('retry', '', '', '', 0, now()), ('retry', '', '', '', 0, NULL)`)
-	b.exec("INSERT INTO ebb.operation_items (operation, number, saga_id, destination, direction, epoch) SELECT id, 1, gen_random_uuid(), '', '', 0 FROM ebb.operations")
-	b.exec("INSERT INTO ebb.cancel_markers (aggregate_type, aggregate_id, version, cancel_event, created_at) VALUES ('order', '1', 2, gen_random_uuid(), now() - interval '8 days')")
+	b.exec("INSERT INTO ebb.operation_items (operation, number, saga_id, destination, direction, " +
+		"epoch) SELECT id, 1, gen_random_uuid(), '', '', 0 FROM ebb.operations")
+	b.exec("INSERT INTO ebb.cancel_markers (aggregate_type, aggregate_id, version, cancel_event, " +
+		"created_at) VALUES ('order', '1', 2, gen_random_uuid(), now() - interval '8 days')")
 	b.run()
 	require.Equal(t, []string{"young"}, b.texts("SELECT reason FROM ebb.operator_actions"))
-	require.Equal(t, []string{"2 1", "3 1"}, b.texts("SELECT o.id || ' ' || i.number FROM ebb.operations o JOIN ebb.operation_items i ON i.operation = o.id ORDER BY 1"))
+	require.Equal(t, []string{"2 1", "3 1"},
+		b.texts("SELECT o.id || ' ' || i.number FROM ebb.operations o JOIN ebb.operation_items i ON i.operation = o.id ORDER BY 1"))
 	require.Empty(t, b.texts("SELECT aggregate_id FROM ebb.cancel_markers"))
 }

@@ -53,7 +53,8 @@ func (c *Cleaner) readSlot(ctx context.Context) (s slot, err error) {
 			return err
 		}
 		// Once the slot passes the mark, all earlier commits are in Kafka, so set the next mark.
-		_, err = tx.Exec(ctx, `UPDATE ebb.slot_state SET streamed_until = marked_at, mark = pg_current_wal_insert_lsn(), marked_at = clock_timestamp()
+		_, err = tx.Exec(ctx,
+			`UPDATE ebb.slot_state SET streamed_until = marked_at, mark = pg_current_wal_insert_lsn(), marked_at = clock_timestamp()
 			WHERE slot = $1 AND gap = '' AND confirmed >= mark`, c.cfg.Slot)
 		return err
 	})

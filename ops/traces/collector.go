@@ -32,7 +32,10 @@ type Collector struct {
 // NewCollector returns the collector configured by the standard OpenTelemetry environment
 // variables, or nil if none is configured.
 func NewCollector(getenv func(name string) string) (*Collector, error) {
-	c := &Collector{url: tracecontext.Collector(getenv), header: http.Header{}, resource: &resourcepb.Resource{}, client: http.Client{Timeout: 10 * time.Second}}
+	c := &Collector{
+		url: tracecontext.Collector(getenv), header: http.Header{}, resource: &resourcepb.Resource{},
+		client: http.Client{Timeout: 10 * time.Second},
+	}
 	if c.url == "" {
 		return nil, nil //nolint:nilnil // as documented
 	}

@@ -24,7 +24,8 @@ func TestCollectorSettings(t *testing.T) {
 
 	const endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT"
 	c, err = NewCollector(getenv(map[string]string{
-		endpoint: "https://otlp.example.com", "OTEL_EXPORTER_OTLP_HEADERS": "authorization=Basic%20YTpi, x-scope = shop,", "OTEL_RESOURCE_ATTRIBUTES": "service.name=orders,region=eu",
+		endpoint: "https://otlp.example.com", "OTEL_EXPORTER_OTLP_HEADERS": "authorization=Basic%20YTpi, x-scope = shop,",
+		"OTEL_RESOURCE_ATTRIBUTES": "service.name=orders,region=eu",
 	}))
 	require.NoError(t, err)
 	require.Equal(t, "Basic YTpi", c.header.Get("Authorization"))

@@ -26,7 +26,8 @@ FROM ebb.sagas s JOIN ebb.events e USING (id) WHERE s.id = ANY ($1::uuid[])`
 // content has a different idempotency key.
 const callsSQL = `SELECT c.*, (SELECT count(*) FROM ebb.requests r WHERE r.saga_id = c.saga_id AND r.destination = c.destination
 	AND r.direction = c.direction AND r.created_at <= c.started) AS request
-FROM (SELECT saga_id, destination, direction, outcome, status, error, recorded_at - duration_us * interval '1 microsecond' AS started, recorded_at
+FROM (SELECT saga_id, destination, direction, outcome, status, error,
+	recorded_at - duration_us * interval '1 microsecond' AS started, recorded_at
 	FROM ebb.calls WHERE saga_id = ANY ($1::uuid[]) AND saga_id BETWEEN $2 AND $3) c
 ORDER BY saga_id, destination, direction, request, recorded_at`
 
@@ -94,7 +95,9 @@ func startTraces(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID) (map[
 		first := t.add(client, id.String(), event, t.startedAt, ingested)
 		first.Kind = tracepb.Span_SPAN_KIND_CONSUMER
 		first.Events = []*tracepb.Span_Event{{Name: "in Kafka", TimeUnixNano: nanos(inKafka)}}
-		first.Attributes = []*commonpb.KeyValue{stringAttr("ebb.saga", id.String()), stringAttr("ebb.aggregate", aggregate), stringAttr("ebb.aggregate.id", aggregateID)}
+		first.Attributes = []*commonpb.KeyValue{
+			stringAttr("ebb.saga", id.String()), stringAttr("ebb.aggregate", aggregate), stringAttr("ebb.aggregate.id", aggregateID),
+		}
 		return nil
 	})
 	return traces, err
@@ -159,7 +162,8 @@ func (t *trace) call(c call, key string) {
 		t.step = step{key: key, span: span}
 	}
 	t.step.attempts++
-	s := t.add(t.context.With([8]byte(t.step.span.SpanId)), fmt.Sprint(key, " ", c.ended.UnixMicro()), fmt.Sprint("attempt ", t.step.attempts), c.started, c.ended)
+	s := t.add(t.context.With([8]byte(t.step.span.SpanId)), fmt.Sprint(key, " ", c.ended.UnixMicro()),
+		fmt.Sprint("attempt ", t.step.attempts), c.started, c.ended)
 	s.Attributes = []*commonpb.KeyValue{stringAttr("ebb.outcome", c.outcome)}
 	if c.status != 0 {
 		s.Attributes = append(s.Attributes, intAttr("http.response.status_code", c.status))

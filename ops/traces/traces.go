@@ -56,10 +56,12 @@ func Run(ctx context.Context, cfg Config) error {
 			next = time.Now().Add(exportInterval)
 			return cfg.export(ctx, records)
 		},
-		Ready:          func(ctx context.Context) error { sleep.For(ctx, time.Until(next)); return ctx.Err() },
-		Since:          func(context.Context) (time.Time, error) { return started.Add(-lookback), nil },
-		Offsets:        func(context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) { return nil, nil }, // use the committed offsets
-		FailureTimeout: math.MaxInt64,                                                                                            // all members share the collector
+		Ready: func(ctx context.Context) error { sleep.For(ctx, time.Until(next)); return ctx.Err() },
+		Since: func(context.Context) (time.Time, error) { return started.Add(-lookback), nil },
+		// use the committed offsets
+		Offsets: func(context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) { return nil, nil },
+		// all members share the collector
+		FailureTimeout: math.MaxInt64,
 	})
 	if err != nil {
 		return fmt.Errorf("traces: %w", err)
@@ -92,7 +94,8 @@ func (c Config) export(ctx context.Context, records []*kgo.Record) error {
 		}
 		event, ok := message.(*schemas.SagaEvent)
 		if !ok {
-			c.Logger.WarnContext(ctx, "skipped trace: failed to decode the saga's final event", "partition", r.Partition, "offset", r.Offset, "error", err)
+			c.Logger.WarnContext(ctx, "skipped trace: failed to decode the saga's final event",
+				"partition", r.Partition, "offset", r.Offset, "error", err)
 			continue
 		}
 		ends = append(ends, end{event, committedAt(r)})

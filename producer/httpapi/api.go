@@ -75,7 +75,10 @@ func New(cfg Config) (*API, error) {
 	if cfg.User == nil {
 		cfg.User = func(*http.Request) (string, error) { return "", nil }
 	}
-	a := &API{store: cfg.Store, scale: cfg.CurrencyScale, sagas: cfg.Sagas, user: cfg.User, log: cfg.Logger, mux: http.NewServeMux(), guard: http.NewCrossOriginProtection()}
+	a := &API{
+		store: cfg.Store, scale: cfg.CurrencyScale, sagas: cfg.Sagas, user: cfg.User, log: cfg.Logger,
+		mux: http.NewServeMux(), guard: http.NewCrossOriginProtection(),
+	}
 	a.route("/api/orders", methods{http.MethodPost: a.create, http.MethodGet: a.list})
 	a.route("/api/orders/{id}", methods{http.MethodGet: a.get, http.MethodDelete: a.remove})
 	a.route("/api/orders/{id}/status", methods{http.MethodPut: a.updateStatus})

@@ -129,7 +129,8 @@ func (b bundle) applyOutcome(path string, kind order.Trigger) {
 	require.NoError(b.T, err)
 	o, err := b.store.Get(b.Context(), id)
 	require.NoError(b.T, err)
-	_, err = b.store.ApplyOutcomes(b.Context(), []order.Outcome{{OrderID: id, SagaID: o.CreatedEvent, Kind: kind, Revision: o.SagaRevision + 1}})
+	_, err = b.store.ApplyOutcomes(b.Context(),
+		[]order.Outcome{{OrderID: id, SagaID: o.CreatedEvent, Kind: kind, Revision: o.SagaRevision + 1}})
 	require.NoError(b.T, err)
 }
 
@@ -254,7 +255,9 @@ func TestCreate_ConcurrentWithSameKey(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	var responses [6]response
-	testkit.Concurrently(t, len(responses), func(i int) { responses[i] = b.call("POST", "/api/orders", validOrder, "Idempotency-Key", "same") })
+	testkit.Concurrently(t, len(responses), func(i int) {
+		responses[i] = b.call("POST", "/api/orders", validOrder, "Idempotency-Key", "same")
+	})
 	for _, a := range responses {
 		require.Equal(t, 201, a.status, a.text)
 		require.Equal(t, responses[0].text, a.text)
@@ -301,7 +304,8 @@ func TestGet_IncludesSagas(t *testing.T) {
 		require.NoError(t, err)
 		return call(t, api, "GET", path, "")
 	}
-	require.Contains(t, with(sagas{value: []map[string]string{{"state": "RUNNING", "note": "a<b"}}}).text, `"sagas":[{"note":"a<b","state":"RUNNING"}]`)
+	require.Contains(t, with(sagas{value: []map[string]string{{"state": "RUNNING", "note": "a<b"}}}).text,
+		`"sagas":[{"note":"a<b","state":"RUNNING"}]`)
 	for _, broken := range []sagas{{err: errors.New("journal down")}, {value: make(chan int)}} {
 		a := with(broken)
 		require.Equal(t, 200, a.status)

@@ -25,7 +25,8 @@ func TestCreate_PreservesExactAmounts(t *testing.T) {
 		{`"0.001"`, "KWD", "0.001"},
 		{`12.000`, "JPY", "12"},
 	} {
-		a := b.call("POST", "/api/orders", fmt.Sprintf(`{"customerId":"c","totalAmount":%s,"currency":%q,"shippingType":"international"}`, tt.sent, tt.currency))
+		a := b.call("POST", "/api/orders", fmt.Sprintf(`{"customerId":"c","totalAmount":%s,"currency":%q,"shippingType":"international"}`,
+			tt.sent, tt.currency))
 		require.Equal(t, http.StatusCreated, a.status, a.text)
 		require.Contains(t, a.text, `"totalAmount":`+tt.want+`,`)
 	}
@@ -41,14 +42,24 @@ func TestCreate_ReportsAllInvalidFields(t *testing.T) {
 		name, body string
 		fields     map[string]string
 	}{
-		{"empty object", `{}`, map[string]string{"customerId": "required", "totalAmount": "required", "currency": "required", "shippingType": "required"}},
+		{
+			"empty object", `{}`, map[string]string{
+				"customerId": "required", "totalAmount": "required", "currency": "required", "shippingType": "required",
+			},
+		},
 		{"wrong types", order("1", "true", "null", "[]"), map[string]string{
 			"customerId": "must be a string, not a number", "totalAmount": "or a numeric string, not a boolean",
 			"currency": "must be a string, not null", "shippingType": "must be a string, not an array"}},
-		{"an object", order("{}", `{"value":1}`, `"EUR"`, `"domestic"`), map[string]string{"customerId": "not an object", "totalAmount": "not an object"}},
+		{
+			"an object", order("{}", `{"value":1}`, `"EUR"`, `"domestic"`),
+			map[string]string{"customerId": "not an object", "totalAmount": "not an object"},
+		},
 		{"too precise", order(`"c"`, "99.999", `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "3 decimal places, the limit is 2"}},
 		{"too precise for yen", order(`"c"`, `"0.5"`, `"JPY"`, `"domestic"`), map[string]string{"totalAmount": "the limit is 0"}},
-		{"too precise for dinar", order(`"c"`, "1.0001", `"KWD"`, `"domestic"`), map[string]string{"totalAmount": "4 decimal places, the limit is 3"}},
+		{
+			"too precise for dinar", order(`"c"`, "1.0001", `"KWD"`, `"domestic"`),
+			map[string]string{"totalAmount": "4 decimal places, the limit is 3"},
+		},
 		{"too precise by exponent", order(`"c"`, "1e-3", `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "3 decimal places"}},
 		{"no digits", order(`"c"`, `""`, `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "not a decimal number"}},
 		{"a space", order(`"c"`, `" 1"`, `"EUR"`, `"domestic"`), map[string]string{"totalAmount": "not a decimal number"}},
@@ -65,8 +76,14 @@ func TestCreate_ReportsAllInvalidFields(t *testing.T) {
 		{"control character", order(`"a\u0000"`, "1", `"EUR"`, `"domestic"`), map[string]string{"customerId": "printable"}},
 		{"unpaired surrogate", order(`"a\ud800"`, "1", `"EUR"`, `"domestic"`), map[string]string{"customerId": "unpaired surrogate"}},
 		{"unknown field", strings.Replace(validOrder, "{", `{"discount":1,`, 1), map[string]string{"discount": "not a known field"}},
-		{"wrong case", strings.Replace(validOrder, "customerId", "CustomerID", 1), map[string]string{"customerId": "required", "CustomerID": "valid fields are customerId"}},
-		{"misspelled", strings.Replace(validOrder, "totalAmount", "total_amout", 1), map[string]string{"totalAmount": "required", "total_amout": "valid fields are customerId"}},
+		{
+			"wrong case", strings.Replace(validOrder, "customerId", "CustomerID", 1),
+			map[string]string{"customerId": "required", "CustomerID": "valid fields are customerId"},
+		},
+		{
+			"misspelled", strings.Replace(validOrder, "totalAmount", "total_amout", 1),
+			map[string]string{"totalAmount": "required", "total_amout": "valid fields are customerId"},
+		},
 		{"multiple errors", `{"customerId":"","totalAmount":0,"currency":"eur","shippingtype":"x","Currency":"EUR"}`, map[string]string{
 			"customerId": "empty", "totalAmount": "greater than 0", "currency": "ISO 4217", "shippingType": "required",
 			"shippingtype": "not a known field", "Currency": "not a known field"}},
@@ -154,7 +171,10 @@ func TestProblem_IncludesJSONPointers(t *testing.T) {
 
 // FuzzCreate checks that the API responds to any body with 201 or a 4xx problem and never panics.
 func FuzzCreate(f *testing.F) {
-	for _, seed := range []string{validOrder, `{"customerId":1,"totalAmount":{},"curency":[],"shippingType":null}`, validOrder + "x", `{"a~/b":1}`, `{}`, `[`, `{"a":1,"a":2}`, `{"totalAmount":"1e5","currency":"EUR"}`, "\xff", `{"customerId":"\ud800"}`} {
+	for _, seed := range []string{
+		validOrder, `{"customerId":1,"totalAmount":{},"curency":[],"shippingType":null}`, validOrder + "x", `{"a~/b":1}`, `{}`, `[`,
+		`{"a":1,"a":2}`, `{"totalAmount":"1e5","currency":"EUR"}`, "\xff", `{"customerId":"\ud800"}`,
+	} {
 		f.Add([]byte(seed))
 	}
 	api, err := httpapi.New(httpapi.Config{Store: &recordingStore{}, CurrencyScale: orders.Scale})

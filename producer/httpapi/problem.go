@@ -43,7 +43,8 @@ var (
 // kinds returns all kinds.
 func kinds() []kind {
 	return []kind{
-		malformedBody, invalidRequest, crossOrigin, forbidden, notFound, methodNotAllowed, invalidTransition, orderOpen, tooLarge, mediaType, keyReused,
+		malformedBody, invalidRequest, crossOrigin, forbidden, notFound, methodNotAllowed,
+		invalidTransition, orderOpen, tooLarge, mediaType, keyReused,
 		internalError, unavailable,
 	}
 }
@@ -155,9 +156,11 @@ func (a *API) toProblem(ctx context.Context, err error, instance string) *proble
 	case errors.Is(err, order.ErrKeyReused):
 		return keyReused.problem("this Idempotency-Key was already used with a different method, path or body; use a new key")
 	case errors.As(err, &unavailableErr):
-		a.log.WarnContext(ctx, "order API: store unavailable", slog.Bool("in_doubt", unavailableErr.InDoubt), slog.Any("error", err), slog.String("instance", instance))
+		a.log.WarnContext(ctx, "order API: store unavailable", slog.Bool("in_doubt", unavailableErr.InDoubt),
+			slog.Any("error", err), slog.String("instance", instance))
 		if unavailableErr.InDoubt {
-			return unavailable.problem("lost the connection to the order store, so the change may have been stored; retry with the same Idempotency-Key")
+			return unavailable.problem(
+				"lost the connection to the order store, so the change may have been stored; retry with the same Idempotency-Key")
 		}
 		return unavailable.problem("the order store is unavailable and nothing was changed; retry later")
 	case ctx.Err() != nil && errors.Is(err, ctx.Err()):

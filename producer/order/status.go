@@ -128,7 +128,8 @@ type TransitionError struct {
 
 func (e *TransitionError) Error() string {
 	if e.Purged {
-		return fmt.Sprintf("order %d is too old for %s: its history is past the retention period; undo its steps manually at the destinations", e.OrderID, e.Trigger)
+		return fmt.Sprintf("order %d is too old for %s: its history is past the retention period; undo its steps manually at the destinations",
+			e.OrderID, e.Trigger)
 	}
 	return fmt.Sprintf("order %d is %s: %s is not allowed%s", e.OrderID, e.Status, e.Trigger, e.hint())
 }

@@ -135,11 +135,15 @@ func TestApply_SanitizesParkReason(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "parked", parked.Attention)
 
-	parked, _, err = orderIn(order.StatusPending).Apply(order.Outcome{SagaID: saga, Kind: order.SagaParked, Revision: 6, Reason: "a\x00b\nc\xff"})
+	parked, _, err = orderIn(order.StatusPending).Apply(order.Outcome{
+		SagaID: saga, Kind: order.SagaParked, Revision: 6, Reason: "a\x00b\nc\xff",
+	})
 	require.NoError(t, err)
 	require.Equal(t, "a b c\uFFFD", parked.Attention)
 
-	parked, _, err = orderIn(order.StatusPending).Apply(order.Outcome{SagaID: saga, Kind: order.SagaParked, Revision: 6, Reason: strings.Repeat("ä", 5000)})
+	parked, _, err = orderIn(order.StatusPending).Apply(order.Outcome{
+		SagaID: saga, Kind: order.SagaParked, Revision: 6, Reason: strings.Repeat("ä", 5000),
+	})
 	require.NoError(t, err)
 	require.Equal(t, strings.Repeat("ä", 1000)+"…", parked.Attention)
 }

@@ -49,11 +49,13 @@ type row struct {
 
 func rows(t *testing.T, pool *pgxpool.Pool, table string) []row {
 	t.Helper()
-	got, err := pool.Query(t.Context(), "SELECT id::text, aggregatetype, aggregateid, type, payload, version, schema_version, traceparent, tableoid::regclass::text FROM "+table+" ORDER BY id")
+	got, err := pool.Query(t.Context(), "SELECT id::text, aggregatetype, aggregateid, type, payload, version, "+
+		"schema_version, traceparent, tableoid::regclass::text FROM "+table+" ORDER BY id")
 	require.NoError(t, err)
 	all, err := pgx.CollectRows(got, func(r pgx.CollectableRow) (out row, err error) {
 		var id string
-		err = r.Scan(&id, &out.AggregateType, &out.AggregateID, &out.Type, &out.Payload, &out.Version, &out.SchemaVersion, &out.TraceParent, &out.Part)
+		err = r.Scan(&id, &out.AggregateType, &out.AggregateID, &out.Type, &out.Payload,
+			&out.Version, &out.SchemaVersion, &out.TraceParent, &out.Part)
 		out.ID = uuid.MustParse(id)
 		return out, err
 	})
@@ -162,7 +164,10 @@ func TestWrite_InvalidEventsDoNotAbortTransaction(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { _ = tx.Rollback(context.Background()) }()
 
-	bad := outbox.Event{AggregateType: "order\nx", AggregateID: "", Type: "a\x00", Version: -1, SchemaVersion: -1, TraceParent: strings.Repeat("x", 200), ID: uuid.New()}
+	bad := outbox.Event{
+		AggregateType: "order\nx", AggregateID: "", Type: "a\x00", Version: -1, SchemaVersion: -1,
+		TraceParent: strings.Repeat("x", 200), ID: uuid.New(),
+	}
 	big := event(3)
 	big.Payload = make([]byte, outbox.MaxPayload+1)
 	_, err = outbox.Table{}.Write(t.Context(), tx, event(1), bad, big)
@@ -241,7 +246,8 @@ func TestTable_RejectsUpdatesAndMalformedRows(t *testing.T) {
 		_, err = pool.Exec(t.Context(), sql)
 		requireCode(t, err, "23001", sql)
 	}
-	insert := "INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version, traceparent) SELECT orders.uuid7(), "
+	insert := "INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, " +
+		"version, schema_version, traceparent) SELECT orders.uuid7(), "
 	for _, values := range []string{
 		`E'order\nx', '1', 'T', '\x00', 1, 1, NULL`,
 		`'order', '', 'T', '\x00', 1, 1, NULL`,
@@ -268,12 +274,16 @@ func requireCode(t *testing.T, err error, code, what string) {
 func TestDDL_IdempotentInSharedSchema(t *testing.T) {
 	t.Parallel()
 	pool := setup(t, outbox.Table{Schema: "ebb"})
-	for _, ddl := range []string{outbox.Table{Schema: "ebb", Name: "outbox"}.DDL(), outbox.Table{Schema: "ebb", Name: "other"}.DDL(), outbox.Table{Schema: "ebb", Name: "other"}.DDL()} {
+	for _, ddl := range []string{
+		outbox.Table{Schema: "ebb", Name: "outbox"}.DDL(), outbox.Table{Schema: "ebb", Name: "other"}.DDL(),
+		outbox.Table{Schema: "ebb", Name: "other"}.DDL(),
+	} {
 		_, err := pool.Exec(t.Context(), ddl)
 		require.NoError(t, err)
 	}
 	var columns string
-	require.NoError(t, pool.QueryRow(t.Context(), `SELECT string_agg(attname, ',' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 'ebb.other'::regclass AND attnum > 0`).Scan(&columns))
+	require.NoError(t, pool.QueryRow(t.Context(),
+		`SELECT string_agg(attname, ',' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 'ebb.other'::regclass AND attnum > 0`).Scan(&columns))
 	require.Equal(t, "id,aggregatetype,aggregateid,type,payload,version,schema_version,traceparent,created_at", columns)
 }
 
@@ -367,7 +377,8 @@ func TestIDs_OrderedByDatabaseClock(t *testing.T) {
 	}
 	var distinct, sorted int
 	require.NoError(t, pool.QueryRow(t.Context(), `SELECT count(DISTINCT id), count(*) FILTER (WHERE id >= before) FROM (
-		SELECT id, coalesce(lag(id) OVER (ORDER BY n), id) AS before FROM (SELECT n, orders.uuid7() AS id FROM generate_series(1, 5000) n) made) made`).Scan(&distinct, &sorted))
+		SELECT id, coalesce(lag(id) OVER (ORDER BY n), id) AS before FROM (SELECT n, orders.uuid7() AS id
+			FROM generate_series(1, 5000) n) made) made`).Scan(&distinct, &sorted))
 	require.Equal(t, 5000, distinct)
 	// IDs generated within a quarter of a microsecond sort randomly; the rest must be in order.
 	require.Greater(t, sorted, 2500)
@@ -380,7 +391,9 @@ func TestLeastPrivilegeWriter(t *testing.T) {
 	_, err := pool.Exec(t.Context(), outbox.Table{Schema: "orders", Name: "outbox"}.DDL())
 	require.NoError(t, err)
 	role := testkit.Name(t, "writer")
-	_, err = pool.Exec(t.Context(), fmt.Sprintf(`CREATE ROLE %[1]s; GRANT USAGE ON SCHEMA orders TO %[1]s; GRANT INSERT ON orders.outbox TO %[1]s; GRANT EXECUTE ON FUNCTION orders.outbox_make_partitions(int) TO %[1]s`, role))
+	_, err = pool.Exec(t.Context(),
+		fmt.Sprintf(
+			`CREATE ROLE %[1]s; GRANT USAGE ON SCHEMA orders TO %[1]s; GRANT INSERT ON orders.outbox TO %[1]s; GRANT EXECUTE ON FUNCTION orders.outbox_make_partitions(int) TO %[1]s`, role))
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		_, err := pool.Exec(context.Background(), fmt.Sprintf("DROP OWNED BY %[1]s; DROP ROLE %[1]s", role))

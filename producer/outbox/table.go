@@ -75,7 +75,8 @@ func (t Table) Insert(events ...Event) (sql string, args []any, err error) {
 		return "", nil, err
 	}
 	if len(events) == 0 || len(events) > MaxEvents {
-		return "", nil, fmt.Errorf("outbox: got %d events, want 1 to %d per insert; split larger batches across calls in the same transaction", len(events), MaxEvents)
+		return "", nil, fmt.Errorf("outbox: got %d events, want 1 to %d per insert; split larger batches across calls in the same transaction",
+			len(events), MaxEvents)
 	}
 	if err := validateAll(events); err != nil {
 		return "", nil, err

@@ -184,7 +184,8 @@ func (b *bundle) create() order.Order {
 	b.Helper()
 	amount, err := order.ParseAmount("5", 2)
 	require.NoError(b.T, err)
-	result, err := b.store.Create(b.Context(), order.New{CustomerID: "c", Amount: amount, Currency: "EUR", ShippingType: order.Domestic}, order.Request{})
+	result, err := b.store.Create(b.Context(), order.New{CustomerID: "c", Amount: amount, Currency: "EUR", ShippingType: order.Domestic},
+		order.Request{})
 	require.NoError(b.T, err)
 	return result.Order
 }

@@ -61,7 +61,8 @@ func crashWork(ctx context.Context, store *postgres.Store, what string, id int64
 	switch what {
 	case "create":
 		amount, _ := order.ParseAmount("5", 2)
-		_, err = store.Create(ctx, order.New{CustomerID: "crash", Amount: amount, Currency: "EUR", ShippingType: order.Domestic}, keyed("crash", "a"))
+		_, err = store.Create(ctx, order.New{CustomerID: "crash", Amount: amount, Currency: "EUR", ShippingType: order.Domestic},
+			keyed("crash", "a"))
 	case "cancel":
 		_, err = store.Cancel(ctx, id, "crash", keyed("crash", "a"))
 	case "outcome":

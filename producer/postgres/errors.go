@@ -50,7 +50,8 @@ func unavailable(err error) bool {
 		registry   *schemas.UnavailableError
 		unprepared *schemas.NotRegisteredError
 	)
-	return errors.As(err, &registry) || errors.As(err, &unprepared) || errors.As(err, &connect) || errors.As(err, &network) || pgconn.SafeToRetry(err) ||
+	return errors.As(err, &registry) || errors.As(err, &unprepared) || errors.As(err, &connect) ||
+		errors.As(err, &network) || pgconn.SafeToRetry(err) ||
 		errors.Is(err, context.DeadlineExceeded) || errors.Is(err, net.ErrClosed) ||
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }

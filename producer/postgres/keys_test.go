@@ -148,7 +148,8 @@ func waitForLockWaiter(t *testing.T, pool *pgxpool.Pool) {
 	t.Helper()
 	testkit.Eventually(t, func() (bool, string) {
 		var waiting int
-		err := pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`).Scan(&waiting)
+		err := pool.QueryRow(t.Context(),
+			`SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`).Scan(&waiting)
 		return err == nil && waiting == 1, fmt.Sprintf("%d wait for a lock, error %v", waiting, err)
 	})
 }

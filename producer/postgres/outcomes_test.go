@@ -42,10 +42,11 @@ func TestApplyOutcomes_Batch(t *testing.T) {
 		newOutcome(third, order.SagaParked, 4),
 	}
 	var ended []order.Status
-	store, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{}, OnFinished: func(status order.Status, elapsed time.Duration) {
-		require.Positive(t, elapsed)
-		ended = append(ended, status)
-	}})
+	store, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{},
+		OnFinished: func(status order.Status, elapsed time.Duration) {
+			require.Positive(t, elapsed)
+			ended = append(ended, status)
+		}})
 	require.NoError(t, err)
 	effects, err := store.ApplyOutcomes(t.Context(), batch)
 	require.NoError(t, err)
@@ -70,7 +71,8 @@ func TestApplyOutcomes_Batch(t *testing.T) {
 
 	again, err := store.ApplyOutcomes(t.Context(), batch)
 	require.NoError(t, err)
-	require.ElementsMatch(t, []order.Status{order.StatusConfirmed, order.StatusRejected, order.StatusCanceled}, ended, "each finished order is reported once")
+	require.ElementsMatch(t, []order.Status{order.StatusConfirmed, order.StatusRejected, order.StatusCanceled},
+		ended, "each finished order is reported once")
 	for i, effect := range again {
 		require.NotEqual(t, order.Applied, effect, "outcome %d", i)
 	}
@@ -143,7 +145,8 @@ func TestApplyOutcomes_WaitsForOrderVisibility(t *testing.T) {
 	applied := make(chan []order.Effect, 1)
 	go func() {
 		effects, err := b.store.ApplyOutcomes(context.Background(), []order.Outcome{
-			{OrderID: o.ID, SagaID: o.CreatedEvent, Kind: order.SagaCompleted, Revision: 1}, {OrderID: o.ID + 1, SagaID: o.CreatedEvent, Kind: order.SagaCompleted, Revision: 1},
+			{OrderID: o.ID, SagaID: o.CreatedEvent, Kind: order.SagaCompleted, Revision: 1},
+			{OrderID: o.ID + 1, SagaID: o.CreatedEvent, Kind: order.SagaCompleted, Revision: 1},
 		})
 		assert.NoError(t, err)
 		applied <- effects

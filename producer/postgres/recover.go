@@ -68,7 +68,8 @@ func (s *Store) restoreOrder(ctx context.Context, e LostEvent, o *schemas.OrderC
 		return nil
 	}
 	var same bool
-	err = s.pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM orders.orders WHERE id = $1 AND created_event = $2::text::uuid)", o.OrderID, e.ID).Scan(&same)
+	err = s.pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM orders.orders WHERE id = $1 AND created_event = $2::text::uuid)",
+		o.OrderID, e.ID).Scan(&same)
 	if err == nil && !same {
 		out.Conflicts = append(out.Conflicts, o.OrderID)
 	}

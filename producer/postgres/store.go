@@ -89,7 +89,9 @@ func New(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Store{pool: cfg.Pool, encoder: cfg.Encoder, keyRetention: cfg.KeyRetention, log: cfg.Logger, isPurged: cfg.IsPurged, onFinished: cfg.OnFinished}, nil
+	return &Store{
+		pool: cfg.Pool, encoder: cfg.Encoder, keyRetention: cfg.KeyRetention, log: cfg.Logger, isPurged: cfg.IsPurged, onFinished: cfg.OnFinished,
+	}, nil
 }
 
 // step names the failpoints before and after a transaction's commit.
@@ -250,16 +252,17 @@ func (s *Store) Create(ctx context.Context, n order.New, r order.Request) (order
 	var o order.Order
 	prepare := func(b *pgx.Batch) { queueOrder(b, n, &o) }
 	prepareWithKey := func(b *pgx.Batch, taken *bool) { queueKeyedOrder(b, n, r, &o, taken) }
-	return s.call(ctx, createStep, r, change{prepare, prepareWithKey, func(ctx context.Context, _ pgx.Tx, last *pgx.Batch) (order.Order, bool, error) {
-		id, err := parseEventID(o.CreatedEvent)
-		if err != nil {
-			return o, false, err
-		}
-		return o, true, s.publish(ctx, last, o, r, id, schemas.OrderCreated{
-			OrderID: o.ID, CustomerID: o.CustomerID, TotalAmount: o.Amount.Rat(), Currency: o.Currency,
-			ShippingType: string(o.ShippingType), CreatedAt: o.CreatedAt,
-		})
-	}})
+	return s.call(ctx, createStep, r,
+		change{prepare, prepareWithKey, func(ctx context.Context, _ pgx.Tx, last *pgx.Batch) (order.Order, bool, error) {
+			id, err := parseEventID(o.CreatedEvent)
+			if err != nil {
+				return o, false, err
+			}
+			return o, true, s.publish(ctx, last, o, r, id, schemas.OrderCreated{
+				OrderID: o.ID, CustomerID: o.CustomerID, TotalAmount: o.Amount.Rat(), Currency: o.Currency,
+				ShippingType: string(o.ShippingType), CreatedAt: o.CreatedAt,
+			})
+		}})
 }
 
 // UpdateStatus sets an order's status to SHIPPED or DELIVERED and writes an OrderStatusUpdated
@@ -348,7 +351,9 @@ func (s *Store) List(ctx context.Context, f order.Filter) ([]order.Order, int64,
 	case limit == 0:
 		limit = order.DefaultLimit
 	case limit < 0 || limit > order.MaxLimit:
-		return nil, 0, &order.InvalidError{Problems: []order.Problem{{Field: "limit", Detail: fmt.Sprintf("must be between 1 and %d", order.MaxLimit)}}}
+		return nil, 0, &order.InvalidError{
+			Problems: []order.Problem{{Field: "limit", Detail: fmt.Sprintf("must be between 1 and %d", order.MaxLimit)}},
+		}
 	}
 	found, err := listOrders(ctx, s.pool, f, limit+1)
 	if err != nil {

@@ -54,7 +54,8 @@ func (b bundle) applyOutcome(t *testing.T, id int64, kind order.Trigger) order.O
 	t.Helper()
 	o, err := b.store.Get(t.Context(), id)
 	require.NoError(t, err)
-	effects, err := b.store.ApplyOutcomes(t.Context(), []order.Outcome{{OrderID: id, SagaID: o.CreatedEvent, Kind: kind, Revision: o.SagaRevision + 1}})
+	effects, err := b.store.ApplyOutcomes(t.Context(),
+		[]order.Outcome{{OrderID: id, SagaID: o.CreatedEvent, Kind: kind, Revision: o.SagaRevision + 1}})
 	require.NoError(t, err)
 	require.Equal(t, []order.Effect{order.Applied}, effects)
 	o, err = b.store.Get(t.Context(), id)
@@ -70,7 +71,8 @@ type outboxRow struct {
 
 func (b bundle) outbox(t *testing.T) []outboxRow {
 	t.Helper()
-	rows, err := b.pool.Query(t.Context(), `SELECT id::text, aggregateid, type, coalesce(traceparent, ''), payload, version FROM orders.outbox WHERE aggregatetype = 'order' ORDER BY aggregateid, version`)
+	rows, err := b.pool.Query(t.Context(), `SELECT id::text, aggregateid, type, coalesce(traceparent, ''), payload, version
+		FROM orders.outbox WHERE aggregatetype = 'order' ORDER BY aggregateid, version`)
 	require.NoError(t, err)
 	all, err := pgx.CollectRows(rows, func(r pgx.CollectableRow) (out outboxRow, err error) {
 		var payload []byte
@@ -225,9 +227,10 @@ func TestCancel_RejectedAfterSagaPurge(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	o := b.create(t)
-	store, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{}, IsPurged: func(_ context.Context, _ pgx.Tx, event string, at time.Time) (bool, error) {
-		return event == o.CreatedEvent && at.Equal(o.CreatedAt), nil
-	}})
+	store, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: orders.Encoder{},
+		IsPurged: func(_ context.Context, _ pgx.Tx, event string, at time.Time) (bool, error) {
+			return event == o.CreatedEvent && at.Equal(o.CreatedAt), nil
+		}})
 	require.NoError(t, err)
 	_, err = store.Cancel(t.Context(), o.ID, "no longer wanted", order.Request{})
 	var rejected *order.TransitionError
@@ -323,7 +326,8 @@ func TestSoftDelete_RejectsOpenOrder(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, page)
 
-	effects, err := b.store.ApplyOutcomes(t.Context(), []order.Outcome{{OrderID: o.ID, SagaID: o.CreatedEvent, Kind: order.SagaParked, Revision: 9}})
+	effects, err := b.store.ApplyOutcomes(t.Context(),
+		[]order.Outcome{{OrderID: o.ID, SagaID: o.CreatedEvent, Kind: order.SagaParked, Revision: 9}})
 	require.NoError(t, err)
 	require.Equal(t, []order.Effect{order.Applied}, effects, "outcomes still apply to a deleted order")
 }
@@ -384,7 +388,8 @@ func (e disconnectingEncoder) Encode(ctx context.Context, v schemas.Event) ([]by
 	if _, is := v.(schemas.OrderCanceled); !is {
 		return e.Encoder.Encode(ctx, v)
 	}
-	_, err := e.pool.Exec(ctx, `SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid() AND state = 'idle in transaction'`)
+	_, err := e.pool.Exec(ctx, `SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE datname = current_database()
+		AND pid <> pg_backend_pid() AND state = 'idle in transaction'`)
 	if err != nil {
 		return nil, err
 	}
@@ -404,7 +409,8 @@ func (e frozenEncoder) Encode(ctx context.Context, v schemas.Event) ([]byte, err
 	}
 	testkit.Eventually(e.t, func() (bool, string) {
 		var n int
-		err := e.pool.QueryRow(ctx, "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction'").Scan(&n)
+		err := e.pool.QueryRow(ctx,
+			"SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle in transaction'").Scan(&n)
 		return err == nil && n == 0, fmt.Sprint(n, " transactions, ", err)
 	})
 	return e.Encoder.Encode(ctx, v)

@@ -352,22 +352,27 @@ func (c *Checker) compare(server Server, id *Identity, known *identityRecord, to
 	case id == nil:
 		return reject(OtherDatabase, "Kafka belongs to installation %s, but this database has never been used", known.Installation)
 	case known != nil && known.Installation != id.Installation:
-		return reject(OtherDatabase, "Kafka belongs to installation %s, but this database belongs to installation %s", known.Installation, id.Installation)
+		return reject(OtherDatabase, "Kafka belongs to installation %s, but this database belongs to installation %s",
+			known.Installation, id.Installation)
 	case !id.Done:
 		return reject(Unfinished, "a recovery has not finished (database identity %d)", id.Number)
 	case c.number != 0 && (id.Number != c.number || id.Token != c.token):
-		return reject(Recovered, "the database was recovered while this process was running: its identity is %d, expected %d", id.Number, c.number)
+		return reject(Recovered, "the database was recovered while this process was running: its identity is %d, expected %d",
+			id.Number, c.number)
 	case !id.Server.same(server):
-		return reject(ServerChanged, "the saga store was registered on %s but is now on %s: it was restored, failed over or copied", id.Server, server)
+		return reject(ServerChanged, "the saga store was registered on %s but is now on %s: it was restored, failed over or copied",
+			id.Server, server)
 	case id.Kafka != topic:
-		return reject(OtherKafka, "the saga store belongs to another Kafka cluster, or topic %s was deleted; this database may be a copy", c.cfg.Topic)
+		return reject(OtherKafka, "the saga store belongs to another Kafka cluster, or topic %s was deleted; this database may be a copy",
+			c.cfg.Topic)
 	case known == nil:
 		return nil // the first service exited before publishing the identity
 	case known.Number > id.Number || known.Number == id.Number && known.Token != id.Token:
 		return reject(Superseded, "Kafka has database identity %d, but this database has %d: it is a backup or copy from before a recovery",
 			known.Number, id.Number)
 	case known.Number < id.Number:
-		return reject(OtherKafka, "this database has identity %d, but the latest in Kafka is %d: Kafka was restored to an earlier state", id.Number, known.Number)
+		return reject(OtherKafka, "this database has identity %d, but the latest in Kafka is %d: Kafka was restored to an earlier state",
+			id.Number, known.Number)
 	}
 	return nil
 }

@@ -181,7 +181,8 @@ func TestChecker_IgnoresForeignRecordsAndOffsets(t *testing.T) {
 	require.NoError(t, b.guard().Verify(t.Context()))
 	b.commit(7, groupconsumer.Metadata(b.topicID()))
 	b.rejected(dbidentity.RolledBack)
-	b.exec("INSERT INTO ebb.offsets (consumer_group, topic, topic_id, partition, next_offset) VALUES ('ebb.compensator', $1, $2, 1, 7)", eventTopic, pgtype.UUID{Bytes: b.topicID(), Valid: true})
+	b.exec("INSERT INTO ebb.offsets (consumer_group, topic, topic_id, partition, next_offset) VALUES ('ebb.compensator', $1, $2, 1, 7)",
+		eventTopic, pgtype.UUID{Bytes: b.topicID(), Valid: true})
 	require.NoError(t, b.guard().Verify(t.Context()))
 }
 
@@ -198,7 +199,8 @@ func TestG12_PoolIsFenced(t *testing.T) {
 	t.Cleanup(pool.Close)
 	require.NoError(t, pool.Ping(t.Context()), "the pool is unguarded before Start")
 
-	b.exec("INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, finished_at) VALUES (1, gen_random_uuid(), '17', 1, gen_random_uuid(), now())")
+	b.exec("INSERT INTO ebb.database_identities (number, token, system_id, timeline, kafka, " +
+		"finished_at) VALUES (1, gen_random_uuid(), '17', 1, gen_random_uuid(), now())")
 	rejectedWith(t, g.Start(t.Context()), dbidentity.ServerChanged)
 	pool.Reset()
 	err = pool.Ping(t.Context())

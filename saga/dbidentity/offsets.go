@@ -60,8 +60,9 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 			if o.Metadata != groupconsumer.Metadata(id) {
 				continue // set by another tool, or for an earlier topic with this name
 			}
-			return reject(RolledBack, "consumer group %s has consumed %s partition %d up to offset %d, but this database has offset %d: it was restored to an "+
-				"earlier state or is a copy", group, o.Topic, o.Partition, o.At, at.next)
+			return reject(RolledBack,
+				"consumer group %s has consumed %s partition %d up to offset %d, but this database has offset %d: it was restored to an "+
+					"earlier state or is a copy", group, o.Topic, o.Partition, o.At, at.next)
 		}
 	}
 	return nil
@@ -70,7 +71,8 @@ func (c *Checker) checkOffsets(ctx context.Context) error {
 // groups returns the consumer groups whose offsets belong in the database. It also derives them
 // from the destinations, because a restored database may have no offsets for them.
 func (c *Checker) groups(ctx context.Context) ([]string, error) {
-	rows, err := c.conn.Query(ctx, "SELECT consumer_group FROM ebb.offsets UNION SELECT 'ebb.' || name FROM ebb.destinations UNION VALUES ('ebb.compensator'), ($1)", EndOffsetsGroup)
+	rows, err := c.conn.Query(ctx, "SELECT consumer_group FROM ebb.offsets UNION SELECT 'ebb.' || name FROM "+
+		"ebb.destinations UNION VALUES ('ebb.compensator'), ($1)", EndOffsetsGroup)
 	if err != nil {
 		return nil, fmt.Errorf("list consumer groups: %w", err)
 	}

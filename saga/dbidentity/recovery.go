@@ -146,7 +146,8 @@ func (r *Recovery) Lock(ctx context.Context) error {
 		return err
 	}
 	var rejected *pgconn.PgError
-	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock($1)", int64(lockKey)); errors.As(err, &rejected) && rejected.Code == "55P03" { // lock_not_available
+	// lock_not_available
+	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock($1)", int64(lockKey)); errors.As(err, &rejected) && rejected.Code == "55P03" {
 		return &BusyError{}
 	} else if err != nil {
 		return fmt.Errorf("lock database: %w", err)
@@ -229,7 +230,8 @@ func (r *Recovery) Finish(ctx context.Context, id Identity, acceptedLoss any) er
 	if err := r.AcceptTopics(ctx); err != nil {
 		return err
 	}
-	_, err := r.checker.conn.Exec(ctx, "UPDATE ebb.database_identities SET accepted_loss = $2, finished_at = clock_timestamp() WHERE number = $1",
+	_, err := r.checker.conn.Exec(ctx,
+		"UPDATE ebb.database_identities SET accepted_loss = $2, finished_at = clock_timestamp() WHERE number = $1",
 		id.Number, acceptedLoss)
 	if err != nil {
 		return fmt.Errorf("finish recovery: %w", err)

@@ -42,9 +42,13 @@ func TestEnvelope(t *testing.T) {
 			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 7, TraceParent: "00-x"},
 		},
 		{"no version", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 42}},
-		{"last header wins", inbox.Envelope{}, withHeaders("id=x", "id="+eventID, "eventType=A", "eventType=B"), inbox.Meta{ID: id, Type: "B", Key: "42", Version: 42}},
 		{
-			"custom header names", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=0", "at=2026-01-02T03:04:05.678Z", "tp=p", "id=other", "aggregateVersion=9"),
+			"last header wins", inbox.Envelope{}, withHeaders("id=x", "id="+eventID, "eventType=A", "eventType=B"),
+			inbox.Meta{ID: id, Type: "B", Key: "42", Version: 42},
+		},
+		{
+			"custom header names", foreign,
+			withHeaders("eventId="+eventID, "kind=T", "rev=0", "at=2026-01-02T03:04:05.678Z", "tp=p", "id=other", "aggregateVersion=9"),
 			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 0, Time: at, TraceParent: "p"},
 		},
 		{"no time", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1}},
@@ -52,21 +56,36 @@ func TestEnvelope(t *testing.T) {
 			"time with a zone", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=2026-01-02T05:04:05.678+02:00"),
 			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at},
 		},
-		{"milliseconds", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=1767323045678"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at}},
-		{"microseconds", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=1767323045678000"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at}},
-		{"nanoseconds", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=1767323045678000000"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at}},
-		{"seconds", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=1767323045"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at.Truncate(time.Second)}},
 		{
-			"quoted by a JSON converter", inbox.Envelope{}, withHeaders(`id="`+eventID+`"`, `eventType="T"`, "aggregateVersion=3", "traceparent=null"),
+			"milliseconds", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=1767323045678"),
+			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at},
+		},
+		{
+			"microseconds", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=1767323045678000"),
+			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at},
+		},
+		{
+			"nanoseconds", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=1767323045678000000"),
+			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at},
+		},
+		{
+			"seconds", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=1767323045"),
+			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at.Truncate(time.Second)},
+		},
+		{
+			"quoted by a JSON converter", inbox.Envelope{},
+			withHeaders(`id="`+eventID+`"`, `eventType="T"`, "aggregateVersion=3", "traceparent=null"),
 			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 3},
 		},
 		{
 			"wrapped by a JSON converter", inbox.Envelope{},
-			withHeaders(`id={"schema":`+schema+`,"payload":"`+eventID+`"}`, `eventType={"schema":{},"payload":"T"}`, `aggregateVersion={"schema":{},"payload":9007199254740993}`),
+			withHeaders(`id={"schema":`+schema+`,"payload":"`+eventID+`"}`, `eventType={"schema":{},"payload":"T"}`,
+				`aggregateVersion={"schema":{},"payload":9007199254740993}`),
 			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 9007199254740993},
 		},
 		{
-			"null version of a JSON converter", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", `aggregateVersion={"schema":{},"payload":null}`),
+			"null version of a JSON converter", inbox.Envelope{},
+			withHeaders("id="+eventID, "eventType=T", `aggregateVersion={"schema":{},"payload":null}`),
 			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 42},
 		},
 		{
@@ -78,8 +97,14 @@ func TestEnvelope(t *testing.T) {
 			}(),
 			inbox.Meta{ID: id, Type: "T", Key: "9007199254740993", Version: 42},
 		},
-		{"default event type", inbox.Envelope{EventType: "Only"}, withHeaders("id="+eventID, "aggregateVersion=1"), inbox.Meta{ID: id, Type: "Only", Key: "42", Version: 1}},
-		{"header overrides default type", inbox.Envelope{EventType: "Only"}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=1"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1}},
+		{
+			"default event type", inbox.Envelope{EventType: "Only"}, withHeaders("id="+eventID, "aggregateVersion=1"),
+			inbox.Meta{ID: id, Type: "Only", Key: "42", Version: 1},
+		},
+		{
+			"header overrides default type", inbox.Envelope{EventType: "Only"}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=1"),
+			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1},
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -95,7 +120,9 @@ func TestEnvelope(t *testing.T) {
 func TestEnvelope_ToleratesClockSkew(t *testing.T) {
 	t.Parallel()
 	made := time.Date(2025, 8, 5, 12, 36, 52, 702_000_000, time.UTC) // the time in eventID
-	for late, want := range map[time.Duration]time.Time{-time.Minute: made.Add(-time.Minute), time.Minute: made.Add(time.Minute), 48 * time.Hour: made} {
+	for late, want := range map[time.Duration]time.Time{
+		-time.Minute: made.Add(-time.Minute), time.Minute: made.Add(time.Minute), 48 * time.Hour: made,
+	} {
 		r := withHeaders("id="+eventID, "eventType=T")
 		r.Timestamp = made.Add(late)
 		got, reason := inbox.Envelope{}.Read(r)
@@ -126,20 +153,35 @@ func TestEnvelope_RejectsInvalidRecords(t *testing.T) {
 		{"no type", inbox.Envelope{}, withHeaders("id=" + eventID), "header eventType is missing"},
 		{"empty type", inbox.Envelope{}, withHeaders("id="+eventID, "eventType="), "header eventType is missing"},
 		{"invalid UTF-8 type", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=\xff"), "header eventType is not valid UTF-8"},
-		{"oversized type", inbox.Envelope{}, withHeaders("id="+eventID, "eventType="+strings.Repeat("x", 1025)), "header eventType is 1025 bytes long"},
+		{
+			"oversized type", inbox.Envelope{}, withHeaders("id="+eventID, "eventType="+strings.Repeat("x", 1025)),
+			"header eventType is 1025 bytes long",
+		},
 		{"no key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), nil), "record key is missing"},
 		{"empty key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte{}), "record key is missing"},
 		{"invalid UTF-8 key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte{0xff}), "key is not valid UTF-8"},
-		{"key with a NUL", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte("4\x002")), "record key contains control characters"},
+		{
+			"key with a NUL", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte("4\x002")),
+			"record key contains control characters",
+		},
 		{"type with a line feed", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T\n"), "header eventType contains control characters"},
 		{"oversized key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), make([]byte, 1025)), "record key is 1025 bytes long"},
-		{"non-numeric version", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=secret"), "header aggregateVersion is not a number (6 characters)"},
+		{
+			"non-numeric version", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=secret"),
+			"header aggregateVersion is not a number (6 characters)",
+		},
 		{"version with an exponent", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=1e3"), "not a number"},
-		{"version overflows int64", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=9223372036854775808"), "not a number"},
+		{
+			"version overflows int64", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=9223372036854775808"),
+			"not a number",
+		},
 		{"negative version", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=-1"), "not a number"},
 		{"missing required version", foreign, withHeaders(good...), "header rev is missing"},
 		{"invalid time", foreign, withHeaders(append(good, "rev=1", "at=yesterday")...), "header at is not an RFC 3339 or Unix timestamp"},
-		{"year out of range", foreign, withHeaders(append(good, "rev=1", "at=0000-01-01T00:00:00Z")...), "header at is not an RFC 3339 or Unix timestamp"},
+		{
+			"year out of range", foreign, withHeaders(append(good, "rev=1", "at=0000-01-01T00:00:00Z")...),
+			"header at is not an RFC 3339 or Unix timestamp",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -189,7 +231,8 @@ func FuzzEnvelope(f *testing.F) {
 	f.Add(`{"schema":{},"payload":"x"}`, "{", `{"schema":{},"payload":[]}`, "-1", []byte{0xff})
 	f.Fuzz(func(t *testing.T, id, eventType, version, at string, key []byte) {
 		r := &kgo.Record{Key: key, Headers: []kgo.RecordHeader{
-			{Key: "id", Value: []byte(id)}, {Key: "eventType", Value: []byte(eventType)}, {Key: "aggregateVersion", Value: []byte(version)}, {Key: "at", Value: []byte(at)},
+			{Key: "id", Value: []byte(id)}, {Key: "eventType", Value: []byte(eventType)},
+			{Key: "aggregateVersion", Value: []byte(version)}, {Key: "at", Value: []byte(at)},
 		}}
 		m, reason := inbox.Envelope{Time: "at"}.Read(r)
 		if reason == "" && (m.ID == saga.ID{} && !strings.Contains(id, "00000000") || m.Type == "" || m.Key == "" || m.Version < 0) {

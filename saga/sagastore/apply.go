@@ -147,7 +147,8 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(latest map[s
 			_, err = tx.Exec(ctx, `INSERT INTO ebb.destinations
 	(name, version, hash, spec, aggregate, event_types, rules, removed, applied_at, former_names, watermark)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`,
-				v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, rules, v.Removed, at, allFormerNames(v, latest), watermarks[v.Aggregate])
+				v.Name, v.Version, v.Hash, v.Source, v.Aggregate, v.EventTypes, rules, v.Removed,
+				at, allFormerNames(v, latest), watermarks[v.Aggregate])
 			if err == nil {
 				err = inherit(ctx, tx, v, latest[v.Name])
 			}

@@ -211,7 +211,8 @@ func (a *actions) add(name string, target saga.ID, before, after []byte) {
 
 func (a *actions) save(ctx context.Context, tx pgx.Tx, by Action) error {
 	_, err := tx.Exec(ctx, `INSERT INTO ebb.operator_actions (who, action, target, reason, before, after)
-SELECT $1, t.action, t.target, $2, t.before, t.after FROM unnest($3::text[], $4::text[], $5::jsonb[], $6::jsonb[]) AS t (action, target, before, after)`,
+SELECT $1, t.action, t.target, $2, t.before, t.after
+	FROM unnest($3::text[], $4::text[], $5::jsonb[], $6::jsonb[]) AS t (action, target, before, after)`,
 		sanitize(by.Who), sanitize(by.Reason), a.names, a.targets, a.before, a.after)
 	return err
 }

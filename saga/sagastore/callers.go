@@ -45,13 +45,15 @@ SELECT workers.before, workers.others + (d = ANY ($3))::int, work.steps, clock_t
 FROM unnest(ARRAY['do', 'undo']) WITH ORDINALITY AS of(d, i)
 CROSS JOIN LATERAL (
 	SELECT count(*) FILTER (WHERE id < $1 || ' ' || worker_group) AS before, count(*) AS others FROM ebb.workers
-	WHERE worker_group = d || ' ' || $2 AND id <> $1 || ' ' || worker_group AND seen_at > statement_timestamp() - $6::bigint * interval '1 microsecond'
+	WHERE worker_group = d || ' ' || $2 AND id <> $1 || ' ' || worker_group
+		AND seen_at > statement_timestamp() - $6::bigint * interval '1 microsecond'
 ) workers
 CROSS JOIN LATERAL (
 	SELECT count(*) AS steps FROM (
 		SELECT FROM ebb.steps WHERE destination = $2 AND direction = d AND state = 'CALLING'
 		UNION ALL
-		SELECT FROM ebb.steps WHERE destination = $2 AND direction = d AND state IN ('READY', 'RESOLVING') AND next_attempt_at <= statement_timestamp()
+		SELECT FROM ebb.steps WHERE destination = $2 AND direction = d AND state IN ('READY', 'RESOLVING')
+			AND next_attempt_at <= statement_timestamp()
 		LIMIT $7
 	) AS counted
 ) work

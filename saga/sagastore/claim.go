@@ -129,7 +129,8 @@ WHERE destination = $1 AND direction = $2 AND state IN ('READY', 'RESOLVING') AN
 ORDER BY next_attempt_at LIMIT 1`
 
 	// An event has either a body or a payload that has not been decoded yet.
-	inputEventsSQL = `SELECT id, coalesce(body, payload), body IS NULL, encrypted, created_at, traceparent FROM ebb.events WHERE id = ANY ($1::uuid[])`
+	inputEventsSQL = `SELECT id, coalesce(body, payload), body IS NULL, encrypted, created_at, traceparent
+		FROM ebb.events WHERE id = ANY ($1::uuid[])`
 
 	// For a do step, this also selects the undo requests so that they can be counted.
 	inputRequestsSQL = `SELECT saga_id, direction <> $3, since_epoch, spec_version, route, content FROM ebb.requests
@@ -353,7 +354,8 @@ func (u *unitOfWork) claim(ctx context.Context, req ClaimRequest, c candidate, m
 	}
 	if m.err != nil { // this process is misconfigured; retry the step later
 		out.Settled++
-		_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch, saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: m.err.Error(), Outage: true})
+		_ = l.agg.Record(u.env, c.saga, req.Destination, req.Direction, epoch,
+			saga.Result{Outcome: saga.OutcomeMisconfigured, Reason: m.err.Error(), Outage: true})
 		return
 	}
 	claimed := Claimed{

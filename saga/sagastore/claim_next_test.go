@@ -110,7 +110,8 @@ func TestRecordAndClaimNext_MatchesClaim(t *testing.T) {
 	require.Equal(t, responses, o.responses[0])
 	require.Equal(t, starts[0].Saga, got.Saga)
 	require.Equal(t, starts[1].Saga, want.Saga)
-	want.Saga, want.Aggregate, want.EventBody, want.EventTime, want.SinceSent = got.Saga, got.Aggregate, got.EventBody, got.EventTime, got.SinceSent
+	want.Saga, want.Aggregate, want.EventBody, want.EventTime, want.SinceSent = got.Saga,
+		got.Aggregate, got.EventBody, got.EventTime, got.SinceSent
 	want.Key, want.UndoKey = saga.Key(got.Saga, "c", saga.Do, 1), saga.Key(got.Saga, "c", saga.Undo, 1)
 	require.Equal(t, want, got)
 }

@@ -21,7 +21,8 @@ const (
 	statement_timestamp() - $2::interval, (SELECT changed_at FROM ebb.compensation_holds WHERE destination = $1))`
 
 	// successesSQL counts successes within the window, up to $3.
-	successesSQL = `SELECT count(*) FROM (SELECT FROM ebb.calls WHERE destination = $1 AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled
+	successesSQL = `SELECT count(*) FROM (SELECT FROM ebb.calls WHERE destination = $1
+		AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled
 	AND recorded_at > statement_timestamp() - $2::interval LIMIT $3) AS c`
 
 	holdSQL = `INSERT INTO ebb.compensation_holds AS b (destination, active, reason) VALUES ($1, true, $2)
@@ -114,14 +115,16 @@ func (u *unitOfWork) checkHoldThreshold(ctx context.Context, dest string, b saga
 	}
 	percent := int64(b.Percent)
 	enough := (failed*(100-percent) + percent - 1) / percent
-	if err := u.tx.QueryRow(ctx, successesSQL, dest, b.Window, enough).Scan(&succeeded); err != nil || failed*(100-percent) <= percent*succeeded {
+	if err := u.tx.QueryRow(ctx, successesSQL, dest, b.Window, enough).Scan(&succeeded); err != nil ||
+		failed*(100-percent) <= percent*succeeded {
 		return false, err
 	}
 	reason := fmt.Sprintf("%d sagas failed because of %s within %s, while %d calls succeeded", failed, dest, b.Window, succeeded)
 	if _, err := u.tx.Exec(ctx, holdSQL, dest, reason); err != nil {
 		return false, err
 	}
-	u.store.log.ErrorContext(ctx, "compensation on hold: too many sagas failed; release it with `ebb destination compensate`", "destination", dest, "reason", reason)
+	u.store.log.ErrorContext(ctx, "compensation on hold: too many sagas failed; release it with `ebb destination compensate`",
+		"destination", dest, "reason", reason)
 	return true, nil
 }
 

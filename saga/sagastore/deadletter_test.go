@@ -58,10 +58,11 @@ func (b *testBundle) unread(dest string) UndecodedStep {
 	if _, err := b.pool.Exec(b.t.Context(), "UPDATE ebb.events SET payload = 'avro', body = NULL"); err != nil {
 		b.t.Fatal(err)
 	}
-	got, err := b.Claim(b.t.Context(), ClaimRequest{Destination: dest, Direction: saga.Do, Worker: "w1", Limit: 9, Lease: 1, Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
-		b.t.Error("no body to render a request from")
-		return Prepared{}
-	}})
+	got, err := b.Claim(b.t.Context(), ClaimRequest{Destination: dest, Direction: saga.Do, Worker: "w1", Limit: 9,
+		Lease: 1, Prepare: func(context.Context, Claimed, map[string]Response) Prepared {
+			b.t.Error("no body to render a request from")
+			return Prepared{}
+		}})
 	require.NoError(b.t, err)
 	require.Empty(b.t, got.Claimed)
 	require.Len(b.t, got.Unread, 1)

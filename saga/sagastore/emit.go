@@ -96,7 +96,8 @@ func reasonOf(e saga.Emission) string {
 func (u *unitOfWork) stepEvent(k Key, e saga.Emission) schemas.StepEvent {
 	ev := u.callData[stepKey{e.Saga.ID, e.Step.Dest, e.Step.Dir}]
 	out := schemas.StepEvent{
-		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, Destination: e.Step.Dest, Direction: e.Step.Dir.String(), Seq: e.Step.Seq,
+		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, Destination: e.Step.Dest,
+		Direction: e.Step.Dir.String(), Seq: e.Step.Seq,
 		Attempt: int32(e.Step.Attempt), SpecHash: ev.specHash, ResponseStatus: int32(ev.status), UndoRequest: ev.undo,
 		Generation: e.Step.Since, Route: int32(ev.route), Redo: e.Redo(),
 	}

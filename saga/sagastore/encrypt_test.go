@@ -21,7 +21,8 @@ func TestStore_EncryptsEvents(t *testing.T) {
 	require.NoError(t, err)
 	b.cfg.Keyring = keys
 	b.read("a", event(1, "OrderCreated", "card-4111", 1))
-	require.Equal(t, []string{"t"}, b.texts(`SELECT (encrypted AND payload IS NULL AND position(convert_to('card-4111', 'UTF8') in body) = 0)::text::"char"::text FROM ebb.events`))
+	require.Equal(t, []string{"t"}, b.texts(`SELECT (encrypted AND payload IS NULL
+		AND position(convert_to('card-4111', 'UTF8') in body) = 0)::text::"char"::text FROM ebb.events`))
 
 	b.cfg.Keyring = keyring.Keyring{}
 	require.Empty(t, b.claim("a"))

@@ -19,9 +19,12 @@ import (
 // its events. While services are running, the caller must hold the aggregate's lock.
 func QueueEraseOrder(b *pgx.Batch, id, first string, created, last time.Time) {
 	b.Queue(eraseOrderSQL, id, first, last)
-	b.Queue("DELETE FROM ebb.events WHERE created_at BETWEEN $1 AND $2 AND aggregate_type = 'order' AND aggregate_id = $3", created, last, id) // events without a saga
-	b.Queue(`INSERT INTO ebb.cancel_markers AS t (aggregate_type, aggregate_id, version, cancel_event) VALUES ('order', $1, $2, '00000000-0000-0000-0000-000000000000')
-			ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE SET version = excluded.version, cancel_event = excluded.cancel_event, reason = '', created_at = clock_timestamp()`,
+	// events without a saga
+	b.Queue("DELETE FROM ebb.events WHERE created_at BETWEEN $1 AND $2 AND aggregate_type = 'order' AND aggregate_id = $3", created, last, id)
+	b.Queue(`INSERT INTO ebb.cancel_markers AS t (aggregate_type, aggregate_id, version, cancel_event)
+		VALUES ('order', $1, $2, '00000000-0000-0000-0000-000000000000')
+			ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE
+				SET version = excluded.version, cancel_event = excluded.cancel_event, reason = '', created_at = clock_timestamp()`,
 		id, ErasedVersion)
 }
 
@@ -41,14 +44,16 @@ func QueueEraseMentions(b *pgx.Batch, customer string) {
 	b.Queue("DELETE FROM ebb.plans WHERE selection ~ $1", named)
 	b.Queue("UPDATE ebb.operations SET selection = regexp_replace(selection, $1, $2, 'g') WHERE selection ~ $1",
 		"("+regexp.QuoteMeta(CustomerLabel)+")"+regexp.QuoteMeta(customer)+"(?= |$)", erased)
-	b.Queue("UPDATE ebb.operations SET reason = regexp_replace(reason, $1, $2, 'g'), note = regexp_replace(note, $1, $2, 'g') WHERE reason ~ $1 OR note ~ $1", named, erased)
+	b.Queue("UPDATE ebb.operations SET reason = regexp_replace(reason, $1, $2, 'g'), note = regexp_replace(note, "+
+		"$1, $2, 'g') WHERE reason ~ $1 OR note ~ $1", named, erased)
 	b.Queue("UPDATE ebb.operator_actions SET reason = regexp_replace(reason, $1, $2, 'g') WHERE reason ~ $1", named, erased)
 	b.Queue("UPDATE ebb.paused_destinations SET reason = regexp_replace(reason, $1, $2, 'g') WHERE reason ~ $1", named, erased)
 	b.Queue(`WITH deleted AS (DELETE FROM ebb.outbox
 		WHERE CASE WHEN aggregatetype = $2 THEN convert_from(payload, 'UTF8')::jsonb #>> '{data,reason}' ~ $1 END RETURNING id)`+recordErasedSQL,
 		named, schemas.AggregateJournal)
 	// Match the ID as either a length-prefixed Avro string or a JSON string.
-	b.Queue("DELETE FROM ebb.dead_letters WHERE position($1 in value) > 0 OR position($2 in value) > 0", avroString(customer), []byte(strconv.Quote(customer)))
+	b.Queue("DELETE FROM ebb.dead_letters WHERE position($1 in value) > 0 OR position($2 in value) > 0",
+		avroString(customer), []byte(strconv.Quote(customer)))
 }
 
 // Mentions reports whether text contains the customer ID as a whole word.

@@ -130,7 +130,8 @@ func TestG10_MassFailureHoldsCompensation(t *testing.T) {
 	require.Equal(t, "COMPENSATING", b.saga(5).State, "a hold does not block a cancel")
 	b.do("b", saga.Result{Outcome: saga.OutcomeSucceeded})
 	var holds string
-	require.NoError(t, b.pool.QueryRow(t.Context(), "SELECT string_agg(destination, ',') FROM ebb.compensation_holds WHERE active").Scan(&holds))
+	require.NoError(t,
+		b.pool.QueryRow(t.Context(), "SELECT string_agg(destination, ',') FROM ebb.compensation_holds WHERE active").Scan(&holds))
 	require.Equal(t, "b", holds)
 
 	held, err := b.sagaIDs(t.Context(), "SELECT id FROM ebb.sagas WHERE on_hold")

@@ -27,13 +27,15 @@ func TestGrants_PipelineCannotModifyAppendOnlyTables(t *testing.T) {
 	require.NoError(t, err)
 	for _, sql := range []string{
 		"SELECT nextval('ebb.completion')", "SELECT ebb.calls_make_partitions()", "SELECT ebb.outbox_make_partitions()", "SELECT ebb.uuid7()",
-		"DELETE FROM ebb.offsets", "UPDATE ebb.sagas SET reason = ''", "DELETE FROM ebb.later", "SELECT FROM ebb.calls", "UPDATE ebb.events SET body = ''",
+		"DELETE FROM ebb.offsets", "UPDATE ebb.sagas SET reason = ''", "DELETE FROM ebb.later",
+		"SELECT FROM ebb.calls", "UPDATE ebb.events SET body = ''",
 	} {
 		_, err = conn.Exec(t.Context(), sql)
 		require.NoError(t, err, sql)
 	}
 	for _, sql := range []string{
-		"UPDATE ebb.outbox SET type = ''", "UPDATE ebb.events SET type = ''", "DELETE FROM ebb.outbox", "DELETE FROM ebb.events", "DELETE FROM ebb.requests",
+		"UPDATE ebb.outbox SET type = ''", "UPDATE ebb.events SET type = ''", "DELETE FROM ebb.outbox",
+		"DELETE FROM ebb.events", "DELETE FROM ebb.requests",
 		"DELETE FROM ebb.calls", "DELETE FROM ebb.operator_actions", "TRUNCATE ebb.sagas", "CREATE TABLE ebb.x (id int)", "DROP TABLE ebb.sagas",
 	} {
 		_, err = conn.Exec(t.Context(), sql)
@@ -58,7 +60,9 @@ func TestGrants_ProducerCannotWriteSagas(t *testing.T) {
 		_, err = conn.Exec(t.Context(), sql)
 		require.NoError(t, err, sql)
 	}
-	for _, table := range []string{"sagas", "steps", "events", "requests", "outbox", "destinations", "offsets", "cancel_markers", "paused_destinations", "operator_actions"} {
+	for _, table := range []string{
+		"sagas", "steps", "events", "requests", "outbox", "destinations", "offsets", "cancel_markers", "paused_destinations", "operator_actions",
+	} {
 		for _, sql := range []string{"INSERT INTO ebb." + table + " DEFAULT VALUES", "DELETE FROM ebb." + table} {
 			_, err = conn.Exec(t.Context(), sql)
 			require.ErrorContains(t, err, "permission denied", sql)

@@ -115,7 +115,10 @@ func (b *testBundle) claim(dest string) []Claimed {
 // finish records the result of one claim.
 func (b *testBundle) finish(c Claimed, r saga.Result) error {
 	b.t.Helper()
-	m := AttemptResult{Claimed: c, Worker: "w1", Result: r, Exchange: Exchange{Sent: true, Status: 200, Body: []byte("response of " + c.Dest), Started: time.Now()}}
+	m := AttemptResult{
+		Claimed: c, Worker: "w1", Result: r,
+		Exchange: Exchange{Sent: true, Status: 200, Body: []byte("response of " + c.Dest), Started: time.Now()},
+	}
 	if r.UndoMode == saga.UndoPinned {
 		m.Undo = []byte("undo " + c.Dest)
 	}
@@ -177,9 +180,12 @@ func (b *testBundle) texts(query string) []string {
 // Retry retries one step the way a bulk operation does.
 func (b *testBundle) Retry(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
 	selected := SelectedStep{Saga: id, Dest: dest, Dir: dir}
-	err := b.pool.QueryRow(ctx, "SELECT epoch FROM ebb.steps WHERE saga_id = $1 AND destination = $2 AND direction = $3", [16]byte(id), dest, dir.String()).Scan(&selected.Epoch)
+	err := b.pool.QueryRow(ctx, "SELECT epoch FROM ebb.steps WHERE saga_id = $1 AND destination = $2 AND direction = $3",
+		[16]byte(id), dest, dir.String()).Scan(&selected.Epoch)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return err
 	}
-	return b.RetryAll(ctx, []SelectedStep{selected}, 1, by, func(_ context.Context, _ pgx.Tx, results []Released) error { return results[0].Err })
+	return b.RetryAll(ctx, []SelectedStep{selected}, 1, by, func(_ context.Context, _ pgx.Tx, results []Released) error {
+		return results[0].Err
+	})
 }

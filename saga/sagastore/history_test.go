@@ -40,7 +40,8 @@ func shape(t *testing.T, b *testBundle) string {
 	for _, v := range list {
 		out += fmt.Sprintf("%d %s %q %q\n", v.Version, v.State, v.Attention, v.Reason)
 		for _, s := range v.Steps {
-			out += fmt.Sprintf("    %s %s %s in doubt %t attempt %d %q %q\n", s.Destination, s.Direction, s.State, s.InDoubt, s.Attempt, s.Resolution, s.Reason)
+			out += fmt.Sprintf("    %s %s %s in doubt %t attempt %d %q %q\n",
+				s.Destination, s.Direction, s.State, s.InDoubt, s.Attempt, s.Resolution, s.Reason)
 		}
 	}
 	return out
@@ -66,7 +67,8 @@ func TestG08G09_PartialLoadMatchesFullLoad(t *testing.T) {
 }
 
 var ends = []saga.Result{
-	succeeded, succeeded, succeeded, {Outcome: saga.OutcomeRejected, Reason: "no"}, {Outcome: saga.OutcomeUnknown, Reason: "cut"}, {Outcome: saga.OutcomeParked, Reason: "odd"},
+	succeeded, succeeded, succeeded, {Outcome: saga.OutcomeRejected, Reason: "no"},
+	{Outcome: saga.OutcomeUnknown, Reason: "cut"}, {Outcome: saga.OutcomeParked, Reason: "odd"},
 }
 
 // applyRandom applies one random action to both stores.

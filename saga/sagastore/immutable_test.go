@@ -12,7 +12,9 @@ import (
 func TestDestinationVersions_Immutable(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))
-	for _, sql := range []string{"UPDATE ebb.destinations SET hash = 'x'", "DELETE FROM ebb.destinations", "TRUNCATE ebb.destinations CASCADE"} {
+	for _, sql := range []string{
+		"UPDATE ebb.destinations SET hash = 'x'", "DELETE FROM ebb.destinations", "TRUNCATE ebb.destinations CASCADE",
+	} {
 		_, err := b.pool.Exec(t.Context(), sql)
 		var rejected *pgconn.PgError
 		require.ErrorAs(t, err, &rejected, sql)

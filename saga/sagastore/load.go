@@ -76,7 +76,8 @@ const (
 	s.lost_from, s.lost_until`
 
 	stepColumns = `t.destination, t.direction, t.state, t.in_doubt, t.attempt, t.epoch, t.worker, t.lease_until, t.next_attempt_at,
-	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch, t.superseded, t.held, t.outage, t.undo_mode, t.resolution, t.reason,
+	t.first_attempt_at, t.first_sent_at, t.expect_by, t.seq, t.spec_version, t.since_epoch,
+		t.superseded, t.held, t.outage, t.undo_mode, t.resolution, t.reason,
 	t.reason_code, t.reason_arg, t.looking_up, t.sent_until, t.undo_by_key, t.park_rejection, t.plan_position`
 
 	// fullLoadSQL selects each aggregate's latest longHistory+1 sagas.
@@ -254,7 +255,8 @@ const (
 func readSaga(r *record) (Key, *saga.Saga) {
 	k := Key{Type: r.text(), ID: r.text()}
 	return k, &saga.Saga{
-		ID: r.uuid(), EventType: r.text(), Kind: parseEnum(r, saga.ParseEventKind), Version: r.int64(), State: parseEnum(r, saga.ParseState), Revision: r.int64(),
+		ID: r.uuid(), EventType: r.text(), Kind: parseEnum(r, saga.ParseEventKind), Version: r.int64(),
+		State: parseEnum(r, saga.ParseState), Revision: r.int64(),
 		Attention: r.text(), Reason: r.text(), CancelVersion: r.int64(), FailingSince: r.time(), Cause: r.text(), OnHold: r.bool(),
 		PendingDecision: r.text(), PendingCancelVersion: r.int64(), LostFrom: r.time(), LostUntil: r.time(),
 	}
@@ -262,9 +264,11 @@ func readSaga(r *record) (Key, *saga.Saga) {
 
 func readStep(r *record) *saga.Step {
 	return &saga.Step{
-		Dest: r.text(), Dir: parseEnum(r, saga.ParseDirection), State: parseEnum(r, saga.ParseStepState), InDoubt: r.bool(), Attempt: r.int32(), Epoch: r.int64(),
+		Dest: r.text(), Dir: parseEnum(r, saga.ParseDirection), State: parseEnum(r, saga.ParseStepState),
+		InDoubt: r.bool(), Attempt: r.int32(), Epoch: r.int64(),
 		Worker: r.text(), Lease: r.time(), Due: r.time(), FirstAttempt: r.time(), FirstSent: r.time(), ExpectBy: r.time(), Seq: r.int64(),
-		SpecVersion: r.int32(), Since: r.int64(), Superseded: r.bool(), Held: r.bool(), Outage: r.bool(), UndoMode: parseEnum(r, saga.ParseUndoMode),
+		SpecVersion: r.int32(), Since: r.int64(), Superseded: r.bool(), Held: r.bool(),
+		Outage: r.bool(), UndoMode: parseEnum(r, saga.ParseUndoMode),
 		Resolution: r.text(), Reason: r.text(), Code: saga.ReasonCode(r.text()), CodeArg: r.text(),
 		LookingUp: r.bool(), SentUntil: r.time(), UndoByKey: r.bool(), ParkRejection: r.bool(),
 	}

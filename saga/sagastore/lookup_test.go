@@ -29,7 +29,8 @@ func TestG03_LooksUpInDoubtStep(t *testing.T) {
 	require.Equal(t, "RESOLVING", b.saga(1).state("a", "do"), "the request may still take effect")
 	require.Empty(t, b.claim("a"), "the lookup is retried after the consistency delay")
 
-	_, err := b.pool.Exec(t.Context(), "UPDATE ebb.steps SET sent_until = clock_timestamp() - interval '1s', next_attempt_at = clock_timestamp()")
+	_, err := b.pool.Exec(t.Context(),
+		"UPDATE ebb.steps SET sent_until = clock_timestamp() - interval '1s', next_attempt_at = clock_timestamp()")
 	require.NoError(t, err)
 	require.NoError(t, b.finish(b.claim("a")[0], nothing))
 	require.Equal(t, "READY", b.saga(1).state("a", "do"))

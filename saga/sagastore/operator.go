@@ -41,7 +41,9 @@ func (u *unitOfWork) newerVersion(eventType string, t *saga.Step) *Version {
 }
 
 // operate runs an operator action on a saga's aggregate and records the changes in an audit entry.
-func (s *Store) operate(ctx context.Context, id saga.ID, what string, by Action, transition func(context.Context, *unitOfWork, *saga.Aggregate) error) error {
+func (s *Store) operate(
+	ctx context.Context, id saga.ID, what string, by Action, transition func(context.Context, *unitOfWork, *saga.Aggregate) error,
+) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
 	}
@@ -79,7 +81,8 @@ func (s *Store) RecordAction(ctx context.Context, action, target string, by Acti
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason
 	}
-	_, err := s.pool.Exec(ctx, "INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, $2, $3, $4)", sanitize(by.Who), action, target, sanitize(by.Reason))
+	_, err := s.pool.Exec(ctx, "INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, $2, $3, $4)",
+		sanitize(by.Who), action, target, sanitize(by.Reason))
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", action, target, err)
 	}

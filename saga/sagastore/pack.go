@@ -145,7 +145,8 @@ func sanitize(s string) string {
 }
 
 // typesSQL selects the composite types and their array types.
-const typesSQL = `SELECT typname, oid, typarray FROM pg_type WHERE typnamespace = 'ebb'::regnamespace AND typtype = 'c' AND typname = ANY ($1::text[])`
+const typesSQL = `SELECT typname, oid, typarray FROM pg_type WHERE typnamespace = 'ebb'::regnamespace
+	AND typtype = 'c' AND typname = ANY ($1::text[])`
 
 var types = []string{newSaga, sagaChange, newStep, stepChange, newEvent, newRequest, newCall, newOffset, newDeadLetter, newCancelMarker}
 

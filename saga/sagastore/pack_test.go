@@ -37,7 +37,8 @@ func TestTable_RoundTrip(t *testing.T) {
 	want := []call{
 		{Header: []byte{}},
 		{
-			[16]byte{1, 15: 255}, "naïve ☂", "\\,{}\"()", math.MinInt64, math.MinInt32, "w", true, false, true, "", math.MaxInt32, nil, []byte{0, 255}, " ",
+			[16]byte{1, 15: 255}, "naïve ☂", "\\,{}\"()", math.MinInt64, math.MinInt32, "w", true,
+			false, true, "", math.MaxInt32, nil, []byte{0, 255}, " ",
 			at("1969-12-31T23:59:59.999999Z"), math.MaxInt64,
 		},
 		{Started: at("2026-12-17T06:40:00.123456Z")},

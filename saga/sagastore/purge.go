@@ -36,7 +36,8 @@ func (p Purger) AdvanceHorizon(ctx context.Context, keep time.Duration) (since t
 }
 
 // purgeable matches a finished saga s, with event e, that has had no activity since $1.
-const purgeable = "(s.state IN ('COMPLETED', 'COMPENSATED') AND s.attention = '' AND NOT s.reopened AND s.updated_at < $1 AND e.created_at < $1)"
+const purgeable = "(s.state IN ('COMPLETED', 'COMPENSATED') AND s.attention = '' AND NOT " +
+	"s.reopened AND s.updated_at < $1 AND e.created_at < $1)"
 
 const (
 	// Aggregates locked by another process are left for the next run.
@@ -121,7 +122,10 @@ var byAge = []struct{ table, old string }{
 	{"ebb.operations", "finished_at < $1"},
 	{"ebb.plans", "created_at < $1"},
 	{"ebb.hold_releases", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.saga_id AND s.state = 'FAILING')"},
-	{"ebb.cancel_markers", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))"},
+	{
+		"ebb.cancel_markers",
+		"created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE (s.aggregate_type, s.aggregate_id) = (t.aggregate_type, t.aggregate_id))",
+	},
 }
 
 // DeleteExpired deletes the rows older than since that belong to no saga, such as dead letters and
@@ -145,7 +149,8 @@ func (p Purger) DeleteOrphanedCalls(ctx context.Context, partition string) error
 func (p Purger) deleteRows(ctx context.Context, table, condition string, args ...any) (deleted int64, err error) {
 	for {
 		start := time.Now()
-		done, err := p.Pool.Exec(ctx, fmt.Sprintf("DELETE FROM %s WHERE ctid = ANY (ARRAY(SELECT ctid FROM %[1]s AS t WHERE %s LIMIT %d))", table, condition, purgeRows), args...)
+		done, err := p.Pool.Exec(ctx, fmt.Sprintf("DELETE FROM %s WHERE ctid = ANY (ARRAY(SELECT ctid FROM %[1]s AS t WHERE %s LIMIT %d))",
+			table, condition, purgeRows), args...)
 		if err != nil {
 			return deleted, fmt.Errorf("delete old rows from %s: %w", table, err)
 		}

@@ -65,8 +65,10 @@ type StepView struct {
 }
 
 const (
-	viewSagas = `SELECT id, event_type, aggregate_type, aggregate_id, aggregate_version, state, attention, reason, cause, created_at, updated_at FROM ebb.sagas `
-	viewSteps = `SELECT saga_id, destination, direction, state, in_doubt, attempt, CASE direction WHEN 'do' THEN seq ELSE 0 END, spec_version, resolution, reason,
+	viewSagas = `SELECT id, event_type, aggregate_type, aggregate_id, aggregate_version, state,
+		attention, reason, cause, created_at, updated_at FROM ebb.sagas `
+	viewSteps = `SELECT saga_id, destination, direction, state, in_doubt, attempt, CASE direction
+		WHEN 'do' THEN seq ELSE 0 END, spec_version, resolution, reason,
 	next_attempt_at, outage, updated_at,
 	(SELECT count(*) FROM ebb.requests r WHERE r.saga_id = t.saga_id AND r.destination = t.destination AND r.direction = t.direction)
 FROM ebb.steps t WHERE saga_id = ANY ($1::uuid[]) ORDER BY saga_id, plan_position`
@@ -131,7 +133,8 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	index := map[saga.ID]int{}
 	list, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (v SagaView, err error) {
 		var id saga.ID
-		err = row.Scan((*[16]byte)(&id), &v.EventType, &v.Aggregate, &v.AggregateID, &v.Version, &v.State, &v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt)
+		err = row.Scan((*[16]byte)(&id), &v.EventType, &v.Aggregate, &v.AggregateID, &v.Version, &v.State,
+			&v.Attention, &v.Reason, &v.Cause, &v.CreatedAt, &v.UpdatedAt)
 		v.ID, v.Steps = id.String(), []StepView{}
 		index[id] = len(ids)
 		ids = append(ids, pgtype.UUID{Bytes: id, Valid: true})
@@ -202,7 +205,8 @@ func sortForDisplay(steps []StepView) {
 // Unfinished counts the sagas that are progressing automatically and those that require operator
 // action.
 func (s *Store) Unfinished(ctx context.Context) (open, parked int64, err error) {
-	err = s.pool.QueryRow(ctx, `SELECT (SELECT count(*) FROM ebb.sagas WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') AND attention = ''),
+	err = s.pool.QueryRow(ctx,
+		`SELECT (SELECT count(*) FROM ebb.sagas WHERE state IN ('RUNNING', 'FAILING', 'COMPENSATING') AND attention = ''),
 	(SELECT count(*) FROM ebb.sagas WHERE attention <> '')`).Scan(&open, &parked)
 	if err != nil {
 		return 0, 0, fmt.Errorf("count unfinished sagas: %w", err)

@@ -75,7 +75,8 @@ func recordedClaim(m *AttemptResult) *Claimed { return &m.Claimed }
 // applyEach runs one transition per member in a single transaction and returns one error per member. If
 // after is non-nil, it runs last in the same transaction.
 func applyEach[T any](
-	ctx context.Context, s *Store, name string, results []T, of func(*T) *Claimed, transition func(*unitOfWork, *T) error, after func(*unitOfWork),
+	ctx context.Context, s *Store, name string, results []T, of func(*T) *Claimed,
+	transition func(*unitOfWork, *T) error, after func(*unitOfWork),
 ) ([]error, error) {
 	needs := make([]loadScope, len(results))
 	for i := range results {
@@ -174,7 +175,8 @@ func (r *rows) call(env saga.Env, m *AttemptResult, settled, fenced bool) {
 // the undo request. A success must be recorded even without them. Its saga is parked if it later
 // needs compensation.
 func (m AttemptResult) Minimal() AttemptResult {
-	note := fmt.Sprintf("response not stored: status %d, %d bytes, sha256 %x", m.Exchange.Status, len(m.Exchange.Body), sha256.Sum256(m.Exchange.Body))
+	note := fmt.Sprintf("response not stored: status %d, %d bytes, sha256 %x",
+		m.Exchange.Status, len(m.Exchange.Body), sha256.Sum256(m.Exchange.Body))
 	m.Exchange.Body, m.Exchange.Header, m.Exchange.Err = nil, nil, note
 	m.Result.Reason, m.Result.Code, m.Result.CodeArg = "", "", ""
 	m.Undo = nil

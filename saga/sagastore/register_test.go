@@ -17,7 +17,9 @@ func TestRegister_RequiresNextVersion(t *testing.T) {
 
 	_, err = b.Register(t.Context(), []*Version{{Destination: dest("a"), Version: 2}, {Destination: dest("c"), Version: 1}})
 	require.ErrorIs(t, err, ErrOutdated)
-	_, err = b.Register(t.Context(), []*Version{{Destination: dest("a").on("OrderStatusUpdated"), Version: 3}, {Destination: Destination{Name: "b"}, Version: 2, Removed: true}})
+	_, err = b.Register(t.Context(), []*Version{
+		{Destination: dest("a").on("OrderStatusUpdated"), Version: 3}, {Destination: Destination{Name: "b"}, Version: 2, Removed: true},
+	})
 	require.ErrorIs(t, err, ErrEmptyPlan)
 	versions, err := b.Versions(t.Context())
 	require.NoError(t, err)

@@ -48,8 +48,10 @@ func (s *Store) OpenStep(ctx context.Context, id saga.ID, dest string, dir saga.
 FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id
 JOIN ebb.steps t ON t.saga_id = s.id AND t.destination = $2 AND t.direction = $3
 LEFT JOIN ebb.requests r ON r.saga_id = s.id AND r.destination = $2 AND r.direction = $3
-WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC LIMIT 1`, [16]byte(id), dest, dir.String()).Scan(&out.Aggregate.Type, &out.Aggregate.ID,
-		&out.EventType, &out.EventBody, &isEncrypted, &out.EventTime, &out.TraceParent, &out.SpecVersion, &out.Epoch, &out.Attempt, &out.InDoubt, &route,
+WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC LIMIT 1`, [16]byte(id), dest, dir.String()).Scan(&out.Aggregate.Type,
+		&out.Aggregate.ID,
+		&out.EventType, &out.EventBody, &isEncrypted, &out.EventTime, &out.TraceParent,
+		&out.SpecVersion, &out.Epoch, &out.Attempt, &out.InDoubt, &route,
 		&out.Content, &requests, &undos)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
@@ -68,16 +70,21 @@ WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC LIMIT 1`, [16]b
 // FindSucceededCall returns a call to dest that is known to have succeeded and has not been undone. It
 // returns the earliest such call within the last period and sets later, or else falls back to the
 // latest call. It returns saga.ErrNoStep if there is none.
-func (s *Store) FindSucceededCall(ctx context.Context, dest string, dir saga.Direction, period time.Duration) (step OpenStep, later bool, err error) {
+func (s *Store) FindSucceededCall(
+	ctx context.Context, dest string, dir saga.Direction, period time.Duration,
+) (step OpenStep, later bool, err error) {
 	// The direction is inlined so that the planner can use the per-direction index.
 	from := `FROM ebb.calls c JOIN ebb.steps t USING (saga_id, destination, direction)
-	WHERE destination = $1 AND direction = '` + dir.String() + `' AND c.outcome = 'SUCCEEDED' AND c.settled AND t.state = 'SUCCEEDED' AND t.first_sent_at IS NOT NULL
+	WHERE destination = $1 AND direction = '` + dir.String() +
+		`' AND c.outcome = 'SUCCEEDED' AND c.settled AND t.state = 'SUCCEEDED' AND t.first_sent_at IS NOT NULL
 	AND (direction = 'undo' OR NOT EXISTS (SELECT FROM ebb.steps u WHERE u.saga_id = c.saga_id AND u.destination = $1 AND u.direction = 'undo'))`
 	var id saga.ID
 	var response []byte
-	err = s.pool.QueryRow(ctx, `(SELECT saga_id, c.response_body, true AS later `+from+` AND c.recorded_at > statement_timestamp() - $2::interval
+	err = s.pool.QueryRow(ctx,
+		`(SELECT saga_id, c.response_body, true AS later `+from+` AND c.recorded_at > statement_timestamp() - $2::interval
 	AND t.first_sent_at > statement_timestamp() - $2::interval ORDER BY c.recorded_at LIMIT 1)
-UNION ALL (SELECT saga_id, c.response_body, false `+from+` ORDER BY c.recorded_at DESC LIMIT 1) ORDER BY later DESC LIMIT 1`, dest, period).Scan((*[16]byte)(&id), &response, &later)
+UNION ALL (SELECT saga_id, c.response_body, false `+from+` ORDER BY c.recorded_at DESC LIMIT 1) ORDER BY later DESC LIMIT 1`,
+		dest, period).Scan((*[16]byte)(&id), &response, &later)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return OpenStep{}, false, saga.ErrNoStep
@@ -93,26 +100,31 @@ UNION ALL (SELECT saga_id, c.response_body, false `+from+` ORDER BY c.recorded_a
 // follow, it returns ErrNoSaga, ErrNoReason or an error from the corresponding saga.Aggregate
 // method.
 func (s *Store) ResolveHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, p Resolution, by Action) error {
-	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as happened", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
-		u.saveResolution(a, id, dest, dir, p, by)
-		return a.ResolveHappened(u.env, id, dest, dir, p.UndoMode)
-	})
+	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as happened", by,
+		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+			u.saveResolution(a, id, dest, dir, p, by)
+			return a.ResolveHappened(u.env, id, dest, dir, p.UndoMode)
+		})
 }
 
 // ResolveManually resolves a step that an operator performed manually, outside Ebb. reference
 // identifies where that work is recorded.
-func (s *Store) ResolveManually(ctx context.Context, id saga.ID, dest string, dir saga.Direction, reference string, p Resolution, by Action) error {
-	return s.operate(ctx, id, "complete "+dest+" "+dir.String()+" manually, "+reference, by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
-		u.saveResolution(a, id, dest, dir, p, by)
-		return a.ResolveManually(u.env, id, dest, dir, p.UndoMode, reference)
-	})
+func (s *Store) ResolveManually(
+	ctx context.Context, id saga.ID, dest string, dir saga.Direction, reference string, p Resolution, by Action,
+) error {
+	return s.operate(ctx, id, "complete "+dest+" "+dir.String()+" manually, "+reference, by,
+		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+			u.saveResolution(a, id, dest, dir, p, by)
+			return a.ResolveManually(u.env, id, dest, dir, p.UndoMode, reference)
+		})
 }
 
 // ResolveNotHappened resumes or abandons a step that an operator has verified had no effect.
 func (s *Store) ResolveNotHappened(ctx context.Context, id saga.ID, dest string, dir saga.Direction, by Action) error {
-	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as not happened", by, func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
-		return a.ResolveNotHappened(u.env, id, dest, dir)
-	})
+	return s.operate(ctx, id, "resolve "+dest+" "+dir.String()+" as not happened", by,
+		func(_ context.Context, u *unitOfWork, a *saga.Aggregate) error {
+			return a.ResolveNotHappened(u.env, id, dest, dir)
+		})
 }
 
 // Skip skips a step as unnecessary, without doing or undoing anything at the destination.

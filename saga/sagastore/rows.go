@@ -157,14 +157,16 @@ SELECT * FROM unnest($1::ebb.new_saga[])`
 FROM unnest($1::ebb.saga_change[]) AS u
 WHERE s.id = u.id`
 
-	insertSteps = `INSERT INTO ebb.steps (saga_id, destination, direction, state, in_doubt, attempt, epoch, worker, lease_until, next_attempt_at,
+	insertSteps = `INSERT INTO ebb.steps (saga_id, destination, direction, state, in_doubt,
+		attempt, epoch, worker, lease_until, next_attempt_at,
 	first_attempt_at, expect_by, first_sent_at, seq, superseded, held, outage, undo_mode, resolution, reason, reason_code, reason_arg,
 	looking_up, sent_until, undo_by_key, park_rejection, spec_version, since_epoch, plan_position)
 SELECT * FROM unnest($1::ebb.new_step[])`
 
 	updateSteps = `UPDATE ebb.steps t SET state = u.state, in_doubt = u.in_doubt, attempt = u.attempt, epoch = u.epoch, worker = u.worker,
 	lease_until = u.lease_until, next_attempt_at = u.next_attempt_at, first_attempt_at = u.first_attempt_at, expect_by = u.expect_by,
-	first_sent_at = u.first_sent_at, seq = u.seq, superseded = u.superseded, held = u.held, outage = u.outage, undo_mode = u.undo_mode, resolution = u.resolution,
+	first_sent_at = u.first_sent_at, seq = u.seq, superseded = u.superseded, held = u.held,
+		outage = u.outage, undo_mode = u.undo_mode, resolution = u.resolution,
 	reason = u.reason, reason_code = u.reason_code, reason_arg = u.reason_arg,
 	looking_up = u.looking_up, sent_until = u.sent_until, undo_by_key = u.undo_by_key,
 	park_rejection = u.park_rejection, spec_version = u.spec_version, since_epoch = u.since_epoch, updated_at = clock_timestamp()

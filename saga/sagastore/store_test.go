@@ -39,7 +39,9 @@ func TestForwardAndCompensate(t *testing.T) {
 	require.Equal(t, "COMPENSATING", b.saga(1).State)
 	b.do("a", saga.Result{Outcome: saga.OutcomeSucceeded})
 	require.Equal(t, "COMPENSATED", b.saga(1).State)
-	require.Equal(t, []string{"StepSucceeded", "StepSucceeded", "StepFailed", "CompensationRequested", "StepUndone", "StepUndone", "SagaCompensated"}, b.published())
+	require.Equal(t, []string{
+		"StepSucceeded", "StepSucceeded", "StepFailed", "CompensationRequested", "StepUndone", "StepUndone", "SagaCompensated",
+	}, b.published())
 	offsets, err := b.Offsets(t.Context(), "ebb.compensator")
 	require.NoError(t, err)
 	require.Equal(t, int64(2), offsets[TopicPartition{"comp", 0}].Next)
@@ -105,7 +107,8 @@ func TestG05_LateResults(t *testing.T) {
 	require.Len(t, lost, 1)
 	again := b.claim("a")
 	require.Len(t, again, 1)
-	require.ErrorIs(t, b.finish(got[0], saga.Result{Outcome: saga.OutcomeRejected}), saga.ErrFenced, "a rejection from a stale epoch is ignored")
+	require.ErrorIs(t, b.finish(got[0], saga.Result{Outcome: saga.OutcomeRejected}),
+		saga.ErrFenced, "a rejection from a stale epoch is ignored")
 	require.NoError(t, b.finish(got[0], succeeded), "a success from a stale epoch is accepted")
 	require.ErrorIs(t, b.finish(again[0], saga.Result{Outcome: saga.OutcomeUnknown}), saga.ErrFenced)
 	require.Equal(t, "COMPLETED", b.saga(1).State)
@@ -350,7 +353,8 @@ func TestIngest_ClaimsDueSteps(t *testing.T) {
 	ingest := func(d string, limit int, n ...int) IngestResult {
 		var records []Record
 		for _, i := range n {
-			records = append(records, Record{Position: Position{"orders", 0, b.offset.Add(1)}, Event: event(i, "OrderCreated", fmt.Sprint("o-", i), 1)})
+			records = append(records,
+				Record{Position: Position{"orders", 0, b.offset.Add(1)}, Event: event(i, "OrderCreated", fmt.Sprint("o-", i), 1)})
 		}
 		got, err := b.Ingest(t.Context(), Poll{Reader: reader(d), Records: records, Claim: ClaimRequest{
 			Destination: d, Worker: "w1", Limit: limit, Lease: time.Minute,
@@ -415,7 +419,8 @@ func TestG06_CommitsUndoAndEventsAtomically(t *testing.T) {
 	got := b.claim("a")
 	success := []AttemptResult{{Claimed: got[0], Worker: "w1", Result: succeeded, Undo: []byte("undo a")}}
 	kept := func() (undo, calls int) {
-		require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT (SELECT count(*) FROM ebb.requests WHERE direction = 'undo' AND content = 'undo a'),
+		require.NoError(t,
+			b.pool.QueryRow(t.Context(), `SELECT (SELECT count(*) FROM ebb.requests WHERE direction = 'undo' AND content = 'undo a'),
 	(SELECT count(*) FROM ebb.calls)`).Scan(&undo, &calls))
 		return undo, calls
 	}
@@ -458,7 +463,8 @@ func TestIngest_BatchesConsumers(t *testing.T) {
 	b := setup(t, dest("a"), dest("b", "a"))
 	var records []Record
 	for n := 1; n <= 3; n++ {
-		records = append(records, Record{Position: Position{"orders", 0, b.offset.Add(1)}, Event: event(n, "OrderCreated", fmt.Sprint("o-", n), 1)})
+		records = append(records,
+			Record{Position: Position{"orders", 0, b.offset.Add(1)}, Event: event(n, "OrderCreated", fmt.Sprint("o-", n), 1)})
 	}
 	poll := func(d string) Poll {
 		return Poll{Reader: reader(d), Records: records, Claim: ClaimRequest{

@@ -55,7 +55,8 @@ func (s *Store) StoreDecoded(ctx context.Context, list []UndecodedStep) error {
 				u.postpone(r)
 				continue
 			}
-			if _, err := u.tx.Exec(ctx, "UPDATE ebb.events SET body = $2, encrypted = $3, schema_id = $4, payload = NULL WHERE id = $1 AND body IS NULL",
+			if _, err := u.tx.Exec(ctx,
+				"UPDATE ebb.events SET body = $2, encrypted = $3, schema_id = $4, payload = NULL WHERE id = $1 AND body IS NULL",
 				pgtype.UUID{Bytes: r.Saga, Valid: true}, encryptEvent(s.cfg.Keyring, r.Body, r.Saga), !s.cfg.Keyring.IsZero(), r.SchemaID); err != nil {
 				return err
 			}

@@ -181,7 +181,10 @@ func (s *Store) transact(ctx context.Context, name string, needs []loadScope, de
 }
 
 func (s *Store) newUnitOfWork() *unitOfWork {
-	return &unitOfWork{store: s, rows: rowsPool.Get().(*rows), aggs: map[Key]*loaded{}, callData: map[stepKey]callData{}, settled: map[responseKey]Response{}, waiting: map[saga.ID]eventData{}, ready: map[queue]bool{}, paused: map[string]bool{}}
+	return &unitOfWork{
+		store: s, rows: rowsPool.Get().(*rows), aggs: map[Key]*loaded{}, callData: map[stepKey]callData{}, settled: map[responseKey]Response{},
+		waiting: map[saga.ID]eventData{}, ready: map[queue]bool{}, paused: map[string]bool{},
+	}
 }
 
 // lockKeys records the aggregates to be loaded and returns their locks in order.
@@ -330,5 +333,6 @@ func (u *unitOfWork) diff(k Key, l *loaded) {
 func sameSagaColumns(x, y *saga.Saga) bool {
 	return x.State == y.State && x.Revision == y.Revision && x.Attention == y.Attention && x.Reason == y.Reason &&
 		x.CancelVersion == y.CancelVersion && x.FailingSince == y.FailingSince && x.Cause == y.Cause && x.OnHold == y.OnHold &&
-		x.PendingDecision == y.PendingDecision && x.PendingCancelVersion == y.PendingCancelVersion && x.LostFrom == y.LostFrom && x.LostUntil == y.LostUntil
+		x.PendingDecision == y.PendingDecision && x.PendingCancelVersion == y.PendingCancelVersion &&
+		x.LostFrom == y.LostFrom && x.LostUntil == y.LostUntil
 }

@@ -53,7 +53,8 @@ func TestClaim_UnsentStepsUseLatestVersion(t *testing.T) {
 
 	// A step with a request keeps its version. Its dependents, and unsent steps of events that
 	// predate the change, use the new one.
-	got, err := b.RecordAndClaimNext(t.Context(), []AttemptResult{{Claimed: sent[0], Worker: "w1", Result: saga.Result{Outcome: saga.OutcomeSucceeded}}},
+	got, err := b.RecordAndClaimNext(t.Context(),
+		[]AttemptResult{{Claimed: sent[0], Worker: "w1", Result: saga.Result{Outcome: saga.OutcomeSucceeded}}},
 		func(d string, n int) ClaimRequest { return offered(d, n) })
 	require.NoError(t, err)
 	require.Empty(t, got.Claimed, "its responses are read by Claim")

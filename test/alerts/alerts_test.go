@@ -204,7 +204,8 @@ func start(t *testing.T) *stack {
 	t.Cleanup(server.Close)
 	files := map[string]string{}
 	for name, more := range map[string]string{
-		"late": "", "paused": "", "hasty": "", "strict": "classify: [ { status: 422, as: rejected } ]\ncompensation_hold: { count: 1, percent: 1 }",
+		"late": "", "paused": "", "hasty": "",
+		"strict": "classify: [ { status: 422, as: rejected } ]\ncompensation_hold: { count: 1, percent: 1 }",
 	} {
 		files[name] = fmt.Sprintf(file, name, more)
 	}
@@ -280,7 +281,8 @@ func (s *stack) order(customer string) {
 func (s *stack) ebb(command string) string {
 	s.t.Helper()
 	command = needsConfirmation.ReplaceAllString(command, "$0 --yes")
-	cmd := exec.CommandContext(testkit.Context(s.t), "bash", "-c", `ebb() { "$EBB_BINARY" "$@"; }; `+strings.ReplaceAll(command, "TEXT", "drill"))
+	cmd := exec.CommandContext(testkit.Context(s.t), "bash",
+		"-c", `ebb() { "$EBB_BINARY" "$@"; }; `+strings.ReplaceAll(command, "TEXT", "drill"))
 	cmd.Env = append(os.Environ(), "EBB_BINARY="+harness.Build(s.t), "EBB_DATA="+s.infra.Data())
 	out, err := cmd.CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && slices.Contains([]int{1, 5}, exit.ExitCode()) {

@@ -59,7 +59,8 @@ func startPrometheus(t *testing.T, find targets) *prometheus {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), fmt.Appendf(nil, config, "alerts.yml", discovery.URL), 0o600))
 	p := &prometheus{t, fmt.Sprintf("127.0.0.1:%d", testkit.Port(t))}
 	var log testkit.Log
-	cmd := exec.Command("prometheus", "--config.file="+filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path="+dir, "--web.listen-address="+p.base)
+	cmd := exec.Command("prometheus", "--config.file="+filepath.Join(dir, "prometheus.yml"),
+		"--storage.tsdb.path="+dir, "--web.listen-address="+p.base)
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = &log, &log, harness.KillOnParentExit()
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {

@@ -52,7 +52,8 @@ func buildEbb(ctx context.Context, binary string) error {
 func startEbb(ctx context.Context, binary string, h host) (program, error) {
 	data := filepath.Join(h.dir, "ebb")
 	e := &ebb{log: data + ".log", done: make(chan struct{}), db: h.db, finished: make(chan struct{})}
-	e.cmd = exec.Command(binary, "--log-level", "warn", "up", "--no-simulator", "--sync", "--postgres", h.dsn, "--data", data, "--http", "127.0.0.1:0")
+	e.cmd = exec.Command(binary, "--log-level", "warn", "up", "--no-simulator", "--sync",
+		"--postgres", h.dsn, "--data", data, "--http", "127.0.0.1:0")
 	e.cmd.Env = os.Environ()
 	for _, name := range []string{"INVENTORY", "FRAUDCHECK", "SHIPPING", "BILLING", "NOTIFICATIONS"} {
 		e.cmd.Env = append(e.cmd.Env, name+"_URL="+h.api)
@@ -145,7 +146,8 @@ func (e *ebb) watch() {
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
 			for _, h := range r.Headers {
-				if h.Key != schemas.HeaderEventType || string(h.Value) != schemas.EventSagaCompleted && string(h.Value) != schemas.EventSagaCompensated {
+				if h.Key != schemas.HeaderEventType || string(h.Value) != schemas.EventSagaCompleted &&
+					string(h.Value) != schemas.EventSagaCompensated {
 					continue
 				}
 				select {
@@ -182,7 +184,8 @@ func (*ebb) open() int     { return 1000 }
 func (*ebb) table() string { return "orders.orders" }
 
 func (e *ebb) totals(ctx context.Context) (l ledger, err error) {
-	err = e.db.QueryRow(ctx, `SELECT count(*) FILTER (WHERE s.state = 'COMPENSATED'), count(*) FILTER (WHERE s.state IS DISTINCT FROM 'COMPENSATED'),
+	err = e.db.QueryRow(ctx,
+		`SELECT count(*) FILTER (WHERE s.state = 'COMPENSATED'), count(*) FILTER (WHERE s.state IS DISTINCT FROM 'COMPENSATED'),
 	(SELECT count(*) FROM ebb.calls WHERE sent), (SELECT count(*) FROM ebb.calls WHERE settled AND direction = 'undo')
 FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`).Scan(&l.Rejected, &l.Charged, &l.Calls, &l.Undone)
 	return l, err

@@ -145,7 +145,8 @@ func observe(ctx context.Context, db *pgxpool.Pool, p program, pace <-chan time.
 		return window{}, err
 	}
 	w := window{seconds: until.Sub(from).Seconds(), cpu: cpu}
-	err := db.QueryRow(ctx, `SELECT count(*), coalesce(percentile_cont(0.5) WITHIN GROUP (ORDER BY took), 0), coalesce(percentile_cont(0.99) WITHIN GROUP (ORDER BY took), 0)
+	err := db.QueryRow(ctx, `SELECT count(*), coalesce(percentile_cont(0.5) WITHIN GROUP (ORDER BY took), 0),
+		coalesce(percentile_cont(0.99) WITHIN GROUP (ORDER BY took), 0)
 FROM (SELECT extract(epoch FROM updated_at - created_at)::float8 * 1000 AS took FROM `+p.table()+`
 	WHERE status <> 'PENDING' AND updated_at >= $1 AND updated_at < $2) AS ended`, from, until).Scan(&w.done, &w.p50, &w.p99)
 	if err == nil && w.done == 0 {

@@ -185,9 +185,11 @@ func (o *poolOrder) do(ctx context.Context, c call) (ok bool, response []byte, e
 		state = "REJECTED"
 	}
 	b := &pgx.Batch{} // one transaction and one round trip
-	b.Queue(`UPDATE steps SET state = $4, response = $5, updated_at = clock_timestamp() WHERE order_id = $1 AND destination = $2 AND direction = $3`,
+	b.Queue(`UPDATE steps SET state = $4, response = $5, updated_at = clock_timestamp()
+		WHERE order_id = $1 AND destination = $2 AND direction = $3`,
 		o.id, c.destination, c.direction, state, response)
-	b.Queue(`INSERT INTO calls (order_id, destination, direction, status, response, started_at, duration_us) VALUES ($1, $2, $3, $4, $5, $6, $7)`,
+	b.Queue(`INSERT INTO calls (order_id, destination, direction, status, response, started_at, duration_us)
+		VALUES ($1, $2, $3, $4, $5, $6, $7)`,
 		o.id, c.destination, c.direction, status, response, started, time.Since(started).Microseconds())
 	return status == http.StatusOK, response, o.pool.db.SendBatch(ctx, b).Close()
 }

@@ -54,7 +54,8 @@ func (r *report) print(out io.Writer) error {
 			ebb, pool = append(ebb, row.of(n.Ebb)), append(pool, row.of(n.Pool))
 			ratios = append(ratios, fmt.Sprintf("%.2f", row.of(n.Ebb)/row.of(n.Pool)))
 		}
-		fmt.Fprintf(&b, "| %s | "+row.format+" | "+row.format+" | %.2f | %s |\n", row.name, median(ebb), median(pool), median(ebb)/median(pool), strings.Join(ratios, ", "))
+		fmt.Fprintf(&b, "| %s | "+row.format+" | "+row.format+" | %.2f | %s |\n", row.name, median(ebb),
+			median(pool), median(ebb)/median(pool), strings.Join(ratios, ", "))
 	}
 	b.WriteString("\nAfter each run, the program's tables matched the calls recorded by the API.\n")
 	_, err := io.WriteString(out, b.String())

@@ -72,7 +72,8 @@ func TestLive_StopsForRemovedUser(t *testing.T) {
 	ebb := harness.Start(t, harness.Options{Sim: harness.StartSim(t), Args: []string{"--users", file}})
 	b := openTab(t, ebb.API())
 	b.expect(http.StatusUnauthorized)
-	command(b, network.SetExtraHTTPHeaders, network.SetExtraHTTPHeadersParams{Headers: network.Headers{"Authorization": "Bearer first" + token}})
+	command(b, network.SetExtraHTTPHeaders,
+		network.SetExtraHTTPHeadersParams{Headers: network.Headers{"Authorization": "Bearer first" + token}})
 	b.open("/orders")
 	b.waitText(".empty", "No orders found")
 	allow("second")

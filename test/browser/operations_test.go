@@ -96,7 +96,9 @@ func TestConsole_BulkTasks(t *testing.T) {
 
 	b.open("/destinations/crm")
 	b.expand("Edit a draft and compare")
-	run(b, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector('#file').value = %q", strings.Replace(crmFile, "/deals,", "/v2/deals,", 1)))) // typing is slow
+	// typing is slow
+	run(b, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector('#file').value = %q",
+		strings.Replace(crmFile, "/deals,", "/v2/deals,", 1))))
 	b.click("#draft button")
 	b.waitText("#comparison", "differences found")
 	b.waitText("td", "different address")
@@ -123,7 +125,8 @@ func TestDeadLetters_Redrive(t *testing.T) {
 	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
 		Topic: schemas.TopicOrder, Key: []byte("901"), Value: value,
 		Headers: []kgo.RecordHeader{
-			{Key: "event_id", Value: []byte(event)}, {Key: "eventType", Value: []byte(schemas.EventOrderCreated)}, {Key: "aggregateVersion", Value: []byte("1")},
+			{Key: "event_id", Value: []byte(event)}, {Key: "eventType", Value: []byte(schemas.EventOrderCreated)},
+			{Key: "aggregateVersion", Value: []byte("1")},
 		},
 	}).FirstErr())
 	console := harness.StartService(t, s.Ebb, "console", "--header-id", "event_id")

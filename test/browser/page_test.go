@@ -50,7 +50,8 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 	b.waitText(".empty", "No orders found")
 	b.checkPage("empty")
 
-	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang}) // so the page loads before the order completes
+	// so the page loads before the order completes
+	s.sim.AddFaults(simulator.Fault{ID: "hang", Destination: simulator.Shipping, Direction: simulator.Do, Action: simulator.Hang})
 	id := b.create("customer-1", "99.90")
 	b.waitText("h1 .badge", "PENDING")
 	b.mark()
@@ -82,7 +83,8 @@ func TestOrder_CreateAndCancel(t *testing.T) {
 			calls = append(calls, c.Destination)
 		}
 	}
-	require.Equal(t, slices.DeleteFunc(undone, func(d string) bool { return d == "fraudCheck" }), calls, "the page shows the order of the calls")
+	require.Equal(t, slices.DeleteFunc(undone, func(d string) bool { return d == "fraudCheck" }),
+		calls, "the page shows the order of the calls")
 
 	b.click(`nav a[href="/orders"]`)
 	b.waitText("#live tbody tr", "CANCELED")
@@ -110,7 +112,10 @@ func TestOrder_ShowsWaitsAndAttention(t *testing.T) {
 	s.sim.RemoveFault("hang")
 	b.waitText("h1 .badge", "CONFIRMED")
 
-	s.sim.AddFaults(simulator.Fault{ID: "reject", Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.Respond, Status: 422, Body: []byte(`{"error":"closed"}`)})
+	s.sim.AddFaults(simulator.Fault{
+		ID: "reject", Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.Respond,
+		Status: 422, Body: []byte(`{"error":"closed"}`),
+	})
 	b.click("#cancel")
 	b.fill("#reason", "customer request")
 	b.click(`main button[type="submit"]`)

@@ -124,7 +124,8 @@ func (b *tab) click(selector string) {
 	b.t.Helper()
 	b.clicks++
 	b.until(fmt.Sprintf("document.querySelector(%q) !== null", selector), selector+" exists")
-	_, err := chromedp.RunResponse(b.timeoutContext(), chromedp.Evaluate[chromedp.Void](fmt.Sprintf("document.querySelector(%q).click()", selector)))
+	_, err := chromedp.RunResponse(b.timeoutContext(),
+		chromedp.Evaluate[chromedp.Void](fmt.Sprintf("document.querySelector(%q).click()", selector)))
 	require.NoError(b.t, err, selector)
 }
 
@@ -132,7 +133,8 @@ func (b *tab) click(selector string) {
 func (b *tab) expand(title string) {
 	b.t.Helper()
 	b.clicks++
-	b.until(fmt.Sprintf("[...document.querySelectorAll('summary')].some(e => e.innerText.trim() === %q && (e.parentElement.open || !e.click()))", title), title+" is open")
+	b.until(fmt.Sprintf("[...document.querySelectorAll('summary')].some(e => e.innerText.trim() === %q "+
+		"&& (e.parentElement.open || !e.click()))", title), title+" is open")
 }
 
 func (b *tab) timeoutContext() context.Context {
@@ -243,9 +245,11 @@ func (b *tab) checkPage(name string) {
 		require.Empty(b.t, run(b, chromedp.Evaluate[[]string](lowContrastScript)), "%s, %s: insufficient text contrast", name, scheme)
 		b.screenshot(name + "-" + scheme)
 	}
-	command(b, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{Width: 360, Height: 800, DeviceScaleFactor: 1, Mobile: true})
+	command(b, emulation.SetDeviceMetricsOverride,
+		emulation.SetDeviceMetricsOverrideParams{Width: 360, Height: 800, DeviceScaleFactor: 1, Mobile: true})
 	b.checkAccessibility(name)
-	require.True(b.t, run(b, chromedp.Evaluate[bool]("document.documentElement.scrollWidth <= window.innerWidth")), "%s is too wide for a phone", name)
+	require.True(b.t, run(b, chromedp.Evaluate[bool]("document.documentElement.scrollWidth <= window.innerWidth")),
+		"%s is too wide for a phone", name)
 	b.screenshot(name + "-narrow")
 	command(b, emulation.ClearDeviceMetricsOverride, cdp.Empty{})
 }

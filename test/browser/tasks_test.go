@@ -41,7 +41,8 @@ func (s stack) refundsRejected(customers ...string) (ids []string) {
 		id := orders.Create("create-"+customer, harness.Order{Customer: customer})
 		orders.AwaitOrder(id, "CONFIRMED")
 		s.sim.AddFaults(simulator.Fault{
-			ID: id, Aggregate: id, Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.Respond, Status: 422, Body: []byte(`{"error":"the account is closed"}`),
+			ID: id, Aggregate: id, Destination: simulator.Billing, Direction: simulator.Undo, Action: simulator.Respond,
+			Status: 422, Body: []byte(`{"error":"the account is closed"}`),
 		})
 		orders.Cancel("cancel-"+customer, id)
 		orders.Await(id, "needs attention", func(v harness.OrderView) bool { return v.Attention != nil })

@@ -65,7 +65,8 @@ type call struct {
 
 func startAPI(t *testing.T, s seed, sim *harness.Sim) (*api, []string) {
 	a := &api{
-		seed: s, backend: sim.Handler(), numbers: map[string]int{}, attempts: map[string]int{}, done: map[string]time.Time{}, records: map[string][]string{},
+		seed: s, backend: sim.Handler(), numbers: map[string]int{}, attempts: map[string]int{},
+		done: map[string]time.Time{}, records: map[string][]string{},
 	}
 	server := httptest.NewServer(a)
 	t.Cleanup(func() {
@@ -84,7 +85,8 @@ func startAPI(t *testing.T, s seed, sim *harness.Sim) (*api, []string) {
 func (a *api) receive(r *http.Request) *call {
 	body, _ := io.ReadAll(r.Body)
 	c := &call{
-		Request: r, body: body, aggregate: r.Header.Get("X-Aggregate-Id"), destination: r.Header.Get("X-Destination"), key: r.Header.Get("Idempotency-Key"),
+		Request: r, body: body, aggregate: r.Header.Get("X-Aggregate-Id"), destination: r.Header.Get("X-Destination"),
+		key: r.Header.Get("Idempotency-Key"),
 	}
 	if c.direction = "do"; r.Header.Get("X-Undo-Destination") != "" {
 		c.direction = "undo"
@@ -192,7 +194,8 @@ func (a *api) limited(c *call) bool {
 func (a *api) respond(w http.ResponseWriter, c *call) {
 	done := a.process(c)
 	repeated := done.Header().Get("Idempotent-Replayed") != "" && done.Code < 300
-	if repeated && (c.destination == simulator.Shipping || c.destination == simulator.Billing) && a.seed.draw(2, "rejects duplicates", c.order) == 0 {
+	if repeated && (c.destination == simulator.Shipping || c.destination == simulator.Billing) && a.seed.draw(2,
+		"rejects duplicates", c.order) == 0 {
 		statuses := []int{400, 402, 404, 409, 410, 422}
 		status := statuses[a.draw(c, "status", len(statuses))]
 		a.record(c, fmt.Sprintf("duplicate rejected with %d", status))

@@ -185,7 +185,8 @@ func (p *pipeline) killUntilDone(c *clients) {
 func (p *pipeline) finished() (n int, err error) {
 	ctx, cancel := context.WithTimeout(p.t.Context(), 5*time.Second)
 	defer cancel()
-	err = p.infra.DB().QueryRow(ctx, "SELECT count(*) FROM orders.orders WHERE attention IS NOT NULL OR status NOT IN ('PENDING', 'CANCELING')").Scan(&n)
+	err = p.infra.DB().QueryRow(ctx,
+		"SELECT count(*) FROM orders.orders WHERE attention IS NOT NULL OR status NOT IN ('PENDING', 'CANCELING')").Scan(&n)
 	return n, err
 }
 

@@ -22,7 +22,11 @@ type order struct {
 }
 
 func (s seed) order(n int) order {
-	o := order{Order: harness.Order{Customer: fmt.Sprintf("customer-%d", n), Amount: fmt.Sprintf("%d.%02d", 1+s.draw(5000, "units", n), s.draw(100, "cents", n))}}
+	o := order{
+		Order: harness.Order{
+			Customer: fmt.Sprintf("customer-%d", n), Amount: fmt.Sprintf("%d.%02d", 1+s.draw(5000, "units", n), s.draw(100, "cents", n)),
+		},
+	}
 	if s.draw(2, "shipping", n) == 0 {
 		o.Shipping = "international"
 	}

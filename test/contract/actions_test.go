@@ -21,14 +21,19 @@ type action struct {
 // partitioned, insert-only and have constraints.
 func ebbActions() []action {
 	row := func(n int, rest string) string {
-		return fmt.Sprintf("INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version, traceparent) VALUES ('{%d}', %s);", n, rest)
+		return fmt.Sprintf("INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, "+
+			"version, schema_version, traceparent) VALUES ('{%d}', %s);", n, rest)
 	}
 	const plain = `'order', '42', 'OrderCreated', '\x000000000702ff', 1, 1, NULL`
 	// The table rejects changes, but a superuser can bypass that, so the publication must filter
 	// them out.
 	const force = "SET LOCAL session_replication_role = replica;"
 	return []action{
-		{"an order", []string{row(1, `'order', '42', 'OrderCreated', '\x000000000702ff', 1, 1, '00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01'`)}, []int{1}},
+		{
+			"an order", []string{
+				row(1, `'order', '42', 'OrderCreated', '\x000000000702ff', 1, 1, '00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01'`),
+			}, []int{1},
+		},
 		{"no trace", []string{row(1, plain)}, []int{1}},
 		{"the largest numbers", []string{row(1, `'order', '42', 'OrderCreated', '\x01', 9223372036854775807, 2147483647, NULL`)}, []int{1}},
 		{"an empty payload", []string{row(1, `'order', '42', 'OrderCreated', '\x', 1, 1, NULL`)}, []int{1}},
@@ -39,20 +44,39 @@ func ebbActions() []action {
 			FROM unnest('{` + list(1, 100) + `}'::text[]) WITH ORDINALITY i(id, n) ORDER BY n`}, numbers(1, 100)},
 		{"another aggregate type", []string{row(1, `'saga', '42', 'SagaCompleted', '\x01', 1, 1, NULL`)}, []int{1}},
 		{"every outbox", []string{row(1, plain), strings.Replace(row(2, plain), "orders.outbox", "ebb.outbox", 1)}, []int{1, 2}},
-		{"a row in the default partition", []string{`INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+		{"a row in the default partition",
+			[]string{`INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
 			VALUES ('00000000-0000-7000-8000-000000000001', 'order', '42', 'OrderCreated', '\x01', 1, 1)`}, []int{old}},
 		{"two rows in one transaction", []string{"BEGIN;" + row(2, plain) + row(1, plain) + "COMMIT"}, []int{2, 1}},
 		{"an update", []string{row(1, plain), "BEGIN;" + force + "UPDATE orders.outbox SET type = 'x' WHERE id = '{1}'; COMMIT"}, []int{1}},
-		{"a changed primary key", []string{row(1, plain), "BEGIN;" + force + "UPDATE orders.outbox SET id = '{2}' WHERE id = '{1}'; COMMIT"}, []int{1}},
-		{"a row that moves to another partition", []string{row(1, plain), "BEGIN;" + force + "UPDATE orders.outbox SET id = '" + fixedIDs[moved] + "' WHERE id = '{1}'; COMMIT"}, []int{1, moved}}, // the server treats it as an insert
+		{
+			"a changed primary key", []string{row(1, plain), "BEGIN;" + force + "UPDATE orders.outbox SET id = '{2}' WHERE id = '{1}'; COMMIT"},
+			[]int{1},
+		},
+		// the server treats it as an insert
+		{
+			"a row that moves to another partition", []string{row(1, plain), "BEGIN;" + force + "UPDATE orders.outbox SET id = '" +
+				fixedIDs[moved] + "' WHERE id = '{1}'; COMMIT"}, []int{1, moved},
+		},
 		{"a delete", []string{row(1, plain), "DELETE FROM orders.outbox WHERE id = '{1}'"}, []int{1}},
-		{"insert and delete in one transaction", []string{"BEGIN;" + row(1, plain) + "DELETE FROM orders.outbox WHERE id = '{1}'; COMMIT"}, []int{1}},
+		{
+			"insert and delete in one transaction",
+			[]string{"BEGIN;" + row(1, plain) + "DELETE FROM orders.outbox WHERE id = '{1}'; COMMIT"}, []int{1},
+		},
 		{"a rollback", []string{"BEGIN;" + row(1, plain) + "ROLLBACK"}, nil},
-		{"a savepoint rolled back", []string{"BEGIN;" + row(1, plain) + "SAVEPOINT s;" + row(2, plain) + "ROLLBACK TO s;" + row(3, plain) + "COMMIT"}, []int{1, 3}},
-		{"overlapping transactions", []string{"BEGIN;" + row(1, plain), "B: BEGIN;" + row(2, plain) + "COMMIT", row(3, plain) + "COMMIT"}, []int{2, 1, 3}},
+		{
+			"a savepoint rolled back",
+			[]string{"BEGIN;" + row(1, plain) + "SAVEPOINT s;" + row(2, plain) + "ROLLBACK TO s;" + row(3, plain) + "COMMIT"}, []int{1, 3},
+		},
+		{
+			"overlapping transactions", []string{"BEGIN;" + row(1, plain), "B: BEGIN;" + row(2, plain) + "COMMIT", row(3, plain) + "COMMIT"},
+			[]int{2, 1, 3},
+		},
 		{"a truncate", []string{row(1, plain), "TRUNCATE orders.outbox"}, []int{1}},
-		{"a partition dropped immediately", []string{`CREATE TABLE orders.outbox_past PARTITION OF orders.outbox FOR VALUES FROM ('01000000-0000-7000-8000-000000000000') TO ('01000000-ffff-7000-8000-000000000000');
-			INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version) VALUES ('01000000-0000-7000-8000-000000000001', 'order', '42', 'OrderCreated', '\x01', 1, 1);
+		{"a partition dropped immediately", []string{`CREATE TABLE orders.outbox_past PARTITION OF orders.outbox FOR
+			VALUES FROM ('01000000-0000-7000-8000-000000000000') TO ('01000000-ffff-7000-8000-000000000000');
+			INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
+				VALUES ('01000000-0000-7000-8000-000000000001', 'order', '42', 'OrderCreated', '\x01', 1, 1);
 			DROP TABLE orders.outbox_past`}, []int{past}},
 	}
 }
@@ -75,7 +99,8 @@ const foreignTable = `CREATE TYPE public.kind AS ENUM ('order.created', 'order.p
 
 func foreignActions() []action {
 	row := func(n int, key, payload string) string {
-		return fmt.Sprintf("INSERT INTO public.outbox (id, aggregatetype, aggregateid, type, payload) VALUES ('{%d}', 'Order', %s, 'order.created', %s);", n, key, payload)
+		return fmt.Sprintf("INSERT INTO public.outbox (id, aggregatetype, aggregateid, type, "+
+			"payload) VALUES ('{%d}', 'Order', %s, 'order.created', %s);", n, key, payload)
 	}
 	plain := func(n int) string { return row(n, "42", `'{"total": 12.30}'`) }
 	return []action{

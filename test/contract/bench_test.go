@@ -171,7 +171,8 @@ func (b *fixture) insert(t *testing.T, rows int) []string {
 		}
 	}
 	_, err := b.conn.Exec(t.Context(), `INSERT INTO orders.outbox (id, aggregatetype, aggregateid, type, payload, version, schema_version)
-		SELECT id, 'order', key, 'OrderCreated', payload, 1, 1 FROM unnest($1::uuid[], $2::text[], $3::bytea[]) AS row(id, key, payload)`, ids, keys, payloads)
+		SELECT id, 'order', key, 'OrderCreated', payload, 1, 1 FROM unnest($1::uuid[], $2::text[], $3::bytea[]) AS row(id, key, payload)`,
+		ids, keys, payloads)
 	require.NoError(t, err)
 	return ids
 }
@@ -188,7 +189,9 @@ func (b *fixture) drain(t *testing.T, c contender, round int, rows []string) mea
 	c.last(t)
 	c.stop(t)
 	n := float64(len(rows))
-	return measurement{What: "drain", Contender: c.name(), Round: round, Rows: len(rows), PerSecond: n / took.Seconds(), CPU: c.cpu().Seconds() * 1000 / n}
+	return measurement{
+		What: "drain", Contender: c.name(), Round: round, Rows: len(rows), PerSecond: n / took.Seconds(), CPU: c.cpu().Seconds() * 1000 / n,
+	}
 }
 
 // steady writes single rows at a steady rate and measures the latency from commit acknowledgment to
@@ -219,8 +222,9 @@ func (b *fixture) steady(t *testing.T, c contender, round int) (measurement, []s
 	slices.Sort(waits)
 	part := func(p float64) float64 { return float64(waits[int(p*float64(len(waits)-1))].Microseconds()) / 1000 }
 	n := float64(len(waits))
-	return measurement{What: "latency", Contender: c.name(), Round: round, Rows: len(waits), PerSecond: n / committed[len(waits)].Sub(committed[0]).Seconds(),
-		CPU: c.cpu().Seconds() * 1000 / n, P50: part(0.5), P99: part(0.99)}, rows
+	return measurement{What: "latency", Contender: c.name(), Round: round, Rows: len(waits),
+		PerSecond: n / committed[len(waits)].Sub(committed[0]).Seconds(),
+		CPU:       c.cpu().Seconds() * 1000 / n, P50: part(0.5), P99: part(0.99)}, rows
 }
 
 // skip lets a contender catch up on the rows used to measure the other one.

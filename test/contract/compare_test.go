@@ -131,7 +131,8 @@ func TestCompare_AllowsKnownDifferences(t *testing.T) {
 	t.Parallel()
 	a, b := record(1, nil, []byte{1}), record(1, nil, []byte{1})
 	b.Partition = 7
-	require.Empty(t, Compare(Stream{"debezium", []*kgo.Record{a}}, Stream{"relay", []*kgo.Record{b}}, false), "a keyless record may be in any partition")
+	require.Empty(t, Compare(Stream{"debezium", []*kgo.Record{a}}, Stream{"relay", []*kgo.Record{b}}, false),
+		"a keyless record may be in any partition")
 	twice := Stream{"relay", []*kgo.Record{a, clone(a)}}
 	require.Empty(t, Compare(Stream{"debezium", []*kgo.Record{a}}, twice, true))
 	require.NotEmpty(t, Compare(Stream{"debezium", []*kgo.Record{a}}, twice, false), "duplicates require a crash")

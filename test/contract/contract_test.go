@@ -104,8 +104,10 @@ func TestG12_RelayMatchesDebezium(t *testing.T) {
 // JSON payloads and numeric keys.
 func TestRelay_MatchesDebeziumOnForeignOutbox(t *testing.T) {
 	compare(t, source{
-		config: connector.Config{Name: "foreign", Prefix: "foreign", Slot: "foreign", Publication: "foreign_pub", Tables: []string{"public.outbox"}},
-		ddl:    foreignTable, widen: true, rekeyed: 1,
+		config: connector.Config{
+			Name: "foreign", Prefix: "foreign", Slot: "foreign", Publication: "foreign_pub", Tables: []string{"public.outbox"},
+		},
+		ddl: foreignTable, widen: true, rekeyed: 1,
 		topics: []string{"Order", "Invoice.v2_x-y"}, actions: foreignActions(),
 	})
 }
@@ -122,14 +124,16 @@ func compare(t *testing.T, src source) {
 	debezium, rekeyed := b.debezium(t).rekeyed()
 	require.Len(t, rekeyed, src.rekeyed)
 	relay := b.relay(t)
-	t.Logf("%d events, %d duplicates from Debezium, %d from the relay", len(b.want), len(debezium.Records)-len(b.want), len(relay.Records)-len(b.want))
+	t.Logf("%d events, %d duplicates from Debezium, %d from the relay",
+		len(b.want), len(debezium.Records)-len(b.want), len(relay.Records)-len(b.want))
 
 	require.Empty(t, debezium.Verify(b.want))
 	require.Empty(t, relay.Verify(b.want))
 	require.Empty(t, b.named(Compare(debezium, relay, src.crash)))
 	for _, s := range []Stream{debezium, relay} { // see Timestamp in Differences
 		for _, r := range s.Records {
-			require.False(t, r.Timestamp.Before(began.Truncate(time.Millisecond)) || r.Timestamp.After(time.Now()), "%s: unexpected topic %s", s.Name, r.Timestamp)
+			require.False(t, r.Timestamp.Before(began.Truncate(time.Millisecond)) || r.Timestamp.After(time.Now()), "%s: unexpected topic %s",
+				s.Name, r.Timestamp)
 		}
 	}
 	b.onlyKnownTopics(t)

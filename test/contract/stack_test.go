@@ -142,8 +142,11 @@ func (s *stack) startRegistry(ctx context.Context, images images) (testcontainer
 	return testcontainers.Run(ctx, images.registry, network.WithNetwork([]string{"registry"}, s.network),
 		testcontainers.WithExposedPorts("8080/tcp"),
 		// These allow permanently deleting subjects, which the tests do during setup.
-		testcontainers.WithEnv(map[string]string{"APICURIO_REST_DELETION_ARTIFACT_ENABLED": "true", "APICURIO_REST_DELETION_ARTIFACT_VERSION_ENABLED": "true"}),
-		testcontainers.WithWaitStrategyAndDeadline(waitTimeout, wait.ForHTTP("/apis/ccompat/v7/subjects").WithPort("8080/tcp").WithStartupTimeout(waitTimeout)))
+		testcontainers.WithEnv(map[string]string{
+			"APICURIO_REST_DELETION_ARTIFACT_ENABLED": "true", "APICURIO_REST_DELETION_ARTIFACT_VERSION_ENABLED": "true",
+		}),
+		testcontainers.WithWaitStrategyAndDeadline(waitTimeout,
+			wait.ForHTTP("/apis/ccompat/v7/subjects").WithPort("8080/tcp").WithStartupTimeout(waitTimeout)))
 }
 
 // dsn returns a DSN for connecting as user from the host.

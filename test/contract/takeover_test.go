@@ -29,7 +29,9 @@ import (
 // Kafka. Every row must arrive with its ID, regardless of when it was written.
 func TestG12_TakeoverSurvivesKills(t *testing.T) {
 	b := setup(t, source{
-		config: connector.Config{Name: "takeover", Prefix: "takeover", Slot: "takeover", Publication: cdc.DefaultPublication, Tables: cdc.DefaultTables()},
+		config: connector.Config{
+			Name: "takeover", Prefix: "takeover", Slot: "takeover", Publication: cdc.DefaultPublication, Tables: cdc.DefaultTables(),
+		},
 		topics: []string{"takeover"},
 	})
 	relay := func(failpoint, move string) *relayProcess {
@@ -66,7 +68,9 @@ func TestG12_TakeoverSurvivesKills(t *testing.T) {
 // Connect's offsets ahead of the WAL. `ebb recover` must make the connector start from the slot.
 func TestG12_RecoveredConnectorSkipsNoEvents(t *testing.T) {
 	b := setup(t, source{
-		config: connector.Config{Name: "restored", Prefix: "restored", Slot: "restored", Publication: cdc.DefaultPublication, Tables: cdc.DefaultTables()},
+		config: connector.Config{
+			Name: "restored", Prefix: "restored", Slot: "restored", Publication: cdc.DefaultPublication, Tables: cdc.DefaultTables(),
+		},
 		topics: []string{"restored"},
 	})
 	ctx := t.Context()
@@ -178,7 +182,8 @@ func startEbb(t *testing.T, failpoint string, args ...string) *relayProcess {
 	registry, err := containers.registry.PortEndpoint(t.Context(), "8080/tcp", "http")
 	require.NoError(t, err)
 	cmd := exec.Command(path, args...)
-	cmd.Env = append(os.Environ(), "EBB_DSN="+dsn, "EBB_BROKERS="+containers.brokers, "EBB_REGISTRY_URL="+registry+"/apis/ccompat/v7", "EBB_CONNECT_URL="+connect)
+	cmd.Env = append(os.Environ(), "EBB_DSN="+dsn, "EBB_BROKERS="+containers.brokers,
+		"EBB_REGISTRY_URL="+registry+"/apis/ccompat/v7", "EBB_CONNECT_URL="+connect)
 	return startProcess(t, cmd, failpoint)
 }
 

@@ -39,7 +39,8 @@ func tokenBroker(dir, advertised string) map[string]string {
 	const listener = "KAFKA_LISTENER_NAME_TOKENS_OAUTHBEARER_SASL_"
 	return map[string]string{
 		"KAFKA_NODE_ID": "1", "KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9093",
-		"KAFKA_LISTENERS": "TOKENS://:9092,CONTROLLER://:9093,INSIDE://:9094", "KAFKA_ADVERTISED_LISTENERS": advertised + ",INSIDE://localhost:9094",
+		"KAFKA_LISTENERS":                      "TOKENS://:9092,CONTROLLER://:9093,INSIDE://:9094",
+		"KAFKA_ADVERTISED_LISTENERS":           advertised + ",INSIDE://localhost:9094",
 		"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "TOKENS:SASL_SSL,CONTROLLER:PLAINTEXT,INSIDE:PLAINTEXT",
 		"KAFKA_CONTROLLER_LISTENER_NAMES":      "CONTROLLER", "KAFKA_INTER_BROKER_LISTENER_NAME": "INSIDE",
 		"KAFKA_SSL_KEYSTORE_TYPE": "PEM", "KAFKA_SSL_KEYSTORE_LOCATION": dir + "/broker.pem",
@@ -58,7 +59,8 @@ func tokenFiles(t *testing.T) (broker, keys []byte, ca string, endpoint func(aud
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "kafka"}, NotAfter: time.Now().Add(time.Hour), DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "kafka"}, NotAfter: time.Now().Add(time.Hour),
+		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		IsCA: true, BasicConstraintsValid: true,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
@@ -72,21 +74,23 @@ func tokenFiles(t *testing.T) (broker, keys []byte, ca string, endpoint func(aud
 	require.NoError(t, err)
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: jose.JSONWebKey{Key: key, KeyID: "k"}}, nil)
 	require.NoError(t, err)
-	return append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), certificate...), keys, ca, func(audience string) string {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			now := time.Now()
-			token, err := jwt.Signed(signer).Claims(jwt.Claims{
-				Issuer: "contract", Subject: "ebb", Audience: jwt.Audience{audience}, IssuedAt: jwt.NewNumericDate(now), Expiry: jwt.NewNumericDate(now.Add(time.Hour)),
-			}).Serialize()
-			if err != nil {
-				panic(err)
-			}
-			w.Header().Set("Content-Type", "application/json")
-			_, _ = fmt.Fprintf(w, `{"access_token": %q, "token_type": "Bearer", "expires_in": 3600}`, token)
-		}))
-		t.Cleanup(server.Close)
-		return strings.Replace(server.URL, "127.0.0.1", "localhost", 1)
-	}
+	return append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}),
+			certificate...), keys, ca, func(audience string) string {
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				now := time.Now()
+				token, err := jwt.Signed(signer).Claims(jwt.Claims{
+					Issuer: "contract", Subject: "ebb", Audience: jwt.Audience{audience}, IssuedAt: jwt.NewNumericDate(now),
+					Expiry: jwt.NewNumericDate(now.Add(time.Hour)),
+				}).Serialize()
+				if err != nil {
+					panic(err)
+				}
+				w.Header().Set("Content-Type", "application/json")
+				_, _ = fmt.Fprintf(w, `{"access_token": %q, "token_type": "Bearer", "expires_in": 3600}`, token)
+			}))
+			t.Cleanup(server.Close)
+			return strings.Replace(server.URL, "127.0.0.1", "localhost", 1)
+		}
 }
 
 // checkTokenAuth checks that the broker accepts tokens for its own audience and rejects others.

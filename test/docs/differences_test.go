@@ -86,7 +86,8 @@ func TestDifferences_ListEveryWeakness(t *testing.T) {
 	require.Equal(t, want, got)
 }
 
-var codeLocation = regexp.MustCompile("`((?:cmd|console|ops|compensator|consumers|saga|debezium|producer|kafka|embedded|schemas|internal)[a-z0-9/_.]*)`")
+var codeLocation = regexp.MustCompile(
+	"`((?:cmd|console|ops|compensator|consumers|saga|debezium|producer|kafka|embedded|schemas|internal)[a-z0-9/_.]*)`")
 
 // TestDifferences_ReferencedPathsExist checks that the files and directories cited as mitigations
 // exist.

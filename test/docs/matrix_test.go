@@ -15,7 +15,8 @@ func TestFailureMatrix_PassesAndMatchesPage(t *testing.T) {
 	t.Parallel()
 	page := read(t, "docs/operations/failure-matrix.md")
 	lines := strings.Split(strings.TrimSpace(read(t, "docs/operations/failure-matrix.jsonl")), "\n")
-	require.Equal(t, len(lines), strings.Count(page, " % |"), "test/compose/matrix --page --out docs/operations/failure-matrix.jsonl writes it")
+	require.Equal(t, len(lines), strings.Count(page, " % |"),
+		"test/compose/matrix --page --out docs/operations/failure-matrix.jsonl writes it")
 	for _, line := range lines {
 		var c struct {
 			Cell, Commit                                           string
@@ -28,7 +29,8 @@ func TestFailureMatrix_PassesAndMatchesPage(t *testing.T) {
 		require.Zero(t, c.Doubled, c.Cell)
 		require.False(t, c.Disagrees, c.Cell)
 		require.Equal(t, c.Orders, c.Completed+c.Compensated+c.Parked, c.Cell)
-		require.Contains(t, page, fmt.Sprintf("| %s | %d | %d %% | %d | %d | %d | %d | 0 | 0 | %d | %d | %d | %s |", c.Cell, c.Orders, c.Moment, c.InFlight,
-			c.Completed, c.Compensated, c.Parked, c.Recovered, c.HeldBack, c.Seed, c.Commit))
+		require.Contains(t, page,
+			fmt.Sprintf("| %s | %d | %d %% | %d | %d | %d | %d | 0 | 0 | %d | %d | %d | %s |", c.Cell, c.Orders, c.Moment, c.InFlight,
+				c.Completed, c.Compensated, c.Parked, c.Recovered, c.HeldBack, c.Seed, c.Commit))
 	}
 }

@@ -25,7 +25,8 @@ func TestUndo_SurvivesDefinitionChange(t *testing.T) {
 	require.Zero(t, s.ebb.Stop())
 	files := chain().with(simulator.Billing, func(d *file) { d.after = "[fraudCheck]" }).texts()
 	delete(files, "shipping.yaml")
-	v2 := strings.NewReplacer("/refund", "/reversal", "high-value-processing/{cid}/cancel", "high-value-processing/{chargeNumber}/reversal", "cid", "chargeNumber")
+	v2 := strings.NewReplacer("/refund", "/reversal", "high-value-processing/{cid}/cancel",
+		"high-value-processing/{chargeNumber}/reversal", "cid", "chargeNumber")
 	files["billing.yaml"] = v2.Replace(files["billing.yaml"])
 	require.Contains(t, files["billing.yaml"], "{chargeNumber}/reversal")
 	harness.RewriteDestinations(t, s.dir, files)

@@ -15,10 +15,15 @@ import (
 func TestCompensation_WithCallInFlight(t *testing.T) {
 	t.Parallel()
 	// Shipping does not consume the event until the saga has finished.
-	s := start(t, flat().with(simulator.Billing, func(d *file) { d.timeout = "500ms" }), failpoints("groupconsumer.before-handle.ebb.shipping=pause@1"))
+	s := start(t, flat().with(simulator.Billing, func(d *file) { d.timeout = "500ms" }),
+		failpoints("groupconsumer.before-handle.ebb.shipping=pause@1"))
 	s.addFaults(
-		simulator.Fault{ID: "stock", Destination: simulator.Inventory, Action: simulator.Respond, Status: 429}, // until the billing call is in flight
-		simulator.Fault{ID: "charge", Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Hang, At: simulator.HangDuring, Duration: time.Hour},
+		// until the billing call is in flight
+		simulator.Fault{ID: "stock", Destination: simulator.Inventory, Action: simulator.Respond, Status: 429},
+		simulator.Fault{
+			ID: "charge", Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Hang,
+			At: simulator.HangDuring, Duration: time.Hour,
+		},
 	)
 	s.reject(simulator.Inventory, "1")
 	id := s.create()

@@ -142,7 +142,8 @@ func TestCrash_AroundCall(t *testing.T) {
 		s.cancel(id) // requires the stored responses
 		s.await(id, "CANCELED")
 		require.Equal(t, []simulator.Kind{
-			simulator.StockHold, simulator.Shipment, simulator.HighValue, simulator.HighValueCancel, simulator.ShipmentCancel, simulator.StockRelease,
+			simulator.StockHold, simulator.Shipment, simulator.HighValue, simulator.HighValueCancel,
+			simulator.ShipmentCancel, simulator.StockRelease,
 		}, s.kinds(id))
 		s.oracle()
 		s.rerun()

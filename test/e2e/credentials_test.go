@@ -22,7 +22,10 @@ func TestG13_CredentialsDoNotLeak(t *testing.T) {
 	echo := http.Header{"X-Echo": {"Bearer " + canary}, "Www-Authenticate": {"Bearer " + canary}}
 	body := []byte(fmt.Sprintf(`{"error":"bad token %s","transaction":{"id":"tx-%s"}}`, canary, canary))
 	response := func(order string, status, next int) simulator.Fault {
-		return simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Aggregate: order, Next: next, Action: simulator.Respond, Status: status, Header: echo, Body: body}
+		return simulator.Fault{
+			Destination: simulator.Billing, Direction: simulator.Do, Aggregate: order, Next: next,
+			Action: simulator.Respond, Status: status, Header: echo, Body: body,
+		}
 	}
 	s.addFaults(response("1", 401, 0), response("2", 422, 1), response("3", 500, 1),
 		simulator.Fault{Destination: simulator.Shipping, Direction: simulator.Do, Aggregate: "4", Next: 1, Action: simulator.DropResponse},
@@ -44,7 +47,9 @@ func TestG13_CredentialsDoNotLeak(t *testing.T) {
 		require.NotContains(t, out, canary)
 	}
 	ops, api := s.ebb.Ops(), s.ebb.API()
-	for _, path := range []string{ops + "/metrics", ops + "/readyz", api + "/api/orders", api + "/api/orders/" + ids[0], api + "/api/orders/" + ids[1]} {
+	for _, path := range []string{
+		ops + "/metrics", ops + "/readyz", api + "/api/orders", api + "/api/orders/" + ids[0], api + "/api/orders/" + ids[1],
+	} {
 		resp, err := http.Get(path)
 		require.NoError(t, err)
 		page, err := io.ReadAll(resp.Body)
@@ -53,7 +58,8 @@ func TestG13_CredentialsDoNotLeak(t *testing.T) {
 		require.NotContains(t, string(page), canary, path)
 	}
 	client, _ := s.ebb.Kafka()
-	records := harness.Records(t, client, schemas.TopicOrder, schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal)
+	records := harness.Records(t, client, schemas.TopicOrder, schemas.TopicCompensation,
+		schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal)
 	require.NotEmpty(t, records)
 	for _, r := range records {
 		require.NotContains(t, string(r.Value), canary)

@@ -37,23 +37,30 @@ func stopWithCallsInFlight(t *testing.T) {
 	s.addFaults(
 		simulator.Fault{ID: "quick", Destination: simulator.Billing, Aggregate: quick, Action: simulator.Hang, At: simulator.HangDuring, Next: 1},
 		simulator.Fault{ID: "slow", Destination: simulator.Billing, Aggregate: slow, Action: simulator.Hang, At: simulator.HangDuring, Next: 1},
-		simulator.Fault{ID: "waits", Destination: simulator.Billing, Aggregate: waits, Action: simulator.Respond, Status: 503, Header: http.Header{"Retry-After": {"300"}}, Next: 1},
+		simulator.Fault{
+			ID: "waits", Destination: simulator.Billing, Aggregate: waits, Action: simulator.Respond,
+			Status: 503, Header: http.Header{"Retry-After": {"300"}}, Next: 1,
+		},
 	)
 	s.create()
 	require.Equal(t, slow, s.create())
 	require.Equal(t, waits, s.create())
 	s.until(func() (bool, string) {
-		a, b, c := s.calls(quick, simulator.Billing, simulator.Do), s.calls(slow, simulator.Billing, simulator.Do), s.step(waits, simulator.Billing, "do")
+		a, b, c := s.calls(quick, simulator.Billing, simulator.Do), s.calls(slow, simulator.Billing,
+			simulator.Do), s.step(waits, simulator.Billing, "do")
 		return len(a) == 1 && len(b) == 1 && c.State == "READY" && c.Epoch == 1, fmt.Sprintf("%d and %d calls, %+v", len(a), len(b), c)
 	})
 	s.ebb.Signal(syscall.SIGTERM)
 	s.removeFault("quick")
 	require.Zero(t, s.ebb.Wait())
 
-	require.Equal(t, stepRow{State: "SUCCEEDED", Attempt: 1, Epoch: 1}, s.step(quick, simulator.Billing, "do"), "the call finished within the grace period")
-	require.Equal(t, stepRow{State: "READY", InDoubt: true, Attempt: 0, Epoch: 1}, s.step(slow, simulator.Billing, "do"), "an interrupted call does not count as an attempt")
+	require.Equal(t, stepRow{State: "SUCCEEDED", Attempt: 1, Epoch: 1}, s.step(quick, simulator.Billing, "do"),
+		"the call finished within the grace period")
+	require.Equal(t, stepRow{State: "READY", InDoubt: true, Attempt: 0, Epoch: 1}, s.step(slow, simulator.Billing, "do"),
+		"an interrupted call does not count as an attempt")
 	require.Equal(t, stepRow{State: "READY", Epoch: 1}, s.step(waits, simulator.Billing, "do"), "the retry is scheduled in the store")
-	require.Equal(t, "true", s.text(`SELECT (max(next_attempt_at) > clock_timestamp() + interval '1 min')::text FROM ebb.steps`), "no step waited for it")
+	require.Equal(t, "true", s.text(`SELECT (max(next_attempt_at) > clock_timestamp() + interval '1 min')::text FROM ebb.steps`),
+		"no step waited for it")
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.outbox WHERE type IN ('CompensationRequested', 'SagaParked', 'StepFailed')`))
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.steps WHERE state = 'CALLING'`))
 
@@ -115,7 +122,9 @@ func rollingRestart(t *testing.T) {
 	require.Len(t, created, orders)
 	a.awaitAllConfirmed(3)
 	require.Len(t, a.requireIdenticalRetries(), 4*orders, "keys")
-	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.steps WHERE attempt > 1 OR direction = 'undo'`), "a restart does not count as an attempt")
-	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('DestinationRegistered', 'StepSucceeded', 'SagaCompleted')`))
+	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.steps WHERE attempt > 1 OR direction = 'undo'`),
+		"a restart does not count as an attempt")
+	require.Equal(t,
+		"0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('DestinationRegistered', 'StepSucceeded', 'SagaCompleted')`))
 	a.oracle()
 }

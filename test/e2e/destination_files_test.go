@@ -14,7 +14,8 @@ import (
 // extra returns the file for an additional destination that receives notifications.
 func extra(name, path string) string {
 	return "destination: " + name + "\non: OrderCreated\nafter: billing\nbase_url: ${env:NOTIFICATIONS_URL}\nidempotent: true\n" +
-		"request: { method: POST, url: " + path + `, body: { orderId: "{event:$.orderId}", oldStatus: none, newStatus: told } }` + "\nundo: none\n"
+		"request: { method: POST, url: " + path + `, body: { orderId: "{event:$.orderId}", oldStatus: none, newStatus: told } }` +
+		"\nundo: none\n"
 }
 
 func save(t *testing.T, dir, name, text string) {
@@ -25,7 +26,8 @@ func save(t *testing.T, dir, name, text string) {
 // registered returns the request path of each registered version of a destination, in version
 // order.
 func (s *stack) registered(name string) string {
-	return s.text(`SELECT coalesce(string_agg(CASE WHEN removed THEN 'ended' ELSE substring(convert_from(spec, 'UTF8') FROM 'url: (/[^,]*)') END, ' ' ORDER BY version), '')
+	return s.text(`SELECT coalesce(string_agg(CASE WHEN removed THEN 'ended'
+		ELSE substring(convert_from(spec, 'UTF8') FROM 'url: (/[^,]*)') END, ' ' ORDER BY version), '')
 		FROM ebb.destinations WHERE name = $1`, name)
 }
 

@@ -29,7 +29,8 @@ func TestCompensation_RefundsOnce(t *testing.T) {
 	s.duplicateRecord(schemas.TopicCompensation, "CompensationRequested", 2)
 	s.until(func() (bool, string) { // a process resumed too early would pause afterward
 		const paused = "ebb.compensator: pause"
-		return strings.Contains(s.ebb.Output(), paused) && strings.Contains(other.Output(), paused), "waiting for both compensators to receive the request"
+		return strings.Contains(s.ebb.Output(), paused) && strings.Contains(other.Output(), paused),
+			"waiting for both compensators to receive the request"
 	})
 	resume(s.ebb)
 	resume(other)

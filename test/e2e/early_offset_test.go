@@ -44,7 +44,9 @@ func TestOffset_CommittedPastUnfinishedWork(t *testing.T) {
 	})
 	s.orders = s.ebb.Orders()
 	const orders = 6
-	s.addFaults(simulator.Fault{Destination: simulator.Notifications, Aggregate: "5", Action: simulator.Hang, At: simulator.HangBefore, Next: 1})
+	s.addFaults(simulator.Fault{
+		Destination: simulator.Notifications, Aggregate: "5", Action: simulator.Hang, At: simulator.HangBefore, Next: 1,
+	})
 	for range orders {
 		s.create()
 	}

@@ -60,5 +60,6 @@ func TestErase_SurvivesRedelivery(t *testing.T) {
 	require.Equal(t, want, left())
 	require.Len(t, s.calls("", "", simulator.Do), before)
 	require.Empty(t, harness.TablesWith(t, s.ebb, customer))
-	require.Equal(t, "COMPLETED", s.text("SELECT state FROM ebb.sagas WHERE aggregate_id = $1", other), "another customer's order must be unchanged")
+	require.Equal(t, "COMPLETED", s.text("SELECT state FROM ebb.sagas WHERE aggregate_id = $1", other),
+		"another customer's order must be unchanged")
 }

@@ -56,7 +56,9 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 
 	t.Run("shipping cannot be canceled, stock does not depend on it", func(t *testing.T) {
 		t.Parallel()
-		s := start(t, flat().with(simulator.Shipping, fewAttempts).with(simulator.Billing, func(d *file) { d.after = "[inventory, shipping]" }), "")
+		s := start(t, flat().with(simulator.Shipping, fewAttempts).with(simulator.Billing, func(d *file) {
+			d.after = "[inventory, shipping]"
+		}), "")
 		s.addFaults(simulator.Fault{Destination: simulator.Shipping, Direction: simulator.Undo, Action: simulator.Respond, Status: 500})
 		s.reject(simulator.Billing, "1")
 		id := s.create()
@@ -90,7 +92,8 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		s.cancel(id)
 		s.await(id, "CANCELED")
 		require.Equal(t, []simulator.Kind{
-			simulator.StockHold, simulator.Shipment, simulator.HighValue, simulator.HighValueCancel, simulator.ShipmentCancel, simulator.StockRelease,
+			simulator.StockHold, simulator.Shipment, simulator.HighValue, simulator.HighValueCancel,
+			simulator.ShipmentCancel, simulator.StockRelease,
 		}, s.kinds(id))
 		s.oracle()
 	})
@@ -139,7 +142,8 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 			require.Equal(t, simulator.ShipmentCancel, s.effects(id, "", simulator.Undo)[0].Kind)
 			s.restart()
 			s.await(id, "REJECTED")
-			require.Equal(t, []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease}, s.kinds(id))
+			require.Equal(t, []simulator.Kind{simulator.StockHold, simulator.Shipment, simulator.ShipmentCancel, simulator.StockRelease},
+				s.kinds(id))
 			s.requireSameCalls(id, simulator.Shipping, simulator.Undo, kills.cancellations)
 			s.requireSameCalls(id, simulator.Inventory, simulator.Undo, -1)
 			s.oracle()

@@ -170,7 +170,8 @@ func (s *stack) versionedEvent(aggregate, eventType string, version int, body st
 	ctx := testkit.Context(s.t)
 	require.NoError(s.t, pgx.BeginFunc(ctx, s.ebb.DB(), func(tx pgx.Tx) error {
 		ids, err := outbox.Table{}.Write(ctx, tx, outbox.Event{
-			AggregateType: schemas.AggregateOrder, AggregateID: aggregate, Type: eventType, Payload: []byte(body), Version: int64(version), SchemaVersion: 1,
+			AggregateType: schemas.AggregateOrder, AggregateID: aggregate, Type: eventType,
+			Payload: []byte(body), Version: int64(version), SchemaVersion: 1,
 		})
 		if err == nil {
 			id = ids[0].String()
@@ -184,7 +185,8 @@ func (s *stack) versionedEvent(aggregate, eventType string, version int, body st
 // needs attention. It returns "" until the event is consumed.
 func (s *stack) sagaState(id string) string {
 	s.t.Helper()
-	return s.text(`SELECT coalesce((SELECT state || CASE WHEN attention = '' THEN '' ELSE ' parked: ' || attention END FROM ebb.sagas WHERE id = $1::uuid), '')`, id)
+	return s.text(`SELECT coalesce((SELECT state || CASE WHEN attention = '' THEN ''
+		ELSE ' parked: ' || attention END FROM ebb.sagas WHERE id = $1::uuid), '')`, id)
 }
 
 // awaitSagaState waits until the saga is in the given state. If attention is given, the saga must also be
@@ -204,7 +206,8 @@ func (s *stack) awaitSagaState(id, state string, attention ...string) {
 // describeSteps lists the saga's steps with their reasons.
 func (s *stack) describeSteps(id string) string {
 	s.t.Helper()
-	return s.text(`SELECT coalesce(string_agg(destination || ' ' || direction || ' ' || state || ' ' || resolution || ' ' || reason, E'\n' ORDER BY destination, direction), '')
+	return s.text(`SELECT coalesce(string_agg(destination || ' ' || direction || ' ' || state || ' ' || resolution || ' ' || reason, E'\n'
+		ORDER BY destination, direction), '')
 		FROM ebb.steps WHERE saga_id = $1::uuid`, id)
 }
 

@@ -17,7 +17,8 @@ func TestCancel_AfterPivot(t *testing.T) {
 	t.Parallel()
 	w := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, `{}`) })
 	s := w.pipeline(t, map[string]string{
-		"parcel": destinationFile("parcel", "OrderCreated", "pivot: true\nrequest: { url: /parcels }\nundo: { method: POST, url: /parcels/back }\n"),
+		"parcel": destinationFile("parcel", "OrderCreated",
+			"pivot: true\nrequest: { url: /parcels }\nundo: { method: POST, url: /parcels/back }\n"),
 	})
 	kept, undone := s.create(), s.create()
 	for _, id := range []string{kept, undone} {
@@ -69,7 +70,8 @@ undo:
 	s.awaitSagaState(s.event("later", "Charged", `{}`), "COMPENSATED") // finding this one proves that the lookup works
 	s.awaitSagaState(lost, "COMPENSATED")
 	key := idempotencyKey(done, "charge", saga.Undo, 1)
-	require.Equal(t, []string{"POST /charges", "POST /refunds", "GET /refunds/by-key/" + key}, w.targets("done", "charge"), "a confirmed undo must not be resent")
+	require.Equal(t, []string{"POST /charges", "POST /refunds", "GET /refunds/by-key/" + key},
+		w.targets("done", "charge"), "a confirmed undo must not be resent")
 	targets := w.targets("lost", "charge")
 	require.Equal(t, "POST /refunds", targets[len(targets)-1], "an undo that is known not to have happened is resent")
 }
@@ -107,8 +109,9 @@ func TestCompensationHold(t *testing.T) {
 		return respondWith(200, `{}`)
 	})
 	s := w.pipeline(t, map[string]string{
-		"stock":  destinationFile("stock", "Charged", "request: { url: /stock }\nundo: { method: DELETE, url: /stock }\n"),
-		"charge": destinationFile("charge", "Charged", "after: stock\ncompensation_hold: { count: 2, window: 1h }\nrequest: { url: /charges }\nundo: none\n"),
+		"stock": destinationFile("stock", "Charged", "request: { url: /stock }\nundo: { method: DELETE, url: /stock }\n"),
+		"charge": destinationFile("charge", "Charged",
+			"after: stock\ncompensation_hold: { count: 2, window: 1h }\nrequest: { url: /charges }\nundo: none\n"),
 	})
 	s.awaitSagaState(s.event("first", "Charged", `{}`), "COMPLETED") // a version that has never succeeded would be paused
 	var ids []string

@@ -77,7 +77,8 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 		s.await(id, "CANCELED")
 
 		require.Equal(t, []simulator.Kind{
-			simulator.StockHold, simulator.Shipment, simulator.HighValue, simulator.HighValueCancel, simulator.ShipmentCancel, simulator.StockRelease,
+			simulator.StockHold, simulator.Shipment, simulator.HighValue, simulator.HighValueCancel,
+			simulator.ShipmentCancel, simulator.StockRelease,
 		}, s.kinds(id))
 		s.requireSameCalls(id, simulator.Billing, simulator.Do, -1)
 		s.requireSameCalls(id, simulator.Billing, simulator.Undo, -1)
@@ -105,7 +106,8 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			out, code = s.run("retry", s.sagaID(id), "--yes", "--reason", "it may be lost")
 			require.Equal(t, exitRejected, code, out)
 			require.Contains(t, out, "not idempotent")
-			out, code = s.run("saga", "resolve", s.sagaID(id), "inventory", "do", "--without-response", "--manual", "none", "--reason", "already done")
+			out, code = s.run("saga", "resolve", s.sagaID(id), "inventory", "do", "--without-response",
+				"--manual", "none", "--reason", "already done")
 			require.Equal(t, exitRejected, code, out)
 			s.cancel(id) // a canceled saga must not reach COMPENSATED either
 		}
@@ -127,7 +129,8 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			// The operator finds the charge by its key. The details shown by the gateway are
 			// sufficient to undo it.
 			response := filepath.Join(t.TempDir(), "charge.json")
-			require.NoError(t, os.WriteFile(response, fmt.Appendf(nil, `{"processingId":%[1]q,"transaction":{"id":%[1]q}}`, s.effects(id, simulator.Billing, simulator.Do)[0].Resource), 0o600))
+			require.NoError(t, os.WriteFile(response, fmt.Appendf(nil, `{"processingId":%[1]q,"transaction":{"id":%[1]q}}`,
+				s.effects(id, simulator.Billing, simulator.Do)[0].Resource), 0o600))
 			out, code := s.run("saga", "resolve", s.sagaID(id), "billing", "--happened", "--reason", "seen at the gateway")
 			require.Equal(t, exitUsage, code, out)
 			require.Regexp(t, "nothing was changed.*--response FILE.*--without-response", out)
@@ -136,7 +139,8 @@ func TestInDoubt_RetriesExhausted(t *testing.T) {
 			s.await(id, "CANCELED")
 			s.until(func() (bool, string) { return s.order(id).Attention == nil, "the order still needs attention" })
 			require.Len(t, s.effects(id, simulator.Billing, simulator.Undo), 1)
-			require.Equal(t, []simulator.Kind{simulator.ShipmentCancel, simulator.StockRelease}, s.kinds(id)[4:], "steps are undone in reverse order")
+			require.Equal(t, []simulator.Kind{simulator.ShipmentCancel, simulator.StockRelease},
+				s.kinds(id)[4:], "steps are undone in reverse order")
 			require.Equal(t, "resolve billing do as happened: seen at the gateway", s.text(
 				`SELECT action || ': ' || reason FROM ebb.operator_actions WHERE target = $1`, s.sagaID(id)))
 		}

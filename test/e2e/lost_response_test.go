@@ -64,7 +64,8 @@ func TestRetry_AfterLostResponse(t *testing.T) {
 			row := s.step(id, simulator.Billing, "do")
 			return row.State == "SUCCEEDED", row.State
 		})
-		workers := s.text(`SELECT count(DISTINCT worker)::text FROM ebb.calls WHERE destination = 'billing' AND outcome IN ('UNKNOWN', 'SUCCEEDED')`)
+		workers := s.text(`SELECT count(DISTINCT worker)::text FROM ebb.calls WHERE destination = 'billing'
+			AND outcome IN ('UNKNOWN', 'SUCCEEDED')`)
 		require.Equal(t, "2", workers)
 		s.restart()
 		s.await(id, "CONFIRMED")

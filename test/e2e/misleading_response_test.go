@@ -95,9 +95,10 @@ func TestInDoubt_RejectedRetryDoesNotCompensate(t *testing.T) {
 	const stock = "request: { url: /stock }\nidempotent: true\nundo: { method: DELETE, url: /stock }\n"
 	const declined = "failure_when: { path: $.code, op: exists }\n"
 	s := w.pipeline(t, map[string]string{
-		"stock":   minimalFile("stock", "[Blind, Asked, Refunded]", stock),
-		"blind":   minimalFile("blind", "Blind", "after: stock\nidempotent: true\n"+declined+chargeAndRefund),
-		"asked":   minimalFile("asked", "Asked", "after: stock\nidempotent: true\nlookup: { url: \"/charges/{idempotencyKey}\" }\n"+declined+chargeAndRefund),
+		"stock": minimalFile("stock", "[Blind, Asked, Refunded]", stock),
+		"blind": minimalFile("blind", "Blind", "after: stock\nidempotent: true\n"+declined+chargeAndRefund),
+		"asked": minimalFile("asked",
+			"Asked", "after: stock\nidempotent: true\nlookup: { url: \"/charges/{idempotencyKey}\" }\n"+declined+chargeAndRefund),
 		"paid":    minimalFile("paid", "Refunded", "after: stock\nidempotent: true\n"+chargeAndRefund),
 		"last":    minimalFile("last", "Refunded", "after: paid\nidempotent: true\nrequest: { url: /last }\nundo: none\n"),
 		"address": minimalFile("address", "Blind", "idempotent: true\nrequest: { url: /address }\nundo: none\n"),
@@ -171,7 +172,8 @@ func TestLookup_NotFoundIsInconclusive(t *testing.T) {
 	s.until(func() (bool, string) { charges, _ := p.charged("lost-Lags"); return charges > 0, "not charged" })
 	for _, name := range []string{"Page", "Typo", "Code"} {
 		s.event("later-"+name, name, `{"amount":99.90}`)
-		s.awaitSagaState(ids[name], "RUNNING", strings.ToLower(name)+" do parked: in doubt, and the lookup is inconclusive", "status 404", "ebb saga resolve")
+		s.awaitSagaState(ids[name], "RUNNING", strings.ToLower(name)+" do parked: in doubt, and the lookup is inconclusive",
+			"status 404", "ebb saga resolve")
 	}
 	// By now the fourth order has been looked up many times. Its index catches up only after a
 	// later charge.
@@ -193,7 +195,8 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 	t.Parallel()
 	p := newPayments()
 	responses := map[string]apiResponse{
-		"page": respondWith(200, page), "text": respondWith(200, "OK"), "null": respondWith(200, "null"), "cut": respondWith(200, `{"id":"ch-`), "nothing": respondWith(204, ""),
+		"page": respondWith(200, page), "text": respondWith(200, "OK"), "null": respondWith(200, "null"),
+		"cut": respondWith(200, `{"id":"ch-`), "nothing": respondWith(204, ""),
 		"accepted": respondWith(202, `{"status":"pending"}`),
 		"error":    respondWith(200, `{"error":{"code":"card_declined"}}`), "failed": respondWith(200, `{"id":"ch-1","status":"failed"}`),
 	}
@@ -254,7 +257,10 @@ func TestResponse_UnreadableIsNotSuccess(t *testing.T) {
 func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
 	t.Parallel()
 	// The API's responses when Ebb verifies the lookup against the order that was charged.
-	checks := map[string]apiResponse{"same": respondWith(200, `{"id":"ch-good"}`), "down": respondWith(503, `{}`), "throttled": respondWith(429, `{}`), "page": respondWith(200, page), "lost": {lost: true}}
+	checks := map[string]apiResponse{
+		"same": respondWith(200, `{"id":"ch-good"}`), "down": respondWith(503, `{}`), "throttled": respondWith(429, `{}`),
+		"page": respondWith(200, page), "lost": {lost: true},
+	}
 	w := startFakeAPI(t, func(c apiRequest) apiResponse {
 		good, lookup := strings.HasPrefix(c.Aggregate, "good"), c.Method == http.MethodGet
 		switch {
@@ -267,7 +273,8 @@ func TestLookup_IgnoresAnotherOrdersCharge(t *testing.T) {
 	})
 	files, ids := map[string]string{}, map[string]string{}
 	for name := range checks {
-		files[name] = maxElapsed("6s", minimalFile(name, name, "timeout: 5s\nlookup: { url: /charges, query: { reference: \"{eventId}\" }, consistency_delay: 1s }\n"+chargeAndRefund))
+		files[name] = maxElapsed("6s", minimalFile(name, name,
+			"timeout: 5s\nlookup: { url: /charges, query: { reference: \"{eventId}\" }, consistency_delay: 1s }\n"+chargeAndRefund))
 	}
 	s := w.pipeline(t, files)
 	for name := range checks {
@@ -300,7 +307,8 @@ func TestUndo_RetriesEarlyNotFound(t *testing.T) {
 		return respondWith(200, `{}`)
 	})
 	s := w.pipeline(t, map[string]string{
-		"hold": destinationFile("hold", "Held", "request: { url: /holds }\nundo: { method: DELETE, url: \"/holds/{id}\", extract: { id: \"response:header:Location | basename\" } }\n"),
+		"hold": destinationFile("hold", "Held",
+			"request: { url: /holds }\nundo: { method: DELETE, url: \"/holds/{id}\", extract: { id: \"response:header:Location | basename\" } }\n"),
 		"last": destinationFile("last", "Held", "after: hold\nrequest: { url: /last }\nundo: none\n"),
 	})
 	s.awaitSagaState(s.event("a", "Held", `{}`), "COMPENSATED")

@@ -136,7 +136,8 @@ func TestNewFile_FirstOrderRejected(t *testing.T) {
 	s.awaitSagaState(id, "COMPENSATED")
 	require.Equal(t, []string{"POST /stock", "DELETE /stock"}, w.targets("broke", "stock"))
 
-	declared := unclassifiedFile("charge", "Charged", charge+"classify: [ { status: 422, when: { path: $.code, op: eq, value: invalid }, as: rejected } ]\n")
+	declared := unclassifiedFile("charge",
+		"Charged", charge+"classify: [ { status: 422, when: { path: $.code, op: eq, value: invalid }, as: rejected } ]\n")
 	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "charge.yaml"), []byte(declared), 0o644))
 	s.until(func() (bool, string) {
 		return s.text("SELECT max(version)::text FROM ebb.destinations WHERE name = 'charge'") == "2", "the file is not registered"

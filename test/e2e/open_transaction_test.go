@@ -28,13 +28,16 @@ func TestCalls_HoldNoTransaction(t *testing.T) {
 	s.dir = harness.WriteDestinations(t, files)
 	s.ebb = harness.Start(t, harness.Options{Sim: s.sim, Destinations: s.dir, Env: []string{"FIELD_TOKEN=" + canary}})
 	s.orders = s.ebb.Orders()
-	s.addFaults(simulator.Fault{ID: "hang", Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Hang, At: simulator.HangDuring})
+	s.addFaults(simulator.Fault{
+		ID: "hang", Destination: simulator.Billing, Direction: simulator.Do, Action: simulator.Hang, At: simulator.HangDuring,
+	})
 	for range out {
 		s.create()
 	}
 	calling := func() int {
 		var n int
-		require.NoError(t, s.ebb.DB().QueryRow(testkit.Context(t), `SELECT count(*) FROM ebb.steps WHERE destination = 'billing' AND state = 'CALLING'`).Scan(&n))
+		require.NoError(t,
+			s.ebb.DB().QueryRow(testkit.Context(t), `SELECT count(*) FROM ebb.steps WHERE destination = 'billing' AND state = 'CALLING'`).Scan(&n))
 		return n
 	}
 	most := 0

@@ -57,7 +57,8 @@ undo: { method: DELETE, url: "/stock/holds/{hid}", extract: { hid: "response:$.h
 		require.Empty(t, w.calls("do-"+name, ""), name)
 		s.awaitSagaState(undo, "COMPENSATING", "hold undo parked: failed to render the undo request")
 		require.Equal(t, []string{"POST /stock/holds"}, w.targets("undo-"+name, "hold"), name)
-		require.Contains(t, s.text(`SELECT error FROM ebb.calls WHERE saga_id = $1::uuid AND destination = 'hold'`, undo), "placeholder {hid}: ", name)
+		require.Contains(t, s.text(`SELECT error FROM ebb.calls WHERE saga_id = $1::uuid AND destination = 'hold'`, undo),
+			"placeholder {hid}: ", name)
 	}
 	for _, c := range w.calls("", "") {
 		require.False(t, c.Method == "DELETE" && !strings.HasSuffix(c.Target, "/a%2Fb%3Fx%3D1%23f"), c.Target)

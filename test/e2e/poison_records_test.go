@@ -30,7 +30,10 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	}
 	poison := func(topic, eventType string) (list []*kgo.Record) {
 		for i, v := range values {
-			r := &kgo.Record{Topic: topic, Key: []byte("240" + strconv.Itoa(i)), Value: []byte(v.value), Headers: cdcHeaders(stream.EventID(int64(2400+i)), eventType)}
+			r := &kgo.Record{
+				Topic: topic, Key: []byte("240" + strconv.Itoa(i)), Value: []byte(v.value),
+				Headers: cdcHeaders(stream.EventID(int64(2400+i)), eventType),
+			}
 			if v.tombstone {
 				r.Value = nil
 			}
@@ -38,7 +41,9 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 		}
 		return list
 	}
-	withoutID := &kgo.Record{Topic: schemas.TopicOrder, Key: []byte("24"), Value: []byte(`{"orderId":24}`), Headers: cdcHeaders("", schemas.EventOrderCreated)[1:]}
+	withoutID := &kgo.Record{
+		Topic: schemas.TopicOrder, Key: []byte("24"), Value: []byte(`{"orderId":24}`), Headers: cdcHeaders("", schemas.EventOrderCreated)[1:],
+	}
 	saga := poison(schemas.TopicSaga, schemas.EventSagaCompleted)
 	s.write(append(poison(schemas.TopicOrder, schemas.EventOrderCreated), withoutID)...)
 	s.write(saga...)
@@ -57,7 +62,8 @@ func TestTombstonesAndPoisonRecords(t *testing.T) {
 	s.requireDeadLettersMatch(schemas.TopicCompensation)
 	unread := strconv.Itoa(len(values) - 1)
 	require.Equal(t, unread, s.text(`SELECT count(*)::text FROM ebb.events WHERE aggregate_id LIKE '240_' AND body IS NULL`))
-	require.Contains(t, s.text(`SELECT attention FROM ebb.sagas WHERE aggregate_id = '2401'`), "failed to decode event: cannot decode payload: empty payload")
+	require.Contains(t, s.text(`SELECT attention FROM ebb.sagas WHERE aggregate_id = '2401'`),
+		"failed to decode event: cannot decode payload: empty payload")
 	require.Equal(t, "1", s.text(`SELECT count(*)::text FROM ebb.outbox WHERE type = 'CompensationRequested'`))
 	for i := range values {
 		require.Empty(t, s.calls("240"+strconv.Itoa(i), "", ""))

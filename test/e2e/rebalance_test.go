@@ -68,7 +68,8 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 	}
 	later := a.create()
 	a.await(later, "CONFIRMED") // the partition has moved to the second instance
-	require.Equal(t, workerName(second), a.text(`SELECT worker FROM ebb.calls WHERE destination = 'billing' AND settled AND saga_id = $1::uuid`, a.sagaID(later)))
+	require.Equal(t, workerName(second),
+		a.text(`SELECT worker FROM ebb.calls WHERE destination = 'billing' AND settled AND saga_id = $1::uuid`, a.sagaID(later)))
 
 	first.Resume()
 	const lateResults = `SELECT count(*)::text FROM ebb.calls WHERE worker = $1 AND epoch = 1 AND error <> 'worker lease expired'
@@ -88,11 +89,13 @@ func TestRebalance_WithCallsInFlight(t *testing.T) {
 	a.requireOneEffect(last, simulator.Billing, 1)
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT count(*)::text FROM ebb.steps WHERE destination = 'billing'`))
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT count(*)::text FROM ebb.calls WHERE destination = 'billing' AND settled`))
-	require.Equal(t, "0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('DestinationRegistered', 'StepSucceeded', 'SagaCompleted')`))
+	require.Equal(t,
+		"0", a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type NOT IN ('DestinationRegistered', 'StepSucceeded', 'SagaCompleted')`))
 	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT count(*)::text FROM ebb.outbox WHERE type = 'SagaCompleted'`))
 	// The zombie committed nothing for the partition that it lost, so the group is still at the end
 	// offset.
 	a.awaitCaughtUp(harness.Group(simulator.Billing))
-	require.Equal(t, fmt.Sprint(a.n), a.text(`SELECT next_offset::text FROM ebb.offsets WHERE consumer_group = 'ebb.billing' AND topic = $1`, schemas.TopicOrder))
+	require.Equal(t, fmt.Sprint(a.n),
+		a.text(`SELECT next_offset::text FROM ebb.offsets WHERE consumer_group = 'ebb.billing' AND topic = $1`, schemas.TopicOrder))
 	a.oracle()
 }

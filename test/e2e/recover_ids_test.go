@@ -35,7 +35,8 @@ func TestRecover_SerialOutboxSkipsNoCharge(t *testing.T) {
 		s.until(func() (bool, string) { return s.text("SELECT count(*)::text FROM "+from) == want, from })
 	}
 	write := func(key, charge string) {
-		s.text("INSERT INTO public.outbox VALUES (DEFAULT, 'shop', $1, 'Due', jsonb_build_object('charge', $2::text)) RETURNING type", key, charge)
+		s.text("INSERT INTO public.outbox VALUES (DEFAULT, 'shop', $1, 'Due', jsonb_build_object('charge', $2::text)) RETURNING type",
+			key, charge)
 	}
 	_, err := s.ebb.DB().Exec(t.Context(),
 		"CREATE TABLE public.outbox (id bigserial PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload jsonb)")

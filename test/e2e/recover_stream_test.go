@@ -14,7 +14,8 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-const publication = "CREATE PUBLICATION ebb_outbox_pub FOR TABLE orders.outbox, ebb.outbox WITH (publish = 'insert', publish_via_partition_root = true)"
+const publication = "CREATE PUBLICATION ebb_outbox_pub FOR TABLE orders.outbox, " +
+	"ebb.outbox WITH (publish = 'insert', publish_via_partition_root = true)"
 
 // loss describes a loss of state between the outboxes and the consumers.
 type loss struct {
@@ -26,15 +27,21 @@ type loss struct {
 var streamLosses = []loss{
 	{name: "nothing"},
 	{name: "slot dropped", sql: []string{"SELECT pg_drop_replication_slot('{slot}')"}},
-	{name: "slot recreated manually", sql: []string{"SELECT pg_drop_replication_slot('{slot}')", "SELECT pg_create_logical_replication_slot('{slot}', 'pgoutput')"}},
-	{name: "required WAL removed", sql: []string{"ALTER SYSTEM SET max_slot_wal_keep_size = '1MB'", "SELECT pg_reload_conf()", "SELECT pg_switch_wal()",
-		"CREATE TABLE IF NOT EXISTS filler (x text)", "INSERT INTO filler SELECT repeat('x', 100) FROM generate_series(1, 1e5)", "SELECT pg_switch_wal()", "CHECKPOINT",
-		"ALTER SYSTEM RESET max_slot_wal_keep_size", "SELECT pg_reload_conf()"}},
+	{
+		name: "slot recreated manually",
+		sql:  []string{"SELECT pg_drop_replication_slot('{slot}')", "SELECT pg_create_logical_replication_slot('{slot}', 'pgoutput')"},
+	},
+	{name: "required WAL removed",
+		sql: []string{"ALTER SYSTEM SET max_slot_wal_keep_size = '1MB'", "SELECT pg_reload_conf()", "SELECT pg_switch_wal()",
+			"CREATE TABLE IF NOT EXISTS filler (x text)", "INSERT INTO filler SELECT repeat('x', 100) FROM generate_series(1, 1e5)",
+			"SELECT pg_switch_wal()", "CHECKPOINT",
+			"ALTER SYSTEM RESET max_slot_wal_keep_size", "SELECT pg_reload_conf()"}},
 	{name: "slot advanced", sql: []string{"SELECT pg_replication_slot_advance('{slot}', pg_current_wal_lsn())"}},
 	{name: "publication dropped", sql: []string{"DROP PUBLICATION ebb_outbox_pub"}},
 	{name: "publication recreated manually", sql: []string{"DROP PUBLICATION ebb_outbox_pub", publication}},
 	{name: "order topic deleted", more: func(s *stack, admin *kadm.Client) { s.delete(admin, schemas.TopicOrder) }},
-	{name: "saga topic deleted with an unread outcome", sql: []string{"UPDATE orders.orders SET status = 'PENDING', saga_revision = 0 WHERE id = 1"},
+	{name: "saga topic deleted with an unread outcome",
+		sql:  []string{"UPDATE orders.orders SET status = 'PENDING', saga_revision = 0 WHERE id = 1"},
 		more: func(s *stack, admin *kadm.Client) { s.delete(admin, schemas.TopicSaga) }},
 	{name: "all topics deleted", more: func(s *stack, admin *kadm.Client) { s.delete(admin) }},
 	{name: "group offsets deleted", more: func(s *stack, admin *kadm.Client) {

@@ -139,7 +139,8 @@ func TestRecover_ResumesAfterKill(t *testing.T) {
 	s.awaitDatabaseRejected()
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		for _, failpointName := range []string{"begun", "stream", "ids", "orders", "destinations", "sagas", "decisions", "results", "groups"} {
-			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover." + failpointName + "=kill@1"}, "recover", "--reason", "failed over", "--in-flight", "1ms")
+			out, code := infra.CLIWith([]string{"EBB_FAILPOINTS=recover." + failpointName + "=kill@1"},
+				"recover", "--reason", "failed over", "--in-flight", "1ms")
 			require.Equal(t, -1, code, "at %s: %s", failpointName, out)
 			out, code = infra.CLI("compensator")
 			require.Equal(t, exitRejected, code, "no service may start before the recovery finishes, at %s: %s", failpointName, out)
@@ -165,7 +166,9 @@ func TestRecover_FencesStaleCopy(t *testing.T) {
 	s.awaitReady()
 	s.await(s.create(), "CONFIRMED")
 	copied := server.StartCopy(backup)
-	for _, service := range [][]string{{"compensator"}, {"consumer", "--destination", "billing", "--destinations", s.dir}, {"producer"}, {"relay"}} {
+	for _, service := range [][]string{
+		{"compensator"}, {"consumer", "--destination", "billing", "--destinations", s.dir}, {"producer"}, {"relay"},
+	} {
 		out, code := s.run(append(service, "--dsn", copied)...)
 		require.Equal(t, exitRejected, code, "%s: %s", service[0], out)
 		require.Contains(t, out, "ebb recover")
@@ -212,7 +215,8 @@ func TestRecover_IgnoresForeignRecord(t *testing.T) {
 	s := start(t, chain(), "")
 	s.await(s.create(), "CONFIRMED")
 	client, _ := s.ebb.Kafka()
-	require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: schemas.TopicOrder, Key: []byte("9"), Value: []byte("x")}).FirstErr())
+	require.NoError(t,
+		client.ProduceSync(t.Context(), &kgo.Record{Topic: schemas.TopicOrder, Key: []byte("9"), Value: []byte("x")}).FirstErr())
 	s.until(func() (bool, string) {
 		return s.text("SELECT count(*)::text FROM ebb.dead_letters") != "0", "the record is not a dead letter"
 	})
@@ -233,7 +237,9 @@ func manyAttempts() *fixture {
 // createPendingOrder creates an order whose charge stays pending because billing responds with 429.
 func (s *stack) createPendingOrder() string {
 	s.t.Helper()
-	s.addFaults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Do, Aggregate: strconv.Itoa(s.n + 1), Action: simulator.Respond, Status: 429})
+	s.addFaults(simulator.Fault{
+		Destination: simulator.Billing, Direction: simulator.Do, Aggregate: strconv.Itoa(s.n + 1), Action: simulator.Respond, Status: 429,
+	})
 	id := s.create()
 	s.awaitCall(id, simulator.Billing)
 	return id

@@ -54,7 +54,8 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 	id := s.event("45", "Paid", `{"amount":10.50,"card":"`+card+`"}`)
 	s.awaitSagaState(id, "COMPENSATED")
 	calls := w.calls("45", "vault")
-	require.Equal(t, []string{"POST /cards?pan=" + card, "POST /cards?pan=" + card, "POST /cards?pan=" + card, "POST /void/" + token}, w.targets("45", "vault"))
+	require.Equal(t, []string{"POST /cards?pan=" + card, "POST /cards?pan=" + card, "POST /cards?pan=" + card, "POST /void/" + token},
+		w.targets("45", "vault"))
 	for _, c := range calls[:3] {
 		require.Equal(t, `{"card":"`+card+`","amount":10.50}`, c.Body, "every attempt must match the first (G4)")
 		require.Equal(t, card, c.Header.Get("X-Card"))
@@ -63,10 +64,14 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 
 	harness.RequireNoLeak(t, s.ebb, token)
 	// The card may appear only in the Kafka event and in its producer's outbox.
-	for _, column := range []string{"ebb.events.payload", "ebb.events.body", "ebb.requests.content", "ebb.calls.response_header", "ebb.calls.response_body", "ebb.outbox.payload"} {
+	for _, column := range []string{
+		"ebb.events.payload", "ebb.events.body", "ebb.requests.content", "ebb.calls.response_header",
+		"ebb.calls.response_body", "ebb.outbox.payload",
+	} {
 		table, name := column[:strings.LastIndexByte(column, '.')], column[strings.LastIndexByte(column, '.')+1:]
 		for _, secret := range []string{card, base64.StdEncoding.EncodeToString([]byte(card))[:12]} {
-			require.Equal(t, "0", s.text(fmt.Sprintf(`SELECT count(*)::text FROM %s WHERE position(convert_to($1, 'UTF8') in %s) > 0`, table, name), secret), column)
+			require.Equal(t,
+				"0", s.text(fmt.Sprintf(`SELECT count(*)::text FROM %s WHERE position(convert_to($1, 'UTF8') in %s) > 0`, table, name), secret), column)
 		}
 	}
 	require.Equal(t, "0", s.text(`SELECT count(*)::text FROM ebb.calls WHERE position($1 in error) > 0`, card))
@@ -77,7 +82,9 @@ redact: { headers: [X-Card], body: [ $.card, $.token, $.again ] }
 		require.NotContains(t, string(r.Value), card)
 		require.NotContains(t, string(r.Value), token)
 	}
-	for _, args := range [][]string{{"saga", "list", "--json"}, {"saga", "show", id}, {"saga", "show", id, "--calls"}, {"saga", "show", id, "--json"}} {
+	for _, args := range [][]string{
+		{"saga", "list", "--json"}, {"saga", "show", id}, {"saga", "show", id, "--calls"}, {"saga", "show", id, "--json"},
+	} {
 		out, code := s.run(args...)
 		require.Zero(t, code, out)
 		require.NotContains(t, out, card)

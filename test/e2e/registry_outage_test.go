@@ -55,7 +55,10 @@ func TestRegistryOutage(t *testing.T) {
 			// An unknown schema ID blocks nothing.
 			id := s.register("someone", `{"type":"record","name":"Noted","namespace":"someone","fields":[{"name":"note","type":"string"}]}`)
 			for i, schema := range []int{id, 65535} {
-				s.write(&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("0"), Value: framed(schema, []byte("\x04hi")), Headers: cdcHeaders(stream.EventID(int64(47+i)), "Noted")})
+				s.write(&kgo.Record{
+					Topic: schemas.TopicOrder, Key: []byte("0"), Value: framed(schema, []byte("\x04hi")),
+					Headers: cdcHeaders(stream.EventID(int64(47+i)), "Noted"),
+				})
 			}
 			s.awaitCompleted(s.create(), 1)
 			registry.Restore()

@@ -62,8 +62,9 @@ func TestReplay_RedoAndResend(t *testing.T) {
 	api := &ledger{responses: map[string]string{}, effects: map[string][]string{}}
 	w := startFakeAPI(t, api.respond)
 	file := func(amount string) string {
-		return destinationFile("charge", "Charged", "headers: { X-Request-Key: \"{idempotencyKey}\" }\nrequest: { url: /charges, body: { amount: "+amount+" } }\n"+
-			"undo: { method: POST, url: \"/charges/{id}/refund\", extract: { id: \"response:$.id\" } }\n")
+		return destinationFile("charge",
+			"Charged", "headers: { X-Request-Key: \"{idempotencyKey}\" }\nrequest: { url: /charges, body: { amount: "+amount+" } }\n"+
+				"undo: { method: POST, url: \"/charges/{id}/refund\", extract: { id: \"response:$.id\" } }\n")
 	}
 	s := w.pipeline(t, map[string]string{"charge": file("100")})
 	ids, orders := []string{}, []string{}
@@ -81,7 +82,8 @@ func TestReplay_RedoAndResend(t *testing.T) {
 		out, _ := s.run("replay", "charge", "--redo", "--from", "1h", "--dry-run")
 		return strings.Contains(out, fmt.Sprintf("undo, then call  %d", n)) && strings.Count(out, ": refund CH-") == n, out
 	})
-	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 1 }, "replay", "charge", "--redo", "--from", "1h", "--yes", "--reason", "wrong amount")
+	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 1 }, "replay", "charge",
+		"--redo", "--from", "1h", "--yes", "--reason", "wrong amount")
 	for _, order := range orders {
 		got := api.effectsFor(order)
 		require.Len(t, got, 3, "%s: %v", order, got)
@@ -95,7 +97,8 @@ func TestReplay_RedoAndResend(t *testing.T) {
 		delete(api.responses, idempotencyKey(id, "charge", saga.Do, 2))
 	}
 	api.mu.Unlock()
-	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 3 }, "replay", "charge", "--again", "--from", "1h", "--yes", "--reason", "restored from a backup")
+	s.operation(func() bool { return len(api.effectsFor(orders[1])) > 3 }, "replay", "charge", "--again",
+		"--from", "1h", "--yes", "--reason", "restored from a backup")
 	for i, order := range orders {
 		want := 3
 		if i < lost {

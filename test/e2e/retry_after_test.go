@@ -15,8 +15,9 @@ func TestRetryAfter(t *testing.T) {
 	t.Parallel()
 	const date = "Mon, 30 Nov 2026 10:00:00 GMT" // far from the local clock, so only differences matter
 	long := map[string]string{                   // five minutes, or capped at ten
-		"seconds": "300", "rfc1123": "Mon, 30 Nov 2026 10:05:00 GMT", "rfc850": "Monday, 30-Nov-26 10:05:00 GMT", "asctime": "Mon Nov 30 10:05:00 2026",
-		"iso": "2026-11-30T15:35:00+05:30", "day": "86400", "decades": "1790000000", "endless": "99999999999999999999",
+		"seconds": "300", "rfc1123": "Mon, 30 Nov 2026 10:05:00 GMT", "rfc850": "Monday, 30-Nov-26 10:05:00 GMT",
+		"asctime": "Mon Nov 30 10:05:00 2026",
+		"iso":     "2026-11-30T15:35:00+05:30", "day": "86400", "decades": "1790000000", "endless": "99999999999999999999",
 	}
 	invalid := map[string]string{
 		"zero": "0", "negative": "-5", "empty": "", "soon": "soon", "past": "Mon, 30 Nov 2026 09:00:00 GMT", "hex": "0x10",
@@ -74,7 +75,8 @@ func TestRetryAfter(t *testing.T) {
 			return s.text(`SELECT count(*)::text FROM ebb.calls WHERE saga_id = $1::uuid`, id) == "1", steps
 		})
 		// Read the scheduled delay between this attempt and the next from the store.
-		wait := s.text(`SELECT round(extract(epoch FROM next_attempt_at - updated_at) / 60)::text FROM ebb.steps WHERE saga_id = $1::uuid AND state = 'READY'`, id)
+		wait := s.text(`SELECT round(extract(epoch FROM next_attempt_at - updated_at) / 60)::text
+			FROM ebb.steps WHERE saga_id = $1::uuid AND state = 'READY'`, id)
 		want := "5"
 		if strings.Contains("day decades endless", name) {
 			want = "10"

@@ -83,7 +83,8 @@ func TestRetry_SingleOrderBacksOff(t *testing.T) {
 				require.GreaterOrEqual(t, calls[i].At.Sub(calls[i-1].At), 40*time.Millisecond<<(i-1), "call %d", i+1)
 			}
 			require.Equal(t, "1 in full", s.text(`SELECT count(*) FILTER (WHERE length(response_body) > 900000) || ' in full' ||
-				CASE WHEN bool_or(length(response_body) > 4096 AND epoch > 1) THEN ', others too' ELSE '' END FROM ebb.calls WHERE saga_id = $1::uuid`, id))
+				CASE WHEN bool_or(length(response_body) > 4096 AND epoch > 1) THEN ', others too'
+					ELSE '' END FROM ebb.calls WHERE saga_id = $1::uuid`, id))
 		})
 	}
 }

@@ -88,12 +88,14 @@ func TestClockSkew_NewDestinationGetsOnlyLaterEvents(t *testing.T) {
 	t.Parallel()
 	api := startFakeAPI(t, func(apiRequest) apiResponse { return respondWith(200, "{}") })
 	s := &stack{t: t, dir: harness.WriteDestinations(t, map[string]string{"ground": destinationFile("ground", "OrderCreated", baselineFile)})}
-	s.ebb = harness.StartInfra(t, harness.Options{Destinations: s.dir, Partitions: 1, Env: []string{"FIELD_TOKEN=" + canary, "WORLD_URL=" + api.url}})
+	s.ebb = harness.StartInfra(t,
+		harness.Options{Destinations: s.dir, Partitions: 1, Env: []string{"FIELD_TOKEN=" + canary, "WORLD_URL=" + api.url}})
 	client, _ := s.ebb.Kafka()
 	publish := func(key string, skew time.Duration) string {
 		id := uuid.NewString()
 		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{
-			Topic: schemas.TopicOrder, Key: []byte(key), Value: []byte("{}"), Headers: stream.Headers(id, "OrderCreated", 1), Timestamp: time.Now().Add(skew),
+			Topic: schemas.TopicOrder, Key: []byte(key), Value: []byte("{}"),
+			Headers: stream.Headers(id, "OrderCreated", 1), Timestamp: time.Now().Add(skew),
 		}).FirstErr())
 		return id
 	}

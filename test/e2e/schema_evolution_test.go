@@ -96,7 +96,9 @@ func TestSchemaEvolution(t *testing.T) {
 	s.write(
 		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("4601"), Value: v1, Headers: cdcHeaders(stream.EventID(4601), "Priced")},
 		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte("4602"), Value: v2, Headers: cdcHeaders(stream.EventID(4602), "Priced")},
-		&kgo.Record{Topic: schemas.TopicOrder, Key: []byte(id), Value: cancel, Headers: cdcHeaders(stream.EventID(4603), schemas.EventOrderCanceled)},
+		&kgo.Record{
+			Topic: schemas.TopicOrder, Key: []byte(id), Value: cancel, Headers: cdcHeaders(stream.EventID(4603), schemas.EventOrderCanceled),
+		},
 		&kgo.Record{Topic: schemas.TopicSaga, Key: []byte(id), Value: parked, Headers: cdcHeaders(stream.EventID(4604), schemas.EventSagaParked)},
 	)
 	s.awaitCompleted(s.create(), 1)
@@ -105,10 +107,12 @@ func TestSchemaEvolution(t *testing.T) {
 	}
 
 	s.until(func() (bool, string) {
-		return len(s.calls("4601", simulator.FraudCheck, "")) > 0 && len(s.calls("4602", simulator.FraudCheck, "")) > 0, "the prices were not sent"
+		return len(s.calls("4601", simulator.FraudCheck, "")) > 0 && len(s.calls("4602", simulator.FraudCheck, "")) > 0,
+			"the prices were not sent"
 	})
 	require.JSONEq(t, `{"orderId":4601,"totalAmount":12.34,"state":"PAID"}`, string(s.calls("4601", simulator.FraudCheck, "")[0].Body))
-	require.Equal(t, `{"orderId":4602,"totalAmount":12.340,"state":"REFUNDED"}`, string(s.calls("4602", simulator.FraudCheck, "")[0].Body), "no precision is lost")
+	require.Equal(t, `{"orderId":4602,"totalAmount":12.340,"state":"REFUNDED"}`, string(s.calls("4602", simulator.FraudCheck, "")[0].Body),
+		"no precision is lost")
 
 	require.Equal(t, "canceled", s.text(`SELECT reason FROM ebb.cancel_markers WHERE aggregate_id = $1 AND version = 1`, id),
 		"a cancel needs only its headers, and version 1 has no predecessor")

@@ -122,15 +122,18 @@ func (s *databaseServer) Restore(f databaseFiles) {
 func (s *databaseServer) Dump() databaseFiles {
 	s.t.Helper()
 	s.onServer("ALTER DATABASE ebb ALLOW_CONNECTIONS false",
-		"SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE datname = 'ebb'", "CREATE DATABASE dump TEMPLATE ebb", "ALTER DATABASE ebb ALLOW_CONNECTIONS true")
+		"SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE datname = 'ebb'",
+		"CREATE DATABASE dump TEMPLATE ebb", "ALTER DATABASE ebb ALLOW_CONNECTIONS true")
 	return databaseFiles{}
 }
 
 // Load drops the database and its replication slots, and recreates the database from the dump.
 func (s *databaseServer) Load(databaseFiles) {
 	s.t.Helper()
-	s.onServer("ALTER DATABASE ebb ALLOW_CONNECTIONS false", "SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE datname = 'ebb'",
-		"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = 'ebb'", "DROP DATABASE ebb", "ALTER DATABASE dump RENAME TO ebb")
+	s.onServer("ALTER DATABASE ebb ALLOW_CONNECTIONS false",
+		"SELECT pg_terminate_backend(pid, 30000) FROM pg_stat_activity WHERE datname = 'ebb'",
+		"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = 'ebb'",
+		"DROP DATABASE ebb", "ALTER DATABASE dump RENAME TO ebb")
 }
 
 func (s *databaseServer) onServer(statements ...string) {

@@ -37,7 +37,8 @@ func TestSSRFAndRedirects(t *testing.T) {
 	}
 	files, env := map[string]string{}, []string{}
 	file := func(name, on string) {
-		files[name] = strings.Replace(maxElapsed("1s", destinationFile(name, on, "request: { url: /charges }\nundo: none\n")), "WORLD_URL", strings.ToUpper(name)+"_URL", 1)
+		files[name] = strings.Replace(maxElapsed("1s", destinationFile(name, on, "request: { url: /charges }\nundo: none\n")),
+			"WORLD_URL", strings.ToUpper(name)+"_URL", 1)
 	}
 	for name, url := range addresses {
 		file(name, "On"+name)
@@ -76,7 +77,8 @@ func TestSSRFAndRedirects(t *testing.T) {
 	harness.RequireNoLeak(t, s.ebb, canary)
 
 	// A URL taken from the event is rejected during config validation.
-	dir := harness.WriteDestinations(t, map[string]string{"callback": destinationFile("callback", "OrderCreated", "request: { url: \"{event:$.callbackUrl}\" }\nundo: none\n")})
+	dir := harness.WriteDestinations(t,
+		map[string]string{"callback": destinationFile("callback", "OrderCreated", "request: { url: \"{event:$.callbackUrl}\" }\nundo: none\n")})
 	out, err := exec.CommandContext(testkit.Context(t), harness.Build(t), "config", "check", dir).CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), fmt.Sprintf("%s/callback.yaml:9:17: request.url must start with a single slash", dir))

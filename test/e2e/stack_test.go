@@ -164,7 +164,8 @@ type stepRow struct {
 func (s *stack) step(id, destination, direction string) stepRow {
 	s.t.Helper()
 	var r stepRow
-	err := s.ebb.DB().QueryRow(testkit.Context(s.t), `SELECT t.state, t.in_doubt, t.attempt, t.epoch FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
+	err := s.ebb.DB().QueryRow(testkit.Context(s.t),
+		`SELECT t.state, t.in_doubt, t.attempt, t.epoch FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
 		WHERE s.kind = 'create' AND s.aggregate_id = $1 AND t.destination = $2 AND t.direction = $3`, id, destination, direction).
 		Scan(&r.State, &r.InDoubt, &r.Attempt, &r.Epoch)
 	if !errors.Is(err, pgx.ErrNoRows) {
@@ -371,7 +372,8 @@ func (s *stack) duplicateRecord(topic, eventType string, times int) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
-	c, admin := s.ebb.Kafka(kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	c, admin := s.ebb.Kafka(kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	is := func(r *kgo.Record) bool {
 		return slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
 			return h.Key == schemas.HeaderEventType && string(h.Value) == eventType

@@ -25,11 +25,14 @@ func TestClaim_OwnerKilledOrFrozen(t *testing.T) {
 		lease := s.lease(id, simulator.Billing)
 		s.restart()
 		s.awaitCompleted(id, 2)
-		require.True(t, s.calls(id, simulator.Billing, simulator.Do)[1].At.After(lease), "a claim must not be taken over before its lease expires")
+		require.True(t, s.calls(id, simulator.Billing, simulator.Do)[1].At.After(lease),
+			"a claim must not be taken over before its lease expires")
 
 		// Lease expiry is running by now. A lease outlasts the call timeout, so a slow call keeps
 		// its claim.
-		s.addFaults(simulator.Fault{Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangDuring, Duration: 1600 * time.Millisecond, Next: 1})
+		s.addFaults(simulator.Fault{
+			Destination: simulator.Billing, Action: simulator.Hang, At: simulator.HangDuring, Duration: 1600 * time.Millisecond, Next: 1,
+		})
 		slow := s.create()
 		s.awaitCompleted(slow, 1)
 		require.EqualValues(t, 1, s.step(slow, simulator.Billing, "do").Epoch)

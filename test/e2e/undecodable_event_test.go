@@ -39,7 +39,8 @@ func startFees(t *testing.T) *stack {
 	files := f.texts()
 	files["fees.yaml"] = fees
 	s.dir = harness.WriteDestinations(t, files)
-	s.ebb = harness.Start(t, harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary}})
+	s.ebb = harness.Start(t,
+		harness.Options{Sim: s.sim, Destinations: s.dir, Partitions: 1, Env: []string{"EBB_LOG_LEVEL=debug", "FIELD_TOKEN=" + canary}})
 	s.orders = s.ebb.Orders()
 	return s
 }

@@ -44,7 +44,8 @@ func TestUndo_OrderIgnoresClocks(t *testing.T) {
 			require.Equal(t, []simulator.Kind{simulator.Shipment, done[1], simulator.StockHold}, done)
 
 			for _, sql := range []string{
-				`UPDATE ebb.steps SET created_at = ` + at + `, updated_at = ` + at + `, first_attempt_at = ` + at + `, first_sent_at = ` + at + ` WHERE seq > 0`,
+				`UPDATE ebb.steps SET created_at = ` + at + `, updated_at = ` + at + `, first_attempt_at = ` +
+					at + `, first_sent_at = ` + at + ` WHERE seq > 0`,
 				`UPDATE ebb.calls c SET started_at = t.created_at, recorded_at = t.created_at FROM ebb.steps t
 					WHERE t.saga_id = c.saga_id AND t.destination = c.destination AND t.direction = c.direction`,
 				`UPDATE ebb.requests r SET created_at = t.created_at FROM ebb.steps t WHERE t.saga_id = r.saga_id AND t.destination = r.destination`,

@@ -25,7 +25,9 @@ func TestUndo_RetriesAreBounded(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t, chain(), "")
-			s.addFaults(simulator.Fault{Destination: simulator.Billing, Direction: simulator.Undo, Aggregate: "1", Action: simulator.Respond, Status: c.status})
+			s.addFaults(simulator.Fault{
+				Destination: simulator.Billing, Direction: simulator.Undo, Aggregate: "1", Action: simulator.Respond, Status: c.status,
+			})
 			ids := []string{}
 			for range others + 1 {
 				ids = append(ids, s.create())

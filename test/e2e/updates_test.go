@@ -20,7 +20,9 @@ func TestStatusUpdates_EachNotifiesOnce(t *testing.T) {
 	s.ebb = harness.Start(t, harness.Options{Sim: s.sim, Destinations: files, Partitions: 2})
 	s.orders = s.ebb.Orders()
 	// Drop the first response so that the second event arrives while the first is unresolved.
-	s.addFaults(simulator.Fault{Destination: simulator.Notifications, Direction: simulator.Do, Attempt: 1, Next: 1, Action: simulator.DropResponse})
+	s.addFaults(simulator.Fault{
+		Destination: simulator.Notifications, Direction: simulator.Do, Attempt: 1, Next: 1, Action: simulator.DropResponse,
+	})
 	id := s.create()
 	s.await(id, "CONFIRMED")
 	for _, status := range []string{"SHIPPED", "DELIVERED"} {

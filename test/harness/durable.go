@@ -45,19 +45,22 @@ const (
 // or dead letter. A destination version applies to events created after it was registered,
 // according to their UUIDv7 timestamps.
 const lostSQL = `WITH passed AS (
-	SELECT f.consumer_group, r.*, f.consumer_group || ' has passed ' || type || ' of ' || key || ' at ' || r.topic || '/' || r.partition || '@' || at AS what
+	SELECT f.consumer_group, r.*,
+		f.consumer_group || ' has passed ' || type || ' of ' || key || ' at ' || r.topic || '/' || r.partition || '@' || at AS what
 	FROM unnest($1::text[], $2::int[], $3::bigint[], $4::text[], $5::text[], $6::text[]) AS r (topic, partition, at, key, id, type)
 	JOIN ebb.offsets f ON f.topic = r.topic AND f.partition = r.partition AND f.next_offset > at
 	WHERE NOT EXISTS (SELECT FROM ebb.dead_letters d WHERE d.topic = r.topic AND d.partition = r.partition AND record_offset = at)
 )
 SELECT what || ' without a step' FROM passed p CROSS JOIN LATERAL (
 	SELECT * FROM ebb.destinations
-	WHERE 'ebb.' || name = p.consumer_group AND extract(epoch FROM applied_at) * 1000 <= ('x' || substr(replace(id, '-', ''), 1, 12))::bit(48)::bigint
+	WHERE 'ebb.' || name = p.consumer_group
+		AND extract(epoch FROM applied_at) * 1000 <= ('x' || substr(replace(id, '-', ''), 1, 12))::bit(48)::bigint
 	ORDER BY version DESC LIMIT 1) d
 WHERE NOT removed AND type = ANY (event_types) AND NOT EXISTS (SELECT FROM ebb.steps t WHERE saga_id::text = id AND destination = d.name)
 UNION ALL
 SELECT what || ' without a tombstone' FROM passed
-WHERE consumer_group = 'ebb.compensator' AND type = 'OrderCanceled' AND NOT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_id = key)`
+WHERE consumer_group = 'ebb.compensator' AND type = 'OrderCanceled'
+	AND NOT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_id = key)`
 
 // offsets checks I3, and that every outbox row is in Kafka (G1).
 func (j *checker) offsets(e *Ebb) {
@@ -65,7 +68,8 @@ func (j *checker) offsets(e *Ebb) {
 	var topics, keys, ids, types, all []string
 	var partitions []int32
 	var offsets []int64
-	for _, r := range Records(j.t, client, schemas.TopicOrder, schemas.TopicCompensation, schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal) {
+	for _, r := range Records(j.t, client, schemas.TopicOrder, schemas.TopicCompensation,
+		schemas.TopicSaga, schemas.TopicStep, schemas.TopicJournal) {
 		h := headers(r)
 		all = append(all, h[schemas.HeaderID])
 		if r.Value != nil {

@@ -82,14 +82,16 @@ func (j *checker) stepsOf(order string) string {
 	text := ""
 	for _, key := range sortedKeys(j.steps) {
 		if s := j.steps[key]; s.order == order {
-			text += fmt.Sprintf("  step %s %s, key %s: %s, undo %q, seq %d, saga %s\n", s.destination, s.dir, key, s.state, s.undoMode, s.seq, s.sagaState)
+			text += fmt.Sprintf("  step %s %s, key %s: %s, undo %q, seq %d, saga %s\n",
+				s.destination, s.dir, key, s.state, s.undoMode, s.seq, s.sagaState)
 		}
 	}
 	return text
 }
 
 const (
-	oracleOrders = `SELECT o.id::text, o.status, trim_scale(o.total_amount)::text, coalesce(o.attention, ''), coalesce(s.state, ''), coalesce(s.attention, '')
+	oracleOrders = `SELECT o.id::text, o.status, trim_scale(o.total_amount)::text, coalesce(o.attention, ''),
+		coalesce(s.state, ''), coalesce(s.attention, '')
 FROM orders.orders o LEFT JOIN ebb.sagas s ON s.id = o.created_event`
 	oracleSteps = `SELECT s.aggregate_id, t.saga_id, t.destination, t.direction, t.state, t.undo_mode,
 	s.state, s.attention, t.seq, t.epoch
@@ -111,7 +113,9 @@ func (j *checker) load() {
 	require.NoError(j.t, err)
 	var s stepRow
 	var id saga.ID
-	_, err = pgx.ForEachRow(rows, []any{&s.order, (*[16]byte)(&id), &s.destination, &s.dir, &s.state, &s.undoMode, &s.sagaState, &s.attention, &s.seq, &s.epoch}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{
+		&s.order, (*[16]byte)(&id), &s.destination, &s.dir, &s.state, &s.undoMode, &s.sagaState, &s.attention, &s.seq, &s.epoch,
+	}, func() error {
 		dir, err := saga.ParseDirection(s.dir)
 		s.key = saga.Key(id, s.destination, dir, 1)
 		j.steps[s.key] = s

@@ -56,7 +56,10 @@ func TestOracle_ReportsViolations(t *testing.T) {
 		corrupt, restore func()
 		want             string
 	}{
-		{"order and saga disagree", status(bad, "CONFIRMED"), status(bad, "REJECTED"), `I2: the order is CONFIRMED, but its saga is "COMPENSATED"`},
+		{
+			"order and saga disagree", status(bad, "CONFIRMED"), status(bad, "REJECTED"),
+			`I2: the order is CONFIRMED, but its saga is "COMPENSATED"`,
+		},
 		{"unfinished saga", state(good, "RUNNING"), state(good, "COMPLETED"), `I2: the order is CONFIRMED, but its saga is "RUNNING"`},
 		{"completed but undone", state(bad, "COMPLETED"), state(bad, "COMPENSATED"), "the saga is COMPLETED, but stock_hold"},
 		{"compensated but not undone", state(good, "COMPENSATED"), state(good, "COMPLETED"), "the saga is COMPENSATED, but shipment"},
@@ -110,7 +113,8 @@ func charge(t *testing.T, s *harness.Sim, order, key string) {
 			url = at
 		}
 	}
-	req, err := http.NewRequestWithContext(testkit.Context(t), http.MethodPost, url+"/api/billing", strings.NewReader(`{"amount":10.50,"currency":"USD"}`))
+	req, err := http.NewRequestWithContext(testkit.Context(t), http.MethodPost, url+"/api/billing",
+		strings.NewReader(`{"amount":10.50,"currency":"USD"}`))
 	require.NoError(t, err)
 	req.Header.Set("X-Aggregate-Id", order)
 	req.Header.Set("Idempotency-Key", key)

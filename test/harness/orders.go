@@ -239,7 +239,8 @@ const finishedSQL = `SELECT count(*),
 	(SELECT count(*) FROM ebb.sagas WHERE attention = '' AND state IN ('RUNNING', 'FAILING', 'COMPENSATING')),
 	coalesce((SELECT string_agg(o.id || ' ' || o.status, ', ') FROM (SELECT id, status FROM orders.orders
 		WHERE attention IS NULL AND status IN ('PENDING', 'CANCELING') ORDER BY id LIMIT 5) o), ''),
-	coalesce((SELECT string_agg(t.what, ', ') FROM (SELECT count(*) || ' ' || destination || ' ' || direction || ' ' || state AS what FROM ebb.steps
+	coalesce((SELECT string_agg(t.what, ', ')
+		FROM (SELECT count(*) || ' ' || destination || ' ' || direction || ' ' || state AS what FROM ebb.steps
 		WHERE state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING') GROUP BY destination, direction, state ORDER BY 1) t), 'none')
 FROM orders.orders`
 
@@ -265,7 +266,8 @@ func (v OrderView) String() string {
 	for _, s := range v.Sagas {
 		fmt.Fprintf(&b, "\n  %s v%d %s %s %s", s.EventType, s.Version, s.State, s.Attention, s.Reason)
 		for _, t := range s.Steps {
-			fmt.Fprintf(&b, "\n    %s %s %s attempt %d seq %d maybe %t %s %s", t.Destination, t.Direction, t.State, t.Attempt, t.Seq, t.InDoubt, t.Resolution, t.Reason)
+			fmt.Fprintf(&b, "\n    %s %s %s attempt %d seq %d maybe %t %s %s",
+				t.Destination, t.Direction, t.State, t.Attempt, t.Seq, t.InDoubt, t.Resolution, t.Reason)
 			if t.DueAt != nil {
 				b.WriteString(" due " + t.DueAt.UTC().Format("15:04:05.000"))
 			}

@@ -60,7 +60,10 @@ func (p *Process) Launch(env ...string) {
 	require.False(p.t, p.Running(), "%s is already running", p.name)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r := &run{cmd: exec.Command(cmp.Or(p.program, Build(p.t)), p.args...), log: filepath.Join(p.logs, fmt.Sprintf("%d.log", len(p.runs)+1)), done: make(chan struct{})}
+	r := &run{
+		cmd: exec.Command(cmp.Or(p.program, Build(p.t)), p.args...),
+		log: filepath.Join(p.logs, fmt.Sprintf("%d.log", len(p.runs)+1)), done: make(chan struct{}),
+	}
 	log, err := os.Create(r.log)
 	require.NoError(p.t, err)
 	defer func() { _ = log.Close() }()

@@ -28,7 +28,9 @@ type Sim struct {
 // Unchecked is called, the test fails if the final ledger contains a violation.
 func StartSim(t testing.TB) *Sim {
 	t.Helper()
-	world, err := simulator.Open(simulator.Config{LedgerPath: filepath.Join(t.TempDir(), "simulator.ledger"), Settings: simulator.Quiet(), NoSync: true})
+	world, err := simulator.Open(simulator.Config{
+		LedgerPath: filepath.Join(t.TempDir(), "simulator.ledger"), Settings: simulator.Quiet(), NoSync: true,
+	})
 	require.NoError(t, err)
 	s := &Sim{Simulator: world, t: t, servers: map[string]*httptest.Server{}}
 	for _, name := range simulator.Destinations() {
@@ -107,9 +109,11 @@ func history(calls []simulator.Call) string {
 	for _, c := range calls {
 		end := "in flight"
 		if c.Response != nil {
-			end = fmt.Sprintf("status %d, effect %d, replayed %t, fault %q", c.Response.Status, c.Response.Effect, c.Response.Replayed, c.Response.Fault)
+			end = fmt.Sprintf("status %d, effect %d, replayed %t, fault %q",
+				c.Response.Status, c.Response.Effect, c.Response.Replayed, c.Response.Fault)
 		}
-		fmt.Fprintf(&b, "  call %d at %s: %s %s attempt %d, %s %s: %s\n", c.Seq, c.At.Format("15:04:05.000"), c.Destination, c.Direction, c.Attempt,
+		fmt.Fprintf(&b, "  call %d at %s: %s %s attempt %d, %s %s: %s\n",
+			c.Seq, c.At.Format("15:04:05.000"), c.Destination, c.Direction, c.Attempt,
 			c.Method, c.Target, end)
 	}
 	return b.String()

@@ -84,7 +84,8 @@ func runWithEnv(ctx context.Context, cmd *exec.Cmd) error {
 func tempRoot() string {
 	const memory, free, writable = "/dev/shm", 4 << 30, 2
 	var fs syscall.Statfs_t
-	if os.Getenv("TMPDIR") == "" && syscall.Access(memory, writable) == nil && syscall.Statfs(memory, &fs) == nil && fs.Bavail*uint64(fs.Bsize) >= free {
+	if os.Getenv("TMPDIR") == "" && syscall.Access(memory, writable) == nil && syscall.Statfs(memory,
+		&fs) == nil && fs.Bavail*uint64(fs.Bsize) >= free {
 		return memory
 	}
 	return os.TempDir()

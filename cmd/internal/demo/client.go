@@ -100,7 +100,9 @@ func (a Client) call(ctx context.Context, method, path, key string, in any) (o O
 	case err != nil: // during restarts, another container may briefly have this address
 		return o, &UnreachableError{fmt.Errorf("unexpected response from %s: not the order API%s", a.URL, a.Source)}
 	case resp.StatusCode == http.StatusServiceUnavailable, o.SagasUnavailable:
-		return o, &UnreachableError{fmt.Errorf("the order API is not ready: %s", cmp.Or(problem.Detail, problem.Title, "the saga store is unavailable"))}
+		return o, &UnreachableError{
+			fmt.Errorf("the order API is not ready: %s", cmp.Or(problem.Detail, problem.Title, "the saga store is unavailable")),
+		}
 	case resp.StatusCode >= 300:
 		return o, fmt.Errorf("the order API returned status %d: %s", resp.StatusCode, cmp.Or(problem.Detail, problem.Title))
 	}

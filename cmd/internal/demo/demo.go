@@ -68,7 +68,8 @@ func (d *Demo) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(d.Out, "%d sagas: %d completed, %d compensated, %d parked, 0 open; ledger %s\n", d.Orders, completed, compensated, parked, checkLedger)
+	fmt.Fprintf(d.Out, "%d sagas: %d completed, %d compensated, %d parked, 0 open; ledger %s\n",
+		d.Orders, completed, compensated, parked, checkLedger)
 	if !ok {
 		return errors.New("demo failed: the ledger is inconsistent")
 	}
@@ -77,7 +78,8 @@ func (d *Demo) Run(ctx context.Context) error {
 
 func demoOrder(n int) NewOrder {
 	o := NewOrder{
-		CustomerID: fmt.Sprintf("customer-%d", n), TotalAmount: json.Number(fmt.Sprintf("%d.%02d", 10*n, n%100)), Currency: "USD", ShippingType: "domestic",
+		CustomerID: fmt.Sprintf("customer-%d", n), TotalAmount: json.Number(fmt.Sprintf("%d.%02d", 10*n, n%100)),
+		Currency: "USD", ShippingType: "domestic",
 	}
 	if n%3 == 0 {
 		o.ShippingType = "international"
@@ -135,7 +137,8 @@ func (e Result) String() string {
 		undone = []string{"-"}
 	}
 	duration := max(e.Saga.UpdatedAt.Sub(e.Saga.CreatedAt), 0)
-	return fmt.Sprintf("order %-4d %-12s %s | undone: %s | %s", e.Order.ID, state, strings.Join(steps, ", "), strings.Join(undone, ", "), duration.Round(time.Millisecond))
+	return fmt.Sprintf("order %-4d %-12s %s | undone: %s | %s",
+		e.Order.ID, state, strings.Join(steps, ", "), strings.Join(undone, ", "), duration.Round(time.Millisecond))
 }
 
 // checkLedger reports whether the simulator's ledger is consistent and matches the demo's orders. A

@@ -44,7 +44,9 @@ func TestClient_RetriesDuringRestart(t *testing.T) {
 func TestDemo_DetectsLedgerMismatch(t *testing.T) {
 	t.Parallel()
 	summary := func(charges, holds, shipments int) simulator.Summary {
-		return simulator.Summary{Charges: simulator.Count{Live: charges}, Holds: simulator.Count{Live: holds}, Shipments: simulator.Count{Live: shipments}}
+		return simulator.Summary{
+			Charges: simulator.Count{Live: charges}, Holds: simulator.Count{Live: holds}, Shipments: simulator.Count{Live: shipments},
+		}
 	}
 	for _, c := range []struct {
 		state string

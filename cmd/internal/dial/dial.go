@@ -134,7 +134,8 @@ func (d Dialer) RegistryError(err error) error {
 // KafkaError wraps err with a hint if it indicates that Kafka is unreachable.
 func (d Dialer) KafkaError(err error) error {
 	unreachable := cmderr.Is[*net.OpError](err) || errors.Is(err, context.DeadlineExceeded)
-	if !unreachable || cmderr.Is[*pgconn.ConnectError](err) || cmderr.Is[*schemas.UnavailableError](err) || cmderr.Is[*connector.UnreachableError](err) {
+	if !unreachable || cmderr.Is[*pgconn.ConnectError](err) || cmderr.Is[*schemas.UnavailableError](err) ||
+		cmderr.Is[*connector.UnreachableError](err) {
 		return err
 	}
 	return cmderr.Unreachable(fmt.Errorf("%w%s", &auth.UnreachableError{Server: "Kafka", Err: err}, d.KafkaHint))

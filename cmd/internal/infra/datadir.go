@@ -26,7 +26,8 @@ func Lock(dir string) (*os.File, error) {
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		f.Close()
-		return nil, cmderr.Usage(fmt.Errorf("another ebb instance is using %s%s: stop it, or choose another directory with --data", dir, lockHolder(dir)))
+		return nil, cmderr.Usage(fmt.Errorf("another ebb instance is using %s%s: stop it, or choose another directory with --data",
+			dir, lockHolder(dir)))
 	}
 	return f, nil
 }

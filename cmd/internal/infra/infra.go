@@ -106,7 +106,8 @@ func (s *Servers) start(ctx context.Context, cfg Config) (err error) {
 	if err != nil {
 		return err
 	}
-	s.RunFile.PID, s.RunFile.Brokers, s.RunFile.Registry, s.RunFile.Slot = os.Getpid(), []string{s.broker.Addr()}, []string{s.registry.URL()}, cfg.Slot
+	s.RunFile.PID, s.RunFile.Brokers, s.RunFile.Registry, s.RunFile.Slot = os.Getpid(),
+		[]string{s.broker.Addr()}, []string{s.registry.URL()}, cfg.Slot
 	return nil
 }
 

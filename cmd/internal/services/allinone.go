@@ -111,7 +111,8 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 	if err := AddRetention(g, s.Store, a.Retention, log); err != nil {
 		return err
 	}
-	p := host.NewProcess(g, s, worker.ProcessConfig{Worker: "up", Batch: a.Batch, Grace: a.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: log})
+	p := host.NewProcess(g, s,
+		worker.ProcessConfig{Worker: "up", Batch: a.Batch, Grace: a.Grace, Metrics: worker.NewMetrics(ops.Registry), Logger: log})
 	addresses := simulatorLookup(addrs.Simulator)
 	if err := AddCompensator(g, ops, s, p, addresses, log); err != nil {
 		return err

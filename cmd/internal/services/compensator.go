@@ -16,7 +16,9 @@ import (
 )
 
 // AddCompensator adds the compensator and its background tasks to g.
-func AddCompensator(g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, lookup config.Lookup, log *slog.Logger) error {
+func AddCompensator(
+	g *lifecycle.Group, ops *lifecycle.Ops, s *service.Session, p *worker.Process, lookup config.Lookup, log *slog.Logger,
+) error {
 	c, err := compensator.New(compensator.Config{
 		Store: s.Store, Process: p, Lookup: lookup, Decoder: s.Codec, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: log,
 	})

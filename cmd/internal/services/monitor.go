@@ -26,7 +26,9 @@ import (
 
 // AddMonitor adds the replication slot and destination backlog monitors and registers their
 // metrics.
-func AddMonitor(g *lifecycle.Group, ops *lifecycle.Ops, store *sagastore.Store, pool *pgxpool.Pool, kafka service.Kafka, slot string, log *slog.Logger) {
+func AddMonitor(
+	g *lifecycle.Group, ops *lifecycle.Ops, store *sagastore.Store, pool *pgxpool.Pool, kafka service.Kafka, slot string, log *slog.Logger,
+) {
 	w := monitor.New(monitor.Config{Pool: pool, Slot: slot, Registerer: ops.Registry, Logger: log})
 	ops.Registry.MustRegister(destinations.Backlog{Store: store, Brokers: kafka.Brokers, KafkaOptions: kafka.Options})
 	ops.Check("slot", func(context.Context) error { return w.Healthy() })
@@ -42,7 +44,9 @@ func AddCanary(g *lifecycle.Group, ops *lifecycle.Ops, pool *pgxpool.Pool, kafka
 		return err
 	}
 	ops.Check("canary", func(context.Context) error { return canary.Healthy() })
-	topic := topics.Spec{Name: monitor.CanaryTopic, Partitions: 1, Configs: map[string]string{"retention.ms": "86400000", "cleanup.policy": "delete"}}
+	topic := topics.Spec{
+		Name: monitor.CanaryTopic, Partitions: 1, Configs: map[string]string{"retention.ms": "86400000", "cleanup.policy": "delete"},
+	}
 	g.Add("canary", func(ctx context.Context) error {
 		var failure logonce.Failure
 		for {
@@ -113,7 +117,8 @@ func AddTraces(g *lifecycle.Group, conn service.Config, pool *pgxpool.Pool, kafk
 	g.Add("traces", func(ctx context.Context) error {
 		defer registry.Close()
 		return traces.Run(ctx, traces.Config{
-			Collector: collector, Pool: pool, Decoder: schemas.NewCodec(registry), Brokers: kafka.Brokers, Options: kafka.Options, Logger: conn.Logger,
+			Collector: collector, Pool: pool, Decoder: schemas.NewCodec(registry), Brokers: kafka.Brokers,
+			Options: kafka.Options, Logger: conn.Logger,
 		})
 	})
 	return nil

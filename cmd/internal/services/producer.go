@@ -37,7 +37,8 @@ func (o orderSagas) OrderSagas(ctx context.Context, orderID string) (any, error)
 // orderDurationObserver returns a function that records order outcomes in a histogram.
 func orderDurationObserver(r prometheus.Registerer) func(status order.Status, duration time.Duration) {
 	durations := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ebb_order_seconds",
-		Help: "Time from order creation to its outcome: confirmed, rejected or canceled.", Buckets: prometheus.ExponentialBuckets(0.01, 2, 20)}, []string{"outcome"})
+		Help: "Time from order creation to its outcome: confirmed, rejected or canceled.", Buckets: prometheus.ExponentialBuckets(0.01, 2, 20)},
+		[]string{"outcome"})
 	r.MustRegister(durations)
 	for _, outcome := range []string{"confirmed", "rejected", "canceled"} {
 		durations.WithLabelValues(outcome) // rate() needs a sample before the first order
@@ -55,7 +56,9 @@ func AddOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *
 	if err != nil {
 		return nil, err
 	}
-	api, err := httpapi.New(httpapi.Config{Store: orders, CurrencyScale: schemas.CurrencyScale, Sagas: orderSagas{s.Store}, User: orderUser, Logger: log})
+	api, err := httpapi.New(httpapi.Config{
+		Store: orders, CurrencyScale: schemas.CurrencyScale, Sagas: orderSagas{s.Store}, User: orderUser, Logger: log,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +73,9 @@ func AddOrders(ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *
 
 // AddProducer sets up the order service. It registers the API on mux and adds the outcome consumer
 // to g.
-func AddProducer(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *slog.Logger) (*postgres.Store, error) {
+func AddProducer(
+	g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *service.Session, log *slog.Logger,
+) (*postgres.Store, error) {
 	orders, err := AddOrders(ops, mux, s, log)
 	if err != nil {
 		return nil, err
@@ -83,7 +88,8 @@ func AddProducer(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.ServeMux, s *
 			},
 		})
 	}))
-	g.Add("bulk cancellations", s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Logger: log, PollInterval: time.Second, Cancel: canceler(orders)}).Run))
+	g.Add("bulk cancellations",
+		s.Ready(bulk.New(bulk.Config{Pool: s.Pool, Logger: log, PollInterval: time.Second, Cancel: canceler(orders)}).Run))
 	g.Add("maintenance", func(ctx context.Context) error {
 		every(ctx, time.Hour, func() {
 			if err := orders.Maintain(ctx); err != nil && ctx.Err() == nil {

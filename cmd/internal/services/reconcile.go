@@ -14,8 +14,12 @@ import (
 
 // Reconciler returns an actor that calls compare at the given interval. It exports the number of
 // lost rows and fails the readiness check while comparisons fail.
-func Reconciler(ops *lifecycle.Ops, interval time.Duration, compare func(context.Context) (*reconcile.Report, error), log *slog.Logger) func(context.Context) error {
-	missing := prometheus.NewGauge(prometheus.GaugeOpts{Name: "ebb_reconcile_missing", Help: "Number of committed outbox rows in the comparison window that are missing from Kafka."})
+func Reconciler(
+	ops *lifecycle.Ops, interval time.Duration, compare func(context.Context) (*reconcile.Report, error), log *slog.Logger,
+) func(context.Context) error {
+	missing := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "ebb_reconcile_missing", Help: "Number of committed outbox rows in the comparison window that are missing from Kafka.",
+	})
 	ops.Registry.MustRegister(missing)
 	var failure atomic.Pointer[error] // error from the latest comparison
 	failure.Store(new(error))
@@ -32,7 +36,8 @@ func Reconciler(ops *lifecycle.Ops, interval time.Duration, compare func(context
 				n := report.Lost()
 				missing.Set(float64(n))
 				if n > 0 {
-					log.ErrorContext(ctx, "outbox rows are missing from Kafka; run ebb reconcile to list them", "missing", n, "rows", report.Rows, "first", report.Missing[0].ID)
+					log.ErrorContext(ctx, "outbox rows are missing from Kafka; run ebb reconcile to list them",
+						"missing", n, "rows", report.Rows, "first", report.Missing[0].ID)
 				}
 			}
 		})

@@ -14,7 +14,9 @@ import (
 )
 
 // AddRelay adds the relay to g and registers its metrics and readiness check.
-func AddRelay(g *lifecycle.Group, ops *lifecycle.Ops, dsn, slot string, kafka service.Kafka, guard *dbidentity.Checker, log *slog.Logger) error {
+func AddRelay(
+	g *lifecycle.Group, ops *lifecycle.Ops, dsn, slot string, kafka service.Kafka, guard *dbidentity.Checker, log *slog.Logger,
+) error {
 	latency := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "ebb_commit_to_kafka_seconds",
 		Help: "Latency from an event's database commit to its write to Kafka.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 15)})
 	r, err := relay.New(relay.Config{

@@ -116,7 +116,8 @@ func (s *Server) intercept(next http.Handler) http.Handler {
 		s.Calls = append(s.Calls, r.Method+" "+r.URL.RequestURI())
 		if s.Rebalancing > 0 {
 			s.Rebalancing--
-			writeError(w, http.StatusConflict, "Cannot complete request momentarily due to stale configuration (typically caused by a concurrent config change)")
+			writeError(w, http.StatusConflict,
+				"Cannot complete request momentarily due to stale configuration (typically caused by a concurrent config change)")
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -152,7 +153,8 @@ func (s *Server) validate(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !ok:
 	case s.NoPlugin:
-		writeError(w, http.StatusInternalServerError, "Failed to find any class that implements Connector and which name matches "+r.PathValue("class"))
+		writeError(w, http.StatusInternalServerError,
+			"Failed to find any class that implements Connector and which name matches "+r.PathValue("class"))
 	case config["name"] == "":
 		writeError(w, http.StatusBadRequest, "Connector config {} contains no connector name")
 	default:
@@ -214,7 +216,9 @@ func (s *Server) startTask(name string) {
 	if s.StartupTrace != "" {
 		state = connector.Failed
 	}
-	s.Statuses[name] = connector.Status{Name: name, Connector: connector.Component{State: connector.Running, Worker: "worker:8083"}, Tasks: tasks(state, s.StartupTrace)}
+	s.Statuses[name] = connector.Status{
+		Name: name, Connector: connector.Component{State: connector.Running, Worker: "worker:8083"}, Tasks: tasks(state, s.StartupTrace),
+	}
 }
 
 func tasks(state connector.State, trace string) []connector.Task {

@@ -24,7 +24,9 @@ func certificates(files map[string][]byte) error {
 	if err != nil {
 		return err
 	}
-	for _, dir := range []string{dirKafka, dirGrants, dirPostgres, dirRegistry, dirConnect, dirSetup, dirOwner, dirProducer, dirPipeline, dirConsole, dirMonitor} {
+	for _, dir := range []string{
+		dirKafka, dirGrants, dirPostgres, dirRegistry, dirConnect, dirSetup, dirOwner, dirProducer, dirPipeline, dirConsole, dirMonitor,
+	} {
 		files[dir+"/ca.pem"] = ca.pem
 	}
 	kafkaCert, kafkaKey, err := ca.sign("kafka", "kafka", "localhost", "127.0.0.1")
@@ -32,7 +34,8 @@ func certificates(files map[string][]byte) error {
 		return err
 	}
 	files[dirKafka+"/kafka.pem"] = slices.Concat(kafkaKey, kafkaCert)
-	if files[dirPostgres+"/server.crt"], files[dirPostgres+"/server.key"], err = ca.sign("postgres", "postgres", "localhost", "127.0.0.1"); err != nil {
+	if files[dirPostgres+"/server.crt"], files[dirPostgres+"/server.key"], err = ca.sign("postgres",
+		"postgres", "localhost", "127.0.0.1"); err != nil {
 		return err
 	}
 	files[dirGrants+"/admin.crt"], files[dirGrants+"/admin.key"], err = ca.sign("admin")

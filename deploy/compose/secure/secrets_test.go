@@ -70,7 +70,8 @@ func TestSecrets_DistributesPasswords(t *testing.T) {
 	require.NoError(t, run(t.Context(), []string{"secrets", root}))
 	all := files(t, root)
 	for role, clients := range map[string][]string{
-		"ebb": {"owner/pgpass", "monitor/pgpass"}, "producer": {"producer/pgpass"}, "pipeline": {"pipeline/pgpass"}, "console": {"console/pgpass"}, "cdc": {"connect/cdc-password"},
+		"ebb": {"owner/pgpass", "monitor/pgpass"}, "producer": {"producer/pgpass"}, "pipeline": {"pipeline/pgpass"},
+		"console": {"console/pgpass"}, "cdc": {"connect/cdc-password"},
 		"registry": {"registry/registry.properties"}, "postgres": nil,
 	} {
 		holders := append([]string{"postgres/" + role}, clients...)

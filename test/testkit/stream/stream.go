@@ -44,7 +44,8 @@ func New(t testing.TB, partitions int32) *Stream {
 		topics[topic] = partitions
 	}
 	s := &Stream{t: t, Brokers: testkit.Kafka(t, topics), created: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
-	client, err := kgo.NewClient(kgo.SeedBrokers(s.Brokers...), kgo.ProducerLinger(0), kgo.RecordPartitioner(partitioner()), kgo.MetadataMinAge(50*time.Millisecond))
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.Brokers...), kgo.ProducerLinger(0),
+		kgo.RecordPartitioner(partitioner()), kgo.MetadataMinAge(50*time.Millisecond))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	s.Client, s.Admin = client, kadm.NewClient(client)
@@ -120,7 +121,8 @@ func (s *Stream) Created(order int64) {
 // Canceled writes an OrderCanceled event for the order.
 func (s *Stream) Canceled(id string, order, version int64) {
 	s.t.Helper()
-	s.Event(id, version, schemas.OrderCanceled{OrderID: order, Version: version, Reason: "changed their mind", By: "ada", At: s.created}, order)
+	s.Event(id, version, schemas.OrderCanceled{OrderID: order, Version: version, Reason: "changed their mind", By: "ada", At: s.created},
+		order)
 }
 
 // Event writes an order event as the outbox EventRouter would.
