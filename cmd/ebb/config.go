@@ -76,7 +76,7 @@ type configApplyCmd struct {
 	connFlags
 	Dir    string `arg:"" help:"Directory of destination files." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
 	Prune  bool   `help:"Remove destinations that have no file in the directory. By default, they remain active."`
-	DryRun bool   `help:"Print the changes that --prune would make without applying them."`
+	DryRun bool   `help:"Print the changes without applying them."`
 }
 
 func (c *configApplyCmd) Run(e *env) error {
@@ -124,13 +124,14 @@ func (c *configApplyCmd) Run(e *env) error {
 }
 
 func (c *configApplyCmd) mode() sagastore.Mode {
-	switch {
-	case c.DryRun:
-		return sagastore.DryRun
-	case c.Prune:
-		return sagastore.Replace
+	mode := sagastore.Extend
+	if c.Prune {
+		mode = sagastore.Replace
 	}
-	return sagastore.Extend
+	if c.DryRun {
+		mode |= sagastore.DryRun
+	}
+	return mode
 }
 
 // appliedChange is the result of applying a destination's file.

@@ -20,7 +20,7 @@ func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mo
 	}
 	before, latest := ActiveSpecs(versions), sagastore.Latest(versions)
 	after := extend(before, files)
-	if mode != sagastore.Extend {
+	if mode&sagastore.Extend == 0 {
 		after = files
 	}
 	if problems := duplicates(before, after, files, latest, nil); len(problems) > 0 {

@@ -50,9 +50,9 @@ type Mode uint8
 
 // Mode values.
 const (
-	Replace Mode = iota // remove destinations missing from the set
-	Extend              // keep destinations missing from the set
-	DryRun              // only report what Replace would change
+	Replace Mode = 0      // remove destinations missing from the set
+	Extend  Mode = 1 << 0 // keep destinations missing from the set
+	DryRun  Mode = 1 << 1 // combined with Replace or Extend: only report the changes
 )
 
 // configLock is held in shared mode by Ingest and exclusively by Apply. It prevents ingestion
@@ -64,7 +64,7 @@ const configLock = 0x6562622d636f6e66 // "ebb-conf"
 // Apply is idempotent.
 func (s *Store) Apply(ctx context.Context, set []Destination, mode Mode) ([]Change, error) {
 	var unchanged []Change
-	changes, err := s.register(ctx, mode == DryRun, func(latest map[string]*Version) ([]*Version, error) {
+	changes, err := s.register(ctx, mode&DryRun != 0, func(latest map[string]*Version) ([]*Version, error) {
 		var next []*Version
 		for _, d := range set {
 			switch v := latest[d.Name]; {
@@ -78,7 +78,7 @@ func (s *Store) Apply(ctx context.Context, set []Destination, mode Mode) ([]Chan
 		}
 		for name, v := range latest {
 			renamed := slices.ContainsFunc(set, func(d Destination) bool { return slices.Contains(d.FormerNames, name) })
-			if (mode != Extend || renamed) && !v.Removed && !slices.ContainsFunc(set, func(d Destination) bool { return d.Name == name }) {
+			if (mode&Extend == 0 || renamed) && !v.Removed && !slices.ContainsFunc(set, func(d Destination) bool { return d.Name == name }) {
 				next = append(next, &Version{Destination: v.Destination, Version: v.Version + 1, Removed: true})
 			}
 		}
