@@ -7,6 +7,7 @@ linters:
     - errorlint
     - forbidigo
     - gocritic
+    - lll
     - misspell
     - nolintlint
     - revive
@@ -15,8 +16,11 @@ linters:
   settings:
     staticcheck:
       checks: [all, -QF*, -ST1000, -S1005]
+    lll:
+      line-length: 140
     misspell:
-      ignore-rules: [agregate] # a planted typing error
+      locale: US
+      ignore-rules: [agregate] # a deliberate typo in a test
     forbidigo:
       analyze-types: true # match methods and aliased imports
       forbid:
@@ -24,11 +28,11 @@ linters:
           pkg: ^github\.com/hamba/avro/v2$
           msg: hamba's decoders are unsafe on untrusted input; decode with twmb/avro (see SECURITY.md)
         - pattern: ^time\.Sleep$
-          msg: wait for a condition, or for a timer beside a context
+          msg: wait for a condition, or use internal/sleep, which honors the context
         - pattern: ^testing\.Short$
           msg: test tiers are defined in the Makefile; a test that skips under -short may run in neither
         - pattern: ^(pgx\.(Connect|ParseConfig)|pgxpool\.(New|ParseConfig)|sql\.Open)$
-          msg: internal/pgsession opens sessions that do not outlive the machine at their other end
+          msg: use internal/pgsession, which detects dead peers
         - pattern: ^kgo\.NewClient$
           msg: use internal/kafkaclient, which applies the configured TLS and SASL options
     revive:
@@ -41,7 +45,7 @@ linters:
         - name: error-naming
     # Imports go down this list only:
     #   cmd, console, ops, compensator, consumers, saga, debezium, producer, kafka, embedded, schemas, internal
-    # Each rule names those that may import a directory. deploy/ and examples/ hold programs, as cmd/ does; test/ may import everything.
+    # Each rule lists the allowed importers of a directory. deploy/ and examples/ hold programs; test/ may import anything.
     depguard:
       rules:
         cmd:
@@ -84,7 +88,7 @@ linters:
           files: ["!${base-path}/test/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/test, desc: only tests import test helpers}]
 
-        # What the list does not say.
+        # Additional rules.
         order-service:
           # A recovery restores the orders too.
           files: ["${base-path}/{ops,compensator,consumers,saga,debezium}/**", "!${base-path}/ops/{recovery,republish}/**", "!$test"]
@@ -124,6 +128,11 @@ linters:
       - path: ^saga/model_test\.go
         linters: [forbidigo]
         text: test tiers
+      - source: 'help:"' # struct tags cannot be wrapped
+        linters: [lll]
+      - path: _test\.go
+        source: '`|^ ' # fixtures in raw strings
+        linters: [lll]
       - path: _gen\.go
         linters: [revive, gocritic]
 formatters:

@@ -23,8 +23,8 @@ import (
 
 const group = "ebb.compensator"
 
-// fixture is a fixture with a stream and a saga store whose destinations are stock and then billing.
-// The test ingests events and records calls on their behalf.
+// fixture is a fixture with a stream and a saga store whose destinations are stock and then
+// billing. The test ingests events and records calls on their behalf.
 type fixture struct {
 	t      *testing.T
 	pool   *pgxpool.Pool

@@ -13,8 +13,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// visibilityWait is how long a poll waits for a saga that is not visible yet. After that the request is
-// skipped, and the sweeper finds the saga.
+// visibilityWait is how long a poll waits for a saga that is not visible yet. After that the
+// request is skipped, and the sweeper finds the saga.
 const visibilityWait = 2 * time.Second
 
 func (c *Compensator) handleRecords(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
@@ -37,8 +37,8 @@ func (c *Compensator) handleRecords(ctx context.Context, ids map[string][16]byte
 	return err
 }
 
-// canSkip reports whether a record can be skipped without decoding because it is not a signal. Other
-// consumer groups handle such records.
+// canSkip reports whether a record can be skipped without decoding because it is not a signal.
+// Other consumer groups handle such records.
 func (c *Compensator) canSkip(r *kgo.Record) bool {
 	return r.Value == nil || r.Topic == schemas.TopicOrder && !c.isCancel(r)
 }
@@ -47,8 +47,8 @@ func (c *Compensator) isCancel(r *kgo.Record) bool {
 	return r.Topic == schemas.TopicOrder && sagastore.EventKindOf(string(topicread.Header(r, schemas.HeaderEventType))) == saga.Canceling
 }
 
-// toSignal converts a record to a signal. An undecodable body is tolerated, because the sweeper covers
-// a missed compensation request and a cancel's body supplies only the reason.
+// toSignal converts a record to a signal. An undecodable body is tolerated, because the sweeper
+// covers a missed compensation request and a cancel's body supplies only the reason.
 func (c *Compensator) toSignal(ctx context.Context, r *kgo.Record) sagastore.Signal {
 	out := sagastore.Signal{Position: inbox.PositionOf(r)}
 	if c.canSkip(r) {

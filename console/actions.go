@@ -27,14 +27,14 @@ type actionForm struct {
 // Manual reports whether the form asks for a reference to the manual work.
 func (m actionForm) Manual() bool { return m.Action == inspect.Manual }
 
-// Response reports whether the form asks for the destination's response, which is needed to build the
-// undo request.
+// Response reports whether the form asks for the destination's response, which is needed to build
+// the undo request.
 func (m actionForm) Response() bool {
 	return m.Direction == saga.Do.String() && (m.Action == inspect.Manual || m.Action == inspect.Happened)
 }
 
-// actionForms returns the actions currently available for an order and its sagas, with the most helpful
-// first and cancel last.
+// actionForms returns the actions currently available for an order and its sagas, with the most
+// helpful first and cancel last.
 func (c *Console) actionForms(ctx context.Context, o *order.Order, sagas []sagastore.SagaView) (out []actionForm, err error) {
 	allows := func(t order.Trigger) bool {
 		if o == nil {

@@ -95,8 +95,8 @@ var (
 	reference    = regexp.MustCompile(`(?:src|href|action)="([^"]*)"`)
 )
 
-// requireSecure checks that a response has the security headers, no inline scripts or styles, and no
-// references to other hosts.
+// requireSecure checks that a response has the security headers, no inline scripts or styles, and
+// no references to other hosts.
 func (a response) requireSecure(t *testing.T) {
 	t.Helper()
 	require.Contains(t, a.header.Get("Content-Security-Policy"), "default-src 'none'")

@@ -42,9 +42,10 @@ var parameters = map[string]string{
 	"GET /api/deadletters/redrive": letterParameters,
 	"GET /api/deadletters/dismiss": letterParameters,
 
-	"POST /orders":                             orderParameters + "&key=",
-	"POST /orders/{id}/{action}":               "reason=r",
-	"POST /api/actions":                        "reason=r&action=manual&saga={saga}&destination=inventory&direction=do&reference=w&response={}&status=",
+	"POST /orders":               orderParameters + "&key=",
+	"POST /orders/{id}/{action}": "reason=r",
+	"POST /api/actions": "reason=r&action=manual&saga={saga}&destination=inventory&" +
+		"direction=do&reference=w&response={}&status=",
 	"POST /api/operations":                     "reason=r&plan=",
 	"POST /api/operations/{id}/{action}":       "reason=r",
 	"POST /api/deadletters/redrive":            "reason=r&plan=",

@@ -26,9 +26,9 @@ import (
 // Config configures a [Client]. The zero value is ready to use: an empty field defaults to the
 // environment variable named in its comment.
 //
-// Kafka and registry credentials (EBB_KAFKA_*, EBB_REGISTRY_*), encryption keys (EBB_ENCRYPTION_KEY*),
-// record headers (EBB_HEADER_*, EBB_EVENT_TYPE), EBB_HOSTS and EBB_SCHEMA_FILE are read from the
-// environment, as they are by `ebb consumer`.
+// Kafka and registry credentials (EBB_KAFKA_*, EBB_REGISTRY_*), encryption keys
+// (EBB_ENCRYPTION_KEY*), record headers (EBB_HEADER_*, EBB_EVENT_TYPE), EBB_HOSTS and
+// EBB_SCHEMA_FILE are read from the environment, as they are by `ebb consumer`.
 type Config struct {
 	// DSN is the connection string of Ebb's PostgreSQL database (EBB_DSN).
 	DSN string

@@ -82,17 +82,18 @@
 //
 // Each running Do or Undo holds a database lock on its key, even past its timeout, so no replica
 // starts a second attempt or calls Find for it. ErrNotFound counts only after the lock has been
-// free for 30 seconds. Set "find: {consistency_delay: 2m}" to the longest time that the external system may
-// take to apply a request and show it to Find. A process that cannot reach PostgreSQL loses its
-// locks, so honor the context: a Do that ignores it throughout such an outage may be duplicated.
+// free for 30 seconds. Set "find: {consistency_delay: 2m}" to the longest time that the external
+// system may take to apply a request and show it to Find. A process that cannot reach PostgreSQL
+// loses its locks, so honor the context: a Do that ignores it throughout such an outage may be
+// duplicated.
 //
 // # The contract of Find
 //
 //   - Return an output only if the Do with this key took full effect. An empty output is an error.
 //   - Return ErrNotFound only if that Do had no effect and never will. Read from a source that
-//     shows every effect within find.consistency_delay: Ebb does not detect a lagging replica or search index.
-//     A wrong ErrNotFound duplicates the effect, or leaves it in place when the saga is
-//     compensated.
+//     shows every effect within find.consistency_delay: Ebb does not detect a lagging replica or
+//     search index. A wrong ErrNotFound duplicates the effect, or leaves it in place when the saga
+//     is compensated.
 //   - Accept any key. Ebb trusts an output or a rejection only if Find also returns ErrNotFound for
 //     a key that was never used. It trusts ErrNotFound only if Find also locates a successful call
 //     that has not been undone. If there is none, as on the first order, ErrNotFound is trusted

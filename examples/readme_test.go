@@ -131,8 +131,8 @@ func build(t *testing.T, dir, out, what string) {
 	require.NoError(t, err, string(text))
 }
 
-// directory returns a temporary directory that, unlike t.TempDir, is accessible to the user that runs
-// the embedded PostgreSQL.
+// directory returns a temporary directory that, unlike t.TempDir, is accessible to the user that
+// runs the embedded PostgreSQL.
 func exampleDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "ebb-example-")

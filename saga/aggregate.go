@@ -148,7 +148,8 @@ type Rules struct {
 	// result is definitive once ConsistencyDelay has elapsed since the last attempt's lease expired.
 	Lookup           bool
 	ConsistencyDelay time.Duration
-	// UndoLookup and UndoConsistencyDelay are the equivalents of Lookup and ConsistencyDelay for undo steps.
+	// UndoLookup and UndoConsistencyDelay are the equivalents of Lookup and ConsistencyDelay for undo
+	// steps.
 	UndoLookup           bool          `json:",omitempty"`
 	UndoConsistencyDelay time.Duration `json:",omitempty"`
 	// UndoByKey indicates that an in-doubt step can be undone by key: the undo request can be

@@ -24,8 +24,8 @@ func (a *Aggregate) cancelOne(env Env, s *Saga, version int64, reason string) {
 	}
 }
 
-// StartCompensation moves a FAILING saga to COMPENSATING unless its Cause is on hold. It is a no-op in any
-// other state, so duplicate and late messages are harmless.
+// StartCompensation moves a FAILING saga to COMPENSATING unless its Cause is on hold. It is a no-op
+// in any other state, so duplicate and late messages are harmless.
 func (a *Aggregate) StartCompensation(env Env, id ID) {
 	if s := a.Find(id); s != nil && s.State == Failing {
 		if s.OnHold = env.isOnHold(s.Cause) && a.skip != skipHold; !s.OnHold {

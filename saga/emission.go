@@ -1,7 +1,7 @@
 package saga
 
-// EmissionKind names an event that a transition publishes through the outbox, in the transaction that
-// stores the transition (G1).
+// EmissionKind names an event that a transition publishes through the outbox, in the transaction
+// that stores the transition (G1).
 type EmissionKind uint8
 
 // Emission kinds, named after their event types.

@@ -78,8 +78,8 @@ func (a *Aggregate) cancellationReason(s *Saga) string {
 var ErrAlreadyPlanned = errors.New("destination is already in the saga's plan")
 
 // Join adds a destination to the plan of a running or completed saga. No response from that
-// destination triggers compensation. Join may return ErrNoStep, ErrAlreadyPlanned, ErrAlreadyCompensated
-// or, if the destination has already been sent a later event, ErrSuperseded.
+// destination triggers compensation. Join may return ErrNoStep, ErrAlreadyPlanned,
+// ErrAlreadyCompensated or, if the destination has already been sent a later event, ErrSuperseded.
 func (a *Aggregate) Join(env Env, id ID, p Planned) error {
 	s := a.Find(id)
 	switch {

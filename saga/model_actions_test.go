@@ -329,8 +329,8 @@ func (w *world) stepActions(out []action, t *saga.Step, m action) []action {
 	return out
 }
 
-// resendActions appends the moves that redo a successful step or resend it, with or without data loss
-// at the destination.
+// resendActions appends the moves that redo a successful step or resend it, with or without data
+// loss at the destination.
 func (w *world) resendActions(out []action, t *saga.Step, m action) []action {
 	if t.State != saga.Succeeded {
 		return out

@@ -343,9 +343,9 @@ func (w *world) isRedone(s *saga.Saga, d int) bool {
 	return u != nil && !u.State.Terminal() || w.skipped[eventIndex(s)][d][undo]
 }
 
-// canProgress reports whether an open saga can make progress (G9): it requires attention, has a step that
-// is due, calling or expected, or waits for a saga that is alive. A running saga may wait for an
-// earlier saga, and a compensating saga for any other that is being compensated.
+// canProgress reports whether an open saga can make progress (G9): it requires attention, has a
+// step that is due, calling or expected, or waits for a saga that is alive. A running saga may wait
+// for an earlier saga, and a compensating saga for any other that is being compensated.
 func (w *world) canProgress(s *saga.Saga, seen uint8) bool {
 	if s.Attention != "" || s.State == saga.Failing {
 		return true
@@ -419,8 +419,8 @@ func (w *world) awaitsOperator(s *saga.Saga, seen uint8) bool {
 	return false
 }
 
-// waitsForPause reports whether the saga has a step waiting out a pause, and no in-doubt step that should
-// have timed out.
+// waitsForPause reports whether the saga has a step waiting out a pause, and no in-doubt step that
+// should have timed out.
 func waitsForPause(s *saga.Saga) bool {
 	found := false
 	for _, t := range s.Steps {

@@ -14,8 +14,8 @@ import (
 // These tests run the package's transitions through every history within their bounds: every
 // interleaving of consumers, workers, the compensator, the network and the API, with an optional
 // cancel at any point. The invariants for all states and for quiescent states are in
-// model_invariants_test.go. The tests are excluded from race builds because each search uses one goroutine
-// and would take minutes.
+// model_invariants_test.go. The tests are excluded from race builds because each search uses one
+// goroutine and would take minutes.
 
 // stateLimit guards against accidental state explosion. No run comes close to it.
 const stateLimit = 5_000_000

@@ -79,9 +79,9 @@ func (a *Aggregate) ResolveHappened(env Env, id ID, dest string, dir Direction, 
 	return a.resolveHappened(env, id, t, undoMode, "an operator confirmed that it took effect")
 }
 
-// ResolveManually marks a step as succeeded after an operator has performed it manually, outside Ebb.
-// The reference identifies that work. The step must be next in order, because doing or undoing it
-// early could conflict with calls in flight.
+// ResolveManually marks a step as succeeded after an operator has performed it manually, outside
+// Ebb. The reference identifies that work. The step must be next in order, because doing or undoing
+// it early could conflict with calls in flight.
 func (a *Aggregate) ResolveManually(env Env, id ID, dest string, dir Direction, undoMode UndoMode, reference string) error {
 	s, t := a.findStep(id, dest, dir)
 	switch {

@@ -20,8 +20,8 @@ func (a *Aggregate) pastPivot(s *Saga) bool {
 	return false
 }
 
-// deferToOperator defers compensation to an operator's decision. It ignores a cancel that has already
-// been deferred.
+// deferToOperator defers compensation to an operator's decision. It ignores a cancel that has
+// already been deferred.
 func (s *Saga) deferToOperator(cancel int64, reason string) {
 	if cancel != 0 && cancel <= s.PendingCancelVersion {
 		return

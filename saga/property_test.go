@@ -104,8 +104,8 @@ func (h *longHistory) check(why string) {
 	}
 }
 
-// runRandom applies random moves. It delays the cancel so that there is something to undo, and advances
-// time only occasionally or when no other move is enabled.
+// runRandom applies random moves. It delays the cancel so that there is something to undo, and
+// advances time only occasionally or when no other move is enabled.
 func (h *longHistory) runRandom(steps int) {
 	cancelAfter := rapid.IntRange(0, steps).Draw(h.t, "cancelAfter")
 	for i := range steps {

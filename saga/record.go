@@ -116,8 +116,8 @@ func (t *Step) finish(st StepState, outcome string) {
 	t.Worker, t.Lease, t.Due, t.ExpectBy, t.LookingUp = "", 0, 0, 0, false
 }
 
-// handleCallFailure handles an unsuccessful call. A failed undo is always retried or parked, because only a
-// confirmed success or an operator can finish it.
+// handleCallFailure handles an unsuccessful call. A failed undo is always retried or parked,
+// because only a confirmed success or an operator can finish it.
 func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
@@ -151,7 +151,8 @@ func (a *Aggregate) handleCallFailure(env Env, s *Saga, t *Step, r Result) {
 // release removes the claim from the step.
 func (t *Step) release() { t.Worker, t.Lease, t.Outage, t.LookingUp = "", 0, false, false }
 
-// handlePending schedules polling for a step that the destination has accepted but not yet finished.
+// handlePending schedules polling for a step that the destination has accepted but not yet
+// finished.
 func (a *Aggregate) handlePending(env Env, t *Step, r Result) {
 	switch {
 	case t.maxElapsedExceeded(env):
@@ -169,8 +170,9 @@ func (t *Step) resolve(env Env, r Result) {
 	t.Due = t.nextAttemptAt(env, r.RetryAfter)
 }
 
-// handleLookupResult handles a lookup that did not report success. Only a definitive result clears InDoubt:
-// a permanent rejection, or a rejection or "not found" once no attempt can still take effect.
+// handleLookupResult handles a lookup that did not report success. Only a definitive result clears
+// InDoubt: a permanent rejection, or a rejection or "not found" once no attempt can still take
+// effect.
 func (a *Aggregate) handleLookupResult(env Env, s *Saga, t *Step, r Result) {
 	t.release()
 	t.setReasonFrom(r)
@@ -249,8 +251,8 @@ func (a *Aggregate) handleRejection(env Env, s *Saga, t *Step, r Result) {
 	}
 }
 
-// isUnprovenVersion reports whether the step's version of the destination file has never succeeded. If
-// so, the file may be causing the failure, which must not trigger compensation.
+// isUnprovenVersion reports whether the step's version of the destination file has never succeeded.
+// If so, the file may be causing the failure, which must not trigger compensation.
 func (a *Aggregate) isUnprovenVersion(env Env, s *Saga, t *Step) bool {
 	return s.isForward() && !env.proven(t) && a.skip != skipProof
 }
@@ -262,9 +264,9 @@ func (t *Step) hold(reason, hint string) {
 		reason, t.SpecVersion, hint))
 }
 
-// handleRejectedResend handles a rejection that leaves an earlier attempt in doubt, and reports whether r
-// is such a rejection. Many destinations reject a resend precisely because the first request
-// succeeded.
+// handleRejectedResend handles a rejection that leaves an earlier attempt in doubt, and reports
+// whether r is such a rejection. Many destinations reject a resend precisely because the first
+// request succeeded.
 func (a *Aggregate) handleRejectedResend(env Env, t *Step, r Result) bool {
 	switch {
 	case !t.InDoubt || t.Rules.Idempotency == SameResponse || a.skip == skipConfirm:
@@ -300,8 +302,9 @@ func (a *Aggregate) reject(env Env, s *Saga, t *Step, c Outcome, reason string) 
 // reasonForSaga prefixes reason with the step's destination, for use as the saga's reason.
 func (t *Step) reasonForSaga(reason string) string { return t.Dest + ": " + reason }
 
-// handleNotProcessed handles a destination that is unreachable, misconfigured or throttling (G10). The attempt
-// is neither counted nor treated as a rejection, so only Rules.MaxElapsed limits the retries.
+// handleNotProcessed handles a destination that is unreachable, misconfigured or throttling (G10).
+// The attempt is neither counted nor treated as a rejection, so only Rules.MaxElapsed limits the
+// retries.
 func (a *Aggregate) handleNotProcessed(env Env, s *Saga, t *Step, r Result) {
 	switch {
 	case r.Outcome == OutcomeMisconfigured && r.Healthy:

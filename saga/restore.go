@@ -182,10 +182,10 @@ func (a *Aggregate) restoreSuccess(s *Saga, t *Step, p PublishedStep) {
 	}
 }
 
-// restoreFinished closes the open steps of a saga that is known to have finished. All its planned steps
-// were terminal by then, and every success had been published (G9), so resolving them now could
-// perform work only to undo it. A step added by an operator stays in doubt. So does a step whose
-// success is missing from the history, because skipping it would leave it without an undo.
+// restoreFinished closes the open steps of a saga that is known to have finished. All its planned
+// steps were terminal by then, and every success had been published (G9), so resolving them now
+// could perform work only to undo it. A step added by an operator stays in doubt. So does a step
+// whose success is missing from the history, because skipping it would leave it without an undo.
 func (a *Aggregate) restoreFinished(p PublishedSaga, as StepState, outcome string) {
 	s := a.Find(p.ID)
 	if s == nil || as == Skipped && !s.isForward() {

@@ -113,8 +113,8 @@ func (w *world) request(n transition) (applied bool) {
 	return n.applied
 }
 
-// checkStore checks the store's own invariants, including that replayed transitions leave it unchanged
-// (G11).
+// checkStore checks the store's own invariants, including that replayed transitions leave it
+// unchanged (G11).
 func (w *world) checkStore() {
 	at, done := w.at, &w.at.checked[w.envMask()]
 	if *done {

@@ -117,8 +117,8 @@ func finishAttempt(t *testing.T, state saga.State, dir saga.Direction, r saga.Ru
 }
 
 // TestTransitions compares the effect of every attempt outcome with the golden tables. There,
-// `uncounted` means that the attempt was not counted, `outage` that it was inconclusive, `held` that the
-// file may be wrong, and an arrow that the saga changed state.
+// `uncounted` means that the attempt was not counted, `outage` that it was inconclusive, `held`
+// that the file may be wrong, and an arrow that the saga changed state.
 func TestTransitions(t *testing.T) {
 	t.Parallel()
 	columns := []struct {

@@ -158,8 +158,8 @@ func ParseDirection(s string) (Direction, error) {
 	return Direction(n), err
 }
 
-// EventKind is the kind of an event: create, change or cancel. It determines which of the aggregate's
-// sagas a compensation affects.
+// EventKind is the kind of an event: create, change or cancel. It determines which of the
+// aggregate's sagas a compensation affects.
 type EventKind uint8
 
 // Event kinds.

@@ -1,8 +1,8 @@
 package saga
 
-// abandonForUndoByKey abandons a compensating saga's unresolvable in-doubt steps if they can be undone
-// by key, which prevents the destination from applying them later. Each such step is placed last in
-// the completion order.
+// abandonForUndoByKey abandons a compensating saga's unresolvable in-doubt steps if they can be
+// undone by key, which prevents the destination from applying them later. Each such step is placed
+// last in the completion order.
 func (a *Aggregate) abandonForUndoByKey(s *Saga) bool {
 	if !s.State.BeingCompensated() {
 		return false

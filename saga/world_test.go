@@ -60,8 +60,8 @@ type bounds struct {
 	// faults limits crashes, losses, delays, shutdowns and freezes. parks limits parked steps, and
 	// retries limits operator retries.
 	faults, parks, retries int
-	// resolutions limits the steps that operators verify, perform manually or skip. reversals limits the
-	// sagas that they compensate. Operators are assumed to report accurately.
+	// resolutions limits the steps that operators verify, perform manually or skip. reversals limits
+	// the sagas that they compensate. Operators are assumed to report accurately.
 	resolutions, compensations int
 	// throttles limits RETRY results, outages limits NOT_SENT and MISCONFIGURED results, and waits
 	// limits clock advances.

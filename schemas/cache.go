@@ -16,9 +16,9 @@ import (
 	"sync"
 )
 
-// fileCache is an on-disk cache of registry responses that allows startup without the registry. Entries
-// do not expire, because IDs are immutable within a registry. They are meaningless in any other
-// registry, so the file records the registry's URL.
+// fileCache is an on-disk cache of registry responses that allows startup without the registry.
+// Entries do not expire, because IDs are immutable within a registry. They are meaningless in any
+// other registry, so the file records the registry's URL.
 type fileCache struct {
 	path string
 	log  *slog.Logger

@@ -42,8 +42,9 @@ type ClientConfig struct {
 	// Timeout limits each request. The default is 30s.
 	Timeout time.Duration
 
-	// NegativeCacheTTL is how long a failed lookup of an unknown schema ID is cached, so that malicious
-	// IDs cannot flood the registry. The default is 1s. A negative value disables this cache.
+	// NegativeCacheTTL is how long a failed lookup of an unknown schema ID is cached, so that
+	// malicious IDs cannot flood the registry. The default is 1s. A negative value disables this
+	// cache.
 	NegativeCacheTTL time.Duration
 
 	// CacheFile is an optional file that caches registry responses, so that the client can start

@@ -142,8 +142,8 @@ func (c *Codec) resolve(w *writer, m *message) (*twmb.Schema, error) {
 	return schema, nil
 }
 
-// sameSemantics rejects a writer schema whose values would be misinterpreted, such as milliseconds as
-// microseconds. Avro schema resolution does not check this.
+// sameSemantics rejects a writer schema whose values would be misinterpreted, such as milliseconds
+// as microseconds. Avro schema resolution does not check this.
 func sameSemantics(m *message, w *writer) error {
 	reader, err := compile(m.schema.Root())
 	if err != nil {

@@ -59,8 +59,8 @@ func compilePair(reader, writer *twmb.Schema) (r, w *node, err error) {
 	return r, w, nil
 }
 
-// semanticChecker compares the semantics of two schemas. Avro schema resolution mostly ignores them, so it
-// would let microseconds become milliseconds, an amount raw bytes, or text base64.
+// semanticChecker compares the semantics of two schemas. Avro schema resolution mostly ignores
+// them, so it would let microseconds become milliseconds, an amount raw bytes, or text base64.
 type semanticChecker struct {
 	seen map[[2]*node]bool // visited pairs, for recursive types
 }

@@ -182,8 +182,8 @@ func avroAllows(before, after string) bool {
 	return twmb.CheckCompatibility(o, n) == nil && twmb.CheckCompatibility(n, o) == nil
 }
 
-// roundTrips cross-checks the compatibility checker by decoding random writer values with the reader
-// schema.
+// roundTrips cross-checks the compatibility checker by decoding random writer values with the
+// reader schema.
 func roundTrips(t *testing.T, writer, reader string) {
 	t.Helper()
 	w := twmb.MustParse(writer)

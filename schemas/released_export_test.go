@@ -88,7 +88,7 @@ func writeAll(files map[string]string) ([]string, error) {
 		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 			return written, err
 		}
-		if err := os.WriteFile(name, []byte(text), 0o644); err != nil { //nolint:gosec // it is part of the source
+		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
 			return written, err
 		}
 		written = append(written, name)

@@ -17,8 +17,8 @@ type authFlags struct {
 	AllowAnyone bool   `help:"Allow listening on non-loopback addresses without --users. Anyone who can connect has full access." env:"EBB_ALLOW_ANYONE"`
 }
 
-// newGate returns the authentication gate for addr. Without --users, addr must be a loopback address
-// unless --allow-anyone is set.
+// newGate returns the authentication gate for addr. Without --users, addr must be a loopback
+// address unless --allow-anyone is set.
 func (a authFlags) newGate(e *env, addr string) (*signin.Gate, error) {
 	if a.Users == "" && !a.AllowAnyone && addr != "" && !isLoopback(addr) {
 		return nil, cmderr.Usage(fmt.Errorf("--http %s: a non-loopback address requires authentication; "+

@@ -57,8 +57,8 @@ type checkedFile struct {
 	Warnings    []config.Problem `json:"warnings,omitempty"`
 }
 
-// reportProblems converts destination file validation errors to a usage error. With --json, it prints
-// each problem as a separate document.
+// reportProblems converts destination file validation errors to a usage error. With --json, it
+// prints each problem as a separate document.
 func (e *env) reportProblems(err error) error {
 	var found *config.Problems
 	if !e.json || !errors.As(err, &found) {

@@ -74,7 +74,8 @@ func (f changeFlags) approve(e *env, pool *pgxpool.Pool, action bulk.Action, tar
 	return p.ID, nil
 }
 
-// requireConfirmation prints the plan and returns an error unless --yes or the operator confirms it.
+// requireConfirmation prints the plan and returns an error unless --yes or the operator confirms
+// it.
 func (f confirmFlags) requireConfirmation(e *env, p preview) error {
 	switch {
 	case f.Yes:

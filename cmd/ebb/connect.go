@@ -15,8 +15,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// connFlags holds the connection flags shared by all services. Unset addresses default to those of a
-// running `ebb up`.
+// connFlags holds the connection flags shared by all services. Unset addresses default to those of
+// a running `ebb up`.
 type connFlags struct {
 	DSN      string   `help:"PostgreSQL connection string." env:"EBB_DSN" placeholder:"DSN"`
 	Brokers  []string `help:"Kafka broker addresses." env:"EBB_BROKERS" placeholder:"HOST:PORT"`
@@ -80,8 +80,8 @@ type slotFlag struct {
 // slot returns the slot name. It must be called after w.fill.
 func (f slotFlag) slot(w connFlags) string { return cmp.Or(f.Slot, w.runFile.Slot, cdc.DefaultSlot) }
 
-// openSession connects and waits for the registry. It preloads the schemas so that transactions never
-// block on fetching them.
+// openSession connects and waits for the registry. It preloads the schemas so that transactions
+// never block on fetching them.
 func (e *env) openSession(ctx context.Context, w connFlags, conns int32) (*service.Session, error) {
 	s, err := service.Open(ctx, w.serviceConfig(e.log), conns)
 	if err != nil {
@@ -130,8 +130,8 @@ func (e *env) openReader(w connFlags) (*dial.Reader, error) {
 	return e.dialer(w).Reader(e.ctx)
 }
 
-// openOperatorSession opens the saga store for an operator's command that publishes events and so needs the
-// registry.
+// openOperatorSession opens the saga store for an operator's command that publishes events and so
+// needs the registry.
 func (e *env) openOperatorSession(w connFlags) (*service.Session, error) {
 	if err := w.resolveAddrs(false, true); err != nil {
 		return nil, err

@@ -12,8 +12,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// unreachableAddr is an address that nothing listens on. It is fixed because another test could take a
-// recently freed port.
+// unreachableAddr is an address that nothing listens on. It is fixed because another test could
+// take a recently freed port.
 const unreachableAddr = "127.0.0.1:1"
 
 // One-shot commands must not wait for an unreachable server.

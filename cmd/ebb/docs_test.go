@@ -9,12 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// commandPattern matches a command in a Markdown code block or table, excluding any trailing comment.
+// commandPattern matches a command in a Markdown code block or table, excluding any trailing
+// comment.
 var commandPattern = regexp.MustCompile("(?m)(?:^ *|`)ebb ([^`#\n]+)")
 
-// testTroubleshootingPage runs every command in the troubleshooting guide. Here `ebb recover` either finds
-// nothing or is rejected because Ebb is running; TestRecover_SuggestedCommandFixesEachLoss runs it
-// after each kind of loss.
+// testTroubleshootingPage runs every command in the troubleshooting guide. Here `ebb recover`
+// either finds nothing or is rejected because Ebb is running;
+// TestRecover_SuggestedCommandFixesEachLoss runs it after each kind of loss.
 func (p *pipeline) testTroubleshootingPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/operations/when-something-went-wrong.md")
 	require.NoError(t, err)

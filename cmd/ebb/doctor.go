@@ -74,7 +74,8 @@ func (c *doctorCmd) Run(e *env) error {
 	return nil
 }
 
-// resolveKnownAddrs sets missing addresses from the run file. Checks without an address are skipped.
+// resolveKnownAddrs sets missing addresses from the run file. Checks without an address are
+// skipped.
 func (c *doctorCmd) resolveKnownAddrs() error {
 	r, err := c.findRunFile()
 	if err != nil {

@@ -65,7 +65,7 @@ type cli struct {
 
 // env holds the dependencies shared by all commands.
 type env struct {
-	ctx      context.Context //nolint:containedctx // scoped to one command
+	ctx      context.Context
 	log      *slog.Logger
 	logTo    func(io.Writer) *slog.Logger // creates a logger configured by the flags
 	stdout   io.Writer
@@ -123,7 +123,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return exitOK
 }
 
-// normalizeHelpArgs rewrites an empty command line and the conventional "help" subcommand to --help.
+// normalizeHelpArgs rewrites an empty command line and the conventional "help" subcommand to
+// --help.
 func normalizeHelpArgs(args []string) []string {
 	switch {
 	case len(args) == 0:

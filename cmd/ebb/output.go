@@ -40,7 +40,8 @@ func printOne[T any](e *env, item T, human func(w io.Writer, item T)) error {
 	return nil
 }
 
-// printTable prints a header and rows in aligned columns. If there are no rows, it prints "no <what>".
+// printTable prints a header and rows in aligned columns. If there are no rows, it prints "no
+// <what>".
 func printTable(w io.Writer, what string, header []string, rows [][]string) {
 	if len(rows) == 0 {
 		fmt.Fprintf(w, "no %s\n", what)

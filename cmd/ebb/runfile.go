@@ -14,8 +14,8 @@ type dataDirFlag struct {
 	Data string `help:"Data directory of a running ebb up instance, used to discover unset addresses. By default, parent directories are also searched for .ebb." default:".ebb" env:"EBB_DATA" type:"path"`
 }
 
-// missingAddrError returns the usage error for an unset address, naming both the flag and the environment
-// variable.
+// missingAddrError returns the usage error for an unset address, naming both the flag and the
+// environment variable.
 func (p dataDirFlag) missingAddrError(flag, variable string) error {
 	parents := ""
 	if here, err := os.Getwd(); err == nil && p.Data == filepath.Join(here, ".ebb") {

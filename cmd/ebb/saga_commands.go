@@ -21,8 +21,8 @@ type sagaArgs struct {
 	Reason string `help:"Reason to record with the action." required:"" placeholder:"TEXT"`
 }
 
-// apply applies r to the saga identified by c.ID. If c.ID is an order ID, exactly one of the order's
-// sagas must match.
+// apply applies r to the saga identified by c.ID. If c.ID is an order ID, exactly one of the
+// order's sagas must match.
 func (c *sagaArgs) apply(e *env, match func(sagastore.SagaView) bool, r resolve.Request) (saga.ID, error) {
 	if err := r.Validate(); err != nil {
 		return saga.ID{}, err

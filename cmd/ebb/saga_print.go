@@ -104,7 +104,8 @@ func ordinal(n int) string {
 	return strconv.Itoa(n) + suffix
 }
 
-// maxPrintedAttempts limits the attempts printed per step, because an outage can produce a large number.
+// maxPrintedAttempts limits the attempts printed per step, because an outage can produce a large
+// number.
 const maxPrintedAttempts = 20
 
 func printAttempts(w io.Writer, start time.Time, attempts []sagastore.AttemptView) {

@@ -10,7 +10,8 @@ import (
 	"github.com/ebbline/ebb/saga/service"
 )
 
-// shutdownTimeout is the timeout for shutdown work. In-flight requests and calls have a separate setting.
+// shutdownTimeout is the timeout for shutdown work. In-flight requests and calls have a separate
+// setting.
 const shutdownTimeout = 10 * time.Second
 
 // serverFlags holds the flags for a service's HTTP servers.
@@ -30,9 +31,9 @@ func (v serverFlags) serveOps(e *env, g *lifecycle.Group, ops *lifecycle.Ops) er
 	return v.listen(e, g, "ops", v.Ops, ops.Handler())
 }
 
-// lowerGCPercent lowers the GC target to half of Go's default, unless GOGC is set. A deployment runs many
-// single-service processes with small live heaps, and at the default half of their memory was
-// garbage.
+// lowerGCPercent lowers the GC target to half of Go's default, unless GOGC is set. A deployment
+// runs many single-service processes with small live heaps, and at the default half of their memory
+// was garbage.
 func lowerGCPercent() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(50)

@@ -102,8 +102,8 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	return ignoreInterrupt(e.ctx, c.serve(e, servers, set, listeners, gate))
 }
 
-// ignoreInterrupt returns nil if err was caused by a shutdown signal, including during startup, and err
-// otherwise.
+// ignoreInterrupt returns nil if err was caused by a shutdown signal, including during startup, and
+// err otherwise.
 func ignoreInterrupt(ctx context.Context, err error) error {
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		return nil

@@ -32,8 +32,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
-// whyFixture is a fixture that blocks orders in various ways through the saga store's API. Each cause
-// has its own destinations, order and event type.
+// whyFixture is a fixture that blocks orders in various ways through the saga store's API. Each
+// cause has its own destinations, order and event type.
 type whyFixture struct {
 	*testing.T
 	dsn   string
@@ -82,7 +82,8 @@ func (c *whyFixture) apply(name, eventType, limits string, rules saga.Rules) {
 		"'', 1, now() + interval '1 h' FROM unnest('{do,undo}'::text[]) d", name)
 }
 
-// ingest ingests the order's event with the given version for a destination and returns the saga ID.
+// ingest ingests the order's event with the given version for a destination and returns the saga
+// ID.
 func (c *whyFixture) ingest(name, eventType, order string, version int64) saga.ID {
 	c.Helper()
 	id := saga.ID{6: 0x70, 8: 0x80}

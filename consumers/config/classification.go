@@ -18,8 +18,8 @@ var outcomesByName = map[string]saga.Outcome{
 	"misconfigured": saga.OutcomeMisconfigured, // invalid destination config
 }
 
-// Classification configures how the responses to a call are classified. The zero value classifies by status
-// code alone.
+// Classification configures how the responses to a call are classified. The zero value classifies
+// by status code alone.
 type Classification struct {
 	// Classify lists the rules in order. The first match wins.
 	Classify []Rule
@@ -56,8 +56,8 @@ func (r Rule) MatchesStatus(status int) bool {
 
 var classificationKeys = []string{"success_when", "failure_when", "pending_when", "classify"}
 
-// classification parses the response classification keys of m, using base for any that are missing. A
-// pending outcome requires a lookup.
+// classification parses the response classification keys of m, using base for any that are missing.
+// A pending outcome requires a lookup.
 func (p *fileParser) classification(m *node, base Classification, hasLookup bool, keyPath string) Classification {
 	position := func(key string) string {
 		if keyPath == "" {
@@ -86,7 +86,8 @@ func (p *fileParser) classification(m *node, base Classification, hasLookup bool
 	return base
 }
 
-// requireLookup rejects a pending rule without a lookup, because the step would stay pending forever.
+// requireLookup rejects a pending rule without a lookup, because the step would stay pending
+// forever.
 func (p *fileParser) requireLookup(pos Pos, keyPath string, hasLookup bool) {
 	if !hasLookup {
 		p.add(pos, keyPath+" requires a lookup", "add a lookup with a url to poll for the result")

@@ -54,8 +54,8 @@ type Condition struct {
 	Any []Condition
 	Not *Condition
 
-	// From names the destination whose response is read; "" means the event, or the call's own response
-	// if Response is set.
+	// From names the destination whose response is read; "" means the event, or the call's own
+	// response if Response is set.
 	From     string
 	Response bool
 	Path     Path

@@ -10,8 +10,8 @@ import (
 type LookupCall struct {
 	// Call is the lookup request. Its placeholders may refer to the original request.
 	Call Call
-	// ConsistencyDelay is how long a request may still take effect after its attempt's lease ends. Until
-	// then, "not found" is inconclusive.
+	// ConsistencyDelay is how long a request may still take effect after its attempt's lease ends.
+	// Until then, "not found" is inconclusive.
 	ConsistencyDelay time.Duration
 	// The conditions are evaluated against a 2xx response in this order. If none matches, the step
 	// stays in doubt, except that a nil FoundWhen always matches. 404 and 410 mean not found.

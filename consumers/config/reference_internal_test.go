@@ -73,8 +73,8 @@ func parserKeys() map[string]string {
 
 var index = regexp.MustCompile(`\[\d+\]`)
 
-// generalizeKey returns a position-independent name for a key, because conditions have the same keys
-// everywhere.
+// generalizeKey returns a position-independent name for a key, because conditions have the same
+// keys everywhere.
 func generalizeKey(keyPath, key, place string) string {
 	if strings.HasSuffix(keyPath, "_when") || strings.HasSuffix(keyPath, "when") && keyPath != "" {
 		return "condition." + key

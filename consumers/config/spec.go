@@ -38,7 +38,8 @@ type Spec struct {
 	// Single is true if the file uses request.url instead of routes. In that case a false condition
 	// skips the step, and Otherwise does not apply.
 	Single bool
-	// Otherwise is the outcome when no route matches: OutcomeParked, OutcomeSkipped or OutcomeRejected.
+	// Otherwise is the outcome when no route matches: OutcomeParked, OutcomeSkipped or
+	// OutcomeRejected.
 	Otherwise saga.Outcome
 	// Lookup, if non-nil, determines whether a forward call took effect.
 	Lookup *LookupCall

@@ -117,8 +117,8 @@ func (p *fileParser) checkUndos() {
 	}
 }
 
-// checkUndoByKey rejects an undo by key that reads the response, because it runs when no response is
-// available.
+// checkUndoByKey rejects an undo by key that reads the response, because it runs when no response
+// is available.
 func (p *fileParser) checkUndoByKey(pos Pos, c Call, keyPath string) {
 	if len(c.ReadsResponse) > 0 {
 		p.add(pos, fmt.Sprintf("%s.by_key: the undo must work without a response, but reads {%s} from it", keyPath, c.ReadsResponse[0].Name),

@@ -148,8 +148,8 @@ func last(versions []*sagastore.Version, wanted func(*sagastore.Version) bool) i
 	return 0
 }
 
-// dropConflicts drops versions that would make the set of destinations inconsistent, such as the removal
-// of one that others depend on, and returns the reasons.
+// dropConflicts drops versions that would make the set of destinations inconsistent, such as the
+// removal of one that others depend on, and returns the reasons.
 func dropConflicts(next []*sagastore.Version, f dir, registered history) ([]*sagastore.Version, []config.Problem) {
 	var problems []config.Problem
 	before, latest, files := registered.activeSpecs(), registered.latest(), slices.Collect(maps.Values(f.files))

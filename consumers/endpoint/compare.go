@@ -14,8 +14,9 @@ import (
 )
 
 // Difference describes how the spec now would handle a step differently from the spec was, such as
-// "different body", or returns "" if they agree. responses holds each destination's latest response.
-// Both specs read the same stored responses, so masked fields do not show up as differences.
+// "different body", or returns "" if they agree. responses holds each destination's latest
+// response. Both specs read the same stored responses, so masked fields do not show up as
+// differences.
 func Difference(oldSpec, newSpec *config.Spec, c sagastore.Claimed, responses map[string]sagastore.Response) string {
 	in := inputWith(c, responses)
 	return difference(oldSpec, newSpec, render.Do(oldSpec, in), render.Do(newSpec, in), responses)

@@ -26,8 +26,8 @@ type Store interface {
 	VersionOf(ctx context.Context, name string, version int) (*sagastore.Version, error)
 	// Versions returns every version, ordered by name and ascending version.
 	Versions(ctx context.Context) ([]*sagastore.Version, error)
-	// FindSucceededCall returns a call that is known to have succeeded, preferring one made within the last
-	// period.
+	// FindSucceededCall returns a call that is known to have succeeded, preferring one made within the
+	// last period.
 	FindSucceededCall(
 		ctx context.Context, dest string, dir saga.Direction, period time.Duration,
 	) (step sagastore.OpenStep, later bool, err error)
@@ -61,8 +61,8 @@ type HTTP struct {
 	mu    sync.Mutex
 	specs map[int]*config.Spec
 
-	// downstreamRefs caches the response values that other destinations read, as of downstreamRefsAt. downstreamMu
-	// is held while it is refreshed.
+	// downstreamRefs caches the response values that other destinations read, as of downstreamRefsAt.
+	// downstreamMu is held while it is refreshed.
 	downstreamMu     sync.Mutex
 	downstreamRefs   []*config.Ref
 	downstreamRefsAt time.Time
@@ -237,7 +237,8 @@ func (h *HTTP) Attempt(ctx context.Context, c sagastore.Claimed) sagastore.Attem
 	return h.result(ctx, s, c, request, x)
 }
 
-// specErrorResult returns the result of an attempt that was skipped because its spec failed to load.
+// specErrorResult returns the result of an attempt that was skipped because its spec failed to
+// load.
 func specErrorResult(err error) sagastore.AttemptResult {
 	if _, unreadable := errors.AsType[*config.Problems](err); unreadable {
 		return sagastore.AttemptResult{Result: saga.Result{Outcome: saga.OutcomeParked, Reason: err.Error()}}
@@ -318,8 +319,8 @@ func (h *HTTP) unreadable(ctx context.Context, s *config.Spec, route int, respon
 	return response.Unreadable(h.loadDownstreamRefs(ctx))
 }
 
-// loadDownstreamRefs returns the values that other destinations, at their latest versions, read from this
-// destination's responses.
+// loadDownstreamRefs returns the values that other destinations, at their latest versions, read
+// from this destination's responses.
 func (h *HTTP) loadDownstreamRefs(ctx context.Context) []*config.Ref {
 	h.downstreamMu.Lock()
 	defer h.downstreamMu.Unlock()

@@ -88,13 +88,13 @@ func (h *HTTP) withLookup(s *config.Spec) *config.Spec {
 	return s
 }
 
-// unprovenFactor is the multiple of the consistency delay that must elapse if no later call proves that
-// the destination's index has caught up.
+// unprovenFactor is the multiple of the consistency delay that must elapse if no later call proves
+// that the destination's index has caught up.
 const unprovenFactor = 10
 
-// trustsNotFound reports whether "not found" can be trusted. The lookup must find a call that is known to
-// have succeeded, which rules out a wrong URL or a missing gateway route. If that call was made
-// after c, it also rules out a lagging index.
+// trustsNotFound reports whether "not found" can be trusted. The lookup must find a call that is
+// known to have succeeded, which rules out a wrong URL or a missing gateway route. If that call was
+// made after c, it also rules out a lagging index.
 func (h *HTTP) trustsNotFound(ctx context.Context, s *config.Spec, c sagastore.Claimed) bool {
 	known, later, err := h.cfg.Store.FindSucceededCall(ctx, c.Dest, c.Dir, c.SinceSent)
 	if err != nil || !later && c.SinceSent < unprovenFactor*s.Rules.ConsistencyDelayFor(c.Dir) {
@@ -155,8 +155,8 @@ func (h *HTTP) verifyRecord(
 	return ""
 }
 
-// mapResponse converts a lookup response into the original call's response. If that fails, it returns
-// the lookup response unchanged, with the reason in note.
+// mapResponse converts a lookup response into the original call's response. If that fails, it
+// returns the lookup response unchanged, with the reason in note.
 func (h *HTTP) mapResponse(
 	s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange,
 ) (response []byte, note string) {
@@ -170,9 +170,9 @@ func (h *HTTP) mapResponse(
 	return response, ""
 }
 
-// reconstructResponse reconstructs the original call's response and sets the undo in end. The call took
-// effect, so a rendering failure is only recorded in note, and surfaces when the missing part is
-// needed.
+// reconstructResponse reconstructs the original call's response and sets the undo in end. The call
+// took effect, so a rendering failure is only recorded in note, and surfaces when the missing part
+// is needed.
 func (h *HTTP) reconstructResponse(
 	ctx context.Context, s *config.Spec, c sagastore.Claimed, request render.Request, x httpcall.Exchange,
 	redactor *httpcall.Redactor, out *sagastore.AttemptResult,
@@ -185,7 +185,8 @@ func (h *HTTP) reconstructResponse(
 
 func isGone(status int) bool { return status == http.StatusNotFound || status == http.StatusGone }
 
-// unusableReason returns the reason x is not a readable response from the API itself, or "" if it is.
+// unusableReason returns the reason x is not a readable response from the API itself, or "" if it
+// is.
 func unusableReason(x httpcall.Exchange) string {
 	ok, status := x.Status >= 200 && x.Status <= 299, fmt.Sprintf("status %d", x.Status)
 	switch {

@@ -150,8 +150,8 @@ func appendList[T any](out []byte, items []T, one func([]byte, T) []byte) []byte
 }
 
 // MaskedRequest returns a step's stored request masked for display, or nil if there is none, and
-// masks responses in place. Both were already masked when they were stored; hide adds the fields that
-// newer versions redact.
+// masks responses in place. Both were already masked when they were stored; hide adds the fields
+// that newer versions redact.
 func MaskedRequest(content []byte, responses [][]byte, redactor *httpcall.Redactor) (*render.Request, error) {
 	var out *render.Request
 	if content != nil {

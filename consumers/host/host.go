@@ -142,8 +142,8 @@ func ProcessName() string {
 	return fmt.Sprintf("%s/%d", host, os.Getpid())
 }
 
-// checkEncryptionKey returns an error if any destination redacts fields and this process has no encryption
-// key, because each consumer stores events for all destinations.
+// checkEncryptionKey returns an error if any destination redacts fields and this process has no
+// encryption key, because each consumer stores events for all destinations.
 func checkEncryptionKey(ctx context.Context, s *service.Session) error {
 	if !s.Keyring.IsZero() {
 		return nil
@@ -155,8 +155,8 @@ func checkEncryptionKey(ctx context.Context, s *service.Session) error {
 	return config.CheckEncrypted(destinations.ActiveSpecs(versions))
 }
 
-// ResolveCheck returns a check that fails while a destination's file has an unresolved reference. Until
-// it resolves, the destination cannot be called and its orders wait.
+// ResolveCheck returns a check that fails while a destination's file has an unresolved reference.
+// Until it resolves, the destination cannot be called and its orders wait.
 func ResolveCheck(store *sagastore.Store, from config.Lookup, only string) func(ctx context.Context) error {
 	return func(ctx context.Context) error {
 		versions, err := store.Versions(ctx)

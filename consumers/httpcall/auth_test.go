@@ -121,7 +121,8 @@ func TestOAuth2(t *testing.T) {
 	body := w.sender(t, ", send: body")
 	require.Equal(t, saga.OutcomeSucceeded, body.Send(t.Context(), attempt("POST", "/a", `{}`)).Outcome)
 	require.Equal(t,
-		"||audience=billing&client_id=ebb%3A1&client_secret=rotated&grant_type=client_credentials&scope=orders+refunds|application/x-www-form-urlencoded", w.form.Load())
+		"||audience=billing&client_id=ebb%3A1&client_secret=rotated&grant_type=client_credentials&scope=orders+refunds|"+
+			"application/x-www-form-urlencoded", w.form.Load())
 }
 
 func TestOAuth2Failures(t *testing.T) {

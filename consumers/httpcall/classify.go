@@ -67,8 +67,8 @@ func classify(a Attempt, x Exchange) saga.Result {
 
 const reasonHTMLPage = "response is an HTML page"
 
-// classifyByBody classifies a 2xx response. If it lacks the fields that the conditions read, it is neither
-// a success nor a rejection, because the call may have taken effect.
+// classifyByBody classifies a 2xx response. If it lacks the fields that the conditions read, it is
+// neither a success nor a rejection, because the call may have taken effect.
 func classifyByBody(classification config.Classification, x Exchange) saga.Result {
 	success, failure, pending := classification.SuccessWhen, classification.FailureWhen, classification.PendingWhen
 	if x.Response.IsHTML() {

@@ -47,9 +47,9 @@ func (g *sendGuard) assumeSent() {
 	g.written++
 }
 
-// seal blocks further writes and reports whether any byte was sent. rejection is the error with which
-// the guard rejected a write, if any. net/http may notice the closed connection first and report
-// that instead.
+// seal blocks further writes and reports whether any byte was sent. rejection is the error with
+// which the guard rejected a write, if any. net/http may notice the closed connection first and
+// report that instead.
 func (g *sendGuard) seal() (sent bool, rejection error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

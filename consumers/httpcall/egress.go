@@ -75,8 +75,8 @@ func ParseAllowPrivate(value string) ([]netip.Prefix, error) {
 	return out, nil
 }
 
-// blockedAddressError is the error for an address that the egress policy rejects. Its message includes
-// the address, which is not secret.
+// blockedAddressError is the error for an address that the egress policy rejects. Its message
+// includes the address, which is not secret.
 type blockedAddressError struct {
 	addr netip.Addr
 	kind string
@@ -98,8 +98,8 @@ type egressPolicy struct{ allow []netip.Prefix }
 // cleartextKey is the context key that marks a request as carrying credentials without TLS.
 type cleartextKey struct{}
 
-// check returns a *blockedAddressError for an address that is not allowed. host is the host of base_url;
-// clear means that credentials would be sent without TLS.
+// check returns a *blockedAddressError for an address that is not allowed. host is the host of
+// base_url; clear means that credentials would be sent without TLS.
 func (g egressPolicy) check(host, address string, cleartext bool) error {
 	ap, err := netip.ParseAddrPort(address)
 	if err != nil {
@@ -124,8 +124,8 @@ func (g egressPolicy) check(host, address string, cleartext bool) error {
 	return nil
 }
 
-// namesAddress reports whether host names addr explicitly, as an IP literal or localhost, which shows
-// that the internal address is intended.
+// namesAddress reports whether host names addr explicitly, as an IP literal or localhost, which
+// shows that the internal address is intended.
 func namesAddress(host string, addr netip.Addr) bool {
 	if strings.EqualFold(strings.TrimSuffix(host, "."), "localhost") {
 		return addr.IsLoopback()

@@ -15,8 +15,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// fakeResolver returns a resolver backed by a fake DNS server that serves only A records. Each query
-// returns the next of addrs, and the last one repeats.
+// fakeResolver returns a resolver backed by a fake DNS server that serves only A records. Each
+// query returns the next of addrs, and the last one repeats.
 func fakeResolver(t *testing.T, addrs ...string) *net.Resolver {
 	t.Helper()
 	var lc net.ListenConfig

@@ -172,8 +172,8 @@ func printable(text string) bool {
 	return true
 }
 
-// cloneRequest returns a copy of request with a new body that the transport cannot rewind. The header is
-// shared and not modified.
+// cloneRequest returns a copy of request with a new body that the transport cannot rewind. The
+// header is shared and not modified.
 func cloneRequest(ctx context.Context, request *http.Request, body []byte) *http.Request {
 	r := request.WithContext(ctx)
 	switch {

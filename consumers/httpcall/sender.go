@@ -110,8 +110,8 @@ type Attempt struct {
 	// LastAttempt is true if a 409 should no longer be attributed to an earlier attempt that is
 	// still in progress.
 	LastAttempt bool
-	// RetryNotFound is true for every attempt except the last. It makes a 404 retryable, because an API may
-	// read from a lagging replica, and a gateway may lack the route during a deployment.
+	// RetryNotFound is true for every attempt except the last. It makes a 404 retryable, because an
+	// API may read from a lagging replica, and a gateway may lack the route during a deployment.
 	RetryNotFound bool
 	// Classification configures how the response is classified.
 	Classification config.Classification

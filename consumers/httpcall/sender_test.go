@@ -144,8 +144,8 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-// sendUntilTimeout sends to an unresponsive server, doubling the timeout until the request is written
-// before it expires.
+// sendUntilTimeout sends to an unresponsive server, doubling the timeout until the request is
+// written before it expires.
 func sendUntilTimeout(t *testing.T, cfg httpcall.Config, a httpcall.Attempt) httpcall.Exchange {
 	t.Helper()
 	for cfg.Timeout = 50 * time.Millisecond; ; cfg.Timeout *= 2 {

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// tokenCache fetches access tokens with the client credentials grant (RFC 6749, section 4.4) and caches
-// one until shortly before it expires.
+// tokenCache fetches access tokens with the client credentials grant (RFC 6749, section 4.4) and
+// caches one until shortly before it expires.
 type tokenCache struct {
 	client  *http.Client
 	timeout time.Duration
@@ -62,7 +62,7 @@ func (t *tokenCache) get(ctx context.Context, c *clientcredentials.Config) (stri
 			own := *failure // copy, because each caller modifies it
 			return "", &own
 		}
-		return got.Val.(string), nil //nolint:forcetypeassert // see above
+		return got.Val.(string), nil
 	case <-ctx.Done():
 		failure := toError(ctx, host(c), ctx.Err())
 		failure.Detail = "waiting for an access token"

@@ -50,8 +50,8 @@
 //	contains other         false   false  false       false   false       false   an element is eq  false
 //
 // all is true when every part is, any when one is, and not inverts its part: not (ne x) is
-// therefore true for an absent value. An earlier destination that has no response, or one that is not
-// JSON, counts as absent. The first route that matches wins.
+// therefore true for an absent value. An earlier destination that has no response, or one that is
+// not JSON, counts as absent. The first route that matches wins.
 //
 // # Invariants
 //

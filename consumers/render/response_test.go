@@ -119,8 +119,8 @@ undo: { method: POST, url: /undo, query: { id: "{response:$.id}" } }
 	require.Equal(t, saga.OutcomeParked, out.Outcome, "a missing query value must not be sent as empty")
 }
 
-// TestResponse_ReadsTruncatedBody: an id counts whatever else the response holds. Values that are cut off
-// or not JSON are absent.
+// TestResponse_ReadsTruncatedBody: an id counts whatever else the response holds. Values that are
+// cut off or not JSON are absent.
 func TestResponse_ReadsTruncatedBody(t *testing.T) {
 	t.Parallel()
 	path := redaction(t, "$.charge.id")[0]

@@ -102,9 +102,9 @@ func (b *breaker) result(now time.Time, id saga.ID, s healthSignal) BreakerState
 	return b.state
 }
 
-// recordFailure records a failure. Enough consecutive failures open the breaker. Until then, each one
-// halves the slots of a ramping breaker. Reopening on every failure would starve a destination that
-// fails one call in three but is not down.
+// recordFailure records a failure. Enough consecutive failures open the breaker. Until then, each
+// one halves the slots of a ramping breaker. Reopening on every failure would starve a destination
+// that fails one call in three but is not down.
 func (b *breaker) recordFailure(now time.Time, id saga.ID) {
 	if b.state == BreakerOpen {
 		b.open(now, min(2*b.wait, b.limit))
@@ -170,9 +170,9 @@ func (h *health) recordResponse(id stepID, now time.Time) {
 	h.latest[0] = healthyResponse{id.saga, now}
 }
 
-// recordFailure records a failure and reports whether it is specific to the step, meaning that another
-// saga has received a normal response since the step first failed. Earlier responses do not count
-// because the destination may have gone down since.
+// recordFailure records a failure and reports whether it is specific to the step, meaning that
+// another saga has received a normal response since the step first failed. Earlier responses do not
+// count because the destination may have gone down since.
 func (h *health) recordFailure(id stepID, now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -35,7 +35,7 @@ type caller struct {
 	// Repeated failures are logged once, for example while the database is unavailable.
 	claims, leases logonce.Failure
 	// calls is the context for attempts. It is set by run.
-	calls context.Context //nolint:containedctx // shared by attempts that start in two loops
+	calls context.Context
 	// stopping is closed when shutdown starts. It is set by run.
 	stopping <-chan struct{}
 }

@@ -53,7 +53,8 @@ func (c *caller) dispatch(ctx context.Context) {
 // candidatesAfterMiss is how many due steps are considered after a claim that returned none.
 const candidatesAfterMiss = 16
 
-// claimRetryDelay is the delay before retrying a failed claim, for example during a database outage.
+// claimRetryDelay is the delay before retrying a failed claim, for example during a database
+// outage.
 const claimRetryDelay = 200 * time.Millisecond
 
 // claim claims up to slots steps. It ignores cancellation because a claim that commits without this

@@ -213,8 +213,8 @@ func (b *fixture) endOffsets() map[int32]int64 {
 	return out
 }
 
-// fakeEndpoint is a fake destination. handle determines the result of each attempt; if it is nil, every
-// attempt succeeds.
+// fakeEndpoint is a fake destination. handle determines the result of each attempt; if it is nil,
+// every attempt succeeds.
 type fakeEndpoint struct {
 	mu          sync.Mutex
 	calls       []sagastore.Claimed

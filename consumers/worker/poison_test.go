@@ -145,8 +145,8 @@ func (b *fixture) largeWriter() func(r *kgo.Record) {
 	}
 }
 
-// requireStored checks that r is stored verbatim with its offset if p expects a dead letter, and is absent
-// otherwise.
+// requireStored checks that r is stored verbatim with its offset if p expects a dead letter, and is
+// absent otherwise.
 func (b *fixture) requireStored(r *kgo.Record, p poison) {
 	b.t.Helper()
 	var reason string

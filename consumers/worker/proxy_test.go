@@ -22,8 +22,8 @@ type freezeProxy struct {
 	done  bool
 }
 
-// newFreezeProxy starts a proxy for the server in dsn and returns a DSN that connects through it. The
-// proxy stops during test cleanup.
+// newFreezeProxy starts a proxy for the server in dsn and returns a DSN that connects through it.
+// The proxy stops during test cleanup.
 func newFreezeProxy(t testing.TB, dsn string) (*freezeProxy, string) {
 	t.Helper()
 	u, err := url.Parse(dsn)

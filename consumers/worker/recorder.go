@@ -77,8 +77,8 @@ func (r *recorder) recordResults(ctx context.Context, results []sagastore.Attemp
 	return got.Errs, err
 }
 
-// allReadersPresent reports whether a batch includes every consumer that is expected to submit the same
-// records.
+// allReadersPresent reports whether a batch includes every consumer that is expected to submit the
+// same records.
 func (r *recorder) allReadersPresent(readers map[any]bool) bool {
 	for name, at := range r.lastPoll {
 		if !readers[name] && time.Since(at) < time.Second {

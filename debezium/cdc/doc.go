@@ -20,7 +20,7 @@
 // # Errors
 //
 // Failures that require operator action have their own types: [WALLevelError],
-// [MissingTablesError], [SlotPredatesPublicationError], [SlotLostError], [SlotError] and [SlotWaitError].
-// Creating a slot blocks until every running transaction on the server has finished;
-// Config.SlotWait limits the wait.
+// [MissingTablesError], [SlotPredatesPublicationError], [SlotLostError], [SlotError] and
+// [SlotWaitError]. Creating a slot blocks until every running transaction on the server has
+// finished; Config.SlotWait limits the wait.
 package cdc

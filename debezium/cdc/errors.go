@@ -20,8 +20,8 @@ func (e *MissingTablesError) Error() string {
 	return fmt.Sprintf("missing tables to publish: %s; create them with the statements from outbox.Table.DDL", strings.Join(e.Tables, ", "))
 }
 
-// SlotPredatesPublicationError indicates that a slot predates its publication, so it cannot decode rows written
-// before the publication was created.
+// SlotPredatesPublicationError indicates that a slot predates its publication, so it cannot decode
+// rows written before the publication was created.
 type SlotPredatesPublicationError struct{ Slot, Publication string }
 
 func (e *SlotPredatesPublicationError) Error() string {

@@ -44,8 +44,8 @@ func UnusableReason(ctx context.Context, dsn string, cfg Config) (reason string,
 	return checkSlotAge(ctx, conn, cfg, &skipped)
 }
 
-// checkSlotAge returns a non-empty reason if the publication did not exist when the slot's pending rows
-// were written. It peeks at the next row without consuming it.
+// checkSlotAge returns a non-empty reason if the publication did not exist when the slot's pending
+// rows were written. It peeks at the next row without consuming it.
 func checkSlotAge(ctx context.Context, conn *pgx.Conn, cfg Config, skipped *bool) (string, error) {
 	var published bool
 	if err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_publication WHERE pubname = $1)",

@@ -16,7 +16,8 @@ import (
 	"github.com/ebbline/ebb/internal/sleep"
 )
 
-// maxResponse is the maximum response size, several times that of a response describing every option.
+// maxResponse is the maximum response size, several times that of a response describing every
+// option.
 const maxResponse = 8 << 20
 
 // Client is a Kafka Connect REST API client. Use NewClient to create one. It is safe for concurrent
@@ -192,7 +193,8 @@ func (c *Client) doOnce(ctx context.Context, method, path string, body, into any
 	return resp.StatusCode, nil
 }
 
-// parseAPIError parses a Connect error response. A body in any other format is omitted from the error.
+// parseAPIError parses a Connect error response. A body in any other format is omitted from the
+// error.
 func parseAPIError(op string, status int, response []byte) error {
 	var message struct {
 		Message string `json:"message"`

@@ -102,15 +102,15 @@ func (c Config) Render() (map[string]string, error) {
 	return out, errors.Join(problems...)
 }
 
-// overridable matches the options that are safe to override because they cannot cause events to be lost,
-// altered or blocked.
+// overridable matches the options that are safe to override because they cannot cause events to be
+// lost, altered or blocked.
 var overridable = regexp.MustCompile(
 	`^(name|(database|driver|topic\.creation|errors\.log|retriable|max|custom)\..*|(poll|status\.update)\.interval\.ms|` +
 		`slot\.(failover|max\.retries|retry\.delay\.ms)|transforms\.outbox\.table\.field\.event\.(id|key|payload)|` +
 		`producer\.override\.(batch|buffer|linger|compression|max\.request|metadata|security|sasl|ssl)\..*)$`)
 
-// UnsafeOptions returns the options in have that could cause events to be lost, altered or blocked. Each
-// Change goes from the actual value to the expected one.
+// UnsafeOptions returns the options in have that could cause events to be lost, altered or blocked.
+// Each Change goes from the actual value to the expected one.
 func (c Config) UnsafeOptions(have map[string]string) []Change {
 	var out []Change
 	for _, ch := range Diff(have, c.withDefaults().options()) {

@@ -33,12 +33,12 @@ type Status struct {
 	Tasks     []Task    `json:"tasks"`
 }
 
-// IsRunning reports whether the connector and all of its tasks are running. A connector with no tasks
-// has not started yet.
+// IsRunning reports whether the connector and all of its tasks are running. A connector with no
+// tasks has not started yet.
 func (s Status) IsRunning() bool { return s.OverallState() == Running }
 
-// OverallState returns the first state other than RUNNING among the connector and its tasks, or RUNNING if
-// all are running.
+// OverallState returns the first state other than RUNNING among the connector and its tasks, or
+// RUNNING if all are running.
 func (s Status) OverallState() State {
 	if s.Connector.State != Running {
 		return s.Connector.State

@@ -60,8 +60,8 @@ func TakeOver(ctx context.Context, c *Client, name string) error {
 	return c.await(ctx, name, func(s Status) bool { return s.Connector.State == Stopped && len(s.Tasks) == 0 })
 }
 
-// ResetOffsets stops the connector and deletes its offsets, so that it starts from the slot's position
-// when resumed. It is idempotent.
+// ResetOffsets stops the connector and deletes its offsets, so that it starts from the slot's
+// position when resumed. It is idempotent.
 func ResetOffsets(ctx context.Context, c *Client, name string) error {
 	if err := TakeOver(ctx, c, name); err != nil {
 		return err
@@ -91,9 +91,9 @@ func HandBack(ctx context.Context, c *Client, name string) error {
 	return c.await(ctx, name, Status.IsRunning)
 }
 
-// deleteOffsetsWhenStopped deletes the connector's offsets if it is stopped. Just after a resume, Connect may
-// still report the connector as stopped yet reject the deletion, in which case deleteOffsetsWhenStopped
-// rechecks the status.
+// deleteOffsetsWhenStopped deletes the connector's offsets if it is stopped. Just after a resume,
+// Connect may still report the connector as stopped yet reject the deletion, in which case
+// deleteOffsetsWhenStopped rechecks the status.
 func (c *Client) deleteOffsetsWhenStopped(ctx context.Context, name string) error {
 	for {
 		s, err := c.Status(ctx, name)

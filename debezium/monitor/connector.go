@@ -90,8 +90,8 @@ func (w *Connector) check(ctx context.Context) {
 	w.last, w.err = action, err
 }
 
-// reconcile observes the connector once and applies the watchdog's decision. It returns an error if the
-// connector is unhealthy.
+// reconcile observes the connector once and applies the watchdog's decision. It returns an error if
+// the connector is unhealthy.
 func (w *Connector) reconcile(ctx context.Context) (connector.Action, error) {
 	status, err := w.cfg.Client.Status(ctx, w.cfg.Name)
 	if err != nil {

@@ -24,10 +24,11 @@ type Slot struct {
 	Confirmed uint64 // confirmed_flush_lsn
 	Current   uint64 // end of the server's WAL
 	Retained  uint64 // WAL bytes retained for the slot
-	// SafeBytes is the number of WAL bytes that can be written before the slot is lost, or nil if there
-	// is no limit.
+	// SafeBytes is the number of WAL bytes that can be written before the slot is lost, or nil if
+	// there is no limit.
 	SafeBytes *int64
-	// OldestTransaction is the age of the oldest open write transaction, which the slot cannot advance past.
+	// OldestTransaction is the age of the oldest open write transaction, which the slot cannot advance
+	// past.
 	OldestTransaction time.Duration
 }
 

@@ -7,9 +7,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Preflight returns the rejection, if any, that would currently prevent Run from starting. Any other
-// error means that the check itself failed. Preflight is read-only and safe to call while a relay
-// is streaming.
+// Preflight returns the rejection, if any, that would currently prevent Run from starting. Any
+// other error means that the check itself failed. Preflight is read-only and safe to call while a
+// relay is streaming.
 func Preflight(ctx context.Context, cfg Config) error {
 	return withConnections(ctx, cfg, func(cfg Config, conn *pgx.Conn, s *state) error {
 		// Read the state topic before the slot, because a streaming relay updates them in that

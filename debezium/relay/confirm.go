@@ -46,8 +46,8 @@ type idleTimer struct {
 	since    time.Time
 }
 
-// checkIdle detects dead connections, which may never return an error. It requests a response once the
-// server has been silent for half the limit, and fails the connection at the full limit.
+// checkIdle detects dead connections, which may never return an error. It requests a response once
+// the server has been silent for half the limit, and fails the connection at the full limit.
 func (s *stream) checkIdle(q *idleTimer) error {
 	received := s.received.Load()
 	if received != q.received || q.since.IsZero() || !s.reading.Load() {
@@ -94,7 +94,7 @@ func statusUpdate(position uint64, now time.Time, wantResponse bool) ([]byte, er
 	for range 3 { // written, flushed, applied
 		data = binary.BigEndian.AppendUint64(data, position)
 	}
-	data = binary.BigEndian.AppendUint64(data, uint64(now.Sub(postgresEpoch).Microseconds())) //nolint:gosec // later than 2000
+	data = binary.BigEndian.AppendUint64(data, uint64(now.Sub(postgresEpoch).Microseconds()))
 	response := byte(0)
 	if wantResponse {
 		response = 1

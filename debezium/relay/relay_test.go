@@ -121,8 +121,8 @@ func (b *fixture) read(t testing.TB, topic string, n int) []*kgo.Record {
 	return records
 }
 
-// countAfterConfirm waits for the relay to confirm the current WAL position and returns the number of records
-// in topic.
+// countAfterConfirm waits for the relay to confirm the current WAL position and returns the number
+// of records in topic.
 func (b *fixture) countAfterConfirm(t testing.TB, topic string) int64 {
 	t.Helper()
 	var now string

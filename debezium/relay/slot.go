@@ -78,8 +78,8 @@ func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, 
 	return system, s, err
 }
 
-// validateSlot validates the server and slot against the position in the state topic. known lists all
-// slots in that topic.
+// validateSlot validates the server and slot against the position in the state topic. known lists
+// all slots in that topic.
 func validateSlot(cfg Config, system System, slot slotState, stored *Position, known []string) error {
 	switch {
 	case stored == nil && len(known) > 0:

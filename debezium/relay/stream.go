@@ -388,8 +388,8 @@ func (s *stream) queryRow(sql string, args []any, into ...any) error {
 	return conn.QueryRow(ctx, sql, args...).Scan(into...)
 }
 
-// warnUnexpected logs a non-insert change, once per table per stream. The change is ignored, matching
-// the EventRouter default.
+// warnUnexpected logs a non-insert change, once per table per stream. The change is ignored,
+// matching the EventRouter default.
 func (s *stream) warnUnexpected(relation uint32, what string) {
 	if p := s.router.plans[relation]; p != nil && !s.warned[relation] {
 		s.warned[relation] = true

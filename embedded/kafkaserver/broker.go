@@ -28,11 +28,11 @@ type BrokerConfig struct {
 	// Sync, records survive only a process crash, such as kill -9.
 	Sync bool
 
-	// Republishable reports whether a topic's producer retains its records until it has written to another
-	// topic, and resends them all in order after a crash. With Sync, such records are acknowledged
-	// without waiting for a flush, and are flushed with the next record of another topic. Power
-	// loss may truncate such a topic below an offset that was already consumed, but resent records
-	// never get lower offsets than before. If nil, no topic qualifies.
+	// Republishable reports whether a topic's producer retains its records until it has written to
+	// another topic, and resends them all in order after a crash. With Sync, such records are
+	// acknowledged without waiting for a flush, and are flushed with the next record of another topic.
+	// Power loss may truncate such a topic below an offset that was already consumed, but resent
+	// records never get lower offsets than before. If nil, no topic qualifies.
 	Republishable func(topic string) bool
 
 	// Logger receives log output. If nil, logging is disabled.

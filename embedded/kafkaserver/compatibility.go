@@ -11,8 +11,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// parseSchema parses the schema in a request. If it is invalid, parseSchema writes an error response and
-// returns false.
+// parseSchema parses the schema in a request. If it is invalid, parseSchema writes an error
+// response and returns false.
 func (r *Registry) parseSchema(w http.ResponseWriter, req *http.Request) (s sr.Schema, ok bool) {
 	err := json.NewDecoder(req.Body).Decode(&s)
 	if err == nil && s.Type != sr.TypeAvro {

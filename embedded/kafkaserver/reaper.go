@@ -155,8 +155,8 @@ func (r *reaper) keepAlive(ctx context.Context, m groupMember) {
 	}
 }
 
-// expired returns the members that have timed out. It allows a grace period so that the broker's own
-// timers fire first.
+// expired returns the members that have timed out. It allows a grace period so that the broker's
+// own timers fire first.
 func (r *reaper) expired(now time.Time) []groupMember {
 	r.mu.Lock()
 	defer r.mu.Unlock()

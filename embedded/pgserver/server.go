@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// fastShutdownTimeout is the timeout for a fast shutdown, which writes a checkpoint and waits for the relay
-	// to confirm the WAL. The relay cannot do so while Kafka is down.
+	// fastShutdownTimeout is the timeout for a fast shutdown, which writes a checkpoint and waits for
+	// the relay to confirm the WAL. The relay cannot do so while Kafka is down.
 	fastShutdownTimeout      = 10 * time.Second
 	immediateShutdownTimeout = 10 * time.Second // timeout for an immediate shutdown and for SIGKILL
 )

@@ -21,8 +21,8 @@ const superviseEnv = "EBB_POSTGRESRUN_SUPERVISE"
 // hooked reports whether this program has called MaybeSupervise; see ErrNotSupervised.
 var hooked atomic.Bool
 
-// supervisorConfig is the supervisor's configuration, sent as the first line of its standard input. EOF on
-// that stream requests shutdown.
+// supervisorConfig is the supervisor's configuration, sent as the first line of its standard input.
+// EOF on that stream requests shutdown.
 type supervisorConfig struct {
 	Postgres    string
 	PGData      string

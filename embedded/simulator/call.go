@@ -97,8 +97,8 @@ func (x *exchange) latency() bool {
 	return x.wait(time.Duration(longest-n%(longest/2+1)), changed)
 }
 
-// shouldFail reports whether the call fails randomly. The draw depends on the order and attempt, so the
-// same calls fail in every run regardless of timing.
+// shouldFail reports whether the call fails randomly. The draw depends on the order and attempt, so
+// the same calls fail in every run regardless of timing.
 func (x *exchange) shouldFail() bool {
 	attempt := x.call.Attempt
 	if attempt == 0 {
@@ -218,8 +218,8 @@ func (x *exchange) respond(status int, body any, retryAfter int) {
 	x.deliver(&storedResponse{Status: status, Body: encode(body)})
 }
 
-// ledgerFailed responds with 500 after a ledger failure, because effects cannot be applied without the
-// ledger.
+// ledgerFailed responds with 500 after a ledger failure, because effects cannot be applied without
+// the ledger.
 func (x *exchange) ledgerFailed(err error) {
 	x.logger.Error("simulator: failed to write ledger", "error", err)
 	x.send(http.StatusInternalServerError, encode(problem{"ledger_unavailable", "failed to write the simulator ledger"}))

@@ -37,8 +37,8 @@ func (e *KeyError) Error() string {
 	return fmt.Sprintf("encrypted with key %s, which is not in %s; add that key", e.ID, Env)
 }
 
-// Keyring is a set of keys. It encrypts with the first key and decrypts with any key. The zero value has
-// no keys.
+// Keyring is a set of keys. It encrypts with the first key and decrypts with any key. The zero
+// value has no keys.
 type Keyring struct {
 	keys []key
 	file *keyFile // nil unless the keys came from a file
@@ -113,8 +113,8 @@ func Load(env func(name string) (string, bool), readFile func(path string) ([]by
 	return r, err
 }
 
-// Parse parses base64 keys separated by commas or newlines. Empty text yields the zero Keyring. Errors
-// identify an invalid key by position.
+// Parse parses base64 keys separated by commas or newlines. Empty text yields the zero Keyring.
+// Errors identify an invalid key by position.
 func Parse(text string) (Keyring, error) {
 	var r Keyring
 	if strings.TrimSpace(text) == "" {

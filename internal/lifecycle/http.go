@@ -76,10 +76,10 @@ func Serve(ctx context.Context, ln net.Listener, h http.Handler, grace time.Dura
 	return nil
 }
 
-// RestrictHosts protects against DNS rebinding by rejecting requests for hosts that an attacker could
-// control. Browsers treat a site that resolves to this address as same-origin, but its requests
-// still carry the site's name in the Host header. RestrictHosts accepts IP addresses, the given names and
-// private names (see package hostname).
+// RestrictHosts protects against DNS rebinding by rejecting requests for hosts that an attacker
+// could control. Browsers treat a site that resolves to this address as same-origin, but its
+// requests still carry the site's name in the Host header. RestrictHosts accepts IP addresses, the
+// given names and private names (see package hostname).
 func RestrictHosts(next http.Handler, names ...string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := canonicalHost(r.Host)

@@ -30,7 +30,8 @@ const (
 	keepaliveCount    = 3
 )
 
-// ErrInvalidDSN indicates an invalid connection string. It omits the string, which may contain a password.
+// ErrInvalidDSN indicates an invalid connection string. It omits the string, which may contain a
+// password.
 var ErrInvalidDSN = errors.New("not a valid PostgreSQL connection string")
 
 // Parse parses a connection string. app is the session's application_name.

@@ -225,8 +225,8 @@ func TestCheck_WrongPassword(t *testing.T) {
 	require.NotContains(t, err.Error(), "let them in")
 }
 
-// respondingWith starts a server that writes a fixed response and closes the connection, and returns its
-// address.
+// respondingWith starts a server that writes a fixed response and closes the connection, and
+// returns its address.
 func respondingWith(t *testing.T, response string) []string {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")

@@ -117,7 +117,8 @@ func (k Kafka) sasl() (sasl.Mechanism, error) {
 	return scram.Sha512(login), nil
 }
 
-// tokenFetcher returns a function that fetches tokens from TokenURL and caches each for at most a minute.
+// tokenFetcher returns a function that fetches tokens from TokenURL and caches each for at most a
+// minute.
 func (k Kafka) tokenFetcher(password func() (string, error)) func() (string, error) {
 	client := context.WithValue(context.Background(), oauth2.HTTPClient, &http.Client{Timeout: 10 * time.Second})
 	source := oauth2.ReuseTokenSource(nil, tokenSource(func() (*oauth2.Token, error) {

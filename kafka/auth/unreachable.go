@@ -18,8 +18,8 @@ type UnreachableError struct {
 func (e *UnreachableError) Error() string { return e.Server + " is unreachable: " + rootCause(e.Err) }
 func (e *UnreachableError) Unwrap() error { return e.Err }
 
-// rootCause extracts the underlying network error, which clients repeat along with their request for
-// every address they try.
+// rootCause extracts the underlying network error, which clients repeat along with their request
+// for every address they try.
 func rootCause(err error) string {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Error()

@@ -47,8 +47,8 @@ type Config struct {
 	// Since returns the timestamp at which to start consuming partitions that have no stored
 	// offset. If nil, they start at their first record.
 	Since func(ctx context.Context) (time.Time, error)
-	// MaxStartOffset returns the highest offset at which a partition without a stored offset may start,
-	// regardless of record timestamps. If nil, there is no limit.
+	// MaxStartOffset returns the highest offset at which a partition without a stored offset may
+	// start, regardless of record timestamps. If nil, there is no limit.
 	MaxStartOffset func(ctx context.Context, topicID [16]byte, partition int32) (int64, error)
 	// Handle receives records in per-partition order and returns nil once it has stored them.
 	// Required.

@@ -32,8 +32,8 @@ func Delete(ctx context.Context, admin *kadm.Client, groups ...string) error {
 	})
 }
 
-// RetryUntilEmpty retries change, an operation that requires an empty group, until it succeeds. It gives up
-// after 30 seconds.
+// RetryUntilEmpty retries change, an operation that requires an empty group, until it succeeds. It
+// gives up after 30 seconds.
 func RetryUntilEmpty(ctx context.Context, change func() error) error {
 	for begun := time.Now(); ; {
 		err := change()

@@ -13,8 +13,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// fakeVendor is a fake destination that repeats its response for a known idempotency key. Its ledger
-// records the key of every effect.
+// fakeVendor is a fake destination that repeats its response for a known idempotency key. Its
+// ledger records the key of every effect.
 type fakeVendor struct {
 	mu        sync.Mutex
 	responses map[string]string // transaction ID by key

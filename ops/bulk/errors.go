@@ -16,8 +16,8 @@ func IsNotFound(err error) bool {
 		ErrNoPlan, ErrNoDestination)
 }
 
-// IsRejected reports whether err, returned by an operator action, means that the object's state does
-// not allow the action.
+// IsRejected reports whether err, returned by an operator action, means that the object's state
+// does not allow the action.
 func IsRejected(err error) bool {
 	return isAnyOf(err, saga.ErrNotParked, saga.ErrUnresolved, saga.ErrSuperseded, saga.ErrNoUndo,
 		saga.ErrInProgress, saga.ErrOutOfOrder, saga.ErrNotInDoubt,

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// simulatePace releases items until the operation stops or none are left, and returns the number released.
-// answer supplies the outcome of item n.
+// simulatePace releases items until the operation stops or none are left, and returns the number
+// released. answer supplies the outcome of item n.
 func simulatePace(t *testing.T, items int, answer func(n int) (succeeded, failed bool)) (released int, stopped bool) {
 	t.Helper()
 	batch, a := 0, batchResults{}

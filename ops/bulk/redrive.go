@@ -20,7 +20,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// DeadLetterFilter selects dead letters that are neither redriven nor dismissed. Its zero value selects all.
+// DeadLetterFilter selects dead letters that are neither redriven nor dismissed. Its zero value
+// selects all.
 type DeadLetterFilter struct {
 	// ID selects a single dead letter. Nil matches all.
 	ID *int64
@@ -120,8 +121,8 @@ func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sa
 	return results, err
 }
 
-// applyAll applies the action to the dead letters in order. It returns the result counts and the IDs
-// that were not skipped.
+// applyAll applies the action to the dead letters in order. It returns the result counts and the
+// IDs that were not skipped.
 func (r Redriver) applyAll(ctx context.Context, action Action, ids []int64, dryRun bool, by sagastore.Action,
 ) (out []RedriveResult, affected []int64, err error) {
 	at := map[RedriveResult]int{} // index in out

@@ -200,8 +200,8 @@ FROM (
 WHERE id = $1 AND revision = $2`
 )
 
-// recordRelease records that the operation has released items. It returns errConflict if the operation
-// was modified concurrently.
+// recordRelease records that the operation has released items. It returns errConflict if the
+// operation was modified concurrently.
 func (o operation) recordRelease(ctx context.Context, tx pgx.Tx, items int) error {
 	done, err := tx.Exec(ctx, releasedSQL, o.id, o.revision, o.batch, o.unreleased-items, items)
 	if err == nil && done.RowsAffected() == 0 {

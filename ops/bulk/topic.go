@@ -27,8 +27,8 @@ type Topic struct {
 // backfillBatchSize is the number of events stored per transaction.
 const backfillBatchSize = 1000
 
-// Backfill stores the destination's missing events in the given time range so that Replay can select
-// them. It returns the number stored.
+// Backfill stores the destination's missing events in the given time range so that Replay can
+// select them. It returns the number stored.
 func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, from, until time.Time) (stored int, err error) {
 	var found []*sagastore.Event
 	store := func() {

@@ -120,8 +120,8 @@ func (d *Doctor) checkConnectorState(ctx context.Context) ([]Finding, error) {
 	}, nil
 }
 
-// checkConnectorConfig compares the connector's config with the one that `ebb connector apply` generates
-// for the published tables.
+// checkConnectorConfig compares the connector's config with the one that `ebb connector apply`
+// generates for the published tables.
 func (d *Doctor) checkConnectorConfig(ctx context.Context) ([]Finding, error) {
 	have, err := d.connect.Config(ctx, d.cfg.Connector)
 	if isNoConnector(err) {

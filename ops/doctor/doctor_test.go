@@ -19,8 +19,8 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-// expectedWarnings lists the findings expected on a healthy test server, where the slot has no consumer, the
-// connector owns the stream, and other tests share the server.
+// expectedWarnings lists the findings expected on a healthy test server, where the slot has no
+// consumer, the connector owns the stream, and other tests share the server.
 var expectedWarnings = map[string]bool{
 	"slot.inactive": true, "postgres.fsync": true, "postgres.max_slot_wal_keep_size": true, "slot.transaction": true, "slot.behind": true,
 	"postgres.max_locks_per_transaction": true, "relay": true,

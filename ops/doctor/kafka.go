@@ -206,8 +206,8 @@ func (o readOffset) compare(k retainedRange) Finding {
 // sampleSize is the number of records per partition sampled for event types.
 const sampleSize = 100
 
-// checkSubscriptions reports topics whose events have no subscriber. This often means that a destination
-// file misspells an event type or aggregate.
+// checkSubscriptions reports topics whose events have no subscriber. This often means that a
+// destination file misspells an event type or aggregate.
 func (d *Doctor) checkSubscriptions(ctx context.Context) ([]Finding, error) {
 	if d.conn == nil {
 		return nil, Skipped("not checked: requires a database connection")

@@ -50,8 +50,8 @@ func (d *Doctor) checkServer(ctx context.Context) ([]Finding, error) {
 	return checkSettings(settings), err
 }
 
-// A transaction locks up to batch aggregates. The lock table must fit minConcurrentBatches such transactions,
-// enough for a few destinations' consumers to claim and record concurrently.
+// A transaction locks up to batch aggregates. The lock table must fit minConcurrentBatches such
+// transactions, enough for a few destinations' consumers to claim and record concurrently.
 const (
 	locksPerBatch        = 256
 	minConcurrentBatches = 12
@@ -83,8 +83,8 @@ func checkSettings(has map[string]string) []Finding {
 	return out
 }
 
-// checkPooler detects connection poolers. A pooler sends its own process ID at session startup, because
-// cancel requests refer to that ID.
+// checkPooler detects connection poolers. A pooler sends its own process ID at session startup,
+// because cancel requests refer to that ID.
 func (d *Doctor) checkPooler(ctx context.Context) ([]Finding, error) {
 	var pid uint32
 	if err := d.conn.QueryRow(ctx, "SELECT pg_backend_pid()").Scan(&pid); err != nil || pid == d.conn.PgConn().PID() {

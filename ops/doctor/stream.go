@@ -66,8 +66,8 @@ func (d *Doctor) checkColumns(ctx context.Context) ([]Finding, error) {
 	return out, err
 }
 
-// checkPartitions checks that the outboxes and ebb.calls have partitions for the next week. An hourly
-// job creates them two weeks ahead.
+// checkPartitions checks that the outboxes and ebb.calls have partitions for the next week. An
+// hourly job creates them two weeks ahead.
 func (d *Doctor) checkPartitions(ctx context.Context) ([]Finding, error) {
 	rows, err := d.conn.Query(ctx,
 		`SELECT t, min(day) FROM unnest($1::text[]) t JOIN pg_class c ON c.relkind = 'p' AND c.oid = `+pgsession.TableOID("t")+`
@@ -153,7 +153,8 @@ func (d *Doctor) checkRelay(ctx context.Context) ([]Finding, error) {
 	return nil, err
 }
 
-// checkRetention reports how far back events are retained, and how many older ones were redelivered.
+// checkRetention reports how far back events are retained, and how many older ones were
+// redelivered.
 func (d *Doctor) checkRetention(ctx context.Context) ([]Finding, error) {
 	var since time.Time
 	var ignored int64

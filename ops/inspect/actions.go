@@ -43,8 +43,9 @@ type AvailableAction struct {
 	Command string `json:"command"`
 }
 
-// AvailableActions returns the actions that the saga store currently allows for a saga and its steps, with the
-// most useful first and Cancel last. It returns sagastore.ErrNoSaga if the saga does not exist.
+// AvailableActions returns the actions that the saga store currently allows for a saga and its
+// steps, with the most useful first and Cancel last. It returns sagastore.ErrNoSaga if the saga
+// does not exist.
 func AvailableActions(ctx context.Context, db Database, store *sagastore.Store, id saga.ID) ([]AvailableAction, error) {
 	aggregates, env, err := store.Snapshot(ctx, []saga.ID{id})
 	if err != nil {

@@ -82,15 +82,19 @@ const causesSQL = `WITH waiting AS MATERIALIZED ( -- one branch per partial inde
 		reason_code, reason_arg
 	FROM ebb.steps WHERE state IN ('READY', 'RESOLVING')
 	UNION ALL
-	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, lease_until, outage, reason, reason_code, reason_arg
+	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, lease_until,
+		outage, reason, reason_code, reason_arg
 	FROM ebb.steps WHERE state = 'CALLING'
 	UNION ALL
-	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, created_at, outage, reason, reason_code, reason_arg
+	SELECT saga_id, destination, direction, state, created_at, updated_at, first_attempt_at, created_at,
+		outage, reason, reason_code, reason_arg
 	FROM ebb.steps WHERE state = 'EXPECTED'
 )
-SELECT n.name, p.paused_at, coalesce(p.who, '') || coalesce(to_char(p.until AT TIME ZONE 'UTC', '" until "YYYY-MM-DD HH24:MI:SS"Z"'), ''), coalesce(p.reason, ''), h.changed_at, coalesce(h.reason, ''),
+SELECT n.name, p.paused_at, coalesce(p.who, '') || coalesce(to_char(p.until AT TIME ZONE 'UTC', '" until "YYYY-MM-DD HH24:MI:SS"Z"'), ''),
+	coalesce(p.reason, ''), h.changed_at, coalesce(h.reason, ''),
 	CASE WHEN h.active THEN (SELECT count(*) FROM ebb.sagas WHERE state = 'FAILING' AND cause = n.name AND on_hold) ELSE 0 END,
-	w.steps, w.calling, w.since, w.late, w.idle, n.spec, failed.since, coalesce(failed.reason, ''), coalesce(failed.outcome = 'MISCONFIGURED', false),
+	w.steps, w.calling, w.since, w.late, w.idle, n.spec,
+	failed.since, coalesce(failed.reason, ''), coalesce(failed.outcome = 'MISCONFIGURED', false),
 	coalesce(failed.reason_code, ''), coalesce(failed.reason_arg, '')
 FROM (SELECT DISTINCT ON (name) name, spec FROM ebb.destinations ORDER BY name, version DESC) n
 LEFT JOIN ebb.paused_destinations p ON p.name = n.name
@@ -99,7 +103,8 @@ CROSS JOIN LATERAL (
 	SELECT count(*) AS steps, count(*) FILTER (WHERE state = 'CALLING') AS calling, min(created_at) AS since,
 		coalesce(min(due) < statement_timestamp() - $1::interval, false) AS late,
 		coalesce((array_agg(DISTINCT direction) FILTER (WHERE NOT EXISTS (
-			SELECT FROM ebb.workers WHERE worker_group = direction || ' ' || n.name AND seen_at > statement_timestamp() - $2::interval)))[1], '') AS idle
+			SELECT FROM ebb.workers WHERE worker_group = direction || ' ' || n.name
+				AND seen_at > statement_timestamp() - $2::interval)))[1], '') AS idle
 	FROM waiting WHERE destination = n.name
 ) w
 LEFT JOIN LATERAL (
@@ -120,7 +125,8 @@ WHERE p.name IS NOT NULL OR h.active OR w.steps > 0 ORDER BY n.name`
 const rejectingSQL = `WITH accepted AS MATERIALIZED (
 	SELECT name, greatest(statement_timestamp() - interval '1 hour',
 		(SELECT max(recorded_at) FROM ebb.calls WHERE destination = name AND direction = 'do' AND outcome = 'SUCCEEDED' AND settled)) AS at
-	FROM (SELECT DISTINCT name FROM ebb.destinations) d WHERE NOT EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = name AND active)
+	FROM (SELECT DISTINCT name FROM ebb.destinations) d
+	WHERE NOT EXISTS (SELECT FROM ebb.compensation_holds WHERE destination = name AND active)
 )
 SELECT name, rejected.* FROM accepted CROSS JOIN LATERAL ( -- one index scan per destination
 	SELECT count(*), min(failing_since), (array_agg(reason ORDER BY failing_since DESC))[1] FROM ebb.sagas
@@ -128,10 +134,11 @@ SELECT name, rejected.* FROM accepted CROSS JOIN LATERAL ( -- one index scan per
 ) rejected WHERE rejected.count >= $1 ORDER BY name`
 
 const (
-	// rejectionThreshold is the number of consecutive rejections at which a systemic failure is more likely
-	// than individual bad orders.
+	// rejectionThreshold is the number of consecutive rejections at which a systemic failure is more
+	// likely than individual bad orders.
 	rejectionThreshold = 5
-	// lateThreshold is how long a step may stay due. A process with spare capacity claims it immediately.
+	// lateThreshold is how long a step may stay due. A process with spare capacity claims it
+	// immediately.
 	lateThreshold = 5 * time.Minute
 	// heartbeatTimeout is the heartbeat timeout for a process.
 	heartbeatTimeout = 15 * time.Second

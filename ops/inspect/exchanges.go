@@ -70,7 +70,8 @@ type stepKey struct {
 
 const attemptsSQL = `SELECT saga_id, destination, direction, epoch, attempt, outcome, status, sent, fenced, settled, error, worker,
 	recorded_at - duration_us * interval '1 microsecond', duration_us, -- database time, like all other timestamps
-	CASE WHEN nth <= $2 AND length(response_body) <= $3 THEN response_body END, CASE WHEN nth <= $2 THEN coalesce(length(response_body), 0) ELSE 0 END
+	CASE WHEN nth <= $2 AND length(response_body) <= $3 THEN response_body END,
+	CASE WHEN nth <= $2 THEN coalesce(length(response_body), 0) ELSE 0 END
 FROM (
 	SELECT *, row_number() OVER (PARTITION BY saga_id, destination, direction ORDER BY epoch DESC, recorded_at DESC) AS nth
 	FROM ebb.calls WHERE saga_id = ANY ($1::uuid[])

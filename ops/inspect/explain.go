@@ -230,8 +230,8 @@ func (x *explainer) parked(t sagastore.StepView) string {
 	return best.Command
 }
 
-// afterFixHint is appended to commands that only help once the cause is fixed. It is a shell comment,
-// so the line can be run as is.
+// afterFixHint is appended to commands that only help once the cause is fixed. It is a shell
+// comment, so the line can be run as is.
 const afterFixHint = " # after fixing the cause"
 
 // first returns the first action that matches, or the zero Move.
@@ -263,8 +263,8 @@ func reasonSuffix(reason string) string {
 	return ": " + reason
 }
 
-// doWaitReason describes what blocks a forward step, either other steps of its saga or an earlier saga
-// of the same order, and returns a command that shows the details.
+// doWaitReason describes what blocks a forward step, either other steps of its saga or an earlier
+// saga of the same order, and returns a command that shows the details.
 func (x *explainer) doWaitReason(t sagastore.StepView) (waits, next string) {
 	if s, err := saga.ParseState(x.saga.State); err == nil && s.BeingCompensated() {
 		return "the saga is being compensated", ""
@@ -300,8 +300,8 @@ func unfinishedSteps(v sagastore.SagaView, names []string) []string {
 	return out
 }
 
-// undoWaitReason names the steps that must be undone before t. Steps are undone in reverse completion
-// order (G7).
+// undoWaitReason names the steps that must be undone before t. Steps are undone in reverse
+// completion order (G7).
 func (x *explainer) undoWaitReason(t sagastore.StepView) string {
 	seq := map[string]int64{}
 	for _, s := range x.saga.Steps {
@@ -340,8 +340,8 @@ FROM ebb.sagas v CROSS JOIN LATERAL (
 	ORDER BY s.aggregate_version DESC LIMIT 200
 ) s WHERE v.id = ANY ($1::uuid[]) ORDER BY v.id, s.aggregate_version DESC`
 
-// predecessors maps each saga that has waiting steps to the earlier unfinished sagas of its aggregate,
-// nearest first.
+// predecessors maps each saga that has waiting steps to the earlier unfinished sagas of its
+// aggregate, nearest first.
 func predecessors(ctx context.Context, db Database, sagas []sagastore.SagaView) (map[string][]predecessor, error) {
 	var ids []pgtype.UUID
 	for _, v := range sagas {

@@ -58,8 +58,8 @@ func Sagas(ctx context.Context, store *sagastore.Store, id string) ([]sagastore.
 	return out, err
 }
 
-// sagaByKey returns the saga whose call used the given Idempotency-Key. Only the first three keys of
-// each step are recognized.
+// sagaByKey returns the saga whose call used the given Idempotency-Key. Only the first three keys
+// of each step are recognized.
 func sagaByKey(ctx context.Context, store *sagastore.Store, key saga.ID, versions []*sagastore.Version) (sagastore.SagaView, error) {
 	var ids []saga.ID
 	for name := range sagastore.Latest(versions) {
@@ -154,8 +154,8 @@ func WhyOrder(ctx context.Context, cfg StatusConfig, id string) (Explanation, er
 	return WhySagas(ctx, cfg, sagas)
 }
 
-// DecidingSaga returns the saga that determines an order's state: the first waiting saga, or else the
-// latest.
+// DecidingSaga returns the saga that determines an order's state: the first waiting saga, or else
+// the latest.
 func DecidingSaga(sagas []sagastore.SagaView) *sagastore.SagaView {
 	if i := slices.IndexFunc(sagas, func(s sagastore.SagaView) bool { return s.Waits != "" }); i >= 0 {
 		return &sagas[i]

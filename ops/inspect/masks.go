@@ -82,7 +82,7 @@ func (m masks) mask(x *exchange, versions ...*sagastore.Version) (*sagastore.Req
 	case x.request.size > 0:
 		return &sagastore.RequestView{Body: text(x.request)}, nil
 	}
-	return nil, nil //nolint:nilnil // nothing was sent yet
+	return nil, nil
 }
 
 // apply is mask without formatting. Stored requests and responses must pass through it before they

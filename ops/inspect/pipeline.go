@@ -40,8 +40,8 @@ func (p Component) Summary() string {
 	return strings.Join(words, ", ")
 }
 
-// streamHealth returns the components that carry events to the destinations, and their problems. Problems
-// that lose or block events come first.
+// streamHealth returns the components that carry events to the destinations, and their problems.
+// Problems that lose or block events come first.
 func streamHealth(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []Component, causes []Cause, err error) {
 	slot, err := monitor.Read(ctx, cfg.Pool, cfg.Slot)
 	if err != nil {

@@ -54,7 +54,8 @@ func (m Match) Location() string {
 
 const (
 	maxMatches = 50
-	// Payloads have no index. They are scanned for searchTimeout, or for searchTimeoutAfterMatch after a match.
+	// Payloads have no index. They are scanned for searchTimeout, or for searchTimeoutAfterMatch after
+	// a match.
 	searchTimeout           = 10 * time.Second
 	searchTimeoutAfterMatch = time.Second
 	// Payloads are scanned only for values of these lengths, in bytes.

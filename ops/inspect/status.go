@@ -277,8 +277,8 @@ func amounts(ctx context.Context, pool *pgxpool.Pool, sagas string, args ...any)
 	return out, ignoreMissingTables(err)
 }
 
-// ignoreMissingTables returns err, or nil if it means that the order service's tables do not exist or the
-// database role may not read them.
+// ignoreMissingTables returns err, or nil if it means that the order service's tables do not exist
+// or the database role may not read them.
 func ignoreMissingTables(err error) error {
 	var pgErr interface{ SQLState() string }
 	if errors.As(err, &pgErr) && slices.Contains([]string{"42P01", "3F000", "42501"}, pgErr.SQLState()) {
@@ -296,7 +296,8 @@ func (p *Component) addState(state string) {
 	p.State = state
 }
 
-// destinationComponents returns the destinations that receive events or still have unfinished steps.
+// destinationComponents returns the destinations that receive events or still have unfinished
+// steps.
 func destinationComponents(ctx context.Context, cfg StatusConfig, causes []Cause) ([]Component, error) {
 	versions, err := cfg.Store.Versions(ctx)
 	if err != nil {

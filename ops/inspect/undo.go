@@ -74,8 +74,9 @@ func Undos(ctx context.Context, db Database, versions Versions, sagas []saga.ID)
 	return out, nil
 }
 
-// summarizeRequest summarizes a request whose path ends in a verb, such as POST /billing/TXN-1/refund, using
-// the verb, the amount in the body and the ID. Other requests are returned verbatim.
+// summarizeRequest summarizes a request whose path ends in a verb, such as POST
+// /billing/TXN-1/refund, using the verb, the amount in the body and the ID. Other requests are
+// returned verbatim.
 func summarizeRequest(r *sagastore.RequestView) string {
 	path, _, _ := strings.Cut(r.URL, "?")
 	parts := strings.Split(path, "/")

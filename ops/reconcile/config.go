@@ -48,8 +48,8 @@ func (c Config) validate() (Config, error) {
 	return c, nil
 }
 
-// SlotBehindError means that the slot did not confirm the rows within Config.Wait, so they may yet be
-// published.
+// SlotBehindError means that the slot did not confirm the rows within Config.Wait, so they may yet
+// be published.
 type SlotBehindError struct {
 	Slot   string
 	Waited time.Duration

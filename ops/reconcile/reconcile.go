@@ -59,8 +59,8 @@ type window struct {
 	behind   string // WAL position after all rows
 }
 
-// Run compares the rows created since from with Kafka. It may return a *SlotBehindError, *NoSlotError
-// or *TooManyRowsError.
+// Run compares the rows created since from with Kafka. It may return a *SlotBehindError,
+// *NoSlotError or *TooManyRowsError.
 func Run(ctx context.Context, cfg Config, from time.Time) (*Report, error) {
 	cfg, err := cfg.validate()
 	if err != nil {
@@ -181,8 +181,8 @@ func (c Config) scan(ctx context.Context, w *window, report *Report) (map[string
 	return retainedSince(ctx, kadm.NewClient(client), names)
 }
 
-// retainedSince returns, for each topic with deleted records, the time from which all partitions are
-// complete.
+// retainedSince returns, for each topic with deleted records, the time from which all partitions
+// are complete.
 func retainedSince(ctx context.Context, admin *kadm.Client, names []string) (map[string]time.Time, error) {
 	first, err := topics.OffsetsSince(ctx, admin, time.Time{}, names...)
 	if err != nil {

@@ -18,9 +18,9 @@
 //	groups    reset the consumer groups to the stored offsets
 //	finish    mark the row as done, unless there is a Loss that the operator has not accepted
 //
-// [TrackEndOffsets] records the topics' end offsets every few seconds, first in the database and then in
-// Kafka. The database therefore has an offset for each topic, and a rewind is detected even if no
-// consumer has read anything since.
+// [TrackEndOffsets] records the topics' end offsets every few seconds, first in the database and
+// then in Kafka. The database therefore has an offset for each topic, and a rewind is detected even
+// if no consumer has read anything since.
 //
 // # Invariants
 //

@@ -25,9 +25,9 @@ import (
 // endOffsetInterval is how often the topics' end offsets are recorded.
 const endOffsetInterval = 5 * time.Second
 
-// TrackEndOffsets records the end offsets of Ebb's topics under the group [dbidentity.EndOffsetsGroup] whenever they
-// change, first in the database and then in Kafka. It runs until ctx is canceled and then returns
-// nil. Multiple processes may run it concurrently.
+// TrackEndOffsets records the end offsets of Ebb's topics under the group
+// [dbidentity.EndOffsetsGroup] whenever they change, first in the database and then in Kafka. It
+// runs until ctx is canceled and then returns nil. Multiple processes may run it concurrently.
 func TrackEndOffsets(ctx context.Context, store *sagastore.Store, brokers []string, opts []kgo.Opt, log *slog.Logger) error {
 	client, err := kafkaclient.New(brokers, opts)
 	if err != nil {
@@ -49,8 +49,8 @@ func TrackEndOffsets(ctx context.Context, store *sagastore.Store, brokers []stri
 	}
 }
 
-// recordEndOffsets returns the current end positions, storing and committing them if they differ from
-// noted.
+// recordEndOffsets returns the current end positions, storing and committing them if they differ
+// from noted.
 func recordEndOffsets(
 	ctx context.Context, store *sagastore.Store, admin *kadm.Client, recorded map[sagastore.Position]bool,
 ) (map[sagastore.Position]bool, error) {

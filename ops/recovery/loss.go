@@ -7,7 +7,8 @@ import (
 
 // Loss is data that recovery cannot restore, or a period in which data loss cannot be ruled out.
 type Loss struct {
-	// Description describes the loss, with the IDs that an operator needs to find it in external systems.
+	// Description describes the loss, with the IDs that an operator needs to find it in external
+	// systems.
 	Description string `json:"what"`
 	// From and To bound the affected period. Both are the event's time for a single event.
 	From time.Time `json:"from"`

@@ -134,9 +134,9 @@ func (r *Recovery) Close() {
 	r.identity.Close()
 }
 
-// CheckOwner returns a [*dbidentity.RejectedError] if recovering this database would take Kafka away
-// from another installation or from a running copy, unless Config.Takeover is set. Call it before
-// anything else. It changes nothing.
+// CheckOwner returns a [*dbidentity.RejectedError] if recovering this database would take Kafka
+// away from another installation or from a running copy, unless Config.Takeover is set. Call it
+// before anything else. It changes nothing.
 func (r *Recovery) CheckOwner(ctx context.Context) error {
 	state, err := r.identity.Inspect(ctx)
 	if err != nil || r.cfg.Takeover {
@@ -376,8 +376,8 @@ func (r *Recovery) resetGroups(ctx context.Context, _ *Report, _ *dbidentity.Ide
 	return groupconsumer.RetryUntilEmpty(ctx, func() error { return r.admin.CommitAllOffsets(ctx, outcome.Group, from) })
 }
 
-// countMissing counts the lost orders that are still missing or have no saga. No saga is expected if there
-// are no destinations.
+// countMissing counts the lost orders that are still missing or have no saga. No saga is expected
+// if there are no destinations.
 func (r *Recovery) countMissing(ctx context.Context, out *Report) error {
 	err := r.cfg.Pool.QueryRow(ctx, `SELECT count(*) FILTER (WHERE NOT EXISTS (SELECT FROM orders.orders o WHERE o.created_event = i.id)),
 		count(*) FILTER (WHERE EXISTS (SELECT FROM ebb.destinations) AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = i.id))

@@ -24,7 +24,8 @@ type Erasure struct {
 	Last time.Time `json:"last"`
 }
 
-// ErrReasonMentionsCustomer is returned if the reason mentions the customer, because the reason is retained.
+// ErrReasonMentionsCustomer is returned if the reason mentions the customer, because the reason is
+// retained.
 var ErrReasonMentionsCustomer = errors.New("the reason is stored permanently and must not contain the customer ID")
 
 // An order can be erased once it is in a terminal state and Ebb has read all of its events and
@@ -172,7 +173,8 @@ func eraseOrder(ctx context.Context, pool *pgxpool.Pool, o *Erasure, by sagastor
 	})
 }
 
-// orderErasureBatch returns the statements that erase an order, given the ID and time of its first event.
+// orderErasureBatch returns the statements that erase an order, given the ID and time of its first
+// event.
 func orderErasureBatch(o Erasure, first string, created time.Time) *pgx.Batch {
 	id, last := strconv.FormatInt(o.Order, 10), o.Last.Add(time.Hour)
 	b := &pgx.Batch{}

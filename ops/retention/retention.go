@@ -111,8 +111,8 @@ type partition struct {
 	low, high string // UUID bounds
 }
 
-// expiredPartitions returns the table's partitions whose upper bound has expired, oldest first. It excludes the
-// default partition, which has no bounds.
+// expiredPartitions returns the table's partitions whose upper bound has expired, oldest first. It
+// excludes the default partition, which has no bounds.
 func (c *Cleaner) expiredPartitions(ctx context.Context, table string) ([]partition, error) {
 	rows, err := c.cfg.Pool.Query(ctx, `
 		WITH part AS (
@@ -158,9 +158,9 @@ func (c *Cleaner) expireOutbox(ctx context.Context, s slot, p partition) (Action
 	return c.drop(ctx, p)
 }
 
-// confirmed reports whether the partition is closed, and whether the slot has confirmed the position
-// at which it was closed. A position that the server has not reached must come from another server,
-// so the partition then counts as open.
+// confirmed reports whether the partition is closed, and whether the slot has confirmed the
+// position at which it was closed. A position that the server has not reached must come from
+// another server, so the partition then counts as open.
 func (c *Cleaner) confirmed(ctx context.Context, p partition) (closed, confirmed bool, err error) {
 	err = c.cfg.Pool.QueryRow(ctx, `
 		SELECT c.lsn <= pg_current_wal_insert_lsn(), coalesce(s.confirmed_flush_lsn >= c.lsn AND coalesce(s.wal_status, '') <> 'lost', false)
@@ -189,8 +189,8 @@ func (c *Cleaner) close(ctx context.Context, p partition) (Action, string, error
 	return holdIfLocked(Closed, err)
 }
 
-// expireCalls drops a daily partition of ebb.calls once all of its sagas are deleted. Until then, it
-// deletes only orphaned calls.
+// expireCalls drops a daily partition of ebb.calls once all of its sagas are deleted. Until then,
+// it deletes only orphaned calls.
 func (c *Cleaner) expireCalls(ctx context.Context, p partition) (Action, string, error) {
 	var kept bool
 	err := c.cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.sagas WHERE id >= $1::uuid AND id < $2::uuid)", p.low, p.high).Scan(&kept)
@@ -226,8 +226,8 @@ const (
 	lockRetryDelay = 200 * time.Millisecond
 )
 
-// withLockTimeout runs a transaction with a lock timeout, retrying a few times if another session holds the
-// locks.
+// withLockTimeout runs a transaction with a lock timeout, retrying a few times if another session
+// holds the locks.
 func (c *Cleaner) withLockTimeout(ctx context.Context, f func(tx pgx.Tx) error) error {
 	for attempt := 1; ; attempt++ {
 		err := pgx.BeginFunc(ctx, c.cfg.Pool, func(tx pgx.Tx) error {

@@ -81,8 +81,8 @@ type Database interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// SlotCreated records that the slot was just created. If an outbox already has rows, it records a gap,
-// because the new slot will not deliver them.
+// SlotCreated records that the slot was just created. If an outbox already has rows, it records a
+// gap, because the new slot will not deliver them.
 func SlotCreated(ctx context.Context, db Database, name string, outboxes []string) error {
 	for _, table := range outboxes {
 		var rows bool
@@ -97,8 +97,8 @@ func SlotCreated(ctx context.Context, db Database, name string, outboxes []strin
 	return nil
 }
 
-// RecordGap records why events committed after, or shortly before, streamedUntil may be missing from
-// Kafka. The zero time covers all events.
+// RecordGap records why events committed after, or shortly before, streamedUntil may be missing
+// from Kafka. The zero time covers all events.
 func RecordGap(ctx context.Context, db Database, slot, gap string, streamedUntil time.Time) error {
 	until := pgtype.Timestamptz{Time: streamedUntil, Valid: true}
 	if streamedUntil.IsZero() {

@@ -37,7 +37,7 @@ func NewCollector(getenv func(name string) string) (*Collector, error) {
 		client: http.Client{Timeout: 10 * time.Second},
 	}
 	if c.url == "" {
-		return nil, nil //nolint:nilnil // as documented
+		return nil, nil
 	}
 	if u, err := url.Parse(c.url); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_ENDPOINT must be an http or https URL, such as http://tempo:4318")
@@ -80,7 +80,8 @@ func eachPair(getenv func(name string) string, variable string, f func(name, val
 	return nil
 }
 
-// maxSpansPerRequest is the maximum number of spans per request, because collectors reject oversized requests.
+// maxSpansPerRequest is the maximum number of spans per request, because collectors reject
+// oversized requests.
 const maxSpansPerRequest = 5000
 
 // send blocks until the collector has received the spans. Spans rejected as invalid are dropped,

@@ -192,7 +192,7 @@ func (t *trace) add(parent tracecontext.Context, unique, name string, from, unti
 	return s
 }
 
-func nanos(t time.Time) uint64 { return uint64(t.UnixNano()) } //nolint:gosec // after 1970
+func nanos(t time.Time) uint64 { return uint64(t.UnixNano()) }
 
 func errorStatus(reason string) *tracepb.Status {
 	return &tracepb.Status{Code: tracepb.Status_STATUS_CODE_ERROR, Message: reason}

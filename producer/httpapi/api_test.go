@@ -314,8 +314,8 @@ func TestGet_IncludesSagas(t *testing.T) {
 	}
 }
 
-// failingStore is a store that always returns err. It simulates failures that cannot be triggered in the
-// real store.
+// failingStore is a store that always returns err. It simulates failures that cannot be triggered
+// in the real store.
 type failingStore struct {
 	httpapi.Store
 	err error

@@ -186,8 +186,8 @@ func jsonType(raw json.RawMessage) string {
 	}
 }
 
-// decodeString decodes a JSON string. It rejects unpaired surrogates, because encoding/json would replace
-// them and the stored text would differ from what was sent.
+// decodeString decodes a JSON string. It rejects unpaired surrogates, because encoding/json would
+// replace them and the stored text would differ from what was sent.
 func decodeString(raw json.RawMessage) (string, bool) {
 	var text *string
 	if err := json.Unmarshal(raw, &text); err != nil || text == nil {

@@ -72,8 +72,8 @@ func (o Order) applyTerminal(kind Trigger) Order {
 // maxAttention limits the length of a reason, which is external input.
 const maxAttention = 1000
 
-// sanitizeReason sanitizes reason so that any database can store it. An unstorable reason would block
-// all later outcomes.
+// sanitizeReason sanitizes reason so that any database can store it. An unstorable reason would
+// block all later outcomes.
 func sanitizeReason(reason string) string {
 	reason = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {

@@ -68,8 +68,8 @@ type rule struct {
 	to       Status
 }
 
-// transitions is the transition table. Missing entries default to reject. See the package documentation
-// for the full table.
+// transitions is the transition table. Missing entries default to reject. See the package
+// documentation for the full table.
 var transitions = map[Status]map[Trigger]rule{
 	StatusPending: {
 		Cancel:          {transition, StatusCanceling},

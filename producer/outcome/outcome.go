@@ -173,8 +173,8 @@ func Read(ctx context.Context, d Decoder, r *kgo.Record) (order.Outcome, error) 
 	return out, err
 }
 
-// FromMessage converts a saga event to an outcome. If the saga's aggregate is not one of this service's
-// orders, OrderID is 0, which matches no order.
+// FromMessage converts a saga event to an outcome. If the saga's aggregate is not one of this
+// service's orders, OrderID is 0, which matches no order.
 func FromMessage(message schemas.Event) (order.Outcome, error) {
 	event, ok := message.(*schemas.SagaEvent)
 	if !ok {

@@ -66,8 +66,8 @@ func (s *Store) awaitWriters(ctx context.Context) error {
 	return classify(err)
 }
 
-// activeWritersSQL lists the in-progress write transactions in this database. Each holds a lock on its
-// own transaction ID until its changes become visible.
+// activeWritersSQL lists the in-progress write transactions in this database. Each holds a lock on
+// its own transaction ID until its changes become visible.
 const activeWritersSQL = `SELECT l.transactionid::text FROM pg_locks l JOIN pg_stat_activity a USING (pid)
 WHERE l.locktype = 'transactionid' AND l.mode = 'ExclusiveLock' AND a.datname = current_database()`
 

@@ -311,10 +311,10 @@ func (c *Checker) compareAll(ctx context.Context) (Server, *Identity, error) {
 // claimTimeout is how long to wait for another service to finish claiming the database.
 const claimTimeout = 5 * time.Second
 
-// readIdentities reads the identity from Kafka and then from the database. A service claims a database by
-// creating the topic, writing to the database and publishing to Kafka, in that order. If that
-// happens between the two reads, or a broker's metadata is stale, the database refers to a topic
-// that appears to be missing. In that case readIdentities retries for up to claimTimeout.
+// readIdentities reads the identity from Kafka and then from the database. A service claims a
+// database by creating the topic, writing to the database and publishing to Kafka, in that order.
+// If that happens between the two reads, or a broker's metadata is stale, the database refers to a
+// topic that appears to be missing. In that case readIdentities retries for up to claimTimeout.
 func (c *Checker) readIdentities(ctx context.Context) (id *Identity, known *identityRecord, topic uuid.UUID, kafkaErr, err error) {
 	var deadline time.Time
 	for {

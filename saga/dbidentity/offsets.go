@@ -12,7 +12,8 @@ import (
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 )
 
-// EndOffsetsGroup is the consumer group that records the end offsets of topics that no other group reads.
+// EndOffsetsGroup is the consumer group that records the end offsets of topics that no other group
+// reads.
 const EndOffsetsGroup = "ebb.ends"
 
 // partition identifies a topic partition within a consumer group.

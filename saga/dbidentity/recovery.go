@@ -116,9 +116,9 @@ func (r *Recovery) Inspect(ctx context.Context) (s State, err error) {
 	return s, nil
 }
 
-// WaitForServices waits until no service is running on another copy of the database. After an ordinary
-// restore, services exit on their own. It returns a [*RejectedError] with the code [InUse] if some
-// are still running after Config.StopTimeout.
+// WaitForServices waits until no service is running on another copy of the database. After an
+// ordinary restore, services exit on their own. It returns a [*RejectedError] with the code [InUse]
+// if some are still running after Config.StopTimeout.
 func (r *Recovery) WaitForServices(ctx context.Context, server Server) error {
 	cfg := r.checker.cfg
 	for start, first := time.Now(), true; ; first = false {

@@ -204,8 +204,8 @@ func (e Envelope) readTime(h map[string]string, id saga.ID, r *kgo.Record) (time
 	return at.UTC(), ""
 }
 
-// eventTime returns the record timestamp, or the time in the ID if that is much older, which indicates
-// a republished event.
+// eventTime returns the record timestamp, or the time in the ID if that is much older, which
+// indicates a republished event.
 func eventTime(id saga.ID, r *kgo.Record) time.Time {
 	if id := uuid.UUID(id); id.Version() == 7 {
 		if at := time.Unix(id.Time().UnixTime()); r.Timestamp.Sub(at) > sagastore.MaxSkew {
@@ -243,8 +243,8 @@ func headerText(h map[string]string, name string) (string, bool) {
 	return decodeJSONValue(v)
 }
 
-// decodeJSONValue decodes the output of a JSON converter: a quoted string, a value in a schema envelope, or
-// the literal null, for which it returns false.
+// decodeJSONValue decodes the output of a JSON converter: a quoted string, a value in a schema
+// envelope, or the literal null, for which it returns false.
 func decodeJSONValue(v string) (string, bool) {
 	switch {
 	case v == "null":

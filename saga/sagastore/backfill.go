@@ -13,9 +13,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// MissingEvents returns the events that were never stored because they had no destination when they were
-// created. It omits events that have destinations, which are left to their consumers, as well as
-// events that predate the retention horizon or belong to an erased order.
+// MissingEvents returns the events that were never stored because they had no destination when they
+// were created. It omits events that have destinations, which are left to their consumers, as well
+// as events that predate the retention horizon or belong to an erased order.
 func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, error) {
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
@@ -61,8 +61,8 @@ func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
 	return nil
 }
 
-// loadStoredEvent loads the type and version of an event stored by Learn. It returns ErrNoSaga if the event
-// is unknown or its saga may have been purged.
+// loadStoredEvent loads the type and version of an event stored by Learn. It returns ErrNoSaga if
+// the event is unknown or its saga may have been purged.
 func (u *unitOfWork) loadStoredEvent(ctx context.Context, a *saga.Aggregate, ev *saga.Event) error {
 	var at time.Time
 	err := u.tx.QueryRow(ctx, "SELECT type, aggregate_version, created_at FROM ebb.events WHERE id = $1", [16]byte(ev.ID)).Scan(&ev.Type,

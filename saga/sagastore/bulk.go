@@ -29,8 +29,8 @@ type Released struct {
 	Err     error
 }
 
-// BeforeCommitFunc is called with the results before a transaction that releases steps commits. Returning an
-// error rolls back the transaction.
+// BeforeCommitFunc is called with the results before a transaction that releases steps commits.
+// Returning an error rolls back the transaction.
 type BeforeCommitFunc func(context.Context, pgx.Tx, []Released) error
 
 // ErrStaleSelection is the result for a step that has been attempted since it was selected.
@@ -74,8 +74,8 @@ func (s *Store) JoinAll(ctx context.Context, steps []SelectedStep, limit int, by
 	})
 }
 
-// ErrVersionUnchanged is RedoAll's result for a step whose destination has no newer version that subscribes
-// to the event.
+// ErrVersionUnchanged is RedoAll's result for a step whose destination has no newer version that
+// subscribes to the event.
 var ErrVersionUnchanged = errors.New("destination file has not changed, so the request would be the same")
 
 // ResendAll is like RetryAll but resends succeeded steps that their destinations may have lost.
@@ -156,7 +156,8 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 	return err
 }
 
-// ErrDecisionRequired is PreviewCancel's result for a saga that is past its pivot and requires a decision.
+// ErrDecisionRequired is PreviewCancel's result for a saga that is past its pivot and requires a
+// decision.
 var ErrDecisionRequired = errors.New("past its pivot: requires an operator decision")
 
 // PreviewCancel is a dry run of canceling the sagas' aggregates. It returns the steps that would be

@@ -128,9 +128,9 @@ func (s *Store) Deregister(ctx context.Context, worker string) error {
 	return nil
 }
 
-// TerminateStalledSessions terminates Ebb sessions that have stalled for longer than after while sending a
-// transaction, and returns how many it terminated. Otherwise the server would hold their locks for
-// as long as the connection stays open, because the idle transaction timeout (see package
+// TerminateStalledSessions terminates Ebb sessions that have stalled for longer than after while
+// sending a transaction, and returns how many it terminated. Otherwise the server would hold their
+// locks for as long as the connection stays open, because the idle transaction timeout (see package
 // pgsession) applies only between statements.
 func (s *Store) TerminateStalledSessions(ctx context.Context, after time.Duration) (n int, err error) {
 	err = s.pool.QueryRow(ctx, `SELECT count(*) FROM (SELECT pg_terminate_backend(pid) FROM pg_stat_activity

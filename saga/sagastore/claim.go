@@ -57,8 +57,8 @@ type Prepared struct {
 	Undo []byte
 	// Route is the index of the route in the destination file.
 	Route int
-	// Outcome is the outcome if no request was rendered: OutcomeSkipped, OutcomeRejected or OutcomeParked.
-	// Otherwise it is zero.
+	// Outcome is the outcome if no request was rendered: OutcomeSkipped, OutcomeRejected or
+	// OutcomeParked. Otherwise it is zero.
 	Outcome saga.Outcome
 	// Reason explains Class.
 	Reason string
@@ -411,8 +411,8 @@ func (r *rows) request(sagaID saga.ID, t *saga.Step, dir saga.Direction, route i
 	w.name(t.Dest)
 	w.name(dir.String())
 	w.int64(t.Since)
-	w.int32(int32(t.SpecVersion)) //nolint:gosec // versions are counted from 1
-	w.int32(int32(route))         //nolint:gosec // a file has few routes
+	w.int32(int32(t.SpecVersion))
+	w.int32(int32(route))
 	w.bytes(content)
 }
 

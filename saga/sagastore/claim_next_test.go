@@ -10,8 +10,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// fakeReserver offers the given number of slots at each destination, and records which requests were
-// rendered.
+// fakeReserver offers the given number of slots at each destination, and records which requests
+// were rendered.
 type fakeReserver struct {
 	slots     int
 	rendered  []Claimed

@@ -123,8 +123,8 @@ func (u *unitOfWork) signal(ctx context.Context, sig Signal, owners map[saga.ID]
 	return nil
 }
 
-// saveCancelMarker keeps only the latest cancel per aggregate, because one statement cannot upsert a
-// row twice.
+// saveCancelMarker keeps only the latest cancel per aggregate, because one statement cannot upsert
+// a row twice.
 func (u *unitOfWork) saveCancelMarker(c *Cancel) {
 	if u.cancelMarkers == nil {
 		u.cancelMarkers = map[Key]*Cancel{}

@@ -111,8 +111,8 @@ func (u *unitOfWork) stepEvent(k Key, e saga.Emission) schemas.StepEvent {
 	return out
 }
 
-// limitBody returns body if it fits in an event. Otherwise it returns nil and appends a note with the
-// body's hash.
+// limitBody returns body if it fits in an event. Otherwise it returns nil and appends a note with
+// the body's hash.
 func limitBody(what string, body []byte, notes []string) ([]byte, []string) {
 	if len(body) <= maxEventBody {
 		return body, notes

@@ -19,8 +19,8 @@ func encryptEvent(keys keyring.Keyring, data []byte, event saga.ID) []byte {
 	return []byte(text)
 }
 
-// decryptEvent returns the plaintext of stored event data. It returns a *keyring.KeyError if the key is
-// missing.
+// decryptEvent returns the plaintext of stored event data. It returns a *keyring.KeyError if the
+// key is missing.
 func (s *Store) decryptEvent(data []byte, isEncrypted bool, event saga.ID) ([]byte, error) {
 	if !isEncrypted || data == nil {
 		return data, nil

@@ -14,7 +14,8 @@ import (
 // MinRetention is the minimum retention period for finished sagas.
 const MinRetention = 24 * time.Hour
 
-// ErasedVersion is the ebb.cancel_markers version that marks an order whose customer data was erased.
+// ErasedVersion is the ebb.cancel_markers version that marks an order whose customer data was
+// erased.
 const ErasedVersion = math.MaxInt64
 
 // isPurged reports whether an unknown event may belong to a deleted saga, either because its

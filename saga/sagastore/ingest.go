@@ -265,7 +265,7 @@ func (r *rows) event(e *Event, at saga.Instant, keys keyring.Keyring) {
 	w.name(e.Aggregate.Type)
 	w.name(e.Aggregate.ID)
 	w.int64(e.Version)
-	w.int32(int32(e.SchemaID)) //nolint:gosec // 32 bits on the wire
+	w.int32(int32(e.SchemaID))
 	w.bytes(encryptEvent(keys, payload, e.ID))
 	w.bytes(encryptEvent(keys, e.Body, e.ID))
 	w.bool(!keys.IsZero())

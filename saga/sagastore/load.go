@@ -13,8 +13,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// loadScope specifies which of an aggregate's sagas a transition requires, in addition to those that are
-// always loaded.
+// loadScope specifies which of an aggregate's sagas a transition requires, in addition to those
+// that are always loaded.
 type loadScope struct {
 	key Key
 	// saga is the target of the transition, or zero if there is none.
@@ -88,13 +88,13 @@ CROSS JOIN LATERAL (
 ) AS s
 JOIN ebb.steps t ON t.saga_id = s.id`
 
-	// activeSagaCondition matches the sagas in a long history that another saga's transition may depend on or
-	// modify. See saga.Aggregate.Sagas.
+	// activeSagaCondition matches the sagas in a long history that another saga's transition may
+	// depend on or modify. See saga.Aggregate.Sagas.
 	activeSagaCondition = `(s.state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR s.attention <> '' OR s.reopened
 	OR (s.kind = 'create' AND s.state = 'COMPENSATED'))`
 
-	// partialLoadSQL selects part of a long history: sagas that match concern, the transition's target,
-	// sagas requested by version, and sagas that follow an unfinished create. Each part is
+	// partialLoadSQL selects part of a long history: sagas that match concern, the transition's
+	// target, sagas requested by version, and sagas that follow an unfinished create. Each part is
 	// materialized separately to keep the planner from scanning entire histories.
 	partialLoadSQL = `WITH k AS MATERIALIZED (
 	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[]) AS k (t, i, v)
@@ -183,8 +183,8 @@ func columnsOf(keys []Key) (types, ids []string) {
 	return types, ids
 }
 
-// takeLongHistories removes aggregates with long histories from l, caches them as long, and returns their
-// keys.
+// takeLongHistories removes aggregates with long histories from l, caches them as long, and returns
+// their keys.
 func (u *unitOfWork) takeLongHistories(l *load) []Key {
 	var out []Key
 	for k, sagas := range l.few {

@@ -75,8 +75,8 @@ func (s *Store) operate(
 	return err
 }
 
-// RecordAction records an operator action that another service performs, such as canceling an order. target
-// identifies its subject, for example "order 21".
+// RecordAction records an operator action that another service performs, such as canceling an
+// order. target identifies its subject, for example "order 21".
 func (s *Store) RecordAction(ctx context.Context, action, target string, by Action) error {
 	if by.Who == "" || by.Reason == "" {
 		return ErrNoReason

@@ -58,7 +58,7 @@ func (t *table) row(of string) *table {
 // end completes the current row.
 func (t *table) end() {
 	if t.n > 0 {
-		binary.BigEndian.PutUint32(t.rows[t.at:], uint32(len(t.rows)-t.at-4)) //nolint:gosec // far below what PostgreSQL takes
+		binary.BigEndian.PutUint32(t.rows[t.at:], uint32(len(t.rows)-t.at-4))
 		binary.BigEndian.PutUint32(t.rows[t.at+4:], t.cols)
 	}
 }
@@ -67,7 +67,7 @@ func (t *table) end() {
 func (t *table) next(oid uint32, size int) {
 	t.cols++
 	t.rows = binary.BigEndian.AppendUint32(t.rows, oid)
-	t.rows = binary.BigEndian.AppendUint32(t.rows, uint32(size)) //nolint:gosec // -1 is meant to be all bits
+	t.rows = binary.BigEndian.AppendUint32(t.rows, uint32(size))
 }
 
 // text sanitizes and writes a string. PostgreSQL rejects NUL and invalid UTF-8, but every result
@@ -106,17 +106,17 @@ func (t *table) bool(v bool) {
 
 func (t *table) int16(v int16) {
 	t.next(pgtype.Int2OID, 2)
-	t.rows = binary.BigEndian.AppendUint16(t.rows, uint16(v)) //nolint:gosec // the same bits
+	t.rows = binary.BigEndian.AppendUint16(t.rows, uint16(v))
 }
 
 func (t *table) int32(v int32) {
 	t.next(pgtype.Int4OID, 4)
-	t.rows = binary.BigEndian.AppendUint32(t.rows, uint32(v)) //nolint:gosec // the same bits
+	t.rows = binary.BigEndian.AppendUint32(t.rows, uint32(v))
 }
 
 func (t *table) int64(v int64) {
 	t.next(pgtype.Int8OID, 8)
-	t.rows = binary.BigEndian.AppendUint64(t.rows, uint64(v)) //nolint:gosec // the same bits
+	t.rows = binary.BigEndian.AppendUint64(t.rows, uint64(v))
 }
 
 // epoch is PostgreSQL's timestamp epoch, in Unix microseconds.
@@ -129,7 +129,7 @@ func (t *table) time(at saga.Instant) {
 		return
 	}
 	t.next(pgtype.TimestamptzOID, 8)
-	t.rows = binary.BigEndian.AppendUint64(t.rows, uint64(at-epoch)) //nolint:gosec // the same bits
+	t.rows = binary.BigEndian.AppendUint64(t.rows, uint64(at-epoch))
 }
 
 const maxText = 2000
@@ -210,10 +210,10 @@ type packedPlan struct{ element uint32 }
 
 // Encode implements pgtype.EncodePlan.
 func (p packedPlan) Encode(value any, buf []byte) ([]byte, error) {
-	t := value.(*table) //nolint:forcetypeassert // PlanEncode has looked
+	t := value.(*table)
 	t.end()
 	buf = slices.Grow(buf, 20+len(t.rows))
-	for _, word := range [...]uint32{1, 0, p.element, uint32(t.n), 1} { //nolint:gosec // rows of one transaction
+	for _, word := range [...]uint32{1, 0, p.element, uint32(t.n), 1} {
 		buf = binary.BigEndian.AppendUint32(buf, word)
 	}
 	return append(buf, t.rows...), nil

@@ -170,9 +170,9 @@ func (s *Store) view(ctx context.Context, sql string, args ...any) ([]SagaView, 
 	return list, nil
 }
 
-// sortForDisplay sorts steps for display. Completed do steps come first, in completion order, followed by
-// incomplete ones, with WAITING steps last. Undo steps follow in execution order, which is the
-// reverse of completion order.
+// sortForDisplay sorts steps for display. Completed do steps come first, in completion order,
+// followed by incomplete ones, with WAITING steps last. Undo steps follow in execution order, which
+// is the reverse of completion order.
 func sortForDisplay(steps []StepView) {
 	completed := map[string]int64{}
 	for _, t := range steps {

@@ -72,8 +72,8 @@ func (s *Store) Record(ctx context.Context, results []AttemptResult) ([]error, e
 
 func recordedClaim(m *AttemptResult) *Claimed { return &m.Claimed }
 
-// applyEach runs one transition per member in a single transaction and returns one error per member. If
-// after is non-nil, it runs last in the same transaction.
+// applyEach runs one transition per member in a single transaction and returns one error per
+// member. If after is non-nil, it runs last in the same transaction.
 func applyEach[T any](
 	ctx context.Context, s *Store, name string, results []T, of func(*T) *Claimed,
 	transition func(*unitOfWork, *T) error, after func(*unitOfWork),
@@ -157,13 +157,13 @@ func (r *rows) call(env saga.Env, m *AttemptResult, settled, fenced bool) {
 	w.name(m.Dest)
 	w.name(m.Dir.String())
 	w.int64(m.Epoch)
-	w.int32(int32(m.Attempt)) //nolint:gosec // attempts are bounded
+	w.int32(int32(m.Attempt))
 	w.text(m.Worker)
 	w.bool(x.Sent)
 	w.bool(settled)
 	w.bool(fenced)
 	w.name(m.Result.Outcome.String())
-	w.int32(int32(x.Status)) //nolint:gosec // three digits
+	w.int32(int32(x.Status))
 	w.bytes(x.Header)
 	w.bytes(x.Body)
 	w.text(x.Err)

@@ -67,9 +67,9 @@ WHERE s.id = $1 ORDER BY r.since_epoch DESC, r.spec_version DESC LIMIT 1`, [16]b
 	return out, err
 }
 
-// FindSucceededCall returns a call to dest that is known to have succeeded and has not been undone. It
-// returns the earliest such call within the last period and sets later, or else falls back to the
-// latest call. It returns saga.ErrNoStep if there is none.
+// FindSucceededCall returns a call to dest that is known to have succeeded and has not been undone.
+// It returns the earliest such call within the last period and sets later, or else falls back to
+// the latest call. It returns saga.ErrNoStep if there is none.
 func (s *Store) FindSucceededCall(
 	ctx context.Context, dest string, dir saga.Direction, period time.Duration,
 ) (step OpenStep, later bool, err error) {
@@ -77,7 +77,8 @@ func (s *Store) FindSucceededCall(
 	from := `FROM ebb.calls c JOIN ebb.steps t USING (saga_id, destination, direction)
 	WHERE destination = $1 AND direction = '` + dir.String() +
 		`' AND c.outcome = 'SUCCEEDED' AND c.settled AND t.state = 'SUCCEEDED' AND t.first_sent_at IS NOT NULL
-	AND (direction = 'undo' OR NOT EXISTS (SELECT FROM ebb.steps u WHERE u.saga_id = c.saga_id AND u.destination = $1 AND u.direction = 'undo'))`
+	AND (direction = 'undo'
+		OR NOT EXISTS (SELECT FROM ebb.steps u WHERE u.saga_id = c.saga_id AND u.destination = $1 AND u.direction = 'undo'))`
 	var id saga.ID
 	var response []byte
 	err = s.pool.QueryRow(ctx,
@@ -149,8 +150,8 @@ func (s *Store) KeepPastPivot(ctx context.Context, id saga.ID, by Action) error 
 	})
 }
 
-// saveResolution stores an operator-supplied response as if the destination had sent it, along with the
-// undo request rendered from it.
+// saveResolution stores an operator-supplied response as if the destination had sent it, along with
+// the undo request rendered from it.
 func (u *unitOfWork) saveResolution(a *saga.Aggregate, id saga.ID, dest string, dir saga.Direction, p Resolution, by Action) {
 	t := step(a, id, dest, dir)
 	if t == nil {

@@ -125,8 +125,8 @@ func TestSagaOf_OrdersSteps(t *testing.T) {
 	require.Equal(t, []string{"c do", "a do", "b do", "a undo", "c undo"}, shown())
 }
 
-// FindSucceededCall picks a call to validate a lookup against. It prefers a later call and skips calls that
-// were undone.
+// FindSucceededCall picks a call to validate a lookup against. It prefers a later call and skips
+// calls that were undone.
 func TestKnownDone(t *testing.T) {
 	t.Parallel()
 	b := setup(t, dest("a"))

@@ -92,7 +92,7 @@ func sagaValues(w *table, s *saga.Saga) {
 func (r *rows) newStep(sagaID saga.ID, index int, t *saga.Step) {
 	w := r.stepInsert.row(newStep)
 	stepValues(w, sagaID, t)
-	w.int16(int16(index)) //nolint:gosec // a plan is short
+	w.int16(int16(index))
 }
 
 func (r *rows) changedStep(sagaID saga.ID, t *saga.Step) {
@@ -106,7 +106,7 @@ func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
 	w.name(t.Dir.String())
 	w.name(t.State.String())
 	w.bool(t.InDoubt)
-	w.int32(int32(t.Attempt)) //nolint:gosec // attempts are bounded
+	w.int32(int32(t.Attempt))
 	w.int64(t.Epoch)
 	w.text(t.Worker)
 	w.time(t.Lease)
@@ -127,7 +127,7 @@ func stepValues(w *table, sagaID saga.ID, t *saga.Step) {
 	w.time(t.SentUntil)
 	w.bool(t.UndoByKey)
 	w.bool(t.ParkRejection)
-	w.int32(int32(t.SpecVersion)) //nolint:gosec // versions are counted from 1
+	w.int32(int32(t.SpecVersion))
 	w.int64(t.Since)
 }
 

@@ -9,7 +9,8 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// newSingleConnStore simulates another process, with an empty catalog cache and a single connection.
+// newSingleConnStore simulates another process, with an empty catalog cache and a single
+// connection.
 func (b *testBundle) newSingleConnStore() *testBundle {
 	b.t.Helper()
 	cfg := b.pool.Config()

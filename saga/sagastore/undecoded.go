@@ -9,9 +9,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// UndecodedStep is a due step whose event could not be decoded at ingestion because of a problem with its
-// schema, the schema registry or the payload. Until the event is decoded, the step waits and blocks
-// the aggregate's later events at the destination.
+// UndecodedStep is a due step whose event could not be decoded at ingestion because of a problem
+// with its schema, the schema registry or the payload. Until the event is decoded, the step waits
+// and blocks the aggregate's later events at the destination.
 type UndecodedStep struct {
 	Saga      saga.ID
 	Aggregate Key
@@ -41,8 +41,8 @@ const (
 // operator does not wait.
 const schemaWait = 10 * time.Minute
 
-// StoreDecoded stores the results of decoding the steps' events. A step with a Body becomes claimable.
-// Any other step is retried later or parked, with its Reason.
+// StoreDecoded stores the results of decoding the steps' events. A step with a Body becomes
+// claimable. Any other step is retried later or parked, with its Reason.
 func (s *Store) StoreDecoded(ctx context.Context, list []UndecodedStep) error {
 	needs := make([]loadScope, len(list))
 	for i, r := range list {

@@ -114,8 +114,8 @@ func (u *unitOfWork) load(ctx context.Context, conn *pgxpool.Conn, b *pgx.Batch,
 	return err
 }
 
-// loadSnapshot loads a consistent snapshot of the sagas' entire aggregates without locking them. Changes to
-// the snapshot are not stored.
+// loadSnapshot loads a consistent snapshot of the sagas' entire aggregates without locking them.
+// Changes to the snapshot are not stored.
 func (s *Store) loadSnapshot(ctx context.Context, sagas []saga.ID) (*unitOfWork, map[saga.ID]Key, error) {
 	owners, err := s.AggregatesOf(ctx, sagas)
 	if err != nil {
@@ -145,8 +145,9 @@ func fullScopes(owners map[saga.ID]Key) []loadScope {
 	return needs
 }
 
-// Snapshot returns the sagas' aggregates and their transition environment, for dry runs of transitions.
-// Nothing is stored. Sagas that are unknown or use an unregistered destination version are omitted.
+// Snapshot returns the sagas' aggregates and their transition environment, for dry runs of
+// transitions. Nothing is stored. Sagas that are unknown or use an unregistered destination version
+// are omitted.
 func (s *Store) Snapshot(ctx context.Context, sagas []saga.ID) (map[saga.ID]*saga.Aggregate, saga.Env, error) {
 	u, owners, err := s.loadSnapshot(ctx, sagas)
 	if err != nil {

@@ -39,11 +39,11 @@ func (r *record) text() string { return string(r.next()) }
 
 func (r *record) bool() bool { return r.next()[0] != 0 }
 
-func (r *record) int16() int16 { return int16(binary.BigEndian.Uint16(r.next())) } //nolint:gosec // the same bits
+func (r *record) int16() int16 { return int16(binary.BigEndian.Uint16(r.next())) }
 
-func (r *record) int32() int { return int(int32(binary.BigEndian.Uint32(r.next()))) } //nolint:gosec // the same bits
+func (r *record) int32() int { return int(int32(binary.BigEndian.Uint32(r.next()))) }
 
-func (r *record) int64() int64 { return int64(binary.BigEndian.Uint64(r.next())) } //nolint:gosec // the same bits
+func (r *record) int64() int64 { return int64(binary.BigEndian.Uint64(r.next())) }
 
 func (r *record) uuid() (id [16]byte) {
 	copy(id[:], r.next())
@@ -56,7 +56,7 @@ func (r *record) time() saga.Instant {
 	if v == nil {
 		return 0
 	}
-	return saga.Instant(binary.BigEndian.Uint64(v)) + epoch //nolint:gosec // the same bits
+	return saga.Instant(binary.BigEndian.Uint64(v)) + epoch
 }
 
 // parseEnum decodes a text column as an enum using parse.

@@ -42,8 +42,8 @@ func newHub() *hub {
 	return &hub{token: hex.EncodeToString(b[:]), waiting: map[queue][]chan struct{}{}, dirty: map[queue]bool{}, remote: make(chan struct{}, 1)}
 }
 
-// Subscribe returns a channel that is signaled whenever the destination may have steps to claim in the
-// given direction, and a function that unsubscribes.
+// Subscribe returns a channel that is signaled whenever the destination may have steps to claim in
+// the given direction, and a function that unsubscribes.
 func (s *Store) Subscribe(destination string, dir saga.Direction) (<-chan struct{}, func()) {
 	q := queue{destination, dir}
 	ch := make(chan struct{}, 1)
@@ -111,7 +111,8 @@ func (s *Store) Listen(ctx context.Context) {
 	}
 }
 
-// msgListenFailed is logged while Listen is disconnected. This is harmless because workers also poll.
+// msgListenFailed is logged while Listen is disconnected. This is harmless because workers also
+// poll.
 const msgListenFailed = "failed to listen for notifications"
 
 func (s *Store) listen(ctx context.Context) error {

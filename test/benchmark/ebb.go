@@ -34,8 +34,8 @@ type ebb struct {
 	finished chan struct{} // receives one value per finished saga
 }
 
-// waitTimeout is the timeout for Ebb to start or to finish an order. It is generous to allow for busy
-// machines.
+// waitTimeout is the timeout for Ebb to start or to finish an order. It is generous to allow for
+// busy machines.
 const waitTimeout = 5 * time.Minute
 
 // buildEbb builds ebb from the enclosing repository. The working directory must be this module's

@@ -254,8 +254,8 @@ func (b *tab) checkPage(name string) {
 	command(b, emulation.ClearDeviceMetricsOverride, cdp.Empty{})
 }
 
-// checkAccessibility checks for serious accessibility violations with axe-core, loaded from the path in
-// EBB_TEST_AXE.
+// checkAccessibility checks for serious accessibility violations with axe-core, loaded from the
+// path in EBB_TEST_AXE.
 func (b *tab) checkAccessibility(where string) {
 	b.t.Helper()
 	script, err := os.ReadFile(os.Getenv("EBB_TEST_AXE"))
@@ -277,8 +277,8 @@ func (b *tab) screenshot(name string) {
 	require.NoError(b.t, os.WriteFile(filepath.Join(dir, name+".png"), screenshot, 0o644))
 }
 
-// lowContrastScript is a script that lists text with a contrast ratio below 4.5 against its background
-// (WCAG 2 AA).
+// lowContrastScript is a script that lists text with a contrast ratio below 4.5 against its
+// background (WCAG 2 AA).
 const lowContrastScript = `(() => {
   const rgb = c => c.match(/[\d.]+/g).map(Number);
   const light = c => { const [r, g, b] = c.slice(0, 3).map(v => (v /= 255) <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4); return 0.2126 * r + 0.7152 * g + 0.0722 * b; };

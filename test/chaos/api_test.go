@@ -29,7 +29,8 @@ func (s seed) draw(n int, purpose ...any) int {
 	return rand.New(rand.NewPCG(uint64(s), h.Sum64())).IntN(n)
 }
 
-// faultFreeAttempt is the attempt from which faults are no longer injected, so that the order can finish.
+// faultFreeAttempt is the attempt from which faults are no longer injected, so that the order can
+// finish.
 const faultFreeAttempt = 7
 
 func (c *call) faultFreeAttempt() bool {

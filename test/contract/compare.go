@@ -80,7 +80,8 @@ func (s Stream) rekeyed() (rest Stream, taken []*kgo.Record) {
 	return rest, taken
 }
 
-// checkDuplicates returns a problem for each duplicate that is not allowed or differs from the original.
+// checkDuplicates returns a problem for each duplicate that is not allowed or differs from the
+// original.
 func (s Stream) checkDuplicates(allowed bool) []string {
 	first := map[string]*kgo.Record{}
 	var problems []string

@@ -97,7 +97,8 @@ func cloneAll(records []*kgo.Record) []*kgo.Record {
 	return out
 }
 
-// requireMismatch applies each mutation to the relay's records and requires the comparison to detect it.
+// requireMismatch applies each mutation to the relay's records and requires the comparison to
+// detect it.
 func requireMismatch(t *testing.T, debezium, relay Stream, crashed bool) {
 	t.Helper()
 	require.Empty(t, Compare(debezium, relay, crashed), "unspoiled")

@@ -20,8 +20,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// fakeAPI is a server that stands in for every destination in tests that depend on exact request and
-// response bytes. It returns scripted responses and records each request.
+// fakeAPI is a server that stands in for every destination in tests that depend on exact request
+// and response bytes. It returns scripted responses and records each request.
 type fakeAPI struct {
 	url         string
 	apiResponse func(apiRequest) apiResponse
@@ -118,8 +118,8 @@ func (w *fakeAPI) targets(aggregate, destination string) []string {
 	return out
 }
 
-// destinationFile returns a destination file consisting of common settings followed by more. WORLD_URL holds
-// the server's address.
+// destinationFile returns a destination file consisting of common settings followed by more.
+// WORLD_URL holds the server's address.
 func destinationFile(name, on, more string) string {
 	if !strings.Contains(more, "classify:") {
 		more = "classify: [ { status: 422, as: rejected } ]\n" + more // applies even to the first order
@@ -139,7 +139,8 @@ func maxElapsed(limit, file string) string {
 	return strings.Replace(file, "retry: {", "retry: { max_elapsed: "+limit+",", 1)
 }
 
-// baselineFile is a destination for order events, so that every order has at least one step to wait for.
+// baselineFile is a destination for order events, so that every order has at least one step to wait
+// for.
 const baselineFile = "request: { url: /ground }\nundo: none\n"
 
 // pipeline starts `ebb up` with the given files, keyed by destination name.
@@ -189,8 +190,8 @@ func (s *stack) sagaState(id string) string {
 		ELSE ' parked: ' || attention END FROM ebb.sagas WHERE id = $1::uuid), '')`, id)
 }
 
-// awaitSagaState waits until the saga is in the given state. If attention is given, the saga must also be
-// parked with a reason that contains each string.
+// awaitSagaState waits until the saga is in the given state. If attention is given, the saga must
+// also be parked with a reason that contains each string.
 func (s *stack) awaitSagaState(id, state string, attention ...string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {

@@ -40,8 +40,8 @@ func flat() *fixture {
 	return &fixture{map[string]*file{"inventory": {}, "fraudCheck": {}, "shipping": {}, "billing": {}}}
 }
 
-// withShortLease shortens the call timeout so that a dead worker's claims expire quickly. A lease lasts a
-// few seconds longer than the timeout.
+// withShortLease shortens the call timeout so that a dead worker's claims expire quickly. A lease
+// lasts a few seconds longer than the timeout.
 func withShortLease(d *file) { d.timeout = "5s" }
 
 // with changes one destination.

@@ -32,8 +32,8 @@ func lookups(s *stack) int {
 	return n
 }
 
-// pastConsistencyDelay reports whether the period in which the order's billing call could still take effect has
-// passed.
+// pastConsistencyDelay reports whether the period in which the order's billing call could still
+// take effect has passed.
 func pastConsistencyDelay(s *stack, id string) bool {
 	return s.text(`SELECT count(*)::text FROM ebb.steps t JOIN ebb.sagas s ON s.id = t.saga_id
 		WHERE s.aggregate_id = $1 AND t.destination = 'billing' AND t.direction = 'do' AND t.sent_until < clock_timestamp()`, id) == "1"

@@ -13,8 +13,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// inDoubtFaults returns, by order ID, the faults that leave a call's outcome unknown: (a) the response
-// is lost, (b) the effect happens after the timeout, and (c) the status is 200 but the body stalls.
+// inDoubtFaults returns, by order ID, the faults that leave a call's outcome unknown: (a) the
+// response is lost, (b) the effect happens after the timeout, and (c) the status is 200 but the
+// body stalls.
 func inDoubtFaults(times int, beyondTimeout time.Duration) map[string]simulator.Fault {
 	hang := beyondTimeout
 	out := map[string]simulator.Fault{

@@ -23,8 +23,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// parallelism is the default test parallelism. The tests mostly wait for leases to expire and processes
-// to start.
+// parallelism is the default test parallelism. The tests mostly wait for leases to expire and
+// processes to start.
 const parallelism = "8"
 
 func TestMain(m *testing.M) {

@@ -47,8 +47,8 @@ func (s *stack) warmUp(aggregate string, eventTypes ...string) {
 
 const page = "<!DOCTYPE html>\n<html><head><title>Sign in</title></head><body></body></html>"
 
-// minimalFile returns a minimal destination file, as a new user would write it, but with short retry
-// delays.
+// minimalFile returns a minimal destination file, as a new user would write it, but with short
+// retry delays.
 func minimalFile(name, on, more string) string {
 	return fmt.Sprintf("destination: %s\non: %s\nbase_url: \"${env:WORLD_URL}\"\nretry: { base: 40ms, max: 200ms }\n%s", name, on, more)
 }

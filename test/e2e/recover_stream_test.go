@@ -112,8 +112,8 @@ func (s *stack) lose(t *testing.T, l loss) {
 // commandPattern matches a command in a message.
 var commandPattern = regexp.MustCompile("`ebb ([^`]+)`")
 
-// runSuggestedCommands restarts Ebb until the order is confirmed, running the suggested command each time
-// Ebb exits.
+// runSuggestedCommands restarts Ebb until the order is confirmed, running the suggested command
+// each time Ebb exits.
 func (s *stack) runSuggestedCommands(t *testing.T, order string) {
 	t.Helper()
 	for range 3 {

@@ -269,7 +269,8 @@ func (s *stack) awaitStatuses(want map[string]string) {
 	})
 }
 
-// awaitDatabaseRejected waits until the pipeline rejects its database and exits, suggesting `ebb recover`.
+// awaitDatabaseRejected waits until the pipeline rejects its database and exits, suggesting `ebb
+// recover`.
 func (s *stack) awaitDatabaseRejected() {
 	s.t.Helper()
 	s.ebb.WaitLine("ebb recover")
@@ -314,8 +315,8 @@ func (s *stack) oracleAfterLoss() {
 	s.requireNoDuplicateEffects()
 }
 
-// requireNoDuplicateEffects checks, using only the destinations' ledger, that no step had more than one
-// effect.
+// requireNoDuplicateEffects checks, using only the destinations' ledger, that no step had more than
+// one effect.
 func (s *stack) requireNoDuplicateEffects() {
 	s.t.Helper()
 	seen := map[string]int{}

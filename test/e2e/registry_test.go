@@ -65,8 +65,8 @@ func cdcHeaders(id, eventType string) []kgo.RecordHeader {
 	}
 }
 
-// startWithRegistryProxy is like startSplit but puts the registry behind a proxy, which may be unavailable
-// when the services start.
+// startWithRegistryProxy is like startSplit but puts the registry behind a proxy, which may be
+// unavailable when the services start.
 func startWithRegistryProxy(t *testing.T, f *fixture, before *testkit.Proxy) *splitStack {
 	t.Helper()
 	s := &stack{t: t, dir: f.write(t), sim: harness.StartSim(t)}

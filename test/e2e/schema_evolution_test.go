@@ -44,8 +44,8 @@ const (
 	parkedWithText = `{"type":"record","name":"SagaParked","namespace":"ebb","fields":[{"name":"sagaId","type":"string"},{"name":"revision","type":"string"}]}`
 )
 
-// encodeAvro registers schema under a new subject and manually encodes an Avro payload for it. Longs
-// and enums are varints; strings and bytes are length-prefixed.
+// encodeAvro registers schema under a new subject and manually encodes an Avro payload for it.
+// Longs and enums are varints; strings and bytes are length-prefixed.
 func (s *stack) encodeAvro(subject, schema string, values ...any) (payload []byte, id int) {
 	s.t.Helper()
 	var body []byte

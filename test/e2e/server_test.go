@@ -145,7 +145,8 @@ func (s *databaseServer) onServer(statements ...string) {
 	}
 }
 
-// StartCopy starts a second server from the given files, at a different address, and returns its DSN.
+// StartCopy starts a second server from the given files, at a different address, and returns its
+// DSN.
 func (s *databaseServer) StartCopy(f databaseFiles) string {
 	s.t.Helper()
 	other := s.run(f, 0)

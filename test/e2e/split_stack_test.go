@@ -12,8 +12,8 @@ import (
 	"github.com/ebbline/ebb/test/testkit"
 )
 
-// splitStack is a stack that runs each service in a separate process, so that services can be frozen or
-// restarted individually.
+// splitStack is a stack that runs each service in a separate process, so that services can be
+// frozen or restarted individually.
 type splitStack struct {
 	*stack
 	producer    *harness.Service
@@ -85,16 +85,16 @@ func workerName(r *harness.Service) string {
 	return fmt.Sprintf("%s/%d", host, r.PID())
 }
 
-// requireOneEffect checks that an order had exactly one effect at a destination, from the given number of calls
-// with one key.
+// requireOneEffect checks that an order had exactly one effect at a destination, from the given
+// number of calls with one key.
 func (s *stack) requireOneEffect(id, destination string, calls int) {
 	s.t.Helper()
 	s.requireSameCalls(id, destination, simulator.Do, calls)
 	require.Len(s.t, s.effects(id, destination, simulator.Do), 1)
 }
 
-// requireIdenticalRetries checks that all calls with the same key sent identical requests (G4). It returns the number
-// of calls by key.
+// requireIdenticalRetries checks that all calls with the same key sent identical requests (G4). It
+// returns the number of calls by key.
 func (s *stack) requireIdenticalRetries() map[string]int {
 	s.t.Helper()
 	first, n := map[string]string{}, map[string]int{}
@@ -110,8 +110,8 @@ func (s *stack) requireIdenticalRetries() map[string]int {
 	return n
 }
 
-// awaitAllConfirmed waits until all orders are CONFIRMED. It checks that each has the given number of
-// effects, with distinct keys, and that nothing was undone.
+// awaitAllConfirmed waits until all orders are CONFIRMED. It checks that each has the given number
+// of effects, with distinct keys, and that nothing was undone.
 func (s *stack) awaitAllConfirmed(effects int) {
 	s.t.Helper()
 	s.orders.AwaitAllFinished(s.n)

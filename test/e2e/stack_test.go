@@ -66,7 +66,8 @@ func startWith(t *testing.T, f *fixture, o harness.Options) *stack {
 	return s
 }
 
-// startSecond starts another instance of a destination's consumer and waits until both are in the group.
+// startSecond starts another instance of a destination's consumer and waits until both are in the
+// group.
 func (s *stack) startSecond(destination string) *harness.Service {
 	s.t.Helper()
 	return s.service("ebb."+destination, failpoints(), "consumer", "--destination", destination)
@@ -209,8 +210,8 @@ func (s *stack) kinds(id string) []simulator.Kind {
 	return out
 }
 
-// requireSameCalls checks that every call of a step sent the same request with the step's key (G4). n is
-// the expected number of calls, or -1 for any.
+// requireSameCalls checks that every call of a step sent the same request with the step's key (G4).
+// n is the expected number of calls, or -1 for any.
 func (s *stack) requireSameCalls(id, destination string, dir simulator.Direction, n int) []simulator.Call {
 	s.t.Helper()
 	calls := s.calls(id, destination, dir)
@@ -235,8 +236,8 @@ func idempotencyKey(id, destination string, dir saga.Direction, n int) string {
 	return saga.Key(parsed, destination, dir, n)
 }
 
-// requireFirstResponseStored checks that the stored billing response refers to the charge that actually took
-// effect.
+// requireFirstResponseStored checks that the stored billing response refers to the charge that
+// actually took effect.
 func (s *stack) requireFirstResponseStored(id string) {
 	s.t.Helper()
 	effects := s.effects(id, simulator.Billing, simulator.Do)
@@ -246,8 +247,8 @@ func (s *stack) requireFirstResponseStored(id string) {
 	require.Contains(s.t, response, effects[0].Resource)
 }
 
-// awaitCompleted waits until the order is confirmed. It checks that the order was charged once, with the
-// given number of calls and a single billing step.
+// awaitCompleted waits until the order is confirmed. It checks that the order was charged once,
+// with the given number of calls and a single billing step.
 func (s *stack) awaitCompleted(id string, billingCalls int) {
 	s.t.Helper()
 	s.await(id, "CONFIRMED")
@@ -366,8 +367,8 @@ func (s *stack) awaitCaughtUp(group string) {
 	})
 }
 
-// duplicateRecord waits for a record of the given event type and produces the given number of identical
-// copies, round-robin across partitions.
+// duplicateRecord waits for a record of the given event type and produces the given number of
+// identical copies, round-robin across partitions.
 func (s *stack) duplicateRecord(topic, eventType string, times int) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)

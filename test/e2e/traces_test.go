@@ -96,8 +96,8 @@ func (c *collector) await(n int, name string) []*tracepb.Span {
 	return out
 }
 
-// requireSpansMatchCalls checks that the spans match the calls that the destinations received, and that each
-// call carried its step's span ID.
+// requireSpansMatchCalls checks that the spans match the calls that the destinations received, and
+// that each call carried its step's span ID.
 func requireSpansMatchCalls(t *testing.T, spans []*tracepb.Span, sim *harness.Sim) {
 	t.Helper()
 	calls, err := sim.Simulator.Calls(simulator.Filter{}) // including lookups

@@ -219,8 +219,8 @@ func (e *Ebb) infrastructure() *Ebb {
 	return infra
 }
 
-// RequireNoLeak checks that a credential planted in requests does not appear in the child processes'
-// output, the data directory or any database row (I4).
+// RequireNoLeak checks that a credential planted in requests does not appear in the child
+// processes' output, the data directory or any database row (I4).
 func RequireNoLeak(t testing.TB, e *Ebb, secret string, written ...*Process) {
 	t.Helper()
 	for _, p := range append(written, e.Process) {

@@ -25,7 +25,8 @@ func Oracle(t testing.TB, e *Ebb, s *Sim) {
 	}
 }
 
-// Violations is like Oracle but returns one message per violation, for tests that expect violations.
+// Violations is like Oracle but returns one message per violation, for tests that expect
+// violations.
 func Violations(t testing.TB, e *Ebb, s *Sim) []string {
 	t.Helper()
 	j := &checker{t: t, db: e.DB(), calls: map[string][]simulator.Call{}, effects: s.Effects(simulator.Filter{})}
@@ -124,8 +125,8 @@ func (j *checker) load() {
 	require.NoError(j.t, err)
 }
 
-// checkAmounts checks that the simulator's ledger is consistent and has the exact amount for every order
-// (I1).
+// checkAmounts checks that the simulator's ledger is consistent and has the exact amount for every
+// order (I1).
 func (j *checker) checkAmounts() {
 	want := map[string]string{}
 	for id, o := range j.orders {
@@ -141,7 +142,8 @@ func (j *checker) checkAmounts() {
 	}
 }
 
-// checkOutcomes checks that each order has one outcome and that its status matches its saga's state (I2).
+// checkOutcomes checks that each order has one outcome and that its status matches its saga's state
+// (I2).
 func (j *checker) checkOutcomes() {
 	fits := map[string][]string{
 		"COMPLETED": {"CONFIRMED", "SHIPPED", "DELIVERED"}, "COMPENSATED": {"CANCELED", "REJECTED"},
@@ -206,8 +208,8 @@ func (j *checker) checkStepEffect(e simulator.Effect, undone map[string]simulato
 	}
 }
 
-// checkRequests checks G3 and G4 against the received requests. Every call must have a claimed step,
-// each claim may send at most one request, and requests with the same key must be identical.
+// checkRequests checks G3 and G4 against the received requests. Every call must have a claimed
+// step, each claim may send at most one request, and requests with the same key must be identical.
 func (j *checker) checkRequests(calls []simulator.Call) {
 	first, count := map[string]simulator.Call{}, map[string]int64{}
 	for _, c := range calls {

@@ -244,8 +244,8 @@ const finishedSQL = `SELECT count(*),
 		WHERE state IN ('EXPECTED', 'WAITING', 'READY', 'CALLING', 'RESOLVING') GROUP BY destination, direction, state ORDER BY 1) t), 'none')
 FROM orders.orders`
 
-// remaining counts and describes the orders and sagas that AwaitAllFinished is still waiting for. An
-// unreachable database does not fail the test.
+// remaining counts and describes the orders and sagas that AwaitAllFinished is still waiting for.
+// An unreachable database does not fail the test.
 func (o *Orders) remaining(ctx context.Context, n int) (int, string) {
 	var orders, open, sagas int
 	var some, steps string

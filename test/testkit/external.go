@@ -30,7 +30,8 @@ const (
 	RegistryVariable = "EBB_TEST_REGISTRY"
 )
 
-// sharedLock is a lock on a resource shared by all tests in the process. It is reentrant within a test.
+// sharedLock is a lock on a resource shared by all tests in the process. It is reentrant within a
+// test.
 type sharedLock struct {
 	lock sync.Mutex
 	mu   sync.Mutex

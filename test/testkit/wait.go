@@ -50,8 +50,8 @@ func Receive[T any](t testing.TB, from <-chan T, what string) T {
 	}
 }
 
-// Concurrently calls f(0) to f(n-1) concurrently, each in its own goroutine, and returns when all have
-// returned.
+// Concurrently calls f(0) to f(n-1) concurrently, each in its own goroutine, and returns when all
+// have returned.
 func Concurrently(t testing.TB, n int, f func(i int)) {
 	t.Helper()
 	var all sync.WaitGroup
@@ -87,8 +87,8 @@ func Context(t testing.TB) context.Context {
 	return ctx
 }
 
-// AvoidMidnight waits until after midnight UTC if that is less than a minute away, for tests that depend
-// on the date.
+// AvoidMidnight waits until after midnight UTC if that is less than a minute away, for tests that
+// depend on the date.
 func AvoidMidnight(t testing.TB) {
 	t.Helper()
 	day := func(at time.Time) time.Time { return at.UTC().Truncate(24 * time.Hour) }

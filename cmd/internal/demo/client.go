@@ -60,7 +60,8 @@ func (a Client) Get(ctx context.Context, id int64) (Order, error) {
 	})
 }
 
-// withRetry retries a request until the API responds, because services may be starting or restarting.
+// withRetry retries a request until the API responds, because services may be starting or
+// restarting.
 func (a Client) withRetry(ctx context.Context, request func() (Order, error)) (Order, error) {
 	for {
 		o, err := request()

@@ -170,8 +170,8 @@ func (d *Demo) checkLedger(ctx context.Context, results []Result) (summary strin
 	return "consistent", true, nil
 }
 
-// ledgerMismatch describes the mismatch between an order's remaining effects and its saga's state. It
-// returns "" if they match.
+// ledgerMismatch describes the mismatch between an order's remaining effects and its saga's state.
+// It returns "" if they match.
 func ledgerMismatch(v sagastore.SagaView, s simulator.Summary) string {
 	complete := s.Charges.Live == 1 && s.Holds.Live == 1 && s.Shipments.Live == 1
 	switch {

@@ -116,8 +116,8 @@ func canceler(orders *postgres.Store) func(ctx context.Context, id string, by sa
 	}
 }
 
-// checkOrderSubscriber returns an error until a destination subscribes to new orders, because a destination
-// receives only orders created after it is registered.
+// checkOrderSubscriber returns an error until a destination subscribes to new orders, because a
+// destination receives only orders created after it is registered.
 func checkOrderSubscriber(ctx context.Context, store *sagastore.Store) error {
 	versions, err := store.Versions(ctx)
 	if err != nil {
