@@ -1,10 +1,10 @@
-# Commands of the project. `make` alone lists them.
+# Run `make` to list the targets.
 GO            ?= go
 GO_TEST_FLAGS ?= -count=1 -timeout 20m
-# One server and one binary for all packages; a line for each package, and at the end what failed. Packages that wait long begin first, and
-# one more runs than there are cores, since they wait for leases and child processes. `make lint` runs vet.
+# All packages share one PostgreSQL server and one binary. Parallelism exceeds the core count by one
+# because tests often wait for leases and child processes. `make lint` runs vet.
 TESTS          = $(GO) run ./test/setup $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg -- -vet=off -p $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )) $(GO_TEST_FLAGS)
-# Where git does not answer (it is missing, or the clone belongs to another user), the binary does not name its commit.
+# Skip VCS stamping if git is missing or the clone belongs to another user.
 VCS            = $(shell git rev-parse HEAD >/dev/null 2>&1 || echo -buildvcs=false)
 LINT          := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 ACTIONLINT    := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
@@ -17,7 +17,7 @@ UP_FLAGS      ?=
 # Not read from the environment: --accept-loss and --takeover must be given explicitly each time.
 RECOVER_FLAGS :=
 
-# All commands share what is compiled, and only the race detector needs a C compiler.
+# Disabling cgo lets all targets share one build cache. Only the race detector needs a C compiler.
 export CGO_ENABLED = 0
 
 .DEFAULT_GOAL := help
@@ -28,7 +28,7 @@ help: ## List the commands
 
 .PHONY: build
 build: ## Build bin/ebb
-	@mkdir -p bin 2>/dev/null && test -w bin || { echo 'cannot write to bin: remove it if another user made it, else copy the project to a directory of your own' >&2; exit 1; }
+	@mkdir -p bin 2>/dev/null && test -w bin || { echo 'cannot write to bin: remove it if another user owns it, or copy the project to a writable directory' >&2; exit 1; }
 	$(GO) build $(VCS) -o bin/ebb ./cmd/ebb
 
 .PHONY: run

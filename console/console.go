@@ -35,8 +35,8 @@ type Config struct {
 	// CurrencyScale returns the number of fraction digits of an ISO 4217 code, and false for an
 	// unknown code. Required.
 	CurrencyScale func(code string) (int, bool)
-	// Learn loads the missing events for a replay. Required.
-	Learn bulk.Backfill
+	// Backfill loads the missing events for a replay. Required.
+	Backfill bulk.Backfill
 	// Envelope and Outcome are used to redrive dead letters; see bulk.Redriver. Outcome is
 	// required.
 	Envelope inbox.Envelope
@@ -56,8 +56,8 @@ type Console struct {
 
 // New checks the configuration and returns a Console that handles all paths.
 func New(cfg Config) (*Console, error) {
-	if cfg.Pool == nil || cfg.Store == nil || cfg.Orders == nil || cfg.CurrencyScale == nil || cfg.Learn == nil || cfg.Outcome == nil {
-		return nil, errors.New("console: Config requires Pool, Store, Orders, CurrencyScale, Learn and Outcome")
+	if cfg.Pool == nil || cfg.Store == nil || cfg.Orders == nil || cfg.CurrencyScale == nil || cfg.Backfill == nil || cfg.Outcome == nil {
+		return nil, errors.New("console: Config requires Pool, Store, Orders, CurrencyScale, Backfill and Outcome")
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)

@@ -59,7 +59,7 @@ func setup(t *testing.T) fixture {
 // newConsole returns a console that does not use Kafka.
 func newConsole(t testing.TB, cfg console.Config) *console.Console {
 	t.Helper()
-	cfg.Learn = func(context.Context, *sagastore.Version, time.Time, time.Time) error { return nil }
+	cfg.Backfill = func(context.Context, *sagastore.Version, time.Time, time.Time) error { return nil }
 	cfg.Outcome = func(context.Context, *kgo.Record) error { return nil }
 	c, err := console.New(cfg)
 	require.NoError(t, err)

@@ -612,7 +612,7 @@ components:
         partition: { type: integer }
         offset: { type: integer }
         reason: { type: string }
-        ended: { type: string }
+        resolution: { type: string }
         key: { $ref: "#/components/schemas/Bytes" }
         valueBytes: { type: integer, description: -1 for a null value }
         valueWithheld: { type: boolean, description: "The value may contain redacted fields, so value is null and valueBytes is 0" }

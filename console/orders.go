@@ -17,8 +17,8 @@ const pageSize = 25
 // listView is one page of orders, latest first.
 type listView struct {
 	Filters []filterLink
-	// Customer is the customer filter, or empty for all customers. Answer explains that customer's
-	// most urgent order.
+	// Customer is the customer filter, or empty for all customers. Explanation describes that
+	// customer's most urgent order.
 	Customer    string
 	Explanation inspect.Explanation
 	Orders      []order.Order

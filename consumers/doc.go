@@ -63,8 +63,8 @@
 //     operator.
 //   - [RetryAfter] or [Unavailable]: it had no effect and is retried.
 //   - Any other error, a panic, a timeout or a crash: it is in doubt. So is any error that wraps a
-//     context error or is returned after the context is done, and any [errors.Join] of errors
-//     that are not all classified alike.
+//     context error or is returned after the context is done, and any error that wraps several
+//     errors ([errors.Join], or more than one %w) unless all of them are classified alike.
 //
 // A call that is still running 15 seconds after its timeout fails the readiness check and appears
 // in "ebb status".

@@ -109,6 +109,7 @@ func TestDo_ClassifiesAndRedactsErrors(t *testing.T) {
 		"joined alike":      {func() error { return errors.Join(Unavailable(cause), Unavailable(nil)) }, saga.OutcomeNotSent},
 		"joined unlike":     {func() error { return errors.Join(Reject(cause), Unavailable(nil)) }, saga.OutcomeUnknown},
 		"joined unknown":    {func() error { return errors.Join(cause, Unavailable(nil)) }, saga.OutcomeUnknown},
+		"two %w":            {func() error { return fmt.Errorf("%w: %w", cause, Reject(nil)) }, saga.OutcomeUnknown},
 		"not found":         {func() error { return ErrNotFound }, saga.OutcomeUnknown},
 		"panic":             {func() error { panic(Reject(cause)) }, saga.OutcomeUnknown},
 		"goexit":            {func() error { runtime.Goexit(); return nil }, saga.OutcomeUnknown},

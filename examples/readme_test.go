@@ -58,7 +58,7 @@ func TestReadme_Commands(t *testing.T) {
 // script is a running shell script.
 type script struct {
 	t      *testing.T
-	bin    string // directory of the built programs
+	bin    string // exampleDir of the built programs
 	in     io.WriteCloser
 	out    *bufio.Reader
 	cmd    *exec.Cmd

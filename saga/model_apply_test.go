@@ -202,7 +202,7 @@ func (w *world) claim(m action) {
 	}
 }
 
-// handleCallFailure finishes or advances the call in the move's slot.
+// endCall finishes or advances the call in the move's slot.
 func (w *world) endCall(m action) {
 	slot, net := &w.calls[m.e][m.d][m.dir][m.i], &w.net[m.e][m.d][m.dir]
 	was := *slot

@@ -18,7 +18,7 @@ func (w *world) dependsOn(p, q undoUnit) bool {
 	return w.comesAfter(p.e, p.d, q.d)
 }
 
-// runsAfter follows `after` through the destinations of the event's saga.
+// comesAfter follows `after` through the destinations of the event's saga.
 func (w *world) comesAfter(e, d, on int) bool {
 	for _, name := range w.rules[d].After {
 		x := destIndex(name)

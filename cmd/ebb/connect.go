@@ -77,7 +77,7 @@ type slotFlag struct {
 	Slot string `help:"Replication slot name. Defaults to the slot of the running ebb up instance, or ${slot}." placeholder:"NAME"`
 }
 
-// slot returns the slot name. It must be called after w.fill.
+// slot returns the slot name. It must be called after resolveAddrs.
 func (f slotFlag) slot(w connFlags) string { return cmp.Or(f.Slot, w.runFile.Slot, cdc.DefaultSlot) }
 
 // openSession connects and waits for the registry. It preloads the schemas so that transactions
@@ -112,7 +112,7 @@ func (e *env) registryClient(w connFlags) (*schemas.Client, error) {
 	return w.serviceConfig(e.log).RegistryClient()
 }
 
-// dialer returns a dialer for the addresses in w. It must be called after w.fill.
+// dialer returns a dialer for the addresses in w. It must be called after resolveAddrs.
 func (e *env) dialer(w connFlags) dial.Dialer {
 	return dial.Dialer{
 		Config:       w.serviceConfig(e.log),

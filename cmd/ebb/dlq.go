@@ -93,8 +93,8 @@ func (c *dlqCmd) show(e *env, r *dial.Reader) error {
 	}
 	return printOne(e, l, func(w io.Writer, l inspect.FullDeadLetter) {
 		fmt.Fprintf(w, "dead letter %d, stored %s\n", l.ID, formatTime(l.At))
-		if l.Ended != "" {
-			fmt.Fprintf(w, "resolved: %s\n", escape(l.Ended))
+		if l.Resolution != "" {
+			fmt.Fprintf(w, "resolved: %s\n", escape(l.Resolution))
 		}
 		fmt.Fprintf(w, "position: %s\n", formatPosition(l.DeadLetter))
 		fmt.Fprintf(w, "reason:   %s\n", escape(l.Reason))

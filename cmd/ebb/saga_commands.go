@@ -42,7 +42,7 @@ func (c *sagaArgs) apply(e *env, match func(sagastore.SagaView) bool, r resolve.
 	return id, nil
 }
 
-// applyAndPrint applies the action and prints the result. says describes the effect on the saga.
+// applyAndPrint applies the action and prints the result. message describes the effect on the saga.
 func (c *sagaArgs) applyAndPrint(e *env, action inspect.Action, message string) error {
 	id, err := c.apply(e, func(sagastore.SagaView) bool { return true }, resolve.Request{Action: action})
 	if err != nil {
@@ -109,7 +109,7 @@ func (f responseFlags) read() ([]byte, error) {
 type sagaResolveCmd struct {
 	stepArgs
 	Happened    bool   `help:"Confirm that the call took effect. The step is marked as done, and is undone if the saga is compensated." xor:"verdict" required:""`
-	NotHappened bool   `help:"Confirm that the call did not take effect and no longer can. The step is retried, or abandoned if the saga is compensated." xor:"verdict" required:""`
+	NotHappened bool   `help:"Confirm that the call had no effect and is not still in flight. The step is retried, or abandoned if the saga is being compensated." xor:"verdict" required:""`
 	Manual      string `help:"Mark the step as completed manually outside Ebb, with a reference such as a ticket or transaction ID." xor:"verdict" required:"" placeholder:"TEXT"`
 	Skip        bool   `help:"Skip the step as unnecessary, leaving the destination unchanged." xor:"verdict" required:""`
 	responseFlags

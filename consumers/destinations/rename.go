@@ -12,7 +12,8 @@ import (
 )
 
 // Apply registers the files like [sagastore.Store.Apply], with the same rules for renames as a
-// [Dir]. If a call could be made twice, it registers nothing and returns a *config.Problems.
+// [Dir] that does not serve all destinations. If a call could be made twice, it registers nothing
+// and returns a *config.Problems.
 func Apply(ctx context.Context, store *sagastore.Store, files []*config.Spec, mode sagastore.Mode) ([]sagastore.Change, error) {
 	versions, err := store.Versions(ctx)
 	if err != nil {
@@ -81,7 +82,8 @@ func duplicates(before, after, files []*config.Spec, latest map[string]*sagastor
 			case old != nil && introduces(same):
 				message = fmt.Sprintf("%q appears to make the same call as %q, which is still active", s.Name, other.Name)
 			case previous == nil && slices.Contains(orphans, other.Name) && s.Overlaps(other):
-				message = fmt.Sprintf("%q may be a rename of %q, which is still active but has no file", s.Name, other.Name)
+				message = fmt.Sprintf("%[1]q may be a rename of %[2]q, which is still active but has no valid file; "+
+					"if that file has an error, fix it first", s.Name, other.Name)
 			case introduces(func(a, b *config.Spec) bool { return related(a, b, latest) }):
 				message = fmt.Sprintf("%q and %q are names of the same renamed destination, and both would be active", s.Name, other.Name)
 			default:

@@ -87,7 +87,7 @@ func (h *HTTP) decodeRequest(c sagastore.Claimed) (render.Request, error) {
 func keyringFor(cfg Config) (keyring.Keyring, error) {
 	keys, err := keyring.Load(func(name string) (string, bool) { return getenv(cfg.Lookup, name), true }, cfg.Lookup.File)
 	if err == nil && keys.IsZero() && !cfg.Live.Redact.IsZero() {
-		err = fmt.Errorf("destination %s uses redact: %w", cfg.Live.Name, keyring.ErrNoKey)
+		err = fmt.Errorf("encrypt redacted fields for destination %s: %w", cfg.Live.Name, keyring.ErrNoKey)
 	}
 	return keys, err
 }

@@ -49,12 +49,12 @@ END $$; CREATE TRIGGER prolong BEFORE INSERT OR UPDATE ON ebb.steps FOR EACH ROW
 		}
 	})
 	lease := 2 * time.Second
-	begun := time.Now()
+	start := time.Now()
 	b.start(func(c *settings) {
 		c.Store, c.Timeout, c.LeaseMargin, c.Concurrency, c.Batch = store, lease/2, lease/2, orders, 10
 	})
 	// Wait until the process has been connected for a full lease and may expire claims.
-	b.until(func() (bool, string) { return time.Since(begun) > lease+lease/4, "not connected long enough" })
+	b.until(func() (bool, string) { return time.Since(start) > lease+lease/4, "not connected long enough" })
 	b.create(1, orders)
 	b.until(func() (bool, string) {
 		return b.fakeEndpoint.count() == orders, fmt.Sprintf("%d calls", b.fakeEndpoint.count())

@@ -15,7 +15,7 @@
 // partition root or is missing a table, and it grants the reader role access to the tables. Other
 // tables in the publication are left in place. Setup never drops a slot, because dropping an
 // unusable one would hide that some events were never streamed. Recovery detects this case with
-// [Unusable] and republishes the events.
+// [UnusableReason] and republishes the events.
 //
 // # Errors
 //

@@ -30,8 +30,8 @@
 //
 // Connect stores the connector's offset, which is a WAL position. The offset becomes invalid after
 // a relay takeover or a database restore. If it is too high, the connector skips events while still
-// reporting RUNNING. [HandBack] and [Forget] delete the offset; with snapshot.mode=no_data, the
-// connector then starts from the slot's confirmed position.
+// reporting RUNNING. [HandBack] and [ResetOffsets] delete the offset; with snapshot.mode=no_data,
+// the connector then starts from the slot's confirmed position.
 //
 // # Failpoints
 //

@@ -126,7 +126,7 @@ func freePort() (int, error) {
 	defer func() { _ = l.Close() }()
 	addr, ok := l.Addr().(*net.TCPAddr)
 	if !ok {
-		return 0, fmt.Errorf("find a free port: listener has address %s", l.Addr())
+		return 0, fmt.Errorf("find a free port: unexpected non-TCP address %s", l.Addr())
 	}
 	return addr.Port, nil
 }

@@ -11,7 +11,7 @@
 //     transaction (G10). PostgreSQL does not consider a session idle if it froze while sending a
 //     transaction, so package sagastore terminates those.
 //   - Both server and client close a connection whose peer has been unresponsive for about
-//     [Unanswered].
+//     [PeerTimeout].
 //
 // A connection string can override these values, for example with
 // ?idle_in_transaction_session_timeout=30s. Only the isolation level is fixed, regardless of role

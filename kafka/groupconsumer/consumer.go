@@ -275,7 +275,7 @@ const msgHandleFailed = "failed to process records"
 
 // handle retries Handle until the records are stored or the consumer stops.
 func (c *Consumer) handle(ctx context.Context, records []*kgo.Record) {
-	wait, begun := c.cfg.RetryBackoff, time.Now()
+	wait, start := c.cfg.RetryBackoff, time.Now()
 	for {
 		err := c.handleOnce(ctx, records)
 		c.handleFailures.Observe(ctx, c.cfg.Logger, err, msgHandleFailed, "group", c.cfg.Group)
@@ -286,7 +286,7 @@ func (c *Consumer) handle(ctx context.Context, records []*kgo.Record) {
 		if ctx.Err() != nil {
 			return
 		}
-		if c.timedOut(begun) {
+		if c.timedOut(start) {
 			return
 		}
 		sleep.For(ctx, wait)

@@ -35,9 +35,9 @@ func Delete(ctx context.Context, admin *kadm.Client, groups ...string) error {
 // RetryUntilEmpty retries change, an operation that requires an empty group, until it succeeds. It
 // gives up after 30 seconds.
 func RetryUntilEmpty(ctx context.Context, change func() error) error {
-	for begun := time.Now(); ; {
+	for start := time.Now(); ; {
 		err := change()
-		if err == nil || time.Since(begun) > leaveTimeout || !sleep.For(ctx, 200*time.Millisecond) {
+		if err == nil || time.Since(start) > leaveTimeout || !sleep.For(ctx, 200*time.Millisecond) {
 			return err
 		}
 	}

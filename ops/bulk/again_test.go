@@ -171,24 +171,27 @@ func TestRedo_PlanWarnsAboutCallsWithoutUndo(t *testing.T) {
 // A restore would lose calls that were made while nothing was streaming to Kafka.
 func TestAgain_WaitsForChangeStream(t *testing.T) {
 	t.Parallel()
-	b := setup(t)
-	b.repeatsResponses()
-	b.charged(1)
-	_, err := b.pool.Exec(t.Context(), "SELECT pg_create_logical_replication_slot(current_database(), 'pgoutput')")
-	require.NoError(t, err)
-	id, err := b.start(Selection{Action: Again, Destination: "billing", From: time.Now().Add(-time.Hour)}, 0)
-	require.NoError(t, err)
+	for name, sql := range map[string]string{
+		"inactive slot": "SELECT pg_create_logical_replication_slot(current_database(), 'pgoutput')",
+		"dropped slot":  "INSERT INTO ebb.slot_state (slot, confirmed, system_id, timeline) VALUES ('dropped', '0/0', '', 1)",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t)
+			b.repeatsResponses()
+			b.charged(1)
+			_, err := b.pool.Exec(t.Context(), sql)
+			require.NoError(t, err)
+			id, err := b.start(Selection{Action: Again, Destination: "billing", From: time.Now().Add(-time.Hour)}, 0)
+			require.NoError(t, err)
 
-	advanced, err := New(Config{Pool: b.pool, Store: b.store}).runOnce(t.Context())
-	require.NoError(t, err)
-	require.False(t, advanced)
-	progress, err := GetProgress(t.Context(), b.pool, b.store, id)
-	require.NoError(t, err)
-	require.Equal(t, 1, progress.Pending)
-	require.Contains(t, progress.WaitingFor, "change stream")
-
-	_, err = b.pool.Exec(t.Context(), "SELECT pg_drop_replication_slot(current_database())")
-	require.NoError(t, err)
-	b.run()
-	require.Equal(t, 1, b.await(id, finished).Succeeded)
+			advanced, err := New(Config{Pool: b.pool, Store: b.store}).runOnce(t.Context())
+			require.NoError(t, err)
+			require.False(t, advanced)
+			progress, err := GetProgress(t.Context(), b.pool, b.store, id)
+			require.NoError(t, err)
+			require.Equal(t, 1, progress.Pending)
+			require.Contains(t, progress.WaitingFor, "change stream")
+		})
+	}
 }

@@ -158,15 +158,20 @@ func (r *Runner) advance(ctx context.Context, o operation) (progressed bool, err
 	return true, r.actions[o.action].release(ctx, o)
 }
 
-// awaitsStream reports whether an action must wait because nothing is reading the database's
-// replication slots. Calls for finished orders need no incoming event, so they could otherwise be
+// streamDownSQL checks the slots that the monitor has seen, which may since have been dropped. If
+// the monitor has never run, it checks all slots of the database.
+const streamDownSQL = `SELECT coalesce(
+	(SELECT NOT bool_or(active IS TRUE) FROM ebb.slot_state LEFT JOIN pg_replication_slots ON slot_name = slot),
+	(SELECT NOT bool_or(active) FROM pg_replication_slots WHERE database = current_database()), false)`
+
+// awaitsStream reports whether an action must wait because nothing is reading the
+// replication slot. Calls for finished orders need no incoming event, so they could otherwise be
 // made without any record in Kafka, and a restore would lose them unnoticed.
 func awaitsStream(ctx context.Context, pool *pgxpool.Pool, a Action) (down bool, err error) {
 	if a != Replay && a != Again && a != Redo {
 		return false, nil
 	}
-	err = pool.QueryRow(ctx, `SELECT coalesce(NOT bool_or(active), false) FROM pg_replication_slots
-		WHERE database = current_database()`).Scan(&down)
+	err = pool.QueryRow(ctx, streamDownSQL).Scan(&down)
 	return down, err
 }
 

@@ -15,6 +15,7 @@ import (
 func CompareDestinations(dir string, files []config.File, versions []*sagastore.Version) []Finding {
 	latest := sagastore.Latest(versions)
 	var out []Finding
+	var unregistered []string
 	report := func(level Level, fix, what string, args ...any) {
 		out = append(out, Finding{Level: level, What: fmt.Sprintf(what, args...), Fix: fix + " " + dir})
 	}
@@ -32,16 +33,21 @@ func CompareDestinations(dir string, files []config.File, versions []*sagastore.
 		case parseErr != nil:
 			report(Error, "ebb config check", "%s is invalid: version %d is still in use", f.Path, v.Version)
 		case v == nil || v.Removed:
-			report(Error, "ebb config apply", "%s is not registered and receives no orders", name)
+			unregistered = append(unregistered, name)
 		case v.Hash != s.Hash:
 			report(Error, "ebb config apply", "%s has unapplied changes: version %d is still in use", f.Path, v.Version)
 		}
 	}
+	fix := "ebb config apply"
 	for name, v := range latest {
 		if !v.Removed {
+			fix = "if it replaces a destination that has no file, add `renamed_from`; then run ebb config apply"
 			report(Warn, "add its file, or remove the destination with ebb config apply --prune",
 				"%s has no file in this directory but is still registered and receives orders", name)
 		}
+	}
+	for _, name := range unregistered {
+		report(Error, fix, "%s is not registered and receives no orders", name)
 	}
 	return out
 }

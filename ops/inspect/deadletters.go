@@ -20,15 +20,15 @@ var ErrNoDeadLetter = errors.New("no such dead letter")
 
 // DeadLetter is a record that could not be read, with its offset.
 type DeadLetter struct {
-	ID        int64     `json:"id"`
-	Topic     string    `json:"topic"`
-	Partition int32     `json:"partition"`
-	Offset    int64     `json:"offset"`
-	Reason    string    `json:"reason"`
-	Ended     string    `json:"ended,omitempty"` // redriven or dismissed
-	Key       Bytes     `json:"key"`
-	Size      int       `json:"valueBytes"` // value length, or -1 if null
-	At        time.Time `json:"at"`
+	ID         int64     `json:"id"`
+	Topic      string    `json:"topic"`
+	Partition  int32     `json:"partition"`
+	Offset     int64     `json:"offset"`
+	Reason     string    `json:"reason"`
+	Resolution string    `json:"resolution,omitempty"` // redriven or dismissed
+	Key        Bytes     `json:"key"`
+	Size       int       `json:"valueBytes"` // value length, or -1 if null
+	At         time.Time `json:"at"`
 	// Withheld reports that the value and its size are omitted because it may contain redacted
 	// fields.
 	Withheld bool `json:"valueWithheld,omitempty"`
@@ -123,7 +123,7 @@ WHERE resolution = '' AND ($1 = '' OR topic = $1) GROUP BY topic, reason ORDER B
 }
 
 func (l *DeadLetter) columns() []any {
-	return []any{&l.ID, &l.Topic, &l.Partition, &l.Offset, &l.Reason, &l.Ended, (*[]byte)(&l.Key), &l.Size, &l.At}
+	return []any{&l.ID, &l.Topic, &l.Partition, &l.Offset, &l.Reason, &l.Resolution, (*[]byte)(&l.Key), &l.Size, &l.At}
 }
 
 // DeadLetterByID returns a dead letter with its whole record, or ErrNoDeadLetter.

@@ -31,12 +31,12 @@ var ErrReasonMentionsCustomer = errors.New("the reason is stored permanently and
 // An order can be erased once it is in a terminal state and Ebb has read all of its events and
 // finished their calls. An unread event from the past hour is considered in flight.
 var ordersSQL = fmt.Sprintf(`SELECT o.id, CASE
-	WHEN o.attention IS NOT NULL THEN 'it waits for a person: ' || o.attention
-	WHEN o.status NOT IN ('DELIVERED', 'CANCELED', 'REJECTED') THEN 'it is ' || o.status || ': it has to be delivered or canceled first'
-	WHEN s.open THEN 'its calls have not all ended: see ebb saga show ' || o.id
+	WHEN o.attention IS NOT NULL THEN 'requires operator action: ' || o.attention
+	WHEN o.status NOT IN ('DELIVERED', 'CANCELED', 'REJECTED') THEN 'status is ' || o.status || '; deliver or cancel it first'
+	WHEN s.open THEN 'has unfinished steps; see ebb saga show ' || o.id
 	WHEN EXISTS (SELECT FROM orders.outbox e WHERE e.id >= %s AND e.aggregateid = o.id::text
 		AND EXISTS (SELECT FROM ebb.destinations d WHERE d.aggregate = 'order' AND e.type = ANY (d.event_types) AND d.applied_at <= e.created_at)
-		AND NOT EXISTS (SELECT FROM ebb.events WHERE id = e.id)) THEN 'its last events are on their way: try again in a minute'
+		AND NOT EXISTS (SELECT FROM ebb.events WHERE id = e.id)) THEN 'has unprocessed events; retry in a minute'
 	ELSE '' END, greatest(o.updated_at, s.last)
 FROM orders.orders o CROSS JOIN LATERAL (
 	SELECT coalesce(bool_or(state IN ('RUNNING', 'FAILING', 'COMPENSATING') OR attention <> ''

@@ -145,16 +145,16 @@ func addCalls(ctx context.Context, pool *pgxpool.Pool, ids []uuid.UUID, traces m
 		}
 		dir, err := saga.ParseDirection(c.direction)
 		if err == nil {
-			t.call(c, saga.Key(c.saga, c.destination, dir, c.request))
+			t.addAttempt(c, saga.Key(c.saga, c.destination, dir, c.request))
 		}
 		return err
 	})
 	return err
 }
 
-// call adds an attempt's span, preceded by the step's span if this is the first attempt under key.
-// Calls must be grouped by key.
-func (t *trace) call(c call, key string) {
+// addAttempt adds a span for one attempt, creating the step's span on the first.
+// Attempts must be grouped by idempotency key.
+func (t *trace) addAttempt(c call, key string) {
 	if key != t.step.key {
 		span := t.add(t.context, key, c.destination+" "+c.direction, c.started, c.ended)
 		span.Kind = tracepb.Span_SPAN_KIND_CLIENT

@@ -21,8 +21,8 @@ import (
 const tailRecords = 100
 
 // checkTail rejects a restarted database that lacks a step result or journal entry that it
-// published. Committed offsets cannot show this for records after the last commit of [Ends], which
-// lags by seconds and does not advance while the compensator is down.
+// published. Committed offsets cannot show this for records after the last commit of
+// [EndOffsetsGroup], which lags by seconds and does not advance while the compensator is down.
 func (c *Checker) checkTail(ctx context.Context, h History) error {
 	if !h.Restarted || c.cfg.ReadOnly { // read-only services cannot access these topics and make no calls
 		return nil

@@ -62,7 +62,7 @@ func (s *Store) wakeResumed(ctx context.Context, names ...string) {
 func (s *Store) resumeDue(ctx context.Context) error {
 	rows, err := s.pool.Query(ctx, `WITH ended AS (DELETE FROM ebb.paused_destinations WHERE until <= statement_timestamp() RETURNING *)
 INSERT INTO ebb.operator_actions (who, action, target, reason)
-	SELECT who, 'resume destination', name, 'the pause was to end now: ' || reason FROM ended RETURNING target`)
+	SELECT who, 'resume destination', name, 'pause expired: ' || reason FROM ended RETURNING target`)
 	if err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ func TestErase_SurvivesRedelivery(t *testing.T) {
 	out, code = s.run("erase", "--customer", customer, "--dry-run")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "order "+delivered+": would be erased")
-	require.Contains(t, out, "order "+open+": skipped: it is CONFIRMED: it has to be delivered or canceled first")
+	require.Contains(t, out, "order "+open+": skipped: status is CONFIRMED; deliver or cancel it first")
 	require.NotEmpty(t, harness.TablesWith(t, s.ebb, customer))
 	out, code = s.run("erase", "--customer", customer, "--yes", "--reason", "asked by "+customer)
 	require.Equal(t, 2, code, out)

@@ -86,7 +86,7 @@ func TestUndo_FailsOrIsMissing(t *testing.T) {
 		s.ebb.Launch()
 		require.Equal(t, 2, s.ebb.Wait(), "a file without an undo is rejected")
 		require.Contains(t, s.ebb.Output(), "shipping.yaml")
-		require.Contains(t, s.ebb.Output(), "undo is missing")
+		require.Contains(t, s.ebb.Output(), "undo is required")
 		s.rewrite(chain().with(simulator.Shipping, func(d *file) { d.undo = "undo: none" }))
 		s.restart()
 		s.cancel(id)

@@ -33,7 +33,7 @@ func TestCancel_AfterPivot(t *testing.T) {
 	s.until(func() (bool, string) { return s.order(kept).Attention == nil, "attention was not cleared" })
 	out, code = s.run("saga", "keep", s.sagaID(kept), "--reason", "again")
 	require.Equal(t, exitRejected, code, out)
-	require.Contains(t, out, "not on hold")
+	require.Contains(t, out, "no pending compensation decision")
 	out, code = s.run("saga", "compensate", s.sagaID(undone), "--reason", "parcel returned")
 	require.Zero(t, code, out)
 	s.await(undone, "CANCELED")

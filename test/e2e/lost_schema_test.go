@@ -49,7 +49,7 @@ func TestRegistry_LosesSchemasUnderLoad(t *testing.T) {
 		create()
 		var steps, orders int
 		require.NoError(t, s.ebb.DB().QueryRow(testkit.Context(t), `SELECT
-			(SELECT count(*) FROM ebb.steps WHERE reason LIKE 'failed to decode event: schema id%' AND epoch > 1),
+			(SELECT count(*) FROM ebb.steps WHERE reason LIKE 'failed to decode event: schema ID%' AND epoch > 1),
 			(SELECT count(*) FROM orders.orders o JOIN ebb.sagas s ON s.id = o.created_event
 				WHERE o.status = 'PENDING' AND s.state IN ('COMPLETED', 'COMPENSATED'))`).
 			Scan(&steps, &orders))

@@ -283,7 +283,7 @@ func (s *stack) recover(known bool) {
 	s.ebb.Infrastructure(func(infra *harness.Ebb) {
 		out, code := infra.CLI("recover", "--dry-run")
 		require.Equal(s.t, exitFailed, code, out)
-		require.Contains(s.t, out, "why")
+		require.Contains(s.t, out, "reason ")
 		if known {
 			require.Contains(s.t, out, "orders lost 3")
 		}

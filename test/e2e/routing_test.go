@@ -15,7 +15,7 @@ func TestRouting_EdgeCaseValues(t *testing.T) {
 	cases := map[string]struct{ response, url, reason string }{ // by aggregate
 		"absent":  {`{}`, "", "value is absent"},
 		"void":    {`{"score":null}`, "", "value is null"},
-		"word":    {`{"score":"abc"}`, "", "value is text"},
+		"word":    {`{"score":"abc"}`, "", "value is a string"},
 		"list":    {`{"score":[]}`, "", "value is an array"},
 		"numeric": {`{"score":"70"}`, "POST /reviewed-charges", ""},
 		"shorter": {`{"score":"69"}`, "POST /charges", ""}, // as text, "69" sorts after "100"

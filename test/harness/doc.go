@@ -25,8 +25,8 @@
 //   - I2: Every order has exactly one outcome, and the ledger agrees with it.
 //   - I3: No offset is ahead of what is durably stored.
 //
-// [Canary] checks I4 by searching for a planted credential. [Rerun] checks I5 by consuming every
-// topic again. [StartSim] checks I1 at the end of every test.
+// [RequireNoLeak] checks I4 by searching for a planted credential. [Rerun] checks I5 by consuming
+// every topic again. [StartSim] checks I1 at the end of every test.
 //
 // # Rules
 //

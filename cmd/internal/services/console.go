@@ -36,7 +36,7 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 	s.OnClose(client.Close)
 	cfg := console.Config{
 		StatusConfig: inspect.StatusConfig{Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client},
-		Orders:       orders, CurrencyScale: schemas.CurrencyScale, Learn: TopicScanner(s, opts.Envelope, log),
+		Orders:       orders, CurrencyScale: schemas.CurrencyScale, Backfill: TopicScanner(s, opts.Envelope, log),
 		Envelope: opts.Envelope, Outcome: OutcomeHandler(s, orders), Logger: log,
 	}
 	cfg.Identity = func(context.Context) error { return s.Guard.Verified() }
