@@ -82,10 +82,11 @@ func (c *upCmd) Run(e *env, command *kong.Context) error {
 	}
 	// Open the listeners first, because starting the database is slow.
 	listeners, err := c.listen(e.ctx)
-	defer listeners.Close()
 	if err != nil {
+		listeners.Close()
 		return err
 	}
+	defer listeners.Close()
 	servers, err := infra.Start(e.ctx, c.infraConfig(e), c.Partitions)
 	if err != nil {
 		return ignoreInterrupt(e.ctx, err)

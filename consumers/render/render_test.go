@@ -459,7 +459,10 @@ func TestShippedFiles(t *testing.T) {
 
 func BenchmarkDo(b *testing.B) {
 	s := parse(b, `
-request: { method: POST, url: "/orders/{event:$.orderId}", body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}", currency: "{event:$.currency}" } }
+request:
+  method: POST
+  url: "/orders/{event:$.orderId}"
+  body: { orderId: "{event:$.orderId}", amount: "{event:$.totalAmount}", currency: "{event:$.currency}" }
 when: { path: "$.shippingType", op: eq, value: domestic }
 undo: none
 `)
