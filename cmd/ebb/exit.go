@@ -15,6 +15,7 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/failover"
+	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/ops/bulk"
@@ -45,7 +46,7 @@ func (e *notFoundError) Unwrap() error { return e.error }
 func exitCode(err error) int {
 	switch {
 	case cmderr.Is[*cmderr.UsageError](err), cmderr.Is[*lifecycle.AddrInUseError](err),
-		cmderr.Is[*connector.ValidationError](err), cmderr.Is[*reconcile.TooManyRowsError](err),
+		cmderr.Is[*connector.ValidationError](err), cmderr.Is[*reconcile.TooManyRowsError](err), cmderr.Is[*relay.TableError](err),
 		cmderr.Is[*auth.SettingError](err), cmderr.Is[*service.ConfigError](err), cmderr.Is[*destinations.UnknownError](err),
 		errors.Is(err, bulk.ErrInvalid), errors.Is(err, resolve.ErrInvalid), errors.Is(err, demo.ErrInvalidURL):
 		return exitUsage

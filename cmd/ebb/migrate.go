@@ -17,7 +17,7 @@ import (
 type migrateCmd struct {
 	connFlags
 	slotFlag
-	Outbox      []string `help:"Additional outbox table to publish. It must already have been created with the producer/outbox package." placeholder:"SCHEMA.TABLE"`
+	Outbox      []string `help:"Additional outbox table to publish. It must have the columns id, aggregatetype, aggregateid and payload." placeholder:"SCHEMA.TABLE"`
 	Aggregate   []string `help:"Additional aggregate type to create a topic for. Use with a custom outbox." placeholder:"TYPE"`
 	Partitions  int32    `help:"Partition count for new topics. With 0, the count is 12, or 1 when connected to ebb up." default:"0"`
 	Replication int16    `help:"Replication factor for new topics. Use 0 for the broker default." default:"0"`
@@ -77,7 +77,10 @@ func (c *migrateCmd) database(e *env) (*cdc.Result, error) {
 	}
 	pool.Close()
 	result, err := setup.Migrate(e.ctx, c.DSN, c.slot(c.connFlags), c.Outbox...)
-	return &result, err
+	if err != nil {
+		return nil, err
+	}
+	return &result, nil
 }
 
 func (c *migrateCmd) topics(e *env) ([]topicResult, error) {

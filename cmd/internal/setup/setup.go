@@ -5,10 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/retention"
@@ -21,7 +25,8 @@ import (
 var ErrOldData = errors.New("data from release 0.1 cannot be upgraded")
 
 // Migrate migrates both database schemas and sets up change data capture for the default outboxes
-// and any additional ones.
+// and any additional ones. If one of those cannot be streamed, it returns a *relay.TableError and
+// changes nothing.
 func Migrate(ctx context.Context, dsn, slot string, outboxes ...string) (cdc.Result, error) {
 	conn, err := pgsession.Connect(ctx, dsn, "ebb-migrate")
 	if err != nil {
@@ -35,6 +40,9 @@ func Migrate(ctx context.Context, dsn, slot string, outboxes ...string) (cdc.Res
 	if old {
 		return cdc.Result{}, fmt.Errorf("%w: use an empty database; with Docker Compose, run `docker compose down --volumes`", ErrOldData)
 	}
+	if err := checkOutboxes(ctx, conn, outboxes); err != nil {
+		return cdc.Result{}, err
+	}
 	if err := postgres.Migrate(ctx, dsn); err != nil {
 		return cdc.Result{}, err
 	}
@@ -47,6 +55,17 @@ func Migrate(ctx context.Context, dsn, slot string, outboxes ...string) (cdc.Res
 		err = errors.Join(err, retention.SlotCreated(ctx, conn, slot, tables))
 	}
 	return result, err
+}
+
+// checkOutboxes checks all tables except the default ones, which may not exist yet.
+func checkOutboxes(ctx context.Context, conn *pgx.Conn, tables []string) error {
+	var problems []error
+	for _, table := range tables {
+		if !slices.Contains(cdc.DefaultTables(), table) {
+			problems = append(problems, relay.CheckTable(ctx, conn, table))
+		}
+	}
+	return errors.Join(problems...)
 }
 
 // Topics returns the pipeline's topics. Events are retained for a week, and the records needed
