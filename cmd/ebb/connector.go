@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
@@ -40,17 +42,23 @@ func (p connectFlags) client() (*connector.Client, error) {
 type streamFlags struct {
 	Prefix string            `help:"Value of topic.prefix. It identifies the connector's offsets and must never change." default:"${prefix}" placeholder:"TEXT"`
 	Slot   string            `help:"Replication slot name." default:"${slot}"`
-	Outbox []string          `help:"Additional outbox table to stream. Add it to the publication with ebb migrate first." placeholder:"SCHEMA.TABLE"`
+	Outbox []string          `help:"Outbox table to add if --dsn is not set. Add it to the publication with ebb migrate first." placeholder:"SCHEMA.TABLE"`
 	Set    map[string]string `help:"Set a connector option. Options that prevent event loss cannot be overridden." mapsep:"none" placeholder:"OPTION=VALUE"`
 }
 
-func (f streamFlags) config(name string) connector.Config {
-	return connector.Config{Name: name, Prefix: f.Prefix, Slot: f.Slot, Tables: append(cdc.DefaultTables(), f.Outbox...), Set: f.Set}
+func (f streamFlags) render(name string, tables []string) (map[string]string, error) {
+	tables = slices.Concat(cdc.DefaultTables(), f.Outbox, tables)
+	config, err := connector.Config{Name: name, Prefix: f.Prefix, Slot: f.Slot, Tables: tables, Set: f.Set}.Render()
+	if err != nil {
+		return nil, cmderr.Usage(err)
+	}
+	return config, nil
 }
 
 type connectorApplyCmd struct {
 	connectFlags
 	streamFlags
+	DSN     string        `help:"PostgreSQL connection string, used to read the tables of the publication." env:"EBB_DSN" placeholder:"DSN"`
 	DryRun  bool          `help:"Print the changes without applying them."`
 	Stopped bool          `help:"Leave the connector stopped, for ebb recover. A new connector is created without starting." env:"EBB_CONNECTOR_STOPPED"`
 	Wait    time.Duration `help:"Maximum time to wait for the connector to start. Use 0 to skip waiting." default:"2m"`
@@ -60,6 +68,9 @@ func (connectorApplyCmd) Help() string {
 	return `Kafka Connect first validates a changed configuration, including against the database. If validation fails, nothing is
 changed. Options that Ebb does not manage are removed unless passed with --set. Exits 1 if the connector fails to start.
 
+The connector streams every outbox of the publication. If --dsn is not set or the publication cannot be read, it keeps
+the tables that it already streams.
+
 Examples:
 
   ebb connector apply --connect http://127.0.0.1:8083
@@ -68,11 +79,18 @@ Examples:
 }
 
 func (c *connectorApplyCmd) Run(e *env) error {
-	config, err := c.config(c.Name).Render()
-	if err != nil {
-		return cmderr.Usage(err)
+	if _, err := c.render(c.Name, nil); err != nil { // report invalid flags before connecting
+		return err
 	}
 	client, err := c.client()
+	if err != nil {
+		return err
+	}
+	tables, err := c.tables(e, client)
+	if err != nil {
+		return err
+	}
+	config, err := c.render(c.Name, tables)
 	if err != nil {
 		return err
 	}
@@ -93,6 +111,33 @@ func (c *connectorApplyCmd) Run(e *env) error {
 		result.State = status.OverallState()
 	}
 	return errors.Join(printOne(e, result, printApplied), err)
+}
+
+// tables returns the outboxes of the publication or, if those are unknown, of the connector. Debezium
+// advances the slot past the rows of tables that it does not stream, so omitting one loses events.
+func (c *connectorApplyCmd) tables(e *env, client *connector.Client) ([]string, error) {
+	if c.DSN != "" {
+		tables, err := c.publishedTables(e)
+		if err == nil && len(tables) > 0 {
+			return tables, nil
+		}
+		e.log.WarnContext(e.ctx, "failed to read the publication; newly published outboxes are not added to the connector",
+			"error", cmp.Or(err, errors.New("it is missing or empty; run `ebb migrate`")))
+	}
+	current, err := client.Config(e.ctx, c.Name)
+	if cmderr.Is[*connector.NotFoundError](err) {
+		return nil, nil
+	}
+	return connector.Tables(current), err
+}
+
+func (c *connectorApplyCmd) publishedTables(e *env) ([]string, error) {
+	pool, err := e.dialer(connFlags{DSN: c.DSN}).Pool(e.ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	defer pool.Close()
+	return cdc.PublishedTables(e.ctx, pool, cdc.DefaultPublication)
 }
 
 func printApplied(w io.Writer, a connector.Applied) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/connector/connecttest"
+	"github.com/ebbline/ebb/test/testkit"
 )
 
 func TestConnectorApply_IdempotentWithDiff(t *testing.T) {
@@ -111,4 +112,33 @@ func TestConnector_ReportsFailureCause(t *testing.T) {
 	require.Equal(t, "connector ebb-outbox: resume\n", stdout)
 	status, _, _ = run("restart", "--name", "other")
 	require.Equal(t, exitNotFound, status)
+}
+
+func TestConnectorApply_KeepsOutboxes(t *testing.T) {
+	t.Parallel()
+	fake := connecttest.Start(t)
+	apply := func(args ...string) string {
+		t.Helper()
+		status, _, stderr := ebb(t, append([]string{"connector", "apply", "--connect", fake.URL}, args...)...)
+		require.Equal(t, exitOK, status, stderr)
+		fake.Lock()
+		defer fake.Unlock()
+		return fake.Configs[connector.DefaultName]["table.include.list"]
+	}
+	const own = `ebb\.outbox,orders\.outbox`
+	dsn := testkit.DB(t)
+	exec := func(sql string) {
+		t.Helper()
+		_, err := testkit.Pool(t, dsn).Exec(t.Context(), sql)
+		require.NoError(t, err)
+	}
+	require.Equal(t, own+`,shop\.outbox`, apply("--outbox", "shop.outbox"))
+	require.Equal(t, own+`,shop\.outbox`, apply(), "no database")
+	require.Equal(t, own+`,shop\.outbox`, apply("--dsn", "postgres://127.0.0.1:1/ebb"), "unreachable database")
+	require.Equal(t, own+`,shop\.outbox`, apply("--dsn", dsn), "no publication")
+
+	exec("CREATE TABLE outbox (aggregatetype text); CREATE TABLE prices (); CREATE PUBLICATION ebb_outbox_pub FOR TABLE outbox")
+	require.Equal(t, own+`,public\.outbox`, apply("--dsn", dsn))
+	exec("DROP PUBLICATION ebb_outbox_pub; CREATE PUBLICATION ebb_outbox_pub FOR ALL TABLES")
+	require.Equal(t, own+`,public\.outbox`, apply("--dsn", dsn, "--outbox", "public.outbox"))
 }

@@ -47,6 +47,7 @@ func TestUp_DeliversExternalOutbox(t *testing.T) {
 	p.mustRun("migrate", "--outbox", "shop.outbox", "--slot", p.slot)
 	exec(insert + `'{"orderId": 9007199254740993, "total": 12.30}')`)
 	require.JSONEq(t, `{"order":9007199254740993,"total":12.30}`, testkit.Receive(t, calls, "the call for the first event"))
+	require.Contains(t, p.mustRun("reconcile", "--slot", p.slot), "outbox shop.outbox was not compared")
 
 	exec("CREATE TABLE shop.prices (id int PRIMARY KEY); ALTER PUBLICATION ebb_outbox_pub ADD TABLE shop.prices")
 	exec("INSERT INTO shop.prices VALUES (1)")

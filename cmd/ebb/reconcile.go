@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/services"
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/reconcile"
 )
@@ -19,13 +20,16 @@ type reconcileCmd struct {
 	slotFlag
 	Since  time.Duration `help:"Maximum age of the outbox rows to compare." default:"24h"`
 	Wait   time.Duration `help:"Maximum time to wait for the replication slot to confirm the latest rows." default:"1m"`
-	Outbox []string      `help:"Additional outbox table to compare." placeholder:"SCHEMA.TABLE"`
+	Outbox []string      `help:"Outbox table that must be compared, even if it is not published." placeholder:"SCHEMA.TABLE"`
 	Every  time.Duration `help:"Repeat at this interval and export metrics. Use 0 to run once." default:"0"`
 }
 
 func (reconcileCmd) Help() string {
 	return `Verifies that every committed outbox row has a Kafka record. Lists any missing rows and exits 1, unless Kafka retention
 explains their absence. Run "ebb recover --since TIME" to republish them with their original IDs.
+
+All outboxes of the publication are checked. Those without the columns and UUIDv7 IDs of a producer/outbox table are
+listed as not compared, which causes exit code 1 only if --outbox names them.
 
 Examples:
 
@@ -53,7 +57,7 @@ func (c *reconcileCmd) Run(e *env) error {
 	compare := func(ctx context.Context) (*reconcile.Report, error) {
 		return reconcile.Run(ctx, reconcile.Config{
 			Pool: pool, Brokers: kafka.Brokers, KafkaOptions: kafka.Options, Slot: c.slot(c.connFlags),
-			Outboxes: append([]string{"orders.outbox", "ebb.outbox"}, c.Outbox...),
+			Outboxes: append(cdc.DefaultTables(), c.Outbox...),
 			Wait:     c.Wait,
 		}, time.Now().Add(-c.Since))
 	}
@@ -78,8 +82,13 @@ const maxPrintedRows = 50
 
 func printReconcileReport(w io.Writer, c *reconcile.Report) {
 	fmt.Fprintf(w, "%d rows from %s to %s, %d records read\n", c.Rows, formatTime(c.From), formatTime(c.To), c.Records)
+	scope := ""
+	for _, s := range c.Skipped {
+		fmt.Fprintf(w, "outbox %s was not compared: %s\n", s.Table, s.Reason)
+		scope = " in the compared outboxes"
+	}
 	if len(c.Missing) == 0 {
-		fmt.Fprintln(w, "no missing rows")
+		fmt.Fprintln(w, "no missing rows"+scope)
 		return
 	}
 	rows := [][]string{}

@@ -48,7 +48,7 @@ func (c Config) withDefaults() Config {
 	if len(c.Tables) == 0 {
 		c.Tables = cdc.DefaultTables()
 	}
-	c.Tables = slices.Sorted(slices.Values(c.Tables))
+	c.Tables = slices.Compact(slices.Sorted(slices.Values(c.Tables)))
 	return c
 }
 
@@ -203,6 +203,16 @@ func (c Config) producer() map[string]string {
 		"topic.creation.heartbeat.retention.ms":       "86400000",
 		"topic.creation.heartbeat.replication.factor": "-1",
 	}
+}
+
+// Tables returns the tables that a connector with the given options streams, in schema.table form.
+func Tables(options map[string]string) (tables []string) {
+	for pattern := range strings.SplitSeq(options["table.include.list"], ",") {
+		if name := strings.ReplaceAll(strings.TrimSpace(pattern), `\`, ""); tableName.MatchString(name) {
+			tables = append(tables, name)
+		}
+	}
+	return tables
 }
 
 func quoted(names []string, by string) string {

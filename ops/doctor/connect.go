@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -132,7 +133,7 @@ func (d *Doctor) checkConnectorConfig(ctx context.Context) ([]Finding, error) {
 	}
 	want := connector.Config{Prefix: have["topic.prefix"], Slot: d.cfg.Slot, Tables: d.cfg.Tables}
 	if d.conn != nil {
-		if want.Tables, err = d.publishedTables(ctx); err != nil {
+		if want.Tables, err = cdc.PublishedTables(ctx, d.conn, cdc.DefaultPublication); err != nil {
 			return nil, err
 		}
 	}

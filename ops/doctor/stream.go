@@ -32,17 +32,6 @@ func findings(problems []monitor.Problem) (out []Finding) {
 	return out
 }
 
-// publishedTables returns the tables explicitly listed in the publication.
-func (d *Doctor) publishedTables(ctx context.Context) ([]string, error) {
-	rows, err := d.conn.Query(ctx,
-		`SELECT format('%s.%s', n.nspname, c.relname) FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid
-		JOIN pg_class c ON c.oid = r.prrelid JOIN pg_namespace n ON n.oid = c.relnamespace WHERE p.pubname = $1`, cdc.DefaultPublication)
-	if err != nil {
-		return nil, err
-	}
-	return pgx.CollectRows(rows, pgx.RowTo[string])
-}
-
 // checkColumns reports published tables that are not valid outboxes.
 func (d *Doctor) checkColumns(ctx context.Context) ([]Finding, error) {
 	rows, err := d.conn.Query(ctx,

@@ -18,7 +18,8 @@ type Config struct {
 	KafkaOptions []kgo.Opt
 	// Slot is the replication slot that must have confirmed the rows.
 	Slot string
-	// Outboxes lists the outbox tables as schema.table.
+	// Outboxes lists the tables that must be compared, as schema.table. The other outboxes of the
+	// publication are compared if possible, and otherwise listed in Report.Skipped.
 	Outboxes []string
 	// Wait is how long to wait for the slot to confirm the rows. It defaults to 1 minute.
 	Wait time.Duration

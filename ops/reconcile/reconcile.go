@@ -43,12 +43,13 @@ type Report struct {
 	Records int       `json:"records"` // records read
 	Copies  int       `json:"copies"`  // duplicate records
 	Missing []Missing `json:"missing"` // oldest first
+	Skipped []Skipped `json:"skipped"`
 }
 
 // row is the in-memory state of an outbox row.
 type row struct {
-	table int8 // index in Config.Outboxes
-	seen  bool // its record was read
+	table int16 // index in Config.Outboxes
+	seen  bool  // its record was read
 }
 
 // window holds the rows of a time window.
@@ -66,6 +67,10 @@ func Run(ctx context.Context, cfg Config, from time.Time) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
+	var skipped []Skipped
+	if cfg.Outboxes, skipped, err = cfg.tables(ctx, from); err != nil {
+		return nil, err
+	}
 	w, err := cfg.read(ctx, from)
 	if err != nil {
 		return nil, err
@@ -73,7 +78,7 @@ func Run(ctx context.Context, cfg Config, from time.Time) (*Report, error) {
 	if err := cfg.confirmed(ctx, w.behind); err != nil {
 		return nil, err
 	}
-	report := &Report{From: w.from, To: w.to, Rows: len(w.rows), Missing: []Missing{}}
+	report := &Report{From: w.from, To: w.to, Rows: len(w.rows), Missing: []Missing{}, Skipped: skipped}
 	kept, err := cfg.scan(ctx, w, report)
 	if err != nil {
 		return nil, err
@@ -96,7 +101,7 @@ func (c Config) read(ctx context.Context, from time.Time) (*window, error) {
 				if len(w.rows) == c.MaxRows {
 					return &TooManyRowsError{c.MaxRows}
 				}
-				w.rows[id], w.topics[schemas.TopicPrefix+aggregate] = row{table: int8(i)}, true
+				w.rows[id], w.topics[schemas.TopicPrefix+aggregate] = row{table: int16(i)}, true
 				return nil
 			}); err != nil {
 				return err

@@ -33,6 +33,9 @@ func Reconciler(
 			case err != nil:
 				log.WarnContext(ctx, "failed to compare outboxes with Kafka", "error", err)
 			default:
+				for _, s := range report.Skipped {
+					log.WarnContext(ctx, "outbox was not compared with Kafka", "table", s.Table, "reason", s.Reason)
+				}
 				n := report.Lost()
 				missing.Set(float64(n))
 				if n > 0 {
