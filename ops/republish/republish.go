@@ -23,7 +23,7 @@ type Config struct {
 	// Relay holds the stream's addresses and names. It is required even if the Debezium connector
 	// reads the slot.
 	Relay relay.Config
-	// Topics lists the pipeline's topics.
+	// Topics lists the pipeline's topics. The topics that destinations read are checked as well.
 	Topics []topics.Spec
 	// Since forces rows from this time on to be republished, regardless of what Find detects. If it
 	// is zero, Find determines the time.
@@ -133,7 +133,11 @@ func (l *Loss) store(ctx context.Context, cfg Config) error {
 
 // createTopics creates missing topics, including those for which the outboxes have no events.
 func createTopics(ctx context.Context, cfg Config) error {
-	_, err := topics.Ensure(ctx, cfg.Relay.Brokers, cfg.Topics, cfg.Relay.KafkaOptions...)
+	others, err := otherTopics(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	_, err = topics.Ensure(ctx, cfg.Relay.Brokers, append(others, cfg.Topics...), cfg.Relay.KafkaOptions...)
 	return err
 }
 

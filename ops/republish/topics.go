@@ -56,12 +56,47 @@ func lostTopics(ctx context.Context, cfg Config) (deleted, changed []string, err
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	deleted, listed, err := missingTopics(ctx, cfg.Pool, admin, cfg.Topics)
+	others, err := otherTopics(ctx, cfg)
 	if err != nil {
 		return nil, nil, err
 	}
+	deleted, listed, err := missingTopics(ctx, cfg.Pool, admin, slices.Concat(cfg.Topics, others))
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, t := range others { // their events may come from any outbox, so assume that there were some
+		if errors.Is(listed[t.Name].Err, kerr.UnknownTopicOrPartition) && !slices.Contains(deleted, t.Name) {
+			deleted = append(deleted, t.Name)
+		}
+	}
 	changed, err = changedTopics(ctx, cfg.Pool, admin, listed)
 	return deleted, changed, err
+}
+
+// otherTopics returns the topics that destinations read and that are not in cfg.Topics. They have
+// the settings of the order topic.
+func otherTopics(ctx context.Context, cfg Config) ([]topics.Spec, error) {
+	var template topics.Spec
+	known := []string{}
+	for _, t := range cfg.Topics {
+		known = append(known, t.Name)
+		if t.Name == schemas.TopicOrder {
+			template = t
+		}
+	}
+	// CollectRows returns the error
+	rows, _ := cfg.Pool.Query(ctx, `SELECT DISTINCT $1 || aggregate FROM (
+			SELECT DISTINCT ON (name) aggregate, removed FROM ebb.destinations ORDER BY name, version DESC
+		) latest WHERE NOT removed AND $1 || aggregate <> ALL ($2) ORDER BY 1`, schemas.TopicPrefix, known)
+	specs, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (topics.Spec, error) {
+		spec := template
+		err := row.Scan(&spec.Name)
+		return spec, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the topics of destinations: %w", err)
+	}
+	return specs, nil
 }
 
 // longestRetention returns the longest topic retention. Older records would have expired anyway.

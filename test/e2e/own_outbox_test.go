@@ -1,0 +1,120 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/ebbline/ebb/test/harness"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// tenant is a service with a five-column outbox, whose events are charged by a fake API that is not
+// idempotent.
+type tenant struct {
+	*stack
+	mu     sync.Mutex
+	ledger []string
+}
+
+func startTenant(t *testing.T) *tenant {
+	t.Helper()
+	s := &tenant{}
+	api := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.ledger = append(s.ledger, r.URL.Path[1:])
+	}))
+	t.Cleanup(api.Close)
+	s.stack = startWith(t, chain(), harness.Options{DSN: startServer(t).DSN(), Partitions: 1})
+	_, err := s.ebb.DB().Exec(t.Context(),
+		"CREATE TABLE public.outbox (id bigserial PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload jsonb)")
+	require.NoError(t, err)
+	s.exits(0, "migrate", "--outbox", "public.outbox", "--aggregate", "shop")
+	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: Due\nbase_url: %s\nidempotent: false\nundo: none\n"+
+		"request: { url: \"/{event:$.charge}\" }\n", api.URL))
+	s.awaitRows("1", "ebb.destinations WHERE name = 'psp'")
+	return s
+}
+
+// write inserts an event with the given number of 32-byte blocks of random padding.
+func (s *tenant) write(key, charge string, blocks int) {
+	s.t.Helper()
+	s.text(`INSERT INTO public.outbox SELECT nextval('public.outbox_id_seq'), 'shop', $1::text, 'Due',
+		jsonb_build_object('charge', $2::text, 'padding', string_agg(md5(random()::text), '')) FROM generate_series(1, $3::int) RETURNING type`,
+		key, charge, blocks)
+}
+
+func (s *tenant) awaitRows(want, from string) {
+	s.t.Helper()
+	s.until(func() (bool, string) { return s.text("SELECT count(*)::text FROM "+from) == want, from })
+}
+
+// awaitLedger waits until the API has received exactly these charges and Ebb has recorded them.
+func (s *tenant) awaitLedger(want ...string) {
+	s.t.Helper()
+	s.until(func() (bool, string) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return slices.Equal(want, s.ledger), fmt.Sprint("ledger: ", s.ledger)
+	})
+	s.awaitRows(fmt.Sprint(len(want)), "ebb.steps WHERE destination = 'psp' AND state = 'SUCCEEDED'")
+}
+
+func TestMigrate_UnusableOutboxBlocksNothing(t *testing.T) {
+	t.Parallel()
+	s := startTenant(t)
+	_, err := s.ebb.DB().Exec(t.Context(), "CREATE TABLE public.events (id int, aggregate_type text, aggregate_id text, payload jsonb)")
+	require.NoError(t, err)
+	require.Contains(t, s.exits(2, "migrate", "--outbox", "public.events"), "missing columns: aggregatetype, aggregateid")
+	s.text("INSERT INTO public.events VALUES (1, 'shop', 'a', '{}') RETURNING aggregate_id")
+	s.write("a", "charged", 0)
+	s.awaitLedger("charged")
+}
+
+func TestRecover_RestoresTopicOfAnotherAggregate(t *testing.T) {
+	t.Parallel()
+	const topic = "outbox.event.shop"
+	for name, recreate := range map[string]bool{"deleted": false, "recreated": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := startTenant(t)
+			s.write("a", "before", 0)
+			s.awaitLedger("before")
+			require.Zero(t, s.ebb.Stop())
+			s.write("a", "lost", 0)
+			s.withKafka(func(admin *kadm.Client) {
+				s.delete(admin, topic)
+				if recreate {
+					_, err := admin.CreateTopic(t.Context(), 1, 1, nil, topic)
+					require.NoError(t, err)
+				}
+			})
+			require.Contains(t, s.exits(exitFailed, "recover", "--dry-run"), topic)
+			require.Contains(t, s.exits(0, "recover", "--in-flight", "1ms"), topic)
+			s.exits(0, "recover", "--dry-run")
+			s.ebb.Restart()
+			s.write("a", "after", 0)
+			s.awaitLedger("before", "lost", "after")
+		})
+	}
+}
+
+func TestRelay_NeverAdvisesRecoverForAnotherDatabase(t *testing.T) {
+	t.Parallel()
+	s := start(t, chain(), "")
+	s.await(s.create(), "CONFIRMED")
+	dsn, slot := testkit.DB(t), testkit.Name(t, "slot")
+	s.exits(0, "migrate", "--dsn", dsn, "--slot", slot)
+	out := s.exits(exitRejected, "relay", "--dsn", dsn, "--slot", slot, "--ops", "127.0.0.1:0")
+	require.Contains(t, out, "check --dsn")
+	require.NotContains(t, out, "ebb recover")
+	require.Contains(t, s.exits(exitRejected, "recover", "--dsn", dsn, "--slot", slot), "Nothing was changed")
+	s.await(s.create(), "CONFIRMED")
+}
