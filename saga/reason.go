@@ -13,6 +13,8 @@ const (
 	ReasonUndoneByRedo ReasonCode = "undone_by_redo"
 	// ReasonUnreadableEvent means that the step's event could not be decoded.
 	ReasonUnreadableEvent ReasonCode = "unreadable_event"
+	// ReasonEventTooLarge means that the step's event exceeds a size limit, so a retry cannot help.
+	ReasonEventTooLarge ReasonCode = "event_too_large"
 	// ReasonUnauthorized means that the destination responded with status 401 or 403.
 	ReasonUnauthorized ReasonCode = "unauthorized"
 	// ReasonHTTPStatus covers all other complete but unsuccessful HTTP responses.

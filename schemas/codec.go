@@ -181,7 +181,7 @@ func checkSize(payload []byte) error {
 	if len(payload) > MaxPayload {
 		return &DecodeError{Reason: ReasonTooLarge, Offset: -1, Detail: "payload exceeds 1048576 bytes"}
 	}
-	return nil
+	return checkOmitted(payload)
 }
 
 // decodeBody decodes all of body. Decoder errors may quote payload values, so only their kind and

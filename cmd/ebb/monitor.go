@@ -10,6 +10,7 @@ import (
 	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/monitor"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/kafka/auth"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -85,7 +86,7 @@ func (c *monitorCmd) Run(e *env) error {
 			Client: client, Pool: pool, Name: c.Name, Slot: c.slot(c.connFlags), Rules: connector.Rules{FrozenAfter: c.Frozen},
 			Registerer: ops.Registry, Logger: e.log,
 		})
-		ops.Check("connector", func(context.Context) error { return w.Healthy() })
+		ops.Check(heartbeat.CheckConnector, func(context.Context) error { return w.Healthy() })
 		g.Add("connector", w.Run)
 	}
 	if err := services.AddRetention(&g, store, c.retentionConfig(pool, c.slot(c.connFlags), e.log, c.Outbox...), e.log); err != nil {

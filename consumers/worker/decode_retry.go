@@ -38,7 +38,10 @@ func (c *caller) retryDecode(ctx context.Context, list []sagastore.UndecodedStep
 }
 
 func faultOf(err error) sagastore.DecodeFailure {
-	if _, faulty := errors.AsType[*schemas.DecodeError](err); faulty {
+	if invalid, faulty := errors.AsType[*schemas.DecodeError](err); faulty {
+		if invalid.Reason == schemas.ReasonTooLarge {
+			return sagastore.TooLarge
+		}
 		return sagastore.InvalidBody
 	}
 	if _, missing := errors.AsType[*schemas.UnknownSchemaError](err); missing {

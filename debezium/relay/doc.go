@@ -35,6 +35,8 @@
 //     everything read before it. This keeps the slot from retaining WAL for unpublished tables.
 //   - No row of a published outbox is skipped. A row that cannot be converted to a record blocks
 //     all later rows ([RowError]) until an operator removes its table from the publication.
+//   - A payload over 512 KiB that Kafka rejects as too large is replaced with a placeholder that
+//     consumers cannot decode, so only its aggregate waits.
 //
 // # Safety checks
 //

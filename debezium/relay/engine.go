@@ -117,13 +117,13 @@ func (e *engine) failure() error {
 
 // publish sends a record to Kafka. If the buffer is full, it blocks until there is space or the
 // engine stops.
-func (e *engine) publish(record *kgo.Record, tx *transaction, promise func(*kgo.Record, error)) error {
+func (e *engine) publish(table string, record *kgo.Record, tx *transaction, promise func(*kgo.Record, error)) error {
 	if !e.topics[record.Topic] {
 		e.topics[record.Topic] = true
 		go e.createTopic(record.Topic)
 	}
 	e.tracker.add(tx)
-	e.events.Produce(e.ctx, record, promise)
+	produce(e.ctx, e.events, table, record, promise)
 	return failpoint.Hit("relay.produced")
 }
 

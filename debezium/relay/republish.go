@@ -115,7 +115,7 @@ func (r *republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessag
 			}
 			r.topics[record.Topic] = true
 		}
-		r.client.Produce(ctx, record, r.acked.Promise())
+		produce(ctx, r.client, outbox.Namespace+"."+outbox.RelationName, record, r.acked.Promise())
 		if err := failpoint.Hit("relay.republished"); err != nil {
 			return sent, err
 		}

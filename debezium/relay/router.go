@@ -191,8 +191,12 @@ func (c column) value(row []cell) ([]byte, error) {
 	}
 }
 
+// size returns the number of bytes that must fit in a record.
 func size(record *kgo.Record) int {
-	n := len(record.Key) + len(record.Value)
+	n := len(record.Key)
+	if !mayOmit(record) {
+		n += len(record.Value)
+	}
 	for _, h := range record.Headers {
 		n += len(h.Key) + len(h.Value)
 	}

@@ -325,7 +325,7 @@ func (s *stream) insert(ctx context.Context, data []byte) error {
 	if record == nil {
 		return nil
 	}
-	return s.engine.publish(record, s.tx, s.promise)
+	return s.engine.publish(s.router.plans[binary.BigEndian.Uint32(data)].table, record, s.tx, s.promise)
 }
 
 // skipRow handles a row or table that cannot be published. It returns nil once skipping is safe:

@@ -199,6 +199,22 @@ type Instance struct {
 	Silent, Connected bool
 }
 
+// Failure returns the entry of Failures for the named check, or "" if the check passes.
+func (in Instance) Failure(check string) string {
+	for _, failure := range in.Failures {
+		if strings.HasPrefix(failure, check+": ") {
+			return failure
+		}
+	}
+	return ""
+}
+
+// Names of the readiness checks for the two readers of the replication slot.
+const (
+	CheckRelay     = "relay"
+	CheckConnector = "connector"
+)
+
 // Instances returns all instances, ordered by service. It omits those last seen before a recovery,
 // because their rows came from a backup.
 func Instances(ctx context.Context, pool *pgxpool.Pool) ([]Instance, error) {

@@ -142,7 +142,8 @@ func stepActions(a *saga.Aggregate, env saga.Env, s *saga.Saga, t *saga.Step) []
 		a.Clone().ResolveManually(env, s.ID, t.Dest, t.Dir, saga.UndoBroken, ""))
 	add(Skip, "Skip "+name, "Continues the order without sending this request.", "ebb saga resolve "+step+" --skip",
 		a.Clone().SkipStep(env, s.ID, t.Dest, t.Dir, ""))
-	if t.Superseded && !t.InDoubt { // a newer event was sent, so this one is probably obsolete
+	// A superseded event is probably obsolete, and an oversized one can never be sent.
+	if (t.Superseded || t.Code == saga.ReasonEventTooLarge) && !t.InDoubt {
 		slices.Reverse(out)
 	}
 	return out

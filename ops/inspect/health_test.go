@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/health"
@@ -290,4 +291,22 @@ func TestStatus_ReportsBulkCancelWithoutOrderService(t *testing.T) {
 	require.Contains(t, f.problems(inspect.Unattended), "operation 1 cannot cancel its orders")
 	f.exec("INSERT INTO ebb.services (id, service, host, pid) VALUES ('a', 'producer', 'a', 1)")
 	require.NotContains(t, f.problems(inspect.Unattended), "order service")
+}
+
+func TestStatus_NamesWhySlotHasNoReader(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	f.Slot = testkit.Name(t, "slot")
+	conn, err := f.Pool.Acquire(t.Context())
+	require.NoError(t, err)
+	_, err = cdc.Setup(t.Context(), conn.Conn(), cdc.Config{Slot: f.Slot})
+	conn.Release()
+	require.NoError(t, err)
+	f.startService("monitor", "ebb_pipeline", "canary: late", "connector: RecordTooLargeException")
+	f.awaitServiceProblems("is not ready", 1)
+
+	s, err := inspect.ReadStatus(t.Context(), f.StatusConfig)
+	require.NoError(t, err)
+	require.Regexp(t, "has no reader .*: connector: RecordTooLargeException$", s.Problems[0].What)
+	require.NotContains(t, s.Problems[0].Next, "ebb relay")
 }

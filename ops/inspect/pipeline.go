@@ -9,6 +9,7 @@ import (
 
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/debezium/monitor"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/ops/health"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -52,6 +53,11 @@ func streamHealth(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []
 		return nil, nil, err
 	}
 	problems = append(problems, monitor.FindProblems(slot, monitor.Progress{})...)
+	if i := slices.IndexFunc(problems, func(p monitor.Problem) bool { return p.ID == monitor.Inactive }); i >= 0 {
+		if err := explainInactiveSlot(ctx, cfg, &problems[i]); err != nil {
+			return nil, nil, err
+		}
+	}
 	parts = []Component{{Name: "database", State: "reachable"}, {Name: "slot", State: slot.String(), Unhealthy: len(problems) > 0}}
 	if cfg.Kafka != nil {
 		parts = append(parts, Component{Name: "kafka", State: k.state, Unhealthy: len(k.problems) > 0})
@@ -65,6 +71,24 @@ func streamHealth(ctx context.Context, cfg StatusConfig, k kafkaState) (parts []
 		}
 	}
 	return parts, causes, nil
+}
+
+// explainInactiveSlot adds the error that a running relay, or the monitor of a connector, reports.
+// Starting another reader would not help then.
+func explainInactiveSlot(ctx context.Context, cfg StatusConfig, p *monitor.Problem) error {
+	instances, err := heartbeat.Instances(ctx, cfg.Pool)
+	if err != nil {
+		return err
+	}
+	for _, check := range []string{heartbeat.CheckRelay, heartbeat.CheckConnector} {
+		for _, in := range instances {
+			if failure := in.Failure(check); failure != "" && !in.Silent && in.ExitError == "" {
+				p.What, p.Fix = p.What+": "+failure, "fix that error; run `ebb doctor` for details"
+				return nil
+			}
+		}
+	}
+	return nil
 }
 
 // kafkaState holds Kafka's status text and problems.

@@ -35,6 +35,7 @@ const (
 	RegistryUnavailable DecodeFailure = iota // registry unavailable; retry as in a destination outage
 	SchemaMissing                            // schema not registered; retry for schemaWait, then park
 	InvalidBody                              // body does not match its schema; park
+	TooLarge                                 // body exceeds a size limit; park
 )
 
 // schemaWait is how long a step waits for a missing schema to be registered. A step retried by an
@@ -76,10 +77,13 @@ func (u *unitOfWork) postpone(r UndecodedStep) {
 		return // changed by another process, or not ready
 	}
 	t := step(l.agg, r.Saga, r.Dest, saga.Do)
-	outcome := saga.OutcomeNotSent
-	if r.Failure == InvalidBody || r.Failure == SchemaMissing && (t.ParkRejection || u.env.Now.Sub(t.FirstAttempt) >= schemaWait) {
+	outcome, code := saga.OutcomeNotSent, saga.ReasonUnreadableEvent
+	switch {
+	case r.Failure == TooLarge:
+		outcome, code = saga.OutcomeParked, saga.ReasonEventTooLarge
+	case r.Failure == InvalidBody, r.Failure == SchemaMissing && (t.ParkRejection || u.env.Now.Sub(t.FirstAttempt) >= schemaWait):
 		outcome = saga.OutcomeParked
 	}
-	result := saga.Result{Outcome: outcome, Code: saga.ReasonUnreadableEvent, Reason: "failed to decode event: " + r.Reason}
+	result := saga.Result{Outcome: outcome, Code: code, Reason: "failed to decode event: " + r.Reason}
 	_ = l.agg.Record(u.env, r.Saga, r.Dest, saga.Do, epoch, result)
 }

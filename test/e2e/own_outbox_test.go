@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -117,4 +119,22 @@ func TestRelay_NeverAdvisesRecoverForAnotherDatabase(t *testing.T) {
 	require.NotContains(t, out, "ebb recover")
 	require.Contains(t, s.exits(exitRejected, "recover", "--dsn", dsn, "--slot", slot), "Nothing was changed")
 	s.await(s.create(), "CONFIRMED")
+}
+
+func TestRelay_OversizedRowDelaysOnlyItsAggregate(t *testing.T) {
+	t.Parallel()
+	s := startTenant(t)
+	s.write("a", "oversized", 70_000)
+	s.write("a", "next", 0)
+	s.write("b", "other", 0)
+	s.await(s.create(), "CONFIRMED")
+	s.awaitRows("1", "ebb.steps WHERE destination = 'psp' AND state = 'PARKED'")
+	s.awaitLedger("other")
+
+	out := s.exits(exitFailed, "status")
+	require.Contains(t, out, `outbox row "1" of "public.outbox"`)
+	command := regexp.MustCompile(`ebb (saga resolve \S+ psp --skip --reason TEXT)`).FindStringSubmatch(out)
+	require.NotNil(t, command, out)
+	s.exits(0, strings.Fields(command[1])...)
+	s.awaitLedger("other", "next")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/service"
@@ -27,7 +28,7 @@ func AddRelay(
 		return err
 	}
 	ops.Registry.MustRegister(latency)
-	ops.Check("relay", func(context.Context) error { return r.Healthy() })
+	ops.Check(heartbeat.CheckRelay, func(context.Context) error { return r.Healthy() })
 	g.Add("relay", r.Run)
 	return nil
 }
