@@ -113,6 +113,12 @@ func TestRelay_NeverAdvisesRecoverForAnotherDatabase(t *testing.T) {
 	s := start(t, chain(), "")
 	s.await(s.create(), "CONFIRMED")
 	dsn, slot := testkit.DB(t), testkit.Name(t, "slot")
+	relay := harness.NewService(t, s.ebb, "relay", "--dsn", dsn)
+	relay.Launch()
+	relay.WaitLine("relay: stream closed")
+	relay.Kill()
+	require.NotContains(t, relay.Output(), "ebb recover")
+
 	s.exits(0, "migrate", "--dsn", dsn, "--slot", slot)
 	out := s.exits(exitRejected, "relay", "--dsn", dsn, "--slot", slot, "--ops", "127.0.0.1:0")
 	require.Contains(t, out, "check --dsn")
