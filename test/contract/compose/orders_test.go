@@ -38,13 +38,14 @@ func (s *stack) simulator(t *testing.T) *simulator.Client {
 }
 
 // post sends one request to the order API and returns the response body.
-func (s *shop) post(t *testing.T, path, body string) []byte {
+func (s *stack) post(t *testing.T, path, body string) []byte {
 	t.Helper()
 	// The simulator undos to random failures whenever it restarts.
 	_, err := s.simulator(t).ChangeSettings(testkit.Context(t), simulator.Quiet())
 	require.NoError(t, err)
 
-	req, err := http.NewRequestWithContext(testkit.Context(t), http.MethodPost, s.url(t, "producer", "8080/tcp")+path, strings.NewReader(body))
+	url := s.url(t, "producer", "8080/tcp") + path
+	req, err := http.NewRequestWithContext(testkit.Context(t), http.MethodPost, url, strings.NewReader(body))
 	require.NoError(t, err)
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Idempotency-Key", rand.Text())
@@ -57,22 +58,34 @@ func (s *shop) post(t *testing.T, path, body string) []byte {
 	return data
 }
 
-// order places an order and returns its ID without waiting for the saga.
-func (s *shop) order(t *testing.T) string {
+// createOrder places an order and returns its ID without waiting for the saga.
+func (s *stack) createOrder(t *testing.T) string {
 	t.Helper()
 	var created struct{ ID json.Number }
 	body := s.post(t, "/api/orders", `{"customerId":"c-1","totalAmount":`+amount+`,"currency":"USD","shippingType":"domestic"}`)
 	require.NoError(t, json.Unmarshal(body, &created))
-	id := created.ID.String()
+	return created.ID.String()
+}
+
+// cancelOrder cancels a confirmed order without waiting for the compensation.
+func (s *stack) cancelOrder(t *testing.T, id string) {
+	t.Helper()
+	s.post(t, "/api/orders/"+id+"/cancel", `{"reason":"test"}`)
+}
+
+// order places an order and expects it to be confirmed.
+func (s *shop) order(t *testing.T) string {
+	t.Helper()
+	id := s.createOrder(t)
 	require.NotContains(t, s.want, id, "order ID was reused")
 	s.want[id] = confirmed
 	return id
 }
 
-// cancel cancels a confirmed order without waiting for the compensation.
+// cancel cancels an order and expects it to be compensated.
 func (s *shop) cancel(t *testing.T, id string) {
 	t.Helper()
-	s.post(t, "/api/orders/"+id+"/cancel", `{"reason":"test"}`)
+	s.cancelOrder(t, id)
 	s.want[id] = canceled
 }
 
@@ -80,7 +93,7 @@ func (s *shop) cancel(t *testing.T, id string) {
 // order was charged, reserved and shipped exactly once, and undone only if it was canceled.
 func (s *shop) verify(t *testing.T) {
 	t.Helper()
-	testkit.Eventually(t, func() (bool, string) {
+	eventually(t, func() (bool, string) {
 		var got map[string]string
 		require.NoError(t, json.Unmarshal([]byte(s.sql(t, "SELECT coalesce(json_object_agg(id, status), '{}') FROM orders.orders")), &got))
 		for id, want := range s.want {

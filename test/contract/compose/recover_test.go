@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/ebbline/ebb/test/testkit"
 )
 
 const backupPage = "docs/operations/backup.md"
@@ -80,7 +78,7 @@ func (s *shop) removeVolume(t *testing.T, service string) {
 func (s *shop) awaitPublished(t *testing.T) {
 	t.Helper()
 	lsn := s.sql(t, "SELECT pg_current_wal_lsn()")
-	testkit.Eventually(t, func() (bool, string) {
+	eventually(t, func() (bool, string) {
 		return s.sql(t, "SELECT confirmed_flush_lsn >= '"+lsn+"' FROM pg_replication_slots") == "t", "the slot is behind " + lsn
 	})
 }
@@ -92,7 +90,7 @@ func (s *shop) lostSlot(t *testing.T) string {
 	s.awaitPublished(t)
 	s.run(t, "docker compose stop connect monitor")
 	id := s.order(t)
-	testkit.Eventually(t, func() (bool, string) {
+	eventually(t, func() (bool, string) {
 		return s.sql(t, "SELECT active FROM pg_replication_slots") == "f", "the slot is active"
 	})
 	s.sql(t, "SELECT pg_drop_replication_slot('ebb_outbox')")
@@ -110,7 +108,7 @@ func (s *shop) physicalRestore(t *testing.T) string {
 	s.follow(t, "Restore a physical backup")
 	s.run(t, "docker compose up --detach --wait postgres")
 	require.Empty(t, s.sql(t, "SELECT id FROM orders.orders WHERE id = "+id))
-	testkit.Eventually(t, func() (bool, string) {
+	eventually(t, func() (bool, string) {
 		logs := s.run(t, "docker compose logs --tail 20 producer consumers")
 		return strings.Contains(logs, "`ebb recover"), "no service suggests recovery: " + logs
 	})
@@ -146,7 +144,7 @@ func (s *shop) deletedTopic(t *testing.T) string {
 	s.run(t, "docker compose stop consumers")
 	id := s.order(t)
 	s.awaitPublished(t)
-	s.exec(t, "kafka", "/opt/kafka/bin/kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--delete", "--topic", "outbox.event.order")
+	s.kafkaTool(t, "kafka", "kafka-topics", "--delete", "--topic", orderTopic)
 	s.follow(t, "Recover")
 	return id
 }

@@ -7,11 +7,14 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -25,14 +28,21 @@ import (
 const (
 	root = "../../.."
 	// commandTimeout allows for an image build with a cold cache.
-	commandTimeout = 15 * time.Minute
+	commandTimeout = 20 * time.Minute
+	// waitTimeout allows for JVM restarts and consumer group rebalances on an overloaded machine.
+	waitTimeout = 5 * time.Minute
 )
 
 // stack is a compose project. Its methods take a *testing.T so that subtests can share it.
 type stack struct {
 	project string
+	image   string
+	dir     string   // working directory of commands
+	files   []string // compose files, relative to dir
 	env     []string
 	docker  *testcontainers.DockerProvider
+	// handles caches containers by ID, because each handle holds a connection to the reaper.
+	handles map[string]testcontainers.Container
 }
 
 // startStack starts docker-compose.yml with the given override files and waits until it is healthy.
@@ -43,64 +53,115 @@ func startStack(t *testing.T, overrides ...string) *stack {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = docker.Close() })
 
-	s := &stack{project: "ebb-test-" + strings.ToLower(rand.Text()[:8]), env: os.Environ(), docker: docker}
-	image := os.Getenv("EBB_TEST_IMAGE")
-	files := strings.Join(append([]string{"docker-compose.yml"}, overrides...), ":")
+	prebuilt := os.Getenv("EBB_TEST_IMAGE")
+	s := &stack{
+		project: "ebb-test-" + strings.ToLower(rand.Text()[:8]), image: cmp.Or(prebuilt, "ebb:test"),
+		dir: root, env: os.Environ(), docker: docker, handles: map[string]testcontainers.Container{},
+	}
+	s.dir = s.copyProject(t)
 	s.setenv("MAKEFLAGS", "") // do not inherit variables from the make that runs the tests
+	s.setenv("USER", "test")  // recorded as the operator
 	s.setenv("COMPOSE_PROJECT_NAME", s.project)
-	s.setenv("COMPOSE_FILE", files)
-	s.setenv("EBB_IMAGE", cmp.Or(image, "ebb:test"))
+	s.setenv("EBB_IMAGE", s.image)
 	for _, name := range strings.Fields("EBB CONSOLE SIMULATOR POSTGRES KAFKA CONNECT REGISTRY PROMETHEUS GRAFANA") {
 		s.setenv(name+"_PORT", "0")
 	}
-	s.setenv("COMPOSE_FILE", files+":"+s.writeReaperLabels(t))
+	s.addFiles(t, append([]string{"docker-compose.yml"}, overrides...)...)
 
 	t.Cleanup(func() {
 		if t.Failed() {
-			out, _ := s.try(t, "docker compose ps --all; docker compose logs --no-color --tail 15")
-			t.Log(out)
+			s.logDiagnostics(t)
 		}
-		s.run(t, "docker compose --profile '*' down --volumes --remove-orphans --timeout 0")
+		s.run(t, "docker compose --profile '*' down --volumes --remove-orphans --rmi local --timeout 0")
 	})
-	if image == "" {
+	up := "docker compose up --detach --wait"
+	if prebuilt == "" {
 		s.run(t, "docker compose build")
+		up = "make compose-up"
 	}
 	s.run(t, "docker compose up --detach postgres")
 	s.container(t, "postgres") // starts the reaper
-	s.run(t, "docker compose up --detach --wait")
+	s.run(t, up)
 	return s
 }
 
-// writeReaperLabels writes an override file that labels the project's resources for the
-// testcontainers reaper, and returns its path.
-func (s *stack) writeReaperLabels(t *testing.T) string {
+// copyProject copies the project to a temporary directory, so that tests can add destination files
+// and secrets without changing the working tree.
+func (s *stack) copyProject(t *testing.T) string {
 	t.Helper()
+	dir := t.TempDir()
+	s.run(t, "tar -cf - --exclude ./.git --exclude ./.ebb --exclude ./bin . | tar -xf - -C "+strconv.Quote(dir))
+	s.run(t, "chmod -R u+w,go+rX "+strconv.Quote(dir))
+	return dir
+}
+
+// addFiles adds compose files to the project, and labels its resources for the reaper.
+func (s *stack) addFiles(t *testing.T, files ...string) {
+	t.Helper()
+	s.files = append(s.files, files...)
+	s.setenv("COMPOSE_FILE", strings.Join(s.files, ":"))
 	labels := map[string]any{"labels": testcontainers.GenericLabels()}
 	override := map[string]map[string]any{"services": {}, "volumes": {}, "networks": {"default": labels}}
 	for _, kind := range []string{"services", "volumes"} {
-		for name := range strings.FieldsSeq(s.run(t, "docker compose --profile '*' config --"+kind+" 2>/dev/null")) {
+		names, err := s.output(t, "docker compose --profile '*' config --"+kind)
+		require.NoError(t, err)
+		for name := range strings.FieldsSeq(names) {
 			override[kind][name] = labels
 		}
 	}
 	data, err := json.Marshal(override)
 	require.NoError(t, err)
-	path := filepath.Join(t.TempDir(), "labels.json")
-	require.NoError(t, os.WriteFile(path, data, 0o600))
-	return path
+	const name = "test/labels.json" // outside the build context
+	s.writeFile(t, name, string(data))
+	s.setenv("COMPOSE_FILE", strings.Join(s.files, ":")+":"+name)
+}
+
+// writeFile atomically writes a project file that the containers can read.
+func (s *stack) writeFile(t *testing.T, name, content string) {
+	t.Helper()
+	temp := filepath.Join(s.dir, "file.tmp")
+	require.NoError(t, os.WriteFile(temp, []byte(content), 0o644))
+	require.NoError(t, os.Chmod(temp, 0o644)) // regardless of the umask
+	require.NoError(t, os.Rename(temp, filepath.Join(s.dir, name)))
+}
+
+// logDiagnostics logs what is needed to explain a stuck order or an unhealthy service.
+func (s *stack) logDiagnostics(t *testing.T) {
+	t.Helper()
+	const psql = "docker compose exec -T postgres psql -X -U postgres -d ebb -c "
+	for _, script := range []string{
+		"uptime; docker compose ps --all",
+		psql + `"SELECT s.aggregate_id, s.state, s.attention, t.destination, t.direction, t.state, t.attempt, t.in_doubt, t.next_attempt_at,
+			t.lease_until, t.reason FROM ebb.sagas s LEFT JOIN ebb.steps t ON t.saga_id = s.id AND t.state NOT IN ` + terminalSteps + `
+			WHERE s.state NOT IN ('COMPLETED', 'COMPENSATED') OR s.attention <> '' ORDER BY s.created_at LIMIT 40"`,
+		psql + `"SELECT id, status, created_at FROM orders.orders o WHERE ` + orderIsOpen + ` ORDER BY id LIMIT 10"`,
+		"docker compose logs --no-color kafka | grep -E 'Fencing broker|to unfence has been granted|Exceptionally slow' | tail -n 6",
+		"docker compose exec -T monitor ebb status",
+		doctor,
+		"docker compose logs --no-color --tail 15",
+	} {
+		out, _ := s.try(t, script)
+		t.Log(out)
+	}
 }
 
 // setenv sets an environment variable for subsequent commands.
 func (s *stack) setenv(name, value string) { s.env = append(s.env, name+"="+value) }
 
-// try runs a shell script once in the repository root and returns its combined output.
+// command returns a command that runs a shell script in the project directory.
+func (s *stack) command(t *testing.T, script string) *exec.Cmd {
+	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout) // also used during cleanup
+	t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
+	cmd.Dir, cmd.Env, cmd.WaitDelay = s.dir, s.env, 10*time.Second
+	return cmd
+}
+
+// try logs a script, runs it once and returns its combined output.
 func (s *stack) try(t *testing.T, script string) (string, error) {
 	t.Helper()
-	t.Log("$", strings.TrimSpace(script))
-	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout) // also used during cleanup
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
-	cmd.Dir, cmd.Env, cmd.WaitDelay = root, s.env, 10*time.Second
-	out, err := cmd.CombinedOutput()
+	t.Log(time.Now().Format(time.TimeOnly), "$", strings.TrimSpace(script))
+	out, err := s.command(t, script).CombinedOutput()
 	return string(out), err
 }
 
@@ -112,6 +173,48 @@ func (s *stack) run(t *testing.T, script string) string {
 	return out
 }
 
+// output runs a script and returns its standard output. The error includes its standard error.
+func (s *stack) output(t *testing.T, script string) (string, error) {
+	out, err := s.command(t, script).Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = fmt.Errorf("%s: %w: %s", script, err, exit.Stderr)
+	}
+	return strings.TrimSpace(string(out)), err
+}
+
+// decode requires a script to succeed and decodes its JSON output into v.
+func (s *stack) decode(t *testing.T, script string, v any) {
+	t.Helper()
+	out, err := s.output(t, script)
+	require.NoError(t, err, out)
+	require.NoError(t, json.Unmarshal([]byte(out), v), out)
+}
+
+// up runs `docker compose up` with the given arguments and waits until the services are healthy.
+func (s *stack) up(t *testing.T, args ...string) {
+	t.Helper()
+	s.run(t, "docker compose up --detach --wait "+strings.Join(args, " "))
+}
+
+// awaitHealthy waits until every running container passes its health check. `docker compose up
+// --wait` fails immediately if a container has not yet recovered from an earlier outage.
+func (s *stack) awaitHealthy(t *testing.T) {
+	t.Helper()
+	eventually(t, func() (bool, string) {
+		out, err := s.output(t, "docker compose ps --format '{{.Service}}={{.Health}}'")
+		return err == nil && !strings.Contains(out, "=unhealthy") && !strings.Contains(out, "=starting"), fmt.Sprint(out, err)
+	})
+}
+
+// awaitSuccess repeats a read-only script until it succeeds.
+func (s *stack) awaitSuccess(t *testing.T, script string) {
+	t.Helper()
+	eventually(t, func() (bool, string) {
+		out, err := s.try(t, script)
+		return err == nil, out
+	})
+}
+
 // containers returns the running containers of a service.
 func (s *stack) containers(t *testing.T, service string) []testcontainers.Container {
 	t.Helper()
@@ -120,9 +223,12 @@ func (s *stack) containers(t *testing.T, service string) []testcontainers.Contai
 	require.NoError(t, err)
 	var out []testcontainers.Container
 	for _, item := range list.Items {
-		c, err := s.docker.ContainerFromType(t.Context(), item)
-		require.NoError(t, err)
-		out = append(out, c)
+		if s.handles[item.ID] == nil {
+			c, err := s.docker.ContainerFromType(t.Context(), item)
+			require.NoError(t, err)
+			s.handles[item.ID] = c
+		}
+		out = append(out, s.handles[item.ID])
 	}
 	return out
 }
@@ -160,12 +266,58 @@ func (s *stack) sql(t *testing.T, query string) string {
 	return s.exec(t, "postgres", "psql", "-X", "-U", "postgres", "-d", "ebb", "-tAc", query)
 }
 
+// sqlInt runs a query that returns one integer.
+func (s *stack) sqlInt(t *testing.T, format string, args ...any) int {
+	t.Helper()
+	n, err := strconv.Atoi(s.sql(t, fmt.Sprintf(format, args...)))
+	require.NoError(t, err)
+	return n
+}
+
+// awaitSQL waits until a query returns want.
+func (s *stack) awaitSQL(t *testing.T, want, format string, args ...any) {
+	t.Helper()
+	query := fmt.Sprintf(format, args...)
+	eventually(t, func() (bool, string) {
+		got := s.sql(t, query)
+		return got == want, fmt.Sprintf("%s: got %q, want %q", query, got, want)
+	})
+}
+
+// poll reports whether cond returns true within the timeout. The interval grows to one second,
+// because most conditions start a process that competes with the stack for CPU.
+func poll(timeout time.Duration, cond func() bool) bool {
+	deadline := time.Now().Add(timeout)
+	for interval := 20 * time.Millisecond; !cond(); interval = min(interval*5/4, time.Second) {
+		if time.Now().After(deadline) {
+			return false
+		}
+		<-time.After(interval)
+	}
+	return true
+}
+
+// eventually is like testkit.Eventually but waits for up to waitTimeout.
+func eventually(t *testing.T, cond func() (bool, string)) {
+	t.Helper()
+	var message string
+	if !poll(waitTimeout, func() (ok bool) { ok, message = cond(); return ok }) {
+		t.Fatalf("condition not met within %s: %s", waitTimeout, message)
+	}
+}
+
+// readFile returns the content of a file in the repository.
+func readFile(t *testing.T, name string) string {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(root, name))
+	require.NoError(t, err)
+	return string(data)
+}
+
 // documented returns the first shell block under a second-level heading of a Markdown page.
 func documented(t *testing.T, page, heading string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(root, page))
-	require.NoError(t, err)
-	sections := strings.Split(string(text), "\n## ")
+	sections := strings.Split(readFile(t, page), "\n## ")
 	i := slices.IndexFunc(sections, func(section string) bool { return strings.HasPrefix(section, heading+"\n") })
 	require.NotEqual(t, -1, i, "%s has no section %q", page, heading)
 	_, block, found := strings.Cut(sections[i], "```sh\n")

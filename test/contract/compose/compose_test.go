@@ -1,0 +1,227 @@
+//go:build compose
+
+package compose
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+const (
+	doctor     = "docker compose exec -T monitor ebb doctor --cdc-role cdc"
+	orderTopic = "outbox.event.order"
+)
+
+// TestStack tests the default stack, starting with the commands in the README. The subtests share
+// one stack, which takes minutes to start.
+func TestStack(t *testing.T) {
+	s := startStack(t)
+	s.run(t, "make compose-demo")
+	s.requireOutcomes(t, 1, 100)
+
+	for _, test := range []struct {
+		name string
+		run  func(*testing.T)
+	}{
+		{"Image", s.testImage},
+		{"KillServices", s.testKillServices},
+		{"OperatorCommands", s.testOperatorCommands},
+		{"Troubleshooting", s.testTroubleshooting},
+		{"SetupIsIdempotent", s.testSetupIsIdempotent},
+		{"ScaleConsumers", s.testScaleConsumers},
+		{"OversizedEvent", s.testOversizedEvent},
+		{"Observability", s.testObservability},
+		{"Failures", s.testFailures},
+		{"AddDestinations", s.testAddDestinations},
+		{"GoHandler", s.testGoHandler},
+		{"Down", s.testDown},
+	} {
+		if !t.Run(test.name, test.run) {
+			return // the stack is in an unknown state
+		}
+	}
+}
+
+func (s *stack) testImage(t *testing.T) {
+	image, err := s.docker.Client().ImageInspect(t.Context(), s.image)
+	require.NoError(t, err)
+	require.Less(t, image.Size, int64(45_000_000))
+	for _, service := range []string{"producer", "console", "consumers", "compensator", "monitor", "simulator"} {
+		info, err := s.container(t, service).Inspect(t.Context())
+		require.NoError(t, err)
+		require.True(t, info.HostConfig.ReadonlyRootfs, service)
+		require.Equal(t, "65532:65532", info.Config.User, service)
+	}
+}
+
+// testKillServices kills everything except PostgreSQL and Kafka under load.
+func (s *stack) testKillServices(t *testing.T) {
+	d := s.startDemo(t, 1, 300)
+	d.awaitAccepted(t, 180)
+	s.run(t, "docker compose kill producer console consumers compensator monitor simulator connect registry")
+	t.Logf("killed with %d sagas open", s.openSagas(t))
+	s.up(t)
+	d.verify(t)
+}
+
+func (s *stack) testOperatorCommands(t *testing.T) {
+	s.awaitSuccess(t, doctor)
+	s.exec(t, "producer", "ebb", "reconcile")
+	s.exec(t, "producer", "ebb", "saga", "list", "--attention")
+	s.exec(t, "producer", "ebb", "saga", "show", "21")
+	s.exec(t, "producer", "ebb", "simulator", "ledger", "--check")
+	s.get(t, "producer", "8080/tcp", "/readyz")
+	s.get(t, "console", "8080/tcp", "/readyz")
+	s.get(t, "console", "8080/tcp", "/api/status")
+}
+
+// pageCommand matches an ebb command in a code block or in inline code.
+var pageCommand = regexp.MustCompile("(?m)(?:^ *|`)(ebb [^`#\n]+)")
+
+// testTroubleshooting runs every command on the troubleshooting page. With Docker Compose, `make
+// compose-recover` replaces the recover and connector commands.
+func (s *stack) testTroubleshooting(t *testing.T) {
+	seen := map[string]bool{}
+	for _, match := range pageCommand.FindAllStringSubmatch(readFile(t, "docs/operations/when-something-went-wrong.md"), -1) {
+		command := strings.TrimSpace(match[1])
+		if !seen[command] && !strings.HasPrefix(command, "ebb recover") && !strings.HasPrefix(command, "ebb connector") {
+			seen[command] = true
+			s.run(t, "docker compose exec -T monitor "+command)
+		}
+	}
+	require.NotEmpty(t, seen)
+	s.run(t, "make compose-recover RECOVER_FLAGS='--since 24h'")
+}
+
+// testSetupIsIdempotent also shows that the registry kept its schemas across restarts.
+func (s *stack) testSetupIsIdempotent(t *testing.T) {
+	var migrated map[string]json.RawMessage
+	s.decode(t, "docker compose run --rm -T migrate migrate --partitions=12 --json", &migrated)
+	for _, part := range []string{"database", "topics", "schemas"} {
+		// Every boolean in the report indicates that something was created or altered.
+		require.Contains(t, string(migrated[part]), ":false", part)
+		require.NotContains(t, string(migrated[part]), ":true", part)
+	}
+
+	type result struct{ Name, Action, State string }
+	var applied result
+	s.decode(t, "docker compose run --rm -T connector connector apply --json", &applied)
+	require.Equal(t, result{"ebb-outbox", "unchanged", "RUNNING"}, applied)
+}
+
+func (s *stack) testScaleConsumers(t *testing.T) {
+	s.run(t, "docker compose up --detach --wait --scale consumers=3")
+	require.Len(t, s.containers(t, "consumers"), 3)
+	s.startDemo(t, 1, 340).verify(t)
+}
+
+// testOversizedEvent makes Kafka reject an event until the monitor stops restarting the connector.
+func (s *stack) testOversizedEvent(t *testing.T) {
+	alterTopic := func(flag, value string) {
+		s.kafkaTool(t, "kafka", "kafka-configs", "--entity-type", "topics", "--entity-name", orderTopic, "--alter", flag, value)
+	}
+	awaitConnectorCheck := func(pattern string) {
+		eventually(t, func() (bool, string) {
+			out, err := s.output(t, "docker compose exec -T monitor ebb health --json") // exits 1 while a check fails
+			var checks struct{ Connector string }
+			ok := json.Unmarshal([]byte(out), &checks) == nil && regexp.MustCompile(pattern).MatchString(checks.Connector)
+			return ok, fmt.Sprint(out, err)
+		})
+	}
+	alterTopic("--add-config", "max.message.bytes=50")
+	id := s.createOrder(t)
+	awaitConnectorCheck(`(?s)\b3\b.*RecordTooLargeException.*ebb connector restart`) // failure count, cause and fix
+
+	alterTopic("--delete-config", "max.message.bytes")
+	s.exec(t, "producer", "ebb", "connector", "restart")
+	s.awaitSQL(t, "f", "SELECT %s FROM orders.orders o WHERE id = %s", orderIsOpen, id)
+	awaitConnectorCheck(`^ok$`)
+}
+
+// testObservability checks that Prometheus discovers every replica and loads the alert rules.
+func (s *stack) testObservability(t *testing.T) {
+	s.up(t, "--no-deps --scale consumers=3 consumers")
+	services := "prometheus grafana"
+	if out, err := s.try(t, `image=$(docker compose --profile observability config --images | grep grafana)
+		docker image inspect "$image" >/dev/null || docker pull --quiet "$image"`); err != nil {
+		t.Log("skipping Grafana:", out)
+		services = "prometheus"
+	}
+	s.run(t, "docker compose --profile observability up --detach --wait "+services)
+
+	for query, want := range map[string]string{`sum(up{job="ebb"})`: "7", `count(ebb_ready{check="connector"} == 1)`: "1"} {
+		eventually(t, func() (bool, string) {
+			body := s.get(t, "prometheus", "9090/tcp", "/api/v1/query?query="+url.QueryEscape(query))
+			var response struct {
+				Data struct{ Result []struct{ Value [2]any } } // timestamp and value
+			}
+			require.NoError(t, json.Unmarshal([]byte(body), &response))
+			return len(response.Data.Result) == 1 && response.Data.Result[0].Value[1] == want, query + ": " + body
+		})
+	}
+	require.Contains(t, s.get(t, "prometheus", "9090/tcp", "/api/v1/rules"), `"EbbDecisionNeeded"`)
+
+	s.run(t, "docker compose --profile observability rm --force --stop "+services)
+	s.awaitHealthy(t)
+	s.up(t, "--scale consumers=1")
+}
+
+// testGoHandler serves examples/ledger as described in examples/README.md.
+func (s *stack) testGoHandler(t *testing.T) {
+	s.addFiles(t, "examples/compose.yml")
+	s.run(t, "docker compose build ledger") // before the next line invalidates the build cache
+	s.writeFile(t, "consumers/ledger.yaml", readFile(t, "examples/ledger/ledger.yaml"))
+	s.awaitDestination(t, "ledger", true)
+	s.up(t, "ledger")
+
+	id := s.createOrder(t)
+	entries := func() string {
+		return s.exec(t, "ledger-db", "psql", "-X", "-U", "postgres", "-tAc",
+			"SELECT amount, currency, canceled_at IS NOT NULL FROM accounting.entries WHERE document = 'order-"+id+"'")
+	}
+	s.awaitSQL(t, confirmed+"|COMPLETED", "SELECT o.status, s.state FROM %s WHERE o.id = %s", ordersWithSagas, id)
+	require.Equal(t, amount+"|USD|f", entries())
+
+	s.cancelOrder(t, id)
+	s.awaitSQL(t, canceled+"|COMPENSATED", "SELECT o.status, s.state FROM %s WHERE o.id = %s", ordersWithSagas, id)
+	require.Equal(t, amount+"|USD|t", entries())
+}
+
+func (s *stack) testDown(t *testing.T) {
+	s.run(t, "make compose-down")
+	require.Empty(t, s.containers(t, "postgres"))
+	s.run(t, "docker volume inspect "+s.project+"_postgres "+s.project+"_kafka")
+}
+
+// get waits until a GET request to a service returns 200, and returns the response body.
+func (s *stack) get(t *testing.T, service, port, path string) string {
+	t.Helper()
+	var body []byte
+	client := http.Client{Timeout: testkit.Patience}
+	eventually(t, func() (bool, string) {
+		resp, err := client.Get(s.url(t, service, port) + path)
+		if err != nil {
+			return false, err.Error()
+		}
+		defer resp.Body.Close()
+		body, err = io.ReadAll(resp.Body)
+		return err == nil && resp.StatusCode == http.StatusOK, fmt.Sprintf("GET %s%s: %s: %s", service, path, resp.Status, body)
+	})
+	return string(body)
+}
+
+// kafkaTool runs one of Kafka's command-line tools in a broker's container.
+func (s *stack) kafkaTool(t *testing.T, broker, tool string, args ...string) string {
+	t.Helper()
+	return s.exec(t, broker, append([]string{"/opt/kafka/bin/" + tool + ".sh", "--bootstrap-server", "localhost:9092"}, args...)...)
+}

@@ -1,0 +1,140 @@
+//go:build compose
+
+package compose
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ebbline/ebb/embedded/simulator"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// destinationFile configures a destination that calls the simulator's notification API.
+const destinationFile = `destination: %s
+on: OrderCreated
+after: billing
+base_url: http://simulator:8090
+auth: { bearer: "${file:secrets/crm-token}" }
+idempotent: true
+request:
+  method: POST
+  url: /api/notifications/status-update
+  body: { orderId: "{event:$.orderId}", oldStatus: none, newStatus: told }
+revert: none
+`
+
+// testAddDestinations adds and removes destinations on a running stack by changing only files.
+func (s *stack) testAddDestinations(t *testing.T) {
+	s.lowerFailureRates(t)
+	s.writeFile(t, "secrets/crm-token", "secret\n")
+	before := s.startTimes(t)
+	s.addAndBackfill(t)
+	s.addWithoutBackfill(t)
+	require.Equal(t, before, s.startTimes(t), "a container was restarted")
+	s.awaitSuccess(t, doctor)
+
+	// Starting the stack from a checkout that lacks the files must not remove the destinations.
+	const removeFiles = "rm consumers/crm.yaml consumers/audit.yaml"
+	other := *s
+	other.dir = s.copyProject(t)
+	other.run(t, removeFiles)
+	s.awaitHealthy(t)
+	other.up(t)
+	id := s.createOrder(t)
+	for _, name := range []string{"crm", "audit"} {
+		eventually(t, func() (bool, string) {
+			return slices.Contains(s.delivered(t, name), id), name + " has not received order " + id
+		})
+	}
+	s.awaitHealthy(t)
+	s.up(t)
+
+	s.run(t, removeFiles)
+	s.awaitDestination(t, "crm", false)
+	s.awaitDestination(t, "audit", false)
+	s.exec(t, "producer", "ebb", "simulator", "ledger", "--check")
+}
+
+// addAndBackfill adds crm under load and replays past orders to it. It must receive each completed
+// order exactly once and no compensated order, and no past saga may change state.
+func (s *stack) addAndBackfill(t *testing.T) {
+	s.startDemo(t, s.nextOrder(t), 60).verify(t)
+	s.awaitSQL(t, "0", "SELECT count(*) FROM orders.orders o WHERE %s", orderIsOpen)
+	next := s.nextOrder(t)
+	past := fmt.Sprintf("%s WHERE o.id < %d", ordersWithSagas, next)
+	states := "SELECT o.id, s.id, s.state FROM " + past + " ORDER BY o.id"
+	before := s.sql(t, states)
+
+	d := s.startDemo(t, next, 300)
+	d.awaitAccepted(t, 40)
+	s.writeFile(t, "consumers/crm.yaml", fmt.Sprintf(destinationFile, "crm"))
+	s.awaitDestination(t, "crm", true)
+	d.verify(t)
+
+	s.exec(t, "monitor", "ebb", "replay", "crm", "--from", "2000-01-01T00:00:00Z", "--yes", "--reason", "backfill")
+	const step = "SELECT FROM ebb.steps t WHERE t.saga_id = s.id AND t.destination = 'crm'"
+	s.awaitSQL(t, "0", "SELECT count(*) FROM %s WHERE s.state = 'COMPLETED' AND NOT EXISTS (%s)", ordersWithSagas, step)
+	s.awaitSteps(t, "crm")
+
+	require.Equal(t, before, s.sql(t, states))
+	const succeeded = "EXISTS (" + step + " AND t.direction = 'do' AND t.state = 'SUCCEEDED')"
+	require.Empty(t, s.sql(t, "SELECT o.id, s.state FROM "+past+" AND (s.state = 'COMPLETED') <> "+succeeded))
+	want := strings.Fields(s.sql(t, "SELECT o.id FROM "+ordersWithSagas+" WHERE "+succeeded))
+	require.ElementsMatch(t, want, s.delivered(t, "crm"))
+}
+
+// addWithoutBackfill adds audit, which must receive only new orders.
+func (s *stack) addWithoutBackfill(t *testing.T) {
+	next := s.nextOrder(t)
+	s.writeFile(t, "consumers/audit.yaml", fmt.Sprintf(destinationFile, "audit")+"distinct_from: crm\n") // same request as crm
+	s.awaitDestination(t, "audit", true)
+	s.startDemo(t, next, 60).verify(t)
+	s.awaitSQL(t, "60", "SELECT count(*) FROM ebb.steps WHERE destination = 'audit' AND direction = 'do'")
+	s.awaitSteps(t, "audit")
+
+	delivered := s.delivered(t, "audit")
+	require.NotEmpty(t, delivered)
+	require.Subset(t, strings.Fields(s.sql(t, "SELECT id FROM orders.orders WHERE id >= "+strconv.Itoa(next))), delivered)
+}
+
+// awaitDestination waits until the latest version of a destination is active or removed.
+func (s *stack) awaitDestination(t *testing.T, name string, active bool) {
+	t.Helper()
+	s.awaitSQL(t, strconv.FormatBool(active),
+		"SELECT (NOT removed)::text FROM ebb.destinations WHERE name = '%s' ORDER BY version DESC LIMIT 1", name)
+}
+
+// awaitSteps waits until every step of a destination is in a terminal state.
+func (s *stack) awaitSteps(t *testing.T, destination string) {
+	t.Helper()
+	s.awaitSQL(t, "0", "SELECT count(*) FROM ebb.steps WHERE destination = '%s' AND state NOT IN %s", destination, terminalSteps)
+}
+
+// delivered returns the IDs of the orders for which a destination's call had an effect, according
+// to the simulator's ledger. It fails the test if an order had more than one.
+func (s *stack) delivered(t *testing.T, destination string) (ids []string) {
+	t.Helper()
+	calls, err := s.simulator(t).Calls(testkit.Context(t), simulator.Filter{Destination: simulator.Notifications, Direction: simulator.Do})
+	require.NoError(t, err)
+	for _, call := range calls {
+		if call.Header.Get("X-Destination") == destination && call.Reply != nil && call.Reply.Effect != 0 {
+			require.NotContains(t, ids, call.Aggregate, "%s received an order twice", destination)
+			ids = append(ids, call.Aggregate)
+		}
+	}
+	return ids
+}
+
+// startTimes lists the name, ID and start time of each running service container.
+func (s *stack) startTimes(t *testing.T) string {
+	t.Helper()
+	out, err := s.output(t, "docker inspect --format '{{.Name}} {{.Id}} {{.State.StartedAt}}' $(docker compose ps --quiet | sort)")
+	require.NoError(t, err)
+	return out
+}
