@@ -51,25 +51,28 @@ compose-down: ## Stop the stack and keep its data
 compose-recover: ## Recover the stack after a restore or data loss; RECOVER_FLAGS are passed to ebb recover
 	@deploy/compose/recover $(RECOVER_FLAGS)
 
-.PHONY: compose-recover-test
-compose-recover-test: ## Test backup, restore and compose-recover on a separate stack
-	cd test/contract && $(GO) test -tags compose $(GO_TEST_FLAGS) -timeout 60m -v -run TestRecover $(COMPOSE_TEST_FLAGS) ./compose
+# Each of these targets starts a temporary stack on ephemeral ports.
+COMPOSE_TESTS = cd test/contract && $(GO) test -tags compose ./compose $(GO_TEST_FLAGS) -v -timeout 90m
 
 .PHONY: compose-test
-compose-test: ## Test crash recovery under load on a separate, temporary stack
-	test/compose/run
+compose-test: ## Test the Docker Compose stack: crashes under load, operator commands, new destinations and a Go handler
+	$(COMPOSE_TESTS) -run TestStack $(COMPOSE_TEST_FLAGS)
+
+.PHONY: compose-recover-test
+compose-recover-test: ## Test backup, restore and compose-recover
+	$(COMPOSE_TESTS) -run TestRecover $(COMPOSE_TEST_FLAGS)
 
 .PHONY: compose-secure-test
-compose-secure-test: ## Run compose-test with TLS and authentication, and verify access controls
-	test/compose/override secure
+compose-secure-test: ## Test the stack with TLS and authentication, and verify access controls
+	$(COMPOSE_TESTS) -run TestSecure $(COMPOSE_TEST_FLAGS)
 
 .PHONY: compose-scale-test
-compose-scale-test: ## Run compose-test with three brokers and two Connect workers, killing one of each
-	test/compose/override scale
+compose-scale-test: ## Test the stack with three brokers and two Connect workers, killing one of each
+	$(COMPOSE_TESTS) -run TestScale $(COMPOSE_TEST_FLAGS)
 
 .PHONY: failure-matrix
-failure-matrix: ## Fail each stack component under load and record order outcomes
-	test/compose/matrix --out docs/operations/failure-matrix.jsonl $(MATRIX_FLAGS)
+failure-matrix: ## Fail each stack component under load and record order outcomes; COMPOSE_TEST_FLAGS='-orders 500 -seed 2'
+	$(COMPOSE_TESTS) -run TestFailureMatrix -timeout 8h -update $(COMPOSE_TEST_FLAGS)
 
 # Test tiers. `make test` runs every package that is not in E2E_PACKAGES. Within E2E_PACKAGES it runs
 # the tests that match FAST_TESTS, and `make test-e2e` skips the same pattern, so each test is in

@@ -117,12 +117,13 @@ func TestReadme_ComposeCommandsAreTested(t *testing.T) {
 	_, section, ok := strings.Cut(read(t, "README.md"), "## Docker compose\n")
 	require.True(t, ok)
 	section, _, _ = strings.Cut(section, "\n## ")
-	run := strings.ReplaceAll(read(t, "test/compose/run"), " -T ", " ")
+	const dir = "test/contract/compose"
+	tests := read(t, dir+"/stack_test.go") + read(t, dir+"/compose_test.go")
 	lines := 0
 	for _, block := range shellBlock.FindAllStringSubmatch(section, -1) {
 		for line := range strings.Lines(block[1]) {
 			command, _, _ := strings.Cut(line, " #")
-			requireContains(t, "test/compose/run", run, strings.TrimSpace(command))
+			requireContains(t, dir, tests, `"`+strings.TrimSpace(command)) // in a string literal
 			lines++
 		}
 	}

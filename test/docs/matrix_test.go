@@ -15,8 +15,7 @@ func TestFailureMatrix_PassesAndMatchesPage(t *testing.T) {
 	t.Parallel()
 	page := read(t, "docs/operations/failure-matrix.md")
 	lines := strings.Split(strings.TrimSpace(read(t, "docs/operations/failure-matrix.jsonl")), "\n")
-	require.Equal(t, len(lines), strings.Count(page, " % |"),
-		"test/compose/matrix --page --out docs/operations/failure-matrix.jsonl writes it")
+	require.Equal(t, len(lines), strings.Count(page, " % |"), "make failure-matrix updates both files")
 	for _, line := range lines {
 		var c struct {
 			Cell, Commit                                           string

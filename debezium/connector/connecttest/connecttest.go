@@ -1,5 +1,5 @@
 // Package connecttest provides a fake Kafka Connect REST API that simulates a single worker with
-// the Debezium plugin. See test/compose/run for tests against a real worker.
+// the Debezium plugin. See test/contract/compose for tests against a real worker.
 package connecttest
 
 import (
