@@ -11,10 +11,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/ebbline/ebb/test/testkit"
 )
 
 const (
@@ -207,7 +206,7 @@ func (s *stack) testDown(t *testing.T) {
 func (s *stack) get(t *testing.T, service, port, path string) string {
 	t.Helper()
 	var body []byte
-	client := http.Client{Timeout: testkit.Patience}
+	client := http.Client{Timeout: time.Minute}
 	eventually(t, func() (bool, string) {
 		resp, err := client.Get(s.url(t, service, port) + path)
 		if err != nil {

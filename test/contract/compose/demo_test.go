@@ -18,8 +18,8 @@ const (
 	demoTimeout = 15 * time.Minute
 
 	// orderIsOpen is an SQL condition that holds if order o is unfinished or has no saga yet.
-	orderIsOpen   = "(o.status IN ('PENDING', 'CANCELLING') OR NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = o.created_event))"
-	terminalSteps = "('SUCCEEDED', 'SKIPPED', 'REFUSED', 'ABANDONED')"
+	orderIsOpen   = "(o.status IN ('PENDING', 'CANCELING') OR NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = o.created_event))"
+	terminalSteps = "('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')"
 	// ordersWithSagas joins each order o to its saga s.
 	ordersWithSagas = "orders.orders o JOIN ebb.sagas s ON s.id = o.created_event"
 )
@@ -125,8 +125,8 @@ func (s *stack) lowerFailureRates(t *testing.T) {
 	t.Helper()
 	const percent = simulator.Rate(100)
 	_, err := s.simulator(t).ChangeSettings(testkit.Context(t), simulator.Settings{
-		Rates:    map[string]simulator.Rate{"*": 3 * percent},
-		Refusals: map[string]simulator.Rate{"*": 5 * percent, simulator.Billing: 10 * percent, simulator.Notifications: 0},
+		Rates:      map[string]simulator.Rate{"*": 3 * percent},
+		Rejections: map[string]simulator.Rate{"*": 5 * percent, simulator.Billing: 10 * percent, simulator.Notifications: 0},
 	})
 	require.NoError(t, err)
 }

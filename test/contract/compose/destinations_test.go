@@ -26,7 +26,7 @@ request:
   method: POST
   url: /api/notifications/status-update
   body: { orderId: "{event:$.orderId}", oldStatus: none, newStatus: told }
-revert: none
+undo: none
 `
 
 // testAddDestinations adds and removes destinations on a running stack by changing only files.
@@ -123,7 +123,7 @@ func (s *stack) delivered(t *testing.T, destination string) (ids []string) {
 	calls, err := s.simulator(t).Calls(testkit.Context(t), simulator.Filter{Destination: simulator.Notifications, Direction: simulator.Do})
 	require.NoError(t, err)
 	for _, call := range calls {
-		if call.Header.Get("X-Destination") == destination && call.Reply != nil && call.Reply.Effect != 0 {
+		if call.Header.Get("X-Destination") == destination && call.Response != nil && call.Response.Effect != 0 {
 			require.NotContains(t, ids, call.Aggregate, "%s received an order twice", destination)
 			ids = append(ids, call.Aggregate)
 		}

@@ -40,7 +40,7 @@ func (s *stack) simulator(t *testing.T) *simulator.Client {
 // post sends one request to the order API and returns the response body.
 func (s *stack) post(t *testing.T, path, body string) []byte {
 	t.Helper()
-	// The simulator undos to random failures whenever it restarts.
+	// The simulator returns to random failures whenever it restarts.
 	_, err := s.simulator(t).ChangeSettings(testkit.Context(t), simulator.Quiet())
 	require.NoError(t, err)
 
