@@ -171,7 +171,6 @@ func (s *stack) testObservability(t *testing.T) {
 	require.Contains(t, s.get(t, "prometheus", "9090/tcp", "/api/v1/rules"), `"EbbDecisionNeeded"`)
 
 	s.run(t, "docker compose --profile observability rm --force --stop "+services)
-	s.awaitHealthy(t)
 	s.up(t, "--scale consumers=1")
 }
 

@@ -44,7 +44,6 @@ func (s *stack) testAddDestinations(t *testing.T) {
 	other := *s
 	other.dir = s.copyProject(t)
 	other.run(t, removeFiles)
-	s.awaitHealthy(t)
 	other.up(t)
 	id := s.createOrder(t)
 	for _, name := range []string{"crm", "audit"} {
@@ -52,7 +51,6 @@ func (s *stack) testAddDestinations(t *testing.T) {
 			return slices.Contains(s.delivered(t, name), id), name + " has not received order " + id
 		})
 	}
-	s.awaitHealthy(t)
 	s.up(t)
 
 	s.run(t, removeFiles)

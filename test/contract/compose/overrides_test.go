@@ -114,7 +114,6 @@ func TestScale(t *testing.T) {
 	require.Empty(t, report["missing"])
 
 	s.up(t, "kafka", active)
-	s.awaitHealthy(t)
 	s.up(t, "--scale consumers=3")
 	eventually(t, func() (bool, string) {
 		out := s.kafkaTool(t, "kafka-2", "kafka-topics", "--describe", "--under-replicated-partitions")

@@ -193,16 +193,13 @@ func (s *stack) decode(t *testing.T, script string, v any) {
 // up runs `docker compose up` with the given arguments and waits until the services are healthy.
 func (s *stack) up(t *testing.T, args ...string) {
 	t.Helper()
-	s.run(t, "docker compose up --detach --wait "+strings.Join(args, " "))
-}
-
-// awaitHealthy waits until every running container passes its health check. `docker compose up
-// --wait` fails immediately if a container has not yet recovered from an earlier outage.
-func (s *stack) awaitHealthy(t *testing.T) {
-	t.Helper()
 	eventually(t, func() (bool, string) {
-		out, err := s.output(t, "docker compose ps --format '{{.Service}}={{.Health}}'")
-		return err == nil && !strings.Contains(out, "=unhealthy") && !strings.Contains(out, "=starting"), fmt.Sprint(out, err)
+		out, err := s.try(t, "docker compose up --detach --wait "+strings.Join(args, " "))
+		// --wait fails immediately if a container has not yet recovered from an earlier outage.
+		if !strings.Contains(out, "is unhealthy") {
+			require.NoError(t, err, out)
+		}
+		return err == nil, out
 	})
 }
 
