@@ -101,10 +101,10 @@ func (s *stack) outcomes(t *testing.T, first int) (o outcomes) {
 // requireOutcomes requires exactly n sagas with an outcome, at least one of them compensated.
 func (s *stack) requireOutcomes(t *testing.T, first, n int) {
 	t.Helper()
-	o := s.outcomes(t, first)
-	t.Logf("%+v", o)
-	require.Equal(t, n, o.Completed+o.Compensated+o.Parked)
-	require.Positive(t, o.Compensated)
+	eventually(t, func() (bool, string) { // a saga that the demo saw parked may have resumed
+		o := s.outcomes(t, first)
+		return o.Completed+o.Compensated+o.Parked == n && o.Compensated > 0, fmt.Sprintf("outcomes of %d orders: %+v", n, o)
+	})
 }
 
 // nextOrder returns a number that exceeds every order ID, and thus every number a demo has used.
