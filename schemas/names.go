@@ -66,3 +66,7 @@ func Topics() []string {
 
 // GroupOrderService is the consumer group in which the order service reads [TopicSaga].
 const GroupOrderService = "ebb.producer"
+
+// HeaderRowTime is the creation time of a republished outbox row, in RFC 3339 format. Only
+// `ebb recover` sets it.
+const HeaderRowTime = "ebbRowTime"

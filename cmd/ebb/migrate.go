@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
@@ -17,10 +18,11 @@ import (
 type migrateCmd struct {
 	connFlags
 	slotFlag
-	Outbox      []string `help:"Additional outbox table to publish. It must already have been created with the producer/outbox package." placeholder:"SCHEMA.TABLE"`
-	Aggregate   []string `help:"Additional aggregate type to create a topic for. Use with a custom outbox." placeholder:"TYPE"`
-	Partitions  int32    `help:"Partition count for new topics. With 0, the count is 12, or 1 when connected to ebb up." default:"0"`
-	Replication int16    `help:"Replication factor for new topics. Use 0 for the broker default." default:"0"`
+	Outbox       []string `help:"Additional outbox table to publish. It must already have been created with the producer/outbox package." placeholder:"SCHEMA.TABLE"`
+	ForgetOutbox []string `help:"Stop reporting a retired outbox table that is no longer in the publication." placeholder:"SCHEMA.TABLE"`
+	Aggregate    []string `help:"Additional aggregate type to create a topic for. Use with a custom outbox." placeholder:"TYPE"`
+	Partitions   int32    `help:"Partition count for new topics. With 0, the count is 12, or 1 when connected to ebb up." default:"0"`
+	Replication  int16    `help:"Replication factor for new topics. Use 0 for the broker default." default:"0"`
 }
 
 func (migrateCmd) Help() string {
@@ -38,6 +40,7 @@ Examples:
 // migrateResult is the output of `ebb migrate`. It lists the components that were set up.
 type migrateResult struct {
 	Database *cdc.Result            `json:"database,omitempty"`
+	Warnings []string               `json:"warnings,omitempty"`
 	Topics   []topicResult          `json:"topics,omitempty"`
 	Schemas  []schemas.Registration `json:"schemas,omitempty"`
 }
@@ -61,6 +64,9 @@ func (c *migrateCmd) Run(e *env) error {
 	if c.DSN != "" {
 		result.Database, err = c.database(e)
 	}
+	if err == nil && c.DSN != "" {
+		result.Warnings, err = c.reviewOutboxes(e)
+	}
 	if err == nil && len(c.Brokers) > 0 {
 		result.Topics, err = c.topics(e)
 	}
@@ -78,6 +84,33 @@ func (c *migrateCmd) database(e *env) (*cdc.Result, error) {
 	pool.Close()
 	result, err := setup.Migrate(e.ctx, c.DSN, c.slot(c.connFlags), c.Outbox...)
 	return &result, err
+}
+
+// reviewOutboxes forgets the retired outboxes and returns warnings about the others.
+func (c *migrateCmd) reviewOutboxes(e *env) (warnings []string, err error) {
+	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	defer pool.Close()
+	for _, table := range c.ForgetOutbox {
+		if err := cdc.Forget(e.ctx, pool, table); err != nil {
+			return nil, err
+		}
+	}
+	outboxes, err := cdc.Outboxes(e.ctx, pool, cdc.DefaultPublication)
+	for _, o := range outboxes {
+		if o.Interrupted && o.Exists() {
+			warnings = append(warnings,
+				"outbox "+o.Name+" left the publication: stop all services, then run `ebb recover` to send the missed events")
+		}
+		if slices.Contains(c.Outbox, o.Name) {
+			for _, limitation := range o.Limitations() {
+				warnings = append(warnings, "outbox "+o.Name+": "+limitation)
+			}
+		}
+	}
+	return warnings, err
 }
 
 func (c *migrateCmd) topics(e *env) ([]topicResult, error) {
@@ -125,6 +158,9 @@ func printMigrateResult(w io.Writer, m migrateResult) {
 		for _, table := range d.TablesAdded {
 			fmt.Fprintf(w, "outbox %s added to the publication; only new events will be published\n", table)
 		}
+	}
+	for _, warning := range m.Warnings {
+		fmt.Fprintf(w, "warning: %s\n", warning)
 	}
 	for _, t := range m.Topics {
 		fmt.Fprintf(w, "topic %s %s, %d partitions\n", t.Name, state[t.Created], t.Partitions)

@@ -30,6 +30,9 @@ type recoverCmd struct {
 	DryRun      bool          `help:"Report what was lost without changing anything. Some losses are found only while applying." name:"dry-run" xor:"dry"`
 	Reason      string        `help:"Reason to record in the audit log." placeholder:"TEXT"`
 	Since       string        `help:"Republish outbox events since this time, even if no loss is detected: 72h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME"`
+	Backfill    []string      `help:"Also send the rows that this outbox had before it was published. They cause calls like new events." placeholder:"SCHEMA.TABLE"`
+	Release     []string      `help:"Send held outbox rows: all of a table in the listed order, or single rows in the order given." placeholder:"SCHEMA.TABLE[:ID]"`
+	SkipHeld    bool          `help:"Never send the held outbox rows that are not released."`
 	NothingLost bool          `help:"Assert that no commits were lost, as after a planned switchover, so no step is in doubt. Rejected if Kafka shows otherwise." xor:"loss"`
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume." xor:"loss,dry"`
 	Takeover    bool          `help:"Take over Kafka from another installation or a running copy of this database, causing its services to exit."`
@@ -47,11 +50,15 @@ Anything that cannot be restored is listed with the affected period, and service
 --accept-loss. Another installation's database, or a copy whose original still has running services, is rejected before
 anything is written.
 
+Outbox rows that predate their table's publication or the retention horizon are not republished. If a row's age or its
+order within its aggregate is unknown, the row is listed as held, and nothing is republished until you pass --release or
+--skip-held.
+
 If the Kafka Connect URL is set, the connector is stopped and its offsets are deleted. Run "ebb connector restart"
 afterward. Pass --connect= to skip this when the relay is streaming.
 
-Exits 0 if everything was restored or accepted, 1 if losses are listed, and 5 if the database is rejected, services are
-still running, or Kafka contradicts --nothing-lost. With --dry-run, exits 1 if recovery is required.
+Exits 0 if everything was restored or accepted, 1 if losses or held rows are listed, and 5 if the database is rejected,
+services are still running, or Kafka contradicts --nothing-lost. With --dry-run, exits 1 if recovery is required.
 
 Examples:
 
@@ -85,10 +92,13 @@ func (c *recoverCmd) Run(e *env) error {
 	}
 	defer s.Close()
 	out, err := c.recover(e, s, cdc, c.republishConfig(e, s, since))
+	if cmderr.Is[*republish.HeldError](err) {
+		return errors.Join(printOne(e, out, func(w io.Writer, r recovery.Result) { printHeldRows(w, r.Stream) }), err)
+	}
 	if err != nil {
 		return e.dialer(c.connFlags).KafkaError(err)
 	}
-	if err := printOne(e, out, printRecovered); err != nil {
+	if err := printOne(e, out, c.print); err != nil {
 		return err
 	}
 	if c.DryRun && (out.Reason != "" || len(out.Stream.Reasons) > 0) {
@@ -123,7 +133,8 @@ func (c *recoverCmd) startInfra(e *env) (stop func(), err error) {
 func (c *recoverCmd) republishConfig(e *env, s *service.Session, since time.Time) republish.Config {
 	return republish.Config{
 		Pool: s.Pool, Topics: setup.Topics(c.partitions(), 0), Since: since,
-		Relay: relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: e.log},
+		Decisions: republish.Decisions{Backfill: c.Backfill, Release: c.Release, SkipHeld: c.SkipHeld},
+		Relay:     relay.Config{DSN: c.DSN, Slot: c.Slot, Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options, Logger: e.log},
 	}
 }
 
@@ -162,7 +173,7 @@ func (c *recoverCmd) recover(
 	})
 }
 
-func printRecovered(w io.Writer, r recovery.Result) {
+func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
 	printRecovery(w, r.Report)
 	for _, reason := range r.Stream.Reasons {
 		fmt.Fprintf(w, "events missing from Kafka: %s\n", reason)
@@ -172,8 +183,34 @@ func printRecovered(w io.Writer, r recovery.Result) {
 		if !r.Stream.Since.IsZero() {
 			since = "since " + formatTime(r.Stream.Since)
 		}
-		fmt.Fprintf(w, "outbox events republished: %d (%s)\n", r.Stream.Events, since)
+		verb := "republished"
+		if c.DryRun {
+			verb = "to republish"
+		}
+		fmt.Fprintf(w, "outbox events %s: %d (%s)\n", verb, r.Stream.Events, since)
+		printOutboxPlans(w, r.Stream)
 	}
+	printConnectorState(w, r)
+}
+
+func printOutboxPlans(w io.Writer, loss *republish.Loss) {
+	for _, p := range loss.Outboxes {
+		fmt.Fprintf(w, "outbox %s: %d new events that can cause calls; not sent: %d from before its publication, %d past retention, "+
+			"%d skipped, %d held\n", p.Table, p.New, p.Prior, p.Expired, p.Skipped, len(p.Held))
+	}
+	printHeldRows(w, loss)
+}
+
+// printHeldRows lists every held row, because --release and --skip-held apply to all of them.
+func printHeldRows(w io.Writer, loss *republish.Loss) {
+	for _, p := range loss.Outboxes {
+		for _, row := range p.Held {
+			fmt.Fprintf(w, "HELD        %s:%s  %s  %s\n", p.Table, row.ID, row.Aggregate, row.Reason)
+		}
+	}
+}
+
+func printConnectorState(w io.Writer, r recovery.Result) {
 	lost := r.Reason != "" || len(r.Stream.Reasons) > 0
 	switch c := r.Connector; {
 	case c == nil, !lost && c.State != connector.Stopped:

@@ -7,6 +7,9 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/pgsession"
 )
 
 // Publication is the ID of publication problems.
@@ -14,7 +17,7 @@ const Publication = "publication"
 
 // PublicationProblems returns the problems that prevent the named publication from streaming
 // tables, which are in schema.table form.
-func PublicationProblems(ctx context.Context, db Querier, name string, tables []string) ([]Problem, error) {
+func PublicationProblems(ctx context.Context, db pgsession.Database, name string, tables []string) ([]Problem, error) {
 	var right bool
 	var missing []string
 	err := db.QueryRow(ctx, `SELECT pubinsert AND pubviaroot AND NOT (pubupdate OR pubdelete OR pubtruncate), ARRAY(
@@ -44,5 +47,21 @@ func PublicationProblems(ctx context.Context, db Querier, name string, tables []
 			fix,
 		})
 	}
-	return out, nil
+	outboxes, err := cdc.Outboxes(ctx, db, name)
+	for _, o := range outboxes {
+		if o.Interrupted {
+			out = append(out, interrupted(o, name))
+		}
+	}
+	return out, err
+}
+
+func interrupted(o cdc.Outbox, publication string) Problem {
+	what := fmt.Sprintf("outbox %s left publication %s: the events written while it was out were not streamed", o.Name, publication)
+	fix := "stop all services, then run `ebb recover` to publish the table and send the missed events"
+	if !o.Exists() {
+		what = fmt.Sprintf("outbox %s was published but no longer exists", o.Name)
+		fix = "recreate the table, " + fix
+	}
+	return Problem{Publication, true, what, fmt.Sprintf("%s; if it is retired, run `ebb migrate --forget-outbox %s`", fix, o.Name)}
 }

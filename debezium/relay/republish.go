@@ -14,11 +14,27 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/schemas"
 )
+
+// Selection lists the rows to republish from one table, in the order in which they are sent.
+type Selection struct {
+	Table string // schema.table
+	Rows  []SelectedRow
+}
+
+// SelectedRow is a row to republish.
+type SelectedRow struct {
+	// Key is the row's value of [cdc.RowKeySQL].
+	Key []byte
+	// Time is sent in the header [schemas.HeaderRowTime], unless it is zero.
+	Time time.Time
+}
 
 // Republish resends to Kafka all events created in published outboxes since the given time, and
 // returns the number sent. The records and their IDs are identical to those written by Run and the
@@ -28,7 +44,9 @@ import (
 // every committed row is either visible or captured by the slot. It returns an error if the slot is
 // in use, because concurrent streaming could reorder an aggregate's events. It does not modify the
 // database and is safe to repeat.
-func Republish(ctx context.Context, cfg Config, since time.Time) (int, error) {
+//
+// For a table that has a selection, the selected rows are sent instead.
+func Republish(ctx context.Context, cfg Config, since time.Time, selections ...Selection) (int, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return 0, err
@@ -58,7 +76,7 @@ func Republish(ctx context.Context, cfg Config, since time.Time) (int, error) {
 	r := &republisher{cfg, conn, client, kgo.AbortingFirstErrPromise(client), map[string]bool{}}
 	total := 0
 	for _, o := range outboxes {
-		n, err := r.send(ctx, o, since)
+		n, err := r.send(ctx, o, since, selections)
 		total += n
 		if err = errors.Join(err, r.acked.Err()); err != nil {
 			return total, fmt.Errorf("republish events from %s.%s: %w", o.Namespace, o.RelationName, err)
@@ -76,30 +94,49 @@ type republisher struct {
 	topics map[string]bool      // topics known to exist
 }
 
-// send sends the outbox rows created since the given time, oldest first, with ties broken by
-// version. If the outbox has no created_at column, it sends all rows.
-func (r *republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessage, since time.Time) (sent int, err error) {
-	router := &router{baseType: r.baseType, plans: map[uint32]*plan{}, maxBytes: int(r.cfg.MaxRecordBytes) - batchOverhead}
-	if err := router.relation(outbox); err != nil {
-		return 0, err
-	}
+// republishQuery returns the query for the outbox's columns, followed by the row time header.
+// Without a selection, it returns the rows created since the given time, oldest first, or all rows
+// if the outbox has no created_at column.
+func republishQuery(outbox *pglogrepl.RelationMessage, since time.Time, selections []Selection) (sql string, args []any) {
 	columns := make([]string, len(outbox.Columns))
 	for i, c := range outbox.Columns {
 		columns[i] = c.Name
 	}
-	sql := "SELECT " + strings.Join(columns, ", ") + " FROM " + pgx.Identifier{outbox.Namespace, outbox.RelationName}.Sanitize()
-	args := []any{pgx.QueryResultFormats{pgx.BinaryFormatCode}}
-	if slices.Contains(columns, "created_at") {
-		sql, args = sql+" WHERE created_at >= $1", append(args, since)
+	list, table := strings.Join(columns, ", "), pgx.Identifier{outbox.Namespace, outbox.RelationName}.Sanitize()
+	if i := slices.IndexFunc(selections, func(s Selection) bool { return s.Table == outbox.Namespace+"."+outbox.RelationName }); i >= 0 {
+		var keys [][]byte
+		var times []pgtype.Text
+		for _, row := range selections[i].Rows {
+			keys = append(keys, row.Key)
+			times = append(times, pgtype.Text{String: row.Time.UTC().Format(time.RFC3339Nano), Valid: !row.Time.IsZero()})
+		}
+		return "SELECT " + list + ", s.at FROM " + table + " JOIN unnest($1::bytea[], $2::text[]) WITH ORDINALITY AS s (key, at, n) " +
+			"ON s.key = " + cdc.RowKeySQL + " ORDER BY s.n", []any{keys, times}
 	}
-	rows, err := r.conn.Query(ctx, sql+" ORDER BY "+republishOrder(outbox.Namespace, columns), args...)
+	sql = "SELECT " + list + ", NULL::text FROM " + table
+	if slices.Contains(columns, "created_at") {
+		sql, args = sql+" WHERE created_at >= $1", []any{since}
+	}
+	return sql + " ORDER BY " + RowOrder(outbox.Namespace, columns), args
+}
+
+// send sends the rows that republishQuery returns.
+func (r *republisher) send(
+	ctx context.Context, outbox *pglogrepl.RelationMessage, since time.Time, selections []Selection,
+) (sent int, err error) {
+	router := &router{baseType: r.baseType, plans: map[uint32]*plan{}, maxBytes: int(r.cfg.MaxRecordBytes) - batchOverhead}
+	if err := router.relation(outbox); err != nil {
+		return 0, err
+	}
+	sql, args := republishQuery(outbox, since, selections)
+	rows, err := r.conn.Query(ctx, sql, append([]any{pgx.QueryResultFormats{pgx.BinaryFormatCode}}, args...)...)
 	if err != nil {
 		return 0, err
 	}
 	defer rows.Close()
-	row := make([]cell, len(columns))
+	row := make([]cell, len(outbox.Columns))
 	for ; rows.Next(); sent++ {
-		for i, value := range rows.RawValues() {
+		for i, value := range rows.RawValues()[:len(row)] {
 			row[i] = cell{kind: cellNull}
 			if value != nil {
 				row[i] = cell{cellBinary, bytes.Clone(value)}
@@ -108,6 +145,9 @@ func (r *republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessag
 		record, err := router.validate(router.plans[outbox.RelationID], row)
 		if err != nil {
 			return sent, err
+		}
+		if at := rows.RawValues()[len(row)]; at != nil {
+			record.Headers = append(record.Headers, kgo.RecordHeader{Key: schemas.HeaderRowTime, Value: bytes.Clone(at)})
 		}
 		if !r.topics[record.Topic] {
 			if err := topics.EnsureDefault(ctx, r.client, record.Topic); err != nil {
@@ -160,10 +200,10 @@ func publishedOutboxes(ctx context.Context, conn *pgx.Conn, publication string) 
 	return out, nil
 }
 
-// republishOrder returns the ORDER BY list for an outbox. A row never sorts before a lower version
+// RowOrder returns the ORDER BY list for an outbox. A row never sorts before a lower version
 // of its aggregate, even if the writer's clock went backward. In Ebb's own outbox the version is
 // that of the saga's event, which does not order the rows.
-func republishOrder(schema string, columns []string) string {
+func RowOrder(schema string, columns []string) string {
 	has := func(name string) bool { return slices.Contains(columns, name) }
 	order := slices.DeleteFunc([]string{"created_at", "version", "id"}, func(name string) bool { return !has(name) })
 	if has("created_at") && has("version") && schema != "ebb" {

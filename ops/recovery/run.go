@@ -35,6 +35,9 @@ func Run(ctx context.Context, cfg Config) (Result, error) {
 		return out, err
 	}
 	if cfg.DryRun {
+		if err := republish.Preview(ctx, cfg.Stream, out.Stream); err != nil {
+			return out, err
+		}
 		out.Report, err = r.Inspect(ctx)
 		return out, err
 	}

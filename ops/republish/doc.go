@@ -9,4 +9,7 @@
 // Resending needs no comparison with Kafka, because records keep their IDs and consumers ignore
 // duplicates. Per-aggregate order is preserved, because nothing streams from the slot during a run.
 // A killed run is repeated from the start.
+//
+// A service's outbox can also have rows that must not be sent, or whose order is unknown. Each such
+// table gets a [Plan], and a run sends nothing while a plan has held rows.
 package republish

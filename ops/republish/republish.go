@@ -17,7 +17,7 @@ import (
 	"github.com/ebbline/ebb/ops/retention"
 )
 
-// Config configures a recovery of the stream. All fields but Since and ConnectorLSN are required.
+// Config configures a recovery of the stream. Pool, Relay and Topics are required.
 type Config struct {
 	Pool *pgxpool.Pool
 	// Relay holds the stream's addresses and names. It is required even if the Debezium connector
@@ -30,6 +30,7 @@ type Config struct {
 	Since time.Time
 	// ConnectorLSN is the WAL position up to which Debezium has published, or 0 if unknown.
 	ConnectorLSN uint64
+	Decisions
 }
 
 // Loss describes what was lost between the outboxes and Kafka.
@@ -39,8 +40,11 @@ type Loss struct {
 	// Since is the time from which rows are republished. The zero time selects all rows.
 	Since time.Time `json:"since"`
 	// Events is the number of events republished.
-	Events int  `json:"events"`
-	slot   bool // the slot has to be dropped
+	Events int `json:"events"`
+	// Outboxes has a plan for each outbox of a service.
+	Outboxes []Plan `json:"outboxes,omitempty"`
+
+	slot bool // the slot has to be dropped
 }
 
 // commitMargin allows for long-running transactions, whose rows are older than their commit.
@@ -99,6 +103,9 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 	case unusable == "":
 		l.Reasons = append(l.Reasons, string(rejected.Rejection))
 	}
+	if err := l.findOutboxGaps(ctx, cfg); err != nil {
+		return l, err
+	}
 	if !cfg.Since.IsZero() {
 		if len(l.Reasons) == 0 || cfg.Since.Before(l.Since) {
 			l.Since = cfg.Since
@@ -106,6 +113,23 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 		l.Reasons = append(l.Reasons, "republishing was requested")
 	}
 	return l, nil
+}
+
+// findOutboxGaps adds the reasons that concern a single table.
+func (l *Loss) findOutboxGaps(ctx context.Context, cfg Config) error {
+	outboxes, err := existingOutboxes(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	for _, o := range outboxes {
+		if o.Interrupted {
+			l.Reasons = append(l.Reasons, o.Name+" left the publication")
+		}
+	}
+	for _, table := range cfg.Backfill {
+		l.Reasons = append(l.Reasons, "a backfill of "+table+" was requested")
+	}
+	return cfg.validate(outboxes)
 }
 
 // aheadOfConnector reports whether the slot has skipped WAL that the connector never published, as
@@ -183,20 +207,30 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 	if err := failpoint.Hit("republish.slot"); err != nil {
 		return err
 	}
-	if loss.Events, err = relay.Republish(ctx, cfg.Relay, loss.Since); err != nil {
+	if err := loss.send(ctx, cfg); err != nil {
 		return err
 	}
 	return resetOffsets(ctx, cfg) // last, because the offsets are the evidence of a lost topic
 }
 
-// ensureSlot creates the slot if there is none. From then on every row is in the slot or visible to
-// relay.Republish.
+// ensureSlot creates the slot if there is none, and adds back the tables that left the publication.
+// From then on every row is in the slot or visible to relay.Republish.
 func ensureSlot(ctx context.Context, cfg Config) error {
+	outboxes, err := existingOutboxes(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	tables := cdc.DefaultTables()
+	for _, o := range outboxes {
+		if o.Interrupted {
+			tables = append(tables, o.Name)
+		}
+	}
 	conn, err := pgsession.Connect(ctx, cfg.Relay.DSN, "ebb-recover")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	_, err = cdc.Setup(ctx, conn, cdc.Config{Slot: cfg.Relay.Slot, Publication: cfg.Relay.Publication})
+	_, err = cdc.Setup(ctx, conn, cdc.Config{Slot: cfg.Relay.Slot, Publication: cfg.Relay.Publication, Tables: tables})
 	return err
 }

@@ -195,7 +195,7 @@ func (e Envelope) readVersion(h map[string]string, r *kgo.Record, required bool)
 func (e Envelope) readTime(h map[string]string, id saga.ID, r *kgo.Record) (time.Time, string) {
 	v, ok := headerText(h, e.Time)
 	if e.Time == "" || !ok {
-		return eventTime(id, r), ""
+		return eventTime(h, id, r), ""
 	}
 	at, ok := parseTime(v)
 	if y := at.Year(); !ok || y < 1 || y > 9999 {
@@ -204,13 +204,18 @@ func (e Envelope) readTime(h map[string]string, id saga.ID, r *kgo.Record) (time
 	return at.UTC(), ""
 }
 
-// eventTime returns the record timestamp, or the time in the ID if that is much older, which
-// indicates a republished event.
-func eventTime(id saga.ID, r *kgo.Record) time.Time {
-	if id := uuid.UUID(id); id.Version() == 7 {
-		if at := time.Unix(id.Time().UnixTime()); r.Timestamp.Sub(at) > sagastore.MaxSkew {
-			return at.UTC()
-		}
+// eventTime returns the record timestamp, or the time of its row or in its ID if that is much
+// older, which indicates a republished event.
+func eventTime(h map[string]string, id saga.ID, r *kgo.Record) time.Time {
+	var at time.Time
+	if v, ok := h[schemas.HeaderRowTime]; ok {
+		at, _ = time.Parse(time.RFC3339Nano, v)
+	}
+	if id := uuid.UUID(id); at.IsZero() && id.Version() == 7 {
+		at = time.Unix(id.Time().UnixTime())
+	}
+	if !at.IsZero() && r.Timestamp.Sub(at) > sagastore.MaxSkew {
+		return at.UTC()
 	}
 	return r.Timestamp.UTC()
 }

@@ -21,6 +21,8 @@ var otherWriters = map[string]string{
 	"consumer_lag":        "ops/health",
 	"closed_partitions":   "ops/retention",
 	"slot_state":          "ops/retention",
+	"outboxes":            "debezium/cdc",
+	"excluded_rows":       "debezium/cdc",
 	"database_identities": "saga/dbidentity",
 	"verified_topics":     "saga/dbidentity",
 	"revoked_sessions":    "console/signin",

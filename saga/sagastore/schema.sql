@@ -442,6 +442,23 @@ CREATE TABLE ebb.slot_state (
 );
 COMMENT ON TABLE ebb.slot_state IS 'The last observed state of each replication slot.';
 
+-- Not journaled: a restore rewinds these tables together with the publication and the outboxes.
+CREATE TABLE ebb.outboxes (
+	name       text PRIMARY KEY, -- schema.table
+	membership oid  NOT NULL, -- the table's entry in the publication; changes if the table is removed and added back
+	started_at timestamptz -- null if the table was not published by `ebb migrate`
+);
+COMMENT ON TABLE ebb.outboxes IS 'The outbox tables of services that have been published.';
+
+-- Exempt from retention, because an outbox may keep its rows forever.
+CREATE TABLE ebb.excluded_rows (
+	outbox text    NOT NULL REFERENCES ebb.outboxes ON DELETE CASCADE,
+	key    bytea   NOT NULL, -- SHA-256 of the event ID and the aggregate
+	prior  boolean NOT NULL, -- the row predates the publication; otherwise an operator skipped it
+	PRIMARY KEY (outbox, key)
+);
+COMMENT ON TABLE ebb.excluded_rows IS 'Outbox rows that `ebb recover` does not republish.';
+
 CREATE TABLE ebb.database_identities (
 	number        int         PRIMARY KEY CHECK (number > 0),
 	token         uuid        NOT NULL,
