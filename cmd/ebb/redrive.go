@@ -28,6 +28,9 @@ func (redriveCmd) Help() string {
 from the flags or the EBB_HEADER_* variables. Records that are still unreadable remain dead letters. Rerunning the
 command does not send duplicates.
 
+A record that reuses the ID of an event with other content is sent as a new event, with its own idempotency keys.
+If it is only another copy of that event, dismiss it instead.
+
 Examples:
 
   ebb redrive --dry-run --header-id event_id
@@ -56,7 +59,7 @@ func (c *redriveCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	r := bulk.Redriver{Pool: s.Pool, Store: s.Store, Envelope: c.envelope(), Outcome: services.OutcomeHandler(s, orders)}
+	r := bulk.Redriver{Pool: s.Pool, Store: s.Store, Envelope: c.envelope(), Decoder: s.Codec, Outcome: services.OutcomeHandler(s, orders)}
 	action := bulk.Redrive
 	if c.Dismiss {
 		action = bulk.Dismiss

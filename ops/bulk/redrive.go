@@ -41,6 +41,8 @@ type Redriver struct {
 	Store *sagastore.Store
 	// Envelope holds the record header names that the consumers use.
 	Envelope inbox.Envelope
+	// Decoder decodes payloads, to compare them with those of stored events with the same ID.
+	Decoder inbox.Decoder
 	// Outcome applies a record from the saga topic to its order, or returns an error explaining why
 	// it cannot.
 	Outcome func(context.Context, *kgo.Record) error
@@ -132,8 +134,8 @@ func (r Redriver) applyAll(ctx context.Context, action Action, ids []int64, dryR
 		switch reason, unreadable := errors.AsType[skipError](err); {
 		case unreadable:
 			result.Action, result.Result = "skip", string(reason)
-		case errors.Is(err, sagastore.ErrReusedID):
-			result.Action, result.Result = "skip", err.Error()
+		case errors.Is(err, sagastore.ErrNotComparable):
+			result.Action, result.Result = "skip", sagastore.ErrNotComparable.Error()
 		case errors.Is(err, sagastore.ErrDeadLetterClosed):
 			result.Action, result.Result = "skip", "already redriven or dismissed"
 		case err != nil:
@@ -217,8 +219,18 @@ func (r Redriver) redrive(ctx context.Context, id int64, record *kgo.Record, dry
 		return "", err
 	case len(destinations) == 0:
 		return "", skipError("no destination subscribes to event type " + event.Type)
-	case !dryRun:
+	}
+	if r.Decoder != nil {
+		inbox.DecodeBodies(ctx, r.Decoder, []*sagastore.Event{event})
+	}
+	match, err := r.Store.MatchOf(ctx, event)
+	if err == nil && !dryRun {
 		err = r.Store.Redrive(ctx, id, inbox.PositionOf(record), event, by)
 	}
-	return strings.Join(destinations, ", "), err
+	return strings.Join(destinations, ", ") + matchNotes[match], err
+}
+
+var matchNotes = map[sagastore.Match]string{
+	sagastore.Duplicate: " (duplicate; not sent twice)",
+	sagastore.ReusedID:  " (as a new event; its ID is already used)",
 }

@@ -134,12 +134,7 @@ func SagaID(topic, event string) saga.ID {
 	if id, err := saga.ParseID(event); err == nil {
 		return id
 	}
-	hash := sha256.Sum256([]byte(topic + "\x00" + event))
-	id := saga.ID(hash[:16])
-	id[0] |= 0x80             // sorts after current UUIDv7s, outside the daily partitions
-	id[6] = id[6]&0x0f | 0x80 // version 8, custom
-	id[8] = id[8]&0x3f | 0x80
-	return id
+	return sagastore.HashID(sha256.Sum256([]byte(topic + "\x00" + event)))
 }
 
 func (e Envelope) readType(h map[string]string) (string, string) {

@@ -12,8 +12,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// DeadLetter is a verbatim copy of a record whose ID, type or key is unreadable. A record yields
-// one dead letter no matter how many consumers read it.
+// DeadLetter is a verbatim copy of a record that cannot be accepted as an event, for example because
+// its ID is unreadable or reused. A record yields one dead letter no matter how many consumers read
+// it.
 type DeadLetter struct {
 	Reason  string // why the record is invalid; contains no record data
 	Key     []byte
@@ -123,24 +124,42 @@ func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) 
 
 // Redrive atomically ingests a dead letter's event for all its destinations and closes the dead
 // letter. Offsets are unchanged; a consumer that reaches the record later treats it as a duplicate.
+// An event that reuses an ID gets a new one. Redrive may return ErrNotComparable.
 func (s *Store) Redrive(ctx context.Context, id int64, p Position, e *Event, by Action) error {
 	err := s.transact(ctx, "redrive", []loadScope{{e.Aggregate, e.ID, e.Version}}, func(u *unitOfWork) error {
 		u.byOperator = true
-		plan := s.catalog.plan(e)
-		for _, d := range plan {
-			if err := u.applyEvent(ctx, d.Dest, Record{Position: p, Event: e}, plan); err != nil {
-				return err
-			}
+		if err := u.redrive(ctx, p, e); err != nil {
+			return err
 		}
 		return closeDeadLetter(ctx, u.tx, id, "redriven", by)
 	})
-	if isReusedID(err) {
-		return ErrReusedID
-	}
 	if err == nil {
 		s.notifyNow(ctx)
 	}
 	return err
+}
+
+func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event) error {
+	known, b := knownEvents{}, &pgx.Batch{}
+	known.queue(b, []*Event{e})
+	if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
+		return err
+	}
+	switch m, id, err := u.store.match(ctx, u.tx, known[e.ID], e); {
+	case err != nil:
+		return err
+	case m == ReusedID:
+		e = e.withNewID()
+	case id != e.ID: // another copy was redriven before
+		return nil
+	}
+	plan := u.store.catalog.plan(e)
+	for _, d := range plan {
+		if err := u.applyEvent(ctx, d.Dest, Record{Position: p, Event: e}, plan); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // CountDeadLetters counts the dead letters that were neither redriven nor dismissed.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -42,6 +43,9 @@ type Event struct {
 	CreatedAt time.Time
 	// Origin is zero for an event that was not read from Kafka.
 	Origin Origin
+
+	// reusedID is the ID that the event was published with, if a redrive gave it a new one.
+	reusedID saga.ID
 }
 
 // Reader identifies a consumer group, whose offsets are kept in the saga store.
@@ -72,6 +76,9 @@ type IngestResult struct {
 // errStale indicates that destinations changed during ingestion, so the plans are out of date.
 var errStale = errors.New("destinations have changed")
 
+// maxIDRaces limits how often one Ingest starts over after losing a race for an event ID.
+const maxIDRaces = 3
+
 // Poll holds the records from one consumer poll.
 type Poll struct {
 	Reader  Reader
@@ -84,15 +91,11 @@ type Poll struct {
 // Ingest stores polls from one or more consumers in one transaction. It applies each poll in offset
 // order and advances the offsets past its records (G2). It is idempotent (G11).
 func (s *Store) Ingest(ctx context.Context, polls ...Poll) ([]IngestResult, error) {
-	for {
+	for races := 0; ; {
 		got, err := s.ingest(ctx, polls)
-		if isReusedID(err) {
-			rest, found, lookupErr := s.rejectReusedIDs(ctx, polls)
-			if !found {
-				return nil, errors.Join(err, lookupErr)
-			}
-			polls = rest
-			continue
+		if lostIDRace(err) && races < maxIDRaces {
+			races++
+			continue // the next attempt sees the other event
 		}
 		if !errors.Is(err, errStale) {
 			return got, err
@@ -112,6 +115,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	revision := s.catalog.at()
 	plans := make([][][]saga.Planned, len(polls))
 	var needs []loadScope
+	var events []*Event
 	for i, p := range polls {
 		if plans[i], err = s.planAll(ctx, conn, p); err != nil {
 			return nil, fmt.Errorf("ingest: %w", err)
@@ -119,12 +123,14 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 		for j, rec := range p.Records {
 			if planned(plans[i][j], p.Reader.Destination) {
 				needs = append(needs, loadScope{rec.Event.Aggregate, rec.Event.ID, rec.Event.Version})
+				events = append(events, rec.Event)
 			}
 		}
 	}
+	known := knownEvents{}
 	u, err := s.begin(ctx, conn, needs, func(b *pgx.Batch) {
 		b.Queue("SELECT pg_advisory_xact_lock_shared($1)", int64(configLock))
-	})
+	}, func(b *pgx.Batch) { known.queue(b, events) })
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}
@@ -133,9 +139,13 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 		return nil, errStale
 	}
 	got := make([]IngestResult, len(polls))
+	polls = slices.Clone(polls)
 	for i, p := range polls {
 		u.addScope(p.Reader.Destination)
-		if err := u.applyRecords(ctx, p, plans[i], &got[i]); err != nil {
+		if polls[i].Records, err = u.admit(ctx, p, plans[i], known); err == nil {
+			err = u.applyRecords(ctx, polls[i], plans[i], &got[i])
+		}
+		if err != nil {
 			u.rollback(ctx)
 			return nil, fmt.Errorf("ingest: %w", err)
 		}
@@ -155,14 +165,14 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	return got, nil
 }
 
-// applyRecords applies one consumer's records in order.
+// applyRecords applies one consumer's admitted records in order.
 func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Planned, got *IngestResult) error {
 	for i, rec := range p.Records {
 		switch {
 		case rec.DeadLetter != nil:
 			got.DeadLetters++
 			u.rows.deadLetter(rec.Position, rec.DeadLetter)
-		case planned(plans[i], p.Reader.Destination):
+		case rec.Event != nil:
 			got.Events++
 			if err := u.applyEvent(ctx, p.Reader.Destination, rec, plans[i]); err != nil {
 				return err
@@ -199,7 +209,7 @@ func (u *unitOfWork) claimIngested(ctx context.Context, req ClaimRequest, record
 		if len(out.Claimed) == req.Limit {
 			break
 		}
-		if rec.Event == nil || rec.Event.Body == nil || u.aggs[rec.Event.Aggregate] == nil {
+		if rec.Event == nil || rec.Event.Body == nil {
 			continue
 		}
 		e := rec.Event
@@ -271,6 +281,8 @@ func (r *rows) event(e *Event, at saga.Instant, keys keyring.Keyring) {
 	w.bool(!keys.IsZero())
 	w.text(e.TraceParent)
 	w.time(at)
+	w.bytes(e.digest())
+	w.optionalUUID(e.reusedID)
 }
 
 // advance records the next offset to read in each partition.

@@ -95,6 +95,15 @@ func (t *table) uuid(id [16]byte) {
 	t.rows = append(t.rows, id[:]...)
 }
 
+// optionalUUID writes a UUID; zero is NULL.
+func (t *table) optionalUUID(id [16]byte) {
+	if id == [16]byte{} {
+		t.next(pgtype.UUIDOID, -1)
+		return
+	}
+	t.uuid(id)
+}
+
 func (t *table) bool(v bool) {
 	t.next(pgtype.BoolOID, 1)
 	b := byte(0)

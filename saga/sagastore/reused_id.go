@@ -1,10 +1,11 @@
 package sagastore
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -12,43 +13,142 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// ErrReusedID reports an event that reuses the ID of another aggregate's event. The ID determines
-// the idempotency keys, so the event cannot be sent.
-var ErrReusedID = errors.New("event ID is already used by another aggregate; republish the event with a new ID")
+// Reasons why an event with a known ID becomes a dead letter. The ID determines the idempotency
+// keys, so the event cannot be sent under it.
+var (
+	errReusedID = errors.New("event ID is already used by an event with other content; a redrive sends this one as a new event")
+	// ErrNotComparable reports an event that may or may not be a copy of a stored one.
+	ErrNotComparable = errors.New("event ID is already used, and the two payloads cannot be compared until both can be decoded")
+)
 
-// isReusedID reports whether err is a conflict with a saga that the locked aggregate does not have.
-func isReusedID(err error) bool {
-	pg, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && pg.ConstraintName == "sagas_pkey"
+// Match is the relation between an event and the stored events that were published with its ID.
+type Match uint8
+
+// Match values.
+const (
+	NewID     Match = iota // no stored event has the ID
+	Duplicate              // a stored event has the same aggregate, type and payload
+	ReusedID               // every stored event with the ID has other content
+)
+
+// knownEvent is an event that is stored, or that the transaction is about to store.
+type knownEvent struct {
+	id        saga.ID
+	aggregate Key
+	eventType string
+	digest    []byte
+	body      []byte // nil if it has to be read from the database
 }
 
-// rejectReusedIDs returns a copy of polls in which events with a reused ID are dead letters, and
-// reports whether there were any.
-func (s *Store) rejectReusedIDs(ctx context.Context, polls []Poll) (out []Poll, found bool, err error) {
-	out = slices.Clone(polls)
-	var records []*Record
-	var ids [][16]byte
-	for i := range out {
-		out[i].Records = slices.Clone(out[i].Records)
-		for j, rec := range out[i].Records {
-			if rec.Event != nil && rec.Reject != nil {
-				records, ids = append(records, &out[i].Records[j]), append(ids, rec.Event.ID)
-			}
+// knownEvents holds events by the ID they were published with.
+type knownEvents map[saga.ID][]knownEvent
+
+const knownEventsSQL = `SELECT coalesce(reused_id, id), id, aggregate_type, aggregate_id, type, digest
+FROM ebb.events WHERE id = ANY ($1::uuid[]) OR reused_id = ANY ($1::uuid[])`
+
+// queue queues the statement that loads the stored events with the IDs of events.
+func (k knownEvents) queue(b *pgx.Batch, events []*Event) {
+	if len(events) == 0 {
+		return
+	}
+	ids := make([][16]byte, len(events))
+	for i, e := range events {
+		ids[i] = e.ID
+	}
+	b.Queue(knownEventsSQL, ids).Query(func(rows pgx.Rows) error {
+		var published [16]byte
+		var e knownEvent
+		into := []any{&published, (*[16]byte)(&e.id), &e.aggregate.Type, &e.aggregate.ID, &e.eventType, &e.digest}
+		_, err := pgx.ForEachRow(rows, into, func() error { k[published] = append(k[published], e); return nil })
+		return err
+	})
+}
+
+func (k knownEvents) add(e *Event) {
+	k[e.ID] = append(k[e.ID], knownEvent{e.ID, e.Aggregate, e.Type, e.digest(), e.Body})
+}
+
+// digest identifies byte-identical copies, even if they cannot be decoded.
+func (e *Event) digest() []byte {
+	sum := sha256.Sum256(e.Payload)
+	return sum[:]
+}
+
+// rowQuerier is a pool or a transaction.
+type rowQuerier interface {
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+}
+
+// match compares e with the known events. For a Duplicate, it also returns the stored event's ID.
+// It may return ErrNotComparable.
+func (s *Store) match(ctx context.Context, db rowQuerier, known []knownEvent, e *Event) (Match, saga.ID, error) {
+	if len(known) == 0 {
+		return NewID, e.ID, nil
+	}
+	var undecided error
+	for _, k := range known {
+		if k.aggregate != e.Aggregate || k.eventType != e.Type {
+			continue
+		}
+		switch same, err := s.samePayload(ctx, db, k, e); {
+		case errors.Is(err, ErrNotComparable):
+			undecided = err
+		case same || err != nil:
+			return Duplicate, k.id, err
 		}
 	}
-	rows, _ := s.pool.Query(ctx, "SELECT id, aggregate_type, aggregate_id FROM ebb.sagas WHERE id = ANY ($1)", ids)
-	owners := map[saga.ID]Key{}
-	var id [16]byte
-	var key Key
-	if _, err := pgx.ForEachRow(rows, []any{&id, &key.Type, &key.ID}, func() error { owners[id] = key; return nil }); err != nil {
-		return nil, false, fmt.Errorf("find reused event IDs: %w", err)
+	return ReusedID, e.ID, undecided
+}
+
+func (s *Store) samePayload(ctx context.Context, db rowQuerier, k knownEvent, e *Event) (bool, error) {
+	if bytes.Equal(k.digest, e.digest()) {
+		return true, nil
 	}
-	for _, rec := range records {
-		if owner, ok := owners[rec.Event.ID]; !ok {
-			owners[rec.Event.ID] = rec.Event.Aggregate
-		} else if owner != rec.Event.Aggregate {
-			rec.Event, rec.DeadLetter, found = nil, rec.Reject(ErrReusedID.Error()), true
+	if k.body == nil && e.Body != nil {
+		var encrypted bool
+		err := db.QueryRow(ctx, "SELECT body, encrypted FROM ebb.events WHERE id = $1", [16]byte(k.id)).Scan(&k.body, &encrypted)
+		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
+			return false, fmt.Errorf("read stored event: %w", err)
+		}
+		if k.body, err = s.decryptEvent(k.body, encrypted, k.id); err != nil {
+			return false, ErrNotComparable
 		}
 	}
-	return out, found, nil
+	return sameJSON(k.body, e.Body)
+}
+
+// MatchOf compares an event with the stored events. It may return ErrNotComparable.
+func (s *Store) MatchOf(ctx context.Context, e *Event) (Match, error) {
+	known, b := knownEvents{}, &pgx.Batch{}
+	known.queue(b, []*Event{e})
+	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
+		return 0, fmt.Errorf("find events: %w", err)
+	}
+	m, _, err := s.match(ctx, s.pool, known[e.ID], e)
+	return m, err
+}
+
+// withNewID returns a copy of an event that reuses an ID, with an ID of its own. The ID is derived
+// from the content, so that the idempotency keys are the same if a restore loses the redrive.
+func (e *Event) withNewID() *Event {
+	hash := sha256.Sum256(fmt.Appendf(nil, "%s\x00%s\x00%s\x00%s\x00%x", e.ID, e.Aggregate.Type, e.Aggregate.ID, e.Type, e.digest()))
+	out := *e
+	out.ID, out.reusedID = HashID(hash), e.ID
+	return &out
+}
+
+// HashID returns the saga ID for a hash.
+func HashID(hash [sha256.Size]byte) saga.ID {
+	id := saga.ID(hash[:16])
+	id[0] |= 0x80             // sorts after current UUIDv7s, outside the daily partitions
+	id[6] = id[6]&0x0f | 0x80 // version 8, custom
+	id[8] = id[8]&0x3f | 0x80
+	return id
+}
+
+// lostIDRace reports whether a concurrent transaction, which locked another aggregate, stored a
+// saga with the same ID first.
+func lostIDRace(err error) bool {
+	pg, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && pg.ConstraintName == "sagas_pkey"
 }

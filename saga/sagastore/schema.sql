@@ -107,11 +107,14 @@ CREATE TABLE ebb.events (
 	body              bytea, -- JSON with exact numbers, for templates
 	encrypted         boolean     NOT NULL, -- payload and body are encrypted with a key in EBB_ENCRYPTION_KEY
 	traceparent       text        NOT NULL DEFAULT '',
-	created_at        timestamptz NOT NULL DEFAULT clock_timestamp()
+	created_at        timestamptz NOT NULL DEFAULT clock_timestamp(),
+	digest            bytea, -- SHA-256 of the raw Kafka value
+	reused_id         uuid -- the ID it was published with, if that was taken and a redrive gave it a new one
 );
 COMMENT ON TABLE ebb.events IS 'The event of each saga. Immutable, except that a body may be decoded later.';
 -- Selects events by time, for replay and retention.
 CREATE INDEX events_time ON ebb.events (created_at, id);
+CREATE INDEX events_reused ON ebb.events (reused_id) WHERE reused_id IS NOT NULL;
 
 -- Retention advances the horizon before it deletes anything.
 CREATE TABLE ebb.retention (
@@ -290,7 +293,7 @@ CREATE TABLE ebb.dead_letters (
 	digest        bytea, -- replaces the content of a closed dead letter restored from the journal
 	created_at    timestamptz NOT NULL DEFAULT clock_timestamp()
 );
-COMMENT ON TABLE ebb.dead_letters IS 'Verbatim copies of records with an invalid ID, type or key; one row per record.';
+COMMENT ON TABLE ebb.dead_letters IS 'Verbatim copies of records that could not be accepted as events; one row per record.';
 -- The digest is part of the key because offsets are reused after a topic is deleted or truncated.
 CREATE UNIQUE INDEX dead_letters_record ON ebb.dead_letters
 	(topic, partition, record_offset, coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))));
@@ -514,7 +517,7 @@ CREATE TYPE ebb.step_change AS (
 );
 CREATE TYPE ebb.new_event AS (
 	id uuid, type text, aggregate_type text, aggregate_id text, aggregate_version bigint, schema_id int, payload bytea, body bytea, encrypted boolean,
-	traceparent text, created_at timestamptz
+	traceparent text, created_at timestamptz, digest bytea, reused_id uuid
 );
 CREATE TYPE ebb.new_request AS (
 	saga_id uuid, destination text, direction text, since_epoch bigint, spec_version int, route int, content bytea

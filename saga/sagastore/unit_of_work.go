@@ -83,8 +83,9 @@ type stepKey struct {
 }
 
 // begin starts a transaction, runs the statements queued by first, and then locks and loads the
-// aggregates, all in one round trip.
-func (s *Store) begin(ctx context.Context, conn *pgxpool.Conn, needs []loadScope, first func(*pgx.Batch)) (*unitOfWork, error) {
+// aggregates, all in one round trip. The statements queued by locked run under the locks.
+func (s *Store) begin(ctx context.Context, conn *pgxpool.Conn, needs []loadScope, first func(*pgx.Batch), locked ...func(*pgx.Batch),
+) (*unitOfWork, error) {
 	u := s.newUnitOfWork()
 	b := &pgx.Batch{}
 	b.BeginTx(pgx.TxOptions{})
@@ -93,6 +94,9 @@ func (s *Store) begin(ctx context.Context, conn *pgxpool.Conn, needs []loadScope
 	}
 	if hashes := u.lockKeys(needs); len(hashes) > 0 {
 		b.Queue("SELECT pg_advisory_xact_lock(k) FROM unnest($1::bigint[]) AS k", hashes)
+	}
+	for _, queue := range locked {
+		queue(b)
 	}
 	return u, u.load(ctx, conn, b, nowSQL)
 }

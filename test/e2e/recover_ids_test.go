@@ -74,7 +74,7 @@ func TestRecover_SerialOutboxSkipsNoCharge(t *testing.T) {
 	s.ebb.Restart()
 	write("a", "new")
 	awaitCount("5", "ebb.sagas WHERE state = 'COMPLETED'")
-	require.Contains(t, s.text("SELECT reason FROM ebb.dead_letters WHERE key = 'b'"), "already used")
+	require.Equal(t, "2", s.text("SELECT count(*)::text FROM ebb.dead_letters WHERE reason LIKE '%already used%'"))
 	mu.Lock()
 	defer mu.Unlock()
 	require.Equal(t, []string{"kept", "lost1", "lost2", "lost3", "new"}, ledger)

@@ -37,7 +37,7 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 	cfg := console.Config{
 		StatusConfig: inspect.StatusConfig{Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client},
 		Orders:       orders, CurrencyScale: schemas.CurrencyScale, Backfill: TopicScanner(s, opts.Envelope, log),
-		Envelope: opts.Envelope, Outcome: OutcomeHandler(s, orders), Logger: log,
+		Envelope: opts.Envelope, Decoder: s.Codec, Outcome: OutcomeHandler(s, orders), Logger: log,
 	}
 	cfg.Identity = func(context.Context) error { return s.Guard.Verified() }
 	if opts.Simulator != "" {
