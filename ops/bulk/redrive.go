@@ -62,7 +62,7 @@ const (
 	deadLetterIDsSQL = `SELECT id FROM ebb.dead_letters WHERE resolution = '' AND ($1::bigint IS NULL OR id = $1) AND ($2 = '' OR topic = $2)
 	AND strpos(lower(reason), lower($3)) > 0 AND ($4::timestamptz IS NULL OR created_at >= $4) ORDER BY topic, partition, record_offset, id`
 
-	deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time
+	deadLetterSQL = `SELECT topic, partition, record_offset, key, headers, value, record_time, topic_id
 		FROM ebb.dead_letters WHERE id = $1 AND resolution = ''`
 )
 
@@ -173,14 +173,19 @@ func (r Redriver) apply(ctx context.Context, action Action, id int64, dryRun boo
 	return record.Topic, result, err
 }
 
+type storedRecord struct {
+	*kgo.Record
+	topicID [16]byte
+}
+
 // record returns the record of a dead letter as it was read from Kafka.
-func (r Redriver) record(ctx context.Context, id int64) (*kgo.Record, error) {
-	out := &kgo.Record{}
+func (r Redriver) record(ctx context.Context, id int64) (storedRecord, error) {
+	out := storedRecord{Record: &kgo.Record{}}
 	var column []byte
 	var at pgtype.Timestamptz
 	if err := r.Pool.QueryRow(ctx, deadLetterSQL, id).Scan(&out.Topic, &out.Partition,
-		&out.Offset, &out.Key, &column, &out.Value, &at); err != nil {
-		return nil, err
+		&out.Offset, &out.Key, &column, &out.Value, &at, &out.topicID); err != nil {
+		return out, err
 	}
 	out.Timestamp = at.Time
 	headers, err := sagastore.DecodeHeaders(column)
@@ -196,17 +201,17 @@ type skipError string
 func (s skipError) Error() string { return string(s) }
 
 // redrive reprocesses one record and returns its recipients.
-func (r Redriver) redrive(ctx context.Context, id int64, record *kgo.Record, dryRun bool, by sagastore.Action) (to string, err error) {
+func (r Redriver) redrive(ctx context.Context, id int64, record storedRecord, dryRun bool, by sagastore.Action) (to string, err error) {
 	if record.Topic == schemas.TopicSaga {
 		if dryRun {
 			return "the order service", nil
 		}
-		if err := r.Outcome(ctx, record); err != nil {
+		if err := r.Outcome(ctx, record.Record); err != nil {
 			return "", skipError(err.Error())
 		}
 		return "the order service", r.Store.CloseDeadLetter(ctx, id, "redriven", by)
 	}
-	event, problem := r.Envelope.Event(record)
+	event, problem := r.Envelope.Event(record.Record)
 	switch {
 	case problem != "":
 		return "", skipError(problem)
@@ -223,11 +228,16 @@ func (r Redriver) redrive(ctx context.Context, id int64, record *kgo.Record, dry
 	if r.Decoder != nil {
 		inbox.DecodeBodies(ctx, r.Decoder, []*sagastore.Event{event})
 	}
-	match, err := r.Store.MatchOf(ctx, event)
+	event.Origin.TopicID = record.topicID
+	admission, err := r.Store.PreviewRedrive(ctx, event)
 	if err == nil && !dryRun {
-		err = r.Store.Redrive(ctx, id, inbox.PositionOf(record), event, by)
+		err = r.Store.Redrive(ctx, id, inbox.PositionOf(record.Record), event, by)
 	}
-	return strings.Join(destinations, ", ") + matchNotes[match], err
+	to = strings.Join(destinations, ", ") + matchNotes[admission.Match]
+	if admission.Reordered {
+		to += " (after newer events from another partition)"
+	}
+	return to, err
 }
 
 var matchNotes = map[sagastore.Match]string{

@@ -30,6 +30,11 @@ const backfillBatchSize = 1000
 // Backfill stores the destination's missing events in the given time range so that Replay can
 // select them. It returns the number stored.
 func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, from, until time.Time) (stored int, err error) {
+	topic := schemas.TopicPrefix + destination.Aggregate
+	mark, err := inbox.Watermark(ctx, t.Client, topic)
+	if err != nil {
+		return 0, err
+	}
 	var found []*sagastore.Event
 	store := func() {
 		n, failed := t.store(ctx, found)
@@ -41,11 +46,12 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 			e.CreatedAt.Before(from) || !until.IsZero() && !e.CreatedAt.Before(until) {
 			return
 		}
+		e.Origin.TopicID = mark.TopicID
 		found = append(found, e)
 		if len(found) == backfillBatchSize {
 			store()
 		}
-	}, schemas.TopicPrefix+destination.Aggregate)
+	}, topic)
 	store()
 	return stored, errors.Join(readErr, err)
 }

@@ -41,24 +41,37 @@ func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, e
 	return slices.DeleteFunc(events, func(e *Event) bool { return known[e.ID] || erased[e.Aggregate] || e.CreatedAt.Before(since) }), err
 }
 
-// StoreEvents stores events without starting sagas. Only JoinAll triggers calls for them.
+// StoreEvents stores events without starting sagas. Only JoinAll triggers calls for them. It omits,
+// with a warning, unversioned events that cannot be ordered among those already stored.
 func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
 	if len(events) == 0 {
 		return nil
 	}
-	var r rows
+	var needs []loadScope
 	for _, e := range events {
-		r.event(e, saga.At(e.CreatedAt), s.cfg.Keyring)
+		if e.Unversioned {
+			needs = append(needs, scopeForSaga(e.Aggregate, e.ID))
+		}
 	}
-	conn, err := s.acquire(ctx)
-	if err == nil {
-		defer conn.Release()
-		_, err = conn.Exec(ctx, insertEvents, &r.events)
-	}
-	if err != nil {
-		return fmt.Errorf("store events: %w", err)
-	}
-	return nil
+	return s.transact(ctx, "store events", needs, func(u *unitOfWork) error {
+		lines, b := timelines{}, &pgx.Batch{}
+		lines.queue(b, events)
+		if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
+			return err
+		}
+		for _, i := range mergeByTime(events) {
+			at := saga.At(events[i].CreatedAt)
+			e, ordered := lines.place(events[i], at)
+			if !ordered {
+				s.log.WarnContext(ctx, "skipped an unversioned event that is older than its aggregate's events in another partition",
+					"event", e.ID, "partition", e.Origin.Partition, "offset", e.Origin.Offset)
+				continue
+			}
+			lines.add(e, at)
+			u.rows.event(e, at, s.cfg.Keyring)
+		}
+		return nil
+	})
 }
 
 // loadStoredEvent loads the type and version of an event stored by Learn. It returns ErrNoSaga if

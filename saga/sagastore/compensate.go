@@ -92,7 +92,7 @@ func requestedSagaIDs(signals []Signal) []saga.ID {
 func (u *unitOfWork) signal(ctx context.Context, sig Signal, owners map[saga.ID]Key) error {
 	switch {
 	case sig.DeadLetter != nil:
-		u.rows.deadLetter(sig.Position, sig.DeadLetter)
+		u.rows.deadLetter(sig.Position, [16]byte{}, sig.DeadLetter)
 	case sig.Cancel != nil:
 		c := sig.Cancel
 		l := u.aggs[c.Aggregate]

@@ -29,7 +29,7 @@ type Header struct {
 	Value []byte
 }
 
-func (r *rows) deadLetter(p Position, d *DeadLetter) {
+func (r *rows) deadLetter(p Position, topicID [16]byte, d *DeadLetter) {
 	w := r.deadLetters.row(newDeadLetter)
 	w.name(p.Topic)
 	w.int32(p.Partition)
@@ -39,6 +39,7 @@ func (r *rows) deadLetter(p Position, d *DeadLetter) {
 	w.bytes(encodeHeaders(d.Headers))
 	w.bytes(d.Value)
 	w.time(saga.At(d.Time))
+	w.uuid(topicID)
 }
 
 // encodeHeaders encodes headers as JSON. It preserves order, duplicates and arbitrary bytes, which
@@ -72,7 +73,7 @@ func DecodeHeaders(column []byte) ([]Header, error) {
 // elsewhere. It is idempotent.
 func (s *Store) SaveDeadLetter(ctx context.Context, p Position, d *DeadLetter) error {
 	var r rows
-	r.deadLetter(p, d)
+	r.deadLetter(p, [16]byte{}, d)
 	conn, err := s.acquire(ctx)
 	if err == nil {
 		defer conn.Release()
@@ -124,7 +125,8 @@ func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) 
 
 // Redrive atomically ingests a dead letter's event for all its destinations and closes the dead
 // letter. Offsets are unchanged; a consumer that reaches the record later treats it as a duplicate.
-// An event that reuses an ID gets a new one. Redrive may return ErrNotComparable.
+// An event that reuses an ID gets a new one, and an unversioned event that fits nowhere else
+// becomes its aggregate's latest. Redrive may return ErrNotComparable.
 func (s *Store) Redrive(ctx context.Context, id int64, p Position, e *Event, by Action) error {
 	err := s.transact(ctx, "redrive", []loadScope{{e.Aggregate, e.ID, e.Version}}, func(u *unitOfWork) error {
 		u.byOperator = true
@@ -139,19 +141,43 @@ func (s *Store) Redrive(ctx context.Context, id int64, p Position, e *Event, by 
 	return err
 }
 
-func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event) error {
-	known, b := knownEvents{}, &pgx.Batch{}
-	known.queue(b, []*Event{e})
-	if err := u.tx.SendBatch(ctx, b).Close(); err != nil {
-		return err
+// Admission describes how Redrive treats an event.
+type Admission struct {
+	Match Match
+	// Reordered is set if an unversioned event is sent after newer events from another partition.
+	Reordered bool
+}
+
+// PreviewRedrive reports how Redrive would treat an event. It may return ErrNotComparable.
+func (s *Store) PreviewRedrive(ctx context.Context, e *Event) (Admission, error) {
+	_, a, err := s.readmit(ctx, s.pool, e, saga.At(e.CreatedAt))
+	return a, err
+}
+
+// readmit returns the event to apply for a dead letter, or nil if there is none.
+func (s *Store) readmit(ctx context.Context, db eventReader, e *Event, at saga.Instant) (*Event, Admission, error) {
+	b := &pgx.Batch{}
+	prior := queuePriorEvents(b, e)
+	if err := db.SendBatch(ctx, b).Close(); err != nil {
+		return nil, Admission{}, fmt.Errorf("find events: %w", err)
 	}
-	switch m, id, err := u.store.match(ctx, u.tx, known[e.ID], e); {
+	m, stored, err := s.match(ctx, db, prior.byID[e.ID], e)
+	switch {
 	case err != nil:
-		return err
+		return nil, Admission{}, err
+	case m == Duplicate:
+		return stored.resolve(e), Admission{Match: m}, nil
 	case m == ReusedID:
 		e = e.withNewID()
-	case id != e.ID: // another copy was redriven before
-		return nil
+	}
+	e, ordered := prior.timelines.place(e, at)
+	return e, Admission{Match: m, Reordered: !ordered}, nil
+}
+
+func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event) error {
+	e, _, err := u.store.readmit(ctx, u.tx, e, u.createdAt(e))
+	if e == nil {
+		return err
 	}
 	plan := u.store.catalog.plan(e)
 	for _, d := range plan {

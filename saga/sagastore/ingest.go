@@ -22,8 +22,8 @@ type Record struct {
 	DeadLetter *DeadLetter
 	// Skip is set if the record has a null value or is not meant for this consumer.
 	Skip bool
-	// Reject converts the record to a dead letter. If Reject is nil, a reused event ID causes
-	// Ingest to fail.
+	// Reject converts the record to a dead letter. If Reject is nil, Ingest fails on an event that
+	// it cannot accept.
 	Reject func(reason string) *DeadLetter
 }
 
@@ -33,6 +33,8 @@ type Event struct {
 	Type      string
 	Aggregate Key
 	Version   int64
+	// Unversioned is set if Version is the record's offset plus one. The store adds a base to it.
+	Unversioned bool
 	// SchemaID and Payload hold the wire format. Body is the event as JSON with exact numbers, or
 	// nil if it cannot be decoded yet; see Unread.
 	SchemaID    int
@@ -127,10 +129,10 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 			}
 		}
 	}
-	known := knownEvents{}
+	var prior priorEvents
 	u, err := s.begin(ctx, conn, needs, func(b *pgx.Batch) {
 		b.Queue("SELECT pg_advisory_xact_lock_shared($1)", int64(configLock))
-	}, func(b *pgx.Batch) { known.queue(b, events) })
+	}, func(b *pgx.Batch) { prior = queuePriorEvents(b, events...) })
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}
@@ -142,7 +144,7 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 	polls = slices.Clone(polls)
 	for i, p := range polls {
 		u.addScope(p.Reader.Destination)
-		if polls[i].Records, err = u.admit(ctx, p, plans[i], known); err == nil {
+		if polls[i].Records, err = u.admit(ctx, p, plans[i], prior); err == nil {
 			err = u.applyRecords(ctx, polls[i], plans[i], &got[i])
 		}
 		if err != nil {
@@ -171,7 +173,7 @@ func (u *unitOfWork) applyRecords(ctx context.Context, p Poll, plans [][]saga.Pl
 		switch {
 		case rec.DeadLetter != nil:
 			got.DeadLetters++
-			u.rows.deadLetter(rec.Position, rec.DeadLetter)
+			u.rows.deadLetter(rec.Position, p.Reader.TopicIDs[rec.Topic], rec.DeadLetter)
 		case rec.Event != nil:
 			got.Events++
 			if err := u.applyEvent(ctx, p.Reader.Destination, rec, plans[i]); err != nil {
@@ -283,6 +285,9 @@ func (r *rows) event(e *Event, at saga.Instant, keys keyring.Keyring) {
 	w.time(at)
 	w.bytes(e.digest())
 	w.optionalUUID(e.reusedID)
+	w.bool(e.Unversioned)
+	w.uuid(e.Origin.TopicID)
+	w.int32(e.Origin.Partition)
 }
 
 // advance records the next offset to read in each partition.

@@ -122,8 +122,9 @@ var restorers = map[EntryKind]restorer{
 	SessionRevoked: insertRow("revoked_sessions"),
 	// If the record has not been read again yet, a row without content keeps it from reopening.
 	DeadLetterClosed: {apply: []string{
-		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, resolution, created_at, digest)
-			SELECT topic, partition, record_offset, reason, '[]', record_time, resolution, created_at, digest
+		`INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, headers, record_time, resolution, created_at, digest,
+				topic_id)
+			SELECT topic, partition, record_offset, reason, '[]', record_time, resolution, created_at, digest, topic_id
 			FROM jsonb_populate_record(NULL::ebb.dead_letters, $1)
 			ON CONFLICT (topic, partition, record_offset, coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))))
 			DO UPDATE SET resolution = excluded.resolution`,

@@ -37,13 +37,28 @@ type knownEvent struct {
 	aggregate Key
 	eventType string
 	digest    []byte
-	body      []byte // nil if it has to be read from the database
+	version   int64
+	pending   *Event // set if the event is not stored yet
+}
+
+// resolve returns the event to apply for a duplicate of k. It returns nil if a redrive has already
+// ingested k for all destinations, under a new ID.
+func (k knownEvent) resolve(duplicate *Event) *Event {
+	if k.id != duplicate.ID {
+		return nil
+	}
+	if k.pending != nil {
+		return k.pending
+	}
+	e := *duplicate
+	e.Version = k.version
+	return &e
 }
 
 // knownEvents holds events by the ID they were published with.
 type knownEvents map[saga.ID][]knownEvent
 
-const knownEventsSQL = `SELECT coalesce(reused_id, id), id, aggregate_type, aggregate_id, type, digest
+const knownEventsSQL = `SELECT coalesce(reused_id, id), id, aggregate_type, aggregate_id, type, digest, aggregate_version
 FROM ebb.events WHERE id = ANY ($1::uuid[]) OR reused_id = ANY ($1::uuid[])`
 
 // queue queues the statement that loads the stored events with the IDs of events.
@@ -58,14 +73,14 @@ func (k knownEvents) queue(b *pgx.Batch, events []*Event) {
 	b.Queue(knownEventsSQL, ids).Query(func(rows pgx.Rows) error {
 		var published [16]byte
 		var e knownEvent
-		into := []any{&published, (*[16]byte)(&e.id), &e.aggregate.Type, &e.aggregate.ID, &e.eventType, &e.digest}
+		into := []any{&published, (*[16]byte)(&e.id), &e.aggregate.Type, &e.aggregate.ID, &e.eventType, &e.digest, &e.version}
 		_, err := pgx.ForEachRow(rows, into, func() error { k[published] = append(k[published], e); return nil })
 		return err
 	})
 }
 
 func (k knownEvents) add(e *Event) {
-	k[e.ID] = append(k[e.ID], knownEvent{e.ID, e.Aggregate, e.Type, e.digest(), e.Body})
+	k[e.ID] = append(k[e.ID], knownEvent{e.ID, e.Aggregate, e.Type, e.digest(), e.Version, e})
 }
 
 // digest identifies byte-identical copies, even if they cannot be decoded.
@@ -74,16 +89,17 @@ func (e *Event) digest() []byte {
 	return sum[:]
 }
 
-// rowQuerier is a pool or a transaction.
-type rowQuerier interface {
+// eventReader is a pool or a transaction.
+type eventReader interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+	SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults
 }
 
-// match compares e with the known events. For a Duplicate, it also returns the stored event's ID.
+// match compares e with the known events. For a Duplicate, it also returns the stored event.
 // It may return ErrNotComparable.
-func (s *Store) match(ctx context.Context, db rowQuerier, known []knownEvent, e *Event) (Match, saga.ID, error) {
+func (s *Store) match(ctx context.Context, db eventReader, known []knownEvent, e *Event) (Match, knownEvent, error) {
 	if len(known) == 0 {
-		return NewID, e.ID, nil
+		return NewID, knownEvent{}, nil
 	}
 	var undecided error
 	for _, k := range known {
@@ -94,38 +110,29 @@ func (s *Store) match(ctx context.Context, db rowQuerier, known []knownEvent, e 
 		case errors.Is(err, ErrNotComparable):
 			undecided = err
 		case same || err != nil:
-			return Duplicate, k.id, err
+			return Duplicate, k, err
 		}
 	}
-	return ReusedID, e.ID, undecided
+	return ReusedID, knownEvent{}, undecided
 }
 
-func (s *Store) samePayload(ctx context.Context, db rowQuerier, k knownEvent, e *Event) (bool, error) {
+func (s *Store) samePayload(ctx context.Context, db eventReader, k knownEvent, e *Event) (bool, error) {
 	if bytes.Equal(k.digest, e.digest()) {
 		return true, nil
 	}
-	if k.body == nil && e.Body != nil {
-		var encrypted bool
-		err := db.QueryRow(ctx, "SELECT body, encrypted FROM ebb.events WHERE id = $1", [16]byte(k.id)).Scan(&k.body, &encrypted)
-		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
-			return false, fmt.Errorf("read stored event: %w", err)
-		}
-		if k.body, err = s.decryptEvent(k.body, encrypted, k.id); err != nil {
-			return false, ErrNotComparable
-		}
+	if k.pending != nil {
+		return sameJSON(k.pending.Body, e.Body)
 	}
-	return sameJSON(k.body, e.Body)
-}
-
-// MatchOf compares an event with the stored events. It may return ErrNotComparable.
-func (s *Store) MatchOf(ctx context.Context, e *Event) (Match, error) {
-	known, b := knownEvents{}, &pgx.Batch{}
-	known.queue(b, []*Event{e})
-	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
-		return 0, fmt.Errorf("find events: %w", err)
+	var body []byte
+	var encrypted bool
+	err := db.QueryRow(ctx, "SELECT body, encrypted FROM ebb.events WHERE id = $1", [16]byte(k.id)).Scan(&body, &encrypted)
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
+		return false, fmt.Errorf("read stored event: %w", err)
 	}
-	m, _, err := s.match(ctx, s.pool, known[e.ID], e)
-	return m, err
+	if body, err = s.decryptEvent(body, encrypted, k.id); err != nil {
+		return false, ErrNotComparable
+	}
+	return sameJSON(body, e.Body)
 }
 
 // withNewID returns a copy of an event that reuses an ID, with an ID of its own. The ID is derived

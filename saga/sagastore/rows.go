@@ -174,7 +174,7 @@ FROM unnest($1::ebb.step_change[]) AS u
 WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`
 
 	insertEvents = `INSERT INTO ebb.events (id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, payload, body, encrypted,
-	traceparent, created_at, digest, reused_id)
+	traceparent, created_at, digest, reused_id, unversioned, topic_id, partition)
 SELECT * FROM unnest($1::ebb.new_event[])
 ON CONFLICT (id) DO NOTHING`
 
@@ -192,7 +192,7 @@ ON CONFLICT (consumer_group, topic, partition) DO UPDATE
 	SET topic_id = excluded.topic_id, next_offset = excluded.next_offset, updated_at = clock_timestamp()
 	WHERE o.topic_id <> excluded.topic_id OR o.next_offset < excluded.next_offset`
 
-	insertDeadLetters = `INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers, value, record_time)
+	insertDeadLetters = `INSERT INTO ebb.dead_letters (topic, partition, record_offset, reason, key, headers, value, record_time, topic_id)
 SELECT * FROM unnest($1::ebb.new_dead_letter[])
 ON CONFLICT DO NOTHING`
 

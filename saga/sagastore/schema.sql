@@ -109,12 +109,16 @@ CREATE TABLE ebb.events (
 	traceparent       text        NOT NULL DEFAULT '',
 	created_at        timestamptz NOT NULL DEFAULT clock_timestamp(),
 	digest            bytea, -- SHA-256 of the raw Kafka value
-	reused_id         uuid -- the ID it was published with, if that was taken and a redrive gave it a new one
+	reused_id         uuid, -- the ID it was published with, if that was taken and a redrive gave it a new one
+	unversioned       boolean     NOT NULL DEFAULT false, -- aggregate_version is derived from the offset
+	topic_id          uuid        NOT NULL DEFAULT '00000000-0000-0000-0000-000000000000', -- zero if unknown
+	partition         int         NOT NULL DEFAULT 0
 );
 COMMENT ON TABLE ebb.events IS 'The event of each saga. Immutable, except that a body may be decoded later.';
 -- Selects events by time, for replay and retention.
 CREATE INDEX events_time ON ebb.events (created_at, id);
 CREATE INDEX events_reused ON ebb.events (reused_id) WHERE reused_id IS NOT NULL;
+CREATE INDEX events_unversioned ON ebb.events (aggregate_type, aggregate_id, aggregate_version) WHERE unversioned;
 
 -- Retention advances the horizon before it deletes anything.
 CREATE TABLE ebb.retention (
@@ -289,6 +293,7 @@ CREATE TABLE ebb.dead_letters (
 	headers       bytea       NOT NULL, -- JSON list of [base64 name, base64 value or null]
 	value         bytea,
 	record_time   timestamptz, -- Kafka record timestamp
+	topic_id      uuid        NOT NULL DEFAULT '00000000-0000-0000-0000-000000000000', -- zero if unknown
 	resolution    text        NOT NULL DEFAULT '', -- redriven or dismissed; empty while open
 	digest        bytea, -- replaces the content of a closed dead letter restored from the journal
 	created_at    timestamptz NOT NULL DEFAULT clock_timestamp()
@@ -517,7 +522,7 @@ CREATE TYPE ebb.step_change AS (
 );
 CREATE TYPE ebb.new_event AS (
 	id uuid, type text, aggregate_type text, aggregate_id text, aggregate_version bigint, schema_id int, payload bytea, body bytea, encrypted boolean,
-	traceparent text, created_at timestamptz, digest bytea, reused_id uuid
+	traceparent text, created_at timestamptz, digest bytea, reused_id uuid, unversioned boolean, topic_id uuid, partition int
 );
 CREATE TYPE ebb.new_request AS (
 	saga_id uuid, destination text, direction text, since_epoch bigint, spec_version int, route int, content bytea
@@ -530,7 +535,7 @@ CREATE TYPE ebb.new_offset AS (
 	consumer_group text, topic text, topic_id uuid, partition int, next_offset bigint
 );
 CREATE TYPE ebb.new_dead_letter AS (
-	topic text, partition int, record_offset bigint, reason text, key bytea, headers bytea, value bytea, record_time timestamptz
+	topic text, partition int, record_offset bigint, reason text, key bytea, headers bytea, value bytea, record_time timestamptz, topic_id uuid
 );
 CREATE TYPE ebb.new_cancel_marker AS (
 	aggregate_type text, aggregate_id text, version bigint, cancel_event uuid, reason text

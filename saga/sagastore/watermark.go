@@ -44,9 +44,10 @@ type Origin struct {
 	Position
 	// Timestamp comes from the publisher's clock.
 	Timestamp time.Time
+	// TopicID is zero if unknown. Ingest takes it from the Reader.
+	TopicID uuid.UUID
 
-	topicID uuid.UUID // zero if unknown
-	recent  bool      // the event is at most MaxSkew old by the database's clock
+	recent bool // the event is at most MaxSkew old by the database's clock
 }
 
 // republished reports whether the event is much older than its record.
@@ -84,7 +85,7 @@ func (c *catalog) planTime(e *Event) time.Time {
 	for _, versions := range c.versions {
 		for _, v := range versions {
 			switch w := v.Watermark; {
-			case v.Aggregate != e.Aggregate.Type || !w.Covers(o.topicID):
+			case v.Aggregate != e.Aggregate.Type || !w.Covers(o.TopicID):
 			case o.Offset >= w.Ends[o.Partition]:
 				if v.AppliedAt.After(floor) {
 					floor = v.AppliedAt
@@ -109,7 +110,7 @@ func (s *Store) planAll(ctx context.Context, conn *pgxpool.Conn, p Poll) ([][]sa
 			continue
 		}
 		e := *rec.Event
-		e.Origin.topicID = p.Reader.TopicIDs[rec.Topic]
+		e.Origin.TopicID = p.Reader.TopicIDs[rec.Topic]
 		if e.republished() { // or the database clock, the source of event IDs, is far behind
 			if now.IsZero() {
 				if err := conn.QueryRow(ctx, clockSQL).Scan(&now); err != nil {

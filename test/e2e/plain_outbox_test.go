@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/test/harness"
 )
@@ -91,4 +93,32 @@ func TestRedrive_ChargesReusedIDsOnce(t *testing.T) {
 	s.charge("a", "a3")
 	require.ElementsMatch(t, []string{"a1", "b1", "d1", "a2", "c1", "a3"}, s.awaitCharges(6))
 	s.awaitRows(0, "ebb.dead_letters WHERE resolution = ''")
+}
+
+func TestUnversionedEvents_SurviveAddedPartitions(t *testing.T) {
+	t.Parallel()
+	const topic, partitions = "outbox.event.shop", 4
+	s := startShop(t)
+	var want []string
+	for i := range partitions {
+		want = append(want, fmt.Sprint("before", i), fmt.Sprint("after", i))
+		s.charge(fmt.Sprint("key", i), fmt.Sprint("before", i))
+	}
+	s.awaitCharges(partitions)
+	client, _ := s.ebb.Kafka()
+	added, err := kadm.NewClient(client).UpdatePartitions(t.Context(), partitions, topic)
+	require.NoError(t, err)
+	require.NoError(t, added.Error())
+
+	// The relay may not notice the new partitions for minutes, so publish directly.
+	producer, err := kgo.NewClient(append(client.Opts(), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	require.NoError(t, err)
+	defer producer.Close()
+	for i := range int32(partitions) {
+		require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{
+			Topic: topic, Partition: i, Key: fmt.Append(nil, "key", i), Value: fmt.Appendf(nil, `{"charge":"after%d"}`, i),
+			Headers: []kgo.RecordHeader{{Key: "id", Value: fmt.Append(nil, 100+i)}, {Key: "eventType", Value: []byte("Due")}},
+		}).FirstErr())
+	}
+	require.ElementsMatch(t, want, s.awaitCharges(len(want)))
 }
