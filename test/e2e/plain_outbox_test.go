@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/test/harness"
@@ -105,15 +104,13 @@ func TestUnversionedEvents_SurviveAddedPartitions(t *testing.T) {
 		s.charge(fmt.Sprint("key", i), fmt.Sprint("before", i))
 	}
 	s.awaitCharges(partitions)
-	client, _ := s.ebb.Kafka()
-	added, err := kadm.NewClient(client).UpdatePartitions(t.Context(), partitions, topic)
+	_, admin := s.ebb.Kafka()
+	added, err := admin.UpdatePartitions(t.Context(), partitions, topic)
 	require.NoError(t, err)
 	require.NoError(t, added.Error())
 
 	// The relay may not notice the new partitions for minutes, so publish directly.
-	producer, err := kgo.NewClient(append(client.Opts(), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
-	require.NoError(t, err)
-	defer producer.Close()
+	producer, _ := s.ebb.Kafka(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for i := range int32(partitions) {
 		require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{
 			Topic: topic, Partition: i, Key: fmt.Append(nil, "key", i), Value: fmt.Appendf(nil, `{"charge":"after%d"}`, i),
