@@ -12,8 +12,9 @@ import (
 	"github.com/ebbline/ebb/saga"
 )
 
-// DeadLetter is a verbatim copy of a record whose ID, type or key is unreadable. A record yields
-// one dead letter no matter how many consumers read it.
+// DeadLetter is a verbatim copy of a record that cannot be accepted as an event, for example because
+// its ID is unreadable or reused. A record yields one dead letter no matter how many consumers read
+// it.
 type DeadLetter struct {
 	Reason  string // why the record is invalid; contains no record data
 	Key     []byte
@@ -28,7 +29,7 @@ type Header struct {
 	Value []byte
 }
 
-func (r *rows) deadLetter(p Position, d *DeadLetter) {
+func (r *rows) deadLetter(p Position, topicID [16]byte, d *DeadLetter) {
 	w := r.deadLetters.row(newDeadLetter)
 	w.name(p.Topic)
 	w.int32(p.Partition)
@@ -38,6 +39,7 @@ func (r *rows) deadLetter(p Position, d *DeadLetter) {
 	w.bytes(encodeHeaders(d.Headers))
 	w.bytes(d.Value)
 	w.time(saga.At(d.Time))
+	w.uuid(topicID)
 }
 
 // encodeHeaders encodes headers as JSON. It preserves order, duplicates and arbitrary bytes, which
@@ -71,7 +73,7 @@ func DecodeHeaders(column []byte) ([]Header, error) {
 // elsewhere. It is idempotent.
 func (s *Store) SaveDeadLetter(ctx context.Context, p Position, d *DeadLetter) error {
 	var r rows
-	r.deadLetter(p, d)
+	r.deadLetter(p, [16]byte{}, d)
 	conn, err := s.acquire(ctx)
 	if err == nil {
 		defer conn.Release()
@@ -123,24 +125,67 @@ func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) 
 
 // Redrive atomically ingests a dead letter's event for all its destinations and closes the dead
 // letter. Offsets are unchanged; a consumer that reaches the record later treats it as a duplicate.
+// An event that reuses an ID gets a new one, and an unversioned event that fits nowhere else
+// becomes its aggregate's latest. Redrive may return ErrNotComparable.
 func (s *Store) Redrive(ctx context.Context, id int64, p Position, e *Event, by Action) error {
 	err := s.transact(ctx, "redrive", []loadScope{{e.Aggregate, e.ID, e.Version}}, func(u *unitOfWork) error {
 		u.byOperator = true
-		plan := s.catalog.plan(e)
-		for _, d := range plan {
-			if err := u.applyEvent(ctx, d.Dest, Record{Position: p, Event: e}, plan); err != nil {
-				return err
-			}
+		if err := u.redrive(ctx, p, e); err != nil {
+			return err
 		}
 		return closeDeadLetter(ctx, u.tx, id, "redriven", by)
 	})
-	if isReusedID(err) {
-		return ErrReusedID
-	}
 	if err == nil {
 		s.notifyNow(ctx)
 	}
 	return err
+}
+
+// Admission describes how Redrive treats an event.
+type Admission struct {
+	Match Match
+	// Reordered is set if an unversioned event is sent after newer events from another partition.
+	Reordered bool
+}
+
+// PreviewRedrive reports how Redrive would treat an event. It may return ErrNotComparable.
+func (s *Store) PreviewRedrive(ctx context.Context, e *Event) (Admission, error) {
+	_, a, err := s.readmit(ctx, s.pool, e, saga.At(e.CreatedAt))
+	return a, err
+}
+
+// readmit returns the event to apply for a dead letter, or nil if there is none.
+func (s *Store) readmit(ctx context.Context, db eventReader, e *Event, at saga.Instant) (*Event, Admission, error) {
+	b := &pgx.Batch{}
+	prior := queuePriorEvents(b, e)
+	if err := db.SendBatch(ctx, b).Close(); err != nil {
+		return nil, Admission{}, fmt.Errorf("find events: %w", err)
+	}
+	m, stored, err := s.match(ctx, db, prior.byID[e.ID], e)
+	switch {
+	case err != nil:
+		return nil, Admission{}, err
+	case m == Duplicate:
+		return stored.resolve(e), Admission{Match: m}, nil
+	case m == ReusedID:
+		e = e.withNewID()
+	}
+	e, ordered := prior.timelines.place(e, at)
+	return e, Admission{Match: m, Reordered: !ordered}, nil
+}
+
+func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event) error {
+	e, _, err := u.store.readmit(ctx, u.tx, e, u.createdAt(e))
+	if e == nil {
+		return err
+	}
+	plan := u.store.catalog.plan(e)
+	for _, d := range plan {
+		if err := u.applyEvent(ctx, d.Dest, Record{Position: p, Event: e}, plan); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // CountDeadLetters counts the dead letters that were neither redriven nor dismissed.

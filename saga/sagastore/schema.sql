@@ -107,11 +107,18 @@ CREATE TABLE ebb.events (
 	body              bytea, -- JSON with exact numbers, for templates
 	encrypted         boolean     NOT NULL, -- payload and body are encrypted with a key in EBB_ENCRYPTION_KEY
 	traceparent       text        NOT NULL DEFAULT '',
-	created_at        timestamptz NOT NULL DEFAULT clock_timestamp()
+	created_at        timestamptz NOT NULL DEFAULT clock_timestamp(),
+	digest            bytea, -- SHA-256 of the raw Kafka value
+	reused_id         uuid, -- the ID it was published with, if that was taken and a redrive gave it a new one
+	unversioned       boolean     NOT NULL DEFAULT false, -- aggregate_version is derived from the offset
+	topic_id          uuid        NOT NULL DEFAULT '00000000-0000-0000-0000-000000000000', -- zero if unknown
+	partition         int         NOT NULL DEFAULT 0
 );
 COMMENT ON TABLE ebb.events IS 'The event of each saga. Immutable, except that a body may be decoded later.';
 -- Selects events by time, for replay and retention.
 CREATE INDEX events_time ON ebb.events (created_at, id);
+CREATE INDEX events_reused ON ebb.events (reused_id) WHERE reused_id IS NOT NULL;
+CREATE INDEX events_unversioned ON ebb.events (aggregate_type, aggregate_id, aggregate_version) WHERE unversioned;
 
 -- Retention advances the horizon before it deletes anything.
 CREATE TABLE ebb.retention (
@@ -286,11 +293,12 @@ CREATE TABLE ebb.dead_letters (
 	headers       bytea       NOT NULL, -- JSON list of [base64 name, base64 value or null]
 	value         bytea,
 	record_time   timestamptz, -- Kafka record timestamp
+	topic_id      uuid        NOT NULL DEFAULT '00000000-0000-0000-0000-000000000000', -- zero if unknown
 	resolution    text        NOT NULL DEFAULT '', -- redriven or dismissed; empty while open
 	digest        bytea, -- replaces the content of a closed dead letter restored from the journal
 	created_at    timestamptz NOT NULL DEFAULT clock_timestamp()
 );
-COMMENT ON TABLE ebb.dead_letters IS 'Verbatim copies of records with an invalid ID, type or key; one row per record.';
+COMMENT ON TABLE ebb.dead_letters IS 'Verbatim copies of records that could not be accepted as events; one row per record.';
 -- The digest is part of the key because offsets are reused after a topic is deleted or truncated.
 CREATE UNIQUE INDEX dead_letters_record ON ebb.dead_letters
 	(topic, partition, record_offset, coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))));
@@ -442,6 +450,23 @@ CREATE TABLE ebb.slot_state (
 );
 COMMENT ON TABLE ebb.slot_state IS 'The last observed state of each replication slot.';
 
+-- Not journaled: a restore rewinds these tables together with the publication and the outboxes.
+CREATE TABLE ebb.outboxes (
+	name       text PRIMARY KEY, -- schema.table
+	membership oid  NOT NULL, -- the table's entry in the publication; changes if the table is removed and added back
+	started_at timestamptz -- null if the table was not published by `ebb migrate`
+);
+COMMENT ON TABLE ebb.outboxes IS 'The outbox tables of services that have been published.';
+
+-- Exempt from retention, because an outbox may keep its rows forever.
+CREATE TABLE ebb.excluded_rows (
+	outbox text    NOT NULL REFERENCES ebb.outboxes ON DELETE CASCADE,
+	key    bytea   NOT NULL, -- SHA-256 of the event ID and the aggregate
+	prior  boolean NOT NULL, -- the row predates the publication; otherwise an operator skipped it
+	PRIMARY KEY (outbox, key)
+);
+COMMENT ON TABLE ebb.excluded_rows IS 'Outbox rows that `ebb recover` does not republish.';
+
 CREATE TABLE ebb.database_identities (
 	number        int         PRIMARY KEY CHECK (number > 0),
 	token         uuid        NOT NULL,
@@ -497,7 +522,7 @@ CREATE TYPE ebb.step_change AS (
 );
 CREATE TYPE ebb.new_event AS (
 	id uuid, type text, aggregate_type text, aggregate_id text, aggregate_version bigint, schema_id int, payload bytea, body bytea, encrypted boolean,
-	traceparent text, created_at timestamptz
+	traceparent text, created_at timestamptz, digest bytea, reused_id uuid, unversioned boolean, topic_id uuid, partition int
 );
 CREATE TYPE ebb.new_request AS (
 	saga_id uuid, destination text, direction text, since_epoch bigint, spec_version int, route int, content bytea
@@ -510,7 +535,7 @@ CREATE TYPE ebb.new_offset AS (
 	consumer_group text, topic text, topic_id uuid, partition int, next_offset bigint
 );
 CREATE TYPE ebb.new_dead_letter AS (
-	topic text, partition int, record_offset bigint, reason text, key bytea, headers bytea, value bytea, record_time timestamptz
+	topic text, partition int, record_offset bigint, reason text, key bytea, headers bytea, value bytea, record_time timestamptz, topic_id uuid
 );
 CREATE TYPE ebb.new_cancel_marker AS (
 	aggregate_type text, aggregate_id text, version bigint, cancel_event uuid, reason text
