@@ -68,8 +68,8 @@ func (connectorApplyCmd) Help() string {
 	return `Kafka Connect first validates a changed configuration, including against the database. If validation fails, nothing is
 changed. Options that Ebb does not manage are removed unless passed with --set. Exits 1 if the connector fails to start.
 
-The connector streams every outbox of the publication. If --dsn is not set or the publication cannot be read, it keeps
-the tables that it already streams.
+With --dsn, every outbox of the publication is added to the connector. Tables that it already streams are never
+removed.
 
 Examples:
 
@@ -113,22 +113,24 @@ func (c *connectorApplyCmd) Run(e *env) error {
 	return errors.Join(printOne(e, result, printApplied), err)
 }
 
-// tables returns the outboxes of the publication or, if those are unknown, of the connector. Debezium
-// advances the slot past the rows of tables that it does not stream, so omitting one loses events.
+// tables returns the outboxes of the connector and of the publication. Debezium advances the slot
+// past the rows of tables that it does not stream, so a table stays even if it has left the
+// publication: a recovery may add it back.
 func (c *connectorApplyCmd) tables(e *env, client *connector.Client) ([]string, error) {
-	if c.DSN != "" {
-		tables, err := c.publishedTables(e)
-		if err == nil && len(tables) > 0 {
-			return tables, nil
-		}
+	current, err := client.Config(e.ctx, c.Name)
+	if err != nil && !cmderr.Is[*connector.NotFoundError](err) {
+		return nil, err
+	}
+	tables := connector.Tables(current)
+	if c.DSN == "" {
+		return tables, nil
+	}
+	published, err := c.publishedTables(e)
+	if err != nil || len(published) == 0 {
 		e.log.WarnContext(e.ctx, "failed to read the publication; newly published outboxes are not added to the connector",
 			"error", cmp.Or(err, errors.New("it is missing or empty; run `ebb migrate`")))
 	}
-	current, err := client.Config(e.ctx, c.Name)
-	if cmderr.Is[*connector.NotFoundError](err) {
-		return nil, nil
-	}
-	return connector.Tables(current), err
+	return append(tables, published...), nil
 }
 
 func (c *connectorApplyCmd) publishedTables(e *env) ([]string, error) {

@@ -138,7 +138,7 @@ func TestConnectorApply_KeepsOutboxes(t *testing.T) {
 	require.Equal(t, own+`,shop\.outbox`, apply("--dsn", dsn), "no publication")
 
 	exec("CREATE TABLE outbox (aggregatetype text); CREATE TABLE prices (); CREATE PUBLICATION ebb_outbox_pub FOR TABLE outbox")
-	require.Equal(t, own+`,public\.outbox`, apply("--dsn", dsn))
+	require.Equal(t, own+`,public\.outbox,shop\.outbox`, apply("--dsn", dsn), "a table that left the publication stays")
 	exec("DROP PUBLICATION ebb_outbox_pub; CREATE PUBLICATION ebb_outbox_pub FOR ALL TABLES")
-	require.Equal(t, own+`,public\.outbox`, apply("--dsn", dsn, "--outbox", "public.outbox"))
+	require.Equal(t, own+`,public\.outbox,shop\.outbox`, apply("--dsn", dsn, "--outbox", "public.outbox"))
 }

@@ -126,7 +126,7 @@ func (o Outbox) Remember(ctx context.Context, db Beginner, added bool) error {
 
 // Recovered records that the table's gap was republished, which clears Interrupted. The rows with
 // the skipped keys are excluded from later recoveries. If backfilled is set, the rows that predate
-// the publication no longer are.
+// the publication are no longer excluded.
 func (o Outbox) Recovered(ctx context.Context, db Beginner, skipped [][]byte, backfilled bool) error {
 	err := pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
 		var b pgx.Batch

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"
@@ -218,8 +219,9 @@ func (c Config) describe(ctx context.Context, w *window, kept map[string]time.Ti
 		}
 	}
 	for i, table := range c.Outboxes {
-		rows, err := c.Pool.Query(ctx,
-			"SELECT id, aggregatetype, aggregateid, type, version, created_at FROM "+quote(table)+" WHERE id = ANY($1)", lost[i])
+		// Rows that predate the publication, or that an operator skipped, are not expected in Kafka.
+		rows, err := c.Pool.Query(ctx, `SELECT id, aggregatetype, aggregateid, type, version, created_at FROM `+quote(table)+`
+			WHERE id = ANY($1) AND `+cdc.RowKeySQL+` NOT IN (SELECT key FROM ebb.excluded_rows WHERE outbox = $2)`, lost[i], table)
 		if err != nil {
 			return fmt.Errorf("read missing rows: %w", err)
 		}

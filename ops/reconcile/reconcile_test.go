@@ -235,6 +235,10 @@ func TestRun_ComparesOrSkipsEveryPublishedOutbox(t *testing.T) {
 	require.Equal(t, "public.plain", report.Skipped[0].Table)
 	require.Contains(t, report.Skipped[1].Reason, "not UUIDv7")
 
+	b.exec(`INSERT INTO ebb.outboxes (name, membership) VALUES ('shop.outbox', 0);
+		INSERT INTO ebb.excluded_rows SELECT 'shop.outbox', ` + cdc.RowKeySQL + `, true FROM shop.outbox`)
+	require.Empty(t, b.run().Missing, "the row predates the publication")
+
 	b.cfg.Outboxes = append(b.cfg.Outboxes, "public.plain")
 	_, err := reconcile.Run(t.Context(), b.cfg, b.from)
 	require.ErrorContains(t, err, "cannot compare outbox public.plain")

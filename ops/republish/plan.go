@@ -38,7 +38,8 @@ type Plan struct {
 
 	outbox  cdc.Outbox
 	send    []relay.SelectedRow
-	skipped [][]byte // keys of the rows skipped by this recovery
+	skipped [][]byte             // keys of the rows skipped by this recovery
+	latest  map[string]time.Time // time of each aggregate's last sent row
 }
 
 // HeldRow is a row that is not safe to send.
@@ -126,7 +127,7 @@ func (d Decisions) validate(outboxes []cdc.Outbox) error {
 // newPlan decides on a table's rows. If one new row of an aggregate is in doubt, all of them are
 // held, so that none overtakes another.
 func newPlan(o cdc.Outbox, rows []row, horizon time.Time, d Decisions) (Plan, error) {
-	p := Plan{Table: o.Name, Held: []HeldRow{}, outbox: o}
+	p := Plan{Table: o.Name, Held: []HeldRow{}, outbox: o, latest: map[string]time.Time{}}
 	if err := d.checkReleased(o, rows); err != nil {
 		return p, err
 	}
@@ -185,14 +186,23 @@ func (p *Plan) exclude(r row, horizon time.Time, d Decisions) bool {
 
 func (p *Plan) add(r row) {
 	selected := relay.SelectedRow{Key: r.key}
+	earliest, latest := r.timeBounds(p.outbox)
 	switch {
+	case r.stored && earliest.After(r.storedAt): // written after the stored event, so it may reuse the ID
+		selected.Time = earliest
 	case r.stored: // retention may delete the event before a consumer reads this copy
 		selected.Time = r.storedAt
 	case r.prior: // a backfilled row counts as written now
 		selected.Time = time.Now()
 	default:
-		_, selected.Time = r.timeBounds(p.outbox)
+		selected.Time = latest
 	}
+	// A stored event has the time of its publication, which may be after its successor was written.
+	// Consumers would take the earlier time as a contradiction of the rows' order.
+	if previous := p.latest[r.aggregateName()]; !r.stored && !selected.Time.IsZero() && selected.Time.Before(previous) {
+		selected.Time = previous
+	}
+	p.latest[r.aggregateName()] = selected.Time
 	p.send = append(p.send, selected)
 	if !r.stored {
 		p.New++
@@ -206,7 +216,8 @@ func findDoubts(o cdc.Outbox, rows []row, horizon time.Time) map[string]string {
 		name := r.aggregateName()
 		prev, several := last[name]
 		if r.stored {
-			if several && o.Interrupted && !o.Versioned() { // the table was added back before the recovery
+			// The earlier row is being backfilled, or the table was added back before the recovery.
+			if several && (prev.prior || o.Interrupted) && !o.Versioned() {
 				doubts[name] = cmp.Or(doubts[name], "a later event of the aggregate has been processed")
 			}
 			continue

@@ -43,6 +43,10 @@ func TestNewPlan(t *testing.T) {
 		"overtaken":                {outbox: readded, rows: []row{{id: "1"}, {id: "2", stored: true}}, sent: "2", held: "1"},
 		"release table":            {outbox: plain, rows: three, decisions: Decisions{Release: []string{"s.o"}}, sent: "123"},
 		"release one row":          {outbox: plain, rows: three, decisions: Decisions{Release: []string{"s.o:2"}}, sent: "2", held: "13"},
+		"backfill after a processed event": {
+			outbox: serial, rows: []row{{id: "1", prior: true}, {id: "2", stored: true}},
+			decisions: Decisions{Backfill: []string{"s.o"}}, sent: "2", held: "1",
+		},
 		"release and skip": {
 			outbox: plain, rows: three, decisions: Decisions{Release: []string{"s.o:3", "s.o:1"}, SkipHeld: true}, sent: "31",
 		},
@@ -73,4 +77,21 @@ func TestNewPlan_RejectsUnknownRelease(t *testing.T) {
 	t.Parallel()
 	_, err := newPlan(cdc.Outbox{Name: "s.o"}, []row{{id: "1"}}, time.Time{}, Decisions{Release: []string{"s.o:11"}, SkipHeld: true})
 	require.ErrorContains(t, err, "s.o:11")
+}
+
+func TestNewPlan_RecordTimes(t *testing.T) {
+	t.Parallel()
+	day := func(n int) time.Time { return time.Date(2026, 1, n, 0, 0, 0, 0, time.UTC) }
+	outbox := cdc.Outbox{Name: "s.o", Start: day(1), Columns: map[string]string{"id": "int8", "created_at": "timestamptz"}}
+	p, err := newPlan(outbox, []row{
+		{id: "1", at: day(2), stored: true, storedAt: day(4)},
+		{id: "2", at: day(3)}, // written before its predecessor was published
+		{id: "3", aggregate: "reused ID", at: day(9), stored: true, storedAt: day(2)},
+	}, time.Time{}, Decisions{})
+	require.NoError(t, err)
+	var times []time.Time
+	for _, r := range p.send {
+		times = append(times, r.Time)
+	}
+	require.Equal(t, []time.Time{day(4), day(4), day(9)}, times)
 }

@@ -67,13 +67,15 @@ func readRows(ctx context.Context, cfg Config, o cdc.Outbox, since time.Time) ([
 
 // lookUp adds what Ebb's database knows about the rows.
 func lookUp(ctx context.Context, cfg Config, o cdc.Outbox, rows []row) error {
-	keys, ids := make([][]byte, len(rows)), make([][16]byte, len(rows))
+	keys, ids, aggregates := make([][]byte, len(rows)), make([][16]byte, len(rows)), make([]string, len(rows))
 	for i, r := range rows {
-		keys[i], ids[i] = r.key, inbox.SagaID(schemas.TopicPrefix+r.aggregateType, r.id)
+		keys[i], ids[i], aggregates[i] = r.key, inbox.SagaID(schemas.TopicPrefix+r.aggregateType, r.id), r.aggregate
 	}
-	found, _ := cfg.Pool.Query(ctx, `SELECT r.n - 1, (SELECT created_at FROM ebb.events e WHERE e.id = r.id), x.prior IS TRUE, x.prior IS FALSE
-		FROM unnest($2::bytea[], $3::uuid[]) WITH ORDINALITY AS r (key, id, n)
-		LEFT JOIN ebb.excluded_rows x ON x.outbox = $1 AND x.key = r.key`, o.Name, keys, ids)
+	// A stored event of another aggregate means that the row reuses its ID.
+	found, _ := cfg.Pool.Query(ctx, `SELECT r.n - 1,
+		(SELECT created_at FROM ebb.events e WHERE e.id = r.id AND e.aggregate_id = r.aggregate), x.prior IS TRUE, x.prior IS FALSE
+		FROM unnest($2::bytea[], $3::uuid[], $4::text[]) WITH ORDINALITY AS r (key, id, aggregate, n)
+		LEFT JOIN ebb.excluded_rows x ON x.outbox = $1 AND x.key = r.key`, o.Name, keys, ids, aggregates)
 	var i int
 	var stored pgtype.Timestamptz
 	var prior, skipped bool

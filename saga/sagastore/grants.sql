@@ -45,7 +45,7 @@ BEGIN
 	END IF;
 	IF EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_cdc') THEN
 		GRANT USAGE ON SCHEMA ebb TO ebb_cdc;
-		GRANT SELECT ON ebb.database_identities, ebb.verified_topics, ebb.offsets, ebb.destinations, ebb.outboxes TO ebb_cdc;
+		GRANT SELECT ON ebb.database_identities, ebb.verified_topics, ebb.offsets, ebb.destinations, ebb.outboxes, ebb.excluded_rows TO ebb_cdc;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON ebb.services TO ebb_cdc; -- the relay's heartbeat
 	END IF;
 	IF to_regclass('orders.outbox') IS NOT NULL AND EXISTS (SELECT FROM pg_roles WHERE rolname = 'ebb_pipeline') THEN

@@ -15,17 +15,17 @@ import (
 	"github.com/ebbline/ebb/test/harness"
 )
 
-// shop is a service whose outbox has serial IDs and no version column, with a payment API that
+// serialShop is a service whose outbox has serial IDs and no version column, with a payment API that
 // does not deduplicate.
-type shop struct {
+type serialShop struct {
 	*stack
 	mu      sync.Mutex
 	charges []string
 }
 
-func startShop(t *testing.T) *shop {
+func startSerialShop(t *testing.T) *serialShop {
 	t.Helper()
-	s := &shop{}
+	s := &serialShop{}
 	vendor := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -41,18 +41,18 @@ func startShop(t *testing.T) *shop {
 	return s
 }
 
-func (s *shop) exec(sql string, args ...any) {
+func (s *serialShop) exec(sql string, args ...any) {
 	s.t.Helper()
 	_, err := s.ebb.DB().Exec(s.t.Context(), sql, args...)
 	require.NoError(s.t, err)
 }
 
-func (s *shop) charge(key, name string) {
+func (s *serialShop) charge(key, name string) {
 	s.t.Helper()
 	s.exec("INSERT INTO public.outbox VALUES (DEFAULT, 'shop', $1, 'Due', jsonb_build_object('charge', $2::text))", key, name)
 }
 
-func (s *shop) awaitRows(n int, from string) {
+func (s *serialShop) awaitRows(n int, from string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
 		got := s.text("SELECT count(*)::text FROM " + from)
@@ -60,7 +60,7 @@ func (s *shop) awaitRows(n int, from string) {
 	})
 }
 
-func (s *shop) awaitCharges(n int) []string {
+func (s *serialShop) awaitCharges(n int) []string {
 	s.t.Helper()
 	s.awaitRows(n, "ebb.sagas WHERE state = 'COMPLETED'")
 	s.mu.Lock()
@@ -70,7 +70,7 @@ func (s *shop) awaitCharges(n int) []string {
 
 func TestRedrive_ChargesReusedIDsOnce(t *testing.T) {
 	t.Parallel()
-	s := startShop(t)
+	s := startSerialShop(t)
 	s.charge("a", "a1")
 	s.charge("b", "b1")
 	s.awaitCharges(2)
@@ -97,7 +97,7 @@ func TestRedrive_ChargesReusedIDsOnce(t *testing.T) {
 func TestUnversionedEvents_SurviveAddedPartitions(t *testing.T) {
 	t.Parallel()
 	const topic, partitions = "outbox.event.shop", 4
-	s := startShop(t)
+	s := startSerialShop(t)
 	var want []string
 	for i := range partitions {
 		want = append(want, fmt.Sprint("before", i), fmt.Sprint("after", i))
