@@ -258,7 +258,7 @@ func TestKeyring_MissingAndRotatedKeys(t *testing.T) {
 	live, err := config.Parse("vault.yaml", []byte(vault))
 	require.NoError(t, err)
 	_, err = endpoint.New(endpoint.Config{Live: live, Store: versions{}, Lookup: b.lookup()})
-	require.ErrorContains(t, err, "destination vault uses redact: no encryption key")
+	require.ErrorContains(t, err, "encrypt redacted fields for destination vault: no encryption key")
 	b.env["EBB_ALLOW_PRIVATE"] = "yes"
 	b.env["EBB_ENCRYPTION_KEY"] = keyA
 	_, err = endpoint.New(endpoint.Config{Live: live, Store: versions{}, Lookup: b.lookup()})
