@@ -89,7 +89,8 @@ func TestRecover_SendsPriorRowsOnlyAsBackfill(t *testing.T) {
 	s.requireCalls("live", "lost", "next")
 
 	require.Zero(t, s.ebb.Stop())
-	s.exits(0, "recover", "--backfill", "public.outbox")
+	require.Contains(t, s.exits(exitFailed, "recover", "--backfill", "public.outbox"), "a later event of the aggregate has been processed")
+	s.exits(0, "recover", "--backfill", "public.outbox", "--release", "public.outbox")
 	s.ebb.Restart()
 	s.requireCalls("live", "lost", "next", "old1", "old2", "last")
 }
