@@ -37,7 +37,7 @@
   if (!live) return;
   const heading = () => live.querySelector("h1")?.innerText ?? "";
   // Updates must not discard input or close an open form.
-  const typed = (field) => field.value !== field.defaultValue;
+  const typed = (field) => (field.type === "checkbox" ? field.checked !== field.defaultChecked : field.value !== field.defaultValue);
   const busy = () => live.querySelector("details[open] form, form:focus-within") !== null || [...live.querySelectorAll("input, textarea")].some(typed);
   // Preserve expanded and collapsed sections across updates.
   const opened = new Map();

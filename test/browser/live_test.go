@@ -80,3 +80,16 @@ func TestLive_StopsForRemovedUser(t *testing.T) {
 	b.waitText("#stale", "You are signed out")
 	b.waitGone("#live *")
 }
+
+// An untouched checkbox is not user input, although its value differs from its default value.
+func TestLive_UpdatesPageWithUntouchedCheckbox(t *testing.T) {
+	s := start(t)
+	b := openTab(t, s.API())
+	out, code := s.CLI("destination", "pause", "shipping", "--reason", "maintenance")
+	require.Zero(t, code, out)
+	b.create("customer-1", "10")
+	b.waitText(`#live input[type="checkbox"]`, "")
+	out, code = s.CLI("destination", "resume", "shipping", "--reason", "maintenance is over")
+	require.Zero(t, code, out)
+	b.waitText("h1 .badge", "CONFIRMED")
+}
