@@ -5,18 +5,15 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-)
 
-// Querier is a connection or a pool.
-type Querier interface {
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-}
+	"github.com/ebbline/ebb/internal/pgsession"
+)
 
 // PublishedTables returns the outboxes of a publication in schema.table form, sorted by name: the
 // tables that it lists, and those that it includes implicitly (FOR ALL TABLES) and that have an
 // aggregatetype column. The result is empty if the publication does not exist. No privileges are
 // required.
-func PublishedTables(ctx context.Context, db Querier, publication string) ([]string, error) {
+func PublishedTables(ctx context.Context, db pgsession.Database, publication string) ([]string, error) {
 	// CollectRows returns the error
 	rows, _ := db.Query(ctx, `
 		SELECT n.nspname || '.' || c.relname FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid
