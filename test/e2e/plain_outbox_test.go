@@ -2,57 +2,31 @@ package e2e
 
 import (
 	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"slices"
 	"strconv"
-	"sync"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/ebbline/ebb/test/harness"
 )
 
-// serialShop is a service whose outbox has serial IDs and no version column, with a payment API that
-// does not deduplicate.
-type serialShop struct {
-	*stack
-	mu      sync.Mutex
-	charges []string
-}
-
-func startSerialShop(t *testing.T) *serialShop {
-	t.Helper()
-	s := &serialShop{}
-	vendor := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.charges = append(s.charges, r.URL.Path[1:])
-	}))
-	t.Cleanup(vendor.Close)
-	s.stack = startWith(t, chain(), harness.Options{Partitions: 1})
-	s.exec("CREATE TABLE public.outbox (id bigserial PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload jsonb)")
-	s.exits(0, "migrate", "--outbox", "public.outbox", "--aggregate", "shop")
-	save(t, s.dir, "psp", fmt.Sprintf("destination: psp\naggregate: shop\non: Due\nbase_url: %s\nidempotent: false\nundo: none\n"+
-		"request: { url: \"/{event:$.charge}\" }\n", vendor.URL))
-	s.awaitRows(1, "ebb.destinations WHERE name = 'psp'")
-	return s
-}
-
-func (s *serialShop) exec(sql string, args ...any) {
+// charge commits an event of the given aggregate.
+func (s shop) charge(key, name string) {
 	s.t.Helper()
-	_, err := s.ebb.DB().Exec(s.t.Context(), sql, args...)
-	require.NoError(s.t, err)
+	s.sql(`INSERT INTO public.outbox (aggregatetype, aggregateid, type, payload)
+		VALUES ('shop', $1, 'Due', jsonb_build_object('name', $2::text))`, key, name)
 }
 
-func (s *serialShop) charge(key, name string) {
-	s.t.Helper()
-	s.exec("INSERT INTO public.outbox VALUES (DEFAULT, 'shop', $1, 'Due', jsonb_build_object('charge', $2::text))", key, name)
+// charges returns the names of the events that reached the API, in order.
+func (s shop) charges() []string {
+	names := s.api.targets("", "")
+	for i, target := range names {
+		names[i] = strings.TrimPrefix(target, "POST /")
+	}
+	return names
 }
 
-func (s *serialShop) awaitRows(n int, from string) {
+func (s shop) awaitRows(n int, from string) {
 	s.t.Helper()
 	s.until(func() (bool, string) {
 		got := s.text("SELECT count(*)::text FROM " + from)
@@ -60,22 +34,20 @@ func (s *serialShop) awaitRows(n int, from string) {
 	})
 }
 
-func (s *serialShop) awaitCharges(n int) []string {
+func (s shop) awaitCharges(n int) []string {
 	s.t.Helper()
 	s.awaitRows(n, "ebb.sagas WHERE state = 'COMPLETED'")
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.charges)
+	return s.charges()
 }
 
 func TestRedrive_ChargesReusedIDsOnce(t *testing.T) {
 	t.Parallel()
-	s := startSerialShop(t)
+	s, _ := startShop(t, serialID)
 	s.charge("a", "a1")
 	s.charge("b", "b1")
 	s.awaitCharges(2)
 	restart := func() {
-		s.exec("TRUNCATE public.outbox RESTART IDENTITY")
+		s.sql("TRUNCATE public.outbox RESTART IDENTITY")
 		s.charge("a", "a2")
 		s.charge("c", "c1")
 		s.charge("d", "d1")
@@ -97,7 +69,7 @@ func TestRedrive_ChargesReusedIDsOnce(t *testing.T) {
 func TestUnversionedEvents_SurviveAddedPartitions(t *testing.T) {
 	t.Parallel()
 	const topic, partitions = "outbox.event.shop", 4
-	s := startSerialShop(t)
+	s, _ := startShop(t, serialID)
 	var want []string
 	for i := range partitions {
 		want = append(want, fmt.Sprint("before", i), fmt.Sprint("after", i))
@@ -113,7 +85,7 @@ func TestUnversionedEvents_SurviveAddedPartitions(t *testing.T) {
 	producer, _ := s.ebb.Kafka(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for i := range int32(partitions) {
 		require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{
-			Topic: topic, Partition: i, Key: fmt.Append(nil, "key", i), Value: fmt.Appendf(nil, `{"charge":"after%d"}`, i),
+			Topic: topic, Partition: i, Key: fmt.Append(nil, "key", i), Value: fmt.Appendf(nil, `{"name":"after%d"}`, i),
 			Headers: []kgo.RecordHeader{{Key: "id", Value: fmt.Append(nil, 100+i)}, {Key: "eventType", Value: []byte("Due")}},
 		}).FirstErr())
 	}

@@ -17,7 +17,10 @@ type shop struct {
 	api *fakeAPI
 }
 
-const randomID = "id uuid PRIMARY KEY DEFAULT gen_random_uuid()"
+const (
+	randomID = "id uuid PRIMARY KEY DEFAULT gen_random_uuid()"
+	serialID = "id bigserial PRIMARY KEY"
+)
 
 // startShop creates an outbox with the given columns in addition to the required ones, writes the
 // prior events and publishes it. It returns the output of the migration.
@@ -49,8 +52,7 @@ func (s shop) sql(sql string, args ...any) {
 func (s shop) write(names ...string) {
 	s.t.Helper()
 	for _, name := range names {
-		s.sql(`INSERT INTO public.outbox (aggregatetype, aggregateid, type, payload)
-			VALUES ('shop', 'a', 'Due', jsonb_build_object('name', $1::text))`, name)
+		s.charge("a", name)
 	}
 }
 
@@ -61,7 +63,7 @@ func (s shop) requireCalls(names ...string) {
 	s.write(last)
 	var got string
 	s.until(func() (bool, string) {
-		got = strings.ReplaceAll(strings.Join(s.api.targets("", ""), " "), "POST /", "")
+		got = strings.Join(s.charges(), " ")
 		return strings.HasSuffix(got, last) && s.text("SELECT count(*)::text FROM ebb.sagas WHERE state <> 'COMPLETED'") == "0", got
 	})
 	require.Equal(s.t, strings.Join(names, " "), got)
@@ -78,7 +80,7 @@ func (s shop) stopAndDropSlot() {
 
 func TestRecover_SendsPriorRowsOnlyAsBackfill(t *testing.T) {
 	t.Parallel()
-	s, _ := startShop(t, "id bigserial PRIMARY KEY", "old1", "old2")
+	s, _ := startShop(t, serialID, "old1", "old2")
 	s.requireCalls("live")
 	s.stopAndDropSlot()
 	s.write("lost")
