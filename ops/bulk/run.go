@@ -26,7 +26,7 @@ type Config struct {
 	Pool *pgxpool.Pool
 	// Logger receives operational messages. Required.
 	Logger *slog.Logger
-	// PollInterval is the poll interval while no operation can make progress. Required.
+	// PollInterval is the delay after a pass in which no operation made progress. Required.
 	PollInterval time.Duration
 
 	// Store, if set, enables all actions except Cancel.

@@ -140,7 +140,7 @@ const (
 	// lateThreshold is how long a step may stay due. A process with spare capacity claims it
 	// immediately.
 	lateThreshold = 5 * time.Minute
-	// heartbeatTimeout is the heartbeat timeout for a process.
+	// heartbeatTimeout is how long after its last heartbeat a process counts as running.
 	heartbeatTimeout = 15 * time.Second
 )
 
