@@ -44,7 +44,7 @@ linters:
         - name: context-as-argument
         - name: error-naming
     # Imports go down this list only:
-    #   cmd, console, ops, compensator, consumers, saga, debezium, producer, kafka, embedded, schemas, internal
+    #   cmd, console, ops, compensator, consumers, saga, debezium, producer, sources, kafka, embedded, schemas, internal
     # Each rule lists the allowed importers of a directory. deploy/ and examples/ hold programs; test/ may import anything.
     depguard:
       rules:
@@ -72,6 +72,9 @@ linters:
         producer:
           files: ["!${base-path}/{cmd,deploy,examples,test,console,ops,compensator,consumers,saga,debezium,producer}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/producer, desc: imports go down}]
+        sources:
+          files: ["${base-path}/{kafka,embedded,schemas,internal}/**", "!$test"]
+          deny: [{pkg: github.com/ebbline/ebb/sources, desc: imports go down}]
         kafka:
           files: ["${base-path}/{embedded,schemas,internal}/**", "!$test"]
           deny: [{pkg: github.com/ebbline/ebb/kafka, desc: imports go down}]

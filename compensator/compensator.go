@@ -13,6 +13,7 @@ import (
 	"github.com/ebbline/ebb/consumers/destinations"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -51,7 +52,7 @@ type Config struct {
 
 func (c Config) withDefaults() Config {
 	if c.Group == "" {
-		c.Group = "ebb.compensator"
+		c.Group = names.Group("compensator")
 	}
 	if c.SweepInterval == 0 {
 		c.SweepInterval = time.Second

@@ -11,7 +11,10 @@ import (
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
+
+var sample = sources.Sample()
 
 // visibilityWait is how long a poll waits for a saga that is not visible yet. After that the
 // request is skipped, and the sweeper finds the saga.
@@ -44,7 +47,7 @@ func (c *Compensator) canSkip(r *kgo.Record) bool {
 }
 
 func (c *Compensator) isCancel(r *kgo.Record) bool {
-	return r.Topic == schemas.TopicOrder && sagastore.EventKindOf(string(topicread.Header(r, schemas.HeaderEventType))) == saga.Canceling
+	return r.Topic == schemas.TopicOrder && sagastore.EventKindOf(sample, string(topicread.Header(r, schemas.HeaderEventType))) == saga.Canceling
 }
 
 // toSignal converts a record to a signal. An undecodable body is tolerated, because the sweeper

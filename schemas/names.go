@@ -1,8 +1,10 @@
 package schemas
 
+import "github.com/ebbline/ebb/internal/names"
+
 // Topic names. The outbox router forms them from the prefix and the aggregate type.
 const (
-	TopicPrefix = "outbox.event."
+	TopicPrefix = names.TopicPrefix
 
 	TopicOrder        = TopicPrefix + AggregateOrder
 	TopicCompensation = TopicPrefix + AggregateCompensation
@@ -28,6 +30,8 @@ const (
 	HeaderAggregateVersion = "aggregateVersion" // decimal digits
 	HeaderSchemaVersion    = "schemaVersion"    // decimal digits
 	HeaderTraceParent      = "traceparent"      // W3C trace context
+	HeaderAggregateType    = "aggregateType"    // only in records from a source's table
+	HeaderEventTime        = "eventTime"        // only in records from a source's table
 )
 
 // Event types: the value of HeaderEventType and the name of the Avro record.
@@ -65,7 +69,7 @@ func Topics() []string {
 }
 
 // GroupOrderService is the consumer group in which the order service reads [TopicSaga].
-const GroupOrderService = "ebb.producer"
+const GroupOrderService = names.GroupPrefix + "producer"
 
 // HeaderRowTime is the creation time of a republished outbox row, in RFC 3339 format. Only
 // `ebb recover` sets it.

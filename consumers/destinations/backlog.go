@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
@@ -135,7 +136,7 @@ func (b Backlog) unread(
 	ctx context.Context, admin *kadm.Client, versions []*sagastore.Version, ends kadm.ListedOffsets,
 ) (n int64, err error) {
 	topic := topicOf(versions)
-	read, err := b.Store.Offsets(ctx, "ebb."+versions[0].Name)
+	read, err := b.Store.Offsets(ctx, names.Group(versions[0].Name))
 	if err != nil {
 		return 0, err
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/ebbline/ebb/consumers/endpoint"
 	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Check loads the destination files in dir and validates them as a set, including the checks that
@@ -20,7 +21,7 @@ func Check(dir string) ([]*config.Spec, error) {
 	for i, file := range set {
 		all[i] = endpoint.Destination(file)
 	}
-	if err := sagastore.CheckPlans(all, nil); err != nil {
+	if err := sagastore.CheckPlans([]*sources.Version{{Spec: sources.Sample()}}, all, nil); err != nil {
 		return nil, err
 	}
 	keyring, err := keyring.Load(os.LookupEnv, os.ReadFile)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
@@ -63,7 +64,7 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	calls.decoder = cfg.Decoder
 	cfg.MaxDue = cmp.Or(cfg.MaxDue, DefaultMaxDue)
 	cfg.MaxBlocked = cmp.Or(cfg.MaxBlocked, DefaultMaxBlocked)
-	c := &Consumer{cfg: cfg, group: "ebb." + cfg.Destination.Name, topic: schemas.TopicPrefix + calls.dest.Aggregate, calls: calls}
+	c := &Consumer{cfg: cfg, group: names.Group(cfg.Destination.Name), topic: schemas.TopicPrefix + calls.dest.Aggregate, calls: calls}
 	var err error
 	c.reader, err = groupconsumer.New(groupconsumer.Config{
 		Brokers: cfg.Brokers, Options: cfg.KafkaOptions, Group: c.group, Topics: []string{c.topic}, Logger: calls.log,

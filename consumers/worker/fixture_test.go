@@ -3,13 +3,14 @@ package worker_test
 import (
 	"context"
 	"fmt"
-	"github.com/ebbline/ebb/consumers/config"
 	"log/slog"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/ebbline/ebb/consumers/config"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -45,7 +46,7 @@ func setup(t *testing.T, change ...func(*sagastore.Destination)) *fixture {
 
 func setupOn(t *testing.T, partitions int32, change ...func(*sagastore.Destination)) *fixture {
 	t.Helper()
-	dsn := testkit.DB(t, sagastore.Migrate)
+	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
 	b := &fixture{t: t, pool: testkit.Pool(t, dsn), kafka: stream.New(t, partitions), fakeEndpoint: newFakeEndpoint(), logs: &testkit.Log{}}
 	store, err := sagastore.Open(sagastore.Config{Pool: b.pool, Encoder: b.kafka.Codec})
 	require.NoError(t, err)

@@ -6,12 +6,14 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/ebbline/ebb/internal/names"
 )
 
 // Default names.
 const (
-	DefaultPublication = "ebb_outbox_pub"
-	DefaultSlot        = "ebb_outbox"
+	DefaultPublication = names.Publication
+	DefaultSlot        = names.Slot
 	// DefaultReader is the group role with read access to the outboxes. The migrations create it if
 	// they have sufficient privileges.
 	DefaultReader = "ebb_cdc"

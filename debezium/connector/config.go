@@ -12,13 +12,14 @@ import (
 	"strings"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
 )
 
 // Default names.
 const (
-	DefaultName   = "ebb-outbox"
-	DefaultPrefix = "ebb"
+	DefaultName   = names.Connector
+	DefaultPrefix = names.ConnectorPrefix
 	// Class is the connector plugin that must be installed on the worker.
 	Class = "io.debezium.connector.postgresql.PostgresConnector"
 )

@@ -63,7 +63,7 @@ func open(t testing.TB, dsn string) (*pgxpool.Pool, *sagastore.Store) {
 func setup(t testing.TB) *bundle {
 	t.Helper()
 	b := &bundle{
-		TB: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate), calls: map[string]int{},
+		TB: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource), calls: map[string]int{},
 		idempotency: saga.Idempotent, events: []string{schemas.EventOrderCreated},
 	}
 	b.pool, b.store = open(t, b.dsn)

@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // DeadLetterFilter selects dead letters that are neither redriven nor dismissed. Its zero value
@@ -215,7 +216,7 @@ func (r Redriver) redrive(ctx context.Context, id int64, record storedRecord, dr
 	switch {
 	case problem != "":
 		return "", skipError(problem)
-	case sagastore.EventKindOf(event.Type) == saga.Canceling:
+	case sagastore.EventKindOf(sources.Sample(), event.Type) == saga.Canceling:
 		return "", skipError("cancel events cannot be redriven; run `ebb cancel " + event.Aggregate.ID + " --reason TEXT`, then dismiss it")
 	}
 	destinations, err := r.Store.DestinationsOf(ctx, event)

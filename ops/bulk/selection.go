@@ -17,6 +17,7 @@ import (
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Action is the kind of an operation.
@@ -159,7 +160,7 @@ func (s Selection) namedSagas(ctx context.Context, pool *pgxpool.Pool, store *sa
 		if v.Aggregate == schemas.AggregateOrder && v.AggregateID == s.ID {
 			return nil, nil
 		}
-		if s.Action == Cancel && (v.Aggregate != schemas.AggregateOrder || sagastore.EventKindOf(v.EventType) != saga.Create) {
+		if s.Action == Cancel && (v.Aggregate != schemas.AggregateOrder || sagastore.EventKindOf(sources.Sample(), v.EventType) != saga.Create) {
 			return nil, fmt.Errorf("%w: %q is not an order", ErrInvalid, s.ID)
 		}
 		ids = append(ids, v.ID)

@@ -41,7 +41,7 @@ type bundle struct {
 
 func setup(t *testing.T) *bundle {
 	t.Helper()
-	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate)
+	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)
 	b := &bundle{t: t, pool: testkit.Pool(t, dsn), kafka: stream.New(t, 2), connect: connecttest.Start(t)}
 	slot := testkit.Name(t, "slot")
 	b.cfg = doctor.Config{

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -70,7 +71,7 @@ func subscriptions(ctx context.Context, pool *pgxpool.Pool) ([]subscription, err
 		return nil, fmt.Errorf("read subscriptions: %w", err)
 	}
 	for _, topic := range []string{schemas.TopicOrder, schemas.TopicCompensation} {
-		subs = append(subs, subscription{Group: "ebb.compensator", Topic: topic})
+		subs = append(subs, subscription{Group: names.Group("compensator"), Topic: topic})
 	}
 	// An installation that only uses its own outboxes does not run the order service.
 	var hasOrders bool

@@ -38,7 +38,7 @@ type healthFixture struct {
 
 func newHealthFixture(t *testing.T) *healthFixture {
 	t.Helper()
-	f := &healthFixture{T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate)}
+	f := &healthFixture{T: t, dsn: testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)}
 	f.brokers = testkit.KafkaCluster(t, map[string]int32{
 		schemas.TopicOrder: 2, schemas.TopicCompensation: 1, schemas.TopicSaga: 1, schemas.TopicStep: 1, schemas.TopicJournal: 1,
 	}).ListenAddrs()

@@ -37,7 +37,7 @@ type bundle struct {
 
 func setup(t *testing.T) *bundle {
 	t.Helper()
-	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate)
+	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)
 	b := &bundle{t: t, pool: testkit.Pool(t, dsn), from: time.Now().Add(-time.Hour)}
 	brokers := testkit.Kafka(t, map[string]int32{"outbox.event.order": 3, "outbox.event.saga": 2, relay.DefaultStateTopic: 1})
 	slot := testkit.Name(t, "slot")

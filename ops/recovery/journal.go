@@ -23,13 +23,13 @@ var unreported = []sagastore.EntryKind{
 
 // restoreDestinations restores destination versions. They determine the steps of the lost events.
 func (r *Recovery) restoreDestinations(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
-	return r.applyJournal(ctx, out, func(k sagastore.EntryKind) bool { return k == sagastore.DestinationRegistered })
+	return r.applyJournal(ctx, out, sagastore.EntryKind.IsRegistration)
 }
 
 // restoreDecisions restores the rest of the journal.
 func (r *Recovery) restoreDecisions(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
 	h := out.lost
-	err := r.applyJournal(ctx, out, func(k sagastore.EntryKind) bool { return k != sagastore.DestinationRegistered })
+	err := r.applyJournal(ctx, out, func(k sagastore.EntryKind) bool { return !k.IsRegistration() })
 	// An erased order is not expected to have a saga.
 	h.created = slices.DeleteFunc(h.created, func(id uuid.UUID) bool { return h.erased[h.byID[saga.ID(id)].key] })
 	return err

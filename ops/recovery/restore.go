@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/consumers/endpoint"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -21,7 +22,7 @@ type reader struct {
 	stored      map[sagastore.TopicPartition]sagastore.StoredOffset
 }
 
-func (d reader) group() string { return "ebb." + d.destination }
+func (d reader) group() string { return names.Group(d.destination) }
 
 // restoreSagas ingests events up to the end offsets for every destination ever registered, without
 // claiming steps.

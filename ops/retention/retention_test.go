@@ -39,7 +39,7 @@ type bundle struct {
 func setup(t *testing.T) *bundle {
 	t.Helper()
 	testkit.AvoidMidnight(t)
-	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate)
+	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)
 	pool := testkit.Pool(t, dsn)
 	b := &bundle{t: t, pool: pool, cfg: retention.Config{
 		Pool: pool, Slot: testkit.Name(t, "slot"), Outboxes: cdc.DefaultTables(), Keep: 7 * 24 * time.Hour,

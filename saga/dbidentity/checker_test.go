@@ -32,7 +32,7 @@ type bundle struct {
 
 func setup(t *testing.T) *bundle {
 	t.Helper()
-	dsn := testkit.DB(t, sagastore.Migrate)
+	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
 	return &bundle{t: t, pool: testkit.Pool(t, dsn), cfg: dbidentity.Config{
 		DSN: dsn, Brokers: testkit.Kafka(t, map[string]int32{eventTopic: 2}), Topic: testkit.Name(t, "identity"),
 	}}

@@ -13,8 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Change describes the result of registering one destination.
@@ -58,6 +57,8 @@ const (
 // configLock is held in shared mode by Ingest and exclusively by Apply. It prevents ingestion
 // between a version's timestamp and its commit, so an event's plan is a function of its time.
 const configLock = 0x6562622d636f6e66 // "ebb-conf"
+
+const lockConfigSQL = "SELECT clock_timestamp() FROM pg_advisory_xact_lock($1)"
 
 // Apply registers a set of destinations in one transaction. New and changed destinations get a new
 // version, which applies to subsequent events. Missing destinations are removed, depending on mode.
@@ -117,7 +118,7 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(latest map[s
 	var changes []Change
 	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
 		var at time.Time // shared by all changes
-		if err := tx.QueryRow(ctx, "SELECT clock_timestamp() FROM pg_advisory_xact_lock($1)", int64(configLock)).Scan(&at); err != nil {
+		if err := tx.QueryRow(ctx, lockConfigSQL, int64(configLock)).Scan(&at); err != nil {
 			return err
 		}
 		known, err := readVersions(ctx, tx)
@@ -135,10 +136,14 @@ func (s *Store) register(ctx context.Context, dry bool, decide func(latest map[s
 			return err
 		}
 		changes = changesOf(next, latest)
-		if err := CheckPlans(activeAfter(next, latest), latest); err != nil || dry {
+		registered, err := sources.Load(ctx, tx)
+		if err != nil {
 			return err
 		}
-		watermarks := s.watermarks(ctx, next)
+		if err := CheckPlans(registered.Active(), activeAfter(next, latest), latest); err != nil || dry {
+			return err
+		}
+		watermarks := s.watermarks(ctx, registered, next)
 		for _, v := range next {
 			rules, err := json.Marshal(v.Rules)
 			if err != nil {
@@ -205,20 +210,21 @@ func activeAfter(next []*Version, latest map[string]*Version) []Destination {
 	return set
 }
 
-// CheckPlans rejects a set of destinations in which none subscribes to order create events. A
-// pipeline is exempt if all its destinations, both in set and active in before, are for other
-// aggregates.
-func CheckPlans(set []Destination, before map[string]*Version) error {
-	orders := len(set) == 0 || slices.ContainsFunc(set, func(d Destination) bool { return d.Aggregate == schemas.AggregateOrder })
-	for _, v := range before {
-		orders = orders || !v.Removed && v.Aggregate == schemas.AggregateOrder
-	}
-	for eventType, kind := range eventKinds {
-		subscribed := slices.ContainsFunc(set, func(d Destination) bool {
-			return d.Aggregate == schemas.AggregateOrder && slices.Contains(d.EventTypes, eventType)
-		})
-		if orders && kind == saga.Create && !subscribed {
-			return fmt.Errorf("%w: %s; add it to `on:` in a destination file", ErrEmptyPlan, eventType)
+// CheckPlans rejects a set of destinations in which none subscribes to a create event of a source.
+// A source is exempt if it has no destinations, either in set or active in before.
+func CheckPlans(active []*sources.Version, set []Destination, before map[string]*Version) error {
+	for _, source := range active {
+		used := len(set) == 0 && source.Sample || slices.ContainsFunc(set, func(d Destination) bool { return d.Aggregate == source.Aggregate })
+		for _, v := range before {
+			used = used || !v.Removed && v.Aggregate == source.Aggregate
+		}
+		for _, eventType := range source.CreatedBy {
+			subscribed := slices.ContainsFunc(set, func(d Destination) bool {
+				return d.Aggregate == source.Aggregate && slices.Contains(d.EventTypes, eventType)
+			})
+			if used && !subscribed {
+				return fmt.Errorf("%w: %s; add it to `on:` in a destination file", ErrEmptyPlan, eventType)
+			}
 		}
 	}
 	return nil

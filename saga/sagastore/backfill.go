@@ -78,15 +78,16 @@ func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
 // ErrNoSaga if the event is unknown or its saga may have been purged.
 func (u *unitOfWork) loadStoredEvent(ctx context.Context, a *saga.Aggregate, ev *saga.Event) error {
 	var at time.Time
-	err := u.tx.QueryRow(ctx, "SELECT type, aggregate_version, created_at FROM ebb.events WHERE id = $1", [16]byte(ev.ID)).Scan(&ev.Type,
-		&ev.Version, &at)
+	var aggregate string
+	err := u.tx.QueryRow(ctx, "SELECT type, aggregate_type, aggregate_version, created_at FROM ebb.events WHERE id = $1",
+		[16]byte(ev.ID)).Scan(&ev.Type, &aggregate, &ev.Version, &at)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return ErrNoSaga
 	}
 	if err != nil {
 		return err
 	}
-	ev.Kind = EventKindOf(ev.Type)
+	ev.Kind = u.store.catalog.kind(aggregate, ev.Type)
 	if purged, err := u.isPurged(ctx, a, saga.At(at)); purged || err != nil {
 		return errors.Join(ErrNoSaga, err)
 	}

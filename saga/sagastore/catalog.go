@@ -14,7 +14,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/sources"
 )
 
 // ErrUnknownVersion is returned if a step refers to an unregistered destination version. Either the
@@ -60,20 +62,16 @@ type catalog struct {
 	revision int64
 	names    []string              // sorted
 	versions map[string][]*Version // by name, ascending
+	sources  sources.Set
 }
 
 // revisionSQL includes the latest registration time, so that a restored database does not reach a
 // cached revision again with different versions.
 const revisionSQL = `(SELECT count(*) + coalesce(extract(epoch FROM max(applied_at)) * 1000000, 0)::bigint FROM ebb.destinations)
-	+ (SELECT count(*) FROM ebb.proven_versions)`
+	+ (SELECT count(*) FROM ebb.proven_versions)
+	+ (SELECT count(*) + coalesce(extract(epoch FROM max(applied_at)) * 1000000, 0)::bigint FROM ebb.sources)`
 
 func newCatalog() *catalog { return &catalog{versions: map[string][]*Version{}} }
-
-// querier is either the pool or a transaction's connection. A transaction must use its own
-// connection because waiting for a second one could deadlock.
-type querier interface {
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-}
 
 // refresh reloads the catalog. The store's transactions do this automatically.
 func (s *Store) refresh(ctx context.Context) error {
@@ -81,14 +79,22 @@ func (s *Store) refresh(ctx context.Context) error {
 }
 
 // refresh replaces the stale revision, even with a lower one. If a concurrent refresh has replaced
-// it already, the higher revision wins.
-func (c *catalog) refresh(ctx context.Context, from querier, stale int64) error {
+// it already, the higher revision wins. A transaction must pass its own connection, because waiting
+// for a second one could deadlock.
+func (c *catalog) refresh(ctx context.Context, from pgsession.Database, stale int64) error {
 	versions, err := readVersions(ctx, from)
 	if err != nil {
 		return err
 	}
-	byName, revision := map[string][]*Version{}, int64(0)
-	var latest int64
+	set, err := sources.Load(ctx, from)
+	if err != nil {
+		return err
+	}
+	byName, revision := map[string][]*Version{}, int64(len(set))
+	var latest, latestSource int64
+	for _, v := range set {
+		latestSource = max(latestSource, v.AppliedAt.UnixMicro())
+	}
 	for _, v := range versions {
 		latest = max(latest, v.AppliedAt.UnixMicro())
 		byName[v.Name] = append(byName[v.Name], v)
@@ -98,8 +104,8 @@ func (c *catalog) refresh(ctx context.Context, from querier, stale int64) error 
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if revision += latest; revision >= c.revision || c.revision == stale {
-		c.names, c.versions, c.revision = slices.Sorted(maps.Keys(byName)), byName, revision
+	if revision += latest + latestSource; revision >= c.revision || c.revision == stale {
+		c.names, c.versions, c.sources, c.revision = slices.Sorted(maps.Keys(byName)), byName, set, revision
 	}
 	return nil
 }
@@ -129,7 +135,7 @@ func (s *Store) Versions(ctx context.Context) ([]*Version, error) {
 	return s.catalog.list(), nil
 }
 
-func readVersions(ctx context.Context, from querier) ([]*Version, error) {
+func readVersions(ctx context.Context, from pgsession.Database) ([]*Version, error) {
 	rows, err := from.Query(ctx, `SELECT d.name, d.version, d.hash, d.spec, d.aggregate, d.event_types, d.rules, d.removed,
 	EXISTS (SELECT FROM ebb.proven_versions p WHERE p.name = d.name AND p.version = d.version), d.applied_at, d.former_names, d.watermark
 FROM ebb.destinations d ORDER BY d.name, d.version`)

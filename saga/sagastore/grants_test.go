@@ -15,7 +15,7 @@ import (
 // grants also cover tables created by later migrations.
 func TestGrants_PipelineCannotModifyAppendOnlyTables(t *testing.T) {
 	t.Parallel()
-	dsn := testkit.DB(t, sagastore.Migrate)
+	dsn := testkit.DB(t, sagastore.Migrate, testkit.SampleSource)
 	conn, err := pgx.Connect(t.Context(), dsn)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, conn.Close(t.Context())) }()
@@ -48,7 +48,7 @@ func TestGrants_PipelineCannotModifyAppendOnlyTables(t *testing.T) {
 // modify them or trigger calls.
 func TestGrants_ProducerCannotWriteSagas(t *testing.T) {
 	t.Parallel()
-	conn, err := pgx.Connect(t.Context(), testkit.DB(t, postgres.Migrate, sagastore.Migrate))
+	conn, err := pgx.Connect(t.Context(), testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, conn.Close(t.Context())) }()
 	_, err = conn.Exec(t.Context(), "SET ROLE ebb_producer")
@@ -72,7 +72,7 @@ func TestGrants_ProducerCannotWriteSagas(t *testing.T) {
 
 func TestGrants_RestrictSecurityDefinerFunctions(t *testing.T) {
 	t.Parallel()
-	pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate))
+	pool := testkit.Pool(t, testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource))
 	var exposed []string
 	require.NoError(t, pool.QueryRow(t.Context(), `SELECT array_agg(proname::text) FROM pg_proc WHERE prosecdef
 		AND (has_function_privilege('public', oid, 'EXECUTE')

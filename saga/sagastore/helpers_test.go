@@ -37,7 +37,7 @@ func (typeEncoder) Encode(_ context.Context, v schemas.Event) ([]byte, error) {
 
 func setup(t *testing.T, dests ...Destination) *testBundle {
 	t.Helper()
-	dsn := testkit.DB(t, Migrate)
+	dsn := testkit.DB(t, Migrate, testkit.SampleSource)
 	pool := testkit.Pool(t, dsn)
 	s, err := Open(Config{Pool: pool, Encoder: typeEncoder{}})
 	require.NoError(t, err)

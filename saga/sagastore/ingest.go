@@ -252,7 +252,7 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 		}
 		u.rows.positions[e.ID] = rec.Position
 	}
-	kind := EventKindOf(e.Type)
+	kind := u.store.catalog.kind(e.Aggregate.Type, e.Type)
 	agg.Ingest(u.env, saga.Event{ID: e.ID, Type: e.Type, Kind: kind, Version: e.Version},
 		plan, dest, u.env.Now.Add(u.store.cfg.ConsumeTimeout))
 	return nil

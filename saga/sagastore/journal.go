@@ -21,6 +21,7 @@ type EntryKind string
 
 // The kinds of journal entries. They are written by journal.sql.
 const (
+	SourceRegistered      EntryKind = "SourceRegistered"
 	DestinationRegistered EntryKind = "DestinationRegistered"
 	DestinationPaused     EntryKind = "DestinationPaused"
 	DestinationResumed    EntryKind = "DestinationResumed"
@@ -35,6 +36,9 @@ const (
 	// OrderErased has the order ID as its subject. Package retention applies it.
 	OrderErased EntryKind = "OrderErased"
 )
+
+// IsRegistration reports whether the entry registers a source or destination file.
+func (k EntryKind) IsRegistration() bool { return k == SourceRegistered || k == DestinationRegistered }
 
 // Entry is a journal entry: a change that cannot be derived from order, step and saga events.
 type Entry struct {
@@ -98,6 +102,13 @@ type restorer struct {
 }
 
 var restorers = map[EntryKind]restorer{
+	SourceRegistered: {
+		apply: []string{`INSERT INTO ebb.sources SELECT * FROM jsonb_populate_record(NULL::ebb.sources, $1) j
+			WHERE j.version = 1 + (SELECT count(*) FROM ebb.sources WHERE aggregate = j.aggregate)`},
+		verify: `SELECT 'the previous version is missing, or this version number was registered again after the restore'
+			FROM jsonb_populate_record(NULL::ebb.sources, $1) j
+			WHERE NOT EXISTS (SELECT FROM ebb.sources s WHERE (s.aggregate, s.version, s.spec) = (j.aggregate, j.version, j.spec))`,
+	},
 	DestinationRegistered: {
 		apply: []string{`INSERT INTO ebb.destinations SELECT * FROM jsonb_populate_record(NULL::ebb.destinations, $1) j
 			WHERE j.version = 1 + (SELECT count(*) FROM ebb.destinations WHERE name = j.name)`},

@@ -55,6 +55,8 @@ BEGIN
 	CASE kind
 	WHEN 'DestinationRegistered' THEN
 		PERFORM ebb.journal(kind, format('%s version %s', NEW.name, NEW.version), to_jsonb(NEW));
+	WHEN 'SourceRegistered' THEN
+		PERFORM ebb.journal(kind, format('%s version %s', NEW.aggregate, NEW.version), to_jsonb(NEW));
 	WHEN 'DestinationPaused' THEN
 		PERFORM ebb.journal(kind, NEW.name, to_jsonb(NEW));
 	WHEN 'DestinationResumed' THEN
@@ -85,6 +87,7 @@ $ebb$;
 -- temporary table and forge entries.
 REVOKE EXECUTE ON FUNCTION ebb.journal_row() FROM PUBLIC;
 
+CREATE TRIGGER journal AFTER INSERT ON ebb.sources FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('SourceRegistered');
 CREATE TRIGGER journal AFTER INSERT ON ebb.destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationRegistered');
 CREATE TRIGGER journal AFTER INSERT ON ebb.paused_destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationPaused');
 CREATE TRIGGER journal_delete AFTER DELETE ON ebb.paused_destinations FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DestinationResumed');

@@ -207,6 +207,28 @@ $ebb$;
 REVOKE EXECUTE ON FUNCTION ebb.calls_make_partitions(integer) FROM PUBLIC;
 SELECT ebb.calls_make_partitions();
 
+-- Sources
+
+CREATE TABLE ebb.sources (
+	aggregate  text        NOT NULL,
+	version    int         NOT NULL CHECK (version > 0),
+	file       text        NOT NULL,
+	spec       bytea       NOT NULL,
+	topic      text        NOT NULL,
+	removed    boolean     NOT NULL, -- this version removes the source
+	applied_at timestamptz NOT NULL,
+	watermark  jsonb, -- topic end offsets at applied_at
+	PRIMARY KEY (aggregate, version)
+);
+COMMENT ON TABLE ebb.sources IS 'All versions of all source files; insert only.';
+
+-- The SQL counterpart of sources.Set.Get(aggregate).Topic(). prefix is names.TopicPrefix.
+CREATE FUNCTION ebb.topic_of(aggregate_type text, prefix text) RETURNS text
+LANGUAGE sql STABLE
+AS $ebb$
+	SELECT coalesce((SELECT topic FROM ebb.sources WHERE aggregate = aggregate_type ORDER BY version DESC LIMIT 1), prefix || aggregate_type)
+$ebb$;
+
 -- Destinations
 
 CREATE TABLE ebb.destinations (

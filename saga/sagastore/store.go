@@ -62,14 +62,6 @@ func Prepare(cfg *pgxpool.Config) {
 	}
 }
 
-// eventKinds maps the order service's event types to their event kinds. Any other event type is a
-// change.
-var eventKinds = map[string]saga.EventKind{
-	schemas.EventOrderCreated:       saga.Create,
-	schemas.EventOrderStatusUpdated: saga.Change,
-	schemas.EventOrderCanceled:      saga.Canceling,
-}
-
 func (c Config) withDefaults() Config {
 	if c.ConsumeTimeout == 0 {
 		c.ConsumeTimeout = 15 * time.Minute
@@ -119,14 +111,6 @@ func Open(cfg Config) (*Store, error) {
 		cfg: cfg, pool: cfg.Pool, log: cfg.Logger, catalog: newCatalog(), hub: newHub(), histories: newHistories(),
 		responses: newRecent[responseKey, Response](), texts: newRecent[saga.ID, eventData](),
 	}, nil
-}
-
-// EventKindOf returns the event kind for an event type.
-func EventKindOf(eventType string) saga.EventKind {
-	if r, ok := eventKinds[eventType]; ok {
-		return r
-	}
-	return saga.Change
 }
 
 // jitter returns a random duration of at most d, to spread retries.

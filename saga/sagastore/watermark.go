@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // MaxSkew is how much older than its record an event may be before it counts as republished.
@@ -57,7 +57,7 @@ func (e *Event) republished() bool {
 
 // watermarks returns the watermarks of new versions by aggregate type. The caller holds configLock,
 // so no record beyond them is ingested under the old versions.
-func (s *Store) watermarks(ctx context.Context, next []*Version) map[string]*Watermark {
+func (s *Store) watermarks(ctx context.Context, registered sources.Set, next []*Version) map[string]*Watermark {
 	ctx, cancel := context.WithTimeout(ctx, watermarkTimeout)
 	defer cancel()
 	marks := map[string]*Watermark{}
@@ -66,7 +66,7 @@ func (s *Store) watermarks(ctx context.Context, next []*Version) map[string]*Wat
 			continue
 		}
 		var err error
-		if marks[v.Aggregate], err = s.cfg.Watermark(ctx, schemas.TopicPrefix+v.Aggregate); err != nil {
+		if marks[v.Aggregate], err = s.cfg.Watermark(ctx, registered.Get(v.Aggregate).Topic()); err != nil {
 			s.log.WarnContext(ctx, "failed to read end offsets; falling back to event timestamps", "aggregate", v.Aggregate, "error", err)
 		}
 	}

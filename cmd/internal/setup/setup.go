@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // ErrOldData indicates that the database was created by release 0.1.
@@ -49,6 +50,9 @@ func Migrate(ctx context.Context, dsn, slot string, outboxes ...string) (cdc.Res
 	if err := sagastore.Migrate(ctx, dsn); err != nil {
 		return cdc.Result{}, err
 	}
+	if err := registerSample(ctx, conn); err != nil {
+		return cdc.Result{}, err
+	}
 	tables := append(cdc.DefaultTables(), outboxes...)
 	result, err := cdc.Setup(ctx, conn, cdc.Config{Slot: slot, Tables: tables})
 	added := result.TablesAdded
@@ -62,6 +66,18 @@ func Migrate(ctx context.Context, dsn, slot string, outboxes ...string) (cdc.Res
 		err = errors.Join(err, retention.SlotCreated(ctx, conn, slot, append(cdc.DefaultTables(), streamed...)))
 	}
 	return result, err
+}
+
+func registerSample(ctx context.Context, conn *pgx.Conn) error {
+	return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, "LOCK ebb.sources IN EXCLUSIVE MODE; SET LOCAL ebb.restoring = on"); err != nil {
+			return err
+		}
+		if set, err := sources.Load(ctx, tx); err != nil || len(set) > 0 {
+			return err
+		}
+		return sources.Insert(ctx, tx, &sources.Version{Spec: sources.Sample(), Number: 1, AppliedAt: time.Unix(0, 0)})
+	})
 }
 
 // checkOutboxes checks all tables except the default ones, which may not exist yet.

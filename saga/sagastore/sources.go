@@ -1,0 +1,112 @@
+package sagastore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/sources"
+)
+
+// ErrNoSource is returned by RemoveSource for an aggregate type without an active source.
+var ErrNoSource = errors.New("no such source")
+
+// Sources returns all registered source versions. Like Versions, it is cheap to call often.
+func (s *Store) Sources(ctx context.Context) (sources.Set, error) {
+	if _, err := s.Versions(ctx); err != nil {
+		return nil, err
+	}
+	return s.catalog.sourceSet(), nil
+}
+
+func (c *catalog) sourceSet() sources.Set {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.sources
+}
+
+// RegisterSource registers a source file for subsequent events. It is idempotent.
+func (s *Store) RegisterSource(ctx context.Context, spec *sources.Spec) (Change, error) {
+	return s.registerSource(ctx, spec.Aggregate, spec)
+}
+
+// RemoveSource removes a source. Its stored events and sagas remain.
+func (s *Store) RemoveSource(ctx context.Context, aggregate string) (Change, error) {
+	return s.registerSource(ctx, aggregate, nil)
+}
+
+// registerSource stores the next version of a source, which is a removal if spec is nil.
+func (s *Store) registerSource(ctx context.Context, aggregate string, spec *sources.Spec) (Change, error) {
+	change := Change{Name: aggregate, Action: Changed}
+	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
+		next := &sources.Version{Spec: spec}
+		if err := tx.QueryRow(ctx, lockConfigSQL, int64(configLock)).Scan(&next.AppliedAt); err != nil {
+			return err
+		}
+		set, err := sources.Load(ctx, tx)
+		if err != nil {
+			return err
+		}
+		latest := set.Get(aggregate)
+		switch active := latest.Number > 0 && !latest.Removed; {
+		case spec == nil && !active:
+			return ErrNoSource
+		case spec == nil:
+			change.Action, next.Spec, next.Removed = Removed, latest.Spec, true
+		case set.Unchanged(spec):
+			change.Action, change.Version = Unchanged, latest.Number
+			return nil
+		case !active:
+			change.Action = Added
+		}
+		next.Number, change.Version = latest.Number+1, latest.Number+1
+		if !next.AppliedAt.After(latest.AppliedAt) { // the clock was set back
+			next.AppliedAt = latest.AppliedAt.Add(time.Microsecond)
+		}
+		if next.Watermark, err = s.sourceWatermark(ctx, next.Topic()); err != nil {
+			return err
+		}
+		return sources.Insert(ctx, tx, next)
+	})
+	if err != nil {
+		return Change{}, fmt.Errorf("register source %s: %w", aggregate, err)
+	}
+	return change, s.refresh(ctx)
+}
+
+// sourceWatermark has no fallback to timestamps, because a topic's history must never be mistaken
+// for new events.
+func (s *Store) sourceWatermark(ctx context.Context, topic string) (json.RawMessage, error) {
+	if s.cfg.Watermark == nil {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, watermarkTimeout)
+	defer cancel()
+	w, err := s.cfg.Watermark(ctx, topic)
+	if err != nil {
+		return nil, fmt.Errorf("read end offsets of %s: %w", topic, err)
+	}
+	return json.Marshal(w)
+}
+
+// EventKindOf returns the kind of a source's event type.
+func EventKindOf(source *sources.Spec, eventType string) saga.EventKind {
+	switch {
+	case slices.Contains(source.CreatedBy, eventType):
+		return saga.Create
+	case slices.Contains(source.CanceledBy, eventType):
+		return saga.Canceling
+	}
+	return saga.Change
+}
+
+// kind returns the kind of an event under the latest version of its source.
+func (c *catalog) kind(aggregate, eventType string) saga.EventKind {
+	return EventKindOf(c.sourceSet().Get(aggregate).Spec, eventType)
+}

@@ -1,0 +1,96 @@
+package sources
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/internal/pgsession"
+)
+
+// Version is a registered version of a source file.
+type Version struct {
+	*Spec
+	// Number counts from 1. It is zero for an aggregate type without a file.
+	Number int
+	// Removed reports whether this version removes the source. It repeats the previous file.
+	Removed   bool
+	AppliedAt time.Time
+	// Watermark holds the end offsets of the topic at AppliedAt, as written by package sagastore. It
+	// is nil if they are unknown.
+	Watermark json.RawMessage
+}
+
+// Set holds all registered versions, sorted by aggregate type and number.
+type Set []*Version
+
+// Load reads the registered sources. The set is empty if the database has not been migrated.
+func Load(ctx context.Context, db pgsession.Database) (Set, error) {
+	if missing, err := pgsession.MissingTables(ctx, db, []string{"ebb.sources"}); err != nil || len(missing) > 0 {
+		return nil, err
+	}
+	// CollectRows returns the error
+	rows, _ := db.Query(ctx, "SELECT file, spec, version, removed, applied_at, watermark FROM ebb.sources ORDER BY aggregate, version")
+	set, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (_ *Version, err error) {
+		var v Version
+		var file string
+		var text []byte
+		if err := row.Scan(&file, &text, &v.Number, &v.Removed, &v.AppliedAt, &v.Watermark); err != nil {
+			return nil, err
+		}
+		v.Spec, err = Parse(file, text)
+		return &v, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read sources: %w", err)
+	}
+	return set, nil
+}
+
+// Get returns the latest version for an aggregate type, even if it is removed, because its events
+// may still be in flight. Without a file, it returns version zero: records follow the event
+// contract, and every event is a change.
+func (s Set) Get(aggregate string) *Version {
+	for _, v := range slices.Backward(s) {
+		if v.Aggregate == aggregate {
+			return v
+		}
+	}
+	return &Version{Spec: &Spec{Aggregate: aggregate, AggregateValue: aggregate, ExternalTopic: names.Topic(aggregate)}}
+}
+
+// Active returns the latest version of each source that has not been removed.
+func (s Set) Active() []*Version {
+	var out []*Version
+	for i, v := range s {
+		if !v.Removed && (i == len(s)-1 || s[i+1].Aggregate != v.Aggregate) {
+			out = append(out, v)
+		}
+	}
+	return out
+}
+
+// HasSample reports whether the bundled order service is an active source.
+func (s Set) HasSample() bool {
+	return slices.ContainsFunc(s.Active(), func(v *Version) bool { return v.Sample })
+}
+
+// Unchanged reports whether spec is the active version of its source.
+func (s Set) Unchanged(spec *Spec) bool {
+	v := s.Get(spec.Aggregate)
+	return v.Number > 0 && !v.Removed && bytes.Equal(v.Text, spec.Text)
+}
+
+// Insert stores a version without any checks. Use sagastore.Store.RegisterSource, which orders the
+// registration relative to the events being consumed.
+func Insert(ctx context.Context, tx pgx.Tx, v *Version) error {
+	_, err := tx.Exec(ctx, `INSERT INTO ebb.sources (aggregate, version, file, spec, topic, removed, applied_at, watermark)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`, v.Aggregate, v.Number, v.File, v.Text, v.Topic(), v.Removed, v.AppliedAt, v.Watermark)
+	return err
+}

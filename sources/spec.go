@@ -1,0 +1,184 @@
+package sources
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/ebbline/ebb/internal/names"
+	"github.com/ebbline/ebb/schemas"
+)
+
+// Spec is a parsed source file. It is immutable. docs/reference/source-files.md describes each key.
+type Spec struct {
+	// File is the file's name, for messages, and Text is its content.
+	File string `yaml:"-"`
+	Text []byte `yaml:"-"`
+
+	Aggregate string `yaml:"aggregate"`
+	// AggregateValue is the value of Fields.Aggregate in this source's events. See Owns.
+	AggregateValue string `yaml:"aggregate_value"`
+	// Sample marks the bundled order service, which Ebb migrates and runs itself.
+	Sample bool `yaml:"sample"`
+
+	// Exactly one of Outbox and ExternalTopic is set in a file. See also Topic.
+	Outbox        *Outbox `yaml:"outbox"`
+	ExternalTopic string  `yaml:"topic"`
+	Format        Format  `yaml:"format"`
+	// Fields is the mapping as written, with the defaults of an outbox table applied.
+	Fields Fields `yaml:"fields"`
+
+	CreatedBy       List[string] `yaml:"created_by"`
+	CanceledBy      List[string] `yaml:"canceled_by"`
+	OperatorsCancel bool         `yaml:"operators_cancel"`
+
+	// These are constants or paths into the payload. CancelReason applies to cancel events, and the
+	// others to create events.
+	CancelReason Field       `yaml:"cancel_reason"`
+	Amount       Field       `yaml:"amount"`
+	AmountUnit   AmountUnit  `yaml:"amount_unit"`
+	Currency     Field       `yaml:"currency"`
+	Customer     Field       `yaml:"customer"`
+	Search       List[Field] `yaml:"search"`
+
+	// Outcomes is the webhook section, or nil. It has the syntax of a destination file, so package
+	// consumers/config parses it from Text.
+	Outcomes any `yaml:"outcomes"`
+}
+
+// Format is the event format of an external topic.
+type Format string
+
+// CloudEvents selects the CloudEvents Kafka binding, in binary or structured mode. Without a
+// format, a value is JSON or is framed for the schema registry.
+const CloudEvents Format = "cloudevents"
+
+// AmountUnit is the unit of Spec.Amount.
+type AmountUnit string
+
+// AmountUnit values.
+const (
+	Major AmountUnit = "major" // 12.50 for EUR 12.50; the default
+	Minor AmountUnit = "minor" // 1250 for EUR 12.50
+)
+
+// Fields maps the parts of an event to a row or record.
+type Fields struct {
+	ID          Field `yaml:"id"`
+	Key         Field `yaml:"key"` // the aggregate ID
+	Type        Field `yaml:"type"`
+	Payload     Field `yaml:"payload"`
+	Aggregate   Field `yaml:"aggregate"` // the aggregate type, if the table or topic has several
+	Version     Field `yaml:"version"`
+	Time        Field `yaml:"time"`
+	TraceParent Field `yaml:"traceparent"`
+}
+
+// Outbox locates an outbox table.
+type Outbox struct {
+	// Database is a reference to a connection string, or "" for Ebb's database. See DSN.
+	Database string `yaml:"database"`
+	// Table has the form schema.table. Names are case-sensitive and unquoted.
+	Table string `yaml:"table"`
+	// Rows is "deleted" if the service deletes each row right after inserting it.
+	Rows string `yaml:"rows"`
+}
+
+// Identifier returns the table name quoted for SQL.
+func (o *Outbox) Identifier() string { return pgx.Identifier(strings.Split(o.Table, ".")).Sanitize() }
+
+// RowsDeleted reports whether rows exist only in the write-ahead log.
+func (o *Outbox) RowsDeleted() bool { return o.Rows == "deleted" }
+
+var databaseReference = regexp.MustCompile(`^\$\{(env|file):([^}]+)\}$`)
+
+// DSN returns the connection string of the table's database, given that of Ebb's own. It resolves
+// the reference on each call. The error never includes the connection string.
+func (o *Outbox) DSN(own string) (string, error) {
+	m := databaseReference.FindStringSubmatch(o.Database)
+	if m == nil {
+		return own, nil
+	}
+	dsn := os.Getenv(m[2])
+	if m[1] == "file" {
+		data, err := os.ReadFile(m[2])
+		if err != nil {
+			return "", fmt.Errorf("outbox.database: %w", err)
+		}
+		dsn = string(data)
+	}
+	if dsn = strings.TrimSpace(dsn); dsn == "" {
+		return "", errors.New("outbox.database: " + o.Database + " is not set")
+	}
+	return dsn, nil
+}
+
+// Topic returns the topic that carries the source's events.
+func (s *Spec) Topic() string {
+	if s.ExternalTopic != "" {
+		return s.ExternalTopic
+	}
+	return names.Topic(s.Aggregate)
+}
+
+// HasStream reports whether the source has its own replication slot and publication. The sample's
+// table is streamed together with Ebb's own outbox.
+func (s *Spec) HasStream() bool { return s.Outbox != nil && !s.Sample }
+
+// Stream returns the names of the source's stream, given the slot of Ebb's own database.
+func (s *Spec) Stream(slot string) names.Stream { return names.SourceStream(slot, s.Aggregate) }
+
+// Owns reports whether an event whose Fields.Aggregate has the given value belongs to this source.
+// Case is ignored.
+func (s *Spec) Owns(value string) bool { return strings.EqualFold(value, s.AggregateValue) }
+
+// Header is a column that a stream copies to a record header.
+type Header struct{ Column, Name string }
+
+type headerField struct {
+	field *Field
+	name  string
+}
+
+func (f *Fields) headers() []headerField {
+	return []headerField{
+		{&f.ID, schemas.HeaderID}, {&f.Type, schemas.HeaderEventType}, {&f.Version, schemas.HeaderAggregateVersion},
+		{&f.TraceParent, schemas.HeaderTraceParent}, {&f.Aggregate, schemas.HeaderAggregateType}, {&f.Time, schemas.HeaderEventTime},
+	}
+}
+
+// Headers returns the headers of the records made from the source's table, in order. They are named
+// after fields, not columns, so records stay readable when a column is renamed.
+func (s *Spec) Headers() []Header {
+	var out []Header
+	for _, h := range s.Fields.headers() {
+		if h.field.Name != "" {
+			out = append(out, Header{Column: h.field.Name, Name: h.name})
+		}
+	}
+	return out
+}
+
+// RecordFields returns the mapping that applies to the records in Topic. A name is a header or
+// RecordKey, and a path without a name applies to the record value. Unset fields follow the event
+// contract of package schemas, or Format.
+func (s *Spec) RecordFields() Fields {
+	f := s.Fields
+	if s.Outbox == nil {
+		return f
+	}
+	for _, h := range f.headers() {
+		if h.field.Name != "" {
+			h.field.Name = h.name
+		}
+	}
+	f.Key, f.Payload.Name = Field{}, "" // the stream has evaluated the key
+	if s.Sample {
+		f.Aggregate = Field{} // Ebb's own stream routes rows by this column
+	}
+	return f
+}
