@@ -13,13 +13,13 @@ import (
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/infra"
+	"github.com/ebbline/ebb/cmd/internal/services"
 	"github.com/ebbline/ebb/cmd/internal/setup"
 	"github.com/ebbline/ebb/debezium/connector"
 	"github.com/ebbline/ebb/debezium/relay"
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -161,12 +161,12 @@ func (c *recoverCmd) session(e *env) (*service.Session, error) {
 func (c *recoverCmd) recover(
 	e *env, s *service.Session, cdc *recovery.Connector, republishConfig republish.Config,
 ) (recovery.Result, error) {
-	orders, err := postgres.New(postgres.Config{Pool: s.Pool, Encoder: s.Codec, Logger: e.log})
+	orders, err := services.RecoveredService(e.ctx, s, e.log)
 	if err != nil {
 		return recovery.Result{}, err
 	}
 	return recovery.Run(e.ctx, recovery.Config{
-		Pool: s.Pool, Store: s.Store, Orders: orders, Codec: s.Codec, Identity: c.serviceConfig(e.log).Identity(s.Kafka), Envelope: c.envelope(),
+		Pool: s.Pool, Store: s.Store, Service: orders, Codec: s.Codec, Identity: c.serviceConfig(e.log).Identity(s.Kafka), Envelope: c.envelope(),
 		Stream: republishConfig, Connector: cdc, DryRun: c.DryRun,
 		InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
 		Who: e.operator, Reason: c.Reason, Logger: e.log,

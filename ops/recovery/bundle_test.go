@@ -19,6 +19,7 @@ import (
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
@@ -118,7 +119,7 @@ func (b *testBundle) recover(records []*kgo.Record) *Report {
 	ctx, r := b.t.Context(), &Recovery{cfg: Config{Pool: b.pool, Store: b.store, Codec: b.codec}}
 	id := &dbidentity.Identity{From: time.Now().Add(-time.Hour), Until: time.Now()}
 	run := func() *Report {
-		out := &Report{lost: newHistory(), Changes: &Changes{}}
+		out := &Report{lost: newHistory(sources.Sample()), Changes: &Changes{}}
 		for _, rec := range records {
 			require.NoError(b.t, r.addRecord(ctx, out.lost, rec))
 		}

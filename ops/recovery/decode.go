@@ -9,15 +9,11 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
-
-// orderEvents are the event types that change the orders table.
-var orderEvents = []string{schemas.EventOrderCreated, schemas.EventOrderStatusUpdated, schemas.EventOrderCanceled}
 
 // addRecord adds a record that is in no outbox. If it cannot be decoded, it is marked as unapplied.
 func (r *Recovery) addRecord(ctx context.Context, h *history, rec *kgo.Record) error {
@@ -26,7 +22,7 @@ func (r *Recovery) addRecord(ctx context.Context, h *history, rec *kgo.Record) e
 		return nil // a duplicate, or a non-outbox record that consumers dead-letter
 	}
 	e := &lostEvent{
-		id: meta.ID, eventType: meta.Type, key: meta.Key, ofOrder: rec.Topic == schemas.TopicOrder,
+		id: meta.ID, eventType: meta.Type, key: meta.Key, ofOrder: h.ofService(rec),
 		subject: fmt.Sprintf("key %s at %s partition %d offset %d", meta.Key, rec.Topic, rec.Partition, rec.Offset),
 	}
 	h.all, h.byID[e.id] = append(h.all, e), e
@@ -45,7 +41,7 @@ func (r *Recovery) decode(ctx context.Context, h *history, e *lostEvent, rec *kg
 	switch {
 	case rec.Topic == schemas.TopicJournal:
 		return h.addEntry(e, rec.Value)
-	case rec.Topic == schemas.TopicOrder && !slices.Contains(orderEvents, e.eventType):
+	case h.ofService(rec) && !inContract(rec.Topic, e.eventType):
 		return nil // a custom event only needs its saga, which Recovery.sagas creates
 	}
 	message, err := r.cfg.Codec.DecodeMessage(ctx, rec.Value)
@@ -68,28 +64,33 @@ func (r *Recovery) decode(ctx context.Context, h *history, e *lostEvent, rec *kg
 			ID: saga.ID(m.SagaID), Kind: saga.CompensationRequested, Reason: m.Reason, Cause: m.Destination, FailedAt: saga.At(m.FailedAt),
 		})
 	default:
-		h.addOrder(e, message, version)
+		h.addServiceEvent(e, message, version)
 	}
 	return nil
+}
+
+func inContract(topic, eventType string) bool {
+	return slices.ContainsFunc(schemas.Messages(), func(m schemas.Message) bool { return m.Topic == topic && m.EventType == eventType })
 }
 
 func (h *history) addEntry(e *lostEvent, value []byte) error {
 	entry, err := sagastore.ParseEntry(e.id, e.eventType, value)
 	if err == nil {
 		e.subject, h.journal, h.seq = entry.Subject, append(h.journal, entry), max(h.seq, entry.Seq)
-		e.ofOrder = entry.AggregateType() == schemas.AggregateOrder
+		e.ofOrder = h.source != nil && entry.AggregateType() == h.source.Aggregate
 	}
 	return err
 }
 
-func (h *history) addOrder(e *lostEvent, message schemas.Event, version int64) {
-	e.subject = "order " + e.key
-	h.orders = append(h.orders, postgres.LostEvent{ID: e.id.String(), Version: version, Message: message})
-	switch m := message.(type) {
-	case *schemas.OrderCreated:
+func (h *history) addServiceEvent(e *lostEvent, message schemas.Event, version int64) {
+	e.subject = h.source.Aggregate + " " + e.key
+	kind := sagastore.EventKindOf(h.source, e.eventType)
+	h.service = append(h.service, serviceEvent{e, version, message, kind == saga.Create})
+	if kind == saga.Create {
 		h.created = append(h.created, uuid.UUID(e.id))
-	case *schemas.OrderCanceled:
-		k := sagastore.Key{Type: schemas.AggregateOrder, ID: e.key}
+	}
+	if m, ok := message.(interface{ Why() string }); ok && kind == saga.Canceling {
+		k := sagastore.Key{Type: h.source.Aggregate, ID: e.key}
 		h.cancels[k] = append(h.cancels[k], sagastore.Cancel{Event: e.id, Aggregate: k, Version: version, Reason: m.Why()})
 	}
 }

@@ -8,13 +8,12 @@
 //	begin     insert a row into ebb.database_identities, which prevents services from starting
 //	stream    recreate a lost slot or topics, and republish missing events (package republish)
 //	ids       advance the order and completion sequences past the IDs in Kafka
-//	orders    reinsert the orders of lost events, with their states
+//	orders    pass lost events to the [Service], which rebuilds its orders
 //	sagas     store all destinations' events up to the end offsets, without claiming steps
 //	decisions apply journal entries: saga checkpoints, pauses, holds and erasures
 //	          (destination versions are applied before the sagas)
 //	results   resolve steps from their published results; other open steps may have taken effect
 //	          (saga.Aggregate.Restore)
-//	outcomes  update the orders from their sagas' states
 //	groups    reset the consumer groups to the stored offsets
 //	finish    mark the row as done, unless there is a Loss that the operator has not accepted
 //
@@ -34,5 +33,5 @@
 // # Failpoints
 //
 // recover.begun, recover.stream, recover.ids, recover.orders, recover.sagas, recover.results,
-// recover.outcomes, recover.groups (package failpoint).
+// recover.groups (package failpoint).
 package recovery

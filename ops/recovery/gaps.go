@@ -51,10 +51,14 @@ func (r *Recovery) gaps(ctx context.Context, state dbidentity.State) ([]string, 
 	return slices.Compact(gaps), nil
 }
 
-// seenOffsets returns the highest stored offset of each partition. Earlier records predate the
-// database's current state, so they cannot be lost events.
+// seenOffsets returns the highest stored offset of each partition, or else its end offset when its
+// source was added. Earlier records predate the database's state, so they cannot be lost events.
 func (r *Recovery) seenOffsets(ctx context.Context) (map[sagastore.TopicPartition]int64, error) {
-	rows, _ := r.cfg.Pool.Query(ctx, "SELECT topic, partition, max(next_offset) FROM ebb.offsets GROUP BY 1, 2")
+	rows, _ := r.cfg.Pool.Query(ctx, `SELECT topic, partition, max(next_offset) FROM (
+		SELECT topic, partition, next_offset FROM ebb.offsets
+		UNION ALL SELECT topic, key::int, value::bigint FROM ebb.sources s, jsonb_each_text(nullif(watermark -> 'ends', 'null'))
+			WHERE version = 1 AND NOT EXISTS (SELECT FROM ebb.offsets o WHERE (o.topic, o.partition) = (s.topic, key::int))
+	) AS o GROUP BY 1, 2`)
 	seen := map[sagastore.TopicPartition]int64{}
 	var p sagastore.TopicPartition
 	var next int64

@@ -15,19 +15,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/kafka/topicread"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // history holds the events that are in Kafka but missing from the database.
 type history struct {
 	events  map[string]int // count by topic
 	first   time.Time      // time of the earliest event
-	orders  []postgres.LostEvent
+	source  *sources.Spec  // source of Config.Service, or nil
+	service []serviceEvent
 	created []uuid.UUID // IDs of order create events
 	maxID   int64       // highest order ID
 	cancels map[sagastore.Key][]sagastore.Cancel
@@ -40,8 +41,9 @@ type history struct {
 	byID    map[saga.ID]*lostEvent
 }
 
-func newHistory() *history {
+func newHistory(source *sources.Spec) *history {
 	return &history{
+		source: source,
 		events: map[string]int{}, cancels: map[sagastore.Key][]sagastore.Cancel{}, steps: map[saga.ID][]sagastore.LostStep{},
 		sagas: map[saga.ID][]sagastore.LostSaga{}, erased: map[string]bool{}, byID: map[saga.ID]*lostEvent{},
 	}
@@ -50,7 +52,11 @@ func newHistory() *history {
 // hasOwnEvents reports whether any lost record decodes as an event that Ebb writes. Other records
 // may come from another producer, so they do not indicate a restore.
 func (h *history) hasOwnEvents() bool {
-	return len(h.orders)+len(h.steps)+len(h.sagas)+len(h.journal) > 0
+	return len(h.service)+len(h.steps)+len(h.sagas)+len(h.journal) > 0
+}
+
+func (h *history) ofService(rec *kgo.Record) bool {
+	return h.source != nil && rec.Topic == h.source.Topic()
 }
 
 // batch is the maximum number of records per transaction or query.
@@ -59,14 +65,19 @@ const batch = 250
 // lost reads Ebb's topics from the stored offsets to the end offsets and returns the events that
 // are missing from the database.
 func (r *Recovery) lost(ctx context.Context) (*history, error) {
-	h := newHistory()
+	h := newHistory(nil)
 	recorded, err := r.cfg.Store.Offsets(ctx, dbidentity.EndOffsetsGroup)
 	if err != nil {
 		return nil, err
 	}
-	own, since, err := r.outboxes(ctx)
-	if err != nil {
-		return nil, err
+	var since time.Time // the database retains all events from this time
+	if err := r.cfg.Pool.QueryRow(ctx, "SELECT horizon FROM ebb.retention").Scan(&since); err != nil {
+		return nil, fmt.Errorf("read retention state: %w", err)
+	}
+	own := []string{schemas.TopicStep, schemas.TopicSaga, schemas.TopicCompensation, schemas.TopicJournal}
+	if r.cfg.Service != nil {
+		h.source = r.cfg.Service.Source()
+		own = slices.Insert(own, 0, h.source.Topic())
 	}
 	for _, topic := range own {
 		err := r.read(ctx, topic, func(p int32) sagastore.StoredOffset {
@@ -89,22 +100,6 @@ func (r *Recovery) lost(ctx context.Context) (*history, error) {
 		}
 	}
 	return h, nil
-}
-
-// outboxes returns the topics fed by this database's outboxes, and the time from which it retains
-// all events. It omits the order topic if another service owns the orders.
-func (r *Recovery) outboxes(ctx context.Context) (topics []string, since time.Time, err error) {
-	var orders bool
-	err = r.cfg.Pool.QueryRow(ctx,
-		`SELECT horizon, EXISTS (SELECT FROM orders.orders) OR NOT EXISTS (SELECT FROM ebb.sagas WHERE aggregate_type = $1)
-		FROM ebb.retention`, schemas.AggregateOrder).Scan(&since, &orders)
-	if err != nil {
-		return nil, since, fmt.Errorf("read retention state: %w", err)
-	}
-	if topics = schemas.Topics(); !orders {
-		topics = slices.DeleteFunc(topics, func(topic string) bool { return topic == schemas.TopicOrder })
-	}
-	return topics, since, nil
 }
 
 // read reads a topic in batches from the stored offsets to the end offsets. If a stored offset
@@ -156,19 +151,23 @@ func (r *Recovery) unknown(ctx context.Context, h *history, since time.Time, rec
 		}
 		byID[id], ids, keys = rec, append(ids, id), append(keys, string(rec.Key))
 	}
+	var aggregate, inServiceOutbox string
+	if h.source != nil {
+		aggregate, inServiceOutbox = h.source.Aggregate, "AND NOT EXISTS (SELECT FROM "+h.source.Outbox.Identifier()+" o WHERE o.id = i.id)"
+	}
 	rows, _ := r.cfg.Pool.Query(ctx, `SELECT id,
 			EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = $3 AND aggregate_id = key AND version = $4)
 		FROM unnest($1::uuid[], $2::text[]) WITH ORDINALITY AS i (id, key, n)
-		WHERE NOT EXISTS (SELECT FROM orders.outbox o WHERE o.id = i.id) AND NOT EXISTS (SELECT FROM ebb.outbox o WHERE o.id = i.id)
+		WHERE NOT EXISTS (SELECT FROM ebb.outbox o WHERE o.id = i.id) `+inServiceOutbox+`
 			AND NOT EXISTS (SELECT FROM ebb.erased_events e WHERE e.id = i.id) ORDER BY n`,
-		ids, keys, schemas.AggregateOrder, int64(sagastore.ErasedVersion))
+		ids, keys, aggregate, int64(sagastore.ErasedVersion))
 	var out []*kgo.Record
 	var id [16]byte
 	var erased bool
 	_, err := pgx.ForEachRow(rows, []any{&id, &erased}, func() error {
 		rec := byID[id]
 		h.erased[string(rec.Key)] = erased
-		if !erased || rec.Topic != schemas.TopicOrder { // in other topics, the key may belong to another aggregate type
+		if !erased || !h.ofService(rec) { // in other topics, the key may belong to another aggregate type
 			out = append(out, rec)
 		}
 		return nil
@@ -187,7 +186,7 @@ func (h *history) count(rec *kgo.Record) {
 		h.first = rec.Timestamp
 	}
 	// Other topics also carry other aggregate types, whose large IDs must not exhaust the sequence.
-	if id, err := strconv.ParseInt(string(rec.Key), 10, 64); err == nil && (rec.Topic == schemas.TopicOrder || id <= math.MaxInt32) {
+	if id, err := strconv.ParseInt(string(rec.Key), 10, 64); err == nil && (h.ofService(rec) || id <= math.MaxInt32) {
 		h.maxID = max(h.maxID, id)
 	}
 }

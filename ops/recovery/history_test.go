@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"math/big"
 	"testing"
 	"time"
 
@@ -9,9 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // record returns a record that has the order's key and is not in any outbox.
@@ -26,7 +29,7 @@ func (b *testBundle) record(event schemas.Event) *kgo.Record {
 
 // compare returns the history of the records that are missing from the database.
 func (b *testBundle) compare(records ...*kgo.Record) *history {
-	h, r := newHistory(), &Recovery{cfg: Config{Pool: b.pool, Codec: b.codec}}
+	h, r := newHistory(sources.Sample()), &Recovery{cfg: Config{Pool: b.pool, Codec: b.codec}}
 	unknown, err := r.unknown(b.t.Context(), h, time.Time{}, records)
 	require.NoError(b.t, err)
 	for _, rec := range unknown {
@@ -103,4 +106,24 @@ func TestRecovery_ErasureDoesNotHideOtherAggregates(t *testing.T) {
 	lost = append(lost, b.restore(backup, b.snapshot())...)
 	b.order = nil // already ingested
 	requireLosses(t, b.recover(append(lost, invoice)), "StepSucceeded .*destination accounting")
+}
+
+func TestRebuildService_LeavesOrderWithSameIDUnchanged(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	b.run("billing create")
+	b.deliver()
+	orders, err := postgres.New(postgres.Config{Pool: b.pool, Encoder: b.codec})
+	require.NoError(t, err)
+	created := b.record(schemas.OrderCreated{
+		OrderID: 1, CustomerID: "c-2", TotalAmount: big.NewRat(5, 1), Currency: "EUR", ShippingType: "domestic", CreatedAt: time.Now(),
+	})
+	canceled := b.record(schemas.OrderCanceled{OrderID: 1, Version: 2, At: time.Now()})
+	canceled.Offset = 1
+	out := &Report{lost: b.compare(created, canceled), Changes: &Changes{}}
+
+	require.NoError(t, (&Recovery{cfg: Config{Service: orders}}).rebuildService(t.Context(), out, nil))
+	require.Equal(t, []string{"1"}, out.Changes.ConflictingIDs)
+	require.Len(t, out.lost.takeLosses(), 2)
+	require.Equal(t, []string{"c-1 DELIVERED"}, b.query("SELECT customer_id || ' ' || status FROM orders.orders"))
 }

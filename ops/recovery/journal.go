@@ -60,7 +60,7 @@ func (r *Recovery) applyEntry(ctx context.Context, out *Report, e sagastore.Entr
 		return r.cfg.Store.RestoreEntry(ctx, e)
 	}
 	order, err := strconv.ParseInt(e.Subject, 10, 64)
-	if err != nil || slices.Contains(out.Changes.ConflictingIDs, order) {
+	if err != nil || slices.Contains(out.Changes.ConflictingIDs, e.Subject) {
 		return &sagastore.UnrestorableError{Reason: "the order ID is invalid or belongs to another order"}
 	}
 	found, err := retention.RestoreErasure(ctx, r.cfg.Pool, order)

@@ -15,11 +15,9 @@ import (
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
-	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/ops/republish"
-	"github.com/ebbline/ebb/producer/outcome"
-	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
@@ -31,10 +29,11 @@ import (
 type Config struct {
 	Pool     *pgxpool.Pool
 	Store    *sagastore.Store
-	Orders   *postgres.Store
 	Codec    *schemas.Codec
 	Identity dbidentity.Config
 	Envelope inbox.Envelope
+	// Service is nil unless a source rebuilds its state from its events.
+	Service Service
 	// Stream describes the change stream from the outboxes to Kafka.
 	Stream republish.Config
 	// Connector is nil if only the relay streams.
@@ -86,7 +85,7 @@ type Report struct {
 type Changes struct {
 	OrdersWritten int `json:"ordersWritten"`
 	// ConflictingIDs lists lost orders that were not restored because other orders now use their IDs.
-	ConflictingIDs []int64 `json:"idsTaken"`
+	ConflictingIDs []string `json:"conflictingIds"`
 	// InDoubt counts the steps that may have taken effect, and Parked counts those among them that
 	// require operator action.
 	InDoubt int `json:"inDoubt"`
@@ -238,13 +237,13 @@ func (r *Recovery) Apply(ctx context.Context) (*Report, error) {
 
 // restore runs the phases of the recovery. Each is idempotent.
 func (r *Recovery) restore(ctx context.Context, out *Report, id *dbidentity.Identity) error {
-	out.Changes = &Changes{ConflictingIDs: []int64{}, Decisions: []string{}, Manual: []ManualStep{}}
+	out.Changes = &Changes{ConflictingIDs: []string{}, Decisions: []string{}, Manual: []ManualStep{}}
 	for _, phase := range []struct {
 		name string
 		run  func(ctx context.Context, out *Report, id *dbidentity.Identity) error
 	}{
 		{"stream", func(ctx context.Context, _ *Report, _ *dbidentity.Identity) error { return r.restoreStream(ctx) }},
-		{"ids", r.advanceSequences}, {"orders", r.restoreOrders}, {"destinations", r.restoreDestinations},
+		{"ids", r.advanceSequences}, {"orders", r.rebuildService}, {"destinations", r.restoreDestinations},
 		{"sagas", r.restoreSagas}, {"decisions", r.restoreDecisions},
 		{"results", r.restoreResults}, {"groups", r.resetGroups},
 	} {
@@ -324,28 +323,15 @@ func (r *Recovery) advanceSequences(ctx context.Context, out *Report, id *dbiden
 	if err != nil {
 		return fmt.Errorf("advance completion sequence: %w", err)
 	}
-	if _, err := r.cfg.Orders.SkipIDs(ctx, out.lost.maxID, gap); err != nil {
-		return err
+	if r.cfg.Service != nil {
+		if err := r.cfg.Service.SkipIDs(ctx, out.lost.maxID, gap); err != nil {
+			return err
+		}
 	}
 	return r.skipEventIDs(ctx, out, gap)
 }
 
-// restoreOrders restores the lost orders.
-func (r *Recovery) restoreOrders(ctx context.Context, out *Report, _ *dbidentity.Identity) error {
-	done, err := r.cfg.Orders.Rebuild(ctx, out.lost.orders)
-	out.Changes.OrdersWritten, out.Changes.ConflictingIDs = done.Written, done.Conflicts
-	if err != nil {
-		return err
-	}
-	return r.verifyOrders(ctx, out.lost, done.Conflicts)
-}
-
-// outcomeLag is the order service's assumed maximum lag at the restore point, in records per
-// partition.
-const outcomeLag = 10_000
-
-// resetGroups makes the consumer groups resume from the offsets in the database. The order service
-// stores no offsets there, so it rereads saga outcomes from before the loss.
+// resetGroups makes the consumer groups resume from the offsets in the database.
 func (r *Recovery) resetGroups(ctx context.Context, _ *Report, _ *dbidentity.Identity) error {
 	listed, err := r.admin.ListGroups(ctx)
 	if err != nil {
@@ -353,36 +339,24 @@ func (r *Recovery) resetGroups(ctx context.Context, _ *Report, _ *dbidentity.Ide
 	}
 	var stored []string
 	for _, g := range listed.Groups() {
-		if strings.HasPrefix(g, "ebb.") && g != outcome.Group && g != dbidentity.PresenceGroup {
+		ofService := r.cfg.Service != nil && g == r.cfg.Service.Group()
+		if strings.HasPrefix(g, names.GroupPrefix) && !ofService && g != dbidentity.PresenceGroup {
 			stored = append(stored, g)
 		}
 	}
-	if err := groupconsumer.Delete(ctx, r.admin, stored...); err != nil {
+	if err := groupconsumer.Delete(ctx, r.admin, stored...); err != nil || r.cfg.Service == nil {
 		return err
 	}
-	recorded, err := r.cfg.Store.Offsets(ctx, dbidentity.EndOffsetsGroup)
-	if err != nil {
-		return err
-	}
-	ends, err := topics.Offsets(ctx, r.admin.ListEndOffsets, schemas.TopicSaga)
-	if err != nil {
-		return err
-	}
-	from := kadm.Offsets{}
-	ends.Each(func(end kadm.ListedOffset) {
-		at := recorded[sagastore.TopicPartition{Topic: end.Topic, Partition: end.Partition}].Next
-		from.AddOffset(end.Topic, end.Partition, max(0, min(at, end.Offset)-outcomeLag), -1)
-	})
-	return groupconsumer.RetryUntilEmpty(ctx, func() error { return r.admin.CommitAllOffsets(ctx, outcome.Group, from) })
+	return r.rewindService(ctx)
 }
 
 // countMissing counts the lost orders that are still missing or have no saga. No saga is expected
 // if there are no destinations.
 func (r *Recovery) countMissing(ctx context.Context, out *Report) error {
-	err := r.cfg.Pool.QueryRow(ctx, `SELECT count(*) FILTER (WHERE NOT EXISTS (SELECT FROM orders.orders o WHERE o.created_event = i.id)),
-		count(*) FILTER (WHERE EXISTS (SELECT FROM ebb.destinations) AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = i.id))
-			FROM unnest($1::uuid[]) AS i (id)`, out.lost.created).
-		Scan(&out.Changes.WithoutOrder, &out.Changes.WithoutSaga)
+	out.Changes.WithoutOrder = len(out.Changes.ConflictingIDs)
+	err := r.cfg.Pool.QueryRow(ctx, `SELECT count(*) FROM unnest($1::uuid[]) AS i (id)
+		WHERE EXISTS (SELECT FROM ebb.destinations) AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = i.id)`, out.lost.created).
+		Scan(&out.Changes.WithoutSaga)
 	if err != nil {
 		return fmt.Errorf("count restored orders: %w", err)
 	}

@@ -1,18 +1,14 @@
 package recovery
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 )
 
 // lostEvent identifies a lost event in reports.
@@ -56,7 +52,7 @@ func (h *history) markOrderEvents(versions []*sagastore.Version) {
 	onlyOrders := map[string]bool{}
 	for _, v := range versions {
 		only, seen := onlyOrders[v.Name]
-		onlyOrders[v.Name] = (only || !seen) && v.Aggregate == schemas.AggregateOrder
+		onlyOrders[v.Name] = (only || !seen) && h.source != nil && v.Aggregate == h.source.Aggregate
 	}
 	sagas := map[saga.ID]bool{}
 	for _, e := range h.all {
@@ -86,29 +82,4 @@ func (h *history) markOrphans(owners map[saga.ID]sagastore.Key) {
 			mark(id, p.Event)
 		}
 	}
-}
-
-// verifyOrders marks the order events that the orders table does not reflect.
-func (r *Recovery) verifyOrders(ctx context.Context, h *history, taken []int64) error {
-	var events []string
-	var orders, versions []int64
-	for _, e := range h.orders {
-		order, _ := strconv.ParseInt(h.byID[saga.ID(uuid.MustParse(e.ID))].key, 10, 64) // an invalid key matches no order
-		events, orders, versions = append(events, e.ID), append(orders, order), append(versions, e.Version)
-	}
-	rows, err := r.cfg.Pool.Query(ctx, `SELECT event::uuid,
-			CASE WHEN id = ANY ($4) THEN 'another order has the same id' ELSE 'the order is missing' END
-		FROM unnest($1::text[], $2::bigint[], $3::bigint[]) AS e (event, id, version)
-		WHERE id = ANY ($4) OR NOT EXISTS (SELECT FROM orders.orders o WHERE o.id = e.id AND o.version >= e.version)`,
-		events, orders, versions, taken)
-	if err != nil {
-		return fmt.Errorf("verify restored orders: %w", err)
-	}
-	var event [16]byte
-	var reason string
-	_, err = pgx.ForEachRow(rows, []any{&event, &reason}, func() error {
-		h.markUnapplied(event, reason)
-		return nil
-	})
-	return err
 }

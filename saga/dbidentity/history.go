@@ -65,7 +65,7 @@ type verifiedTopic struct {
 func (c *Checker) readHistory(ctx context.Context, server Server) (History, error) {
 	always := append(schemas.Topics(), c.cfg.Topic)
 	rows, _ := c.conn.Query(ctx, `SELECT topic, coalesce(topic_id, $3), coalesce(instance, '')
-		FROM (SELECT unnest($1::text[]) UNION SELECT $2::text || aggregate FROM ebb.destinations) AS t (topic)
+		FROM (SELECT unnest($1::text[]) UNION SELECT ebb.topic_of(aggregate, $2) FROM ebb.destinations) AS t (topic)
 		LEFT JOIN ebb.verified_topics USING (topic)`, always, schemas.TopicPrefix, [16]byte{})
 	verified := map[string]verifiedTopic{}
 	var name string

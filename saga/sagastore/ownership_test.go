@@ -17,6 +17,7 @@ var otherWriters = map[string]string{
 	"operations":          "ops/bulk",
 	"operation_items":     "ops/bulk",
 	"plans":               "ops/bulk",
+	"sources":             "sources",
 	"services":            "internal/heartbeat",
 	"consumer_lag":        "ops/health",
 	"closed_partitions":   "ops/retention",
