@@ -14,6 +14,7 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Default names.
@@ -24,7 +25,8 @@ const (
 	Class = "io.debezium.connector.postgresql.PostgresConnector"
 )
 
-// Config configures the connector. The zero value is Ebb's own connector.
+// Config configures a connector. The zero value is the main connector, which streams Ebb's own
+// outboxes. See also [Config.ForSource].
 type Config struct {
 	// Name is the connector name. Defaults to DefaultName.
 	Name string
@@ -39,6 +41,8 @@ type Config struct {
 	// Set overrides performance and connection options. Secrets must be given as references, which
 	// the worker resolves.
 	Set map[string]string
+
+	spec *sources.Spec // set by ForSource
 }
 
 func (c Config) withDefaults() Config {
@@ -107,7 +111,7 @@ func (c Config) Render() (map[string]string, error) {
 // lost, altered or blocked.
 var overridable = regexp.MustCompile(
 	`^(name|(database|driver|topic\.creation|errors\.log|retriable|max|custom)\..*|(poll|status\.update)\.interval\.ms|` +
-		`slot\.(failover|max\.retries|retry\.delay\.ms)|transforms\.outbox\.table\.field\.event\.(id|key|payload)|` +
+		`slot\.(failover|max\.retries|retry\.delay\.ms)|` +
 		`producer\.override\.(batch|buffer|linger|compression|max\.request|metadata|security|sasl|ssl)\..*)$`)
 
 // UnsafeOptions returns the options in have that could cause events to be lost, altered or blocked.
@@ -124,8 +128,12 @@ func (c Config) UnsafeOptions(have map[string]string) []Change {
 
 // options returns the options without the overrides in Set.
 func (c Config) options() map[string]string {
+	transforms := c.router
+	if c.spec != nil {
+		transforms = c.columnCopier
+	}
 	out := map[string]string{}
-	for _, group := range []map[string]string{c.source(), c.router(), c.producer()} {
+	for _, group := range []map[string]string{c.source(), c.format(), c.producer(), transforms()} {
 		maps.Copy(out, group)
 	}
 	return out
@@ -162,10 +170,10 @@ func (c Config) source() map[string]string {
 	}
 }
 
-// router returns the options that control the record format.
+// router returns the options that route the rows of Ebb's own outboxes by aggregate type.
 func (c Config) router() map[string]string {
 	return map[string]string{
-		"transforms": "outbox", "predicates": "isOutbox",
+		"transforms":                                "outbox",
 		"transforms.outbox.type":                    "io.debezium.transforms.outbox.EventRouter",
 		"transforms.outbox.predicate":               "isOutbox",
 		"transforms.outbox.route.topic.replacement": schemas.TopicPrefix + "${routedByValue}",
@@ -175,8 +183,15 @@ func (c Config) router() map[string]string {
 		// These columns are optional.
 		"transforms.outbox.table.field.additional.missing": "ignore",
 		"transforms.outbox.table.op.invalid.behavior":      "warn",
-		"predicates.isOutbox.type":                         "org.apache.kafka.connect.transforms.predicates.TopicNameMatches",
 		"predicates.isOutbox.pattern":                      regexp.QuoteMeta(c.Prefix+".") + "(" + quoted(c.Tables, "|") + ")",
+	}
+}
+
+// format returns the options that control the record format.
+func (c Config) format() map[string]string {
+	return map[string]string{
+		// Heartbeats must bypass the transformations.
+		"predicates": "isOutbox", "predicates.isOutbox.type": "org.apache.kafka.connect.transforms.predicates.TopicNameMatches",
 
 		"key.converter":   "org.apache.kafka.connect.storage.StringConverter",
 		"value.converter": "io.debezium.converters.BinaryDataConverter",
