@@ -3,6 +3,7 @@ package keyring
 import (
 	"crypto/aes"
 	"crypto/cipher"
+	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
@@ -75,6 +76,7 @@ func (r Keyring) current() []key {
 type key struct {
 	id   string
 	aead cipher.AEAD
+	mac  []byte // derived, so that no key serves two algorithms
 }
 
 func (Keyring) String() string { return "[redacted]" }
@@ -135,7 +137,7 @@ func Parse(text string) (Keyring, error) {
 			return Keyring{}, fmt.Errorf("%s: key %d is invalid", Env, i+1)
 		}
 		sum := sha256.Sum256(raw)
-		r.keys = append(r.keys, key{hex.EncodeToString(sum[:4]), aead})
+		r.keys = append(r.keys, key{hex.EncodeToString(sum[:4]), aead, mac(raw, "ebb keyed hash")})
 	}
 	return r, nil
 }
@@ -181,4 +183,20 @@ func (r Keyring) Decrypt(text, row string) ([]byte, error) {
 		return plain, nil
 	}
 	return nil, &KeyError{id}
+}
+
+// Hashes returns a keyed hash of value for each key, in the form "<key ID>:<base64 of HMAC-SHA256>".
+// Store the first, and search for all of them.
+func (r Keyring) Hashes(value string) []string {
+	var out []string
+	for _, k := range r.current() {
+		out = append(out, k.id+":"+base64.RawStdEncoding.EncodeToString(mac(k.mac, value)))
+	}
+	return out
+}
+
+func mac(key []byte, value string) []byte {
+	h := hmac.New(sha256.New, key)
+	h.Write([]byte(value))
+	return h.Sum(nil)
 }

@@ -68,7 +68,7 @@ func (s *Store) StoreEvents(ctx context.Context, events []*Event) error {
 				continue
 			}
 			lines.add(e, at)
-			u.rows.event(e, at, s.cfg.Keyring)
+			u.saveEvent(e, at)
 		}
 		return nil
 	})

@@ -30,7 +30,8 @@ BEGIN
 		LOOP
 			EXECUTE format('GRANT UPDATE, DELETE ON %s TO ebb_pipeline', t);
 		END LOOP;
-		GRANT UPDATE (payload, body, encrypted, schema_id) ON ebb.events TO ebb_pipeline; -- for events that are decoded later
+		-- For events that are decoded later.
+		GRANT UPDATE (payload, body, encrypted, schema_id, amount, currency, customer, search) ON ebb.events TO ebb_pipeline;
 	END IF;
 	-- The order service has read-only access to sagas. It stores unreadable outcomes as dead letters,
 	-- cancels orders for bulk operations and, like every service, verifies the database identity.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/ebbline/ebb/internal/keyring"
 	"github.com/ebbline/ebb/saga"
 )
 
@@ -246,7 +245,7 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 		if purged, err := u.isPurged(ctx, agg, u.createdAt(e)); purged || err != nil {
 			return err
 		}
-		u.rows.event(e, u.createdAt(e), u.store.cfg.Keyring)
+		u.saveEvent(e, u.createdAt(e))
 		if u.rows.positions == nil {
 			u.rows.positions = map[saga.ID]Position{}
 		}
@@ -266,12 +265,13 @@ func (u *unitOfWork) createdAt(e *Event) saga.Instant {
 	return saga.At(e.CreatedAt)
 }
 
-func (r *rows) event(e *Event, at saga.Instant, keys keyring.Keyring) {
-	payload := e.Payload
+func (u *unitOfWork) saveEvent(e *Event, at saga.Instant) {
+	keys, payload := u.store.cfg.Keyring, e.Payload
 	if e.Body != nil {
 		payload = nil
 	}
-	w := r.events.row(newEvent)
+	w := u.rows.events.row(newEvent)
+	u.writeFacts(w, e)
 	w.uuid(e.ID)
 	w.text(e.Type)
 	w.name(e.Aggregate.Type)

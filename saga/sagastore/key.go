@@ -12,6 +12,10 @@ type Key struct {
 	ID   string
 }
 
+// String returns the reference that commands and pages accept, such as "booking/77". A type never
+// contains a slash, but an ID may.
+func (k Key) String() string { return k.Type + "/" + k.ID }
+
 // hash returns the aggregate's advisory lock key. It must never change, because different releases
 // must take the same locks.
 func (k Key) hash() int64 {

@@ -80,13 +80,43 @@ func (t *table) name(s string) {
 	t.rows = append(t.rows, s...)
 }
 
-// bytes writes a bytea value, or NULL if b is nil.
-func (t *table) bytes(b []byte) {
-	if b == nil {
-		t.next(pgtype.ByteaOID, -1)
+// optionalText writes a string that needs no sanitizing, or NULL.
+func (t *table) optionalText(s pgtype.Text) {
+	if !s.Valid {
+		t.next(pgtype.TextOID, -1)
 		return
 	}
-	t.next(pgtype.ByteaOID, len(b))
+	t.name(s.String)
+}
+
+// texts writes an array of strings that need no sanitizing, or NULL if it is empty.
+func (t *table) texts(list []string) {
+	var b []byte
+	if len(list) > 0 {
+		b = appendArrayHeader(b, pgtype.TextOID, len(list))
+	}
+	for _, s := range list {
+		b = append(binary.BigEndian.AppendUint32(b, uint32(len(s))), s...)
+	}
+	t.encoded(pgtype.TextArrayOID, b)
+}
+
+func (t *table) numeric(n pgtype.Numeric) {
+	// Encode returns nil for NULL, and does not fail for a Numeric.
+	b, _ := pgtype.NumericCodec{}.PlanEncode(nil, pgtype.NumericOID, pgtype.BinaryFormatCode, n).Encode(n, nil)
+	t.encoded(pgtype.NumericOID, b)
+}
+
+// bytes writes a bytea value, or NULL if b is nil.
+func (t *table) bytes(b []byte) { t.encoded(pgtype.ByteaOID, b) }
+
+// encoded writes a value in binary format, or NULL if b is nil.
+func (t *table) encoded(oid uint32, b []byte) {
+	if b == nil {
+		t.next(oid, -1)
+		return
+	}
+	t.next(oid, len(b))
 	t.rows = append(t.rows, b...)
 }
 
@@ -222,8 +252,12 @@ func (p packedPlan) Encode(value any, buf []byte) ([]byte, error) {
 	t := value.(*table)
 	t.end()
 	buf = slices.Grow(buf, 20+len(t.rows))
-	for _, word := range [...]uint32{1, 0, p.element, uint32(t.n), 1} {
+	return append(appendArrayHeader(buf, p.element, t.n), t.rows...), nil
+}
+
+func appendArrayHeader(buf []byte, element uint32, n int) []byte {
+	for _, word := range [...]uint32{1, 0, element, uint32(n), 1} {
 		buf = binary.BigEndian.AppendUint32(buf, word)
 	}
-	return append(buf, t.rows...), nil
+	return buf
 }

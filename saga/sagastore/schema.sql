@@ -106,6 +106,11 @@ CREATE TABLE ebb.events (
 	payload           bytea, -- raw Kafka value; null once decoded into body
 	body              bytea, -- JSON with exact numbers, for templates
 	encrypted         boolean     NOT NULL, -- payload and body are encrypted with a key in EBB_ENCRYPTION_KEY
+	is_create         boolean     NOT NULL DEFAULT false, -- only create events have the next four columns; null if unknown
+	amount            numeric, -- in major units, with at least the currency's fraction digits
+	currency          text, -- ISO 4217; set whenever amount is
+	customer          text        COLLATE "C", -- a keyed hash if encrypted; see StoredForms
+	search            text[], -- keyed hashes if encrypted
 	traceparent       text        NOT NULL DEFAULT '',
 	created_at        timestamptz NOT NULL DEFAULT clock_timestamp(),
 	digest            bytea, -- SHA-256 of the raw Kafka value
@@ -117,6 +122,10 @@ CREATE TABLE ebb.events (
 COMMENT ON TABLE ebb.events IS 'The event of each saga. Immutable, except that a body may be decoded later.';
 -- Selects events by time, for replay and retention.
 CREATE INDEX events_time ON ebb.events (created_at, id);
+-- Lists and finds aggregates. Other events add no entries to these indexes.
+CREATE INDEX events_created ON ebb.events (aggregate_type, created_at, id) WHERE is_create;
+CREATE INDEX events_customer ON ebb.events (customer, created_at) WHERE customer IS NOT NULL;
+CREATE INDEX events_search ON ebb.events USING gin (search) WHERE search IS NOT NULL;
 CREATE INDEX events_reused ON ebb.events (reused_id) WHERE reused_id IS NOT NULL;
 CREATE INDEX events_unversioned ON ebb.events (aggregate_type, aggregate_id, aggregate_version) WHERE unversioned;
 
@@ -543,6 +552,7 @@ CREATE TYPE ebb.step_change AS (
 	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint
 );
 CREATE TYPE ebb.new_event AS (
+	is_create boolean, amount numeric, currency text, customer text, search text[],
 	id uuid, type text, aggregate_type text, aggregate_id text, aggregate_version bigint, schema_id int, payload bytea, body bytea, encrypted boolean,
 	traceparent text, created_at timestamptz, digest bytea, reused_id uuid, unversioned boolean, topic_id uuid, partition int
 );

@@ -42,6 +42,10 @@ const (
 // operator does not wait.
 const schemaWait = 10 * time.Minute
 
+const storeDecodedSQL = `UPDATE ebb.events SET body = $2, encrypted = $3, schema_id = $4, payload = NULL,
+	(amount, currency, customer, search) = (SELECT $5::numeric, $6::text, $7::text, $8::text[] WHERE is_create)
+WHERE id = $1 AND body IS NULL`
+
 // StoreDecoded stores the results of decoding the steps' events. A step with a Body becomes
 // claimable. Any other step is retried later or parked, with its Reason.
 func (s *Store) StoreDecoded(ctx context.Context, list []UndecodedStep) error {
@@ -56,9 +60,9 @@ func (s *Store) StoreDecoded(ctx context.Context, list []UndecodedStep) error {
 				u.postpone(r)
 				continue
 			}
-			if _, err := u.tx.Exec(ctx,
-				"UPDATE ebb.events SET body = $2, encrypted = $3, schema_id = $4, payload = NULL WHERE id = $1 AND body IS NULL",
-				pgtype.UUID{Bytes: r.Saga, Valid: true}, encryptEvent(s.cfg.Keyring, r.Body, r.Saga), !s.cfg.Keyring.IsZero(), r.SchemaID); err != nil {
+			f := s.factsOf(r.Aggregate.Type, r.Body)
+			if _, err := u.tx.Exec(ctx, storeDecodedSQL, pgtype.UUID{Bytes: r.Saga, Valid: true}, encryptEvent(s.cfg.Keyring, r.Body, r.Saga),
+				!s.cfg.Keyring.IsZero(), r.SchemaID, f.amount, f.currency, f.customer, f.search); err != nil {
 				return err
 			}
 		}
