@@ -99,7 +99,7 @@ func (r *Reporter) Run(ctx context.Context) error {
 	defer r.disconnect(writes)
 	var failing logonce.Failure
 	for ctx.Err() == nil {
-		failing.Log(ctx, r.Logger, r.heartbeat(writes), "failed to report service health")
+		failing.Log(ctx, r.Logger, r.heartbeat(writes, r.Failures(), ""), "failed to report service health")
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
@@ -126,8 +126,8 @@ const replaceSQL = `DELETE FROM ebb.services WHERE id = (
 		AND seen_at NOT BETWEEN (SELECT min(started_at) FROM ebb.services WHERE id = $1) AND clock_timestamp()
 	ORDER BY seen_at DESC LIMIT 1 FOR UPDATE SKIP LOCKED)`
 
-func (r *Reporter) heartbeat(ctx context.Context) error {
-	if err := r.publish(ctx, r.Failures(), ""); err != nil || r.replaced {
+func (r *Reporter) heartbeat(ctx context.Context, failures []string, exitError string) error {
+	if err := r.publish(ctx, failures, exitError); err != nil || r.replaced {
 		return err
 	}
 	n, err := r.exec(ctx, replaceSQL, r.id, r.Service)
@@ -137,7 +137,8 @@ func (r *Reporter) heartbeat(ctx context.Context) error {
 
 func (r *Reporter) exit(ctx context.Context, failure error) error {
 	if failure != nil {
-		return r.publish(ctx, nil, failure.Error())
+		// A process that fails before its first heartbeat must still replace its predecessor.
+		return r.heartbeat(ctx, nil, failure.Error())
 	}
 	_, err := r.exec(ctx, "DELETE FROM ebb.services WHERE id = $1", r.id)
 	return err

@@ -310,3 +310,17 @@ func TestStatus_NamesWhySlotHasNoReader(t *testing.T) {
 	require.Regexp(t, "has no reader .*: connector: RecordTooLargeException$", s.Problems[0].What)
 	require.NotContains(t, s.Problems[0].Next, "ebb relay")
 }
+
+func TestStatus_ReportsOneInstanceOfCrashLoop(t *testing.T) {
+	t.Parallel()
+	f := newHealthFixture(t)
+	for range 5 {
+		f.startService("monitor", "ebb_pipeline")(errors.New("disk full"))
+		testkit.Eventually(t, func() (bool, string) {
+			instances, err := heartbeat.Instances(t.Context(), f.Pool)
+			require.NoError(t, err)
+			require.Len(t, instances, 1)
+			return !instances[0].Connected, "the session is still open"
+		})
+	}
+}
