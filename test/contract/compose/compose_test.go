@@ -93,9 +93,14 @@ func (s *stack) testTroubleshooting(t *testing.T) {
 	seen := map[string]bool{}
 	for _, match := range pageCommand.FindAllStringSubmatch(readFile(t, "docs/operations/when-something-went-wrong.md"), -1) {
 		command := strings.TrimSpace(match[1])
-		if !seen[command] && !strings.HasPrefix(command, "ebb recover") && !strings.HasPrefix(command, "ebb connector") {
-			seen[command] = true
-			s.run(t, "docker compose exec -T monitor "+command)
+		if seen[command] || strings.HasPrefix(command, "ebb recover") || strings.HasPrefix(command, "ebb connector") {
+			continue
+		}
+		seen[command] = true
+		if script := "docker compose exec -T monitor " + command; command == "ebb status" || command == "ebb doctor" {
+			s.awaitSuccess(t, script) // these exit 1 until the stack has settled from earlier outages
+		} else {
+			s.run(t, script)
 		}
 	}
 	require.NotEmpty(t, seen)

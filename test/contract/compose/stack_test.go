@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -43,6 +44,8 @@ type stack struct {
 	docker  *testcontainers.DockerProvider
 	// handles caches containers by ID, because each handle holds a connection to the reaper.
 	handles map[string]testcontainers.Container
+	// lastFailure holds the latest script that failed and the end of its output, as a string.
+	lastFailure *atomic.Value
 }
 
 // startStack starts docker-compose.yml with the given override files and waits until it is healthy.
@@ -56,7 +59,7 @@ func startStack(t *testing.T, overrides ...string) *stack {
 	prebuilt := os.Getenv("EBB_TEST_IMAGE")
 	s := &stack{
 		project: "ebb-test-" + strings.ToLower(rand.Text()[:8]), image: cmp.Or(prebuilt, "ebb:test"),
-		dir: root, env: os.Environ(), docker: docker, handles: map[string]testcontainers.Container{},
+		dir: root, env: os.Environ(), docker: docker, handles: map[string]testcontainers.Container{}, lastFailure: new(atomic.Value),
 	}
 	s.dir = s.copyProject(t)
 	s.setenv("MAKEFLAGS", "") // do not inherit variables from the make that runs the tests
@@ -128,21 +131,23 @@ func (s *stack) writeFile(t *testing.T, name, content string) {
 // logDiagnostics logs what is needed to explain a stuck order or an unhealthy service.
 func (s *stack) logDiagnostics(t *testing.T) {
 	t.Helper()
+	failed := s.lastFailure.Load() // logged last, because CI systems often keep only the end
 	const psql = "docker compose exec -T postgres psql -X -U postgres -d ebb -c "
 	for _, script := range []string{
+		"docker compose logs --no-color --tail 15",
 		"uptime; docker compose ps --all",
+		doctor,
 		psql + `"SELECT s.aggregate_id, s.state, s.attention, t.destination, t.direction, t.state, t.attempt, t.in_doubt, t.next_attempt_at,
 			t.lease_until, t.reason FROM ebb.sagas s LEFT JOIN ebb.steps t ON t.saga_id = s.id AND t.state NOT IN ` + terminalSteps + `
 			WHERE s.state NOT IN ('COMPLETED', 'COMPENSATED') OR s.attention <> '' ORDER BY s.created_at LIMIT 40"`,
 		psql + `"SELECT id, status, created_at FROM orders.orders o WHERE ` + orderIsOpen + ` ORDER BY id LIMIT 10"`,
 		"docker compose logs --no-color kafka | grep -E 'Fencing broker|to unfence has been granted|Exceptionally slow' | tail -n 6",
 		"docker compose exec -T monitor ebb status",
-		doctor,
-		"docker compose logs --no-color --tail 15",
 	} {
 		out, _ := s.try(t, script)
 		t.Log(out)
 	}
+	t.Log("last failed command:", failed)
 }
 
 // setenv sets an environment variable for subsequent commands.
@@ -162,6 +167,9 @@ func (s *stack) try(t *testing.T, script string) (string, error) {
 	t.Helper()
 	t.Log(time.Now().Format(time.TimeOnly), "$", strings.TrimSpace(script))
 	out, err := s.command(t, script).CombinedOutput()
+	if err != nil {
+		s.lastFailure.Store(fmt.Sprintf("%s\n%s", script, out[max(0, len(out)-1000):]))
+	}
 	return string(out), err
 }
 
