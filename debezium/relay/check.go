@@ -18,10 +18,10 @@ func Preflight(ctx context.Context, cfg Config) error {
 		if err != nil {
 			return err
 		}
-		if err := checkPublication(ctx, conn, cfg.Publication); err != nil {
+		if err := checkPublication(ctx, conn, cfg); err != nil {
 			return err
 		}
-		system, slot, err := readSlot(ctx, conn, cfg.Slot)
+		system, slot, err := readSlot(ctx, conn, cfg)
 		if err != nil {
 			return err
 		}
@@ -40,7 +40,7 @@ func Preflight(ctx context.Context, cfg Config) error {
 // hide lost events. The slot must not be in use.
 func Accept(ctx context.Context, cfg Config) error {
 	return withConnections(ctx, cfg, func(cfg Config, conn *pgx.Conn, s *state) error {
-		system, slot, err := readSlot(ctx, conn, cfg.Slot)
+		system, slot, err := readSlot(ctx, conn, cfg)
 		if err != nil {
 			return err
 		}
@@ -50,7 +50,7 @@ func Accept(ctx context.Context, cfg Config) error {
 		if err := s.ensure(ctx); err != nil {
 			return err
 		}
-		return s.store(ctx, positionAt(cfg.Slot, system, slot.confirmed))
+		return s.store(ctx, positionAt(cfg, system, slot.confirmed))
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/sources"
 )
 
 // DefaultStateTopic is the default topic for storing slot positions.
@@ -27,6 +28,12 @@ type Config struct {
 	// Publication is the publication to stream. All of its tables are treated as outboxes. Defaults
 	// to cdc.DefaultPublication.
 	Publication string
+	// Source, if set, is the source whose table is streamed, with its column mapping. Otherwise
+	// tables have the fixed layout of Ebb's own outbox. See ForSource.
+	Source *sources.Spec
+	// Earlier holds earlier versions of Source, newest first. They locate the columns of rows that
+	// were written before the table changed.
+	Earlier []*sources.Spec
 
 	// Brokers are the seed brokers.
 	Brokers []string
@@ -63,6 +70,28 @@ type Config struct {
 	OnRecord func(latency time.Duration)
 }
 
+// ForSource returns the configuration of a source's stream, given that of the stream from Ebb's own
+// database. It returns an error if the source has no stream or its database cannot be resolved.
+func (c Config) ForSource(spec *sources.Spec) (_ Config, err error) {
+	if !spec.HasStream() {
+		return Config{}, fmt.Errorf("source %s has no replication slot of its own", spec.Aggregate)
+	}
+	if c.DSN, err = spec.Outbox.DSN(c.DSN); err != nil {
+		return Config{}, err
+	}
+	stream := spec.Stream(cmp.Or(c.Slot, cdc.DefaultSlot))
+	c.Source, c.Slot, c.Publication = spec, stream.Slot, stream.Publication
+	return c, nil
+}
+
+// recoverCommand returns the quoted command that repairs the stream.
+func (c Config) recoverCommand() string {
+	if c.Source != nil {
+		return "`ebb recover --source " + c.Source.Aggregate + "`"
+	}
+	return "`ebb recover`"
+}
+
 // stallAfter is how long records may wait for Kafka, or the server may be silent, before Healthy
 // returns an error.
 const stallAfter = time.Minute
@@ -85,6 +114,9 @@ func (c Config) validate() error {
 	var problems []error
 	if c.DSN == "" {
 		problems = append(problems, errors.New("DSN is required: specify the outbox database"))
+	}
+	if c.Source != nil && c.Source.Outbox == nil {
+		problems = append(problems, fmt.Errorf("source %s has no outbox table", c.Source.Aggregate))
 	}
 	if len(c.Brokers) == 0 {
 		problems = append(problems, errors.New("no brokers: specify at least one as host:port"))

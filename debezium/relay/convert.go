@@ -4,7 +4,10 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"math"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
 )
@@ -17,7 +20,7 @@ type convertFunc func(value []byte) ([]byte, error)
 // is unsupported.
 func textOf(oid uint32) convertFunc {
 	switch oid {
-	case pgtype.TextOID, pgtype.VarcharOID, pgtype.BPCharOID, pgtype.JSONOID:
+	case pgtype.TextOID, pgtype.VarcharOID, pgtype.BPCharOID, pgtype.NameOID, pgtype.JSONOID:
 		return raw
 	case pgtype.JSONBOID:
 		return jsonbText
@@ -25,6 +28,8 @@ func textOf(oid uint32) convertFunc {
 		return uuidText
 	case pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID:
 		return integerText
+	case pgtype.NumericOID:
+		return numericText
 	}
 	return nil
 }
@@ -79,4 +84,50 @@ func integerText(v []byte) ([]byte, error) {
 		return nil, errFormat("number", v)
 	}
 	return strconv.AppendInt(nil, n, 10), nil
+}
+
+// numericText writes every digit, like Debezium with decimal.handling.mode=string.
+func numericText(v []byte) ([]byte, error) {
+	var n pgtype.Numeric
+	var codec pgtype.NumericCodec
+	if codec.PlanScan(nil, pgtype.NumericOID, pgtype.BinaryFormatCode, &n).Scan(v, &n) != nil {
+		return nil, errFormat("numeric", v)
+	}
+	return codec.PlanEncode(nil, pgtype.NumericOID, pgtype.TextFormatCode, n).Encode(n, nil)
+}
+
+// timeOf returns the conversion function for an event time. Like Debezium, it writes timestamptz as
+// RFC 3339, and timestamp as Unix time in UTC: milliseconds up to precision 3, else microseconds.
+func timeOf(oid uint32, precision int32) convertFunc {
+	if precision < 0 {
+		precision = 6
+	}
+	switch {
+	case oid == pgtype.TimestamptzOID:
+		layout := strings.TrimSuffix("2006-01-02T15:04:05."+strings.Repeat("0", int(precision)), ".") + "Z"
+		return timestampText(func(t time.Time) []byte { return t.AppendFormat(nil, layout) })
+	case oid == pgtype.TimestampOID && precision <= 3:
+		return timestampText(func(t time.Time) []byte { return strconv.AppendInt(nil, t.UnixMilli(), 10) })
+	case oid == pgtype.TimestampOID:
+		return timestampText(func(t time.Time) []byte { return strconv.AppendInt(nil, t.UnixMicro(), 10) })
+	case oid == pgtype.UUIDOID:
+		return nil
+	}
+	return textOf(oid)
+}
+
+func timestampText(format func(time.Time) []byte) convertFunc {
+	return func(v []byte) ([]byte, error) {
+		if len(v) != 8 {
+			return nil, errFormat("timestamp", v)
+		}
+		switch micros := int64(binary.BigEndian.Uint64(v)); micros {
+		case math.MaxInt64:
+			return []byte("infinity"), nil
+		case math.MinInt64:
+			return []byte("-infinity"), nil
+		default:
+			return format(time.Unix(postgresEpoch.Unix()+micros/1e6, micros%1e6*1e3).UTC()), nil
+		}
+	}
 }

@@ -41,7 +41,7 @@ func TestTextOf(t *testing.T) {
 			require.Error(t, err, "OID %d, %d bytes", oid, len(in))
 		}
 	}
-	for _, oid := range []uint32{pgtype.NumericOID, pgtype.Float8OID, pgtype.TimestamptzOID, 99999} {
+	for _, oid := range []uint32{pgtype.Float8OID, pgtype.TimestamptzOID, 99999} {
 		require.Nil(t, textOf(oid), "OID %d has no text conversion", oid)
 	}
 }

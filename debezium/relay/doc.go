@@ -38,6 +38,13 @@
 //   - A payload over 512 KiB that Kafka rejects as too large is replaced with a placeholder that
 //     consumers cannot decode, so only its aggregate waits.
 //
+// # Sources
+//
+// With Config.Source, the relay streams one table with the source's column mapping. Rows with null
+// fields are published, so that readers store them as dead letters. If the table no longer matches
+// the mapping, the stream blocks until either is fixed. Rows written in between are then matched by
+// earlier versions of the mapping, or by column position. A [Supervisor] runs a relay per source.
+//
 // # Safety checks
 //
 // Before each stream, the relay checks the slot and the server against the state topic, because
@@ -50,8 +57,8 @@
 //
 // # Differences from Debezium
 //
-// Column names are not configurable. Updates, deletes and truncates are ignored, even if the
-// publication includes them. The relay does not need heartbeat records and writes none.
+// Updates, deletes and truncates are ignored, even if the publication includes them.
+// The relay does not need heartbeat records and writes none.
 //
 // # Failpoints
 //

@@ -180,7 +180,7 @@ func (e *engine) recordFailed(record *kgo.Record, c commit, err error) {
 	} {
 		if errors.Is(err, own) {
 			err = &RowError{
-				Table: "an outbox", ID: string(record.Headers[0].Value), LSN: c.lsn, Err: err,
+				Table: "an outbox", ID: recordID(record), LSN: c.lsn, Err: err,
 				fix: "change the topic or its limits (max.message.bytes)",
 			}
 			break
@@ -231,5 +231,5 @@ func (e *engine) storeProgress() {
 }
 
 func (e *engine) positionAt(lsn pglogrepl.LSN) Position {
-	return positionAt(e.relay.cfg.Slot, e.system, lsn)
+	return positionAt(e.relay.cfg, e.system, lsn)
 }

@@ -9,87 +9,95 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/ebbline/ebb/sources"
 )
 
-// TableError indicates that a table cannot be streamed as an outbox.
+// TableError indicates that a table does not match a source's mapping.
 type TableError struct {
 	Table    string // schema.table
 	Problems []string
 }
 
 func (e *TableError) Error() string {
-	return fmt.Sprintf("table %s cannot be streamed: %s; see docs/reference/cdc-contract.md", e.Table, strings.Join(e.Problems, "; "))
+	return fmt.Sprintf("table %s cannot be streamed: %s", e.Table, strings.Join(e.Problems, "; "))
 }
 
-// requiredColumns lists the columns without which a row cannot become a record.
-var requiredColumns = []string{"id", "aggregatetype", "aggregateid", "payload"}
+// table describes a table in the catalog.
+type table struct {
+	oid     uint32
+	columns []tableColumn
+}
 
-// tableColumn describes a column in the catalog.
+// tableColumn describes a column. A Relation message provides only the first three fields.
 type tableColumn struct {
 	Name      string
-	OID       uint32
+	OID       uint32 // wire type; see baseTypeSQL
+	Modifier  int32
+	Number    int
 	Type      string
 	Generated bool
 }
 
-// CheckTable returns a *TableError if the relay or Debezium could not convert the rows of table,
-// given as schema.table, to records. It changes nothing.
-func CheckTable(ctx context.Context, conn *pgx.Conn, table string) error {
-	var oid uint32
+func columnIndex(columns []tableColumn, name string) int {
+	return slices.IndexFunc(columns, func(c tableColumn) bool { return c.Name == name })
+}
+
+// CheckTable returns a *TableError if the relay could not convert the rows of a source's table to
+// records. conn must be connected to the table's database. It changes nothing and needs no
+// privileges.
+func CheckTable(ctx context.Context, conn *pgx.Conn, spec *sources.Spec) error {
+	_, err := checkedTable(ctx, conn, spec)
+	return err
+}
+
+func checkedTable(ctx context.Context, conn *pgx.Conn, spec *sources.Spec) (*table, error) {
+	t, err := readTable(ctx, conn, spec.Outbox.Table)
+	if err != nil {
+		return nil, err
+	}
+	var problems []string
+	for _, f := range mappedFields(spec) {
+		i := columnIndex(t.columns, f.Name)
+		switch {
+		case i < 0:
+			problems = append(problems, fmt.Sprintf("column %s (fields.%s) does not exist", f.Name, f.key))
+		case t.columns[i].Generated:
+			problems = append(problems, fmt.Sprintf("column %s (fields.%s) is generated, so PostgreSQL does not publish it", f.Name, f.key))
+		case f.converter(t.columns[i]) == nil:
+			problems = append(problems,
+				fmt.Sprintf("column %s (fields.%s) has unsupported type %s (use %s)", f.Name, f.key, t.columns[i].Type, f.supportedTypes()))
+		}
+	}
+	if len(problems) > 0 {
+		return nil, &TableError{spec.Outbox.Table, problems}
+	}
+	return t, nil
+}
+
+func readTable(ctx context.Context, conn *pgx.Conn, name string) (*table, error) {
+	var t table
 	err := conn.QueryRow(ctx, `SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-		WHERE n.nspname || '.' || c.relname = $1 AND c.relkind IN ('r', 'p') AND c.relpersistence = 'p'`, table).Scan(&oid)
+		WHERE n.nspname || '.' || c.relname = $1 AND c.relkind IN ('r', 'p') AND c.relpersistence = 'p'`, name).Scan(&t.oid)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return &TableError{table, []string{"expected an existing, logged table in schema.table form"}}
+		return nil, &TableError{name, []string{"expected an existing, logged table (names are case-sensitive)"}}
 	}
 	if err != nil {
-		return fmt.Errorf("look up table %s: %w", table, err)
-	}
-	used := slices.Clone(requiredColumns)
-	for _, h := range headers {
-		used = append(used, h.column)
+		return nil, fmt.Errorf("look up table %s: %w", name, err)
 	}
 	// CollectRows returns the error
-	rows, _ := conn.Query(ctx, `SELECT attname, atttypid, format_type(atttypid, atttypmod), attgenerated <> '' FROM pg_attribute
-		WHERE attrelid = $1 AND attname = ANY($2) ORDER BY attnum`, oid, used)
-	columns, err := pgx.CollectRows(rows, pgx.RowToStructByPos[tableColumn])
-	if err != nil {
-		return fmt.Errorf("read columns of %s: %w", table, err)
+	rows, _ := conn.Query(ctx, `SELECT attname, atttypid, atttypmod, attnum, format_type(atttypid, atttypmod), attgenerated <> ''
+		FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`, t.oid)
+	if t.columns, err = pgx.CollectRows(rows, pgx.RowToStructByPos[tableColumn]); err != nil {
+		return nil, fmt.Errorf("read columns of %s: %w", name, err)
 	}
-	for i, c := range columns {
+	for i, c := range t.columns {
 		if c.OID < firstUserOID {
 			continue
 		}
-		if err := conn.QueryRow(ctx, baseTypeSQL, c.OID, uint32(pgtype.TextOID)).Scan(&columns[i].OID); err != nil {
-			return fmt.Errorf("read type of column %s: %w", c.Name, err)
+		if err := conn.QueryRow(ctx, baseTypeSQL, c.OID, uint32(pgtype.TextOID)).Scan(&t.columns[i].OID); err != nil {
+			return nil, fmt.Errorf("read type of column %s: %w", c.Name, err)
 		}
 	}
-	if problems := columnProblems(columns); len(problems) > 0 {
-		return &TableError{table, problems}
-	}
-	return nil
-}
-
-func columnProblems(columns []tableColumn) (problems []string) {
-	missing := slices.DeleteFunc(slices.Clone(requiredColumns), func(name string) bool {
-		return slices.ContainsFunc(columns, func(c tableColumn) bool { return c.Name == name })
-	})
-	if len(missing) > 0 {
-		problems = append(problems, "missing columns: "+strings.Join(missing, ", "))
-	}
-	for _, c := range columns {
-		supported, want := textOf(c.OID) != nil, "text, json, uuid or an integer type"
-		switch c.Name {
-		case "payload":
-			supported, want = payloadOf(c.OID) != nil, "bytea, text, json or jsonb"
-		case "aggregatetype": // Debezium routes only by strings
-			supported, want = slices.Contains([]uint32{pgtype.TextOID, pgtype.VarcharOID, pgtype.BPCharOID}, c.OID), "text"
-		}
-		switch {
-		case c.Generated:
-			problems = append(problems, fmt.Sprintf("column %s is generated, so PostgreSQL does not publish it", c.Name))
-		case !supported:
-			problems = append(problems, fmt.Sprintf("column %s has unsupported type %s (use %s)", c.Name, c.Type, want))
-		}
-	}
-	return problems
+	return &t, nil
 }

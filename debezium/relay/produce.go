@@ -12,8 +12,39 @@ import (
 )
 
 // mayOmit reports whether a record's payload is replaced if Kafka rejects its size. Every topic must
-// accept outbox.MaxPayload, so the rejection of a smaller payload indicates a misconfigured topic.
-func mayOmit(record *kgo.Record) bool { return len(record.Value) > outbox.MaxPayload }
+// accept outbox.MaxPayload, so the rejection of a smaller record indicates a misconfigured topic.
+func mayOmit(record *kgo.Record) bool {
+	return len(record.Value) > outbox.MaxPayload || size(record) > outbox.MaxPayload+maxField
+}
+
+// maxField is the size of the largest key or header that a placeholder keeps. A source may copy
+// whole JSON columns to headers.
+const maxField = 64 << 10
+
+// placeholder returns the record without its payload and oversized fields.
+func placeholder(table string, record *kgo.Record) *kgo.Record {
+	keep := func(v []byte) []byte {
+		if len(v) > maxField {
+			return nil
+		}
+		return v
+	}
+	p := &kgo.Record{Topic: record.Topic, Key: keep(record.Key)}
+	for _, h := range record.Headers {
+		p.Headers = append(p.Headers, kgo.RecordHeader{Key: h.Key, Value: keep(h.Value)})
+	}
+	p.Value = schemas.OmittedPayload(table, recordID(p), len(record.Value))
+	return p
+}
+
+// recordID returns the record's ID header, or "" if it is absent or too long for a message.
+func recordID(record *kgo.Record) string {
+	const maxID = 200
+	if h := record.Headers; len(h) > 0 && h[0].Key == schemas.HeaderID && len(h[0].Value) <= maxID {
+		return string(h[0].Value)
+	}
+	return ""
+}
 
 // produce sends the record for a row of table and calls promise once. If the payload is too large
 // for Kafka, it sends a placeholder instead, so that only the row's aggregate waits.
@@ -22,13 +53,9 @@ func produce(ctx context.Context, client *kgo.Client, table string, record *kgo.
 		client.Produce(ctx, record, promise)
 		return
 	}
-	id := string(record.Headers[0].Value)
-	placeholder := &kgo.Record{
-		Topic: record.Topic, Key: record.Key, Headers: record.Headers, Value: schemas.OmittedPayload(table, id, len(record.Value)),
-	}
 	err := produceAlone(ctx, client, record)
 	if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) {
-		client.Produce(ctx, placeholder, promise)
+		client.Produce(ctx, placeholder(table, record), promise)
 		return
 	}
 	promise(record, err)

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,17 +21,20 @@ import (
 	"github.com/ebbline/ebb/internal/pgsession"
 	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Selection lists the rows to republish from one table, in the order in which they are sent.
 type Selection struct {
 	Table string // schema.table
-	Rows  []SelectedRow
+	// KeySQL is a bytea expression that identifies a row. Defaults to [cdc.RowKeySQL].
+	KeySQL string
+	Rows   []SelectedRow
 }
 
 // SelectedRow is a row to republish.
 type SelectedRow struct {
-	// Key is the row's value of [cdc.RowKeySQL].
+	// Key is the row's value of Selection.KeySQL.
 	Key []byte
 	// Time is sent in the header [schemas.HeaderRowTime], unless it is zero.
 	Time time.Time
@@ -45,7 +49,8 @@ type SelectedRow struct {
 // in use, because concurrent streaming could reorder an aggregate's events. It does not modify the
 // database and is safe to repeat.
 //
-// For a table that has a selection, the selected rows are sent instead.
+// For a table that has a selection, the selected rows are sent instead. The table of Config.Source
+// requires a selection, because it may hold rows that predate the source.
 func Republish(ctx context.Context, cfg Config, since time.Time, selections ...Selection) (int, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
@@ -64,16 +69,23 @@ func Republish(ctx context.Context, cfg Config, since time.Time, selections ...S
 	if !errors.Is(err, pgx.ErrNoRows) {
 		return 0, fmt.Errorf("read slot %q: %w", cfg.Slot, err)
 	}
-	outboxes, err := publishedOutboxes(ctx, conn, cfg.Publication)
-	if err != nil {
-		return 0, err
-	}
 	client, err := kafkaclient.New(cfg.Brokers, eventOptions(cfg))
 	if err != nil {
 		return 0, fmt.Errorf("kafka client: %w", err)
 	}
 	defer client.Close()
 	r := &republisher{cfg, conn, client, kgo.AbortingFirstErrPromise(client), map[string]bool{}}
+	if cfg.Source != nil {
+		n, err := r.sendSource(ctx, selections)
+		if err = errors.Join(err, r.acked.Err()); err != nil {
+			return n, fmt.Errorf("republish events from %s: %w", cfg.Source.Outbox.Table, err)
+		}
+		return n, nil
+	}
+	outboxes, err := publishedOutboxes(ctx, conn, cfg.Publication)
+	if err != nil {
+		return 0, err
+	}
 	total := 0
 	for _, o := range outboxes {
 		n, err := r.send(ctx, o, since, selections)
@@ -94,33 +106,114 @@ type republisher struct {
 	topics map[string]bool      // topics known to exist
 }
 
-// republishQuery returns the query for the outbox's columns, followed by the row time header.
-// Without a selection, it returns the rows created since the given time, oldest first, or all rows
-// if the outbox has no created_at column.
-func republishQuery(outbox *pglogrepl.RelationMessage, since time.Time, selections []Selection) (sql string, args []any) {
-	columns := make([]string, len(outbox.Columns))
-	for i, c := range outbox.Columns {
-		columns[i] = c.Name
-	}
-	list, table := strings.Join(columns, ", "), pgx.Identifier{outbox.Namespace, outbox.RelationName}.Sanitize()
-	if i := slices.IndexFunc(selections, func(s Selection) bool { return s.Table == outbox.Namespace+"."+outbox.RelationName }); i >= 0 {
-		var keys [][]byte
-		var times []pgtype.Text
-		for _, row := range selections[i].Rows {
-			keys = append(keys, row.Key)
-			times = append(times, pgtype.Text{String: row.Time.UTC().Format(time.RFC3339Nano), Valid: !row.Time.IsZero()})
-		}
-		return "SELECT " + list + ", s.at FROM " + table + " JOIN unnest($1::bytea[], $2::text[]) WITH ORDINALITY AS s (key, at, n) " +
-			"ON s.key = " + cdc.RowKeySQL + " ORDER BY s.n", []any{keys, times}
-	}
-	sql = "SELECT " + list + ", NULL::text FROM " + table
-	if slices.Contains(columns, "created_at") {
-		sql, args = sql+" WHERE created_at >= $1", []any{since}
-	}
-	return sql + " ORDER BY " + RowOrder(outbox.Namespace, columns), args
+// Query selects rows for ReadRecords.
+type Query struct {
+	// Extra lists SQL expressions whose values are returned as text with each record.
+	Extra []string
+	// Tail follows the table name in the statement, for example "WHERE id > $1 ORDER BY id".
+	Tail string
+	Args []any
 }
 
-// send sends the rows that republishQuery returns.
+// ReadRecords calls each with the record that the relay would write for each selected row of a
+// source's table. It returns a *TableError if the table does not match the mapping. each must not
+// use conn or retain extra.
+func ReadRecords(
+	ctx context.Context, conn *pgx.Conn, spec *sources.Spec, q Query, each func(r *kgo.Record, extra []pgtype.Text) error,
+) error {
+	t, err := checkedTable(ctx, conn, spec)
+	if err != nil {
+		return err
+	}
+	// Select only mapped columns, because others may have no binary format or be unreadable.
+	fields := mappedFields(spec)
+	columns := slices.DeleteFunc(t.columns, func(c tableColumn) bool {
+		return !slices.ContainsFunc(fields, func(f mappedField) bool { return f.Name == c.Name })
+	})
+	p, _ := newPlan(spec, columns, func(f mappedField) (column, bool) { return f.find(columns) })
+	list := make([]string, len(columns))
+	for i, c := range columns {
+		list[i] = c.Name
+	}
+	return readRows(ctx, conn, spec.Outbox.Identifier(), list, q, func(row []cell, extra []pgtype.Text) error {
+		record, err := p.record(row)
+		if err != nil {
+			return err
+		}
+		return each(record, extra)
+	})
+}
+
+// readRows calls each with the binary values of the given columns.
+func readRows(ctx context.Context, conn *pgx.Conn, table string, columns []string, q Query, each func([]cell, []pgtype.Text) error) error {
+	var list []string
+	for _, name := range columns {
+		list = append(list, table+"."+pgx.Identifier{name}.Sanitize())
+	}
+	for i, expr := range q.Extra {
+		// The alias keeps ORDER BY from resolving a column's name to its text.
+		list = append(list, fmt.Sprintf("(%s)::text AS ebb_extra_%d", expr, i))
+	}
+	sql := "SELECT " + strings.Join(list, ", ") + " FROM " + table + " " + q.Tail
+	rows, err := conn.Query(ctx, sql, append([]any{pgx.QueryResultFormats{pgx.BinaryFormatCode}}, q.Args...)...)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	row, extra := make([]cell, len(columns)), make([]pgtype.Text, len(q.Extra))
+	for rows.Next() {
+		for i, value := range rows.RawValues() {
+			switch {
+			case i >= len(row):
+				extra[i-len(row)] = pgtype.Text{String: string(value), Valid: value != nil}
+			case value == nil:
+				row[i] = cell{kind: cellNull}
+			default:
+				row[i] = cell{cellBinary, bytes.Clone(value)}
+			}
+		}
+		if err := each(row, extra); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+// selected returns the query for a table's selected rows and their row time headers, or false if the
+// table has no selection.
+func selected(table string, selections []Selection) (Query, bool) {
+	i := slices.IndexFunc(selections, func(s Selection) bool { return s.Table == table })
+	if i < 0 {
+		return Query{}, false
+	}
+	var keys [][]byte
+	var times []pgtype.Text
+	for _, row := range selections[i].Rows {
+		keys = append(keys, row.Key)
+		times = append(times, pgtype.Text{String: row.Time.UTC().Format(time.RFC3339Nano), Valid: !row.Time.IsZero()})
+	}
+	return Query{
+		Extra: []string{"ebb_time"},
+		Tail: "JOIN unnest($1::bytea[], $2::text[]) WITH ORDINALITY AS ebb_selected (ebb_key, ebb_time, ebb_n) ON ebb_key = " +
+			cmp.Or(selections[i].KeySQL, cdc.RowKeySQL) + " ORDER BY ebb_n",
+		Args: []any{keys, times},
+	}, true
+}
+
+func (r *republisher) sendSource(ctx context.Context, selections []Selection) (sent int, err error) {
+	table := r.cfg.Source.Outbox.Table
+	q, ok := selected(table, selections)
+	if !ok {
+		return 0, errors.New("a source requires a selection of rows")
+	}
+	err = ReadRecords(ctx, r.conn, r.cfg.Source, q, func(record *kgo.Record, extra []pgtype.Text) error {
+		return r.publish(ctx, table, record, extra, &sent)
+	})
+	return sent, err
+}
+
+// send sends the selected rows of an outbox with the fixed layout. Without a selection, it sends the
+// rows created since the given time, oldest first, or all rows if there is no created_at column.
 func (r *republisher) send(
 	ctx context.Context, outbox *pglogrepl.RelationMessage, since time.Time, selections []Selection,
 ) (sent int, err error) {
@@ -128,39 +221,43 @@ func (r *republisher) send(
 	if err := router.relation(outbox); err != nil {
 		return 0, err
 	}
-	sql, args := republishQuery(outbox, since, selections)
-	rows, err := r.conn.Query(ctx, sql, append([]any{pgx.QueryResultFormats{pgx.BinaryFormatCode}}, args...)...)
-	if err != nil {
-		return 0, err
+	p := router.plans[outbox.RelationID]
+	columns := make([]string, len(outbox.Columns))
+	for i, c := range outbox.Columns {
+		columns[i] = c.Name
 	}
-	defer rows.Close()
-	row := make([]cell, len(outbox.Columns))
-	for ; rows.Next(); sent++ {
-		for i, value := range rows.RawValues()[:len(row)] {
-			row[i] = cell{kind: cellNull}
-			if value != nil {
-				row[i] = cell{cellBinary, bytes.Clone(value)}
-			}
+	q, ok := selected(p.table, selections)
+	if !ok {
+		q.Tail = "ORDER BY " + RowOrder(outbox.Namespace, columns)
+		if slices.Contains(columns, "created_at") {
+			q.Tail, q.Args = "WHERE created_at >= $1 "+q.Tail, []any{since}
 		}
-		record, err := router.validate(router.plans[outbox.RelationID], row)
+	}
+	table := pgx.Identifier{outbox.Namespace, outbox.RelationName}.Sanitize()
+	err = readRows(ctx, r.conn, table, columns, q, func(row []cell, extra []pgtype.Text) error {
+		record, err := router.validate(p, row)
 		if err != nil {
-			return sent, err
+			return err
 		}
-		if at := rows.RawValues()[len(row)]; at != nil {
-			record.Headers = append(record.Headers, kgo.RecordHeader{Key: schemas.HeaderRowTime, Value: bytes.Clone(at)})
-		}
-		if !r.topics[record.Topic] {
-			if err := topics.EnsureDefault(ctx, r.client, record.Topic); err != nil {
-				return sent, err
-			}
-			r.topics[record.Topic] = true
-		}
-		produce(ctx, r.client, outbox.Namespace+"."+outbox.RelationName, record, r.acked.Promise())
-		if err := failpoint.Hit("relay.republished"); err != nil {
-			return sent, err
-		}
+		return r.publish(ctx, p.table, record, extra, &sent)
+	})
+	return sent, err
+}
+
+// publish sends a record and counts it in sent. rowTime holds at most one value.
+func (r *republisher) publish(ctx context.Context, table string, record *kgo.Record, rowTime []pgtype.Text, sent *int) error {
+	if len(rowTime) > 0 && rowTime[0].Valid {
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: schemas.HeaderRowTime, Value: []byte(rowTime[0].String)})
 	}
-	return sent, rows.Err()
+	if !r.topics[record.Topic] {
+		if err := topics.EnsureDefault(ctx, r.client, record.Topic); err != nil {
+			return err
+		}
+		r.topics[record.Topic] = true
+	}
+	produce(ctx, r.client, table, record, r.acked.Promise())
+	*sent++
+	return failpoint.Hit("relay.republished")
 }
 
 func (r *republisher) baseType(oid uint32) (base uint32, err error) {

@@ -33,17 +33,18 @@ type router struct {
 
 // plan maps a table's columns to record fields.
 type plan struct {
-	table                   string
-	columns                 int
-	id, key, route, payload column
-	headers                 []column
+	table               string
+	columns             int
+	key, route, payload column
+	headers             []column
+	topic               string // set instead of route for a source
 }
 
 // column is a column that is written to a record.
 type column struct {
 	index   int
 	header  string
-	convert convertFunc
+	convert convertFunc // nil if the row lacks the column
 }
 
 // errNoOutbox indicates that a table lacks the column that determines the topic.
@@ -69,7 +70,7 @@ func (r *router) relation(m *pglogrepl.RelationMessage) error {
 		c.header = header
 		return c
 	}
-	p.id = find("id", "id", textOf)
+	p.headers = []column{find("id", schemas.HeaderID, textOf)}
 	p.key = find("aggregateid", "", textOf)
 	p.route = find("aggregatetype", "", textOf)
 	p.payload = find("payload", "", payloadOf)
@@ -142,17 +143,17 @@ func (r *router) record(insert []byte) (*kgo.Record, error) {
 
 // validate converts a row to a record. It returns a RowError if the row is invalid or too large.
 func (r *router) validate(p *plan, row []cell) (*kgo.Record, error) {
-	record, id, err := p.record(row)
-	if n := size(record); err == nil && n > r.maxBytes {
+	record, err := p.record(row)
+	if n := size(record); err == nil && n > r.maxBytes && !mayOmit(record) {
 		err = fmt.Errorf("record size of %d bytes exceeds the limit of %d", n, r.maxBytes)
 	}
 	if err != nil {
-		return nil, &RowError{Table: p.table, ID: string(id), Err: err}
+		return nil, &RowError{Table: p.table, ID: recordID(record), Err: err}
 	}
 	return record, nil
 }
 
-func (p *plan) record(row []cell) (_ *kgo.Record, id []byte, err error) {
+func (p *plan) record(row []cell) (_ *kgo.Record, err error) {
 	value := func(c column) []byte {
 		v, problem := c.value(row)
 		if problem != nil && err == nil {
@@ -160,27 +161,31 @@ func (p *plan) record(row []cell) (_ *kgo.Record, id []byte, err error) {
 		}
 		return v
 	}
-	id = value(p.id)
-	route := value(p.route)
-	record := &kgo.Record{Topic: schemas.TopicPrefix + string(route), Key: value(p.key), Value: value(p.payload)}
-	record.Headers = make([]kgo.RecordHeader, 0, 1+len(p.headers))
-	record.Headers = append(record.Headers, kgo.RecordHeader{Key: p.id.header, Value: id})
+	record := &kgo.Record{Topic: p.topic, Key: value(p.key), Value: value(p.payload), Headers: make([]kgo.RecordHeader, 0, len(p.headers))}
 	for _, h := range p.headers {
 		record.Headers = append(record.Headers, kgo.RecordHeader{Key: h.header, Value: value(h)})
 	}
+	if p.topic != "" {
+		return record, err // readers turn a source's incomplete rows into dead letters
+	}
+	route := value(p.route)
+	record.Topic = schemas.TopicPrefix + string(route)
 	switch {
 	case err != nil:
-	case id == nil:
+	case record.Headers[0].Value == nil:
 		err = errors.New("column id is null")
 	case len(route) == 0 || !validTopic(record.Topic):
 		err = fmt.Errorf("aggregatetype %q is not valid in a topic name: use 1 to %d characters from a-z A-Z 0-9 . _ -",
 			route, maxTopic-len(schemas.TopicPrefix))
 	}
-	return record, id, err
+	return record, err
 }
 
 // value returns the column's text, or nil for NULL. An empty value is non-nil.
 func (c column) value(row []cell) ([]byte, error) {
+	if c.convert == nil {
+		return nil, nil
+	}
 	switch cell := row[c.index]; cell.kind {
 	case cellNull:
 		return nil, nil
@@ -191,12 +196,9 @@ func (c column) value(row []cell) ([]byte, error) {
 	}
 }
 
-// size returns the number of bytes that must fit in a record.
+// size returns the number of bytes in a record.
 func size(record *kgo.Record) int {
-	n := len(record.Key)
-	if !mayOmit(record) {
-		n += len(record.Value)
-	}
+	n := len(record.Key) + len(record.Value)
 	for _, h := range record.Headers {
 		n += len(h.Key) + len(h.Value)
 	}

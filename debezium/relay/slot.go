@@ -47,7 +47,8 @@ type slotState struct {
 
 // readSlot returns the server's identity and the slot's state. It returns a RejectedError if the
 // slot is unusable.
-func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, s slotState, err error) {
+func readSlot(ctx context.Context, conn *pgx.Conn, cfg Config) (system System, s slotState, err error) {
+	name := cfg.Slot
 	id, err := pglogrepl.IdentifySystem(ctx, conn.PgConn())
 	if err != nil {
 		return system, s, fmt.Errorf("identify system: %w", err)
@@ -65,7 +66,7 @@ func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, 
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		err = reject(SlotMissing,
-			"replication slot %q does not exist, so events were not streamed; run `ebb recover` to create it and publish them", name)
+			"replication slot %q does not exist, so events were not streamed; run %s to create it and publish them", name, cfg.recoverCommand())
 	case err != nil:
 		err = fmt.Errorf("read slot %q: %w", name, err)
 	case plugin != "pgoutput" || database != system.Database:
@@ -73,41 +74,49 @@ func readSlot(ctx context.Context, conn *pgx.Conn, name string) (system System, 
 			name, plugin, database)
 	case lost != "":
 		err = reject(SlotLost, "replication slot %q is lost (%s): events in the removed WAL were not streamed (see max_slot_wal_keep_size); "+
-			"run `ebb recover` to recreate the slot and republish them", name, lost)
+			"run %s to recreate the slot and republish them", name, lost, cfg.recoverCommand())
 	}
 	return system, s, err
 }
 
 // validateSlot validates the server and slot against the position in the state topic. known lists
-// all slots in that topic.
+// the slots of Ebb's own database in that topic. Sources are added at any time, so theirs may be new.
 func validateSlot(cfg Config, system System, slot slotState, stored *Position, known []string) error {
 	switch {
-	case stored == nil && len(known) > 0:
+	case stored == nil && len(known) > 0 && cfg.Source == nil:
 		return reject(SlotUnknown, "state topic %q has positions for %s but not for slot %q: check the slot name; if the slot "+
 			"is new, run `ebb recover` to publish the missed events and accept it", cfg.StateTopic, strings.Join(known, ", "), cfg.Slot)
 	case stored == nil:
 		return nil // accept the slot on first start
 	case stored.System != system:
 		return reject(SystemChanged, "slot %q was last streamed from %s, but this server is %s: it was restored, failed over or "+
-			"replaced; run `ebb recover` to reconcile it with Kafka and accept it", cfg.Slot, stored.System, system)
+			"replaced; run %s to reconcile it with Kafka and accept it", cfg.Slot, stored.System, system, cfg.recoverCommand())
+	case stored.Restored:
+		return reject(WALBehind, "the server's WAL went back before %s, up to which Kafka has events: the database was restored; run %s "+
+			"to reconcile it with Kafka and accept slot %q", stored.LSN, cfg.recoverCommand(), cfg.Slot)
 	case slot.confirmed > stored.LSN:
 		// The position is written before the slot is confirmed, so the slot can be behind but never
 		// ahead.
 		return reject(SlotAhead, "replication slot %q is at %s, but Kafka has acknowledged only up to %s: events may be "+
-			"missing; run `ebb recover` to publish them", cfg.Slot, slot.confirmed, stored.LSN)
+			"missing; run %s to publish them", cfg.Slot, slot.confirmed, stored.LSN, cfg.recoverCommand())
 	case slot.end < stored.LSN:
 		// Rows written below the stored position would be skipped.
-		return reject(WALBehind, "the server's WAL ends at %s, but Kafka has events up to %s: the database was restored; run `ebb recover` "+
-			"to reconcile it with Kafka and accept slot %q", slot.end, stored.LSN, cfg.Slot)
+		return reject(WALBehind, "the server's WAL ends at %s, but Kafka has events up to %s: the database was restored; run %s "+
+			"to reconcile it with Kafka and accept slot %q", slot.end, stored.LSN, cfg.recoverCommand(), cfg.Slot)
 	}
 	return nil
 }
 
-func checkPublication(ctx context.Context, conn *pgx.Conn, publication string) error {
+func checkPublication(ctx context.Context, conn *pgx.Conn, cfg Config) error {
+	publication := cfg.Publication
 	var exists bool
 	err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_publication WHERE pubname = $1)", publication).Scan(&exists)
 	if err != nil {
 		return fmt.Errorf("look up publication %q: %w", publication, err)
+	}
+	if !exists && cfg.Source != nil {
+		return reject(NoPublication, "publication %q does not exist, so events were not streamed; run %s to create it and publish them",
+			publication, cfg.recoverCommand())
 	}
 	if !exists {
 		return reject(NoPublication, "publication %q does not exist: run `ebb migrate` to create the publication and the slot", publication)

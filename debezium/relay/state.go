@@ -33,13 +33,22 @@ func (s System) String() string {
 // is stored in Kafka so that a database restore does not roll it back.
 type Position struct {
 	Slot string `json:"slot"`
+	// Source is the aggregate type of the slot's source, or "" for the slot of Ebb's own database.
+	Source string `json:"source,omitempty"`
 	System
 	LSN pglogrepl.LSN `json:"lsn"`
 	At  time.Time     `json:"at"` // write time, in UTC
+	// Restored reports that the server's WAL was seen to end before LSN. It keeps the slot rejected
+	// after the WAL has grown past LSN again.
+	Restored bool `json:"restored,omitempty"`
 }
 
-func positionAt(slot string, system System, lsn pglogrepl.LSN) Position {
-	return Position{Slot: slot, System: system, LSN: lsn, At: time.Now().UTC()}
+func positionAt(cfg Config, system System, lsn pglogrepl.LSN) Position {
+	p := Position{Slot: cfg.Slot, System: system, LSN: lsn, At: time.Now().UTC()}
+	if cfg.Source != nil {
+		p.Source = cfg.Source.Aggregate
+	}
+	return p
 }
 
 func (p Position) record(topic string) (*kgo.Record, error) {
@@ -82,7 +91,7 @@ func (s *state) ensure(ctx context.Context) error {
 }
 
 // load reads the state topic, if it exists, and returns the slot's latest position and the names of
-// all slots.
+// all slots that do not belong to a source.
 func (s *state) load(ctx context.Context, slot string) (found *Position, known []string, err error) {
 	records, err := topicread.All(ctx, s.client, s.topic)
 	if err != nil {
@@ -93,14 +102,18 @@ func (s *state) load(ctx context.Context, slot string) (found *Position, known [
 		if r.Value == nil {
 			continue
 		}
-		seen[string(r.Key)] = true
+		var p Position
+		err := json.Unmarshal(r.Value, &p)
+		if p.Source == "" {
+			seen[string(r.Key)] = true
+		}
 		if string(r.Key) != slot {
 			continue
 		}
-		found = new(Position)
-		if err := json.Unmarshal(r.Value, found); err != nil {
+		if err != nil {
 			return nil, nil, fmt.Errorf("state topic %q: invalid position record (%d bytes): %w", s.topic, len(r.Value), err)
 		}
+		found = &p
 	}
 	return found, slices.Sorted(maps.Keys(seen)), nil
 }

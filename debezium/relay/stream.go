@@ -31,6 +31,7 @@ type stream struct {
 	commit  commit       // commit information for tx
 	promise promiseFunc  // callback for the records of tx
 	warned  map[uint32]bool
+	types   map[uint32]*pglogrepl.TypeMessage
 
 	received atomic.Uint64 // messages received
 	reading  atomic.Bool   // blocked on the server rather than on Kafka
@@ -60,7 +61,7 @@ func (e *engine) stream(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s := &stream{engine: e, conn: conn, warned: map[uint32]bool{}}
+	s := &stream{engine: e, conn: conn, warned: map[uint32]bool{}, types: map[uint32]*pglogrepl.TypeMessage{}}
 	defer s.disconnect()
 	if e.relay.cfg.Admit != nil {
 		if err := e.relay.cfg.Admit(connectCtx); err != nil {
@@ -83,10 +84,10 @@ func (e *engine) stream(ctx context.Context) error {
 // to stream from. See the package documentation for its errors.
 func (e *engine) admit(ctx context.Context, conn *pgx.Conn) (pglogrepl.LSN, error) {
 	cfg := e.relay.cfg
-	if err := checkPublication(ctx, conn, cfg.Publication); err != nil {
+	if err := checkPublication(ctx, conn, cfg); err != nil {
 		return 0, err
 	}
-	system, slot, err := readSlot(ctx, conn, cfg.Slot)
+	system, slot, err := readSlot(ctx, conn, cfg)
 	if err != nil {
 		return 0, err
 	}
@@ -94,14 +95,16 @@ func (e *engine) admit(ctx context.Context, conn *pgx.Conn) (pglogrepl.LSN, erro
 		return 0, &slotBusyError{slot: cfg.Slot, holder: slot.holder}
 	}
 	if e.stored.Load() == 0 {
-		if err := e.restore(ctx, system, slot); err != nil {
-			return 0, err
-		}
+		err = e.restore(ctx, system, slot)
 	} else {
 		stored := e.positionAt(pglogrepl.LSN(e.stored.Load()))
-		if err := validateSlot(cfg, system, slot, &stored, nil); err != nil {
-			return 0, err
-		}
+		err = validateSlot(cfg, system, slot, &stored, nil)
+	}
+	if rejected, ok := errors.AsType[*RejectedError](err); ok && rejected.Rejection == WALBehind && cfg.Source != nil {
+		err = errors.Join(err, e.markRestored(ctx, slot))
+	}
+	if err != nil {
+		return 0, err
 	}
 	// Rows that this process has read were already passed to the Kafka client, so the server need
 	// not resend them.
@@ -135,6 +138,17 @@ func (e *engine) restore(ctx context.Context, system System, slot slotState) err
 	e.stored.Store(uint64(stored.LSN))
 	e.tracker.start(stored.LSN)
 	return nil
+}
+
+// markRestored makes a WALBehind rejection last until Accept. A source's service keeps writing, so
+// its WAL soon passes the stored position, and the rows below that position would be skipped.
+func (e *engine) markRestored(ctx context.Context, slot slotState) error {
+	stored, _, err := e.state.load(ctx, e.relay.cfg.Slot)
+	if err != nil || stored == nil || stored.Restored || slot.end >= stored.LSN {
+		return err
+	}
+	stored.Restored = true
+	return e.state.store(ctx, *stored)
 }
 
 // start starts replication in binary mode, which halves the payload size and avoids parsing.
@@ -238,8 +252,8 @@ func (s *stream) notice(msg *pgproto3.NoticeResponse) error {
 
 func (s *stream) publicationTooNew() error {
 	cfg := s.engine.relay.cfg
-	return reject(PublicationTooNew, "publication %q is newer than the pending WAL of slot %q; run `ebb recover` to recreate the slot and "+
-		"publish the missed events", cfg.Publication, cfg.Slot)
+	return reject(PublicationTooNew, "publication %q is newer than the pending WAL of slot %q; run %s to recreate the slot and "+
+		"publish the missed events", cfg.Publication, cfg.Slot, cfg.recoverCommand())
 }
 
 // copyData handles a replication protocol message.
@@ -300,7 +314,12 @@ func (s *stream) change(ctx context.Context, data []byte) error {
 		e.tracker.commit(s.tx, m.TransactionEndLSN)
 		e.received = m.TransactionEndLSN
 		s.tx, s.promise = nil, nil
+	case *pglogrepl.TypeMessage:
+		s.types[m.DataType] = m
 	case *pglogrepl.RelationMessage:
+		if e.relay.cfg.Source != nil {
+			return s.sourceRelation(ctx, m)
+		}
 		return s.skipRow(ctx, m.RelationID, s.router.relation(m))
 	case *pglogrepl.UpdateMessage:
 		s.warnUnexpected(m.RelationID, "update")
@@ -339,8 +358,12 @@ func (s *stream) skipRow(ctx context.Context, relation uint32, err error) error 
 	}
 	cfg := s.engine.relay.cfg
 	bad.LSN = s.commit.lsn
-	bad.fix = fmt.Sprintf("to skip these rows, run ALTER PUBLICATION %s DROP TABLE %s; then fix the table, add it back with "+
-		"ebb migrate --outbox %s, and reinsert the skipped events", cfg.Publication, bad.Table, bad.Table)
+	if cfg.Source != nil {
+		bad.fix = "raise the relay's record size limit" // other invalid rows are published
+		return bad
+	}
+	bad.fix = fmt.Sprintf("to skip these rows, run ALTER PUBLICATION %s DROP TABLE %s; then reinsert the skipped events, or stream "+
+		"the table as a source (see ebb source add --help)", cfg.Publication, bad.Table)
 	for {
 		var all, published bool
 		if err := s.queryRow(`SELECT puballtables, EXISTS (SELECT FROM pg_get_publication_tables(pubname::text) t WHERE t.relid = $2)
@@ -371,13 +394,32 @@ const baseTypeSQL = `WITH RECURSIVE base AS (
 func (s *stream) baseType(oid uint32) (base uint32, err error) {
 	err = s.queryRow(baseTypeSQL, []any{oid, uint32(pgtype.TextOID)}, &base)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return oid, nil // the type was dropped and has no conversion
+		return droppedType(s.types[oid]), nil
 	}
 	return base, err
 }
 
-// queryRow runs a query on a new connection, because the stream's connection is busy.
+// droppedType returns the wire type of a type that was dropped after the row was written, as
+// migrations that change an enum do. The message names the base type of a domain.
+func droppedType(m *pglogrepl.TypeMessage) uint32 {
+	if m == nil {
+		return 0
+	}
+	if m.Namespace != "" { // not pg_catalog; CheckTable admits only enums and string types
+		return pgtype.TextOID
+	}
+	if t, ok := pgtype.NewMap().TypeForName(m.Name); ok {
+		return t.OID
+	}
+	return 0
+}
+
 func (s *stream) queryRow(sql string, args []any, into ...any) error {
+	return s.withConn(func(ctx context.Context, conn *pgx.Conn) error { return conn.QueryRow(ctx, sql, args...).Scan(into...) })
+}
+
+// withConn calls f with a new connection, because the stream's connection is busy.
+func (s *stream) withConn(f func(context.Context, *pgx.Conn) error) error {
 	ctx, cancel := context.WithTimeout(s.engine.ctx, 30*time.Second)
 	defer cancel()
 	conn, err := connect(ctx, s.engine.relay.cfg.DSN)
@@ -385,7 +427,7 @@ func (s *stream) queryRow(sql string, args []any, into ...any) error {
 		return err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	return conn.QueryRow(ctx, sql, args...).Scan(into...)
+	return f(ctx, conn)
 }
 
 // warnUnexpected logs a non-insert change, once per table per stream. The change is ignored,

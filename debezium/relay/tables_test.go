@@ -106,8 +106,8 @@ func TestRun_BadRowBlocksUntilTableUnpublished(t *testing.T) {
 	for name, test := range map[string]struct{ table, row, want string }{
 		"not an outbox": {"id int", "1", "missing column aggregatetype"},
 		"no payload":    {"id int, aggregatetype text, aggregateid text", "1, 'o', 'k'", "column payload does not exist"},
-		"numeric key": {
-			"id int, aggregatetype text, aggregateid numeric, payload text", "1, 'o', 1.5, ''", "column aggregateid has an unsupported type",
+		"float key": {
+			"id int, aggregatetype text, aggregateid real, payload text", "1, 'o', 1.5, ''", "column aggregateid has an unsupported type",
 		},
 		"null ID": {"id int, aggregatetype text, aggregateid text, payload text", "NULL, 'o', 'k', ''", "column id is null"},
 		"no aggregate type": {

@@ -85,7 +85,11 @@ func checkOutboxes(ctx context.Context, conn *pgx.Conn, tables []string) error {
 	var problems []error
 	for _, table := range tables {
 		if !slices.Contains(cdc.DefaultTables(), table) {
-			problems = append(problems, relay.CheckTable(ctx, conn, table))
+			spec, err := sources.Parse(table, []byte("aggregate: any\noutbox: {table: "+table+"}"))
+			if err == nil {
+				err = relay.CheckTable(ctx, conn, spec)
+			}
+			problems = append(problems, err)
 		}
 	}
 	return errors.Join(problems...)

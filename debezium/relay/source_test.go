@@ -1,0 +1,161 @@
+package relay_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/debezium/relay"
+	"github.com/ebbline/ebb/sources"
+	"github.com/ebbline/ebb/test/testkit"
+)
+
+// describe formats records as "key value header=value ...", with "-" for null.
+func describe(records []*kgo.Record) (out []string) {
+	text := func(v []byte) string {
+		if v == nil {
+			return "-"
+		}
+		return string(v)
+	}
+	for _, r := range records {
+		parts := []string{text(r.Key), text(r.Value)}
+		for _, h := range r.Headers {
+			parts = append(parts, h.Key+"="+text(h.Value))
+		}
+		out = append(out, strings.Join(parts, " "))
+	}
+	return out
+}
+
+func TestSource_StreamsAndRepublishesMappedColumns(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		ddl, table, fields, rows string
+		want                     []string
+	}{
+		"quoted names and partitions": {
+			`CREATE TYPE kind AS ENUM ('Placed'); CREATE DOMAIN ref AS numeric; CREATE SCHEMA "Shop";
+			CREATE TABLE "Shop"."Out Box" (n serial, "Id" numeric(30), "Order" ref, "Kind" kind, "Data" jsonb, "At" timestamptz, key point)
+				PARTITION BY RANGE (n);
+			CREATE TABLE part PARTITION OF "Shop"."Out Box" DEFAULT`,
+			"Shop.Out Box", "id: Id, key: Order, type: Kind, payload: Data, time: At",
+			`(1, 123456789012345678901234567890, 10000, 'Placed', '{"a":1.50}', '2031-02-03 06:05:06.5+02'), (2, 0, 1.50, NULL, NULL, 'infinity')`,
+			[]string{
+				`10000 {"a": 1.50} id=123456789012345678901234567890 eventType=Placed eventTime=2031-02-03T04:05:06.500000Z`,
+				"1.50 - id=0 eventType=- eventTime=infinity",
+			},
+		},
+		"key path and incomplete rows": {
+			"CREATE TABLE t (n int, id text, body text, at timestamp)",
+			"public.t", "key: $.ref, type: {const: Placed}, payload: body, time: at",
+			`(1, 'a', '{"ref":9007199254740993}', '2031-02-03 04:05:06.000007'), (2, NULL, '{}', NULL), (3, 'c', 'oops', NULL)`,
+			[]string{
+				`9007199254740993 {"ref":9007199254740993} id=a eventTime=1927857906000007`, "- {} id=- eventTime=-", "- oops id=c eventTime=-",
+			},
+		},
+		"no headers": {
+			"CREATE TABLE t (n int, meta json, payload bytea)", "public.t", "id: $.id, type: $.type, key: 'meta:$.k'",
+			`(1, '{"k":"x"}', '{}')`, []string{"x {}"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t, goldenTable+";"+test.ddl, map[string]int32{topic: 1})
+			b.cfg.Source = source(t, test.table, test.fields)
+			table := b.cfg.Source.Outbox.Identifier()
+			b.exec(t, "ALTER PUBLICATION pub ADD TABLE "+table)
+			r := b.start(t)
+			b.exec(t, row) // not the source's table
+			b.exec(t, "INSERT INTO "+table+" VALUES "+test.rows)
+			require.Equal(t, test.want, describe(b.read(t, topic, len(test.want))))
+			require.NoError(t, r.stop())
+
+			_, err := relay.Republish(t.Context(), b.cfg, time.Time{})
+			require.ErrorContains(t, err, "requires a selection")
+			sent, err := relay.Republish(t.Context(), b.cfg, time.Time{},
+				relay.Selection{Table: test.table, KeySQL: "n::text::bytea", Rows: []relay.SelectedRow{{Key: []byte("1")}}})
+			require.NoError(t, err)
+			require.Equal(t, 1, sent)
+			require.Equal(t, append(test.want, test.want[0]), describe(b.read(t, topic, len(test.want)+1)))
+		})
+	}
+}
+
+const sourceTable = "CREATE TYPE kind AS ENUM ('t'); CREATE TABLE outbox (id serial, aggregateid text, type kind, payload text)"
+
+func TestSource_ResumesAfterSchemaChange(t *testing.T) {
+	t.Parallel()
+	const rename, insert = "ALTER TABLE outbox RENAME payload TO body", "INSERT INTO outbox VALUES (DEFAULT, 'k', 't', 'p')"
+	const complete = "k p id=2 eventType=t"
+	for name, test := range map[string]struct{ change, row, fix, want string }{
+		"column renamed back": {rename, insert, "ALTER TABLE outbox RENAME body TO payload", complete},
+		"table renamed back": {
+			"ALTER TABLE outbox RENAME TO x", "INSERT INTO x VALUES (DEFAULT, 'k', 't', 'p')", "ALTER TABLE x RENAME TO outbox", complete,
+		},
+		"column dropped and added": {
+			"ALTER TABLE outbox DROP payload", "INSERT INTO outbox VALUES (DEFAULT, 'k', 't')", "ALTER TABLE outbox ADD payload text",
+			"k - id=2 eventType=t",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := setup(t, sourceTable, map[string]int32{topic: 1})
+			b.cfg.Source = source(t, "public.outbox", "")
+			r := b.start(t)
+			for _, sql := range []string{insert, test.change, test.row} {
+				b.exec(t, sql)
+			}
+			r.awaitRowError(t, "table public.outbox cannot be streamed", "o.yaml")
+			b.exec(t, test.fix)
+			b.exec(t, insert)
+			require.Equal(t, []string{"k p id=1 eventType=t", test.want, "k p id=3 eventType=t"}, describe(b.read(t, topic, 3)))
+			testkit.Eventually(t, func() (bool, string) { err := r.Healthy(); return err == nil, fmt.Sprint(err) })
+		})
+	}
+	t.Run("column replaced and enum dropped", func(t *testing.T) {
+		t.Parallel()
+		b := setup(t, sourceTable, map[string]int32{topic: 1})
+		b.exec(t, insert)
+		b.exec(t, "ALTER TABLE outbox DROP payload, ADD body varchar, ALTER type TYPE text; DROP TYPE kind")
+		b.exec(t, insert)
+		b.cfg.Source, b.cfg.Earlier = source(t, "public.outbox", "payload: body"), []*sources.Spec{source(t, "public.outbox", "")}
+		b.start(t)
+		require.Equal(t, []string{"k p id=1 eventType=t", complete}, describe(b.read(t, topic, 2)))
+	})
+}
+
+// A column that is copied to a header as well can make a record too large although its payload is not.
+func TestSource_OversizedHeaderDoesNotBlock(t *testing.T) {
+	t.Parallel()
+	b := setup(t, sourceTable, map[string]int32{topic: 1})
+	b.cfg.Source, b.cfg.MaxRecordBytes = source(t, "public.outbox", "type: 'payload:$.type'"), 600_000
+	b.start(t)
+	b.exec(t, "INSERT INTO outbox VALUES (1, 'k', 't', repeat('x', 400000)), (2, 'k', 't', 'p')")
+	got := describe(b.read(t, topic, 2))
+	require.Contains(t, got[0], "id=1 eventType=-")
+	require.Equal(t, "k p id=2 eventType=p", got[1])
+}
+
+func TestSource_RestoreIsRejectedUntilAccepted(t *testing.T) {
+	t.Parallel()
+	b := setup(t, sourceTable, map[string]int32{topic: 1, relay.DefaultStateTopic: 1})
+	b.cfg.Source = source(t, "public.outbox", "")
+	b.storeState(t, "main_slot", `{}`)
+	require.NoError(t, relay.Preflight(t.Context(), b.cfg), "a new source is not an unknown slot")
+
+	var position string
+	require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT json_build_object('systemId', system_identifier::text, 'timeline', timeline_id,
+		'database', current_database(), 'lsn', 1::bigint << 60) FROM pg_control_system(), pg_control_checkpoint()`).Scan(&position))
+	b.storeState(t, b.cfg.Slot, position)
+	err := b.runToError(t)
+	requireRejection(t, err, relay.WALBehind)
+	require.ErrorContains(t, err, "`ebb recover --source o`")
+	require.ErrorContains(t, relay.Preflight(t.Context(), b.cfg), "WAL went back", "the rejection no longer depends on the WAL's end")
+	require.NoError(t, relay.Accept(t.Context(), b.cfg))
+	require.NoError(t, relay.Preflight(t.Context(), b.cfg))
+}
