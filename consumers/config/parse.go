@@ -64,6 +64,17 @@ func (p *fileParser) document(root *node) {
 		return
 	}
 	p.forbid(root, "requires handler: go", "input", "find")
+	p.connection(root)
+	p.rules(root)
+	p.redact(root)
+	p.routes(root)
+	p.checkUndos()
+	p.after(root)
+	p.unreachable()
+}
+
+// connection parses base_url and auth.
+func (p *fileParser) connection(root *node) {
 	p.spec.BaseURL = p.baseURL(root)
 	p.spec.Auth = p.auth(root.get("auth"))
 	if u, reason := checkBaseURL(p.spec.BaseURL.text); reason == "" && p.spec.Auth.Kind != AuthNone && checkTLS(u) != "" {
@@ -72,12 +83,6 @@ func (p *fileParser) document(root *node) {
 	if p.spec.Auth.TLS != nil && strings.HasPrefix(p.spec.BaseURL.text, "http://") {
 		p.add(keyPos(root.get("auth"), "mtls"), "auth.mtls requires TLS, but base_url starts with http://", "use https://")
 	}
-	p.rules(root)
-	p.redact(root)
-	p.routes(root)
-	p.checkUndos()
-	p.after(root)
-	p.unreachable()
 }
 
 func (p *fileParser) identity(root *node) {
