@@ -37,6 +37,18 @@ type Emission struct {
 // Redo reports whether the emission is the result of an undo that [Aggregate.Redo] requested.
 func (e Emission) Redo() bool { return e.Kind == StepUndone && e.Saga.isForward() }
 
+// Canceled reports whether a cancel event or an operator started the saga's compensation.
+func (s *Saga) Canceled() bool {
+	return !s.isForward() && (s.CancelVersion != 0 || s.Cause == "" && s.Reason != createRejected)
+}
+
+// Undone reports whether t is a do step whose latest effect has been undone. A skipped undo leaves
+// the effect in place.
+func (s *Saga) Undone(t *Step) bool {
+	u := s.undoOf(t)
+	return t.Dir == Do && u != nil && u.State == Succeeded
+}
+
 // TakeEmissions returns the buffered emissions in order and clears the buffer.
 func (a *Aggregate) TakeEmissions() []Emission {
 	out := a.emissions

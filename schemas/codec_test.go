@@ -52,21 +52,25 @@ func samples(t *testing.T) map[string]struct {
 	}
 	const sagaJSON = `{"sagaId":"` + sagaText +
 		`","aggregateId":"42","eventType":"OrderCreated","eventRole":"create","revision":3,"reason":null,` +
-		`"destinations":[{"name":"billing","state":"SUCCEEDED","reason":null},{"name":"shipping","state":"REJECTED","reason":"no \"stock\" <here>"}]}`
+		`"destinations":[{"name":"billing","state":"SUCCEEDED","reason":null,"undone":false},` +
+		`{"name":"shipping","state":"REJECTED","reason":"no \"stock\" <here>","undone":false}],` +
+		`"aggregateType":"booking","state":"COMPENSATED","attention":null,"canceled":false,"rejectedBy":"shipping"}`
 	saga := func(eventType string) sample {
 		return sample{
 			schemas.SagaEvent{
 				Type: eventType, SagaID: sagaID, AggregateID: "42", BegunBy: "OrderCreated", EventRole: "create", Revision: 3, Destinations: states,
+				AggregateType: "booking", State: "COMPENSATED", RejectedBy: "shipping",
 			}, sagaJSON,
 		}
 	}
 	const stepJSON = `{"sagaId":"` + sagaText +
 		`","aggregateId":"42","destination":"billing","direction":"do","seq":7,"attempt":2,"specHash":"ab12",` +
-		`"request":"AAH/","response":"","responseStatus":200,"undoRequest":null,"reason":null,"generation":0,"route":0,"redo":false}`
+		`"request":"AAH/","response":"","responseStatus":200,"undoRequest":null,"reason":null,"generation":0,"route":0,"redo":false,` +
+		`"aggregateType":"booking"}`
 	step := func(eventType string) sample {
 		return sample{schemas.StepEvent{Type: eventType,
 			SagaID: sagaID, AggregateID: "42", Destination: "billing", Direction: "do", Seq: 7, Attempt: 2, SpecHash: "ab12",
-			Request: []byte{0, 1, 255}, Response: []byte{}, ResponseStatus: 200,
+			Request: []byte{0, 1, 255}, Response: []byte{}, ResponseStatus: 200, AggregateType: "booking",
 		}, stepJSON}
 	}
 	return map[string]sample{

@@ -86,6 +86,12 @@ type SagaEvent struct {
 	Revision     int64              `avro:"revision"`  // increases with each saga event
 	Reason       string             `avro:"reason,omitzero"`
 	Destinations []DestinationState `avro:"destinations"`
+
+	AggregateType string `avro:"aggregateType"`
+	State         string `avro:"state"`               // for example COMPLETED
+	Attention     string `avro:"attention,omitzero"`  // why the saga requires operator action
+	Canceled      bool   `avro:"canceled"`            // by a cancel event or an operator
+	RejectedBy    string `avro:"rejectedBy,omitzero"` // destination whose rejection started compensation
 }
 
 // EventType implements [Event].
@@ -96,6 +102,7 @@ type DestinationState struct {
 	Name   string `avro:"name"`
 	State  string `avro:"state"` // for example SUCCEEDED
 	Reason string `avro:"reason,omitzero"`
+	Undone bool   `avro:"undone"` // set only on a do step
 }
 
 // StepEvent reports the outcome of a step. It is shared by three event types.
@@ -116,6 +123,7 @@ type StepEvent struct {
 	Generation     int64     `avro:"generation"` // increases when an operator resends or redoes the step
 	Route          int32     `avro:"route"`      // index of the route in the destination file
 	Redo           bool      `avro:"redo"`       // the step was undone in order to be redone
+	AggregateType  string    `avro:"aggregateType"`
 }
 
 // EventType implements [Event].

@@ -91,12 +91,12 @@ func (c *consumer) handle(ctx context.Context, _ map[string][16]byte, records []
 			continue
 		}
 		out, err := Read(ctx, c.cfg.Decoder, r)
-		if err == nil {
+		if err != nil {
+			if err := c.undecodable(ctx, r, err); err != nil {
+				return err
+			}
+		} else if out.OrderID != 0 { // the store would wait for an unknown order to become visible
 			decoded, outcomes = append(decoded, r), append(outcomes, out)
-			continue
-		}
-		if err := c.undecodable(ctx, r, err); err != nil {
-			return err
 		}
 	}
 	return c.apply(ctx, decoded, outcomes)
@@ -181,11 +181,17 @@ func FromMessage(message schemas.Event) (order.Outcome, error) {
 		return order.Outcome{}, fmt.Errorf("expected a saga event, got %T", message)
 	}
 	id, err := strconv.ParseInt(event.AggregateID, 10, 64)
-	if err != nil {
+	if err != nil || isForeign(event) {
 		id = 0
 	}
 	return order.Outcome{
 		OrderID: id, SagaID: event.SagaID.String(), Kind: order.Trigger(event.Type),
 		Revision: event.Revision, Reason: event.Reason,
 	}, nil
+}
+
+// isForeign reports whether the event belongs to another source. Events written before the field
+// aggregateType existed have none.
+func isForeign(event *schemas.SagaEvent) bool {
+	return event.AggregateType != "" && event.AggregateType != schemas.AggregateOrder
 }

@@ -22,3 +22,12 @@ func TestRead_RejectsReassignedSchemaID(t *testing.T) {
 	_, err := Read(t.Context(), compensatedDecoder{}, record)
 	require.ErrorContains(t, err, "schema ID refers to SagaCompensated")
 }
+
+func TestFromMessage_IgnoresOtherAggregates(t *testing.T) {
+	t.Parallel()
+	for aggregate, want := range map[string]int64{schemas.AggregateOrder: 1, "": 1, "booking": 0} {
+		out, err := FromMessage(&schemas.SagaEvent{Type: "SagaCompensated", AggregateType: aggregate, AggregateID: "1"})
+		require.NoError(t, err)
+		require.Equal(t, want, out.OrderID, aggregate)
+	}
+}

@@ -77,10 +77,11 @@ func (e Envelope) Event(r *kgo.Record) (*sagastore.Event, string) {
 	if reason != "" {
 		return nil, reason
 	}
+	published, _ := headerText(Headers(r), e.withDefaults().ID)
 	_, versioned := headerText(Headers(r), e.withDefaults().Version)
 	return &sagastore.Event{
 		ID: m.ID, Type: m.Type, Aggregate: sagastore.Key{Type: strings.TrimPrefix(r.Topic, schemas.TopicPrefix), ID: m.Key}, Version: m.Version,
-		Payload: r.Value, TraceParent: m.TraceParent, CreatedAt: m.Time, Unversioned: !versioned,
+		Payload: r.Value, TraceParent: m.TraceParent, CreatedAt: m.Time, Unversioned: !versioned, PublishedID: published,
 		Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp},
 	}, ""
 }

@@ -75,13 +75,16 @@ func sagaEvent(k Key, e saga.Emission) schemas.SagaEvent {
 	out := schemas.SagaEvent{
 		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, BegunBy: e.Saga.EventType, EventRole: e.Saga.Kind.String(),
 		Revision: e.Saga.Revision, Reason: sanitize(reasonOf(e)), Destinations: []schemas.DestinationState{},
+		AggregateType: k.Type, State: e.Saga.State.String(), Attention: sanitize(e.Saga.Attention), Canceled: e.Saga.Canceled(),
+		RejectedBy: e.Saga.Cause,
 	}
 	for _, t := range e.Saga.Steps {
 		state := t.State.String()
 		if t.Dir == saga.Undo {
 			state = "undo " + state
 		}
-		out.Destinations = append(out.Destinations, schemas.DestinationState{Name: t.Dest, State: state, Reason: sanitize(t.Reason)})
+		out.Destinations = append(out.Destinations,
+			schemas.DestinationState{Name: t.Dest, State: state, Reason: sanitize(t.Reason), Undone: e.Saga.Undone(t)})
 	}
 	return out
 }
@@ -99,7 +102,7 @@ func (u *unitOfWork) stepEvent(k Key, e saga.Emission) schemas.StepEvent {
 		Type: e.Kind.String(), SagaID: uuid.UUID(e.Saga.ID), AggregateID: k.ID, Destination: e.Step.Dest,
 		Direction: e.Step.Dir.String(), Seq: e.Step.Seq,
 		Attempt: int32(e.Step.Attempt), SpecHash: ev.specHash, ResponseStatus: int32(ev.status), UndoRequest: ev.undo,
-		Generation: e.Step.Since, Route: int32(ev.route), Redo: e.Redo(),
+		Generation: e.Step.Since, Route: int32(ev.route), Redo: e.Redo(), AggregateType: k.Type,
 	}
 	var notes []string
 	if e.Step.Reason != "" {

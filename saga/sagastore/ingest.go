@@ -32,6 +32,8 @@ type Event struct {
 	Type      string
 	Aggregate Key
 	Version   int64
+	// PublishedID is the service's own event ID, from which ID is derived.
+	PublishedID string
 	// Unversioned is set if Version is the record's offset plus one. The store adds a base to it.
 	Unversioned bool
 	// SchemaID and Payload hold the wire format. Body is the event as JSON with exact numbers, or
@@ -271,6 +273,7 @@ func (u *unitOfWork) saveEvent(e *Event, at saga.Instant) {
 		payload = nil
 	}
 	w := u.rows.events.row(newEvent)
+	w.text(e.PublishedID)
 	u.writeFacts(w, e)
 	w.uuid(e.ID)
 	w.text(e.Type)

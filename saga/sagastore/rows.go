@@ -173,7 +173,7 @@ SELECT * FROM unnest($1::ebb.new_step[])`
 FROM unnest($1::ebb.step_change[]) AS u
 WHERE t.saga_id = u.saga_id AND t.destination = u.destination AND t.direction = u.direction`
 
-	insertEvents = `INSERT INTO ebb.events (is_create, amount, currency, customer, search,
+	insertEvents = `INSERT INTO ebb.events (published_id, is_create, amount, currency, customer, search,
 	id, type, aggregate_type, aggregate_id, aggregate_version, schema_id, payload, body, encrypted,
 	traceparent, created_at, digest, reused_id, unversioned, topic_id, partition)
 SELECT * FROM unnest($1::ebb.new_event[])

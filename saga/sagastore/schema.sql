@@ -98,6 +98,7 @@ CREATE SEQUENCE ebb.completion INCREMENT BY 1024 CACHE 1;
 
 CREATE TABLE ebb.events (
 	id                uuid        PRIMARY KEY,
+	published_id      text        NOT NULL DEFAULT '', -- the service's own event ID, from which id is derived
 	type              text        NOT NULL,
 	aggregate_type    text        NOT NULL,
 	aggregate_id      text        NOT NULL,
@@ -552,7 +553,7 @@ CREATE TYPE ebb.step_change AS (
 	looking_up boolean, sent_until timestamptz, undo_by_key boolean, park_rejection boolean, spec_version int, since_epoch bigint
 );
 CREATE TYPE ebb.new_event AS (
-	is_create boolean, amount numeric, currency text, customer text, search text[],
+	published_id text, is_create boolean, amount numeric, currency text, customer text, search text[],
 	id uuid, type text, aggregate_type text, aggregate_id text, aggregate_version bigint, schema_id int, payload bytea, body bytea, encrypted boolean,
 	traceparent text, created_at timestamptz, digest bytea, reused_id uuid, unversioned boolean, topic_id uuid, partition int
 );
