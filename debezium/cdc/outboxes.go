@@ -2,159 +2,195 @@ package cdc
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/sources"
 )
 
-// RowKeySQL is an expression that identifies an outbox row. Unlike xmin or ctid, it survives an
-// update, a dump and a copy of the table.
-const RowKeySQL = `sha256(convert_to(concat_ws('/', id, aggregatetype, aggregateid), 'UTF8'))`
-
-// Outbox is a service's outbox table that is published, or that Ebb has published before.
+// Outbox compares a source's table with Ebb's record of it.
 type Outbox struct {
-	// Name has the form schema.table.
-	Name string
-	// Columns maps column names to type names. It is empty if the table does not exist.
-	Columns map[string]string
-	// Start is when Ebb first published the table. It is zero if someone else did, in which case the
-	// rows that predate the publication are unknown.
+	Layout
+	// Start is when Ebb created the source's first slot. It is zero if the rows that predate the source
+	// are unknown, because the record was lost or the source now maps other rows.
 	Start time.Time
-	// Interrupted reports whether the table has left the publication since the last recovery, even if
+	// Interrupted reports whether the table has left its publication since the last recovery, even if
 	// it was added back.
 	Interrupted bool
+	// Moved reports whether the table is now on another server, timeline or database.
+	Moved bool
+	// PublicationReplaced reports whether the publication was dropped, as by the restore of a dump.
+	PublicationReplaced bool
+	// Gap is the loss that an unfinished recovery has recorded.
+	Gap Gap
 
-	membership uint32 // zero if the table is not published
+	recorded bool
+	current  placement
 }
 
-// Exists reports whether the table exists.
-func (o Outbox) Exists() bool { return len(o.Columns) > 0 }
-
-// Timed reports whether rows record when they were written.
-func (o Outbox) Timed() bool {
-	return o.Columns["created_at"] == "timestamptz" || o.Columns["created_at"] == "timestamp"
+// Gap describes why a source's topic may lack rows. The zero value means that there is none.
+type Gap struct {
+	Reason string
+	// Restored reports whether the table's database may have lost commits.
+	Restored bool
+	// Unbounded reports whether rows may be missing from before the last one that was streamed.
+	Unbounded bool
 }
 
-// Serial reports whether IDs are integers, which are assumed to increase within an aggregate.
-func (o Outbox) Serial() bool {
-	return slices.Contains([]string{"int2", "int4", "int8"}, o.Columns["id"])
-}
-
-// Versioned reports whether rows carry their aggregate's version.
-func (o Outbox) Versioned() bool { return o.Columns["version"] != "" }
-
-// Identifier returns the table name quoted for SQL.
-func (o Outbox) Identifier() string { return sanitizeTables([]string{o.Name}) }
-
-// Limitations describes what a recovery cannot determine about the table's rows, and the remedy.
-func (o Outbox) Limitations() (out []string) {
-	if !o.Timed() {
-		out = append(out, "no created_at timestamp: a recovery cannot tell lost rows from those past retention and will hold them; "+
-			"add created_at timestamptz DEFAULT clock_timestamp()")
-	}
-	if !o.Timed() && !o.Serial() && !o.Versioned() {
-		out = append(out, "no column orders the rows: a recovery will hold aggregates that lost several events; add created_at or version")
-	}
-	if o.Start.IsZero() {
-		out = append(out, "not published by ebb migrate: a recovery cannot tell lost rows from earlier ones and will hold them")
-	}
-	return out
+// placement identifies where a table is published. OIDs are zero for missing objects.
+type placement struct {
+	server                  string
+	publication, membership uint32
 }
 
 // Adding a table to a publication creates a pg_publication_rel row, so its OID identifies one
-// uninterrupted membership. A table that is published implicitly has only its own OID.
-const outboxesSQL = `WITH tables AS (
-	SELECT n.nspname || '.' || c.relname AS name, c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-), published AS (
-	SELECT c.name, coalesce(r.oid, c.oid) AS membership
-	FROM pg_publication_tables t JOIN tables c ON c.name = t.schemaname || '.' || t.tablename JOIN pg_publication p USING (pubname)
-	LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid AND r.prrelid = c.oid
-	WHERE t.pubname = $1 AND c.name <> ALL ($2) AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attname = 'aggregatetype')
-)
-SELECT name, (SELECT jsonb_object_agg(attname, typname) FROM pg_attribute JOIN pg_type y ON y.oid = atttypid
-		WHERE attrelid = c.oid AND attnum > 0),
-	o.started_at, o.membership IS NOT NULL AND o.membership IS DISTINCT FROM p.membership, coalesce(p.membership, 0)
-FROM published p FULL JOIN ebb.outboxes o USING (name) LEFT JOIN tables c USING (name) ORDER BY name`
+// uninterrupted membership. A table that is published implicitly has only its own OID. The timeline
+// is taken from the WAL, because the control file lags after a promotion.
+var placementSQL = `SELECT concat_ws('/', (SELECT system_identifier FROM pg_control_system()), left(pg_walfile_name(pg_current_wal_lsn()), 8),
+		(SELECT oid FROM pg_database WHERE datname = current_database())),
+	coalesce(p.oid, 0), coalesce((SELECT oid FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = c.oid),
+		(SELECT c.oid FROM pg_publication_tables WHERE pubname = p.pubname AND schemaname || '.' || tablename = $2), 0)
+FROM ` + "(SELECT " + pgsession.TableOID("$2::text") + ") c (oid) LEFT JOIN pg_publication p ON p.pubname = $1"
 
-// Outboxes returns the published and the remembered outboxes other than DefaultTables, by name. It
-// returns none if the database has not been migrated.
-func Outboxes(ctx context.Context, db pgsession.Database, publication string) ([]Outbox, error) {
-	if missing, err := pgsession.MissingTables(ctx, db, []string{"ebb.outboxes"}); err != nil || len(missing) > 0 {
-		return nil, err
-	}
-	rows, _ := db.Query(ctx, outboxesSQL, Config{Publication: publication}.withDefaults().Publication, DefaultTables())
-	out, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (o Outbox, err error) {
-		var start *time.Time
-		if err = row.Scan(&o.Name, &o.Columns, &start, &o.Interrupted, &o.membership); start != nil {
-			o.Start = *start
-		}
+// ReadOutbox inspects a source's table through conn and compares it with the record in ebb, which is
+// Ebb's database. slot is the slot of Ebb's own stream. It requires no privileges on the table.
+func ReadOutbox(ctx context.Context, ebb, conn pgsession.Database, spec *sources.Spec, slot string) (o Outbox, err error) {
+	if o.Layout, err = ReadLayout(ctx, conn, spec); err != nil {
 		return o, err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("list outboxes: %w", err)
 	}
-	return out, nil
-}
-
-// Beginner is a connection or a pool.
-type Beginner interface {
-	Begin(ctx context.Context) (pgx.Tx, error)
-}
-
-// Remember records a published table, unless it is already known. If Setup has just published it,
-// pass added to exclude its current rows from recoveries.
-func (o Outbox) Remember(ctx context.Context, db Beginner, added bool) error {
-	err := pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
-		tag, err := tx.Exec(ctx, `INSERT INTO ebb.outboxes (name, membership, started_at)
-			VALUES ($1, $2, CASE WHEN $3 THEN clock_timestamp() END) ON CONFLICT DO NOTHING`, o.Name, o.membership, added)
-		if err != nil || !added || tag.RowsAffected() == 0 {
-			return err
-		}
-		_, err = tx.Exec(ctx, "INSERT INTO ebb.excluded_rows (outbox, key, prior) SELECT DISTINCT $1, "+RowKeySQL+", true FROM "+o.Identifier(),
-			o.Name)
-		return err
-	})
+	now := &o.current
+	err = conn.QueryRow(ctx, placementSQL, spec.Stream(slot).Publication, spec.Outbox.Table).Scan(&now.server, &now.publication, &now.membership)
 	if err != nil {
-		return fmt.Errorf("record outbox %s: %w", o.Name, err)
+		return o, fmt.Errorf("read publication of %s: %w", spec.Outbox.Table, err)
+	}
+	var was placement
+	var table, rowKey string
+	var start pgtype.Timestamptz
+	err = ebb.QueryRow(ctx, `SELECT name, row_key, server, publication, membership, started_at, gap, restored, unbounded
+		FROM ebb.outboxes WHERE aggregate = $1`, spec.Aggregate).
+		Scan(&table, &rowKey, &was.server, &was.publication, &was.membership, &start, &o.Gap.Reason, &o.Gap.Restored, &o.Gap.Unbounded)
+	if o.recorded = err == nil; errors.Is(err, pgx.ErrNoRows) {
+		was = *now
+	} else if err != nil {
+		return o, fmt.Errorf("read record of source %s: %w", spec.Aggregate, err)
+	}
+	o.Interrupted = now.membership == 0 || now.membership != was.membership
+	o.Moved, o.PublicationReplaced = now.server != was.server, now.publication != was.publication
+	if rowKey == RowKeySQL(spec) && (table == spec.Outbox.Table || !o.Interrupted) { // a rename keeps the membership
+		o.Start = start.Time
+	}
+	return o, nil
+}
+
+// Problem returns why the source requires a recovery, or "". It does not check the slot.
+func (o Outbox) Problem() string {
+	switch table := o.Spec.Outbox.Table; {
+	case !o.Exists():
+		return "table " + table + " does not exist"
+	case o.Gap.Reason != "":
+		return o.Gap.Reason
+	case o.Moved:
+		return "its database was restored, failed over or replaced"
+	case o.Interrupted:
+		return "table " + table + " left its publication"
+	}
+	return ""
+}
+
+// GapError means that a source must not be streamed, because new rows would overtake missed ones.
+type GapError struct {
+	Source, Reason string
+	// NoTable reports whether the table is missing, so that a recovery cannot run yet.
+	NoTable bool
+}
+
+func (e *GapError) Error() string { return fmt.Sprintf("source %s: %s; %s", e.Source, e.Reason, e.Fix()) }
+
+// Fix returns the operator's next step.
+func (e *GapError) Fix() string {
+	fix := fmt.Sprintf("run `ebb recover --source %s` to send the missed events", e.Source)
+	if e.NoTable {
+		return fmt.Sprintf("recreate it and %s, or run `ebb source remove %s` if it is retired", fix, e.Source)
+	}
+	return fix
+}
+
+// IsRejected reports that retrying does not help until an operator acts.
+func (*GapError) IsRejected() bool { return true }
+
+// Err returns a [*GapError] if the source has a [Outbox.Problem].
+func (o Outbox) Err() error {
+	if reason := o.Problem(); reason != "" {
+		return &GapError{Source: o.Spec.Aggregate, Reason: reason, NoTable: !o.Exists()}
 	}
 	return nil
 }
 
-// Recovered records that the table's gap was republished, which clears Interrupted. The rows with
-// the skipped keys are excluded from later recoveries. If backfilled is set, the rows that predate
-// the publication are no longer excluded.
-func (o Outbox) Recovered(ctx context.Context, db Beginner, skipped [][]byte, backfilled bool) error {
-	err := pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
+// CheckSource returns a [*GapError] if the source's table has left its publication, its database has
+// changed, or its recovery is unfinished. The arguments are those of [ReadOutbox].
+func CheckSource(ctx context.Context, ebb, conn pgsession.Database, spec *sources.Spec, slot string) error {
+	o, err := ReadOutbox(ctx, ebb, conn, spec, slot)
+	if err != nil {
+		return err
+	}
+	return o.Err()
+}
+
+// Writer is a connection or a pool.
+type Writer interface {
+	pgsession.Database
+	Begin(ctx context.Context) (pgx.Tx, error)
+	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
+}
+
+// RecordGap stops the source's stream until [Outbox.Recovered] is called. It adds to an earlier gap,
+// and does not require the source's database.
+func RecordGap(ctx context.Context, ebb Writer, aggregate string, gap Gap) error {
+	_, err := ebb.Exec(ctx, `INSERT INTO ebb.outboxes AS o (aggregate, gap, restored, unbounded) VALUES ($1, $2, $3, $4)
+		ON CONFLICT (aggregate) DO UPDATE SET gap = $2, restored = o.restored OR $3, unbounded = o.unbounded OR $4`,
+		aggregate, gap.Reason, gap.Restored, gap.Unbounded)
+	if err != nil {
+		return fmt.Errorf("record gap of source %s: %w", aggregate, err)
+	}
+	return nil
+}
+
+// save records the table's current placement and clears its gap.
+func (o Outbox) save(ctx context.Context, ebb Writer, start time.Time) error {
+	_, err := ebb.Exec(ctx, `INSERT INTO ebb.outboxes (aggregate, name, row_key, server, publication, membership, started_at)
+		VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT (aggregate) DO UPDATE SET name = $2, row_key = $3, server = $4, publication = $5,
+			membership = $6, started_at = $7, gap = '', restored = false, unbounded = false`,
+		o.Spec.Aggregate, o.Spec.Outbox.Table, RowKeySQL(o.Spec), o.current.server, o.current.publication, o.current.membership,
+		pgtype.Timestamptz{Time: start, Valid: !start.IsZero()})
+	return err
+}
+
+// Recovered records that the gap was republished, which lets the stream resume. Later recoveries
+// ignore the rows and lost events with the excluded keys. If backfilled is set, the rows that predate
+// the source are no longer excluded.
+func (o Outbox) Recovered(ctx context.Context, ebb Writer, excluded [][]byte, backfilled bool) error {
+	start := o.Start
+	if start.IsZero() { // an operator has now decided on every row, but their ages remain unknown
+		start = time.Unix(0, 0)
+	}
+	err := pgx.BeginFunc(ctx, ebb, func(tx pgx.Tx) error {
+		if err := o.save(ctx, tx, start); err != nil {
+			return err
+		}
 		var b pgx.Batch
-		b.Queue("INSERT INTO ebb.outboxes (name, membership) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET membership = $2",
-			o.Name, o.membership)
-		b.Queue(`INSERT INTO ebb.excluded_rows (outbox, key, prior) SELECT DISTINCT $1, unnest($2::bytea[]), false
-			ON CONFLICT (outbox, key) DO UPDATE SET prior = false`, o.Name, skipped)
-		b.Queue("DELETE FROM ebb.excluded_rows WHERE outbox = $1 AND prior AND $2", o.Name, backfilled)
+		b.Queue(`INSERT INTO ebb.excluded_rows (aggregate, key, prior) SELECT DISTINCT $1, unnest($2::bytea[]), false
+			ON CONFLICT (aggregate, key) DO UPDATE SET prior = false`, o.Spec.Aggregate, excluded)
+		b.Queue("DELETE FROM ebb.excluded_rows WHERE aggregate = $1 AND prior AND $2", o.Spec.Aggregate, backfilled)
 		return tx.SendBatch(ctx, &b).Close()
 	})
 	if err != nil {
-		return fmt.Errorf("record recovery of outbox %s: %w", o.Name, err)
-	}
-	return nil
-}
-
-// Forget deletes the record of a table that was removed from the publication on purpose.
-func Forget(ctx context.Context, db pgsession.Database, table string) error {
-	outboxes, err := Outboxes(ctx, db, DefaultPublication)
-	if err != nil {
-		return err
-	}
-	if slices.ContainsFunc(outboxes, func(o Outbox) bool { return o.Name == table && o.membership != 0 }) {
-		return fmt.Errorf("%s is still published; first run ALTER PUBLICATION %s DROP TABLE %[1]s", table, DefaultPublication)
-	}
-	rows, _ := db.Query(ctx, "DELETE FROM ebb.outboxes WHERE name = $1", table)
-	if rows.Close(); rows.Err() != nil {
-		return fmt.Errorf("forget outbox %s: %w", table, rows.Err())
+		return fmt.Errorf("record recovery of source %s: %w", o.Spec.Aggregate, err)
 	}
 	return nil
 }

@@ -482,22 +482,29 @@ CREATE TABLE ebb.slot_state (
 );
 COMMENT ON TABLE ebb.slot_state IS 'The last observed state of each replication slot.';
 
--- Not journaled: a restore rewinds these tables together with the publication and the outboxes.
+-- Not journaled: if a restore loses a source's record, a recovery holds its rows.
 CREATE TABLE ebb.outboxes (
-	name       text PRIMARY KEY, -- schema.table
-	membership oid  NOT NULL, -- the table's entry in the publication; changes if the table is removed and added back
-	started_at timestamptz -- null if the table was not published by `ebb migrate`
+	aggregate   text    PRIMARY KEY,
+	name        text    NOT NULL DEFAULT '', -- schema.table
+	row_key     text    NOT NULL DEFAULT '', -- the expression that produced the keys in excluded_rows
+	server      text    NOT NULL DEFAULT '', -- system identifier, timeline and database OID
+	publication oid     NOT NULL DEFAULT 0,
+	membership  oid     NOT NULL DEFAULT 0, -- the table's entry in the publication; changes if the table is removed and added back
+	started_at  timestamptz, -- null if the rows that predate the source are unknown
+	gap         text    NOT NULL DEFAULT '', -- why the topic may lack rows; stops the stream until a recovery finishes
+	restored    boolean NOT NULL DEFAULT false, -- the table's database may have lost commits
+	unbounded   boolean NOT NULL DEFAULT false -- the gap may start before the last streamed row
 );
-COMMENT ON TABLE ebb.outboxes IS 'The outbox tables of services that have been published.';
+COMMENT ON TABLE ebb.outboxes IS 'The outbox table of each source, as of its start or its last recovery.';
 
 -- Exempt from retention, because an outbox may keep its rows forever.
 CREATE TABLE ebb.excluded_rows (
-	outbox text    NOT NULL REFERENCES ebb.outboxes ON DELETE CASCADE,
-	key    bytea   NOT NULL, -- SHA-256 of the event ID and the aggregate
-	prior  boolean NOT NULL, -- the row predates the publication; otherwise an operator skipped it
-	PRIMARY KEY (outbox, key)
+	aggregate text    NOT NULL REFERENCES ebb.outboxes ON DELETE CASCADE,
+	key       bytea   NOT NULL, -- SHA-256 of a row's ID and key, or the ID of an event whose loss was accepted
+	prior     boolean NOT NULL, -- the row predates the source; otherwise an operator excluded it
+	PRIMARY KEY (aggregate, key)
 );
-COMMENT ON TABLE ebb.excluded_rows IS 'Outbox rows that `ebb recover` does not republish.';
+COMMENT ON TABLE ebb.excluded_rows IS 'Outbox rows that `ebb recover` does not republish, and lost events that it no longer lists.';
 
 CREATE TABLE ebb.database_identities (
 	number        int         PRIMARY KEY CHECK (number > 0),

@@ -1,0 +1,161 @@
+package cdc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/ebbline/ebb/internal/failpoint"
+	"github.com/ebbline/ebb/internal/pgsession"
+	"github.com/ebbline/ebb/sources"
+)
+
+// starting is the gap of a source whose slot may exist but whose prior rows are not yet recorded.
+const starting = "its setup was interrupted"
+
+// StartSource creates a source's slot in the database at dsn, and records in ebb which rows predate it.
+// Each row is either recorded or streamed, never both. slot is the slot of Ebb's own stream.
+//
+// Call it after creating the publication and before registering the source. It is safe to interrupt
+// and repeat. It returns a [*GapError] if a registered source has lost its slot, because a new one
+// would hide the missed rows. If the slot exists without a record, the prior rows remain unknown.
+func StartSource(ctx context.Context, ebb Writer, spec *sources.Spec, dsn, slot string) (created bool, err error) {
+	conn, err := pgsession.Connect(ctx, dsn, "ebb-source")
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	if _, err := conn.Exec(ctx, "SELECT pg_advisory_lock($1)", int64(setupLock)); err != nil {
+		return false, fmt.Errorf("acquire setup lock: %w", err)
+	}
+	o, err := ReadOutbox(ctx, ebb, conn, spec, slot)
+	if err != nil {
+		return false, err
+	}
+	set, err := sources.Load(ctx, ebb)
+	if err != nil {
+		return false, err
+	}
+	old, name := set.Get(spec.Aggregate), spec.Stream(slot).Slot
+	registered := !old.Removed && old.HasStream() && old.Outbox.Database == spec.Outbox.Database
+	exists, err := checkSlot(ctx, conn, name)
+	_, lost := errors.AsType[*SlotLostError](err)
+	switch {
+	case err != nil && !lost:
+		return false, err
+	case registered && !exists:
+		return false, &GapError{Source: spec.Aggregate, Reason: "slot " + name + " is missing or lost"}
+	case exists && (registered || o.Gap.Reason != starting):
+		return false, o.adopt(ctx, ebb)
+	case exists || lost:
+		if _, err := conn.Exec(ctx, "SELECT pg_drop_replication_slot($1)", name); err != nil {
+			return false, fmt.Errorf("drop slot %q: %w", name, err)
+		}
+	}
+	if err := RecordGap(ctx, ebb, spec.Aggregate, Gap{Reason: starting}); err != nil {
+		return false, err
+	}
+	return true, o.start(ctx, ebb, conn, dsn, name)
+}
+
+// adopt updates the record of a source that has a slot, unless that would hide a gap.
+func (o Outbox) adopt(ctx context.Context, ebb Writer) error {
+	if o.Problem() != "" {
+		return nil
+	}
+	if err := o.save(ctx, ebb, o.Start); err != nil {
+		return fmt.Errorf("record source %s: %w", o.Spec.Aggregate, err)
+	}
+	return nil
+}
+
+// start creates the slot and records the rows that are visible in its snapshot.
+func (o Outbox) start(ctx context.Context, ebb Writer, conn *pgx.Conn, dsn, slot string) error {
+	cfg, err := pgsession.Parse(dsn, "ebb-source")
+	if err != nil {
+		return err
+	}
+	cfg.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol
+	cfg.RuntimeParams["replication"], cfg.RuntimeParams["client_encoding"], cfg.RuntimeParams["statement_timeout"] = "database", "UTF8", "0"
+	replication, err := pgx.ConnectConfig(ctx, cfg)
+	if err != nil {
+		return fmt.Errorf("open replication connection: %w", err)
+	}
+	defer func() { _ = replication.Close(context.WithoutCancel(ctx)) }()
+	start := time.Now()
+	if err := createSlotWithSnapshot(ctx, replication, conn, slot); err != nil {
+		return err
+	}
+	if err := failpoint.Hit("source.slot"); err != nil {
+		return err
+	}
+	err = pgx.BeginFunc(ctx, ebb, func(tx pgx.Tx) error {
+		if err := o.save(ctx, tx, start); err != nil {
+			return err
+		}
+		return o.excludeRows(ctx, tx, replication)
+	})
+	if err != nil {
+		return fmt.Errorf("record the existing rows of %s: %w", o.Spec.Outbox.Table, err)
+	}
+	return nil
+}
+
+// createSlotWithSnapshot leaves replication in a transaction that sees exactly the rows that the
+// slot will not deliver.
+func createSlotWithSnapshot(ctx context.Context, replication, conn *pgx.Conn, slot string) error {
+	var version int
+	if err := conn.QueryRow(ctx, "SELECT current_setting('server_version_num')::int").Scan(&version); err != nil {
+		return fmt.Errorf("read server version: %w", err)
+	}
+	options, wait := "USE_SNAPSHOT", Config{}.withDefaults().SlotWait
+	if version >= 170000 {
+		options = "(SNAPSHOT 'use', FAILOVER true)"
+	}
+	for _, sql := range []string{
+		fmt.Sprintf("SET lock_timeout = %d; SET idle_in_transaction_session_timeout = 0", wait.Milliseconds()),
+		"BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ",
+		"CREATE_REPLICATION_SLOT " + pgx.Identifier{slot}.Sanitize() + " LOGICAL pgoutput " + options,
+	} {
+		_, err := replication.PgConn().Exec(ctx, sql).ReadAll()
+		if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "55P03" { // lock_not_available
+			return &SlotWaitError{Slot: slot, Waited: wait, Running: oldestTransactions(ctx, conn)}
+		}
+		if err != nil {
+			return fmt.Errorf("create slot %q: %w", slot, err)
+		}
+	}
+	return nil
+}
+
+// excludeRows replaces the source's excluded rows with those that are visible to snapshot.
+func (o Outbox) excludeRows(ctx context.Context, tx pgx.Tx, snapshot *pgx.Conn) error {
+	if _, err := tx.Exec(ctx, "DELETE FROM ebb.excluded_rows WHERE aggregate = $1", o.Spec.Aggregate); err != nil {
+		return err
+	}
+	const batchSize = 10_000
+	var key []byte
+	var keys [][]byte
+	flush := func() error {
+		_, err := tx.Exec(ctx, "INSERT INTO ebb.excluded_rows (aggregate, key, prior) SELECT $1, unnest($2::bytea[]), true ON CONFLICT DO NOTHING",
+			o.Spec.Aggregate, keys)
+		keys = keys[:0]
+		return err
+	}
+	// ForEachRow returns the error
+	rows, _ := snapshot.Query(ctx, "SELECT "+RowKeySQL(o.Spec)+" FROM "+o.Spec.Outbox.Identifier())
+	_, err := pgx.ForEachRow(rows, []any{&key}, func() error {
+		if keys = append(keys, key); len(keys) < batchSize {
+			return nil
+		}
+		return flush()
+	})
+	if err != nil {
+		return err
+	}
+	return flush()
+}
