@@ -92,9 +92,6 @@ func (c *recoverCmd) Run(e *env) error {
 	}
 	defer s.Close()
 	out, err := c.recover(e, s, cdc, c.republishConfig(e, s, since))
-	if cmderr.Is[*republish.HeldError](err) {
-		return errors.Join(printOne(e, out, func(w io.Writer, r recovery.Result) { printHeldRows(w, r.Stream) }), err)
-	}
 	if err != nil {
 		return e.dialer(c.connFlags).KafkaError(err)
 	}
@@ -188,26 +185,8 @@ func (c *recoverCmd) print(w io.Writer, r recovery.Result) {
 			verb = "to republish"
 		}
 		fmt.Fprintf(w, "outbox events %s: %d (%s)\n", verb, r.Stream.Events, since)
-		printOutboxPlans(w, r.Stream)
 	}
 	printConnectorState(w, r)
-}
-
-func printOutboxPlans(w io.Writer, loss *republish.Loss) {
-	for _, p := range loss.Outboxes {
-		fmt.Fprintf(w, "outbox %s: %d new events that can cause calls; not sent: %d from before its publication, %d past retention, "+
-			"%d skipped, %d held\n", p.Table, p.New, p.Prior, p.Expired, p.Skipped, len(p.Held))
-	}
-	printHeldRows(w, loss)
-}
-
-// printHeldRows lists every held row, because --release and --skip-held apply to all of them.
-func printHeldRows(w io.Writer, loss *republish.Loss) {
-	for _, p := range loss.Outboxes {
-		for _, row := range p.Held {
-			fmt.Fprintf(w, "HELD        %s:%s  %s  %s\n", p.Table, row.ID, row.Aggregate, row.Reason)
-		}
-	}
 }
 
 func printConnectorState(w io.Writer, r recovery.Result) {

@@ -47,21 +47,5 @@ func PublicationProblems(ctx context.Context, db pgsession.Database, name string
 			fix,
 		})
 	}
-	outboxes, err := cdc.Outboxes(ctx, db, name)
-	for _, o := range outboxes {
-		if o.Interrupted {
-			out = append(out, interrupted(o, name))
-		}
-	}
-	return out, err
-}
-
-func interrupted(o cdc.Outbox, publication string) Problem {
-	what := fmt.Sprintf("outbox %s left publication %s: the events written while it was out were not streamed", o.Name, publication)
-	fix := "stop all services, then run `ebb recover` to publish the table and send the missed events"
-	if !o.Exists() {
-		what = fmt.Sprintf("outbox %s was published but no longer exists", o.Name)
-		fix = "recreate the table, " + fix
-	}
-	return Problem{Publication, true, what, fmt.Sprintf("%s; if it is retired, run `ebb migrate --forget-outbox %s`", fix, o.Name)}
+	return out, nil
 }

@@ -219,9 +219,7 @@ func (c Config) describe(ctx context.Context, w *window, kept map[string]time.Ti
 		}
 	}
 	for i, table := range c.Outboxes {
-		// Rows that predate the publication, or that an operator skipped, are not expected in Kafka.
-		rows, err := c.Pool.Query(ctx, `SELECT id, aggregatetype, aggregateid, type, version, created_at FROM `+quote(table)+`
-			WHERE id = ANY($1) AND `+cdc.RowKeySQL+` NOT IN (SELECT key FROM ebb.excluded_rows WHERE outbox = $2)`, lost[i], table)
+		rows, err := c.Pool.Query(ctx, `SELECT id, aggregatetype, aggregateid, type, version, created_at FROM `+quote(table)+` WHERE id = ANY($1)`, lost[i])
 		if err != nil {
 			return fmt.Errorf("read missing rows: %w", err)
 		}

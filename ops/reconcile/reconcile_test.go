@@ -210,36 +210,3 @@ func TestRun_RejectsOversizedWindow(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
-
-func TestRun_ComparesOrSkipsEveryPublishedOutbox(t *testing.T) {
-	t.Parallel()
-	b := setup(t)
-	shop := outbox.Table{Schema: "shop", Name: "outbox"}
-	b.exec(shop.DDL())
-	b.exec(`CREATE TABLE public.plain (id bigserial, aggregatetype text, aggregateid text, type text, payload jsonb);
-		CREATE TABLE public.random (LIKE shop.outbox INCLUDING DEFAULTS);
-		ALTER PUBLICATION ebb_outbox_pub ADD TABLE shop.outbox, plain, random;
-		INSERT INTO random (id, aggregatetype, aggregateid, type, payload, version, schema_version)
-			VALUES ('ffffffff-0000-4000-8000-000000000000', 'shop', '1', 'T', '', 1, 1)`)
-	require.NoError(t, pgx.BeginFunc(t.Context(), b.pool, func(tx pgx.Tx) error {
-		_, err := shop.Write(t.Context(), tx,
-			outbox.Event{AggregateType: "shop", AggregateID: "1", Type: "T", Payload: []byte{1}, Version: 1, SchemaVersion: 1})
-		return err
-	}))
-	b.lose()
-	b.stream()
-	report := b.run()
-	require.Len(t, report.Missing, 1)
-	require.Equal(t, "shop.outbox", report.Missing[0].Table)
-	require.Len(t, report.Skipped, 2)
-	require.Equal(t, "public.plain", report.Skipped[0].Table)
-	require.Contains(t, report.Skipped[1].Reason, "not UUIDv7")
-
-	b.exec(`INSERT INTO ebb.outboxes (name, membership) VALUES ('shop.outbox', 0);
-		INSERT INTO ebb.excluded_rows SELECT 'shop.outbox', ` + cdc.RowKeySQL + `, true FROM shop.outbox`)
-	require.Empty(t, b.run().Missing, "the row predates the publication")
-
-	b.cfg.Outboxes = append(b.cfg.Outboxes, "public.plain")
-	_, err := reconcile.Run(t.Context(), b.cfg, b.from)
-	require.ErrorContains(t, err, "cannot compare outbox public.plain")
-}

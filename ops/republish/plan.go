@@ -14,22 +14,21 @@ import (
 
 // Decisions are an operator's instructions for rows that a recovery does not send on its own.
 type Decisions struct {
-	// Backfill lists tables whose rows from before their publication are sent.
+	// Backfill lists sources whose prior rows are sent.
 	Backfill []string
-	// Release lists held rows to send: "schema.table:id" in the order given, or "schema.table" for
-	// all of a table's held rows in the order in which they are listed.
+	// Release lists held rows to send: "source:id" in the order given, or "source" for
+	// all of a source's held rows in the order in which they are listed.
 	Release []string
 	// SkipHeld permanently excludes the held rows that are not released.
 	SkipHeld bool
 }
 
-// Plan describes what a recovery does with the rows of a service's outbox.
+// Plan describes what a recovery does with the rows of a source's table.
 type Plan struct {
-	Table string `json:"table"`
 	// New counts the republished rows that Ebb has no record of. Only these can start sagas.
 	New int `json:"new"`
-	// Prior, Expired and Skipped count the rows that are not sent because they predate the table's
-	// publication, predate the retention horizon, or were skipped by an operator.
+	// Prior, Expired and Skipped count the rows that are not sent because they predate the
+	// source, predate the retention horizon, or were skipped by an operator.
 	Prior   int `json:"prior"`
 	Expired int `json:"expired"`
 	Skipped int `json:"skipped"`
@@ -50,84 +49,10 @@ type HeldRow struct {
 	Reason    string `json:"reason"`
 }
 
-// HeldError means that nothing was republished because rows require an operator's decision.
-type HeldError struct{ Rows int }
-
-func (e *HeldError) Error() string {
-	return fmt.Sprintf("%d outbox rows are held, so nothing was republished; keep services stopped. Repeat the command with "+
-		"--release TABLE to send a table's held rows in the listed order, --release TABLE:ID,TABLE:ID to choose the rows and their order, "+
-		"or --skip-held to never send the rest", e.Rows)
-}
-
-// Preview fills in what Run would republish and hold. It changes nothing.
-func Preview(ctx context.Context, cfg Config, loss *Loss) error {
-	if len(loss.Reasons) == 0 {
-		return nil
-	}
-	if err := loss.plan(ctx, cfg); err != nil {
-		return err
-	}
-	err := cfg.Pool.QueryRow(ctx, `SELECT (SELECT count(*) FROM orders.outbox WHERE created_at >= $1)
-		+ (SELECT count(*) FROM ebb.outbox WHERE created_at >= $1)`, loss.Since).Scan(&loss.Events)
-	if err != nil {
-		return fmt.Errorf("count outbox rows: %w", err)
-	}
-	for _, p := range loss.Outboxes {
-		loss.Events += len(p.send)
-	}
-	return nil
-}
-
-// plan decides on the rows of the services' outboxes. Ebb's own need no plan, because their rows
-// have versions and IDs that contain their time.
-func (l *Loss) plan(ctx context.Context, cfg Config) error {
-	outboxes, err := existingOutboxes(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	for _, o := range outboxes {
-		since := l.Since
-		if o.Interrupted || slices.Contains(cfg.Backfill, o.Name) {
-			since = time.Time{}
-		}
-		rows, err := readRows(ctx, cfg, o, since)
-		if err != nil {
-			return fmt.Errorf("read rows of %s: %w", o.Name, err)
-		}
-		// Read last: retention advances the horizon before it deletes events.
-		var horizon time.Time
-		if err := cfg.Pool.QueryRow(ctx, "SELECT horizon FROM ebb.retention").Scan(&horizon); err != nil {
-			return fmt.Errorf("read retention horizon: %w", err)
-		}
-		p, err := newPlan(o, rows, horizon, cfg.Decisions)
-		if err != nil {
-			return err
-		}
-		l.Outboxes = append(l.Outboxes, p)
-	}
-	return nil
-}
-
-func existingOutboxes(ctx context.Context, cfg Config) ([]cdc.Outbox, error) {
-	outboxes, err := cdc.Outboxes(ctx, cfg.Pool, cfg.Relay.Publication)
-	return slices.DeleteFunc(outboxes, func(o cdc.Outbox) bool { return !o.Exists() }), err
-}
-
-// validate returns an error if a decision names a table that is not among outboxes.
-func (d Decisions) validate(outboxes []cdc.Outbox) error {
-	for _, name := range slices.Concat(d.Backfill, d.Release) {
-		table, _, _ := strings.Cut(name, ":")
-		if !slices.ContainsFunc(outboxes, func(o cdc.Outbox) bool { return o.Name == table }) {
-			return fmt.Errorf("%s is not a service's published outbox", table)
-		}
-	}
-	return nil
-}
-
 // newPlan decides on a table's rows. If one new row of an aggregate is in doubt, all of them are
 // held, so that none overtakes another.
 func newPlan(o cdc.Outbox, rows []row, horizon time.Time, d Decisions) (Plan, error) {
-	p := Plan{Table: o.Name, Held: []HeldRow{}, outbox: o, latest: map[string]time.Time{}}
+	p := Plan{Held: []HeldRow{}, outbox: o, latest: map[string]time.Time{}}
 	if err := d.checkReleased(o, rows); err != nil {
 		return p, err
 	}
@@ -135,22 +60,22 @@ func newPlan(o cdc.Outbox, rows []row, horizon time.Time, d Decisions) (Plan, er
 	doubts := findDoubts(o, rows, horizon)
 	var held []row
 	for _, r := range rows {
-		if !r.stored && doubts[r.aggregateName()] != "" {
+		if !r.stored && doubts[r.AggregateID] != "" {
 			held = append(held, r)
 		} else {
 			p.add(r)
 		}
 	}
-	position := func(r row) int { return slices.Index(d.Release, o.Name+":"+r.id) }
+	position := func(r row) int { return slices.Index(d.Release, o.Spec.Aggregate+":"+r.ID) }
 	slices.SortStableFunc(held, func(a, b row) int { return cmp.Compare(uint(position(a)), uint(position(b))) }) // unnamed rows last
 	for _, r := range held {
 		switch {
-		case position(r) >= 0 || slices.Contains(d.Release, o.Name):
+		case position(r) >= 0 || slices.Contains(d.Release, o.Spec.Aggregate):
 			p.add(r)
 		case d.SkipHeld:
-			p.Skipped, p.skipped = p.Skipped+1, append(p.skipped, r.key)
+			p.Skipped, p.skipped = p.Skipped+1, append(p.skipped, r.Key)
 		default:
-			p.Held = append(p.Held, HeldRow{ID: r.id, Aggregate: r.aggregateName(), Reason: doubts[r.aggregateName()]})
+			p.Held = append(p.Held, HeldRow{ID: r.ID, Aggregate: o.Spec.Aggregate + "/" + r.AggregateID, Reason: doubts[r.AggregateID]})
 		}
 	}
 	return p, nil
@@ -159,7 +84,7 @@ func newPlan(o cdc.Outbox, rows []row, horizon time.Time, d Decisions) (Plan, er
 // checkReleased rejects a mistyped ID, which SkipHeld would otherwise turn into a lost event.
 func (d Decisions) checkReleased(o cdc.Outbox, rows []row) error {
 	for _, name := range d.Release {
-		if id, ok := strings.CutPrefix(name, o.Name+":"); ok && !slices.ContainsFunc(rows, func(r row) bool { return r.id == id }) {
+		if id, ok := strings.CutPrefix(name, o.Spec.Aggregate+":"); ok && !slices.ContainsFunc(rows, func(r row) bool { return r.ID == id }) {
 			return fmt.Errorf("cannot release %s: no such row is being recovered", name)
 		}
 	}
@@ -170,11 +95,11 @@ func (d Decisions) checkReleased(o cdc.Outbox, rows []row) error {
 func (p *Plan) exclude(r row, horizon time.Time, d Decisions) bool {
 	_, latest := r.timeBounds(p.outbox)
 	switch {
-	case r.stored, r.prior && slices.Contains(d.Backfill, p.Table):
+	case r.stored, r.Prior && slices.Contains(d.Backfill, p.outbox.Spec.Aggregate):
 		return false
-	case r.prior:
+	case r.Prior:
 		p.Prior++
-	case r.skipped:
+	case r.Skipped:
 		p.Skipped++
 	case !latest.IsZero() && latest.Before(horizon):
 		p.Expired++
@@ -185,24 +110,24 @@ func (p *Plan) exclude(r row, horizon time.Time, d Decisions) bool {
 }
 
 func (p *Plan) add(r row) {
-	selected := relay.SelectedRow{Key: r.key}
+	selected := relay.SelectedRow{Key: r.Key}
 	earliest, latest := r.timeBounds(p.outbox)
 	switch {
 	case r.stored && earliest.After(r.storedAt): // written after the stored event, so it may reuse the ID
 		selected.Time = earliest
 	case r.stored: // retention may delete the event before a consumer reads this copy
 		selected.Time = r.storedAt
-	case r.prior: // a backfilled row counts as written now
+	case r.Prior: // a backfilled row counts as written now
 		selected.Time = time.Now()
 	default:
 		selected.Time = latest
 	}
 	// A stored event has the time of its publication, which may be after its successor was written.
 	// Consumers would take the earlier time as a contradiction of the rows' order.
-	if previous := p.latest[r.aggregateName()]; !r.stored && !selected.Time.IsZero() && selected.Time.Before(previous) {
+	if previous := p.latest[r.AggregateID]; !r.stored && !selected.Time.IsZero() && selected.Time.Before(previous) {
 		selected.Time = previous
 	}
-	p.latest[r.aggregateName()] = selected.Time
+	p.latest[r.AggregateID] = selected.Time
 	p.send = append(p.send, selected)
 	if !r.stored {
 		p.New++
@@ -213,11 +138,11 @@ func (p *Plan) add(r row) {
 func findDoubts(o cdc.Outbox, rows []row, horizon time.Time) map[string]string {
 	doubts, last := map[string]string{}, map[string]row{}
 	for _, r := range rows {
-		name := r.aggregateName()
+		name := r.AggregateID
 		prev, several := last[name]
 		if r.stored {
 			// The earlier row is being backfilled, or the table was added back before the recovery.
-			if several && (prev.prior || o.Interrupted) && !o.Versioned() {
+			if several && (prev.Prior || o.Interrupted) && !o.Versioned() {
 				doubts[name] = cmp.Or(doubts[name], "a later event of the aggregate has been processed")
 			}
 			continue
@@ -225,40 +150,12 @@ func findDoubts(o cdc.Outbox, rows []row, horizon time.Time) map[string]string {
 		last[name] = r
 		switch earliest, _ := r.timeBounds(o); {
 		case o.Start.IsZero():
-			doubts[name] = "may predate the table's publication"
-		case !r.prior && horizon.After(o.Start) && earliest.Before(horizon):
+			doubts[name] = "may predate the source"
+		case !r.Prior && horizon.After(o.Start) && earliest.Before(horizon):
 			doubts[name] = "may have been delivered before the retention horizon"
 		case several && !r.follows(prev, o) && doubts[name] == "":
 			doubts[name] = "the commit order of the aggregate's rows is unknown"
 		}
 	}
 	return doubts
-}
-
-func (r row) aggregateName() string { return r.aggregateType + "/" + r.aggregate }
-
-// send republishes the planned rows, or nothing if any row is held: the slot's newer events would
-// overtake it once the stream resumes.
-func (l *Loss) send(ctx context.Context, cfg Config) (err error) {
-	if err := l.plan(ctx, cfg); err != nil {
-		return err
-	}
-	var held int
-	var selections []relay.Selection
-	for _, p := range l.Outboxes {
-		held += len(p.Held)
-		selections = append(selections, relay.Selection{Table: p.Table, Rows: p.send})
-	}
-	if held > 0 {
-		return &HeldError{Rows: held}
-	}
-	if l.Events, err = relay.Republish(ctx, cfg.Relay, l.Since, selections...); err != nil {
-		return err
-	}
-	for _, p := range l.Outboxes {
-		if err := p.outbox.Recovered(ctx, cfg.Pool, p.skipped, slices.Contains(cfg.Backfill, p.Table)); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -9,56 +9,75 @@ import (
 	"github.com/ebbline/ebb/debezium/cdc"
 )
 
+func outbox(start time.Time, idType, timeType string) cdc.Outbox {
+	spec := &sources.Spec{Aggregate: "shop", Fields: sources.Fields{ID: sources.Field{Name: "n"}}}
+	if timeType != "" {
+		spec.Fields.Time.Name = "at"
+	}
+	return cdc.Outbox{Start: start, Layout: cdc.Layout{Spec: spec, Columns: map[string]string{"n": idType, "at": timeType}}}
+}
+
+type testRow struct {
+	id, aggregate          string
+	version                int64
+	at, storedAt           time.Time
+	stored, prior, skipped bool
+}
+
+func rowsOf(rows []testRow) (out []row) {
+	for _, r := range rows {
+		out = append(out, row{stored: r.stored, storedAt: r.storedAt, Row: cdc.Row{
+			Key: []byte(r.id), ID: r.id, AggregateID: r.aggregate, Version: r.version, Time: r.at, Prior: r.prior, Skipped: r.skipped,
+		}})
+	}
+	return out
+}
+
 func TestNewPlan(t *testing.T) {
 	t.Parallel()
 	day := func(n int) time.Time { return time.Date(2026, 1, n, 0, 0, 0, 0, time.UTC) }
 	table := func(id, createdAt string) cdc.Outbox {
-		return cdc.Outbox{Name: "s.o", Start: day(5), Columns: map[string]string{"id": id, "created_at": createdAt}}
+		return outbox(day(5), id, createdAt)
 	}
 	plain, serial, timed, zoneless := table("uuid", ""), table("int8", ""), table("uuid", "timestamptz"), table("uuid", "timestamp")
 	manual, readded := serial, serial
 	manual.Start, readded.Interrupted = time.Time{}, true
-	three := []row{{id: "1"}, {id: "2"}, {id: "3"}}
+	three := []testRow{{id: "1"}, {id: "2"}, {id: "3"}}
 	for name, c := range map[string]struct {
 		outbox     cdc.Outbox
-		rows       []row
+		rows       []testRow
 		horizon    time.Time
 		decisions  Decisions
 		sent, held string
 	}{
-		"prior and skipped rows": {outbox: plain, rows: []row{{id: "1", prior: true}, {id: "2", skipped: true}, {id: "3"}}, sent: "3"},
+		"prior and skipped rows": {outbox: plain, rows: []testRow{{id: "1", prior: true}, {id: "2", skipped: true}, {id: "3"}}, sent: "3"},
 		"backfill": {
-			outbox: timed, rows: []row{{id: "1", prior: true, at: day(1)}, {id: "2", skipped: true}}, horizon: day(10),
-			decisions: Decisions{Backfill: []string{"s.o"}}, sent: "1",
+			outbox: timed, rows: []testRow{{id: "1", prior: true, at: day(1)}, {id: "2", skipped: true}}, horizon: day(10),
+			decisions: Decisions{Backfill: []string{"shop"}}, sent: "1",
 		},
-		"past retention":           {outbox: timed, rows: []row{{id: "1", at: day(9)}, {id: "2", at: day(11)}}, horizon: day(10), sent: "2"},
-		"unknown zone":             {outbox: zoneless, rows: []row{{id: "1", at: day(8)}, {id: "2", at: day(11)}}, horizon: day(10), held: "2"},
+		"past retention":           {outbox: timed, rows: []testRow{{id: "1", at: day(9)}, {id: "2", at: day(11)}}, horizon: day(10), sent: "2"},
+		"unknown zone":             {outbox: zoneless, rows: []testRow{{id: "1", at: day(8)}, {id: "2", at: day(11)}}, horizon: day(10), held: "2"},
 		"no time, nothing purged":  {outbox: serial, rows: three, horizon: day(4), sent: "123"},
-		"no time, possibly purged": {outbox: serial, rows: []row{{id: "1", stored: true}, {id: "2"}}, horizon: day(10), sent: "1", held: "2"},
+		"no time, possibly purged": {outbox: serial, rows: []testRow{{id: "1", stored: true}, {id: "2"}}, horizon: day(10), sent: "1", held: "2"},
 		"published manually":       {outbox: manual, rows: three, held: "123"},
-		"no order":                 {outbox: plain, rows: []row{{id: "1"}, {id: "2", aggregate: "b"}, {id: "3"}}, sent: "2", held: "13"},
-		"equal times":              {outbox: timed, rows: []row{{id: "1", at: day(6)}, {id: "2", at: day(6)}}, held: "12"},
-		"IDs contradict times":     {outbox: table("int8", "timestamptz"), rows: []row{{id: "2", at: day(6)}, {id: "1", at: day(7)}}, held: "21"},
-		"versions":                 {outbox: plain, rows: []row{{id: "2", version: "1"}, {id: "1", version: "2"}}, sent: "21"},
-		"overtaken":                {outbox: readded, rows: []row{{id: "1"}, {id: "2", stored: true}}, sent: "2", held: "1"},
-		"release table":            {outbox: plain, rows: three, decisions: Decisions{Release: []string{"s.o"}}, sent: "123"},
-		"release one row":          {outbox: plain, rows: three, decisions: Decisions{Release: []string{"s.o:2"}}, sent: "2", held: "13"},
+		"no order":                 {outbox: plain, rows: []testRow{{id: "1"}, {id: "2", aggregate: "b"}, {id: "3"}}, sent: "2", held: "13"},
+		"equal times":              {outbox: timed, rows: []testRow{{id: "1", at: day(6)}, {id: "2", at: day(6)}}, held: "12"},
+		"IDs contradict times":     {outbox: table("int8", "timestamptz"), rows: []testRow{{id: "2", at: day(6)}, {id: "1", at: day(7)}}, held: "21"},
+		"versions":                 {outbox: plain, rows: []testRow{{id: "2", version: 1}, {id: "1", version: 2}}, sent: "21"},
+		"overtaken":                {outbox: readded, rows: []testRow{{id: "1"}, {id: "2", stored: true}}, sent: "2", held: "1"},
+		"release table":            {outbox: plain, rows: three, decisions: Decisions{Release: []string{"shop"}}, sent: "123"},
+		"release one row":          {outbox: plain, rows: three, decisions: Decisions{Release: []string{"shop:2"}}, sent: "2", held: "13"},
 		"backfill after a processed event": {
-			outbox: serial, rows: []row{{id: "1", prior: true}, {id: "2", stored: true}},
-			decisions: Decisions{Backfill: []string{"s.o"}}, sent: "2", held: "1",
+			outbox: serial, rows: []testRow{{id: "1", prior: true}, {id: "2", stored: true}},
+			decisions: Decisions{Backfill: []string{"shop"}}, sent: "2", held: "1",
 		},
 		"release and skip": {
-			outbox: plain, rows: three, decisions: Decisions{Release: []string{"s.o:3", "s.o:1"}, SkipHeld: true}, sent: "31",
+			outbox: plain, rows: three, decisions: Decisions{Release: []string{"shop:3", "shop:1"}, SkipHeld: true}, sent: "31",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var rows []row
-			for _, r := range c.rows {
-				r.key = []byte(r.id)
-				rows = append(rows, r)
-			}
-			p, err := newPlan(c.outbox, rows, c.horizon, c.decisions)
+			p, err := newPlan(c.outbox, rowsOf(c.rows), c.horizon, c.decisions)
 			require.NoError(t, err)
 			var sent, held string
 			for _, r := range p.send {
@@ -75,19 +94,18 @@ func TestNewPlan(t *testing.T) {
 
 func TestNewPlan_RejectsUnknownRelease(t *testing.T) {
 	t.Parallel()
-	_, err := newPlan(cdc.Outbox{Name: "s.o"}, []row{{id: "1"}}, time.Time{}, Decisions{Release: []string{"s.o:11"}, SkipHeld: true})
-	require.ErrorContains(t, err, "s.o:11")
+	_, err := newPlan(outbox(time.Time{}, "int8", ""), rowsOf([]testRow{{id: "1"}}), time.Time{}, Decisions{Release: []string{"shop:11"}, SkipHeld: true})
+	require.ErrorContains(t, err, "shop:11")
 }
 
 func TestNewPlan_RecordTimes(t *testing.T) {
 	t.Parallel()
 	day := func(n int) time.Time { return time.Date(2026, 1, n, 0, 0, 0, 0, time.UTC) }
-	outbox := cdc.Outbox{Name: "s.o", Start: day(1), Columns: map[string]string{"id": "int8", "created_at": "timestamptz"}}
-	p, err := newPlan(outbox, []row{
+	p, err := newPlan(outbox(day(1), "int8", "timestamptz"), rowsOf([]testRow{
 		{id: "1", at: day(2), stored: true, storedAt: day(4)},
 		{id: "2", at: day(3)}, // written before its predecessor was published
 		{id: "3", aggregate: "reused ID", at: day(9), stored: true, storedAt: day(2)},
-	}, time.Time{}, Decisions{})
+	}), time.Time{}, Decisions{})
 	require.NoError(t, err)
 	var times []time.Time
 	for _, r := range p.send {

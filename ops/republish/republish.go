@@ -41,8 +41,6 @@ type Loss struct {
 	Since time.Time `json:"since"`
 	// Events is the number of events republished.
 	Events int `json:"events"`
-	// Outboxes has a plan for each outbox of a service.
-	Outboxes []Plan `json:"outboxes,omitempty"`
 
 	slot bool // the slot has to be dropped
 }
@@ -103,9 +101,6 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 	case unusable == "":
 		l.Reasons = append(l.Reasons, string(rejected.Rejection))
 	}
-	if err := l.findOutboxGaps(ctx, cfg); err != nil {
-		return l, err
-	}
 	if !cfg.Since.IsZero() {
 		if len(l.Reasons) == 0 || cfg.Since.Before(l.Since) {
 			l.Since = cfg.Since
@@ -115,21 +110,19 @@ func Find(ctx context.Context, cfg Config) (Loss, error) {
 	return l, nil
 }
 
-// findOutboxGaps adds the reasons that concern a single table.
-func (l *Loss) findOutboxGaps(ctx context.Context, cfg Config) error {
-	outboxes, err := existingOutboxes(ctx, cfg)
-	if err != nil {
-		return err
+// Preview counts the rows that Run would republish. It changes nothing.
+func Preview(ctx context.Context, cfg Config, loss *Loss) error {
+	if len(loss.Reasons) == 0 {
+		return nil
 	}
-	for _, o := range outboxes {
-		if o.Interrupted {
-			l.Reasons = append(l.Reasons, o.Name+" left the publication")
+	for _, table := range cdc.DefaultTables() {
+		var n int
+		if err := cfg.Pool.QueryRow(ctx, "SELECT count(*) FROM "+table+" WHERE created_at >= $1", loss.Since).Scan(&n); err != nil {
+			return fmt.Errorf("count rows of %s: %w", table, err)
 		}
+		loss.Events += n
 	}
-	for _, table := range cfg.Backfill {
-		l.Reasons = append(l.Reasons, "a backfill of "+table+" was requested")
-	}
-	return cfg.validate(outboxes)
+	return nil
 }
 
 // aheadOfConnector reports whether the slot has skipped WAL that the connector never published, as
@@ -211,25 +204,16 @@ func restore(ctx context.Context, cfg Config, loss *Loss) (err error) {
 	if err := failpoint.Hit("republish.slot"); err != nil {
 		return err
 	}
-	if err := loss.send(ctx, cfg); err != nil {
+	if loss.Events, err = relay.Republish(ctx, cfg.Relay, loss.Since); err != nil {
 		return err
 	}
 	return resetOffsets(ctx, cfg) // last, because the offsets are the evidence of a lost topic
 }
 
-// ensureSlot creates the slot if there is none, and adds back the tables that left the publication.
-// From then on every row is in the slot or visible to relay.Republish.
+// ensureSlot creates the slot if there is none. From then on every row is in the slot or visible to
+// relay.Republish.
 func ensureSlot(ctx context.Context, cfg Config) error {
-	outboxes, err := existingOutboxes(ctx, cfg)
-	if err != nil {
-		return err
-	}
 	tables := cdc.DefaultTables()
-	for _, o := range outboxes {
-		if o.Interrupted {
-			tables = append(tables, o.Name)
-		}
-	}
 	conn, err := pgsession.Connect(ctx, cfg.Relay.DSN, "ebb-recover")
 	if err != nil {
 		return err
