@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
 	"github.com/ebbline/ebb/cmd/internal/setup"
@@ -18,11 +17,10 @@ import (
 type migrateCmd struct {
 	connFlags
 	slotFlag
-	Outbox       []string `help:"Additional outbox table to publish. It must have the columns id, aggregatetype, aggregateid and payload." placeholder:"SCHEMA.TABLE"`
-	ForgetOutbox []string `help:"Stop reporting a retired outbox table that is no longer in the publication." placeholder:"SCHEMA.TABLE"`
-	Aggregate    []string `help:"Additional aggregate type to create a topic for. Use with a custom outbox." placeholder:"TYPE"`
-	Partitions   int32    `help:"Partition count for new topics. With 0, the count is 12, or 1 when connected to ebb up." default:"0"`
-	Replication  int16    `help:"Replication factor for new topics. Use 0 for the broker default." default:"0"`
+	Outbox      []string `help:"Additional outbox table to publish. It must have the columns id, aggregatetype, aggregateid and payload." placeholder:"SCHEMA.TABLE"`
+	Aggregate   []string `help:"Additional aggregate type to create a topic for. Use with a custom outbox." placeholder:"TYPE"`
+	Partitions  int32    `help:"Partition count for new topics. With 0, the count is 12, or 1 when connected to ebb up." default:"0"`
+	Replication int16    `help:"Replication factor for new topics. Use 0 for the broker default." default:"0"`
 }
 
 func (migrateCmd) Help() string {
@@ -64,9 +62,6 @@ func (c *migrateCmd) Run(e *env) error {
 	if c.DSN != "" {
 		result.Database, err = c.database(e)
 	}
-	if err == nil && c.DSN != "" {
-		result.Warnings, err = c.reviewOutboxes(e)
-	}
 	if err == nil && len(c.Brokers) > 0 {
 		result.Topics, err = c.topics(e)
 	}
@@ -87,33 +82,6 @@ func (c *migrateCmd) database(e *env) (*cdc.Result, error) {
 		return nil, err
 	}
 	return &result, nil
-}
-
-// reviewOutboxes forgets the retired outboxes and returns warnings about the others.
-func (c *migrateCmd) reviewOutboxes(e *env) (warnings []string, err error) {
-	pool, err := e.dialer(c.connFlags).Pool(e.ctx, 1)
-	if err != nil {
-		return nil, err
-	}
-	defer pool.Close()
-	for _, table := range c.ForgetOutbox {
-		if err := cdc.Forget(e.ctx, pool, table); err != nil {
-			return nil, err
-		}
-	}
-	outboxes, err := cdc.Outboxes(e.ctx, pool, cdc.DefaultPublication)
-	for _, o := range outboxes {
-		if o.Interrupted && o.Exists() {
-			warnings = append(warnings,
-				"outbox "+o.Name+" left the publication: stop all services, then run `ebb recover` to send the missed events")
-		}
-		if slices.Contains(c.Outbox, o.Name) {
-			for _, limitation := range o.Limitations() {
-				warnings = append(warnings, "outbox "+o.Name+": "+limitation)
-			}
-		}
-	}
-	return warnings, err
 }
 
 func (c *migrateCmd) topics(e *env) ([]topicResult, error) {

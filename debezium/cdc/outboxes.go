@@ -110,7 +110,9 @@ type GapError struct {
 	NoTable bool
 }
 
-func (e *GapError) Error() string { return fmt.Sprintf("source %s: %s; %s", e.Source, e.Reason, e.Fix()) }
+func (e *GapError) Error() string {
+	return fmt.Sprintf("source %s: %s; %s", e.Source, e.Reason, e.Fix())
+}
 
 // Fix returns the operator's next step.
 func (e *GapError) Fix() string {

@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/kafka/topics"

@@ -2,7 +2,6 @@ package republish
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"

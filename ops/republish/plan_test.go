@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/debezium/cdc"
+	"github.com/ebbline/ebb/sources"
 )
 
 func outbox(start time.Time, idType, timeType string) cdc.Outbox {

@@ -55,15 +55,8 @@ func Migrate(ctx context.Context, dsn, slot string, outboxes ...string) (cdc.Res
 	}
 	tables := append(cdc.DefaultTables(), outboxes...)
 	result, err := cdc.Setup(ctx, conn, cdc.Config{Slot: slot, Tables: tables})
-	added := result.TablesAdded
-	if result.PublicationCreated {
-		added = tables
-	}
-	// Setup can fail after it has published a table.
-	streamed, rememberErr := rememberOutboxes(ctx, conn, added)
-	err = errors.Join(err, rememberErr)
 	if result.SlotCreated {
-		err = errors.Join(err, retention.SlotCreated(ctx, conn, slot, append(cdc.DefaultTables(), streamed...)))
+		err = errors.Join(err, retention.SlotCreated(ctx, conn, slot, cdc.DefaultTables()))
 	}
 	return result, err
 }
@@ -93,28 +86,6 @@ func checkOutboxes(ctx context.Context, conn *pgx.Conn, tables []string) error {
 		}
 	}
 	return errors.Join(problems...)
-}
-
-// rememberOutboxes records the published outboxes of services. It returns those that an earlier
-// slot may have streamed, which excludes tables that were just added for the first time.
-func rememberOutboxes(ctx context.Context, conn *pgx.Conn, added []string) (streamed []string, err error) {
-	outboxes, err := cdc.Outboxes(ctx, conn, cdc.DefaultPublication)
-	if err != nil {
-		return nil, err
-	}
-	for _, o := range outboxes {
-		if o.Interrupted { // requires a recovery in any case
-			continue
-		}
-		isNew := slices.Contains(added, o.Name)
-		if err := o.Remember(ctx, conn, isNew); err != nil {
-			return streamed, err
-		}
-		if !isNew {
-			streamed = append(streamed, o.Name)
-		}
-	}
-	return streamed, nil
 }
 
 // Topics returns the pipeline's topics. Events are retained for a week, and the records needed
