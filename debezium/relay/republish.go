@@ -2,7 +2,6 @@ package relay
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,14 +26,12 @@ import (
 // Selection lists the rows to republish from one table, in the order in which they are sent.
 type Selection struct {
 	Table string // schema.table
-	// KeySQL is a bytea expression that identifies a row. Defaults to [cdc.RowKeySQL].
-	KeySQL string
-	Rows   []SelectedRow
+	Rows  []SelectedRow
 }
 
 // SelectedRow is a row to republish.
 type SelectedRow struct {
-	// Key is the row's value of Selection.KeySQL.
+	// Key is the row's value of [cdc.RowKeySQL].
 	Key []byte
 	// Time is sent in the header [schemas.HeaderRowTime], unless it is zero.
 	Time time.Time
@@ -49,7 +46,7 @@ type SelectedRow struct {
 // in use, because concurrent streaming could reorder an aggregate's events. It does not modify the
 // database and is safe to repeat.
 //
-// For a table that has a selection, the selected rows are sent instead. The table of Config.Source
+// With Config.Source, the selected rows are sent instead. Its table
 // requires a selection, because it may hold rows that predate the source.
 func Republish(ctx context.Context, cfg Config, since time.Time, selections ...Selection) (int, error) {
 	cfg = cfg.withDefaults()
@@ -88,7 +85,7 @@ func Republish(ctx context.Context, cfg Config, since time.Time, selections ...S
 	}
 	total := 0
 	for _, o := range outboxes {
-		n, err := r.send(ctx, o, since, selections)
+		n, err := r.send(ctx, o, since)
 		total += n
 		if err = errors.Join(err, r.acked.Err()); err != nil {
 			return total, fmt.Errorf("republish events from %s.%s: %w", o.Namespace, o.RelationName, err)
@@ -181,8 +178,8 @@ func readRows(ctx context.Context, conn *pgx.Conn, table string, columns []strin
 
 // selected returns the query for a table's selected rows and their row time headers, or false if the
 // table has no selection.
-func selected(table string, selections []Selection) (Query, bool) {
-	i := slices.IndexFunc(selections, func(s Selection) bool { return s.Table == table })
+func selected(spec *sources.Spec, selections []Selection) (Query, bool) {
+	i := slices.IndexFunc(selections, func(s Selection) bool { return s.Table == spec.Outbox.Table })
 	if i < 0 {
 		return Query{}, false
 	}
@@ -195,14 +192,14 @@ func selected(table string, selections []Selection) (Query, bool) {
 	return Query{
 		Extra: []string{"ebb_time"},
 		Tail: "JOIN unnest($1::bytea[], $2::text[]) WITH ORDINALITY AS ebb_selected (ebb_key, ebb_time, ebb_n) ON ebb_key = " +
-			cmp.Or(selections[i].KeySQL, cdc.RowKeySQL) + " ORDER BY ebb_n",
+			cdc.RowKeySQL(spec) + " ORDER BY ebb_n",
 		Args: []any{keys, times},
 	}, true
 }
 
 func (r *republisher) sendSource(ctx context.Context, selections []Selection) (sent int, err error) {
 	table := r.cfg.Source.Outbox.Table
-	q, ok := selected(table, selections)
+	q, ok := selected(r.cfg.Source, selections)
 	if !ok {
 		return 0, errors.New("a source requires a selection of rows")
 	}
@@ -212,11 +209,9 @@ func (r *republisher) sendSource(ctx context.Context, selections []Selection) (s
 	return sent, err
 }
 
-// send sends the selected rows of an outbox with the fixed layout. Without a selection, it sends the
-// rows created since the given time, oldest first, or all rows if there is no created_at column.
-func (r *republisher) send(
-	ctx context.Context, outbox *pglogrepl.RelationMessage, since time.Time, selections []Selection,
-) (sent int, err error) {
+// send sends the rows of an outbox with the fixed layout that were created since the given time, oldest
+// first, or all rows if there is no created_at column.
+func (r *republisher) send(ctx context.Context, outbox *pglogrepl.RelationMessage, since time.Time) (sent int, err error) {
 	router := &router{baseType: r.baseType, plans: map[uint32]*plan{}, maxBytes: int(r.cfg.MaxRecordBytes) - batchOverhead}
 	if err := router.relation(outbox); err != nil {
 		return 0, err
@@ -226,12 +221,9 @@ func (r *republisher) send(
 	for i, c := range outbox.Columns {
 		columns[i] = c.Name
 	}
-	q, ok := selected(p.table, selections)
-	if !ok {
-		q.Tail = "ORDER BY " + RowOrder(outbox.Namespace, columns)
-		if slices.Contains(columns, "created_at") {
-			q.Tail, q.Args = "WHERE created_at >= $1 "+q.Tail, []any{since}
-		}
+	q := Query{Tail: "ORDER BY " + RowOrder(outbox.Namespace, columns)}
+	if slices.Contains(columns, "created_at") {
+		q.Tail, q.Args = "WHERE created_at >= $1 "+q.Tail, []any{since}
 	}
 	table := pgx.Identifier{outbox.Namespace, outbox.RelationName}.Sanitize()
 	err = readRows(ctx, r.conn, table, columns, q, func(row []cell, extra []pgtype.Text) error {

@@ -78,7 +78,7 @@ func TestSource_StreamsAndRepublishesMappedColumns(t *testing.T) {
 			_, err := relay.Republish(t.Context(), b.cfg, time.Time{})
 			require.ErrorContains(t, err, "requires a selection")
 			sent, err := relay.Republish(t.Context(), b.cfg, time.Time{},
-				relay.Selection{Table: test.table, KeySQL: "n::text::bytea", Rows: []relay.SelectedRow{{Key: []byte("1")}}})
+				relay.Selection{Table: test.table, Rows: []relay.SelectedRow{{Key: []byte("1")}}})
 			require.NoError(t, err)
 			require.Equal(t, 1, sent)
 			require.Equal(t, append(test.want, test.want[0]), describe(b.read(t, topic, len(test.want)+1)))
