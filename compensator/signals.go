@@ -47,7 +47,8 @@ func (c *Compensator) canSkip(r *kgo.Record) bool {
 }
 
 func (c *Compensator) isCancel(r *kgo.Record) bool {
-	return r.Topic == schemas.TopicOrder && sagastore.EventKindOf(sample, string(topicread.Header(r, schemas.HeaderEventType))) == saga.Canceling
+	return r.Topic == schemas.TopicOrder && sagastore.EventKindOf(sample,
+		string(topicread.Header(r, schemas.HeaderEventType))) == saga.Canceling
 }
 
 // toSignal converts a record to a signal. An undecodable body is tolerated, because the sweeper
@@ -69,7 +70,7 @@ func (c *Compensator) toSignal(ctx context.Context, r *kgo.Record) sagastore.Sig
 		out.Skip = out.Begin == nil
 		return out
 	}
-	m, fault := inbox.Envelope{Version: schemas.HeaderAggregateVersion}.Read(r)
+	m, fault := inbox.Read(r)
 	if fault != "" {
 		out.DeadLetter = inbox.DeadLetter(r, fault)
 		return out

@@ -37,11 +37,10 @@ type Config struct {
 	CurrencyScale func(code string) (int, bool)
 	// Backfill loads the missing events for a replay. Required.
 	Backfill bulk.Backfill
-	// Envelope, Decoder and Outcome are used to redrive dead letters; see bulk.Redriver. Outcome is
+	// Decoder and Outcome are used to redrive dead letters; see bulk.Redriver. Outcome is
 	// required.
-	Envelope inbox.Envelope
-	Decoder  inbox.Decoder
-	Outcome  func(context.Context, *kgo.Record) error
+	Decoder inbox.Decoder
+	Outcome func(context.Context, *kgo.Record) error
 	// Simulator is the simulator client, or nil if there is no simulator.
 	Simulator *simulator.Client
 	// Logger logs server-side errors. If nil, nothing is logged.

@@ -19,7 +19,6 @@ import (
 	"github.com/ebbline/ebb/consumers/host"
 	"github.com/ebbline/ebb/internal/heartbeat"
 	"github.com/ebbline/ebb/internal/runfile"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -27,8 +26,8 @@ import (
 // environment variable named in its comment.
 //
 // Kafka and registry credentials (EBB_KAFKA_*, EBB_REGISTRY_*), encryption keys
-// (EBB_ENCRYPTION_KEY*), record headers (EBB_HEADER_*, EBB_EVENT_TYPE), EBB_HOSTS and
-// EBB_SCHEMA_FILE are read from the environment, as they are by `ebb consumer`.
+// (EBB_ENCRYPTION_KEY*), EBB_HOSTS and EBB_SCHEMA_FILE are read from the environment, as they are
+// by `ebb consumer`.
 type Config struct {
 	// DSN is the connection string of Ebb's PostgreSQL database (EBB_DSN).
 	DSN string
@@ -106,10 +105,6 @@ func (c *Client) Run(ctx context.Context) error {
 	err = host.Run(ctx, svc, host.Config{
 		Dir: cmp.Or(c.cfg.DestinationsDir, os.Getenv("EBB_DESTINATIONS")), Handlers: c.handlers,
 		Worker: host.ProcessName(), Lookup: config.OSLookup(),
-		Envelope: inbox.Envelope{
-			ID: os.Getenv("EBB_HEADER_ID"), Type: os.Getenv("EBB_HEADER_TYPE"), Version: os.Getenv("EBB_HEADER_VERSION"),
-			Time: os.Getenv("EBB_HEADER_TIME"), TraceParent: os.Getenv("EBB_HEADER_TRACE"), EventType: os.Getenv("EBB_EVENT_TYPE"),
-		},
 	})
 	if errors.Is(err, ctx.Err()) { // canceled during startup
 		return nil

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"hash/maphash"
 	"sync"
@@ -206,4 +207,26 @@ func decodeBody(id int, schema *twmb.Schema, body []byte, into any, opts ...twmb
 		d.Detail = "while reading " + short.Type
 	}
 	return d
+}
+
+// DecodeKey converts an Avro record key to JSON. Its schema must be a record, or a possibly nullable
+// string or integer. The errors are those of Decode.
+func (c *Codec) DecodeKey(ctx context.Context, key []byte) ([]byte, error) {
+	w, body, err := c.writerOf(ctx, key)
+	if err != nil {
+		return nil, err
+	}
+	if w.root.kind == "record" {
+		decoded, err := c.decode(ctx, key, 0)
+		return decoded.JSON, err
+	}
+	var v any
+	if err := decodeBody(w.id, w.schema, body, &v); err != nil {
+		return nil, err
+	}
+	switch v.(type) {
+	case nil, string, int32, int64:
+		return json.Marshal(v)
+	}
+	return nil, &DecodeError{Reason: ReasonSchema, SchemaID: w.id, Offset: -1, Detail: "a key must be a record, a string or an integer"}
 }

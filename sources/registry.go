@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -65,6 +66,13 @@ func (s Set) Get(aggregate string) *Version {
 	return &Version{Spec: &Spec{Aggregate: aggregate, AggregateValue: aggregate, ExternalTopic: names.Topic(aggregate)}}
 }
 
+// IsLatest reports whether v is the latest version of its source. It also compares times, because a
+// restored database reuses version numbers.
+func (s Set) IsLatest(v *Version) bool {
+	latest := s.Get(v.Aggregate)
+	return latest.Number == v.Number && latest.AppliedAt.Equal(v.AppliedAt)
+}
+
 // Active returns the latest version of each source that has not been removed.
 func (s Set) Active() []*Version {
 	var out []*Version
@@ -74,6 +82,34 @@ func (s Set) Active() []*Version {
 		}
 	}
 	return out
+}
+
+// OnTopic returns the latest version of each source that reads a topic, or did under an earlier
+// version. A removed source is included only if no other one is.
+func (s Set) OnTopic(topic string) []*Version {
+	var active, removed []*Version
+	add := func(v *Version) {
+		if v.Removed {
+			removed = append(removed, v)
+		} else if !slices.Contains(active, v) {
+			active = append(active, v)
+		}
+	}
+	if aggregate, ok := strings.CutPrefix(topic, names.TopicPrefix); ok && !reserved(aggregate) {
+		// Without a file, an aggregate type has this topic unless a file claims it.
+		if v := s.Get(aggregate); v.Number > 0 || !slices.ContainsFunc(s, func(v *Version) bool { return v.Topic() == topic }) {
+			add(v)
+		}
+	}
+	for _, v := range s {
+		if v.Topic() == topic {
+			add(s.Get(v.Aggregate))
+		}
+	}
+	if len(active) == 0 {
+		return slices.Compact(removed)
+	}
+	return active
 }
 
 // HasSample reports whether the bundled order service is an active source.

@@ -125,6 +125,12 @@ func (s *Spec) Topic() string {
 	return names.Topic(s.Aggregate)
 }
 
+// HasFile reports whether the source was parsed from a file. See also [Set.Get].
+func (s *Spec) HasFile() bool { return len(s.Text) > 0 }
+
+// IsExternal reports whether the file names a team's own topic, which Ebb only reads.
+func (s *Spec) IsExternal() bool { return s.HasFile() && s.Outbox == nil }
+
 // HasStream reports whether the source has its own replication slot and publication. The sample's
 // table is streamed together with Ebb's own outbox.
 func (s *Spec) HasStream() bool { return s.Outbox != nil && !s.Sample }

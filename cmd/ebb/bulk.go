@@ -139,7 +139,6 @@ type replayCmd struct {
 	timeRangeFlags
 	Again bool `help:"Resend calls that succeeded between --from and --to with their original idempotency keys. Use after a destination loses data." xor:"how"`
 	Redo  bool `help:"Undo the calls of finished orders, then repeat them using the latest destination file. Use to correct a faulty request." xor:"how"`
-	recordFlags
 	bulkFlags
 }
 
@@ -183,7 +182,7 @@ func (c *replayCmd) Run(e *env) error {
 			return err
 		}
 		defer open.Close()
-		return services.TopicScanner(open, c.envelope(), e.log)(ctx, v, from, until)
+		return services.TopicScanner(open, e.log)(ctx, v, from, until)
 	})
 }
 

@@ -157,8 +157,5 @@ func checkValues(command *kong.Context) error {
 		}
 		seen[v.Name] = true
 	}
-	if seen["event-type"] && (seen["again"] || seen["redo"] || seen["dismiss"]) {
-		return errors.New("--event-type is not a filter, and does not apply to --again, --redo or --dismiss")
-	}
 	return nil
 }

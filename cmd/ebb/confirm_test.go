@@ -49,7 +49,6 @@ func TestBulkCommands_WithoutTerminal(t *testing.T) {
 	exits(exitNotFound, "retry", "--destination", "cmr", "--yes", "--reason", "test")
 	exits(exitUsage, "retry", "--destination", "crm", "--customer", "", "--yes", "--reason", "test")
 	require.Contains(t, exits(exitUsage, "retry", "--cause", "other", "--cause", "timeout", "--dry-run"), "must not be repeated")
-	require.Contains(t, exits(exitUsage, "replay", "crm", "1", "--again", "--event-type", "Other", "--dry-run"), "not a filter")
 	exits(exitUsage, "retry", "", "--destination", "crm", "--yes", "--reason", "test")
 	exits(exitUsage, "retry", "1", "--yes", "--reason", " ")
 

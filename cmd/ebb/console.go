@@ -16,7 +16,6 @@ type consoleCmd struct {
 	slotFlag
 	HTTP      string `help:"Listen address for the console and its API." default:"127.0.0.1:0" name:"http" env:"EBB_HTTP" placeholder:"HOST:PORT"`
 	Simulator string `help:"URL of a simulator to show in the console, such as http://127.0.0.1:8090." env:"EBB_SIMULATOR_URL" placeholder:"URL"`
-	recordFlags
 }
 
 func (c *consoleCmd) Run(e *env) error {
@@ -35,7 +34,7 @@ func (c *consoleCmd) Run(e *env) error {
 				return err
 			}
 			if err := services.AddConsole(mux, s, orders,
-				services.ConsoleConfig{Slot: c.slot(c.connFlags), Simulator: c.Simulator, Envelope: c.envelope()}, e.log); err != nil {
+				services.ConsoleConfig{Slot: c.slot(c.connFlags), Simulator: c.Simulator}, e.log); err != nil {
 				return err
 			}
 			return c.listen(e, g, "http", c.HTTP, services.PublicHandler(s, gate, ops, mux))

@@ -13,8 +13,6 @@ type consumerCmd struct {
 	Destination  string `help:"Run only this destination's consumer, to scale it independently." env:"EBB_DESTINATION" placeholder:"NAME"`
 	Destinations string `help:"Directory of destination files. Changes are reloaded automatically." default:"${destinations}" type:"path" env:"EBB_DESTINATIONS"`
 	Batch        int    `help:"Maximum number of step claims or results per transaction." default:"256"`
-
-	recordFlags
 }
 
 func (consumerCmd) Help() string {
@@ -34,6 +32,6 @@ func (c *consumerCmd) Run(e *env) error {
 	}
 	lowerGCPercent()
 	return host.Run(e.ctx, e.service(heartbeat.Consumer(c.Destination), c.withSchemaFile(c.connFlags), c.serverFlags), host.Config{
-		Dir: c.Destinations, Only: c.Destination, Batch: c.Batch, Worker: host.ProcessName(), Lookup: config.OSLookup(), Envelope: c.envelope(),
+		Dir: c.Destinations, Only: c.Destination, Batch: c.Batch, Worker: host.ProcessName(), Lookup: config.OSLookup(),
 	})
 }

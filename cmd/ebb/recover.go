@@ -37,8 +37,6 @@ type recoverCmd struct {
 	AcceptLoss  bool          `help:"Acknowledge the listed losses and let services resume." xor:"loss,dry"`
 	Takeover    bool          `help:"Take over Kafka from another installation or a running copy of this database, causing its services to exit."`
 	InFlight    time.Duration `help:"Maximum time that a sent request can remain in flight." default:"2m"`
-
-	recordFlags
 }
 
 func (recoverCmd) Help() string {
@@ -163,7 +161,7 @@ func (c *recoverCmd) recover(
 		return recovery.Result{}, err
 	}
 	return recovery.Run(e.ctx, recovery.Config{
-		Pool: s.Pool, Store: s.Store, Service: orders, Codec: s.Codec, Identity: c.serviceConfig(e.log).Identity(s.Kafka), Envelope: c.envelope(),
+		Pool: s.Pool, Store: s.Store, Service: orders, Codec: s.Codec, Identity: c.serviceConfig(e.log).Identity(s.Kafka),
 		Stream: republishConfig, Connector: cdc, DryRun: c.DryRun,
 		InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
 		Who: e.operator, Reason: c.Reason, Logger: e.log,

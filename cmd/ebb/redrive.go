@@ -20,12 +20,11 @@ type redriveCmd struct {
 	Since   string `help:"Select records stored at or after this time: 09:00 (today, UTC), 2h (ago) or a timestamp such as 2026-01-31T09:00:00Z." placeholder:"TIME" nonempty:""`
 	Dismiss bool   `help:"Dismiss the records without reprocessing them. Use if they were resolved elsewhere or need no action."`
 	changeFlags
-	recordFlags
 }
 
 func (redriveCmd) Help() string {
-	return `Each record is reprocessed once for all destinations that should have received it. As with consumers, header names come
-from the flags or the EBB_HEADER_* variables. Records that are still unreadable remain dead letters. Rerunning the
+	return `Each record is reprocessed once for all destinations that should have received it. It is read with the current version
+of its source file, so correct that first. Records that are still unreadable remain dead letters. Rerunning the
 command does not send duplicates.
 
 A record that reuses the ID of an event with other content is sent as a new event, with its own idempotency keys.
@@ -33,8 +32,8 @@ If it is only another copy of that event, dismiss it instead.
 
 Examples:
 
-  ebb redrive --dry-run --header-id event_id
-  ebb redrive --topic outbox.event.order --header-id event_id --reason "consumers used the wrong header name"
+  ebb redrive --dry-run
+  ebb redrive --topic outbox.event.order --reason "corrected fields.id"
   ebb redrive 7 --dismiss --reason "test record"`
 }
 
@@ -47,9 +46,6 @@ func (c *redriveCmd) Run(e *env) error {
 	if err := c.check(letters != bulk.DeadLetterFilter{}); err != nil {
 		return err
 	}
-	if err := c.envelope().Validate(); err != nil {
-		return cmderr.Usage(err)
-	}
 	s, err := e.openOperatorSession(c.connFlags)
 	if err != nil {
 		return err
@@ -59,12 +55,16 @@ func (c *redriveCmd) Run(e *env) error {
 	if err != nil {
 		return err
 	}
-	r := bulk.Redriver{Pool: s.Pool, Store: s.Store, Envelope: c.envelope(), Decoder: s.Codec, Outcome: services.OutcomeHandler(s, orders)}
+	r := bulk.Redriver{Pool: s.Pool, Store: s.Store, Decoder: s.Codec, Outcome: services.OutcomeHandler(s, orders)}
 	action := bulk.Redrive
 	if c.Dismiss {
 		action = bulk.Dismiss
 	}
-	plan, err := c.approve(e, s.Pool, action, r.Target(action), func() (preview, error) {
+	target, err := r.Target(e.ctx, action)
+	if err != nil {
+		return err
+	}
+	plan, err := c.approve(e, s.Pool, action, target, func() (preview, error) {
 		plan, err := r.Preview(e.ctx, action, letters)
 		return preview{plan.Header, plan, func(w io.Writer) { printRedriveResults(w, plan.Results) }}, err
 	})

@@ -42,7 +42,6 @@ type upCmd struct {
 	Batch         int           `help:"Maximum number of step claims or results per transaction." default:"256"`
 	Grace         time.Duration `help:"Shutdown grace period for in-flight requests and calls." default:"10s" env:"EBB_GRACE"`
 	Pprof         string        `help:"Loopback listen address for net/http/pprof profiles." name:"pprof" placeholder:"HOST:PORT"`
-	recordFlags
 }
 
 func (c *upCmd) Run(e *env, command *kong.Context) error {
@@ -163,7 +162,7 @@ func (c *upCmd) serve(e *env, servers *infra.Servers, set []*config.Spec, listen
 	defer s.Close()
 	all := services.AllInOne{
 		Conn: conn.serviceConfig(e.log), Servers: servers, Listeners: listeners, Gate: gate, Hosts: c.Hosts, Grace: c.Grace, Batch: c.Batch,
-		Destinations: set, Dir: c.Destinations, Envelope: c.envelope(), Retention: c.retentionFlags.retentionConfig(s.Pool, c.Slot, e.log),
+		Destinations: set, Dir: c.Destinations, Retention: c.retentionFlags.retentionConfig(s.Pool, c.Slot, e.log),
 		Simulator: simulatorConfig(e, cmp.Or(c.Ledger, filepath.Join(c.Data, "simulator.ledger")), c.Quiet, c.Sync),
 	}
 	return all.Run(e.ctx, s, func(g *lifecycle.Group, ops *lifecycle.Ops) error {

@@ -13,7 +13,7 @@ import (
 	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Backlog is a Prometheus collector that reports pending work, per destination and in total, on
@@ -100,42 +100,45 @@ func boolToFloat(b bool) float64 {
 // collectUnread counts unconsumed records older than ten seconds. Newer records are ignored because
 // any number of them may be in transit.
 func (b Backlog) collectUnread(ctx context.Context, all history, gauge func(desc *prometheus.Desc, v float64, labels ...string)) {
+	set, err := b.Store.Sources(ctx)
+	if err != nil {
+		return
+	}
 	client, err := kafkaclient.New(b.Brokers, b.KafkaOptions)
 	if err != nil {
 		return
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	ends, err := admin.ListOffsetsAfterMilli(ctx, time.Now().Add(-10*time.Second).UnixMilli(), all.topics()...)
+	ends, err := admin.ListOffsetsAfterMilli(ctx, time.Now().Add(-10*time.Second).UnixMilli(), all.topics(set)...)
 	if err != nil {
 		return
 	}
 	for name, versions := range all {
-		if n, err := b.unread(ctx, admin, versions, ends); err == nil {
+		if n, err := b.unread(ctx, admin, topicOf(set, versions), versions, ends); err == nil {
 			gauge(unreadDesc, float64(n), name)
 		}
 	}
 }
 
 // topics returns the topics that destinations consume.
-func (h history) topics() []string {
+func (h history) topics(set sources.Set) []string {
 	topics := map[string]bool{}
 	for _, versions := range h {
-		topics[topicOf(versions)] = true
+		topics[topicOf(set, versions)] = true
 	}
 	return slices.Sorted(maps.Keys(topics))
 }
 
-func topicOf(versions []*sagastore.Version) string {
-	return schemas.TopicPrefix + versions[len(versions)-1].Aggregate
+func topicOf(set sources.Set, versions []*sagastore.Version) string {
+	return set.Get(versions[len(versions)-1].Aggregate).Topic()
 }
 
 // unread counts the records between a destination's stored offsets and the given end offsets. A
 // partition with no stored offset is counted from the time the destination was added.
 func (b Backlog) unread(
-	ctx context.Context, admin *kadm.Client, versions []*sagastore.Version, ends kadm.ListedOffsets,
+	ctx context.Context, admin *kadm.Client, topic string, versions []*sagastore.Version, ends kadm.ListedOffsets,
 ) (n int64, err error) {
-	topic := topicOf(versions)
 	read, err := b.Store.Offsets(ctx, names.Group(versions[0].Name))
 	if err != nil {
 		return 0, err

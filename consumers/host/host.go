@@ -17,7 +17,6 @@ import (
 	"github.com/ebbline/ebb/consumers/gocall"
 	"github.com/ebbline/ebb/consumers/worker"
 	"github.com/ebbline/ebb/internal/lifecycle"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 )
@@ -34,9 +33,8 @@ type Config struct {
 	// Batch is the maximum batch size per transaction. Zero selects the default.
 	Batch int
 	// Worker identifies this process in claims.
-	Worker   string
-	Lookup   config.Lookup
-	Envelope inbox.Envelope
+	Worker string
+	Lookup config.Lookup
 
 	grace time.Duration
 }
@@ -107,7 +105,7 @@ func (h *host) consume(ctx context.Context, d destinations.Destination) error {
 	defer ep.Close()
 	warnUnresolved(h.log, d.File, h.Lookup)
 	c, err := worker.NewConsumer(worker.ConsumerConfig{
-		Process: h.process, Destination: ep.Calls(), Decoder: s.Codec, Envelope: h.Envelope,
+		Process: h.process, Destination: ep.Calls(), Decoder: s.Codec,
 		Brokers: s.Kafka.Brokers, KafkaOptions: s.Kafka.Options,
 	})
 	if err != nil {

@@ -3,7 +3,6 @@ package worker
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
-	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Default backpressure limits; see ConsumerConfig.
@@ -32,9 +31,6 @@ type ConsumerConfig struct {
 	// Brokers and KafkaOptions configure the Kafka client. Brokers is required.
 	Brokers      []string
 	KafkaOptions []kgo.Opt
-	// Envelope specifies the record header names. The zero value uses the names in the event
-	// contract.
-	Envelope inbox.Envelope
 	// MaxDue is the number of due steps above which consumption pauses. The default is 10,000.
 	MaxDue int
 	// MaxBlocked is the number of steps, blocked by earlier steps of their aggregates, above which
@@ -45,36 +41,46 @@ type ConsumerConfig struct {
 // Consumer consumes a destination's events and makes its forward calls. Create one with
 // NewConsumer, then call Run once.
 type Consumer struct {
-	cfg    ConsumerConfig
-	group  string
-	topic  string
-	calls  *caller
-	reader *groupconsumer.Consumer
-	since  intakeStats
+	cfg      ConsumerConfig
+	group    string
+	calls    *caller
+	follower *inbox.Follower
+	since    intakeStats
 	// failing is the error of the last attempt to store records.
 	failing atomic.Pointer[error]
 }
 
 // NewConsumer validates cfg and returns a Consumer. It does not connect.
 func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
-	if err := cfg.Envelope.Validate(); err != nil {
-		return nil, fmt.Errorf("worker: ConsumerConfig.Envelope: %w", err)
-	}
 	calls := cfg.Process.caller(cfg.Destination, saga.Do)
 	calls.decoder = cfg.Decoder
 	cfg.MaxDue = cmp.Or(cfg.MaxDue, DefaultMaxDue)
 	cfg.MaxBlocked = cmp.Or(cfg.MaxBlocked, DefaultMaxBlocked)
-	c := &Consumer{cfg: cfg, group: names.Group(cfg.Destination.Name), topic: schemas.TopicPrefix + calls.dest.Aggregate, calls: calls}
-	var err error
-	c.reader, err = groupconsumer.New(groupconsumer.Config{
-		Brokers: cfg.Brokers, Options: cfg.KafkaOptions, Group: c.group, Topics: []string{c.topic}, Logger: calls.log,
-		Offsets: c.storedOffsets, Since: c.addedAt, MaxStartOffset: c.addedOffset, Handle: c.handleRecords, Ready: c.ready,
-	})
+	c := &Consumer{cfg: cfg, group: names.Group(cfg.Destination.Name), calls: calls}
+	c.follower = &inbox.Follower{
+		Store: calls.cfg.Store, Aggregate: calls.dest.Aggregate, Brokers: cfg.Brokers, KafkaOptions: cfg.KafkaOptions, Logger: calls.log,
+		Create: c.isNew, Read: c.readTopic,
+	}
+	_, err := c.newReader(sources.Set{}.Get(calls.dest.Aggregate))
 	return c, err
+}
+
+func (c *Consumer) newReader(source *sources.Version) (*groupconsumer.Consumer, error) {
+	return groupconsumer.New(groupconsumer.Config{
+		Brokers: c.cfg.Brokers, Options: c.cfg.KafkaOptions, Group: c.group, Topics: []string{source.Topic()}, Logger: c.calls.log,
+		Offsets: c.storedOffsets, Since: c.addedAt, MaxStartOffset: c.addedOffset, Ready: c.ready,
+		Handle: func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
+			err := c.handleRecords(ctx, source, ids, records)
+			if ctx.Err() == nil {
+				c.failing.Store(&err)
+			}
+			return err
+		},
+	})
 }
 
 // Run consumes until ctx is canceled, then shuts down gracefully. It stops fetching records and
 // starting calls, waits up to the grace period for calls in flight, releases the claims of
 // interrupted calls, and leaves the group. It returns nil after a graceful shutdown, or the error
 // that stopped it.
-func (c *Consumer) Run(ctx context.Context) error { return c.calls.run(ctx, c.readTopic) }
+func (c *Consumer) Run(ctx context.Context) error { return c.calls.run(ctx, c.follower.Run) }

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/consumers/worker"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
 	"github.com/ebbline/ebb/test/testkit/stream"
 )
 
@@ -195,6 +195,7 @@ func results(t *testing.T, registry *prometheus.Registry) map[string]int {
 func TestConsumer_ThirdPartyOutbox(t *testing.T) {
 	t.Parallel()
 	b := setupOn(t, 1)
+	b.register("aggregate: order\ntopic: outbox.event.order\nfields: {id: event_id, type: event_name, time: made}")
 	const made = "2100-01-02T03:04:05.678Z" // after the destination was registered
 	write := func(order int64, value string) {
 		id := stream.EventID(order)
@@ -211,7 +212,6 @@ func TestConsumer_ThirdPartyOutbox(t *testing.T) {
 	write(5, `{"orderId":5}`)
 	b.kafka.Fail(503)
 	run := b.start(func(c *settings) {
-		c.Envelope = inbox.Envelope{ID: "event_id", Type: "event_name", Time: "made"}
 		c.Decoder = b.kafka.NewCodec()
 	})
 	b.awaitCompleted(3)
@@ -234,8 +234,11 @@ func TestConsumer_ThirdPartyOutbox(t *testing.T) {
 	require.Equal(t, 1, b.count("SELECT count(*) FROM ebb.dead_letters WHERE record_offset = 3 AND reason LIKE 'header event_id is missing%'"))
 }
 
-func TestNewConsumer_ValidatesEnvelope(t *testing.T) {
-	t.Parallel()
-	_, err := worker.NewConsumer(worker.ConsumerConfig{Envelope: inbox.Envelope{ID: "eventType"}})
-	require.ErrorContains(t, err, "Config.Envelope")
+// register registers a source file.
+func (b *fixture) register(file string) {
+	b.t.Helper()
+	spec, err := sources.Parse("source.yaml", []byte(file))
+	require.NoError(b.t, err)
+	_, err = b.store.RegisterSource(b.t.Context(), spec)
+	require.NoError(b.t, err)
 }

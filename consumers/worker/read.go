@@ -7,12 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/ebbline/ebb/internal/kafkaclient"
 	"github.com/ebbline/ebb/internal/sleep"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
-	"github.com/ebbline/ebb/kafka/topics"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
 )
 
 func (c *Consumer) storedOffsets(ctx context.Context) (map[groupconsumer.TopicPartition]groupconsumer.Offset, error) {
@@ -38,26 +37,21 @@ func (c *Consumer) addedOffset(ctx context.Context, topicID [16]byte, partition 
 	return v.Watermark.Ends[partition], nil
 }
 
-// readTopic consumes until ctx is canceled. If the destination has no stored offsets, it first
-// ensures that the topic exists.
-func (c *Consumer) readTopic(ctx context.Context) error {
-	if read, err := c.storedOffsets(ctx); err == nil && len(read) == 0 {
-		if err := c.createTopic(ctx); err != nil {
-			c.calls.log.WarnContext(ctx, "failed to create topic", "topic", c.topic, "error", err)
-		}
-	}
-	return c.reader.Run(ctx)
+// isNew reports whether the destination has no stored offsets. Otherwise a missing topic was lost,
+// and creating it would hide that.
+func (c *Consumer) isNew(ctx context.Context) bool {
+	read, err := c.storedOffsets(ctx)
+	return err == nil && len(read) == 0
 }
 
-func (c *Consumer) createTopic(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	client, err := kafkaclient.New(c.cfg.Brokers, c.cfg.KafkaOptions)
+// readTopic consumes the source's topic until ctx is canceled.
+func (c *Consumer) readTopic(ctx context.Context, source *sources.Version) error {
+	c.failing.Store(nil)
+	reader, err := c.newReader(source)
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	return topics.EnsureDefault(ctx, client, c.topic)
+	return reader.Run(ctx)
 }
 
 // intakeStats counts what has been ingested since the last backlog check. Only the consume loop
@@ -99,14 +93,13 @@ func (c *Consumer) overloaded(ctx context.Context, queueing bool) (bool, error) 
 }
 
 // handleRecords stores the records of a poll.
-func (c *Consumer) handleRecords(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
-	list := c.cfg.Envelope.Records(ctx, c.cfg.Decoder, records)
-	if ctx.Err() != nil {
-		return ctx.Err()
+func (c *Consumer) handleRecords(ctx context.Context, source *sources.Version, ids map[string][16]byte, records []*kgo.Record) error {
+	list, err := inbox.Mapping{Source: source.Spec, Decoder: c.cfg.Decoder}.Records(ctx, records)
+	if err != nil {
+		return err
 	}
 	reader := sagastore.Reader{Name: c.group, Destination: c.calls.dest.Name, TopicIDs: ids}
 	got, err := c.ingest(ctx, reader, list)
-	c.failing.Store(&err)
 	if err == nil {
 		c.recordIntake(ctx, got, records)
 	}
@@ -119,7 +112,7 @@ func (c *Consumer) IngestError() error {
 	if err := c.failing.Load(); err != nil && *err != nil {
 		return fmt.Errorf("failed to process records; retrying: %w", *err)
 	}
-	return nil
+	return c.follower.Err()
 }
 
 // recordIntake updates the metrics and logs dead letters.

@@ -40,9 +40,7 @@ type DeadLetterFilter struct {
 type Redriver struct {
 	Pool  *pgxpool.Pool
 	Store *sagastore.Store
-	// Envelope holds the record header names that the consumers use.
-	Envelope inbox.Envelope
-	// Decoder decodes payloads, to compare them with those of stored events with the same ID.
+	// Decoder decodes record values.
 	Decoder inbox.Decoder
 	// Outcome applies a record from the saga topic to its order, or returns an error explaining why
 	// it cannot.
@@ -73,19 +71,24 @@ type DeadLetterPlan struct {
 	Results []RedriveResult `json:"results"`
 }
 
-// Target returns the settings that a plan depends on. With different header names, a record could
-// decode to an event other than the previewed one.
-func (r Redriver) Target(action Action) string {
+// Target returns the settings that a plan depends on. Under another version of its source, a record
+// could decode to an event other than the previewed one.
+func (r Redriver) Target(ctx context.Context, action Action) (string, error) {
 	if action == Dismiss {
-		return ""
+		return "", nil
 	}
-	return fmt.Sprintf("headers %+v", r.Envelope)
+	set, err := r.Store.Sources(ctx)
+	return fmt.Sprintf("source revision %d", len(set)), err
 }
 
 // Preview plans Redrive or Dismiss and saves the plan for Execute, unless there is nothing to do.
 // It may return ErrInvalid or inspect.ErrNoDeadLetter.
 func (r Redriver) Preview(ctx context.Context, action Action, l DeadLetterFilter) (DeadLetterPlan, error) {
-	plan := DeadLetterPlan{Header: Header{Action: action, target: r.Target(action)}}
+	target, err := r.Target(ctx, action)
+	plan := DeadLetterPlan{Header: Header{Action: action, target: target}}
+	if err != nil {
+		return plan, err
+	}
 	verb, known := map[Action]string{Redrive: "Redrive", Dismiss: "Dismiss"}[action]
 	if !known {
 		return plan, fmt.Errorf("%w: %q does not apply to dead letters", ErrInvalid, action)
@@ -116,7 +119,11 @@ func (r Redriver) Preview(ctx context.Context, action Action, l DeadLetterFilter
 // Execute redrives or dismisses the dead letters of a saved plan. It skips those that are no longer
 // open, so it is safe to repeat after a crash. Its errors are those of Start.
 func (r Redriver) Execute(ctx context.Context, action Action, plan string, by sagastore.Action) ([]RedriveResult, error) {
-	_, ids, err := loadFor[int64](ctx, r.Pool, plan, action, r.Target(action))
+	target, err := r.Target(ctx, action)
+	if err != nil {
+		return nil, err
+	}
+	_, ids, err := loadFor[int64](ctx, r.Pool, plan, action, target)
 	if err != nil {
 		return nil, err
 	}
@@ -212,29 +219,68 @@ func (r Redriver) redrive(ctx context.Context, id int64, record storedRecord, dr
 		}
 		return "the order service", r.Store.CloseDeadLetter(ctx, id, "redriven", by)
 	}
-	event, problem := r.Envelope.Event(record.Record)
-	switch {
-	case problem != "":
-		return "", skipError(problem)
-	case sagastore.EventKindOf(sources.Sample(), event.Type) == saga.Canceling:
-		return "", skipError("cancel events cannot be redriven; run `ebb cancel " + event.Aggregate.ID + " --reason TEXT`, then dismiss it")
-	}
-	destinations, err := r.Store.DestinationsOf(ctx, event)
-	switch {
-	case err != nil:
+	events, err := r.events(ctx, record)
+	if err != nil {
 		return "", err
-	case len(destinations) == 0:
-		return "", skipError("no destination subscribes to event type " + event.Type)
+	}
+	var recipients []string
+	for _, e := range events {
+		to, err := r.preview(ctx, e)
+		if err != nil {
+			return "", err
+		}
+		if to != "" {
+			recipients = append(recipients, to)
+		}
+	}
+	if len(recipients) == 0 {
+		return "", skipError("no destination subscribes to event type " + events[0].Type)
+	}
+	if !dryRun {
+		err = r.Store.Redrive(ctx, id, inbox.PositionOf(record.Record), by, events...)
+	}
+	return strings.Join(recipients, "; "), err
+}
+
+// events returns a record's event for each source that owns it. There is at least one.
+func (r Redriver) events(ctx context.Context, record storedRecord) (events []*sagastore.Event, err error) {
+	set, err := r.Store.Sources(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, source := range set.OnTopic(record.Topic) {
+		e, err := inbox.Mapping{Source: source.Spec, Decoder: r.Decoder}.Event(ctx, record.Record)
+		if errors.Is(err, inbox.ErrNoEvent) {
+			continue
+		} else if err != nil {
+			return nil, skipError(err.Error())
+		}
+		e.Origin.TopicID = record.topicID
+		events = append(events, e)
+	}
+	if len(events) == 0 {
+		return nil, skipError("the record belongs to no source")
 	}
 	if r.Decoder != nil {
-		inbox.DecodeBodies(ctx, r.Decoder, []*sagastore.Event{event})
+		inbox.DecodeBodies(ctx, r.Decoder, events)
 	}
-	event.Origin.TopicID = record.topicID
-	admission, err := r.Store.PreviewRedrive(ctx, event)
-	if err == nil && !dryRun {
-		err = r.Store.Redrive(ctx, id, inbox.PositionOf(record.Record), event, by)
+	return events, nil
+}
+
+// preview returns the recipients of a redriven event, or "" if there are none.
+func (r Redriver) preview(ctx context.Context, e *sagastore.Event) (string, error) {
+	if sagastore.EventKindOf(sources.Sample(), e.Type) == saga.Canceling {
+		return "", skipError("cancel events cannot be redriven; run `ebb cancel " + e.Aggregate.ID + " --reason TEXT`, then dismiss it")
 	}
-	to = strings.Join(destinations, ", ") + matchNotes[admission.Match]
+	destinations, err := r.Store.DestinationsOf(ctx, e)
+	if err != nil || len(destinations) == 0 {
+		return "", err
+	}
+	if e.NoPayload != nil {
+		return "", skipError(e.NoPayload.Error())
+	}
+	admission, err := r.Store.PreviewRedrive(ctx, e)
+	to := strings.Join(destinations, ", ") + matchNotes[admission.Match]
 	if admission.Reordered {
 		to += " (after newer events from another partition)"
 	}

@@ -11,17 +11,15 @@ import (
 	"github.com/ebbline/ebb/kafka/topicread"
 	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 )
 
 // Topic reads events that are missing from the saga store because no destination subscribed to them
 // when they were published.
 type Topic struct {
 	// Client must keep control records and must not consume anything else.
-	Client   *kgo.Client
-	Envelope inbox.Envelope
-	Decoder  inbox.Decoder
-	Store    *sagastore.Store
+	Client  *kgo.Client
+	Decoder inbox.Decoder
+	Store   *sagastore.Store
 }
 
 // backfillBatchSize is the number of events stored per transaction.
@@ -30,7 +28,12 @@ const backfillBatchSize = 1000
 // Backfill stores the destination's missing events in the given time range so that Replay can
 // select them. It returns the number stored.
 func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, from, until time.Time) (stored int, err error) {
-	topic := schemas.TopicPrefix + destination.Aggregate
+	set, err := t.Store.Sources(ctx)
+	if err != nil {
+		return 0, err
+	}
+	mapping := inbox.Mapping{Source: set.Get(destination.Aggregate).Spec, Decoder: t.Decoder}
+	topic := mapping.Source.Topic()
 	mark, err := inbox.Watermark(ctx, t.Client, topic)
 	if err != nil {
 		return 0, err
@@ -41,8 +44,11 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 		stored, found, err = stored+n, nil, errors.Join(err, failed)
 	}
 	readErr := topicread.Since(ctx, t.Client, from, func(r *kgo.Record) {
-		e, fault := t.Envelope.Event(r)
-		if r.Value == nil || fault != "" || !slices.Contains(destination.EventTypes, e.Type) ||
+		if err != nil {
+			return
+		}
+		var e *sagastore.Event
+		if e, err = readEvent(ctx, mapping, r); e == nil || e.NoPayload != nil || !slices.Contains(destination.EventTypes, e.Type) ||
 			e.CreatedAt.Before(from) || !until.IsZero() && !e.CreatedAt.Before(until) {
 			return
 		}
@@ -54,6 +60,15 @@ func (t Topic) Backfill(ctx context.Context, destination *sagastore.Version, fro
 	}, topic)
 	store()
 	return stored, errors.Join(readErr, err)
+}
+
+// readEvent returns nil without an error if the record is not a valid event of the source.
+func readEvent(ctx context.Context, m inbox.Mapping, r *kgo.Record) (*sagastore.Event, error) {
+	e, err := m.Event(ctx, r)
+	if _, invalid := errors.AsType[inbox.InvalidError](err); invalid || errors.Is(err, inbox.ErrNoEvent) {
+		err = nil
+	}
+	return e, err
 }
 
 func (t Topic) store(ctx context.Context, found []*sagastore.Event) (int, error) {

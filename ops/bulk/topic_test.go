@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/ebbline/ebb/saga"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/schemas"
 	"github.com/ebbline/ebb/test/testkit"
 	"github.com/ebbline/ebb/test/testkit/stream"
@@ -26,7 +25,7 @@ func (b *bundle) topic(n, updated int) Topic {
 		records = append(records, &kgo.Record{
 			Topic: schemas.TopicOrder, Key: []byte(strconv.Itoa(order)), Value: []byte("{}"),
 			Headers: append(stream.Headers(id.String(), eventType, int64(version)),
-				kgo.RecordHeader{Key: "time", Value: []byte(time.Now().Format(time.RFC3339Nano))}),
+				kgo.RecordHeader{Key: schemas.HeaderRowTime, Value: []byte(time.Now().Format(time.RFC3339Nano))}),
 		})
 	}
 	for i := 1; i <= n; i++ {
@@ -39,7 +38,7 @@ func (b *bundle) topic(n, updated int) Topic {
 	client, err := kgo.NewClient(kgo.SeedBrokers(kafka.Brokers...), kgo.KeepControlRecords())
 	require.NoError(b, err)
 	b.Cleanup(client.Close)
-	return Topic{Client: client, Envelope: inbox.Envelope{Time: "time"}, Decoder: kafka.Codec, Store: b.store}
+	return Topic{Client: client, Decoder: kafka.Codec, Store: b.store}
 }
 
 // A newly added destination is backfilled from the topic with events that had no subscriber.

@@ -37,7 +37,7 @@ func Sagas(ctx context.Context, store *sagastore.Store, id string) ([]sagastore.
 			return nil, err
 		}
 		out = append(out, views...)
-		ids = append(ids, inbox.SagaID(schemas.TopicPrefix+kind, id).String())
+		ids = append(ids, inbox.EventID(kind, id).String())
 	}
 	for _, text := range ids {
 		if id, err := saga.ParseID(text); err == nil {

@@ -17,7 +17,7 @@ import (
 
 // addRecord adds a record that is in no outbox. If it cannot be decoded, it is marked as unapplied.
 func (r *Recovery) addRecord(ctx context.Context, h *history, rec *kgo.Record) error {
-	meta, invalid := inbox.Envelope{}.Read(rec)
+	meta, invalid := inbox.Read(rec)
 	if invalid != "" || h.byID[meta.ID] != nil {
 		return nil // a duplicate, or a non-outbox record that consumers dead-letter
 	}

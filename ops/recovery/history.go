@@ -144,7 +144,7 @@ func (r *Recovery) unknown(ctx context.Context, h *history, since time.Time, rec
 	byID := map[uuid.UUID]*kgo.Record{}
 	ids, keys := make([][16]byte, 0, len(records)), make([]string, 0, len(records))
 	for _, rec := range records {
-		meta, invalid := inbox.Envelope{}.Read(rec) // PostgreSQL would reject a key that is not text
+		meta, invalid := inbox.Read(rec) // PostgreSQL would reject a key that is not text
 		id := uuid.UUID(meta.ID)
 		if invalid != "" || rec.Value == nil || id.Version() != 7 || time.Unix(id.Time().UnixTime()).Before(since) || byID[id] != nil {
 			continue

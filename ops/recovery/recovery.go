@@ -19,19 +19,16 @@ import (
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/ops/republish"
 	"github.com/ebbline/ebb/saga/dbidentity"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
 )
 
-// Config configures a Recovery. Its dependencies are required unless noted otherwise. The zero
-// Envelope matches Ebb's own records.
+// Config configures a Recovery. Its dependencies are required unless noted otherwise.
 type Config struct {
 	Pool     *pgxpool.Pool
 	Store    *sagastore.Store
 	Codec    *schemas.Codec
 	Identity dbidentity.Config
-	Envelope inbox.Envelope
 	// Service is nil unless a source rebuilds its state from its events.
 	Service Service
 	// Stream describes the change stream from the outboxes to Kafka.

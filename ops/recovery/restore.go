@@ -12,8 +12,8 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/dbidentity"
+	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
-	"github.com/ebbline/ebb/schemas"
 )
 
 // reader is a destination's consumer group.
@@ -31,16 +31,21 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 	if err != nil {
 		return err
 	}
-	byTopic := map[string][]reader{}
+	set, err := r.cfg.Store.Sources(ctx)
+	if err != nil {
+		return err
+	}
+	bySource := map[string][]reader{}
 	for name, v := range sagastore.Latest(versions) {
 		d := reader{destination: name}
 		if d.stored, err = r.cfg.Store.Offsets(ctx, d.group()); err != nil {
 			return err
 		}
-		topic := schemas.TopicPrefix + v.Aggregate
-		byTopic[topic] = append(byTopic[topic], d)
+		bySource[v.Aggregate] = append(bySource[v.Aggregate], d)
 	}
-	for topic, readers := range byTopic {
+	for aggregate, readers := range bySource {
+		mapping := inbox.Mapping{Source: set.Get(aggregate).Spec, Decoder: r.cfg.Codec}
+		topic := mapping.Source.Topic()
 		topics, err := r.admin.ListTopics(ctx, topic)
 		if err != nil {
 			return err
@@ -52,21 +57,25 @@ func (r *Recovery) restoreSagas(ctx context.Context, _ *Report, _ *dbidentity.Id
 			}
 			return at(slices.MinFunc(readers, func(a, b reader) int { return int(at(a).Next - at(b).Next) }))
 		}
-		if err := r.read(ctx, topic, earliest, func(records []*kgo.Record) error { return r.ingest(ctx, readers, ids, records) }); err != nil {
+		ingest := func(records []*kgo.Record) error { return r.ingest(ctx, mapping, readers, ids, records) }
+		if err := r.read(ctx, topic, earliest, ingest); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// ingest stores records for all consumers of their topic in one transaction.
-func (r *Recovery) ingest(ctx context.Context, readers []reader, ids map[string][16]byte, records []*kgo.Record) error {
-	list := r.cfg.Envelope.Records(ctx, r.cfg.Codec, records)
+// ingest stores records for all consumers of their source in one transaction.
+func (r *Recovery) ingest(ctx context.Context, m inbox.Mapping, readers []reader, ids map[string][16]byte, records []*kgo.Record) error {
+	list, err := m.Records(ctx, records)
+	if err != nil {
+		return err
+	}
 	polls := make([]sagastore.Poll, len(readers))
 	for i, d := range readers {
 		polls[i] = sagastore.Poll{Reader: sagastore.Reader{Name: d.group(), Destination: d.destination, TopicIDs: ids}, Records: list}
 	}
-	_, err := r.cfg.Store.Ingest(ctx, polls...)
+	_, err = r.cfg.Store.Ingest(ctx, polls...)
 	return err
 }
 

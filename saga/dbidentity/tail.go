@@ -38,7 +38,7 @@ func (c *Checker) checkTail(ctx context.Context, h History) error {
 	var keys, types []string
 	var times []time.Time
 	err = topicread.Each(ctx, c.kafka.client, from, func(r *kgo.Record) {
-		meta, invalid := inbox.Envelope{}.Read(r)
+		meta, invalid := inbox.Read(r)
 		if id := uuid.UUID(meta.ID); invalid == "" && r.Value != nil && id.Version() == 7 {
 			ids, keys, types = append(ids, id), append(keys, meta.Key), append(types, meta.Type)
 			times = append(times, time.Unix(id.Time().UnixTime()))

@@ -11,7 +11,7 @@ import (
 	"github.com/ebbline/ebb/schemas"
 )
 
-func TestEnvelope_UsesRowTimeOfRepublishedRecord(t *testing.T) {
+func TestRead_UsesRowTimeOfRepublishedRecord(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 1, 10, 0, 0, 0, 0, time.UTC)
 	const oldUUIDv7 = "01700000-0000-7000-8000-000000000000"
@@ -23,8 +23,9 @@ func TestEnvelope_UsesRowTimeOfRepublishedRecord(t *testing.T) {
 		{"1", "invalid", now},
 		{oldUUIDv7, "2026-01-09T23:59:59Z", now}, // a backfill
 	} {
-		m, reason := inbox.Envelope{EventType: "t"}.Read(&kgo.Record{Key: []byte("k"), Timestamp: now, Headers: []kgo.RecordHeader{
+		m, reason := inbox.Read(&kgo.Record{Key: []byte("k"), Timestamp: now, Headers: []kgo.RecordHeader{
 			{Key: schemas.HeaderID, Value: []byte(c.id)}, {Key: schemas.HeaderRowTime, Value: []byte(c.rowTime)},
+			{Key: schemas.HeaderEventType, Value: []byte("t")},
 		}})
 		require.Empty(t, reason)
 		require.Equal(t, c.want, m.Time, c.rowTime)

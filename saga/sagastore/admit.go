@@ -49,6 +49,9 @@ func (u *unitOfWork) admit(ctx context.Context, p Poll, plans [][]saga.Planned, 
 
 func (u *unitOfWork) admitEvent(ctx context.Context, rec *Record, prior priorEvents) error {
 	e := rec.Event
+	if e.NoPayload != nil {
+		return rec.reject(e.NoPayload)
+	}
 	m, stored, err := u.store.match(ctx, u.tx, prior.byID[e.ID], e)
 	undecided := errors.Is(err, ErrNotComparable)
 	switch {

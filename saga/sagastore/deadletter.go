@@ -123,15 +123,22 @@ func (s *Store) DestinationsOf(ctx context.Context, e *Event) ([]string, error) 
 	return out, nil
 }
 
-// Redrive atomically ingests a dead letter's event for all its destinations and closes the dead
+// Redrive atomically ingests a dead letter's events, one per source, and closes the dead
 // letter. Offsets are unchanged; a consumer that reaches the record later treats it as a duplicate.
 // An event that reuses an ID gets a new one, and an unversioned event that fits nowhere else
 // becomes its aggregate's latest. Redrive may return ErrNotComparable.
-func (s *Store) Redrive(ctx context.Context, id int64, p Position, e *Event, by Action) error {
-	err := s.transact(ctx, "redrive", []loadScope{{e.Aggregate, e.ID, e.Version}}, func(u *unitOfWork) error {
+func (s *Store) Redrive(ctx context.Context, id int64, p Position, by Action, events ...*Event) error {
+	needs := make([]loadScope, len(events))
+	for i, e := range events {
+		needs[i] = loadScope{e.Aggregate, e.ID, wholeHistory}
+	}
+	err := s.transact(ctx, "redrive", needs, func(u *unitOfWork) error {
 		u.byOperator = true
-		if err := u.redrive(ctx, p, e); err != nil {
-			return err
+		stored := map[saga.ID]bool{}
+		for _, e := range events {
+			if err := u.redrive(ctx, p, e, stored); err != nil {
+				return err
+			}
 		}
 		return closeDeadLetter(ctx, u.tx, id, "redriven", by)
 	})
@@ -174,12 +181,16 @@ func (s *Store) readmit(ctx context.Context, db eventReader, e *Event, at saga.I
 	return e, Admission{Match: m, Reordered: !ordered}, nil
 }
 
-func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event) error {
+func (u *unitOfWork) redrive(ctx context.Context, p Position, e *Event, stored map[saga.ID]bool) error {
 	e, _, err := u.store.readmit(ctx, u.tx, e, u.createdAt(e))
 	if e == nil {
 		return err
 	}
 	plan := u.store.catalog.plan(e)
+	if stored[e.ID] { // by another source of the same record
+		e = e.withNewID()
+	}
+	stored[e.ID] = len(plan) > 0
 	for _, d := range plan {
 		if err := u.applyEvent(ctx, d.Dest, Record{Position: p, Event: e}, plan); err != nil {
 			return err

@@ -32,10 +32,10 @@ func TestRedrive_OnceForAllConsumers(t *testing.T) {
 	e := event(1, "OrderCreated", "1", 1)
 	e.Body = nil // decoded by the consumers
 	by := Action{"anna", "wrong header name"}
-	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, e, Action{}), ErrNoReason)
+	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, Action{}, e), ErrNoReason)
 	require.Empty(t, b.texts("SELECT id::text FROM ebb.sagas"), "an error rolls back the change")
-	require.NoError(t, b.Redrive(t.Context(), id, letter.Position, e, by))
-	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, e, by), ErrDeadLetterClosed)
+	require.NoError(t, b.Redrive(t.Context(), id, letter.Position, by, e))
+	require.ErrorIs(t, b.Redrive(t.Context(), id, letter.Position, by, e), ErrDeadLetterClosed)
 	require.ErrorIs(t, b.CloseDeadLetter(t.Context(), id, "dismissed", by), ErrDeadLetterClosed)
 	require.Len(t, b.actions(), 1)
 

@@ -44,6 +44,12 @@ type Event struct {
 	TraceParent string
 	// CreatedAt is the event's timestamp. If zero, the ingestion time is used.
 	CreatedAt time.Time
+	// OccurredAt is the value of the source's time field, or zero. It may be skewed or in local time,
+	// so it never decides that an event is too old to run.
+	OccurredAt time.Time
+	// NoPayload is the reason why the record has no payload where its source expects one. The record
+	// becomes a dead letter if the event has a destination.
+	NoPayload error
 	// Origin is zero for an event that was not read from Kafka.
 	Origin Origin
 

@@ -442,7 +442,7 @@ CREATE INDEX operation_items_cancels ON ebb.operation_items (saga_id) WHERE dest
 CREATE TABLE ebb.plans (
 	id         uuid        PRIMARY KEY DEFAULT gen_random_uuid(),
 	action     text        NOT NULL, -- as in ebb.operations, or compensate, redrive, dismiss
-	target     text        NOT NULL, -- the destination if the action requires one; for redrive, the header settings
+	target     text        NOT NULL, -- the destination if the action requires one; for redrive, the source revision
 	selection  text        NOT NULL, -- description of the filters; never evaluated
 	summary    text        NOT NULL, -- such as "Cancel 351 orders"
 	rate       int         NOT NULL,

@@ -46,6 +46,8 @@ type Origin struct {
 	Timestamp time.Time
 	// TopicID is zero if unknown. Ingest takes it from the Reader.
 	TopicID uuid.UUID
+	// Released is set if `ebb recover` published the record, having checked the age of its row.
+	Released bool
 
 	recent bool // the event is at most MaxSkew old by the database's clock
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/ebbline/ebb/embedded/simulator"
 	"github.com/ebbline/ebb/internal/lifecycle"
 	"github.com/ebbline/ebb/ops/retention"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -43,7 +42,6 @@ type AllInOne struct {
 
 	Destinations []*config.Spec // registered at startup
 	Dir          string         // directory to watch for destination files
-	Envelope     inbox.Envelope
 	Retention    retention.Config
 	Simulator    simulator.Config // ignored if Listeners.Simulator is nil
 }
@@ -101,7 +99,7 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 	if err != nil {
 		return err
 	}
-	if err := AddConsole(mux, s, orders, ConsoleConfig{Slot: addrs.Slot, Simulator: addrs.Simulator, Envelope: a.Envelope}, log); err != nil {
+	if err := AddConsole(mux, s, orders, ConsoleConfig{Slot: addrs.Slot, Simulator: addrs.Simulator}, log); err != nil {
 		return err
 	}
 	if err := AddRelay(g, ops, addrs.DSN, addrs.Slot, s.Kafka, s.Guard, log); err != nil {
@@ -117,7 +115,7 @@ func (a AllInOne) addServices(g *lifecycle.Group, ops *lifecycle.Ops, mux *http.
 	if err := AddCompensator(g, ops, s, p, addresses, log); err != nil {
 		return err
 	}
-	host.Add(g, ops, s, p, host.Config{Dir: a.Dir, Worker: "up", Lookup: addresses, Envelope: a.Envelope}, log)
+	host.Add(g, ops, s, p, host.Config{Dir: a.Dir, Worker: "up", Lookup: addresses}, log)
 	g.Add("wake-ups", func(ctx context.Context) error {
 		s.Store.Listen(ctx)
 		return nil

@@ -14,7 +14,6 @@ import (
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/inspect"
 	"github.com/ebbline/ebb/producer/postgres"
-	"github.com/ebbline/ebb/saga/inbox"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/saga/service"
 	"github.com/ebbline/ebb/schemas"
@@ -24,7 +23,6 @@ import (
 type ConsoleConfig struct {
 	Slot      string
 	Simulator string // simulator URL; empty if there is none
-	Envelope  inbox.Envelope
 }
 
 // AddConsole registers the console as the catch-all handler on mux.
@@ -36,8 +34,8 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 	s.OnClose(client.Close)
 	cfg := console.Config{
 		StatusConfig: inspect.StatusConfig{Pool: s.Pool, Store: s.Store, Slot: opts.Slot, Kafka: client},
-		Orders:       orders, CurrencyScale: schemas.CurrencyScale, Backfill: TopicScanner(s, opts.Envelope, log),
-		Envelope: opts.Envelope, Decoder: s.Codec, Outcome: OutcomeHandler(s, orders), Logger: log,
+		Orders:       orders, CurrencyScale: schemas.CurrencyScale, Backfill: TopicScanner(s, log),
+		Decoder: s.Codec, Outcome: OutcomeHandler(s, orders), Logger: log,
 	}
 	cfg.Identity = func(context.Context) error { return s.Guard.Verified() }
 	if opts.Simulator != "" {
@@ -52,14 +50,14 @@ func AddConsole(mux *http.ServeMux, s *service.Session, orders *postgres.Store, 
 }
 
 // TopicScanner returns a function that reads the topic for events that had no destination.
-func TopicScanner(s *service.Session, envelope inbox.Envelope, log *slog.Logger) bulk.Backfill {
+func TopicScanner(s *service.Session, log *slog.Logger) bulk.Backfill {
 	return func(ctx context.Context, v *sagastore.Version, from, until time.Time) error {
 		client, err := kafkaclient.New(s.Kafka.Brokers, s.Kafka.Options, kgo.ClientID("ebb-replay"), kgo.KeepControlRecords())
 		if err != nil {
 			return err
 		}
 		defer client.Close()
-		n, err := bulk.Topic{Client: client, Envelope: envelope, Decoder: s.Codec, Store: s.Store}.Backfill(ctx, v, from, until)
+		n, err := bulk.Topic{Client: client, Decoder: s.Codec, Store: s.Store}.Backfill(ctx, v, from, until)
 		if n > 0 {
 			log.InfoContext(ctx, "read unrouted events from the topic", "events", n)
 		}

@@ -10,13 +10,25 @@ import (
 
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/inbox"
+	"github.com/ebbline/ebb/sources"
 )
 
 const eventID = "01987a3c-0d5e-7a11-9c3f-2b1a5d6e7f80"
 
+// contract is the mapping of an aggregate type without a file.
+var contract = inbox.Mapping{Source: sources.Set{}.Get("order").Spec}
+
+// topic returns the mapping of a booking source with its own topic and the given keys.
+func topic(t testing.TB, keys string) inbox.Mapping {
+	t.Helper()
+	spec, err := sources.Parse("booking.yaml", []byte("aggregate: booking\ntopic: hotel\n"+keys))
+	require.NoError(t, err)
+	return inbox.Mapping{Source: spec}
+}
+
 // withHeaders returns a record at offset 41 with the given "name=value" headers.
 func withHeaders(list ...string) *kgo.Record {
-	r := &kgo.Record{Key: []byte("42"), Offset: 41}
+	r := &kgo.Record{Key: []byte("42"), Value: []byte("{}"), Offset: 41}
 	for _, h := range list {
 		name, value, _ := strings.Cut(h, "=")
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
@@ -24,72 +36,72 @@ func withHeaders(list ...string) *kgo.Record {
 	return r
 }
 
-func TestEnvelope(t *testing.T) {
+func TestMapping_Meta(t *testing.T) {
 	t.Parallel()
 	id, err := saga.ParseID(eventID)
 	require.NoError(t, err)
 	at := time.Date(2026, 1, 2, 3, 4, 5, 678_000_000, time.UTC)
-	foreign := inbox.Envelope{ID: "eventId", Type: "kind", Version: "rev", Time: "at", TraceParent: "tp"}
+	foreign := topic(t, "fields: {id: eventId, type: kind, version: rev, time: at, traceparent: tp}")
 	const schema = `{"type":"string","optional":false,"name":"io.debezium.data.Uuid","version":1}`
 	for _, c := range []struct {
-		name     string
-		envelope inbox.Envelope
-		record   *kgo.Record
-		want     inbox.Meta
+		name    string
+		mapping inbox.Mapping
+		record  *kgo.Record
+		want    inbox.Meta
 	}{
 		{
-			"contract", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=7", "traceparent=00-x"),
+			"contract", contract, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=7", "traceparent=00-x"),
 			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 7, TraceParent: "00-x"},
 		},
-		{"no version", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 42}},
+		{"no version", contract, withHeaders("id="+eventID, "eventType=T"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 42}},
 		{
-			"last header wins", inbox.Envelope{}, withHeaders("id=x", "id="+eventID, "eventType=A", "eventType=B"),
+			"last header wins", contract, withHeaders("id=x", "id="+eventID, "eventType=A", "eventType=B"),
 			inbox.Meta{ID: id, Type: "B", Key: "42", Version: 42},
 		},
 		{
 			"custom header names", foreign,
 			withHeaders("eventId="+eventID, "kind=T", "rev=0", "at=2026-01-02T03:04:05.678Z", "tp=p", "id=other", "aggregateVersion=9"),
-			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 0, Time: at, TraceParent: "p"},
+			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 0, OccurredAt: at, TraceParent: "p"},
 		},
 		{"no time", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1"), inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1}},
 		{
 			"time with a zone", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=2026-01-02T05:04:05.678+02:00"),
-			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at},
+			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, OccurredAt: at},
 		},
 		{
 			"milliseconds", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=1767323045678"),
-			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at},
+			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, OccurredAt: at},
 		},
 		{
 			"microseconds", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=1767323045678000"),
-			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at},
+			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, OccurredAt: at},
 		},
 		{
 			"nanoseconds", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=1767323045678000000"),
-			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at},
+			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, OccurredAt: at},
 		},
 		{
 			"seconds", foreign, withHeaders("eventId="+eventID, "kind=T", "rev=1", "at=1767323045"),
-			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, Time: at.Truncate(time.Second)},
+			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1, OccurredAt: at.Truncate(time.Second)},
 		},
 		{
-			"quoted by a JSON converter", inbox.Envelope{},
+			"quoted by a JSON converter", contract,
 			withHeaders(`id="`+eventID+`"`, `eventType="T"`, "aggregateVersion=3", "traceparent=null"),
 			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 3},
 		},
 		{
-			"wrapped by a JSON converter", inbox.Envelope{},
+			"wrapped by a JSON converter", contract,
 			withHeaders(`id={"schema":`+schema+`,"payload":"`+eventID+`"}`, `eventType={"schema":{},"payload":"T"}`,
 				`aggregateVersion={"schema":{},"payload":9007199254740993}`),
 			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 9007199254740993},
 		},
 		{
-			"null version of a JSON converter", inbox.Envelope{},
+			"null version of a JSON converter", contract,
 			withHeaders("id="+eventID, "eventType=T", `aggregateVersion={"schema":{},"payload":null}`),
 			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 42},
 		},
 		{
-			"key of a JSON converter", inbox.Envelope{},
+			"key of a JSON converter", contract,
 			func() *kgo.Record {
 				r := withHeaders("id="+eventID, "eventType=T")
 				r.Key = []byte(`{"schema":{"type":"int64"},"payload":9007199254740993}`)
@@ -98,26 +110,23 @@ func TestEnvelope(t *testing.T) {
 			inbox.Meta{ID: id, Type: "T", Key: "9007199254740993", Version: 42},
 		},
 		{
-			"default event type", inbox.Envelope{EventType: "Only"}, withHeaders("id="+eventID, "aggregateVersion=1"),
-			inbox.Meta{ID: id, Type: "Only", Key: "42", Version: 1},
-		},
-		{
-			"header overrides default type", inbox.Envelope{EventType: "Only"}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=1"),
-			inbox.Meta{ID: id, Type: "T", Key: "42", Version: 1},
+			"constant event type", topic(t, "fields: {type: {const: Only}}"), withHeaders("id="+eventID, "eventType=T", "aggregateVersion=1"),
+			inbox.Meta{ID: id, Type: "Only", Key: "42", Version: 42},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			require.NoError(t, c.envelope.Validate())
-			got, reason := c.envelope.Read(c.record)
-			require.Empty(t, reason)
+			got, err := c.mapping.Meta(t.Context(), c.record)
+			require.NoError(t, err)
+			require.Equal(t, eventID, got.PublishedID)
+			c.want.PublishedID, c.want.Unversioned = eventID, c.want.Version == 42
 			require.Equal(t, c.want, got)
 		})
 	}
 }
 
 // A new order must not be mistaken for an old one when the ID generator's clock is behind.
-func TestEnvelope_ToleratesClockSkew(t *testing.T) {
+func TestRead_ToleratesClockSkew(t *testing.T) {
 	t.Parallel()
 	made := time.Date(2025, 8, 5, 12, 36, 52, 702_000_000, time.UTC) // the time in eventID
 	for late, want := range map[time.Duration]time.Time{
@@ -125,57 +134,57 @@ func TestEnvelope_ToleratesClockSkew(t *testing.T) {
 	} {
 		r := withHeaders("id="+eventID, "eventType=T")
 		r.Timestamp = made.Add(late)
-		got, reason := inbox.Envelope{}.Read(r)
+		got, reason := inbox.Read(r)
 		require.Empty(t, reason)
 		require.Equal(t, want, got.Time, late)
 	}
 }
 
-func TestEnvelope_RejectsInvalidRecords(t *testing.T) {
+func TestMapping_RejectsInvalidRecords(t *testing.T) {
 	t.Parallel()
 	key := func(r *kgo.Record, key []byte) *kgo.Record { r.Key = key; return r }
 	nameless := withHeaders("id=x", "eventType=T")
 	nameless.Headers[0].Value = nil
-	foreign := inbox.Envelope{ID: "eventId", Type: "kind", Version: "rev", Time: "at"}
+	foreign := topic(t, "fields: {id: eventId, type: kind, version: rev, time: at}")
 	good := []string{"eventId=" + eventID, "kind=T"}
 	for _, c := range []struct {
-		name     string
-		envelope inbox.Envelope
-		record   *kgo.Record
-		want     string
+		name    string
+		mapping inbox.Mapping
+		record  *kgo.Record
+		want    string
 	}{
-		{"no id", inbox.Envelope{}, withHeaders("eventType=T"), "header id is missing"},
-		{"null id", inbox.Envelope{}, nameless, "header id is missing"},
-		{"null id of a JSON converter", inbox.Envelope{}, withHeaders("id=null", "eventType=T"), "header id is missing"},
-		{"empty id", inbox.Envelope{}, withHeaders("id=", "eventType=T"), "header id is missing"},
-		{"oversized id", inbox.Envelope{}, withHeaders("id=secret"+strings.Repeat("7", 200), "eventType=T"), "header id is 206 bytes long"},
+		{"no id", contract, withHeaders("eventType=T"), "header id is missing"},
+		{"null id", contract, nameless, "header id is missing"},
+		{"null id of a JSON converter", contract, withHeaders("id=null", "eventType=T"), "header id is missing"},
+		{"empty id", contract, withHeaders("id=", "eventType=T"), "header id is missing"},
+		{"oversized id", contract, withHeaders("id=secret"+strings.Repeat("7", 200), "eventType=T"), "header id is 206 bytes long"},
 		{"missing custom id header", foreign, withHeaders("id="+eventID, "kind=T", "rev=1"), "header eventId is missing"},
-		{"no type", inbox.Envelope{}, withHeaders("id=" + eventID), "header eventType is missing"},
-		{"empty type", inbox.Envelope{}, withHeaders("id="+eventID, "eventType="), "header eventType is missing"},
-		{"invalid UTF-8 type", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=\xff"), "header eventType is not valid UTF-8"},
+		{"no type", contract, withHeaders("id=" + eventID), "header eventType is missing"},
+		{"empty type", contract, withHeaders("id="+eventID, "eventType="), "header eventType is missing"},
+		{"invalid UTF-8 type", contract, withHeaders("id="+eventID, "eventType=\xff"), "header eventType is not valid UTF-8"},
 		{
-			"oversized type", inbox.Envelope{}, withHeaders("id="+eventID, "eventType="+strings.Repeat("x", 1025)),
+			"oversized type", contract, withHeaders("id="+eventID, "eventType="+strings.Repeat("x", 1025)),
 			"header eventType is 1025 bytes long",
 		},
-		{"no key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), nil), "record key is missing"},
-		{"empty key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte{}), "record key is missing"},
-		{"invalid UTF-8 key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte{0xff}), "key is not valid UTF-8"},
+		{"no key", contract, key(withHeaders("id="+eventID, "eventType=T"), nil), "record key is missing"},
+		{"empty key", contract, key(withHeaders("id="+eventID, "eventType=T"), []byte{}), "record key is missing"},
+		{"invalid UTF-8 key", contract, key(withHeaders("id="+eventID, "eventType=T"), []byte{0xff}), "key is not valid UTF-8"},
 		{
-			"key with a NUL", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), []byte("4\x002")),
+			"key with a NUL", contract, key(withHeaders("id="+eventID, "eventType=T"), []byte("4\x002")),
 			"record key contains control characters",
 		},
-		{"type with a line feed", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T\n"), "header eventType contains control characters"},
-		{"oversized key", inbox.Envelope{}, key(withHeaders("id="+eventID, "eventType=T"), make([]byte, 1025)), "record key is 1025 bytes long"},
+		{"type with a line feed", contract, withHeaders("id="+eventID, "eventType=T\n"), "header eventType contains control characters"},
+		{"oversized key", contract, key(withHeaders("id="+eventID, "eventType=T"), make([]byte, 1025)), "record key is 1025 bytes long"},
 		{
-			"non-numeric version", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=secret"),
+			"non-numeric version", contract, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=secret"),
 			"header aggregateVersion is not a number (6 characters)",
 		},
-		{"version with an exponent", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=1e3"), "not a number"},
+		{"version with an exponent", contract, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=1e3"), "not a number"},
 		{
-			"version overflows int64", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=9223372036854775808"),
+			"version overflows int64", contract, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=9223372036854775808"),
 			"not a number",
 		},
-		{"negative version", inbox.Envelope{}, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=-1"), "not a number"},
+		{"negative version", contract, withHeaders("id="+eventID, "eventType=T", "aggregateVersion=-1"), "not a number"},
 		{"missing required version", foreign, withHeaders(good...), "header rev is missing"},
 		{"invalid time", foreign, withHeaders(append(good, "rev=1", "at=yesterday")...), "header at is not an RFC 3339 or Unix timestamp"},
 		{
@@ -185,24 +194,18 @@ func TestEnvelope_RejectsInvalidRecords(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			got, reason := c.envelope.Read(c.record)
-			require.Contains(t, reason, c.want)
-			require.NotContains(t, reason, "secret")
+			got, err := c.mapping.Meta(t.Context(), c.record)
+			require.ErrorAs(t, err, new(inbox.InvalidError))
+			require.ErrorContains(t, err, c.want)
+			require.NotContains(t, err.Error(), "secret")
 			require.Zero(t, got)
 		})
 	}
 }
 
-func TestEnvelope_RejectsDuplicateHeaderNames(t *testing.T) {
-	t.Parallel()
-	err := inbox.Envelope{ID: "x", Type: "x", Time: "traceparent"}.Validate()
-	require.ErrorContains(t, err, `header "x" is configured for both the event id and the event type`)
-	require.ErrorContains(t, err, `header "traceparent" is configured for both the event time and the event trace context`)
-}
-
 // Event IDs may also be numbers, ULIDs or prefixed strings, which are unique only within their
 // topic.
-func TestEnvelope_AcceptsNonUUIDEventIDs(t *testing.T) {
+func TestRead_AcceptsNonUUIDEventIDs(t *testing.T) {
 	t.Parallel()
 	seen := map[saga.ID]string{}
 	for _, id := range []string{"1", "01", "9007199254740993", "01J0ZK3V5W8Q2R7T9Y4B6N1M3C", "evt_1PqR", "Ä/ö", strings.Repeat("x", 200)} {
@@ -210,9 +213,9 @@ func TestEnvelope_AcceptsNonUUIDEventIDs(t *testing.T) {
 			for _, header := range []string{id, `"` + id + `"`} {
 				r := withHeaders("id="+header, "eventType=order.created")
 				r.Topic, r.Timestamp = topic, time.Unix(1_767_323_045, 0)
-				got, reason := inbox.Envelope{}.Read(r)
+				got, reason := inbox.Read(r)
 				require.Empty(t, reason)
-				require.Equal(t, inbox.SagaID(topic, id), got.ID, "the ID is deterministic")
+				require.Equal(t, inbox.EventID(strings.TrimPrefix(topic, "outbox.event."), id), got.ID, "the ID is deterministic")
 				require.Equal(t, r.Timestamp.UTC(), got.Time, "the ID has no timestamp")
 				require.Contains(t, []string{"", topic + id}, seen[got.ID])
 				seen[got.ID] = topic + id
@@ -223,19 +226,20 @@ func TestEnvelope_AcceptsNonUUIDEventIDs(t *testing.T) {
 	require.Len(t, seen, 14)
 }
 
-// FuzzEnvelope checks that arbitrary headers yield an event or a rejection reason, and never a
+// FuzzMapping checks that arbitrary headers yield an event or a rejection reason, and never a
 // panic.
-func FuzzEnvelope(f *testing.F) {
+func FuzzMapping(f *testing.F) {
 	f.Add(eventID, "T", "1", "2026-01-02T03:04:05Z", []byte("42"))
 	f.Add(`"`+eventID+`"`, `"T"`, "null", "1767323045678", []byte("42"))
 	f.Add(`{"schema":{},"payload":"x"}`, "{", `{"schema":{},"payload":[]}`, "-1", []byte{0xff})
+	mapping := topic(f, "fields: {time: at, version: aggregateVersion}")
 	f.Fuzz(func(t *testing.T, id, eventType, version, at string, key []byte) {
 		r := &kgo.Record{Key: key, Headers: []kgo.RecordHeader{
 			{Key: "id", Value: []byte(id)}, {Key: "eventType", Value: []byte(eventType)},
 			{Key: "aggregateVersion", Value: []byte(version)}, {Key: "at", Value: []byte(at)},
 		}}
-		m, reason := inbox.Envelope{Time: "at"}.Read(r)
-		if reason == "" && (m.ID == saga.ID{} && !strings.Contains(id, "00000000") || m.Type == "" || m.Key == "" || m.Version < 0) {
+		m, err := mapping.Meta(t.Context(), r)
+		if err == nil && (m.ID == saga.ID{} && !strings.Contains(id, "00000000") || m.Type == "" || m.Key == "" || m.Version < 0) {
 			t.Fatalf("got neither an event nor a reason: %+v", m)
 		}
 	})

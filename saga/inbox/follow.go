@@ -1,0 +1,119 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/internal/kafkaclient"
+	"github.com/ebbline/ebb/internal/logonce"
+	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/kafka/topics"
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/sources"
+)
+
+// followInterval is the polling interval for source changes and missing topics.
+const followInterval = time.Second
+
+// Follower runs a reader of a source's topic, and restarts it whenever the source changes.
+type Follower struct {
+	Store     *sagastore.Store
+	Aggregate string
+	// Brokers and KafkaOptions configure the Kafka client.
+	Brokers      []string
+	KafkaOptions []kgo.Opt
+	Logger       *slog.Logger
+	// Create reports whether a missing topic should be created. It does not apply to a team's own
+	// topic. If nil, no topic is created.
+	Create func(ctx context.Context) bool
+	// Read consumes the source's topic until ctx is canceled.
+	Read func(ctx context.Context, source *sources.Version) error
+
+	blocked atomic.Pointer[error]
+}
+
+// Err returns the reason why the topic is not being read, if any.
+func (f *Follower) Err() error {
+	if err := f.blocked.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Run returns nil when ctx is canceled, or the error of Read.
+func (f *Follower) Run(ctx context.Context) error {
+	var failures logonce.Failure
+	for ctx.Err() == nil {
+		source, err := f.prepare(ctx)
+		f.blocked.Store(&err)
+		failures.Observe(ctx, f.Logger, err, "failed to read source", "source", f.Aggregate)
+		if source == nil {
+			sleep.For(ctx, followInterval)
+		} else if err := f.read(ctx, source); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// prepare returns the current source, or nil if its topic cannot be read.
+func (f *Follower) prepare(ctx context.Context) (*sources.Version, error) {
+	set, err := f.Store.Sources(ctx)
+	if err != nil {
+		return nil, err
+	}
+	source := set.Get(f.Aggregate)
+	if !source.IsExternal() && (source.Removed || f.Create == nil || !f.Create(ctx)) {
+		return source, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	client, err := kafkaclient.New(f.Brokers, f.KafkaOptions)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	topic := source.Topic()
+	if !source.IsExternal() {
+		if err := topics.EnsureDefault(ctx, client, topic); err != nil {
+			f.Logger.WarnContext(ctx, "failed to create topic", "topic", topic, "error", err)
+		}
+		return source, nil
+	}
+	details, err := kadm.NewClient(client).ListTopics(ctx, topic)
+	switch err = cmp.Or(err, details[topic].Err); {
+	case err == nil:
+		return source, nil
+	case source.Removed:
+		return nil, nil //nolint:nilnil // the topic of a removed source need not exist
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return nil, fmt.Errorf("source %s: topic %s does not exist, and Ebb does not create a service's topic", f.Aggregate, topic)
+	}
+	return nil, fmt.Errorf("source %s: describe topic %s: %w", f.Aggregate, topic, err)
+}
+
+// read runs Read until it fails, ctx is canceled or the source changes.
+func (f *Follower) read(ctx context.Context, source *sources.Version) error {
+	reading, stop := context.WithCancel(ctx)
+	done := make(chan error, 1)
+	go func() {
+		defer stop()
+		done <- f.Read(reading, source)
+	}()
+	for sleep.For(reading, followInterval) {
+		if set, err := f.Store.Sources(reading); err == nil && !set.IsLatest(source) {
+			break
+		}
+	}
+	stop()
+	return <-done
+}

@@ -1,0 +1,126 @@
+package inbox
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/ebbline/ebb/saga/sagastore"
+	"github.com/ebbline/ebb/schemas"
+	"github.com/ebbline/ebb/sources"
+)
+
+// Decoder decodes record keys and values into JSON, as *schemas.Codec does.
+type Decoder interface {
+	Decode(ctx context.Context, payload []byte) (schemas.Decoded, error)
+	DecodeKey(ctx context.Context, key []byte) ([]byte, error)
+}
+
+// RegistryTimeout limits the time spent waiting for the schema registry per transaction.
+const RegistryTimeout = 2 * time.Second
+
+// Mapping reads the records in a source's topic.
+//
+// Its methods return ErrNoEvent for a record to skip and an [InvalidError] for a dead letter. Any
+// other error means that the schema registry is needed and unavailable, and the caller must retry.
+type Mapping struct {
+	Source *sources.Spec
+	// Decoder may be nil if no field is in the record value.
+	Decoder Decoder
+}
+
+// Meta returns the metadata of a record's event.
+func (m Mapping) Meta(ctx context.Context, r *kgo.Record) (Meta, error) {
+	return m.parser(r).eventMeta(ctx)
+}
+
+// eventMeta is like meta, but recognizes tombstones. A null value with valid metadata is an event
+// without a payload, such as a cancel, except under the event contract, which requires one.
+func (p *parser) eventMeta(ctx context.Context) (Meta, error) {
+	if p.record.Value == nil && (!p.Source.HasFile() || p.Source.Sample) {
+		return Meta{}, ErrNoEvent
+	}
+	meta, err := p.meta(ctx)
+	if _, invalid := errors.AsType[InvalidError](err); invalid && p.record.Value == nil {
+		err = ErrNoEvent
+	}
+	if err != nil {
+		return Meta{}, err
+	}
+	return meta, nil
+}
+
+// Event returns a record's event without its body; see DecodeBodies.
+func (m Mapping) Event(ctx context.Context, r *kgo.Record) (*sagastore.Event, error) {
+	p := m.parser(r)
+	meta, err := p.eventMeta(ctx)
+	if err != nil {
+		return nil, err
+	}
+	e := &sagastore.Event{
+		ID: meta.ID, PublishedID: meta.PublishedID, Type: meta.Type, Aggregate: sagastore.Key{Type: m.Source.Aggregate, ID: meta.Key},
+		Version: meta.Version, Unversioned: meta.Unversioned, TraceParent: meta.TraceParent, CreatedAt: meta.Time, OccurredAt: meta.OccurredAt,
+		Origin: sagastore.Origin{Position: PositionOf(r), Timestamp: r.Timestamp},
+	}
+	_, e.Origin.Released = p.headers[schemas.HeaderRowTime]
+	e.Payload, err = p.payload(ctx)
+	if err == nil && p.fields.Payload.Path != nil {
+		err = p.checkSelected(ctx, e.Payload)
+	}
+	if _, invalid := errors.AsType[InvalidError](err); invalid {
+		e.NoPayload, err = err, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return e, nil
+}
+
+// checkSelected rejects a selected payload that cannot be decoded. Once it is stored, correcting the
+// path would no longer help.
+func (p *parser) checkSelected(ctx context.Context, payload []byte) error {
+	if p.Decoder == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, RegistryTimeout)
+	defer cancel()
+	if _, err := p.Decoder.Decode(ctx, payload); err != nil {
+		return p.decodeFailure(p.describe(p.fields.Payload), err)
+	}
+	return nil
+}
+
+// MayCancel reports whether a record may be a cancel. It does not decode anything.
+func (m Mapping) MayCancel(r *kgo.Record) bool {
+	p := Mapping{Source: m.Source}.parser(r)
+	eventType, err := p.text(context.Background(), p.fields.Type)
+	return err != nil || eventType == "" || p.fields.Type.Name == sources.RecordKey || slices.Contains(m.Source.CanceledBy, eventType)
+}
+
+// Records converts Kafka records to saga store records. If only an event's body cannot be decoded
+// yet, the event is returned without it, and its steps wait until decoding succeeds.
+func (m Mapping) Records(ctx context.Context, records []*kgo.Record) ([]sagastore.Record, error) {
+	out := make([]sagastore.Record, len(records))
+	var events []*sagastore.Event
+	for i, r := range records {
+		out[i].Position = PositionOf(r)
+		event, err := m.Event(ctx, r)
+		switch reason, invalid := errors.AsType[InvalidError](err); {
+		case errors.Is(err, ErrNoEvent):
+			out[i].Skip = true
+		case invalid:
+			out[i].DeadLetter = DeadLetter(r, string(reason))
+		case err != nil:
+			return nil, err
+		default:
+			out[i].Event = event
+			out[i].Reject = func(reason string) *sagastore.DeadLetter { return DeadLetter(r, reason) }
+			events = append(events, event)
+		}
+	}
+	DecodeBodies(ctx, m.Decoder, events)
+	return out, ctx.Err()
+}
