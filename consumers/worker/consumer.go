@@ -70,7 +70,7 @@ func (c *Consumer) newReader(source *sources.Version) (*groupconsumer.Consumer, 
 		Brokers: c.cfg.Brokers, Options: c.cfg.KafkaOptions, Group: c.group, Topics: []string{source.Topic()}, Logger: c.calls.log,
 		Offsets: c.storedOffsets, Since: c.addedAt, MaxStartOffset: c.addedOffset, Ready: c.ready,
 		Handle: func(ctx context.Context, ids map[string][16]byte, records []*kgo.Record) error {
-			err := c.handleRecords(ctx, source, ids, records)
+			err := inbox.AwaitRestart(ctx, c.handleRecords(ctx, source, ids, records))
 			if ctx.Err() == nil {
 				c.failing.Store(&err)
 			}

@@ -224,7 +224,7 @@ func TestConsumer_ThirdPartyOutbox(t *testing.T) {
 	require.Equal(t, 5, b.count("SELECT aggregate_version FROM ebb.sagas WHERE id = $1", stream.EventID(5)))
 	var text string
 	var at time.Time
-	row := b.pool.QueryRow(t.Context(), "SELECT convert_from(body, 'UTF8'), created_at FROM ebb.events WHERE id = $1", stream.EventID(1))
+	row := b.pool.QueryRow(t.Context(), "SELECT convert_from(body, 'UTF8'), occurred_at FROM ebb.events WHERE id = $1", stream.EventID(1))
 	require.NoError(t, row.Scan(&text, &at))
 	require.Equal(t, body, text, "digits must be preserved")
 	require.Equal(t, made, at.UTC().Format(time.RFC3339Nano))

@@ -99,7 +99,7 @@ func (c *Consumer) handleRecords(ctx context.Context, source *sources.Version, i
 		return err
 	}
 	reader := sagastore.Reader{Name: c.group, Destination: c.calls.dest.Name, TopicIDs: ids}
-	got, err := c.ingest(ctx, reader, list)
+	got, err := c.ingest(ctx, sagastore.Poll{Reader: reader, Records: list, Source: source})
 	if err == nil {
 		c.recordIntake(ctx, got, records)
 	}
@@ -126,11 +126,12 @@ func (c *Consumer) recordIntake(ctx context.Context, got sagastore.IngestResult,
 }
 
 // ingest stores the records and starts any steps that are immediately due.
-func (c *Consumer) ingest(ctx context.Context, reader sagastore.Reader, list []sagastore.Record) (sagastore.IngestResult, error) {
+func (c *Consumer) ingest(ctx context.Context, poll sagastore.Poll) (sagastore.IngestResult, error) {
 	slots, _ := c.calls.reserve(fromQueue, c.calls.cfg.Batch)
 	defer func() { c.calls.unreserve(fromQueue, slots) }()
 	started := time.Now()
-	got, err := c.calls.record.submitPoll(ctx, sagastore.Poll{Reader: reader, Records: list, Claim: c.calls.claimRequest(slots)})
+	poll.Claim = c.calls.claimRequest(slots)
+	got, err := c.calls.record.submitPoll(ctx, poll)
 	if err == nil {
 		c.calls.start(fromQueue, got.Claimed, started)
 		slots -= len(got.Claimed)

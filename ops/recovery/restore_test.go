@@ -312,7 +312,7 @@ func TestRecovery_KeepsDeadLettersClosed(t *testing.T) {
 	open := b.snapshot()
 	event := &sagastore.Event{ID: saga.ID{1}, Type: schemas.EventOrderCreated, Aggregate: orderKey, Version: 1, Body: []byte("{}")}
 	require.NoError(t, b.store.CloseDeadLetter(ctx, 1, "dismissed", by))
-	require.NoError(t, b.store.Redrive(ctx, 2, sagastore.Position{Offset: 1}, event, by))
+	require.NoError(t, b.store.Redrive(ctx, 2, sagastore.Position{Offset: 1}, by, event))
 	crash := b.snapshot()
 	for _, backup := range []snapshot{unread, open} {
 		requireLosses(t, b.recover(b.restore(backup, crash)))

@@ -117,3 +117,13 @@ func (f *Follower) read(ctx context.Context, source *sources.Version) error {
 	stop()
 	return <-done
 }
+
+// AwaitRestart returns the error of a Follower's record handler. If the source has changed, it first
+// waits for the Follower to cancel ctx, because a retry would fail in the same way.
+func AwaitRestart(ctx context.Context, err error) error {
+	if errors.Is(err, sagastore.ErrSourceChanged) {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return err
+}

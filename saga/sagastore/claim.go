@@ -129,7 +129,7 @@ WHERE destination = $1 AND direction = $2 AND state IN ('READY', 'RESOLVING') AN
 ORDER BY next_attempt_at LIMIT 1`
 
 	// An event has either a body or a payload that has not been decoded yet.
-	inputEventsSQL = `SELECT id, coalesce(body, payload), body IS NULL, encrypted, created_at, traceparent
+	inputEventsSQL = `SELECT id, coalesce(body, payload), body IS NULL, encrypted, coalesce(occurred_at, created_at), traceparent
 		FROM ebb.events WHERE id = ANY ($1::uuid[])`
 
 	// For a do step, this also selects the undo requests so that they can be counted.

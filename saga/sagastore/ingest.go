@@ -1,6 +1,7 @@
 package sagastore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/saga"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Record is a Kafka record to ingest. Exactly one of Event, DeadLetter and Skip is set.
@@ -85,6 +87,9 @@ type IngestResult struct {
 // errStale indicates that destinations changed during ingestion, so the plans are out of date.
 var errStale = errors.New("destinations have changed")
 
+// ErrSourceChanged is returned for records that must be read again under a newer source version.
+var ErrSourceChanged = errors.New("source has changed")
+
 // maxIDRaces limits how often one Ingest starts over after losing a race for an event ID.
 const maxIDRaces = 3
 
@@ -92,6 +97,9 @@ const maxIDRaces = 3
 type Poll struct {
 	Reader  Reader
 	Records []Record
+	// Source is the version under which the records were read. If it is set and no longer the latest,
+	// Ingest returns ErrSourceChanged.
+	Source *sources.Version
 	// Claim requests claims on steps that are due immediately and depend on no other destination. A
 	// zero Limit claims nothing.
 	Claim ClaimRequest
@@ -147,6 +155,10 @@ func (s *Store) ingest(ctx context.Context, polls []Poll) ([]IngestResult, error
 		u.rollback(ctx)
 		return nil, errStale
 	}
+	if set := s.catalog.sourceSet(); slices.ContainsFunc(polls, func(p Poll) bool { return p.Source != nil && !set.IsLatest(p.Source) }) {
+		u.rollback(ctx)
+		return nil, ErrSourceChanged
+	}
 	got := make([]IngestResult, len(polls))
 	polls = slices.Clone(polls)
 	for i, p := range polls {
@@ -201,7 +213,7 @@ func (u *unitOfWork) cacheWaiting(r Reader, e *Event, got *IngestResult) {
 		return
 	}
 	if e.Body != nil {
-		u.waiting[e.ID] = eventData{e.Body, u.createdAt(e).Time(), e.TraceParent}
+		u.waiting[e.ID] = eventData{e.Body, u.eventTime(e), e.TraceParent}
 	}
 	if agg.IsQueued(e.ID, r.Destination) {
 		got.Blocked++
@@ -227,7 +239,7 @@ func (u *unitOfWork) claimIngested(ctx context.Context, req ClaimRequest, record
 			continue
 		}
 		u.claimedFor(req.Destination)
-		u.claim(ctx, req, candidate{e.ID, e.Aggregate}, &requestInput{body: e.Body, at: u.createdAt(e).Time(), traceparent: e.TraceParent}, &out)
+		u.claim(ctx, req, candidate{e.ID, e.Aggregate}, &requestInput{body: e.Body, at: u.eventTime(e), traceparent: e.TraceParent}, &out)
 	}
 	got.Claimed, got.Settled = out.Claimed, out.Settled
 }
@@ -265,6 +277,11 @@ func (u *unitOfWork) applyEvent(ctx context.Context, dest string, rec Record, pl
 	return nil
 }
 
+// eventTime returns the time that destinations see.
+func (u *unitOfWork) eventTime(e *Event) time.Time {
+	return cmp.Or(saga.At(e.OccurredAt), u.createdAt(e)).Time()
+}
+
 // createdAt returns the event's timestamp at the database's precision.
 func (u *unitOfWork) createdAt(e *Event) saga.Instant {
 	if e.CreatedAt.IsZero() {
@@ -292,6 +309,7 @@ func (u *unitOfWork) saveEvent(e *Event, at saga.Instant) {
 	w.bool(!keys.IsZero())
 	w.text(e.TraceParent)
 	w.time(at)
+	w.time(saga.At(e.OccurredAt))
 	w.bytes(e.digest())
 	w.optionalUUID(e.reusedID)
 	w.bool(e.Unversioned)

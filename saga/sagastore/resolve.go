@@ -42,7 +42,8 @@ func (s *Store) OpenStep(ctx context.Context, id saga.ID, dest string, dir saga.
 	var route *int
 	var requests, undos int
 	var isEncrypted bool
-	err := s.pool.QueryRow(ctx, `SELECT s.aggregate_type, s.aggregate_id, s.event_type, e.body, e.encrypted, e.created_at, e.traceparent,
+	err := s.pool.QueryRow(ctx, `SELECT s.aggregate_type, s.aggregate_id, s.event_type, e.body, e.encrypted,
+	coalesce(e.occurred_at, e.created_at), e.traceparent,
 	t.spec_version, t.epoch, t.attempt, t.in_doubt, r.route, r.content, count(r) OVER (),
 	(SELECT count(*) FROM ebb.requests WHERE saga_id = s.id AND destination = $2 AND direction = 'undo')
 FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id

@@ -114,6 +114,7 @@ CREATE TABLE ebb.events (
 	search            text[], -- keyed hashes if encrypted
 	traceparent       text        NOT NULL DEFAULT '',
 	created_at        timestamptz NOT NULL DEFAULT clock_timestamp(),
+	occurred_at       timestamptz, -- the source's time field; destinations see it instead of created_at
 	digest            bytea, -- SHA-256 of the raw Kafka value
 	reused_id         uuid, -- the ID it was published with, if that was taken and a redrive gave it a new one
 	unversioned       boolean     NOT NULL DEFAULT false, -- aggregate_version is derived from the offset
@@ -562,7 +563,7 @@ CREATE TYPE ebb.step_change AS (
 CREATE TYPE ebb.new_event AS (
 	published_id text, is_create boolean, amount numeric, currency text, customer text, search text[],
 	id uuid, type text, aggregate_type text, aggregate_id text, aggregate_version bigint, schema_id int, payload bytea, body bytea, encrypted boolean,
-	traceparent text, created_at timestamptz, digest bytea, reused_id uuid, unversioned boolean, topic_id uuid, partition int
+	traceparent text, created_at timestamptz, occurred_at timestamptz, digest bytea, reused_id uuid, unversioned boolean, topic_id uuid, partition int
 );
 CREATE TYPE ebb.new_request AS (
 	saga_id uuid, destination text, direction text, since_epoch bigint, spec_version int, route int, content bytea
