@@ -44,7 +44,7 @@ func readRows(ctx context.Context, ebb, conn pgsession.Database, o cdc.Outbox) (
 func lookUp(ctx context.Context, ebb pgsession.Database, o cdc.Outbox, rows []row) error {
 	ids, aggregates := make([][16]byte, len(rows)), make([]string, len(rows))
 	for i, r := range rows {
-		ids[i], aggregates[i] = inbox.SagaID(o.Spec.Topic(), r.ID), r.AggregateID
+		ids[i], aggregates[i] = inbox.EventID(o.Spec.Aggregate, r.ID), r.AggregateID
 	}
 	// A stored event of another aggregate means that the row reuses its ID.
 	found, _ := ebb.Query(ctx, `SELECT r.n - 1,
