@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
@@ -152,6 +153,7 @@ func (c *checker) checkOrigin() {
 	c.reject(isEvents && reserved(aggregate), "topic", "is one of Ebb's own topics")
 	c.reject(c.Format != "" && c.Format != CloudEvents, "format", "must be cloudevents; JSON and Avro are detected automatically")
 	c.reject(c.Format != "" && c.Outbox != nil, "format", "applies only to a topic; map a table with fields")
+	c.reject(c.Retention != 0 && c.Retention < 24*time.Hour, "retention", "must be at least 24h")
 	o := c.Outbox
 	c.reject(c.Sample && (c.Aggregate != schemas.AggregateOrder || o == nil || *o != Outbox{Table: sampleTable}), "sample",
 		"is valid only for the bundled order service")

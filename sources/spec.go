@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -44,6 +45,10 @@ type Spec struct {
 	Currency     Field       `yaml:"currency"`
 	Customer     Field       `yaml:"customer"`
 	Search       List[Field] `yaml:"search"`
+
+	// Retention is the minimum time for which finished aggregates are kept, or zero. It applies if it
+	// exceeds the retention period of the installation.
+	Retention time.Duration `yaml:"retention"`
 
 	// Outcomes is the webhook section, or nil. It has the syntax of a destination file, so package
 	// consumers/config parses it from Text.

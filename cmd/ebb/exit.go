@@ -60,7 +60,7 @@ func exitCode(err error) int {
 		return exitNotFound
 	case bulk.IsRejected(err), cmderr.Is[*dbidentity.RejectedError](err), cmderr.Is[*dbidentity.BusyError](err),
 		cmderr.Is[*failover.SlotInUseError](err),
-		errors.Is(err, recovery.ErrContradicted), errors.Is(err, setup.ErrOldData), errors.Is(err, errOrdersSkipped):
+		errors.Is(err, recovery.ErrContradicted), errors.Is(err, setup.ErrOldData), errors.Is(err, errNotErased):
 		return exitRejected
 	}
 	return exitFailed

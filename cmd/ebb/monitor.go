@@ -21,7 +21,7 @@ type monitorCmd struct {
 	serverFlags
 	retentionFlags
 	connectFlags
-	outboxFlags
+	slotFlag
 	Frozen time.Duration `help:"Restart the connector if its slot has unread WAL and does not advance for this long. Must exceed the longest transaction." default:"2m" name:"frozen-after"`
 }
 
@@ -89,7 +89,7 @@ func (c *monitorCmd) Run(e *env) error {
 		ops.Check(heartbeat.CheckConnector, func(context.Context) error { return w.Healthy() })
 		g.Add("connector", w.Run)
 	}
-	if err := services.AddRetention(&g, store, c.retentionConfig(pool, c.slot(c.connFlags), e.log, c.Outbox...), e.log); err != nil {
+	if err := services.AddRetention(&g, store, c.retentionConfig(pool, c.slot(c.connFlags), e.log), e.log); err != nil {
 		return err
 	}
 	if err := services.AddTraces(&g, c.serviceConfig(e.log), pool, kafka); err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/ebbline/ebb/ops/bulk"
 	"github.com/ebbline/ebb/ops/recovery"
 	"github.com/ebbline/ebb/ops/republish"
+	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/service"
 )
 
@@ -164,7 +165,7 @@ func (c *recoverCmd) recover(
 		Pool: s.Pool, Store: s.Store, Service: orders, Codec: s.Codec, Identity: c.serviceConfig(e.log).Identity(s.Kafka),
 		Stream: republishConfig, Connector: cdc, DryRun: c.DryRun,
 		InFlight: c.InFlight, NothingLost: c.NothingLost, AcceptLoss: c.AcceptLoss, Takeover: c.Takeover,
-		Who: e.operator, Reason: c.Reason, Logger: e.log,
+		Sample: postgres.Retention{}, Who: e.operator, Reason: c.Reason, Logger: e.log,
 	})
 }
 

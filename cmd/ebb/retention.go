@@ -11,29 +11,23 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/ebbline/ebb/cmd/internal/cmderr"
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/producer/postgres"
 )
 
 // retentionFlags holds the retention period flag.
 type retentionFlags struct {
-	Keep time.Duration `help:"Retention period for finished orders and their events, requests, responses and outbox rows. Expired orders cannot be compensated or replayed." default:"2160h"`
+	Keep time.Duration `help:"Retention period for finished aggregates and their events, requests, responses and outbox rows. Expired aggregates cannot be compensated or replayed. A source file can extend it." default:"2160h"`
 }
 
-func (k retentionFlags) retentionConfig(pool *pgxpool.Pool, slot string, log *slog.Logger, outboxes ...string) retention.Config {
-	return retention.Config{Pool: pool, Slot: slot, Outboxes: append(cdc.DefaultTables(), outboxes...), Keep: k.Keep, Logger: log}
+func (k retentionFlags) retentionConfig(pool *pgxpool.Pool, slot string, log *slog.Logger) retention.Config {
+	return retention.Config{Pool: pool, Slot: slot, Sample: postgres.Retention{}, Keep: k.Keep, Logger: log}
 }
 
 type retentionCmd struct {
 	connFlags
 	retentionFlags
-	outboxFlags
-}
-
-// outboxFlags names the outboxes and the slot that streams them.
-type outboxFlags struct {
 	slotFlag
-	Outbox []string `help:"Additional outbox table to apply retention to." placeholder:"SCHEMA.TABLE"`
 }
 
 func (retentionCmd) Help() string {
@@ -56,7 +50,7 @@ func (c *retentionCmd) Run(e *env) error {
 		return err
 	}
 	defer pool.Close()
-	cleaner, err := retention.New(c.retentionConfig(pool, c.slot(c.connFlags), e.log, c.Outbox...))
+	cleaner, err := retention.New(c.retentionConfig(pool, c.slot(c.connFlags), e.log))
 	if err != nil {
 		return cmderr.Usage(err)
 	}

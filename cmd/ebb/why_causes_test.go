@@ -440,11 +440,11 @@ func TestWhy_OrderWithoutSaga(t *testing.T) {
 	c.requireWhy("invoice-7", "^its record in t is dead letter 2: no header id", "ebb redrive 2 --reason TEXT")
 
 	c.requireWhy("kim-2", "^latest order for customer kim-2: order 2 .created", "run `ebb recover` to create the slot")
-	plan, err := retention.PlanErasure(t.Context(), c.pool, "kim-3")
+	eraser := retention.Eraser{Pool: c.pool, Sample: postgres.Retention{}}
+	plan, err := eraser.Plan(t.Context(), retention.Selection{Customer: "kim-3"})
 	require.NoError(t, err)
-	erased, err := retention.Erase(t.Context(), c.pool, "kim-3", plan, sagastore.Action{Who: "kim", Reason: "asked for it"})
-	require.NoError(t, err)
-	require.Empty(t, erased[0].SkipReason)
+	require.NoError(t, eraser.Erase(t.Context(), plan, sagastore.Action{Who: "kim", Reason: "asked for it"}))
+	require.Empty(t, plan.Aggregates[0].SkipReason)
 	c.requireWhy("3", "is DELIVERED, and its history was deleted: the customer's data was erased$", "")
 	c.exec("UPDATE ebb.retention SET horizon = now() + interval '1 h'")
 	c.requireWhy("4", "is DELIVERED, and its history was deleted: the retention period has expired$", "")

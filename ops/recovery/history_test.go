@@ -45,9 +45,11 @@ func (b *testBundle) deliver() {
 }
 
 func (b *testBundle) erase() {
-	erased, err := retention.Erase(b.t.Context(), b.pool, "c-1", []retention.Erasure{{Order: 1}}, by)
+	eraser := retention.Eraser{Pool: b.pool, Sample: postgres.Retention{}}
+	plan, err := eraser.Plan(b.t.Context(), retention.Selection{Customer: "c-1"})
 	require.NoError(b.t, err)
-	require.Empty(b.t, erased[0].SkipReason)
+	require.NoError(b.t, eraser.Erase(b.t.Context(), plan, by))
+	require.Empty(b.t, plan.Aggregates[0].SkipReason)
 }
 
 func TestHistory_OnlyOwnOrderEventsIndicateARestore(t *testing.T) {

@@ -2,10 +2,10 @@ package recovery
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/google/uuid"
 
@@ -56,17 +56,33 @@ func (r *Recovery) applyJournal(ctx context.Context, out *Report, selected func(
 }
 
 func (r *Recovery) applyEntry(ctx context.Context, out *Report, e sagastore.Entry) error {
-	if e.Kind != sagastore.OrderErased {
+	if e.Kind != sagastore.AggregateErased {
 		return r.cfg.Store.RestoreEntry(ctx, e)
 	}
-	order, err := strconv.ParseInt(e.Subject, 10, 64)
-	if err != nil || slices.Contains(out.Changes.ConflictingIDs, e.Subject) {
-		return &sagastore.UnrestorableError{Reason: "the order ID is invalid or belongs to another order"}
+	var erasure sagastore.Erasure
+	if e.Data == nil || json.Unmarshal(*e.Data, &erasure) != nil {
+		return &sagastore.UnrestorableError{Reason: "the entry is incomplete; run ebb erase again"}
 	}
-	found, err := retention.RestoreErasure(ctx, r.cfg.Pool, order)
-	if err == nil && !found {
-		return &sagastore.UnrestorableError{Reason: "the order is missing"}
+	if erasure.Final && slices.Contains(out.Changes.ConflictingIDs, erasure.ID) {
+		return &sagastore.UnrestorableError{Reason: "the ID belongs to another aggregate"}
 	}
-	out.lost.erased[e.Subject] = found
+	err := retention.Eraser{Pool: r.cfg.Pool, Sample: r.cfg.Sample}.Restore(ctx, erasure)
+	if erasure.Final && err == nil {
+		out.lost.erased[erasure.ID] = true
+	}
 	return err
+}
+
+// repeatErasures removes the requests and responses that restoring the results has brought back.
+func (r *Recovery) repeatErasures(ctx context.Context, out *Report) error {
+	for _, e := range out.lost.journal {
+		if e.Kind != sagastore.AggregateErased {
+			continue
+		}
+		err := r.applyEntry(ctx, out, e)
+		if _, reported := errors.AsType[*sagastore.UnrestorableError](err); err != nil && !reported {
+			return fmt.Errorf("%s %s: %w", e.Kind, e.Subject, err)
+		}
+	}
+	return nil
 }

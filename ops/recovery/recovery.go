@@ -18,6 +18,7 @@ import (
 	"github.com/ebbline/ebb/internal/names"
 	"github.com/ebbline/ebb/kafka/groupconsumer"
 	"github.com/ebbline/ebb/ops/republish"
+	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/saga/dbidentity"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -31,6 +32,8 @@ type Config struct {
 	Identity dbidentity.Config
 	// Service is nil unless a source rebuilds its state from its events.
 	Service Service
+	// Sample repeats erasures in the Service's tables.
+	Sample retention.Sample
 	// Stream describes the change stream from the outboxes to Kafka.
 	Stream republish.Config
 	// Connector is nil if only the relay streams.

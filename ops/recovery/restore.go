@@ -112,7 +112,7 @@ func (r *Recovery) restoreResults(ctx context.Context, out *Report, id *dbidenti
 		out.addRestored(restored)
 	}
 	slices.SortStableFunc(out.Changes.Manual, func(x, y ManualStep) int { return cmp.Compare(x.Saga, y.Saga) })
-	return nil
+	return r.repeatErasures(ctx, out)
 }
 
 // ManualStep is a step that requires operator action after the recovery.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -12,14 +11,14 @@ import (
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
-// Config configures a Cleaner. Pool, Slot and Outboxes are required.
+// Config configures a Cleaner. Pool and Slot are required.
 type Config struct {
 	// Pool connects to the database as the owner of the tables.
 	Pool *pgxpool.Pool
 	// Slot is the replication slot that must confirm outbox rows before they are dropped.
 	Slot string
-	// Outboxes lists the outbox tables as schema.table. They are partitioned by UUIDv7.
-	Outboxes []string
+	// Sample is required if the sample order service is a source.
+	Sample Sample
 	// Keep is the minimum time that data is retained. It must be at least sagastore.MinRetention
 	// and defaults to DefaultKeep.
 	Keep time.Duration
@@ -47,14 +46,6 @@ func (c Config) validate() error {
 	}
 	if c.Slot == "" {
 		problems = append(problems, errors.New("missing Slot"))
-	}
-	if len(c.Outboxes) == 0 {
-		problems = append(problems, errors.New("missing Outboxes"))
-	}
-	for _, table := range c.Outboxes {
-		if schema, name, ok := strings.Cut(table, "."); !ok || schema == "" || name == "" || strings.Contains(name, ".") {
-			problems = append(problems, fmt.Errorf("table %q is not of the form schema.table", table))
-		}
 	}
 	if c.Keep < sagastore.MinRetention {
 		problems = append(problems, fmt.Errorf("retention must be at least 24h, got %s", c.Keep))

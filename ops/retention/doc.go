@@ -7,8 +7,12 @@
 // store holds every event. An unknown event older than the horizon causes no call; see package
 // saga/sagastore. It is therefore safe to reread a topic or to kill the cleaner at any time.
 //
-// An order's sagas are deleted together, once all have finished and the order has had no activity
-// since the horizon.
+// An aggregate's sagas are deleted together, once all have finished and it has had no activity
+// since the horizon, or for the longer retention of its source.
+//
+// # Erasure
+//
+// [Eraser] removes the data of a customer or an aggregate before it expires. See sagastore.Erasure.
 //
 // # Dropping partitions
 //

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga/sagastore"
 )
 
@@ -45,7 +46,7 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []*sagastore.Event{other}, missing, "a replay from the topic must skip erased events")
 	const outbox = `outbox WHERE position('c-1' in payload) > 0
-		OR type NOT IN ('DestinationRegistered', 'OperationChanged', 'ActionRecorded', 'OrderErased')`
+		OR type NOT IN ('DestinationRegistered', 'OperationChanged', 'ActionRecorded', 'AggregateErased')`
 	for _, table := range []string{"sagas", "steps", "events", "requests", "calls", outbox} {
 		require.Equal(t, []string{"0"}, b.texts("SELECT count(*)::text FROM ebb."+table), table)
 	}
@@ -61,10 +62,11 @@ func TestErase_ResumesAfterKill(t *testing.T) {
 	require.ErrorIs(t, err, sagastore.ErrNoReason)
 }
 
-func planAndErase(ctx context.Context, pool *pgxpool.Pool, customer string, by sagastore.Action) ([]retention.Erasure, error) {
-	plan, err := retention.PlanErasure(ctx, pool, customer)
+func planAndErase(ctx context.Context, pool *pgxpool.Pool, customer string, by sagastore.Action) ([]*retention.Aggregate, error) {
+	eraser := retention.Eraser{Pool: pool, Sample: postgres.Retention{}}
+	plan, err := eraser.Plan(ctx, retention.Selection{Customer: customer})
 	if err != nil {
 		return nil, err
 	}
-	return retention.Erase(ctx, pool, customer, plan, by)
+	return plan.Aggregates, eraser.Erase(ctx, plan, by)
 }

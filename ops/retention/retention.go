@@ -60,26 +60,35 @@ func (c *Cleaner) Run(ctx context.Context) (out []Outcome, err error) {
 			c.cfg.Logger.InfoContext(ctx, "applied retention", "table", o.Table, "action", string(o.Action), "rows", o.Rows, "reason", o.Reason)
 		}
 	}
-	c.cleanOutboxes(ctx, add)
-	c.cleanSagas(ctx, add)
+	all, err := loadSources(ctx, c.cfg.Pool, c.cfg.Sample)
+	if err != nil {
+		return nil, err
+	}
+	c.cleanOutboxes(ctx, all, add)
+	c.cleanSagas(ctx, all, add)
 	return out, errors.Join(problems...)
 }
 
-// cleanOutboxes closes and drops expired outbox partitions.
-func (c *Cleaner) cleanOutboxes(ctx context.Context, add func(Outcome, error)) {
+// cleanOutboxes closes and drops expired partitions of the outboxes that the slot streams. The
+// tables of other sources belong to their services.
+func (c *Cleaner) cleanOutboxes(ctx context.Context, all sourceSet, add func(Outcome, error)) {
 	s, err := c.readSlot(ctx)
 	if err != nil {
 		add(Outcome{Table: "ebb.slot_state"}, err)
 		return
 	}
-	for _, table := range c.cfg.Outboxes {
+	tables := []string{"ebb.outbox"}
+	if all.sample != nil && !all.sample.Removed {
+		tables = append(tables, all.sample.Outbox.Table)
+	}
+	for _, table := range tables {
 		c.forEachExpired(ctx, table, add, func(p partition) (Action, string, error) { return c.expireOutbox(ctx, s, p) })
 	}
 }
 
 // cleanSagas deletes expired sagas, their related rows and other expired rows.
-func (c *Cleaner) cleanSagas(ctx context.Context, add func(Outcome, error)) {
-	purger := sagastore.Purger{Pool: c.cfg.Pool}
+func (c *Cleaner) cleanSagas(ctx context.Context, all sourceSet, add func(Outcome, error)) {
+	purger := sagastore.Purger{Pool: c.cfg.Pool, Sources: all.Set, Busy: all.canceling}
 	since, err := purger.AdvanceHorizon(ctx, c.cfg.Keep)
 	if err != nil {
 		add(Outcome{Table: "ebb.retention"}, err)
@@ -155,7 +164,7 @@ func (c *Cleaner) expireOutbox(ctx context.Context, s slot, p partition) (Action
 	case !confirmed:
 		return Held, fmt.Sprintf("slot %s has not yet confirmed all rows in the partition", c.cfg.Slot), nil
 	}
-	return c.drop(ctx, p)
+	return c.drop(ctx, p, nil)
 }
 
 // confirmed reports whether the partition is closed, and whether the slot has confirmed the
@@ -192,24 +201,39 @@ func (c *Cleaner) close(ctx context.Context, p partition) (Action, string, error
 // expireCalls drops a daily partition of ebb.calls once all of its sagas are deleted. Until then,
 // it deletes only orphaned calls.
 func (c *Cleaner) expireCalls(ctx context.Context, p partition) (Action, string, error) {
-	var kept bool
-	err := c.cfg.Pool.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.sagas WHERE id >= $1::uuid AND id < $2::uuid)", p.low, p.high).Scan(&kept)
-	switch {
-	case err != nil:
-		return "", "", err
-	case kept:
-		err := sagastore.Purger{Pool: c.cfg.Pool}.DeleteOrphanedCalls(ctx, p.name)
-		return Held, "the partition has calls for open sagas or recently updated orders", err
+	unused := func(db Database) error {
+		var kept bool
+		err := db.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.sagas WHERE id >= $1::uuid AND id < $2::uuid)", p.low, p.high).Scan(&kept)
+		if kept {
+			return errHasSagas
+		}
+		return err
 	}
-	return c.drop(ctx, p)
+	var action Action
+	var reason string
+	err := unused(c.cfg.Pool)
+	if err == nil { // check again under the lock: an ID that is not a UUIDv7 can fall into any partition
+		action, reason, err = c.drop(ctx, p, unused)
+	}
+	if errors.Is(err, errHasSagas) {
+		return Held, err.Error(), sagastore.Purger{Pool: c.cfg.Pool}.DeleteOrphanedCalls(ctx, p.name)
+	}
+	return action, reason, err
 }
 
-// drop drops the partition. It locks the partition first, which has no writers, to avoid waiting
-// for that lock while its lock on the parent table blocks writers.
-func (c *Cleaner) drop(ctx context.Context, p partition) (Action, string, error) {
+var errHasSagas = errors.New("the partition has calls for sagas that are open or not expired")
+
+// drop drops the partition unless the optional check fails. It locks the partition first, which has
+// no writers, to avoid waiting for that lock while its lock on the parent table blocks writers.
+func (c *Cleaner) drop(ctx context.Context, p partition, check func(Database) error) (Action, string, error) {
 	err := c.withLockTimeout(ctx, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, "LOCK TABLE "+quote(p.name)+" IN ACCESS EXCLUSIVE MODE"); err != nil {
 			return err
+		}
+		if check != nil {
+			if err := check(tx); err != nil {
+				return err
+			}
 		}
 		if _, err := tx.Exec(ctx, "DELETE FROM ebb.closed_partitions WHERE name = $1", p.name); err != nil {
 			return err

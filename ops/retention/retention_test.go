@@ -14,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ebbline/ebb/debezium/cdc"
 	"github.com/ebbline/ebb/ops/retention"
 	"github.com/ebbline/ebb/producer/outbox"
 	"github.com/ebbline/ebb/producer/postgres"
@@ -38,11 +37,16 @@ type bundle struct {
 
 func setup(t *testing.T) *bundle {
 	t.Helper()
+	return setupWith(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)
+}
+
+func setupWith(t *testing.T, migrations ...testkit.Migration) *bundle {
+	t.Helper()
 	testkit.AvoidMidnight(t)
-	dsn := testkit.DB(t, postgres.Migrate, sagastore.Migrate, testkit.SampleSource)
+	dsn := testkit.DB(t, migrations...)
 	pool := testkit.Pool(t, dsn)
 	b := &bundle{t: t, pool: pool, cfg: retention.Config{
-		Pool: pool, Slot: testkit.Name(t, "slot"), Outboxes: cdc.DefaultTables(), Keep: 7 * 24 * time.Hour,
+		Pool: pool, Slot: testkit.Name(t, "slot"), Sample: postgres.Retention{}, Keep: 7 * 24 * time.Hour,
 	}}
 	b.createSlot()
 	return b
@@ -243,7 +247,7 @@ func TestCleaner_KeepsPartitionsUntilGapIsClosed(t *testing.T) {
 		"created by migrate": func(b *bundle) {
 			b.exec("SELECT pg_drop_replication_slot($1)", b.cfg.Slot)
 			b.createSlot()
-			require.NoError(b.t, retention.SlotCreated(b.t.Context(), b.pool, b.cfg.Slot, b.cfg.Outboxes))
+			require.NoError(b.t, retention.SlotCreated(b.t.Context(), b.pool, b.cfg.Slot, []string{"orders.outbox", "ebb.outbox"}))
 		},
 		"another server": func(b *bundle) {
 			b.run()
@@ -304,7 +308,7 @@ func TestStreamedUntil(t *testing.T) {
 func TestSlotCreated_NoGapForEmptyOutboxes(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
-	require.NoError(t, retention.SlotCreated(t.Context(), b.pool, b.cfg.Slot, b.cfg.Outboxes))
+	require.NoError(t, retention.SlotCreated(t.Context(), b.pool, b.cfg.Slot, []string{"orders.outbox", "ebb.outbox"}))
 	old := b.day("ebb.outbox", 8)
 	require.Equal(t, retention.Closed, b.run()[old].Action)
 }
@@ -325,8 +329,8 @@ func TestCleaner_ReclosesPartitionAfterRestore(t *testing.T) {
 
 func TestNew_ValidatesConfig(t *testing.T) {
 	t.Parallel()
-	_, err := retention.New(retention.Config{Outboxes: []string{"outbox"}, Keep: time.Hour})
-	for _, want := range []string{"missing Pool", "missing Slot", `"outbox" is not of the form`, "must be at least 24h"} {
+	_, err := retention.New(retention.Config{Keep: time.Hour})
+	for _, want := range []string{"missing Pool", "missing Slot", "must be at least 24h"} {
 		require.ErrorContains(t, err, want)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/ops/retention"
+	"github.com/ebbline/ebb/producer/postgres"
 	"github.com/ebbline/ebb/saga"
 	"github.com/ebbline/ebb/saga/sagastore"
 	"github.com/ebbline/ebb/schemas"
@@ -173,7 +174,7 @@ func crashChild(dsn string) int {
 		_, _ = planAndErase(context.Background(), pool, customer, sagastore.Action{Who: "ops", Reason: "request 114"})
 		return 1
 	}
-	c, err := retention.New(retention.Config{Pool: pool, Slot: "none", Outboxes: []string{"ebb.outbox"}, Keep: 7 * 24 * time.Hour})
+	c, err := retention.New(retention.Config{Pool: pool, Slot: "none", Sample: postgres.Retention{}, Keep: 7 * 24 * time.Hour})
 	if err != nil {
 		panic(err)
 	}

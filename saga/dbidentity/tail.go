@@ -53,8 +53,8 @@ func (c *Checker) checkTail(ctx context.Context, h History) error {
 		FROM unnest($1::uuid[], $2::text[], $3::text[], $4::timestamptz[]) AS e (id, key, type, at)
 		WHERE e.at >= (SELECT horizon FROM ebb.retention) AND NOT EXISTS (SELECT FROM ebb.outbox o WHERE o.id = e.id)
 			AND NOT EXISTS (SELECT FROM ebb.erased_events x WHERE x.id = e.id)
-			AND NOT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_type = $5 AND aggregate_id = e.key AND version = $6) LIMIT 1`,
-		ids, keys, types, times, schemas.AggregateOrder, int64(sagastore.ErasedVersion)).Scan(&event)
+			AND NOT EXISTS (SELECT FROM ebb.cancel_markers WHERE aggregate_id = e.key AND version = $5) LIMIT 1`,
+		ids, keys, types, times, int64(sagastore.ErasedVersion)).Scan(&event)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil

@@ -15,7 +15,7 @@ import (
 
 // MissingEvents returns the events that were never stored because they had no destination when they
 // were created. It omits events that have destinations, which are left to their consumers, as well
-// as events that predate the retention horizon or belong to an erased order.
+// as events that predate the retention horizon or an erasure of their aggregate.
 func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, error) {
 	if err := s.refresh(ctx); err != nil {
 		return nil, err
@@ -37,8 +37,10 @@ func (s *Store) MissingEvents(ctx context.Context, events []*Event) ([]*Event, e
 	if _, err := pgx.ForEachRow(rows, []any{&since, &id}, func() error { known[id.Bytes] = true; return nil }); err != nil {
 		return nil, fmt.Errorf("find events: %w", err)
 	}
-	erased, err := s.erased(ctx, events)
-	return slices.DeleteFunc(events, func(e *Event) bool { return known[e.ID] || erased[e.Aggregate] || e.CreatedAt.Before(since) }), err
+	erased, err := s.erasedUntil(ctx, events)
+	return slices.DeleteFunc(events, func(e *Event) bool {
+		return known[e.ID] || e.CreatedAt.Before(erased[e.Aggregate]) || e.CreatedAt.Before(since)
+	}), err
 }
 
 // StoreEvents stores events without starting sagas. Only JoinAll triggers calls for them. It omits,

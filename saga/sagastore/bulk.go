@@ -136,6 +136,10 @@ func (s *Store) releaseAll(ctx context.Context, action string, steps []SelectedS
 				result.Err = l.err
 			} else if t != nil && t.Epoch != p.Epoch {
 				result.Err = ErrStaleSelection
+			} else if erased, err := u.isErased(ctx, p.Saga); err != nil {
+				return err
+			} else if erased {
+				result.Err = ErrErased
 			} else {
 				result.Err = transition(u, l.agg, p)
 			}

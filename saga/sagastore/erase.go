@@ -1,43 +1,88 @@
 package sagastore
 
 import (
+	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
-	"strconv"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ebbline/ebb/schemas"
 )
 
-// The functions in this file queue statements instead of running them, so that the caller can erase
-// the order service's rows in the same transaction.
+// The functions in this file use the caller's transaction or batch, so that the sample order
+// service's rows can be erased atomically with Ebb's.
 
-// QueueEraseOrder queues the deletion of an order's sagas and events, and a marker that blocks
-// their redelivery. first is the ID of the order's first event; created and last bound the times of
-// its events. While services are running, the caller must hold the aggregate's lock.
-func QueueEraseOrder(b *pgx.Batch, id, first string, created, last time.Time) {
-	b.Queue(eraseOrderSQL, id, first, last)
-	// events without a saga
-	b.Queue("DELETE FROM ebb.events WHERE created_at BETWEEN $1 AND $2 AND aggregate_type = 'order' AND aggregate_id = $3", created, last, id)
-	b.Queue(`INSERT INTO ebb.cancel_markers AS t (aggregate_type, aggregate_id, version, cancel_event)
-		VALUES ('order', $1, $2, '00000000-0000-0000-0000-000000000000')
-			ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE
-				SET version = excluded.version, cancel_event = excluded.cancel_event, reason = '', created_at = clock_timestamp()`,
-		id, ErasedVersion)
+// ErrErased is the result of a bulk operation for a saga whose event was erased.
+var ErrErased = errors.New("the event was erased")
+
+// Erasure describes the erasure of an aggregate. It is the data of an AggregateErased entry.
+//
+// Payloads, requests, responses, reasons and all facts but amount and currency are removed. The
+// sagas and their steps remain, so later events keep their order, and a later cancel parks the undo
+// of each completed step for an operator.
+type Erasure struct {
+	Type string `json:"aggregate_type"`
+	ID   string `json:"aggregate_id"`
+	// Events lists the events to erase. Later events of the aggregate are unaffected.
+	Events []uuid.UUID `json:"events"`
+	// Final is for an aggregate that can have no further events. Its sagas are deleted, and any event
+	// that arrives for it is ignored.
+	Final bool      `json:"final"`
+	At    time.Time `json:"at"`
 }
 
-// QueueErasureAudit queues the audit entry for the erasure of an order.
-func QueueErasureAudit(b *pgx.Batch, id string, by Action) {
-	b.Queue("INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, 'erase', 'order ' || $2, $3)", by.Who, id, by.Reason)
+// Key returns the erased aggregate.
+func (e Erasure) Key() Key { return Key{Type: e.Type, ID: e.ID} }
+
+// LockAggregate takes the lock that serializes the aggregate's transitions, until tx finishes.
+func LockAggregate(ctx context.Context, tx pgx.Tx, k Key) error {
+	_, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock($1)", k.hash())
+	return err
+}
+
+// QueueErase queues an erasure. It is idempotent. While services are running, the caller must hold
+// the aggregate's lock and have checked that its sagas have finished.
+func QueueErase(b *pgx.Batch, e Erasure) {
+	b.Queue(eraseCopiesSQL, e.Type, e.ID, e.Events)
+	if !e.Final {
+		b.Queue(eraseInPlaceSQL, e.Type, e.ID, e.Events, e.At)
+		return
+	}
+	b.Queue(eraseFinalSQL, e.Type, e.ID, e.Events)
+	b.Queue(`INSERT INTO ebb.cancel_markers AS t (aggregate_type, aggregate_id, version, cancel_event)
+		VALUES ($1, $2, $3, '00000000-0000-0000-0000-000000000000')
+			ON CONFLICT (aggregate_type, aggregate_id) DO UPDATE
+				SET version = excluded.version, cancel_event = excluded.cancel_event, reason = '', created_at = clock_timestamp()`,
+		e.Type, e.ID, ErasedVersion)
+}
+
+// QueueErasureAudit queues the journal entry and the audit entry for an erasure.
+func QueueErasureAudit(b *pgx.Batch, e Erasure, by Action) {
+	data, _ := json.Marshal(e) // all of its fields encode
+	b.Queue("SELECT ebb.journal($1, $2, $3::text::jsonb)", string(AggregateErased), e.Key().String(), string(data))
+	b.Queue("INSERT INTO ebb.operator_actions (who, action, target, reason) VALUES ($1, 'erase', $2, $3)", by.Who, e.Type+" "+e.ID, by.Reason)
+}
+
+// ErasedDeadLetter is the resolution of a dead letter whose content was erased.
+const ErasedDeadLetter = "erased"
+
+// QueueEraseDeadLetters queues the removal of the dead letters' content, which also closes them.
+// The remaining digest keeps a redelivered record from being stored again.
+func QueueEraseDeadLetters(b *pgx.Batch, ids []int64) {
+	b.Queue(`UPDATE ebb.dead_letters SET resolution = $2, key = NULL, headers = '[]', value = NULL,
+		digest = coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))) WHERE id = ANY ($1)`, ids, ErasedDeadLetter)
 }
 
 // CustomerLabel precedes the customer ID in the stored selection of a bulk operation.
 const CustomerLabel = " customer "
 
-// QueueEraseMentions queues the removal of a customer ID from bulk operations, operators' reasons
-// and dead letters.
+// QueueEraseMentions queues the removal of a customer ID from bulk operations and operators'
+// reasons.
 func QueueEraseMentions(b *pgx.Batch, customer string) {
 	named := wordPattern(customer) + `(?=$|[^[:alnum:]_-])`
 	const erased = `\1[erased]`
@@ -51,9 +96,6 @@ func QueueEraseMentions(b *pgx.Batch, customer string) {
 	b.Queue(`WITH deleted AS (DELETE FROM ebb.outbox
 		WHERE CASE WHEN aggregatetype = $2 THEN convert_from(payload, 'UTF8')::jsonb #>> '{data,reason}' ~ $1 END RETURNING id)`+recordErasedSQL,
 		named, schemas.AggregateJournal)
-	// Match the ID as either a length-prefixed Avro string or a JSON string.
-	b.Queue("DELETE FROM ebb.dead_letters WHERE position($1 in value) > 0 OR position($2 in value) > 0",
-		avroString(customer), []byte(strconv.Quote(customer)))
 }
 
 // Mentions reports whether text contains the customer ID as a whole word.
@@ -73,26 +115,51 @@ const recordErasedSQL = " INSERT INTO ebb.erased_events (id) SELECT id FROM dele
 // wordPattern returns a pattern that matches id at the start of a word.
 func wordPattern(id string) string { return `(^|[^[:alnum:]_-])` + regexp.QuoteMeta(id) }
 
-// avroString returns the Avro encoding of s: its byte length as a zigzag varint, followed by its
-// bytes.
-func avroString(s string) []byte {
-	var out []byte
-	n := 2 * len(s)
-	for ; n > 0x7f; n >>= 7 {
-		out = append(out, byte(n)|0x80)
-	}
-	return append(append(out, byte(n)), s...)
-}
+// In these statements, $1 and $2 are the aggregate, and $3 lists its events.
+const (
+	erasedEventsSQL = `WITH gone AS MATERIALIZED (
+	SELECT id, created_at FROM ebb.events WHERE id = ANY ($3::uuid[]) AND aggregate_type = $1 AND aggregate_id = $2
+)`
 
-// eraseOrderSQL deletes all data about an order's sagas. $2 and $3 bound the range in which their
-// events were published.
-var eraseOrderSQL = fmt.Sprintf(`WITH gone AS (DELETE FROM ebb.sagas WHERE aggregate_type = 'order' AND aggregate_id = $1 RETURNING id
-), steps AS (DELETE FROM ebb.steps t USING gone WHERE t.saga_id = gone.id
-), requests AS (DELETE FROM ebb.requests r USING gone WHERE r.saga_id = gone.id
+	// Unfinished sagas and steps occur only when a recovery repeats the erasure. They keep the reason
+	// why they are waiting.
+	eraseInPlaceSQL = erasedEventsSQL + `, events AS (
+	UPDATE ebb.events e SET payload = NULL, body = NULL, digest = NULL, customer = NULL, search = NULL, traceparent = ''
+	FROM gone WHERE e.id = gone.id
+), sagas AS (
+	UPDATE ebb.sagas s SET reason = '' FROM gone WHERE s.id = gone.id AND s.state IN ('COMPLETED', 'COMPENSATED')
+), steps AS (
+	UPDATE ebb.steps t SET reason = '', reason_code = '', reason_arg = '', undo_mode = replace(undo_mode, 'pinned', 'broken')
+	FROM gone WHERE t.saga_id = gone.id AND t.state IN ('SUCCEEDED', 'SKIPPED', 'REJECTED', 'ABANDONED')
+), markers AS (
+	UPDATE ebb.cancel_markers SET reason = '' WHERE aggregate_type = $1 AND aggregate_id = $2
+) INSERT INTO ebb.erased_payloads (id, aggregate_type, aggregate_id, erased_at) SELECT unnest($3::uuid[]), $1, $2, $4
+	ON CONFLICT (id) DO UPDATE SET erased_at = greatest(erased_payloads.erased_at, excluded.erased_at)`
+
+	eraseFinalSQL = erasedEventsSQL + `, steps AS (DELETE FROM ebb.steps t USING gone WHERE t.saga_id = gone.id
+), sagas AS (DELETE FROM ebb.sagas s USING gone WHERE s.id = gone.id
+) DELETE FROM ebb.events e USING gone WHERE e.id = gone.id`
+)
+
+// eraseCopiesSQL deletes what was derived from the events. Deleting outbox rows loses no events,
+// because the change stream reads them from the WAL. The bounds on their IDs limit the scan.
+var eraseCopiesSQL = erasedEventsSQL + `, requests AS (DELETE FROM ebb.requests r USING gone WHERE r.saga_id = gone.id
 ), calls AS (DELETE FROM ebb.calls c USING gone WHERE c.saga_id = gone.id
-), events AS (DELETE FROM ebb.events e USING gone WHERE e.id = gone.id
 ), items AS (UPDATE ebb.operation_items i SET reason = '' FROM gone WHERE i.saga_id = gone.id AND i.reason <> ''
 ), actions AS (UPDATE ebb.operator_actions a SET before = '{}', after = '{}' FROM gone WHERE a.target = gone.id::text
 ), deleted AS (DELETE FROM ebb.outbox o USING gone
-	WHERE o.id >= $2 AND o.id < %s AND o.aggregateid = $1 AND position(convert_to(gone.id::text, 'UTF8') in o.payload) > 0 RETURNING o.id
-)`+recordErasedSQL, MinIDSQL("$3"))
+	WHERE o.id >= (SELECT ` + MinIDSQL("greatest(min(least(gone.created_at, s.created_at)) - interval '1 hour', 'epoch')") + `
+			FROM gone JOIN ebb.sagas s USING (id))
+		AND o.id < (SELECT ` + MinIDSQL("max(greatest(s.updated_at, t.updated_at)) + interval '1 hour'") + `
+			FROM gone JOIN ebb.sagas s USING (id) JOIN ebb.steps t ON t.saga_id = s.id)
+		AND o.aggregateid = $2 AND o.type <> '` + string(AggregateErased) + `'
+		AND position(convert_to(gone.id::text, 'UTF8') in o.payload) > 0 RETURNING o.id
+)` + recordErasedSQL
+
+// isErased reports whether the event's payload was erased.
+func (u *unitOfWork) isErased(ctx context.Context, event [16]byte) (erased bool, err error) {
+	if err := u.tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM ebb.erased_payloads WHERE id = $1)", event).Scan(&erased); err != nil {
+		return false, fmt.Errorf("check whether event was erased: %w", err)
+	}
+	return erased, nil
+}

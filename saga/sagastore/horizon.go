@@ -14,8 +14,7 @@ import (
 // MinRetention is the minimum retention period for finished sagas.
 const MinRetention = 24 * time.Hour
 
-// ErasedVersion is the ebb.cancel_markers version that marks an order whose customer data was
-// erased.
+// ErasedVersion is the ebb.cancel_markers version that marks an aggregate after a final Erasure.
 const ErasedVersion = math.MaxInt64
 
 // isPurged reports whether an unknown event may belong to a deleted saga, either because its
@@ -45,24 +44,24 @@ func (u *unitOfWork) isPurged(ctx context.Context, agg *saga.Aggregate, at saga.
 	return true, nil
 }
 
-// erased reports which of the events' aggregates were erased.
-func (s *Store) erased(ctx context.Context, events []*Event) (map[Key]bool, error) {
+// erasedUntil returns the time up to which the events of each erased aggregate were erased.
+func (s *Store) erasedUntil(ctx context.Context, events []*Event) (map[Key]time.Time, error) {
 	keys := make([]Key, len(events))
 	for i, e := range events {
 		keys[i] = e.Aggregate
 	}
 	types, ids := columnsOf(keys)
-	rows, err := s.pool.Query(ctx, cancelMarkersSQL, types, ids)
-	if err != nil {
-		return nil, fmt.Errorf("find erased orders: %w", err)
-	}
-	out := map[Key]bool{}
-	var t loadedCancelMarker
-	if _, err = pgx.ForEachRow(rows, []any{&t.key.Type, &t.key.ID, &t.version}, func() error {
-		out[t.key] = t.version == ErasedVersion
-		return nil
-	}); err != nil {
-		return nil, fmt.Errorf("find erased orders: %w", err)
+	// ForEachRow returns the error
+	rows, _ := s.pool.Query(ctx, `SELECT aggregate_type, aggregate_id, max(until) FROM (
+			SELECT aggregate_type, aggregate_id, erased_at FROM ebb.erased_payloads
+			UNION ALL SELECT aggregate_type, aggregate_id, '9999-01-01' FROM ebb.cancel_markers WHERE version = $3
+		) AS x (aggregate_type, aggregate_id, until)
+		WHERE (aggregate_type, aggregate_id) IN (SELECT * FROM unnest($1::text[], $2::text[])) GROUP BY 1, 2`, types, ids, ErasedVersion)
+	out := map[Key]time.Time{}
+	var k Key
+	var until time.Time
+	if _, err := pgx.ForEachRow(rows, []any{&k.Type, &k.ID, &until}, func() error { out[k] = until; return nil }); err != nil {
+		return nil, fmt.Errorf("find erased aggregates: %w", err)
 	}
 	return out, nil
 }

@@ -33,8 +33,8 @@ const (
 	SessionRevoked        EntryKind = "SessionRevoked"
 	// SagaCheckpoint holds the complete state of a saga, and acts as a newer backup of it.
 	SagaCheckpoint EntryKind = "SagaCheckpoint"
-	// OrderErased has the order ID as its subject. Package retention applies it.
-	OrderErased EntryKind = "OrderErased"
+	// AggregateErased holds an Erasure. Package retention writes and applies it.
+	AggregateErased EntryKind = "AggregateErased"
 )
 
 // IsRegistration reports whether the entry registers a source or destination file.
@@ -138,7 +138,10 @@ var restorers = map[EntryKind]restorer{
 			SELECT topic, partition, record_offset, reason, '[]', record_time, resolution, created_at, digest, topic_id
 			FROM jsonb_populate_record(NULL::ebb.dead_letters, $1)
 			ON CONFLICT (topic, partition, record_offset, coalesce(digest, sha256(headers || coalesce(key, '') || coalesce(value, ''))))
-			DO UPDATE SET resolution = excluded.resolution`,
+			DO UPDATE SET resolution = excluded.resolution, digest = CASE WHEN excluded.resolution = 'erased' THEN excluded.digest
+				ELSE dead_letters.digest END`,
+		`UPDATE ebb.dead_letters d SET key = NULL, headers = '[]', value = NULL FROM jsonb_populate_record(NULL::ebb.dead_letters, $1) j
+			WHERE (d.topic, d.partition, d.record_offset, d.resolution) = (j.topic, j.partition, j.record_offset, 'erased')`,
 	}},
 	OperationChanged: {
 		apply: []string{
@@ -174,7 +177,7 @@ var restorers = map[EntryKind]restorer{
 		},
 		verify: `SELECT format('%s version %s is not registered', destination, spec_version) FROM ` + checkpointRows("steps") + `
 				WHERE NOT EXISTS (SELECT FROM ebb.destinations d WHERE (d.name, d.version) = (j.destination, j.spec_version))
-			UNION ALL SELECT 'the order was erased' FROM ebb.cancel_markers WHERE version = ` + strconv.FormatInt(ErasedVersion, 10) + `
+			UNION ALL SELECT 'the aggregate was erased' FROM ebb.cancel_markers WHERE version = ` + strconv.FormatInt(ErasedVersion, 10) + `
 				AND aggregate_type = $1::jsonb #>> '{saga,aggregate_type}' AND aggregate_id = $1::jsonb #>> '{saga,aggregate_id}'
 			UNION ALL SELECT 'the event that started the saga is missing'
 				WHERE NOT EXISTS (SELECT FROM ebb.events WHERE id = ($1::jsonb #>> '{saga,id}')::uuid)`,

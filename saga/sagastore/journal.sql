@@ -15,6 +15,15 @@ CREATE TABLE ebb.erased_events (
 );
 COMMENT ON TABLE ebb.erased_events IS 'Rows erased from ebb.outbox; a recovery does not count them as lost.';
 
+CREATE TABLE ebb.erased_payloads (
+	id             uuid        PRIMARY KEY,
+	aggregate_type text        NOT NULL,
+	aggregate_id   text        NOT NULL,
+	erased_at      timestamptz NOT NULL
+);
+COMMENT ON TABLE ebb.erased_payloads IS 'Source events whose data was erased; their copies in Kafka are ignored.';
+CREATE INDEX erased_payloads_aggregate ON ebb.erased_payloads (aggregate_type, aggregate_id);
+
 -- Callers hold a lock on the subject, so seq orders its entries without a clock. Data that would
 -- exceed the payload limit of the outbox is omitted, and a recovery reports the entry as lost.
 CREATE FUNCTION ebb.journal(kind text, subject text, data jsonb, key text DEFAULT NULL) RETURNS void
@@ -70,15 +79,13 @@ BEGIN
 	WHEN 'DeadLetterClosed' THEN
 		PERFORM ebb.journal(kind, format('%s partition %s offset %s', NEW.topic, NEW.partition, NEW.record_offset),
 			to_jsonb(NEW) - '{id,key,headers,value}'::text[]
-				|| jsonb_build_object('digest', sha256(NEW.headers || coalesce(NEW.key, '') || coalesce(NEW.value, ''))));
+				|| jsonb_build_object('digest', coalesce(NEW.digest, sha256(NEW.headers || coalesce(NEW.key, '') || coalesce(NEW.value, '')))));
 	WHEN 'OperationChanged' THEN -- without the selection and the reason, which may name a customer
 		PERFORM ebb.journal(kind, format('operation %s (%s, by %s)', NEW.id, NEW.action, NEW.who), jsonb_build_object(
 			'id', NEW.id, 'created_at', NEW.created_at, 'state', NEW.state,
 			'pending', EXISTS (SELECT FROM ebb.operation_items WHERE operation = NEW.id AND state = 'PENDING')));
 	WHEN 'ActionRecorded' THEN
 		PERFORM ebb.journal(kind, left(NEW.action || ' ' || NEW.target, 500), to_jsonb(NEW) - '{id,before,after}'::text[]);
-	WHEN 'OrderErased' THEN
-		PERFORM ebb.journal(kind, NEW.aggregate_id, '{}');
 	END CASE;
 	RETURN NULL;
 END
@@ -96,8 +103,6 @@ CREATE TRIGGER journal AFTER INSERT ON ebb.hold_releases FOR EACH ROW EXECUTE FU
 CREATE TRIGGER journal AFTER INSERT ON ebb.revoked_sessions FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('SessionRevoked');
 CREATE TRIGGER journal AFTER UPDATE OF resolution ON ebb.dead_letters FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('DeadLetterClosed');
 CREATE TRIGGER journal AFTER INSERT ON ebb.operator_actions FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('ActionRecorded');
-CREATE TRIGGER journal AFTER INSERT OR UPDATE ON ebb.cancel_markers
-	FOR EACH ROW WHEN (NEW.version = 9223372036854775807) EXECUTE FUNCTION ebb.journal_row('OrderErased'); -- ErasedVersion
 -- Deferred so that it sees the items that the same transaction writes.
 CREATE CONSTRAINT TRIGGER journal AFTER INSERT OR UPDATE OF state, batch ON ebb.operations INITIALLY DEFERRED
 	FOR EACH ROW EXECUTE FUNCTION ebb.journal_row('OperationChanged');

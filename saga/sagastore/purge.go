@@ -3,6 +3,8 @@ package sagastore
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 
 	"github.com/ebbline/ebb/internal/failpoint"
 	"github.com/ebbline/ebb/internal/sleep"
+	"github.com/ebbline/ebb/sources"
 )
 
 // Maximum number of aggregates locked and rows deleted per transaction.
@@ -21,7 +24,14 @@ const (
 )
 
 // Purger deletes rows that are past their retention. Call AdvanceHorizon first.
-type Purger struct{ Pool *pgxpool.Pool }
+type Purger struct {
+	Pool *pgxpool.Pool
+	// Sources extends the retention of sources that set one, and tells which have a create event.
+	Sources sources.Set
+	// Busy is optional. It returns those of the aggregates that their service is about to change,
+	// which are kept. It is called while they are locked.
+	Busy func(ctx context.Context, tx pgx.Tx, aggregates []Key) ([]Key, error)
+}
 
 // AdvanceHorizon advances the retention horizon, the time since which the store knows all events,
 // and returns the cutoff for deletion. Older sagas are safe to delete only afterward, because an
@@ -35,34 +45,37 @@ func (p Purger) AdvanceHorizon(ctx context.Context, keep time.Duration) (since t
 	return since, failpoint.Hit("retention.remembered")
 }
 
-// purgeable matches a finished saga s, with event e, that has had no activity since $1.
-const purgeable = "(s.state IN ('COMPLETED', 'COMPENSATED') AND s.attention = '' AND NOT " +
-	"s.reopened AND s.updated_at < $1 AND e.created_at < $1)"
+// cutoff is the time before which the event e has expired. $1 is the default, and $2 maps the
+// aggregate types that have a retention of their own to its length in seconds.
+const cutoff = "least($1, statement_timestamp() - ($2::jsonb ->> e.aggregate_type)::bigint * interval '1 second')"
+
+// purgeable matches a finished saga s, with event e, that has had no activity since the cutoff.
+const purgeable = "(s.state IN ('COMPLETED', 'COMPENSATED') AND s.attention = '' AND NOT s.reopened" +
+	" AND greatest(s.updated_at, e.created_at) < " + cutoff + ")"
 
 const (
 	// Aggregates locked by another process are left for the next run.
-	oldEventsSQL = `SELECT e.created_at, e.id, coalesce(pg_try_advisory_xact_lock(s.lock_key), true)
-FROM (SELECT created_at, id FROM ebb.events WHERE (created_at, id) > ($2, $3) AND created_at < $1 ORDER BY created_at, id LIMIT $4) AS e
-LEFT JOIN ebb.sagas s ON s.id = e.id ORDER BY e.created_at, e.id`
+	oldEventsSQL = `SELECT e.created_at, e.id, e.aggregate_type, e.aggregate_id, coalesce(pg_try_advisory_xact_lock(s.lock_key), true)
+FROM (
+	SELECT created_at, id, aggregate_type, aggregate_id FROM ebb.events e
+	WHERE (created_at, id) > ($3, $4) AND created_at < $1 AND created_at < ` + cutoff + ` ORDER BY created_at, id LIMIT $5
+) AS e LEFT JOIN ebb.sagas s ON s.id = e.id ORDER BY e.created_at, e.id`
 
 	// Events that a replay read from their topic may have no saga.
 	//
-	// An order's sagas are deleted together so that a later cancel compensates all of them or none.
-	// In aggregates without a create event, no saga depends on an older one.
+	// An aggregate's sagas are deleted together so that a later cancel compensates all of them or none.
+	// In aggregate types without a create event, which $4 omits, no saga depends on an older one.
 	deleteSagasSQL = `WITH candidate AS MATERIALIZED (
-	SELECT s.id, s.aggregate_type, s.aggregate_id, (SELECT f.kind FROM ebb.sagas f WHERE f.aggregate_type = s.aggregate_type
-		AND f.aggregate_id = s.aggregate_id ORDER BY f.aggregate_version LIMIT 1) = 'create' AS whole
-	FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id WHERE s.id = ANY ($2::uuid[]) AND ` + purgeable + `
+	SELECT s.id, s.aggregate_type, s.aggregate_id, s.aggregate_type = ANY ($4::text[]) AS whole
+	FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id WHERE s.id = ANY ($3::uuid[]) AND ` + purgeable + `
 ), old AS MATERIALIZED (
 	SELECT id FROM candidate WHERE NOT whole
 	UNION
-	SELECT e.id FROM ebb.events e WHERE e.id = ANY ($2::uuid[]) AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = e.id)
+	SELECT e.id FROM ebb.events e WHERE e.id = ANY ($3::uuid[]) AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = e.id)
 	UNION
 	SELECT o.id FROM candidate c JOIN ebb.sagas o ON o.aggregate_type = c.aggregate_type AND o.aggregate_id = c.aggregate_id
 	WHERE c.whole AND NOT EXISTS (SELECT FROM ebb.sagas s JOIN ebb.events e ON e.id = s.id
 		WHERE s.aggregate_type = c.aggregate_type AND s.aggregate_id = c.aggregate_id AND NOT ` + purgeable + `)
-		AND NOT EXISTS (SELECT FROM orders.orders p WHERE p.status = 'CANCELING' -- its cancel is on the way
-			AND p.id = CASE WHEN c.aggregate_type = 'order' AND c.aggregate_id ~ '^[0-9]{1,18}$' THEN c.aggregate_id::bigint END)
 ), steps AS (DELETE FROM ebb.steps t USING old WHERE t.saga_id = old.id
 ), requests AS (DELETE FROM ebb.requests r USING old WHERE r.saga_id = old.id
 ), calls AS (DELETE FROM ebb.calls_default c USING old WHERE c.saga_id = old.id
@@ -70,31 +83,41 @@ LEFT JOIN ebb.sagas s ON s.id = e.id ORDER BY e.created_at, e.id`
 ) DELETE FROM ebb.sagas s USING old WHERE s.id = old.id`
 )
 
+// purge is the state of a DeleteSagas call.
+type purge struct {
+	Purger
+	since   time.Time
+	seconds map[string]int64 // retention by aggregate type
+	whole   []string         // aggregate types with a create event
+	// lastTime and lastID identify the last event scanned.
+	lastTime pgtype.Timestamptz
+	lastID   pgtype.UUID
+}
+
 // DeleteSagas deletes sagas that finished before since, and their related rows, in small
 // transactions. Calls in daily partitions are left to DeleteOrphanedCalls.
+//
+// Keeping a source's sagas beyond the horizon is safe: their events are known, so they are
+// recognized as duplicates.
 func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64, err error) {
-	last := pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
-	var id pgtype.UUID
-	id.Valid = true
+	run := purge{
+		Purger: p, since: since, seconds: map[string]int64{}, whole: []string{},
+		lastTime: pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}, lastID: pgtype.UUID{Valid: true},
+	}
+	for _, v := range p.Sources { // the latest version comes last
+		run.seconds[v.Aggregate] = int64(v.Retention / time.Second)
+		if len(v.CreatedBy) > 0 {
+			run.whole = append(run.whole, v.Aggregate)
+		}
+	}
 	for scanned := purgeAggregates; scanned == purgeAggregates; {
 		start := time.Now()
-		err := pgx.BeginFunc(ctx, p.Pool, func(tx pgx.Tx) error {
-			rows, err := tx.Query(ctx, oldEventsSQL, since, last, id, purgeAggregates)
-			if err != nil {
-				return err
-			}
-			scanned = 0
+		err := pgx.BeginFunc(ctx, p.Pool, func(tx pgx.Tx) (err error) {
 			var ids []pgtype.UUID
-			var locked bool
-			if _, err := pgx.ForEachRow(rows, []any{&last, &id, &locked}, func() error {
-				if scanned++; locked {
-					ids = append(ids, id)
-				}
-				return nil
-			}); err != nil || len(ids) == 0 {
+			if ids, scanned, err = run.next(ctx, tx); err != nil || len(ids) == 0 {
 				return err
 			}
-			done, err := tx.Exec(ctx, deleteSagasSQL, since, ids) // sees all commits that preceded the locks
+			done, err := tx.Exec(ctx, deleteSagasSQL, since, run.seconds, ids, run.whole) // sees all commits that preceded the locks
 			deleted += done.RowsAffected()
 			return err
 		})
@@ -111,12 +134,37 @@ func (p Purger) DeleteSagas(ctx context.Context, since time.Time) (deleted int64
 	return deleted, nil
 }
 
+// next scans the next expired events. It returns those whose aggregates it locked and that are not
+// busy.
+func (p *purge) next(ctx context.Context, tx pgx.Tx) (ids []pgtype.UUID, scanned int, err error) {
+	// ForEachRow returns the error
+	rows, _ := tx.Query(ctx, oldEventsSQL, p.since, p.seconds, p.lastTime, p.lastID, purgeAggregates)
+	events := map[Key][]pgtype.UUID{}
+	var k Key
+	var locked bool
+	_, err = pgx.ForEachRow(rows, []any{&p.lastTime, &p.lastID, &k.Type, &k.ID, &locked}, func() error {
+		if scanned++; locked {
+			events[k] = append(events[k], p.lastID)
+		}
+		return nil
+	})
+	var busy []Key
+	if err == nil && p.Busy != nil {
+		busy, err = p.Busy(ctx, tx, slices.Collect(maps.Keys(events)))
+	}
+	for _, k := range busy {
+		delete(events, k)
+	}
+	return slices.Concat(slices.Collect(maps.Values(events))...), scanned, err
+}
+
 // byAge lists the remaining tables, each with a condition that matches expired rows.
 var byAge = []struct{ table, old string }{
 	{"ebb.events", "created_at < $1 AND NOT EXISTS (SELECT FROM ebb.sagas s WHERE s.id = t.id)"}, // stored by Learn for a replay
 	{"ebb.dead_letters", "created_at < $1"},
 	{"ebb.operator_actions", "at < $1"},
 	{"ebb.erased_events", "erased_at < $1"},
+	{"ebb.erased_payloads", "erased_at < $1 AND NOT EXISTS (SELECT FROM ebb.events e WHERE e.id = t.id)"},
 	{"ebb.restored_entries", "restored_at < $1"},
 	{"ebb.operation_items", "operation IN (SELECT id FROM ebb.operations WHERE finished_at < $1)"},
 	{"ebb.operations", "finished_at < $1"},

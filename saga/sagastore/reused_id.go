@@ -38,13 +38,14 @@ type knownEvent struct {
 	eventType string
 	digest    []byte
 	version   int64
+	erased    bool   // its payload is gone, so every copy counts as a duplicate
 	pending   *Event // set if the event is not stored yet
 }
 
 // resolve returns the event to apply for a duplicate of k. It returns nil if a redrive has already
-// ingested k for all destinations, under a new ID.
+// ingested k for all destinations, under a new ID, or if k was erased.
 func (k knownEvent) resolve(duplicate *Event) *Event {
-	if k.id != duplicate.ID {
+	if k.id != duplicate.ID || k.erased {
 		return nil
 	}
 	if k.pending != nil {
@@ -58,8 +59,12 @@ func (k knownEvent) resolve(duplicate *Event) *Event {
 // knownEvents holds events by the ID they were published with.
 type knownEvents map[saga.ID][]knownEvent
 
-const knownEventsSQL = `SELECT coalesce(reused_id, id), id, aggregate_type, aggregate_id, type, digest, aggregate_version
-FROM ebb.events WHERE id = ANY ($1::uuid[]) OR reused_id = ANY ($1::uuid[])`
+// An erased event has no row in ebb.events if a restore lost it. Its type is then unknown.
+const knownEventsSQL = `SELECT coalesce(reused_id, id), id, aggregate_type, aggregate_id, type, digest, aggregate_version,
+	digest IS NULL AND EXISTS (SELECT FROM ebb.erased_payloads x WHERE x.id = e.id)
+FROM ebb.events e WHERE id = ANY ($1::uuid[]) OR reused_id = ANY ($1::uuid[])
+UNION ALL SELECT id, id, aggregate_type, aggregate_id, '', NULL, 0, true
+FROM ebb.erased_payloads x WHERE id = ANY ($1::uuid[]) AND NOT EXISTS (SELECT FROM ebb.events e WHERE e.id = x.id)`
 
 // queue queues the statement that loads the stored events with the IDs of events.
 func (k knownEvents) queue(b *pgx.Batch, events []*Event) {
@@ -73,14 +78,14 @@ func (k knownEvents) queue(b *pgx.Batch, events []*Event) {
 	b.Queue(knownEventsSQL, ids).Query(func(rows pgx.Rows) error {
 		var published [16]byte
 		var e knownEvent
-		into := []any{&published, (*[16]byte)(&e.id), &e.aggregate.Type, &e.aggregate.ID, &e.eventType, &e.digest, &e.version}
+		into := []any{&published, (*[16]byte)(&e.id), &e.aggregate.Type, &e.aggregate.ID, &e.eventType, &e.digest, &e.version, &e.erased}
 		_, err := pgx.ForEachRow(rows, into, func() error { k[published] = append(k[published], e); return nil })
 		return err
 	})
 }
 
 func (k knownEvents) add(e *Event) {
-	k[e.ID] = append(k[e.ID], knownEvent{e.ID, e.Aggregate, e.Type, e.digest(), e.Version, e})
+	k[e.ID] = append(k[e.ID], knownEvent{e.ID, e.Aggregate, e.Type, e.digest(), e.Version, false, e})
 }
 
 // digest identifies byte-identical copies, even if they cannot be decoded.
@@ -103,7 +108,7 @@ func (s *Store) match(ctx context.Context, db eventReader, known []knownEvent, e
 	}
 	var undecided error
 	for _, k := range known {
-		if k.aggregate != e.Aggregate || k.eventType != e.Type {
+		if k.aggregate != e.Aggregate || k.eventType != e.Type && k.eventType != "" {
 			continue
 		}
 		switch same, err := s.samePayload(ctx, db, k, e); {
@@ -117,7 +122,7 @@ func (s *Store) match(ctx context.Context, db eventReader, known []knownEvent, e
 }
 
 func (s *Store) samePayload(ctx context.Context, db eventReader, k knownEvent, e *Event) (bool, error) {
-	if bytes.Equal(k.digest, e.digest()) {
+	if k.erased || bytes.Equal(k.digest, e.digest()) {
 		return true, nil
 	}
 	if k.pending != nil {

@@ -121,7 +121,7 @@ CREATE TABLE ebb.events (
 	topic_id          uuid        NOT NULL DEFAULT '00000000-0000-0000-0000-000000000000', -- zero if unknown
 	partition         int         NOT NULL DEFAULT 0
 );
-COMMENT ON TABLE ebb.events IS 'The event of each saga. Immutable, except that a body may be decoded later.';
+COMMENT ON TABLE ebb.events IS 'The event of each saga. Immutable, except that a body may be decoded later or erased.';
 -- Selects events by time, for replay and retention.
 CREATE INDEX events_time ON ebb.events (created_at, id);
 -- Lists and finds aggregates. Other events add no entries to these indexes.
@@ -327,8 +327,8 @@ CREATE TABLE ebb.dead_letters (
 	value         bytea,
 	record_time   timestamptz, -- Kafka record timestamp
 	topic_id      uuid        NOT NULL DEFAULT '00000000-0000-0000-0000-000000000000', -- zero if unknown
-	resolution    text        NOT NULL DEFAULT '', -- redriven or dismissed; empty while open
-	digest        bytea, -- replaces the content of a closed dead letter restored from the journal
+	resolution    text        NOT NULL DEFAULT '', -- redriven, dismissed or erased; empty while open
+	digest        bytea, -- replaces the content of a dead letter that was erased, or restored from the journal
 	created_at    timestamptz NOT NULL DEFAULT clock_timestamp()
 );
 COMMENT ON TABLE ebb.dead_letters IS 'Verbatim copies of records that could not be accepted as events; one row per record.';
@@ -352,7 +352,7 @@ CREATE TABLE ebb.cancel_markers (
 	PRIMARY KEY (aggregate_type, aggregate_id)
 );
 COMMENT ON TABLE ebb.cancel_markers IS 'The latest cancel per aggregate. Events with lower versions are not executed.
-The maximum version marks an order whose customer data was erased.';
+The maximum version marks an erased aggregate that can have no further events.';
 
 -- Operations
 
